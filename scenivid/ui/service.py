@@ -7,10 +7,11 @@ import hashlib
 import json
 import logging
 from collections.abc import Iterator
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
+from scenivid.engine.export import Export
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
 from scenivid.imaging.ink import DEFAULT_INK
@@ -20,6 +21,7 @@ from scenivid.styles.zoo import entries
 from scenivid.ui.choices import STYLE_OPTIONS, Choices, Files, as_text
 from scenivid.ui.disk import Housekeeping
 from scenivid.ui.error_hints import explain_error
+from scenivid.ui.face_models import FaceModels
 from scenivid.ui.sources import SourceFile, Sources
 from scenivid.ui.stills import StillRenderer
 from scenivid.ui.storage import UPLOAD, Storage, strip_folders
@@ -44,6 +46,7 @@ class UiService:
     tasks: BackgroundTasks
     stills: StillRenderer
     device: str
+    face_models: FaceModels = field(default_factory=FaceModels)
 
     def start_preview(
         self, user: str, source: SourceFile, at: float, choices: Choices, watched: bool = False
@@ -119,8 +122,10 @@ class UiService:
             return values | {"error": error, "notes": read_notes(task.folder), **items}
         return values
 
-    def start_job_task(self, user: str, job_id: str, kind: str) -> BackgroundTask:
-        """Start making a finished job's browser-playable copies, flicker metrics or before/after video.
+    def start_job_task(
+        self, user: str, job_id: str, kind: str, export: Export | None = None
+    ) -> BackgroundTask:
+        """Start making a finished job's browser-playable copies, flicker metrics, comparison or `export`.
 
         Raises:
             InputError: there is no such job.
@@ -130,12 +135,15 @@ class UiService:
         folder = self.queue.jobs.folder(job)
         if kind == "flicker" and job.still:
             raise ConfigError("flicker can only be measured in a video")
-        if kind in LAYOUTS and job.still:
+        if (kind in LAYOUTS or export) and job.still:
             raise ConfigError("a comparison video needs a video as its source")
-        values = {
+        values: dict[str, Any] = {
             "source": str(job.source_path), "result": str(folder / job.result),
             "start": job.choices.start, "duration": job.choices.duration, "device": self.device,
         }  # fmt: skip
+        if export is not None:
+            key, values = f"{job.id}/{export.name}", {**values, "export": asdict(export)}
+            return self.tasks.submit(user, kind, key, folder, values)
         done = kind == "views" and reuse_originals(values, folder)
         return self.tasks.submit(user, kind, job.id, folder, values, done=done)
 

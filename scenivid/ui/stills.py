@@ -142,7 +142,7 @@ class StillRenderer:
         frame_key = (source.path, stat.st_mtime_ns, stat.st_size, round(at, 3), long_side)
 
         settings = engine_settings(source.path, options, self._device, files)
-        require(settings.effects)
+        self._download_models(settings)
 
         def render() -> Still:
             read = partial(_read_frame, source, at, long_side)
@@ -164,11 +164,15 @@ class StillRenderer:
             if choices.painted or choices.mask:
                 raise ConfigError("a mask and painted keyframes belong to a video, not to the camera")
             clip, settings = _decode_jpeg(image), choices.settings(self._device, files)
-            require(settings.effects)
+            self._download_models(settings)
             with self._exclusive(thumbnail=True), _without_folders(files):
                 return self._render(clip, settings).after
 
         return self._threads[False].submit(stylize)
+
+    def _download_models(self, settings: StylizeSettings) -> None:
+        """Called before the renderer is locked, so that a download blocks no other preview."""
+        require(settings.effects)
 
     def time_frame(self, source: SourceFile, choices: Choices) -> tuple[float, tuple[int, int]]:
         """Return the seconds that stylizing one frame takes, without loading, and its (height, width).

@@ -77,3 +77,11 @@ def shot(page: sync_api.Page, name: str) -> None:
     """A screenshot, if somebody wants to look at them."""
     if PICTURES:
         page.screenshot(path=Path(PICTURES) / f"{name}.png", full_page=True)
+
+
+def violations(page: sync_api.Page) -> list[tuple[str, str]]:
+    """What axe-core holds against the page, and where."""
+    from axe_playwright_python.sync_playwright import Axe
+
+    found = Axe().run(page).response["violations"]
+    return [(one["help"], node["html"]) for one in found for node in one["nodes"]]

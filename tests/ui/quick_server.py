@@ -20,6 +20,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.pixels import Clip
 from scenivid.progress import Meter
 from scenivid.ui.choices import Choices
+from scenivid.ui.face_models import FaceModels
 from scenivid.ui.server import ServerSettings, build_app
 from scenivid.ui.service import UiService
 from scenivid.ui.sources import SourceFile, Sources
@@ -42,8 +43,20 @@ class QuickStills(StillRenderer):
         height, width = clip.array.shape[2:]
         return Still(encode_jpeg(clip), encode_jpeg(Clip(_invert(clip.array), clip.pts)), width, height)
 
+    def _download_models(self, settings):
+        pass
+
     def time_frame(self, source: SourceFile, choices: Choices) -> tuple[float, tuple[int, int]]:
         return 1.0, (source.height, source.width)
+
+
+class QuickFaceModels(FaceModels):
+    """Always ready, so that no test downloads them."""
+
+    def status(self):
+        return {"state": "ready", "error": None}
+
+    download = status
 
 
 class QuickChild:
@@ -132,7 +145,7 @@ def quick_server(home: Path, port: int = 0, **settings: Any) -> Iterator[QuickSe
     storage = Storage(home)
     home.mkdir(exist_ok=True)
     queue, tasks = Queue(JobStore(storage), 1, "cpu", spawn=QuickChild), BackgroundTasks(QuickChild)
-    service = UiService(storage, Sources(storage), queue, tasks, QuickStills("cpu"), "cpu")
+    service = UiService(storage, Sources(storage), queue, tasks, QuickStills("cpu"), "cpu", QuickFaceModels())
     app = build_app(service, ServerSettings(**settings))
     config = uvicorn.Config(app, log_level="warning", timeout_graceful_shutdown=1)
     with socket.create_server(("127.0.0.1", port)) as listening:

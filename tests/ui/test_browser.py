@@ -7,7 +7,7 @@ from pathlib import Path
 
 import av
 import pytest
-from pages import Visit, bring, first, needs_browser, paint, saved, shot, sync_api, until
+from pages import Visit, bring, first, needs_browser, paint, saved, shot, sync_api, until, violations
 from quick_server import QuickChild, QuickServer, quick_server
 from servers import h264_clip, wait_for
 
@@ -77,7 +77,7 @@ def test_a_preview_plays_while_it_is_rendered_and_pauses_at_any_frame(
     page.get_by_role("button", name="Pause").click()
     page.get_by_label("Frame", exact=True).fill("10")
     page.get_by_label("Next frame").click()
-    expect(page.get_by_label("Timecode")).to_have_value("0:00:00:11")
+    expect(page.get_by_label("Timecode")).to_have_value("0:00.46")
     before = "document.querySelector('canvas.before').toDataURL()"
     source = page.evaluate(before)
     side.click()
@@ -284,7 +284,7 @@ def test_the_browsers_language_decides(quick: QuickServer, browser: sync_api.Bro
 def test_axe_finds_nothing_in_the_light_and_in_the_dark(
     page: sync_api.Page, quick: QuickServer, clip: Path
 ) -> None:
-    assert _violations(page) == []
+    assert violations(page) == []
     bring(page, h264_clip(clip, frames=4))
     paint(page)
     page.get_by_role("button", name="Pause").click()
@@ -294,20 +294,12 @@ def test_axe_finds_nothing_in_the_light_and_in_the_dark(
         page.get_by_text(panel).click()
     page.get_by_role("button", name="Save as style").click()
     page.locator(".preset").wait_for()
-    assert _violations(page) == []
+    assert violations(page) == []
     page.get_by_role("button", name="Dark theme").click()
-    assert _violations(page) == []
+    assert violations(page) == []
     page.goto(f"{quick.address}scenivid/api.html")
     page.get_by_role("heading", name="POST /api/jobs").first.wait_for()
-    assert _violations(page) == []
-
-
-def _violations(page: sync_api.Page) -> list[tuple[str, str]]:
-    """What axe-core holds against the page, and where."""
-    from axe_playwright_python.sync_playwright import Axe
-
-    found = Axe().run(page).response["violations"]
-    return [(one["help"], node["html"]) for one in found for node in one["nodes"]]
+    assert violations(page) == []
 
 
 def test_a_video_has_all_its_frames(page: sync_api.Page, clip: Path, tmp_path: Path) -> None:

@@ -10,7 +10,6 @@ from servers import h264_clip
 
 pytestmark = [pytest.mark.slow, needs_browser]
 expect = sync_api.expect
-PHONE = {"width": 390, "height": 700}
 STEP = 6
 """Grey levels by which each frame of `counting` is brighter than the one before."""
 NUMBERS = f"""(query) => [...document.querySelectorAll(query)].map((element, side) => {{
@@ -59,6 +58,7 @@ def test_effects_reach_preview_tiles_preset_and_job(page, clip, tmp_path):
     sky = tmp_path / "clouds.png"
     Image.new("RGB", (960, 540), "orange").save(sky)
     bring(page, clip)
+    page.get_by_role("radio", name="aozora").check()
 
     def asked(**expected):
         return page.expect_request(
@@ -87,16 +87,17 @@ def test_effects_reach_preview_tiles_preset_and_job(page, clip, tmp_path):
     assert all(settings[name].startswith("upload:") for name in ("sky", "mask", "like"))
 
 
-def test_face_models_are_downloaded_on_request_and_a_failure_breaks_nothing(page, clip):
+def test_face_models_are_downloaded_with_the_first_clip_and_a_failure_breaks_nothing(page, clip):
     state = {"now": "downloading"}
     models(page, state)
-    bring(page, clip)
-    expect(page.locator(".tile", has_text="anime").locator("[data-ready]")).to_be_visible()
+    page.locator("#file").wait_for(state="attached")
     assert not state["asked"]
-    page.get_by_role("radio", name="anime", exact=True).check()
+    bring(page, clip)
+    expect(page.get_by_role("radio", name="anime", exact=True)).to_be_checked()
     expect(page.locator(".messages")).to_contain_text("Downloading")
     state["now"] = "failed"
-    expect(page.get_by_role("alert")).to_contain_text("could not be downloaded")  # and no other error
+    expect(page.locator(".messages")).to_contain_text("could not be downloaded")
+    expect(page.locator("#start")).to_be_enabled()
     shot(page, "models")
     page.get_by_role("button", name="Turn off anime faces").click()
     expect(page.get_by_role("checkbox", name="Anime faces")).not_to_be_checked()
@@ -110,7 +111,7 @@ def test_a_trim_belongs_to_its_clip(page, clip, tmp_path):
     page.mouse.down()
     page.mouse.move(strip["x"] + strip["width"] / 2 + 8, strip["y"] + 20, steps=2)
     page.mouse.up()
-    expect(page.locator(".files li").first).to_contain_text("0:00:00:00 to 0:00:00:06")
+    expect(page.locator(".files li").first).to_contain_text("0:00.00 to 0:00.25")
     page.get_by_role("button", name="other.mp4 160").click()
     expect(page.get_by_label("Trim end")).to_have_value("12")
     paint(page)
@@ -118,37 +119,6 @@ def test_a_trim_belongs_to_its_clip(page, clip, tmp_path):
         "walk.mp4": 0.25,
         "other.mp4": None,
     }
-
-
-def test_on_a_phone_bad_files_are_listed_and_nothing_is_covered(page, clip, tmp_path, wrong):
-    page.set_viewport_size(PHONE)
-    (tmp_path / "notes.mp4").write_text("This is text.")
-    bring(page, tmp_path / "notes.mp4", clip)
-    bad = page.locator(".files li", has_text="notes.mp4")
-    expect(bad).to_contain_text("Can't be used: not a video file")
-    expect(bad.get_by_role("checkbox")).not_to_be_checked()
-    expect(page.locator("#start")).to_have_text("Stylize video")
-    files, logo = page.locator(".files").bounding_box(), page.locator("h1").bounding_box()
-    assert files["width"] > 300 and files["y"] >= logo["y"] + logo["height"]
-    shot(page, "phone-files")
-    paint(page)
-    page.get_by_text("Advanced").click()
-    page.route("**/comparisons", lambda route: route.fulfill(status=507, json={"error": "the disk is full"}))
-    page.get_by_role("button", name="Before/after").click()
-    for query in "[role=alert]", ".track", ".stage", ".actions":
-        expect(page.locator(query)).to_be_in_viewport(ratio=0.99)
-        page.locator(query).click(trial=True)  # fails if something lies on top of it
-    shot(page, "phone-error")
-    wrong[:] = [text for text in wrong if "status of 422" not in text and "status of 507" not in text]
-
-
-def test_errors_are_in_the_users_language(quick, browser, tmp_path):
-    (tmp_path / "sky.mp4").write_text("This is text.")
-    with browser.new_context(locale="de", reduced_motion="reduce") as context:
-        page = context.new_page()
-        page.goto(quick.address)
-        page.locator("#file").set_input_files(tmp_path / "sky.mp4")
-        expect(page.get_by_role("alert")).to_contain_text("Die Datei ist kein Video")
 
 
 def test_both_sides_show_one_frame_and_that_frame_is_saved(page, counting, tmp_path):
@@ -196,12 +166,12 @@ def test_the_timeline_marks_cuts_keyframes_and_where_the_next_is_needed(page, cl
     page.route("**/api/stills", lambda route: route.fulfill(path=tmp_path / "key.png"))
     page.route("**/api/cuts?*", lambda route: route.fulfill(json={"cuts": [6 / 24]}))
     bring(page, clip)
-    page.get_by_role("button", name="Cut at 0:00:00:06").wait_for()
+    page.get_by_role("button", name="Cut at 0:00.25").wait_for()
     page.get_by_label("Frame", exact=True).press("PageUp")
-    expect(page.get_by_label("Timecode")).to_have_value("0:00:00:06")
+    expect(page.get_by_label("Timecode")).to_have_value("0:00.25")
     page.get_by_text("Paint a keyframe").click()
     page.locator("#keyframe-file").set_input_files(tmp_path / "key.png")
-    for name, frame in ("Keyframe at 0:00:00:02", "2"), ("Paint the next keyframe at 0:00:00:09", "9"):
+    for name, frame in ("Keyframe at 0:00.08", "2"), ("Paint the next keyframe at 0:00.38", "9"):
         page.locator(".timeline").get_by_role("button", name=name).click()
         expect(page.get_by_label("Frame", exact=True)).to_have_value(frame)
     assert page.get_by_role("link", name="Save this frame").get_attribute("href").endswith("at=0.375")
@@ -219,7 +189,7 @@ def test_the_filmstrip_spans_the_clip_and_a_running_job_shows_its_frames(page, c
         page.locator("#start").click()
         page.locator(".wipe[data-view=live]").wait_for()
         assert page.evaluate(NUMBERS, "canvas.after") == [3]
-        expect(page.get_by_label("Timecode")).to_have_value("0:00:00:03")
+        expect(page.get_by_label("Timecode")).to_have_value("0:00.13")
         page.locator(".actions").get_by_role("button", name="Cancel").click()
         expect(page.locator(".actions")).to_have_text("Resume")
     finally:

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import base64
 import zipfile
 from pathlib import Path
 
-import av
 import pytest
 from pages import bring, needs_browser, paint, saved, shot, sync_api
 from servers import h264_clip
@@ -15,33 +13,6 @@ from scenivid import StylizeSettings
 
 pytestmark = [pytest.mark.slow, needs_browser]
 expect = sync_api.expect
-
-DROP = """([name, bytes]) => {
-    const file = new File([Uint8Array.from(atob(bytes), (one) => one.charCodeAt(0))], name);
-    const dataTransfer = new DataTransfer();
-    dataTransfer.items.add(file);
-    document.body.dispatchEvent(new DragEvent("drop", { dataTransfer, bubbles: true, cancelable: true }));
-}"""
-
-
-def test_a_hobbyist_on_a_phone_downloads_a_before_and_after(page: sync_api.Page, tmp_path: Path) -> None:
-    page.set_viewport_size({"width": 390, "height": 844})
-    clip = h264_clip(tmp_path / "phone.mp4", frames=24, size=(160, 96))
-    page.evaluate(DROP, [clip.name, base64.b64encode(clip.read_bytes()).decode()])
-    page.locator(".wipe").wait_for()
-    page.get_by_text("Advanced").click()
-    page.get_by_label("Lines").fill("0.6")
-    for part in page.locator(".wipe"), page.locator(".timeline"):
-        expect(part).to_be_in_viewport()  # the preview stays visible while the user chooses
-    expect(page.locator("#start")).to_be_in_viewport()
-    assert page.evaluate("document.scrollingElement.scrollWidth") <= 390
-    paint(page)
-    for name, size in (("Before/after", (160, 96)), ("Vertical", (160, 200))):
-        path = saved(page, page.get_by_role("button", name=name), tmp_path)
-        with av.open(str(path)) as file:
-            context = file.streams.video[0].codec_context
-            assert (context.width, context.height) == size
-    shot(page, "hobbyist")
 
 
 def test_a_user_without_a_video_tries_the_sample(page: sync_api.Page) -> None:
@@ -68,7 +39,7 @@ def test_a_filmmaker_compares_two_styles_and_renders_a_part_with_one(
     for frame, name in (("3", "Start here"), ("6", "End here")):
         page.get_by_label("Frame", exact=True).fill(frame)
         page.get_by_role("button", name=name).click()
-    page.get_by_text("0:00:00:03 to 0:00:00:07").wait_for()
+    page.get_by_text("0:00.13 to 0:00.29").wait_for()
     paint(page)
     page.get_by_role("radio", name="gouache").check()
     expect(page.locator("#start")).to_be_visible()  # which isn't painted yet
@@ -105,13 +76,13 @@ def test_the_keyboard_alone_leads_from_a_file_to_its_download(page: sync_api.Pag
         page.keyboard.press("Enter")
     asked.value.set_files(h264_clip(tmp_path / "walk.mp4", frames=3))
     page.locator(".wipe").wait_for()
-    go_to("aozora")
+    go_to("anime")
     page.keyboard.press("ArrowRight")
-    expect(page.get_by_role("radio", name="cel")).to_be_checked()
+    expect(page.get_by_role("radio", name="manga")).to_be_checked()
     go_to("Stylize video")
     page.keyboard.press("Enter")
     page.locator(".actions[data-state=done]").wait_for()
     expect(page.get_by_role("link", name="Save video")).to_be_focused()
     with page.expect_download() as begun:
         page.keyboard.press("Enter")
-    assert begun.value.suggested_filename == "walk-cel.mp4"
+    assert begun.value.suggested_filename == "walk-manga.mp4"

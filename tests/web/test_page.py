@@ -167,7 +167,14 @@ def test_cuts_before_after_videos_and_saved_styles(page, tmp_path):
     page.get_by_label("Trim start").fill("2")
     page.get_by_label("Strength").fill("0.9")
     finished(page, tmp_path / "result.mp4")
-    wipe, upright = (decoded(saved("button", name)) for name in ("Before/after", "Vertical"))
+    story = decoded(saved("button", "9:16 before/after"))
+    page.locator(".card").get_by_role("button", name="Export").click()
+    page.get_by_role("dialog").get_by_label("Original").check()
+    wipe = decoded(saved("button", "Save video"))
+    page.get_by_label("4:5").check()
+    page.get_by_label("Both").check()
+    upright = decoded(saved("button", "Save video"))
+    page.keyboard.press("Escape")
     page.get_by_text("Your styles").click()
     page.get_by_label("Name of the style").fill("mine")
     page.get_by_role("button", name="Save as style").click()
@@ -175,11 +182,14 @@ def test_cuts_before_after_videos_and_saved_styles(page, tmp_path):
     page.get_by_role("button", name="Delete: mine").click()
 
     before, after = decoded(source)[2:], decoded(tmp_path / "result.mp4")
-    assert len(wipe) == len(upright) == 8 and upright[0].shape == (120, 96, 3)
+    assert len(story) == len(wipe) == len(upright) == 8
+    assert [len(one[0]) / len(one[0][0]) for one in (story, upright)] == [16 / 9, 5 / 4]
     for index, shown, hidden in (1, before, after), (5, after, before):
         assert psnr(wipe[index], shown[index]) > psnr(wipe[index], hidden[index]) + 3
     # The upper half is the source, cut where the source is.
-    changes = np.abs(np.diff([frame[:60].astype(int) for frame in upright], axis=0)).mean(axis=(1, 2, 3))
+    changes = np.abs(np.diff([frame[: len(frame) // 2].astype(int) for frame in upright], axis=0)).mean(
+        axis=(1, 2, 3)
+    )
     assert changes.argmax() == 2
     assert (settings.model, settings.strength) == ("aozora", 0.9)
 

@@ -9,6 +9,7 @@ from fastapi import APIRouter, Query, Request
 from fastapi.responses import FileResponse, Response, StreamingResponse
 from starlette.concurrency import run_in_threadpool
 
+from scenivid.engine.export import CHOICES, Export
 from scenivid.errors import ConfigError, InputError
 from scenivid.ui.api.messages import JOB_OPTIONS, SOURCE, inline_file, json_body, read_json, user_of
 from scenivid.ui.archive import stream_zip, unique_names
@@ -18,7 +19,7 @@ from scenivid.ui.service import UiService, split_request
 from scenivid.ui.sources import cached_probe
 from scenivid.ui.stills import poster
 from scenivid.ui.work import latest_frame
-from scenivid.ui.work.tasks import LAYOUTS
+from scenivid.ui.work.tasks import LAYOUTS, export_file
 
 
 def add_jobs(router: APIRouter, service: UiService) -> None:
@@ -102,6 +103,12 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
     _add_results(router, service)
 
 
+def _parse_export(values: dict[str, Any]) -> Export:
+    if unknown := sorted(values.keys() - CHOICES.keys()):
+        raise ConfigError(f"unknown field {unknown[0]!r}; known fields: {', '.join(CHOICES)}")
+    return Export(**values)
+
+
 def _add_results(router: APIRouter, service: UiService) -> None:
     """Add the routes for the results of jobs: downloads, flicker metrics and playable copies."""
     queue = service.queue
@@ -138,6 +145,23 @@ def _add_results(router: APIRouter, service: UiService) -> None:
             return Response(file.read_bytes(), media_type="image/jpeg")
         except OSError:
             return Response(status_code=204)  # the job has no frame yet, or has just ended
+
+    @router.post(
+        "/jobs/{number}/exports",
+        status_code=202,
+        openapi_extra=json_body({}, {name: {"enum": list(known)} for name, known in CHOICES.items()}),
+        summary="Create a video for sharing: by default a 9:16 wipe that follows the main person",
+    )
+    async def make_export(number: str, request: Request) -> dict[str, Any]:
+        export, user = _parse_export(await read_json(request)), user_of(request)
+        return (await run_in_threadpool(service.start_job_task, user, number, "export", export)).as_json()
+
+    @router.get("/jobs/{number}/exports", summary="Download it (MP4), with the same fields in the query")
+    def download_export(number: str, request: Request) -> FileResponse:
+        job, export = queue.get(user_of(request), number), _parse_export(dict(request.query_params))
+        if not (file := queue.jobs.folder(job) / export_file(export)).is_file():
+            raise InputError(f"job {job.number} has no such export yet: create it with POST")
+        return FileResponse(file, filename=f"{Path(job.result).stem}-{export.name}.mp4")
 
     @router.post(
         "/jobs/{number}/comparisons",

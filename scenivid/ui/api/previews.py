@@ -31,7 +31,6 @@ from scenivid.ui.api.messages import (
     user_of,
 )
 from scenivid.ui.choices import Choices, exact_time
-from scenivid.ui.face_models import FaceModels
 from scenivid.ui.service import UiService, split_request
 from scenivid.ui.sources import MAX_CUT_SEARCH_S, cuts_between, poster_at
 from scenivid.ui.storage import strip_folders
@@ -59,7 +58,7 @@ async def _start_task(
 
 def add_previews(router: APIRouter, service: UiService) -> None:
     """Add the routes below /stills, /live, /cuts, /previews, /frames, /painted and /models."""
-    faces = FaceModels()
+    faces = service.face_models
     states = "State of the face models: missing, downloading, failed or ready"
     router.get("/models/faces", summary=states)(faces.status)
     router.post("/models/faces", status_code=202, summary="Start downloading the face models")(faces.download)

@@ -21,7 +21,7 @@ from scenivid.ui.work.jobs import JobState
 
 _MAX_TASKS = 100
 """Tasks whose state is kept; older finished ones are dropped, with their previews."""
-_WORKERS = {"views": 2, "moving": 2, "learning": 1, "flicker": 1, "wipe": 1, "upright": 1}
+_WORKERS = {"views": 2, "moving": 2, "learning": 1, "flicker": 1, "export": 1, "wipe": 1, "upright": 1}
 """Concurrent tasks of each kind. The API calls a video preview "moving", and propagation "learning"."""
 _TRANSIENT = ("moving", "learning")
 """Kinds that only concern the current view: a new task ends the last one, and each has its own folder."""

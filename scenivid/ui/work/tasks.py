@@ -10,6 +10,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from scenivid.engine.export import Export, write_export
 from scenivid.errors import Cancelled, ScenividError, one_line
 from scenivid.machine import atomic
 from scenivid.progress import Meter
@@ -17,6 +18,7 @@ from scenivid.ui.choices import exact_time
 from scenivid.ui.work.preview import render_preview
 from scenivid.ui.work.propagation import propagate_keyframes
 from scenivid.ui.work.views import make_views
+from scenivid.video.compare import compare
 
 LAYOUTS = ("wipe", "upright")
 """The API's names for `scenivid compare --wipe` and its vertical form, which also name the videos."""
@@ -68,10 +70,22 @@ def _flicker(values: Mapping[str, Any], meter: Meter) -> None:
         part.write_text(json.dumps(summary), encoding="utf-8")
 
 
+def _export(values: Mapping[str, Any], meter: Meter) -> None:
+    """Write a video for sharing into the job's folder."""
+    export, start, duration = Export(**values["export"]), values["start"], values["duration"]
+    files = Path(values["source"]), Path(values["result"]), Path(values["folder"]) / export_file(export)
+    write_export(
+        *files, export, meter, start=exact_time(start), duration=exact_time(duration), overwrite=True
+    )
+
+
+def export_file(export: Export) -> str:
+    """The name of an export in its job's folder."""
+    return f"{export.name}.export.mp4"
+
+
 def _comparison(layout: str, values: Mapping[str, Any], meter: Meter) -> None:
     """Write a short before/after video into the job's folder."""
-    from scenivid.video.compare import compare
-
     start, duration = exact_time(values["start"]), exact_time(values["duration"])
     compare(
         Path(values["source"]),
@@ -93,5 +107,6 @@ _TASKS: Mapping[str, Callable[[Mapping[str, Any], Meter], None]] = {
     "learning": propagate_keyframes,
     "views": make_views,
     "flicker": _flicker,
+    "export": _export,
     **{layout: partial(_comparison, layout) for layout in LAYOUTS},
 }

@@ -56,12 +56,12 @@ const browser: Backend = {
     return { source: { url, offset: offsets.source }, result: { url: result!.url, offset: offsets.result }, rate };
   },
   cuts: async ({ id }, start, end) => (await worker()).cuts(id, start, end),
-  async comparison({ id, source, options }, layout, onProgress) {
+  async export({ id, source, options }, what, onProgress) {
     const client = await worker(), timer = setInterval(async () => {
-      const fraction = await client.comparisonProgress(id, layout);
+      const fraction = await client.comparisonProgress(id, what);
       if (fraction !== null) onProgress({ fraction });
     }, 500);
-    const file = await client.comparison(id, source.id, options, layout).catch(error => Promise.reject(explained(error))).finally(() => clearInterval(timer));
+    const file = await client.comparison(id, source.id, options, what).catch(error => Promise.reject(explained(error))).finally(() => clearInterval(timer));
     return URL.createObjectURL(new Blob([file], { type: "video/mp4" }));
   },
 

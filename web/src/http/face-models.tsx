@@ -1,4 +1,4 @@
-/** The face models are downloaded when anime faces are first chosen. Until then, previews go without them. */
+/** The face models are downloaded when anime faces are first needed. Until then, previews go without them. */
 import { signal } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
 import { sleep } from "../ui/async.ts";
@@ -6,6 +6,7 @@ import type { Options } from "../ui/backend.ts";
 import { Button } from "../ui/controls.tsx";
 import { t } from "../ui/i18n.ts";
 import { options, resolved, revision, setOptions } from "../ui/state.ts";
+import { revealed } from "../ui/wipe.tsx";
 import { get, post } from "./api.ts";
 
 const POLL_MS = 700;
@@ -26,7 +27,7 @@ async function download(): Promise<void> {
   status.value = { state: "downloading" };
   status.value = await post<Status>("models/faces").catch(failed);
   while (status.value.state === "downloading") status.value = await sleep(POLL_MS).then(() => get<Status>("models/faces")).catch(failed);
-  if (status.value.state === "ready") revision.value++;
+  if (status.value.state === "ready") revealed.clear(), revision.value++;
 }
 
 export function FaceModels() {
@@ -34,7 +35,7 @@ export function FaceModels() {
   useLayoutEffect(() => void (wanted && state === "missing" && download()), [wanted]);
   if (wanted && state === "downloading") return <p class="notice" role="status">{t("models_downloading")}</p>;
   return !wanted || state !== "failed" ? null : (
-    <div class="alert" role="alert">
+    <div class="notice" role="status">
       <span>{t("error_models")}</span>
       <Button onClick={download}>{t("try_again")}</Button>
       <Button onClick={() => setOptions({ faces: "keep" })}>{t("offer_faces")}</Button>

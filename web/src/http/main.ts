@@ -15,8 +15,13 @@ type ApiPreset = { id: string; name: string; look: Partial<Options>; picture: st
 
 const SIZES = { thumbnail: { thumbnail: true }, draft: { small: true }, screen: {}, full: { whole: true } };
 
+/** The first is the default, and neighbours differ the most. Installed styles follow. */
+const ORDER = ["anime", "manga", "watercolor", "night", "retro", "dusk", "cel", "gouache", "aozora"];
+const rank = ({ name }: ApiStyle) => (ORDER.includes(name) ? ORDER.indexOf(name) : ORDER.length);
+
 const http: Backend = {
   persistent: true,
+  followsPeople: true,
   example: { clip: "/scenivid/clip.mp4", showcase: "/scenivid/looks.mp4", styles: ["anime", "dusk", "night"] },
   notificationWorker: "/scenivid/notes-worker.js",
   slots,
@@ -25,7 +30,7 @@ const http: Backend = {
     const [styles, here] = await Promise.all([get<ApiStyle[]>("styles"), get<typeof server.value>("here"), watchJobs(onJobs), checkModels()]);
     server.value = here;
     return {
-      styles: styles.map(({ name, about, lines, commercial_use, effects, defaults }) =>
+      styles: styles.sort((one, other) => rank(one) - rank(other)).map(({ name, about, lines, commercial_use, effects, defaults }) =>
         ({ name, description: about, nonCommercial: !commercial_use, defaults: { ink: lines, ...effects, ...defaults } })),
       options: Object.keys(DEFAULTS) as (keyof Options)[],
       formats: ["mp4", "mp4-hevc", "webm", "gif", "mov-prores", "mkv-ffv1", "png", "jpg"],
@@ -65,9 +70,9 @@ const http: Backend = {
     const views = await get<Record<"source" | "result", View & { rate: number | null }>>(`jobs/${id}/views`);
     return { ...views, rate: views.result.rate || 24 };
   },
-  async comparison({ id }, way, onProgress) {
-    await runTask(`jobs/${id}/comparisons`, { way }, ({ progress }) => onProgress(toProgress(progress)));
-    return `/api/jobs/${id}/comparisons/${way}`;
+  async export({ id }, what, onProgress) {
+    await runTask(`jobs/${id}/exports`, what, ({ progress }) => onProgress(toProgress(progress)));
+    return `/api/jobs/${id}/exports?${query(what)}`;
   },
   measure: ({ id }, onProgress) => runTask(`jobs/${id}/flicker`, undefined, ({ progress }) => onProgress(toProgress(progress))).then(refreshJobs),
   archiveUrl: jobs => `/api/results.zip?${jobs.map(({ id }) => `job=${id}`).join("&")}`,

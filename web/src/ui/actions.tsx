@@ -5,16 +5,14 @@ import { useLatest } from "./async.ts";
 import type { Estimate, Job, Options, Progress } from "./backend.ts";
 import { Button, download, Icon, ProgressLine } from "./controls.tsx";
 import { Alert } from "./errors.tsx";
-import { fileSize, percent, t } from "./i18n.ts";
+import { exporting, SaveExport, Share, SHAREABLE_BYTES, STORY } from "./exports.tsx";
+import { fileSize, t } from "./i18n.ts";
 import { markSaved, NotifyOption } from "./notify.tsx";
 import { following, playResult, stop } from "./playback.ts";
 import {
   backend, clip, failure, isBusy, job, jobOf, jobs, optionsOf, report, revision, selectedClips, setOptions, settings, updateClip,
 } from "./state.ts";
 import { shown } from "./wipe.tsx";
-
-/** Bytes up to which a result is offered to the system's share menu, which needs it in memory. */
-const SHAREABLE_BYTES = 2e8;
 
 /** For all selected clips; its quality and size are those of the first. */
 export const estimate = signal<Estimate | null>(null);
@@ -125,48 +123,19 @@ export function SaveAll({ of, class: name }: { of: Job[]; class: string }) {
 }
 
 function SaveButtons({ job: done }: { job: Job }) {
-  const { url, name, bytes } = done.result!, { isImage } = done.source;
+  const { url, name, bytes } = done.result!, { isImage } = done.source, label = t(isImage ? "save_image" : "save_video");
   return (
     <>
-      <a class="button primary" href={url} download={name} title={`${name}, ${fileSize(bytes)}`} onClick={() => markSaved(done)}>
-        <Icon name="download" />{t(isImage ? "save_image" : "save_video")}
+      <a class="button primary" href={url} download={name} aria-label={label} title={`${name}, ${fileSize(bytes)}`} onClick={() => markSaved(done)}>
+        <Icon name="download" /><span class="wide">{label}</span><span class="narrow">{t("save")}</span>
       </a>
-      {bytes < SHAREABLE_BYTES && <Share class="button" url={url} name={name} onShared={() => markSaved(done)} />}
-      {!isImage && backend.comparison && <div class="row"><Comparison job={done} layout="wipe" /><Comparison job={done} layout="upright" /></div>}
-    </>
-  );
-}
-
-/** The system's share menu. Browsers have it only on pages with TLS. */
-function Share({ url, name, onShared, class: kind }: { url: string; name: string; onShared?(): void; class: string }) {
-  const file = useRef<File>(null), expired = useSignal(false);
-  if (!navigator.canShare?.({ files: [new File(["x"], "x.mp4", { type: "video/mp4" })] })) return null;
-  async function share() {
-    file.current ??= await fetch(url).then(answer => answer.blob()).then(blob => new File([blob], name, { type: blob.type || "video/mp4" }));
-    await navigator.share({ files: [file.current!] }).then(onShared, error => {
-      if (error.name === "NotAllowedError") expired.value = true; // the download outlasted the tap, so it takes another one
-      else if (error.name !== "AbortError") throw error;
-    });
-  }
-  return <Button class={kind} icon="share" onClick={share}>{t(expired.value ? "share_now" : "share")}</Button>;
-}
-
-/** A short before/after video, saved as soon as it is made. */
-function Comparison({ job: done, layout }: { job: Job; layout: "wipe" | "upright" }) {
-  const progress = useSignal<number | null>(null), url = useSignal(""), name = done.result!.name.replace(/\.\w+$/, `-${layout}.mp4`);
-  async function make() {
-    if (progress.value !== null) return;
-    const update = ({ fraction }: Progress) => progress.value !== null && (progress.value = fraction ?? 0);
-    progress.value = 0;
-    url.value = await backend.comparison!(done, layout, update).finally(() => (progress.value = null));
-    download(url.value, name);
-  }
-  return (
-    <>
-      <Button icon={layout} title={t(`save_${layout}_about`)} aria-busy={progress.value !== null} onClick={make}>
-        {progress.value === null ? t(`save_${layout}`) : percent(progress.value)}
-      </Button>
-      {url.value && <Share class="chip" url={url.value} name={name} />}
+      {bytes < SHAREABLE_BYTES && <Share url={url} name={name} onShared={() => markSaved(done)} />}
+      {!isImage && (
+        <div class="row">
+          <SaveExport job={done} what={STORY} class="button">{t("save_story")}</SaveExport>
+          <Button class="button" icon="crop" label={t("export")} onClick={() => (exporting.value = done)}><span class="wide">{t("export")}</span></Button>
+        </div>
+      )}
     </>
   );
 }

@@ -7,21 +7,22 @@ import { CameraActions, stream } from "./camera.tsx";
 import { addFiles, restoreClips } from "./clips.ts";
 import { Button, FileButton, Icon } from "./controls.tsx";
 import { Alert, noteText } from "./errors.tsx";
+import { ExportDialog } from "./exports.tsx";
 import { ACCEPT, acceptDrops, FileList } from "./files.tsx";
-import { language, t } from "./i18n.ts";
+import { language, LANGUAGES, t } from "./i18n.ts";
 import { Landing } from "./landing.tsx";
 import { watchJobs } from "./notify.tsx";
-import { Sidebar } from "./options.tsx";
+import { sheetOpen, Sidebar } from "./options.tsx";
 import { togglePlayback } from "./playback.ts";
 import { loadPresets } from "./presets.tsx";
 import { removed, Results } from "./results.tsx";
 import { aspectRatio, notes, Stage } from "./stage.tsx";
-import { backend, cameraOpen, clip, clips, connect, failure, jobs, report, source } from "./state.ts";
+import { backend, cameraOpen, clip, clips, connect, failure, jobs, options, report, source } from "./state.ts";
 import { load, store } from "./storage.ts";
 import { fullscreen, Timeline, Transport } from "./timeline.tsx";
 import "./css/base.css";
-import "./css/page.css";
 import "./css/stage.css";
+import "./css/page.css";
 import "./css/options.css";
 
 const systemDark = matchMedia("(prefers-color-scheme: dark)");
@@ -31,7 +32,7 @@ const dark = signal(isDark());
 /** Renders the front end into the empty <body>. */
 export async function mount(to: Backend): Promise<void> {
   const root = document.documentElement;
-  root.lang = language;
+  effect(() => void (root.lang = language.value));
   systemDark.onchange = () => (dark.value = isDark());
   effect(() => void root.classList.toggle("dark", dark.value));
   effect(() => {
@@ -40,7 +41,7 @@ export async function mount(to: Backend): Promise<void> {
   });
   document.onfullscreenchange = () => void (document.fullscreenElement || (fullscreen.value = false));
   document.onkeydown = event => {
-    if (event.key === "Escape") fullscreen.value = false;
+    if (event.key === "Escape") fullscreen.value = sheetOpen.value = false;
     if (event.key !== " " || !(event.target as Element).matches("body, [type=range]") || source.value?.isImage !== false) return;
     event.preventDefault();
     togglePlayback();
@@ -59,7 +60,7 @@ function App() {
         <h1>sceni<i /><b>vid</b></h1>
         {clips.value.length === 1 && !cameraOpen.value && <FileList />}
         <nav aria-label={t("more")}>
-          {jobs.value.length > 0 && <a class="tool" href="#results">{t("results_n", { n: jobs.value.length })}</a>}
+          {jobs.value.length > 0 && <a class="tool" href="#results" aria-label={t("results_n", { n: jobs.value.length })}><Icon name="results" />{jobs.value.length}</a>}
           {editing && (
             <FileButton id="file" class="tool" title={t("add_files")} aria-label={t("add_files")} accept={ACCEPT} multiple onFiles={addFiles}>
               <Icon name="add" /><span class="wide">{t("add_files")}</span>
@@ -67,11 +68,18 @@ function App() {
           )}
           {clip.value && navigator.mediaDevices && <Button class="tool wide" icon="camera" label={t("camera")} onClick={() => (cameraOpen.value = true)} />}
           {Slot && <Slot />}
+          <label class="tool" title={t("language")}>
+            <select aria-label={t("language")} value={language.value} onChange={event => store("language", (language.value = event.currentTarget.value as "en"))}>
+              {Object.entries(LANGUAGES).map(([tag, name]) => <option value={tag} lang={tag}>{name}</option>)}
+            </select>
+            <Icon name="language" />
+          </label>
           <Button icon="theme" label={t(dark.value ? "light_theme" : "dark_theme")} onClick={() => store("theme", (dark.value = !dark.value) ? "dark" : "light")} />
         </nav>
       </header>
       <main>
         {editing ? <Editor /> : <Landing />}
+        <ExportDialog />
         {(backend.persistent || jobs.value.length > 0 || removed.value) && <Results />}
       </main>
     </>
@@ -86,8 +94,7 @@ function Editor() {
         {clips.value.length > 1 && !cameraOpen.value && <FileList />}
         <Stage />
         <Messages />
-        {of && of.frames > 1 && <Timeline of={of} />}
-        <Transport />
+        <div class="playback">{of && of.frames > 1 && <Timeline of={of} />}<Transport /></div>
       </div>
       <div class="sidebar"><Sidebar />{cameraOpen.value ? <CameraActions /> : <Actions />}</div>
     </section>
@@ -101,7 +108,7 @@ function Messages() {
       <Alert error={failure.value}><Button icon="close" label={t("dismiss")} onClick={() => (failure.value = null)} /></Alert>
       {!cameraOpen.value && <><Alert error={clip.value?.error} /><JobError /></>}
       {Slot && <Slot />}
-      <p class="notice" role="status">{[silent && t("camera_silent"), source.value?.warning, ...notes.value.map(noteText)].filter(Boolean).join(" ")}</p>
+      <p class="notice" role="status">{[silent && t("camera_silent"), source.value?.warning, ...notes.value.map(note => noteText(note, options.value))].filter(Boolean).join(" ")}</p>
     </div>
   );
 }

@@ -122,6 +122,9 @@ export interface Preset {
   command?: string;
 }
 
+/** A video for sharing. `both` shows the source and the result next to each other. */
+export type Export = { shape: "9:16" | "4:5" | "1:1" | "source"; layout: "wipe" | "both" | "result"; crop: "follow" | "centre" };
+
 /** A fix for an error: the options with which the job would succeed. */
 export type Offer = { label: string; settings: Partial<Options> };
 
@@ -150,6 +153,8 @@ export interface Backend {
   defaultDuration?: number;
   /** The largest shorter side of a result, in pixels. */
   maxSize?: number;
+  /** An export's crop can follow the main person. If not, it stays in the centre. */
+  followsPeople?: boolean;
   /** A service worker to show notifications on Android, if the page has none. */
   notificationWorker?: string;
   /** Parts of the page that only this back end has. They may import from `src/ui`. */
@@ -170,6 +175,8 @@ export interface Backend {
   control(job: Job, action: "cancel" | "resume" | "remove" | "restore"): Promise<void>;
   /** A finished job for playback. If the browser can't play the source, the result is shown alone. */
   views(job: Job): Promise<{ source: View; result: View; rate: number }>;
+  /** Makes a video for sharing, and returns its URL. */
+  export(job: Job, what: Export, onProgress: (progress: Progress) => void): Promise<string>;
 
   /** The source is no longer listed. Jobs may still need it. */
   close?(id: string): void;
@@ -179,8 +186,6 @@ export interface Backend {
   cuts?(source: Source, start: number, end: number): Promise<number[]>;
   /** Renders about five seconds from `at`, until `signal` aborts. */
   preview?(source: Source, at: number, options: Options, onUpdate: (preview: MotionPreview) => void, signal: AbortSignal): Promise<void>;
-  /** Makes a short before/after video, and returns its URL. */
-  comparison?(job: Job, layout: "wipe" | "upright", onProgress: (progress: Progress) => void): Promise<string>;
   /** Fills in `job.flicker`. */
   measure?(job: Job, onProgress: (progress: Progress) => void): Promise<void>;
   /** The URL of an archive of results. Without it, they are downloaded one by one. */

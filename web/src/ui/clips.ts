@@ -5,7 +5,7 @@ import { localError, t } from "./i18n.ts";
 import { playResult } from "./playback.ts";
 import { loadPresets } from "./presets.tsx";
 import {
-  backend, cameraOpen, capabilities, type Clip, clip, clips, currentKey, failure, frame, optionsOf, playing, rangeOf, report, revision,
+  backend, cameraOpen, capabilities, type Clip, clip, clips, currentKey, failure, frame, jobOf, optionsOf, playing, rangeOf, report, revision,
   selectedClips, setOptions, styleChanges, trimTo, updateClip,
 } from "./state.ts";
 import { load, store } from "./storage.ts";
@@ -34,11 +34,11 @@ export function showClip(next: Clip | undefined): void {
   });
 }
 
-/** Lists these clips, selects them in place of all others, and shows the first. */
-function select(chosen: Clip[]): void {
+/** Lists these clips, selects them, and shows the first. Of the others, only those that `stays` accepts remain selected. */
+function select(chosen: Clip[], stays: (one: Clip) => boolean = () => false): void {
   const all = [...new Set([...clips.value, ...chosen])];
   batch(() => {
-    clips.value = all.map(one => ({ ...one, selected: chosen.includes(one) }));
+    clips.value = all.map(one => ({ ...one, selected: chosen.includes(one) || (one.selected && stays(one)) }));
     if (chosen[0].key !== currentKey.value || cameraOpen.value) showClip(chosen[0]);
   });
 }
@@ -52,7 +52,7 @@ export function addFiles(files: File[]): void {
     if (!known) opening = opening.then(() => open(fresh));
     return fresh;
   });
-  if (chosen.length) select(chosen);
+  if (chosen.length) select(chosen, one => !jobOf(one));
 }
 
 export async function addStyle(file: File): Promise<void> {
@@ -81,7 +81,8 @@ async function open({ key, file, opening }: Clip): Promise<void> {
   } catch (error) {
     if (signal.aborted) return;
     updateClip(key, { error: error as Error, progress: undefined });
-    if (key === currentKey.value && selectedClips.value.length) showClip(selectedClips.value[0]);
+    const usable = selectedClips.value[0] ?? clips.value.find(one => one.source);
+    if (key === currentKey.value && usable) showClip(usable);
   }
   updateClip(key, { pending: undefined });
 }

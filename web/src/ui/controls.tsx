@@ -12,7 +12,9 @@ const ICONS = {
   fullscreen: "M4 9V4h5M15 4h5v5M20 15v5h-5M9 20H4v-5", audio: "M4 10v4h3l5 4V6l-5 4zM16 9q2 3 0 6M19 7q3 5 0 10",
   theme: "M12 4a8 8 0 1 0 0 16 8 8 0 0 0 0-16v16M15 5v14M17.5 7v10", camera: "M3 8h4l2-3h6l2 3h4v11H3zM12 10a3 3 0 1 0 0 6 3 3 0 0 0 0-6",
   flip: "M4 12a8 8 0 0 1 14-5l2 2M20 4v5h-5M20 12a8 8 0 0 1-14 5l-2-2M4 20v-5h5", download: "M12 4v11m-5-4 5 5 5-5M5 20h14",
-  wipe: "M3 6h18v12H3zM12 3v18", upright: "M7 3h10v18H7zM4 12h16", divider: "m9 7-5 5 5 5M15 7l5 5-5 5", share: "M12 15V4M8 8l4-4 4 4M5 13v7h14v-7",
+  divider: "m9 7-5 5 5 5M15 7l5 5-5 5", share: "M12 15V4M8 8l4-4 4 4M5 13v7h14v-7",
+  language: "M12 4a8 8 0 1 0 0 16 8 8 0 0 0 0-16c-4.5 4-4.5 12 0 16 4.5-4 4.5-12 0-16M4 12h16", results: "M4 8h13v12H4zM8 4h13v12",
+  options: "M4 7h16M4 17h16M9 4v6M15 14v6", crop: "M7 3v14h14M3 7h14v14",
 };
 type IconName = keyof typeof ICONS;
 

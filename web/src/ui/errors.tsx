@@ -1,6 +1,6 @@
 /** Errors in the user's language, with a button for each way to fix them. */
 import type { ComponentChildren } from "preact";
-import type { Failure, Offer } from "./backend.ts";
+import type { Failure, Offer, Options } from "./backend.ts";
 import { Button } from "./controls.tsx";
 import { type Key, language, t } from "./i18n.ts";
 import { setOptions } from "./state.ts";
@@ -14,17 +14,24 @@ const KINDS: [RegExp, Key][] = [
   [/\b(mask|matte)\b/, "error_mask"],
   [/not (a video|an image)|no video|can't (be )?read|unsupported/, "error_format"],
   [/damaged|truncated|cut off|can't be decoded/, "error_damaged"],
+  [/can't be downloaded/, "error_download"],
   [/no longer exists|no such file|no upload/, "error_missing"],
+];
+const NOTES: [RegExp, Key | ""][] = [
+  [/no sky/, "note_no_sky"], [/no person was found/i, "note_no_person"], [/^No face was drawn/, "note_no_face"], [/face models are missing/, "note_no_models"],
+  [/^No glow/, "note_no_glow"], [/^The mask (selects|is dark)/, "note_mask"], [/green or blue screen/, "note_green_screen"], [/tone-mapped/, "note_hdr"],
+  [/^interlaced: deinterlaced/, "note_interlaced"], [/composited over black/, "note_transparency"],
+  [/decord|PyAV|encoding on the CPU|written in one pass|has a time base of|timestamps are shifted|^stored as/, ""],
 ];
 /** The translation of an offer, by the option that it changes. */
 const OFFERS: Record<string, Key> = { duration: "offer_duration", on_error: "offer_skip", paint: "offer_paint" };
 
-/** In other languages than English, the kind of error comes first and the original message follows. */
-export function Explanation({ error: { message, translated }, without = "" }: { error: Failure; without?: string }) {
-  const text = message.startsWith(without) ? message.slice(without.length) : message;
-  if (language === "en" || translated) return <span>{text}</span>;
+/** In other languages than English, the kind of error is translated. With `details`, the original message can be unfolded. */
+export function Explanation({ error: { message, translated }, without = "", details }: { error: Failure; without?: string; details?: boolean }) {
+  const text = withoutFlags(message.startsWith(without) ? message.slice(without.length) : message);
+  if (language.value === "en" || translated) return <span>{text}</span>;
   const kind = KINDS.find(([pattern]) => pattern.test(message.replace(/^.*?\.\w{2,4}\b:? /, ""))); // without the file's name
-  return <span>{t(kind?.[1] ?? "error_other")} <small lang="en">{text}</small></span>;
+  return <><span>{t(kind?.[1] ?? "error_other")}</span>{details && <details><summary>{t("details")}</summary><small lang="en">{text}</small></details>}</>;
 }
 
 type AlertProps = { error?: Failure | null; onOffer?(settings: Offer["settings"]): unknown; children?: ComponentChildren };
@@ -33,10 +40,17 @@ export function Alert({ error, onOffer = setOptions, children }: AlertProps) {
   if (!error) return null;
   const offers = error.offers?.map(({ label, settings }) => {
     const [name, n] = Object.entries(settings)[0] ?? [""];
-    return <Button onClick={() => onOffer(settings)}>{language === "en" ? label : t(OFFERS[name] ?? "offer_restart", { n })}</Button>;
+    return <Button onClick={() => onOffer(settings)}>{language.value === "en" ? label : t(OFFERS[name] ?? "offer_restart", { n })}</Button>;
   });
-  return <div class="alert" role="alert"><Explanation error={error} />{offers}{children}</div>;
+  return <div class="alert" role="alert"><Explanation error={error} details />{offers}{children}</div>;
 }
 
-/** A note of the engine, without the names of command-line options. */
-export const noteText = (note: string) => (/no sky/.test(note) ? t("note_no_sky") : note.replace(/^--[\w-]+( \w+)?: /, ""));
+/** Removes the clauses that give advice for the command line. */
+const withoutFlags = (text: string) => text.replace(/^--[\w-]+( \w+)?: /, "").replace(/ \([^()]*(?<![\w-])--[a-z][^()]*\)|[;:,](?= )[^;:,]* --[a-z][^;]*/g, "");
+
+/** A note of the engine about a result with these options; empty if it doesn't concern the user. */
+export function noteText(note: string, { faces, glow }: Options): string {
+  if ((!faces && /^No face was drawn: no person/.test(note)) || (!glow && /^No glow/.test(note))) return ""; // the style asked for it, not the user
+  const known = NOTES.find(([pattern]) => pattern.test(note)), text = withoutFlags(note);
+  return known ? known[1] && t(known[1]) : text.charAt(0).toUpperCase() + text.slice(1);
+}

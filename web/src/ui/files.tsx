@@ -45,7 +45,7 @@ async function filesIn(entry: FileSystemEntry): Promise<File[]> {
 export function FileList() {
   const sorted = clips.value.toSorted((one, other) => Number(Boolean(one.error)) - Number(Boolean(other.error))), many = sorted.length > 1;
   const list = useRef<HTMLUListElement>(null);
-  useLayoutEffect(() => void list.current!.querySelector("[data-failed=true]")?.scrollIntoView({ block: "nearest" }),
+  useLayoutEffect(() => void list.current!.querySelector("[data-failed=true]:last-child")?.scrollIntoView({ block: "nearest" }),
     [sorted.filter(one => one.error).length]);
   function remove(one: Clip) {
     removeClip(one);

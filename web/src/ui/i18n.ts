@@ -1,22 +1,30 @@
-/** Texts in the browser's language, and the formats of times and sizes. */
-import type { Failure } from "./backend.ts";
+/** Texts in the user's language, and the formats of times and sizes. */
+import { signal } from "@preact/signals";
+import type { Failure, Style } from "./backend.ts";
 import de from "./locales/de.json";
 import en from "./locales/en.json";
 import es from "./locales/es.json";
 import ja from "./locales/ja.json";
 import zh from "./locales/zh.json";
+import { load } from "./storage.ts";
 
-const LANGUAGES = ["en", "de", "es", "ja", "zh"] as const;
-export const language = navigator.languages.flatMap(tag => LANGUAGES.filter(known => tag.toLowerCase().startsWith(known)))[0] ?? "en";
+export const LANGUAGES = { en: "English", de: "Deutsch", es: "Español", ja: "日本語", zh: "中文" };
+type Language = keyof typeof LANGUAGES;
+const preferred = [load("language"), ...navigator.languages].map(tag => String(tag).toLowerCase().split("-")[0]);
+export const language = signal((preferred.find(tag => tag in LANGUAGES) ?? "en") as Language);
 
 /** `t("of_done", { n: 1, all: 3 })` is the text of that key, with the values in place of {n} and {all}. */
-export function translator<Texts extends Record<string, string>>(locales: { en: Texts } & Record<typeof language, NoInfer<Texts>>) {
+export function translator<Texts extends Record<string, string>>(locales: { en: Texts } & Record<Language, NoInfer<Texts>>) {
   return (key: keyof Texts, values: Record<string, unknown> = {}): string =>
-    locales[language][key].replace(/\{(\w+)\}/g, (_, name) => String(values[name] ?? ""));
+    locales[language.value][key].replace(/\{(\w+)\}/g, (_, name) => String(values[name] ?? ""));
 }
 
 export const t = translator({ en, de, es, ja, zh });
 export type Key = keyof typeof en;
+
+/** Built-in styles have translations; others keep their own name and description. */
+export const styleName = (name: string) => (`name_${name}` in en ? t(`name_${name}` as Key) : name);
+export const styleAbout = ({ name, description }: Style) => (`about_${name}` in en ? t(`about_${name}` as Key) : description);
 
 /** An error whose text is already in the user's language. */
 export const localError = (text: string): Failure => Object.assign(new Error(text), { translated: true });
@@ -30,18 +38,18 @@ export function clock(seconds: number): string {
   return `${minutes < 60 ? minutes : `${Math.floor(minutes / 60)}:${padded(minutes % 60)}`}:${padded(whole % 60)}`;
 }
 
-/** A frame number as non-drop-frame timecode: 0:01:05:12. */
+/** The time of a frame, with enough decimals to tell frames apart: 1:05.50. */
 export function timecode(frame: number, rate: number): string {
-  const base = Math.max(1, Math.round(rate)), seconds = Math.floor(frame / base);
-  return [Math.floor(seconds / 3600), ...[Math.floor(seconds / 60) % 60, seconds % 60, frame % base].map(padded)].join(":");
+  const [seconds, decimals] = (frame / rate).toFixed(rate < 100 ? 2 : 3).split(".");
+  return `${clock(Number(seconds))}.${decimals}`;
 }
 
-/** The frame number of a timecode (1:05:12 or 0:01:05:12) or of seconds (65.5); NaN for other text. */
+/** The frame number of a time (65.5 or 1:05.5) or of an editor's timecode (0:01:05:12); NaN for other text. */
 export function parseTimecode(text: string, rate: number): number {
-  if (/^\s*\d+([.,]\d+)?\s*$/.test(text)) return Math.round(Number(text.replace(",", ".")) * rate);
-  if (!/^\s*\d+(:\d+){1,3}\s*$/.test(text)) return NaN;
-  const [frames, ...rest] = text.split(":").map(Number).reverse();
-  return rest.reduce((sum, value, power) => sum + value * 60 ** power, 0) * Math.round(rate) + frames;
+  if (!/^\s*\d+(:\d+){0,3}([.,]\d+)?\s*$/.test(text)) return NaN;
+  const parts = text.replace(",", ".").split(":").map(Number), frames = parts.length === 4 ? parts.pop()! : null;
+  const seconds = parts.reduce((sum, value) => 60 * sum + value);
+  return frames === null ? Math.round(seconds * rate) : seconds * Math.round(rate) + frames;
 }
 
 export function fileSize(bytes: number): string {

@@ -5,7 +5,7 @@ import { addFiles } from "./clips.ts";
 import { Button, FileButton } from "./controls.tsx";
 import { Alert } from "./errors.tsx";
 import { ACCEPT, isMedia } from "./files.tsx";
-import { t } from "./i18n.ts";
+import { localError, styleName, t } from "./i18n.ts";
 import { backend, cameraOpen, failure } from "./state.ts";
 
 /** Milliseconds for which a style is shown. */
@@ -15,7 +15,7 @@ export function Landing() {
   const Slot = backend.slots?.landing;
   async function tryExample() {
     const answer = await fetch(backend.example.clip);
-    if (!answer.ok) throw new Error(`the example video can't be loaded (${answer.status})`);
+    if (!answer.ok) throw localError(t("error_download"));
     addFiles([new File([await answer.blob()], "scenivid.mp4", { type: "video/mp4", lastModified: 0 })]);
   }
   return (
@@ -73,7 +73,7 @@ function Showcase() {
     <figure class="showcase">
       <canvas ref={canvas} role="img" aria-label={t("showcase")} />
       <figcaption class="badge">
-        {styles[style.value]}
+        {styleName(styles[style.value])}
         <Button icon={running.value ? "pause" : "play"} label={t(running.value ? "pause" : "play")} onClick={() => (running.value = !running.value)} />
       </figcaption>
     </figure>

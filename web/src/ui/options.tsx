@@ -1,13 +1,13 @@
 /** The options beside the stage: styles, effects and output, then the advanced ones. */
-import { useSignal } from "@preact/signals";
+import { signal, useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { useId, useLayoutEffect } from "preact/hooks";
+import { useId, useLayoutEffect, useRef } from "preact/hooks";
 import { estimate } from "./actions.tsx";
 import { useLatest } from "./async.ts";
 import type { Failure, Options } from "./backend.ts";
 import { addStyle, openFile } from "./clips.ts";
 import { Button, Choice, CopyButton, FileButton, Group, Icon } from "./controls.tsx";
-import { type Key, localError, percent, t } from "./i18n.ts";
+import { type Key, localError, percent, styleAbout, styleName, t } from "./i18n.ts";
 import { KeyframePanel } from "./keyframes.tsx";
 import { presetOptions, PresetPanel } from "./presets.tsx";
 import {
@@ -28,22 +28,31 @@ function setEffect<Name extends "sky" | "glow" | "faces" | "twos">(name: Name, v
   setOptions({ [name]: value === styleDefaults(options.value.style)[name] ? null : value });
 }
 
+/** On a phone, all options but the styles are in a sheet. */
+export const sheetOpen = signal(false);
+
 export function Sidebar() {
-  const Slot = backend.slots?.options, of = source.value;
+  const Slot = backend.slots?.options, of = source.value, box = useRef<HTMLDivElement>(null), open = sheetOpen.value;
   const advanced = useSignal(Boolean(options.peek().like)); // a reference image from an earlier visit shouldn't act unseen
+  const hadFocus = box.current?.contains(document.activeElement);
+  useLayoutEffect(() => void (hadFocus && box.current!.querySelector<HTMLElement>(open ? ".sheet button" : ".opener")!.focus({ preventScroll: true })), [open]);
   return (
-    <div class="options">
+    <div class="options" ref={box}>
       <Styles />
-      {supports("sky") && <Skies />}
-      <Effects />
-      <Slider name="strength" />
-      {!cameraOpen.value && <Output />}
-      <details open={advanced.value} onToggle={event => (advanced.value = event.currentTarget.open)}>
-        <summary>{t("advanced")}</summary>{advanced.value && <Advanced />}
-      </details>
-      {backend.keyframes && of && !of.isImage && <KeyframePanel key={of.id} of={of} />}
-      {backend.presets && <PresetPanel />}
-      {Slot && <Slot />}
+      <Button class="opener" icon="options" aria-expanded={open} onClick={() => (sheetOpen.value = !open)}>{t("options")}</Button>
+      <div class="sheet" data-open={open}>
+        <div class="row title"><strong>{t("options")}</strong><Button onClick={() => (sheetOpen.value = false)}>{t("done")}</Button></div>
+        {supports("sky") && <Skies />}
+        <Effects />
+        <Slider name="strength" />
+        {!cameraOpen.value && <Output />}
+        <details open={advanced.value} onToggle={event => (advanced.value = event.currentTarget.open)}>
+          <summary>{t("advanced")}</summary>{advanced.value && <Advanced />}
+        </details>
+        {backend.keyframes && of && !of.isImage && <KeyframePanel key={of.id} of={of} />}
+        {backend.presets && <PresetPanel />}
+        {Slot && <Slot />}
+      </div>
     </div>
   );
 }
@@ -64,8 +73,8 @@ function Styles() {
   );
   return (
     <Group label={t("style")} class="tiles">
-      {capabilities.value.styles.map(({ name, description, nonCommercial }) =>
-        tile(name, styleChanges(name), !preset && name === now.style, nonCommercial ? `${description} (${t("not_commercial")})` : description,
+      {capabilities.value.styles.map(({ name, nonCommercial }, index, all) =>
+        tile(styleName(name), styleChanges(name), !preset && name === now.style, styleAbout(all[index]) + (nonCommercial ? ` (${t("not_commercial")})` : ""),
           { strength: styleDefaults(name).strength, consistency: 0, paint: styleDefaults(name).paint }))}
       {painted?.keyframes && source.value && tile(t("your_keyframes"), { style: "painted" }, painted.active, undefined, { painted: painted.images })}
       {presets.value.slice(0, PRESET_TILES).map(one => tile(one.name, presetOptions(one), one === preset))}

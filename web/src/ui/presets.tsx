@@ -5,6 +5,7 @@ import { Button, CopyButton } from "./controls.tsx";
 import { t } from "./i18n.ts";
 import { styleLabel } from "./stage.tsx";
 import { backend, compared, frame, presets, previewOptions, report, setOptions, source, STYLE_OPTIONS, timeOf } from "./state.ts";
+import { showBothSides } from "./wipe.tsx";
 
 export const presetOptions = (preset: Preset): Partial<Options> => ({ ...STYLE_OPTIONS, ...preset.options });
 
@@ -30,7 +31,7 @@ export function PresetPanel() {
     return (
       <li key={preset.id} class="preset row">
         <Button class="" onClick={() => setOptions(presetOptions(preset))}><img class="thumbnail" src={preset.imageUrl} alt="" />{preset.name}</Button>
-        <Button {...named(t("compare"))} aria-pressed={isCompared} onClick={() => (compared.value = isCompared ? null : preset)}>{t("compare")}</Button>
+        <Button {...named(t("compare"))} aria-pressed={isCompared} onClick={() => (compared.value = isCompared ? null : preset) && showBothSides()}>{t("compare")}</Button>
         {preset.fileUrl && <a class="chip" href={preset.fileUrl} download={`${preset.name}.toml`} {...named(t("download"))}>{t("download")}</a>}
         {preset.command && <CopyButton text={preset.command} title={preset.command} {...named(t("copy_command"))}>{t("copy_command")}</CopyButton>}
         <Button {...named(t("delete"))} onClick={() => remove(preset)}>{t("delete")}</Button>

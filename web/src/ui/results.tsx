@@ -5,7 +5,8 @@ import type { Failure, Job } from "./backend.ts";
 import { openJob } from "./clips.ts";
 import { Button, CopyButton, ProgressLine } from "./controls.tsx";
 import { Alert, noteText } from "./errors.tsx";
-import { clock, fileSize, t } from "./i18n.ts";
+import { exporting } from "./exports.tsx";
+import { clock, fileSize, styleName, t } from "./i18n.ts";
 import { markSaved } from "./notify.tsx";
 import { backend, isBusy, jobs } from "./state.ts";
 
@@ -44,7 +45,7 @@ function Card({ job }: { job: Job }) {
     measuring.value = 0;
     await backend.measure!(job, ({ fraction }) => (measuring.value = fraction ?? 0)).finally(() => (measuring.value = null));
   }
-  const facts = result ? [fileSize(result.bytes), result.seconds && t("took", { time: clock(result.seconds) }), ...(result.notes ?? []).map(noteText)]
+  const facts = result ? [fileSize(result.bytes), result.seconds && t("took", { time: clock(result.seconds) }), ...(result.notes ?? []).map(note => noteText(note, job.options))]
     : [state === "stopped" && (progress?.fraction ? t("cancelled_at", { n: Math.round(100 * progress.fraction) }) : t("cancelled"))];
   return (
     <li class="card" data-state={state}>
@@ -54,11 +55,12 @@ function Card({ job }: { job: Job }) {
         </Button>
       )}
       <div class="panel">
-        <p><strong>{title}</strong> <span class="quiet">{[job.options.style, ...facts].filter(Boolean).join(" · ")}</span></p>
+        <p><strong>{title}</strong> <span class="quiet">{[styleName(job.options.style), ...facts].filter(Boolean).join(" · ")}</span></p>
         {isBusy(job) && <ProgressLine progress={progressOf(job)} />}
         <Alert error={error.value ?? job.error} onOffer={changes => attempt(() => retryWith(job, changes))} />
         <div class="row">
           {result && <a class="chip" href={result.url} download={result.name} aria-label={`${t("save")}: ${result.name}`} onClick={() => markSaved(job)}>{t("save")}</a>}
+          {result && !isImage && <Button onClick={() => (exporting.value = job)}>{t("export")}</Button>}
           {isBusy(job) && button(t("cancel"), () => backend.control(job, "cancel"))}
           {(state === "stopped" || state === "failed") && button(t("resume"), () => backend.control(job, "resume"))}
           {result && backend.measure && !isImage && !job.flicker && measuring.value === null && button(t("measure"), measure)}

@@ -5,11 +5,11 @@ import { sleep, useLatest } from "./async.ts";
 import type { Job, MotionPreview, Options, Source, StillSize, Track } from "./backend.ts";
 import { Viewfinder } from "./camera.tsx";
 import { Button, progressText } from "./controls.tsx";
-import { percent, t } from "./i18n.ts";
+import { percent, styleName, t } from "./i18n.ts";
 import { motion, stop, view, zoomed } from "./playback.ts";
 import { Player } from "./player.tsx";
 import { backend, type Clip, clip, compared, DEFAULTS, failure, frame, job, playing, previewOptions, revision, source, timeOf } from "./state.ts";
-import { show, shown, Wipe } from "./wipe.tsx";
+import { reveal, revealed, show, showBothSides, shown, Wipe } from "./wipe.tsx";
 
 /** Milliseconds without a change after which the draft of a still is replaced. */
 const SETTLE_MS = 120;
@@ -21,7 +21,7 @@ export const notes = signal<string[]>([]);
 /** The left side of a motion preview, and whether it can be switched. */
 const leftTrack = signal<Track>("source"), canSwitch = signal(false);
 
-export const styleLabel = ({ style, strength }: Options) => `${style} ${percent(strength)}`;
+export const styleLabel = ({ style, strength }: Options) => `${styleName(style)} ${percent(strength)}`;
 
 export function Stage() {
   const now = view.value, current = source.value;
@@ -31,7 +31,7 @@ export function Stage() {
     <div class="stage">
       {now === "result" && <Player key={job.value!.id} job={job.value!} source={current!} />}
       <Wipe labels={labels} />
-      {now === "opening" && <LocalCopy key={clip.value!.key} clip={clip.value!} />}
+      {(now === "opening" || (now === "still" && shown.value?.of !== current!.id)) && <LocalCopy key={clip.value!.key} clip={clip.value!} />}
       {now === "camera" && <Viewfinder />}
       {now === "still" && <Still source={current!} />}
       {now === "live" && <Live latest={job.value!.latest!} source={current!} />}
@@ -40,20 +40,20 @@ export function Stage() {
   );
 }
 
-/** Until a file is open, the browser shows what it can of it. */
-function LocalCopy({ clip: { file, title, error, progress } }: { clip: Clip }) {
+/** Until there is a preview, the browser shows what it can of it. */
+function LocalCopy({ clip: { file, title, error, progress, source: opened } }: { clip: Clip }) {
   // Never revoked: a video that has left the page may still ask for it, and it holds no more than the file's handle.
   const url = useMemo(() => (file?.size ? URL.createObjectURL(file) : ""), []);
   if (error) return null;
   return (
     <>
       {url && (file!.type.startsWith("image") ? <img class="local" src={url} alt={title} /> : <video class="local" src={`${url}#t=0.1`} muted playsInline />)}
-      <p class="badge status" role="status">{progress ? progressText(progress) : t("opening")}</p>
+      {!opened && <p class="badge status" role="status">{progress ? progressText(progress) : t("opening")}</p>}
     </>
   );
 }
 
-/** A draft comes first, so that scrubbing and sliders respond at once. */
+/** After the first image of a source, a draft comes first, so that scrubbing and sliders respond at once. */
 function Still({ source: of }: { source: Source }) {
   const at = timeOf(frame.value, of), right = previewOptions.value, left = compared.value && { ...DEFAULTS, ...compared.value.options };
   const busy = useSignal(false), error = useRef<unknown>(null);
@@ -62,13 +62,14 @@ function Still({ source: of }: { source: Source }) {
       const [after, before] = await Promise.all([right, left].map(options => backend.still(of, at, options, size)));
       if (view.value === "still" && source.value === of) {
         show("still", after.image, before.image);
+        if (!revealed.has(of.id)) reveal(of);
         notes.value = after.notes ?? [];
       }
       for (const { image } of [after, before]) image.close();
     }
     busy.value = true;
     try {
-      if (!zoomed.value) await render("draft").then(() => sleep(SETTLE_MS));
+      if (!zoomed.value && revealed.has(of.id)) await render("draft").then(() => sleep(SETTLE_MS));
       if (!signal.aborted) await render(zoomed.value ? "full" : "screen");
       if (failure.value === error.current) failure.value = null; // another frame has no such fault
     } catch (caught) {
@@ -130,7 +131,7 @@ function Motion({ source: of, first }: { source: Source; first: number }) {
 function TrackSwitch() {
   const isSource = leftTrack.value === "source";
   return (
-    <Button class="" title={t("switch_left")} disabled={!canSwitch.value} onClick={() => (leftTrack.value = isSource ? "without" : "source")}>
+    <Button class="" title={t("switch_left")} disabled={!canSwitch.value} onClick={() => ((leftTrack.value = isSource ? "without" : "source"), showBothSides())}>
       {t(isSource ? "before" : "frame_by_frame")}
     </Button>
   );

@@ -88,7 +88,7 @@ export function Transport() {
     <div class="transport">
       {of && of.frames > 1 && <VideoControls of={of} />}
       {view.value === "result" && !of!.isImage && <Button icon="audio" label={t("audio")} aria-pressed={!muted.value} onClick={() => (muted.value = !muted.value)} />}
-      <Button class="tool" title={t("actual_size")} aria-pressed={zoomed.value} onClick={() => (zoomed.value = !zoomed.value)}>100 %</Button>
+      <Button class="tool actual" title={t("actual_size")} aria-pressed={zoomed.value} onClick={() => (zoomed.value = !zoomed.value)}>100 %</Button>
       <Button icon="fullscreen" label={t("full_screen")} aria-pressed={fullscreen.value} onClick={() => (fullscreen.value = !fullscreen.value)} />
     </div>
   );

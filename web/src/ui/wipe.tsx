@@ -1,6 +1,7 @@
 /** Two pictures with a divider between them. Every view draws into these two canvases, so switching leaves no gap. */
 import { signal, useSignal } from "@preact/signals";
 import { type ComponentChildren, createRef } from "preact";
+import type { Source } from "./backend.ts";
 import { draw, focusSlider, Icon, sizeOf } from "./controls.tsx";
 import { t } from "./i18n.ts";
 import { type view, zoomed } from "./playback.ts";
@@ -8,6 +9,9 @@ import { source } from "./state.ts";
 
 /** At 100 %, a drag within so many pixels of the divider moves it; any other drag moves the picture. */
 const GRIP_PX = 30;
+const SWEEP_MS = 1400;
+/** Percent of the width within which the left side counts as hidden. */
+const EDGE = 12;
 const ARROWS: Record<string, number[]> = { ArrowLeft: [60, 0], ArrowRight: [-60, 0], ArrowUp: [0, 60], ArrowDown: [0, -60] };
 
 export const figure = createRef<HTMLElement>();
@@ -23,10 +27,30 @@ export function show(from: typeof view.value, after: CanvasImageSource, before?:
   if (JSON.stringify(next) !== JSON.stringify(shown.peek())) shown.value = next;
 }
 
+/** The divider's position in percent of the width. The source is to its left. */
+const divider = signal(0), sweeping = signal(false);
+/** The sources whose result has been revealed. */
+export const revealed = new Set<string>();
+
+/** Sweeps from the source to the whole result, and leaves the divider at the edge. */
+export function reveal({ id }: Source): void {
+  const began = performance.now(), duration = matchMedia("(prefers-reduced-motion: reduce)").matches ? 0 : SWEEP_MS;
+  revealed.add(id);
+  sweeping.value = true;
+  (function step() {
+    const share = duration ? Math.min(1, (performance.now() - began) / duration) : 1;
+    if (sweeping.value) divider.value = 100 * (1 - share * share * (3 - 2 * share));
+    if ((sweeping.value &&= share < 1)) requestAnimationFrame(step);
+  })();
+}
+
+/** For a change that shows only on the left side. */
+export const showBothSides = () => void (divider.peek() < EDGE && (divider.value = 50));
+
 const clamp = (value: number) => Math.min(100, Math.max(0, value));
 
 export function Wipe({ labels }: { labels: ComponentChildren[] }) {
-  const divider = useSignal(50), centre = useSignal([50, 50]);
+  const centre = useSignal([50, 50]);
   const { view, of, width = 0, height = 0, split } = shown.value ?? {}, sides = [width, height].map(side => side / devicePixelRatio);
 
   function pan(by: number[]) {
@@ -43,6 +67,7 @@ export function Wipe({ labels }: { labels: ComponentChildren[] }) {
       else pan([event.clientX - last.clientX, event.clientY - last.clientY]);
       last = event;
     };
+    sweeping.value = false;
     move(start);
     element.setPointerCapture(start.pointerId);
     [element.onpointermove, element.onlostpointercapture] = [move, () => (element.onpointermove = null)];
@@ -55,7 +80,8 @@ export function Wipe({ labels }: { labels: ComponentChildren[] }) {
 
   const style = `--at:${split ? divider.value : 0}%;--x:${centre.value[0]}%;--y:${centre.value[1]}%;--width:${sides[0]}px;--height:${sides[1]}px`;
   return (
-    <figure class="wipe" ref={figure} style={style} hidden={of !== source.value?.id || (!of && view !== "camera")} data-view={view} data-zoomed={zoomed.value} onPointerDown={onPointerDown} onClick={focusSlider}>
+    <figure class="wipe" ref={figure} style={style} hidden={of !== source.value?.id || (!of && view !== "camera")} data-view={view} data-zoomed={zoomed.value}
+      data-sweeping={sweeping.value} data-whole={divider.value < EDGE} onPointerDown={onPointerDown} onClick={focusSlider}>
       <div><canvas class="after" ref={canvases[0]} role="img" aria-label={t("after")} /></div>
       <div hidden={!split}><canvas class="before" ref={canvases[1]} role="img" aria-label={t("before")} /></div>
       <label class="divider" hidden={!split}>

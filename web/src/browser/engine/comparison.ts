@@ -1,24 +1,22 @@
-/** A short before/after video of a finished job, laid out like that of `scenivid compare`. */
+/** A video for sharing, laid out like that of `scenivid compare --shape --crop centre`. */
 import { VideoSample, type StreamTargetChunk } from "mediabunny";
+import type { Export } from "../../ui/backend.ts";
 import type { Size } from "./styles.ts";
 import { Video } from "./video.ts";
 
-export type Layout = "wipe" | "upright";
-
-/** Seconds of the whole video at most, and of one wipe there and back. */
-const LONGEST_S = 12, ROUND_S = 4;
-/** Width of an upright video in pixels, at most. */
-const UPRIGHT_PX = 1080;
+/** Width of a cropped video in pixels, at most. */
+const WIDEST_PX = 1080;
 
 /** @param start the time in `source` at which `result` begins */
 export async function writeComparison(
-  into: WritableStream<StreamTargetChunk>, source: Video, start: number, file: Blob, layout: Layout, onProgress: (fraction: number) => void,
+  into: WritableStream<StreamTargetChunk>, source: Video, start: number, file: Blob, { shape, layout }: Export, onProgress: (fraction: number) => void,
 ): Promise<void> {
-  const result = await Video.open(new File([file], "result.mp4")), { width, height, duration, rate } = result.properties, size = { width, height };
-  const seconds = Math.min(duration, LONGEST_S), roundS = seconds / Math.max(1, Math.round(seconds / ROUND_S));
-  const across = 8 * Math.ceil(Math.min(UPRIGHT_PX, width >= height ? width : 2 * width) / 8);
-  const output = layout === "wipe" ? size : { width: across, height: (across * 5) / 4 };
+  const result = await Video.open(new File([file], "result.mp4")), { width, height, duration: seconds, rate } = result.properties, size = { width, height };
+  const [across, down] = shape.split(":").map(Number), unit = 2 * Math.max(1, Math.floor(Math.min(WIDEST_PX, width, height) / (2 * across)));
+  const stacked = down ? width * down >= 0.98 * height * across : width > height, [columns, rows] = layout !== "both" ? [1, 1] : stacked ? [1, 2] : [2, 1];
+  const output = down ? { width: unit * across, height: unit * down } : { width: columns * width, height: rows * height };
   const canvas = new OffscreenCanvas(output.width, output.height), context = canvas.getContext("2d", { alpha: false })!;
+  const part = { width: output.width / columns, height: output.height / rows };
 
   async function* frames() {
     const originals = source.frames({ start, end: Infinity }, size);
@@ -32,8 +30,14 @@ export async function writeComparison(
           before?.close();
           before = next.value;
         }
-        if (layout === "wipe") drawWipe(context, before!, after, dividerAt((timestamp / roundS) % 1));
-        else drawHalves(context, [before!, after], size);
+        drawPart(context, after, size, part, [output.width - part.width, output.height - part.height], layout === "result" ? "" : "After");
+        const edge = layout === "result" ? 0 : layout === "both" ? part.width : Math.round(part.width * dividerAt(timestamp, seconds));
+        context.save();
+        context.beginPath(), context.rect(0, 0, edge, part.height), context.clip();
+        if (edge) drawPart(context, before!, size, part, [0, 0], "Before");
+        context.restore();
+        const half = Math.max(1, Math.floor(part.width / 400));
+        if (edge % part.width) Object.assign(context, { fillStyle: "#fff" }).fillRect(edge - half, 0, 2 * half, part.height);
         after.close();
         onProgress(timestamp / seconds);
         yield new VideoSample(canvas, { timestamp, duration });
@@ -46,25 +50,19 @@ export async function writeComparison(
   await result.write(into, { start: 0, end: seconds }, output, frames());
 }
 
-/** It rests on the source, sweeps to the result, rests longer there, and returns. */
-function dividerAt(phase: number): number {
-  const eased = (share: number) => (share <= 0 ? 0 : share >= 1 ? 1 : share * share * (3 - 2 * share));
-  return 1 - eased((phase - 0.15) / 0.3) + eased((phase - 0.775) / 0.225);
+/** The share of the width that shows the source: the wipe reveals the result once, at the start. */
+function dividerAt(time: number, seconds: number): number {
+  const share = Math.min(1, Math.max(0, (time / Math.min(1, seconds / 4) - 0.8) / 1.2));
+  return 1 - share * share * (3 - 2 * share);
 }
 
-/** @param at the share of the width that shows the source */
-function drawWipe(context: OffscreenCanvasRenderingContext2D, before: VideoSample, after: VideoSample, at: number): void {
-  const { width, height } = context.canvas, edge = Math.round(at * width), line = Math.max(2, Math.round(height / 270));
-  after.draw(context, 0, 0);
-  if (edge) before.draw(context, 0, 0, edge, height, 0, 0, edge, height);
-  context.fillStyle = "#fff";
-  if (edge % width) context.fillRect(edge - line / 2, 0, line, height);
-}
-
-/** Wide frames go one above the other, and tall ones side by side. What doesn't fit is cropped at the edges. */
-function drawHalves(context: OffscreenCanvasRenderingContext2D, samples: VideoSample[], { width, height }: Size): void {
-  const stacked = width >= height, w = context.canvas.width / (stacked ? 1 : 2), h = context.canvas.height / (stacked ? 2 : 1);
-  const scale = Math.min(width / w, height / h);
-  samples.forEach((sample, index) =>
-    sample.draw(context, (width - scale * w) / 2, (height - scale * h) / 2, scale * w, scale * h, stacked ? 0 : index * w, stacked ? index * h : 0, w, h));
+/** Draws the centre of a frame into a part at (x, y), with a label in one of its upper corners. */
+function drawPart(context: OffscreenCanvasRenderingContext2D, sample: VideoSample, frame: Size, { width, height }: Size, [x, y]: number[], label: string): void {
+  const scale = Math.min(frame.width / width, frame.height / height), em = Math.sqrt(width * height) / 26, margin = Math.min(width, height) / 24;
+  sample.draw(context, (frame.width - scale * width) / 2, (frame.height - scale * height) / 2, scale * width, scale * height, x, y, width, height);
+  if (!label) return;
+  Object.assign(context, { font: `600 ${em}px system-ui, sans-serif`, textAlign: "center", textBaseline: "middle", fillStyle: "#000a" });
+  const length = context.measureText(label).width + 1.5 * em, left = x + (label === "Before" ? margin : width - margin - length);
+  context.beginPath(), context.roundRect(left, y + margin, length, 1.7 * em, em), context.fill();
+  Object.assign(context, { fillStyle: "#fff" }).fillText(label, left + length / 2, y + margin + 0.87 * em);
 }

@@ -1,7 +1,7 @@
 /** The worker behind the browser app: everything that takes time happens here. Previews may overlap one running job. */
-import type { Estimate, Options, Quality } from "../../ui/backend.ts";
+import type { Estimate, Export, Options, Quality } from "../../ui/backend.ts";
 import { Trouble } from "../trouble.ts";
-import { writeComparison, type Layout } from "./comparison.ts";
+import { writeComparison } from "./comparison.ts";
 import { findCuts } from "./cuts.ts";
 import { lastShown } from "./encoder.ts";
 import { findRenderer } from "./gl.ts";
@@ -34,6 +34,8 @@ const timings = new Map<string, Promise<Timing>>(), outputs = new Map<string, Pl
 /** The progress of the before/after videos that are being made. */
 const compared = new Map<string, number>();
 let running: AbortController | null = null;
+
+const exportKey = (job: string, { shape, layout }: Export) => `${job}/${shape}/${layout}`;
 
 const calls = {
   /** Load the runtime and run the network once, which shows that the device works. Says where it runs. */
@@ -115,20 +117,20 @@ const calls = {
   cuts: (id: string, start: number, end: number) => findCuts(sources.get(id)!.video!, start, end, () => Promise.allSettled(timings.values())),
 
   /** A before/after video of a finished job. Its file exists until `forget`, or until it is made again. */
-  async comparison(job: string, id: string, { start }: Options, layout: Layout): Promise<Blob> {
-    const key = `${job}/${layout}`;
+  async comparison(job: string, id: string, { start }: Options, what: Export): Promise<Blob> {
+    const key = exportKey(job, what);
     await calls.forget(key);
     const store = await newStore();
     stores.set(key, store);
     try {
-      await writeComparison(store.into, sources.get(id)!.video!, start ?? 0, await stores.get(job)!.file(), layout, fraction => compared.set(key, fraction));
+      await writeComparison(store.into, sources.get(id)!.video!, start ?? 0, await stores.get(job)!.file(), what, fraction => compared.set(key, fraction));
       return await store.file();
     } finally {
       compared.delete(key);
     }
   },
 
-  comparisonProgress: async (job: string, layout: Layout) => compared.get(`${job}/${layout}`) ?? null,
+  comparisonProgress: async (job: string, what: Export) => compared.get(exportKey(job, what)) ?? null,
 
   async cancel(): Promise<void> {
     running?.abort();

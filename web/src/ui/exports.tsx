@@ -1,0 +1,76 @@
+/** Videos for sharing: a shape, what it shows, and the system's share sheet. */
+import { signal, useSignal } from "@preact/signals";
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import type { Export, Failure, Job } from "./backend.ts";
+import { Button, Choice, download, Group } from "./controls.tsx";
+import { Alert } from "./errors.tsx";
+import { type Key, percent, t } from "./i18n.ts";
+import { backend, report } from "./state.ts";
+
+/** Bytes up to which a result is offered to the system's share sheet, which needs it in memory. */
+export const SHAREABLE_BYTES = 2e8;
+const CHOICES = { shape: ["9:16", "4:5", "1:1", "source"], layout: ["wipe", "both", "result"], crop: ["follow", "centre"] } as const;
+export const STORY: Export = { shape: "9:16", layout: "wipe", crop: "follow" };
+
+/** The job for which the dialog is open. */
+export const exporting = signal<Job | null>(null);
+const chosen = signal(STORY);
+
+export function ExportDialog() {
+  const dialog = useRef<HTMLDialogElement>(null), error = useSignal<Failure | null>(null), job = exporting.value, now = chosen.value;
+  useLayoutEffect(() => void ((error.value = null), job && dialog.current!.showModal()), [job]);
+  const group = (name: keyof Export) => (
+    <Group label={t(`export_${name}`)}>
+      {CHOICES[name].map(value => (
+        <Choice name={name} checked={now[name] === value} onChange={() => (chosen.value = { ...now, [name]: value })}>
+          {value.includes(":") ? value : t(`export_${value}` as Key)}
+        </Choice>
+      ))}
+    </Group>
+  );
+  return job && (
+    <dialog ref={dialog} aria-labelledby="export-title" onClose={() => (exporting.value = null)}>
+      <div class="row title"><h2 id="export-title">{t("export_title")}</h2><Button icon="close" label={t("done")} onClick={() => dialog.current!.close()} /></div>
+      {group("shape")}{group("layout")}{backend.followsPeople && now.shape !== "source" && group("crop")}
+      <p class="quiet">{t("export_about")}</p>
+      <Alert error={error.value} />
+      <div class="row"><SaveExport key={JSON.stringify(now)} job={job} what={now} class="button primary" onError={caught => (error.value = caught)}>{t("save_video")}</SaveExport></div>
+    </dialog>
+  );
+}
+
+type SaveProps = { job: Job; what: Export; class: string; onError?(error: Failure): void; children: ComponentChildren };
+
+/** Saves an export as soon as it is made, and then offers to share it. */
+export function SaveExport({ job, what, class: kind, onError = report, children }: SaveProps) {
+  const progress = useSignal<number | null>(null), url = useSignal("");
+  const name = job.result!.name.replace(/\.\w+$/, `-${what.layout}-${what.shape.replace(":", "x")}.mp4`);
+  async function save() {
+    progress.value = 0;
+    url.value ||= await backend.export(job, what, ({ fraction }) => progress.value !== null && (progress.value = fraction ?? 0));
+    download(url.value, name);
+  }
+  return (
+    <>
+      <Button class={kind} icon="download" aria-busy={progress.value !== null} onClick={() => progress.value ?? save().catch(onError).finally(() => (progress.value = null))}>
+        {progress.value === null ? children : percent(progress.value)}
+      </Button>
+      {url.value && job.result!.bytes < SHAREABLE_BYTES && <Share url={url.value} name={name} />}
+    </>
+  );
+}
+
+/** The system's share sheet. Browsers have it only on pages with TLS. */
+export function Share({ url, name, onShared }: { url: string; name: string; onShared?(): void }) {
+  const file = useRef<File>(null), expired = useSignal(false);
+  if (!navigator.canShare?.({ files: [new File(["x"], "x.mp4", { type: "video/mp4" })] })) return null;
+  async function share() {
+    file.current ??= await fetch(url).then(answer => answer.blob()).then(blob => new File([blob], name, { type: blob.type || "video/mp4" }));
+    await navigator.share({ files: [file.current!] }).then(onShared, error => {
+      if (error.name === "NotAllowedError") expired.value = true; // the download outlasted the tap, so it takes another one
+      else if (error.name !== "AbortError") throw error;
+    });
+  }
+  return <Button class="button share" icon="share" label={t(expired.value ? "share_now" : "share")} onClick={share}>{expired.value && t("share_now")}</Button>;
+}
