@@ -132,7 +132,7 @@ def _smooth(shot: list[tuple[float, Point | None]]) -> list[Plane]:
         seen = np.array([(0.0, *CENTRE)])
     path = [times]
     for values in seen.T[1:]:
-        values = cv.medianBlur(np.float32(np.interp(times, seen[:, 0], values))[:, None], 3)
+        values = cv.medianBlur(np.interp(times, seen[:, 0], values).astype(np.float32)[:, None], 3)
         if np.ptp(values) < _STILL:
             values[:] = values.mean()
         # The padding continues the movement, or the crop would lag at both ends of the shot.

@@ -123,7 +123,7 @@ class MotionAnalyser:
         """Like `step`, but the estimate is left to the returned function, which any thread may call."""
         matcher, now = self._matcher, self._matcher.frame(source)
         before, self._last = None if cut else self._last, now
-        return lambda: before and matcher.motion(now, before, matcher.match(now, before))
+        return lambda: None if before is None else matcher.motion(now, before, matcher.match(now, before))
 
     def state(self) -> State:
         """The state, as named arrays; empty before the first frame."""

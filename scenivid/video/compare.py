@@ -259,8 +259,8 @@ def _crop_to_fill(image: Pixels, pixel_aspect: float, layout: _Layout, focus: Po
     extent = sides * np.minimum((ratio, 1 / ratio), 1)
     corner = np.clip(focus * sides - extent / 2, 0, sides - extent)
     if (extent > 1.3 * size).any():
-        (left, top), (right, bottom) = np.int32(corner), np.int32(corner) + np.int32(np.ceil(extent - 0.01))
-        planes = image[:, top:bottom, left:right]
+        (left, top), (columns, rows) = corner.astype(int), np.ceil(extent - 0.01).astype(int)
+        planes = image[:, top : top + rows, left : left + columns]
         return np.stack([cv.resize(plane, size, interpolation=cv2.INTER_AREA) for plane in planes])
     # A crop that moves by whole pixels would judder once it is enlarged.
     matrix = np.column_stack([np.diag(extent / size), corner + extent / size / 2 - 0.5])
@@ -290,4 +290,4 @@ def _badge(text: str, size: int) -> Plane:
     box, letters = Image.new("L", sides), Image.new("L", sides)
     ImageDraw.Draw(box).rounded_rectangle((0, 0, sides[0] - 1, sides[1] - 1), sides[1] / 2, 255)
     ImageDraw.Draw(letters).text((sides[0] / 2, sides[1] / 2), text, 255, font, "mm", stroke_width=size // 24)
-    return np.array([np.asarray(layer.reduce(2)) for layer in (box, letters)], np.float32) / 255
+    return np.array([np.asarray(layer.reduce(2)) / 255 for layer in (box, letters)], np.float32)

@@ -89,7 +89,7 @@ class People:
         with scene.turn.in_order("people"):
             sighting = self._track(scene, source)
         with scene.turn.in_order("shapes"):
-            self.drawing = drawing = sighting and _advance(self.drawing, sighting, frame)
+            self.drawing = drawing = _advance(self.drawing, sighting, frame) if sighting else None
         scene.detections["people"] = drawing and drawing.parts
         if drawing is None:
             scene.skipped("faces", "No face was drawn: no person was found.")
@@ -108,11 +108,11 @@ class People:
         if scene.cut:
             self._sighting, self._frames = None, 0
         before = self._sighting
+        parts, tracks = (before.update.parts, before.tracks) if before else (None, [])
         for _ in range(2):
             quarters = _quarters(self._sighting)
-            parser, parts = upright(self._parser, quarters), before.update.parts if before else None
-            update = parse(parser, source, scene.motion, parts, self._frames)
-            self._sighting = update and self._find_faces(before.tracks if before else [], update, source)
+            update = parse(upright(self._parser, quarters), source, scene.motion, parts, self._frames)
+            self._sighting = self._find_faces(tracks, update, source) if update else None
             # People who have just appeared lying or upside down are parsed once more, turned upright.
             if before is not None or _quarters(self._sighting) == quarters:
                 break
