@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 TESTS = Path(__file__).resolve().parent
-FIRST = ["training", "ui", "video", "engine"]
+FIRST = ["training", "ui", "project", "video", "engine", "stages", "web", "effects"]
 """What takes longest begins first."""
 AT_ONCE = 3
 """On two cores: each is to use one, and some wait for what they started."""
@@ -32,7 +32,9 @@ def parts() -> list[list[str]]:
     """Folders, and the files beside them."""
     folders = {path.relative_to(TESTS).parts[0] for path in TESTS.glob("*/**/test_*.py")}
     ordered = [*FIRST, *sorted(folders.difference(FIRST))]
-    return [[str(TESTS / name)] for name in ordered] + [[str(path) for path in TESTS.glob("test_*.py")]]
+    found = [[str(TESTS / name)] for name in ordered]
+    found.insert(len(FIRST), [str(path) for path in TESTS.glob("test_*.py")])
+    return found
 
 
 def compile_kernels() -> None:

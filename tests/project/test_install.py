@@ -42,6 +42,16 @@ def _succeed(words: list[str], folder: Path = ROOT) -> str:
     return done.stdout
 
 
+def _reuse_kernels(packages: Path) -> None:
+    """Copy the compiled kernels, which saves a minute. Numba checks the modification time of their source."""
+    for index in (ROOT / "scenivid").rglob("*.nb[ic]"):
+        source = index.parents[1] / f"{index.name.partition('.')[0]}.py"
+        if (installed := packages / source.relative_to(ROOT)).exists():
+            shutil.copystat(source, installed)
+            (installed.parent / "__pycache__").mkdir(exist_ok=True)
+            shutil.copy(index, installed.parent / "__pycache__")
+
+
 def _needed(requirements: list[str]) -> set[str]:
     """Names of installed distributions: those required, and all that they require in turn; no extras."""
     found: set[str] = set()
@@ -95,6 +105,7 @@ def test_the_base_alone_stylizes_a_clip(wheel: Path, tmp_path: Path) -> None:
     (packages / "linked.pth").write_text(str(tmp_path / "linked"))
     python = str(home / "bin" / "python")
     _succeed([sys.executable, "-m", "pip", "--python", python, "install", "--quiet", "--no-deps", str(wheel)])
+    _reuse_kernels(packages)
 
     names = ["open_clip", "timm", "onnx", "pytest"]  # here, but not in the base
     code = f"import importlib.util as u; print([n for n in {names} if u.find_spec(n)])"

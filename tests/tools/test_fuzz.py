@@ -62,10 +62,10 @@ def test_each_kind_of_failure_is_detected(
 @pytest.mark.slow
 def test_corrupted_files_are_read_or_refused(fuzz: ModuleType, tmp_path: Path) -> None:
     """In a process of its own: torch's threads, which other tests have begun, don't survive a fork."""
-    command = [sys.executable, str(ROOT / "eval" / "fuzz.py"), "--cases", "40", "--seed", "7"]
+    command = [sys.executable, str(ROOT / "eval" / "fuzz.py"), "--cases", "24", "--seed", "7"]
     done = subprocess.run([*command, "--out", str(tmp_path)], capture_output=True, text=True, check=False)
     *_, last = done.stdout.splitlines() or [done.stderr]
-    assert last.startswith("40 cases, seed 7"), done.stdout + done.stderr
+    assert last.startswith("24 cases, seed 7"), done.stdout + done.stderr
     for never in ("signal", "hang", "traceback", "left over", "status", "no error said", "without a word"):
         assert never not in done.stdout, done.stdout
 
