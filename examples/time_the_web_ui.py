@@ -67,10 +67,10 @@ def walk(browser: Browser, address: str, screen: str, clip: Path | None) -> None
         watch.click(page.locator("#start"))
         with page.expect_download():
             watch.click(page.locator(".actions[data-state=done] a"))
-        watch.say("the film is saved")
+        watch.say("the video is saved")
         with page.expect_download():
-            watch.click(page.get_by_role("button", name="Before/after"))
-        watch.say("a wipe for friends is saved")
+            watch.click(page.get_by_role("button", name="9:16 before/after"))
+        watch.say("the 9:16 export is saved")
 
 
 def main(clip: Path | None) -> None:

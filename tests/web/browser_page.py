@@ -71,8 +71,8 @@ def served(folder: Path = BUILT, prelude: str | None = None) -> Iterator[str]:
 
 ONE_CORE = "Object.defineProperty(navigator, 'hardwareConcurrency', {value: 1})"
 """A script for a page: idle threads of ONNX Runtime spin, which costs more than small images do."""
-QUIET = {"reduced_motion": "reduce", "viewport": {"width": 390, "height": 780}}
-"""Options for a context that draws little: a phone held upright, without animations."""
+QUIET = {"reduced_motion": "reduce", "viewport": {"width": 780, "height": 390}}
+"""Options for a context that draws little: a phone held sideways, without animations."""
 
 
 @contextmanager

@@ -39,7 +39,7 @@ def address(built: Path) -> Iterator[str]:
 
 @pytest.fixture(scope="module")
 def phone(address: str) -> Iterator[sync_api.Page]:
-    """On a phone held upright."""
+    """On a phone held sideways."""
     device = {**QUIET, "is_mobile": True, "has_touch": True}
     with launched() as browser, browser.new_context(accept_downloads=True, **device) as context:
         page = context.new_page()
