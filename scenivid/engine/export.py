@@ -14,6 +14,7 @@ from scenivid.errors import ConfigError
 from scenivid.imaging.planes import Plane, cv
 from scenivid.perception.people_parser import BACKGROUND, CLOTHES, people_parser
 from scenivid.perception.sky import network_size
+from scenivid.pixels import Pixels
 from scenivid.progress import Meter
 from scenivid.stages.analyse.cuts import CutDetector, thumbnail
 from scenivid.video.compare import CENTRE, SHAPES, Focus, Point, compare, display_frames
@@ -51,7 +52,8 @@ class Export:
     @property
     def name(self) -> str:
         """A part of a file name, such as 'wipe-9x16'."""
-        return f"{self.layout}-{self.shape.replace(':', 'x')}{'-centre' * (self.crop == 'centre')}"
+        suffix = "-centre" if self.crop == "centre" else ""
+        return f"{self.layout}-{self.shape.replace(':', 'x')}{suffix}"
 
 
 def write_export(
@@ -62,6 +64,7 @@ def write_export(
     `options`, the returned notes and the errors are those of `compare`.
     """
     follow = partial(follow_person, source, options.get("start"), options.get("duration"), meter)
+    follows = export.crop == "follow" and export.shape != "source"
     is_pipe = str(source) == "-" or source.is_fifo()  # it can't be read twice
     notes = compare(
         source,
@@ -71,11 +74,11 @@ def write_export(
         shape=export.shape,
         wipe=export.layout == "wipe",
         alone=export.layout == "result",
-        find_focus=follow if export.crop == "follow" and not is_pipe else None,
+        find_focus=follow if follows and not is_pipe else None,
         progress=meter.begin(output.name),
     )
     meter.end()
-    return notes + ["a pipe is cropped to its centre"] * (is_pipe and export.crop == "follow")
+    return [*notes, "a pipe is cropped to its centre"] if follows and is_pipe else notes
 
 
 def follow_person(source: Path, start: Fraction | None, duration: Fraction | None, meter: Meter) -> Focus:
@@ -103,7 +106,7 @@ def follow_person(source: Path, start: Fraction | None, duration: Fraction | Non
     return focus
 
 
-def _main_head(image: Any, last: Point | None) -> Point | None:
+def _main_head(image: Pixels, last: Point | None) -> Point | None:
     """The head of the largest person in uint8 RGB, [3, H, W]. One that is near `last` counts double."""
     size = network_size(*image.shape[1:])[::-1]
     rgb = np.dstack([cv.resize(plane, size, interpolation=cv.INTER_AREA) for plane in image])

@@ -121,11 +121,12 @@ def compare(
             focus = find_focus() if find_focus and abs(ratio - 1) > 0.02 else lambda _: CENTRE
             pairs = _synchronize(display_frames(reader_a), display_frames(reader_b))
             for count, (time, length, images) in enumerate(pairs, 1):
-                shown = list(zip(images, aspects, strict=True))[alone:]
+                position = (_single_wipe if shape else _repeated_wipe)(float(time), length_s)
+                hidden = int(alone or (wipe and position == 0))
+                shown = list(zip(images, aspects, strict=True))[hidden:]
                 parts = [_crop_to_fill(*one, layout, focus(float(time))) for one in shown]
                 if labels:
-                    parts = [_label(*named) for named in zip(parts, _LABELS[alone:], strict=True)]
-                position = (_single_wipe if shape else _repeated_wipe)(float(time), length_s)
+                    parts = [_label(*named) for named in zip(parts, _LABELS[hidden:], strict=True)]
                 pixels = layout.combine(parts, position)[None]
                 writer.write(Clip(pixels, (info.start + time,), (length,)))
                 if progress is not None:
