@@ -21,10 +21,6 @@ class CheckpointError(ScenividError):
     """A weights file is of the wrong kind, damaged or not available."""
 
 
-class MissingCardError(CheckpointError):
-    """A safetensors file has no model card, so it was not written by scenivid."""
-
-
 class ConfigError(ScenividError):
     """A recipe, an option or a combination of options is invalid."""
 

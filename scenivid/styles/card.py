@@ -12,7 +12,7 @@ from typing import Any
 
 from safetensors import SafetensorError, safe_open
 
-from scenivid.errors import CheckpointError, ConfigError, MissingCardError
+from scenivid.errors import CheckpointError, ConfigError
 from scenivid.video.formats import STILL_SUFFIXES, VIDEO_SUFFIXES
 
 KEY = "scenivid"
@@ -75,6 +75,12 @@ _FIELD_TYPES: dict[str, Any] = {
 }
 
 
+def has_card(path: Path) -> bool:
+    """Whether a safetensors file has a model card. Raises CheckpointError for any other kind of file."""
+    with open_safetensors(path) as file:
+        return KEY in (file.metadata() or {})
+
+
 def read_card(path: Path | str) -> ModelCard:
     """The card of a weights file, without reading the weights.
 
@@ -85,7 +91,7 @@ def read_card(path: Path | str) -> ModelCard:
     with open_safetensors(path) as file:
         metadata = file.metadata() or {}
     if KEY not in metadata:
-        raise MissingCardError(
+        raise CheckpointError(
             f"{path} is a safetensors file without a scenivid model card; `scenivid styles import` can "
             "convert only Scenimefy generators"
         )

@@ -16,9 +16,9 @@ from pathlib import Path
 
 from safetensors.numpy import save
 
-from scenivid.errors import CheckpointError, MissingCardError
+from scenivid.errors import CheckpointError
 from scenivid.machine.atomic import atomic_write
-from scenivid.styles.card import ModelCard, card_metadata, is_pickle, read_card
+from scenivid.styles.card import ModelCard, card_metadata, has_card, is_pickle, read_card
 from scenivid.styles.names import PUBLISHED_STYLES, check_name, download_path, is_downloaded
 from scenivid.styles.openvino_stylizer import load_without_torch, read_arrays
 from scenivid.styles.paths import installed_file, models_dir
@@ -42,12 +42,7 @@ def import_checkpoint(path: Path, as_name: str | None = None, dest_dir: Path | N
     """
     name = check_name(as_name if as_name is not None else _name_from(path))
     target = (dest_dir or models_dir()) / f"{name}.safetensors"
-    try:
-        card = read_card(path)
-    except CheckpointError as exc:
-        if not _is_pickled(path) and not isinstance(exc, MissingCardError):
-            raise
-        card = None
+    card = None if _is_pickled(path) or not has_card(path) else read_card(path)
     if card is not None and find_spec("torch") is None and load_without_torch(path, "fp32", 1.0) is not None:
         card = replace(card, name=name)
         with atomic_write(target) as part:

@@ -9,7 +9,7 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command, spellings
-from scenivid.cli.options import setting_option, shared_options
+from scenivid.cli.options import LOGGING_HEADINGS, setting_option, shared_options
 from scenivid.cli.parameters import NonEmptyPath, Seconds
 from scenivid.cli.progress import progress_display
 from scenivid.progress import Meter
@@ -23,6 +23,12 @@ from scenivid.progress import Meter
         "scenivid compare examples/clip.mp4 examples/clip.mp4 wipe.mp4 --wipe --duration 2",
         "scenivid compare examples/clip.mp4 examples/clip.mp4 post.mp4 --shape 9:16 --wipe --duration 0.2",
     ),
+    headings={
+        "Layout": "stacked wipe alone labels",
+        "Shape": "shape crop vertical",
+        "Output": "duration overwrite strip-location",
+        **LOGGING_HEADINGS,
+    },
 )
 @click.argument("first", metavar="A", type=NonEmptyPath())
 @click.argument("second", metavar="B", type=NonEmptyPath())
