@@ -63,7 +63,7 @@ MOVES: dict[str, Callable[[float], Array]] = {
 def sky_of(pixels: Array) -> Array:
     """The segmenter's probability at the frame's size."""
     return np.asarray(
-        cv.resize(sky_segmenter()(np.divide(pixels, 255, dtype=np.float32))[0], pixels.shape[1::-1])
+        cv.resize(sky_segmenter()(np.divide(pixels, 255, dtype=np.float32)).sky, pixels.shape[1::-1])
     )
 
 

@@ -20,7 +20,7 @@ import numpy as np
 from sky.corrections import TRAINING_CORRECTIONS, Corrections, is_held_out
 from sky.dataset import read_photos
 
-from scenivid.perception.sky import WEIGHTS, SkySegmenter, has_sky
+from scenivid.perception.sky import WEIGHTS, SkySegmenter
 
 SOME_SKY, NO_SKY = 0.02, 0.002
 """An image has sky if its label covers at least the first fraction, and none up to the second."""
@@ -91,10 +91,10 @@ def main() -> None:
         if args.held_out and not is_held_out(photo.name):
             continue
         rgb, start = photo.rgba[..., :3], time.process_time()
-        probability = segmenter(rgb / np.float32(255))
+        probability, sure, _ = segmenter(rgb / np.float32(255))
         seconds.append(time.process_time() - start)
         mask = cv2.resize(probability, (rgb.shape[1], rgb.shape[0])) > 0.5
-        results.append(Result(photo.name, rgb, photo.rgba[..., 3] < 128, mask, has_sky(probability)))
+        results.append(Result(photo.name, rgb, photo.rgba[..., 3] < 128, mask, sure))
     if not results:
         parser.error(f"no labelled JPEG images in {args.images}")
     print(*summary(results), f"median processor time: {np.median(seconds) * 1000:.0f} ms", sep="\n")

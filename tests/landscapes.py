@@ -9,6 +9,7 @@ import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.scene import Scene
+from scenivid.perception.sky import Detection
 from scenivid.pixels import Clip
 
 OVERCAST = np.array([0.9, 0.91, 0.94], np.float32)
@@ -32,7 +33,7 @@ def by_colour(rgb):
         (small[..., 2] > 0.55 * small[..., 2].max() + 0.01).astype("f4"), (0, 0), 0.7
     )
     probability *= small[..., 2].max() > small[..., 1].max()
-    return probability, bool(probability.mean() > 0.05)
+    return Detection(probability, bool(probability.mean() > 0.05))
 
 
 def as_bytes(rgb):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from functools import cache, partial
+from functools import cache
 from typing import TYPE_CHECKING
 
 from scenivid.effects.scene import Layer
@@ -78,7 +78,6 @@ def face_models(notes: list[str]) -> PeopleModels | None:
 @cache
 def sky_segmenter() -> Segmenter:
     """The built-in sky segmenter, loaded once for all runs of a process."""
-    from scenivid.effects.sky.detection import detect_sky
     from scenivid.perception.sky import SkySegmenter
 
-    return partial(detect_sky, SkySegmenter())
+    return SkySegmenter()

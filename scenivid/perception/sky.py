@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import math
 from pathlib import Path
+from typing import NamedTuple
 
 import cv2
 import numpy as np
 
+from scenivid.imaging.planes import cv
+from scenivid.perception.people_parser import BACKGROUND, people_parser
 from scenivid.perception.segmenter import Image, Segmenter
 from scenivid.perception.segmenter_network import STRIDE
 
@@ -20,15 +23,26 @@ _CONFIDENT = 0.9
 """Probability from which a pixel counts as certain sky."""
 _MIN_AREA = 0.015
 """Fraction of the image that must be certain sky."""
+_MIN_ISLAND = 0.0008
+"""Fraction of the image from which a separate patch of sky is checked for being part of a person."""
 _MIN_CERTAINTY = 0.7
 """Fraction of the predicted sky that must be certain. False skies are patchy and have low confidence."""
 
 
+class Detection(NamedTuple):
+    """The sky and the water of an image. The maps are float32 probabilities of any size, [h, w]."""
+
+    sky: Image
+    sure: bool
+    """Whether the image surely has sky."""
+    water: Image | None = None
+
+
 class SkySegmenter:
-    """Finds the sky in an image. Deterministic, float32, one thread per call; calls may be concurrent.
+    """Finds sky and water in an image. Deterministic, float32, one thread per call; calls may be concurrent.
 
     Args:
-        weights: a file written by `scenivid train segmenter`; by default the built-in one.
+        weights: a segmenter of ground, sky and water; by default the built-in one.
 
     Raises:
         DependencyError: OpenVINO isn't installed or doesn't load.
@@ -38,22 +52,34 @@ class SkySegmenter:
     def __init__(self, weights: Path = WEIGHTS) -> None:
         self._network = Segmenter(weights, "Sky detection")
 
-    def __call__(self, rgb: Image) -> Image:
-        """The probability of sky, float32 [h', w'] in 0..1, covering the whole image.
+    def __call__(self, rgb: Image) -> Detection:
+        """Segment the whole image; the maps have the size `network_size(h, w)`.
 
         Args:
-            rgb: float32 sRGB in 0..1, [h, w, 3], of any size. (h', w') is `network_size(h, w)`.
+            rgb: float32 sRGB in 0..1, [h, w, 3], of any size.
         """
         height, width = network_size(*rgb.shape[:2])
         shrinks = rgb.shape[0] >= height and rgb.shape[1] >= width
         interpolation = cv2.INTER_AREA if shrinks else cv2.INTER_LINEAR
         small = cv2.resize(rgb, (width, height), interpolation=interpolation)
-        probability: Image = self._network(np.asarray(small, np.float32))[0]
-        return probability
+        # Enlarging the log-odds keeps borders sharper than enlarging the probabilities.
+        coarse = self._network(np.asarray(small, np.float32))[1:].clip(1e-6, 1 - 1e-6)
+        sky, water = (1 / (1 + np.exp(cv.resize(np.log(1 / one - 1), (width, height)))) for one in coarse)
+        if (sure := has_sky(sky)) and _has_island(sky):
+            # A white shirt can pass for a gap in which the sky shows.
+            person = 1 - people_parser()(cv.resize(np.asarray(small, np.float32), (256, 256)))[BACKGROUND]
+            sky *= 1 - cv.resize(cv.erode(np.clip(5 * person - 3.5, 0, 1), None), (width, height))
+        return Detection(sky, sure, water)
+
+
+def _has_island(probability: Image) -> bool:
+    """Whether a sizeable region that may be sky doesn't reach the top of the image."""
+    _, top, _, _, area = cv.connectedComponentsWithStats((probability > 0.15).view(np.uint8))[2][1:].T
+    return bool(((top > 0) & (area > _MIN_ISLAND * probability.size)).any())
 
 
 def has_sky(probability: Image) -> bool:
-    """Whether an image surely has sky, given the result of `SkySegmenter`. In doubt, the answer is no."""
+    """Whether an image surely has sky, given the probability of it. In doubt, the answer is no."""
     certain = np.count_nonzero(probability > _CONFIDENT)
     predicted = np.count_nonzero(probability > 0.5)
     return bool(certain >= _MIN_AREA * probability.size and certain >= _MIN_CERTAINTY * predicted)

@@ -1,5 +1,6 @@
 """What the sky and glow layers draw."""
 
+import itertools
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
@@ -24,6 +25,7 @@ from scenivid.effects.sky.pose import Pose
 from scenivid.effects.sky.view import SkyView
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.errors import InputError
+from scenivid.perception.sky import Detection
 
 HILLS = landscape(180, 320)
 SKINS = [(0.3, 0.19, 0.13), (0.55, 0.37, 0.26), (0.93, 0.76, 0.66)]
@@ -119,24 +121,40 @@ def test_poles_and_white_titles_stay_in_front_of_the_sky():
     )
 
 
-@pytest.mark.parametrize(("reflectance", "mirrors"), [(0.6, True), (1.0, False)])
-def test_calm_water_mirrors_the_new_sky_but_snow_does_not(reflectance, mirrors):
+def lake(certainty):
+    """A landscape above its reflection, and a segmenter that finds the water with this probability."""
     upper, _ = blue_sky(120, 320)
-    rgb = np.vstack([upper, upper[::-1] * np.float32(reflectance)])
+    water = np.vstack([np.zeros((30, 80)), np.full((30, 80), certainty)]).astype(np.float32)
 
-    def top_half(image):
-        return np.vstack([by_colour(image[: len(image) // 2])[0], np.zeros((30, 80), np.float32)]), True
+    def segment(image):
+        sky = np.vstack([by_colour(image[: len(image) // 2]).sky, np.zeros((30, 80), np.float32)])
+        return Detection(sky, True, water)
 
-    red = drawn(Sky("dusk", top_half, variation=3), rgb)[0][..., 0]
+    return np.vstack([upper, upper[::-1] * np.float32(0.6)]), segment
+
+
+@pytest.mark.parametrize(("certainty", "mirrors"), [(0.97, True), (0.7, False)])
+def test_water_mirrors_the_new_sky_unless_it_is_in_doubt(certainty, mirrors):
+    rgb, segment = lake(certainty)
+    red = drawn(Sky("dusk", segment, variation=3), rgb)[0][..., 0]
     sky, water = (part - part.mean(1, keepdims=True) for part in (red[10:45], red[::-1][10:45]))
     assert ((sky * water).sum() > 0.3 * (sky * sky).sum()) == mirrors
 
 
+def test_a_reflection_fades_in_when_water_is_found_during_a_shot(monkeypatch):
+    (rgb, wet), (_, dry), calls = lake(0.97), lake(0), itertools.count()
+    monkeypatch.setattr(layers, "sky_segmenter", lambda: lambda image: (wet if next(calls) else dry)(image))
+    red = played([rgb] * 30, sky="dusk", sky_drift=0)[:, 200:, :, 0].mean(axis=(1, 2))
+    assert np.abs(np.diff(red)).max() < 0.25 * abs(red[-1] - red[0])
+
+
 def test_eager_detection_accepts_a_doubtful_sky_but_not_a_frame_without_any():
     for probability, is_replaced in ((0.45, True), (0.01, False)):
-        layer = Sky("night", lambda rgb, most=probability: (most * by_colour(rgb)[0], False), is_eager=True)
+        layer = Sky(
+            "night", lambda rgb, most=probability: Detection(most * by_colour(rgb).sky, False), is_eager=True
+        )
         assert drawn(layer, HILLS)[1] == ([] if is_replaced else [NO_SKY])
-    assert drawn(Sky("night", lambda rgb: (0.45 * by_colour(rgb)[0], False)), HILLS)[1] == [NO_SKY]
+    assert drawn(Sky("night", lambda rgb: Detection(0.45 * by_colour(rgb).sky, False)), HILLS)[1] == [NO_SKY]
 
 
 def test_the_sky_is_looked_for_inside_black_bars(monkeypatch):
@@ -279,7 +297,8 @@ def test_the_example_clips_grey_sky_turns_blue_with_the_built_in_segmenter():
 @pytest.mark.parametrize("share", [0.5, 1.0])
 def test_frames_of_any_shape_get_a_sky(monkeypatch, size, share):
     def upper(rgb):
-        return (np.linspace(0, 1, 16)[:, None] <= share) * np.ones((16, 16), np.float32), True
+        sky = (np.linspace(0, 1, 16)[:, None] <= share) * np.ones((16, 16), np.float32)
+        return Detection(sky, True, 1 - sky)
 
     monkeypatch.setattr(layers, "sky_segmenter", lambda: upper)
     frames = played([np.full((*size, 3), 0.9)] * 2, sky="night", glow=1.0)
@@ -324,11 +343,11 @@ def test_a_sky_stays_whole_while_the_segmenter_is_briefly_unsure(monkeypatch):
     calls = []
 
     def wavering(rgb):
-        probability, _ = by_colour(rgb)
+        probability = by_colour(rgb).sky
         calls.append(rgb)
         if len(calls) > 1:
             probability[:, :20] = 0
-        return probability, len(calls) == 1
+        return Detection(probability, len(calls) == 1)
 
     monkeypatch.setattr(layers, "sky_segmenter", lambda: wavering)
     frames = played([HILLS[::2, ::2]] * 24, sky="night", sky_drift=0)

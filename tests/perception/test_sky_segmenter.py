@@ -34,34 +34,34 @@ def city():
 
 
 def test_it_finds_an_overcast_sky_and_leaves_out_the_tower_and_the_ground(segmenter, city):
-    sky = segmenter(city)
-    assert sky.dtype == np.float32 and sky.shape == (192, 352) and has_sky(sky)
+    sky, sure, water = segmenter(city)
+    assert sky.dtype == np.float32 and sky.shape == water.shape == (192, 352) and sure
     assert sky[:70, :100].min() > 0.5 and sky[:65, 170:].min() > 0.5
     assert sky[35:90, 132:144].max() < 0.5
-    assert sky[105:].max() < 0.1
+    assert sky[105:].max() < 0.5 and sky[105:].mean() < 0.01 and water.max() < 0.5
 
 
 def test_the_ground_alone_has_no_sky(segmenter, city):
-    assert not has_sky(segmenter(city[400:, 300:870]))
+    assert not segmenter(city[400:, 300:870]).sure
 
 
 @pytest.mark.parametrize("colour", [(0, 0, 0), (1, 1, 1), (0.5, 0.5, 0.5), (0, 0.8, 0), (0, 0, 1)])
 def test_a_fade_or_a_chroma_screen_has_no_sky(segmenter, colour):
-    assert not has_sky(segmenter(np.full((90, 160, 3), colour, np.float32)))
+    assert not segmenter(np.full((90, 160, 3), colour, np.float32)).sure
 
 
 def test_a_result_depends_on_neither_earlier_nor_concurrent_calls(segmenter, city):
     images = [city[::4, ::4], city[::4, ::-4], city[::-4, ::4]]
-    alone = [segmenter(image) for image in images]
+    alone = [segmenter(image).sky for image in images]
     assert not np.array_equal(alone[0], alone[1])
     with ThreadPoolExecutor(3) as pool:
-        together = list(pool.map(segmenter, images[::-1]))
+        together = [found.sky for found in pool.map(segmenter, images[::-1])]
     np.testing.assert_array_equal(together[::-1], alone)
 
 
 @pytest.mark.parametrize("size", [(1, 1), (3000, 2)])
 def test_any_size_gives_probabilities(segmenter, size):
-    sky = segmenter(np.random.default_rng(0).random((*size, 3), np.float32))
+    sky = segmenter(np.random.default_rng(0).random((*size, 3), np.float32)).sky
     assert sky.shape == network_size(*size) and sky.min() >= 0 and sky.max() <= 1
 
 
@@ -94,5 +94,5 @@ def test_held_out_portraits_and_things_before_walls_have_no_sky(segmenter, share
         for path in sorted(folder.glob("*.jpg")):
             name = f"{group}-{path.stem}"
             if is_held_out(name) and corrections.has_no_sky(name) and not corrections.is_unusable(name):
-                accepted.append(has_sky(segmenter(cv2.imread(str(path))[..., ::-1] / np.float32(255))))
+                accepted.append(segmenter(cv2.imread(str(path))[..., ::-1] / np.float32(255)).sure)
     assert len(accepted) > 50 and np.mean(accepted) <= 0.02

@@ -9,14 +9,18 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pytest
+import torch
 from open_data.qt_resources import resources
 from sky import samples
 from sky.corrections import Corrections, is_held_out
-from sky.dataset import Photo, read_photos
+from sky.dataset import WATER, Photo, read_photos
 from sky_segmenter import Result, summary
 
+from scenivid.perception.efficientnet import load_efficientnet
+from scenivid.perception.segmenter import Segmenter, read_weights
 from scenivid.perception.sky import WEIGHTS
 from scenivid.training.recipe import load_recipe
+from scenivid.training.segmenter.network import SegmenterNetwork, log_probabilities
 from scenivid.training.segmenter.run import Recipe, run
 
 
@@ -33,10 +37,13 @@ def sampler(tmp_path, monkeypatch):
     monkeypatch.setattr(samples, "_TREES", 2)
     monkeypatch.setattr("sky.dataset.is_held_out", lambda name: False)
     rng = np.random.default_rng(0)
-    for kind in ("heads", "figures", "outdoor", "indoor", "skylines"):
+    for kind in ("busts", "heads", "figures", "outdoor", "indoor", "skylines"):
         (tmp_path / kind).mkdir()
         cv2.imwrite(str(tmp_path / kind / "cutout.png"), landscape(rng, 100))
-    return samples.Sampler([Photo("field", landscape(rng, 100)), Photo("rug", landscape(rng, 0))], tmp_path)
+    lake = landscape(rng, 100)
+    lake[160:, :, 3] = WATER
+    photos = [Photo("field", landscape(rng, 100)), Photo("rug", landscape(rng, 0)), Photo("lake", lake)]
+    return samples.Sampler(photos, tmp_path)
 
 
 def test_corrections_overrule_the_teacher(tmp_path):
@@ -69,7 +76,20 @@ def test_the_written_samples_suit_the_recipe(sampler, tmp_path):
     samples.write_samples(sampler, tmp_path / "samples", 4)
     recipe = load_recipe(Recipe, Path(samples.__file__).parents[1] / "recipes" / "sky.toml")
     recipe = replace(recipe, sources=(replace(recipe.sources[0], folder=tmp_path / "samples"),), batch=2)
+    recipe = replace(recipe, start_from=WEIGHTS)
     assert run(recipe, tmp_path / "run", dry_run=True).name == WEIGHTS.name
+
+
+def test_fine_tuning_starts_from_the_exported_predictions_and_refuses_a_narrower_decoder():
+    network, arrays = SegmenterNetwork(load_efficientnet(), 4, (64, 64, 32, 24, 16)), read_weights(WEIGHTS)
+    network.start_from(arrays)
+    rgb = np.float32(landscape(np.random.default_rng(0), 30)[:64, :96, :3] / 255)
+    with torch.no_grad():
+        logits = network(torch.from_numpy(rgb).permute(2, 0, 1)[None] * 2 - 1)[0][:, :2]
+    probabilities = log_probabilities(logits).exp()[0].permute(2, 0, 1)
+    assert np.abs(probabilities.numpy() - Segmenter(WEIGHTS, "Testing")(rgb)).mean() < 0.01
+    with pytest.raises(ValueError, match="wider"):
+        SegmenterNetwork(load_efficientnet(), 3, (32, 32, 32, 16, 8)).start_from(arrays)
 
 
 def test_a_rejected_sky_counts_as_zero_and_an_accepted_wall_is_named():

@@ -7,7 +7,7 @@ import re
 import tomllib
 import zlib
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 TRAINING_CORRECTIONS = Path(__file__).with_suffix(".toml")
@@ -27,6 +27,12 @@ class Corrections:
     """Fraction of the height below which there is no sky; removes water and reflections from a label."""
     sky_above: dict[str, float]
     """Fraction of the height above which everything is sky; restores clouds that the teacher missed."""
+    walls: list[str] = field(default_factory=list)
+    """Portraits before a light wall, which `sky.prepare` would otherwise leave out as ambiguous."""
+    maybe_water: list[str] = field(default_factory=list)
+    """Images with surf, wet sand or distant water. Their ground may be either class."""
+    water: dict[str, list[int]] = field(default_factory=dict)
+    """The box around an image's water, in percent: left, top, right, bottom. `sky.water` segments it."""
 
     @classmethod
     def read(cls, path: Path = TRAINING_CORRECTIONS) -> Corrections:

@@ -11,6 +11,9 @@ import numpy as np
 
 from sky.corrections import Corrections, is_held_out
 
+WATER, MAYBE_WATER, GROUND = 235, 245, 255
+"""Alpha values outside the sky. They are nearly opaque, so that the label survives OpenCV's compositing."""
+
 
 @dataclass(frozen=True, eq=False)
 class Photo:
@@ -18,7 +21,7 @@ class Photo:
 
     name: str
     rgba: np.ndarray
-    """uint8 [H, W, 4]. Alpha is 0 in the sky and 255 elsewhere, so the image is also its own foreground."""
+    """uint8 [H, W, 4]. Alpha is the label. It is 0 in the sky, so the image is its own foreground."""
 
     @property
     def sky_share(self) -> float:
@@ -38,6 +41,10 @@ def read_photos(images: Path, labels: Path, corrections: Corrections) -> Iterato
             rgba[..., 3] = 255 - cv2.resize(_read(label, cv2.IMREAD_GRAYSCALE), (width, height))
             rgba[round(height * corrections.ground_below.get(name, 1)) :, :, 3] = 255
             rgba[: round(height * corrections.sky_above.get(name, 0)), :, 3] = 0
+        alpha = rgba[..., 3]
+        alpha[alpha > 200] = MAYBE_WATER if name in corrections.maybe_water else GROUND
+        if (water := labels / f"{name}.water.png").exists():
+            alpha[_read(water, cv2.IMREAD_GRAYSCALE) > 0] = WATER
         yield Photo(name, rgba)
 
 

@@ -144,8 +144,35 @@ def add_wires(rng: Generator, rgba: np.ndarray) -> None:
         cv2.polylines(rgb, [points.astype(np.int32)], False, colour, 1, cv2.LINE_AA, 4)
     rgba[..., :3] = cv2.addWeighted(rgb, 0.6, rgba[..., :3].copy(), 0.4, 0)
     thickness = int(rng.integers(1, 5))
+    if rng.random() < 0.45:
+        colour, thickness = [int(rng.integers(190, 256))] * 3, thickness + 1
     cv2.line(rgba, (x, top), (x + int(rng.normal(0, 5)), height), [*colour, 255], thickness, cv2.LINE_AA)
     cv2.line(rgba, (x - 14, top + 8), (x + 14, top + 6), [*colour, 255], 1, cv2.LINE_AA)
+
+
+def add_title(rng: Generator, rgba: np.ndarray) -> None:
+    """Draw light lettering in place, labelled as ground so that it stays in front of the new sky."""
+    height, width = rgba.shape[:2]
+    text = "".join(map(chr, rng.integers(65, 123, rng.integers(4, 12))))
+    origin = int(rng.integers(width // 2)), int(rng.uniform(0.15, 0.6) * height)
+    colour = [255] * 3 if rng.random() < 0.7 else paint_colour(rng).tolist()
+    font, scale, thickness = int(rng.choice([0, 2, 3])), rng.uniform(0.6, 1.4), int(rng.integers(2, 4))
+    cv2.putText(rgba, text, origin, font, scale, [*colour, 255], thickness, cv2.LINE_AA)
+
+
+def reflection(rng: Generator, rgb: np.ndarray, shore: int) -> np.ndarray:
+    """An image as rippled water below the row `shore` mirrors it, uint8 RGB of the same size."""
+    height, width = size = rgb.shape[:2]
+    columns, rows = np.meshgrid(np.arange(width, dtype=np.float32), np.arange(height, dtype=np.float32))
+    near = np.clip((rows - shore) / (height - shore), 0.05, 1)
+    fine, coarse = (noise(rng, size, (height // step, width // (8 * step)), 1) for step in (2, 5))
+    ripples = (fine * (1 - near) + coarse * near) * rng.uniform(0.1, 1) ** 2
+    where = np.float32(columns + 3 * ripples), np.float32(2 * shore - rows + 22 * near**0.5 * ripples)
+    mirrored = cv2.remap(rgb, *where, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
+    mirrored = cv2.blur(mirrored, (1, int(rng.choice([1, 3, 7, 21]))))
+    depth = np.array([25, 45, 50]) * rng.uniform(0.3, 1.6) * rng.normal(1, 0.2, 3)
+    reflectance = (rng.uniform(0.65, 0.95) - rng.uniform(0, 0.4) * near + 0.12 * ripples)[..., None]
+    return _bytes(mirrored * reflectance + depth * (1 - reflectance))
 
 
 def with_torso(rng: Generator, head: np.ndarray) -> np.ndarray:

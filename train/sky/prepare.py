@@ -1,9 +1,9 @@
 """Collect the sky segmenter's training images. Files that are already there are kept.
 
-    PYTHONPATH=train python -m sky.prepare data/sky --portraits DIR --things DIR
+    PYTHONPATH=train python -m sky.prepare data/sky --portraits DIR --things DIR --people DIR
 
 Writes OUT/photos, OUT/cutouts/KIND and OUT/LICENCES.md. scenivid/weights/sky_segmenter.md says where the
-portraits and the things come from.
+portraits, the things and the people come from.
 """
 
 from __future__ import annotations
@@ -28,6 +28,7 @@ from open_data.sources import Source
 from PIL import Image, ImageOps
 
 from scenivid.perception.people_parser import BACKGROUND, people_parser
+from sky.corrections import Corrections
 from sky.sources import CUTOUTS, NPM_PANORAMAS, PANORAMAS, PHOTOS
 
 MAX_SIDE = 640
@@ -138,6 +139,30 @@ def save_heads(portraits: list[Path], folder: Path) -> None:
         cv2.imwrite(str(folder / f"portraits-{path.stem}.png"), np.dstack([image, np.uint8(alpha * 255)]))
 
 
+def save_people(folder: Path, out: Path) -> None:
+    """Store labelled people as cutouts, and as photographs where it is known whether they show sky."""
+    corrections = Corrections.read()
+    for group, kind in (("heads", "busts"), ("street", "figures")):
+        (out / "cutouts" / kind).mkdir(parents=True, exist_ok=True)
+        for index, path in enumerate(sorted((folder / group).glob("*.jpg"))):
+            name, image = f"{group}-{path.stem}", cv2.imread(str(path))
+            with Image.open(path.with_suffix(".png")) as label:
+                person = np.asarray(label) > 0
+            if index % 3 == 0:
+                left, top, width, height = cv2.boundingRect(np.uint8(person))
+                alpha = cv2.blur(cv2.erode(np.uint8(person) * 255, None), (3, 3))
+                cutout = np.dstack([image, alpha])[top : top + height, left : left + width]
+                cv2.imwrite(str(out / "cutouts" / kind / f"{name}.png"), cutout)
+            upper = np.s_[: len(image) // 2]
+            if group == "street":  # The sky, if any, is in the upper third.
+                image, usable = image[len(image) // 3 :], index % 8 == 1
+            else:
+                is_dark = (image[upper][~person[upper]].max(1, initial=0) > 140).sum() < 500
+                usable = name in corrections.with_sky + corrections.walls or (is_dark and index % 4 == 1)
+            if usable:
+                cv2.imwrite(str(out / "photos" / f"{name}.jpg"), image)
+
+
 def _matches(original: str, patterns: tuple[str, ...]) -> bool:
     names = original, original.rpartition(".")[0]
     return any(fnmatch.fnmatchcase(name, pattern) for pattern in patterns for name in names)
@@ -148,6 +173,7 @@ def main() -> None:
     parser.add_argument("out", type=Path, help="folder to fill")
     parser.add_argument("--portraits", type=Path, required=True, help="folder of SFHQ portraits")
     parser.add_argument("--things", type=Path, required=True, help="folder of DreamBooth photographs")
+    parser.add_argument("--people", type=Path, required=True, help="folder with labelled heads/ and street/")
     args = parser.parse_args()
     photos, cutouts = args.out / "photos", args.out / "cutouts"
     for folder in (photos, args.out / "debs", args.out / "unpacked"):
@@ -171,6 +197,9 @@ def main() -> None:
             save_photo(path, photos / f"{group}-{path.name}")
             kept.append(Kept("photos", f"{group}-{path.name}", group, path.name, licence, holder))
     save_heads(sorted(args.portraits.glob("*.jpg")), cutouts / "heads")
+    save_people(args.people, args.out)
+    kept.append(Kept("photos", "heads-*.jpg", "SFHQ-T2I", "", "MIT", "David Beniaguev"))
+    kept.append(Kept("photos", "street-*.jpg", "Clothing Co-Parsing", "", "Apache-2.0", "Yang, Luo and Lin"))
     write_licences(kept, args.out)
     print(f"{len(list(photos.iterdir()))} photographs, {len(list(cutouts.rglob('*.png')))} cutouts")
 

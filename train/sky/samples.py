@@ -2,7 +2,7 @@
 
     PYTHONPATH=train python -m sky.samples data/sky
 
-A sample is uint8 RGBA whose alpha is 0 in the sky. The same foregrounds are pasted over skies, walls and
+A sample is uint8 RGBA whose alpha is the label. The same foregrounds are pasted over skies, walls and
 photographs without sky, so that neither a foreground nor a pasted edge predicts the label.
 """
 
@@ -20,7 +20,7 @@ from numpy.random import Generator
 
 from sky import drawing
 from sky.corrections import Corrections, is_held_out
-from sky.dataset import Photo, read_cutouts, read_photos
+from sky.dataset import GROUND, MAYBE_WATER, WATER, Photo, read_cutouts, read_photos
 from sky.drawing import Size
 
 T = TypeVar("T")
@@ -48,8 +48,14 @@ class Sampler:
             if photo.sky_share == 0 and photo.name.startswith(("pmndrs", "blender", "scratch-Indoors"))
         ] or self._skyless
         self._skies = [band for rgba in self._outdoors if len(band := _band(rgba, sky=True)) >= 70]
-        self._grounds = [band for rgba in self._outdoors if len(band := _band(rgba, sky=False)) >= 100]
-        kinds = "heads", "figures", "outdoor", "indoor", "skylines"
+        bands = [band for rgba in self._outdoors if len(band := _band(rgba, sky=False)) >= 100]
+        self._grounds = [band for band in bands if band[..., 3].min() == GROUND]
+        self._waters = [rgba for rgba in self._outdoors if np.mean(rgba[..., 3] == WATER) > 0.05]
+        self._dry = [rgba for rgba in self._outdoors if np.mean(rgba[..., 3] == GROUND) > 0.2]
+        self._streets = [photo.rgba for photo in photos if photo.name.startswith("street-")] or self._skyless
+        by_contrast = sorted(self._skies, key=lambda sky: cv2.Laplacian(sky[::4, ::4, 1], cv2.CV_32F).std())
+        self._cloudy = by_contrast[-len(by_contrast) // 4 :]
+        kinds = "busts", "heads", "figures", "outdoor", "indoor", "skylines"
         self._cutouts = {kind: read_cutouts(cutouts / kind) for kind in kinds}
         rng = np.random.default_rng(0)
         green = sorted(self._grounds + self._skyless, key=_greenness)[-_TREES:]
@@ -63,12 +69,16 @@ class Sampler:
     def __call__(self, rng: Generator, size: Size) -> np.ndarray:
         """One sample, uint8 [H, W, 4]."""
         shares = {
-            self._outdoor: 0.38,
-            self._low_angle: 0.09,
-            self._close_up: 0.12,
-            self._no_sky: 0.21,
-            self._ground: 0.06,
-            self._indoor: 0.13,
+            self._outdoor: 0.26,
+            self._water: 0.11,
+            self._pavement: 0.06,
+            self._cloudscape: 0.03,
+            self._selfie: 0.07,
+            self._low_angle: 0.05,
+            self._close_up: 0.1,
+            self._no_sky: 0.18,
+            self._ground: 0.03,
+            self._indoor: 0.1,
             _title: 0.01,
         }
         rgba = list(shares)[rng.choice(len(shares), p=list(shares.values()))](rng, size)
@@ -89,6 +99,62 @@ class Sampler:
             above[..., 3] = drawing.overhang(rng, size)
             rgba = _over(rgba, cv2.multiply(above, (*[rng.uniform(0.25, 1)] * 3, 1)))
         return self._populated(rng, rgba) if rng.random() < 0.45 else rgba
+
+    def _water(self, rng: Generator, size: Size) -> np.ndarray:
+        """Photographed water, or a drawn reflection below a landscape. Ground in its place is the control."""
+        height, width = size
+        if rng.random() < 0.5:
+            rgba = _crop(rng, _pick(rng, self._waters), size)
+        else:
+            rgba, shore = _crop(rng, _pick(rng, self._dry), size), int(height * rng.uniform(0.45, 0.8))
+            rgba[:shore] = cv2.resize(rgba, (width, shore), interpolation=cv2.INTER_AREA)
+            bank = _crop(rng, _pick(rng, self._grounds), size)
+            if rng.random() < 0.75:
+                mirrored = drawing.reflection(rng, np.ascontiguousarray(rgba[..., :3]), shore)
+                rgba[shore:, :, :3], rgba[shore:, :, 3] = mirrored[shore:], WATER
+                columns, rows = np.meshgrid(np.linspace(-1, 1, width), np.linspace(0, 1, height))
+                side = np.abs(columns - rng.uniform(-1, 1)) + 0.1 * drawing.noise(rng, size, (6, 6), 3)
+                bank[..., 3] = 255 * (side > rng.uniform(0.3, 2.5) + rng.uniform(-1, 2) * (rows - 0.7))
+            bank[:shore, :, 3] = 0
+            rgba = _over(rgba, bank)
+        return self._populated(rng, rgba) if rng.random() < 0.3 else rgba
+
+    def _pavement(self, rng: Generator, size: Size) -> np.ndarray:
+        """Pavement or snow below a landscape. Both are as smooth as water, and snow is as light as a sky."""
+        rgba, top = _crop(rng, _pick(rng, self._dry), size), int(size[0] * rng.uniform(0.35, 0.75))
+        rgba[:top] = cv2.resize(rgba, (size[1], top), interpolation=cv2.INTER_AREA)
+        if rng.random() < 0.65:
+            street = _pick(rng, self._streets)
+            ground = _crop(rng, street[len(street) // 2 :], size)
+        else:
+            ground = _crop(rng, _pick(rng, self._grounds), size)
+            relief = (ground[..., 1:2] - ground[..., 1].mean()) * rng.uniform(0.3, 1.2) * (1.2, 1, 0.6)
+            ground[..., :3] = (relief + rng.uniform(205, 255) * np.array([0.96, 0.98, 1])).clip(0, 255)
+        edge = top + 6 * drawing.noise(rng, size, (2, 5), 3)
+        ground[..., 3] = 255 * (np.arange(size[0])[:, None] > edge)
+        rgba = _over(rgba, ground)
+        return self._populated(rng, rgba) if rng.random() < 0.5 else rgba
+
+    def _cloudscape(self, rng: Generator, size: Size) -> np.ndarray:
+        """Little but clouds of high contrast, often in the colours of a sunset."""
+        rgba = cv2.resize(_pick(rng, self._cloudy), size[::-1], interpolation=cv2.INTER_AREA)
+        relief = (rgba[..., :1] - rgba[..., 0].mean()) * rng.choice([-1, 1, 1])
+        tint = np.array([1.6, rng.uniform(0.2, 1.2), rng.uniform(-0.8, 0.6)]) * rng.uniform(0, 1.3)
+        rgba[..., :3] = (rgba[..., :3] * rng.uniform(0.6, 1) + relief * tint).clip(0, 255)
+        land, top = np.zeros_like(rgba), int(size[0] * rng.uniform(0.6, 0.95))
+        land[top:] = cv2.resize(_pick(rng, self._dry), (size[1], size[0] - top), interpolation=cv2.INTER_AREA)
+        return _over(rgba, cv2.multiply(land, (*[rng.uniform(0.1, 0.8)] * 3, 1)))
+
+    def _selfie(self, rng: Generator, size: Size) -> np.ndarray:
+        """A close-up before defocused scenery, or before a room or a wall."""
+        if (kind := rng.random()) < 0.65:
+            rgba = _crop(rng, _pick(rng, self._outdoors), size)
+        elif kind < 0.85:
+            rgba = _crop(rng, _pick(rng, self._rooms), size)
+        else:
+            rgba = cv2.cvtColor(drawing.wall(rng, size), cv2.COLOR_RGB2RGBA)
+        rgba, tall = cv2.GaussianBlur(rgba, (0, 0), rng.uniform(0.3, 3)), rng.uniform(0.75, 1.15)
+        return _over(rgba, _placed(rng, _pick(rng, self._cutouts["busts"]), size, tall, 1.01))
 
     def _low_angle(self, rng: Generator, size: Size) -> np.ndarray:
         """Mostly sky. A person alone gets a photographed sky: a gradient could as well be a wall."""
@@ -115,7 +181,7 @@ class Sampler:
         return self._populated(rng, rgba) if rng.random() < 0.2 else rgba
 
     def _ground(self, rng: Generator, size: Size) -> np.ndarray:
-        """Water, snow and sand up to the top edge."""
+        """Snow, sand and rock up to the top edge."""
         rgba = _crop(rng, _pick(rng, self._grounds), size)
         return self._populated(rng, rgba) if rng.random() < 0.6 else rgba
 
@@ -163,11 +229,11 @@ class Sampler:
         return _placed(rng, bust, size, tall, max(tall, 1) + 0.05)
 
     def _populated(self, rng: Generator, rgba: np.ndarray) -> np.ndarray:
-        """With people, animals, trees or wires in front."""
+        """With people, animals, trees, wires or a title in front."""
         size = rgba.shape[:2]
         if rng.random() < 0.12:  # shallow depth of field
             rgba = cv2.GaussianBlur(rgba, (0, 0), rng.uniform(1, 3))
-        for kind in rng.choice(4, rng.integers(1, 3), p=(0.34, 0.28, 0.26, 0.12)):
+        for kind in rng.choice(5, rng.integers(1, 3), p=(0.3, 0.25, 0.23, 0.15, 0.07)):
             if kind == 0:
                 rgba = _over(rgba, self._person(rng, size))
             elif kind == 1:
@@ -176,8 +242,10 @@ class Sampler:
             elif kind == 2:
                 tall = rng.uniform(0.6, 2.4)
                 rgba = _over(rgba, _placed(rng, _pick(rng, self._trees), size, tall, max(1.05, tall * 0.7)))
-            else:
+            elif kind == 3:
                 drawing.add_wires(rng, rgba)
+            else:
+                drawing.add_title(rng, rgba)
         return rgba
 
 
@@ -228,10 +296,20 @@ def _placed(rng: Generator, cutout: np.ndarray, size: Size, tall: float, bottom:
 
 
 def _over(back: np.ndarray, front: np.ndarray) -> np.ndarray:
-    alpha = front[..., 3].astype(np.float32) / 255
+    alpha = np.minimum(front[..., 3].astype(np.float32) / WATER, 1)
     opaque = front.copy()
-    opaque[..., 3] = 255
+    opaque[..., 3] = np.where(front[..., 3] < WATER, GROUND, front[..., 3])
     return cv2.blendLinear(opaque, back, alpha, 1 - alpha)
+
+
+def _label(alpha: np.ndarray) -> np.ndarray:
+    """The recipe's label numbers: ground, sky, water, and either ground or water."""
+    label = np.uint8(alpha < 128)
+    for number, value in ((2, WATER), (3, MAYBE_WATER)):
+        # Soft edges pass through these values too; opening removes them.
+        inside = np.uint8(np.abs(alpha.astype(int) - value) < 5)
+        label[cv2.morphologyEx(inside, cv2.MORPH_OPEN, np.ones((5, 5), np.uint8)) > 0] = number
+    return label
 
 
 def write_samples(sampler: Sampler, folder: Path, count: int) -> None:
@@ -240,14 +318,14 @@ def write_samples(sampler: Sampler, folder: Path, count: int) -> None:
     for index in range(count):
         if not (image := folder / f"{index:05}.jpg").exists():
             rgba = sampler(np.random.default_rng(index), _SIZE)
-            cv2.imwrite(str(image.with_suffix(".png")), np.uint8(rgba[..., 3] < 128))
+            cv2.imwrite(str(image.with_suffix(".png")), _label(rgba[..., 3]))
             cv2.imwrite(str(image), rgba[..., 2::-1])
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("data", type=Path, help="folder filled by sky.prepare and sky.teacher")
-    parser.add_argument("--count", type=int, default=12_000)
+    parser.add_argument("--count", type=int, default=20_000)
     args = parser.parse_args()
     photos = read_photos(args.data / "photos", args.data / "teacher", Corrections.read())
     kept = [photo for photo in photos if not is_held_out(photo.name)]

@@ -198,6 +198,8 @@ def _fields(small: Plane, probability: Plane, side: int, from_rgb: Plane) -> _Fi
     alike = _normalized_convolution(smoothstep(distance, 2.2 * same, same), ground, side / 90)
     decided = smoothstep(probability, 0.25, 0.6)
     near = smoothstep(wide_blur(decided, side / 45), 0.015, 0.12)
+    # A white shirt or wall has the sky's colour too, but the segmenter rules it out.
+    near *= smoothstep(cv.blur(probability, _square(side / 200).shape), 0.03, 0.12)
     most = np.maximum(_grow(decided, distance, same, side), near * smoothstep(alike, 0.6, 0.3))
     # The segmenter hesitates on clouds of high contrast, which would leave holes.
     likely = smoothstep(

@@ -8,21 +8,24 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.effects.scene import Scene
-from scenivid.effects.sky.water import find_water
+from scenivid.effects.sky.water import certain_water
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.sampler import FlowSampler
+from scenivid.perception.sky import Detection
 
-Segmenter = Callable[[Plane], tuple[Plane, bool]]
-"""RGB, [h, w, 3], to the probability of sky at any size, and whether the image surely has sky."""
+Segmenter = Callable[[Plane], Detection]
+"""Takes RGB, [h, w, 3]."""
 _EVERY = 8
 """Frames between runs of the segmenter; optical flow carries its result in between."""
 _SURPRISE = 0.002
 """Share of the frame in which the sky changes unexpectedly before the segmenter runs early."""
 _FOLLOW = 0.15
 """Share of the segmenter's latest result in each frame's probability."""
+_FOLLOW_WATER = 0.06
+"""The same for water, of which the segmenter is less sure."""
 _SETTLE = 0.88
 """Share of `Presence.stirred` that is left after a frame."""
 _CONFIRM_S, _LOSE_S = 0.25, 1.5
@@ -54,33 +57,39 @@ class Presence:
     opacity: float
     """The opacity of the new sky, 0..1."""
     water: Plane | None = None
-    """The probability of calm water, filtered over time; None if the sky had none when it appeared."""
+    """The probability of water, filtered over time; None until the shot has shown any."""
+    latest_water: Plane | None = None
+    """As `latest`, for water."""
 
 
 def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s: float) -> Presence:
     """Update with the next frame; `before` is None at a cut."""
     size = scene.small.shape[:2]
     if before is None:
-        found, sure = _segment_within_bars(scene, segment)
-        still = np.zeros_like(found)
-        calm = _water(scene, segment, found) if sure else still
-        return Presence(found, found, still, 0, sure, sure, 0.0, float(sure), calm if calm.any() else None)
+        found, sure, water = _segment_within_bars(scene, segment)
+        return Presence(found, found, np.zeros_like(found), 0, sure, sure, 0.0, float(sure), water, water)
     motion = scene.motion or PlaneMotion(np.zeros((*size, 2), np.float32), np.ones(size, np.float32))
     sampler = FlowSampler(cv.split(motion.flow), size)
     probability, latest = sampler.linear(before.probability), sampler.linear(before.latest)
     age, sure = before.age + 1, before.sure
-    water = None if before.water is None else sampler.linear(before.water)
+    water, latest_water = (
+        None if plane is None else sampler.linear(plane) for plane in (before.water, before.latest_water)
+    )
     changed, moving = _disturbances(motion, size)
     stirred = np.maximum(_SETTLE * before.stirred, np.maximum(changed, moving))
     surprised = (changed * probability).mean() > _SURPRISE
     busy = age > 1 and (stirred * cv.blur(probability, (15, 15))).mean() > 2 * _SURPRISE
     if age >= _EVERY or (before.opacity > 0 and (surprised or busy)):
-        found, sure = _segment_within_bars(scene, segment)
-        if water is not None:
-            water += np.maximum(stirred, 2 * _FOLLOW) * (_water(scene, segment, found) - water)
+        found, sure, latest_water = _segment_within_bars(scene, segment)
         # An unsure result is patchy. A sky that is shown keeps its shape, until it fades out as a whole.
         latest, age = found if sure or before.opacity == 0 else np.maximum(found, latest * (1 - stirred)), 0
     probability += np.maximum(stirred, _FOLLOW) * (latest - probability)
+    if water is not None or latest_water is not None:
+        now, then = (
+            np.zeros_like(probability) if plane is None else plane for plane in (latest_water, water)
+        )
+        # Whatever moves before the water displaces it at once, but ripples must not make it appear faster.
+        water = then + np.maximum(stirred * (now < then), _FOLLOW_WATER) * (now - then)
 
     accepted = before.accepted
     # A sky that shrinks to a sliver or leaves the frame is no reason for doubt.
@@ -89,38 +98,34 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
     if doubt_s > (_LOSE_S if accepted else _CONFIRM_S):
         accepted, doubt_s = not accepted, 0.0
     opacity = min(1.0, max(0.0, before.opacity + (1 if accepted else -1) * elapsed_s / _FADE_S))
-    return Presence(probability, latest, stirred, age, sure, accepted, doubt_s, opacity, water)
+    return Presence(probability, latest, stirred, age, sure, accepted, doubt_s, opacity, water, latest_water)
 
 
 def eager(segment: Segmenter) -> Segmenter:
     """A segmenter that takes a doubtful sky for certain, for `--sky-detect eager`."""
 
-    def accept(rgb: Plane) -> tuple[Plane, bool]:
-        probability, sure = segment(rgb)
+    def accept(rgb: Plane) -> Detection:
+        probability, sure, water = segment(rgb)
         if not sure:
             probability = smoothstep(probability, 0.0, min(max(float(probability.max()), _LEAST_EAGER), 0.6))
-        return probability, sure or bool((probability > 0.9).mean() > 0.002)
+        return Detection(probability, sure or bool((probability > 0.9).mean() > 0.002), water)
 
     return accept
 
 
-def _segment_within_bars(scene: Scene, segment: Segmenter) -> tuple[Plane, bool]:
+def _segment_within_bars(scene: Scene, segment: Segmenter) -> Detection:
     """Segment the image alone. The frame has it mirrored into its bars, which looks like no landscape."""
     height, width = scene.small.shape[:2]
     rows, columns = scene.bars.content(scene.source.size, (height, width))
     image = np.ascontiguousarray(scene.small[rows, columns])
-    found, sure = segment(image)
+    sky, sure, water = segment(image)
     margins = rows.start, height - rows.stop, columns.start, width - columns.stop
-    return cv.copyMakeBorder(resize(found, image.shape[:2]), *margins, cv.BORDER_REFLECT), sure
 
+    def framed(plane: Plane) -> Plane:
+        return np.asarray(cv.copyMakeBorder(resize(plane, image.shape[:2]), *margins, cv.BORDER_REFLECT))
 
-def _water(scene: Scene, segment: Segmenter, sky: Plane) -> Plane:
-    rows, columns = scene.bars.content(scene.source.size, (sky.shape[0], sky.shape[1]))
-    water = np.zeros_like(sky)
-    water[rows, columns] = find_water(
-        scene.small[rows, columns], sky[rows, columns], lambda rgb: segment(rgb)[0]
-    )
-    return water
+    water = None if water is None else certain_water(water)
+    return Detection(framed(sky), sure, None if water is None else framed(water))
 
 
 def _disturbances(motion: PlaneMotion, size: tuple[int, ...]) -> tuple[Plane, Plane]:

@@ -1,8 +1,6 @@
-"""Calm water: finding it, and mirroring the new sky in it."""
+"""Mirrors the new sky in water."""
 
 from __future__ import annotations
-
-from collections.abc import Callable
 
 import cv2
 import numpy as np
@@ -13,27 +11,23 @@ from scenivid.imaging.filters import blend, gaussian_blur, smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
 
-_LEAST_AREA = 0.03
-"""The fraction of the frame below which water is left alone."""
+_AREA = 0.01, 0.03
+"""Fractions of the frame below which a region of water is left alone, and from which it counts in full."""
+_CERTAINTY = 0.8, 0.87
+"""The same for its mean probability."""
+_REFLECTANCE = 0.42, 0.52
+"""The same for its brightness relative to the sky. Darker water mirrors little, and shade can pass for it."""
 _RIPPLE = 0.25
 """How far a difference of 1 in luma from its surroundings displaces a reflection, in heights of the frame."""
 
 
-def find_water(rgb: Plane, sky: Plane, segment: Callable[[Plane], Plane]) -> Plane:
-    """The probability of water that mirrors the sky, [h, w]; zero in case of doubt.
-
-    Upside down, such water looks like a sky. So does snow, but a reflection is darker than the sky, and has
-    its hue.
-    """
-    water = resize(segment(np.ascontiguousarray(rgb[::-1]))[::-1], sky.shape) * (1 - sky)
-    above, below = sky > 0.8, water > 0.8
-    if above.any() and below.mean() > _LEAST_AREA and below.sum() > 0.6 * (water > 0.3).sum():
-        mirrored, direct = rgb[below].mean(0), rgb[above].mean(0)
-        hues = mirrored / (mirrored.sum() + 0.05) - direct / (direct.sum() + 0.05)
-        is_lower = np.nonzero(below)[0].min() > np.quantile(np.nonzero(above)[0], 0.9)
-        if is_lower and mirrored.sum() < 0.85 * direct.sum() and np.abs(hues).sum() < 0.18:
-            return np.asarray(water, np.float32)
-    return np.zeros_like(sky)
+def certain_water(probability: Plane) -> Plane | None:
+    """Keep the regions of water that are large, and certain as a whole; None if there are none."""
+    count, regions, boxes, _ = cv.connectedComponentsWithStats((probability > 0.3).view(np.uint8))
+    areas = np.maximum(boxes[:, 4], 1)
+    certainty = np.bincount(regions.ravel(), probability.ravel(), count) / areas
+    weights = smoothstep(certainty, *_CERTAINTY) * smoothstep(areas / regions.size, *_AREA)
+    return np.asarray(probability * weights[regions], np.float32) if weights.any() else None
 
 
 def reflect(
@@ -46,10 +40,8 @@ def reflect(
         probabilities: of sky and of water.
     """
     (above, water), height = probabilities, result.size[0]
-    counts = [smoothstep(plane.mean(1), 0.02, 0.2) for plane in probabilities]
-    # The mirror lies halfway between the bottom of the sky and the top of the water.
-    bottom = np.maximum.accumulate(counts[0][::-1]).sum()
-    axis = (bottom + len(water) - np.maximum.accumulate(counts[1]).sum()) / 2 * height / len(water)
+    # The mirror lies at the far shore, which is close to the horizon.
+    axis = height * (1 - float(np.maximum.accumulate(smoothstep(water.mean(1), 0.02, 0.2)).mean()))
     top, step = int(axis) // 2 * 2, result.step
     if height - top < 4:
         return
@@ -59,9 +51,13 @@ def reflect(
     mean, cover = (resize(plane, result.size)[top:] for plane in (mean, weight))
     ripples = gaussian_blur(luma, height / 1000 + 0.3) - wide_blur(luma, height / 120)
     cover = cover * smoothstep((luma + 0.03) / (mean + 0.03), 0.5, 0.8)
-    reflectance = np.average(light, weights=weight) / (light[above >= above.max() / 2].mean() + 0.01)
-    gain = np.float32(0.35 + 0.55 * min(reflectance, 1))
-    down = (2 * axis - 1 - np.arange(top, height, dtype=np.float32))[:, None] + _RIPPLE * height * ripples
+    brightest = np.quantile(light[water >= 0.7 * water.max()], 0.85)
+    reflectance = float(brightest / (light[above >= above.max() / 2].mean() + 0.01))
+    gain = np.float32(0.35 + 0.5 * min(reflectance, 1))
+    cover *= smoothstep(reflectance, *_REFLECTANCE)
+    # Below a high horizon, the reflection is stretched, because nothing is painted above the frame.
+    depth = (np.arange(top, height, dtype=np.float32) + 1 - axis) * min(1.0, axis / (height - axis + 1))
+    down = (axis - depth)[:, None] + _RIPPLE * height * ripples
     across = np.arange(result.size[1], dtype=np.float32) + 0.6 * _RIPPLE * height * ripples
     for plane, painted, size in zip(
         (result.luma, *result.chroma), (sky.luma, *sky.chroma), (1, step, step), strict=True

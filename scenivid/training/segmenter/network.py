@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -48,6 +48,25 @@ class SegmenterNetwork(nn.Module):
         maps, half = encode(self, image), self.halve(image)
         features, coarse, presence = locate(self, maps, half)
         return refine(self, features, coarse, maps[0], half), coarse, presence
+
+    def start_from(self, arrays: Mapping[str, Any]) -> None:
+        """Take over exported weights, whose batch normalisation is folded in. Added channels start inert.
+
+        Raises:
+            ValueError: a layer is narrower than the exported one.
+        """
+        self.norms.clear()
+        with torch.no_grad():
+            for name, layer in (*self.encoder.items(), *self.decoder.items()):
+                weight, bias = layer.get_parameter("weight"), layer.get_parameter("bias")
+                outputs, inputs = arrays[f"{name}.weight"].shape[:2]
+                if outputs > weight.shape[0] or inputs > weight.shape[1]:
+                    raise ValueError(f"its layer {name} is wider than the recipe's")
+                weight[:outputs] = 0
+                weight[:outputs, :inputs] = torch.from_numpy(arrays[f"{name}.weight"])
+                bias[:outputs] = torch.from_numpy(arrays[f"{name}.bias"])
+                if name == "coarse":
+                    bias[outputs:] = -3
 
     def export(self, path: Path, card: ModelCard) -> None:
         """Write the weights as float16, and the largest as int8 with a scale for each output channel."""

@@ -14,8 +14,9 @@ from pytorch_optimizer import SOAP
 from torch import Tensor
 from torch.nn import functional
 
-from scenivid.errors import ConfigError
+from scenivid.errors import CheckpointError, ConfigError
 from scenivid.perception.efficientnet import load_efficientnet
+from scenivid.perception.segmenter import read_weights
 from scenivid.perception.segmenter_network import STRIDE
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.training.data.datasets import BatchStream
@@ -62,6 +63,8 @@ class Recipe:
     compile: bool = changeable(False)
     """Whether to use torch.compile."""
     workers: int = changeable(0)
+    start_from: Path | None = None
+    """Exported weights to fine-tune. The recipe may add classes and decoder channels."""
 
     def __post_init__(self) -> None:
         named = [*self.augment.darken, *self.augment.recolour]
@@ -144,6 +147,13 @@ class SegmenterProgram:
 
         torch.manual_seed(recipe.run.seed)
         self.net = SegmenterNetwork(load_efficientnet(), len(recipe.classes), recipe.widths).to(world.device)
+        if recipe.start_from is not None:
+            try:
+                self.net.start_from(read_weights(recipe.start_from))
+            except (CheckpointError, KeyError, ValueError) as exc:
+                raise ConfigError(
+                    f"start_from must name a segmenter's weights that fit the recipe, not {recipe.start_from}"
+                ) from exc
         decoder = [*self.net.decoder.parameters(), *self.net.norms.parameters()]
         groups = [{"params": decoder, "peak": recipe.learning_rate, "weight_decay": 0.02}]
         for name, layer in self.net.encoder.items():
