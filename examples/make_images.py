@@ -7,7 +7,6 @@ The strip shows a frame of the clip and each further image; docs/styles.md credi
 
 from __future__ import annotations
 
-import math
 import sys
 from dataclasses import replace
 from fractions import Fraction
@@ -29,7 +28,6 @@ TEXTURED = ("manga", "watercolor", "retro")
 MOVING = StylizeSettings(style="aozora", duration=Fraction(3, 2))
 DETAIL = 400, 300
 """Width and height of the part of an image that is shown, at 100 %."""
-MAX_BYTES = 1_500_000
 
 
 def main() -> None:
@@ -42,7 +40,6 @@ def main() -> None:
         stills(clip, more, work_dir, pictures)
         skies(clip, work_dir, pictures)
         keyframe(clip, work_dir, pictures)
-        before_after(clip, work_dir, pictures)
         flicker(clip, work_dir, pictures)
 
 
@@ -113,27 +110,6 @@ def keyframe(clip: Path, work_dir: Path, pictures: Path) -> None:
         ("propagated result", result[-1]),
     ]
     save(contact_sheet(shown, 640, 2), pictures / "painted.jpg")
-
-
-def before_after(clip: Path, work_dir: Path, pictures: Path) -> None:
-    """A loop in which a wipe reveals the stylized clip, at the best quality that fits MAX_BYTES."""
-    before = frames(clip, work_dir / "before", replace(MOVING, style="none"))[::2]
-    after = frames(clip, work_dir / "after", replace(MOVING, sky="auto", glow=0.5))[::2]
-    animation = []
-    for index, (source, result) in enumerate(zip(before, after, strict=True)):
-        x = round(source.width * 0.5 * (1 - math.sin(math.pi / 2 * index / (len(before) - 1))))
-        result.paste(source.crop((0, 0, x, source.height)), (0, 0))
-        ImageDraw.Draw(result).line([(x, 0), (x, result.height)], "white", 3)
-        animation.append(result.resize((880, 880 * result.height // result.width), Image.Resampling.LANCZOS))
-    animation += animation[-2:0:-1]
-    times = [900 if index in (0, len(before) - 1) else 83 for index in range(len(animation))]
-    output = pictures / "before-after.webp"
-    for quality in range(80, 0, -10):
-        animation[0].save(
-            output, save_all=True, append_images=animation[1:], duration=times, loop=0, quality=quality
-        )
-        if output.stat().st_size <= MAX_BYTES:
-            return
 
 
 def flicker(clip: Path, work_dir: Path, pictures: Path) -> None:

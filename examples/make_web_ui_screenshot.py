@@ -36,11 +36,12 @@ def main(clip: Path, out: Path) -> None:
         page.goto(server.address)
         page.locator("#file").set_input_files(clip)
         page.locator(".wipe").wait_for()
-        page.get_by_role("radio", name="anime", exact=True).check()
         page.get_by_text("Downloading").wait_for(state="hidden")
         expect(page.locator("canvas.thumbnail:not([data-ready])")).to_have_count(0)
         expect(page.locator(".estimate")).not_to_be_empty()
         expect(page.locator(".stage .status")).to_have_count(0)
+        page.get_by_role("slider", name="Before and after").fill("35")
+        page.locator("h1").click()  # removes the focus ring
         screenshot(page).save(out / "window.webp", quality=85, method=6)
 
 
