@@ -28,7 +28,7 @@ const OFFERS: Record<string, Key> = { duration: "offer_duration", on_error: "off
 
 /** In other languages than English, the kind of error is translated. With `details`, the original message can be unfolded. */
 export function Explanation({ error: { message, translated }, without = "", details }: { error: Failure; without?: string; details?: boolean }) {
-  const text = withoutFlags(message.startsWith(without) ? message.slice(without.length) : message);
+  const text = message.startsWith(without) ? message.slice(without.length) : message;
   if (language.value === "en" || translated) return <span>{text}</span>;
   const kind = KINDS.find(([pattern]) => pattern.test(message.replace(/^.*?\.\w{2,4}\b:? /, ""))); // without the file's name
   return <><span>{t(kind?.[1] ?? "error_other")}</span>{details && <details><summary>{t("details")}</summary><small lang="en">{text}</small></details>}</>;
