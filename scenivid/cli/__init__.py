@@ -108,7 +108,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     the signal, which a shell reports as 130 for Ctrl-C, 143 for SIGTERM and 129 for SIGHUP.
     """
     os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")  # spinning threads starve a shared machine
-    if arguments is None:  # The imports create many objects and no garbage; this saves a tenth of start-up.
+    if arguments is None:  # The imports create many objects and no garbage, so collecting would waste time.
         gc.set_threshold(10_000)
         atexit.register(gc.freeze)
     words = list(sys.argv[1:] if arguments is None else arguments)

@@ -113,11 +113,12 @@ def _main_head(image: Pixels, last: Point | None) -> Point | None:
     parts = people_parser()(rgb / np.float32(255))
     person = 1 - parts[BACKGROUND]
     count, figures, boxes, _ = cv.connectedComponentsWithStats((person > 0.6).view(np.uint8))
+    unclothed = person - parts[CLOTHES]
     best, found = _MIN_AREA * person.size, None
     for index in range(1, count):
         _, top, _, height, area = boxes[index]
         rows, columns = np.nonzero(figures[: top + (height + 1) // 2] == index)
-        weights = (person - parts[CLOTHES])[rows, columns] + 1e-3
+        weights = unclothed[rows, columns] + 1e-3
         if weights.max() < 0.5:  # no skin or hair: furniture can pass for clothes
             continue
         x, y = (np.average(part + 0.5, weights=weights) for part in (columns, rows))

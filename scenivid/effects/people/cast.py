@@ -268,9 +268,8 @@ def _measure_person(person: Person, classes: dict[int, Array], image: _Sampled) 
     skin = image.paint(person.paints.get(SKIN), face, 0.52)
     if skin and skin.observations <= SETTLED and (body := image.paint(None, bare, 0.54)):
         share, gains = 1 / skin.observations, (body.filmed + 0.02) / (skin.filmed + 0.02)
-        gains = np.maximum(
-            gains, 0.92
-        )  # brown tights and sleeves pass for skin, and must not darken the face
+        # Brown tights and sleeves pass for skin, and must not darken the face.
+        gains = np.maximum(gains, 0.92)
         chin = beard & (abs(x - person.mouth_x) < 0.45) & (abs(y - 1.45) < 0.15)
         darkness = (
             -np.median(unlike_skin(image.tones, classes[SKIN], skin, unit)[chin, 0]) if chin.any() else 0

@@ -101,7 +101,8 @@ class People:
         return self.drawing, self._frames
 
     def restore(self, state: Any, /) -> None:
-        self.drawing, self._frames = drawing, _ = state
+        drawing, self._frames = state
+        self.drawing = drawing
         self._sighting = drawing and _Sighting(PartsUpdate(drawing.parts), drawing.tracks, [])
 
     def _track(self, scene: Scene, source: Canvas) -> _Sighting | None:
