@@ -150,3 +150,22 @@ def gradient(image: NDArray[Any]) -> NDArray[Any]:
 def blur_within(image: NDArray[Any], weight: NDArray[Any], sigma: float) -> NDArray[Any]:
     """A blur of [h, w] that takes only from where `weight` is, and extends a little beyond it."""
     return np.asarray(fast_blur(image * weight, sigma) / (fast_blur(weight, sigma) + 1e-5))
+
+
+def masked_mean(values: Plane, weight: Plane, sigma: float) -> Plane:
+    """Normalized convolution: weighted local means, from farther away where there is no weight nearby."""
+    factor = 2 ** max(0, round(math.log2(sigma / 1.5)))
+    size = tuple(-(-side // factor) for side in weight.shape)
+    channels = cv.split(values)
+    sums = cv.merge([resize(plane, size) for plane in (*(part * weight for part in channels), weight)])
+    totals = np.array(cv.sumElems(sums)[: len(channels) + 1], np.float32)
+    mean = totals[:-1] / (totals[-1] + 1e-9)
+    for reach, trust in ((12, 1e-4), (4, 3e-3), (1, 2e-2)):
+        near = wide_blur(sums, sigma / factor * reach)
+        mean = (near[..., :-1] + trust * mean) / (near[..., -1:] + trust)
+    return resize(mean, weight.shape).reshape(values.shape)
+
+
+def square(radius: float) -> Grey:
+    """A square structuring element; its radius is at least one pixel."""
+    return np.ones((2 * max(1, round(radius)) + 1,) * 2, np.uint8)

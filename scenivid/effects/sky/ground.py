@@ -44,7 +44,9 @@ def skylight(scene: Scene, matte: Matte, sky: Canvas, midtone: float) -> Skyligh
     colour *= alpha[..., None]
     mean = colour.sum(axis=(0, 1)) / max(float(alpha.sum()), 1e-3)
     colour = (wide_blur(colour, side / 14) + 0.02 * mean) / (wide_blur(alpha, side / 14) + 0.02)[..., None]
-    return Skylight(colour, 0.26 * wide_blur(alpha, side / 30), 0.52 * float(smoothstep(midtone, 0.58, 0.25)))
+    beside = wide_blur(alpha, side / 30)
+    haze = 0.26 * beside * smoothstep(beside, 0.85, 0.5)  # what the sky surrounds, such as a title, is near
+    return Skylight(colour, haze, 0.52 * float(smoothstep(midtone, 0.58, 0.25)))
 
 
 def relight(

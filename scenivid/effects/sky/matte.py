@@ -7,7 +7,6 @@ Where sky and foreground have the same colour, the segmenter decides.
 
 from __future__ import annotations
 
-import math
 from dataclasses import dataclass
 
 import cv2
@@ -15,8 +14,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.effects.canvas import Canvas
+from scenivid.effects.sky.titles import keep_titles
 from scenivid.imaging.colour import luma_of
-from scenivid.imaging.filters import smoothstep, to_uint8, wide_blur
+from scenivid.imaging.filters import masked_mean, smoothstep, square, to_uint8, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.rows import resized_row, resizer
@@ -30,8 +30,6 @@ _WIRE = 0.035
 """Darkness, relative to its surroundings, from which a thin structure is kept."""
 _CLOUDY = 3.0
 """By how much that rises with the variation of the sky's colour, since clouds have dark details too."""
-_HARD_EDGE = 16
-"""Difference from the mean of its neighbours, in 8-bit levels, from which a pixel is on a letter's edge."""
 _STEP = 0.5 / 255
 """Transparency below which a pixel is all sky."""
 _CROSS = cv.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
@@ -111,10 +109,10 @@ def sky_matte(source: Canvas, small: Plane, probability: Plane) -> Matte | None:
     tint = cv.erode(_tint(source.chroma, np.stack(sky_chroma), rows // step), _CROSS)
     luma, slope = source.luma[:rows], 1 / (fields.other - fields.same)
     levels = to_uint8(luma)
-    around = cv.morphologyEx(levels, cv2.MORPH_CLOSE, _square(max(2, max(source.size) / 400)))
+    around = cv.morphologyEx(levels, cv2.MORPH_CLOSE, square(max(2, max(source.size) / 400)))
     stack = np.stack([sky_luma, *map(whole, (fields.other, slope, fields.least, fields.most, fields.same))])
     alpha = _alpha(luma, around, tint[None], stack, height)
-    _keep_titles(alpha, luma, levels, sky_luma[: -(-rows * total // height)], max(source.size))
+    keep_titles(alpha, source, levels)
     return Matte((alpha, resize(alpha, tint.shape)), colour)
 
 
@@ -126,23 +124,8 @@ def _poles(small: Plane, sky: Plane, side: int) -> Plane:
     )
     leaning = cv.dilate(contrast, np.ones((1, 3), np.uint8))
     upright = cv.morphologyEx(leaning, cv2.MORPH_OPEN, np.ones((2 * round(side / 36) + 1, 1), np.uint8))
-    clutter = _normalized_convolution(np.minimum(contrast, 0.06), smoothstep(sky, 0.6, 0.9) + 1e-4, side / 25)
+    clutter = masked_mean(np.minimum(contrast, 0.06), smoothstep(sky, 0.6, 0.9) + 1e-4, side / 25)
     return smoothstep(np.minimum(upright, 2 * contrast), 0.03, 0.05) * smoothstep(clutter, 0.022, 0.014)
-
-
-def _keep_titles(alpha: Plane, luma: Plane, levels: NDArray[np.uint8], sky_luma: Plane, side: int) -> None:
-    """Make lettering opaque: it is white, lighter than the sky, and between edges too hard for a cloud."""
-    white = cv.inRange(levels, 243, 255) & cv.compare(alpha, 0.5, cv2.CMP_GT)
-    left, top, width, height = cv.boundingRect(white)
-    if not width:
-        return
-    box = np.s_[max(top - 4, 0) : top + height + 4, max(left - 4, 0) : left + width + 4]
-    edges = cv.absdiff(levels[box], cv.blur(levels[box], _square(side / 960).shape))
-    enclosed = cv.morphologyEx(cv.dilate(edges, None), cv2.MORPH_CLOSE, _square(side / 130))
-    if enclosed.max() > _HARD_EDGE:
-        lighter = luma[box] - resize(sky_luma, luma.shape)[box]
-        title = smoothstep(enclosed, _HARD_EDGE, 1.5 * _HARD_EDGE) * smoothstep(lighter, 0.0, 0.012)
-        alpha[box] *= 1 - title * smoothstep(luma[box], 0.88, 0.95)
 
 
 @kernel
@@ -182,24 +165,24 @@ def _alpha(luma: Plane, around: NDArray[np.uint8], tint: Plane, fields: Plane, h
 
 def _fields(small: Plane, probability: Plane, side: int, from_rgb: Plane) -> _Fields | None:
     """Analyse the upper rows of an image whose long side is `side`; None if they show no certain sky."""
-    sure = cv.erode(smoothstep(probability, 0.6, 0.92), _square(side / 240))
+    sure = cv.erode(smoothstep(probability, 0.6, 0.92), square(side / 240))
     if sure.max() < 0.5:
         return None
-    colour = _normalized_convolution(small, sure, side / 160)
+    colour = masked_mean(small, sure, side / 160)
     differences = np.abs(cv.transform(small - colour, from_rgb))
     distance = cv.transform(differences, np.array([[1, _CHROMA, _CHROMA]], np.float32))
-    same = _NOISE + 2.2 * _normalized_convolution(np.minimum(distance, 0.1), sure, side / 60)
+    same = _NOISE + 2.2 * masked_mean(np.minimum(distance, 0.1), sure, side / 60)
     ground = smoothstep(probability, 0.6, 0.2)
-    contrast = _normalized_convolution(distance, ground * np.minimum(distance, 0.3), side / 120)
+    contrast = masked_mean(distance, ground * np.minimum(distance, 0.3), side / 120)
     # Away from what the segmenter calls sky, a colour must match closely.
-    loose = smoothstep(cv.dilate(probability, _square(side / 120)), 0.05, 0.5)
+    loose = smoothstep(cv.dilate(probability, square(side / 120)), 0.05, 0.5)
     other = np.clip(0.85 * contrast, same + 0.03, same + 0.09 + loose)
 
-    alike = _normalized_convolution(smoothstep(distance, 2.2 * same, same), ground, side / 90)
+    alike = masked_mean(smoothstep(distance, 2.2 * same, same), ground, side / 90)
     decided = smoothstep(probability, 0.25, 0.6)
     near = smoothstep(wide_blur(decided, side / 45), 0.015, 0.12)
     # A white shirt or wall has the sky's colour too, but the segmenter rules it out.
-    near *= smoothstep(cv.blur(probability, _square(side / 200).shape), 0.03, 0.12)
+    near *= smoothstep(cv.blur(probability, square(side / 200).shape), 0.03, 0.12)
     most = np.maximum(_grow(decided, distance, same, side), near * smoothstep(alike, 0.6, 0.3))
     # The segmenter hesitates on clouds of high contrast, which would leave holes.
     likely = smoothstep(
@@ -209,34 +192,16 @@ def _fields(small: Plane, probability: Plane, side: int, from_rgb: Plane) -> _Fi
         0.7,
     )
     most = np.maximum(most, likely)
-    inside = smoothstep(cv.blur(cv.erode(likely, _square(side / 80)), _square(side / 160).shape), 0.1, 0.9)
+    inside = smoothstep(cv.blur(cv.erode(likely, square(side / 80)), square(side / 160).shape), 0.1, 0.9)
     faint = smoothstep(probability, 0.6, 0.95) * smoothstep(contrast, 3 * same, 1.5 * same)
     return _Fields(colour, same, other, np.maximum(inside, faint), most)
 
 
 def _grow(sky: Plane, distance: Plane, same: Plane, side: int) -> Plane:
     """Geodesic dilation: the sky flows into adjoining areas of its colour, as far as the next edge."""
-    edges = cv.morphologyEx(cv.blur(distance, (2, 2)), cv2.MORPH_GRADIENT, _square(1))
+    edges = cv.morphologyEx(cv.blur(distance, (2, 2)), cv2.MORPH_GRADIENT, square(1))
     passable = smoothstep(distance, 2 * same, same) * smoothstep(edges, 0.022, 0.01)
     grown, passable = cv.convertScaleAbs(sky, alpha=255), cv.convertScaleAbs(passable, alpha=255)
     for _ in range(side // 24):
-        grown = cv.min(cv.dilate(grown, _square(1)), passable)
-    return np.asarray(np.maximum(sky, cv.dilate(grown, _square(2)) / np.float32(255)), np.float32)
-
-
-def _normalized_convolution(values: Plane, weight: Plane, sigma: float) -> Plane:
-    """Normalized convolution: weighted local means, from farther away where there is no weight nearby."""
-    factor = 2 ** max(0, round(math.log2(sigma / 1.5)))
-    size = tuple(-(-side // factor) for side in weight.shape)
-    channels = cv.split(values)
-    sums = cv.merge([resize(plane, size) for plane in (*(part * weight for part in channels), weight)])
-    totals = np.array(cv.sumElems(sums)[: len(channels) + 1], np.float32)
-    mean = totals[:-1] / (totals[-1] + 1e-9)
-    for reach, trust in ((12, 1e-4), (4, 3e-3), (1, 2e-2)):
-        near = wide_blur(sums, sigma / factor * reach)
-        mean = (near[..., :-1] + trust * mean) / (near[..., -1:] + trust)
-    return resize(mean, weight.shape).reshape(values.shape)
-
-
-def _square(radius: float) -> NDArray[np.uint8]:
-    return np.ones((2 * max(1, round(radius)) + 1,) * 2, np.uint8)
+        grown = cv.min(cv.dilate(grown, square(1)), passable)
+    return np.asarray(np.maximum(sky, cv.dilate(grown, square(2)) / np.float32(255)), np.float32)
