@@ -7,7 +7,7 @@ import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.imaging.colour import luma_of
-from scenivid.imaging.filters import blend, gaussian_blur, smoothstep, wide_blur
+from scenivid.imaging.filters import blend, gaussian_blur, masked_mean, smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
 
@@ -46,7 +46,7 @@ def reflect(
     if height - top < 4:
         return
     # The ripples are the source's fine detail, and so is whatever stands in the water or is mirrored in it.
-    luma, light, weight = source.luma[top:], luma_of(small), smoothstep(water, 0.3, 0.8)
+    luma, light, weight = source.luma[top:], luma_of(small), _water_matte(small, water)
     mean = wide_blur(light * weight, len(water) / 25) / (wide_blur(weight, len(water) / 25) + 1e-4)
     mean, cover = (resize(plane, result.size)[top:] for plane in (mean, weight))
     ripples = gaussian_blur(luma, height / 1000 + 0.3) - wide_blur(luma, height / 120)
@@ -64,5 +64,20 @@ def reflect(
     ):
         part = plane[top // size :]
         x, y = (resize(np.asarray(place, np.float32), part.shape) / size for place in (across, down))
-        mirrored = cv.remap(painted, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT) * gain
-        part[:] = blend(part, mirrored + ripples if plane is result.luma else mirrored, cover, 0.85)
+        mirrored = cv.remap(painted, x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
+        # Only luma is dimmed in full, or a sunset would turn khaki.
+        mirrored = mirrored * gain + ripples if plane is result.luma else mirrored * (0.5 + gain / 2)
+        part[:] = blend(part, mirrored, cover, 0.9)
+
+
+def _water_matte(small: Plane, water: Plane) -> Plane:
+    """Refine the segmenter's coarse water: near its border, a pixel must have the local colour of water."""
+    peak, side = float(water.max()), max(water.shape)
+    sure = smoothstep(water, 0.8 * peak, 0.95 * peak)
+    distance = cv.transform(
+        cv.absdiff(small, masked_mean(small, sure, side / 50)), np.ones((1, 3), np.float32)
+    )
+    alike = smoothstep(distance / (masked_mean(distance, sure, side / 40) + 0.03), 2.4, 1.2)
+    near = smoothstep(wide_blur(water, side / 120), 0.1 * peak, 0.35 * peak)
+    inside = cv.blur(cv.erode(sure, None, iterations=2), (5, 5))
+    return np.asarray(np.maximum(inside, alike * near) * smoothstep(peak, 0.4, 0.85), np.float32)
