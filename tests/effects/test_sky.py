@@ -15,12 +15,13 @@ import scenivid
 from scenivid.effects import layers
 from scenivid.effects.light import Glow
 from scenivid.effects.scene import Scene
+from scenivid.effects.sky.arrangements import ARRANGEMENTS
 from scenivid.effects.sky.clouds import Cloud, paint_cloud
 from scenivid.effects.sky.layer import NO_SKY, Sky
 from scenivid.effects.sky.layout import KINDS, SkyLayout, compose
 from scenivid.effects.sky.matte import sky_matte
 from scenivid.effects.sky.painted import PaintedSky
-from scenivid.effects.sky.palettes import HOURS, hour_of
+from scenivid.effects.sky.palettes import HOURS, PALETTES, hour_of
 from scenivid.effects.sky.pose import Pose
 from scenivid.effects.sky.view import SkyView
 from scenivid.engine.segments.states import load_states, save_states
@@ -95,10 +96,8 @@ def test_seeds_give_other_compositions(segmenter):
 
 def test_low_clouds_drift_faster_than_high_ones_and_a_drift_of_zero_stops_them(segmenter):
     sky, view = PaintedSky(), SkyView.of(Pose(horizon=0.1), (180, 320), 180)
-    layout, shifts = (
-        SkyLayout(8, 0.1, 0.3, 1.0, 0.2, 1.0, "clear", traced=(Cloud("cumulus", 1, 0, -0.1, 0.3, 0.1),)),
-        [],
-    )
+    clouds = tuple(Cloud(kind, 1, 0, -0.1, 0.3, 0.1) for kind in ("cumulus", "cirrus"))
+    layout, shifts = SkyLayout(8, 0.1, 0.3, 1.0, 0.2, 1.0, "clear", traced=clouds), []
     for layer in ("high", "low"):
         start, later = (sky._sample(layout, layer, view, seconds, 1)[1] for seconds in (0.0, 10.0))
         shifts.append(cv2.phaseCorrelate(start, later)[0][0])
@@ -119,6 +118,42 @@ def test_poles_and_white_titles_stay_in_front_of_the_sky():
     assert min(np.median(night[stroke][:, 0]), np.median(night[20:100, 505, 0])) > 1.5 * np.median(
         night[20:100, 400, 0]
     )
+
+
+@pytest.mark.parametrize("colour", [(1, 0.85, 0), (1, 0.35, 0.65), (0.08, 0.2, 0.7), (1, 1, 1)])
+def test_titles_and_logos_of_any_colour_stay_but_a_cloud_goes(colour):
+    rgb, _ = blue_sky()
+    probability = by_colour(rgb).sky
+    title, cloud = np.zeros((2, 360, 640), np.uint8)
+    cv2.putText(title, "Summer", (40, 70), cv2.FONT_HERSHEY_SIMPLEX, 1.5, 255, 4, cv2.LINE_AA)
+    cv2.circle(title, (560, 60), 30, 255, -1, cv2.LINE_AA)
+    cv2.ellipse(cloud, (380, 110), (60, 22), 0, 0, 360, 255, -1)
+    for mask, paint in ((cv2.GaussianBlur(cloud, (0, 0), 1.5), 0.95), (title, np.float32(colour))):
+        rgb += mask[..., None] / np.float32(255) * (paint - rgb)
+    alpha = sky_matte(canvas(rgb), cv2.resize(rgb, (160, 90), None, 0, 0, 3), probability).alphas[0][:150]
+    assert alpha[title[:150] == 255].mean() < 0.03
+    assert alpha[:, 300:460].min() > 0.9 and alpha[title[:150] == 0].mean() > 0.99
+
+
+def test_no_two_arrangements_look_alike():
+    view, like, day = SkyView.of(Pose(horizon=0.1), (90, 160), 60), canvas(HILLS[::2, ::2]), np.eye(7)[0]
+    layouts = [
+        SkyLayout(seed, 0.1, 0.35, 1.0, 0.2, 0.5, kind, rays=1.2)
+        for kind, ways in ARRANGEMENTS.items()
+        for seed in range(len(ways))
+    ]
+    skies = [PaintedSky().render(layout, np.float32(day), view, like).luma for layout in layouts]
+    assert min((np.abs(one - other) > 0.04).mean() for one, other in itertools.combinations(skies, 2)) > 0.08
+
+
+def test_the_painted_sky_has_the_hue_of_the_source():
+    rgb, sky = blue_sky(180, 320)
+    greens = []
+    for colour in ((0.2, 0.65, 0.8), (0.3, 0.35, 0.9)):
+        rgb[sky] = colour
+        hue, _ = compose(rgb, sky.astype(np.float32), Fraction(0)).tint
+        greens.append(PALETTES[0].tinted(hue, 0).air[3, 1])
+    assert greens[0] > PALETTES[0].air[3, 1] > greens[1]
 
 
 def lake(certainty):
@@ -180,9 +215,10 @@ def test_each_shot_has_its_own_sky():
     assert len({compose(HILLS, sky, Fraction(time)).seed for time in (0, 0, 2, 5)}) == 3
 
 
-@pytest.mark.parametrize("kind", ["cumulus", "stratus", "cirrus", "mackerel"])
-def test_a_cloud_keeps_its_shape_at_any_resolution_and_stays_within_its_bounds(kind):
-    cloud = Cloud(kind, 3, 0, 0, 0.3, 0.12)
+@pytest.mark.parametrize("rise", [0, -0.05])
+@pytest.mark.parametrize("kind", ["cumulus", "stratus", "band", "cirrus", "mackerel", "rays"])
+def test_a_cloud_keeps_its_shape_at_any_resolution_and_stays_within_its_bounds(kind, rise):
+    cloud = Cloud(kind, 3, 0, 0, 0.3, 0.12, rise=rise)
     small, large = (paint_cloud(cloud, (60 * scale, 120 * scale), 1)[1] for scale in (1, 4))
     assert large.max() > 0.3
     assert np.abs(cv2.resize(large, (120, 60), interpolation=cv2.INTER_AREA) - small).mean() < 0.04

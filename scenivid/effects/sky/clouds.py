@@ -27,7 +27,7 @@ class Cloud:
     """One cloud on the sky's canvas, whose x points right and y down, with the horizon at y = 0."""
 
     kind: str
-    """'cumulus', 'stratus', 'cirrus' or 'mackerel'."""
+    """'cumulus', 'stratus', 'band', 'cirrus', 'mackerel', or 'rays' of light."""
     seed: int
     x: float
     """The x of the centre."""
@@ -39,12 +39,20 @@ class Cloud:
     """Below 1 for distant clouds, which fade into the sky."""
     lobes: tuple[tuple[float, float, float], ...] = ()
     """For a cumulus of a given shape: the x, height and radius of each of its masses, in cloud widths."""
+    rise: float = 0.0
+    """For other kinds: how much higher the right end is than the left. The lower end is far, and narrow."""
+
+    @property
+    def is_high(self) -> bool:
+        """Whether it belongs to the layer that lies behind the other and drifts more slowly."""
+        return self.kind not in ("cumulus", "stratus", "band")
 
     @property
     def bounds(self) -> tuple[float, float, float, float]:
         """Left, top, right and bottom of the area that the cloud may cover."""
         if self.kind != "cumulus":
-            return self.x - self.width / 2, self.y - self.height, self.x + self.width / 2, self.y
+            top = self.y - self.height - abs(self.rise)
+            return self.x - self.width / 2, top, self.x + self.width / 2, self.y
         side, above = self.width * (0.5 + _MARGIN / 2), self.height + self.width * _MARGIN / 2
         return self.x - side, self.y - above, self.x + side, self.y + 0.06 * self.width
 
@@ -60,9 +68,25 @@ def paint_cloud(cloud: Cloud, size: tuple[int, int], sun: float) -> tuple[Plane,
         Tone, from 0 (deep shade) to 1 (full light), and opacity; both [h, w].
     """
     rng = np.random.default_rng(cloud.seed)
-    draw = {"cumulus": _cumulus, "stratus": _stratus, "cirrus": _cirrus, "mackerel": _mackerel}[cloud.kind]
-    tone, alpha = draw(rng, cloud, size, sun)
+    share = cloud.height / (cloud.height + abs(cloud.rise))
+    tone, alpha = _KINDS[cloud.kind](rng, cloud, (max(2, round(share * size[0])), size[1]), sun)
+    if cloud.rise:
+        tone, alpha = _sweep(tone, alpha, size[0], cloud.rise > 0)
     return np.clip(tone, 0, 1), alpha * np.float32(cloud.opacity)
+
+
+def _sweep(tone: Plane, alpha: Plane, rows: int, to_right: bool) -> tuple[Plane, Plane]:
+    """Bend a level cloud upwards to fill `rows`, in perspective."""
+    height, width = tone.shape
+    near = np.linspace(0, 1, width, dtype=np.float32)[:: 1 if to_right else -1]
+    narrowing = 1 - min(0.55, 1 - height / rows) * (1 - near)
+    base = rows - (rows - height) * near * (0.55 + 0.45 * near)
+    down = height - (base - np.arange(rows, dtype=np.float32)[:, None] - 0.5) / narrowing - 0.5
+    across = np.tile(np.arange(width, dtype=np.float32), (rows, 1))
+    return (
+        cv.remap(tone, across, down, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE),
+        cv.remap(alpha, across, down, cv2.INTER_LINEAR),
+    )
 
 
 def _cumulus(
@@ -123,11 +147,13 @@ def _draw_discs(discs: Plane, height: int, width: int) -> Plane:
 
 
 def _lobes(rng: np.random.Generator, tall: float) -> Spheres:
-    """The cloud's large masses: columns of spheres, highest around one peak."""
+    """The cloud's large masses: columns of spheres, highest around two peaks."""
     lobes = []
-    peak, lean = rng.uniform(-0.14, 0.14), rng.uniform(-0.16, 0.16)
+    peak, lean = rng.uniform(-0.2, 0.2), rng.uniform(-0.2, 0.2)
+    breadth, other, lower = rng.uniform(0.14, 0.34), rng.uniform(-0.35, 0.35), rng.uniform(0.3, 0.9)
     for x in [peak, *(np.linspace(-0.45, 0.45, 15) + rng.normal(0, 0.02, 15))]:
-        outline = 0.62 * np.exp(-(((x - peak) / 0.2) ** 2)) + 0.4 * (1 - 3.8 * x * x)
+        peaks = max(np.exp(-(((x - peak) / breadth) ** 2)), lower * np.exp(-(((x - other) / 0.13) ** 2)))
+        outline = (0.62 * peaks + 0.42) * max(1 - 4 * x * x, 0.05) ** 0.5
         top = tall * outline * (1.0 if x == peak else rng.uniform(0.62, 1.08))
         largest = min(0.105, 0.026 + 0.34 * top)
         y, z = 0.0, rng.normal(0, 0.05) - 0.2 * top
@@ -211,7 +237,27 @@ def _stratus(
     facing = density - blocked
     edge = max(0.04, 8 / size[0])
     tone = 0.46 + 0.2 * smoothstep(facing, -0.6, 0.1) + 0.3 * smoothstep(facing, -0.02, 0.04 + edge)
+    # Thick parts have a belly in shade, with a scalloped border.
+    belly = cv.warpAffine(body, shift * np.float32([1, 1, 1.8]), size[::-1], borderMode=cv2.BORDER_REPLICATE)
+    tone -= 0.3 * smoothstep(belly - body - 0.5 * billows, -0.3, edge - 0.25) * smoothstep(belly, -0.1, 0.3)
     alpha = smoothstep(density, 0, edge + 0.6 * smoothstep(facing, 0.2, -0.4))
+    return tone, 0.94 * alpha * smoothstep(_dome(size), 0, 0.15)
+
+
+def _band(rng: np.random.Generator, cloud: Cloud, size: tuple[int, int], sun: float) -> tuple[Plane, Plane]:
+    """A long, smooth cloud that a low sun lights from below."""
+    extent = 1.0, cloud.width / cloud.height
+    density = 0.5 * _noise(rng, size, extent, (0.26, 2.0), 2, 0.4) + 2.6 * _dome(size) - 1.7
+    density += 0.22 * np.abs(_noise(rng, size, extent, (0.16, 0.3), 3, 0.45))
+    # How much cloud the light has crossed, from below.
+    depth = cv.blur(
+        np.clip(density, 0, 1), (1, size[0] // 4 + 1), anchor=(0, 0), borderType=cv2.BORDER_CONSTANT
+    )
+    tone = 0.96 - 0.2 * smoothstep(depth, 0.1, 0.16) - 0.46 * smoothstep(depth, 0.2, 0.7)
+    tone += (
+        0.13 * smoothstep(_noise(rng, size, extent, (0.09, 1.1), 3), 0.4, 0.7) * smoothstep(depth, 0.1, 0.4)
+    )
+    alpha = smoothstep(density, 0, max(0.06, 6 / size[0]) + 0.9 * depth)
     return tone, 0.94 * alpha * smoothstep(_dome(size), 0, 0.15)
 
 
@@ -235,9 +281,9 @@ def _mackerel(
     rng: np.random.Generator, cloud: Cloud, size: tuple[int, int], sun: float
 ) -> tuple[Plane, Plane]:
     """A sheet of small cloudlets in waves. They shrink towards its lower edge, which is farther away."""
-    cell = min(0.011 / cloud.height, 0.05)
-    extent, side = (1.0, cloud.width / cloud.height), (384, round(384 * cloud.width / cloud.height))
-    cells = _noise(rng, side, extent, (cell, 1.3 * cell), 3, 0.4) + 0.55 * _noise(
+    cell = min(rng.uniform(0.007, 0.012) / cloud.height, 0.06)
+    extent, side = (1.0, cloud.width / cloud.height), (512, round(512 * cloud.width / cloud.height))
+    cells = _noise(rng, side, extent, (cell, 1.3 * cell), 3, 0.5) + 0.55 * _noise(
         rng, side, extent, (2 * cell, 0.6), 2
     )
     x = np.linspace(-0.5, 0.5, size[1], dtype=np.float32)
@@ -249,11 +295,32 @@ def _mackerel(
     )
     near, lower = (
         cv.remap(cells, across + dx, down + dy, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REFLECT)
-        for dx, dy in ((0, 0), (2.5 * sun, -3))
+        for dx, dy in ((0, 0), (3 * sun, -3.5))
     )
     density = near + 0.75 * _noise(rng, size, extent, (0.3, 0.7), 2) + 3.2 * np.sqrt(_dome(size)) - 2.9
     alpha = smoothstep(density, 0, 0.4) * smoothstep(_dome(size), 0, 0.2)
-    return 0.76 + 0.22 * smoothstep(near - lower, -0.35, -0.05), alpha * (1 - 0.35 * y)
+    return 0.6 + 0.4 * smoothstep(near - lower, -0.5, -0.2), alpha * (1 - 0.3 * y)
+
+
+def _rays(rng: np.random.Generator, cloud: Cloud, size: tuple[int, int], sun: float) -> tuple[Plane, Plane]:
+    """Crepuscular rays from the centre."""
+    x = np.linspace(-1, 1, size[1], dtype=np.float32)
+    y = np.linspace(-1, 1, size[0], dtype=np.float32)[:, None]
+    angle, reach = np.arctan2(x * cloud.width, y * cloud.height), np.hypot(x, y)
+    beams = smoothstep(
+        np.interp(angle, np.arange(70) * np.pi / 35, rng.random(70), period=2 * np.pi), 0.3, 0.8
+    )
+    return np.ones(size, np.float32), np.maximum(beams, smoothstep(reach, 0.25, 0)) * smoothstep(reach, 1, 0)
+
+
+_KINDS = {
+    "cumulus": _cumulus,
+    "stratus": _stratus,
+    "band": _band,
+    "cirrus": _cirrus,
+    "mackerel": _mackerel,
+    "rays": _rays,
+}
 
 
 def _dome(size: tuple[int, int]) -> Plane:

@@ -11,7 +11,9 @@ from functools import lru_cache
 
 import numpy as np
 
+from scenivid.effects.sky.arrangements import ARRANGEMENTS, Sketch, haze, overhead, wisps
 from scenivid.effects.sky.clouds import Cloud
+from scenivid.effects.sky.palettes import HOURS, PALETTES
 from scenivid.effects.sky.weather import Weather, read_weather, trace_clouds
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.planes import Plane
@@ -19,7 +21,7 @@ from scenivid.imaging.resampling import resize
 
 Bounds = tuple[float, float, float, float]
 """Left, top, right and bottom on the sky's canvas (see `pose`)."""
-KINDS = ("clear", "fair", "towering", "mackerel", "bands", "overcast")
+KINDS = tuple(ARRANGEMENTS)
 """Wisps, fair-weather clouds, cumulus towers, a mackerel sky, long evening bands, and a deck of clouds."""
 _ROW = 0.3
 """Height of each row of cloud groups above the first, in canvas units."""
@@ -48,6 +50,15 @@ class SkyLayout:
     """Clouds in the places of the source's, which replace those of `kind` in the first frame."""
     start_s: float = 0.0
     """The time at which clouds begin to drift."""
+    tint: tuple[float, float] = 0.0, 0.0
+    """The arguments of `SkyPalette.tinted`."""
+    rays: float | None = None
+    """The height of the sun as a multiple of `height`, if it is up to cast rays."""
+
+    @property
+    def sun_x(self) -> float:
+        """The x of the sun or the moon."""
+        return self.sun * 0.45 * self.width
 
     @property
     def wind(self) -> float:
@@ -80,6 +91,10 @@ def compose(rgb: Plane, sky: Plane, time_s: Fraction, hour: str = "day", variati
     traced = trace_clouds(weather.cloudiness, low * unit, seed) if is_traced else ()
     sun = weather.sun or float(rng.choice([-0.7, 0.7]))
     blueness = weather.blueness if weather.blueness > 0.25 else round(rng.uniform(0.3, 0.7), 2)
+    if hour == "golden hour":  # Golden clouds need blue behind them.
+        blueness = max(blueness, 0.8)
+    hue = weather.hue if weather.blueness > 0.2 and not variation else rng.uniform(-0.8, 0.8)
+    tint = round(hue, 2), round(rng.uniform(0, 1) ** 1.5, 2)
 
     # The main cloud goes where most of it shows, preferably near a third of the frame's width.
     band = (rows / unit > low - 0.8 * height) & (rows / unit < low - 0.2 * height)
@@ -89,8 +104,12 @@ def compose(rgb: Plane, sky: Plane, time_s: Fraction, hour: str = "day", variati
     )
     thirds = 1 + 0.5 * np.exp(-(((np.abs(places - 0.5) - 0.2) / 0.1) ** 2))
     tower = float(places[np.argmax((shows + 1) * thirds * rng.uniform(0.85, 1, len(places)))] - 0.5) * width
+    palette = PALETTES[HOURS.index(hour)]
+    rays = None if palette.stars else float(palette.sun_height[0])
     horizon = float(low - sky.shape[0] / unit / 2)
-    return SkyLayout(seed, horizon, height, width, tower, sun, kind, blueness, traced, float(time_s))
+    return SkyLayout(
+        seed, horizon, height, width, tower, sun, kind, blueness, traced, float(time_s), tint, rays
+    )
 
 
 def _kinds_for(weather: Weather, hour: str, variation: int) -> tuple[str, ...]:
@@ -102,7 +121,7 @@ def _kinds_for(weather: Weather, hour: str, variation: int) -> tuple[str, ...]:
     if weather.cover > 0.25:
         return ("towering", "fair", "mackerel") if hour == "day" else ("bands", "towering", "mackerel")
     if hour == "day":
-        return "clear", "fair", "fair", "mackerel", "towering"
+        return "clear", "clear", "fair", "fair", "mackerel", "towering"
     return ("clear", "fair") if hour == "night" else ("bands", "bands", "mackerel", "fair")
 
 
@@ -115,135 +134,33 @@ def clouds_in(layout: SkyLayout, bounds: Bounds, turn: int, high: bool) -> Itera
     left, top, right, bottom = bounds
     rows = range(max(0, math.floor((-bottom - layout.height) / _ROW)), math.ceil(max(-top, 0) / _ROW) + 2)
     found = [
-        (depth, column, row, index, replace(cloud, x=cloud.x + column))
+        (row, index, column, replace(cloud, x=cloud.x + column))
         for column in range(math.floor(left) - 1, math.ceil(right) + 2)
         for row in rows
-        for index, (depth, cloud) in enumerate(_group(layout, (column + turn // 2) % turn - turn // 2, row))
+        for index, cloud in enumerate(_group(layout, (column + turn // 2) % turn - turn // 2, row))
     ]
-    for *_, cloud in sorted(found, key=lambda entry: entry[:4]):
+    for *_, cloud in sorted(found, key=lambda entry: entry[:3]):
         x0, y0, x1, y1 = cloud.bounds
-        if (
-            (cloud.kind in ("cirrus", "mackerel")) == high
-            and x0 < right
-            and left < x1
-            and y0 < bottom
-            and top < y1
-        ):
+        if cloud.is_high == high and x0 < right and left < x1 and y0 < bottom and top < y1:
             yield cloud
 
 
 @lru_cache(256)
-def _group(layout: SkyLayout, column: int, row: int) -> list[tuple[int, Cloud]]:
-    """The clouds of one canvas unit of width, centred on x = 0, each with its drawing order."""
+def _group(layout: SkyLayout, column: int, row: int) -> list[Cloud]:
+    """The clouds of one canvas unit of width, centred on x = 0, from back to front."""
     rng = np.random.default_rng([layout.seed, column % 2**32, row])
-    size, clouds = layout.height, []
-
-    def add(depth: int, kind: str, x: float, up: float, width: float, tall: float, opacity: float) -> None:
-        clouds.append((depth, Cloud(kind, int(rng.integers(2**32)), x, -up, width, width * tall, opacity)))
-
-    def spread(count: float) -> list[float]:
-        """Jittered, evenly spaced positions."""
-        whole = max(1, round(count))
-        return [(place + rng.uniform(0.1, 0.9)) / whole - 0.5 for place in range(whole)]
-
-    kind, vary = layout.kind, rng.uniform
+    half, focus = (0.5, rng.uniform(-0.3, 0.3)) if column else (layout.width / 2, layout.tower)
+    sun = None if column or layout.rays is None else (layout.sun_x, layout.rays)
+    sky = Sketch(rng, layout.height, half, focus, sun)
     if row > 0:
-        up = size + (row - 1) * _ROW
-        add(
-            0,
-            "mackerel" if kind == "mackerel" else "cirrus",
-            vary(-0.5, 0.5),
-            up + vary(0, 0.1),
-            vary(0.6, 0.9),
-            0.3,
-            0.7,
-        )
-        for x in spread(5 if kind == "overcast" else 2) if kind not in ("clear", "mackerel") else ():
-            add(
-                3,
-                "stratus",
-                x,
-                up + vary(0, 0.2),
-                vary(0.25, 0.5) * (1 + (kind == "overcast")),
-                vary(0.25, 0.36),
-                1,
-            )
-        return clouds
-
-    tower = layout.tower if column == 0 else vary(-0.3, 0.3)
-    second = tower - math.copysign(vary(0.4, 0.55) * layout.width, tower)
-    if kind == "clear" or (kind != "mackerel" and rng.random() < 0.4):
-        add(
-            0,
-            "cirrus",
-            second * vary(-0.5, 1),
-            size * vary(0.3, 0.62),
-            max(0.65, 1.7 * size),
-            vary(0.5, 0.9) * size,
-            0.8,
-        )
-    if kind in ("towering", "overcast") or rng.random() < 0.5:
-        for x in spread(0.9 / size):  # a hazy bank on the horizon
-            add(1, "cumulus", x, size * vary(-0.03, 0.03), size * vary(0.8, 1.3), 0.17, 0.5)
+        overhead(sky, 1 + (row - 1) * _ROW / layout.height, layout.kind)
+        return sky.clouds
+    arrange = ARRANGEMENTS[layout.kind][layout.seed % len(ARRANGEMENTS[layout.kind])]
+    if layout.kind in ("fair", "towering", "bands") and rng.random() < 0.35:
+        wisps(sky)
+    if layout.kind in ("clear", "fair", "mackerel") and rng.random() < 0.4:
+        haze(sky)
     if column == 0 and layout.traced:
-        return [*clouds, *((4, cloud) for cloud in layout.traced)]
-    # Clouds grow with their height in the frame, as they are nearer.
-    if kind == "mackerel":
-        add(0, "mackerel", tower * 0.6, size * vary(0.05, 0.2), vary(1.0, 1.3), min(1.0, 1.15 * size), 0.8)
-    elif kind == "fair":
-        for level, count in ((0.14, 1.2), (0.3, 0.8), (0.52, 0.5), (0.78, 0.3)):
-            for x in spread(count / size * vary(0.9, 1.6)):
-                width = size * (0.2 + 0.85 * level) * vary(0.6, 1.35)
-                add(
-                    2,
-                    "cumulus",
-                    x,
-                    size * level * vary(0.75, 1.2),
-                    width,
-                    vary(0.22, 0.42),
-                    min(1.0, 0.7 + level),
-                )
-    elif kind == "bands":
-        for level in (0.05, 0.11, 0.19, 0.29, 0.41, 0.56, 0.75):
-            for x in spread(vary(1, 2.4)):
-                width = vary(0.5, 1.0)
-                add(
-                    2,
-                    "stratus",
-                    x,
-                    size * level * vary(0.8, 1.2),
-                    width,
-                    size * (0.06 + 0.2 * level) / width,
-                    1,
-                )
-    elif kind == "overcast":
-        for depth, level in enumerate((0.05, 0.22, 0.42, 0.66, 0.92)):
-            for x in spread(1.1 / size / (1 + level)):
-                width = size * (1.2 + 1.3 * level) * vary(0.85, 1.2)
-                add(
-                    2 + depth,
-                    "cumulus" if level < 0.5 else "stratus",
-                    x,
-                    size * (level - 0.1 * vary()),
-                    width,
-                    0.2 + 0.1 * level,
-                    1,
-                )
-    elif kind == "towering":
-        for level, count in ((0.17, 1.3), (0.3, 0.9), (0.48, 0.5), (0.72, 0.35)):
-            for x in spread(count / size) if rng.random() < 0.7 else ():
-                width = size * (0.22 + 0.75 * level) * vary(0.7, 1.3)
-                add(
-                    2,
-                    "stratus",
-                    x,
-                    size * level * vary(0.8, 1.15),
-                    width,
-                    0.09 + 0.24 * level,
-                    min(1.0, 0.45 + level),
-                )
-        tall = vary(0.44, 0.7)
-        add(4, "cumulus", second, -0.03 * size, size * vary(0.85, 1.15), vary(0.3, 0.42), 0.92)
-        add(5, "cumulus", tower, -0.04 * size, min(size, 0.44) * vary(0.7, 0.92) / tall, tall, 1)
-        add(6, "stratus", tower + vary(-0.4, 0.4) * size, size * vary(0.1, 0.2), size, 0.1, 0.85)
-    return clouds
+        return [*sky.clouds, *layout.traced]
+    arrange(sky)
+    return sky.clouds

@@ -75,7 +75,7 @@ class PaintedSky:
             hours: as for `palette_at`.
             drift_s: for how long the clouds have drifted at their usual speed.
         """
-        palette, step = palette_at(hours), like.step
+        palette, step = palette_at(hours).tinted(*layout.tint), like.step
         ramp = cv.transform(palette.cloud[None], like.from_rgb)[0]
         # The air and the high clouds have no detail that needs the full resolution.
         coarse = 2 if view.size[0] % 2 == view.size[1] % 2 == 0 else 1
@@ -185,18 +185,12 @@ def _sprite(cloud: Cloud, density: float, sun: float, grain: int) -> tuple[Textu
     return cv.convertScaleAbs(tone, alpha=255), cv.convertScaleAbs(alpha, alpha=255)
 
 
-def _sun_x(layout: SkyLayout) -> float:
-    """Canvas x of the sun or the moon."""
-    return layout.sun * 0.45 * layout.width
-
-
 def _air(layout: SkyLayout, palette: SkyPalette, view: SkyView) -> Plane:
     """The clear sky with the glow of the sun, as RGB on the view's grid."""
     height = layout.height * (1.75 - 1.25 * layout.blueness)
     air = sample_ramp(palette.air, 1 - np.exp(np.minimum(view.down, 0) / height))
-    air[..., 1] *= 1 + 0.016 * (layout.seed % 9 - 4) * (air[..., 2] - air[..., 0])  # from ultramarine to cyan
     turn = view.pose.turn
-    beside = (view.across - _sun_x(layout) + turn / 2) % turn - turn / 2
+    beside = (view.across - layout.sun_x + turn / 2) % turn - turn / 2
     distance = np.hypot(0.6 * beside, view.down + palette.sun_height * layout.height) / layout.height
     rgb = air + np.exp(-2.6 * np.hypot(distance, 0.04))[..., None] * palette.sun * (1 - air)
     return np.asarray(palette.air[-1] + view.detail[..., None] * (rgb - palette.air[-1]), np.float32)
@@ -223,7 +217,7 @@ def _stars(key: _PlateKey, window: Window) -> list[Plane]:
         if place == 0:
             _moon(
                 moon,
-                (column + _sun_x(layout)) * density - left,
+                (column + layout.sun_x) * density - left,
                 -MOON_HEIGHT * layout.height * density - top,
                 0.019 * density,
             )

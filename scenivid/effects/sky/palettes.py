@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 
 import numpy as np
 
+from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane
 
 MOON_HEIGHT = 0.72
@@ -35,6 +36,24 @@ class SkyPalette:
     skin: Plane
     """Gain of skin, [3]: the same for every skin tone, in light and shade."""
 
+    def tinted(self, hue: float, warmth: float) -> SkyPalette:
+        """The palette of one particular day.
+
+        Args:
+            hue: from -1, which turns blue towards turquoise and red towards amber, to 1 for the opposite.
+            warmth: 0..1, how creamy the horizon and the lit side of clouds are.
+        """
+
+        def shift(ramp: Plane, light: Plane) -> Plane:
+            blueness = ramp[:, 2:] - ramp[:, :1]
+            towards = _values(-0.02, 0.09, -0.09) if hue < 0 else _values(0.06, -0.12, 0.0)
+            turned = ramp + abs(hue) * towards * np.where(blueness > 0, blueness, -0.5 * blueness)
+            cream = warmth * light[:, None] * smoothstep(ramp[:, 2:], 0.7, 0.9) * _values(0.17, 0.045, -0.07)
+            return np.asarray(np.clip(turned + cream, 0, 1), np.float32)
+
+        air, cloud = _values(1, 0.9, 0.5, 0.15, 0, 0, 0), _values(0.3, 0.3, 0.3, 0.4, 0.5)
+        return replace(self, air=shift(self.air, air), cloud=shift(self.cloud, cloud))
+
 
 def _ramp(colours: str) -> Plane:
     return np.array([list(bytes.fromhex(colour)) for colour in colours.split()], np.float32) / np.float32(255)
@@ -44,7 +63,7 @@ def _values(*values: float) -> Plane:
     return np.array(values, np.float32)
 
 
-_PALETTES = (
+PALETTES = (
     SkyPalette(
         air=_ramp("d2eef6 8fd6f6 55b4f0 3493e6 2274d8 1a5cc4 174bae"),
         cloud=_ramp("6490d2 84aee4 aecdf2 dfe9f7 fffcf2"),
@@ -86,7 +105,7 @@ _PALETTES = (
         skin=_values(0.99, 0.94, 0.93),
     ),
     SkyPalette(
-        air=_ramp("ffe2a0 fbdcae d6d8c4 9cc4d8 68a6d6 4886c8 3468b0"),
+        air=_ramp("ffcf80 fad8a4 b4cccc 74b0d4 5094cc 3c78bc 2e60a8"),
         cloud=_ramp("747cb0 9c94b8 dcb4a4 ffd49c fff4cc"),
         sun=_values(0.95, 0.74, 0.3),
         sun_height=_values(0.22),
@@ -122,7 +141,7 @@ def palette_at(weights: Plane) -> SkyPalette:
     """A blend of the palettes of `HOURS`; the weights add up to 1."""
     return SkyPalette(
         *(
-            np.einsum("h,h...->...", weights, np.stack([getattr(one, part.name) for one in _PALETTES]))
+            np.einsum("h,h...->...", weights, np.stack([getattr(one, part.name) for one in PALETTES]))
             for part in fields(SkyPalette)
         )
     )

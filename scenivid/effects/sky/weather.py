@@ -29,6 +29,8 @@ class Weather:
     """The saturation of the clearest part: 0 if it is white or grey, and 1 for a deep blue."""
     sun: float
     """From -1 at the left edge of the frame to 1 at the right; 0 if the sky doesn't show it."""
+    hue: float = 0.0
+    """The hue of the clearest part, from -1 for turquoise to 1 for violet."""
 
 
 def read_weather(rgb: Plane, sky: Plane) -> Weather:
@@ -59,7 +61,9 @@ def read_weather(rgb: Plane, sky: Plane) -> Weather:
     brightest = x[luma >= np.quantile(luma, 0.97)].mean() * max(sky.shape) / sky.shape[1]
     sun = 0.0 if abs(slope) < 0.02 else np.sign(slope) * max(abs(2 * brightest - 1), 0.2)
     blueness = round(float(np.clip(saturation / 0.7, 0, 1)), 2)
-    return Weather(cloudiness, float(cloudiness[inside].mean()), blueness, round(float(sun), 2))
+    clearest = rgb[inside][blue - red >= np.quantile(blue - red, 0.6)].mean(0)
+    hue = np.clip((0.5 - (clearest[1] - clearest[0]) / max(clearest[2] - clearest[0], 0.01)) / 0.25, -1, 1)
+    return Weather(cloudiness, float(cloudiness[inside].mean()), blueness, round(float(sun), 2), float(hue))
 
 
 def trace_clouds(cloudiness: Plane, horizon: float, seed: int) -> tuple[Cloud, ...]:
