@@ -49,7 +49,7 @@ $(BASE): pyproject.toml constraints.txt
 	touch $(BASE)
 
 $(READY): $(BASE)
-	$(INSTALL) ".[train,eval,onnx,ui,dev]"
+	$(INSTALL) ".[train,eval,onnx,ui,dev,docs]" --no-compile
 	touch $(READY)
 
 clean:
