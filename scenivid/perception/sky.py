@@ -9,6 +9,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
+from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import cv
 from scenivid.perception.people_parser import BACKGROUND, people_parser
 from scenivid.perception.segmenter import Image, Segmenter
@@ -25,6 +26,8 @@ _MIN_AREA = 0.015
 """Fraction of the image that must be certain sky."""
 _MIN_ISLAND = 0.0008
 """Fraction of the image from which a separate patch of sky is checked for being part of a person."""
+_MAX_HOLE = 0.1
+"""Fraction of the image up to which a doubtful region within the sky is filled."""
 _MIN_CERTAINTY = 0.7
 """Fraction of the predicted sky that must be certain. False skies are patchy and have low confidence."""
 
@@ -65,11 +68,20 @@ class SkySegmenter:
         # Enlarging the log-odds keeps borders sharper than enlarging the probabilities.
         coarse = self._network(np.asarray(small, np.float32))[1:].clip(1e-6, 1 - 1e-6)
         sky, water = (1 / (1 + np.exp(cv.resize(np.log(1 / one - 1), (width, height)))) for one in coarse)
+        sky = _fill_holes(sky)
         if (sure := has_sky(sky)) and _has_island(sky):
             # A white shirt can pass for a gap in which the sky shows.
             person = 1 - people_parser()(cv.resize(np.asarray(small, np.float32), (256, 256)))[BACKGROUND]
             sky *= 1 - cv.resize(cv.erode(np.clip(5 * person - 3.5, 0, 1), None), (width, height))
         return Detection(sky, sure, water)
+
+
+def _fill_holes(probability: Image) -> Image:
+    """Fill the holes in a sky that hold little certain ground. They are nearly always clouds."""
+    count, holes = cv.connectedComponents((probability < 0.8).view(np.uint8))
+    area, ground = (np.bincount(holes.ravel(), part, count) for part in (None, probability.ravel() < 0.04))
+    weights = smoothstep(ground / np.maximum(area, 1), 0.2, 0.08) * (area < _MAX_HOLE * holes.size)
+    return np.asarray(probability + (1 - probability) * weights[holes] * (holes > 0), np.float32)
 
 
 def _has_island(probability: Image) -> bool:

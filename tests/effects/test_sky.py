@@ -135,6 +135,14 @@ def test_titles_and_logos_of_any_colour_stay_but_a_cloud_goes(colour):
     assert alpha[:, 300:460].min() > 0.9 and alpha[title[:150] == 0].mean() > 0.99
 
 
+def test_a_narrow_gap_between_two_towers_is_sky():
+    rgb = landscape(360, 640)
+    rgb[90:220, 280:314] = rgb[90:220, 326:360] = 0.25
+    small = cv2.resize(rgb, (320, 180), interpolation=cv2.INTER_AREA)
+    alpha = sky_matte(canvas(rgb), small, cv2.resize(by_colour(rgb).sky, (320, 180))).alphas[0]
+    assert alpha[100:180, 318:322].mean() > 0.9 and alpha[100:180, 285:310].max() < 0.1
+
+
 def test_no_two_arrangements_look_alike():
     view, like, day = SkyView.of(Pose(horizon=0.1), (90, 160), 60), canvas(HILLS[::2, ::2]), np.eye(7)[0]
     layouts = [

@@ -12,7 +12,7 @@ import pytest
 from sky.corrections import Corrections, is_held_out
 
 from scenivid.errors import CheckpointError
-from scenivid.perception.sky import WEIGHTS, SkySegmenter, has_sky, network_size
+from scenivid.perception.sky import WEIGHTS, SkySegmenter, _fill_holes, has_sky, network_size
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -76,6 +76,12 @@ def test_a_speck_or_a_low_confidence_region_is_not_sky():
     speck[:5, :10] = sure[:10] = 1
     hesitant[:40], hesitant[:5] = 0.7, 1
     assert [has_sky(sky) for sky in (speck, hesitant, sure)] == [False, False, True]
+
+
+def test_a_doubtful_hole_in_the_sky_is_filled_but_a_certain_one_and_a_hill_stay():
+    sky = np.ones((100, 100), np.float32)
+    sky[70:], sky[60:70, :30], sky[10:20, 10:30], sky[10:20, 60:70] = 0, 0.3, 0.3, 0.01
+    np.testing.assert_allclose(_fill_holes(sky)[[15, 15, 65], [20, 65, 20]], (1, 0.01, 0.3))
 
 
 def test_the_weights_fit_in_three_megabytes():

@@ -41,8 +41,9 @@ def sampler(tmp_path, monkeypatch):
         (tmp_path / kind).mkdir()
         cv2.imwrite(str(tmp_path / kind / "cutout.png"), landscape(rng, 100))
     lake = landscape(rng, 100)
-    lake[160:, :, 3] = WATER
+    lake[130:, :, 3] = WATER
     photos = [Photo("field", landscape(rng, 100)), Photo("rug", landscape(rng, 0)), Photo("lake", lake)]
+    photos.append(Photo("heads-before-a-sky", landscape(rng, 100)))
     return samples.Sampler(photos, tmp_path)
 
 

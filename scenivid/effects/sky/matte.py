@@ -80,6 +80,8 @@ class _Fields:
     """Lower bound of alpha, except on thin structures."""
     most: Plane
     """Upper bound of alpha."""
+    lighter: Plane
+    """Weight of the distance of pixels that are lighter than the sky. It is 0 where they must be clouds."""
 
 
 def sky_matte(source: Canvas, small: Plane, probability: Plane) -> Matte | None:
@@ -110,7 +112,8 @@ def sky_matte(source: Canvas, small: Plane, probability: Plane) -> Matte | None:
     luma, slope = source.luma[:rows], 1 / (fields.other - fields.same)
     levels = to_uint8(luma)
     around = cv.morphologyEx(levels, cv2.MORPH_CLOSE, square(max(2, max(source.size) / 400)))
-    stack = np.stack([sky_luma, *map(whole, (fields.other, slope, fields.least, fields.most, fields.same))])
+    others = fields.other, slope, fields.least, fields.most, fields.same, fields.lighter
+    stack = np.stack([sky_luma, *map(whole, others)])
     alpha = _alpha(luma, around, tint[None], stack, height)
     keep_titles(alpha, source, levels)
     return Matte((alpha, resize(alpha, tint.shape)), colour)
@@ -122,10 +125,21 @@ def _poles(small: Plane, sky: Plane, side: int) -> Plane:
     contrast = np.maximum(
         *(cv.morphologyEx(luma, how, across) for how in (cv2.MORPH_TOPHAT, cv2.MORPH_BLACKHAT))
     )
-    leaning = cv.dilate(contrast, np.ones((1, 3), np.uint8))
-    upright = cv.morphologyEx(leaning, cv2.MORPH_OPEN, np.ones((2 * round(side / 36) + 1, 1), np.uint8))
-    clutter = masked_mean(np.minimum(contrast, 0.06), smoothstep(sky, 0.6, 0.9) + 1e-4, side / 25)
-    return smoothstep(np.minimum(upright, 2 * contrast), 0.03, 0.05) * smoothstep(clutter, 0.022, 0.014)
+    sure = smoothstep(sky, 0.6, 0.9) + 1e-4
+    # A gap between two trees is narrow and upright too, but as light as the sky.
+    distinct = np.minimum(contrast, 1.5 * np.abs(luma - masked_mean(luma, sure, side / 25)))
+    leaning, tall = (
+        cv.dilate(distinct, np.ones((1, 3), np.uint8)),
+        np.ones((2 * round(side / 36) + 1, 1), np.uint8),
+    )
+    upright, clutter = (
+        cv.morphologyEx(leaning, cv2.MORPH_OPEN, tall),
+        masked_mean(np.minimum(contrast, 0.06), sure, side / 25),
+    )
+    poles = smoothstep(np.minimum(upright, 2 * distinct), 0.03, 0.05) * smoothstep(clutter, 0.022, 0.014)
+    # A pole continues through the skyline, where it is lost among other things.
+    below = cv.dilate(poles * sure, np.ones((side // 8, 3), np.uint8), anchor=(1, side // 8 - 1))
+    return np.asarray(np.maximum(poles, below * smoothstep(contrast, 0.015, 0.035)), np.float32)
 
 
 @kernel
@@ -146,7 +160,7 @@ def _alpha(luma: Plane, around: NDArray[np.uint8], tint: Plane, fields: Plane, h
 
     Args:
         around: the luma without thin dark structures, by a morphological closing.
-        fields: the sky's luma, `other`, 1 / (`other` − `same`), `least`, `most` and `same`, of all rows.
+        fields: the sky's luma, `other`, 1 / (`other` − `same`), `least`, `most`, `same` and `lighter`.
     """
     rows, width = luma.shape
     out = np.empty((rows, width), np.float32)
@@ -154,7 +168,9 @@ def _alpha(luma: Plane, around: NDArray[np.uint8], tint: Plane, fields: Plane, h
     for y in range(rows):
         field, chroma = resized_row(resized, y), resized_row(tints, y)
         for x in range(width):
-            alike = (field[1, x] - chroma[0, x] - abs(luma[y, x] - field[0, x])) * field[2, x]
+            lift = luma[y, x] - field[0, x]
+            distance = (chroma[0, x] + abs(lift)) * lerp(1.0, field[6, x], clamp(40.0 * lift, 0.0, 1.0))
+            alike = (field[1, x] - distance) * field[2, x]
             level = np.float32(around[y, x])
             darkness = (level - 255.0 * luma[y, x]) / min(level + 20.0, 255.0)
             threshold = _WIRE + _CLOUDY * max(field[5, x] - 2.0 * _NOISE, 0.0)
@@ -194,7 +210,12 @@ def _fields(small: Plane, probability: Plane, side: int, from_rgb: Plane) -> _Fi
     most = np.maximum(most, likely)
     inside = smoothstep(cv.blur(cv.erode(likely, square(side / 80)), square(side / 160).shape), 0.1, 0.9)
     faint = smoothstep(probability, 0.6, 0.95) * smoothstep(contrast, 3 * same, 1.5 * same)
-    return _Fields(colour, same, other, np.maximum(inside, faint), most)
+    # Behind dark ground under a cloudy sky, what is lighter than that sky is a sunlit cloud.
+    darker = smoothstep(
+        masked_mean(luma_of(small - colour), smoothstep(probability, 0.2, 0.05), side / 120), -0.03, -0.1
+    )
+    sunlit = darker * smoothstep(same, 0.035, 0.055) * smoothstep(probability, 0.15, 0.35)
+    return _Fields(colour, same, other, np.maximum(inside, faint), most, 1 - sunlit)
 
 
 def _grow(sky: Plane, distance: Plane, same: Plane, side: int) -> Plane:

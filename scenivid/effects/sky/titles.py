@@ -21,8 +21,8 @@ _HARD = 7
 """Difference from the mean of its neighbours, in 8-bit levels, that a lens rarely gives a cloud's pixels."""
 _EDGE = 14
 """Difference of colour across an edge, in 8-bit levels, from which it may belong to a title."""
-_SCORE = np.array([11.8, 1.7, 1.0, 2.4, 10.8, -17.2])
-"""Log-odds of a title from `_features`: a logistic regression on titles drawn over 60 skies."""
+_SCORE = np.array([11.8, 1.7, 1.0, 2.4, 10.8, -6.0, -17.2])
+"""Log-odds of a title from `_features`. All but softness were fitted to titles drawn over 60 skies."""
 _MOST_LETTERS = 200
 _CELLS = 48
 """Cells along the frame's long side. Only the cells around erased edges are searched."""
@@ -40,9 +40,8 @@ def keep_titles(alpha: Plane, source: Canvas, levels: Grey) -> None:
     if not cv.hasNonZero(erased):
         return
     cells = cv.resize(erased, (-(-columns // cell), -(-rows // cell)), interpolation=cv2.INTER_AREA) > 5
-    for left, top, width, height, _ in (
-        cv.connectedComponentsWithStats(cv.dilate(cells.view(np.uint8), square(2)))[2][1:] * cell
-    ):
+    areas = cv.connectedComponentsWithStats(cv.dilate(cells.view(np.uint8), square(2)))[2][1:, :4] * cell
+    for left, top, width, height in areas:
         right, bottom = min(left + width, columns), min(top + height, rows)
         box = np.s_[top:bottom, left:right]
         image = cv.transform(source.read((left, top, right, bottom)), source.from_rgb)
@@ -53,7 +52,7 @@ def keep_titles(alpha: Plane, source: Canvas, levels: Grey) -> None:
 def _opacity(image: Plane, edges: Grey, sky: Plane, side: int) -> Plane:
     """The opacity of the titles in a part of a frame whose long side is `side`; `image` is Y, Cb and Cr."""
     reach = square(side / 1300)
-    least = np.maximum(3.5 * wide_blur(np.minimum(edges, 14).astype(np.float32), side / 15), _EDGE)
+    least = np.maximum(3.5 * wide_blur(np.minimum(edges, _EDGE).astype(np.float32), side / 15), _EDGE)
     strong = (edges > least).view(np.uint8)
     outlines, _ = cv.findContours(strong, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
     inside = cv.drawContours(strong, outlines, -1, 1, cv2.FILLED)
@@ -67,11 +66,7 @@ def _opacity(image: Plane, edges: Grey, sky: Plane, side: int) -> Plane:
 
     _, shapes, boxes, _ = cv.connectedComponentsWithStats((opacity > 0.5).view(np.uint8))
     texture = masked_mean(edges.astype(np.float32), around, side / 60)
-    scores = _SCORE @ _features(shapes, boxes, luma, edges, texture, side)
-    # An evenly soft outline is a cloud's: it takes several pixels to reach its contrast.
-    rim = cv.erode((shapes > 0).view(np.uint8), None) < (shapes > 0)
-    steepness = _means(shapes[rim], (edges / cv.dilate(contrast, reach))[rim], len(boxes))
-    scores -= 6 * smoothstep(steepness, 0.88, 0.66)
+    scores = _SCORE @ _features(shapes, boxes, (luma, edges, texture, cv.dilate(contrast, reach)), side)
     weights = smoothstep(scores + _support(scores, boxes), 2.2, 3.0)
     return np.asarray(opacity * cv.dilate(weights[shapes], reach), np.float32)
 
@@ -99,8 +94,13 @@ def _support(scores: NDArray[Any], boxes: Labels) -> Plane:
     return np.asarray(1.8 * np.minimum(beside @ smoothstep(scores[letters], 0.0, 2.0), 2.5), np.float32)
 
 
-def _features(shapes: Labels, boxes: Labels, luma: Plane, edges: Grey, texture: Plane, side: int) -> Plane:
-    """What tells titles from clouds, [6, shapes]. `texture` is the mean of `edges` in the sky nearby."""
+def _features(shapes: Labels, boxes: Labels, planes: tuple[NDArray[Any], ...], side: int) -> Plane:
+    """What tells titles from clouds, [7, shapes].
+
+    Args:
+        planes: the luma, the edges, their mean in the sky nearby, and the local contrast to that sky.
+    """
+    luma, edges, texture, contrast = planes
     count, mask = len(boxes), (shapes > 0).view(np.uint8)
     border = np.nonzero(mask - cv.erode(mask, None))
     owners, strength = shapes[border], edges[border]
@@ -109,7 +109,8 @@ def _features(shapes: Labels, boxes: Labels, luma: Plane, edges: Grey, texture: 
     length = np.log(np.bincount(owners, minlength=count) / side + 1e-4).clip(max=-1.0)
     tallness = np.log((boxes[:, 3] + 1) / (boxes[:, 2] + 1)).clip(-1.2, 0.7)
     lightness = np.maximum(_means(shapes[shapes > 0], luma[shapes > 0], count), 0.6)
-    return np.array([evenness, prominence, length, tallness, lightness, np.ones(count)], np.float32)
+    softness = smoothstep(_means(owners, strength / contrast[border], count), 0.88, 0.66)
+    return np.array([evenness, prominence, length, tallness, lightness, softness, np.ones(count)], np.float32)
 
 
 def _means(labels: Labels, values: NDArray[Any], count: int) -> NDArray[np.float64]:
