@@ -15,8 +15,10 @@ class Sketch:
     """Collects the clouds of one canvas unit of width, centred on x = 0, from back to front."""
 
     rng: np.random.Generator
+    height: float
+    """The height of the visible sky in canvas units. Heights above the horizon are multiples of it."""
     size: float
-    """The height of the visible sky in canvas units. Heights and widths are given as multiples of it."""
+    """The unit of a cloud's width and height: `height`, or less in a narrow frame."""
     half: float
     """Half the width of the part that the arrangement should fill, in canvas units."""
     focus: float
@@ -40,15 +42,16 @@ class Sketch:
 
     def add(self, kind: str, x: float, up: float, width: float, height: float, **more: float) -> None:
         """Add a cloud whose base is `up` above the horizon; `more` may be its opacity and its rise."""
-        y, width, height, rise = (
-            float(part * self.size) for part in (-up, width, height, more.get("rise", 0))
-        )
+        width, height, rise = (float(part * self.size) for part in (width, height, more.get("rise", 0)))
         seed, opacity = int(self.rng.integers(2**32)), more.get("opacity", 1.0)
-        self.clouds.append(Cloud(kind, seed, float(x), y, width, height, opacity, rise=rise))
+        self.clouds.append(
+            Cloud(kind, seed, float(x), float(-up * self.height), width, height, opacity, rise=rise)
+        )
 
     def add_rays(self, opacity: float) -> None:
         if self.sun is not None:
-            self.add("rays", self.sun[0], self.sun[1] - 1.5, 4.4, 3, opacity=opacity)
+            scale = self.height / self.size
+            self.add("rays", self.sun[0], self.sun[1] - 1.5, 4.4 * scale, 3 * scale, opacity=opacity)
 
 
 def haze(sky: Sketch) -> None:
@@ -157,7 +160,13 @@ def _gateway(sky: Sketch) -> None:
 
 
 def _sheet(sky: Sketch) -> None:
-    sky.add("mackerel", 0.6 * sky.focus, sky.vary(0.05, 0.2), sky.vary(1, 1.3) / sky.size, 1.2)
+    sky.add(
+        "mackerel",
+        0.6 * sky.focus,
+        sky.vary(0.05, 0.2),
+        sky.vary(1, 1.3) / sky.size,
+        1.2 * sky.height / sky.size,
+    )
 
 
 def _stream(sky: Sketch) -> None:
@@ -190,10 +199,10 @@ def _deck(sky: Sketch) -> None:
 
 def _rolls(sky: Sketch) -> None:
     """Long, low rolls of cloud, one behind the other."""
-    tall = sky.vary(0.09, 0.14)
+    tall = sky.vary(0.11, 0.16)
     for up in (0.02, 0.12, 0.25, 0.42, 0.62, 0.85):
-        for x in sky.spread(0.9 + 1.4 * up):
-            width = (1.4 + 2.2 * up) * sky.vary(0.85, 1.2)
+        for x in sky.spread(0.95 + up):
+            width = (1.3 + 1.4 * up) * sky.vary(0.85, 1.2)
             sky.add("cumulus", x, up - sky.vary(0, 0.06), width, width * tall, opacity=min(0.95, 0.55 + up))
 
 

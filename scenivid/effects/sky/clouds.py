@@ -303,14 +303,12 @@ def _mackerel(
 
 
 def _rays(rng: np.random.Generator, cloud: Cloud, size: tuple[int, int], sun: float) -> tuple[Plane, Plane]:
-    """Crepuscular rays from the centre."""
-    x = np.linspace(-1, 1, size[1], dtype=np.float32)
-    y = np.linspace(-1, 1, size[0], dtype=np.float32)[:, None]
-    angle, reach = np.arctan2(x * cloud.width, y * cloud.height), np.hypot(x, y)
-    beams = smoothstep(
-        np.interp(angle, np.arange(70) * np.pi / 35, rng.random(70), period=2 * np.pi), 0.3, 0.8
-    )
-    return np.ones(size, np.float32), np.maximum(beams, smoothstep(reach, 0.25, 0)) * smoothstep(reach, 1, 0)
+    """Crepuscular rays from the centre. They are soft, so a fixed resolution serves any size."""
+    x = np.linspace(-1, 1, 640, dtype=np.float32)
+    angle, reach = np.arctan2(x * cloud.width, x[:, None] * cloud.height), np.hypot(x, x[:, None])
+    beams = np.interp(angle, np.arange(70) * np.pi / 35, rng.random(70), period=2 * np.pi)
+    alpha = np.maximum(smoothstep(beams, 0.3, 0.8), smoothstep(reach, 0.25, 0)) * smoothstep(reach, 1, 0)
+    return np.ones(size, np.float32), resize(alpha, size)
 
 
 _KINDS = {

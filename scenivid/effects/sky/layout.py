@@ -151,7 +151,8 @@ def _group(layout: SkyLayout, column: int, row: int) -> list[Cloud]:
     rng = np.random.default_rng([layout.seed, column % 2**32, row])
     half, focus = (0.5, rng.uniform(-0.3, 0.3)) if column else (layout.width / 2, layout.tower)
     sun = None if column or layout.rays is None else (layout.sun_x, layout.rays)
-    sky = Sketch(rng, layout.height, half, focus, sun)
+    size = min(layout.height, 0.2 * layout.height + 0.42 * layout.width)
+    sky = Sketch(rng, layout.height, size, half, focus, sun)
     if row > 0:
         overhead(sky, 1 + (row - 1) * _ROW / layout.height, layout.kind)
         return sky.clouds

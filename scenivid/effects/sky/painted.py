@@ -27,6 +27,8 @@ _TILE = 32
 _LEVEL = np.float32(1 / 255)
 _MARGIN = 0.1
 """Canvas units painted beyond each side of the view once the camera has moved."""
+_MOST_TEXELS = 2_000_000
+"""Size at which a cloud is painted at most, and then enlarged. Painting takes 60 bytes for each texel."""
 _SPEEDS = {"stars": 0.0, "high": 0.0012, "low": 0.0035}
 """How far each layer drifts in a second, in canvas units. Low clouds cross the frame in five minutes."""
 
@@ -181,8 +183,10 @@ def _sprite(cloud: Cloud, density: float, sun: float, grain: int) -> tuple[Textu
     """Tone and opacity, with sides that are multiples of `grain`."""
     left, top, right, bottom = cloud.bounds
     rows, columns = (grain * max(1, round(side * density / grain)) for side in (bottom - top, right - left))
-    tone, alpha = paint_cloud(cloud, (rows, columns), sun)
-    return cv.convertScaleAbs(tone, alpha=255), cv.convertScaleAbs(alpha, alpha=255)
+    scale = min(1.0, math.sqrt(_MOST_TEXELS / (rows * columns)))
+    planes = paint_cloud(cloud, (math.ceil(scale * rows), math.ceil(scale * columns)), sun)
+    tone, alpha = (cv.resize(cv.convertScaleAbs(plane, alpha=255), (columns, rows)) for plane in planes)
+    return tone, alpha
 
 
 def _air(layout: SkyLayout, palette: SkyPalette, view: SkyView) -> Plane:
