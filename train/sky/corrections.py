@@ -31,6 +31,8 @@ class Corrections:
     """Portraits before a light wall, which `sky.prepare` would otherwise leave out as ambiguous."""
     maybe_water: list[str] = field(default_factory=list)
     """Images with surf, wet sand or distant water. Their ground may be either class."""
+    probed: list[str] = field(default_factory=list)
+    """Images that `sky.probe` labels instead of the teacher, whichever other list names them."""
     water: dict[str, list[int]] = field(default_factory=dict)
     """The box around an image's water, in percent: left, top, right, bottom. `sky.water` segments it."""
 
@@ -41,14 +43,14 @@ class Corrections:
 
     def is_unusable(self, name: str) -> bool:
         """Whether an image is left out of training and evaluation."""
-        return _listed(name, self.unusable)
+        return _listed(name, self.unusable) and name not in self.probed
 
     def has_no_sky(self, name: str) -> bool:
         """Whether an image's label is empty."""
-        return _listed(name, self.no_sky) and not _listed(name, self.with_sky)
+        return _listed(name, self.no_sky) and not _listed(name, self.with_sky) and name not in self.probed
 
-    def needs_teacher(self, name: str) -> bool:
-        """Whether the teacher's label of an image is used."""
+    def has_label(self, name: str) -> bool:
+        """Whether an image's label is read from a file."""
         return not self.is_unusable(name) and not self.has_no_sky(name)
 
 

@@ -30,14 +30,14 @@ class Photo:
 
 
 def read_photos(images: Path, labels: Path, corrections: Corrections) -> Iterator[Photo]:
-    """The usable JPEG images of a folder. Those that the teacher has not labelled yet are skipped."""
+    """The usable JPEG images of a folder. Those that are not labelled yet are skipped."""
     for path in sorted(images.glob("*.jpg")):
         name, label = path.stem, labels / f"{path.stem}.png"
-        if corrections.is_unusable(name) or (corrections.needs_teacher(name) and not label.exists()):
+        if corrections.is_unusable(name) or (corrections.has_label(name) and not label.exists()):
             continue
         rgba = cv2.cvtColor(_read(path, cv2.IMREAD_COLOR), cv2.COLOR_BGR2RGBA)
         height, width = rgba.shape[:2]
-        if corrections.needs_teacher(name):
+        if corrections.has_label(name):
             rgba[..., 3] = 255 - cv2.resize(_read(label, cv2.IMREAD_GRAYSCALE), (width, height))
             rgba[round(height * corrections.ground_below.get(name, 1)) :, :, 3] = 255
             rgba[: round(height * corrections.sky_above.get(name, 0)), :, 3] = 0

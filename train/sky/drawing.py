@@ -151,13 +151,20 @@ def add_wires(rng: Generator, rgba: np.ndarray) -> None:
 
 
 def add_title(rng: Generator, rgba: np.ndarray) -> None:
-    """Draw light lettering in place, labelled as ground so that it stays in front of the new sky."""
+    """Draw lettering or a logo in place, labelled as ground so that it stays in front of the new sky."""
     height, width = rgba.shape[:2]
-    text = "".join(map(chr, rng.integers(65, 123, rng.integers(4, 12))))
-    origin = int(rng.integers(width // 2)), int(rng.uniform(0.15, 0.6) * height)
-    colour = [255] * 3 if rng.random() < 0.7 else paint_colour(rng).tolist()
-    font, scale, thickness = int(rng.choice([0, 2, 3])), rng.uniform(0.6, 1.4), int(rng.integers(2, 4))
-    cv2.putText(rgba, text, origin, font, scale, [*colour, 255], thickness, cv2.LINE_AA)
+    x, y = int(rng.integers(width * 4 // 5)), int(rng.uniform(0.08, 0.45) * height)
+    colour, plate = ([*(255 * rng.random(3) ** 1.5).tolist(), 255] for _ in range(2))
+    colour = [255] * 4 if rng.random() < 0.4 else colour
+    letters, scale, thickness = rng.integers(4, 12), rng.uniform(0.5, 1.5), int(rng.integers(2, 5))
+    if rng.random() < 0.35:
+        letters, scale, thickness, radius = rng.integers(1, 4), 0.45, 1, int(rng.integers(8, 22))
+        if rng.random() < 0.5:
+            cv2.circle(rgba, (x + 8, y - 4), radius, plate, -1, cv2.LINE_AA)
+        else:
+            cv2.rectangle(rgba, (x - radius, y - radius), (x + 2 * radius, y + 5), plate, -1)
+    text, font = "".join(map(chr, rng.integers(65, 123, letters))), int(rng.choice([0, 2, 3]))
+    cv2.putText(rgba, text, (x, y), font, scale, colour, thickness, cv2.LINE_AA)
 
 
 def reflection(rng: Generator, rgb: np.ndarray, shore: int) -> np.ndarray:

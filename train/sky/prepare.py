@@ -154,11 +154,14 @@ def save_people(folder: Path, out: Path) -> None:
                 cutout = np.dstack([image, alpha])[top : top + height, left : left + width]
                 cv2.imwrite(str(out / "cutouts" / kind / f"{name}.png"), cutout)
             upper = np.s_[: len(image) // 2]
-            if group == "street":  # The sky, if any, is in the upper third.
+            if usable := name in corrections.probed:
+                image = image[upper] if group == "street" else image
+                cv2.imwrite(str(out / "photos" / f"{name}.person.png"), np.uint8(person[: len(image)]) * 255)
+            elif group == "street":  # The sky, if any, is in the upper third.
                 image, usable = image[len(image) // 3 :], index % 8 == 1
             else:
                 is_dark = (image[upper][~person[upper]].max(1, initial=0) > 140).sum() < 500
-                usable = name in corrections.with_sky + corrections.walls or (is_dark and index % 4 == 1)
+                usable = name in corrections.walls or (is_dark and index % 4 == 1)
             if usable:
                 cv2.imwrite(str(out / "photos" / f"{name}.jpg"), image)
 
@@ -201,7 +204,7 @@ def main() -> None:
     kept.append(Kept("photos", "heads-*.jpg", "SFHQ-T2I", "", "MIT", "David Beniaguev"))
     kept.append(Kept("photos", "street-*.jpg", "Clothing Co-Parsing", "", "Apache-2.0", "Yang, Luo and Lin"))
     write_licences(kept, args.out)
-    print(f"{len(list(photos.iterdir()))} photographs, {len(list(cutouts.rglob('*.png')))} cutouts")
+    print(f"{len(list(photos.glob('*.jpg')))} photographs, {len(list(cutouts.rglob('*.png')))} cutouts")
 
 
 if __name__ == "__main__":

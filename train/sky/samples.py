@@ -34,11 +34,12 @@ class Sampler:
     """Draws samples from labelled photographs and the cutouts in a folder."""
 
     def __init__(self, photos: Sequence[Photo], cutouts: Path) -> None:
+        self._people = [photo.rgba for photo in photos if photo.name.startswith(("heads-", "street-"))]
         # Half of the outdoor photographs are landscapes from one package; the others count double.
         self._outdoors = [
             photo.rgba
             for photo in photos
-            if photo.sky_share > 0.003
+            if photo.sky_share > 0.003 and not photo.name.startswith(("heads-", "street-"))
             for _ in range(1 if photo.name.startswith("endless-sky") else 2)
         ]
         self._skyless = [photo.rgba for photo in photos if photo.sky_share <= 0.003]
@@ -52,9 +53,14 @@ class Sampler:
         self._grounds = [band for band in bands if band[..., 3].min() == GROUND]
         self._waters = [rgba for rgba in self._outdoors if np.mean(rgba[..., 3] == WATER) > 0.05]
         self._dry = [rgba for rgba in self._outdoors if np.mean(rgba[..., 3] == GROUND) > 0.2]
-        self._streets = [photo.rgba for photo in photos if photo.name.startswith("street-")] or self._skyless
+        self._open_waters = [band for band in bands if np.mean(band[..., 3] == WATER) > 0.5]
+        self._streets = [
+            photo.rgba for photo in photos if photo.name.startswith("street-") and not photo.sky_share
+        ] or self._skyless
         by_contrast = sorted(self._skies, key=lambda sky: cv2.Laplacian(sky[::4, ::4, 1], cv2.CV_32F).std())
         self._cloudy = by_contrast[-len(by_contrast) // 4 :]
+        wide = [rgba for rgba in self._outdoors if np.mean(rgba[..., 3] < 128) > 0.4]
+        self._dramatic = sorted(wide, key=_cloudiness)[-len(wide) // 3 :]
         kinds = "busts", "heads", "figures", "outdoor", "indoor", "skylines"
         self._cutouts = {kind: read_cutouts(cutouts / kind) for kind in kinds}
         rng = np.random.default_rng(0)
@@ -69,20 +75,33 @@ class Sampler:
     def __call__(self, rng: Generator, size: Size) -> np.ndarray:
         """One sample, uint8 [H, W, 4]."""
         shares = {
-            self._outdoor: 0.26,
-            self._water: 0.11,
-            self._pavement: 0.06,
-            self._cloudscape: 0.03,
-            self._selfie: 0.07,
-            self._low_angle: 0.05,
-            self._close_up: 0.1,
-            self._no_sky: 0.18,
+            self._outdoor: 0.22,
+            self._portrait: 0.18,
+            self._water: 0.09,
+            self._open_water: 0.02,
+            self._pavement: 0.04,
+            self._cloudscape: 0.07,
+            self._selfie: 0.03,
+            self._low_angle: 0.04,
+            self._close_up: 0.06,
+            self._no_sky: 0.14,
             self._ground: 0.03,
-            self._indoor: 0.1,
+            self._indoor: 0.07,
             _title: 0.01,
         }
         rgba = list(shares)[rng.choice(len(shares), p=list(shares.values()))](rng, size)
+        if rng.random() < 0.1:
+            drawing.add_title(rng, rgba)
         return rgba
+
+    def _portrait(self, rng: Generator, size: Size) -> np.ndarray:
+        return _crop(rng, _pick(rng, self._people), size)
+
+    def _open_water(self, rng: Generator, size: Size) -> np.ndarray:
+        """Water up to the top edge, behind something. Without a horizon, it resembles a sky."""
+        front = _crop(rng, _pick(rng, self._grounds), size)
+        front[..., 3] = drawing.outline(rng, size)
+        return self._populated(rng, _over(_crop(rng, _pick(rng, self._open_waters), size), front))
 
     def _outdoor(self, rng: Generator, size: Size) -> np.ndarray:
         rgba = _crop(rng, _pick(rng, self._outdoors), size)
@@ -137,10 +156,17 @@ class Sampler:
 
     def _cloudscape(self, rng: Generator, size: Size) -> np.ndarray:
         """Little but clouds of high contrast, often in the colours of a sunset."""
-        rgba = cv2.resize(_pick(rng, self._cloudy), size[::-1], interpolation=cv2.INTER_AREA)
+        if with_horizon := rng.random() < 0.6:
+            rgba = _pick(rng, self._dramatic)
+            horizon = np.sum(np.mean(rgba[..., 3] < 128, axis=1) > 0.5)
+            rgba = _crop(rng, rgba[: int(horizon * rng.uniform(0.95, 1.4))], size)
+        else:
+            rgba = cv2.resize(_pick(rng, self._cloudy), size[::-1], interpolation=cv2.INTER_AREA)
         relief = (rgba[..., :1] - rgba[..., 0].mean()) * rng.choice([-1, 1, 1])
         tint = np.array([1.6, rng.uniform(0.2, 1.2), rng.uniform(-0.8, 0.6)]) * rng.uniform(0, 1.3)
         rgba[..., :3] = (rgba[..., :3] * rng.uniform(0.6, 1) + relief * tint).clip(0, 255)
+        if with_horizon or rng.random() < 0.3:
+            return rgba
         land, top = np.zeros_like(rgba), int(size[0] * rng.uniform(0.6, 0.95))
         land[top:] = cv2.resize(_pick(rng, self._dry), (size[1], size[0] - top), interpolation=cv2.INTER_AREA)
         return _over(rgba, cv2.multiply(land, (*[rng.uniform(0.1, 0.8)] * 3, 1)))
@@ -229,11 +255,11 @@ class Sampler:
         return _placed(rng, bust, size, tall, max(tall, 1) + 0.05)
 
     def _populated(self, rng: Generator, rgba: np.ndarray) -> np.ndarray:
-        """With people, animals, trees, wires or a title in front."""
+        """With people, animals, trees or wires in front."""
         size = rgba.shape[:2]
         if rng.random() < 0.12:  # shallow depth of field
             rgba = cv2.GaussianBlur(rgba, (0, 0), rng.uniform(1, 3))
-        for kind in rng.choice(5, rng.integers(1, 3), p=(0.3, 0.25, 0.23, 0.15, 0.07)):
+        for kind in rng.choice(4, rng.integers(1, 3), p=(0.3, 0.28, 0.24, 0.18)):
             if kind == 0:
                 rgba = _over(rgba, self._person(rng, size))
             elif kind == 1:
@@ -242,10 +268,8 @@ class Sampler:
             elif kind == 2:
                 tall = rng.uniform(0.6, 2.4)
                 rgba = _over(rgba, _placed(rng, _pick(rng, self._trees), size, tall, max(1.05, tall * 0.7)))
-            elif kind == 3:
-                drawing.add_wires(rng, rgba)
             else:
-                drawing.add_title(rng, rgba)
+                drawing.add_wires(rng, rgba)
         return rgba
 
 
@@ -262,6 +286,11 @@ def _band(rgba: np.ndarray, sky: bool) -> np.ndarray:
     if sky:
         return rgba[: np.argmax(np.append(rgba[:, ::2, 3].max(1) > 60, True))]
     return rgba[len(rgba) - np.argmax(np.append(rgba[::-1, ::2, 3].min(1) < 200, True)) :]
+
+
+def _cloudiness(rgba: np.ndarray) -> float:
+    sky = cv2.erode(np.uint8(rgba[::4, ::4, 3] < 128), np.ones((5, 5), np.uint8)) > 0
+    return float(np.abs(cv2.Laplacian(rgba[::4, ::4, 0], cv2.CV_32F))[sky].mean())
 
 
 def _greenness(rgba: np.ndarray) -> float:
@@ -325,7 +354,7 @@ def write_samples(sampler: Sampler, folder: Path, count: int) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("data", type=Path, help="folder filled by sky.prepare and sky.teacher")
-    parser.add_argument("--count", type=int, default=20_000)
+    parser.add_argument("--count", type=int, default=14_000)
     args = parser.parse_args()
     photos = read_photos(args.data / "photos", args.data / "teacher", Corrections.read())
     kept = [photo for photo in photos if not is_held_out(photo.name)]

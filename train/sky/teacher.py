@@ -3,7 +3,7 @@
     PYTHONPATH=train python -m sky.teacher MODEL.param data/sky/photos data/sky/teacher --side 256
 
 Writes one square grey PNG for each image. Labels that exist are kept, and images that `corrections.toml`
-lists as unusable or without sky are skipped.
+lists as unusable, probed or without sky are skipped.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ def main() -> None:
     corrections = Corrections.read()
     for path in sorted(args.images.glob("*.jpg")):
         target = args.out / f"{path.stem}.png"
-        if target.exists() or not corrections.needs_teacher(path.stem):
+        if target.exists() or not corrections.has_label(path.stem) or path.stem in corrections.probed:
             continue
         bgr = cv2.resize(cv2.imread(str(path)), (args.side, args.side), interpolation=cv2.INTER_AREA)
         planes = (

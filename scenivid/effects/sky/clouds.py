@@ -238,7 +238,7 @@ def _stratus(
     edge = max(0.04, 8 / size[0])
     tone = 0.46 + 0.2 * smoothstep(facing, -0.6, 0.1) + 0.3 * smoothstep(facing, -0.02, 0.04 + edge)
     # Thick parts have a belly in shade, with a scalloped border.
-    belly = cv.warpAffine(body, shift * np.float32([1, 1, 1.8]), size[::-1], borderMode=cv2.BORDER_REPLICATE)
+    belly = cv.warpAffine(body, shift * (1, 1, 1.8), size[::-1], borderMode=cv2.BORDER_REPLICATE)
     tone -= 0.3 * smoothstep(belly - body - 0.5 * billows, -0.3, edge - 0.25) * smoothstep(belly, -0.1, 0.3)
     alpha = smoothstep(density, 0, edge + 0.6 * smoothstep(facing, 0.2, -0.4))
     return tone, 0.94 * alpha * smoothstep(_dome(size), 0, 0.15)
