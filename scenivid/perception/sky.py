@@ -9,7 +9,7 @@ from typing import NamedTuple
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import smoothstep
+from scenivid.imaging.filters import smoothstep, square
 from scenivid.imaging.planes import cv
 from scenivid.perception.people_parser import BACKGROUND, people_parser
 from scenivid.perception.segmenter import Image, Segmenter
@@ -24,11 +24,11 @@ _CONFIDENT = 0.9
 """Probability from which a pixel counts as certain sky."""
 _MIN_AREA = 0.015
 """Fraction of the image that must be certain sky."""
-_MIN_ISLAND = 0.0008
+_MIN_ISLAND = 0.0005
 """Fraction of the image from which a separate patch of sky is checked for being part of a person."""
-_MAX_HOLE = 0.1
+_MAX_HOLE = 0.2
 """Fraction of the image up to which a doubtful region within the sky is filled."""
-_MIN_CERTAINTY = 0.7
+_MIN_CERTAINTY = 0.6
 """Fraction of the predicted sky that must be certain. False skies are patchy and have low confidence."""
 
 
@@ -64,29 +64,37 @@ class SkySegmenter:
         height, width = network_size(*rgb.shape[:2])
         shrinks = rgb.shape[0] >= height and rgb.shape[1] >= width
         interpolation = cv2.INTER_AREA if shrinks else cv2.INTER_LINEAR
-        small = cv2.resize(rgb, (width, height), interpolation=interpolation)
+        small = np.asarray(cv2.resize(rgb, (width, height), interpolation=interpolation), np.float32)
         # Enlarging the log-odds keeps borders sharper than enlarging the probabilities.
-        coarse = self._network(np.asarray(small, np.float32))[1:].clip(1e-6, 1 - 1e-6)
+        coarse = self._network(small)[1:].clip(1e-6, 1 - 1e-6)
         sky, water = (1 / (1 + np.exp(cv.resize(np.log(1 / one - 1), (width, height)))) for one in coarse)
-        sky = _fill_holes(sky)
+        sky = _fill_holes(sky, small)
         if (sure := has_sky(sky)) and _has_island(sky):
             # A white shirt can pass for a gap in which the sky shows.
-            person = 1 - people_parser()(cv.resize(np.asarray(small, np.float32), (256, 256)))[BACKGROUND]
-            sky *= 1 - cv.resize(cv.erode(np.clip(5 * person - 3.5, 0, 1), None), (width, height))
+            person = 1 - people_parser()(cv.resize(small, (256, 256)))[BACKGROUND]
+            sky *= 1 - cv.resize(cv.erode(np.clip(4 * person - 1.8, 0, 1), None), (width, height))
         return Detection(sky, sure, water)
 
 
-def _fill_holes(probability: Image) -> Image:
-    """Fill the holes in a sky that hold little certain ground. They are nearly always clouds."""
-    count, holes = cv.connectedComponents((probability < 0.8).view(np.uint8))
-    area, ground = (np.bincount(holes.ravel(), part, count) for part in (None, probability.ravel() < 0.04))
-    weights = smoothstep(ground / np.maximum(area, 1), 0.2, 0.08) * (area < _MAX_HOLE * holes.size)
-    return np.asarray(probability + (1 - probability) * weights[holes] * (holes > 0), np.float32)
+def _fill_holes(probability: Image, rgb: Image) -> Image:
+    """Fill the holes in a sky that are clouds: they hold little certain ground, and have a soft outline."""
+    doubtful = (probability < 0.8).view(np.uint8)
+    count, holes = cv.connectedComponents(doubtful)
+    rim = cv.erode(doubtful, None) < doubtful
+    hard = cv.morphologyEx(rgb, cv2.MORPH_GRADIENT, square(2))[rim].max(axis=1) > 0.17
+    area, ground, length, sharp = (
+        np.bincount(labels, minlength=count)
+        for labels in (holes.ravel(), holes[probability < 0.04], holes[rim], holes[rim][hard])
+    )
+    weights = smoothstep(ground / (area + 1), 0.35, 0.2) * smoothstep(sharp / (length + 1), 0.8, 0.65)
+    weights *= area < _MAX_HOLE * holes.size
+    return np.asarray(probability + (1 - probability) * weights[holes] * doubtful, np.float32)
 
 
 def _has_island(probability: Image) -> bool:
     """Whether a sizeable region that may be sky doesn't reach the top of the image."""
-    _, top, _, _, area = cv.connectedComponentsWithStats((probability > 0.15).view(np.uint8))[2][1:].T
+    regions = cv.morphologyEx((probability > 0.1).view(np.uint8), cv2.MORPH_OPEN, square(1))
+    _, top, _, _, area = cv.connectedComponentsWithStats(regions)[2][1:].T
     return bool(((top > 0) & (area > _MIN_ISLAND * probability.size)).any())
 
 

@@ -78,10 +78,13 @@ def test_a_speck_or_a_low_confidence_region_is_not_sky():
     assert [has_sky(sky) for sky in (speck, hesitant, sure)] == [False, False, True]
 
 
-def test_a_doubtful_hole_in_the_sky_is_filled_but_a_certain_one_and_a_hill_stay():
+def test_a_doubtful_hole_in_the_sky_is_filled_but_a_certain_one_a_logo_and_a_hill_stay():
     sky = np.ones((100, 100), np.float32)
     sky[70:], sky[60:70, :30], sky[10:20, 10:30], sky[10:20, 60:70] = 0, 0.3, 0.3, 0.01
-    np.testing.assert_allclose(_fill_holes(sky)[[15, 15, 65], [20, 65, 20]], (1, 0.01, 0.3))
+    rgb = np.zeros((100, 100, 3), np.float32)
+    sky[35:45, 10:30], rgb[35:45, 10:30, 1] = 0.3, 0.8
+    filled = _fill_holes(sky, rgb)
+    np.testing.assert_allclose(filled[[15, 15, 40, 65], [20, 65, 20, 20]], (1, 0.01, 0.3, 0.3))
 
 
 def test_the_weights_fit_in_three_megabytes():

@@ -21,8 +21,8 @@ _HARD = 7
 """Difference from the mean of its neighbours, in 8-bit levels, that a lens rarely gives a cloud's pixels."""
 _EDGE = 14
 """Difference of colour across an edge, in 8-bit levels, from which it may belong to a title."""
-_SCORE = np.array([11.8, 1.7, 1.0, 2.4, 10.8, -6.0, -17.2])
-"""Log-odds of a title from `_features`. All but softness were fitted to titles drawn over 60 skies."""
+_SCORE = np.array([11.8, 1.7, 1.0, 2.4, 10.8, -6.0, 3.0, -17.2])
+"""Log-odds of a title from `_features`. The first five were fitted to titles drawn over 60 skies."""
 _MOST_LETTERS = 200
 _CELLS = 48
 """Cells along the frame's long side. Only the cells around erased edges are searched."""
@@ -35,8 +35,10 @@ def keep_titles(alpha: Plane, source: Canvas, levels: Grey) -> None:
     chroma = (to_uint8(plane[: rows // source.step], 255, 128) for plane in source.chroma)
     colour = cv.resize(cv.add(*(_edges(plane, wider) for plane in chroma)), (columns, rows))
     hardness = cv.max(cv.absdiff(levels, cv.blur(levels, reach.shape)), colour // 6)
-    sky = cv.erode(cv.compare(alpha, 0.35, cv2.CMP_GT), reach, iterations=2)
-    erased = cv.compare(hardness, _HARD, cv2.CMP_GT) & sky
+    sky = cv.compare(alpha, 0.35, cv2.CMP_GT)
+    # Edges at the matte's border are no loss, except white ones: letters in an outline that the matte keeps.
+    white = cv.compare(levels, cv.mean(levels[::8, ::8], sky[::8, ::8])[0] / 5 + 204.5, cv2.CMP_GT) & sky
+    erased = cv.compare(hardness, _HARD, cv2.CMP_GT) & (cv.erode(sky, reach, iterations=2) | white)
     if not cv.hasNonZero(erased):
         return
     cells = cv.resize(erased, (-(-columns // cell), -(-rows // cell)), interpolation=cv2.INTER_AREA) > 5
@@ -77,7 +79,7 @@ def _white_fill(luma: Plane, sky: Plane, inside: Grey) -> Plane:
     count, regions = cv.connectedComponents((lighter > -0.06).view(np.uint8), connectivity=4)
     within = inside > 0
     white, lift = (_means(regions[within], part[within], count) for part in (luma, lighter))
-    fills = smoothstep(lift, 0.008, 0.016) * (white > 0.93)
+    fills = smoothstep(lift + 0.01 * (white > 0.988), 0.01, 0.016) * (white > 0.93)
     fills[regions[~within]] = 0
     return np.asarray(cv.dilate(fills[regions], None), np.float32)
 
@@ -95,7 +97,7 @@ def _support(scores: NDArray[Any], boxes: Labels) -> Plane:
 
 
 def _features(shapes: Labels, boxes: Labels, planes: tuple[NDArray[Any], ...], side: int) -> Plane:
-    """What tells titles from clouds, [7, shapes].
+    """What tells titles from clouds, [8, shapes].
 
     Args:
         planes: the luma, the edges, their mean in the sky nearby, and the local contrast to that sky.
@@ -110,7 +112,10 @@ def _features(shapes: Labels, boxes: Labels, planes: tuple[NDArray[Any], ...], s
     tallness = np.log((boxes[:, 3] + 1) / (boxes[:, 2] + 1)).clip(-1.2, 0.7)
     lightness = np.maximum(_means(shapes[shapes > 0], luma[shapes > 0], count), 0.6)
     softness = smoothstep(_means(owners, strength / contrast[border], count), 0.88, 0.66)
-    return np.array([evenness, prominence, length, tallness, lightness, softness, np.ones(count)], np.float32)
+    plain = np.bincount(shapes[(edges < 0.1 * contrast) & (shapes > 0)], minlength=count)
+    solidity = smoothstep(plain / (boxes[:, 2] * boxes[:, 3] + 1), 0.2, 0.4) * (1 - softness)  # as of a logo
+    features = evenness, prominence, length, tallness, lightness, softness, solidity, np.ones(count)
+    return np.array(features, np.float32)
 
 
 def _means(labels: Labels, values: NDArray[Any], count: int) -> NDArray[np.float64]:

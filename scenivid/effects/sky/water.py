@@ -13,7 +13,7 @@ from scenivid.imaging.resampling import resize
 
 _AREA = 0.01, 0.03
 """Fractions of the frame below which a region of water is left alone, and from which it counts in full."""
-_CERTAINTY = 0.8, 0.87
+_CERTAINTY = 0.82, 0.88
 """The same for its mean probability."""
 _REFLECTANCE = 0.42, 0.52
 """The same for its brightness relative to the sky. Darker water mirrors little, and shade can pass for it."""
@@ -73,11 +73,12 @@ def reflect(
 def _water_matte(small: Plane, water: Plane) -> Plane:
     """Refine the segmenter's coarse water: near its border, a pixel must have the local colour of water."""
     peak, side = float(water.max()), max(water.shape)
-    sure = smoothstep(water, 0.8 * peak, 0.95 * peak)
+    sure = smoothstep(water, 0.9 * peak, 0.97 * peak)
     distance = cv.transform(
         cv.absdiff(small, masked_mean(small, sure, side / 50)), np.ones((1, 3), np.float32)
     )
-    alike = smoothstep(distance / (masked_mean(distance, sure, side / 40) + 0.03), 2.4, 1.2)
-    near = smoothstep(wide_blur(water, side / 120), 0.1 * peak, 0.35 * peak)
     inside = cv.blur(cv.erode(sure, None, iterations=2), (5, 5))
-    return np.asarray(np.maximum(inside, alike * near) * smoothstep(peak, 0.4, 0.85), np.float32)
+    # Far from the border, glints and the reflections of real clouds are water too.
+    alike = smoothstep(distance / (masked_mean(distance, sure, side / 40) + 0.03) - 4 * inside, 2.2, 1.1)
+    near = smoothstep(wide_blur(water, side / 120), 0.25 * peak, 0.55 * peak)
+    return np.asarray(alike * near * smoothstep(peak, 0.4, 0.85), np.float32)
