@@ -41,7 +41,11 @@ def keep_titles(alpha: Plane, source: Canvas, levels: Grey) -> None:
     erased = cv.compare(hardness, _HARD, cv2.CMP_GT) & (cv.erode(sky, reach, iterations=2) | white)
     if not cv.hasNonZero(erased):
         return
-    cells = cv.resize(erased, (-(-columns // cell), -(-rows // cell)), interpolation=cv2.INTER_AREA) > 5
+    grid = -(-columns // cell), -(-rows // cell)
+    losses, shares = (cv.resize(mask, grid, interpolation=cv2.INTER_AREA) for mask in (erased, sky))
+    # Twigs on the skyline lose edges too, but have no open sky below them.
+    below = np.maximum.accumulate(np.vstack([shares[1:], 0 * shares[:1]])[::-1])[::-1]
+    cells = (losses > 5) & (below > 245)
     areas = cv.connectedComponentsWithStats(cv.dilate(cells.view(np.uint8), square(2)))[2][1:, :4] * cell
     for left, top, width, height in areas:
         right, bottom = min(left + width, columns), min(top + height, rows)
