@@ -18,7 +18,7 @@ from scenivid.effects.scene import Scene
 from scenivid.effects.sky.arrangements import ARRANGEMENTS
 from scenivid.effects.sky.clouds import Cloud, paint_cloud
 from scenivid.effects.sky.layer import NO_SKY, Sky
-from scenivid.effects.sky.layout import KINDS, SkyLayout, compose
+from scenivid.effects.sky.layout import KINDS, SkyLayout, clouds_in, compose
 from scenivid.effects.sky.matte import sky_matte
 from scenivid.effects.sky.painted import PaintedSky
 from scenivid.effects.sky.palettes import HOURS, PALETTES, hour_of
@@ -152,6 +152,11 @@ def test_no_two_arrangements_look_alike():
     ]
     skies = [PaintedSky().render(layout, np.float32(day), view, like).luma for layout in layouts]
     assert min((np.abs(one - other) > 0.04).mean() for one, other in itertools.combinations(skies, 2)) > 0.08
+
+
+def test_clouds_of_the_first_row_stay_when_the_camera_looks_far_above_it():
+    layout = SkyLayout(2, 0.1, 0.5, 1.0, 0.2, 0.5, "clear", rays=1.25)
+    assert "rays" in {cloud.kind for cloud in clouds_in(layout, (-0.5, -1.3, 0.5, -0.9), 6, high=True)}
 
 
 def test_the_painted_sky_has_the_hue_of_the_source():

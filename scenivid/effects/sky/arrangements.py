@@ -40,13 +40,13 @@ class Sketch:
         count = max(1, round(1 / (gap * self.size)))
         return [(place + self.vary(0.1, 0.9)) / count - 0.5 for place in range(count)]
 
-    def add(self, kind: str, x: float, up: float, width: float, height: float, **more: float) -> None:
-        """Add a cloud whose base is `up` above the horizon; `more` may be its opacity and its rise."""
-        width, height, rise = (float(part * self.size) for part in (width, height, more.get("rise", 0)))
-        seed, opacity = int(self.rng.integers(2**32)), more.get("opacity", 1.0)
-        self.clouds.append(
-            Cloud(kind, seed, float(x), float(-up * self.height), width, height, opacity, rise=rise)
-        )
+    def add(
+        self, kind: str, x: float, up: float, width: float, height: float, opacity: float = 1, rise: float = 0
+    ) -> None:
+        """Add a cloud whose base is `up` above the horizon."""
+        width, height, rise = (float(part * self.size) for part in (width, height, rise))
+        seed, y = int(self.rng.integers(2**32)), float(-up * self.height)
+        self.clouds.append(Cloud(kind, seed, float(x), y, width, height, opacity, rise=rise))
 
     def add_rays(self, opacity: float) -> None:
         if self.sun is not None:

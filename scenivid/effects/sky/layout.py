@@ -132,11 +132,11 @@ def clouds_in(layout: SkyLayout, bounds: Bounds, turn: int, high: bool) -> Itera
         high: selects the layer of high clouds instead of the lower one in front of it.
     """
     left, top, right, bottom = bounds
-    rows = range(max(0, math.floor((-bottom - layout.height) / _ROW)), math.ceil(max(-top, 0) / _ROW) + 2)
+    rows = range(max(1, math.floor((-bottom - layout.height) / _ROW)), math.ceil(max(-top, 0) / _ROW) + 2)
     found = [
         (row, index, column, replace(cloud, x=cloud.x + column))
         for column in range(math.floor(left) - 1, math.ceil(right) + 2)
-        for row in rows
+        for row in (0, *rows)  # rays and cirrus of the first row reach far up
         for index, cloud in enumerate(_group(layout, (column + turn // 2) % turn - turn // 2, row))
     ]
     for *_, cloud in sorted(found, key=lambda entry: entry[:3]):

@@ -128,17 +128,12 @@ def _poles(small: Plane, sky: Plane, side: int) -> Plane:
     sure = smoothstep(sky, 0.6, 0.9) + 1e-4
     # A gap between two trees is narrow and upright too, but as light as the sky.
     distinct = np.minimum(contrast, 1.5 * np.abs(luma - masked_mean(luma, sure, side / 25)))
-    leaning, tall = (
-        cv.dilate(distinct, np.ones((1, 3), np.uint8)),
-        np.ones((2 * round(side / 36) + 1, 1), np.uint8),
-    )
-    upright, clutter = (
-        cv.morphologyEx(leaning, cv2.MORPH_OPEN, tall),
-        masked_mean(np.minimum(contrast, 0.06), sure, side / 25),
-    )
+    leaning = cv.dilate(distinct, np.ones((1, 3), np.uint8))
+    upright = cv.morphologyEx(leaning, cv2.MORPH_OPEN, np.ones((2 * round(side / 36) + 1, 1), np.uint8))
+    clutter = masked_mean(np.minimum(contrast, 0.06), sure, side / 25)
     poles = smoothstep(np.minimum(upright, 2 * distinct), 0.03, 0.05) * smoothstep(clutter, 0.022, 0.014)
     # A pole continues through the skyline, where it is lost among other things.
-    below = cv.dilate(poles * sure, np.ones((side // 8, 3), np.uint8), anchor=(1, side // 8 - 1))
+    below = cv.dilate(poles * sure, np.ones((side // 8 + 1, 3), np.uint8), anchor=(1, side // 8))
     return np.asarray(np.maximum(poles, below * smoothstep(contrast, 0.015, 0.035)), np.float32)
 
 

@@ -74,9 +74,8 @@ def _water_matte(small: Plane, water: Plane) -> Plane:
     """Refine the segmenter's coarse water: near its border, a pixel must have the local colour of water."""
     peak, side = float(water.max()), max(water.shape)
     sure = smoothstep(water, 0.9 * peak, 0.97 * peak)
-    distance = cv.transform(
-        cv.absdiff(small, masked_mean(small, sure, side / 50)), np.ones((1, 3), np.float32)
-    )
+    colour = masked_mean(small, sure, side / 50)
+    distance = cv.transform(cv.absdiff(small, colour), np.ones((1, 3), np.float32))
     inside = cv.blur(cv.erode(sure, None, iterations=2), (5, 5))
     # Far from the border, glints and the reflections of real clouds are water too.
     alike = smoothstep(distance / (masked_mean(distance, sure, side / 40) + 0.03) - 4 * inside, 2.2, 1.1)
