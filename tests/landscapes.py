@@ -7,6 +7,7 @@ from fractions import Fraction
 import cv2
 import numpy as np
 
+import scenivid
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.scene import Scene
 from scenivid.perception.sky import Detection
@@ -49,3 +50,16 @@ def drawn(layer, rgb):
     scene = Scene(canvas(rgb), canvas(rgb))
     layer(scene)
     return scene.result.read(), scene.outcomes.notes
+
+
+def played(frames, **options):
+    settings = scenivid.StylizeSettings(style="none", device="cpu", **options)
+    return np.array([pixels for pixels, _ in scenivid.frames(map(as_bytes, frames), settings)]) / 255
+
+
+def blue_sky(height=360, width=640):
+    """A landscape under a clear sky, and where that is."""
+    rgb = landscape(height, width)
+    sky = rgb[..., 2] > 0.8
+    rgb[sky] = 0.25, 0.5, 0.9
+    return rgb, sky

@@ -9,7 +9,7 @@ import av
 import cv2
 import numpy as np
 import pytest
-from landscapes import as_bytes, by_colour, canvas, drawn, landscape
+from landscapes import as_bytes, blue_sky, by_colour, canvas, drawn, landscape, played
 
 import scenivid
 from scenivid.effects import layers
@@ -30,11 +30,6 @@ from scenivid.perception.sky import Detection
 
 HILLS = landscape(180, 320)
 SKINS = [(0.3, 0.19, 0.13), (0.55, 0.37, 0.26), (0.93, 0.76, 0.66)]
-
-
-def played(frames, **options):
-    settings = scenivid.StylizeSettings(style="none", device="cpu", **options)
-    return np.array([pixels for pixels, _ in scenivid.frames(map(as_bytes, frames), settings)]) / 255
 
 
 def test_the_hours_differ_and_the_ground_follows():
@@ -58,6 +53,8 @@ def test_the_hours_differ_and_the_ground_follows():
         ((0.9, 0.55, 0.3), 0.3, "dusk"),
         ((0.95, 0.8, 0.55), 0.7, "golden hour"),
         ((0.85, 0.72, 0.85), 0.4, "dawn"),
+        ((0.05, 0.2, 0.3), 0.45, "night"),
+        ((0.5, 0.56, 0.66), 0.35, "overcast"),
         ((0.03, 0.05, 0.12), 0.1, "night"),
     ],
 )
@@ -65,12 +62,9 @@ def test_auto_reads_the_time_of_day(colour, ground, hour):
     assert hour_of(np.array([colour], np.float32), ground) == hour
 
 
-def blue_sky(height=360, width=640):
-    """A landscape under a clear sky, and where that is."""
-    rgb = landscape(height, width)
-    sky = rgb[..., 2] > 0.8
-    rgb[sky] = 0.25, 0.5, 0.9
-    return rgb, sky
+@pytest.mark.parametrize(("ground", "hour"), [(0.4, "dusk"), (0.7, "golden hour")])
+def test_a_narrow_glow_under_a_blue_sky_is_a_low_sun(ground, hour):
+    assert hour_of(np.float32([(0.3, 0.42, 0.6)] * 9 + [(0.95, 0.65, 0.35)]), ground) == hour
 
 
 def test_a_cloud_is_painted_where_the_source_has_one_also_after_a_resume(tmp_path):
@@ -85,6 +79,13 @@ def test_a_cloud_is_painted_where_the_source_has_one_also_after_a_resume(tmp_pat
     resumed(scene)
     red = scene.result.read()[..., 0]
     assert np.median(red[cloud > 0]) > np.median(red[:, ::-1][cloud > 0]) + 0.25
+
+
+def test_the_glow_of_the_sun_is_not_traced_as_a_cloud():
+    rgb, sky = blue_sky(180, 320)
+    y, x = np.mgrid[:180, :320]
+    rgb += np.float32(0.5 * np.exp(-np.hypot(x - 80, y - 30) / 70))[..., None] * (1 - rgb)
+    assert compose(rgb, sky.astype(np.float32), Fraction(0)).traced == ()
 
 
 def test_seeds_give_other_compositions(segmenter):
@@ -104,43 +105,6 @@ def test_low_clouds_drift_faster_than_high_ones_and_a_drift_of_zero_stops_them(s
     assert shifts == pytest.approx([3.8, 11.2], abs=1)
     moving, still = (played([HILLS] * 3, sky="night", sky_drift=drift) for drift in (20, 0))
     assert np.abs(moving[2] - moving[0]).max() > 0.02 and np.array_equal(still[2], still[0])
-
-
-def test_poles_and_white_titles_stay_in_front_of_the_sky():
-    rgb = landscape(360, 640) * 0.9
-    rgb[:250, 500:510] = 0.72
-    letters = cv2.putText(
-        np.zeros((360, 640), np.uint8), "HELLO", (60, 80), cv2.FONT_HERSHEY_SIMPLEX, 1.2, 255, 3
-    )
-    rgb[cv2.dilate(letters, None) > 0], rgb[letters > 128] = 0.4, 1
-    night, _ = drawn(Sky("night", lambda _: by_colour(landscape(360, 640))), rgb)
-    stroke = cv2.erode(letters, None) > 128
-    assert min(np.median(night[stroke][:, 0]), np.median(night[20:100, 505, 0])) > 1.5 * np.median(
-        night[20:100, 400, 0]
-    )
-
-
-@pytest.mark.parametrize("colour", [(1, 0.85, 0), (1, 0.35, 0.65), (0.08, 0.2, 0.7), (1, 1, 1)])
-def test_titles_and_logos_of_any_colour_stay_but_a_cloud_goes(colour):
-    rgb, _ = blue_sky()
-    probability = by_colour(rgb).sky
-    title, cloud = np.zeros((2, 360, 640), np.uint8)
-    cv2.putText(title, "Summer", (40, 70), cv2.FONT_HERSHEY_SIMPLEX, 1.5, 255, 4, cv2.LINE_AA)
-    cv2.circle(title, (560, 60), 30, 255, -1, cv2.LINE_AA)
-    cv2.ellipse(cloud, (380, 110), (60, 22), 0, 0, 360, 255, -1)
-    for mask, paint in ((cv2.GaussianBlur(cloud, (0, 0), 1.5), 0.95), (title, np.float32(colour))):
-        rgb += mask[..., None] / np.float32(255) * (paint - rgb)
-    alpha = sky_matte(canvas(rgb), cv2.resize(rgb, (160, 90), None, 0, 0, 3), probability).alphas[0][:150]
-    assert alpha[title[:150] == 255].mean() < 0.03
-    assert alpha[:, 300:460].min() > 0.9 and alpha[title[:150] == 0].mean() > 0.99
-
-
-def test_a_narrow_gap_between_two_towers_is_sky():
-    rgb = landscape(360, 640)
-    rgb[90:220, 280:314] = rgb[90:220, 326:360] = 0.25
-    small = cv2.resize(rgb, (320, 180), interpolation=cv2.INTER_AREA)
-    alpha = sky_matte(canvas(rgb), small, cv2.resize(by_colour(rgb).sky, (320, 180))).alphas[0]
-    assert alpha[100:180, 318:322].mean() > 0.9 and alpha[100:180, 285:310].max() < 0.1
 
 
 def test_no_two_arrangements_look_alike():
@@ -167,33 +131,6 @@ def test_the_painted_sky_has_the_hue_of_the_source():
         hue, _ = compose(rgb, sky.astype(np.float32), Fraction(0)).tint
         greens.append(PALETTES[0].tinted(hue, 0).air[3, 1])
     assert greens[0] > PALETTES[0].air[3, 1] > greens[1]
-
-
-def lake(certainty):
-    """A landscape above its reflection, and a segmenter that finds the water with this probability."""
-    upper, _ = blue_sky(120, 320)
-    water = np.vstack([np.zeros((30, 80)), np.full((30, 80), certainty)]).astype(np.float32)
-
-    def segment(image):
-        sky = np.vstack([by_colour(image[: len(image) // 2]).sky, np.zeros((30, 80), np.float32)])
-        return Detection(sky, True, water)
-
-    return np.vstack([upper, upper[::-1] * np.float32(0.6)]), segment
-
-
-@pytest.mark.parametrize(("certainty", "mirrors"), [(0.97, True), (0.7, False)])
-def test_water_mirrors_the_new_sky_unless_it_is_in_doubt(certainty, mirrors):
-    rgb, segment = lake(certainty)
-    red = drawn(Sky("dusk", segment, variation=3), rgb)[0][..., 0]
-    sky, water = (part - part.mean(1, keepdims=True) for part in (red[10:45], red[::-1][10:45]))
-    assert ((sky * water).sum() > 0.3 * (sky * sky).sum()) == mirrors
-
-
-def test_a_reflection_fades_in_when_water_is_found_during_a_shot(monkeypatch):
-    (rgb, wet), (_, dry), calls = lake(0.97), lake(0), itertools.count()
-    monkeypatch.setattr(layers, "sky_segmenter", lambda: lambda image: (wet if next(calls) else dry)(image))
-    red = played([rgb] * 30, sky="dusk", sky_drift=0)[:, 200:, :, 0].mean(axis=(1, 2))
-    assert np.abs(np.diff(red)).max() < 0.25 * abs(red[-1] - red[0])
 
 
 def test_eager_detection_accepts_a_doubtful_sky_but_not_a_frame_without_any():
@@ -236,22 +173,6 @@ def test_a_cloud_keeps_its_shape_at_any_resolution_and_stays_within_its_bounds(k
     assert large.max() > 0.3
     assert np.abs(cv2.resize(large, (120, 60), interpolation=cv2.INTER_AREA) - small).mean() < 0.04
     assert max(large[0].max(), large[-1].max(), large[:, 0].max(), large[:, -1].max()) < 0.02
-
-
-def test_the_matte_keeps_a_wire_that_the_segmenter_misses_and_leaves_no_fringe():
-    rgb = landscape(540, 960)
-    rgb[100] = 0.2
-    scene = Scene(canvas(rgb), canvas(rgb))
-    probability = cv2.resize(by_colour(scene.small)[0], scene.small.shape[1::-1])
-    assert probability[50].min() > 0.95
-    alpha = sky_matte(scene.source, scene.small, probability).alphas[0]
-    assert alpha[100].max() < 0.2
-    assert alpha[104:250].min() > 0.99
-    night, _ = drawn(Sky("night", by_colour), rgb)
-    true = np.clip((rgb[..., 2] - 0.25) / 0.69, 0, 1)
-    mixed = (true > 0.1) & (true < 0.9) & (np.arange(540) > 200)[:, None]
-    above = np.roll(night, 3, axis=0)
-    assert (night[mixed].mean(axis=1) - above[mixed].mean(axis=1)).max() < 0.1
 
 
 def test_without_a_sky_the_frame_is_kept_and_a_note_says_so():

@@ -216,12 +216,31 @@ def _breaking(sky: Sketch) -> None:
                 sky.add("cumulus", x, up - sky.vary(0, 0.1), width, width * sky.vary(0.18, 0.26))
 
 
+def _veils(sky: Sketch) -> None:
+    """Smooth sheets of stratus on the slant."""
+    rise = sky.side * sky.vary(0.1, 0.4)
+    for up in (0.0, 0.12, 0.26, 0.42, 0.6, 0.8):
+        for x in sky.spread(0.55 / sky.size):
+            width, height = sky.vary(0.9, 1.3) / sky.size, (0.3 + 0.6 * up) * sky.height / sky.size
+            sky.add("band", x, up - sky.vary(0.05, 0.2), width, height, opacity=0.8, rise=rise * (0.3 + up))
+
+
+def _squall(sky: Sketch) -> None:
+    """A few huge masses, with ragged clouds below them."""
+    for up, tall in ((0.5, 1.0), (0.12, 0.75)):
+        for x in sky.spread(1.7):
+            height = tall * sky.vary(0.7, 1.15)
+            sky.add("cumulus", x, up + sky.vary(-0.1, 0.1), 1.2 + 1.5 * height, height)
+    for x in sky.spread(1.2):
+        sky.add("stratus", x, sky.vary(0.02, 0.2), sky.vary(1, 1.8), sky.vary(0.12, 0.2))
+
+
 ARRANGEMENTS: dict[str, tuple[Callable[[Sketch], None], ...]] = {
     "clear": (wisps, _mares_tails, _sunburst, _range),
     "fair": (_scattered, _procession, _shoals, _islands),
     "towering": (_tower, _massif, _gateway),
     "mackerel": (_sheet, _stream),
     "bands": (_bands, _fan),
-    "overcast": (_deck, _rolls, _breaking),
+    "overcast": (_deck, _rolls, _breaking, _veils, _squall),
 }
 """For each kind of sky. A shot keeps one arrangement all round."""

@@ -12,6 +12,7 @@ from scenivid.effects.scene import Scene
 from scenivid.effects.sky.ground import relight, skylight
 from scenivid.effects.sky.image import ImageSky
 from scenivid.effects.sky.layout import SkyLayout, compose
+from scenivid.effects.sky.lights import add_lights
 from scenivid.effects.sky.matte import sky_matte
 from scenivid.effects.sky.painted import PaintedSky
 from scenivid.effects.sky.palettes import HOURS, SkyPalette, hour_of, palette_at
@@ -169,6 +170,7 @@ class Sky:
         for plane, new, resolution in planes:
             upper = plane[: len(new)]
             cv.accumulateProduct(np.subtract(new, upper, out=new), matte.alphas[resolution], upper)
+        add_lights(scene, shot.presence.probability, shot.midtone)
 
 
 def _only(hour: str) -> Plane:

@@ -27,11 +27,13 @@ _CHROMA = 1.1
 _NOISE = 0.026
 """Colour distance that sensor noise and compression explain."""
 _WIRE = 0.035
-"""Darkness, relative to its surroundings, from which a thin structure is kept."""
-_CLOUDY = 3.0
+"""`_Fields.wire` in a clear sky."""
+_CLOUDY = 10.0
 """By how much that rises with the variation of the sky's colour, since clouds have dark details too."""
 _STEP = 0.5 / 255
 """Transparency below which a pixel is all sky."""
+_CELLS = 240
+"""Cells along the frame's long side, in which specks are searched."""
 _CROSS = cv.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
 
 
@@ -82,6 +84,8 @@ class _Fields:
     """Upper bound of alpha."""
     lighter: Plane
     """Weight of the distance of pixels that are lighter than the sky. It is 0 where they must be clouds."""
+    wire: Plane
+    """Darkness, relative to its surroundings, from which a thin structure is kept."""
 
 
 def sky_matte(source: Canvas, small: Plane, probability: Plane) -> Matte | None:
@@ -112,11 +116,29 @@ def sky_matte(source: Canvas, small: Plane, probability: Plane) -> Matte | None:
     luma, slope = source.luma[:rows], 1 / (fields.other - fields.same)
     levels = to_uint8(luma)
     around = cv.morphologyEx(levels, cv2.MORPH_CLOSE, square(max(2, max(source.size) / 400)))
-    others = fields.other, slope, fields.least, fields.most, fields.same, fields.lighter
+    others = fields.other, slope, fields.least, fields.most, fields.wire, fields.lighter
     stack = np.stack([sky_luma, *map(whole, others)])
     alpha = _alpha(luma, around, tint[None], stack, height)
+    _erase_specks(alpha, max(source.size))
     keep_titles(alpha, source, levels)
     return Matte((alpha, resize(alpha, tint.shape)), colour)
+
+
+def _erase_specks(alpha: Plane, side: int) -> None:
+    """Erase what is short, faint and isolated. Wires are long, birds are opaque, and twigs join a tree."""
+    cell = -(-side // _CELLS)
+    opacity = 1 - cv.erode(alpha, np.ones((cell, cell), np.uint8), anchor=(0, 0))[::cell, ::cell]
+    kept = cv.dilate((opacity > 0.02).view(np.uint8), None)
+    count, regions, boxes, _ = cv.connectedComponentsWithStats(kept)
+    peaks = np.zeros(count, np.float32)
+    np.maximum.at(peaks, regions[kept > 0], opacity[kept > 0])
+    specks = smoothstep(boxes[:, 2:4].max(axis=1) * cell / side, 0.14, 0.08) * smoothstep(peaks, 0.8, 0.55)
+    specks[0] = 0
+    for index in np.flatnonzero(specks):
+        left, top, width, height = boxes[index, :4]
+        part = alpha[top * cell : (top + height) * cell, left * cell : (left + width) * cell]
+        own = regions[top : top + height, left : left + width] == index
+        part += specks[index] * (1 - part) * resize(own.astype(np.float32), part.shape)
 
 
 def _poles(small: Plane, sky: Plane, side: int) -> Plane:
@@ -129,7 +151,8 @@ def _poles(small: Plane, sky: Plane, side: int) -> Plane:
     # A gap between two trees is narrow and upright too, but as light as the sky.
     distinct = np.minimum(contrast, 1.5 * np.abs(luma - masked_mean(luma, sure, side / 25)))
     leaning = cv.dilate(distinct, np.ones((1, 3), np.uint8))
-    upright = cv.morphologyEx(leaning, cv2.MORPH_OPEN, np.ones((2 * round(side / 36) + 1, 1), np.uint8))
+    tall = np.ones((2 * round(side / 36) + 1, 1), np.uint8)
+    upright = cv.morphologyEx(leaning, cv2.MORPH_OPEN, tall, borderValue=0)
     clutter = masked_mean(np.minimum(contrast, 0.06), sure, side / 25)
     poles = smoothstep(np.minimum(upright, 2 * distinct), 0.03, 0.05) * smoothstep(clutter, 0.022, 0.014)
     # A pole continues through the skyline, where it is lost among other things.
@@ -155,7 +178,7 @@ def _alpha(luma: Plane, around: NDArray[np.uint8], tint: Plane, fields: Plane, h
 
     Args:
         around: the luma without thin dark structures, by a morphological closing.
-        fields: the sky's luma, `other`, 1 / (`other` − `same`), `least`, `most`, `same` and `lighter`.
+        fields: the sky's luma, `other`, 1 / (`other` − `same`), `least`, `most`, `wire` and `lighter`.
     """
     rows, width = luma.shape
     out = np.empty((rows, width), np.float32)
@@ -168,8 +191,7 @@ def _alpha(luma: Plane, around: NDArray[np.uint8], tint: Plane, fields: Plane, h
             alike = (field[1, x] - distance) * field[2, x]
             level = np.float32(around[y, x])
             darkness = (level - 255.0 * luma[y, x]) / min(level + 20.0, 255.0)
-            threshold = _WIRE + _CLOUDY * max(field[5, x] - 2.0 * _NOISE, 0.0)
-            plain = clamp(1.0 - 2.3 * (darkness - threshold), 0.0, 1.0)
+            plain = clamp(1.0 - 2.3 * (darkness - field[5, x]), 0.0, 1.0)
             out[y, x] = clamp(alike, plain * field[3, x], 1.0) * field[4, x]
     return out
 
@@ -179,10 +201,8 @@ def _fields(small: Plane, probability: Plane, side: int, from_rgb: Plane) -> _Fi
     sure = cv.erode(smoothstep(probability, 0.6, 0.92), square(side / 240))
     if sure.max() < 0.5:
         return None
-    colour = masked_mean(small, sure, side / 160)
-    differences = np.abs(cv.transform(small - colour, from_rgb))
-    distance = cv.transform(differences, np.array([[1, _CHROMA, _CHROMA]], np.float32))
-    same = _NOISE + 2.2 * masked_mean(np.minimum(distance, 0.1), sure, side / 60)
+    colour, distance, variation = _variation(small, sure, side, from_rgb)
+    same = _NOISE + 2.2 * variation
     ground = smoothstep(probability, 0.6, 0.2)
     contrast = masked_mean(distance, ground * np.minimum(distance, 0.3), side / 120)
     # Away from what the segmenter calls sky, a colour must match closely.
@@ -210,7 +230,18 @@ def _fields(small: Plane, probability: Plane, side: int, from_rgb: Plane) -> _Fi
         masked_mean(luma_of(small - colour), smoothstep(probability, 0.2, 0.05), side / 120), -0.03, -0.1
     )
     sunlit = darker * smoothstep(same, 0.035, 0.055) * smoothstep(probability, 0.15, 0.35)
-    return _Fields(colour, same, other, np.maximum(inside, faint), most, 1 - sunlit)
+    # Twigs and wires are left out, or they would count as clouds and erase each other.
+    *_, clouds = _variation(cv.morphologyEx(small, cv2.MORPH_CLOSE, square(side / 240)), sure, side, from_rgb)
+    wire = _WIRE + _CLOUDY * np.maximum(clouds - 0.007, 0)
+    return _Fields(colour, same, other, np.maximum(inside, faint), most, 1 - sunlit, wire)
+
+
+def _variation(rgb: Plane, sure: Plane, side: int, from_rgb: Plane) -> tuple[Plane, Plane, Plane]:
+    """The sky's local colour, each pixel's distance from it, and the local mean of that in the sky."""
+    colour = masked_mean(rgb, sure, side / 160)
+    differences = np.abs(cv.transform(rgb - colour, from_rgb))
+    distance = cv.transform(differences, np.array([[1, _CHROMA, _CHROMA]], np.float32))
+    return colour, distance, masked_mean(np.minimum(distance, 0.1), sure, side / 60)
 
 
 def _grow(sky: Plane, distance: Plane, same: Plane, side: int) -> Plane:

@@ -115,9 +115,9 @@ PALETTES = (
         skin=_values(1.02, 0.94, 0.86),
     ),
     SkyPalette(
-        air=_ramp("f0b8a0 94a4d0 4e86d2 2c62be 1e48a0 163480 102462"),
+        air=_ramp("d49cb4 7c94d4 447ed2 2c62be 1e48a0 163480 102462"),
         cloud=_ramp("1a2c70 24408c 3c5ca8 7880bc d8a8b4"),
-        sun=_values(0.5, 0.26, 0.1),
+        sun=_values(0.5, 0.2, 0.08),
         sun_height=_values(-0.05),
         stars=_values(0.35),
         light=_values(0.62, 0.68, 0.9),
@@ -163,12 +163,15 @@ def hour_of(colours: Plane, highlights: float = 0.0) -> str:
     red, green, blue = colours.T
     brightness, blueness = (float(np.quantile(part, 0.7)) for part in (colours.max(axis=1), blue - red))
     warmth, rosiness = (float(np.quantile(red - other, 0.8)) for other in (blue, green))
-    if brightness < 0.22:
+    if brightness < (0.34 if highlights < 0.6 else 0.22):
         return "night"
     if warmth > 0.13:
         return "golden hour" if brightness > 0.6 and rosiness < 0.2 else "dusk"
     if rosiness > 0.06:
         return "dawn" if brightness > 0.6 else "dusk"
+    is_dim = highlights < 0.45
+    if np.quantile(red - blue, 0.97) > (0.12 if is_dim else 0.2):  # a narrow glow on the horizon
+        return "dusk" if is_dim else "golden hour"
     if highlights < (0.4 if brightness < 0.42 else 0.3):
         return "blue hour" if blueness > 0.08 else "dusk" if brightness < 0.42 else "overcast"
-    return "overcast" if blueness < 0.06 and brightness < 0.86 else "day"
+    return "overcast" if blueness < (0.2 if is_dim else 0.085) and brightness < 0.86 else "day"

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.effects.scene import Scene
-from scenivid.effects.sky.water import certain_water
+from scenivid.effects.sky.water import certain_water, sky_above_water
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
@@ -125,7 +125,9 @@ def _segment_within_bars(scene: Scene, segment: Segmenter) -> Detection:
         return np.asarray(cv.copyMakeBorder(resize(plane, image.shape[:2]), *margins, cv.BORDER_REFLECT))
 
     water = None if water is None else certain_water(water)
-    return Detection(framed(sky), sure, None if water is None else framed(water))
+    if water is None:
+        return Detection(framed(sky), sure)
+    return Detection(framed(sky_above_water(sky, water)), sure, framed(water))
 
 
 def _disturbances(motion: PlaneMotion, size: tuple[int, ...]) -> tuple[Plane, Plane]:

@@ -9,7 +9,7 @@ import numpy as np
 
 from scenivid.effects.sky.clouds import Cloud
 from scenivid.imaging.colour import luma_of
-from scenivid.imaging.filters import blur_within, smoothstep
+from scenivid.imaging.filters import blur_within, smoothstep, square
 from scenivid.imaging.planes import Plane, cv
 
 _MOST_CLOUDS, _MOST_LOBES = 14, 70
@@ -55,6 +55,10 @@ def read_weather(rgb: Plane, sky: Plane) -> Weather:
     level = max(_DISTINCT, 0.4 * float(np.quantile(excess, 0.97)))
     field = blur_within(field, inside.astype(np.float32), 2.0) * (sky > 0.3)
     cloudiness = smoothstep(field, 0.8 * level, 1.2 * level)
+    # Nor is a glow or a gradient, which has no outline.
+    steps = cv.morphologyEx(field, cv2.MORPH_GRADIENT, square(max(sky.shape) / 100))
+    if (outline := inside & (cloudiness > 0) & (cloudiness < 1)).any():
+        cloudiness *= np.median(steps[outline]) > _DISTINCT
 
     saturation = np.quantile((blue - red) / (blue + 0.02), 0.9)
     slope = np.linalg.lstsq(terms[:, :3], luma, rcond=1e-4)[0][1]

@@ -1,0 +1,71 @@
+"""The new sky's reflection in water."""
+
+import itertools
+from dataclasses import replace
+from fractions import Fraction
+from pathlib import Path
+
+import av
+import cv2
+import numpy as np
+import pytest
+from landscapes import as_bytes, blue_sky, by_colour, canvas, drawn, landscape, played
+
+import scenivid
+from scenivid.effects import layers
+from scenivid.effects.light import Glow
+from scenivid.effects.scene import Scene
+from scenivid.effects.sky.arrangements import ARRANGEMENTS
+from scenivid.effects.sky.clouds import Cloud, paint_cloud
+from scenivid.effects.sky.layer import NO_SKY, Sky
+from scenivid.effects.sky.layout import KINDS, SkyLayout, clouds_in, compose
+from scenivid.effects.sky.matte import sky_matte
+from scenivid.effects.sky.painted import PaintedSky
+from scenivid.effects.sky.palettes import HOURS, PALETTES, hour_of
+from scenivid.effects.sky.presence import observe
+from scenivid.effects.sky.view import SkyView
+from scenivid.engine.segments.states import load_states, save_states
+from scenivid.errors import InputError
+from scenivid.perception.sky import Detection
+
+
+def lake(certainty):
+    """A landscape above its reflection, and a segmenter that finds the water with this probability."""
+    upper, _ = blue_sky(120, 320)
+    water = np.vstack([np.zeros((30, 80)), np.full((30, 80), certainty)]).astype(np.float32)
+
+    def segment(image):
+        sky = np.vstack([by_colour(image[: len(image) // 2]).sky, np.zeros((30, 80), np.float32)])
+        return Detection(sky, True, water)
+
+    return np.vstack([upper, upper[::-1] * np.float32(0.6)]), segment
+
+
+@pytest.mark.parametrize(("certainty", "mirrors"), [(0.97, True), (0.7, False)])
+def test_water_mirrors_the_new_sky_unless_it_is_in_doubt(certainty, mirrors):
+    rgb, segment = lake(certainty)
+    red = drawn(Sky("dusk", segment, variation=3), rgb)[0][..., 0]
+    sky, water = (part - part.mean(1, keepdims=True) for part in (red[10:45], red[::-1][10:45]))
+    assert ((sky * water).sum() > 0.3 * (sky * sky).sum()) == mirrors
+
+
+def test_a_reflection_fades_in_when_water_is_found_during_a_shot(monkeypatch):
+    (rgb, wet), (_, dry), calls = lake(0.97), lake(0), itertools.count()
+    monkeypatch.setattr(layers, "sky_segmenter", lambda: lambda image: (wet if next(calls) else dry)(image))
+    red = played([rgb] * 30, sky="dusk", sky_drift=0)[:, 200:, :, 0].mean(axis=(1, 2))
+    assert np.abs(np.diff(red)).max() < 0.25 * abs(red[-1] - red[0])
+
+
+def test_surf_that_passes_for_sky_is_not_painted_as_sky():
+    rgb, segment = lake(0.97)
+    sky, _, water = segment(rgb)
+    sky[45:55, 20:50], water[45:55, 20:50] = 1, 0
+    presence = observe(None, Scene(canvas(rgb), canvas(rgb)), lambda _: Detection(sky, True, water), 0)
+    assert presence.probability[130:].max() < 0.1 and presence.probability[:30].min() > 0.9
+
+
+def test_the_reflection_fades_where_the_water_turns_black():
+    rgb, segment = lake(0.97)
+    rgb[210:] *= 0.06
+    result, _ = drawn(Sky("day", segment), rgb)
+    assert result[-4:].mean() < 0.1 < result[190:200].mean() / 2
