@@ -102,3 +102,13 @@ def test_a_soft_light_glows_in_a_dark_sky_but_is_a_cloud_by_day(exposure, stays)
         for share in (spot[..., None], 0)
     )
     assert (with_spot[80, 300, 0] > without[80, 300, 0] + 0.4) == stays
+
+
+@pytest.mark.parametrize(("doubt", "is_open"), [(0.025, True), (0.0, False)])
+def test_the_sky_shows_through_twigs_unless_the_segmenter_rules_it_out(doubt, is_open):
+    rgb, _ = blue_sky()
+    probability = cv2.resize(by_colour(rgb).sky, (320, 180))
+    probability[50:, 100:140] = doubt
+    rgb[88:200:6, 200:280] = rgb[88:200, 200:280:6] = 0.1
+    alpha = sky_matte(canvas(rgb), cv2.resize(rgb, (320, 180), None, 0, 0, 3), probability).alphas[0]
+    assert (alpha[133, 227] > 0.5) == is_open and alpha[130, 227] < 0.1
