@@ -241,6 +241,6 @@ ARRANGEMENTS: dict[str, tuple[Callable[[Sketch], None], ...]] = {
     "towering": (_tower, _massif, _gateway),
     "mackerel": (_sheet, _stream),
     "bands": (_bands, _fan),
-    "overcast": (_deck, _rolls, _breaking, _veils, _squall),
+    "overcast": (_deck, _rolls, _breaking, _squall, _veils),
 }
 """For each kind of sky. A shot keeps one arrangement all round."""

@@ -91,7 +91,10 @@ def _water_matte(small: Plane, water: Plane) -> Plane:
     inside = cv.blur(cv.erode(sure, None, iterations=2), (5, 5))
     # Far from the border, glints and the reflections of real clouds are water too.
     alike = smoothstep(distance / (masked_mean(distance, sure, side / 40) + 0.03) - 4 * inside, 2.2, 1.1)
+    # Stones and banks can be as light as the water, but they are warmer.
+    warmth = cv.transform(small - colour, np.array([[1, 0, -1]], np.float32))
+    alike *= np.maximum(smoothstep(warmth, 0.07, 0.03), sure)
     # The edges of dark things are left to `reflect`, which finds them at full resolution.
     alike = np.where(luma_of(small - colour) < 0, cv.dilate(alike, None), alike)
-    near = smoothstep(wide_blur(water, side / 120), 0.15 * peak, 0.4 * peak)
+    near = smoothstep(wide_blur(water, side / 120), 0.25 * peak, 0.55 * peak)
     return np.asarray(alike * near * smoothstep(peak, 0.4, 0.85), np.float32)
