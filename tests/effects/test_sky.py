@@ -19,7 +19,6 @@ from scenivid.effects.sky.arrangements import ARRANGEMENTS
 from scenivid.effects.sky.clouds import Cloud, paint_cloud
 from scenivid.effects.sky.layer import NO_SKY, Sky
 from scenivid.effects.sky.layout import KINDS, SkyLayout, clouds_in, compose
-from scenivid.effects.sky.matte import sky_matte
 from scenivid.effects.sky.painted import PaintedSky
 from scenivid.effects.sky.palettes import HOURS, PALETTES, hour_of
 from scenivid.effects.sky.pose import Pose

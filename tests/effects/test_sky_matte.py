@@ -1,32 +1,13 @@
 """What stays in front of the new sky."""
 
-import itertools
-from dataclasses import replace
-from fractions import Fraction
-from pathlib import Path
-
-import av
 import cv2
 import numpy as np
 import pytest
-from landscapes import as_bytes, blue_sky, by_colour, canvas, drawn, landscape, played
+from landscapes import blue_sky, by_colour, canvas, drawn, landscape
 
-import scenivid
-from scenivid.effects import layers
-from scenivid.effects.light import Glow
 from scenivid.effects.scene import Scene
-from scenivid.effects.sky.arrangements import ARRANGEMENTS
-from scenivid.effects.sky.clouds import Cloud, paint_cloud
-from scenivid.effects.sky.layer import NO_SKY, Sky
-from scenivid.effects.sky.layout import KINDS, SkyLayout, clouds_in, compose
+from scenivid.effects.sky.layer import Sky
 from scenivid.effects.sky.matte import sky_matte
-from scenivid.effects.sky.painted import PaintedSky
-from scenivid.effects.sky.palettes import HOURS, PALETTES, hour_of
-from scenivid.effects.sky.pose import Pose
-from scenivid.effects.sky.view import SkyView
-from scenivid.engine.segments.states import load_states, save_states
-from scenivid.errors import InputError
-from scenivid.perception.sky import Detection
 
 
 def test_poles_and_white_titles_stay_in_front_of_the_sky():
@@ -98,7 +79,10 @@ def test_a_soft_light_glows_in_a_dark_sky_but_is_a_cloud_by_day(exposure, stays)
     plain, _ = blue_sky()
     spot = cv2.GaussianBlur(cv2.circle(np.zeros((360, 640), np.float32), (300, 80), 7, 1, -1), (0, 0), 3)
     with_spot, without = (
-        drawn(Sky("night", lambda _: by_colour(plain), variation=1), exposure * plain + share * (1 - exposure * plain))[0]
+        drawn(
+            Sky("night", lambda _: by_colour(plain), variation=1),
+            exposure * plain + share * (1 - exposure * plain),
+        )[0]
         for share in (spot[..., None], 0)
     )
     assert (with_spot[80, 300, 0] > without[80, 300, 0] + 0.4) == stays

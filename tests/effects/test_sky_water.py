@@ -1,31 +1,15 @@
 """The new sky's reflection in water."""
 
 import itertools
-from dataclasses import replace
-from fractions import Fraction
-from pathlib import Path
 
-import av
-import cv2
 import numpy as np
 import pytest
-from landscapes import as_bytes, blue_sky, by_colour, canvas, drawn, landscape, played
+from landscapes import blue_sky, by_colour, canvas, drawn, played
 
-import scenivid
 from scenivid.effects import layers
-from scenivid.effects.light import Glow
 from scenivid.effects.scene import Scene
-from scenivid.effects.sky.arrangements import ARRANGEMENTS
-from scenivid.effects.sky.clouds import Cloud, paint_cloud
-from scenivid.effects.sky.layer import NO_SKY, Sky
-from scenivid.effects.sky.layout import KINDS, SkyLayout, clouds_in, compose
-from scenivid.effects.sky.matte import sky_matte
-from scenivid.effects.sky.painted import PaintedSky
-from scenivid.effects.sky.palettes import HOURS, PALETTES, hour_of
+from scenivid.effects.sky.layer import Sky
 from scenivid.effects.sky.presence import observe
-from scenivid.effects.sky.view import SkyView
-from scenivid.engine.segments.states import load_states, save_states
-from scenivid.errors import InputError
 from scenivid.perception.sky import Detection
 
 
