@@ -131,7 +131,7 @@ _PUBLIC = {
     "scenivid.video.writing.writer": ["VideoWriter", "WriterSettings", "open_writer"],
 }
 _HOME = {name: f"{module}.{name}" for module, names in _PUBLIC.items() for name in names}
-_HOME |= {old.split(".")[1]: new for old, new in aliases.ALIASES.items() if old.count(".") == 1}
+_HOME |= {old.split(":")[1]: _HOME[new] for old, new in aliases.ALIASES.items() if new in _HOME}
 
 __all__ = [
     "AudioInfo",
@@ -220,7 +220,7 @@ __all__ = [
 
 
 def __getattr__(name: str) -> Any:
-    if name not in _HOME:
+    if name not in __all__:
         raise AttributeError(f"module 'scenivid' has no attribute {name!r}")
     try:
         return aliases.load(_HOME[name])

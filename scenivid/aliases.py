@@ -1,4 +1,4 @@
-"""Former names of the public API. They are the only aliases; everything else is internal.
+"""Former names of modules and of the public API.
 
 Importing a module that no longer exists gives a `DeprecationWarning`.
 """
@@ -8,56 +8,169 @@ from __future__ import annotations
 import sys
 import warnings
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 from importlib import import_module
 from importlib.machinery import ModuleSpec
+from importlib.util import find_spec
 from types import ModuleType
 from typing import Any
 
 ALIASES = {
-    "scenivid.Doubt": "scenivid.keyframes.rendering.coverage.UncertainFrame",
-    "scenivid.Memory": "scenivid.stages.deflicker.tensors.DeflickerState",
-    "scenivid.PassedOver": "scenivid.batch.sources.SkippedPath",
-    "scenivid.Piece": "scenivid.video.writing.video_track.segments.Segment",
-    "scenivid.WorkPlace": "scenivid.video.writing.video_track.segments.WorkDirectory",
-    "scenivid.engine.painted_film.film.settings_for": (
-        "scenivid.engine.prestylized.deflicker.deflicker_settings"
-    ),
-    "scenivid.engine.painted_film.film.steady_film": "scenivid.engine.prestylized.deflicker.deflicker_video",
-    "scenivid.flow.consistency.Motion": "scenivid.motion.consistency.Motion",
-    "scenivid.flow.consistency.estimate_motion": "scenivid.motion.consistency.estimate_motion",
-    "scenivid.flow.estimators.open_estimator": "scenivid.motion.estimators.open_estimator",
-    "scenivid.learn.run.learn_style": "scenivid.training.learn.run.learn_style",
-    "scenivid.nets.checkpoint.ModelCard": "scenivid.styles.card.ModelCard",
-    "scenivid.nets.checkpoint.load_checkpoint": "scenivid.styles.checkpoint.load_checkpoint",
-    "scenivid.nets.checkpoint.save_checkpoint": "scenivid.styles.checkpoint.save_checkpoint",
-    "scenivid.painted.film.painted_settings": "scenivid.keyframes.prepare.keyframe_settings",
-    "scenivid.painted.suggest.suggest": "scenivid.keyframes.suggest.suggest",
-    "scenivid.painted_settings": "scenivid.keyframes.prepare.keyframe_settings",
-    "scenivid.stages.composite.effects.SKIES": "scenivid.styles.style_file.SKIES",
-    "scenivid.stages.deflicker.tensors.Memory": "scenivid.stages.deflicker.tensors.DeflickerState",
-    "scenivid.stages.deflicker.tensors.steady": "scenivid.stages.deflicker.tensors.deflicker",
-    "scenivid.stages.steady.tensors.Memory": "scenivid.stages.deflicker.tensors.DeflickerState",
-    "scenivid.stages.steady.tensors.steady": "scenivid.stages.deflicker.tensors.deflicker",
-    "scenivid.steady": "scenivid.stages.deflicker.tensors.deflicker",
-    "scenivid.steady_film": "scenivid.engine.prestylized.deflicker.deflicker_video",
-    "scenivid.styles.zoo.embedded": "scenivid.styles.zoo.built_in_names",
-    "scenivid.temporal.steady.Memory": "scenivid.stages.deflicker.tensors.DeflickerState",
-    "scenivid.temporal.steady.steady": "scenivid.stages.deflicker.tensors.deflicker",
+    # A current module with a former name in it, and the current name.
+    "batch.sources:PassedOver": "SkippedPath",
+    "engine.prestylized.deflicker:settings_for": "deflicker_settings",
+    "engine.prestylized.deflicker:steady_film": "deflicker_video",
+    "errors:foreseen": "is_user_error",
+    "errors:listed": "join_names",
+    "keyframes.prepare:painted_settings": "keyframe_settings",
+    "keyframes.rendering.coverage:Doubt": "UncertainFrame",
+    "stages.deflicker.tensors:Memory": "DeflickerState",
+    "stages.deflicker.tensors:steady": "deflicker",
+    "stages.pipeline:running": "run_stages",
+    "styles.interface:EnlargedPainter": "UpscalingStylizer",
+    "styles.interface:Painter": "Stylizer",
+    "styles.interface:PlanePainter": "Stylizer",
+    "styles.interface:TensorPainter": "TensorAdapter",
+    "styles.translator.network:ResidualBlock": "TranslatorBlock",
+    "styles.zoo:embedded": "built_in_names",
+    "training.stylegan.discriminator:ResidualBlock": "DiscriminatorBlock",
+    "video.writing.video_track.segments:Piece": "Segment",
+    "video.writing.video_track.segments:WorkPlace": "WorkDirectory",
+    # A former module, and those that have its contents. A package includes its modules.
+    "colour": "imaging.colour",
+    "engine.painted_film": "engine.prestylized",
+    "engine.painted_film.film": "engine.prestylized.deflicker",
+    "engine.pipeline": "stages.pipeline",
+    "engine.shots": "stages.shots",
+    "engine.stages": "",
+    "engine.stages.bars": "stages.bars",
+    "engine.stages.batches": "stages.batches",
+    "engine.stages.between": "stages.interpolate.stage",
+    "engine.stages.fetch": "stages.stylize.fetch",
+    "engine.stages.finish": "stages.finish.stage",
+    "engine.stages.formats": "stages.formats",
+    "engine.stages.guard": "stages.stylize.guard",
+    "engine.stages.hold": "stages.interpolate.hold",
+    "engine.stages.order": "engine.build",
+    "engine.stages.plan": "engine.plan",
+    "engine.stages.planes": "stages.analyse.stage stages.deflicker.stage stages.frame stages.stylize.stage",
+    "engine.stages.streams": "stages.streams",
+    "engine.stages.tensors": "stages.tensor_backend",
+    "engine.stages.unchanged": "stages.formats",
+    "flow": "motion",
+    "learn": "training.learn",
+    "nets": "",
+    "nets.abstraction": "styles.legacy.abstraction.network",
+    "nets.abstraction_shape": "styles.legacy.abstraction.shape",
+    "nets.blur": "styles.translator.network",
+    "nets.brush": "styles.legacy.lite.brush",
+    "nets.card": "styles.card",
+    "nets.checkpoint": "styles.checkpoint styles.card",
+    "nets.colour_look": "styles.legacy.abstraction.look",
+    "nets.dial": "styles.legacy.lite.dial",
+    "nets.discriminators": "styles.translator.discriminators",
+    "nets.lite": "styles.legacy.lite.network",
+    "nets.lite_shape": "styles.card styles.legacy.lite.shape",
+    "nets.norms": "styles.translator.norms",
+    "nets.old_lite": "styles.legacy.lite.network",
+    "nets.redraw": "styles.legacy.redraw.network",
+    "nets.redraw_look": "styles.legacy.redraw.look",
+    "nets.redraw_shape": "styles.legacy.redraw.shape",
+    "nets.spans": "styles.int8",
+    "nets.stylegan2": "training.stylegan.network",
+    "nets.stylegan2_discriminator": "training.stylegan.discriminator",
+    "nets.stylegan2_ops": "training.stylegan.ops",
+    "nets.translator": "styles.translator.network",
+    "painted": "keyframes",
+    "painted.film": "keyframes.prepare",
+    "perception.bars": "imaging.letterbox",
+    "perception.palette": "stages.stylize.palette",
+    "perception.regions": "stages.stylize.guard",
+    "stages.between": "stages.interpolate",
+    "stages.between.drawing": "stages.interpolate.interpolator",
+    "stages.composite.effects": "effects.settings",
+    "stages.composite.textures": "effects.textures",
+    "stages.look": "stages.analyse",
+    "stages.look.bars": "imaging.letterbox",
+    "stages.look.camera": "motion.camera",
+    "stages.look.grain": "motion.grain_planes",
+    "stages.look.motion": "motion.planes",
+    "stages.look.overlays": "motion.overlays",
+    "stages.look.twos": "stages.analyse.key_frames",
+    "stages.paint": "stages.stylize",
+    "stages.paint.carried": "keyframes.rendering.renderer",
+    "stages.paint.even": "keyframes.rendering.flow",
+    "stages.paint.figure": "keyframes.rendering.flow",
+    "stages.paint.frame_cache": "keyframes.rendering.storage",
+    "stages.paint.keyframes": "keyframes.rendering.coverage",
+    "stages.paint.like": "stages.stylize.palette_transfer",
+    "stages.paint.places": "keyframes.rendering.correspondences",
+    "stages.paint.redraw": "keyframes.rendering.redraw",
+    "stages.paint.regions": "stages.stylize.guard",
+    "stages.paint.regression": "keyframes.rendering.regression",
+    "stages.paint.tracks": "keyframes.rendering.storage",
+    "stages.steady": "stages.deflicker",
+    "stages.steady.warper": "stages.deflicker.weights",
+    "stages.stylize.keyframes": "keyframes.rendering.coverage",
+    "styles.abstraction": "styles.legacy.abstraction",
+    "styles.abstraction.painter": "styles.legacy.abstraction.family",
+    "styles.engines": "",
+    "styles.engines.abstraction_painter": "styles.legacy.abstraction.family",
+    "styles.engines.converted": "styles.stylizer",
+    "styles.engines.extended_planes": "styles.legacy.lite.painter",
+    "styles.engines.graph_style": "styles.openvino_stylizer",
+    "styles.engines.lite_graph": "styles.legacy.lite.graph",
+    "styles.engines.lite_painter": "styles.legacy.lite.painter",
+    "styles.engines.openvino_import": "machine.openvino_import",
+    "styles.engines.paint_planes": "styles.legacy.lite.paint_planes",
+    "styles.engines.redraw_painter": "styles.int8 styles.legacy.redraw.family",
+    "styles.enlarged": "pixels styles.families styles.legacy.redraw.family",
+    "styles.finish": "stages.finish.tensors",
+    "styles.finish_planes": "stages.finish.planes",
+    "styles.ink_planes": "stages.finish.planes",
+    "styles.layerwise": "styles.translator.layerwise",
+    "styles.like": "stages.stylize.palette_transfer",
+    "styles.lite": "styles.legacy.lite",
+    "styles.lite.converted": "styles.stylizer",
+    "styles.lite.extended_planes": "styles.legacy.lite.painter",
+    "styles.lite.first_release": "styles.legacy.lite.network",
+    "styles.lite.shape": "styles.card styles.legacy.lite.shape",
+    "styles.lite.spans": "styles.int8",
+    "styles.openvino_import": "machine.openvino_import",
+    "styles.painter": "styles.interface",
+    "styles.pyramid.grade": "styles.legacy.grade",
+    "styles.redraw": "styles.legacy.redraw",
+    "styles.redraw.enlarged": "pixels styles.families styles.legacy.redraw.family",
+    "styles.redraw.painter": "styles.int8 styles.legacy.redraw.family",
+    "temporal": "stages.deflicker.tensors",
+    "temporal.camera": "motion.camera",
+    "temporal.carried": "keyframes.rendering.renderer",
+    "temporal.cuts": "stages.analyse.cuts",
+    "temporal.in_between": "stages.interpolate.interpolator",
+    "temporal.key_frames": "stages.analyse.key_frames",
+    "temporal.places": "keyframes.rendering.correspondences",
+    "temporal.plane_motion": "motion.planes",
+    "temporal.plane_steady": "stages.deflicker.planes",
+    "temporal.plane_tools": "imaging.filters",
+    "temporal.planes": "imaging.planes motion.frame_motion",
+    "temporal.steady": "stages.deflicker.tensors",
+    "temporal.twos": "stages.analyse.key_frames",
+    "training.painter.oklab": "imaging.oklab training.painter.filters",
+    "training.programs.chain": "training.chain.run",
+    "training.programs.data": "training.prepare.run",
+    "training.programs.finetune": "training.finetune.run",
+    "training.programs.flow": "training.flow.run",
+    "training.programs.lite": "training.lite.run",
+    "training.programs.pairs": "training.pairs.run",
+    "training.programs.stylegan": "training.stylegan.run",
+    "training.programs.translator": "training.translator.run",
+    "video.color": "video.colour_tags video.rgb",
+    "video.writing.encoding.presets": "video.writing.encoding.codecs",
+    "video.writing.picture": "video.writing.video_track",
+    "video.writing.picture.pieces": "video.writing.video_track.segments",
 }
-"""Each former name, and the current one."""
-MODULES = {
-    "scenivid.nets.translator": "scenivid.styles.translator.network",
-    "scenivid.training.programs.chain": "scenivid.training.chain.run",
-    "scenivid.training.programs.data": "scenivid.training.prepare.run",
-    "scenivid.training.programs.finetune": "scenivid.training.finetune.run",
-    "scenivid.training.programs.flow": "scenivid.training.flow.run",
-    "scenivid.training.programs.lite": "scenivid.training.lite.run",
-    "scenivid.training.programs.pairs": "scenivid.training.pairs.run",
-    "scenivid.training.programs.stylegan": "scenivid.training.stylegan.run",
-    "scenivid.training.programs.translator": "scenivid.training.translator.run",
-}
-"""Each former module whose whole contents are in another one now."""
+"""Module names are relative to `scenivid`."""
 
 
 def load(name: str) -> Any:
@@ -72,17 +185,32 @@ def add_aliases(module: str) -> None:
 
 
 def _former_attribute(module: str, attribute: str) -> Any:
-    if (name := f"{module}.{attribute}") in ALIASES:
-        return load(ALIASES[name])
-    if module in MODULES and not attribute.startswith("__"):
-        return load(f"{MODULES[module]}.{attribute}")
+    replacements = _replacements(module)
+    contents: dict[str, Any] = {}
+    is_special = attribute.startswith("__") and attribute != "__all__"  # asked for during imports
+    for current in () if is_special else reversed(replacements or [module]):
+        names, prefix = vars(import_module(current)), f"{current.removeprefix('scenivid.')}:"
+        contents |= {name: value for name, value in names.items() if not isinstance(value, ModuleType)}
+        contents |= {
+            old.removeprefix(prefix): names[new] for old, new in ALIASES.items() if old.startswith(prefix)
+        }
+    if attribute == "__all__" and replacements:
+        return [name for name in contents if not name.startswith("_")]
+    if attribute in contents:
+        return contents[attribute]
     raise AttributeError(f"module {module!r} has no attribute {attribute!r}")
 
 
-def _replacements(module: str) -> list[str]:
-    """The current names of what a former module held; none for a former package."""
-    names = [new for old, new in ALIASES.items() if old.rpartition(".")[0] == module]
-    return [MODULES[module]] if module in MODULES else names
+def _replacements(module: str) -> list[str] | None:
+    """The modules that have the contents of a former one; None if it isn't one."""
+    if (name := module.removeprefix("scenivid.")) in ALIASES:
+        return [f"scenivid.{current}" for current in ALIASES[name].split()]
+    package, _, child = name.rpartition(".")
+    for current in ALIASES.get(package, "").split():
+        with suppress(ModuleNotFoundError):  # it isn't a package
+            if find_spec(moved := f"scenivid.{current}.{child}"):
+                return [moved]
+    return None
 
 
 class _Finder:
@@ -91,19 +219,21 @@ class _Finder:
     def find_spec(
         self, fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        if fullname not in MODULES and not any(old.startswith(f"{fullname}.") for old in ALIASES | MODULES):
+        if not fullname.startswith("scenivid.") or _replacements(fullname) is None:
             return None
         loader: Any = self
-        return ModuleSpec(fullname, loader, is_package=not _replacements(fullname))
+        return ModuleSpec(fullname, loader, is_package=True)
 
     def create_module(self, spec: ModuleSpec) -> None:
         """Leave it to Python."""
 
     def exec_module(self, module: ModuleType) -> None:
         if replacements := _replacements(module.__name__):
-            message = f"{module.__name__} is deprecated; use {', '.join(replacements)} instead"
+            message = f"{module.__name__} is deprecated; use {' or '.join(replacements)} instead"
             warnings.warn(message, DeprecationWarning, stacklevel=2)  # importlib's frames are skipped
         add_aliases(module.__name__)
+        if module.__name__ == "scenivid.temporal":  # its function hid the module of the same name
+            vars(module)["steady"] = load("scenivid.temporal.steady.steady")
 
 
-sys.meta_path.append(_Finder())  # last, so that it is asked only for modules that don't exist
+sys.meta_path.insert(0, _Finder())  # first, since an update may have left files of the former modules

@@ -4,6 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from scenivid.aliases import add_aliases
+
+add_aliases(__name__)
+
 
 class ScenividError(Exception):
     """Base class of all errors that a user can fix."""
@@ -51,10 +55,10 @@ def count_noun(number: int, noun: str) -> str:
     return f"{number} {noun}{'' if number == 1 else 's'}"
 
 
-def join_names(names: Sequence[str], limit: int) -> str:
-    """Join the first `limit` names with commas, and append "and N more" if there are others."""
-    more = f" and {len(names) - limit} more" if len(names) > limit else ""
-    return ", ".join(names[:limit]) + more
+def join_names(names: Sequence[str], most: int) -> str:
+    """Join the first `most` names with commas, and append "and N more" if there are others."""
+    more = f" and {len(names) - most} more" if len(names) > most else ""
+    return ", ".join(names[:most]) + more
 
 
 def one_line(error: BaseException) -> str:

@@ -3,31 +3,38 @@
 import subprocess
 import sys
 from importlib import import_module
+from pathlib import Path
 
 import pytest
 
-from scenivid.aliases import ALIASES, MODULES, load
+from scenivid.aliases import ALIASES, load
 from scenivid.engine.segments import states
 
+PACKAGE = Path(__file__).parents[1] / "scenivid"
 DOCUMENTED = {
     "batch.jobs": "find_jobs run_jobs",
+    "batch.sources": "PassedOver",
+    "colour": "Matrix",
     "engine.painted_film.film": "settings_for steady_film",
     "engine.run": "Report stylize",
     "engine.settings": "StylizeSettings",
     "engine.sheet": "SheetSettings contact_sheet sheet",
     "engine.stream": "FrameStylizer StyledFrame frames",
+    "errors": "foreseen listed one_line",
     "evaluation.flicker": "FlickerSettings evaluate_flicker",
     "evaluation.images": "ImagesSettings evaluate_images",
     "flow.consistency": "Motion estimate_motion",
-    "flow.estimators": "open_estimator",
+    "flow.estimators": "FlowEstimator open_estimator",
     "learn.run": "learn_style",
-    "nets.checkpoint": "ModelCard load_checkpoint save_checkpoint",
+    "nets.checkpoint": "ModelCard read_card load_checkpoint save_checkpoint",
     "painted.film": "painted_settings",
     "painted.suggest": "suggest",
     "pixels": "Clip to_float to_pixels",
-    "stages.composite.effects": "SKIES",
+    "stages.composite.effects": "Effects SKIES",
+    "stages.composite.textures.parameters": "Film Paper Pen Posterize Screentone Textures Wash",
     "stages.deflicker.tensors": "Memory steady",
     "stages.steady.tensors": "Memory steady",
+    "stages.stylize.keyframes": "Doubt Keyframe Keyframes",
     "styles.card": "ModelCard",
     "styles.checkpoint": "ModelCard load_checkpoint save_checkpoint",
     "styles.interface": "Stylizer",
@@ -41,6 +48,7 @@ DOCUMENTED = {
     "video.open": "open_video probe",
     "video.reading.settings": "ReadSettings",
     "video.side_data": "SideData",
+    "video.writing.picture.pieces": "Piece WorkPlace",
     "video.writing.writer": "WriterSettings open_writer",
 }
 former_modules = pytest.mark.filterwarnings("ignore:scenivid.* is deprecated:DeprecationWarning")
@@ -56,8 +64,28 @@ def test_a_documented_name_is_found_where_it_was_documented(module):
 
 @former_modules
 def test_each_alias_is_the_current_object():
-    assert [old for old, new in ALIASES.items() if old == new or load(old) is not load(new)] == []
-    assert all(import_module(new) for new in MODULES.values())
+    for old, new in ALIASES.items():
+        module, _, name = f"scenivid.{old}".partition(":")
+        if name:
+            assert load(f"{module}.{new}")
+            continue
+        assert not (PACKAGE / f"{old.replace('.', '/')}.py").exists(), "the alias hides a module"
+        former = import_module(module)
+        for current in new.split()[:1]:
+            contents = vars(import_module(f"scenivid.{current}"))
+            assert all(getattr(former, key) is contents[key] for key in contents.keys() & former.__all__)
+
+
+@former_modules
+def test_moved_packages_and_former_arguments_work():
+    from scenivid.stages.look import cuts
+    from scenivid.temporal import steady
+
+    from scenivid.errors import listed
+
+    assert listed(["a", "b", "c"], most=1) == "a and 2 more"
+    assert cuts.CutDetector is load("scenivid.stages.analyse.cuts.CutDetector")
+    assert steady is load("scenivid.deflicker")
 
 
 def test_a_former_module_warns_in_the_program_that_imports_it():

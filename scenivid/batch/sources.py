@@ -12,6 +12,7 @@ from itertools import chain, count, pairwise
 from pathlib import Path
 from typing import Literal, NamedTuple
 
+from scenivid.aliases import add_aliases
 from scenivid.errors import ConfigError, InputError, join_names
 from scenivid.machine import cloud
 from scenivid.video.container import open_container, video_stream
@@ -21,6 +22,7 @@ from scenivid.video.reading.images.stills import frame_paths, read_image_size
 from scenivid.video.sequences import describe_sequences, find_sequences
 
 _log = logging.getLogger(__name__)
+add_aliases(__name__)
 KINDS = ("auto", "frames", "pictures")
 _ANIMATED = frozenset((".gif", ".apng"))
 _READ_ONLY = frozenset((".heic", ".heif", ".avif"))

@@ -25,11 +25,13 @@ LARGEST = 20_000_000
 
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Built from a copy, since a build leaves folders behind that a later one would pack again."""
+    """Built from a copy, in which an earlier build has left a module behind."""
     source = tmp_path_factory.mktemp("source") / "scenivid"
     shutil.copytree(ROOT / "scenivid", source / "scenivid", ignore=shutil.ignore_patterns("__pycache__"))
-    for name in ("pyproject.toml", "README.md", "LICENSE"):
+    for name in ("pyproject.toml", "setup.py", "README.md", "LICENSE"):
         shutil.copy(ROOT / name, source)
+    (source / "build/lib/scenivid").mkdir(parents=True)
+    (source / "build/lib/scenivid/removed.py").touch()
     words = ["wheel", "--quiet", "--no-deps", "--no-build-isolation", "--wheel-dir", str(source), str(source)]
     _succeed([sys.executable, "-m", "pip", *words])
     (built,) = source.glob("*.whl")
