@@ -65,6 +65,7 @@ def run_checks(folders: Sequence[Path] = (), thorough: bool = False) -> Iterator
     checks: tuple[tuple[str, Callable[[], tuple[bool, str]]], ...] = (
         ("CUDA", lambda: _cuda(thorough)),
         *([("ONNX Runtime", _onnx_runtime)] if _is_installed("onnxruntime-gpu") else []),
+        ("kernels", _kernels),
         ("encoders", _encoders),
         ("GPU encoders", _gpu_encoders),
         ("styles", _styles),
@@ -96,7 +97,7 @@ def _packages(thorough: bool) -> Iterator[Finding]:
         if "python_version" not in requirement or _is_installed(name):  # skip backports that aren't installed
             extras.setdefault(extra[1] if extra else "", []).append(name)
     working = []
-    for name in extras.pop("", []):
+    for name in dict.fromkeys(extras.pop("", [])):
         reason = _import_problem(name)
         if reason is None:
             working.append(f"{name} {metadata.version(name)}")
@@ -173,6 +174,13 @@ def _cuda(thorough: bool) -> tuple[bool, str]:
     devices = [(torch.cuda.get_device_name(i), why_unusable(i)) for i in range(torch.cuda.device_count())]
     unusable = [f"{name}: not used, because {reason}" for name, reason in devices if reason]
     return not unusable, "; ".join(unusable) or ", ".join(name for name, _ in devices)
+
+
+def _kernels() -> tuple[bool, str]:
+    from scenivid.machine.kernels import compiler_problem
+
+    problem = compiler_problem()
+    return problem is None, problem or "compiled by Numba at their first use"
 
 
 def _onnx_runtime() -> tuple[bool, str]:

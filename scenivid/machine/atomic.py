@@ -77,9 +77,9 @@ def create_temp_folder(target: Path) -> Path:
     return part
 
 
-def remove_at_exit(folder: Path) -> None:
-    """Register `folder` for removal when this process exits."""
-    _unfinished[folder] = os.getpid()
+def remove_at_exit(path: Path) -> None:
+    """Register a file or a folder for removal when this process exits."""
+    _unfinished[path] = os.getpid()
 
 
 def publish(part: Path, target: Path, overwrite: bool) -> None:

@@ -4,13 +4,14 @@ A kernel releases the GIL, and checks no bounds. In it, float literals, constant
 which doubles the width of vectors; Numba would make them float64. Kernels may call `helper` functions.
 
 Compiled code is cached in `$NUMBA_CACHE_DIR`, next to the source or in the user's cache, whichever is the
-first that is writable.
+first that is writable. A cache next to the source is also read if it is read-only.
 """
 
 from __future__ import annotations
 
 import contextlib
 import logging
+import os
 import threading
 import zlib
 from collections.abc import Callable
@@ -21,6 +22,8 @@ from types import FunctionType
 from typing import Any, TypeVar, cast
 
 import numpy as np
+
+from scenivid.errors import ConfigError
 
 _Function = TypeVar("_Function", bound=Callable[..., Any])
 _OPTIONS: dict[str, Any] = {
@@ -48,7 +51,7 @@ class _Helper:
         code, parts = self._function.__code__, []
         for value in (one for one in self._globals().values() if one is not self):
             parts.append(value.digest if isinstance(value, _Helper) else getattr(value, "__name__", value))
-        return zlib.crc32(repr((code.co_code, code.co_consts, code.co_names, parts)).encode())
+        return zlib.crc32(repr((code.co_code, code.co_consts, code.co_names, parts)).encode(), _own_digest())
 
     @cached_property
     def compiled(self) -> Any:
@@ -62,6 +65,8 @@ class _Helper:
     def _jit(self, **options: Any) -> Any:
         import numba
 
+        if problem := compiler_problem():
+            raise ConfigError(problem)
         code = self._function.__code__
         names = {name: _for_numba(value) for name, value in self._globals().items()}
         # The portable build has relative file names, by which the cache would depend on the current folder.
@@ -132,12 +137,45 @@ def _load_without_compiler(dispatcher: Any, signature: tuple[Any, ...]) -> bool:
         with global_compiler_lock:
             if signature not in dispatcher.overloads:
                 rtsys.initialize(dispatcher.targetctx)
-                if (compiled := dispatcher._cache._load_overload(signature, dispatcher.targetctx)) is None:
+                compiled = _load_read_only(dispatcher, signature)
+                compiled = compiled or dispatcher._cache._load_overload(signature, dispatcher.targetctx)
+                if compiled is None:
                     return False
                 dispatcher.add_overload(compiled)
     except (AttributeError, ImportError, TypeError):
         return False
     return True
+
+
+def _load_read_only(dispatcher: Any, signature: tuple[Any, ...]) -> Any:
+    """Load code from a read-only installation, whose cache Numba ignores; None if it has none."""
+    from numba.core import caching
+
+    if os.access(Path(dispatcher.py_func.__code__.co_filename).with_name("__pycache__"), os.W_OK):
+        return None
+    locator = type("Locator", (caching.InTreeCacheLocator,), {"ensure_cache_path": lambda self: None})
+    storage = type("Storage", (caching.CompileResultCacheImpl,), {"_locator_classes": [locator]})
+    reader = type("Reader", (caching.FunctionCache,), {"_impl_class": storage})
+    try:
+        return reader(dispatcher.py_func)._load_overload(signature, dispatcher.targetctx)
+    except (OSError, EOFError, UnpicklingError, RuntimeError):  # a damaged cache, or no source file
+        return None
+
+
+@cache
+def _own_digest() -> int:
+    """A checksum of this file, which determines how every kernel is compiled."""
+    source = Path(__file__)
+    return zlib.crc32(source.read_bytes()) if source.is_file() else 0
+
+
+def compiler_problem() -> str | None:
+    """Why kernels can't be compiled, with the remedy; None if they can."""
+    from numba.core import config
+
+    if vars(config)["DISABLE_JIT"]:
+        return "NUMBA_DISABLE_JIT is set, but scenivid needs compiled kernels: unset the variable"
+    return None
 
 
 def kernel(function: _Function) -> _Function:

@@ -10,6 +10,8 @@ from pathlib import Path
 
 import filelock
 
+from scenivid.machine import atomic
+
 _NO_LOCKS = {errno.ENOLCK, errno.ENOSYS, errno.ENOTSUP, errno.EOPNOTSUPP}
 """Errors of file systems that have no locks."""
 _RETRIES = 10
@@ -29,11 +31,14 @@ def hold(path: Path, wait: bool = False) -> Iterator[bool]:
     path.parent.mkdir(parents=True, exist_ok=True)
     lock = _lock(path, wait)
     acquired = _acquire(lock)
+    removes = acquired and sys.platform != "win32"  # there, `release` removes the file
     try:
+        if removes:
+            atomic.remove_at_exit(path)  # after Ctrl-C, a thread that is still busy never reaches `finally`
         yield acquired
     finally:
-        if acquired and sys.platform != "win32":  # there, `release` removes the file
-            path.unlink(missing_ok=True)  # before the release: filelock never locks an unlinked file
+        if removes:
+            atomic.discard(path)  # before the release: filelock never locks an unlinked file
         lock.release()
 
 

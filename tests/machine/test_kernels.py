@@ -7,6 +7,8 @@ import sys
 import numpy as np
 import pytest
 
+from scenivid.errors import ConfigError
+from scenivid.machine import atomic, kernels, locks
 from scenivid.machine.kernels import exp, kernel, lerp4, pixelwise
 
 PROGRAM = """
@@ -92,3 +94,38 @@ tempfile.TemporaryFile = refuse
 """
     out, messages = start(2.0, prelude).communicate()
     assert out == "2.0\n" and "NUMBA_CACHE_DIR" in messages
+
+
+def test_a_read_only_installation_uses_the_kernels_that_it_has(monkeypatch):
+    def refuse(*arguments, **keywords):
+        raise PermissionError
+
+    monkeypatch.setattr("numba.core.config.CACHE_DIR", "")
+    expected = kernel(_tenth.__wrapped__)(3.0)
+    monkeypatch.setattr("tempfile.TemporaryFile", refuse)
+    monkeypatch.setattr(os, "access", lambda *_: False)
+    monkeypatch.setattr(kernels, "_announce", lambda _: pytest.fail("it is compiled again"))
+    assert kernel(_tenth.__wrapped__)(3.0) == expected
+
+
+def test_a_change_to_the_compiler_module_invalidates_the_cache(monkeypatch):
+    before = _tenth.digest
+    monkeypatch.setattr(kernels, "_own_digest", kernels._own_digest.__wrapped__)
+    assert kernel(_tenth.__wrapped__).digest == before
+    monkeypatch.setattr(kernels, "__file__", __file__)
+    assert kernel(_tenth.__wrapped__).digest != before
+
+
+def test_a_disabled_compiler_is_named(monkeypatch):
+    monkeypatch.setattr("numba.core.config.DISABLE_JIT", 1)
+    with pytest.raises(ConfigError, match="NUMBA_DISABLE_JIT"):
+        kernel(_tenth.__wrapped__)(3.0)
+
+
+@pytest.mark.skipif(os.name == "nt", reason="an open file can't be removed")
+def test_an_exit_during_compilation_removes_the_lock_file(tmp_path, monkeypatch):
+    monkeypatch.setattr(atomic, "_unfinished", {})
+    with locks.hold(tmp_path / "kernels.lock"):
+        assert list(tmp_path.iterdir())
+        atomic.discard_all()
+        assert not list(tmp_path.iterdir())
