@@ -73,7 +73,10 @@ def pip_options() -> dict[str, str]:
             raise OSError(f"pip's configuration {path} is invalid") from error
     sections = [parser[name] for name in ("global", "install", "download") if name in parser]
     options = {key.replace("_", "-"): value for part in sections for key, value in part.items() if value}
-    return options | {key: os.environ[name] for name, key in _VARIABLES.items() if os.environ.get(name)}
+    for name, key in _VARIABLES.items():
+        if value := os.environ.get(name):  # uv's index may have a name: NAME=URL
+            options[key] = re.sub(r"^[\w.-]+=", "", value) if name == "UV_DEFAULT_INDEX" else value
+    return options
 
 
 def _config_files() -> list[str]:

@@ -23,10 +23,10 @@ eval flicker --source in.mp4 --styled out.mp4 --report report/
 """.strip().splitlines()
 
 
-def _wanted() -> list[Requirement]:
+def _wanted(**platform: str) -> list[Requirement]:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     found = [Requirement(entry) for entry in project["dependencies"]]
-    return [one for one in found if one.marker is None or one.marker.evaluate()]
+    return [one for one in found if one.marker is None or one.marker.evaluate(platform)]
 
 
 def _lowest(requirement: Requirement) -> str:
@@ -60,3 +60,9 @@ def test_both_ends_of_what_is_allowed_do_a_days_work(end: str, tmp_path: Path) -
             check=False,
         )
         assert done.returncode == 0, f"{line}: {done.stderr[-1500:]}"
+
+
+@pytest.mark.parametrize(("machine", "newest"), [("x86_64", "0.62.1"), ("arm64", "0.63.0")])
+def test_a_mac_gets_a_numba_that_has_a_wheel(machine: str, newest: str) -> None:
+    wanted = [one for one in _wanted(sys_platform="darwin", platform_machine=machine) if one.name == "numba"]
+    assert max(v for v in ("0.62.1", "0.63.0") if all(v in one.specifier for one in wanted)) == newest

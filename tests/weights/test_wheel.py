@@ -209,3 +209,10 @@ def test_a_distribution_that_bundles_the_files_needs_no_download(indexed, tmp_pa
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "another home"))
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
     assert fetch_wheel(indexed) == folder and "CC0" in (folder / "NOTICE").read_text()
+
+
+@pytest.mark.parametrize("name", ["", "our-mirror="])
+def test_the_default_index_of_uv_may_have_a_name(name, indexed, host, monkeypatch):
+    monkeypatch.delenv("PIP_INDEX_URL")
+    monkeypatch.setenv("UV_DEFAULT_INDEX", f"{name}http://{host}/simple")
+    assert (fetch_wheel(indexed) / "model.bin").read_bytes() == CONTENT
