@@ -33,11 +33,11 @@ class ResolvedStyle:
     """The `STYLE_OPTIONS` that the caller did not set, with the values that they got from the style."""
 
 
-def resolve_style(style: str, check: Callable[[str, Any], None]) -> ResolvedStyle:
+def resolve_style(style: str, check: Callable[[str, Any], Any]) -> ResolvedStyle:
     """Read and validate a style. An unknown name is reported only later, when its model is loaded.
 
     Args:
-        check: called with the name and value of each option; raises `ConfigError` if the value is invalid.
+        check: maps the name and value of an option to the converted value, or raises `ConfigError`.
 
     Raises:
         ConfigError: the style file, one of its bases or its LUT is invalid.
@@ -56,19 +56,11 @@ def resolve_style(style: str, check: Callable[[str, Any], None]) -> ResolvedStyl
         for key, name in zip(OPTION_KEYS, STYLE_OPTIONS, strict=True):
             # Values that repeat the model card are omitted, so that such a file is equivalent to its model.
             if key in file.values and file.values[key] != card_values.get(key):
-                check(name, value := file.values[key])
-                options[name] = _normalize_number(name, value)
+                options[name] = check(name, file.values[key])
         grade = parse_grade(file.values, card_values.get("grade", {}))
         return ResolvedStyle(style, file, options, grade, _parse_textures(file.values.get("textures", {})))
     except ConfigError as exc:
         raise ConfigError(f"{file.path}: {exc}") from exc
-
-
-def _normalize_number(name: str, value: Any) -> Any:
-    """Give a number the type that the command line would give it, whether the file says 1 or 1.0."""
-    if isinstance(value, bool) or not isinstance(value, int | float):
-        return value
-    return int(value) if name == "paint" else float(value)
 
 
 def _parse_textures(tables: object) -> Textures:

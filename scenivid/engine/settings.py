@@ -1,18 +1,21 @@
 """The settings of a run, with the help text and the valid values of each option.
 
 To add an option, declare a field of `StylizeSettings` with `option`. `scenivid stylize`, `batch`,
-config.toml, the environment variables and docs/cli.md all derive it from there. The web UI lists its own.
+config.toml, the environment variables and docs/cli.md all derive it from there. If it describes a style,
+name it in `style_file.OPTION_KEYS`, and style files and the HTTP API accept it too.
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, InitVar, dataclass, field, fields, replace
 from fractions import Fraction
+from functools import wraps
 from inspect import signature
 from math import inf
 from numbers import Real
+from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar
 
@@ -32,6 +35,8 @@ if TYPE_CHECKING:
 OptionKind = Literal["text", "flag", "file", "path", "number", "integer", "time", "rate", "size"]
 T = TypeVar("T")
 _NUMBERS = ("number", "integer", "time")
+SPELLINGS = {"inference_size": "paint", "interpolate": "key_frames"}
+"""The manual's names for the fields that keep a former name, under which reports and journals store them."""
 _UNRESOLVED = ResolvedStyle("", StyleFile("none"))
 
 
@@ -51,19 +56,25 @@ class Option:
     """The placeholder for the value in `--help`, if that of its kind isn't specific enough."""
     help: str = ""
 
-    def check(self, name: str, value: Any) -> None:
-        """Raise `ConfigError` unless `value` is one of `choices`, or a number within the range."""
+    def check(self, name: str, value: Any) -> Any:
+        """Return `value`, with a number in the option's own type, whether it was written as 7 or 7.0.
+
+        Raises:
+            ConfigError: it is neither one of `choices` nor a number within the range.
+        """
         if self.kind == "size":
             OutputSize.parse(value)
         choices = ", ".join(self.choices)
         if value in self.choices or not (choices or self.kind in _NUMBERS):
-            return
+            return value
         allowed = f"one of {choices}"
         if self.kind in _NUMBERS:
             low, high = self.minimum, self.maximum
             if _is_number(value) and low <= value <= high and (self.kind != "integer" or value % 1 == 0):
-                return
-            limits = f"{low:g} to {high:.9g}" if high < inf else f"at least {low:g}"
+                return (
+                    int(value) if self.kind == "integer" else value if self.kind == "time" else float(value)
+                )
+            limits = f"{low:g} to {high:.10g}" if high < inf else f"at least {low:g}"
             allowed = f"{choices} or {limits}" if choices else limits
         raise ConfigError(f"{name} must be {allowed}, got {value if _is_number(value) else repr(value)}")
 
@@ -77,13 +88,35 @@ def option(default: T, *args: Any, **kwargs: Any) -> T:
     return field(default=default, metadata={"option": Option(*args, **kwargs)})
 
 
+def with_field_names(values: Mapping[str, Any]) -> dict[str, Any]:
+    """Rename the `SPELLINGS` among the keys. They take precedence, as `dataclasses.replace` passes both."""
+    renamed = {SPELLINGS[name]: value for name, value in values.items() if name in SPELLINGS}
+    return {name: value for name, value in values.items() if name not in SPELLINGS} | renamed
+
+
+def _accept_spellings(cls: type[T]) -> type[T]:
+    """Add `SPELLINGS` to a dataclass, as arguments and as properties."""
+    original: Callable[..., None] = cls.__init__
+
+    @wraps(original)
+    def initialize(self: T, *args: Any, **kwargs: Any) -> None:
+        original(self, *args, **with_field_names(kwargs))
+
+    members = {new: property(attrgetter(old)) for new, old in SPELLINGS.items()} | {"__init__": initialize}
+    for name, member in members.items():
+        setattr(cls, name, member)
+    return cls
+
+
 # fmt: off
+@_accept_spellings
 @dataclass(frozen=True)
 class StylizeSettings:
     """Everything that determines the output, apart from the source.
 
     Options that aren't passed, or are None, take their values from the style file, and follow a change of
-    `style` through `dataclasses.replace`.
+    `style` through `dataclasses.replace`. `inference_size` is the same as `paint`, and `interpolate` the
+    same as `key_frames`.
     """
 
     style: str = option("aozora", "Style", metavar="NAME|FILE",
@@ -210,6 +243,8 @@ class StylizeSettings:
     # The style as read from its file. It is not a field, but `dataclasses.replace` carries it over.
     if TYPE_CHECKING:
         look: ResolvedStyle = _UNRESOLVED
+        inference_size: int | Literal["auto", "full"] = "auto"
+        interpolate: int | Literal["auto"] = 1
     else:
         look: InitVar[ResolvedStyle] = _UNRESOLVED
     # fmt: on
@@ -217,7 +252,8 @@ class StylizeSettings:
     def __new__(cls, *args: Any, **kwargs: Any) -> Self:
         # A value that is passed wins over the style file even if it equals the default.
         settings = super().__new__(cls)
-        vars(settings)["_passed"] = {*kwargs, *(item.name for item in fields(cls)[: len(args)])}
+        positional = (item.name for item in fields(cls)[: len(args)])
+        vars(settings)["_passed"] = {*with_field_names(kwargs), *positional}
         return settings
 
     def __init_subclass__(cls, **options: Any) -> None:
@@ -239,6 +275,9 @@ class StylizeSettings:
         if self.sky is not None:
             word = self.sky.lower() if isinstance(self.sky, str) else None
             object.__setattr__(self, "sky", word if word in SKIES else Path(self.sky))
+        for name, declared in OPTIONS.items():
+            if declared.kind in ("file", "path") and (path := getattr(self, name)):
+                object.__setattr__(self, name, Path(path))
         check_options(self)
         if self.twos and self.hdr == "keep":
             raise ConfigError(
@@ -299,7 +338,7 @@ class StylizeSettings:
             glow=self.glow or 0.0,
             faces=self.face_strength if self.faces == "anime" else 0.0,
             only=self.only,
-            mask=self.mask and Path(self.mask),
+            mask=self.mask,
             textures=self.look.textures,
             grade=None if grade is None else grade.combine_with(None),
         )
@@ -321,18 +360,18 @@ def field_values(settings: StylizeSettings) -> dict[str, Any]:
     return {item.name: getattr(settings, item.name) for item in fields(settings)}
 
 
-def _check_toml_value(name: str, value: Any) -> None:
+def _check_toml_value(name: str, value: Any) -> Any:
     """Validate an option in a style file, with specific messages for values that are wrongly quoted."""
     key = name.replace("_", "-")
     if OPTIONS[name].kind == "flag" and not isinstance(value, bool):
         raise ConfigError(f"{key} must be true or false, without quotes, got {value!r}")
     if isinstance(value, str) and OPTIONS[name].kind in _NUMBERS and value.replace(".", "", 1).isdecimal():
         raise ConfigError(f"write {key} = {value} without quotes")
-    OPTIONS[name].check(key, value)
+    return OPTIONS[name].check(key, value)
 
 
 def check_options(settings: Any) -> None:
-    """Validate the fields of any dataclass that are named like options, raising `ConfigError`.
+    """Validate and convert the fields of any dataclass that are named like options, raising `ConfigError`.
 
     None is valid where it is the default. `codec` isn't checked, since some outputs, such as GIF, use a codec
     that isn't among its choices.
@@ -340,4 +379,4 @@ def check_options(settings: Any) -> None:
     for item in fields(settings):
         value = getattr(settings, item.name)
         if item.name in OPTIONS and item.name != "codec" and not (value is None is item.default):
-            OPTIONS[item.name].check(item.name, value)
+            object.__setattr__(settings, item.name, OPTIONS[item.name].check(item.name, value))

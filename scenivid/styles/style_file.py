@@ -28,8 +28,8 @@ from scenivid.machine.paths import misnamed_config
 from scenivid.machine.toml import read_toml
 
 OPTION_KEYS = (
-    "strength", "ink", "paint", "consistency", "guard", "twos", "like", "style-image", "sky", "glow", "faces",
-    "face-strength", "only", "sky-seed", "sky-drift",
+    "strength", "ink", "consistency", "paint", "guard", "twos", "like", "style-image", "sky", "glow", "faces",
+    "face-strength", "only", "sky-seed", "sky-drift", "sky-detect",
 )  # fmt: skip
 """The command-line options that describe a style, rather than a source, an output or a machine."""
 KEYS = ("description", "base", *OPTION_KEYS, "lut", "grade", "textures")

@@ -6,15 +6,16 @@ import re
 import shlex
 import sys
 from collections.abc import Mapping
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, fields, make_dataclass, replace
 from fractions import Fraction
 from functools import lru_cache
 from pathlib import Path
 from types import MappingProxyType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from scenivid.effects.settings import SKIES
-from scenivid.engine.settings import OPTIONS, StylizeSettings, check_options
+from scenivid.engine import resolved_style
+from scenivid.engine.settings import OPTIONS, StylizeSettings, check_options, with_field_names
 from scenivid.errors import ConfigError
 from scenivid.styles.paths import installed_files
 from scenivid.styles.zoo import entries
@@ -32,11 +33,8 @@ FORMATS: Mapping[str, tuple[str, str | None]] = {
 }
 """Output formats, each with its suffix, and its codec unless that is the suffix's default."""
 IMAGE_FORMATS = ("png", "jpg")
-STYLE_OPTIONS = (
-    "style", "strength", "ink", "consistency", "paint", "sky", "glow", "faces", "face_strength", "only",
-    "twos", "like",
-)  # fmt: skip
-"""The options that make up a saved style."""
+STYLE_OPTIONS = ("style", *(name for name in resolved_style.STYLE_OPTIONS if name != "style_image"))
+"""The options that make up a saved style: those of a style file, without the one that has no upload."""
 PAINTED = "painted"
 """The style name of jobs with painted keyframes, and the name of the folder that holds those."""
 _ALWAYS_SET = ("strength", "consistency", "paint")
@@ -45,10 +43,17 @@ _MAX_KEYFRAMES = 50
 Files = Mapping[str, Path]
 """Maps an option's name to the file of its upload; see `Choices.uploads`."""
 NO_FILES: Files = MappingProxyType({})
+# Each style option is a field. `Choices` repeats those with another default, and those that code reads.
+if TYPE_CHECKING:
+    _StyleOptions = object
+else:
+    _StyleOptions = make_dataclass(
+        "_StyleOptions", [(name, Any, None) for name in STYLE_OPTIONS], frozen=True
+    )
 
 
 @dataclass(frozen=True)
-class Choices:
+class Choices(_StyleOptions):
     """The options of a job. Those named like a field of `StylizeSettings` have its meaning and range."""
 
     style: str = StylizeSettings.style
@@ -70,7 +75,6 @@ class Choices:
     """One of `SKIES`, or an upload name. Here and below, None uses the style's value."""
     glow: float | None = None
     faces: str | None = None
-    face_strength: float | None = None
     only: str | None = None
     mask: str | None = None
     """An upload name."""
@@ -104,7 +108,7 @@ class Choices:
         Raises:
             ConfigError: an option is unknown or out of range, or the style is not installed.
         """
-        known = [field.name for field in fields(cls)]
+        values, known = with_field_names(values), [field.name for field in fields(cls)]
         for name in values:
             if name not in known:
                 raise ConfigError(f"unknown option {name!r}; known options: {', '.join(known)}")

@@ -2,19 +2,26 @@
 
 from __future__ import annotations
 
-from dataclasses import fields
+import json
+from dataclasses import fields, replace
+from fractions import Fraction
 from typing import Any
 
 import click
 import pytest
 
+from scenivid.cli.command import spellings
 from scenivid.cli.commands.stylize import command, settings_from
+from scenivid.cli.config import read_defaults
 from scenivid.engine import StylizeSettings
+from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.settings import OPTIONS
+from scenivid.engine.style_files import style_text
 from scenivid.errors import ConfigError
 from scenivid.motion.estimators import ESTIMATORS
 from scenivid.stages.analyse.key_frames import MAX_INTERVAL
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
+from scenivid.ui.choices import Choices
 from scenivid.video.open import DECODERS
 from scenivid.video.writing.stream_writer import STREAMS
 
@@ -58,3 +65,59 @@ def test_a_setting_that_makes_no_sense_is_one_line(values: dict[str, Any], says:
     with pytest.raises(ConfigError) as wrong:
         StylizeSettings(**values)
     assert str(wrong.value) == says
+
+
+def _example(name, file):
+    """A value other than the default: as it is written, and as the settings hold it."""
+    option = OPTIONS[name]
+    if option.kind in ("file", "path"):
+        return str(file), file
+    if option.kind in ("time", "rate"):
+        return 2, Fraction(2)
+    if option.kind == "number":
+        return 0, 0.0
+    words = [word for word in option.choices if word != getattr(StylizeSettings, name)] or ["cel"]
+    by_kind = {"integer": int(option.minimum) + 1, "flag": True, "size": "360p"}
+    return ("dusk" if name == "sky" else by_kind.get(option.kind, words[0]),) * 2
+
+
+def _parse(arguments, defaults=None):
+    with command.make_context("stylize", ["in.mp4", *arguments], default_map=defaults) as context:
+        return settings_from({k: v for k, v in context.params.items() if k in OPTIONS or "onnx" in k})
+
+
+@pytest.mark.parametrize(("name", "flag"), [(name, flag) for name in OPTIONS for flag in spellings(name)])
+def test_an_option_has_the_same_value_and_type_in_every_interface(name, flag, tmp_path):
+    file, toml, key = tmp_path / "image.png", tmp_path / "a.toml", flag[2:].replace("-", "_")
+    file.touch()
+    written, expected = _example(name, file)
+    toml.write_text(f"[stylize]\n{flag[2:]} = {json.dumps(written)}")
+    results = [
+        _parse([flag] if written is True else [flag, str(written)]),
+        _parse([], read_defaults({"stylize": None}, toml)["stylize"]),
+        StylizeSettings(**{key: expected}),
+        replace(StylizeSettings(), **{key: expected}),
+    ]
+    for value in (written, float(written)) if type(written) is int else (written,):
+        if not isinstance(expected, Fraction):
+            results.append(StylizeSettings(**{key: value}))
+        if name in STYLE_OPTIONS:
+            toml.write_text(
+                f'base = "cel"\n{flag[2:]} = {json.dumps(file.name if expected == file else value)}'
+            )
+            results.append(StylizeSettings(str(toml)))
+            toml.write_text(style_text(results[-1]))
+            results.append(StylizeSettings(str(toml)))
+        if hasattr(Choices, name):
+            job = Choices.from_json({key: "upload:a" if expected == file else value})
+            results.append(_parse(job.arguments(False, files=dict.fromkeys(job.uploads, file))))
+        else:
+            with pytest.raises(ConfigError, match="unknown option"):
+                Choices.from_json({key: value})
+    assert [repr(getattr(settings, key)) for settings in results] == [repr(expected)] * len(results)
+
+
+def test_every_style_option_works_in_style_files_and_over_http():
+    names = {name for name, option in OPTIONS.items() if option.heading == "Style"}
+    assert names - set(STYLE_OPTIONS) == {"style", "mask"}
+    assert names <= {field.name for field in fields(Choices)}

@@ -49,7 +49,7 @@ def test_sliders_have_the_ranges_of_the_options() -> None:
 
 
 def test_every_choice_is_on_the_command_line_which_understands_it() -> None:
-    choices = Choices("cel", 0.6, 0.25, 0.4, 720, 1.5, 0.2, "mov-prores")
+    choices = Choices("cel", 0.6, 0.25, 0.4, 720, start=1.5, duration=0.2, format="mov-prores")
     words = shlex.split(choices.command("a b.mp4", "-out.mov", False))
     assert words[:4] == ["scenivid", "stylize", "a b.mp4", "./-out.mov"]
     context = command.make_context("stylize", words[2:])

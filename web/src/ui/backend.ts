@@ -16,6 +16,10 @@ export interface Options {
   paint: number | "auto" | "full";
   /** A built-in sky, or the id of a source. */
   sky: string | null;
+  sky_seed: number | null;
+  sky_drift: number | null;
+  sky_detect: "careful" | "eager" | null;
+  guard: "off" | "on" | null;
   glow: number | null;
   faces: "keep" | "anime" | null;
   face_strength: number | null;

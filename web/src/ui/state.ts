@@ -6,6 +6,7 @@ import { load, store } from "./storage.ts";
 /** The options that make up a style; a preset stores them. */
 export const STYLE_OPTIONS = {
   strength: 1, ink: null, consistency: 0.7, paint: "auto", sky: null, glow: null, faces: null, face_strength: null, only: null, twos: null, like: null,
+  guard: null, sky_seed: null, sky_drift: null, sky_detect: null,
 } satisfies Partial<Options>;
 /** The options that each clip has for itself. */
 const CLIP_OPTIONS = { start: null, duration: null, mask: null };
