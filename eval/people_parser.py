@@ -34,10 +34,9 @@ _COLOURS = np.array(
 
 def classes_of(rgb: Array) -> Array:
     """The class of each pixel of a photograph."""
-    update = parse(parser.people_parser(), canvas_of(rgb), None, None, 0)
-    if update is None:
+    parts = parse(parser.people_parser(), canvas_of(rgb), None, None, 0)
+    if parts is None:
         return np.zeros(rgb.shape[:2], np.uint8)
-    parts = update.parts
     planes = np.array(
         [
             warp_affine(plane, invert(parts.grid.matrix), rgb.shape[:2], cv2.BORDER_CONSTANT)

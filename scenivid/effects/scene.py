@@ -54,8 +54,6 @@ class Scene:
     """What the effects did in the run so far; add to it with `applied` and `skipped`."""
     turn: Turn = field(default_factory=Turn)
     """Orders this frame's access to the state of the layers."""
-    detections: dict[str, Any] = field(default_factory=dict)
-    """What layers have found in this frame, for the later ones."""
 
     @property
     def display_size(self) -> tuple[int, int]:

@@ -22,7 +22,7 @@ class Effects:
     glow: float = 0.0
     """Strength of bloom and diffusion, 0..1."""
     faces: float = 0.0
-    """Strength with which people are drawn as characters, 0..1; 0 is off."""
+    """Strength of anime faces, 0..1; 0 is off."""
     only: str | None = None
     """'people' or 'background': the rest of the frame stays as filmed."""
     mask: Path | None = None

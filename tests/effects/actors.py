@@ -80,11 +80,7 @@ class Actor:
         if self.wears == "beard":
             fill(points[BEARD], BEARD_COLOUR)
         for x in (-0.52, 0.52) if "glasses" in self.wears else ():
-            square = np.array([(-1, -1), (1, -1), (1, 1), (-1, 1)]) * (0.42, 0.3) + (x, 0.08)
-            lens = (
-                square * self.unit + (self.x, self.y) if "square" in self.wears else oval(x, 0.08, 0.42, 0.36)
-            )
-            fill(lens, LENS)
+            fill(oval(x, 0.08, 0.42, 0.36), LENS)
         fill(points[mesh.LIP_TOP + mesh.LIP_BOTTOM[::-1]], skin * (0.9, 0.65, 0.7))
         fill(points[mesh.MOUTH_TOP + mesh.MOUTH_BOTTOM[::-1]], skin * 0.15)
         for path in (mesh.MOUTH_TOP, [60, 2, 290], *mesh.BROW_TOPS):

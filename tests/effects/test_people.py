@@ -1,4 +1,4 @@
-"""People drawn as characters, with scripted landmarks and regions in place of the models."""
+"""Anime faces and --only, with scripted landmarks and regions in place of the models."""
 
 from dataclasses import replace
 
@@ -15,6 +15,7 @@ from scenivid.effects.people.layer import People
 from scenivid.effects.people.only import Only
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.imaging.colour import RGB_MATRIX
+from scenivid.perception.people_parser import SKIN
 
 SKINS = [(0.95, 0.8, 0.72), (0.72, 0.5, 0.36), (0.33, 0.21, 0.16)]
 CHEEK, NECK, CHEST = (108, 82), (160, 100), (190, 100)
@@ -47,12 +48,87 @@ def whites(image, actor):
 
 
 @pytest.mark.parametrize("skin", SKINS)
-def test_everyone_keeps_their_skin_tone_even_if_the_style_lightens_it(studio, skin):
-    scene = studio.scene(Actor(skin=skin), cut=True)
-    scene.result.luma[:] = np.sqrt(scene.result.luma)
+@pytest.mark.parametrize("gain", [1.0, 0.8])
+def test_the_skin_is_flat_and_has_the_colour_that_the_style_gave_it(studio, skin, gain):
+    scene = studio.scene(Actor(skin=skin), cut=True, grain=3)
+    scene.result.luma[:] *= gain
+    scene.result.chroma[:] *= gain
     people(studio)(scene)
-    (light, a, b), (filmed, *chroma) = lab(scene.result.read()[72, 100]), lab(skin)
-    assert abs(light - filmed) < 10 and abs(np.degrees(np.arctan2(b, a) - np.arctan2(*chroma[::-1]))) < 8
+    between_eyes = scene.result.read()[80:90, 98:103]
+    assert abs(between_eyes - np.multiply(skin, gain)).max() < 0.02
+    assert np.ptp(between_eyes, axis=(0, 1)).max() < 0.005
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_a_parser_that_answers_at_random_changes_nothing_outside_the_face(monkeypatch, seed):
+    studio, random = Studio(monkeypatch, (260, 240)), np.random.default_rng(seed)
+
+    def parser(rgb):
+        """Mostly skin, which is the answer that could do harm."""
+        classes = np.where(random.random((12, 12)) < 0.85, SKIN, random.integers(7, size=(12, 12)))
+        return np.float32([classes.repeat(8, 0).repeat(8, 1) == part for part in range(7)])
+
+    layer, redrawn = People(parser, studio), 0
+    for frame in range(6):
+        layer(scene := studio.scene(actor := Actor(x=110 + frame, stripes=Actor.skin), cut=frame % 2 == 0))
+        source = scene.source.read()
+        changed = abs(scene.result.read() - source).max(2) > 0.5 / 255
+        others = np.any([abs(source - colour).max(2) < 0.01 for colour in (WALL, HAIR, actor.shirt)], 0)
+        assert not changed[cv2.erode(np.uint8(others), np.ones((5, 5))) > 0].any()
+        assert not changed[186:].any()  # the stripes have the skin's colour
+        redrawn += changed.any()
+    assert redrawn
+
+
+@pytest.mark.parametrize("actor", [Actor(wears="back"), Actor(unit=14), Actor(yaw=0.9)])
+def test_without_a_large_frontal_face_nothing_is_parsed_or_changed(studio, actor):
+    people(studio)(scene := studio.scene(actor, grain=4))
+    assert np.array_equal(scene.result.read(), scene.source.read()) and not studio.parsed
+    assert scene.outcomes.notes[0].startswith("No face was drawn")
+
+
+def test_a_face_that_wavers_at_a_limit_switches_only_once(studio):
+    layer, shown = people(studio), []
+    for yaw in [0.3, 0.45, 0.6, 0.45, 0.6, 1.0, 0.45, 0.6, 0.45, 0.6]:
+        drawn(layer, studio, Actor(yaw=yaw))
+        shown.append(layer.tracks[0].visibility.eyes)
+    assert shown == [True] * 5 + [False] * 5
+
+
+@pytest.mark.parametrize("wears", ["mask", "hand"])
+def test_what_covers_the_mouth_stays_in_front_while_the_eyes_are_drawn(studio, wears):
+    layer = people(studio)
+    for actor in [Actor(), Actor(wears=wears), Actor(wears=wears)]:
+        layer(scene := studio.scene(actor))
+    assert np.array_equal(scene.result.luma[115:], scene.source.luma[115:])
+    assert all(len(xs) > 10 for xs in whites(scene.result.read(), actor))
+    for _ in range(12):
+        assert not layer.tracks[0].visibility.mouth
+        drawn(layer, studio, Actor())
+    assert layer.tracks[0].visibility.mouth
+
+
+def test_sunglasses_get_no_eyes(studio):
+    people(studio)(scene := studio.scene(Actor(wears="sunglasses")))
+    assert np.array_equal(scene.result.luma, scene.source.luma)
+
+
+def test_a_still_face_is_perfectly_still_in_spite_of_noise(monkeypatch):
+    studio = Studio(monkeypatch, noise=0.25)
+    layer, styled, frames = people(studio), studio.scene(Actor()).result, []
+    for _ in range(8):
+        layer(scene := replace(studio.scene(Actor(), grain=2), result=styled.copy()))
+        frames.append(scene.result.luma)
+    assert not np.ptp(frames, axis=0).any() and (frames[0] != styled.luma).any() and studio.parsed == 1
+
+
+@pytest.mark.parametrize("size", [(200, 200), (1080, 1920), (1920, 1080), (512, 512)])
+def test_the_search_of_the_first_frame_is_repeated_one_tile_at_a_time(size):
+    later = [tiles_due(size, frame) for frame in range(1, 42)]
+    assert max(map(len, later)) == 1
+    assert {tile.matrix.tobytes() for tiles in later for tile in tiles} == {
+        tile.matrix.tobytes() for tile in tiles_due(size, 0)
+    }
 
 
 def test_two_people_side_by_side_keep_their_own_skins(monkeypatch):
@@ -65,24 +141,6 @@ def test_two_people_side_by_side_keep_their_own_skins(monkeypatch):
 def test_a_turtleneck_stays_clothing(studio):
     image = drawn(people(studio), studio, Actor(wears="turtleneck", shirt=(0.1, 0.45, 0.1)))
     assert image[NECK].argmax() == 1 and image[72, 100].argmax() == 0
-
-
-def test_clothes_are_flat_and_keep_their_stripes(monkeypatch):
-    studio = Studio(monkeypatch, (260, 200))
-    image = drawn(people(studio), studio, Actor(stripes=(0.95, 0.95, 0.95)), grain=6)
-    assert np.ptp(image[235:255, 70:130], axis=(0, 1)).max() < 0.01
-    assert image[[193, 215], 100].min() > 0.8 and image[204, 100, 1] < 0.3
-
-
-@pytest.mark.parametrize("models", [True, False])
-def test_a_figure_without_a_face_or_without_face_models_is_drawn(studio, models):
-    layer = People(studio.parser, studio if models else None)
-    layer(scene := studio.scene(Actor(wears="back" if models else ""), grain=6))
-    image = scene.result.read()
-    assert np.ptp(image[185:195, 85:115], axis=(0, 1)).max() < 0.01 < np.ptp(image[5:15, 5:15, 0])
-    assert (
-        scene.outcomes.notes == ["No face was drawn: people were drawn, but none shows their face."] * models
-    )
 
 
 def test_a_blink_closes_both_eyes_at_once_and_only_a_lasting_difference_is_a_wink(studio):
@@ -123,18 +181,6 @@ def test_a_monochrome_style_gets_a_monochrome_drawing(studio):
     assert abs(scene.result.chroma).max() < 0.01
 
 
-def test_glasses_keep_their_shape_and_disappear_when_taken_off(studio):
-    corners = []
-    for wears in ("glasses", "square glasses"):
-        drawn(layer := people(studio), studio, Actor(wears=wears), cut=True)
-        radii = layer.drawing.tracks[0].character.glasses.radii
-        corners.append(radii[5] / np.sqrt(radii[0] * radii[10]))
-    assert corners[0] < 1.03 and corners[1] > 1.1
-    for _ in range(25):
-        drawn(layer, studio, Actor())
-    assert layer.drawing.tracks[0].character.glasses is None
-
-
 @pytest.mark.parametrize("skin", SKINS[::2])
 def test_a_beard_stays_and_nobody_else_gets_one(studio, skin):
     bare, bearded = (drawn(people(studio), studio, Actor(skin=skin, wears=wears)) for wears in ("", "beard"))
@@ -142,22 +188,12 @@ def test_a_beard_stays_and_nobody_else_gets_one(studio, skin):
     assert bare[chin].mean() > 0.9 * np.mean(skin) and bearded[chin].mean() < 0.8 * bare[chin].mean()
 
 
-@pytest.mark.parametrize("wears", ["mask", "hand"])
-def test_a_covered_mouth_fades_out_and_returns_while_the_eyes_stay(studio, wears):
-    layer, opacities = people(studio), []
-    for actor in [Actor()] + [Actor(wears=wears)] * 3 + [Actor()] * 2:
-        drawn(layer, studio, actor)
-        opacities.append(layer.drawing.tracks[0].opacity[1])
-    assert opacities == pytest.approx([1, 0.66, 0.32, 0, 0.25, 0.5])
-    assert layer.drawing.tracks[0].character.evidence >= 3 and layer.drawing.tracks[0].opacity[0] == 1
-
-
 def test_without_people_nothing_changes_and_a_cut_forgets_them(studio):
     layer = people(studio)
     drawn(layer, studio, Actor(), cut=True)
     layer(scene := studio.scene(cut=True))
-    assert np.array_equal(scene.result.luma, scene.source.luma) and layer.drawing is None
-    assert scene.outcomes.notes == ["No face was drawn: no person was found."]
+    assert np.array_equal(scene.result.luma, scene.source.luma) and not layer.tracks
+    assert scene.outcomes.notes == ["No face was drawn: no person was found who faces the camera."]
     other = Actor(skin=SKINS[2])
     assert np.array_equal(
         drawn(layer, studio, other, cut=True), drawn(people(studio), studio, other, cut=True)
@@ -181,46 +217,16 @@ def test_faces_at_the_border_or_of_extreme_size_give_valid_pixels(studio, actor)
     assert np.isfinite(drawn(people(studio), studio, actor, cut=True)).all()
 
 
-def test_a_still_figure_with_noise_stays_still_and_is_parsed_rarely(monkeypatch):
-    studio = Studio(monkeypatch, noise=0.25)
-    layer = people(studio)
-    frames = np.array([drawn(layer, studio, Actor(), grain=3) for _ in range(16)])
-    assert abs(np.diff(frames[6:, 60:195, 75:125], axis=0)).mean() < 0.5 / 255
-    assert studio.parsed <= 7
-    assert np.ptp(frames[:, 190, 100], axis=0).max() < 0.004
-
-
 def test_a_moving_figure_is_not_late(studio):
     layer = people(studio)
     for x in range(80, 116, 5):
-        image = drawn(layer, studio, actor := Actor(x=x))
-    assert abs((layer.drawing.tracks[0].face.points - actor.face.points)[:, :2].mean(0)).max() < 1.5
-    hair = np.flatnonzero(abs(image[45] - WALL).max(1) > 0.2)
-    assert (hair[0] + hair[-1]) / 2 == pytest.approx(x, abs=3) and image[45, x].max() < 2.5 * max(HAIR)
+        drawn(layer, studio, actor := Actor(x=x))
+    assert abs((layer.tracks[0].face.points - actor.face.points)[:, :2].mean(0)).max() < 1.5
 
 
 def test_a_moustache_with_stubble_does_not_become_a_beard(studio):
     image = drawn(people(studio), studio, Actor(wears="moustache"))
     assert image[116, 108].max() < 0.4 and image[141, 108, 0] > 0.6
-
-
-def test_a_correction_of_the_outline_is_spread_over_several_frames(studio):
-    layer, parser, edges = People(lambda rgb: parser(rgb), None), studio.parser, []
-    for frame in range(16):
-        if frame == 6:  # the image is unchanged, but the parser now sees a wider figure
-            parser = lambda rgb: studio.parser(cv2.warpAffine(rgb, translation(4, 0), rgb.shape[1::-1]))  # noqa: E731
-        edges.append(drawn(layer, studio, Actor())[185:195, 100:, 0].sum())
-    steps = abs(np.diff(edges[9:15]))
-    assert steps.sum() > 0 and steps.max() < 0.6 * steps.sum()
-
-
-def test_only_uses_the_people_that_were_drawn(studio):
-    layer, scene = people(studio), studio.scene(Actor(), cut=True)
-    layer(scene)
-    parsed = studio.parsed
-    Only(studio.parser, "background")(scene)
-    assert studio.parsed == parsed
-    assert np.allclose(scene.result.luma[40:150, 90:110], scene.source.luma[40:150, 90:110])
 
 
 def test_paints_follow_a_change_of_light(studio):
@@ -236,20 +242,8 @@ def test_people_enter_and_leave(monkeypatch):
     layer = people(studio)
     for frame in range(40):
         drawn(layer, studio, Actor(300, 45, 24), *[Actor(60 + 2 * frame, 45, 20)] * (2 <= frame < 30))
-        counts.append((len(layer.drawing.cast.people), sum(not one.missed for one in layer.drawing.tracks)))
-    assert [counts[frame] for frame in (0, 29, 39)] == [(1, 1), (2, 2), (1, 1)]
-
-
-def test_a_head_without_a_face_is_searched_in_every_orientation():
-    heads, grid = [(np.array([50.0, 50]), 10.0)], View.over((0, 0, 400, 300), (30, 40))
-    for turns in ([0], range(1, 10)):
-        tiles = [tile for turn in turns for tile in tiles_due(heads, [], grid, turn) if tile.scale < 1]
-        assert {round(np.degrees(np.arctan2(*tile.matrix[::-1, 0]))) % 360 for tile in tiles} == {
-            0,
-            90,
-            180,
-            270,
-        }
+        counts.append(sum(one.visibility.eyes for one in layer.tracks))
+    assert [counts[frame] for frame in (0, 29, 39)] == [1, 2, 1]
 
 
 @pytest.mark.parametrize("make", [people, lambda studio: Only(studio.parser, "background")])

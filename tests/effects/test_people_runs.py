@@ -6,12 +6,13 @@ from pathlib import Path
 import cv2
 import numpy as np
 import pytest
+from actors import Actor, Studio
 from small_runs import read
 from test_composited_runs import _assert_resume_and_workers_agree, _by_planes_and_tensors, write
 
-from scenivid.effects.people.parsing import upright
 from scenivid.engine import StylizeSettings, session, stylize
 from scenivid.perception import people_parser as parts
+from scenivid.stages.composite import stage
 from scenivid.stages.shots import SegmentLengths
 from scenivid.weights import wheel
 
@@ -30,30 +31,40 @@ def pan(tmp_path, monkeypatch):
     return write(tmp_path / "pan.mkv", [photo[:, step : step + 160] for step in range(14)])
 
 
-@pytest.mark.parametrize("quarters", range(4))
-def test_the_parser_tells_hair_skin_and_glasses_apart_in_any_orientation(quarters):
-    turned = np.rot90(PORTRAITS[:, 320:640], -quarters) / np.float32(255)
-    classes = np.rot90(upright(parts.people_parser(), quarters)(turned).argmax(0), quarters)
+@pytest.fixture
+def talk(tmp_path, monkeypatch):
+    """An actor who sways by a pixel, with scripted landmarks."""
+    studio = Studio(monkeypatch, (96, 160))
+    monkeypatch.setattr(stage, "face_models", lambda notes: studio)
+    monkeypatch.setattr(parts, "people_parser", lambda: studio.parser)
+    frames = [studio.scene(Actor(80 + np.sin(step), 36, 26)).source.read() for step in range(14)]
+    return write(tmp_path / "talk.mkv", [np.uint8(frame * 255) for frame in frames])
+
+
+def test_the_parser_tells_hair_skin_and_glasses_apart():
+    classes = parts.people_parser()(PORTRAITS[:, 320:640] / np.float32(255)).argmax(0)
     found = [classes[at] for at in ((10, 10), (18, 80), (92, 78), (74, 60), (150, 135))]
     assert found == [parts.BACKGROUND, parts.HAIR, parts.SKIN, parts.GLASSES, parts.CLOTHES]
 
 
-def test_without_the_face_models_bodies_are_drawn_with_a_note_and_resume_exactly(pan, tmp_path, monkeypatch):
-    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(5, 3))
-    settings = StylizeSettings(style="none", faces="anime", codec="ffv1")
-    notes = _assert_resume_and_workers_agree(pan, tmp_path, settings)
-    assert sum("face models are missing" in note for note in notes) == 1
-    assert (read(tmp_path / "whole.mkv")[0].float() - read(pan)[0]).abs().mean() > 3
-
-
-def test_a_run_records_whether_it_had_the_face_models(pan, tmp_path):
+def test_without_the_face_models_a_run_succeeds_with_one_note(pan, tmp_path):
     report = stylize(pan, tmp_path / "out.mkv", StylizeSettings(style="none", faces="anime", codec="ffv1"))
+    assert ["face models are missing" in note for note in report.notes if "face" in note] == [True]
     assert report.settings["face_models"] == "missing"
+    assert (read(tmp_path / "out.mkv")[0].float() - read(pan)[0]).abs().max() <= 1
 
 
-def test_both_pipelines_draw_the_same_people(pan, device):
+def test_faces_are_the_same_after_a_resume_and_with_workers(talk, tmp_path, monkeypatch):
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(5, 3))
+    _assert_resume_and_workers_agree(
+        talk, tmp_path, StylizeSettings(style="none", faces="anime", codec="ffv1")
+    )
+    assert (read(tmp_path / "whole.mkv")[0].float() - read(talk)[0])[-1].abs().max() > 100
+
+
+def test_both_pipelines_draw_the_same_faces(talk, device):
     planes, tensors = _by_planes_and_tensors(
-        pan, StylizeSettings(style="none", faces="anime", batch=4), device
+        talk, StylizeSettings(style="none", faces="anime", batch=4), device
     )
     assert np.abs(planes - tensors).mean() < 1.5  # their optical flows differ slightly
 

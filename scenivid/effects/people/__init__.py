@@ -1,1 +1,1 @@
-"""People as anime characters: tracking, character sheets, drawing, and the person matte."""
+"""Anime faces (`layer`) and the person matte of `--only` (`only`)."""

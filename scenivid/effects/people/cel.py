@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 
 import cv2
 import numpy as np
@@ -12,18 +12,17 @@ from numpy.typing import ArrayLike
 from scenivid.effects.canvas import Box, Canvas
 from scenivid.effects.people.geometry import (
     Array,
-    Patch,
     View,
     bounds,
     compose,
+    distance,
     invert,
     map_points,
     translation,
     warp_affine,
 )
-from scenivid.imaging.filters import ramps
 from scenivid.imaging.planes import cv
-from scenivid.machine.kernels import clamp, kernel, pixelwise
+from scenivid.machine.kernels import kernel
 
 _LARGE = 60_000
 """Shapes get 16 samples a pixel, or 4 from this many pixels on. OpenCV's own anti-aliasing widens lines."""
@@ -33,12 +32,24 @@ _SOFTEN = np.array([0.14, 0.72, 0.14], np.float32)
 """Widens the edge of a supersampled shape to about `_RAMP`."""
 _SHIFT = 4
 """Fractional bits of the coordinates given to OpenCV."""
+_PEN, _THINNEST_PX = 0.02, 0.85
+"""The width of an ordinary line in head units, and its least width in pixels."""
 _UNITE, _ERASE, _MULTIPLY = range(3)
 
 
 @dataclass(frozen=True, eq=False)
-class Mask(Patch):
-    """A coverage in 0..1, or a signed distance, on a part of the frame made of whole chroma pixels."""
+class Mask:
+    """A coverage in 0..1 on a rectangle of the frame that is made of whole chroma pixels."""
+
+    left: int = 0
+    top: int = 0
+    values: Array = field(default_factory=lambda: np.zeros((0, 0), np.float32))
+
+    @property
+    def window(self) -> tuple[slice, slice]:
+        """The rectangle's rows and columns."""
+        height, width = self.values.shape
+        return slice(self.top, self.top + height), slice(self.left, self.left + width)
 
     def __mul__(self, other: Mask) -> Mask:
         left, top = max(self.left, other.left), max(self.top, other.top)
@@ -51,14 +62,6 @@ class Mask(Patch):
         product = Mask(left, top, window.copy())
         product._combine(other, _MULTIPLY, 1.0)
         return product
-
-    def inside(self, margin: float = 0.0) -> Mask:
-        """The coverage of a shape whose signed distance this is, widened by `margin` pixels."""
-        return replace(self, values=ramps(self.values, -margin - _RAMP / 2, -margin + _RAMP / 2))
-
-    def border(self, width: float) -> Mask:
-        """The coverage of a line along the edge of a shape whose signed distance this is."""
-        return replace(self, values=_line(self.values, width, min(width / _RAMP, 1) ** 0.5))
 
     def add(self, other: Mask, opacity: float = 1.0) -> None:
         """Unite another mask with this one, in place and within this one's part."""
@@ -89,14 +92,6 @@ def _combine(values: Array, other: Array, left: int, top: int, operation: int, o
                 row[x] *= constant + slope * theirs[x]
 
 
-@pixelwise
-def _line(distance: Array, width: float, opacity: float) -> Array:
-    cover = np.empty_like(distance)
-    for i in range(len(cover)):
-        cover[i] = opacity * clamp(0.5 + (0.5 * width - abs(distance[i])) * (1.0 / _RAMP), 0.0, 1.0)
-    return cover
-
-
 @dataclass(frozen=True, eq=False)
 class Cel:
     """A frame that is drawn on in place, seen through a system of coordinates."""
@@ -106,7 +101,6 @@ class Cel:
     """Affine map from the coordinates of shapes, or the pixels of fields, to the canvas."""
     saturation: float = 1.0
     """Factor of every paint's chroma; 0 for a monochrome style."""
-    opacity: float = 1.0
 
     def through(self, matrix: Array) -> Cel:
         """The same with other coordinates, which `matrix` maps to the present ones."""
@@ -118,6 +112,11 @@ class Cel:
         return float(
             abs(self.matrix[0, 0] * self.matrix[1, 1] - self.matrix[0, 1] * self.matrix[1, 0]) ** -0.5
         )
+
+    @property
+    def pen(self) -> float:
+        """The width of an ordinary line, if the present coordinates are a head's."""
+        return max(_PEN, _THINNEST_PX * self.pixel)
 
     def read(self, view: View) -> Array:
         """The frame as RGB on a grid that is given in the present coordinates."""
@@ -140,39 +139,27 @@ class Cel:
             fine = cv.resize(fine, None, fx=0.5, fy=0.5, interpolation=cv2.INTER_AREA)
         return Mask(left, top, cv.sepFilter2D(fine, cv2.CV_32F, _SOFTEN / 255, _SOFTEN))
 
-    def image(self, patch: Patch, gain: float = 1.0, like: Mask | None = None) -> Mask:
-        """A patch at the frame's resolution, times `gain`; with `like`, only on that mask's part."""
-        height, width = patch.values.shape
-        matrix = compose(self.matrix, translation(patch.left, patch.top))
-        box = self._box(map_points(matrix, [(-0.5, -0.5), (width - 0.5, height - 0.5)])) if height else None
-        if box is None:
+    def image(self, plane: Array) -> Mask:
+        """A float32 plane whose pixels are the present coordinates, at the frame's resolution."""
+        corners = np.array([(0, 0), (1, 0), (0, 1), (1, 1)]) * plane.shape[::-1] - 0.5
+        if (box := self._box(map_points(self.matrix, corners))) is None:
             return Mask()
         left, top, right, bottom = box
-        if like is not None:
-            left, top = max(left, like.left), max(top, like.top)
-            right, bottom = (
-                min(right, like.left + like.values.shape[1]),
-                min(bottom, like.top + len(like.values)),
-            )
-        if left >= right or top >= bottom:
-            return Mask()
-        to_patch = compose(invert(matrix), translation(left, top))
+        to_plane = compose(invert(self.matrix), translation(left, top))
         return Mask(
-            left, top, warp_affine(patch.values * np.float32(gain), to_patch, (bottom - top, right - left))
+            left, top, warp_affine(plane, to_plane, (bottom - top, right - left), cv2.BORDER_CONSTANT)
         )
 
+    def region(self, plane: Array) -> Mask:
+        """The coverage of the area in which a smooth plane is positive, with a crisp edge at any size."""
+        mask = self.image(0.5 + distance(plane) / (_RAMP * self.pixel))
+        np.clip(mask.values, 0, 1, out=mask.values)
+        return mask
+
     def paint(self, mask: Mask, colour: ArrayLike, opacity: float = 1.0, within: Mask | None = None) -> None:
-        """Lay a colour over the frame: RGB, or an RGB image [h, w, 3] in the present coordinates."""
-        mask, rgb = mask if within is None else mask * within, np.asarray(colour, np.float32)
-        grey = (rgb @ self.canvas.from_rgb[0])[..., None]
-        rgb = grey + np.float32(self.saturation) * (rgb - grey)
-        if rgb.ndim == 1:
-            self._tint(mask, opacity, np.outer(self.canvas.from_rgb @ rgb, (0, 0, 1)))
-        elif mask.values.size:
-            matrix = compose(invert(self.matrix), translation(mask.left, mask.top))
-            image = warp_affine(rgb, matrix, mask.values.shape)
-            box = mask.left, mask.top, mask.left + mask.values.shape[1], mask.top + len(mask.values)
-            self.canvas.over(box, image, mask.values * np.float32(opacity * self.opacity))
+        """Lay an RGB colour over the frame."""
+        planes = self.canvas.from_rgb @ np.asarray(colour) * (1, self.saturation, self.saturation)
+        self._tint(mask if within is None else mask * within, opacity, np.outer(planes, (0, 0, 1)))
 
     def multiply(self, mask: Mask, colour: ArrayLike, opacity: float = 1.0) -> None:
         """Darken whatever paint is there, about as a filter of this RGB colour would."""
@@ -188,8 +175,8 @@ class Cel:
             self.paint(self.shape(outline), colour, opacity, within)
 
     def _tint(self, mask: Mask, opacity: float, matrix: Array) -> None:
-        if mask.values.size and opacity * self.opacity >= 0.01:
-            self.canvas.tint(int(mask.left), int(mask.top), mask.values, opacity * self.opacity, matrix)
+        if mask.values.size and opacity >= 0.01:
+            self.canvas.tint(int(mask.left), int(mask.top), mask.values, opacity, matrix)
 
     def _box(self, points: Array) -> Box | None:
         box = bounds(points, self.canvas.size, 1)

@@ -3,173 +3,144 @@
 # ruff: noqa: RUF005  # a tuple added to an array is an offset, not a concatenation
 from __future__ import annotations
 
-from dataclasses import replace
-
 import numpy as np
 
 from scenivid.effects.people.cel import Cel, Mask, between, stroke
+from scenivid.effects.people.character import Character
 from scenivid.effects.people.face import BROW_BOTTOMS, BROW_TOPS, EYE_CORNERS, Face
-from scenivid.effects.people.geometry import Array, curve, ellipse
-from scenivid.effects.people.paints import mix, saturate
-from scenivid.effects.people.palette import FacePalette
+from scenivid.effects.people.geometry import Array, curve, ellipse, mix, profile
+from scenivid.effects.people.palette import FacePalette, saturate
 from scenivid.effects.people.traits import FaceTraits
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import ramp, ramps
+from scenivid.imaging.filters import ramp
 
 SHUT = 0.12
 """An eye that is less open than this fraction is drawn as a line."""
 
+# Proportions, as weights of 1, the filmed opening, age, lashes and glasses.
+_ANIME_WIDTH = np.array([1.27, 0.0, -0.17, 0.1, -0.14])
+"""In filmed eye widths."""
+_FILMED_HEIGHT, _ANIME_HEIGHT = np.array([[0.0, 1.15, 0.0, 0.0, 0.0], [0.12, 1.35, -0.12, 0.07, -0.04]])
+"""In drawn eye widths."""
+_ROUNDEST = 0.42
+"""The largest filmed opening that is followed."""
+_ANIME_SHIFT = np.array([0.012, 0.04])
+"""Anime's eyes lie farther apart and lower, in head units."""
 
-def next_openness(face: Face, traits: FaceTraits, before: Array | None) -> Array:
-    """How open each eye is drawn, where 1 is this person's usual opening, and the evidence of a wink: [3].
+# An eye runs from its inner corner at x = -0.5 to its outer one at 0.5. Each lid has five control points.
+_UPPER_X, _LOWER_X = np.array([[-0.48, -0.38, -0.04, 0.36, 0.53], [-0.48, -0.4, 0.02, 0.42, 0.53]])
+_APEX = np.array([0, 0.5, 1, 0.5, 0])
+"""How far each point of the upper lid follows the person's `eye_apex`."""
+_UPPER_Y = np.array([-0.1, -0.48, -0.62, -0.5, -0.08])
+_LOWER_Y, _SMILING_Y = np.array([[-0.1, 0.38, 0.47, 0.37, -0.08], [-0.1, 0.32, 0.2, 0.26, -0.08]])
+"""The lids of an open eye, in eye heights."""
+_RESTING, _LAUGHING = np.array([[0.02, 0.08, 0.16, 0.11, 0.0], [0.08, -0.05, -0.17, -0.07, 0.08]])
+"""A closed eye, in eye widths."""
+_GAZE_GAIN, _GAZE_REACH, _GAZE_AT_REST = np.array([[0.85, 1.0], [0.24, 0.09], [-0.025, -0.06]])
 
-    The iris model leaves a gap of up to half the usual opening between closed lids, and in a blink it often
-    closes one eye before the other. So both eyes move together unless a difference lasts for some frames.
-    """
-    ratios = face.openings / max(traits.eye_opening, 0.17)
-    ratios = mix(ratios, ratios[int(face.yaw < 0)], ramp(abs(face.yaw), 0.3, 0.5))
-    uneven = ramp(np.ptp(ratios), 0.22, 0.36) * ramp(ratios.max(), 0.62, 0.72)
-    evidence = uneven if before is None else before[2] + 0.3 * (uneven - before[2])
-    wink = ramp(evidence, 0.55, 0.7)
-    ratios = mix(
-        mix(ratios.mean(), ratios.min(), max(ramp(ratios.mean(), 0.75, 0.5) * 0.7, uneven)), ratios, wink
-    )
-    shut = 0.4 + max(0.09 * wink, 0.08 * ramp(face.unit, 70, 35))  # in a small face, lashes pass for a gap
-    # The plateau keeps the lids of an open eye still.
-    opened = np.interp(ratios, [shut, shut + 0.1, 0.84, 1.15, 1.45], [0, 0.4, 1, 1, 1.2])
-    if before is not None:
-        opened = before[:2] + (opened - before[:2]) * (
-            0.15 + 0.85 * ramps(abs(opened - before[:2]), 0.1, 0.4)
-        )
-    return np.append(opened, evidence)
+# Lines, in eye widths. A pair is for bare eyes and for heavy lashes.
+_LASH, _FINE, _CREASE_ABOVE = (0.095, 0.14), 0.03, 0.075
+_WING = (0.06, 0.03), (0.14, -0.05)
+_FLICK = np.array([0.11, 0.09]), np.array([0.11, -0.08])
+"""The single lash of a closed eye and of an open one."""
+_LASH_WIDTHS = 0.15, 0.8, 1.0, 1.1, 1.25, 1.0
+_CREASE_WIDTHS, _LOWER_WIDTHS, _CORNER_WIDTHS = (0.1, 1, 0.8, 0.1), (0.1, 0.9, 1.6, 0.3), (0.1, 0.5, 1)
+_BROW_WIDTHS = 0.7, 1, 1, 0.9, 0.6, 0.08
+_BROW_WEIGHT, _BROW_LIFT = 0.66, 0.035
+"""A brow's thickness as a share of the filmed one, and how far it gives way to the eye, in head units."""
 
-
-def next_gaze(face: Face, before: Array | None) -> Array:
-    """Where both irises lie relative to the middle of the eyes, in eye widths: right and down.
-
-    Drawn eyes hold their gaze until it has clearly changed, as an animator's do.
-    """
-    lids = face.lids
-    spans = np.maximum(abs(lids[:, 0, 0] - lids[:, 8, 0]), 0.1)
-    offsets = (lids[:, 16] - (lids[:, 0] + lids[:, 8]) / 2) / np.column_stack([spans, face.eye_widths])
-    trust = (face.openings + 0.02) ** 3 * spans
-    seen: Array = trust @ offsets / trust.sum() + (0, 0.075)
-    if before is None:
-        return seen
-    # Lids that close pull the iris model's estimate down.
-    share = (
-        0.45
-        * ramp(np.hypot(*(seen - before) * (1, 0.5)), 0.025, 0.12)
-        * ramp(face.openings.max(), 0.15, 0.22)
-    )
-    return mix(before, seen, share)
+# The iris. Each ellipse is a centre and two radii, in radii of the iris.
+_IRIS_RADII = (0.2, 0.25), (0.3, 0.39)
+"""In eye widths, for the eye heights of `_IRIS_HEIGHTS`."""
+_IRIS_HEIGHTS = 0.15, 0.65
+_IRIS, _IRIS_INSIDE, _PUPIL = ellipse((0, 0), 1, 1), ellipse((0, 0), 0.9, 0.92), ellipse((0, 0), 0.38, 0.45)
+_IRIS_GLOW, _IRIS_SHADOW = ellipse((0, 0.72), 0.72, 0.42), ellipse((0, -0.62), 1.3, 0.62)
+_SPARK, _GLINT = ellipse((0.36, -0.24), 0.25, 0.19), ellipse((-0.45, 0.42), 0.12, 0.075)
+_LID_SHADOW, _LID_SHADOW_DEPTH = (0.72, 0.7, 0.8), 0.2
+_DARK_BROWN, _AMBER = (0.3, 0.17, 0.11), (0.52, 0.32, 0.15)
+_GREEN, _BLUE = (0.36, 0.47, 0.29), (0.29, 0.47, 0.64)
+_TYPICAL_SKIN = np.array([0.8, 0.62, 0.53])
+"""Colours relative to the skin, multiplied by this, are roughly white-balanced."""
 
 
 def draw_eyes(
-    cel: Cel,
-    face: Face,
-    traits: FaceTraits,
-    palette: FacePalette,
-    opened: Array,
-    look: Array,
-    strength: float,
-    skin: Mask,
+    cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float, skin: Mask
 ) -> None:
     """Draw the eyes on `skin`. `strength` goes from the filmed proportions, 0, to anime's, 1."""
-    size = 1 + strength * (0.25 - 0.17 * traits.age + 0.12 * traits.lashes)
-    usual = min(traits.eye_opening, 0.42)
-    height = float(
-        mix(usual * 1.15, 0.24 + 1.05 * usual - 0.15 * traits.age + 0.09 * traits.lashes, strength)
-    )
+    traits, expression = character.traits, character.expression
+    person = np.array([1, min(traits.eye_opening, _ROUNDEST), traits.age, traits.lashes, character.glasses])
+    size = float(mix(1, _ANIME_WIDTH @ person, strength))
+    height = float(mix(_FILMED_HEIGHT, _ANIME_HEIGHT, strength) @ person)
+    tilt = np.clip(1.3 * traits.eye_tilt - 0.03, -0.08, 0.16)
+    radii = mix(*_IRIS_RADII, ramp(height, *_IRIS_HEIGHTS))
     for side, outwards in enumerate((-1, 1)):
         outer, inner = face.mesh[EYE_CORNERS[side]]
-        width = max((outer - inner)[0] * outwards, 0.1)
-        down = np.array([0, face.eye_widths[side] * size * np.cos(face.pitch * 0.7)])
-        across = np.array([outwards * width * size, 0]) - down * np.clip(
-            1.3 * traits.eye_tilt - 0.03, -0.08, 0.16
-        )
-        centre = (outer + inner) / 2 + 0.03 * strength * across + (0, 0.055 * strength)
+        down = np.array([0, face.eye_widths[side] * size])
+        across = np.array([outwards * max((outer - inner)[0] * outwards, 0.1) * size, 0]) - down * tilt
+        centre = (outer + inner) / 2 + strength * _ANIME_SHIFT * (outwards, 1)
         eye = cel.through(np.column_stack([across, down, centre]))
-        eye = replace(eye, opacity=cel.opacity * ramp(outwards * face.yaw, 0.85, 0.7))
-        iris = np.array(
-            [np.clip(0.75 * look[0] * outwards, -0.22, 0.22) - 0.025, np.clip(look[1], -0.08, 0.1)]
-        )
-        _eye(eye, traits, palette, height, float(opened[side]), iris, -outwards, skin)
+        opened = float(expression.eyes[side])
+        top, bottom = _lids(traits, height, opened, face.smile)
+        if opened > SHUT:
+            white = eye.shape(between(top, bottom)) * skin
+            eye.paint(white, palette.white)
+            look = (expression.gaze * _GAZE_GAIN * (outwards, 1)).clip(-_GAZE_REACH, _GAZE_REACH)
+            iris = eye.through(np.column_stack([np.diag(radii * (-outwards, 1)), look + _GAZE_AT_REST]))
+            _draw_iris(iris, traits, palette, white)
+            shadow = between(top - (0, _FINE), top + (0, _LID_SHADOW_DEPTH * height))
+            eye.multiply(eye.shape(shadow) * white, _LID_SHADOW)
+            iris.paint(iris.shape(_SPARK, _GLINT), palette.highlight, 1, white)
+        _draw_lids(eye, traits, palette, top, bottom, opened, skin)
 
 
-def _eye(
-    cel: Cel,
-    traits: FaceTraits,
-    palette: FacePalette,
-    height: float,
-    opened: float,
-    iris: Array,
-    light: int,
-    skin: Mask,
+def draw_brows(cel: Cel, face: Face, character: Character, palette: FacePalette, skin: Mask) -> None:
+    """Draw both brows, from the nose outwards."""
+    traits = character.traits
+    colour = mix(saturate(palette.of(traits.brow), 0.9), palette.ink, 0.45)
+    width = max(_BROW_WEIGHT * traits.brow_weight, 1.1 * cel.pixel)
+    for middle in (face.mesh[BROW_TOPS] + face.mesh[BROW_BOTTOMS]) / 2:
+        path = curve(middle + (0, traits.brow_shift - _BROW_LIFT))
+        cel.fill(stroke(path, _BROW_WIDTHS, width), colour, 1, skin)
+
+
+def _lids(traits: FaceTraits, height: float, opened: float, smile: float) -> tuple[Array, Array]:
+    """The upper and the lower lid. A smile raises the lower one, and arches a closed eye."""
+    shut = mix(_RESTING, _LAUGHING, ramp(smile, 0.5, 0.8))
+    upper = mix(shut, _UPPER_Y * height, opened)
+    lower = mix(shut, mix(_LOWER_Y, _SMILING_Y, smile) * height, min(0.4 + 0.7 * opened, 1))
+    lower[[0, -1]] = upper[[0, -1]]
+    across = _UPPER_X + _APEX * np.clip(2 * traits.eye_apex, -0.08, 0.08)
+    return curve(np.column_stack([across, upper])), curve(np.column_stack([_LOWER_X, lower]))
+
+
+def _draw_lids(
+    cel: Cel, traits: FaceTraits, palette: FacePalette, top: Array, bottom: Array, opened: float, skin: Mask
 ) -> None:
-    """One eye. Its coordinates run from the inner corner at x = -0.5 to the outer one at 0.5."""
-    apex = float(np.clip(2 * traits.eye_apex, -0.08, 0.08))
-    xs = np.array([-0.48, -0.38 + apex / 2, -0.04 + apex, 0.36 + apex / 2, 0.53])
-    wide = np.array([-0.16, -0.5, -0.62, -0.5, -0.08]) * height
-    shut = np.array([0.05, 0.1, 0.17, 0.13, 0.03])
-    top = curve(np.column_stack([xs, mix(shut, wide, opened)]))
-    low = mix(shut, np.array([-0.16, 0.4, 0.48, 0.38, -0.08]) * height, min(0.4 + 0.7 * opened, 1))
-    bottom = curve(np.column_stack([[-0.48, -0.4, 0.02, 0.42, 0.53], [top[0, 1], *low[1:4], top[-1, 1]]]))
-    lash = max(0.095 + 0.045 * traits.lashes, 1.1 * cel.pixel)
-    fine = max(0.03, 0.7 * cel.pixel)
-
-    fold = curve(np.column_stack([xs, mix(shut, wide, 0.55 + 0.45 * opened)])) - (0, lash + 0.075)
-    cel.fill(stroke(fold[5:-9], [0.1, 1, 0.8, 0.1], fine), palette.line, 0.75 * traits.crease, skin)
+    lash, fine = max(float(mix(*_LASH, traits.lashes)), 1.1 * cel.pixel), max(_FINE, 0.7 * cel.pixel)
     if opened > SHUT:
-        white = cel.shape(between(top, bottom)) * skin
-        cel.paint(white, palette.white)
-        _iris(cel, traits, palette, iris - (0, 0.1 * height), max(0.31, 0.6 * height), white)
-        cel.multiply(cel.shape(between(top - (0, 0.05), top + (0, 0.2 * height))) * white, (0.72, 0.7, 0.8))
-        cel.fill(
-            stroke(bottom[9:-6] + (0, 0.01), [0.1, 0.9, 1.2 + traits.lashes, 0.3], fine),
-            palette.line,
-            0.9,
-            skin,
-        )
-        cel.fill(stroke(bottom[-7:], [0.1, 0.5, 1], lash), palette.ink, 0.9, skin)
-        # The reflection of a lamp moves much less than the iris.
-        spark = (0.4 * iris[0] + 0.09 * light, max(-0.25 * height, top[:, 1].min() + 0.12))
-        glints = ellipse(spark, 0.075, 0.068), ellipse(iris + (-0.13 * light, 0.22 * height), 0.035, 0.026)
-        cel.paint(cel.shape(*glints), np.minimum(palette.white * 1.15, 1), 1, white)
-    lash *= 0.65 + 0.35 * min(opened, 1)
-    wing = top[-1] + (0.06 + 0.08 * traits.lashes, 0.03 - 0.08 * traits.lashes)
-    thickness = (
-        np.interp(np.linspace(0, 1, len(top)), [0, 0.2, 0.5, 0.85, 1], [0.15, 0.75, 1, 1.25, 1]) * lash
-    )
-    upper = top + thickness[:, None] * np.column_stack([top[:, 0] * 0.7, -np.ones(len(top))])
-    length = 0.11 * ramp(traits.lashes, 0.4, 0.9)
-    tip = np.array([length, -length * (1.5 * min(opened, 1) - 0.8)])
-    lashes = (
-        np.vstack([upper[:-3], wing, top[::-1] + (0, 0.012)]),
-        [upper[-13], upper[-9] + tip, upper[-7] + (0, 0.03)],
-    )
-    cel.paint(cel.shape(*lashes), palette.ink, 1, skin)
+        crease = top[5:-9] - (0, lash + _CREASE_ABOVE)
+        cel.fill(stroke(crease, _CREASE_WIDTHS, fine), palette.line, 0.75 * traits.crease, skin)
+        cel.fill(stroke(bottom[9:-6], _LOWER_WIDTHS, fine), palette.line, 1, skin)
+        cel.fill(stroke(bottom[-7:], _CORNER_WIDTHS, lash), palette.ink, 1, skin)
+    opened = min(opened, 1)
+    thickness = profile(_LASH_WIDTHS, len(top)) * lash * mix(0.65, 1, opened)
+    upper = top + thickness * np.column_stack([top[:, 0] * 0.7, -np.ones(len(top))])
+    line = np.vstack([upper[:-3], top[-1] + mix(*_WING, traits.lashes), top[::-1] + (0, _FINE / 2)])
+    flick = [upper[-13], upper[-9] + mix(*_FLICK, opened) * ramp(traits.lashes, 0.4, 0.9), top[-7]]
+    cel.paint(cel.shape(line, flick), palette.ink, 1, skin)
 
 
-def _iris(
-    cel: Cel, traits: FaceTraits, palette: FacePalette, centre: Array, tall: float, white: Mask
-) -> None:
-    wide = 0.275 - 0.04 * traits.age + 0.2 * (tall - 0.3)
-    # Black-and-white and sepia footage has no eye colour.
-    colour = (
-        saturate(iris_colour(traits), ramp(np.ptp(palette.skin) / (palette.skin.max() + 0.01), 0.1, 0.22))
-        * palette.white
-    )
-    cel.fill(ellipse(centre, wide, tall), mix(palette.ink, colour, 0.15), 1, white)
-    inside = cel.shape(ellipse(centre, wide - 0.028, tall - 0.028)) * white
+def _draw_iris(cel: Cel, traits: FaceTraits, palette: FacePalette, white: Mask) -> None:
+    colour = _iris_colour(traits) * palette.white
+    cel.fill(_IRIS, palette.ink, 1, white)
+    inside = cel.shape(_IRIS_INSIDE) * white
     cel.paint(inside, colour)
-    glow = np.minimum(colour * 1.5 + 0.09 * palette.white, 1)
-    cel.fill(ellipse(centre + (0, 0.72 * tall), 0.72 * wide, 0.42 * tall), glow, 0.9, inside)
-    cel.fill(ellipse(centre - (0, 0.62 * tall), 1.3 * wide, 0.62 * tall), palette.ink, 0.5, inside)
-    cel.fill(ellipse(centre, 0.38 * wide, 0.45 * tall), palette.ink, 0.92, white)
+    cel.fill(_IRIS_GLOW, np.minimum(colour * 1.45 + 0.08 * palette.white, 1), 1, inside)
+    cel.fill(_IRIS_SHADOW, palette.ink, 0.5, inside)
+    cel.fill(_PUPIL, palette.ink, 1, white)
 
 
-def iris_colour(traits: FaceTraits) -> Array:
+def _iris_colour(traits: FaceTraits) -> Array:
     """The iris's colour in white light. Filmed irises are dark and dull, so this one is more vivid."""
     filmed = traits.iris * _TYPICAL_SKIN
     luma = float(traits.iris @ LUMA)
@@ -178,28 +149,6 @@ def iris_colour(traits: FaceTraits) -> Array:
     doubt = 0.08 * ramp(traits.brow @ LUMA, 0.5, 0.3) + 0.12 * ramp(traits.eye_opening, 0.33, 0.22) - 0.06
     light = ramp(luma, 0.22, 0.32) * ramp(luma / (traits.sclera + 0.01) - doubt, 0.4, 0.5)
     cool = light * ramp(red - green, 0.3, 0.12) * ramp(blue - red, 0.55, 0.35)
-    brown = mix([0.3, 0.17, 0.11], [0.52, 0.32, 0.15], ramp(luma / max(traits.sclera, 0.6), 0.2, 0.6))
+    brown = mix(_DARK_BROWN, _AMBER, ramp(luma / max(traits.sclera, 0.6), 0.2, 0.6))
     brown = saturate(brown, 0.55 + 0.45 * ramp(red - green, 0.05, 0.3))
-    return mix(brown, mix([0.36, 0.47, 0.29], [0.29, 0.47, 0.64], ramp(blue - green, -0.2, 0.0)), cool)
-
-
-_TYPICAL_SKIN = np.array([0.8, 0.62, 0.53])
-"""Colours relative to the skin, multiplied by this, are roughly white-balanced."""
-
-
-def draw_brows(cel: Cel, face: Face, traits: FaceTraits, palette: FacePalette, skin: Mask) -> None:
-    """Draw both brows, from the nose outwards."""
-    colour = saturate(palette.of(traits.brow), 0.9)
-    contrast = (colour @ LUMA) / (palette.skin @ LUMA + 1e-3)
-    colour = mix(colour, palette.hair, 0.3) * (0.66 + 0.1 * ramp(contrast, 0.5, 0.9))
-    width = max(0.58 * traits.brow_weight, 1.1 * cel.pixel)
-    blunt = 0.45 + 0.5 * ramp(traits.brow_weight, 0.06, 0.11)
-    for top, bottom, outwards in zip(BROW_TOPS, BROW_BOTTOMS, (-1, 1), strict=True):
-        middle = (face.mesh[top] + face.mesh[bottom]) / 2 + (0, traits.brow_shift - 0.065)
-        middle[0] = mix(middle[0], middle[1], 0.15)
-        cel.fill(
-            stroke(curve(middle), [blunt, 1, 1, 0.9, 0.6, 0.08], width),
-            colour,
-            ramp(outwards * face.yaw, 0.85, 0.7),
-            skin,
-        )
+    return mix(brown, mix(_GREEN, _BLUE, ramp(blue - green, -0.2, 0.0)), cool)

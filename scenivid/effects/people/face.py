@@ -43,10 +43,10 @@ _SILHOUETTES = [[156, 143, 116, 123, 147, 192, 135, 169, 170], [383, 372, 345, 3
 
 UNIT = 44
 """Pixels of the head grid per unit of head coordinates."""
-GRID = np.array([[1 / UNIT, 0, -1.5], [0, 1 / UNIT, -1.25]])
-"""Affine map from the head grid, which holds the face, to head coordinates."""
-GRID_SIZE = (152, 132)
-TO_GRID = invert(GRID)
+GRID = np.array([[1 / UNIT, 0, -1.82], [0, 1 / UNIT, -1.9]])
+"""Affine map from the head grid, which holds the face and the neck, to head coordinates."""
+GRID_SIZE = (216, 160)
+HEAD_GRID, TO_GRID = View(GRID, GRID_SIZE), invert(GRID)
 
 
 @dataclass(frozen=True, eq=False)
@@ -126,10 +126,23 @@ class Face:
         corners = self.points[EYE_CORNERS]
         return np.asarray(np.linalg.norm(corners[:, 0] - corners[:, 1], axis=1) / self.unit)
 
+    @cached_property
+    def frontal(self) -> Array:
+        """`mesh` as it would be if the head faced the camera."""
+        centred = self.points - self.points[np.ravel(EYE_CORNERS)].mean(0)
+        return np.asarray(centred @ self.axes[:2].T / self.unit)
+
     @property
+    def gap(self) -> float:
+        """The distance between the lips, in head units."""
+        return float(self.frontal[14, 1] - self.frontal[13, 1])
+
+    @cached_property
     def smile(self) -> float:
-        """0 for a mouth of ordinary width, 1 for a broad smile."""
-        return ramp(np.linalg.norm(self.points[61] - self.points[291]) / self.unit, 0.9, 1.08)
+        """0 for a mouth at rest, and 1 for a broad smile, whose corners are far apart and raised."""
+        left, right, top, bottom = self.frontal[[61, 291, 13, 14]]
+        lift = 0.7 * top[1] + 0.3 * bottom[1] - (left[1] + right[1]) / 2
+        return ramp(right[0] - left[0] + 2 * lift, 0.88, 1.15)
 
     @cached_property
     def openings(self) -> Array:

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import dataclass, field, replace
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
@@ -91,42 +91,6 @@ class View:
         return warp_affine(image, matrix, self.size, border)
 
 
-@dataclass(frozen=True, eq=False)
-class Patch:
-    """A rectangular part of a float32 image."""
-
-    left: int = 0
-    top: int = 0
-    values: Array = field(default_factory=lambda: np.zeros((0, 0), np.float32))
-
-    @classmethod
-    def around(cls, values: Array, where: Array) -> Patch:
-        """The part of an image that holds the true pixels of `where`, with a margin."""
-        window = window_of(where, 5)
-        return cls() if window is None else cls(window[1].start, window[0].start, values[window])
-
-    @classmethod
-    def edge(cls, values: Array, where: Array | bool = True) -> Patch:
-        """The signed distance to the border of the shape in which a field is positive."""
-        patch = cls.around(values, (values > 0) & where)
-        if not patch.values.size:
-            return patch
-        # A patch is continued by its outermost pixels, which must be outside except at the image's border.
-        distances = distance(patch.values)
-        height, width = distances.shape
-        distances[: patch.top > 0] = distances[height - (patch.top + height < values.shape[0]) :] = -6
-        distances[:, : patch.left > 0] = distances[:, width - (patch.left + width < values.shape[1]) :] = -6
-        return replace(patch, values=distances)
-
-    def within(self, other: Patch, outside: float) -> Array:
-        """These values on another patch's pixels, and `outside` where there are none."""
-        if not self.values.size:
-            return np.full_like(other.values, outside)
-        matrix, size = translation(other.left - self.left, other.top - self.top), other.values.shape[::-1]
-        flags = cv2.INTER_NEAREST | cv2.WARP_INVERSE_MAP
-        return np.asarray(cv.warpAffine(self.values, matrix, size, flags=flags, borderValue=outside))
-
-
 def warp_affine(
     image: Array, matrix: Array, size: tuple[int, ...], border: int = cv2.BORDER_REPLICATE
 ) -> Array:
@@ -170,20 +134,20 @@ def bounds(points: Array, size: tuple[int, int], margin: int = 0) -> Box | None:
     return (x0, y0, x1, y1) if x0 < x1 and y0 < y1 else None
 
 
-def curve(points: ArrayLike, closed: bool = False) -> Array:
-    """A smooth curve along a polygon; an open one keeps its ends."""
+def curve(points: ArrayLike) -> Array:
+    """A smooth curve along a polygon, which keeps its ends."""
     controls = np.asarray(points, float)
-    return np.asarray(_corner_cutting(len(controls), closed) @ controls)
+    return np.asarray(_corner_cutting(len(controls)) @ controls)
 
 
 @cache
-def _corner_cutting(count: int, closed: bool) -> Array:
+def _corner_cutting(count: int) -> Array:
     """Three rounds of Chaikin's algorithm as a matrix."""
     weights = np.eye(count)
     for _ in range(3):
-        here, following = (weights, np.roll(weights, -1, 0)) if closed else (weights[:-1], weights[1:])
+        here, following = weights[:-1], weights[1:]
         cut = np.stack([3 * here + following, here + 3 * following], 1).reshape(-1, count) / 4
-        weights = cut if closed else np.vstack([weights[:1], cut[1:-1], weights[-1:]])
+        weights = np.vstack([weights[:1], cut[1:-1], weights[-1:]])
     return weights
 
 
@@ -207,10 +171,11 @@ def distance(field: Array) -> Array:
     return np.asarray((field / (gradient(field) + 1e-4)).clip(-6, 6))
 
 
-def window_of(where: Array, margin: int = 0) -> tuple[slice, slice] | None:
-    """The rows and columns around the true pixels of an image; None if there are none."""
-    x, y, width, height = cv.boundingRect(np.ascontiguousarray(where).view(np.uint8))
-    if not width:
-        return None
-    rows = slice(max(y - margin, 0), min(y + height + margin, where.shape[0]))
-    return rows, slice(max(x - margin, 0), min(x + width + margin, where.shape[1]))
+def mix(one: ArrayLike, other: ArrayLike, share: Array | float) -> Array:
+    """Linear interpolation from `one` to `other`."""
+    return np.asarray(np.add(one, share * np.subtract(other, one)))
+
+
+def profile(values: Sequence[float], count: int) -> Array:
+    """Evenly spaced values, interpolated for each point of a path, [count, 1]."""
+    return np.asarray(np.interp(np.linspace(0, len(values) - 1, count), range(len(values)), values))[:, None]

@@ -7,15 +7,31 @@ from functools import cached_property
 
 import numpy as np
 
-from scenivid.effects.people.face import CHEEKS, TO_GRID, Face
-from scenivid.effects.people.geometry import Array, map_points, sample_at
-from scenivid.effects.people.paints import opponent_colours
-from scenivid.effects.people.parsing import Parts
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.people.face import CHEEKS, GRID, GRID_SIZE, TO_GRID, Face
+from scenivid.effects.people.geometry import (
+    Array,
+    View,
+    compose,
+    ellipse,
+    invert,
+    map_points,
+    sample_at,
+    warp_affine,
+)
+from scenivid.effects.people.parsing import Parser
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import fast_blur, ramp
+from scenivid.imaging.planes import cv
+from scenivid.perception.people_parser import GLASSES
 
+_CROP = View.square(np.array([0, 0.4]), 5.6, 192)
+"""What the parser sees, in head coordinates: the upright head with its hair and its collar."""
+_TO_PARTS = invert(View.over(_CROP.extent, (96, 96)).matrix)
+_OPPONENTS = np.array([LUMA, [1, -1, 0], [0, 1, -1]], np.float32)
+_LENS = ellipse((0, 0.05), 0.22, 0.12)
 _FLOOR = 0.06
-"""For `opponent_colours`; low, so that contrasts are nearly the same for every skin tone."""
+"""Added before a logarithm; low, so that contrasts are nearly the same for every skin tone."""
 _SKIN_POINTS = [*CHEEKS[0], *CHEEKS[1], 195, 5, 51, 281, 3, 248]
 """The cheeks and the nose, where there is skin whatever the hair and the beard."""
 _MORE_SKIN = [187, 411, 207, 427, 206, 426, 147, 376, 203, 423, 216, 436, 9, 168]
@@ -30,7 +46,8 @@ class Head:
     face: Face
     source: Array
     """The source on the head grid, RGB."""
-    parts: Parts
+    parts: Array
+    """The result of `parse_head`."""
 
     def at(self, image: Array, points: Array) -> Array:
         """An image of the head grid at points in head coordinates."""
@@ -38,7 +55,17 @@ class Head:
 
     def probability(self, part: int, points: Array) -> Array:
         """The parser's probability of a class at points in head coordinates."""
-        return self.parts.at(self.parts.probabilities[part], map_points(self.face.matrix, points))
+        return sample_at(self.parts[part], map_points(_TO_PARTS, points))
+
+    def plane(self, part: int) -> Array:
+        """The parser's probability of a class on the head grid."""
+        return warp_affine(self.parts[part], compose(_TO_PARTS, GRID), GRID_SIZE)
+
+    @cached_property
+    def glasses(self) -> float:
+        """The parser's probability of glasses around the eyes."""
+        eyes = self.face.lids[:, :16].mean(1, keepdims=True)
+        return float(self.probability(GLASSES, eyes + _LENS).mean(1).max())
 
     @cached_property
     def skin(self) -> Array:
@@ -54,8 +81,8 @@ class Head:
 
     @cached_property
     def relative(self) -> Array:
-        """`opponent_colours` minus those of the skin, which cancels exposure and white balance."""
-        return np.asarray(opponent_colours(self.source, _FLOOR) - opponent_colours(self.skin, _FLOOR))
+        """Log brightness, redness and yellowness minus the skin's, whatever the exposure and the lamp."""
+        return np.asarray(cv.transform(np.log((self.source + _FLOOR) / (self.skin + _FLOOR)), _OPPONENTS))
 
     @cached_property
     def brightness(self) -> Array:
@@ -71,3 +98,8 @@ class Head:
             for points in (_SKIN_POINTS, [205, 425, 187, 411, 5, 4, 207, 427])
         )
         return float(min(cheeks, 1.4 * below_glasses))
+
+
+def parse_head(parser: Parser, source: Canvas, face: Face) -> Array:
+    """The probabilities of the parser's classes in a crop that moves with the head, [7, h, w]."""
+    return parser(View(compose(face.matrix, _CROP.matrix), _CROP.size).read(source))

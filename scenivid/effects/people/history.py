@@ -1,16 +1,14 @@
-"""The optical flow between the grids on which people are parsed, which move and change their size."""
+"""The optical flow between the grids on which people are observed, which move and change their size."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cached_property
 
 import cv2
 import numpy as np
 
 from scenivid.effects.people.geometry import (
     Array,
-    Patch,
     View,
     compose,
     invert,
@@ -82,30 +80,8 @@ class Warp:
         """`fetch` for planes [n, h, w] that are warped again and again, and must stay sharp."""
         return FlowSampler([self.u, self.v], self.grid.size).cubic(planes)
 
-    def move(self, patch: Patch) -> Patch:
-        """A part of a plane of the previous grid, on this one."""
-        (height, width), (rows, columns) = patch.values.shape, self.grid.size
-        (u_low, u_high), (v_low, v_high) = self._ranges
-        left, top = max(int(patch.left - u_high), 0), max(int(patch.top - v_high), 0)
-        right, bottom = (
-            min(int(patch.left + width - u_low) + 1, columns),
-            min(int(patch.top + height - v_low) + 1, rows),
-        )
-        if not patch.values.size or left >= right or top >= bottom:
-            return Patch()
-        u, v = (
-            self.u[top:bottom, left:right] + (left - patch.left),
-            self.v[top:bottom, left:right] + (top - patch.top),
-        )
-        return Patch(left, top, cv.remap(patch.values, u, v, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE))
-
-    def origins(self, points: Array) -> Array:
-        """Where points of this frame, [..., 2] in its pixels, were before."""
-        places = map_points(invert(self.grid.matrix), points)
-        return map_points(self.previous.matrix, places + self._at(places))
-
     def advance(self, points: Array) -> Array:
-        """The inverse of `origins`."""
+        """Where points of the previous frame, [..., 2] in its pixels, are now."""
         before = map_points(invert(self.previous.matrix), points)
         places = map_points(invert(self.grid.matrix), points)
         for _ in range(3):
@@ -114,10 +90,6 @@ class Warp:
 
     def _at(self, places: Array) -> Array:
         return np.stack([sample_at(part, places) for part in (self.u, self.v)], -1)
-
-    @cached_property
-    def _ranges(self) -> list[tuple[float, float]]:
-        return [cv.minMaxLoc(part)[:2] for part in (self.u, self.v)]
 
 
 def filter_into(history: Array, seen: Array, weight: Array) -> None:

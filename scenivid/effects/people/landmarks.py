@@ -8,38 +8,34 @@ import numpy as np
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.face import EYE_CORNERS, RIGID, Face
 from scenivid.effects.people.geometry import Array, View
-from scenivid.effects.people.parsing import PartsUpdate
+from scenivid.effects.people.history import Warp
 from scenivid.imaging.filters import ramps
 from scenivid.perception.people import EYE_SIDE, FACE_SIDE, MESH_SIDE, PeopleModels
 
-_TILE_UNITS = 9.0
-"""Side of the square that is searched around a head, in head units."""
+_SEARCH_INTERVAL = 2
+"""Frames between two runs of the detector."""
+_SMALL_TILE = 0.42
+"""Side of the tiles in which small faces are looked for, as a fraction of the frame's longer side."""
 _SKULL = [6, 168, 197, 5, 4, 98, 327, 33, 133, 263, 362, 9, 105, 334, 117, 346, 50, 280]
 """Mesh points at which the flow is that of the skull."""
 
 
-def tiles_due(heads: list[tuple[Array, float]], faces: list[Face], grid: View, turn: int) -> list[View]:
-    """Where to look for faces in this turn: everywhere in turn 0, then at one head at a time.
-
-    The detector finds faces within about 45° of upright, so a head without a face is also looked at turned.
-
-    Args:
-        heads: the centre and the unit of each.
-        faces: those that are already tracked.
-        grid: covers all people.
-    """
-    left, top, right, bottom = grid.extent
-    middle, side = np.array([left + right, top + bottom]) / 2, max(right - left, bottom - top)
-    # The detector misses a face that fills its input, so the last tile has a wide margin.
-    places = [*heads, (middle, 1.1 * side / _TILE_UNITS), (middle, 2.2 * side / _TILE_UNITS)]
-    tiles = []
-    for centre, unit in places if turn == 0 else [places[turn % len(places)]]:
-        known = any(np.linalg.norm(face.matrix[:, 2] - centre) < _TILE_UNITS / 2 * unit for face in faces)
-        quarters = range(4) if turn == 0 else [0] if known else [0, 1 + turn // len(places) % 3]
-        tiles += [
-            View.square(centre, _TILE_UNITS * unit, FACE_SIDE, quarter * np.pi / 2) for quarter in quarters
-        ]
-    return tiles
+def tiles_due(size: tuple[int, int], frames: int) -> list[View]:
+    """Where to look for faces, `frames` into a shot of this height and width: everywhere, then in turns."""
+    turn, waiting = divmod(frames, _SEARCH_INTERVAL)
+    if waiting:
+        return []
+    middle, longer = np.array(size[::-1]) / 2, max(size)
+    # The detector finds faces within about 45° of upright, and misses one that fills its input.
+    whole, *others = (View.square(middle, longer, FACE_SIDE, quarter * np.pi / 2) for quarter in range(4))
+    others.append(View.square(middle, 2 * longer, FACE_SIDE))
+    side = _SMALL_TILE * longer
+    if side > FACE_SIDE:
+        rows, columns = (np.linspace(side / 2, one - side / 2, int(1.1 * one / side) + 1) for one in size)
+        others += [View.square(np.array([x, y]), side, FACE_SIDE) for y in rows for x in columns]
+    if turn == 0:
+        return [whole, *others]
+    return [others[(turn - turn // 3) % len(others)] if turn % 3 else whole]
 
 
 def detect(models: PeopleModels, source: Canvas, tiles: list[View]) -> list[View]:
@@ -86,7 +82,7 @@ def with_eyes(models: PeopleModels, source: Canvas, points: Array) -> Face:
     return Face(points, np.array(eyes))
 
 
-def advance(face: Face, update: PartsUpdate) -> Face:
+def advance(face: Face, warp: Warp) -> Face:
     """The face of the previous frame, moved along the optical flow."""
     points, centre = face.points[:, :2], face.points[_SKULL, :2].mean(0)
     # At the silhouette, the flow is mixed with that of the background.
@@ -94,7 +90,7 @@ def advance(face: Face, update: PartsUpdate) -> Face:
         points
         + 0.1 * (centre - points) * ramps(np.linalg.norm(face.mesh - (0, 0.6), axis=1), 0.7, 1.1)[:, None]
     )
-    shifts = update.advance(inner) - inner
+    shifts = warp.advance(inner) - inner
     spread = [np.linalg.norm(one - one.mean(0)) for one in (points[_SKULL], (points + shifts)[_SKULL])]
     moved = np.column_stack([points + shifts, face.points[:, 2] * spread[1] / spread[0]])
     return Face(moved, face.eyes + shifts[EYE_CORNERS].mean(1, keepdims=True))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, cast
+from typing import Any
 
 import numpy as np
 
@@ -42,11 +42,9 @@ class Only:
         self._parts, self._frames = state
 
     def _find(self, scene: Scene) -> Parts | None:
-        if "people" in scene.detections:  # they were drawn
-            return cast(Parts | None, scene.detections["people"])
         with scene.turn.in_order("only"):
             if scene.cut:
                 self._parts, self._frames = None, 0
-            update = parse(self._parser, scene.displayed, scene.motion, self._parts, self._frames)
-            self._parts, self._frames = update.parts if update else None, self._frames + 1
+            self._parts = parse(self._parser, scene.displayed, scene.motion, self._parts, self._frames)
+            self._frames += 1
             return self._parts

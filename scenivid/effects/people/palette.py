@@ -1,4 +1,4 @@
-"""The paints of a face's features, derived from those of its skin and hair."""
+"""The paints of a face, derived from the colours that the style gave its skin."""
 
 from __future__ import annotations
 
@@ -7,12 +7,15 @@ from functools import cached_property
 
 import numpy as np
 
-from scenivid.effects.people.geometry import Array
+from scenivid.effects.people.geometry import Array, mix
+from scenivid.effects.people.matte import SkinMatte
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import ramp
+from scenivid.imaging.filters import ramp, ramps
 
 SKIN_SHADOW, SKIN_INK = (0.87, 0.76, 0.78), (0.4, 0.25, 0.25)
 """Factors of the skin's RGB. Cel painters mix its shadow and its lines redder."""
+SHADOW_FROM = -0.3
+"""`SkinMatte.light` below which skin is in shadow."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -20,18 +23,16 @@ class FacePalette:
     """The colours of one face, RGB in 0..1."""
 
     skin: Array
-    hair: Array
+    shade: Array
+    """Skin in shadow."""
     exposure: float
     """Brightness of the brightest things near the face, 0..1."""
+    saturation: float
+    """1, or less where the source has no colour or the style removes it."""
 
     def of(self, relative: Array) -> Array:
         """Convert a colour that is relative to the skin's to RGB."""
         return np.asarray((self.skin * relative).clip(0, 1))
-
-    @cached_property
-    def shade(self) -> Array:
-        """Skin in shadow."""
-        return np.asarray(self.skin * SKIN_SHADOW)
 
     @cached_property
     def line(self) -> Array:
@@ -50,3 +51,27 @@ class FacePalette:
         level = min(max(1.12 * peak + 0.05, self.exposure), 1.75 * peak + 0.04, 0.99)
         tint = 0.08 + 0.5 * ramp(1 - np.sort(self.skin)[1] / peak, 0.45, 0.8) + 0.15 * ramp(level, 0.8, 0.4)
         return np.asarray(level * (1 + tint * (self.skin / peak - 1)))
+
+    @cached_property
+    def highlight(self) -> Array:
+        """The reflections in the eyes."""
+        return np.asarray(np.minimum(self.white * 1.15, 1))
+
+
+def measure_palette(styled: Array, matte: SkinMatte) -> FacePalette:
+    """The paints for a face, from the stylized frame on its head grid, RGB."""
+    bare = matte.skin * (1 - matte.upper)
+
+    def mean(weights: Array, fallback: Array) -> Array:
+        return np.asarray(((styled * weights[..., None]).sum((0, 1)) + fallback) / (weights.sum() + 1))
+
+    skin = mean(bare * matte.lit, styled[len(styled) // 2].mean(0))
+    saturation = ramp(np.ptp(skin) / (skin.max() + 0.01), 0.03, 0.12)
+    shade = skin * saturate(np.array(SKIN_SHADOW), saturation)
+    shade = mix(shade, mean(bare * ramps(matte.light, SHADOW_FROM + 0.1, SHADOW_FROM), shade), 0.4)
+    return FacePalette(skin, shade, float(np.percentile(styled[::4, ::4].max(2), 98)), saturation)
+
+
+def saturate(colour: Array, gain: float) -> Array:
+    """A colour with the same luma and `gain` times its chroma."""
+    return np.asarray(mix(colour @ LUMA, colour, gain).clip(0, 1))

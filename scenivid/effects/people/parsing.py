@@ -15,7 +15,7 @@ import cv2
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
+from scenivid.effects.people.geometry import Array, View, compose, invert, warp_affine
 from scenivid.effects.people.history import Warp, filter_into
 from scenivid.imaging.filters import fast_blur, gradient, ramps
 from scenivid.imaging.planes import cv
@@ -82,40 +82,10 @@ class Parts:
         """A plane of the observed frame, moved onto the current one."""
         return plane if self.warp is None else self.warp.fetch(plane)
 
-    def origins(self, points: Array) -> Array:
-        """Where points of the current frame, [..., 2], were in the observed one."""
-        return points if self.warp is None else self.warp.origins(points)
-
-    def at(self, plane: Array, points: Array) -> Array:
-        """A plane at points of the current frame."""
-        return sample_at(plane, map_points(invert(self.grid.matrix), self.origins(points)))
-
-
-@dataclass(frozen=True, eq=False)
-class PartsUpdate:
-    """`Parts` after one more frame, and how to update other images on their grid in the same way."""
-
-    parts: Parts
-    before: Parts | None = None
-    warp: Warp | None = None
-    """From this frame to the observation of `before`."""
-    rgb: Array | None = None
-    """The source on the grid, [h, w, 3]; None if the frame was not observed."""
-    weight: Array | None = None
-    """The weight of this frame against the history, [h, w]; None if it was not observed."""
-    exposure: float = 1.0
-    """The source's brightness divided by that of the history; exactly 1 unless the light has changed."""
-
-    def advance(self, points: Array) -> Array:
-        """Where points of the previous frame, [n, 2], are now."""
-        if self.before is None or self.warp is None:
-            return points
-        return self.warp.advance(self.before.origins(points))
-
 
 def parse(
     parser: Parser, source: Canvas, motion: PlaneMotion | None, before: Parts | None, frames: int
-) -> PartsUpdate | None:
+) -> Parts | None:
     """The people in a frame that is `frames` frames into its shot; None if there are none.
 
     The parser runs only when the flow no longer explains the frame, and at least in every fifth frame.
@@ -140,13 +110,9 @@ def parse(
         seen = _observe(parser, source, crops, grid)
         if frames == 0:  # Photographs have no history to average with, so they get a mirrored second look.
             seen = (seen + _observe(parser, source, crops, grid, mirror=True)) / 2
-        seen = _snap(seen, rgb := grid.read(source))
+        seen = _snap(seen, grid.read(source))
         opacity = _opacity(seen, np.zeros_like(luma), grid, frame, 1.0 if frames == 0 else _FADE)
-        return (
-            PartsUpdate(Parts(grid, seen, luma, opacity, crops), rgb=rgb, weight=np.ones_like(luma))
-            if opacity.any()
-            else None
-        )
+        return Parts(grid, seen, luma, opacity, crops) if opacity.any() else None
 
     flow = None if motion is None else motion.flow
     warp = Warp.of(grid, before.current_grid, flow, source.size).then(before.warp).refine(luma, before.luma)
@@ -165,10 +131,10 @@ def parse(
     )
     stable = exposure == 1 and not new and not before.fading
     if stable and before.skipped < len(_TOLERATED) and stale < _TOLERATED[before.skipped]:
-        return PartsUpdate(replace(before, skipped=before.skipped + 1, warp=warp), before, warp)
+        return replace(before, skipped=before.skipped + 1, warp=warp)
 
     crops = _crops(boxes, frame, before.crops)
-    seen = _snap(_observe(parser, source, crops, grid), rgb := grid.read(source))
+    seen = _snap(_observe(parser, source, crops, grid), grid.read(source))
     probabilities, past = (
         warp.carry(before.probabilities).clip(0, 1),
         warp.carry(before.luma[None]) * np.float32(exposure),
@@ -182,12 +148,7 @@ def parse(
     filter_into(probabilities, seen, weight)
     opacity = _opacity(probabilities, warp.fetch(before.opacity), grid, frame, _FADE)
     parts = Parts(grid, probabilities, past[0], opacity, crops, before.observations + 1)
-    return PartsUpdate(parts, before, warp, rgb, weight, exposure) if opacity.any() else None
-
-
-def upright(parser: Parser, quarters: int) -> Parser:
-    """The parser for people who are rotated clockwise by so many right angles; it is best on upright ones."""
-    return lambda rgb: np.rot90(parser(np.ascontiguousarray(np.rot90(rgb, quarters))), -quarters, (1, 2))
+    return parts if opacity.any() else None
 
 
 def _change(now: Array, past: Array) -> Array:

@@ -7,9 +7,11 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.character import Character
-from scenivid.effects.people.face import EYE_RINGS, Face
-from scenivid.effects.people.geometry import Array, View
+from scenivid.effects.people.character import Character, observe
+from scenivid.effects.people.face import Face
+from scenivid.effects.people.geometry import Array, View, mix
+from scenivid.effects.people.head import Head, parse_head
+from scenivid.effects.people.history import Warp
 from scenivid.effects.people.landmarks import (
     advance,
     detect,
@@ -19,9 +21,11 @@ from scenivid.effects.people.landmarks import (
     mesh_view,
     with_eyes,
 )
-from scenivid.effects.people.parsing import Parts, PartsUpdate
+from scenivid.effects.people.parsing import Parser
+from scenivid.effects.people.visibility import Visibility, check_visibility, is_drawable
+from scenivid.imaging.filters import fast_blur, ramps
+from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.people import FACE_SIDE, MESH_SIDE, PeopleModels
-from scenivid.perception.people_parser import FACIAL_HAIR, GLASSES, SKIN
 
 MOST_FACES = 12
 """Faces that are tracked at once; the largest are chosen."""
@@ -29,67 +33,116 @@ _FOUND, _LOST = 1.0, -2.0
 """The mesh model's logit above which a track begins, and below which its face counts as lost."""
 _MEMORY = 20
 """Frames for which a lost face is looked for where it was, so that it comes back as the same character."""
+_SNAPSHOT_UNITS, _SNAPSHOT_PX = 3.2, 96
+"""Side of the square around a face in which its motion is measured."""
+_STILL = 0.02
+"""The largest local change of luma, relative to the face's mean, that is only noise."""
+_SETTLING = 4
+"""Frames that the filters need to catch up with a face that has stopped moving."""
+_REPARSE = 0.25, 4
+"""The parser runs when the changes that the flow doesn't explain add up to this, or after so many frames."""
 
 
 @dataclass(frozen=True, eq=False)
 class FaceTrack:
-    """One person in a shot."""
+    """One face in a shot."""
 
     face: Face
     """The filtered landmarks, or the last ones if the face is lost."""
+    snapshot: Array | None = None
+    """The source's luma around `face` in the frame in which it was placed."""
+    settling: int = 0
+    """Still frames that must pass before the track is held."""
     surprise: float = 0.0
     """How far the face was from where the flow predicted it, in pixels."""
     missed: int = 0
     """Frames since the face was last found."""
+    parts: Array | None = None
+    """The filtered result of `parse_head`; None while the face is lost, too small or turned away."""
+    staleness: float = 0.0
+    """Grows from 0 after the head was parsed, and reaches 1 when that is due again."""
+    visibility: Visibility = field(default_factory=Visibility)
     character: Character | None = None
     """None until the eyes have been in view."""
-    appearance: Array | None = None
-    """What `visibility.check_visibility` remembers of the uncovered face."""
-    clear: Array = field(default_factory=lambda: np.zeros(2, bool))
-    """Whether the eyes are in view, and whether the whole face is."""
-    opacity: Array = field(default_factory=lambda: np.zeros(2))
-    """The opacity of the drawn eyes, and that of the nose, mouth and jaw."""
 
 
-def follow(
-    models: PeopleModels, source: Canvas, tracks: list[FaceTrack], tiles: list[View], update: PartsUpdate
-) -> list[FaceTrack]:
-    """The tracks after one more frame, largest first. `tiles` are searched for new faces."""
-    tracks = [replace(track, face=advance(track.face, update)) for track in tracks]
-    tracks = [_update_track(models, source, update.parts, track, mesh_view(track.face)) for track in tracks]
-    jumped = [track.face for track in tracks if track.missed in (1, 2)]
-    tiles = tiles + [View.square(_centre(face), 14 * face.unit, FACE_SIDE, face.roll) for face in jumped]
-    views = detect(models, source, tiles)
-    if len(views) > 1:  # the mesh model is the better judge of which way up a face is
-        views.sort(key=lambda view: -locate(models, source, view)[1])
-    for view in views:
-        centre, reach = view.to_frame(np.array([0.5, 0.5])), view.scale * MESH_SIDE
-        distances = [np.linalg.norm(_centre(track.face) - centre) / reach for track in tracks]
-        if any(far < 0.3 and not track.missed for far, track in zip(distances, tracks, strict=True)):
-            continue
-        lost = [index for index, track in enumerate(tracks) if track.missed and distances[index] < 1]
-        if lost:
-            index = min(lost, key=distances.__getitem__)
-            found = _update_track(models, source, update.parts, tracks[index], view)
-            tracks[index] = tracks[index] if found.missed else found
+@dataclass(frozen=True, eq=False)
+class Tracker:
+    """Updates the tracks with one frame."""
+
+    models: PeopleModels
+    parser: Parser
+    source: Canvas
+    """The frame, with square pixels."""
+    motion: PlaneMotion | None
+    cut: bool
+
+    def follow(self, before: list[FaceTrack], tiles: list[View]) -> list[FaceTrack]:
+        """The tracks after this frame, largest first. `tiles` are searched for new faces."""
+        tracks = [self._move(track) for track in before]
+        jumped = [track.face for track in tracks if track.missed in (1, 2)]
+        tiles = tiles + [View.square(_centre(face), 14 * face.unit, FACE_SIDE, face.roll) for face in jumped]
+        views = [view for view in detect(self.models, self.source, tiles) if not _is_tracked(view, tracks)]
+        if len(views) > 1:  # the mesh model is the better judge of which way up a face is
+            views.sort(key=lambda view: -locate(self.models, self.source, view)[1])
+        for view in views:
+            if not _is_tracked(view, tracks):
+                self._admit(view, tracks)
+        tracks = _distinct([track for track in tracks if track.missed <= _MEMORY])
+        return [track if track in before else self._observe(track) for track in tracks]
+
+    def _move(self, track: FaceTrack) -> FaceTrack:
+        """The track with this frame's landmarks; the same object if the face is still."""
+        assert track.snapshot is not None
+        grid = _snapshot_view(track.face)
+        luma = grid.read_luma(self.source)
+        still = _change(luma, track.snapshot) < _STILL
+        if still and not track.settling and not track.missed and track.visibility.settled:
+            return track
+        track = replace(track, settling=max(track.settling - 1, 0) if still else _SETTLING)
+        flow = None if self.motion is None else self.motion.flow
+        warp = Warp.of(grid, grid, flow, self.source.size).refine(luma, track.snapshot)
+        staleness = max(_change(luma, warp.fetch(track.snapshot)) / _REPARSE[0], 1 / _REPARSE[1])
+        track = replace(track, face=advance(track.face, warp), staleness=track.staleness + staleness)
+        return self._locate(track, mesh_view(track.face))
+
+    def _locate(self, track: FaceTrack, view: View) -> FaceTrack:
+        points, presence = settle(self.models, self.source, view)
+        if presence < (_FOUND if track.missed else _LOST):
+            return replace(track, missed=track.missed + 1, surprise=0.0)
+        if track.missed:
+            return replace(track, face=with_eyes(self.models, self.source, points), missed=0)
+        face = filter_eyes(track.face, with_eyes(self.models, self.source, filter_mesh(track.face, points)))
+        return replace(track, face=face, surprise=float(np.linalg.norm(_centre(face) - _centre(track.face))))
+
+    def _admit(self, view: View, tracks: list[FaceTrack]) -> None:
+        """Give a detection to the nearest lost track, or else add a track for it."""
+        if lost := [track for track in tracks if track.missed and _distance(view, track) < 1]:
+            nearest = min(lost, key=lambda track: _distance(view, track))
+            if not (found := self._locate(nearest, view)).missed:
+                tracks[tracks.index(nearest)] = found
         elif len(tracks) < 2 * MOST_FACES:
-            points, presence = settle(models, source, view)
-            if presence > _FOUND and _on_skin(update.parts, points):
+            points, presence = settle(self.models, self.source, view)
+            if presence > _FOUND:
                 # Once more, as the next frame will see it, or a still face would twitch.
-                points, _ = locate(models, source, mesh_view(Face(points, np.empty(0))))
-                tracks.append(FaceTrack(with_eyes(models, source, points)))
-    return _distinct([track for track in tracks if track.missed <= _MEMORY])
+                points, _ = locate(self.models, self.source, mesh_view(Face(points, np.empty(0))))
+                tracks.append(FaceTrack(with_eyes(self.models, self.source, points)))
 
-
-def _on_skin(parts: Parts, points: Array) -> bool:
-    """Whether the parser sees a face there too. The mesh model also finds them on toys and prints."""
-    places = np.vstack([points[::8, :2], points[np.ravel(EYE_RINGS), :2]])
-    face = sum(parts.at(parts.probabilities[part], places) for part in (SKIN, FACIAL_HAIR, GLASSES))
-    return bool(np.mean(face * (parts.at(parts.opacity, places) > 0)) > 0.45)
-
-
-def _centre(face: Face) -> Array:
-    return np.asarray(face.points[:, :2].mean(0))
+    def _observe(self, track: FaceTrack) -> FaceTrack:
+        """Decide whether a face is drawn, and measure what its drawing needs."""
+        face, source = track.face, self.source
+        track = replace(track, snapshot=_snapshot_view(face).read_luma(source))
+        if track.missed or not is_drawable(face, source.size, track.visibility.eyes):
+            return replace(track, parts=None, visibility=track.visibility.hide())
+        parts, staleness = track.parts, track.staleness
+        if parts is None or staleness >= 1:
+            seen, staleness = parse_head(self.parser, source, face), 0.0
+            # Small differences are the parser's noise, and large ones are something that has moved.
+            parts = seen if parts is None else mix(parts, seen, ramps(abs(seen - parts).max(0), -0.3, 0.8))
+        head = Head(face, face.view.read(source), parts)
+        visibility = check_visibility(head, track.visibility, self.cut)
+        character = observe(track.character, head, source) if visibility.eyes else track.character
+        return replace(track, parts=parts, staleness=staleness, visibility=visibility, character=character)
 
 
 def settle(models: PeopleModels, source: Canvas, view: View) -> tuple[Array, float]:
@@ -106,16 +159,28 @@ def settle(models: PeopleModels, source: Canvas, view: View) -> tuple[Array, flo
     return points, presence
 
 
-def _update_track(
-    models: PeopleModels, source: Canvas, parts: Parts, track: FaceTrack, view: View
-) -> FaceTrack:
-    points, presence = settle(models, source, view)
-    if presence < (_FOUND if track.missed else _LOST) or not _on_skin(parts, points):
-        return replace(track, missed=track.missed + 1, surprise=0.0)
-    if track.missed:
-        return replace(track, face=with_eyes(models, source, points), missed=0)
-    face = filter_eyes(track.face, with_eyes(models, source, filter_mesh(track.face, points)))
-    return replace(track, face=face, surprise=float(np.linalg.norm(_centre(face) - _centre(track.face))))
+def _centre(face: Face) -> Array:
+    return np.asarray(face.points[:, :2].mean(0))
+
+
+def _snapshot_view(face: Face) -> View:
+    return View.square(_centre(face), _SNAPSHOT_UNITS * face.unit, _SNAPSHOT_PX)
+
+
+def _change(now: Array, before: Array) -> float:
+    """The largest local difference between two snapshots, without the background at their borders."""
+    inner = slice(_SNAPSHOT_PX // 6, -_SNAPSHOT_PX // 6)
+    return float(abs(fast_blur(now - before, 1.5))[inner, inner].max() / (now[inner, inner].mean() + 0.1))
+
+
+def _distance(view: View, track: FaceTrack) -> float:
+    """From a detection to a track, in sides of the detection's view."""
+    offset = _centre(track.face) - view.to_frame(np.array([0.5, 0.5]))
+    return float(np.linalg.norm(offset) / (view.scale * MESH_SIDE))
+
+
+def _is_tracked(view: View, tracks: list[FaceTrack]) -> bool:
+    return any(not track.missed and _distance(view, track) < 0.3 for track in tracks)
 
 
 def _distinct(tracks: list[FaceTrack]) -> list[FaceTrack]:

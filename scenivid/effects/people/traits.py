@@ -1,6 +1,5 @@
 """Facial traits: what stays the same about a person, measured in the first frames of a shot."""
 
-# a tuple added to an array is an offset, not a concatenation
 from __future__ import annotations
 
 from dataclasses import dataclass

@@ -6,74 +6,107 @@ Contrasts are differences of log brightness, which makes them the same for every
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field
+
 import numpy as np
 
-from scenivid.effects.people.face import CHEEKS, MOUTH_BOTTOM, MOUTH_TOP
+from scenivid.effects.people.face import CHEEKS, LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, Face
 from scenivid.effects.people.geometry import Array
-from scenivid.effects.people.glasses import wears_glasses
 from scenivid.effects.people.head import Head
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import ramp
-from scenivid.perception.people_parser import CLOTHES, FACIAL_HAIR, GLASSES
+from scenivid.perception.people_parser import FACIAL_HAIR, GLASSES, SKIN
 
-SMALLEST_UNIT = 16.0
-"""Pixels between the eyes below which a face isn't drawn; such a face is about 36 pixels wide."""
-_LARGEST_YAW, _LARGEST_PITCH = 1.05, 0.7
+_SMALLEST_UNIT, _SMALLEST_SHARE = 18.0, 1 / 40
+"""The least distance between the eyes of a face that is drawn: in pixels, for the landmarks' accuracy, and as
+a fraction of the frame's shorter side, below which the style's lines say as much."""
+_FIRST_WAIT, _LATER_WAIT, _GRACE = 3, 12, 2
+"""Consecutive frames in view after which a part is drawn, the same after it was hidden, and consecutive
+frames in doubt after which it is hidden."""
+_LARGEST_YAW, _LARGEST_PITCH = 0.52, 0.48
 """In radians, as the mesh has them; it underestimates a turn by about a fifth."""
 _LEAST_CONTRAST = np.array([0.32, 0.32, 0.29, 0.1])
 """Of each eye, the mouth and the nostrils; just below the faintest among the portraits of eval/faces.py."""
+_MOST_COVERED = 0.2
+"""The share of the eyes or of the lips that the parser may take for something other than a face."""
 _DEEP_SHADOW = -0.7
 """Log brightness of a cheek, relative to lit skin, below which the eye above it is too dark to be judged."""
 _LENIENCE = 0.75
 """A face that is being drawn may miss the limits by this factor, so that it doesn't flicker at a limit."""
 _UPPER_PROBES = [*CHEEKS[0][:4], *CHEEKS[1][:4], 168, 9]
-_LOWER_PROBES = [
-    *CHEEKS[0][4:],
-    *CHEEKS[1][4:],
-    197,
-    5,
-    4,
-    164,
-    206,
-    426,
-    216,
-    436,
-    18,
-    200,
-    202,
-    422,
-    194,
-    418,
-]
+_NOSE_AND_CHIN = [197, 5, 4, 164, 206, 426, 216, 436, 18, 200, 202, 422, 194, 418]
+_LOWER_PROBES = [*CHEEKS[0][4:], *CHEEKS[1][4:], *_NOSE_AND_CHIN]
 """Mesh points whose colour is watched."""
 _LIPS, _AROUND_LIPS = [72, 302, 85, 15, 16, 315], [164, 167, 393, 200, 201, 421]
 _ACROSS = np.linspace(-1, 1, 9)[:, None, None] * (0, 1)
 
 
-def check_visibility(head: Head, usual: Array | None, drawn: Array) -> tuple[Array, Array | None]:
-    """Whether the eyes and whether the whole face are in view, [2], and the next frame's `usual`.
+@dataclass(frozen=True, eq=False)
+class Visibility:
+    """What is drawn of a face. A part is switched, never faded, because a fade shows two pairs of eyes."""
 
-    Args:
-        usual: the face's contrasts and colours when uncovered; None if it hasn't been seen so.
-        drawn: this function's answer for the previous frame.
-    """
+    drawn: Array = field(default_factory=lambda: np.zeros(2, bool))
+    """Whether the eyes are drawn, and whether the nose, the mouth and the jaw are."""
+    streak: Array = field(default_factory=lambda: np.zeros(2, int))
+    """For each, the consecutive frames that have contradicted `drawn`."""
+    wait: int = _FIRST_WAIT
+    usual: Array | None = None
+    """The face's contrasts and colours when uncovered; None if it hasn't been seen so."""
+
+    @property
+    def eyes(self) -> bool:
+        """Whether anything is drawn."""
+        return bool(self.drawn[0])
+
+    @property
+    def mouth(self) -> bool:
+        """Whether the whole face is drawn."""
+        return bool(self.drawn.all())
+
+    @property
+    def settled(self) -> bool:
+        """Whether no switch is pending."""
+        return not self.streak.any()
+
+    def hide(self) -> Visibility:
+        """The state after a frame without usable landmarks."""
+        return Visibility(wait=self.wait, usual=self.usual)
+
+
+def smallest_unit(size: tuple[int, int]) -> float:
+    """The least `Face.unit` that is drawn in a frame of this height and width."""
+    return max(_SMALLEST_UNIT, _SMALLEST_SHARE * min(size))
+
+
+def is_drawable(face: Face, size: tuple[int, int], drawn: bool) -> bool:
+    """Whether a face is large and frontal enough. One that is being `drawn` has wider limits."""
+    excess = abs(face.yaw) / _LARGEST_YAW, abs(face.pitch) / _LARGEST_PITCH, smallest_unit(size) / face.unit
+    return max(excess) * (_LENIENCE if drawn else 1) <= 1
+
+
+def check_visibility(head: Head, before: Visibility, cut: bool) -> Visibility:
+    """The state after one more frame. The first frame of a shot, `cut`, is decided without waiting."""
+    clear, usual = _in_view(head, before.usual, before.drawn)
+    streak = np.where(clear == before.drawn, 0, before.streak + 1)
+    switch = streak >= (1 if cut else np.where(before.drawn, _GRACE, before.wait))
+    drawn = before.drawn ^ switch
+    return Visibility(drawn, streak * ~switch, _LATER_WAIT if drawn.all() else before.wait, usual)
+
+
+def _in_view(head: Head, usual: Array | None, drawn: Array) -> tuple[Array, Array | None]:
+    """Whether this frame shows the eyes and whether it shows the whole face, [2], and the next `usual`."""
     face = head.face
-    turned = max(abs(face.yaw) / _LARGEST_YAW, abs(face.pitch) / _LARGEST_PITCH)
-    if max(turned, SMALLEST_UNIT / face.unit) > (1.12 if drawn[0] else 1.0):
-        return np.zeros(2, bool), usual
     contrasts, slack = _contrasts(head), np.where(drawn, _LENIENCE, 1.0)
     # Dim and small faces lose contrast.
     luma = float(head.skin @ LUMA)
-    expected = min(1.15 * luma / (luma + 0.06), 1) * (0.5 + 0.5 * ramp(face.unit, SMALLEST_UNIT, 50))
+    expected = min(1.15 * luma / (luma + 0.06), 1) * (0.5 + 0.5 * ramp(face.unit, _SMALLEST_UNIT, 50))
     least = _LEAST_CONTRAST * expected * slack.repeat(2)
     shut = face.openings < 0.18
     if drawn[0]:  # closed lids show less
         least[:2] *= np.where(shut, 0.5, 1)
     else:
         least[:2] = max(least[0], 0.25 * contrasts[:2].max())
-    if wears_glasses(head) > 0.3:  # dark lenses hide the eyes, and are drawn instead
-        contrasts[:2] = 1
-    elif abs(face.yaw) > 0.4:  # the far eye may be hidden
+    if abs(face.yaw) > 0.4:  # the far eye may be hidden
         contrasts[:2] = contrasts[int(face.yaw < 0)]
     elif (cheeks := np.median(head.at(head.brightness, face.mesh[CHEEKS]), axis=1)).min() < _DEEP_SHADOW:
         contrasts[cheeks.argmin()] = contrasts[:2].max()
@@ -82,7 +115,10 @@ def check_visibility(head: Head, usual: Array | None, drawn: Array) -> tuple[Arr
     if contrasts[2] > 2 * least[2]:  # a clear mouth vouches for a nose in flat light
         least[3] = -np.inf
     clear = (contrasts >= least).reshape(2, 2).all(1)
-    clear[1] &= head.probability(CLOTHES, around).mean() < 0.4
+    # The mesh model also finds faces on toys, pets and prints.
+    for index, points in enumerate((face.lids.reshape(-1, 2), face.mesh[LIP_TOP + LIP_BOTTOM])):
+        facial = sum(head.probability(part, points).mean() for part in (SKIN, FACIAL_HAIR, GLASSES))
+        clear[index] &= facial > 1 - _MOST_COVERED / slack[index] ** 2
     probes = face.mesh[_UPPER_PROBES + _LOWER_PROBES]
     now = np.concatenate([contrasts, head.at(head.relative, probes).ravel()])
     if usual is None:

@@ -41,8 +41,10 @@ _PINNED_SETTINGS = ("device", "flow", "engine", "precision", "tile")
 _JOURNAL_FILE = "journal.json"
 _VERSION = 3
 """Version of the journal format; a run that began with another version can't be resumed."""
-_EFFECTS_VERSION = 3
+_EFFECTS_VERSION = 4
 """Version of the code that draws effects, stored as "drawing"; a journal without that key has version 1."""
+_UNCHANGED_SINCE = {"faces": 4, "only": 3, "sky": 3, "textures": 3}
+"""The version since which each effect has been drawn as it is now."""
 _LEGACY_KEYFRAME_CACHE = re.compile(r"[0-9a-f]{16,}\.(?:safetensors|npz)")
 """The style in journals of earlier releases' `--painted` runs: a digest of the video and its keyframes. The
 .npz files can still be used, unlike the .safetensors networks. Current names add a version to the digest."""
@@ -287,9 +289,11 @@ def _outdated_feature(target: Path, current: Fingerprint) -> str | None:
     cache_file, usable = legacy_keyframe_cache(previous)
     if cache_file and not usable and now.get("carried") and before.get("network") != now.get("network"):
         return "propagated keyframes"
-    if _read_values(work_folder(target)).get("drawing") == _EFFECTS_VERSION:
-        return None
-    effects = {name for name in ("faces", "only", "sky", "textures") if before.get(name) and now.get(name)}
+    version = _read_values(work_folder(target)).get("drawing", 1)
+    changed = (
+        name for name, since in _UNCHANGED_SINCE.items() if version not in range(since, _EFFECTS_VERSION + 1)
+    )
+    effects = {name for name in changed if before.get(name) and now.get(name)}
     if effects & {"faces", "only"}:
         return "found and drew people"
     if "sky" in effects:

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import pytest
 
+from scenivid.engine.fingerprint import weights_digest
 from scenivid.engine.run import fingerprint_of, settings_for_resume
 from scenivid.engine.segments.journal import open_journal, work_folder
 from scenivid.engine.settings import StylizeSettings
@@ -70,5 +71,21 @@ def test_people_and_skies_that_an_earlier_release_drew_are_rendered_again(tmp_pa
     if earlier:
         path.write_text(json.dumps({k: v for k, v in json.loads(path.read_text()).items() if k != "drawing"}))
     again = earlier and "glow" not in effect
+    assert _continues(tmp_path, settings) != again
+    assert ("rendering again from the start" in caplog.text) == again
+
+
+@pytest.mark.parametrize(
+    "effect", [{"style": "anime"}, {"faces": "anime"}, {"only": "people"}, {"sky": "day"}]
+)
+def test_of_the_third_drawing_version_only_faces_are_rendered_again(tmp_path, caplog, effect):
+    settings = StylizeSettings(resume=True, **effect)
+    _stop(tmp_path, settings)
+    path = work_folder(tmp_path / "out.mp4") / "journal.json"
+    values = json.loads(path.read_text()) | {"drawing": 3}
+    if "style" in effect:
+        values["made"]["settings"]["network"] = weights_digest("aozora")
+    path.write_text(json.dumps(values))
+    again = "anime" in effect.values()
     assert _continues(tmp_path, settings) != again
     assert ("rendering again from the start" in caplog.text) == again
