@@ -20,13 +20,16 @@ from itertools import chain, product
 from pathlib import Path
 from statistics import fmean
 
+import cv2
 import imageio_ffmpeg
 import numpy as np
 from benchmarks.clips import excerpt
+from numpy.typing import NDArray
 
 from scenivid.engine.bench.baselines import ResourceUsage, measure_command
 from scenivid.evaluation.lockstep import Window, open_lockstep
 from scenivid.evaluation.warping import pair_flow, warp_error
+from scenivid.imaging.colour import LUMA_601
 from scenivid.motion.dis import Dis
 from scenivid.video.open import probe
 
@@ -46,9 +49,9 @@ class Program:
     """{source} and {result} are replaced."""
     tree: Path = HERE
 
-    def used(self, source: Path, result: str = "out.mp4") -> ResourceUsage:
-        """Run it on a clip, and write the result next to that."""
-        words = [word.format(source=source, result=source.with_name(result)) for word in self.words]
+    def used(self, source: Path, result: Path | str = "out.mp4") -> ResourceUsage:
+        """Run it on a clip, and write the result next to that, or to an absolute path."""
+        words = [word.format(source=source, result=source.parent / result) for word in self.words]
         return measure_command(words, os.environ | {"PYTHONPATH": str(self.tree)}, self.tree)
 
 
@@ -58,10 +61,10 @@ def ffmpeg() -> Program:
     return Program((imageio_ffmpeg.get_ffmpeg_exe(), *x264.split()))
 
 
-def stylize(style: str, quality: str, tree: Path = HERE) -> Program:
+def stylize(style: str, quality: str, tree: Path = HERE, options: Sequence[str] = ()) -> Program:
     """`scenivid stylize` in a checkout."""
     words = "-m", "scenivid", "stylize", "{source}", "{result}", "--overwrite"
-    return Program((sys.executable, *words, "--style", style, "--quality", quality), tree.resolve())
+    return Program((sys.executable, *words, "--style", style, "--quality", quality, *options), tree.resolve())
 
 
 def costs(
@@ -96,15 +99,29 @@ def fidelity(clip: Path, reference: Program, program: Program) -> tuple[float, f
         one.used(clip, result.name)
     with open_lockstep(results, Window()) as together:
         error = fmean(float(np.mean(np.square(moment.frames[0] - moment.frames[1]))) for moment in together)
-    flow, sums, last = Dis(), np.zeros(2), None
-    with open_lockstep([clip, *results], Window(long_side=_MEASURED_AT)) as together:
-        for moment in together:
-            grey = np.rint(255 * moment.frames[0].mean(0)).astype(np.uint8)
+    _, before, after = warping_errors([clip, *results], Window(long_side=_MEASURED_AT)).sum(0)
+    return -10 * float(np.log10(max(error, 1e-10))), float(after / before)
+
+
+def warping_errors(videos: Sequence[Path], window: Window, blur: float = 0) -> NDArray[np.float64]:
+    """E_warp of each pair of frames in each video, [T − 1, V], along the flow of the first video.
+
+    Args:
+        blur: standard deviation, in pixels, of a Gaussian blur of all videos.
+    """
+    flow, errors, last = Dis(), [], None
+    with open_lockstep(videos, window) as together:
+        for frames in (moment.frames for moment in together):
+            grey = np.rint(255 * np.tensordot(LUMA_601, frames[0], 1)).astype(np.uint8)
+            if blur:
+                frames = np.array(
+                    [[cv2.GaussianBlur(plane, (0, 0), blur) for plane in one] for one in frames]
+                )
             if last is not None:
                 pair = pair_flow(flow.between(last[0], grey), flow.between(grey, last[0]))
-                sums += warp_error(last[1], moment.frames[1:], pair)
-            last = grey, moment.frames[1:]
-    return -10 * float(np.log10(max(error, 1e-10))), float(sums[1] / sums[0])
+                errors.append(warp_error(last[1], frames, pair))
+            last = grey, frames
+    return np.array(errors).reshape(-1, len(videos))
 
 
 def _line(cells: Sequence[str]) -> None:
