@@ -15,7 +15,7 @@ from PIL import Image, ImageDraw, ImageFont
 from torch import Tensor
 
 from scenivid.styles.pyramid.params import MULTIPLE
-from scenivid.training.style.filters import Array, Pixels, blur, luma, warp
+from scenivid.training.style.filters import Array, Pixels, blur, from_pixels, luma, warp
 from scenivid.training.style.recipe import Recipe
 from scenivid.training.style.synthetic import HEAD_SIDE, oval, tiles
 from scenivid.training.style.teachers import DETAIL, LINE, PHOTO, TARGET
@@ -30,6 +30,10 @@ _JPEG, _NOISE, _BLOTCHES = (50, 97), 4.0, 5.0
 """Range of JPEG quality; largest standard deviations of noise and of chroma blotches, in 8-bit levels."""
 _SOURCE_SCALES = 0.5, 0.8
 """Range of the ratio of a small frame's size to the size that it is enlarged to for inference."""
+_MOTION_BLUR = 1.6
+"""Standard deviation of half a streak's extent along each axis, in pixels."""
+_CAPTION_SIZES = 11, 44
+_RUNNING_TEXT = 4 * string.ascii_lowercase + string.ascii_uppercase + string.digits
 _TILES_EVERY, _TILES_MARGIN = 5, 64
 """One step in five is on tiles alone, in a crop that is larger by this many pixels: periodic textures alias
 against the network's coarsest stride, which a small crop hardly shows."""
@@ -52,6 +56,7 @@ class StyleBatches:
         random, side = np.random.default_rng((self._recipe.run.seed, 1, index)), self._recipe.crop
         down, right = (int(shift) for shift in random.integers(MULTIPLE, size=2))
         on_tiles = index // self._processes % _TILES_EVERY == _TILES_EVERY - 1
+        on_tiles &= self._recipe.sketch is None  # they would teach it to ignore plaid, windows and fingers
         if on_tiles:
             side += _TILES_MARGIN
             surface = np.dstack(tiles(random, side + max(down, right)))
@@ -78,13 +83,15 @@ class StyleBatches:
         missing = [(0, max(0, side - length)) for length in pair.shape[:2]]
         pair = np.pad(pair, (*missing, (0, 0)), "symmetric") if min(pair.shape[:2]) < side else pair
         top, left = (random.integers(length - side + 1) for length in pair.shape[:2])
-        distils = self._recipe.distils
-        turns = 0 if kind == "head" or distils else int(random.integers(4))
+        distils, line_art = self._recipe.distils, self._recipe.sketch is not None
+        turns = 0 if kind == "head" or distils or line_art else int(random.integers(4))
         crop = np.rot90(pair[top : top + side, left : left + side], turns).astype(np.float32, "C")
         # A teacher's grade doesn't commute with a change of colours, but the anchor follows any.
         if random.random() < 0.3 and (not distils or crop[..., DETAIL].min() > 0):
             _recolour(random, crop)
-        if random.random() < _HEAD_PROBABILITY[kind]:
+        if line_art:
+            _imitate_footage(random, crop)
+        elif random.random() < _HEAD_PROBABILITY[kind]:
             width = float(np.exp(random.uniform(*np.log(_FACE_WIDTHS))))
             for _ in range(random.integers(1, 4) if width < side / 3 else 1):
                 _paste_head(random, crop, self._random_pair(random, "head"), width, distils)
@@ -116,6 +123,47 @@ def _recolour(random: np.random.Generator, crop: Array) -> None:
     mixing *= random.uniform(0.55, 1.25) * np.exp(random.normal(0, 0.07, (3, 1)))
     for part in (PHOTO, TARGET):
         crop[..., part] = cv2.transform(crop[..., part], mixing).clip(0, 255)
+
+
+def _imitate_footage(random: np.random.Generator, crop: Array) -> None:
+    """Add dim light, haze, motion blur and captions in place. Only captions change the target's lines."""
+    colours = crop[..., :LINE]
+    if random.random() < 0.25:
+        colours[:] = 255 * random.uniform(0.35, 1) * (colours / 255) ** random.uniform(1, 1.3)
+    elif random.random() < 0.15:
+        colours += random.uniform(0.2, 0.55) * (random.uniform(90, 255) - colours)
+    if random.random() < 0.3:
+        reach = random.normal(0, _MOTION_BLUR, 2).clip(-5, 5)
+        path = 5.5 + np.linspace(-reach, reach, 64)
+        streak = blur(np.histogram2d(*path.T, 11, [(0, 11)] * 2)[0], random.uniform(0.3, 1))
+        crop[..., PHOTO] = cv2.filter2D(crop[..., PHOTO], -1, streak / streak.sum())
+    if random.random() < 0.1:
+        _paste_caption(random, crop)
+
+
+def _paste_caption(random: np.random.Generator, crop: Array) -> None:
+    """Draw plain or outlined lettering into both photo and target, as detail to keep without lines."""
+    size = round(np.exp(random.uniform(*np.log(_CAPTION_SIZES))))
+    alphabet = list((string.ascii_uppercase if random.random() < 0.4 else _RUNNING_TEXT) + "    ")
+    letters, font = (
+        np.zeros(crop.shape[:2], np.uint8),
+        cv2.FontFace(random.choice(["sans", "sans", "italic"])),
+    )
+    left, top = (len(crop) * random.uniform((-0.2, 0.3), (0.3, 0.7))).astype(int).tolist()
+    weight = int(random.integers(350, 800))
+    for row in range(random.integers(1, 3)):
+        text = "".join(random.choice(alphabet, 24))
+        cv2.putText(letters, text, (left, top + row * size * 4 // 3), 255, font, size, weight)
+    fill = blur(from_pixels(letters), random.uniform(0.2, 0.7)).clip(0, 1)
+    outlined = random.random() < 0.4
+    light = outlined or crop[..., PHOTO].mean() < random.uniform(90, 190)
+    colour = random.uniform(0, 150 if random.random() < 0.3 else 20, 3)
+    border = (4 * blur(fill, random.uniform(0.6, 1.5))).clip(0, 1) * outlined
+    crop[..., :LINE] *= 1 - border[..., None]
+    crop[..., :LINE] += fill[..., None] * (np.tile(255 - colour if light else colour, 2) - crop[..., :LINE])
+    near = cv2.dilate(np.maximum(fill, border), np.ones((5, 5)))
+    crop[..., LINE] *= 1 - near
+    crop[..., DETAIL] = np.maximum(crop[..., DETAIL], 255 * near)
 
 
 def _paste_head(random: np.random.Generator, crop: Array, head: Pixels, width: float, anchored: bool) -> None:

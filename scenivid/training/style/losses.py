@@ -25,6 +25,10 @@ _GAIN, _NOISE = 40.0, 0.002
 class Reconstruction(nn.Module):
     """The losses that compare an output with its target, by name. A module, so that it can be compiled."""
 
+    def __init__(self, line_art: bool = False) -> None:
+        super().__init__()
+        self._dice = _tolerant_dice if line_art else _dice
+
     def forward(self, output: Tensor, target: Tensor, tiles: bool) -> dict[str, Tensor]:
         colours, line, mask = torch.split(output, [3, 1, 1], 1)
         target_colours, target_line, detail = torch.split(target.contiguous(), [3, 1, 1], 1)
@@ -40,11 +44,10 @@ class Reconstruction(nn.Module):
         }
         if tiles:
             return losses
-        overlap = torch.minimum(line, target_line).mean()
         return losses | {
             "sharpness": F.l1_loss(_edge_statistics(output_gradients), _edge_statistics(target_gradients)),
             # A line is drawn or left out, where cross-entropy alone would make it faint.
-            "dice": 1 - 2 * overlap / (line.mean() + target_line.mean() + 0.005),
+            "dice": self._dice(line, target_line),
             "stray": (line * (1 - _near_lines(target_line))).mean(),
         }
 
@@ -80,6 +83,19 @@ def gradients(rgb: Tensor) -> Tensor:
     """Horizontal and vertical differences of brightness, [N, 2, H - 1, W - 1]."""
     light = rgb.mean(1)
     return torch.stack([light.diff(dim=2)[:, 1:], light.diff(dim=1)[..., 1:]], 1)
+
+
+def _dice(line: Tensor, target: Tensor) -> Tensor:
+    return 1 - 2 * torch.minimum(line, target).mean() / (line.mean() + target.mean() + 0.005)
+
+
+def _tolerant_dice(line: Tensor, target: Tensor) -> Tensor:
+    """Also compare blurred maps, since a line that is one pixel off is much better than a gap.
+
+    They are cubed first, so that a broad, faint line doesn't pass for a thin, dark one.
+    """
+    cores = (F.avg_pool2d(one * one * one, 6, 3) for one in (line, target))
+    return (_dice(line, target) + 2 * _dice(*cores)) / 3
 
 
 def _near_lines(target_line: Tensor) -> Tensor:

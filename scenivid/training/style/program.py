@@ -150,7 +150,7 @@ class StyleProgram:
         self.optimizer = soap(self.net)
         self.discriminator = move_to_device(EdgeDiscriminator(), world.device)
         self.d_optimizer = adam(self.discriminator.parameters(), 1e-3, (0.5, 0.99), world.device)
-        self.reconstruction = Reconstruction()
+        self.reconstruction = Reconstruction(line_art=recipe.sketch is not None)
         compile_if(self.reconstruction, recipe.compile)
         self.stream = BatchStream({"batch": batches}, 1, recipe.workers, world.rank, world.size)
 

@@ -80,7 +80,8 @@ class Recipe:
     run: RunSettings = RunSettings(steps=20_000, log_every=100, sample_every=2000, checkpoint_minutes=2.0)
     photos: Path = Path("data/open/photos")
     portraits: Path | None = None
-    """The painted portraits of the open data set, which add faces to the training data."""
+    """The painted portraits of the open data set, which add faces to the training data. With `sketch`, any
+    square images of heads."""
     teacher: str | None = None
     """Any style, as for `--style`. None = the procedural teacher, unless `pairs` or `examples` are given."""
     pairs: Path | None = None
@@ -90,6 +91,8 @@ class Recipe:
     skin: float = 1.0
     """How far skin tones are protected from the colours of `examples`, 0..1."""
     brush: Brush = Brush()
+    sketch: Path | None = None
+    """An ONNX model that draws pencil sketches. It selects the line art teacher; see `line_art.teacher`."""
     start: str | None = None
     """A style with the built-in U-Net to fine-tune. None = `aozora`, or none with the procedural teacher."""
     widths: tuple[int, ...] = PyramidParams.widths
@@ -101,7 +104,8 @@ class Recipe:
     views: int = 1
     """Pairs that are cut from each photograph."""
     heads: int = 24
-    """Number of synthetic heads, and of variations of each photographed one."""
+    """Number of synthetic heads, and of variations of each photographed one. With `sketch`, the maximum
+    number of `portraits`."""
     clutter: int = 32
     """Number of synthetic images of leaves and pebbles."""
     cache: Path | None = changeable(None)
@@ -132,6 +136,8 @@ class Recipe:
     shading: float = changeable(0.0)
     patch_strength: float = changeable(0.0)
     """Strengths of cel shading and of merging similar colours into patches; see `PyramidParams`."""
+    flats: float = changeable(0.0)
+    """Strength of the flat colours between the lines; see `ModelCard`."""
     name: str = changeable("style")
     """Name of the style and of its file."""
     description: str = changeable("")
@@ -152,10 +158,12 @@ class Recipe:
             raise ConfigError("heads must be at least 1, and clutter at least 0")
         if not (0 <= self.ink <= 1 and 0 < self.decay <= 1 and self.paint >= 64):
             raise ConfigError("ink must be 0 to 1, decay above 0 and at most 1, and paint at least 64")
-        if not 0 <= self.skin <= 1:
-            raise ConfigError("skin must be between 0 and 1")
+        if not (0 <= self.skin <= 1 and 0 <= self.flats <= 1):
+            raise ConfigError("flats and skin must be between 0 and 1")
         if self.teacher is not None and self.pairs is not None:
             raise ConfigError("teacher and pairs can't be combined: pairs are the targets already")
+        if self.sketch is not None and self.distils:
+            raise ConfigError("sketch can't be combined with teacher, pairs or examples: remove one of them")
         if not self.name or Path(self.name).name != self.name:
             raise ConfigError(f"name must be a plain file name, got {self.name!r}")
 

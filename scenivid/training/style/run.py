@@ -59,6 +59,8 @@ def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
     if recipe.teacher is not None:
         files = [Path(recipe.teacher)] if Path(recipe.teacher).suffix else []
         open_if_present("teacher", partial(check_style, recipe.teacher), *files, pending=pending)
+    elif recipe.sketch is not None:
+        open_if_present("sketch", partial(open_teacher, recipe), recipe.sketch)
     elif not recipe.distils and not is_intact(REDRAW):
         _log.warning("missing: weights of the procedural teacher (%s); a run downloads them", REDRAW.package)
     if recipe.examples is not None:
@@ -189,6 +191,7 @@ def write_style(
         data=recipe.data or (f"images of {(recipe.pairs or recipe.photos).name}, licences not given",),
         paint=recipe.paint,
         ink=recipe.ink,
+        flats=recipe.flats,
         recipe=f"{command}, {origin}, {step} steps of {recipe.batch + 1} crops of "
         f"{recipe.crop} × {recipe.crop}, seed {recipe.run.seed}",
         limits=limits,

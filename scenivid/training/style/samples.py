@@ -13,6 +13,7 @@ from pathlib import Path
 
 import cv2
 import numpy as np
+from PIL import ImageOps
 
 from scenivid.machine.atomic import atomic_write
 from scenivid.training.data.datasets import find_pairs
@@ -20,7 +21,7 @@ from scenivid.training.data.images import ImageEntry, decode, scan
 from scenivid.training.run.distributed import World
 from scenivid.training.style.filters import Pixels
 from scenivid.training.style.recipe import Recipe
-from scenivid.training.style.synthetic import clutter, known_faces, portrait, synthetic_head
+from scenivid.training.style.synthetic import clouds, clutter, known_faces, portrait, synthetic_head
 from scenivid.training.style.teachers import NO_TEACHER, Teacher, make_pair
 
 _log = logging.getLogger(__name__)
@@ -29,6 +30,10 @@ PairJob = Callable[[np.random.Generator], Pixels]
 """Makes one training pair: a photograph and its target, stacked as uint8 [H, W, 8]."""
 _SHORT_SIDES = 320 / 720, 760 / 720
 """Range of the shorter side to which photographs are resized, relative to the inference size."""
+_LINE_ART_ZOOM = 1.4
+"""Factor on that range for line art, which must also find the soft contours of close-ups."""
+_HEAD_SIDES = 0.12, 0.85
+"""Range of a portrait's side for line art, relative to the inference size."""
 _REPORT_S = 30.0
 """Seconds between two progress messages."""
 
@@ -53,10 +58,16 @@ def plan_pairs(recipe: Recipe, teacher: Teacher) -> tuple[dict[str, list[PairJob
         teacher = replace(NO_TEACHER, key=teacher.key)
     portraits = scan(recipe.portraits) if recipe.portraits else ()
     heads: list[PairJob] = [partial(synthetic_head, teacher, 192)] * recipe.heads
-    sides = np.linspace(208, 352, recipe.heads).astype(int) // 2 * 2
-    heads += _portrait_jobs(teacher, entries, "photos", sides)
-    heads += _portrait_jobs(teacher, portraits, "portraits", [208])
+    if recipe.sketch is not None and portraits:
+        portraits = portraits[:: -(-len(portraits) // recipe.heads)]
+        heads = [partial(_head_pair, teacher, entry, recipe.paint) for entry in portraits]
+    else:
+        sides = np.linspace(208, 352, recipe.heads).astype(int) // 2 * 2
+        heads += _portrait_jobs(teacher, entries, "photos", sides)
+        heads += _portrait_jobs(teacher, portraits, "portraits", [208])
     cluttered: list[PairJob] = [] if recipe.distils else [partial(clutter, teacher, 160)] * recipe.clutter
+    if recipe.sketch is not None:
+        cluttered += [partial(clouds, teacher, 192)] * (3 * recipe.clutter)
     files = [(entry.name, entry.size or entry.path.stat().st_size) for entry in (*entries, *portraits)]
     key = teacher.key, files, recipe.size, recipe.paint, recipe.heads, recipe.run.seed
     jobs = {"head": heads, "clutter": cluttered, "photo": photos}
@@ -119,7 +130,16 @@ def _portrait_jobs(
 
 
 def _photo_pair(teacher: Teacher, entry: ImageEntry, recipe: Recipe, random: np.random.Generator) -> Pixels:
-    return make_pair(teacher, _detailed_square(np.asarray(decode(entry)), recipe.size, recipe.paint, random))
+    size = recipe.paint if recipe.sketch is None else round(_LINE_ART_ZOOM * recipe.paint)
+    return make_pair(teacher, _detailed_square(np.asarray(decode(entry)), recipe.size, size, random))
+
+
+def _head_pair(
+    teacher: Teacher, entry: ImageEntry, inference_size: int, random: np.random.Generator
+) -> Pixels:
+    """A whole portrait, at any size from a face in a crowd to a close-up."""
+    side = 2 * round(inference_size * random.uniform(*_HEAD_SIDES) / 2)
+    return make_pair(teacher, np.asarray(ImageOps.fit(decode(entry), (side, side))))
 
 
 def _load_pair(source: ImageEntry, target: ImageEntry, inference_size: int, _: np.random.Generator) -> Pixels:

@@ -2,8 +2,8 @@
 
 Heads are augmented portraits or drawn from ellipses. Their targets are generated at a large size, with eyes
 and mouths kept intact, and `batches` shrinks them to small faces. Fine periodic textures flicker most when
-the camera moves, so the finer tiles are, the flatter their targets. Leaves and pebbles show where to omit
-lines.
+the camera moves, so the finer tiles are, the flatter their targets. Leaves, pebbles and clouds show where
+to omit lines.
 """
 
 from __future__ import annotations
@@ -81,6 +81,25 @@ def clutter(teacher: Teacher, side: int, random: np.random.Generator) -> Pixels:
         cv2.ellipse(image, centre, axes, angle, 0, 360, tone.tolist(), -1)
     photo = cv2.resize(blur(image, random.uniform(0.6, 2)), (side, side), interpolation=cv2.INTER_AREA)
     pair = make_pair(teacher, np.asarray(255 * photo.clip(0, 1) + 0.5, np.uint8))
+    pair[..., LINE] = 0
+    return pair
+
+
+def clouds(teacher: Teacher, side: int, random: np.random.Generator) -> Pixels:
+    """Return a training pair that shows fractal clouds, and whose target has no outlines."""
+
+    def fractal(roughness: float) -> Array:
+        grids = (roughness**octave * random.normal(size=(4 << octave, 3 << octave)) for octave in range(5))
+        return np.dstack(
+            [cv2.resize(grid, (side, side), interpolation=cv2.INTER_CUBIC) for grid in grids]
+        ).sum(2)
+
+    cover = smooth_step(fractal(0.5), 0, random.uniform(0.2, 1))[..., None]
+    blue = np.array([0.2, 0.48, 0.8]) * random.uniform(0.85, 1.15, 3)
+    sky = blue + random.uniform(0, 0.7) * (0.85 - blue)
+    lit = random.uniform(0.8, 1) + random.normal(0, 0.015, 3)
+    cloud = lit - 0.1 * fractal(0.4).clip(0)[..., None] * (1.3 - sky)
+    pair = make_pair(teacher, np.asarray(255 * (sky + cover * (cloud - sky)).clip(0, 1) + 0.5, np.uint8))
     pair[..., LINE] = 0
     return pair
 

@@ -15,6 +15,7 @@ from scenivid.styles.stylizer import stylize_images
 from scenivid.styles.zoo import load_style
 from scenivid.training.style import procedural
 from scenivid.training.style.filters import Array, Pixels, from_pixels
+from scenivid.training.style.line_art.teacher import LineArtTeacher
 from scenivid.training.style.recipe import Recipe
 
 PHOTO, TARGET, LINE, DETAIL = slice(0, 3), slice(3, 6), 6, 7
@@ -42,6 +43,8 @@ def open_teacher(recipe: Recipe) -> Teacher:
     Raises:
         ScenividError: as `load_style`.
     """
+    if recipe.sketch is not None:
+        return Teacher(LineArtTeacher(recipe.sketch), hashlib.sha256(recipe.sketch.read_bytes()).hexdigest())
     if not recipe.distils:
         return Teacher(partial(procedural.paint, recipe.brush), repr(recipe.brush))
     if recipe.teacher is None:

@@ -1,0 +1,1 @@
+"""The teacher of `ink`: line art from a learned pencil sketch."""

@@ -1,0 +1,152 @@
+"""Turns a photograph into line art over simplified colours.
+
+A pencil sketch is traced into strokes, and each stroke is kept or dropped by its salience, so lines are long
+and have a clean width. Detections of people, faces and nature only raise or lower the salience.
+Lengths are in pixels, for frames with a shorter side of about 540.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import cv2
+import numpy as np
+import torch
+
+from scenivid.errors import CheckpointError
+from scenivid.imaging.oklab import smooth_step
+from scenivid.machine.cores import Threads
+from scenivid.machine.openvino_import import core, cpu_settings
+from scenivid.pixels import pad, unpad
+from scenivid.styles.checkpoint import load_checkpoint
+from scenivid.styles.pyramid.network import Pyramid, UngradedPyramid
+from scenivid.styles.zoo import find
+from scenivid.training.style.filters import Array, blur, blur_along, domain_transform, kuwahara, orientation
+from scenivid.training.style.line_art.strokes import (
+    draw_strokes,
+    normals,
+    sample_along,
+    smooth_along,
+    trace_strokes,
+)
+from scenivid.training.style.line_art.subjects import Subjects, find_subjects
+from scenivid.training.style.recipe import ANCHOR
+
+_GAMMA = 0.6
+"""Photographs are brightened for sketching, so that dark skin and clothes get as many lines as light ones."""
+_SCALES = {0.9: 0.55, 0.5: 0.6}
+"""Weight of the sketch at each scale. The fine one places lines, and the coarse one ignores texture."""
+_ACCENT = 0.3
+"""Darkness with which chins and lids are added to the sketch."""
+_SALIENT = 0.08, 0.11
+"""Salience at which a stroke begins to be drawn, and at which it has its full width."""
+_LENGTH_GAIN = (6, 16, 40, 120), (0.2, 0.55, 0.95, 1.3)
+"""Lengths of strokes, and the factors on their salience."""
+_SUBJECT_GAIN = {"silhouette": 3.2, "features": 2.6, "skin": 0.9, "hair": 0.8, "nature": 0.12}
+"""Factors on the salience within the masks of `Subjects`."""
+_CLUTTER = 0.085
+"""Mean darkness of unaligned pencil marks, on the calmer side of a stroke, that halves its salience."""
+_SIDE = 5
+"""Distance from a stroke at which the colours of its two sides are compared."""
+_BORDER = 0.04, 0.2
+"""Difference between those colours over which a fold comes to count as the border of an object."""
+_BORDER_GAIN = 0.58, 1.45
+"""Factors on the salience of a fold and of a border."""
+_INNER_WIDTH, _BORDER_WIDTH = 1.5, 2.4
+_TAPER = 7
+_BRUSH_RADIUS = 8
+_LEGIBLE = 0.06, 0.13
+"""Contrast over which letters, wires and windows come to be spared by the brush."""
+_PLAIN = 9, 0.2
+"""Sigma and tolerance of the edge-aware blur on people."""
+
+
+class LineArtTeacher:
+    """Draws training targets.
+
+    Args:
+        sketch: an ONNX model from RGB in 0..1, NCHW with multiples of 4, to one channel in which paper is 1.
+
+    Raises:
+        CheckpointError: the sketch model is missing, or doesn't have that interface.
+    """
+
+    def __init__(self, sketch: Path) -> None:
+        try:
+            model = core().read_model(sketch.read_bytes())
+            self._sketcher = core().compile_model(model, "CPU", cpu_settings(False, Threads(1, 1, 1)))
+            self._sketch(np.zeros((32, 32, 3), np.float32), 1)
+        except (OSError, RuntimeError, cv2.error) as exc:
+            raise CheckpointError(
+                f"sketch: can't run {sketch}; give the path of an ONNX sketch model, such as tiny_lines.onnx"
+            ) from exc
+        self._painter = load_checkpoint(find(ANCHOR))[0]
+
+    def __call__(self, rgb: Array, _: Array | None = None) -> Array:
+        """Return the target, [H, W, 5]: RGB, the outline map and the mask of detail to keep."""
+        subjects, bright = find_subjects(rgb), rgb**_GAMMA
+        clear = (bright + (blur(bright, 1) - blur(bright, 10)).clip(-0.05, 0.05)).clip(0, 1)
+        sketch = np.sum([weight * self._sketch(clear, scale) for scale, weight in _SCALES.items()], 0)
+        line = ink_sketch(sketch + _ACCENT * blur(subjects.accents, 1.2), bright, subjects)
+        painted, detail = np.dsplit(self._paint(rgb), [3])
+        detail = np.maximum(subjects.eyes, detail[..., 0] * subjects.skin * (1 - subjects.face))
+        colours = simplify_colours(painted, line, detail, subjects)
+        return np.dstack([colours, line, detail * (1 - cv2.dilate(line, np.ones((3, 3))))])
+
+    def _sketch(self, rgb: Array, scale: float) -> Array:
+        """The darkness of the pencil, [H, W]."""
+        size = rgb.shape[1::-1]
+        small = cv2.resize(rgb, [4 * round(scale * side / 4) for side in size], interpolation=cv2.INTER_AREA)
+        paper = self._sketcher(np.ascontiguousarray(small.transpose(2, 0, 1))[None])[0][0, 0]
+        return np.asarray(1 - cv2.resize(paper, size, interpolation=cv2.INTER_CUBIC), np.float32)
+
+    @torch.inference_mode()
+    def _paint(self, rgb: Array) -> Array:
+        """The ungraded colours of the default style, which paints backgrounds well, and its detail mask."""
+        assert isinstance(self._painter, Pyramid)
+        image, padding = pad(torch.from_numpy(rgb)[None].permute(0, 3, 1, 2), Pyramid.multiple)
+        painted = unpad(UngradedPyramid.forward(self._painter, image), padding)[0, [0, 1, 2, 4]].clamp(0, 1)
+        return np.ascontiguousarray(painted.permute(1, 2, 0).numpy())
+
+
+def ink_sketch(sketch: Array, rgb: Array, subjects: Subjects) -> Array:
+    """Choose the salient strokes of a sketch, [H, W], and draw them as an outline map."""
+    grey = np.dstack([sketch] * 3)
+    smooth = blur_along(blur(sketch, 0.7), orientation(grey, 2).tangent, 1.6)
+    ridges = (smooth - 0.9 * blur(smooth, 3.5)).clip(0)
+    clutter = blur(sketch.clip(0) * (1 - orientation(grey, 4).coherence) * (1 - subjects.skin), 5)
+    salience, colours = ridges.copy(), blur(rgb, 2)
+    for name, gain in _SUBJECT_GAIN.items():
+        salience *= gain ** getattr(subjects, name)
+    drawn = []
+    for stroke in trace_strokes(ridges):
+        across, length = _SIDE * normals(stroke), len(stroke)
+        step = sample_along(colours, stroke + across) - sample_along(colours, stroke - across)
+        step = smooth_along(step, 8)
+        border = smooth_step(np.abs(step).max(1) + np.ptp(step, axis=1), *_BORDER)
+        crowded = np.minimum(*(sample_along(clutter, stroke + side * across) for side in (-2, 2)))
+        score = (
+            sample_along(salience, stroke)
+            * np.interp(border, (0, 1), _BORDER_GAIN)
+            / (1 + (crowded / _CLUTTER) ** 2)
+        )
+        weight = smooth_step(smooth_along(score, 14) * np.interp(length, *_LENGTH_GAIN), *_SALIENT)
+        weight *= 1 - smooth_along(sample_along(subjects.face * (1 - subjects.silhouette), stroke), 2)
+        heavy = np.maximum(0.6 * border, smooth_along(sample_along(subjects.silhouette, stroke), 6))
+        from_end = np.minimum(np.arange(length), np.arange(length)[::-1])
+        taper = np.maximum(np.sqrt((from_end + 1) / _TAPER).clip(0, 1), heavy)
+        drawn.append((stroke, weight * taper * np.interp(heavy, (0, 1), (_INNER_WIDTH, _BORDER_WIDTH))))
+    return draw_strokes(drawn, sketch.shape)
+
+
+def simplify_colours(painted: Array, line: Array, detail: Array, subjects: Subjects) -> Array:
+    """Remove wrinkles, stubble and weave from people, and paint the rest in broad patches."""
+    kept = np.maximum.reduce([subjects.features, subjects.brows, detail])
+    plain = domain_transform(painted, np.dstack([blur(painted**_GAMMA, 0.8), 2 * line, kept]), *_PLAIN)
+    amount = np.maximum(0.6 * subjects.person, subjects.skin) * (1 - kept)
+    broad = kuwahara(painted, _BRUSH_RADIUS) - painted
+    faint = 1 - smooth_step(cv2.dilate(blur(np.abs(broad).max(2), 1), np.ones((3, 3))), *_LEGIBLE)
+    background = np.maximum(faint * (1 - subjects.person), subjects.nature) * (1 - kept)
+    return np.asarray(
+        painted + amount[..., None] * (plain - painted) + background[..., None] * broad, np.float32
+    )
