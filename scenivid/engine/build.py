@@ -23,7 +23,7 @@ from scenivid.motion.estimators import FlowEstimator, open_estimator
 from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.stage import Analyse, EstimateFlow
 from scenivid.stages.backend import Backend
-from scenivid.stages.deflicker.stage import Deflicker
+from scenivid.stages.deflicker.stage import Deflicker, Flatten
 from scenivid.stages.finish.stage import Finish, PassThrough
 from scenivid.stages.interpolate.hold import Hold
 from scenivid.stages.interpolate.stage import Interpolate
@@ -199,6 +199,8 @@ def _list_stages(
             stages.append(Guard(backend))
         if plan.consistency > 0:
             stages.append(Deflicker(backend, plan.consistency))
+    if plan.flats > 0:
+        stages.append(Flatten(backend, plan.flats))
     if plan.motion and plan.motion.interval > 1:
         stages.append(Interpolate(plan.format.inference_size))
     stages.append(Finish(backend, plan.blend, plan.ink, workers))

@@ -109,6 +109,8 @@ class Plan:
     """Number of frames on which effects are drawn at once."""
     guard: bool = False
     consistency: float = 0.0
+    flats: float = 0.0
+    """The amount of `Flatten`."""
     blend: float = 1.0
     ink: float = 0.0
     """`blend` and `ink` are as in `Finish`."""
@@ -202,6 +204,7 @@ def make_plan(
         compositors=min(device.cores, _MAX_COMPOSITORS),
         guard=settings.guard == "on",
         consistency=consistency,
+        flats=model.card.flats * model.strength,
         blend=min(settings.strength / model.strength, 1.0),
         ink=settings.ink if settings.ink is not None else model.ink or 0.0,
         reported=reported,

@@ -68,8 +68,11 @@ class Backend(Protocol[P]):
     def deflicker(self, part: P, index: int, history: Any, consistency: float) -> tuple[Images, Any]:
         """Deflicker one frame. Returns it and the new history; a history of None starts a new one."""
 
+    def flatten(self, part: P, index: int, surfaces: Any, amount: float) -> tuple[Images, Any]:
+        """Flatten the colours of one frame, given the previous frame's surfaces. Returns it and its own."""
+
     def with_deflickered(self, part: P, outputs: Sequence[Images | None]) -> P:
-        """Store the outputs of `deflicker` in the part, as `with_stylized` does."""
+        """Store the outputs of `deflicker` or `flatten` in the part, as `with_stylized` does."""
 
     def save_history(self, history: Any) -> object:
         """Return a history of `deflicker` in the form in which it is saved."""

@@ -25,11 +25,13 @@ from scenivid.pixels import Clip, Pixels, PlanarImage, StoredClip
 from scenivid.stages.analyse.cuts import THUMBNAIL_SIDE, BgrThumbnail
 from scenivid.stages.bars import Letterboxed, clip_luma
 from scenivid.stages.deflicker.planes import PlaneDeflicker
+from scenivid.stages.deflicker.weights import Warper
 from scenivid.stages.finish.planes import Ink, finish_plane, write_plane
 from scenivid.stages.formats import FrameFormat, convert_format, convert_layout, with_pixels
 from scenivid.stages.frame import Frame, rgb_to_planes
 from scenivid.stages.shots import SegmentEdges, ShotTracker, frame_checksum
 from scenivid.styles.interface import StyleState, Stylizer
+from scenivid.styles.pyramid.flats import History, flatten
 
 
 @dataclass(eq=False)
@@ -123,6 +125,21 @@ class PlaneBackend:
         assert part.planes is not None
         history = history or PlaneDeflicker(*self.format.inference_size, consistency)
         return history.step(part.planes, self._stylized_planes(part), part.motion, part.cut), history
+
+    def flatten(
+        self, part: Frame, index: int, surfaces: Plane | None, amount: float
+    ) -> tuple[Planes, Plane | None]:
+        planes, motion, history = self._stylized_planes(part), part.motion, None
+        if planes.line is None:
+            return planes, None
+        if surfaces is not None and motion is not None:
+            warper = Warper(np.ascontiguousarray(np.moveaxis(motion.flow, 2, 0)))
+            warped = np.stack([warper.linear(plane) for plane in surfaces])
+            history = History(surfaces, warped, resize(motion.confidence, surfaces.shape[1:]))
+        (luma, chroma, line), surfaces = flatten(
+            planes.luma[None], planes.chroma, planes.line[None], amount, history
+        )
+        return Planes(luma[0], chroma, line[0]), surfaces
 
     def with_deflickered(self, part: Frame, outputs: Sequence[Planes | None]) -> Frame:
         return replace(part, stylized=outputs[0], planes=None)

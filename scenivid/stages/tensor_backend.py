@@ -15,6 +15,7 @@ from scenivid.imaging.tensors import resize_area
 from scenivid.motion.consistency import Motion, estimate_motion
 from scenivid.motion.dis import Effort
 from scenivid.motion.estimators import FlowEstimator
+from scenivid.motion.warp import resize_flow, warp
 from scenivid.pixels import Clip, PlanarImage, StoredClip, luma, to_float, to_pixels
 from scenivid.stages import streams
 from scenivid.stages.batches import Batch, group_frames
@@ -23,6 +24,7 @@ from scenivid.stages.finish.tensors import downscale, finish
 from scenivid.stages.formats import FrameFormat, with_pixels
 from scenivid.stages.shots import ShotTracker
 from scenivid.styles.interface import StyleState, Stylizer
+from scenivid.styles.pyramid.flats import History, flatten_rgb
 
 
 @dataclass(eq=False)
@@ -105,6 +107,20 @@ class TensorBackend:
         assert part.rgb is not None and part.stylized is not None and part.motion is not None
         frame = slice(index, index + 1)
         return deflicker(part.rgb[frame], part.stylized[frame], history, part.motion.at(index), consistency)
+
+    @torch.inference_mode()
+    def flatten(
+        self, part: Batch, index: int, surfaces: Tensor | None, amount: float
+    ) -> tuple[Tensor, Tensor | None]:
+        assert part.stylized is not None
+        image, history = part.stylized[index : index + 1], None
+        if image.shape[1] == 3:
+            return image, None
+        if surfaces is not None and part.motion is not None:
+            motion, size = part.motion.at(index), (surfaces.shape[2], surfaces.shape[3])
+            warped = warp(surfaces, resize_flow(motion.flow, size))
+            history = History(surfaces, warped, resize_area(motion.confidence, size))
+        return flatten_rgb(image, amount, history)
 
     def save_history(self, history: DeflickerState | None) -> object:
         return history

@@ -58,6 +58,8 @@ class ModelCard:
     limits: str = ""
     """Known limitations and failure cases."""
     notes: str = ""
+    flats: float = 0.0
+    """How far the engine flattens the colours between its outlines, 0..1; see `pyramid.flats`."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "data", tuple(self.data))
@@ -65,6 +67,8 @@ class ModelCard:
             raise ConfigError(f"a style's inference size must be at least 64 pixels, got {self.paint}")
         if self.ink is not None and not 0 <= self.ink <= 1:
             raise ConfigError(f"a style's ink must be between 0 and 1, got {self.ink}")
+        if not 0 <= self.flats <= 1:
+            raise ConfigError(f"a style's flats must be between 0 and 1, got {self.flats}")
 
 
 _FIELD_TYPES: dict[str, Any] = {

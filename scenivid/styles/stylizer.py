@@ -24,6 +24,7 @@ from scenivid.styles.families import family_of
 from scenivid.styles.interface import StyleState as StyleState
 from scenivid.styles.interface import Stylizer as Stylizer
 from scenivid.styles.interface import TensorAdapter, precision_name
+from scenivid.styles.pyramid.flats import flatten_rgb
 from scenivid.styles.tiling import run_tiled
 
 
@@ -123,8 +124,10 @@ class OpenVinoModule:
 
 
 def stylize_images(style: Stylizer, images: Tensor) -> Tensor:
-    """Stylize independent images, [N, 3, H, W], and draw their outlines with the model's default ink."""
+    """Stylize independent images, [N, 3, H, W], with the model's flat colours and its default ink."""
     styled, _ = style.translate(images, [True] * len(images), None, None)
+    if style.card.flats and styled.shape[1] > 3:
+        styled, _ = flatten_rgb(styled.float(), style.card.flats * style.strength)
     return apply_ink(styled, style.ink)
 
 

@@ -51,6 +51,13 @@ def rescale(x: Any, factor: float) -> Any:
     return torch.nn.functional.interpolate(x, scale_factor=factor, mode="bilinear", align_corners=False)
 
 
+def resize_to(x: Any, size: Sequence[int]) -> Any:
+    """Resize bilinearly to a height and width."""
+    if isinstance(x, np.ndarray):
+        return x if x.shape[1:] == tuple(size) else resize_bilinear(x, (size[0], size[1]))
+    return torch.nn.functional.interpolate(x, tuple(size), mode="bilinear", align_corners=False)
+
+
 def average_pool(x: Any, side: int) -> Any:
     """Average blocks of `side` pixels a side; `side` is a power of two that divides the height and width."""
     return x if side == 1 else average_pool(rescale(x, 0.5), side // 2)
