@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import cache
@@ -15,10 +15,11 @@ from PIL import Image, ImageDraw, ImageFont
 from scenivid.errors import ConfigError
 from scenivid.imaging.planes import Plane, cv
 from scenivid.machine import atomic
-from scenivid.pixels import Clip, Pixels, convert_depth
-from scenivid.video.open import open_video
+from scenivid.pixels import Clip, Pixels
+from scenivid.video.formats import STILL_SUFFIXES
+from scenivid.video.frame_pairs import open_pair, synchronize
+from scenivid.video.patterns import is_numbered
 from scenivid.video.reading.reader import VideoReader
-from scenivid.video.rgb import over_black
 from scenivid.video.writing.writer import WriterSettings, open_writer
 
 Point = tuple[float, float]
@@ -28,10 +29,6 @@ Focus = Callable[[float], Point]
 CENTRE: Point = 0.5, 0.5
 SHAPES = {"9:16": (9, 16), "4:5": (4, 5), "1:1": (1, 1), "source": None}
 """Width to height. With 'source', nothing is cropped."""
-_BATCH = 4
-"""Frames decoded at a time."""
-_TOLERANCE_S = Fraction(1, 500)
-"""Seconds within which two frames count as simultaneous: containers round to milliseconds."""
 _WIPE_PERIOD_S = 4.0
 """Approximate time in which the wipe moves from one video to the other and back."""
 _REST, _SWEEP = 0.15, 0.3
@@ -57,12 +54,14 @@ def compare(
     shape: str | None = None,
     alone: bool = False,
     labels: bool = False,
-    find_focus: Callable[[], Focus] | None = None,
+    find_focus: Callable[[VideoReader], Focus] | None = None,
+    position: float = 0.5,
+    fps: Fraction | None = None,
 ) -> list[str]:
     """Write `first` and `second` into one video, scaled to the size of `first`.
 
-    Every frame of both is shown at its time, counted from the first frame; HDR is tone-mapped as it is
-    for styles. The output ends with the shorter one and has the audio of `first`.
+    The output covers the time that both have in common (see `align`), shows every frame of both, and has the
+    audio of `first`. A still image is held. HDR is tone-mapped as it is for styles.
 
     Args:
         first: on the left, or above.
@@ -70,7 +69,7 @@ def compare(
         stacked: one above the other instead of side by side.
         wipe: show one frame, in which a line wipes from `first` to `second` and back.
         upright: crop to a vertical 4:5 frame, for phones.
-        start: seconds of `first` to skip, because `second` was made from what follows.
+        start: seconds of `first` to skip; None finds where `second` begins.
         duration: maximum length in seconds.
         overwrite: replace an output that exists.
         progress: called with frames done and expected.
@@ -79,29 +78,28 @@ def compare(
             arranged so that the least is cropped, unless they are `stacked`.
         alone: show only `second`.
         labels: write "Before" on `first`, and "After" on `second`.
-        find_focus: called if frames are cropped; by default they are cropped to their centre.
+        find_focus: called with the reader of `first` if frames are cropped.
+        position: of the crop without `find_focus`, from 0 (left or top) to 1 (right or bottom).
+        fps: frame rate of image sequences; by default, they follow the other input.
 
     Returns:
-        Notes for the user about anything that could not be preserved.
+        Notes for the user about the alignment, and about anything that could not be preserved.
 
     Raises:
-        ConfigError: the shape is unknown.
+        ConfigError: the shape is unknown, or `fps` is given without an image sequence.
         InputError: one of the inputs is not a video.
         OutputError: the output exists, is one of the inputs, or can't be written.
     """
     if shape is not None and shape not in SHAPES:
         raise ConfigError(f"shape must be one of {', '.join(SHAPES)}, got {shape!r}")
-    with (
-        open_video(first, start=start, duration=duration) as reader_a,
-        open_video(second, duration=duration) as reader_b,
-    ):
-        atomic.check_output(output, second, overwrite)
-        info = reader_a.info
-        lengths = [
-            length for length in (duration, info.duration, reader_b.info.duration) if length is not None
-        ]
-        length_s = float(min(lengths)) if lengths else _WIPE_PERIOD_S
-        aspects = [float(one.info.sample_aspect) if shape else 1.0 for one in (reader_a, reader_b)]
+    atomic.check_output(output, second, overwrite)
+    suffix = output.suffix.lower()
+    is_image = suffix in STILL_SUFFIXES and not is_numbered(output) and not (wipe and suffix == ".webp")
+    animate = bool(wipe or shape or duration) and not is_image
+    with open_pair(first, second, start, duration, fps, animate) as inputs:
+        info = inputs.info
+        length_s = float(info.duration or _WIPE_PERIOD_S)
+        aspects = [float(one.info.sample_aspect) if shape else 1.0 for one in inputs.readers]
         size = info.height, round(info.width * aspects[0])
         layout = _Layout.of(*size, stacked, wipe or alone, upright, shape)
         output_info = replace(
@@ -110,28 +108,33 @@ def compare(
             height=layout.height,
             bit_depth=8,
             chroma="420",
-            frames=None,
+            frames=info.frames if is_image else None,
             names=(),
             alpha=False,
             sample_aspect=Fraction(1) if shape else info.sample_aspect,
         )
         settings = WriterSettings(overwrite=overwrite, strip_location=strip_location)
-        with open_writer(output, output_info, settings, start=start, duration=duration) as writer:
+        with open_writer(
+            output, output_info, settings, start=inputs.start, duration=inputs.duration
+        ) as writer:
             ratio = layout.part_width * size[0] / (layout.part_height * size[1])
-            focus = find_focus() if find_focus and abs(ratio - 1) > 0.02 else lambda _: CENTRE
-            pairs = _synchronize(display_frames(reader_a), display_frames(reader_b))
-            for count, (time, length, images) in enumerate(pairs, 1):
-                position = (_single_wipe if shape else _repeated_wipe)(float(time), length_s)
-                hidden = int(alone or (wipe and position == 0))
+            focus = find_focus(inputs.readers[0]) if find_focus and abs(ratio - 1) > 0.02 else None
+            sweep, origin = _single_wipe if shape else _repeated_wipe, None
+            for count, (time, length, images) in enumerate(synchronize(*inputs.frames), 1):
+                origin = time if origin is None else origin
+                edge = 0.5 if info.frames == 1 else sweep(float(time - origin), length_s)
+                hidden = int(alone or (wipe and edge == 0))
                 shown = list(zip(images, aspects, strict=True))[hidden:]
-                parts = [_crop_to_fill(*one, layout, focus(float(time))) for one in shown]
+                parts = [
+                    _crop_to_fill(*one, layout, focus(float(time)) if focus else position) for one in shown
+                ]
                 if labels:
                     parts = [_label(*named) for named in zip(parts, _LABELS[hidden:], strict=True)]
-                pixels = layout.combine(parts, position)[None]
-                writer.write(Clip(pixels, (info.start + time,), (length,)))
+                # The writer trims the other tracks to these timestamps, so they must be those of `first`.
+                writer.write(Clip(layout.combine(parts, edge)[None], (info.start + time,), (length,)))
                 if progress is not None:
-                    progress(count, reader_a.frames)
-    return writer.notes
+                    progress(count, info.frames and max(count, info.frames))
+    return [*inputs.notes, *writer.notes]
 
 
 @dataclass(frozen=True)
@@ -205,60 +208,16 @@ def _smoothstep(phase: float) -> float:
     return phase * phase * (3 - 2 * phase)
 
 
-@dataclass(frozen=True, eq=False)
-class DisplayFrame:
-    """A frame as a player shows it."""
-
-    time: Fraction
-    """Seconds after the first frame."""
-    end: Fraction
-    image: Pixels
-    """uint8, [3, H, W], composited over black."""
-
-
-def display_frames(reader: VideoReader) -> Iterator[DisplayFrame]:
-    """Yield the frames of a video as opaque 8-bit SDR."""
-    start: Fraction | None = None
-    default_duration = 1 / reader.info.rate_hz if reader.info.rate_hz > 0 else Fraction(1, 25)
-    for clip in reader.sdr_clips(_BATCH):
-        pixels = clip.array if clip.opacity is None else over_black(clip.array, clip.opacity)
-        lengths = clip.durations or (None,) * len(clip)
-        for image, pts, length in zip(convert_depth(pixels, np.uint8), clip.pts, lengths, strict=True):
-            start = pts if start is None else start
-            yield DisplayFrame(pts - start, pts - start + (length or default_duration), image)
-
-
-def _synchronize(
-    first: Iterator[DisplayFrame], second: Iterator[DisplayFrame]
-) -> Iterator[tuple[Fraction, Fraction, tuple[Pixels, Pixels]]]:
-    """Yield time, minimum duration and both images whenever either video changes its frame."""
-    sides = [first, second]
-    current = [next(side, None) for side in sides]
-    upcoming = [next(side, None) for side in sides]
-    time = Fraction(0)
-    while current[0] is not None and current[1] is not None:
-        due = [frame.time for frame in upcoming if frame is not None]
-        following = min(due, default=None)
-        ends = [now.end for now, after in zip(current, upcoming, strict=True) if now and after is None]
-        end = min([*ends, *([] if following is None else [following])])
-        yield time, max(end - time, _TOLERANCE_S), (current[0].image, current[1].image)
-        if following is None or any(last <= following + _TOLERANCE_S for last in ends):
-            return
-        for index, frame in enumerate(upcoming):
-            if frame is not None and frame.time <= following + _TOLERANCE_S:
-                current[index], upcoming[index] = frame, next(sides[index], None)
-        time = following
-
-
-def _crop_to_fill(image: Pixels, pixel_aspect: float, layout: _Layout, focus: Point) -> Pixels:
-    """Scale an image to cover a part of the layout, and crop it around `focus`."""
+def _crop_to_fill(image: Pixels, pixel_aspect: float, layout: _Layout, focus: Point | float) -> Pixels:
+    """Scale an image to cover a part of the layout, and crop it around a point or at a position."""
     size = np.array([layout.part_width, layout.part_height])
     sides = np.array(image.shape[:0:-1])
     if pixel_aspect == 1 and np.isin(sides - size, (0, 1)).all():
         return image[:, : size[1], : size[0]]
     ratio = size[0] * sides[1] / (size[1] * sides[0] * pixel_aspect)
     extent = sides * np.minimum((ratio, 1 / ratio), 1)
-    corner = np.clip(focus * sides - extent / 2, 0, sides - extent)
+    corner = focus * sides - extent / 2 if isinstance(focus, tuple) else focus * (sides - extent)
+    corner = np.clip(corner, 0, sides - extent)
     if (extent > 1.3 * size).any():
         (left, top), (columns, rows) = corner.astype(int), np.ceil(extent - 0.01).astype(int)
         planes = image[:, top : top + rows, left : left + columns]

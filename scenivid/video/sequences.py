@@ -12,6 +12,9 @@ from collections.abc import Callable, Hashable, Sequence
 from functools import partial
 from pathlib import Path
 
+import numpy as np
+from numpy.typing import NDArray
+
 from scenivid.errors import InputError, count_noun, join_names
 
 _DIGITS = re.compile(r"([0-9]+)")
@@ -57,6 +60,21 @@ def describe_sequences(sequences: Sequence[Sequence[str]]) -> str:
     """Describe several sequences for a message, each by a pattern that selects it."""
     names = [f"{_pattern(sequence)} ({count_noun(len(sequence), 'image')})" for sequence in sequences]
     return f"{len(sequences)} image sequences, {join_names(names, _MAX_LISTED)}"
+
+
+def sequence_positions(names: Sequence[str], max_step: int = 2) -> NDArray[np.int64]:
+    """Return the position of each image, from 0: by the number in its name, or else by its order.
+
+    Args:
+        max_step: the numbers are used only if they rise by at most this much on average.
+    """
+    digits = [re.findall(r"\d+", Path(name).stem) for name in names]
+    patterns = {re.sub(r"\d+(?=\D*$)", "", Path(name).stem) for name in names}
+    if len(patterns) == 1 and all(digits):
+        numbers = np.array([int(groups[-1][-15:]) for groups in digits], np.int64)
+        if (np.diff(numbers) > 0).all() and numbers[-1] - numbers[0] < max_step * len(names):
+            return np.asarray(numbers - numbers[0])
+    return np.arange(len(names))
 
 
 def _parts(name: str) -> list[str]:

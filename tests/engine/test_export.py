@@ -12,6 +12,7 @@ from scenivid.engine.export import Export, follow_person, write_export
 from scenivid.errors import ConfigError
 from scenivid.perception.people_parser import BACKGROUND, SKIN
 from scenivid.progress import Meter
+from scenivid.video.open import open_video
 
 SILENT = Meter(lambda state: None)
 RED, BLUE = (200, 30, 30), (30, 30, 200)
@@ -113,7 +114,8 @@ def test_the_crop_keeps_a_walker_in_its_middle(tmp_path, crop):
 
 def test_the_path_ignores_swaying_jumps_at_a_cut_and_centres_an_empty_shot(tmp_path):
     frames = walker([30, 33, 29, 32] * 3) + walker([130] * 12, seed=1) + walker([None] * 6, seed=2)
-    focus = follow_person(video(tmp_path / "a.mp4", frames), None, None, SILENT)
+    with open_video(video(tmp_path / "a.mp4", frames)) as reader:
+        focus = follow_person(reader, SILENT)
     x = [160 * focus(frame / 12)[0] for frame in range(30)]
     assert np.ptp(x[:12]) < 0.01 and x == pytest.approx([31] * 12 + [130] * 12 + [80] * 6, abs=2)
 
@@ -128,3 +130,28 @@ def test_options_that_contradict_each_other_are_refused(words, capsys):
 def test_an_unknown_shape_lists_the_known_ones():
     with pytest.raises(ConfigError, match="9:16, 4:5, 1:1, source"):
         Export("../x")
+
+
+def test_the_crop_stays_on_one_of_two_people_who_touch(tmp_path):
+    frames = walker([None] * 18)
+    for index, frame in enumerate(frames):
+        grow = 2 if index // 6 % 2 else -2  # they take turns at being the larger one
+        frame[10:60, 28:52] = frame[10:60, 108 - grow : 132 + grow] = frame[30:36, 40:120] = RED
+    with open_video(video(tmp_path / "a.mp4", frames)) as reader:
+        focus = follow_person(reader, SILENT)
+    assert [160 * focus(frame / 12)[0] for frame in range(18)] == pytest.approx([40] * 18, abs=3)
+
+
+@pytest.mark.parametrize(("crop", "left"), [("0%", 0), ("20%", 14), ("center", 35), ("100%", 70)])
+@pytest.mark.parametrize("axes", [(0, 1, 2), (1, 0, 2)], ids=["landscape", "portrait"])
+def test_the_crop_can_be_positioned(tmp_path, crop, left, axes):
+    ramp = np.broadcast_to(np.arange(160)[:, None], (90, 160, 3))
+    clip = video(tmp_path / "a.mp4", [ramp.transpose(axes).copy()] * 2)
+    write_export(clip, clip, tmp_path / "out.mp4", Export("1:1", "result", crop), SILENT)
+    assert decoded(tmp_path / "out.mp4").mean() == pytest.approx(left + 44.5, abs=2.5)  # a grey level a pixel
+
+
+@pytest.mark.parametrize("crop", ["101%", "-1%", "../5%", "left", 30, None])
+def test_an_invalid_crop_is_refused(crop):
+    with pytest.raises(ConfigError, match="0% to 100%"):
+        Export(crop=crop)

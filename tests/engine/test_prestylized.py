@@ -28,13 +28,13 @@ from scenivid.engine.prestylized.matching import (
     MAX_MISSING_FRAMES,
     FrameTimes,
     match_frames,
-    sequence_positions,
 )
 from scenivid.engine.prestylized.reader import PrestylizedReader
 from scenivid.errors import ConfigError, InputError, OutputError
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import SegmentLengths
 from scenivid.video.open import open_video
+from scenivid.video.sequences import sequence_positions
 
 SHOTS, FRAMES = 3, sum(LENGTHS[:3])
 CUTS = np.cumsum(LENGTHS[: SHOTS - 1])

@@ -115,7 +115,19 @@ def test_a_result_card_exports_any_shape_and_offers_the_share_sheet(page, clip, 
     assert size_of(saved(page, dialog.get_by_role("button", name="Save video"), tmp_path)) == (90, 90)
     dialog.get_by_role("button", name="Share").click()
     until(page, "window.shared === 'selfie-anime-both-1x1.mp4'")
+
+    dialog.get_by_role("radio", name="Position").check()
+    dialog.get_by_role("slider", name="Position").fill("20")
+    with page.expect_download() as download:
+        dialog.get_by_role("button", name="Save video").click()
+    assert "crop=20%25" in download.value.url and download.value.failure() is None
     assert violations(page) == []
+
+    page.evaluate("() => { navigator.share = () => Promise.reject(new DOMException('', 'NotAllowedError')) }")
+    assert size_of(saved(page, dialog.get_by_role("button", name="Share"), tmp_path)) == (90, 90)
+    page.evaluate("Object.defineProperty(navigator, 'userActivation', { value: { isActive: false } }), 0")
+    dialog.get_by_role("button", name="Share").click()  # a tap that has expired is asked for once more
+    assert size_of(saved(page, dialog.get_by_role("button", name="Share now"), tmp_path)) == (90, 90)
 
 
 def test_adding_a_file_unticks_a_clip_only_if_its_result_is_up_to_date(page, clip, tmp_path):

@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 
 from scenivid.cli import main
-from scenivid.errors import InputError, OutputError
+from scenivid.errors import ConfigError, InputError, OutputError
 from scenivid.pixels import to_float
 from scenivid.video.compare import compare
 from scenivid.video.open import open_video
@@ -159,3 +159,98 @@ def test_folders_of_frames_can_be_compared(tmp_path: Path) -> None:
             cv2.imwrite(str(tmp_path / name / f"{index}.png"), np.full((48, 64, 3), 40 * index, np.uint8))
     compare(tmp_path / "a", tmp_path / "b", tmp_path / "out.mp4")
     assert len(_times(tmp_path / "out.mp4")) == 3
+
+
+PATTERNS = (
+    np.random.default_rng(0).integers(0, 200, (20, 8, 8, 1), np.uint8).repeat(4, 1).repeat(4, 2).repeat(3, 3)
+)
+ALL = range(20)
+
+
+def _numbered(path, numbers, rate=10, delay=0):
+    """Frames that can be told apart; a path without a suffix is a sequence. The audio's level is its time."""
+    if not path.suffix:
+        path.mkdir()
+        for number in numbers:
+            cv2.imwrite(str(path / f"{number}.png"), PATTERNS[number])
+        return path
+    with av.open(str(path), "w") as file:
+        video, audio = file.add_stream("ffv1", rate), file.add_stream("pcm_s16le", 8000, layout="mono")
+        video.width = video.height = 32
+        for index, number in enumerate(numbers, delay):
+            frame = av.VideoFrame.from_ndarray(PATTERNS[number], "rgb24")
+            level = av.AudioFrame.from_ndarray(np.full((1, 8000 // rate), number, np.int16), "s16", "mono")
+            frame.pts, level.pts, level.sample_rate = index, index * 8000 // rate, 8000
+            file.mux([*video.encode(frame), *audio.encode(level)])
+        file.mux([*video.encode(), *audio.encode()])
+    return path
+
+
+def _numbers(path):
+    """The frame numbers in the left half and in the right half."""
+    with av.open(str(path)) as file:
+        frames = np.array([frame.to_ndarray(format="rgb24") for frame in file.decode(video=0)], int)
+    return [
+        abs(half[:, None] - PATTERNS).sum((2, 3, 4)).argmin(1).tolist() for half in np.split(frames, 2, 2)
+    ]
+
+
+@pytest.mark.parametrize(
+    ("a", "b", "options", "left", "right"),
+    [
+        (("a.mkv", ALL), ("b.mkv", ALL[10:]), {}, ALL[10:], None),
+        (("a.mkv", ALL), ("b.mkv", ALL[1:]), {}, ALL[1:], None),
+        (("a.mkv", ALL), ("b.mkv", ALL[:6]), {}, ALL[:6], None),
+        (("a.mkv", ALL, 10, 30), ("b.mkv", ALL[5:12], 10, 7), {}, ALL[5:12], None),
+        (("a.mkv", ALL[5:12]), ("b.mkv", ALL), {}, ALL[5:12], None),
+        (("a.mkv", ALL), ("b.mkv", ALL[10:]), {"start": "0.95"}, ALL[10:], None),
+        (("a.mkv", ALL), ("b.mkv", ALL[5:]), {"start": 1}, ALL[10:], None),
+        (("a.mkv", ALL), ("b.mkv", ALL[:5]), {"start": 1}, ALL[10:15], ALL[:5]),
+        (("a.mkv", ALL), ("b.mkv", ALL), {"start": 1, "duration": "0.5"}, ALL[10:15], None),
+        (("a.mkv", ALL), ("b.mkv", ALL, 25), {}, ALL, None),
+        (("a.mkv", ALL), ("b.mkv", ALL[4:9], 25), {}, ALL[4:9], None),
+        (("a.mkv", ALL), ("b.mkv", ALL[4:10:2], 5), {}, ALL[4:10], [4, 4, 6, 6, 8, 8]),
+        (("a.avi", ALL[4:10:2], 5), ("b.mkv", ALL[4:10]), {}, [4, 4, 6, 6, 8, 8], ALL[4:10]),
+        (("a.mkv", ALL), ("b", ALL), {}, ALL, None),
+        (("a.mkv", ALL), ("b", ALL[7:15]), {}, ALL[7:15], None),
+        (("a.mkv", ALL[:5]), ("b", [0, 1, 3, 4]), {}, ALL[:5], [0, 1, 1, 3, 4]),
+        (("a.mkv", ALL), ("b", ALL[::4]), {}, ALL, [n // 4 * 4 for n in ALL]),
+        (("a.mkv", ALL), ("b", ALL[4:10:2]), {"fps": 5}, ALL[4:10], [4, 4, 6, 6, 8, 8]),
+        (("a", ALL), ("b.mkv", ALL[3:]), {}, ALL[3:], None),
+        (("a.mkv", ALL), ("b", [3]), {"start": 1}, ALL[10:], [3] * 10),
+        (("a", [3]), ("b.mkv", ALL), {"start": 1}, [3] * 10, ALL[10:]),
+    ],
+)
+def test_both_halves_and_the_audio_are_in_step(tmp_path, a, b, options, left, right):
+    inputs, output = [_numbered(tmp_path / name, *rest) for name, *rest in (a, b)], tmp_path / "out.mkv"
+    notes = compare(*inputs, output, **{name: Fraction(value) for name, value in options.items()})
+    assert _numbers(output) == [list(left), list(right or left)]
+    assert set(np.diff(_times(output))) == {Fraction(1, 10)}
+    assert not any("can't be aligned" in note for note in notes)
+    if inputs[0].suffix:
+        with av.open(str(output)) as file:
+            levels = np.hstack([frame.to_ndarray()[0] for frame in file.decode(audio=0)])
+        assert levels[400::800].tolist() == list(left)
+
+
+def test_inputs_that_cannot_be_aligned_get_a_note_or_an_error(tmp_path):
+    inputs = _numbered(tmp_path / "a.mkv", ALL[:12]), _numbered(tmp_path / "b.mkv", ALL[12:])
+    warning, matched = compare(*inputs, tmp_path / "out.mkv")
+    assert "give --start" in warning and "a.mkv from 0.00 to 0.80 s (of 1.20 s)" in matched
+    with pytest.raises(InputError, match="no frame in common"):
+        compare(*inputs, tmp_path / "late.mkv", start=Fraction(5))
+    with pytest.raises(ConfigError, match="only to image sequences"):
+        compare(*inputs, tmp_path / "fast.mkv", fps=Fraction(5))
+
+
+def test_a_wipe_of_two_photographs_is_a_clip_or_a_split_image(tmp_path):
+    inputs = tmp_path / "a.png", tmp_path / "b.png"
+    for path, level in zip(inputs, (0, 200), strict=True):
+        cv2.imwrite(str(path), np.full((32, 32, 3), level, np.uint8))
+    for duration, count in (None, 120), (Fraction(1), 30):
+        compare(*inputs, tmp_path / "out.mp4", wipe=True, shape="1:1", duration=duration, overwrite=True)
+        with av.open(str(tmp_path / "out.mp4")) as file:
+            levels = [frame.to_ndarray(format="rgb24").mean() for frame in file.decode(video=0)]
+        assert len(levels) == count and levels[0] < 3 and levels[-1] == pytest.approx(200, abs=3)
+    compare(*inputs, tmp_path / "out.png", wipe=True)
+    assert cv2.imread(str(tmp_path / "out.png"))[0, [12, 20], 0].tolist() == [0, 200]

@@ -10,8 +10,9 @@ import click
 from scenivid.cli import terminal
 from scenivid.cli.command import Command, spellings
 from scenivid.cli.options import LOGGING_HEADINGS, setting_option, shared_options
-from scenivid.cli.parameters import NonEmptyPath, Seconds
+from scenivid.cli.parameters import FrameRate, NonEmptyPath, Seconds
 from scenivid.cli.progress import progress_display
+from scenivid.errors import ConfigError
 from scenivid.progress import Meter
 
 
@@ -26,7 +27,8 @@ from scenivid.progress import Meter
     headings={
         "Layout": "stacked wipe alone labels",
         "Shape": "shape crop vertical",
-        "Output": "duration overwrite strip-location",
+        "Time": "start duration fps",
+        "Output": "overwrite strip-location",
         **LOGGING_HEADINGS,
     },
 )
@@ -43,8 +45,9 @@ from scenivid.progress import Meter
 )
 @click.option(
     "--crop",
-    type=click.Choice(["follow", "centre"]),
-    help="Whether the crop to --shape follows the main person (the default), or stays in the centre.",
+    metavar="follow|centre|N%",
+    help="The crop to --shape follows the main face (the default), or stays at a position from 0% (left or"
+    " top) to 100%.",
 )
 @click.option("--labels/--no-labels", default=None, help='Write "Before" on A and "After" on B.')
 @click.option(
@@ -53,7 +56,15 @@ from scenivid.progress import Meter
     is_flag=True,
     help="Crop to the centre in 4:5. Without --wipe, A is above B, or beside it if A is a portrait video.",
 )
-@click.option("--duration", type=Seconds(), help="Stop after this duration.")
+@click.option(
+    "--start", type=Seconds(), help="Start at this time of A, as B did. [default: found from the content]"
+)
+@click.option(
+    "--duration", type=Seconds(), help="Stop after this duration; for two images, the clip's length."
+)
+@click.option(
+    "--fps", type=FrameRate(), help="Frame rate of an image sequence. [default: that of the other input]"
+)
 @setting_option("overwrite")
 @shared_options("strip-location")
 def command(
@@ -75,7 +86,10 @@ def command(
         notes = compare(first, second, output, **options)
     else:
         wipe, alone = options.pop("wipe"), options.pop("alone")
-        export = Export(shape, "wipe" if wipe else "result" if alone else "both", crop or "follow")
+        try:
+            export = Export(shape, "wipe" if wipe else "result" if alone else "both", crop or "follow")
+        except ConfigError as exc:
+            raise click.UsageError(str(exc)) from exc
         with progress_display() as show:
             notes = write_export(first, second, output, export, Meter(show), **options)
     for note in notes:

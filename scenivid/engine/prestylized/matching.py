@@ -6,12 +6,9 @@ frames are matched either by their order or by their time, whichever makes the t
 
 from __future__ import annotations
 
-import re
-from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from itertools import product
-from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -108,21 +105,6 @@ def match_frames(source: FrameTimes, first: int, stop: int, stylized: FrameTimes
     reaches_end = stop == len(source.seconds) or covered is trimmed
     notes += _describe(indices, past_end, covered, stylized, by_time, reaches_end)
     return FrameMatch(first, indices.astype(np.int64), np.diff(indices, prepend=-1) > 0, tuple(notes))
-
-
-def sequence_positions(names: Sequence[str], max_step: int = 2) -> NDArray[np.int64]:
-    """Return the position of each image, from 0: by the number in its name, or else by its order.
-
-    Args:
-        max_step: the numbers are used only if they rise by at most this much on average.
-    """
-    digits = [re.findall(r"\d+", Path(name).stem) for name in names]
-    patterns = {re.sub(r"\d+(?=\D*$)", "", Path(name).stem) for name in names}
-    if len(patterns) == 1 and all(digits):
-        numbers = np.array([int(groups[-1][-15:]) for groups in digits], np.int64)
-        if (np.diff(numbers) > 0).all() and numbers[-1] - numbers[0] < max_step * len(names):
-            return np.asarray(numbers - numbers[0])
-    return np.arange(len(names))
 
 
 def _match_times(stylized: NDArray[np.float64], targets: NDArray[np.float64]) -> NDArray[np.int64]:

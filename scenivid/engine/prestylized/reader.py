@@ -16,7 +16,6 @@ from scenivid.engine.prestylized.matching import (
     MAX_MISSING_FRAMES,
     FrameTimes,
     match_frames,
-    sequence_positions,
 )
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
@@ -26,6 +25,7 @@ from scenivid.video.patterns import check_output
 from scenivid.video.random_access import IndexedReader, frame_index_at
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.rgb import over_black
+from scenivid.video.sequences import sequence_positions
 from scenivid.video.tonemap import as_sdr
 from scenivid.video.writing.writer import is_standard_output
 

@@ -9,7 +9,7 @@ from fastapi import APIRouter, Query, Request
 from fastapi.responses import FileResponse, Response, StreamingResponse
 from starlette.concurrency import run_in_threadpool
 
-from scenivid.engine.export import CHOICES, Export
+from scenivid.engine.export import CHOICES, CROP_PATTERN, Export
 from scenivid.errors import ConfigError, InputError
 from scenivid.ui.api.messages import JOB_OPTIONS, SOURCE, inline_file, json_body, read_json, user_of
 from scenivid.ui.archive import stream_zip, unique_names
@@ -20,6 +20,9 @@ from scenivid.ui.sources import cached_probe
 from scenivid.ui.stills import poster
 from scenivid.ui.work import latest_frame
 from scenivid.ui.work.tasks import LAYOUTS, export_file
+
+_EXPORT_FIELDS: dict[str, Any] = {name: {"enum": list(known)} for name, known in CHOICES.items()}
+_EXPORT_FIELDS["crop"] = {"type": "string", "pattern": CROP_PATTERN}
 
 
 def add_jobs(router: APIRouter, service: UiService) -> None:
@@ -104,8 +107,8 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
 
 
 def _parse_export(values: dict[str, Any]) -> Export:
-    if unknown := sorted(values.keys() - CHOICES.keys()):
-        raise ConfigError(f"unknown field {unknown[0]!r}; known fields: {', '.join(CHOICES)}")
+    if unknown := sorted(values.keys() - _EXPORT_FIELDS.keys()):
+        raise ConfigError(f"unknown field {unknown[0]!r}; known fields: {', '.join(_EXPORT_FIELDS)}")
     return Export(**values)
 
 
@@ -149,7 +152,7 @@ def _add_results(router: APIRouter, service: UiService) -> None:
     @router.post(
         "/jobs/{number}/exports",
         status_code=202,
-        openapi_extra=json_body({}, {name: {"enum": list(known)} for name, known in CHOICES.items()}),
+        openapi_extra=json_body({}, _EXPORT_FIELDS),
         summary="Create a video for sharing: by default a 9:16 wipe that follows the main person",
     )
     async def make_export(number: str, request: Request) -> dict[str, Any]:

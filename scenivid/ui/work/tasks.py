@@ -72,7 +72,7 @@ def _flicker(values: Mapping[str, Any], meter: Meter) -> None:
 
 def _export(values: Mapping[str, Any], meter: Meter) -> None:
     """Write a video for sharing into the job's folder."""
-    export, start, duration = Export(**values["export"]), values["start"], values["duration"]
+    export, start, duration = Export(**values["export"]), values["start"] or 0, values["duration"]
     files = Path(values["source"]), Path(values["result"]), Path(values["folder"]) / export_file(export)
     write_export(
         *files, export, meter, start=exact_time(start), duration=exact_time(duration), overwrite=True
@@ -86,7 +86,7 @@ def export_file(export: Export) -> str:
 
 def _comparison(layout: str, values: Mapping[str, Any], meter: Meter) -> None:
     """Write a short before/after video into the job's folder."""
-    start, duration = exact_time(values["start"]), exact_time(values["duration"])
+    start, duration = exact_time(values["start"] or 0), exact_time(values["duration"])
     compare(
         Path(values["source"]),
         Path(values["result"]),

@@ -127,7 +127,7 @@ export interface Preset {
 }
 
 /** A video for sharing. `both` shows the source and the result next to each other. */
-export type Export = { shape: "9:16" | "4:5" | "1:1" | "source"; layout: "wipe" | "both" | "result"; crop: "follow" | "centre" };
+export type Export = { shape: "9:16" | "4:5" | "1:1" | "source"; layout: "wipe" | "both" | "result"; crop: "follow" | "centre" | `${number}%` };
 
 /** A fix for an error: the options with which the job would succeed. */
 export type Offer = { label: string; settings: Partial<Options> };
@@ -157,7 +157,7 @@ export interface Backend {
   defaultDuration?: number;
   /** The largest shorter side of a result, in pixels. */
   maxSize?: number;
-  /** An export's crop can follow the main person. If not, it stays in the centre. */
+  /** An export's crop can follow the main person, or be positioned. If not, it stays in the centre. */
   followsPeople?: boolean;
   /** A service worker to show notifications on Android, if the page has none. */
   notificationWorker?: string;

@@ -10,12 +10,13 @@ import { backend, report } from "./state.ts";
 
 /** Bytes up to which a result is offered to the system's share sheet, which needs it in memory. */
 export const SHAREABLE_BYTES = 2e8;
-const CHOICES = { shape: ["9:16", "4:5", "1:1", "source"], layout: ["wipe", "both", "result"], crop: ["follow", "centre"] } as const;
+const CHOICES = { shape: ["9:16", "4:5", "1:1", "source"], layout: ["wipe", "both", "result"], crop: ["follow", "centre", "50%"] } as const;
 export const STORY: Export = { shape: "9:16", layout: "wipe", crop: "follow" };
 
 /** The job for which the dialog is open. */
 export const exporting = signal<Job | null>(null);
 const chosen = signal(STORY);
+const choiceOf = (value: string) => (value.endsWith("%") ? "position" : value);
 
 export function ExportDialog() {
   const dialog = useRef<HTMLDialogElement>(null), error = useSignal<Failure | null>(null), job = exporting.value, now = chosen.value;
@@ -23,8 +24,8 @@ export function ExportDialog() {
   const group = (name: keyof Export) => (
     <Group label={t(`export_${name}`)}>
       {CHOICES[name].map(value => (
-        <Choice name={name} checked={now[name] === value} onChange={() => (chosen.value = { ...now, [name]: value })}>
-          {value.includes(":") ? value : t(`export_${value}` as Key)}
+        <Choice name={name} checked={choiceOf(now[name]) === choiceOf(value)} onChange={() => (chosen.value = { ...now, [name]: value })}>
+          {value.includes(":") ? value : t(`export_${choiceOf(value)}` as Key)}
         </Choice>
       ))}
     </Group>
@@ -33,10 +34,25 @@ export function ExportDialog() {
     <dialog ref={dialog} aria-labelledby="export-title" onClose={() => (exporting.value = null)}>
       <div class="row title"><h2 id="export-title">{t("export_title")}</h2><Button icon="close" label={t("done")} onClick={() => dialog.current!.close()} /></div>
       {group("shape")}{group("layout")}{backend.followsPeople && now.shape !== "source" && group("crop")}
+      {now.shape !== "source" && choiceOf(now.crop) === "position" && <CropPosition poster={job.result!.posterUrl} />}
       <p class="quiet">{t("export_about")}</p>
       <Alert error={error.value} />
       <div class="row"><SaveExport key={JSON.stringify(now)} job={job} what={now} class="button primary" onError={caught => (error.value = caught)}>{t("save_video")}</SaveExport></div>
     </dialog>
+  );
+}
+
+/** The position means the same as CSS's `object-position`, which previews it. */
+function CropPosition({ poster }: { poster?: string }) {
+  const now = chosen.value, posterRatio = useSignal(1), [across, down] = now.shape.split(":").map(Number), whole = across / down;
+  const ratio = now.layout !== "both" ? whole : posterRatio.value >= 0.98 * whole ? 2 * whole : whole / 2; // as in `scenivid compare`
+  return (
+    <div class="slider">
+      {poster && <img src={poster} alt="" style={`height:96px;width:${96 * ratio}px;object-fit:cover;object-position:${now.crop} ${now.crop}`}
+        onLoad={({ currentTarget: image }) => (posterRatio.value = image.naturalWidth / image.naturalHeight)} />}
+      <input type="range" aria-label={t("export_position")} value={parseInt(now.crop)} style={`--to:${now.crop}`}
+        onInput={event => (chosen.value = { ...now, crop: `${event.currentTarget.valueAsNumber}%` })} />
+    </div>
   );
 }
 
@@ -61,15 +77,21 @@ export function SaveExport({ job, what, class: kind, onError = report, children 
   );
 }
 
-/** The system's share sheet. Browsers have it only on pages with TLS. */
+/** The system's share sheet. Browsers have it only on pages with TLS. A file that it refuses is downloaded. */
 export function Share({ url, name, onShared }: { url: string; name: string; onShared?(): void }) {
   const file = useRef<File>(null), expired = useSignal(false);
   if (!navigator.canShare?.({ files: [new File(["x"], "x.mp4", { type: "video/mp4" })] })) return null;
   async function share() {
     file.current ??= await fetch(url).then(answer => answer.blob()).then(blob => new File([blob], name, { type: blob.type || "video/mp4" }));
+    const late = !expired.value && !navigator.userActivation?.isActive; // the fetch outlasted the tap, so it takes another one
+    expired.value = false;
     await navigator.share({ files: [file.current!] }).then(onShared, error => {
-      if (error.name === "NotAllowedError") expired.value = true; // the download outlasted the tap, so it takes another one
-      else if (error.name !== "AbortError") throw error;
+      // Chromium also gives NotAllowedError for files above 50 MiB, and for types such as .mov and .mkv.
+      if (error.name === "NotAllowedError" && late) expired.value = true;
+      else if (!["AbortError", "InvalidStateError"].includes(error.name)) { // unless the sheet was closed, or is still open
+        download(url, name);
+        onShared?.();
+      }
     });
   }
   return <Button class="button share" icon="share" label={t(expired.value ? "share_now" : "share")} onClick={share}>{expired.value && t("share_now")}</Button>;
