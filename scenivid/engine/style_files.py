@@ -5,19 +5,21 @@ from __future__ import annotations
 import os
 import shutil
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.settings import StylizeSettings
-from scenivid.errors import ConfigError, OutputError
+from scenivid.errors import CheckpointError, ConfigError, OutputError
 from scenivid.machine import atomic
 from scenivid.styles.card import check_safetensors
 from scenivid.styles.names import check_name
 from scenivid.styles.paths import built_in_dir, models_dir, resolve_style_file
 from scenivid.styles.style_file import OPTION_KEYS, REMOVABLE, as_toml, is_style_file
-from scenivid.styles.zoo import find, model_values
+from scenivid.styles.zoo import find, load_style, model_values
 
 
 def style_text(settings: StylizeSettings, description: str = "") -> str:
@@ -79,17 +81,33 @@ def save_style(path: Path | str, settings: StylizeSettings, description: str = "
 
 
 def install_style(path: Path, name: str | None = None) -> str:
-    """Copy a style file and the files it uses into the models folder, and return its name for `--style`.
+    """Copy an ONNX model, or a style file and its files, into the models folder; return the style's name.
 
     Raises:
         ConfigError: the file is invalid, or the name is invalid or that of a built-in model.
+        CheckpointError: the ONNX model doesn't work, or needs other files.
         OutputError: the models folder can't be written.
     """
     name = check_name(name or "-".join(path.stem.split()))
     if (built_in_dir() / f"{name.lower()}.safetensors").is_file():
         raise ConfigError(f"{name} is a built-in style: choose another name with --as NAME")
+    if path.suffix.lower() == ".onnx":
+        _check_onnx(path)
     save_style(models_dir() / f"{name}.toml", StylizeSettings(str(path)))
     return name
+
+
+def _check_onnx(path: Path) -> None:
+    """Check that the model runs without its folder, which may hold its weights or its style predictor."""
+    with suppress(ConfigError):  # a style image is given with each run
+        load_style(str(path))
+    with TemporaryDirectory() as folder, suppress(ConfigError):
+        try:
+            load_style(str(shutil.copyfile(path, Path(folder, path.name))))
+        except CheckpointError as exc:
+            raise CheckpointError(
+                f"{path} needs other files in its folder: use it there, with --style"
+            ) from exc
 
 
 def _style_values(settings: StylizeSettings, description: str) -> dict[str, Any]:

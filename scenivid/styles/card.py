@@ -165,7 +165,7 @@ def _wrong_file_advice(path: Path) -> str | None:
     if suffix in VIDEO_SUFFIXES:
         return "is a video, not a style: save a frame with `scenivid frame`, and pass that with --like"
     if suffix == ".onnx":
-        return "is an ONNX model, which has no model card and isn't installed: pass it with --style"
+        return "is an ONNX model, which has no model card: pass it with --style"
     return "is not a style: expected a .toml, .safetensors or .onnx file"
 
 

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, TypeVar
 
+import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
@@ -111,7 +112,9 @@ def run_tiled(run: Run, image: Tensor, tile: int, radius: int, multiple: int) ->
     return result
 
 
-def run_blended(run: Run, image: Tensor, height: int, width: int, overlap: int) -> Tensor:
+def run_blended(
+    run: Callable[[NDArray[Any]], NDArray[Any]], image: NDArray[Any], height: int, width: int, overlap: int
+) -> NDArray[Any]:
     """Run a network with an unknown receptive field on height × width windows, cross-faded over `overlap` px.
 
     Approximate: a network that normalises over its input sees each window as an image of its own.
@@ -119,17 +122,16 @@ def run_blended(run: Run, image: Tensor, height: int, width: int, overlap: int) 
     Args:
         image: [N, C, H, W] with H ≥ height and W ≥ width.
     """
-    total: Tensor | None = None
-    weights = image.new_zeros((1, 1, *image.shape[-2:]))
-    fade = (_ramp(height, overlap)[:, None] * _ramp(width, overlap)[None, :]).to(image)
+    total, weights = None, np.zeros(image.shape[-2:], np.float32)
+    fade = np.outer(_ramp(height, overlap), _ramp(width, overlap))
     for top in _starts(image.shape[-2], height, overlap):
         for left in _starts(image.shape[-1], width, overlap):
             box = TileBox(top, top + height, left, left + width)
             part = run(box.crop(image))
             if total is None:
-                total = part.new_zeros((*part.shape[:2], *image.shape[-2:]))
-            box.crop(total).add_(part * fade)
-            box.crop(weights).add_(fade)
+                total = np.zeros((*part.shape[:2], *weights.shape), np.float32)
+            box.crop(total)[:] += part * fade
+            box.crop(weights)[:] += fade
     assert total is not None, "a frame has at least one pixel"
     return total / weights
 
@@ -186,7 +188,7 @@ def _starts(length: int, window: int, overlap: int) -> list[int]:
     return [round(index * (length - window) / max(count - 1, 1)) for index in range(count)]
 
 
-def _ramp(length: int, overlap: int) -> Tensor:
+def _ramp(length: int, overlap: int) -> NDArray[Any]:
     """Cross-fade weights that rise from just above 0 to 1 over `overlap` pixels, and fall at the end."""
-    position = torch.arange(length) + 1.0
-    return torch.minimum(position, position.flip(0)).div(max(overlap, 1)).clamp(max=1)
+    position = np.arange(1, length + 1, dtype=np.float32)
+    return np.asarray(np.minimum(position, position[::-1]) / max(overlap, 1)).clip(max=1)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from scenivid.aliases import add_aliases
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.devices import check_cpu_precision
-from scenivid.machine.lazy import explain_import_error, torch
+from scenivid.machine.lazy import torch
 from scenivid.styles import paths
 from scenivid.styles.card import ModelCard, read_card
 from scenivid.styles.families import families, family_of
@@ -240,19 +240,16 @@ def load_style(
     Raises:
         ConfigError: No such style, or a precision that doesn't suit the device.
         CheckpointError: The file is missing, damaged, or not a style.
-        DependencyError: An ONNX file without onnxruntime.
+        DependencyError: An ONNX file without OpenVINO or onnxruntime.
     """
     if not 0 <= strength <= 1:
         raise ConfigError(f"strength must be in [0, 1], got {strength}")
     file = _style_with_model(name_or_path)
     image = style_image or (None if plain else file.values.get("style-image"))
     if (path := Path(file.base)).suffix.lower() == ".onnx":
-        try:
-            from scenivid.styles.onnx.loading import open_onnx
-        except ModuleNotFoundError as error:
-            raise explain_import_error(error, "onnx") from error
-        options = onnx or OnnxOptions()
-        style: Stylizer = open_onnx(path, torch.device(device or "cpu"), options, image, style_predictor)
+        from scenivid.styles.onnx.loading import open_onnx
+
+        style: Stylizer = open_onnx(path, device or "cpu", onnx or OnnxOptions(), image, style_predictor)
     elif image is not None or style_predictor is not None:
         raise unexpected_style_image(file.base)
     else:

@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 import click
 import imageio_ffmpeg
+import onnx.parser
 import pytest
 from packaging.requirements import Requirement
 
@@ -102,7 +103,7 @@ MISTAKES = {
     "stylize in.mp4 x.mp4 --device cuda": 'pip install "scenivid[torch]"',
     "stylize in.mp4 x.mp4 --engine torch": 'pip install "scenivid[torch]"',
     "stylize in.mp4 x.mp4 --flow raft-small": 'pip install "scenivid[torch]"',
-    "stylize in.mp4 x.mp4 --style network.onnx": 'pip install "scenivid[onnx]"',
+    "stylize in.mp4 x.mp4 --style missing.onnx": "no such file",
     "styles export cel cel.onnx": 'pip install "scenivid[onnx]"',
     "train lite --dry-run": 'pip install "scenivid[train]"',
 }
@@ -112,6 +113,7 @@ OPTIONS = (
     "stylize frames/ x.mp4 --style none --like photo.jpg",
     "stylize photo.jpg x.png --style cel-1",
     "stylize in.mp4 x.mp4 --style mine",  # imported by an example of the help
+    "stylize in.mp4 x.mkv --style other --tile 64",  # an ONNX model, imported in docs/training.md
 )
 """Commands that work, besides those of the manual."""
 
@@ -160,6 +162,10 @@ def inputs(tmp_path_factory: pytest.TempPathFactory) -> Path:
     subprocess.run([*ffmpeg, *outputs], cwd=folder, stdin=subprocess.DEVNULL, check=True)
     (folder / "warm.cube").write_text("LUT_1D_SIZE 2\n0 0 0\n1 1 1\n")
     (folder / "mine.toml").write_text('base = "cel"\n')
+    graph = "g (float[1, h, w, 3] x) => (float[1, h, w, 3] y) { y = Tanh(x) }"
+    onnx.save(
+        onnx.parser.parse_model(f'<ir_version: 8, opset_import: ["": 17]> {graph}'), folder / "network.onnx"
+    )
     copies = {
         "in.mp4": "shots/a.mp4 flickering.mp4 stylized.mp4 matte.mp4 damaged.avi portrait.mp4",
         "photo.jpg": "picture.jpg photos/a.jpg paintings/a.jpg",

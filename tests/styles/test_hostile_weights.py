@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import signal
+import sys
 import threading
 import time
 from pathlib import Path
@@ -138,6 +139,12 @@ def _loops(path: Path) -> Path:
     return _graph(path, [helper.make_node("Loop", ["", "true", "x"], ["y"], body=body)], [true])
 
 
+@pytest.fixture(params=["onnxruntime", "openvino"])
+def runtime(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    if request.param == "openvino":
+        monkeypatch.setitem(sys.modules, "onnxruntime", None)
+
+
 def test_a_network_that_grows_is_refused_after_a_small_image(tmp_path: Path) -> None:
     for times in (64.0, 16.0):
         with pytest.raises(CheckpointError, match="at most 8 times"):
@@ -163,6 +170,7 @@ def test_a_network_without_an_output_is_refused(tmp_path: Path) -> None:
         open_onnx(path, CPU, OnnxOptions())
 
 
+@pytest.mark.usefixtures("runtime")
 def test_a_network_that_loops_for_ever_is_given_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("scenivid.styles.onnx.loading.OPEN_TIMEOUT_S", 0.3)
     with pytest.raises(CheckpointError, match="took more than"):
@@ -170,6 +178,7 @@ def test_a_network_that_loops_for_ever_is_given_up(tmp_path: Path, monkeypatch: 
 
 
 @pytest.mark.skipif(not hasattr(signal, "setitimer"), reason="signals differ there")
+@pytest.mark.usefixtures("runtime")
 def test_a_network_that_loops_for_ever_ends_with_ctrl_c(tmp_path: Path) -> None:
     session = open_session(_loops(tmp_path / "a.onnx"), CPU)
     image = torch.zeros(1, 3, 8, 8).numpy()
@@ -195,3 +204,30 @@ def test_a_damaged_onnx_file_is_one_line(tmp_path: Path) -> None:
         with pytest.raises(CheckpointError) as caught:
             open_onnx(tmp_path / "b.onnx", CPU, OnnxOptions())
         assert "\n" not in str(caught.value)
+
+
+def test_openvino_is_stopped_at_the_memory_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sys.modules, "onnxruntime", None)
+    monkeypatch.setattr("scenivid.styles.onnx.session.available_memory", lambda: 400_000_000)
+    session = open_session(_grows(tmp_path / "a.onnx", 1000.0), CPU)
+    with pytest.raises(CheckpointError, match="memory"):
+        run_session(session, torch.zeros(1, 3, 8, 8).numpy(), "a.onnx")
+
+
+@pytest.mark.usefixtures("runtime")
+def test_weights_outside_the_folder_are_not_read(tmp_path: Path) -> None:
+    (tmp_path / "model" / "inner").mkdir(parents=True)
+    (tmp_path / "outside").write_bytes(bytes(4))
+    weights = onnx.TensorProto(name="w", data_type=1, dims=[1], data_location=onnx.TensorProto.EXTERNAL)
+    weights.external_data.add(key="location", value="inner/../../outside")
+    path = _graph(tmp_path / "model" / "a.onnx", [onnx.helper.make_node("Add", ["x", "w"], ["y"])], [weights])
+    with pytest.raises(CheckpointError, match="not a usable ONNX file"):
+        open_session(path, CPU)
+
+
+def test_a_huge_input_is_refused_before_it_is_allocated(tmp_path: Path) -> None:
+    model = onnx.load(path := _grows(tmp_path / "a.onnx", 1.0))
+    model.graph.input[0].type.tensor_type.shape.dim[2].dim_value = 10**9
+    onnx.save(model, path)
+    with pytest.raises(CheckpointError, match="too large"):
+        open_session(path, CPU)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import gc
 import sys
 from pathlib import Path
 from typing import Any
@@ -11,6 +12,7 @@ import numpy as np
 import pytest
 import torch
 
+from scenivid.engine.style_files import install_style
 from scenivid.errors import CheckpointError, ConfigError, DependencyError, OutputError
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
@@ -155,10 +157,11 @@ def test_files_of_another_kind_are_refused(tmp_path: Path) -> None:
         assert "\n" not in str(caught.value)
 
 
-def test_without_onnxruntime_the_extra_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_without_a_runtime_the_package_is_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     path = write(tmp_path / "n.onnx")
     monkeypatch.setitem(sys.modules, "onnxruntime", None)
-    with pytest.raises(DependencyError, match=r"scenivid\[onnx\]"):
+    monkeypatch.setitem(sys.modules, "openvino", None)
+    with pytest.raises(DependencyError, match="pip install onnxruntime"):
         zoo.load_style(str(path), CPU)
 
 
@@ -221,3 +224,24 @@ def test_an_export_holds_the_grade_of_a_style_file_and_names_what_it_leaves_out(
 def test_an_export_needs_the_onnx_suffix(tmp_path: Path) -> None:
     with pytest.raises(OutputError, match=r"should end in \.onnx"):
         export_onnx("anything", tmp_path / "x.pt")
+
+
+def test_openvino_gives_the_same_image_and_reads_the_metadata(tmp_path, monkeypatch):
+    model = onnx.load(path := write(tmp_path / "n.onnx", "signed", "nhwc"))
+    model.metadata_props.add(key="scenivid_paint", value="360")
+    onnx.save(model, path)
+    monkeypatch.setitem(sys.modules, "onnxruntime", None)
+    style, frame = zoo.load_style(str(path)), torch.rand(3, 45, 70)
+    assert style.paint_size == 360
+    np.testing.assert_allclose(style.paint(frame.numpy(), True, None)[0], expected(frame), atol=1e-5)
+    child = style.session._child
+    del style
+    gc.collect()
+    assert child.poll() is not None
+
+
+def test_a_model_that_needs_other_files_is_not_installed(tmp_path):
+    path = write(tmp_path / "n.onnx")
+    onnx.save(onnx.load(path), path, save_as_external_data=True, size_threshold=0)
+    with pytest.raises(CheckpointError, match="needs other files"):
+        install_style(path)

@@ -138,7 +138,9 @@ def test_the_automatic_tile_follows_memory(monkeypatch: pytest.MonkeyPatch) -> N
 
 def test_blended_windows_of_an_exact_network_are_exact() -> None:
     image = torch.rand(1, 3, 150, 210)
-    torch.testing.assert_close(run_blended(lambda part: part * 0.5, image, 64, 96, 16), image * 0.5)
+    torch.testing.assert_close(
+        run_blended(lambda part: part * 0.5, image.numpy(), 64, 96, 16), image.numpy() * 0.5
+    )
 
 
 def test_what_is_not_a_style_is_refused() -> None:

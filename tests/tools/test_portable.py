@@ -27,6 +27,7 @@ def test_only_the_cpu_parts_of_openvino_are_shipped():
         "openvino_intel_cpu_plugin.dll",
         "tbb12.dll",
         "openvino_tensorflow_lite_frontend.dll",
+        "openvino_onnx_frontend.dll",
     ]
     unused = [
         "openvino_intel_npu_compiler.dll",

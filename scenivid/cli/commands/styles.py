@@ -135,8 +135,8 @@ def _format_field(value: object) -> str:
 @click.argument("file", type=click.Path(path_type=Path))
 @click.option("--as", "name", help="Name of the new style. [default: from the file name]")
 def import_(file: Path, name: str | None) -> None:
-    """Install FILE as a style: a .toml style file, scenivid weights, or a Scenimefy generator."""
-    if file.suffix.lower() == ".toml":
+    """Install FILE as a style: a .toml or .onnx file, scenivid weights, or a Scenimefy generator."""
+    if file.suffix.lower() in (".toml", ".onnx"):
         from scenivid.engine.style_files import install_style
 
         name = install_style(file, name)

@@ -13,22 +13,21 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 import numpy as np
-import torch
-from torch import Tensor
 
 from scenivid.errors import CheckpointError, ConfigError
-from scenivid.imaging.tensors import resize_area
+from scenivid.machine.lazy import torch
 from scenivid.styles.card import ModelCard
 from scenivid.styles.onnx.options import RANGES, OnnxOptions, unexpected_style_image
 from scenivid.styles.onnx.session import (
     OPEN_TIMEOUT_S,
     check_output_size,
     describe_provider,
+    device_type,
     open_session,
     run_session,
 )
 from scenivid.styles.onnx.style_inputs import TYPES, read_style_image, style_inputs
-from scenivid.styles.onnx.stylizer import InputSize, OnnxStylizer, decode, encode, output_size
+from scenivid.styles.onnx.stylizer import Images, InputSize, OnnxStylizer, decode, encode, output_size, resize
 from scenivid.styles.tiling import round_up
 
 VERSION = 1
@@ -38,7 +37,7 @@ Number = TypeVar("Number", int, float)
 _log = logging.getLogger(__name__)
 
 
-def _probe(session: Any, path: Path, image: Tensor, dtype: Any, options: OnnxOptions) -> Tensor:
+def _probe(session: Any, path: Path, image: Images, dtype: Any, options: OnnxOptions) -> Images:
     """Run the network on a test image, assuming the format in `options`."""
     output = run_session(session, encode(image, options, dtype), path.name, OPEN_TIMEOUT_S)
     return decode(output, options, path.name)
@@ -102,32 +101,32 @@ def _detect_range(
     return ranked[0]
 
 
-def _dissimilarity(image: Tensor, output: Tensor) -> float:
+def _dissimilarity(image: Images, output: Images) -> float:
     """Score an output against its input: low for similar colours and contrast, and values within [0, 1]."""
-    if not bool(torch.isfinite(output).all()):
+    if not np.isfinite(output).all():
         return float("inf")
-    small, styled = resize_area(image, (32, 32)), resize_area(output, (32, 32))
-    outside = (output - output.clamp(0, 1)).abs().mean()
-    return float((small - styled.clamp(-1, 2)).abs().mean() + outside + (small.std() - styled.std()).abs())
+    output = output[:, :3]
+    small, styled = resize(image, 32, 32), resize(output, 32, 32)
+    outside = abs(output - output.clip(0, 1)).mean()
+    return float(abs(small - styled.clip(-1, 2)).mean() + outside + abs(small.std() - styled.std()))
 
 
-def _test_image(size: InputSize, multiple: int) -> Tensor:
+def _test_image(size: InputSize, multiple: int) -> Images:
     """A synthetic landscape in [0, 1], [1, 3, H, W], with sky, sun, hills and some grain."""
     default = round_up(_PROBE_SIZE, multiple)
     height, width = size[0] or default, size[1] or default
-    y = torch.linspace(0, 1, height)[:, None].expand(height, width)
-    x = torch.linspace(0, 1, width)[None, :].expand(height, width)
-    ground = torch.sigmoid((y - 0.6 - 0.08 * torch.sin(9 * x)) * 60)
-    sky = torch.stack([0.35 + 0.4 * y, 0.55 + 0.3 * y, 0.9 - 0.05 * y])
-    grass = torch.stack([0.25 + 0.1 * x, 0.42 - 0.1 * y, 0.12 + 0.05 * x])
-    sun = torch.exp(-((x - 0.7) ** 2 + (y - 0.25) ** 2) * 90)
-    grain = torch.rand((height, width), generator=torch.Generator().manual_seed(0)) * 0.1 - 0.05
-    return (sky * (1 - ground) + grass * ground + 0.5 * sun + grain).clamp(0, 1)[None]
+    y, x = np.meshgrid(np.linspace(0, 1, height), np.linspace(0, 1, width), indexing="ij")
+    ground = 1 / (1 + np.exp((0.6 + 0.08 * np.sin(9 * x) - y) * 60))
+    sky = np.stack([0.35 + 0.4 * y, 0.55 + 0.3 * y, 0.9 - 0.05 * y])
+    grass = np.stack([0.25 + 0.1 * x, 0.42 - 0.1 * y, 0.12 + 0.05 * x])
+    sun = np.exp(-((x - 0.7) ** 2 + (y - 0.25) ** 2) * 90)
+    grain = np.random.default_rng(0).uniform(-0.05, 0.05, (height, width))
+    return np.asarray(sky * (1 - ground) + grass * ground + 0.5 * sun + grain, np.float32).clip(0, 1)[None]
 
 
 def open_onnx(
     path: Path,
-    device: torch.device,
+    device: torch.device | str,
     options: OnnxOptions,
     style_image: Path | None = None,
     predictor: Path | None = None,
@@ -141,12 +140,12 @@ def open_onnx(
         predictor: see `style_inputs.style_inputs`.
 
     Raises:
-        DependencyError: onnxruntime isn't installed.
+        DependencyError: Neither onnxruntime nor OpenVINO is installed.
         CheckpointError: Not an ONNX file, or not a network from one image (or two) to one image.
         ConfigError: A style image is missing or unexpected, or TensorRT is requested without an NVIDIA GPU.
         InputError: The style image can't be read.
     """
-    if options.tensorrt and device.type != "cuda":
+    if options.tensorrt and device_type(device) != "cuda":
         raise ConfigError(f"--onnx-tensorrt needs an NVIDIA GPU, but {path.name} runs on {device}")
     try:
         return _open(path, device, options, style_image, predictor)
@@ -158,7 +157,11 @@ def open_onnx(
 
 
 def _open(
-    path: Path, device: torch.device, options: OnnxOptions, style_image: Path | None, predictor: Path | None
+    path: Path,
+    device: torch.device | str,
+    options: OnnxOptions,
+    style_image: Path | None,
+    predictor: Path | None,
 ) -> OnnxStylizer:
     session = open_session(path, device, options.tensorrt)
     _log.info("%s", describe_provider(path.name, device, session.get_providers()))
@@ -171,7 +174,7 @@ def _open(
         raise ConfigError(f"{path} takes its style from an image: give one with --style-image")
     reference = read_style_image(style_image)
 
-    def session_for(value_range: str, style: Tensor = reference) -> Any:
+    def session_for(value_range: str, style: Images = reference) -> Any:
         ranged = replace(options, value_range=value_range)
         return inputs.bind(
             style, lambda image, layout, dtype: encode(image, replace(ranged, layout=layout), dtype)

@@ -14,19 +14,17 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-import torch
-import torch.nn.functional as F
 from numpy.typing import NDArray
-from torch import Tensor
 
 from scenivid.errors import CheckpointError
-from scenivid.pixels import to_float
+from scenivid.machine.lazy import torch
 from scenivid.styles.onnx.session import OPEN_TIMEOUT_S, open_session, run_session
+from scenivid.styles.onnx.stylizer import Images, resize
 from scenivid.video.reading.images.stills import read_image
 
 TYPES = {"tensor(float)": np.float32, "tensor(float16)": np.float16, "tensor(uint8)": np.uint8}
 """The supported element types of inputs."""
-Encode = Callable[[Tensor, str, Any], NDArray[Any]]
+Encode = Callable[[Images, str, Any], NDArray[Any]]
 """Encodes an image in [0, 1], [1, 3, H, W], for a layout ("nchw" or "nhwc") and a dtype."""
 _LONG_SIDE = 512
 """Longer side, in pixels, of the style image, if the network takes any size."""
@@ -65,7 +63,7 @@ class StyleInputs:
     """The session that predicts the style vector; None if the style input is an image."""
     name: str
 
-    def bind(self, image: Tensor, encode: Encode) -> BoundSession:
+    def bind(self, image: Images, encode: Encode) -> BoundSession:
         """Fix the style input to an image in [0, 1], [1, 3, H, W]; raises CheckpointError on failure."""
         values: dict[str, NDArray[Any]] = {
             entry.name: np.ones(_concrete_shape(entry.shape, 1), TYPES.get(entry.type, np.float32))
@@ -89,7 +87,7 @@ class StyleInputs:
 
 
 def style_inputs(
-    path: Path, session: Any, device: torch.device, predictor: Path | None
+    path: Path, session: Any, device: torch.device | str, predictor: Path | None
 ) -> StyleInputs | None:
     """Identify a network's style input; return None for a network with only an image input.
 
@@ -122,12 +120,13 @@ def style_inputs(
     )
 
 
-def read_style_image(path: Path) -> Tensor:
+def read_style_image(path: Path) -> Images:
     """Read an image as sRGB in [0, 1], [1, 3, H, W]; raises InputError if it can't be read."""
-    return to_float(torch.from_numpy(read_image(path)).permute(2, 0, 1)[None])
+    pixels = read_image(path)
+    return np.asarray(pixels / np.iinfo(pixels.dtype).max, np.float32).transpose(2, 0, 1)[None]
 
 
-def _open_predictor(path: Path, device: torch.device, predictor: Path | None, length: int) -> Any:
+def _open_predictor(path: Path, device: torch.device | str, predictor: Path | None, length: int) -> Any:
     if predictor is not None:
         return open_session(predictor, device)
     sibling = _find_sibling(path, device, lambda session: _lengths_match(_vector_length(session), length))
@@ -140,7 +139,7 @@ def _open_predictor(path: Path, device: torch.device, predictor: Path | None, le
     return sibling[1]
 
 
-def _encode_style_image(image: Tensor, entry: Any, encode: Encode) -> NDArray[Any]:
+def _encode_style_image(image: Images, entry: Any, encode: Encode) -> NDArray[Any]:
     """Resize and centre-crop the style image to the shape of an input, keeping its aspect ratio."""
     layout = "nhwc" if entry.shape[3] == 3 and entry.shape[1] != 3 else "nchw"
     axes = (1, 2) if layout == "nhwc" else (2, 3)
@@ -153,7 +152,7 @@ def _encode_style_image(image: Tensor, entry: Any, encode: Encode) -> NDArray[An
         target.append(fixed if isinstance(fixed, int) and fixed > 0 else dynamic)
     fill = max(extent / side for extent, side in zip(target, sides, strict=True))
     size = [max(extent, round(side * fill)) for side, extent in zip(sides, target, strict=True)]
-    image = F.interpolate(image, size, mode="bicubic", align_corners=False, antialias=True).clamp(0, 1)
+    image = resize(image, *size).clip(0, 1)
     top, left = (size[0] - target[0]) // 2, (size[1] - target[1]) // 2
     return encode(image[..., top : top + target[0], left : left + target[1]], layout, TYPES[entry.type])
 
@@ -205,7 +204,7 @@ def _accepts_vector(length: int) -> Callable[[Any], bool]:
 
 
 def _find_sibling(
-    path: Path, device: torch.device, accepts: Callable[[Any], bool]
+    path: Path, device: torch.device | str, accepts: Callable[[Any], bool]
 ) -> tuple[Path, Any] | None:
     """Open the network in the same folder for which `accepts` is true; raises CheckpointError for several."""
     matches = []
