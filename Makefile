@@ -6,7 +6,7 @@ BASE := $(VENV)/.base
 READY := $(VENV)/.installed
 INSTALL := $(BIN)/python -m pip install --quiet --constraint constraints.txt --editable
 
-.PHONY: demo test lint type docs web gpu clean
+.PHONY: demo check test quick slow-marks lint type docs web gpu clean
 
 demo: $(BASE)
 	mkdir -p out
@@ -14,11 +14,22 @@ demo: $(BASE)
 	$(BIN)/scenivid compare examples/clip.mp4 out/demo.mp4 out/demo-compare.mp4 --overwrite
 	@echo "Now \`scenivid\` is a command after: . $(BIN)/activate"
 
+# `check`, `quick` and `test` take folders, files or node IDs: make check TESTS="tests/engine tests/test_cli.py"
+check: lint
+	$(MAKE) --no-print-directory --jobs=2 type quick
+
 # Python keeps what it compiles, also where the environment forbids it: the tests start it hundreds of times.
-test: export PYTHONDONTWRITEBYTECODE =
-test: export OMP_NUM_THREADS = 1
+test quick: export PYTHONDONTWRITEBYTECODE =
+test quick: export OMP_NUM_THREADS = 1
 test: $(READY)
-	$(BIN)/python tests/parts.py
+	$(BIN)/python tests/parts.py $(TESTS)
+
+quick: $(READY)
+	$(BIN)/python tests/parts.py --quick $(TESTS)
+
+# Renews tests/slow_tests.txt from the durations that the last run of the tests recorded.
+slow-marks: $(READY)
+	$(BIN)/python tests/durations.py
 
 lint: $(READY)
 	$(BIN)/ruff check .

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import logging
 import os
+import re
 import signal
+import sys
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -13,8 +15,11 @@ import pytest
 
 os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")  # as the command line does; read when torch loads
 
-import torch
 from small_runs import make_clip, random_style
+
+from scenivid.machine.lazy import torch
+
+pytest_plugins = ["tiers"]
 
 # Ignored in the background and under nohup, but tested all the same.
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
@@ -34,7 +39,14 @@ def devices() -> list[str]:
     return ["cpu"]
 
 
-@pytest.fixture(params=devices())
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    """List the devices only for tests that take one, since that imports torch."""
+    explicit = [mark.args[0] for mark in metafunc.definition.iter_markers("parametrize")]
+    if "device" in metafunc.fixturenames and "device" not in re.findall(r"\w+", str(explicit)):
+        metafunc.parametrize("device", ["cpu"] if metafunc.config.option.quick else devices(), indirect=True)
+
+
+@pytest.fixture
 def device(request: pytest.FixtureRequest) -> torch.device:
     """Run the test once a device."""
     return torch.device(request.param)
@@ -90,14 +102,12 @@ def shared() -> Path:
     return SHARED
 
 
-_seed = torch.manual_seed if torch.cuda.is_available() else torch.default_generator.manual_seed
-"""The former notes where it was called from, thousands of times, in case that CUDA starts later."""
-
-
 @pytest.fixture(autouse=True)
 def _alone() -> Iterator[None]:
     """The same seed for every test, and no log handler left by the command line."""
-    _seed(0)
+    if "torch" in sys.modules:
+        # Without CUDA, `manual_seed` would store a traceback at each call, in case CUDA starts later.
+        (torch if torch.cuda.is_available() else torch.default_generator).manual_seed(0)
     yield
     logging.getLogger("scenivid").handlers.clear()
 

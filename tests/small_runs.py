@@ -5,16 +5,20 @@ from __future__ import annotations
 from collections.abc import Sequence
 from fractions import Fraction
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import av
 import numpy as np
-import torch
-from torch import Tensor
 
 from scenivid.engine import StylizeSettings, stylize
-from scenivid.styles.checkpoint import ModelCard, save_checkpoint
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
+from scenivid.machine.lazy import torch
+from scenivid.pixels import Pixels
+from scenivid.styles.card import ModelCard
+from scenivid.styles.legacy.lite.shape import LiteParams
 from scenivid.video.open import open_video
+
+if TYPE_CHECKING:
+    from torch import Tensor
 
 IDENTITY = StylizeSettings(style="none", codec="ffv1", device="cpu")
 FRAMES = 11
@@ -60,6 +64,9 @@ def make_clip(path: Path) -> Path:
 
 def random_style(folder: Path, params: LiteParams = SMALL) -> str:
     """A lite network with random weights: it changes pictures visibly, and depends on its surroundings."""
+    from scenivid.styles.checkpoint import save_checkpoint  # both import torch
+    from scenivid.styles.legacy.lite.network import Lite
+
     network = Lite(params)
     with torch.no_grad():
         for weight in network.parameters():
@@ -76,10 +83,17 @@ def random_settings(folder: Path) -> StylizeSettings:
     return StylizeSettings(style=style, device="cpu", engine="torch", precision="fp32")
 
 
-def read(path: Path) -> tuple[Tensor, list[Fraction]]:
+def read_array(path: Path) -> tuple[Pixels, list[Fraction]]:
+    """All frames, [T, 3, H, W], and their timestamps."""
     with open_video(path) as reader:
         clips = list(reader.clips(4))
-    return torch.cat([clip.pixels for clip in clips]), [pts for clip in clips for pts in clip.pts]
+    return np.concatenate([clip.array for clip in clips]), [pts for clip in clips for pts in clip.pts]
+
+
+def read(path: Path) -> tuple[Tensor, list[Fraction]]:
+    """As `read_array`, with the frames as a tensor."""
+    pixels, times = read_array(path)
+    return torch.from_numpy(pixels), times
 
 
 def run(clip: Path, name: str, settings: StylizeSettings) -> tuple[Tensor, list[Fraction]]:

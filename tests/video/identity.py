@@ -6,8 +6,8 @@ from fractions import Fraction
 from pathlib import Path
 
 import av
-import torch
 
+from scenivid.machine.lazy import torch
 from scenivid.pixels import Clip, to_float, to_pixels
 from scenivid.video.open import open_video
 from scenivid.video.reading.settings import ReadSettings
@@ -37,7 +37,7 @@ def copy(
         with open_writer(output, info, settings, start=start, duration=duration) as writer:
             for clip in reader.clips(batch):
                 shown = tonemap(clip, info) if info.color.hdr else clip
-                if shown.pixels.dtype != writer.dtype:
+                if shown.array.dtype != writer.depth:
                     pixels = to_pixels(to_float(shown.pixels), writer.dtype)
                     shown = Clip(pixels, shown.pts, shown.durations)
                 writer.write(shown)
@@ -72,7 +72,7 @@ def packets(path: Path, kind: str) -> list[list[tuple[bytes, Fraction, Fraction]
 
 
 def smooth(
-    frames: int = 6, height: int = 72, width: int = 96, dtype: torch.dtype = torch.uint8
+    frames: int = 6, height: int = 72, width: int = 96, dtype: torch.dtype | None = None
 ) -> torch.Tensor:
     """An animation with gradients and soft edges, as videos have, [T, 3, H, W]."""
     y, x = torch.meshgrid(torch.linspace(0, 1, height), torch.linspace(0, 1, width), indexing="ij")
@@ -82,4 +82,4 @@ def smooth(
         disc = torch.sigmoid(40 * (0.25 - ((x - 0.4 - move) ** 2 + (y - 0.5) ** 2).sqrt()))
         wave = 0.5 + 0.2 * torch.sin(6 * (x + move)) * torch.cos(5 * y)
         shots.append(torch.stack([0.2 + 0.5 * disc + 0.2 * wave, wave, 0.75 - 0.4 * disc * y - 0.2 * x]))
-    return to_pixels(torch.stack(shots), dtype)
+    return to_pixels(torch.stack(shots), dtype or torch.uint8)
