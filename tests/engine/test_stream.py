@@ -13,7 +13,7 @@ from typing import Any
 import cv2
 import numpy as np
 import pytest
-from small_runs import FRAMES, read
+from small_runs import FRAMES, read_array
 
 import scenivid
 from scenivid import FrameStylizer, StylizeSettings
@@ -31,19 +31,19 @@ def written(clip: Path, settings: StylizeSettings) -> list[ImageArray]:
 
 @pytest.fixture
 def settings(style: str) -> StylizeSettings:
-    return StylizeSettings(style=style, device="cpu", flow="dis", engine="torch")
+    return StylizeSettings(style=style, device="cpu", flow="dis")
 
 
 def source(clip: Path) -> list[ImageArray]:
-    pixels, _ = read(clip)
-    return [frame.permute(1, 2, 0).numpy() for frame in pixels]
+    pixels, _ = read_array(clip)
+    return [frame.transpose(1, 2, 0) for frame in pixels]
 
 
 def test_frames_of_a_file_are_those_that_stylize_writes_at_their_times(
     clip: Path, settings: StylizeSettings
 ) -> None:
     result = list(scenivid.frames(str(clip), settings))
-    _, times = read(clip)
+    _, times = read_array(clip)
     assert [frame.pts for frame in result] == times
     for frame, expected in zip(result, written(clip, settings), strict=True):
         assert frame.pixels.dtype == np.uint8 and (frame.pixels == expected).all()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import sys
 import time
@@ -15,8 +16,7 @@ from typing import Any
 import av
 import numpy as np
 import pytest
-import torch
-from small_runs import SHORT_PIECES, Stop, random_style
+from small_runs import SHORT_PIECES, Stop
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as engine
@@ -24,6 +24,7 @@ from scenivid.engine.fingerprint import Fingerprint
 from scenivid.engine.segments.journal import open_journal, work_folder
 from scenivid.errors import ConfigError, OutputError
 from scenivid.stages.shots import SegmentLengths
+from scenivid.styles.paths import built_in_dir
 
 FRAMES, SEGMENT_FRAMES = 22, 5
 
@@ -63,9 +64,8 @@ def clip(tmp_path: Path) -> Path:
 
 
 @pytest.fixture
-def settings(tmp_path: Path) -> StylizeSettings:
-    torch.manual_seed(0)
-    return StylizeSettings(style=random_style(tmp_path), device="cpu", engine="torch")
+def settings(style: str) -> StylizeSettings:
+    return StylizeSettings(style=style, device="cpu")
 
 
 PLAIN = StylizeSettings("none", device="cpu", resume=True)
@@ -112,7 +112,7 @@ def test_a_stopped_run_gives_the_bytes_of_an_uninterrupted_one(
     report = stylize(clip, parts, resuming, lambda done, _: reported.append(done))
     assert parts.read_bytes() == uninterrupted[0]
     assert report.frames == FRAMES and reported[0] == frame // SEGMENT_FRAMES * SEGMENT_FRAMES + 1
-    assert {path.name for path in clip.parent.iterdir()} == {"in.mkv", "random.safetensors", "out.mp4"}
+    assert {path.name for path in clip.parent.iterdir()} == {"in.mkv", "out.mp4"}
 
 
 def test_twice_stopped_deep_video_with_b_frames(tmp_path: Path, settings: StylizeSettings) -> None:
@@ -170,11 +170,11 @@ def test_other_settings_dont_mix(clip: Path, settings: StylizeSettings) -> None:
 
 
 def test_another_source_or_model_doesnt_mix(clip: Path, settings: StylizeSettings) -> None:
-    output, resuming = clip.with_name("out.mp4"), replace(settings, resume=True)
+    style = shutil.copyfile(built_in_dir() / "aozora.safetensors", clip.with_name("mine.safetensors"))
+    output, resuming = clip.with_name("out.mp4"), replace(settings, style=str(style), resume=True)
     stop(clip, output, resuming, 12)
-    style = Path(settings.style)
     held = style.read_bytes()
-    random_style(style.parent)
+    shutil.copyfile(built_in_dir() / "cel.safetensors", style)
     with pytest.raises(ConfigError, match="weights have changed"):
         stylize(clip, output, resuming)
     style.write_bytes(held)

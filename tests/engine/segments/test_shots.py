@@ -8,16 +8,17 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pytest
-import torch
 from shots_clip import CUTS, LENGTHS, make_film
-from small_runs import Stop, random_settings
+from small_runs import Stop
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
 from scenivid.engine.build import Request, build
 from scenivid.engine.run import fingerprint_of
 from scenivid.engine.segments.journal import open_journal
+from scenivid.machine.lazy import torch
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import SegmentLengths, ShotStatus, ShotTracker, States
 from scenivid.video.open import open_video
@@ -38,8 +39,8 @@ def video(tmp_path: Path) -> Path:
 
 
 @pytest.fixture
-def settings(tmp_path: Path) -> StylizeSettings:
-    return random_settings(tmp_path)
+def settings(style: str) -> StylizeSettings:
+    return StylizeSettings(style=style, device="cpu")
 
 
 @pytest.fixture(autouse=True)
@@ -64,7 +65,7 @@ def test_a_segment_ends_when_it_is_full_or_at_a_cut_once_it_is_long_enough() -> 
 def _run_chain(
     settings: StylizeSettings, clips: list[Any], first: int, states: States, tensors: bool
 ) -> list[Any]:
-    device, size = torch.device("cpu"), (64, 96)
+    device, size = torch.device("cpu") if tensors else "cpu", (64, 96)
     chain = build(Request(settings, size, device, tensors=tensors, segment_lengths=SEGMENT_LENGTHS))
     chain.restore(states)
     with chain.running(chain.parts(clips, first), Stopwatch()) as parts:
@@ -75,7 +76,7 @@ def _run_chain(
 def test_after_a_segment_that_ends_at_a_cut_a_new_chain_gives_the_same_frames(
     video: Path, settings: StylizeSettings, tensors: bool
 ) -> None:
-    settings = replace(settings, batch=4)
+    settings = replace(settings, batch=4, engine="torch" if tensors else "auto")
     with open_video(video) as reader:
         clips = list(reader.clips(4 if tensors else 1))
     whole = _run_chain(settings, clips, 0, (), tensors)
@@ -90,14 +91,14 @@ def test_after_a_segment_that_ends_at_a_cut_a_new_chain_gives_the_same_frames(
         again = _run_chain(settings, rest, number, begun[number].before, tensors)
         for one, other in zip([part for part in whole if part.number >= number], again, strict=True):
             assert one.number == other.number
-            assert torch.equal(one.result.pixels, other.result.pixels)
+            assert np.array_equal(one.result.array, other.result.array)
 
 
-@pytest.mark.parametrize(("style", "found"), [("", SPLITS), ("none", [10, 20])])
+@pytest.mark.parametrize(("style", "found"), [(StylizeSettings().style, SPLITS), ("none", [10, 20])])
 def test_a_scan_finds_where_the_video_can_be_split(
-    video: Path, settings: StylizeSettings, style: str, found: list[int]
+    video: Path, settings: StylizeSettings, found: list[int]
 ) -> None:
-    output, settings = video.with_name("out.mp4"), replace(settings, style=style or settings.style)
+    output = video.with_name("out.mp4")
     with open_journal(output, fingerprint_of(video, settings), resume=False) as work:
         work.finalize = False
         splits: list[int] = []
