@@ -66,7 +66,7 @@ ALIASES = {
     "nets.blur": "styles.translator.network",
     "nets.brush": "styles.legacy.lite.brush",
     "nets.card": "styles.card",
-    "nets.checkpoint": "styles.checkpoint styles.card",
+    "nets.checkpoint": "styles.card styles.checkpoint",
     "nets.colour_look": "styles.legacy.abstraction.look",
     "nets.dial": "styles.legacy.lite.dial",
     "nets.discriminators": "styles.translator.discriminators",
@@ -186,19 +186,20 @@ def add_aliases(module: str) -> None:
 
 def _former_attribute(module: str, attribute: str) -> Any:
     replacements = _replacements(module)
-    contents: dict[str, Any] = {}
-    is_special = attribute.startswith("__") and attribute != "__all__"  # asked for during imports
-    for current in () if is_special else reversed(replacements or [module]):
-        names, prefix = vars(import_module(current)), f"{current.removeprefix('scenivid.')}:"
-        contents |= {name: value for name, value in names.items() if not isinstance(value, ModuleType)}
-        contents |= {
-            old.removeprefix(prefix): names[new] for old, new in ALIASES.items() if old.startswith(prefix)
-        }
     if attribute == "__all__" and replacements:
-        return [name for name in contents if not name.startswith("_")]
-    if attribute in contents:
-        return contents[attribute]
+        return [name for current in replacements for name in _contents(current) if not name.startswith("_")]
+    if not attribute.startswith("__"):
+        for contents in map(_contents, replacements or [module]):  # one by one: the next may need PyTorch
+            if attribute in contents:
+                return contents[attribute]
     raise AttributeError(f"module {module!r} has no attribute {attribute!r}")
+
+
+def _contents(module: str) -> dict[str, Any]:
+    """The attributes of a current module, under their current and their former names."""
+    names, prefix = vars(import_module(module)), f"{module.removeprefix('scenivid.')}:"
+    former = {old.removeprefix(prefix): names[new] for old, new in ALIASES.items() if old.startswith(prefix)}
+    return {name: value for name, value in names.items() if not isinstance(value, ModuleType)} | former
 
 
 def _replacements(module: str) -> list[str] | None:

@@ -89,7 +89,8 @@ def test_moved_packages_and_former_arguments_work():
 
 
 def test_a_former_module_warns_in_the_program_that_imports_it():
-    code = "from scenivid.nets.checkpoint import ModelCard; print(ModelCard.__module__)"
+    code = "import sys; sys.modules['torch'] = None; "
+    code += "from scenivid.nets.checkpoint import ModelCard; print(ModelCard.__module__)"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
     assert done.stdout == "scenivid.styles.card\n"
     assert done.stderr.count("<string>:1: DeprecationWarning: scenivid.nets.checkpoint is deprecated") == 1
