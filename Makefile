@@ -21,6 +21,8 @@ check: lint
 # Python keeps what it compiles, also where the environment forbids it: the tests start it hundreds of times.
 test quick: export PYTHONDONTWRITEBYTECODE =
 test quick: export OMP_NUM_THREADS = 1
+# The runner loads torch before conftest.py can set this.
+test: export OMP_WAIT_POLICY = PASSIVE
 test: $(READY)
 	$(BIN)/python tests/parts.py $(TESTS)
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import logging
 import os
 import re
@@ -9,6 +10,7 @@ import signal
 import sys
 from collections.abc import Iterator
 from dataclasses import replace
+from importlib import import_module
 from pathlib import Path
 
 import pytest
@@ -17,6 +19,7 @@ os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")  # as the command line does;
 
 from small_runs import make_clip, random_style
 
+from scenivid.machine import cores
 from scenivid.machine.lazy import torch
 
 pytest_plugins = ["tiers"]
@@ -30,6 +33,17 @@ if hasattr(signal, "SIGHUP") and signal.getsignal(signal.SIGHUP) is signal.SIG_I
 SHARED = Path(os.environ.get("SCENIVID_TEST_DATA", Path(__file__).resolve().parents[2] / "shared" / "data"))
 
 
+def pytest_configure(config: pytest.Config) -> None:
+    gc.set_threshold(10_000)  # as the command line does
+    if not config.option.quick:
+        import_module("torch")  # so that `_alone` seeds it for the first test too
+
+
+def pytest_collection_finish() -> None:
+    """Exclude the imported modules from garbage collections, several of which pytest runs at its end."""
+    gc.freeze()
+
+
 def devices() -> list[str]:
     """Every device to test on; a machine that must have a GPU fails instead of skipping."""
     if torch.cuda.is_available():
@@ -40,7 +54,7 @@ def devices() -> list[str]:
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """List the devices only for tests that take one, since that imports torch."""
+    """Parametrize the `device` fixture, unless a test lists its own. With `--quick`, torch can't be asked."""
     explicit = [mark.args[0] for mark in metafunc.definition.iter_markers("parametrize")]
     if "device" in metafunc.fixturenames and "device" not in re.findall(r"\w+", str(explicit)):
         metafunc.parametrize("device", ["cpu"] if metafunc.config.option.quick else devices(), indirect=True)
@@ -100,6 +114,14 @@ def shared() -> Path:
     if not SHARED.is_dir():
         pytest.skip("shared test data is not here (set SCENIVID_TEST_DATA)")
     return SHARED
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _reuse_memory() -> Iterator[None]:
+    """Keep the engine's allocator settings between runs. Otherwise every array is mapped and zeroed anew."""
+    with pytest.MonkeyPatch.context() as patch, cores.frame_memory():
+        patch.setattr(cores, "_DEFAULT_MEMORY", cores._FRAME_MEMORY)
+        yield
 
 
 @pytest.fixture(autouse=True)

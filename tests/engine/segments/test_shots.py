@@ -40,7 +40,8 @@ def video(tmp_path: Path) -> Path:
 
 @pytest.fixture
 def settings(style: str) -> StylizeSettings:
-    return StylizeSettings(style=style, device="cpu")
+    """Without the upscaling of small frames, which would only make these tests slower."""
+    return StylizeSettings(style=style, device="cpu", paint="full")
 
 
 @pytest.fixture(autouse=True)
