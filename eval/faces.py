@@ -21,9 +21,8 @@ from scenivid.effects.canvas import Canvas
 from scenivid.effects.layers import face_models
 from scenivid.effects.people.eyes import SHUT
 from scenivid.effects.people.geometry import Array
-from scenivid.effects.people.head import Head
+from scenivid.effects.people.head import Head, zone
 from scenivid.effects.people.layer import People
-from scenivid.effects.people.matte import zone
 from scenivid.effects.people.tracking import FaceTrack
 from scenivid.effects.scene import Scene
 from scenivid.engine.model_cache import ModelCache

@@ -10,7 +10,7 @@ import numpy as np
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people import face as mesh
 from scenivid.effects.people import tracking
-from scenivid.effects.people.geometry import View, ellipse
+from scenivid.effects.people.geometry import View, ellipse, rotation
 from scenivid.effects.scene import Scene
 from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import MotionAnalyser
@@ -36,11 +36,16 @@ class Actor:
     shirt: tuple = (0.7, 0.1, 0.6)
     stripes: tuple | None = None
     jaw: float = 0
+    pitch: float = 0
+    smile: float = 0
 
     @property
     def face(self):
         cos, sin = np.cos(self.yaw), np.sin(self.yaw)
-        points = MEAN @ np.array([[cos, 0, sin], [0, 1, 0], [-sin, 0, cos]]) * self.unit
+        points, lips = MEAN.copy(), mesh.LIP_TOP + mesh.LIP_BOTTOM + mesh.MOUTH_TOP + mesh.MOUTH_BOTTOM
+        points[lips, 1] -= 0.4 * self.smile * MEAN[lips, 0] ** 2
+        points[:, 1:] = points[:, 1:] @ rotation(self.pitch).T
+        points = points @ np.array([[cos, 0, sin], [0, 1, 0], [-sin, 0, cos]]) * self.unit
         points[MEAN[:, 1] > (MEAN[13, 1] + MEAN[14, 1]) / 2 + 0.02, 1] += self.jaw * self.unit
         points[mesh.MOUTH_BOTTOM[1:-1], 1] = points[mesh.MOUTH_TOP[1:-1], 1] + self.jaw * self.unit
         points += np.array([self.x, self.y, 0])
@@ -108,11 +113,13 @@ class Studio:
         monkeypatch.setattr(tracking, "locate", self.locate)
         monkeypatch.setattr(tracking, "with_eyes", self.with_eyes)
 
-    def scene(self, *actors, cut=False, grain=0):
+    def scene(self, *actors, cut=False, grain=0, retouch=None):
         self.actors = actors
         image = np.full((*self.size, 3), np.multiply(WALL, 255), np.uint8)
         for actor in actors:
             actor.paint(image)
+        if retouch is not None:
+            image = retouch(image)
         image = np.uint8(
             (image * self.light + self.random.normal(0, grain, image.shape)).round().clip(0, 255)
         )

@@ -5,6 +5,7 @@ from dataclasses import replace
 import cv2
 import numpy as np
 import pytest
+import reference_faces
 from actors import HAIR, WALL, Actor, Studio
 
 from scenivid.effects.canvas import Canvas
@@ -65,12 +66,12 @@ def test_a_parser_that_answers_at_random_changes_nothing_outside_the_face(monkey
 
     def parser(rgb):
         """Mostly skin, which is the answer that could do harm."""
-        classes = np.where(random.random((12, 12)) < 0.85, SKIN, random.integers(7, size=(12, 12)))
+        classes = np.where(random.random((12, 12)) < 0.9, SKIN, random.integers(7, size=(12, 12)))
         return np.float32([classes.repeat(8, 0).repeat(8, 1) == part for part in range(7)])
 
     layer, redrawn = People(parser, studio), 0
     for frame in range(6):
-        layer(scene := studio.scene(actor := Actor(x=110 + frame, stripes=Actor.skin), cut=frame % 2 == 0))
+        layer(scene := studio.scene(actor := Actor(x=110 + frame, stripes=Actor.skin), cut=frame < 4))
         source = scene.source.read()
         changed = abs(scene.result.read() - source).max(2) > 0.5 / 255
         others = np.any([abs(source - colour).max(2) < 0.01 for colour in (WALL, HAIR, actor.shirt)], 0)
@@ -90,7 +91,7 @@ def test_without_a_large_frontal_face_nothing_is_parsed_or_changed(studio, actor
 def test_a_face_that_wavers_at_a_limit_switches_only_once(studio):
     layer, shown = people(studio), []
     for yaw in [0.3, 0.45, 0.6, 0.45, 0.6, 1.0, 0.45, 0.6, 0.45, 0.6]:
-        drawn(layer, studio, Actor(yaw=yaw))
+        drawn(layer, studio, Actor(y=70, unit=55, yaw=yaw))
         shown.append(layer.tracks[0].visibility.eyes)
     assert shown == [True] * 5 + [False] * 5
 
@@ -106,6 +107,51 @@ def test_what_covers_the_mouth_stays_in_front_while_the_eyes_are_drawn(studio, w
         assert not layer.tracks[0].visibility.mouth
         drawn(layer, studio, Actor())
     assert layer.tracks[0].visibility.mouth
+
+
+def all_skin(rgb):
+    return np.eye(7, dtype=np.float32)[SKIN, :, None, None] * np.ones((96, 96), np.float32)
+
+
+IN_FRONT = {
+    "caption on the lips": lambda image: cv2.putText(
+        image, "both tickets now", (40, 128), 0, 0.45, (255,) * 3
+    ),
+    "caption on the nose": lambda image: cv2.putText(
+        image, "both tickets now", (40, 110), 0, 0.45, (255, 230, 0)
+    ),
+    "straw": lambda image: cv2.line(image, (100, 125), (80, 199), (60, 140, 220), 3),
+    "finger": lambda image: cv2.line(image, (104, 120), (110, 199), (225, 165, 125), 9),
+}
+
+
+@pytest.mark.parametrize("thing", IN_FRONT)
+def test_things_stay_in_front_even_if_the_parser_takes_them_for_skin(studio, thing):
+    scene = studio.scene(actor := Actor(skin=SKINS[1]), retouch=IN_FRONT[thing])
+    People(all_skin, studio)(scene)
+    covered = IN_FRONT[thing](np.zeros((200, 200, 3), np.uint8)).max(2) > 200
+    assert abs(scene.result.luma - scene.source.luma)[covered].max() < 0.03
+    assert all(len(xs) > 10 for xs in whites(scene.result.read(), actor))
+
+
+def test_a_blurred_face_keeps_the_drawing_of_the_style(studio):
+    People(all_skin, studio)(scene := studio.scene(Actor(), retouch=lambda image: cv2.blur(image, (7, 7))))
+    assert np.array_equal(scene.result.luma, scene.source.luma)
+
+
+@pytest.mark.parametrize("pitch", [-0.4, 0, 0.3])
+def test_a_closed_smile_curves_upwards_from_any_height_and_has_no_teeth(studio, pitch):
+    actor = Actor(y=60, unit=60, smile=1, pitch=pitch)
+    x, y = actor.face.points[13, :2].astype(int)
+    mouth = drawn(people(studio), studio, actor)[y - 12 : y + 10, x - 18 : x + 19]
+    left, middle, right = mouth[:, [0, 18, -1], 1].argmin(0)
+    assert max(left, right) <= middle - 2 and mouth[..., 2].max() < 1.2 * actor.skin[2]
+
+
+def test_the_artwork_matches_its_reference_image():
+    stored = cv2.imread(str(reference_faces.PATH), cv2.IMREAD_COLOR_RGB)
+    # Rounding may move an edge by a fraction of a pixel, but a missing stroke changes a whole neighbourhood.
+    assert abs(cv2.blur(reference_faces.render() - np.float32(stored), (3, 3))).max() < 16
 
 
 def test_sunglasses_get_no_eyes(studio):
@@ -146,7 +192,7 @@ def test_a_turtleneck_stays_clothing(studio):
 def test_a_blink_closes_both_eyes_at_once_and_only_a_lasting_difference_is_a_wink(studio):
     layer, seen = people(studio), []
     for opened in [(1, 1), (1, 1), (1, 0.1), (0.1, 0.1), (1, 1), (1, 1), *[(1, 0.1)] * 5]:
-        actor = Actor(opened=opened)
+        actor = Actor(y=70, unit=62, opened=opened)
         seen.append([len(xs) > 10 for xs in whites(drawn(layer, studio, actor), actor)])
     assert seen[:5] == [[True, True]] * 2 + [[False, False]] * 2 + [[True, True]]
     assert seen[-1] == [True, False]
@@ -241,7 +287,7 @@ def test_people_enter_and_leave(monkeypatch):
     studio, counts = Studio(monkeypatch, (120, 400)), []
     layer = people(studio)
     for frame in range(40):
-        drawn(layer, studio, Actor(300, 45, 24), *[Actor(60 + 2 * frame, 45, 20)] * (2 <= frame < 30))
+        drawn(layer, studio, Actor(300, 45, 28), *[Actor(60 + 2 * frame, 45, 26)] * (2 <= frame < 30))
         counts.append(sum(one.visibility.eyes for one in layer.tracks))
     assert [counts[frame] for frame in (0, 29, 39)] == [1, 2, 1]
 

@@ -32,9 +32,9 @@ _SOFTEN = np.array([0.14, 0.72, 0.14], np.float32)
 """Widens the edge of a supersampled shape to about `_RAMP`."""
 _SHIFT = 4
 """Fractional bits of the coordinates given to OpenCV."""
-_PEN, _THINNEST_PX = 0.02, 0.85
+_PEN, _THINNEST_PX = 0.023, 1.0
 """The width of an ordinary line in head units, and its least width in pixels."""
-_UNITE, _ERASE, _MULTIPLY = range(3)
+_UNITE, _ERASE = range(2)
 
 
 @dataclass(frozen=True, eq=False)
@@ -53,15 +53,9 @@ class Mask:
 
     def __mul__(self, other: Mask) -> Mask:
         left, top = max(self.left, other.left), max(self.top, other.top)
-        right, bottom = np.min(
-            [np.add((one.left, one.top), one.values.shape[::-1]) for one in (self, other)], 0
-        )
-        window = self.values[top - self.top :, left - self.left :][
-            : max(bottom - top, 0), : max(right - left, 0)
-        ]
-        product = Mask(left, top, window.copy())
-        product._combine(other, _MULTIPLY, 1.0)
-        return product
+        mine, theirs = (one.values[top - one.top :, left - one.left :] for one in (self, other))
+        height, width = map(min, mine.shape, theirs.shape)
+        return Mask(left, top, mine[:height, :width] * theirs[:height, :width])
 
     def add(self, other: Mask, opacity: float = 1.0) -> None:
         """Unite another mask with this one, in place and within this one's part."""
@@ -87,9 +81,8 @@ def _combine(values: Array, other: Array, left: int, top: int, operation: int, o
             for x in range(stop - start):
                 row[x] = max(row[x], opacity * theirs[x])
         else:
-            constant, slope = (1.0, -opacity) if operation == _ERASE else (0.0, opacity)
             for x in range(stop - start):
-                row[x] *= constant + slope * theirs[x]
+                row[x] *= 1.0 - opacity * theirs[x]
 
 
 @dataclass(frozen=True, eq=False)

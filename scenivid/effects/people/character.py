@@ -8,16 +8,17 @@ from typing import Any
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.expression import Expression, measure_expression
 from scenivid.effects.people.face import Face
-from scenivid.effects.people.head import Head
+from scenivid.effects.people.head import GLASSES_FROM, Head
 from scenivid.effects.people.matte import SkinMatte, measure_matte
 from scenivid.effects.people.traits import FaceTraits, eye_patches, measure
 from scenivid.imaging.filters import ramp
 
 _SETTLED = 6.0
 """Frontal, open-eyed frames after which the traits are fixed."""
-_GLASSES_ON, _GLASSES_OFF = 0.3, 0.1
-"""`Head.glasses` above which they are put on, and below which they are taken off. Both are low, because
-rims that are missed are painted over."""
+_GLASSES_OFF = 0.1
+"""`Head.glasses` below which they have been taken off."""
+_BEARD_ON, _BEARD_OFF = -1.6, -2.6
+"""`FaceTraits.facial_hair` from which a face has a beard, and below which that was a mistake."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -28,6 +29,7 @@ class Character:
     evidence: float
     """The number of good frames that `traits` averages."""
     glasses: bool
+    bearded: bool
     expression: Expression
     matte: SkinMatte
 
@@ -35,7 +37,7 @@ class Character:
 def observe(before: Character | None, head: Head, source: Canvas) -> Character:
     """The character after one more frame in which the eyes are in view."""
     face = head.face
-    glasses = head.glasses > (_GLASSES_OFF if before and before.glasses else _GLASSES_ON)
+    glasses = head.glasses > (_GLASSES_OFF if before and before.glasses else GLASSES_FROM)
     if before is None:
         traits, evidence = measure(head, eye_patches(source, face), glasses), _quality(face, None)
     else:
@@ -43,9 +45,10 @@ def observe(before: Character | None, head: Head, source: Canvas) -> Character:
         if evidence < _SETTLED:
             evidence += (weight := _quality(face, traits))
             traits = _blend(traits, measure(head, eye_patches(source, face), glasses), weight / evidence)
-    expression = measure_expression(head, traits, before.expression if before else None)
-    matte = measure_matte(head, glasses, before.matte if before else None)
-    return Character(traits, evidence, glasses, expression, matte)
+    bearded = traits.facial_hair > (_BEARD_OFF if before and before.bearded else _BEARD_ON)
+    expression = measure_expression(head, traits, bearded, before.expression if before else None)
+    matte = measure_matte(head, glasses, bearded, before.matte if before else None)
+    return Character(traits, evidence, glasses, bearded, expression, matte)
 
 
 def _quality(face: Face, traits: FaceTraits | None) -> float:

@@ -7,7 +7,8 @@ import numpy as np
 
 from scenivid.effects.people.cel import Cel, Mask, between, stroke
 from scenivid.effects.people.character import Character
-from scenivid.effects.people.face import BROW_BOTTOMS, BROW_TOPS, EYE_CORNERS, Face
+from scenivid.effects.people.expression import Expression
+from scenivid.effects.people.face import EYE_CORNERS, Face
 from scenivid.effects.people.geometry import Array, curve, ellipse, mix, profile
 from scenivid.effects.people.palette import FacePalette, saturate
 from scenivid.effects.people.traits import FaceTraits
@@ -20,7 +21,7 @@ SHUT = 0.12
 # Proportions, as weights of 1, the filmed opening, age, lashes and glasses.
 _ANIME_WIDTH = np.array([1.27, 0.0, -0.17, 0.1, -0.14])
 """In filmed eye widths."""
-_FILMED_HEIGHT, _ANIME_HEIGHT = np.array([[0.0, 1.15, 0.0, 0.0, 0.0], [0.12, 1.35, -0.12, 0.07, -0.04]])
+_FILMED_HEIGHT, _ANIME_HEIGHT = np.array([[0.0, 1.15, 0.0, 0.0, 0.0], [0.06, 1.55, -0.12, 0.07, -0.04]])
 """In drawn eye widths."""
 _ROUNDEST = 0.42
 """The largest filmed opening that is followed."""
@@ -31,7 +32,7 @@ _ANIME_SHIFT = np.array([0.012, 0.04])
 _UPPER_X, _LOWER_X = np.array([[-0.48, -0.38, -0.04, 0.36, 0.53], [-0.48, -0.4, 0.02, 0.42, 0.53]])
 _APEX = np.array([0, 0.5, 1, 0.5, 0])
 """How far each point of the upper lid follows the person's `eye_apex`."""
-_UPPER_Y = np.array([-0.1, -0.48, -0.62, -0.5, -0.08])
+_UPPER_Y, _FROWNING_Y = np.array([[-0.1, -0.52, -0.62, -0.48, -0.08], [-0.02, -0.22, -0.48, -0.52, -0.12]])
 _LOWER_Y, _SMILING_Y = np.array([[-0.1, 0.38, 0.47, 0.37, -0.08], [-0.1, 0.32, 0.2, 0.26, -0.08]])
 """The lids of an open eye, in eye heights."""
 _RESTING, _LAUGHING = np.array([[0.02, 0.08, 0.16, 0.11, 0.0], [0.08, -0.05, -0.17, -0.07, 0.08]])
@@ -45,9 +46,11 @@ _FLICK = np.array([0.11, 0.09]), np.array([0.11, -0.08])
 """The single lash of a closed eye and of an open one."""
 _LASH_WIDTHS = 0.15, 0.8, 1.0, 1.1, 1.25, 1.0
 _CREASE_WIDTHS, _LOWER_WIDTHS, _CORNER_WIDTHS = (0.1, 1, 0.8, 0.1), (0.1, 0.9, 1.6, 0.3), (0.1, 0.5, 1)
-_BROW_WIDTHS = 0.7, 1, 1, 0.9, 0.6, 0.08
-_BROW_WEIGHT, _BROW_LIFT = 0.66, 0.035
-"""A brow's thickness as a share of the filmed one, and how far it gives way to the eye, in head units."""
+_BROW_WIDTHS = 0.35, 0.95, 1, 1, 0.95, 0.85, 0.7, 0.45, 0.08
+_BROW_WEIGHT = 0.75
+"""A brow's thickness as a share of the filmed one."""
+_BROW_AT_REST, _BROW_SMILING, _BROW_FROWNING = (0.075, 0.05, 0.03), (0.1, 0.07, 0.02), (-0.04, 0.01, 0.06)
+"""How far a brow is drawn above the filmed one, in head units. As a line, a brow at rest would look angry."""
 
 # The iris. Each ellipse is a centre and two radii, in radii of the iris.
 _IRIS_RADII = (0.2, 0.25), (0.3, 0.39)
@@ -80,13 +83,13 @@ def draw_eyes(
         centre = (outer + inner) / 2 + strength * _ANIME_SHIFT * (outwards, 1)
         eye = cel.through(np.column_stack([across, down, centre]))
         opened = float(expression.eyes[side])
-        top, bottom = _lids(traits, height, opened, face.smile)
+        top, bottom = _lids(traits, height, opened, face.smile, expression)
         if opened > SHUT:
             white = eye.shape(between(top, bottom)) * skin
             eye.paint(white, palette.white)
             look = (expression.gaze * _GAZE_GAIN * (outwards, 1)).clip(-_GAZE_REACH, _GAZE_REACH)
             iris = eye.through(np.column_stack([np.diag(radii * (-outwards, 1)), look + _GAZE_AT_REST]))
-            _draw_iris(iris, traits, palette, white)
+            _draw_iris(iris, _iris_colour(traits, character.glasses) * palette.white, palette, white)
             shadow = between(top - (0, _FINE), top + (0, _LID_SHADOW_DEPTH * height))
             eye.multiply(eye.shape(shadow) * white, _LID_SHADOW)
             iris.paint(iris.shape(_SPARK, _GLINT), palette.highlight, 1, white)
@@ -98,15 +101,19 @@ def draw_brows(cel: Cel, face: Face, character: Character, palette: FacePalette,
     traits = character.traits
     colour = mix(saturate(palette.of(traits.brow), 0.9), palette.ink, 0.45)
     width = max(_BROW_WEIGHT * traits.brow_weight, 1.1 * cel.pixel)
-    for middle in (face.mesh[BROW_TOPS] + face.mesh[BROW_BOTTOMS]) / 2:
-        path = curve(middle + (0, traits.brow_shift - _BROW_LIFT))
+    lift = mix(mix(_BROW_AT_REST, _BROW_SMILING, face.smile), _BROW_FROWNING, character.expression.frown)
+    for path in face.brows + (
+        character.expression.brows[..., None] - profile(lift.tolist(), face.brows.shape[1])
+    ) * (0, 1):
         cel.fill(stroke(path, _BROW_WIDTHS, width), colour, 1, skin)
 
 
-def _lids(traits: FaceTraits, height: float, opened: float, smile: float) -> tuple[Array, Array]:
-    """The upper and the lower lid. A smile raises the lower one, and arches a closed eye."""
-    shut = mix(_RESTING, _LAUGHING, ramp(smile, 0.5, 0.8))
-    upper = mix(shut, _UPPER_Y * height, opened)
+def _lids(
+    traits: FaceTraits, height: float, opened: float, smile: float, expression: Expression
+) -> tuple[Array, Array]:
+    """The upper and the lower lid. A smile raises the lower one, and a laugh arches a closed eye."""
+    shut = mix(_RESTING, _LAUGHING, ramp(smile, 0.5, 0.8) * expression.parted)
+    upper = mix(shut, mix(_UPPER_Y, _FROWNING_Y, expression.frown) * height, opened)
     lower = mix(shut, mix(_LOWER_Y, _SMILING_Y, smile) * height, min(0.4 + 0.7 * opened, 1))
     lower[[0, -1]] = upper[[0, -1]]
     across = _UPPER_X + _APEX * np.clip(2 * traits.eye_apex, -0.08, 0.08)
@@ -130,8 +137,7 @@ def _draw_lids(
     cel.paint(cel.shape(line, flick), palette.ink, 1, skin)
 
 
-def _draw_iris(cel: Cel, traits: FaceTraits, palette: FacePalette, white: Mask) -> None:
-    colour = _iris_colour(traits) * palette.white
+def _draw_iris(cel: Cel, colour: Array, palette: FacePalette, white: Mask) -> None:
     cel.fill(_IRIS, palette.ink, 1, white)
     inside = cel.shape(_IRIS_INSIDE) * white
     cel.paint(inside, colour)
@@ -140,13 +146,14 @@ def _draw_iris(cel: Cel, traits: FaceTraits, palette: FacePalette, white: Mask) 
     cel.fill(_PUPIL, palette.ink, 1, white)
 
 
-def _iris_colour(traits: FaceTraits) -> Array:
+def _iris_colour(traits: FaceTraits, glasses: bool) -> Array:
     """The iris's colour in white light. Filmed irises are dark and dull, so this one is more vivid."""
     filmed = traits.iris * _TYPICAL_SKIN
     luma = float(traits.iris @ LUMA)
     red, green, blue = filmed / (filmed @ LUMA + 1e-3)
     # Dark eyes mirror the sky, so blue needs a bright iris, above all in narrow eyes or under dark brows.
     doubt = 0.08 * ramp(traits.brow @ LUMA, 0.5, 0.3) + 0.12 * ramp(traits.eye_opening, 0.33, 0.22) - 0.06
+    doubt += 0.2 * glasses  # lenses mirror it too
     light = ramp(luma, 0.22, 0.32) * ramp(luma / (traits.sclera + 0.01) - doubt, 0.4, 0.5)
     cool = light * ramp(red - green, 0.3, 0.12) * ramp(blue - red, 0.55, 0.35)
     brown = mix(_DARK_BROWN, _AMBER, ramp(luma / max(traits.sclera, 0.6), 0.2, 0.6))

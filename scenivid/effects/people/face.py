@@ -12,7 +12,7 @@ from functools import cached_property
 
 import numpy as np
 
-from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, rotation
+from scenivid.effects.people.geometry import Array, View, compose, curve, invert, map_points, rotation
 from scenivid.imaging.filters import ramp
 
 # Indices into MediaPipe's face mesh.
@@ -111,9 +111,19 @@ class Face:
         return oval
 
     @cached_property
+    def jaw(self) -> Array:
+        """A smooth curve along `outline` from one earlobe to the other."""
+        return curve(self.outline[2 : len(JAW) - 2])
+
+    @cached_property
     def lids(self) -> Array:
         """`eyes` in head coordinates."""
         return map_points(invert(self.matrix), self.eyes)
+
+    @cached_property
+    def brows(self) -> Array:
+        """The middle line of each brow from the nose outwards, in head coordinates, [2, n, 2]."""
+        return np.array([curve(one) for one in (self.mesh[BROW_TOPS] + self.mesh[BROW_BOTTOMS]) / 2])
 
     @cached_property
     def view(self) -> View:
@@ -142,7 +152,7 @@ class Face:
         """0 for a mouth at rest, and 1 for a broad smile, whose corners are far apart and raised."""
         left, right, top, bottom = self.frontal[[61, 291, 13, 14]]
         lift = 0.7 * top[1] + 0.3 * bottom[1] - (left[1] + right[1]) / 2
-        return ramp(right[0] - left[0] + 2 * lift, 0.88, 1.15)
+        return ramp(right[0] - left[0] + 2 * lift, 0.86, 1.1)
 
     @cached_property
     def openings(self) -> Array:

@@ -7,6 +7,7 @@ import numpy as np
 
 from scenivid.effects.people.cel import Cel, Mask, between, stroke
 from scenivid.effects.people.character import Character
+from scenivid.effects.people.expression import Expression
 from scenivid.effects.people.face import LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, Face
 from scenivid.effects.people.geometry import Array, curve, ellipse, mix
 from scenivid.effects.people.palette import SKIN_SHADOW, FacePalette
@@ -36,10 +37,10 @@ _FURROWS = (0.08, slice(6, -6)), (-0.03, slice(2, -2))
 """Each line on the forehead: its offset, and the part of the curve that it covers."""
 
 _MOUTH_CONTROLS = [0, 1, 3, 5, 7, 9, 10]
-_ANIME_MOUTH, _ANIME_LIPS = 0.8, 0.62
+_ANIME_MOUTH, _ANIME_LIPS = 0.84, 0.7
 """The mouth's width and the lips' thickness as shares of the filmed ones."""
-_SMILE_LIFT = 0.04
-"""How far a broad smile's corners are raised beyond the filmed ones: a line lacks the cheeks' help."""
+_CORNER_LIFT = 0.008, 0.07
+"""How far the corners are raised at rest and in a broad smile: a line lacks the cheeks' help."""
 _UPPER_WIDTHS, _LOWER_WIDTHS = (0.6, 1.5, 1.1, 1.0, 0.7, 1.0, 1.1, 1.5, 0.6), (1.0, 0.7, 0.5, 0.7, 1.0)
 _LIP_SHINE = ellipse((-0.04, 0), 0.035, 0.011)
 _BARE_LIPS, _UPPER_LIP = (0.97, 0.9, 0.88), (0.92, 0.88, 0.9)
@@ -93,29 +94,34 @@ def draw_age(cel: Cel, face: Face, character: Character, palette: FacePalette, s
         cel.fill(stroke(path, _TAPER, cel.pen), palette.line, 0.75 * depth, skin)
 
 
-def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float) -> None:
+def draw_mouth(
+    cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float, skin: Mask
+) -> None:
     """The mouth as a line or an opening; lips are only hinted at, unless they are painted."""
     filmed, expression = character.traits.lips, character.expression
-    upper, top, bottom, lower = _mouth_curves(face, expression.parted, strength)
+    upper, top, bottom, lower = _mouth_curves(face, expression, strength)
     middle = len(top) // 2
     lipstick = ramp(np.log(filmed[0] / filmed[1]), 0.3, 0.65)
     lips = palette.of(filmed / max(float(filmed @ LUMA), 0.1) ** 0.3 * mix(_BARE_LIPS, 1, lipstick))
-    cel.fill(between(upper, top), lips * _UPPER_LIP, 0.25 + 0.65 * lipstick)
-    cel.fill(between(bottom, lower), lips, 0.45 + 0.45 * lipstick)
-    cel.fill((bottom[middle] + lower[middle]) / 2 + _LIP_SHINE, palette.white, 0.12 + 0.3 * lipstick)
-    cel.fill(stroke(lower[middle - 3 : middle + 3], _TAPER, cel.pen), palette.line, 0.5)
+    cover = 0.25 + 0.65 * lipstick
+    if character.bearded:  # pale lips would be a hole in the beard
+        lips, cover = palette.of(filmed), 0.8
+    cel.fill(between(upper, top), lips * _UPPER_LIP, cover, skin)
+    cel.fill(between(bottom, lower), lips, max(cover, 0.5), skin)
+    cel.fill((bottom[middle] + lower[middle]) / 2 + _LIP_SHINE, palette.white, 0.12 + 0.3 * lipstick, skin)
+    cel.fill(stroke(lower[middle - 5 : middle + 5], _TAPER, 0.7 * cel.pen), palette.line, 0.6, skin)
     if expression.parted:
-        inside, gap = cel.shape(between(top, bottom)), bottom[middle, 1] - top[middle, 1]
+        inside, gap = cel.shape(between(top, bottom)) * skin, bottom[middle, 1] - top[middle, 1]
         cel.paint(inside, palette.white * _THROAT)
         tongue = ellipse(bottom[middle], 0.3 * np.ptp(bottom[:, 0]), 0.45 * gap)
         cel.fill(tongue, palette.white * _TONGUE, 1, inside)
         row = between(top - (0, cel.pen), top[3:-3] + (0, gap * expression.teeth))
         cel.fill(row, palette.white, ramp(expression.teeth, 0.1, 0.25), inside)
-        cel.fill(stroke(bottom, _LOWER_WIDTHS, cel.pen), palette.line)
-    cel.fill(stroke(top, _UPPER_WIDTHS, cel.pen), palette.line)
+        cel.fill(stroke(bottom, _LOWER_WIDTHS, cel.pen), palette.line, 1, skin)
+    cel.fill(stroke(top, _UPPER_WIDTHS, cel.pen), palette.line, 1, skin)
 
 
-def _mouth_curves(face: Face, parted: bool, strength: float) -> list[Array]:
+def _mouth_curves(face: Face, expression: Expression, strength: float) -> list[Array]:
     """The outer and inner edges of both lips, from the top down.
 
     Heights are those of the face seen from the front. The lips wrap around the teeth, so from below their
@@ -123,11 +129,12 @@ def _mouth_curves(face: Face, parted: bool, strength: float) -> list[Array]:
     """
     edges = np.array([LIP_TOP, MOUTH_TOP, MOUTH_BOTTOM, LIP_BOTTOM])[:, _MOUTH_CONTROLS]
     x, y = face.mesh[edges, 0], face.frontal[edges, 1]
-    y -= _SMILE_LIFT * face.smile * np.linspace(-1, 1, edges.shape[1]) ** 2
+    y -= mix(*_CORNER_LIFT, face.smile) * np.linspace(-1, 1, edges.shape[1]) ** 2
     y += (face.mesh[edges, 1] - y)[1:3, 1:-1].mean()
+    y += expression.seam[_MOUTH_CONTROLS]
     upper, top, bottom, lower = np.dstack([mix(x.mean(), x, mix(1, _ANIME_MOUTH, strength)), y])
     top[[0, -1]] = bottom[[0, -1]] = upper[[0, -1]]
-    if not parted:
+    if not expression.parted:
         top = bottom = (top + bottom) / 2
     fullness = mix(1, _ANIME_LIPS, strength)
     return [curve(edge) for edge in (mix(top, upper, fullness), top, bottom, mix(bottom, lower, fullness))]

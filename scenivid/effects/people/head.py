@@ -5,10 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import cached_property
 
+import cv2
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.face import CHEEKS, GRID, GRID_SIZE, TO_GRID, Face
+from scenivid.effects.people.face import CHEEKS, GRID, GRID_SIZE, LIP_BOTTOM, LIP_TOP, TO_GRID, UNIT, Face
 from scenivid.effects.people.geometry import (
     Array,
     View,
@@ -21,15 +22,21 @@ from scenivid.effects.people.geometry import (
 )
 from scenivid.effects.people.parsing import Parser
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import fast_blur, ramp
+from scenivid.imaging.filters import fast_blur, ramp, square
 from scenivid.imaging.planes import cv
 from scenivid.perception.people_parser import GLASSES
 
+GLASSES_FROM = 0.3
+"""`Head.glasses` of someone who wears them. It is low, because rims that are missed are painted over."""
 _CROP = View.square(np.array([0, 0.4]), 5.6, 192)
 """What the parser sees, in head coordinates: the upright head with its hair and its collar."""
 _TO_PARTS = invert(View.over(_CROP.extent, (96, 96)).matrix)
 _OPPONENTS = np.array([LUMA, [1, -1, 0], [0, 1, -1]], np.float32)
 _LENS = ellipse((0, 0.05), 0.22, 0.12)
+_EYE_MARGIN, _LIP_MARGIN = 0.075, 0.05
+"""How far these zones reach beyond their landmarks, in head units."""
+_LETTER_LUMA, _LETTER_CONTRAST = 0.68, 0.22
+"""A caption is made to be read: its strokes, or the gaps between them, are bright and stand out."""
 _FLOOR = 0.06
 """Added before a logarithm; low, so that contrasts are nearly the same for every skin tone."""
 _SKIN_POINTS = [*CHEEKS[0], *CHEEKS[1], 195, 5, 51, 281, 3, 248]
@@ -90,6 +97,35 @@ class Head:
         return np.ascontiguousarray(self.relative[..., 0])
 
     @cached_property
+    def eye_zone(self) -> Array:
+        """1 on the filmed eyes with their lashes."""
+        return zone(*self.face.lids[:, :16], margin=_EYE_MARGIN)
+
+    @cached_property
+    def lip_zone(self) -> Array:
+        """1 on the filmed lips and between them."""
+        return zone(self.face.mesh[LIP_TOP + LIP_BOTTOM], margin=_LIP_MARGIN)
+
+    @cached_property
+    def lettering(self) -> Array:
+        """1 on and between the letters of a caption, which the parser doesn't know."""
+        luma = cv.transform(self.source, _OPPONENTS[:1])
+        yellow = self.source[..., 1] - self.source[..., 2]
+        strokes = np.maximum(*(cv.morphologyEx(one, cv2.MORPH_TOPHAT, square(3)) for one in (luma, yellow)))
+        found = (luma > _LETTER_LUMA) & (strokes > _LETTER_CONTRAST)
+        # Eyes, teeth and rims are as bright, so a line of text is followed across them from both sides.
+        found &= self.eye_zone + self.lip_zone + self.plane(GLASSES) < 0.5
+        words = cv.morphologyEx(found.view(np.uint8), cv2.MORPH_CLOSE, np.ones((3, UNIT // 3 | 1), np.uint8))
+        words = cv.morphologyEx(words, cv2.MORPH_OPEN, np.ones((2, UNIT // 2 | 1), np.uint8))
+        lines = cv.morphologyEx(words, cv2.MORPH_CLOSE, np.ones((1, 3 * UNIT // 2 | 1), np.uint8))
+        return np.asarray(cv.dilate(lines, square(3)), np.float32)
+
+    def valleys(self, width: float) -> Array:
+        """How much darker each pixel is than both what is above and below it, within `width` head units."""
+        column = np.ones((round(width * UNIT) | 1, 1), np.uint8)
+        return np.asarray(cv.morphologyEx(fast_blur(self.brightness, 0.7), cv2.MORPH_BLACKHAT, column))
+
+    @cached_property
     def grain(self) -> float:
         """Local contrast of the fine detail on the cheeks."""
         texture = fast_blur(np.minimum(abs(self.brightness - fast_blur(self.brightness, 0.8)), 0.06), 1.5)
@@ -103,3 +139,31 @@ class Head:
 def parse_head(parser: Parser, source: Canvas, face: Face) -> Array:
     """The probabilities of the parser's classes in a crop that moves with the head, [7, h, w]."""
     return parser(View(compose(face.matrix, _CROP.matrix), _CROP.size).read(source))
+
+
+def zone(*outlines: Array, margin: float = 0.0) -> Array:
+    """The convex hulls of sets of points in head coordinates, widened by `margin`, on the head grid."""
+    plane, shift = np.zeros(GRID_SIZE, np.uint8), 4
+    for outline in outlines:
+        hull = cv.convexHull((map_points(TO_GRID, outline) * (1 << shift)).astype(np.int32))
+        cv.fillConvexPoly(plane, hull, 255, cv2.LINE_AA, shift)
+        if width := round(2 * abs(margin) * UNIT):
+            cv.polylines(plane, [hull], True, 255 * (margin > 0), width, cv2.LINE_AA, shift)
+    return fast_blur(plane / np.float32(255), 0.8)
+
+
+def snap(evidence: Array, path: Array, reach: Array, degree: int) -> Array:
+    """Offsets [n, 1] that move a path onto a ridge nearby, as multiples of `reach`.
+
+    Args:
+        evidence: a contrast on the head grid, about 0.1 on a faint ridge. Without a ridge, the offsets are 0.
+        path, reach: points in head coordinates, [n, 2], and how far each may move to either side.
+        degree: of the polynomial that the offsets follow along the path, which keeps it smooth.
+    """
+    steps = np.linspace(-1, 1, 15)
+    found = sample_at(evidence, map_points(TO_GRID, path + steps[:, None, None] * reach)).clip(0)
+    weights = (found + 0.02) ** 4 * (1.2 - steps[:, None] ** 2)
+    trust = found.max(0).clip(0.02, 0.15) / 0.15
+    basis = np.vander(np.linspace(-1, 1, len(path)), degree + 1)
+    fit = np.linalg.lstsq(basis * trust[:, None], steps @ weights / weights.sum(0) * trust, rcond=None)[0]
+    return np.asarray(basis @ fit).clip(-1, 1)[:, None]

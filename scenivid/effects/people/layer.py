@@ -68,7 +68,7 @@ class People:
         if mouth:
             draw_age(cel, face, character, palette, skin)
             draw_nose(cel, face, character, palette, skin)
-            draw_mouth(cel, face, character, palette, self._strength)
+            draw_mouth(cel, face, character, palette, self._strength, skin)
         if not character.glasses:  # the style's brows stay, because they can't be told from the rims
             draw_brows(cel, face, character, palette, skin)
         draw_eyes(cel, face, character, palette, self._strength, skin)

@@ -37,9 +37,13 @@ _SNAPSHOT_UNITS, _SNAPSHOT_PX = 3.2, 96
 """Side of the square around a face in which its motion is measured."""
 _STILL = 0.02
 """The largest local change of luma, relative to the face's mean, that is only noise."""
+_APART = 1.5
+"""Head units between two faces that are not the same. Cheek to cheek, they are more than two apart."""
+_JUMP = 0.06
+"""`FaceTrack.surprise`, in head units, from which the landmarks may have slipped off the face."""
 _SETTLING = 4
 """Frames that the filters need to catch up with a face that has stopped moving."""
-_REPARSE = 0.25, 4
+_REPARSE = 0.4, 6
 """The parser runs when the changes that the flow doesn't explain add up to this, or after so many frames."""
 
 
@@ -79,7 +83,8 @@ class Tracker:
 
     def follow(self, before: list[FaceTrack], tiles: list[View]) -> list[FaceTrack]:
         """The tracks after this frame, largest first. `tiles` are searched for new faces."""
-        tracks = [self._move(track) for track in before]
+        # A face that has never been drawn and cannot be now is left to the detector, which is cheaper.
+        tracks = [self._move(track) for track in before if track.character or track.parts is not None]
         jumped = [track.face for track in tracks if track.missed in (1, 2)]
         tiles = tiles + [View.square(_centre(face), 14 * face.unit, FACE_SIDE, face.roll) for face in jumped]
         views = [view for view in detect(self.models, self.source, tiles) if not _is_tracked(view, tracks)]
@@ -99,11 +104,11 @@ class Tracker:
         still = _change(luma, track.snapshot) < _STILL
         if still and not track.settling and not track.missed and track.visibility.settled:
             return track
-        track = replace(track, settling=max(track.settling - 1, 0) if still else _SETTLING)
         flow = None if self.motion is None else self.motion.flow
         warp = Warp.of(grid, grid, flow, self.source.size).refine(luma, track.snapshot)
         staleness = max(_change(luma, warp.fetch(track.snapshot)) / _REPARSE[0], 1 / _REPARSE[1])
         track = replace(track, face=advance(track.face, warp), staleness=track.staleness + staleness)
+        track = replace(track, settling=max(track.settling - 1, 0) if still else _SETTLING)
         return self._locate(track, mesh_view(track.face))
 
     def _locate(self, track: FaceTrack, view: View) -> FaceTrack:
@@ -140,7 +145,7 @@ class Tracker:
             # Small differences are the parser's noise, and large ones are something that has moved.
             parts = seen if parts is None else mix(parts, seen, ramps(abs(seen - parts).max(0), -0.3, 0.8))
         head = Head(face, face.view.read(source), parts)
-        visibility = check_visibility(head, track.visibility, self.cut)
+        visibility = check_visibility(head, track.visibility, self.cut, track.surprise > _JUMP * face.unit)
         character = observe(track.character, head, source) if visibility.eyes else track.character
         return replace(track, parts=parts, staleness=staleness, visibility=visibility, character=character)
 
@@ -186,8 +191,10 @@ def _is_tracked(view: View, tracks: list[FaceTrack]) -> bool:
 def _distinct(tracks: list[FaceTrack]) -> list[FaceTrack]:
     """Where faces cross, two tracks end up on the one in front: it stays with the track that expected it."""
     kept: list[FaceTrack] = []
-    for track in sorted(tracks, key=lambda one: (one.missed, one.surprise)):
-        if all(np.linalg.norm(_centre(track.face) - _centre(one.face)) > 0.8 * one.face.unit for one in kept):
+    for track in sorted(tracks, key=lambda one: (one.missed, one.snapshot is None, one.surprise)):
+        if all(
+            np.linalg.norm(_centre(track.face) - _centre(one.face)) > _APART * one.face.unit for one in kept
+        ):
             kept.append(track)
     kept = [track for track in kept if not any(_is_phantom(track.face, one.face) for one in kept)]
     return sorted(kept, key=lambda one: -one.face.unit)[:MOST_FACES]

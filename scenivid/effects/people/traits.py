@@ -16,7 +16,7 @@ from scenivid.effects.people.face import (
     MOUTH_TOP,
     Face,
 )
-from scenivid.effects.people.geometry import Array, View, compose, curve
+from scenivid.effects.people.geometry import Array, View, compose, curve, mix
 from scenivid.effects.people.head import Head
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import fast_blur, ramp
@@ -26,6 +26,8 @@ FOLDS = [[203, 206, 216, 212], [423, 426, 436, 432]]
 """Mesh points along the lines from the nose to the corners of the mouth."""
 BAGS = [[232, 231, 230, 229], [452, 451, 450, 449]]
 """Along the lines under the eyes."""
+_MOUSTACHE, _UNDER_MOUSTACHE = [[92, 165, 167], [393, 391, 322]], [[40, 39, 37], [267, 269, 270]]
+_LOWER_CHEEKS, _CHIN = [[205, 207, 206, 36], [425, 427, 426, 266]], [199, 175, 171, 396]
 
 
 @dataclass(frozen=True, eq=False)
@@ -51,8 +53,8 @@ class FaceTraits:
     brow: Array
     brow_weight: float
     """The thickness of the brows."""
-    brow_shift: float
-    """How far the brows lie below those of the mesh."""
+    facial_hair: float
+    """The evidence of a moustache or a beard, as the decimal logarithm of a probability."""
     lips: Array
     lines: Array
     """Depth of the smile lines, the lines under the eyes and those on the forehead, 0..1 each."""
@@ -73,27 +75,38 @@ def measure(head: Head, sharp: Array, glasses: bool) -> FaceTraits:
     lids, widths = head.face.lids, head.face.eye_widths
     heights = np.maximum(lids[:, 1:8, 1] - lids[:, 9:16, 1], 1e-3).mean(0) ** 3
     iris, sclera, lashes, crease = _eyes(sharp / (head.skin + 0.01), head.face.openings)
-    brow, weight, shift = _brows(head)
+    brow, weight = _brows(head)
     mesh = head.face.mesh
     lips = np.vstack([mesh[LIP_TOP] + mesh[MOUTH_TOP], mesh[LIP_BOTTOM] + mesh[MOUTH_BOTTOM]]) / 2
-    beard = head.probability(FACIAL_HAIR, mesh[[167, 393, 199, 32, 262]]).max()
+    beard = _facial_hair(head)
     return FaceTraits(
         eye_opening=float(head.face.openings.max()),
         eye_tilt=float(((lids[:, 8, 1] - lids[:, 0, 1]) / widths).mean()),
         eye_apex=float(heights @ np.linspace(0.38, -0.38, 7) / heights.sum()),
         # Deep-set eyes under heavy brows are dark too.
-        lashes=lashes * ramp(beard, 0.5, 0.1) * ramp(weight, 0.135, 0.095),
+        lashes=lashes * ramp(beard, -2.5, -4.0) * ramp(weight, 0.135, 0.095),
         crease=crease,
         iris=iris,
         sclera=sclera,
         brow=brow,
         brow_weight=weight,
-        brow_shift=shift,
+        facial_hair=beard,
         lips=_relative(
             head, np.median(head.at(head.source, lips[[3, 4, 6, 7, 13, 14, 15, 16, 17, 18, 19]]), 0)
         ),
         lines=_lines(head, glasses),
     )
+
+
+def _facial_hair(head: Head) -> float:
+    """The parser gives a thin moustache a probability as low as 0.001, so a dark upper lip adds to it."""
+    mesh = head.face.mesh
+    moustache = mix(mesh[_MOUSTACHE], mesh[_UNDER_MOUSTACHE], 0.2)
+    lip, cheeks = (head.at(head.brightness, points).mean(1) for points in (moustache, mesh[_LOWER_CHEEKS]))
+    above, below = (
+        np.log10(head.probability(FACIAL_HAIR, one).mean() + 1e-6) for one in (moustache, mesh[_CHIN])
+    )
+    return float(max(above + 7 * max((cheeks - lip).min(), 0), below - 0.7))
 
 
 def _relative(head: Head, colour: Array) -> Array:
@@ -138,8 +151,8 @@ def eye_patches(source: Canvas, face: Face) -> Array:
     return np.array(patches)
 
 
-def _brows(head: Head) -> tuple[Array, float, float]:
-    """Colour, thickness and vertical offset, from profiles across both brows."""
+def _brows(head: Head) -> tuple[Array, float]:
+    """Colour and thickness, from profiles across both brows."""
     mesh, steps = head.face.mesh, np.linspace(-0.16, 0.13, 30)
     middles = np.vstack(
         [curve((mesh[a] + mesh[b])[:4] / 2) for a, b in zip(BROW_TOPS, BROW_BOTTOMS, strict=True)]
@@ -150,10 +163,10 @@ def _brows(head: Head) -> tuple[Array, float, float]:
     depth = np.linspace(luma[:3].mean(), max(luma[-6:].max(), luma[0] - 0.3), len(luma)) - luma
     darkest = 8 + int(depth[8:-5].argmax())
     if depth[darkest] < 0.06:  # white or blond brows, or brows under a fringe
-        return _relative(head, profile[16]), 0.055, 0.0
+        return _relative(head, profile[16]), 0.055
     inside = depth > 0.5 * depth[darkest]
     weight = np.clip(inside.sum() * 0.01, 0.05, 0.15) * (0.6 + 0.4 * ramp(depth[darkest], 0.2, 0.9))
-    return _relative(head, profile[darkest]), float(weight), float(steps[inside].mean().clip(-0.05, 0.05))
+    return _relative(head, profile[darkest]), float(weight)
 
 
 def _lines(head: Head, glasses: bool) -> Array:

@@ -6,29 +6,41 @@ Contrasts are differences of log brightness, which makes them the same for every
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass, field
 
 import numpy as np
 
 from scenivid.effects.people.face import CHEEKS, LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, Face
-from scenivid.effects.people.geometry import Array
-from scenivid.effects.people.head import Head
+from scenivid.effects.people.geometry import Array, mix
+from scenivid.effects.people.head import GLASSES_FROM, Head
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import ramp
-from scenivid.perception.people_parser import FACIAL_HAIR, GLASSES, SKIN
+from scenivid.imaging.filters import fast_blur, gradient, ramp, ramps
+from scenivid.imaging.planes import cv
+from scenivid.perception.people_parser import FACIAL_HAIR, GLASSES, HAIR, SKIN
 
-_SMALLEST_UNIT, _SMALLEST_SHARE = 18.0, 1 / 40
+_SMALLEST_UNIT, _SMALLEST_SHARE = 22.0, 1 / 32
 """The least distance between the eyes of a face that is drawn: in pixels, for the landmarks' accuracy, and as
 a fraction of the frame's shorter side, below which the style's lines say as much."""
 _FIRST_WAIT, _LATER_WAIT, _GRACE = 3, 12, 2
 """Consecutive frames in view after which a part is drawn, the same after it was hidden, and consecutive
 frames in doubt after which it is hidden."""
-_LARGEST_YAW, _LARGEST_PITCH = 0.52, 0.48
+_LARGEST_YAW, _LARGEST_PITCH = 0.6, 0.5
 """In radians, as the mesh has them; it underestimates a turn by about a fifth."""
 _LEAST_CONTRAST = np.array([0.32, 0.32, 0.29, 0.1])
 """Of each eye, the mouth and the nostrils; just below the faintest among the portraits of eval/faces.py."""
 _MOST_COVERED = 0.2
-"""The share of the eyes or of the lips that the parser may take for something other than a face."""
+"""The share of the eyes or of the lips that may seem to be something other than a face."""
+_MOST_CROSSING = 3.1
+"""Creases rarely reach this `_crossing`; a hand gives 3 to 9, and a cup or a microphone more."""
+_RINGS = np.linspace(0.1, 0.4, 6)[:, None, None]
+"""Where it is measured, from the jaw (0) to the mouth (1)."""
+_LEAST_SHARPNESS = 0.42
+"""Portraits have 0.6 or more, and most have under 0.35 when they are blurred by 0.05 head units."""
+_SHUT = 0.18
+"""`Face.openings` below which an eye shows less contrast."""
+_TINTED = np.array([0.65, 0.3, 0.3])
+"""`Head.relative` of the skin behind a lens from which it counts as sunglasses."""
 _DEEP_SHADOW = -0.7
 """Log brightness of a cheek, relative to lit skin, below which the eye above it is too dark to be judged."""
 _LENIENCE = 0.75
@@ -70,7 +82,7 @@ class Visibility:
 
     def hide(self) -> Visibility:
         """The state after a frame without usable landmarks."""
-        return Visibility(wait=self.wait, usual=self.usual)
+        return Visibility(wait=_LATER_WAIT if self.eyes else self.wait, usual=self.usual)
 
 
 def smallest_unit(size: tuple[int, int]) -> float:
@@ -79,31 +91,42 @@ def smallest_unit(size: tuple[int, int]) -> float:
 
 
 def is_drawable(face: Face, size: tuple[int, int], drawn: bool) -> bool:
-    """Whether a face is large and frontal enough. One that is being `drawn` has wider limits."""
+    """Whether size and pose allow a drawing. A face may turn farther if it is large or already `drawn`."""
     excess = abs(face.yaw) / _LARGEST_YAW, abs(face.pitch) / _LARGEST_PITCH, smallest_unit(size) / face.unit
-    return max(excess) * (_LENIENCE if drawn else 1) <= 1
+    return math.hypot(*excess) * (_LENIENCE if drawn else 1) <= 1
 
 
-def check_visibility(head: Head, before: Visibility, cut: bool) -> Visibility:
-    """The state after one more frame. The first frame of a shot, `cut`, is decided without waiting."""
-    clear, usual = _in_view(head, before.usual, before.drawn)
+def check_visibility(head: Head, before: Visibility, cut: bool, jumped: bool) -> Visibility:
+    """The state after one more frame.
+
+    Args:
+        cut: whether the frame is the first of its shot, which is decided without waiting.
+        jumped: whether the landmarks disagree with the optical flow. A doubt then hides a part at once.
+    """
+    slack = np.where(before.drawn, _LENIENCE, 1.0)
+    contrasts, present = _find_features(head, slack)
+    familiar, usual = _compare(head, contrasts, before.usual, slack, bool(present.all()))
+    clear = present & familiar
+    # A mesh that was fitted to half a face is a guess, so a drawing begins only with all features found.
+    clear[0] &= (before.eyes or present[1]) and _sharpness(head) > _LEAST_SHARPNESS * slack[0]
+    clear = np.logical_and.accumulate(clear & _unobstructed(head, slack))
     streak = np.where(clear == before.drawn, 0, before.streak + 1)
-    switch = streak >= (1 if cut else np.where(before.drawn, _GRACE, before.wait))
+    switch = streak >= (1 if cut else np.where(before.drawn, 1 if jumped else _GRACE, before.wait))
     drawn = before.drawn ^ switch
-    return Visibility(drawn, streak * ~switch, _LATER_WAIT if drawn.all() else before.wait, usual)
+    return Visibility(
+        drawn, streak * ~switch, _LATER_WAIT if (before.drawn & ~drawn).any() else before.wait, usual
+    )
 
 
-def _in_view(head: Head, usual: Array | None, drawn: Array) -> tuple[Array, Array | None]:
-    """Whether this frame shows the eyes and whether it shows the whole face, [2], and the next `usual`."""
-    face = head.face
-    contrasts, slack = _contrasts(head), np.where(drawn, _LENIENCE, 1.0)
+def _find_features(head: Head, slack: Array) -> tuple[Array, Array]:
+    """`_contrasts`, and whether the eyes and whether the nose and mouth show at their landmarks, [2]."""
+    face, contrasts = head.face, _contrasts(head)
     # Dim and small faces lose contrast.
     luma = float(head.skin @ LUMA)
     expected = min(1.15 * luma / (luma + 0.06), 1) * (0.5 + 0.5 * ramp(face.unit, _SMALLEST_UNIT, 50))
     least = _LEAST_CONTRAST * expected * slack.repeat(2)
-    shut = face.openings < 0.18
-    if drawn[0]:  # closed lids show less
-        least[:2] *= np.where(shut, 0.5, 1)
+    if slack[0] < 1:  # closed lids show less
+        least[:2] *= np.where(head.face.openings < _SHUT, 0.5, 1)
     else:
         least[:2] = max(least[0], 0.25 * contrasts[:2].max())
     if abs(face.yaw) > 0.4:  # the far eye may be hidden
@@ -116,23 +139,68 @@ def _in_view(head: Head, usual: Array | None, drawn: Array) -> tuple[Array, Arra
         least[3] = -np.inf
     clear = (contrasts >= least).reshape(2, 2).all(1)
     # The mesh model also finds faces on toys, pets and prints.
-    for index, points in enumerate((face.lids.reshape(-1, 2), face.mesh[LIP_TOP + LIP_BOTTOM])):
+    for index, points in enumerate((_under_eyes(face).reshape(-1, 2), face.mesh[LIP_TOP + LIP_BOTTOM])):
         facial = sum(head.probability(part, points).mean() for part in (SKIN, FACIAL_HAIR, GLASSES))
         clear[index] &= facial > 1 - _MOST_COVERED / slack[index] ** 2
-    probes = face.mesh[_UPPER_PROBES + _LOWER_PROBES]
+    return contrasts, clear
+
+
+def _compare(
+    head: Head, contrasts: Array, usual: Array | None, slack: Array, present: bool
+) -> tuple[Array, Array | None]:
+    """Whether the upper and whether the lower face look as they usually do, [2], and the next `usual`."""
+    probes = head.face.mesh[_UPPER_PROBES + _LOWER_PROBES]
     now = np.concatenate([contrasts, head.at(head.relative, probes).ravel()])
     if usual is None:
-        return np.logical_and.accumulate(clear), now if clear.all() else None
+        return np.ones(2, bool), now if present else None
     # Glasses that are put on or taken off change the colours under them, but hide nothing.
     usual = np.where(np.r_[np.zeros(4), head.probability(GLASSES, probes).repeat(3)] > 0.2, now, usual)
-    faded = contrasts < usual[:4] * slack.repeat(2) * np.array([*np.where(shut, 0.2, 0.5), 0.3, 0.3])
+    faded = contrasts < usual[:4] * slack.repeat(2) * np.array(
+        [*np.where(head.face.openings < _SHUT, 0.2, 0.5), 0.3, 0.3]
+    )
     changed = np.linalg.norm((now - usual)[4:].reshape(-1, 3) / (0.55, 0.2, 0.2), axis=1) > 1
     covered = (
         np.array([part.mean() for part in np.split(changed, [len(_UPPER_PROBES)])]) > (0.45, 0.25) / slack
     )
-    clear = np.logical_and.accumulate(clear & ~faded.reshape(2, 2).any(1) & ~covered)
+    clear = ~faded.reshape(2, 2).any(1) & ~covered
     # What lasts, such as another light, becomes usual even while the face isn't drawn.
-    return clear, usual + (now - usual) * (0.1 if clear.all() else 0.02)
+    return clear, usual + (now - usual) * (0.1 if present and clear.all() else 0.02)
+
+
+def _unobstructed(head: Head, slack: Array) -> Array:
+    """Whether the eyes and whether the lower face are free of captions, sunglasses and objects, [2]."""
+    lettered = [(head.lettering * zone).sum() / (zone.sum() + 1) for zone in (head.eye_zone, head.lip_zone)]
+    tints = np.median(head.at(head.relative, _under_eyes(head.face)), axis=1) / _TINTED
+    tint = np.linalg.norm(tints, axis=1).min() * (head.glasses > GLASSES_FROM)
+    excess = np.maximum(np.divide(lettered, _MOST_COVERED), (tint, _crossing(head) / _MOST_CROSSING))
+    return np.asarray(excess * slack < 1)
+
+
+def _crossing(head: Head) -> float:
+    """The sharpest edge that runs from the jaw towards the mouth, relative to the skin's texture.
+
+    A hand or a cup may have the skin's colour, and the parser may take it for skin, but it has such an edge.
+    """
+    rings = mix(head.face.jaw, head.face.mesh[13], _RINGS)
+    detail = head.at(head.relative - fast_blur(head.relative, 1.5), rings) * (1, 2, 2)
+    steps = np.linalg.norm(detail[:, 2:] - detail[:, :-2], axis=2)
+    hairless = ramps(head.probability(HAIR, rings) + head.probability(FACIAL_HAIR, rings), 0.3, 0.05)
+    slanted = cv.dilate(steps * hairless[:, 1:-1], np.ones((1, steps.shape[1] // 6), np.uint8))
+    return float(slanted.min(0).max() / (np.median(steps) + head.grain + 0.005))
+
+
+def _sharpness(head: Head) -> float:
+    """How much steeper the edges of the eyes are than after a blur: 0 if they are blurred already."""
+    sharp, blurred = (
+        (gradient(plane) ** 2 * head.eye_zone).sum()
+        for plane in (head.brightness, fast_blur(head.brightness, 2))
+    )
+    return float(np.sqrt(sharp / (blurred + 1e-6)) - 1)
+
+
+def _under_eyes(face: Face) -> Array:
+    """Points that a lens covers and a fringe doesn't, [2, n, 2]."""
+    return np.asarray(face.lids[:, 1:8] + np.array([0, 0.1]))
 
 
 def _contrasts(head: Head) -> Array:
