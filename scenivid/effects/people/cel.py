@@ -22,7 +22,6 @@ from scenivid.effects.people.geometry import (
     warp_affine,
 )
 from scenivid.imaging.planes import cv
-from scenivid.machine.kernels import kernel
 
 _LARGE = 60_000
 """Shapes get 16 samples a pixel, or 4 from this many pixels on. OpenCV's own anti-aliasing widens lines."""
@@ -34,7 +33,6 @@ _SHIFT = 4
 """Fractional bits of the coordinates given to OpenCV."""
 _PEN, _THINNEST_PX = 0.023, 1.0
 """The width of an ordinary line in head units, and its least width in pixels."""
-_UNITE, _ERASE = range(2)
 
 
 @dataclass(frozen=True, eq=False)
@@ -52,37 +50,23 @@ class Mask:
         return slice(self.top, self.top + height), slice(self.left, self.left + width)
 
     def __mul__(self, other: Mask) -> Mask:
-        left, top = max(self.left, other.left), max(self.top, other.top)
-        mine, theirs = (one.values[top - one.top :, left - one.left :] for one in (self, other))
-        height, width = map(min, mine.shape, theirs.shape)
-        return Mask(left, top, mine[:height, :width] * theirs[:height, :width])
+        return Mask(max(self.left, other.left), max(self.top, other.top), np.multiply(*self._overlap(other)))
 
     def add(self, other: Mask, opacity: float = 1.0) -> None:
         """Unite another mask with this one, in place and within this one's part."""
-        self._combine(other, _UNITE, opacity)
+        mine, theirs = self._overlap(other)
+        np.maximum(mine, opacity * theirs, out=mine)
 
     def erase(self, other: Mask, opacity: float = 1.0) -> None:
         """Take another mask away from this one, in place."""
-        self._combine(other, _ERASE, opacity)
+        mine, theirs = self._overlap(other)
+        mine *= 1 - opacity * theirs
 
-    def _combine(self, other: Mask, operation: int, opacity: float) -> None:
-        if self.values.size and other.values.size:
-            left, top = int(other.left - self.left), int(other.top - self.top)
-            _combine(self.values, np.ascontiguousarray(other.values), left, top, operation, float(opacity))
-
-
-@kernel
-def _combine(values: Array, other: Array, left: int, top: int, operation: int, opacity: float) -> None:
-    """Change `values` where `other`, whose corner is at `left` and `top` of them, overlaps them."""
-    start, stop = max(left, 0), min(left + other.shape[1], values.shape[1])
-    for y in range(max(top, 0), min(top + len(other), len(values))):
-        row, theirs = values[y, start:], other[y - top, start - left :]
-        if operation == _UNITE:
-            for x in range(stop - start):
-                row[x] = max(row[x], opacity * theirs[x])
-        else:
-            for x in range(stop - start):
-                row[x] *= 1.0 - opacity * theirs[x]
+    def _overlap(self, other: Mask) -> tuple[Array, Array]:
+        left, top = max(self.left, other.left), max(self.top, other.top)
+        mine, theirs = (one.values[top - one.top :, left - one.left :] for one in (self, other))
+        height, width = map(min, mine.shape, theirs.shape)
+        return mine[:height, :width], theirs[:height, :width]
 
 
 @dataclass(frozen=True, eq=False)

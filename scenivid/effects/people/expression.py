@@ -105,9 +105,7 @@ def _next_openness(face: Face, traits: FaceTraits, before: Array | None) -> Arra
     # The plateau keeps the lids of an open eye still.
     opened = np.interp(ratios, [shut, shut + 0.1, 0.84, 1.15, 1.45], [0, 0.4, 1, 1, 1.2])
     if before is not None:
-        opened = before[:2] + (opened - before[:2]) * (
-            0.15 + 0.85 * ramps(abs(opened - before[:2]), 0.1, 0.4)
-        )
+        opened = mix(before[:2], opened, 0.15 + 0.85 * ramps(abs(opened - before[:2]), 0.1, 0.4))
     return np.append(opened, evidence)
 
 

@@ -49,8 +49,10 @@ _CREASE_WIDTHS, _LOWER_WIDTHS, _CORNER_WIDTHS = (0.1, 1, 0.8, 0.1), (0.1, 0.9, 1
 _BROW_WIDTHS = 0.35, 0.95, 1, 1, 0.95, 0.85, 0.7, 0.45, 0.08
 _BROW_WEIGHT = 0.75
 """A brow's thickness as a share of the filmed one."""
-_BROW_AT_REST, _BROW_SMILING, _BROW_FROWNING = (0.075, 0.05, 0.03), (0.1, 0.07, 0.02), (-0.04, 0.01, 0.06)
-"""How far a brow is drawn above the filmed one, in head units. As a line, a brow at rest would look angry."""
+_BROW_AT_REST, _BROW_FRIENDLY, _BROW_FROWNING = (0.06, 0.05, 0.03), (0.12, 0.06, 0.01), (-0.04, 0.01, 0.06)
+"""How far a brow is drawn above the filmed one, in head units."""
+_BROW_ARCH = 0.06, 0.13
+"""As a line, a brow that rises so far from the nose would look angry, so it is drawn as in a smile."""
 
 # The iris. Each ellipse is a centre and two radii, in radii of the iris.
 _IRIS_RADII = (0.2, 0.25), (0.3, 0.39)
@@ -98,13 +100,13 @@ def draw_eyes(
 
 def draw_brows(cel: Cel, face: Face, character: Character, palette: FacePalette, skin: Mask) -> None:
     """Draw both brows, from the nose outwards."""
-    traits = character.traits
+    traits, expression = character.traits, character.expression
     colour = mix(saturate(palette.of(traits.brow), 0.9), palette.ink, 0.45)
     width = max(_BROW_WEIGHT * traits.brow_weight, 1.1 * cel.pixel)
-    lift = mix(mix(_BROW_AT_REST, _BROW_SMILING, face.smile), _BROW_FROWNING, character.expression.frown)
-    for path in face.brows + (
-        character.expression.brows[..., None] - profile(lift.tolist(), face.brows.shape[1])
-    ) * (0, 1):
+    for path in face.brows + expression.brows[..., None] * (0, 1):
+        friendly = max(face.smile, ramp(path[0, 1] - path[:, 1].min(), *_BROW_ARCH))
+        lift = mix(mix(_BROW_AT_REST, _BROW_FRIENDLY, friendly), _BROW_FROWNING, expression.frown)
+        path[:, 1:] -= profile(lift.tolist(), len(path))
         cel.fill(stroke(path, _BROW_WIDTHS, width), colour, 1, skin)
 
 

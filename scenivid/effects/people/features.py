@@ -39,11 +39,11 @@ _FURROWS = (0.08, slice(6, -6)), (-0.03, slice(2, -2))
 _MOUTH_CONTROLS = [0, 1, 3, 5, 7, 9, 10]
 _ANIME_MOUTH, _ANIME_LIPS = 0.84, 0.7
 """The mouth's width and the lips' thickness as shares of the filmed ones."""
-_CORNER_LIFT = 0.008, 0.07
+_CORNER_LIFT = 0.016, 0.065
 """How far the corners are raised at rest and in a broad smile: a line lacks the cheeks' help."""
 _UPPER_WIDTHS, _LOWER_WIDTHS = (0.6, 1.5, 1.1, 1.0, 0.7, 1.0, 1.1, 1.5, 0.6), (1.0, 0.7, 0.5, 0.7, 1.0)
 _LIP_SHINE = ellipse((-0.04, 0), 0.035, 0.011)
-_BARE_LIPS, _UPPER_LIP = (0.97, 0.9, 0.88), (0.92, 0.88, 0.9)
+_PALEST_LIPS, _UPPER_LIP = (1.0, 0.8, 0.84), (0.88, 0.84, 0.86)
 _THROAT, _TONGUE = (0.42, 0.13, 0.16), (0.85, 0.44, 0.45)
 
 
@@ -102,8 +102,8 @@ def draw_mouth(
     upper, top, bottom, lower = _mouth_curves(face, expression, strength)
     middle = len(top) // 2
     lipstick = ramp(np.log(filmed[0] / filmed[1]), 0.3, 0.65)
-    lips = palette.of(filmed / max(float(filmed @ LUMA), 0.1) ** 0.3 * mix(_BARE_LIPS, 1, lipstick))
-    cover = 0.25 + 0.65 * lipstick
+    lips = palette.of(np.minimum(filmed / max(float(filmed @ LUMA), 0.1) ** 0.3, _PALEST_LIPS))
+    cover = 0.35 + 0.55 * lipstick
     if character.bearded:  # pale lips would be a hole in the beard
         lips, cover = palette.of(filmed), 0.8
     cel.fill(between(upper, top), lips * _UPPER_LIP, cover, skin)

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.face import CHEEKS, GRID, GRID_SIZE, LIP_BOTTOM, LIP_TOP, TO_GRID, UNIT, Face
+from scenivid.effects.people.face import CHEEKS, GRID, GRID_SIZE, LIPS, TO_GRID, UNIT, Face
 from scenivid.effects.people.geometry import (
     Array,
     View,
@@ -104,7 +104,7 @@ class Head:
     @cached_property
     def lip_zone(self) -> Array:
         """1 on the filmed lips and between them."""
-        return zone(self.face.mesh[LIP_TOP + LIP_BOTTOM], margin=_LIP_MARGIN)
+        return zone(self.face.mesh[LIPS], margin=_LIP_MARGIN)
 
     @cached_property
     def lettering(self) -> Array:

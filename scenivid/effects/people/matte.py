@@ -11,19 +11,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.effects.people.face import (
-    BROW_BOTTOMS,
-    BROW_TOPS,
-    CHEEKS,
-    CROWN,
-    GRID_SIZE,
-    JAW,
-    LIP_BOTTOM,
-    LIP_TOP,
-    TO_GRID,
-    UNIT,
-    Face,
-)
+from scenivid.effects.people.face import BROWS, CHEEKS, CROWN, GRID_SIZE, JAW, LIPS, TO_GRID, UNIT, Face
 from scenivid.effects.people.geometry import Array, map_points, mix
 from scenivid.effects.people.head import Head, snap, zone
 from scenivid.imaging.filters import fast_blur, gradient, masked_mean, ramps, square
@@ -41,7 +29,7 @@ _FOREHEAD, _NECK = (0, -0.4), (0, 0.5)
 """Offsets of the mesh's crown and jaw, up to which the paint runs on before it fades into the style's."""
 _FADE = 0.09
 """Standard deviation of that fade, in head units."""
-_RIM = 0.08
+_BORDER = 0.08
 """Depth of the band along the face's outline in which the style's lines always stay, in head units."""
 _GAMUT = np.array([1.9, 0.45, 0.45], np.float32)
 """How far light and shadow move `Head.relative` of one person's skin."""
@@ -51,7 +39,7 @@ _NEAR = 0.13
 """Radius of "near" in head units: wider than a strand or a letter, narrower than a cheek's shadow."""
 _DEEP_SHADOW = -0.85, -1.6
 """Log brightness of skin that is left to the style, around the face and inside it. Paint would glow there."""
-_LIT_PERCENTILE = 72
+_LIT_PERCENTILE = 58
 """Of the skin's brightness: above its shadows and below its highlights."""
 _JAW_REACH = 0.11
 """The usual error of the mesh's jaw, in head units."""
@@ -91,10 +79,10 @@ def measure_matte(head: Head, glasses: bool, bearded: bool, before: SkinMatte | 
     """The matte of one frame, filtered against that of the previous one."""
     face, mesh = head.face, head.face.mesh
     lenses, whiskers = head.plane(GLASSES), head.plane(FACIAL_HAIR)
-    bare, inside = head.plane(SKIN) + lenses, zone(face.outline, margin=-_RIM)
-    brows = zone(*mesh[np.hstack([BROW_TOPS, BROW_BOTTOMS])], margin=_BROW_MARGIN)
-    soft = np.maximum.reduce([brows, zone(*mesh[_SOCKETS]), zone(mesh[_NOSE], margin=_NOSE_MARGIN)])
-    lips = (zone(mesh[LIP_TOP + LIP_BOTTOM]) if bearded else head.lip_zone) * ramps(bare + whiskers, 0.1, 0.3)
+    bare, inside = head.plane(SKIN) + lenses, zone(face.outline, margin=-_BORDER)
+    brows = zone(*mesh[BROWS], margin=_BROW_MARGIN)
+    creased = np.maximum.reduce([brows, zone(*mesh[_SOCKETS]), zone(mesh[_NOSE], margin=_NOSE_MARGIN)])
+    lips = (zone(mesh[LIPS]) if bearded else head.lip_zone) * ramps(bare + whiskers, 0.1, 0.3)
 
     sure = ramps(bare, 0.6, 0.9) * ramps(_length(head.relative / _GAMUT), 1.2, 0.7)
     sure *= 1 - np.maximum.reduce([head.eye_zone, brows, lips, head.lettering])
@@ -107,19 +95,19 @@ def measure_matte(head: Head, glasses: bool, bearded: bool, before: SkinMatte | 
     rims = ramps(cv.dilate(lenses, square(3)), 0.05, 0.3) * glasses
     if glasses:
         open_skin *= (1 - brows) * (1 - rims)
-    features = np.maximum.reduce([soft * open_skin, head.eye_zone, lips])
+    features = np.maximum.reduce([creased * open_skin, head.eye_zone, lips])
     beard = _beard_zone(face) * (1 - features) if bearded else np.zeros_like(skin)
     clear = open_skin * (1 - beard) * (1 - _intruders(head, skin, features, inside)) * ramps(unlike, 3, 2)
     plain = np.maximum(features, clear) * (1 - head.lettering)
     skin = np.maximum(skin * (1 - head.lettering), plain)
     hair = ramps(head.plane(HAIR) + head.plane(HAT), 0.05, 0.3) * (1 - skin)
-    lit = _lit(head.brightness, sure * inside)
+    lit, jaw = _lit(head.brightness, sure * inside), _find_jaw(head)
     depth = nearby[..., 0] / mix(*_DEEP_SHADOW, inside).astype(np.float32)
     opacity = np.maximum(extent * ramps(depth, 1.0, 0.6), ramps(fast_blur(features, 3.0), 0, 0.5))
     rims *= ramps(fast_blur(head.eye_zone, 3.0), 0.25, 0.05)
     left, right = head.at(nearby, mesh[CHEEKS])[..., 0].mean(1).tolist()
     if before is None:
-        return SkinMatte(skin, opacity, plain, beard, rims, hair, lit, _find_jaw(head), right - left)
+        return SkinMatte(skin, opacity, plain, beard, rims, hair, lit, jaw, right - left)
     return SkinMatte(
         _filter(before.skin, skin),
         _filter(before.opacity, opacity),
@@ -129,7 +117,7 @@ def measure_matte(head: Head, glasses: bool, bearded: bool, before: SkinMatte | 
         rims,
         mix(before.hair, hair, _SLOWEST),
         mix(before.lit, lit, _SLOWEST),
-        mix(before.jaw, _find_jaw(head), _SLOWEST),
+        mix(before.jaw, jaw, _SLOWEST),
         float(mix(before.side_light, right - left, _SLOWEST)),
     )
 

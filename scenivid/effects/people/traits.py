@@ -7,15 +7,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.face import (
-    BROW_BOTTOMS,
-    BROW_TOPS,
-    LIP_BOTTOM,
-    LIP_TOP,
-    MOUTH_BOTTOM,
-    MOUTH_TOP,
-    Face,
-)
+from scenivid.effects.people.face import LIPS, MOUTH_BOTTOM, MOUTH_TOP, Face
 from scenivid.effects.people.geometry import Array, View, compose, curve, mix
 from scenivid.effects.people.head import Head
 from scenivid.imaging.colour import LUMA
@@ -27,6 +19,7 @@ FOLDS = [[203, 206, 216, 212], [423, 426, 436, 432]]
 BAGS = [[232, 231, 230, 229], [452, 451, 450, 449]]
 """Along the lines under the eyes."""
 _MOUSTACHE, _UNDER_MOUSTACHE = [[92, 165, 167], [393, 391, 322]], [[40, 39, 37], [267, 269, 270]]
+_LIP_SAMPLES = [3, 4, 6, 7, *range(13, 20)]
 _LOWER_CHEEKS, _CHIN = [[205, 207, 206, 36], [425, 427, 426, 266]], [199, 175, 171, 396]
 
 
@@ -77,7 +70,7 @@ def measure(head: Head, sharp: Array, glasses: bool) -> FaceTraits:
     iris, sclera, lashes, crease = _eyes(sharp / (head.skin + 0.01), head.face.openings)
     brow, weight = _brows(head)
     mesh = head.face.mesh
-    lips = np.vstack([mesh[LIP_TOP] + mesh[MOUTH_TOP], mesh[LIP_BOTTOM] + mesh[MOUTH_BOTTOM]]) / 2
+    lips = (mesh[LIPS] + mesh[MOUTH_TOP + MOUTH_BOTTOM])[_LIP_SAMPLES] / 2
     beard = _facial_hair(head)
     return FaceTraits(
         eye_opening=float(head.face.openings.max()),
@@ -91,9 +84,7 @@ def measure(head: Head, sharp: Array, glasses: bool) -> FaceTraits:
         brow=brow,
         brow_weight=weight,
         facial_hair=beard,
-        lips=_relative(
-            head, np.median(head.at(head.source, lips[[3, 4, 6, 7, 13, 14, 15, 16, 17, 18, 19]]), 0)
-        ),
+        lips=_relative(head, np.median(head.at(head.source, lips), 0)),
         lines=_lines(head, glasses),
     )
 
@@ -153,10 +144,7 @@ def eye_patches(source: Canvas, face: Face) -> Array:
 
 def _brows(head: Head) -> tuple[Array, float]:
     """Colour and thickness, from profiles across both brows."""
-    mesh, steps = head.face.mesh, np.linspace(-0.16, 0.13, 30)
-    middles = np.vstack(
-        [curve((mesh[a] + mesh[b])[:4] / 2) for a, b in zip(BROW_TOPS, BROW_BOTTOMS, strict=True)]
-    )
+    steps, middles = np.linspace(-0.16, 0.13, 30), head.face.brows[:, :-8].reshape(-1, 2)
     colours = head.at(head.source, middles[:, None] + steps[:, None] * [0, 1])
     profile = np.median(colours, 0)
     luma = np.log(profile @ LUMA + 0.04)

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from scenivid.effects.people.face import CHEEKS, LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, Face
+from scenivid.effects.people.face import CHEEKS, LIPS, MOUTH_BOTTOM, MOUTH_TOP, Face
 from scenivid.effects.people.geometry import Array, mix
 from scenivid.effects.people.head import GLASSES_FROM, Head
 from scenivid.imaging.colour import LUMA
@@ -32,7 +32,7 @@ _LEAST_CONTRAST = np.array([0.32, 0.32, 0.29, 0.1])
 _MOST_COVERED = 0.2
 """The share of the eyes or of the lips that may seem to be something other than a face."""
 _MOST_CROSSING = 3.1
-"""Creases rarely reach this `_crossing`; a hand gives 3 to 9, and a cup or a microphone more."""
+"""Creases rarely reach this `_crossing`, and a hand of the face's own colour just exceeds it."""
 _RINGS = np.linspace(0.1, 0.4, 6)[:, None, None]
 """Where it is measured, from the jaw (0) to the mouth (1)."""
 _LEAST_SHARPNESS = 0.42
@@ -49,7 +49,7 @@ _UPPER_PROBES = [*CHEEKS[0][:4], *CHEEKS[1][:4], 168, 9]
 _NOSE_AND_CHIN = [197, 5, 4, 164, 206, 426, 216, 436, 18, 200, 202, 422, 194, 418]
 _LOWER_PROBES = [*CHEEKS[0][4:], *CHEEKS[1][4:], *_NOSE_AND_CHIN]
 """Mesh points whose colour is watched."""
-_LIPS, _AROUND_LIPS = [72, 302, 85, 15, 16, 315], [164, 167, 393, 200, 201, 421]
+_ON_LIPS, _AROUND_LIPS = [72, 302, 85, 15, 16, 315], [164, 167, 393, 200, 201, 421]
 _ACROSS = np.linspace(-1, 1, 9)[:, None, None] * (0, 1)
 
 
@@ -113,9 +113,8 @@ def check_visibility(head: Head, before: Visibility, cut: bool, jumped: bool) ->
     streak = np.where(clear == before.drawn, 0, before.streak + 1)
     switch = streak >= (1 if cut else np.where(before.drawn, 1 if jumped else _GRACE, before.wait))
     drawn = before.drawn ^ switch
-    return Visibility(
-        drawn, streak * ~switch, _LATER_WAIT if (before.drawn & ~drawn).any() else before.wait, usual
-    )
+    wait = _LATER_WAIT if (before.drawn & ~drawn).any() else before.wait
+    return Visibility(drawn, streak * ~switch, wait, usual)
 
 
 def _find_features(head: Head, slack: Array) -> tuple[Array, Array]:
@@ -139,7 +138,7 @@ def _find_features(head: Head, slack: Array) -> tuple[Array, Array]:
         least[3] = -np.inf
     clear = (contrasts >= least).reshape(2, 2).all(1)
     # The mesh model also finds faces on toys, pets and prints.
-    for index, points in enumerate((_under_eyes(face).reshape(-1, 2), face.mesh[LIP_TOP + LIP_BOTTOM])):
+    for index, points in enumerate((_under_eyes(face).reshape(-1, 2), face.mesh[LIPS])):
         facial = sum(head.probability(part, points).mean() for part in (SKIN, FACIAL_HAIR, GLASSES))
         clear[index] &= facial > 1 - _MOST_COVERED / slack[index] ** 2
     return contrasts, clear
@@ -155,14 +154,11 @@ def _compare(
         return np.ones(2, bool), now if present else None
     # Glasses that are put on or taken off change the colours under them, but hide nothing.
     usual = np.where(np.r_[np.zeros(4), head.probability(GLASSES, probes).repeat(3)] > 0.2, now, usual)
-    faded = contrasts < usual[:4] * slack.repeat(2) * np.array(
-        [*np.where(head.face.openings < _SHUT, 0.2, 0.5), 0.3, 0.3]
-    )
+    least = np.array([*np.where(head.face.openings < _SHUT, 0.2, 0.5), 0.3, 0.3])
+    faded = contrasts < usual[:4] * slack.repeat(2) * least
     changed = np.linalg.norm((now - usual)[4:].reshape(-1, 3) / (0.55, 0.2, 0.2), axis=1) > 1
-    covered = (
-        np.array([part.mean() for part in np.split(changed, [len(_UPPER_PROBES)])]) > (0.45, 0.25) / slack
-    )
-    clear = ~faded.reshape(2, 2).any(1) & ~covered
+    covered = np.array([part.mean() for part in np.split(changed, [len(_UPPER_PROBES)])])
+    clear = ~faded.reshape(2, 2).any(1) & (covered * slack <= (0.45, 0.25))
     # What lasts, such as another light, becomes usual even while the face isn't drawn.
     return clear, usual + (now - usual) * (0.1 if present and clear.all() else 0.02)
 
@@ -191,10 +187,8 @@ def _crossing(head: Head) -> float:
 
 def _sharpness(head: Head) -> float:
     """How much steeper the edges of the eyes are than after a blur: 0 if they are blurred already."""
-    sharp, blurred = (
-        (gradient(plane) ** 2 * head.eye_zone).sum()
-        for plane in (head.brightness, fast_blur(head.brightness, 2))
-    )
+    planes = head.brightness, fast_blur(head.brightness, 2)
+    sharp, blurred = ((gradient(plane) ** 2 * head.eye_zone).sum() for plane in planes)
     return float(np.sqrt(sharp / (blurred + 1e-6)) - 1)
 
 
@@ -217,7 +211,7 @@ def _contrasts(head: Head) -> Array:
     valley = np.median(np.minimum(profiles[:4].max(0), profiles[5:].max(0)) - profiles[2:7].min(0))
     if bottom[4, 1] - top[4, 1] > 0.06:  # teeth are no valley
         valley = max(valley, np.median(np.ptp(profiles, axis=0)))
-    lips, around = (np.median(head.at(head.relative, mesh[one])[:, 1]) for one in (_LIPS, _AROUND_LIPS))
+    lips, around = (np.median(head.at(head.relative, mesh[one])[:, 1]) for one in (_ON_LIPS, _AROUND_LIPS))
     valley += 1.5 * np.clip(lips - around, 0, 0.15)
     valley *= ramp(max(lips, around), -0.2, -0.12)  # either may be greyer than skin, but only a cup is both
     nostrils = head.at(brightness, mesh[[60, 20, 2, 250, 290]] + 0.06 * _ACROSS).min(0).mean()
