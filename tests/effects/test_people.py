@@ -127,8 +127,9 @@ IN_FRONT = {
 
 @pytest.mark.parametrize("thing", IN_FRONT)
 def test_things_stay_in_front_even_if_the_parser_takes_them_for_skin(studio, thing):
-    scene = studio.scene(actor := Actor(skin=SKINS[1]), retouch=IN_FRONT[thing])
-    People(all_skin, studio)(scene)
+    layer, actor = People(all_skin, studio), Actor(skin=SKINS[1])
+    for retouch in (None, IN_FRONT[thing], IN_FRONT[thing]):
+        layer(scene := studio.scene(actor, retouch=retouch))
     covered = IN_FRONT[thing](np.zeros((200, 200, 3), np.uint8)).max(2) > 200
     assert abs(scene.result.luma - scene.source.luma)[covered].max() < 0.03
     assert all(len(xs) > 10 for xs in whites(scene.result.read(), actor))

@@ -106,10 +106,10 @@ def check_visibility(head: Head, before: Visibility, cut: bool, jumped: bool) ->
     slack = np.where(before.drawn, _LENIENCE, 1.0)
     contrasts, present = _find_features(head, slack)
     familiar, usual = _compare(head, contrasts, before.usual, slack, bool(present.all()))
-    clear = present & familiar
-    # A mesh that was fitted to half a face is a guess, so a drawing begins only with all features found.
-    clear[0] &= (before.eyes or present[1]) and _sharpness(head) > _LEAST_SHARPNESS * slack[0]
-    clear = np.logical_and.accumulate(clear & _unobstructed(head, slack))
+    clear = present & familiar & _unobstructed(head, slack)
+    # A mesh that was fitted to half a face is a guess, so a drawing begins only with all of it in view.
+    clear[0] &= (before.eyes or clear[1]) and _sharpness(head) > _LEAST_SHARPNESS * slack[0]
+    clear = np.logical_and.accumulate(clear)
     streak = np.where(clear == before.drawn, 0, before.streak + 1)
     switch = streak >= (1 if cut else np.where(before.drawn, 1 if jumped else _GRACE, before.wait))
     drawn = before.drawn ^ switch
