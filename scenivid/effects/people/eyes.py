@@ -52,7 +52,7 @@ _BROW_WEIGHT = 0.75
 _BROW_AT_REST, _BROW_FRIENDLY, _BROW_FROWNING = (0.06, 0.05, 0.03), (0.12, 0.06, 0.01), (-0.04, 0.01, 0.06)
 """How far a brow is drawn above the filmed one, in head units."""
 _BROW_ARCH = 0.06, 0.13
-"""As a line, a brow that rises so far from the nose would look angry, so it is drawn as in a smile."""
+"""As a line, a brow that rises so far from the nose would look angry, so its inner end is raised."""
 
 # The iris. Each ellipse is a centre and two radii, in radii of the iris.
 _IRIS_RADII = (0.2, 0.25), (0.3, 0.39)
@@ -104,7 +104,7 @@ def draw_brows(cel: Cel, face: Face, character: Character, palette: FacePalette,
     colour = mix(saturate(palette.of(traits.brow), 0.9), palette.ink, 0.45)
     width = max(_BROW_WEIGHT * traits.brow_weight, 1.1 * cel.pixel)
     for path in face.brows + expression.brows[..., None] * (0, 1):
-        friendly = max(face.smile, ramp(path[0, 1] - path[:, 1].min(), *_BROW_ARCH))
+        friendly = max(0.4 * face.smile, ramp(path[0, 1] - path[:, 1].min(), *_BROW_ARCH))
         lift = mix(mix(_BROW_AT_REST, _BROW_FRIENDLY, friendly), _BROW_FROWNING, expression.frown)
         path[:, 1:] -= profile(lift.tolist(), len(path))
         cel.fill(stroke(path, _BROW_WIDTHS, width), colour, 1, skin)
