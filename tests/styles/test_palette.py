@@ -16,7 +16,7 @@ from scenivid.styles.pyramid.palette import Palette
 from scenivid.styles.pyramid.params import PyramidParams
 from scenivid.styles.zoo import card_of, find
 
-STYLES = "aozora", "cel", "gouache"
+STYLES = "aozora", "cel", "gouache", "ink"
 SKIN = (242, 207, 181), (198, 140, 105), (141, 92, 64), (99, 66, 54), (73, 46, 36), (60, 50, 43)
 
 

@@ -24,7 +24,7 @@ from scenivid.styles.zoo import load_style
 SMALL = PyramidParams(Grade(curve=(0, 0.6, 1)), widths=(8, 8, 16, 8))
 
 
-@pytest.fixture(params=["aozora", "cel", "gouache"])
+@pytest.fixture(params=["aozora", "cel", "gouache", "ink"])
 def built_in(request):
     return built_in_dir() / f"{request.param}.safetensors"
 

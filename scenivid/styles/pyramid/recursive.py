@@ -30,10 +30,10 @@ def recursive_blur(image: Any, down: Any, right: Any) -> Any:
             2, 3
         )
     # Only a recursion down the columns can be vectorized.
-    result, across = np.empty(image.shape, np.float32), cv2.transpose(right[0])
+    result, across = np.empty(image.shape, np.float32), np.ascontiguousarray(right[0].T)
     for plane, out in zip(image, result, strict=True):
         transposed: Any = cv2.transpose(plane)
-        _filter_columns(transposed, np.asarray(across, np.float32))
+        _filter_columns(transposed, across)
         cv2.transpose(transposed, out)
         _filter_columns(out, down[0])
     return result

@@ -1,0 +1,97 @@
+"""Flat colours between lines: what is flattened, what must survive, and stability over time."""
+
+import cv2
+import numpy as np
+import pytest
+
+from scenivid.styles.pyramid.flats import History, flatten_rgb
+
+SKIN = np.float32([0.85, 0.64, 0.52])[:, None, None]
+
+
+def drawing(colours):
+    """A surface of 96×160 pixels within an outline."""
+    image = np.zeros((4, 96, 160), np.float32)
+    image[:3] = colours
+    cv2.rectangle(image[3], (6, 6), (153, 89), 1, 2)
+    return image
+
+
+def cylinder():
+    return drawing(SKIN * np.interp(np.arange(160), (70, 160), (1, 0.55)))
+
+
+def flat(image):
+    return flatten_rgb(image, 1.0)[0]
+
+
+def still_video(images):
+    history = None
+    for image in images:
+        result, surfaces = flatten_rgb(image, 1.0, history)
+        history = History(surfaces, surfaces, 1.0)
+        yield result
+
+
+def test_a_gradient_becomes_a_lit_tone_and_a_crisp_cooler_shadow():
+    source, result = (image[:3, 48, 14:146] for image in (cylinder(), flat(cylinder())))
+    before, after = (-np.diff(row.mean(0))[60:] for row in (source, result))
+    assert after.max() > 4 * before.max() and np.median(after) < 0.5 * np.median(before)
+    lit, shadow = result[:, 10], result[:, -5]
+    assert shadow[2] / shadow[1] > lit[2] / lit[1] + 0.02
+
+
+def test_no_colour_crosses_a_line():
+    image = drawing(0.75)
+    image[:3, :, 80:], image[3, :, 79:82] = 0.68, 1
+    assert np.abs(flat(image) - image)[:3, 20:70, [70, 90]].max() < 0.01
+
+
+@pytest.mark.parametrize("colour", [(0.2, 0.15, 0.1), (1, 1, 1), (0.5, 0.75, 0.6), (0.6, 0.68, 0.9)])
+@pytest.mark.parametrize("side", [3, 30])
+def test_an_object_without_an_outline_keeps_its_contrast(colour, side):
+    image = drawing(SKIN)
+    image[:3, 30:60, 60 : 60 + side] = np.float32(colour)[:, None, None]
+    before, after = (
+        np.linalg.norm(one[:3, 45, 60 + side // 2] - one[:3, 45, 40]) for one in (image, flat(image))
+    )
+    assert after > 0.75 * before
+
+
+def test_dull_footage_is_brightened_but_neither_night_nor_dark_skin():
+    def change(*colour):
+        image = drawing(np.float32(colour)[:, None, None])
+        return (flat(image) - image)[1].mean()
+
+    assert change(0.2, 0.3, 0.17) > 0.1
+    assert change(0.05, 0.08, 0.14) < 0.01
+    assert change(0.36, 0.23, 0.17) < 0.045
+
+
+def test_black_and_white_footage_stays_neutral():
+    assert np.ptp(flat(drawing(0.6 * cylinder()[1]))[:3], axis=0).max() < 1e-4
+
+
+def test_an_amount_of_zero_keeps_the_colours():
+    assert np.abs(flatten_rgb(cylinder(), 0.0)[0] - cylinder()).max() < 1e-5
+
+
+def test_the_history_keeps_shadows_from_crawling():
+    noise = np.random.default_rng(0).normal(0, 0.008, (12, 12, 20))
+    images = [drawing(cylinder()[:3] + cv2.resize(one, (160, 96))) for one in noise]
+    steady, alone = (
+        np.square(np.diff(list(video), axis=0)).mean() for video in (still_video(images), map(flat, images))
+    )
+    assert steady < 0.35 * alone
+
+
+def test_a_fade_does_not_lag_and_a_repeated_frame_repeats():
+    images = [drawing(level) for level in (*np.linspace(0.9, 0.7, 12), 0.7)]
+    *_, last, repeated = still_video(images)
+    assert np.abs(last - flat(images[-1])).max() < 0.005 and np.array_equal(last, repeated)
+
+
+@pytest.mark.parametrize("size", [(1, 1), (2, 9), (9, 2), (33, 47)])
+def test_any_size_gives_valid_colours(size):
+    result = flat(np.random.default_rng(0).uniform(-0.1, 1.1, (4, *size)).astype(np.float32))
+    assert result.shape == (4, *size) and result.dtype == np.float32 and np.isfinite(result).all()
