@@ -31,7 +31,7 @@ AT_ONCE = 3
 WARM_UP = [
     ("yuv.mp4", "--inference-size", "360"),
     ("rgb/", "--style", "watercolor", "--sky", "day", "--inference-size", "360", "--quality", "best"),
-    ("full.mp4", "--quality", "best", "--guard", "on"),
+    ("full.mp4", "--style", "ink", "--quality", "best", "--guard", "on"),
 ]
 """An output and options for each of some runs that use most kernels."""
 

@@ -32,7 +32,7 @@ from scenivid.styles.zoo import card_of
 
 STRENGTHS = MIN_MODEL_STRENGTH, 0.5, 0.7, 0.85, 1.0
 """The strengths for which the app gets a colour LUT; it interpolates between them."""
-BUILT_IN = "aozora", "cel", "gouache"
+BUILT_IN = "aozora", "cel", "gouache", "ink"
 ROOT = Path(__file__).resolve().parents[1]
 NETWORKS = ROOT / "web" / "networks"
 CLIP = ROOT / "examples" / "clip.mp4"
@@ -103,7 +103,7 @@ def trace_style(style: str, path: Path) -> tuple[ModelCard, int, PyramidParams |
     try:
         from torch import Tensor
 
-        from scenivid.styles.onnx.export import export_onnx, load_graded, trace, unexported_keys
+        from scenivid.styles.onnx.export import WithFlats, export_onnx, load_graded, trace, unexported_keys
         from scenivid.styles.pyramid.network import Pyramid, UngradedPyramid
     except ImportError:
         sys.exit(f'exporting {style} needs PyTorch: pip install ".[onnx]"')
@@ -122,7 +122,7 @@ def trace_style(style: str, path: Path) -> tuple[ModelCard, int, PyramidParams |
             export_onnx(style, draft)
         else:
             (flat := Flat(params)).load_state_dict(network.state_dict())
-            trace(flat.eval(), MULTIPLE, draft)
+            trace(WithFlats(flat, card).eval(), MULTIPLE, draft)
         pack(draft.read_bytes(), path)
     return card, int(getattr(network, "multiple", 1)), params
 

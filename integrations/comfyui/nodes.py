@@ -29,7 +29,7 @@ _EFFECTS = {
     "sky": ([_DEFAULT, *SKIES], {"tooltip": "Replace the sky; auto follows the time of day"}),
     "glow": ("FLOAT", {"default": _UNSET, "min": _UNSET, "max": 1.0, "step": 0.05,
                        "tooltip": "Bloom and diffusion; below 0 the style's own"}),
-    "faces": ([_DEFAULT, "keep", "anime"], {"tooltip": "Draw people as characters; downloads face models"}),
+    "faces": ([_DEFAULT, "keep", "anime"], {"tooltip": "Draw anime faces; downloads face models"}),
     "face_strength": ("FLOAT", {"default": 1.0, "min": 0.0, "max": 1.0, "step": 0.05}),
     "only": (["everything", "people", "background"], {"tooltip": "The rest stays as filmed"}),
     "mask": ("MASK", {"tooltip": "One mask, or one for each image: 1 is stylized, 0 stays as filmed"}),

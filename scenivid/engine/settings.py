@@ -156,7 +156,7 @@ class StylizeSettings:
     paint: int | Literal["auto", "full"] = option("auto", "Time and size", "integer", 64,
         choices=("auto", "full"),
         help="Inference resolution, as the shorter side in pixels, or full. It does not change the output"
-             " size; auto is 720 for the built-in styles.")
+             " size; auto is set by the style.")
     codec: str | None = option(None, "Output", choices=tuple(CODECS),
         help="Video codec. [default: h264, or vp9 for .webm]")
     crf: float | None = option(None, "Output", "number", 0, 63,
@@ -221,7 +221,7 @@ class StylizeSettings:
     glow: float | None = option(None, "Style", "number", 0, 1,
         help="Bloom around bright areas. [default: from the style]")
     faces: str | None = option(None, "Style", choices=("keep", "anime"),
-        help="Draw people as anime characters; downloads face models at first use. [default: from the"
+        help="Redraw faces in anime style; downloads face models at first use. [default: from the"
              " style]")
     face_strength: float = option(1.0, "Style", "number", 0, 1,
         help="Strength of --faces anime.")

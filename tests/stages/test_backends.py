@@ -13,14 +13,14 @@ import torch
 from scenes import pan
 from torch import Tensor
 
-from scenivid import ModelCard, Stylizer
+from scenivid import ModelCard, Stylizer, load_style
 from scenivid.imaging import colour
 from scenivid.imaging.planes import Planes
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Clip, to_pixels
 from scenivid.stages.analyse.stage import Analyse, EstimateFlow, MotionPlan
 from scenivid.stages.backend import Backend
-from scenivid.stages.deflicker.stage import Deflicker
+from scenivid.stages.deflicker.stage import Deflicker, Flatten
 from scenivid.stages.finish.stage import Finish
 from scenivid.stages.formats import FrameFormat
 from scenivid.stages.plane_backend import PlaneBackend
@@ -167,6 +167,15 @@ def test_deflicker_gives_the_same_images() -> None:
         run.through(Deflicker(run.backend, 0.7))
     assert _difference(runs, "stylized").mean() < STEP  # each backend uses its own flow
     assert np.abs(runs[0].images("stylized") - before)[1].mean() > 5 * STEP
+
+
+def test_flatten_gives_the_same_images() -> None:
+    runs = [run.stylized(load_style("ink", "cpu", precision="fp32")) for run in _both()]
+    before = runs[0].images("stylized")
+    for run in runs:
+        run.through(Flatten(run.backend, 1.0))
+    assert _difference(runs, "stylized").mean() < STEP  # each backend uses its own flow
+    assert np.abs(runs[0].images("stylized") - before).mean() > 5 * STEP
 
 
 @pytest.mark.parametrize("tensors", [False, True])

@@ -146,7 +146,7 @@ def test_a_failed_call_stops_the_run_or_leaves_no_trace(call):
 
 def test_resumed_runs_and_workers_give_the_same_bytes(tmp_path, monkeypatch):
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
-    check_ways(make_film(tmp_path / "in.mp4", size=(640, 360), shots=4), StylizeSettings(device="cpu"))
+    check_ways(make_film(tmp_path / "in.mp4", size=(640, 360), shots=4), StylizeSettings("ink", device="cpu"))
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ import numpy as np
 import onnxruntime
 import torch
 
-from scenivid.styles.onnx.export import load_graded, unexported_keys
+from scenivid.styles.onnx.export import WithFlats, load_graded, unexported_keys
 from scenivid.styles.presets import built_in
 from scenivid.styles.pyramid.network import UngradedPyramid
 
@@ -21,6 +21,8 @@ def test_they_are_the_current_models_of_all_styles_that_the_app_can_run():
     for name in names:
         session = onnxruntime.InferenceSession(gzip.decompress((NETWORKS / f"{name}.onnx.gz").read_bytes()))
         with torch.inference_mode():
-            expected = UngradedPyramid.forward(load_graded(name)[0], image)[:, :4].clamp(0, 1).numpy()
+            network, card = load_graded(name)
+            ungraded = UngradedPyramid.forward(network, image)[:, :4].clamp(0, 1)
+            expected = WithFlats(torch.nn.Identity(), card)(ungraded).numpy()
         error = np.abs(session.run(None, {"image": image.numpy()})[0] - expected).max()
         assert error < 1e-3, "run `python web/export_styles.py --trace` and commit the result"

@@ -30,6 +30,7 @@ from scenivid.styles.names import canonical_name
 from scenivid.styles.onnx.loading import VERSION
 from scenivid.styles.onnx.session import open_session
 from scenivid.styles.paths import resolve_style_file
+from scenivid.styles.pyramid.flats import flatten_rgb
 from scenivid.styles.pyramid.network import Pyramid
 from scenivid.styles.translator.network import Translator
 from scenivid.styles.zoo import card_of, find, model_values
@@ -68,6 +69,20 @@ class _GradedNetwork(nn.Module):
     def forward(self, image: Tensor) -> Tensor:
         styled = self.unit(image)
         return torch.cat([apply_to_tensor(self.table, styled[:, :3].clamp(0, 1)), styled[:, 3:]], 1)
+
+
+class WithFlats(nn.Module):
+    """A style network followed by the flat colours of its card, if any, computed for each frame alone."""
+
+    def __init__(self, network: nn.Module, card: ModelCard) -> None:
+        super().__init__()
+        self.network, self.amount = network, card.flats
+
+    def forward(self, image: Tensor) -> Tensor:
+        styled: Tensor = self.network(image)
+        if self.amount:
+            styled, _ = flatten_rgb(styled, self.amount)
+        return styled
 
 
 def unexported_keys(name_or_path: str) -> list[str]:
@@ -119,7 +134,7 @@ def export_onnx(name_or_path: str, path: Path) -> float:
     if keys := unexported_keys(name_or_path):
         _log.warning("%s holds only the model, its colours and its ink, without %s", path, ", ".join(keys))
     multiple = int(getattr(network, "multiple", 1))
-    unit = UnitRange(network).eval()
+    unit = WithFlats(UnitRange(network), card).eval()
     numbers = {"paint": card.paint, "ink": card.ink}
     with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
         temporary = Path(scratch) / "model.onnx"

@@ -17,7 +17,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
+import numpy as np
+
 from scenivid.imaging.colour import RGB_MATRIX
+from scenivid.machine.lazy import torch
 from scenivid.styles.pyramid.filters import (
     array_module,
     gaussian_filter,
@@ -28,11 +31,11 @@ from scenivid.styles.pyramid.filters import (
 )
 from scenivid.styles.pyramid.recursive import recursive_blur
 
-_BLACK, _WHITE = 0.1, 1.4
+_BLACK, _WHITE = 0.1, 1.3
 """Lightness is log((luma + _BLACK) / (_WHITE − luma)), so that white cloth gets paler shadows than dark."""
 _HUE_FLARE = 0.25
 """Hue is chroma / (luma + _HUE_FLARE), which changes little between the light and the shade of a surface."""
-_LINE_BARRIER, _LIGHT_BARRIER, _HUE_BARRIER = 2.8, 3.0, 42.0
+_LINE_BARRIER, _LIGHT_BARRIER, _HUE_BARRIER = 2.8, 3.0, 48.0
 """How strongly lines, and steps of lightness and of hue, separate neighbouring pixels."""
 _SURFACE, _CONTOUR = (45.0, 14.0, 4.0), (2.5,)
 """Ranges of successive blurs, in half-resolution pixels. Each removes the streaks of the one before."""
@@ -40,13 +43,13 @@ _LIT_BIAS = 4.0
 """Growth of a pixel's log weight in `lit` with its lightness."""
 _SHADOW_STARTS, _SHADOW_DEPTH = (-0.19, -0.64), 0.35
 """The shade at which each shadow tone begins, and the lightness that it takes away."""
-_DARKEST, _BRIGHTEST = -0.95, 0.34
+_DARKEST, _BRIGHTEST = -0.95, 0.22
 """Shade beyond which a pixel is another object or a highlight, and keeps its contrast."""
 _COOL, _RICHER = (0.024, 0.005), 0.14
 """Hue (Cb, Cr) and relative saturation that the first shadow tone adds."""
-_SKYLIGHT, _GREY = (0.03, -0.008), 0.04
+_SKYLIGHT, _GREY = (0.018, -0.005), 0.04
 """Hue that dark greys gain, since anime has few neutral ones, and the saturation at which that is halved."""
-_DETAIL, _OTHER_HUE = 0.11, 0.035
+_DETAIL, _OTHER_HUE = 0.09, 0.022
 """Contrast of small details, and distance from the surface's hue, at which flattening is halved."""
 _DRAWN, _BACKGROUND = 0.014, 0.45
 """Coverage by lines at which a surface is completely flat, and the flatness of one that has no lines."""
@@ -59,10 +62,10 @@ _WARM, _SKIN_LIFT = 0.035, 0.28
 _MONOCHROME = 0.007
 """Mean saturation below which footage counts as black and white, and isn't tinted."""
 _METERING_FLOOR = 0.015
-"""Weight of every pixel in that mean, besides its coverage by lines: a backlit subject counts, not the sky."""
+"""Weight of every pixel in that mean, besides its coverage by lines: a backlit subject must count most."""
 _KEEP, _KEEP_EXPOSURE, _CHANGED = 0.85, 0.96, 0.12
 """Weights of the previous frame, and the change of lightness at which the first is halved."""
-_FAINT_LINE, _FULL_LINE = 0.08, 0.85
+_FAINT_LINE, _FULL_LINE = 0.06, 0.95
 """Range of the outline map that is drawn. Below it are doubtful lines and the trails of moving ones."""
 
 
@@ -205,7 +208,7 @@ def _mean(x: Any) -> Any:
 
 
 def _join(*channels: Any) -> Any:
-    return array_module(channels[0]).concatenate(channels, -3)
+    return np.concatenate(channels) if isinstance(channels[0], np.ndarray) else torch.cat(channels, 1)
 
 
 def _split(x: Any, counts: Sequence[int]) -> list[Any]:

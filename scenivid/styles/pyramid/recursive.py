@@ -7,10 +7,9 @@ from __future__ import annotations
 
 from typing import Any
 
-import cv2
 import numpy as np
 
-from scenivid.imaging.planes import Plane
+from scenivid.imaging.planes import Plane, cv
 from scenivid.machine.kernels import kernel, lerp
 from scenivid.machine.lazy import torch
 
@@ -26,15 +25,14 @@ def recursive_blur(image: Any, down: Any, right: Any) -> Any:
             [1, h, w − 1].
     """
     if not isinstance(image, np.ndarray):
-        return _scan_both_ways(_scan_both_ways(image, right).transpose(2, 3), down.transpose(2, 3)).transpose(
-            2, 3
-        )
+        transposed = _scan_both_ways(image, right).transpose(2, 3)
+        return _scan_both_ways(transposed, down.transpose(2, 3)).transpose(2, 3)
     # Only a recursion down the columns can be vectorized.
     result, across = np.empty(image.shape, np.float32), np.ascontiguousarray(right[0].T)
-    for plane, out in zip(image, result, strict=True):
-        transposed: Any = cv2.transpose(plane)
+    for index, plane in enumerate(image):
+        transposed, out = cv.transpose(plane), result[index]
         _filter_columns(transposed, across)
-        cv2.transpose(transposed, out)
+        cv.transpose(transposed, out)
         _filter_columns(out, down[0])
     return result
 

@@ -135,7 +135,7 @@ def _imitate_footage(random: np.random.Generator, crop: Array) -> None:
     if random.random() < 0.3:
         reach = random.normal(0, _MOTION_BLUR, 2).clip(-5, 5)
         path = 5.5 + np.linspace(-reach, reach, 64)
-        streak = blur(np.histogram2d(*path.T, 11, [(0, 11)] * 2)[0], random.uniform(0.3, 1))
+        streak = blur(np.histogram2d(path[:, 0], path[:, 1], np.arange(12))[0], random.uniform(0.3, 1))
         crop[..., PHOTO] = cv2.filter2D(crop[..., PHOTO], -1, streak / streak.sum())
     if random.random() < 0.1:
         _paste_caption(random, crop)

@@ -90,9 +90,8 @@ def clouds(teacher: Teacher, side: int, random: np.random.Generator) -> Pixels:
 
     def fractal(roughness: float) -> Array:
         grids = (roughness**octave * random.normal(size=(4 << octave, 3 << octave)) for octave in range(5))
-        return np.dstack(
-            [cv2.resize(grid, (side, side), interpolation=cv2.INTER_CUBIC) for grid in grids]
-        ).sum(2)
+        octaves = [cv2.resize(grid, (side, side), interpolation=cv2.INTER_CUBIC) for grid in grids]
+        return np.asarray(np.dstack(octaves).sum(2), np.float32)
 
     cover = smooth_step(fractal(0.5), 0, random.uniform(0.2, 1))[..., None]
     blue = np.array([0.2, 0.48, 0.8]) * random.uniform(0.85, 1.15, 3)

@@ -16,7 +16,7 @@ type ApiPreset = { id: string; name: string; look: Partial<Options>; picture: st
 const SIZES = { thumbnail: { thumbnail: true }, draft: { small: true }, screen: {}, full: { whole: true } };
 
 /** The first is the default, and neighbours differ the most. Installed styles follow. */
-const ORDER = ["anime", "manga", "watercolor", "night", "retro", "dusk", "cel", "gouache", "aozora"];
+const ORDER = ["anime", "ink", "manga", "watercolor", "night", "retro", "dusk", "cel", "gouache", "aozora"];
 const rank = ({ name }: ApiStyle) => (ORDER.includes(name) ? ORDER.indexOf(name) : ORDER.length);
 
 const http: Backend = {

@@ -130,7 +130,7 @@ def ink_sketch(sketch: Array, rgb: Array, subjects: Subjects) -> Array:
             * np.interp(border, (0, 1), _BORDER_GAIN)
             / (1 + (crowded / _CLUTTER) ** 2)
         )
-        weight = smooth_step(smooth_along(score, 14) * np.interp(length, *_LENGTH_GAIN), *_SALIENT)
+        weight = smooth_step(smooth_along(score, 14) * float(np.interp(length, *_LENGTH_GAIN)), *_SALIENT)
         weight *= 1 - smooth_along(sample_along(subjects.face * (1 - subjects.silhouette), stroke), 2)
         heavy = np.maximum(0.6 * border, smooth_along(sample_along(subjects.silhouette, stroke), 6))
         from_end = np.minimum(np.arange(length), np.arange(length)[::-1])
