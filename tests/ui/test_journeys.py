@@ -78,7 +78,7 @@ def test_the_keyboard_alone_leads_from_a_file_to_its_download(page: sync_api.Pag
     page.locator(".wipe").wait_for()
     go_to("anime")
     page.keyboard.press("ArrowRight")
-    expect(page.get_by_role("radio", name="manga")).to_be_checked()
+    expect(page.get_by_role("radio", name="ink")).to_be_checked()
     go_to("Stylize video")
     page.keyboard.press("Enter")
     page.locator(".actions[data-state=done]").wait_for()

@@ -57,7 +57,7 @@ _NIGHT, _DULL, _BRIGHT = 0.1, 0.24, 0.62
 """Mean luma at which the lift of the midtones begins, at which it is 1, and at which it ends."""
 _TOE, _CLEARER = 0.12, 0.25
 """Luma below which the lift fades, so that eyes and black hair stay dark, and the saturation that it adds."""
-_WARM, _SKIN_LIFT = 0.035, 0.28
+_WARM, _SKIN_LIFT = 0.035, 0.24
 """Redness from which a colour may be skin, and the largest lift there: dark skin is not underexposure."""
 _MONOCHROME = 0.007
 """Mean saturation below which footage counts as black and white, and isn't tinted."""

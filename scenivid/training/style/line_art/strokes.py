@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable
+from typing import Any
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.machine.kernels import helper, kernel, lerp
 from scenivid.training.style.filters import Array, blur
@@ -45,7 +47,7 @@ def trace_strokes(ridges: Array) -> list[Array]:
     return strokes
 
 
-def smooth_along(values: Array, sigma: float) -> Array:
+def smooth_along(values: NDArray[Any], sigma: float) -> Array:
     """Blur the coordinates of a stroke, [n, 2], or one value for each of its points, [n]."""
     columns = values.reshape(len(values), -1)
     smooth = cv2.GaussianBlur(columns, (1, 0), 0, sigmaY=sigma, borderType=cv2.BORDER_REPLICATE)
