@@ -131,7 +131,6 @@ _PUBLIC = {
     "scenivid.video.writing.writer": ["VideoWriter", "WriterSettings", "open_writer"],
 }
 _HOME = {name: f"{module}.{name}" for module, names in _PUBLIC.items() for name in names}
-_HOME |= {old.split(":")[1]: _HOME[new] for old, new in aliases.ALIASES.items() if new in _HOME}
 
 __all__ = [
     "AudioInfo",
@@ -217,10 +216,15 @@ __all__ = [
     "steady_film",
     "stylize",
 ]
+_HOME |= {
+    old.partition(":")[2]: _HOME[new]
+    for old, new in aliases.ALIASES.items()
+    if old.partition(":")[2] in __all__ and new in _HOME
+}
 
 
 def __getattr__(name: str) -> Any:
-    if name not in __all__:
+    if name not in _HOME:
         raise AttributeError(f"module 'scenivid' has no attribute {name!r}")
     try:
         return aliases.load(_HOME[name])

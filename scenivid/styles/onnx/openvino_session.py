@@ -22,7 +22,6 @@ from types import SimpleNamespace
 from typing import IO, Any
 
 import numpy as np
-import psutil
 from numpy.typing import NDArray
 from safetensors.numpy import load, save
 
@@ -146,6 +145,8 @@ def _compile(path: str) -> tuple[Any, dict[str, Any]]:
 
 def _watch(max_bytes: int) -> None:
     """End this process if it takes too much memory, or if its parent has ended."""
+    import psutil  # only the child process needs it
+
     own = psutil.Process()
     parent = own.ppid()
     while own.memory_info().rss < max_bytes and os.getppid() == parent and psutil.pid_exists(parent):
