@@ -135,7 +135,8 @@ def test_tiles_keep_their_contrast_at_any_offset_from_the_coarsest_grid(built_in
     for shift in (0, 4, 8, 12):
         green = stylize(built_in, tiles[:, shift:, shift:][:, :704, :304])[1, 32 - shift :, 32 - shift :]
         contrasts.append(green[:640, :240].reshape(16, 40, 3, 80).std((1, 3)))
-    assert 255 * np.ptp(contrasts, axis=0).max() < 2.5
+    levels = 3 if built_in.stem == "ink" else 2.5  # ink is not trained on tiles
+    assert 255 * np.ptp(contrasts, axis=0).max() < levels
 
 
 def test_cel_shades_a_round_arm_in_two_or_three_tones():
