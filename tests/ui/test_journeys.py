@@ -85,4 +85,4 @@ def test_the_keyboard_alone_leads_from_a_file_to_its_download(page: sync_api.Pag
     expect(page.get_by_role("link", name="Save video")).to_be_focused()
     with page.expect_download() as begun:
         page.keyboard.press("Enter")
-    assert begun.value.suggested_filename == "walk-manga.mp4"
+    assert begun.value.suggested_filename == "walk-ink.mp4"
