@@ -7,10 +7,11 @@ from __future__ import annotations
 
 import copy
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, replace
 from functools import partial
 from pathlib import Path
+from statistics import fmean
 
 import torch
 
@@ -21,6 +22,7 @@ from scenivid.styles.licensing import licence_fields, non_commercial
 from scenivid.training.losses.feature_critic import FeatureCritic
 from scenivid.training.losses.temporal import SyntheticMotion
 from scenivid.training.run.acceleration import MixedPrecision
+from scenivid.training.run.log import read_log
 from scenivid.training.run.loop import Progress, train
 from scenivid.training.run.memory import allocate_optimizer_state, format_estimate, peak_bytes
 from scenivid.training.run.prerequisites import (
@@ -47,6 +49,10 @@ from scenivid.weights.catalogue import VGG16, VGG19
 
 _log = logging.getLogger(__name__)
 STYLE_FILE = "style.safetensors"
+_CHANCE_LOSS = 0.24
+"""Lowest LSGAN loss that counts as chance level. A discriminator that always outputs ½ has 0.25."""
+_FINAL_FRACTION = 0.1
+"""Fraction of the steps, at the end of a run, over which that noisy loss is averaged."""
 
 
 def describe(recipe: Recipe) -> str:
@@ -118,7 +124,7 @@ def run(
     fetch_weights(weights_of(recipe))
     sets = open_sets(recipe)
     with TranslatorProgram(recipe, sets) as program:
-        train(
+        outcome = train(
             program,
             recipe,
             out,
@@ -129,7 +135,28 @@ def run(
             criteria=translator_criteria(recipe.contrast.places),
             export=lambda step: save_checkpoint(style, program.ema, model_card(recipe, step, sources(sets))),
         )
+    if outcome.finished and program.world.rank == 0:
+        warn_if_at_chance(read_log(out / "log.jsonl"))
     return style
+
+
+def warn_if_at_chance(log: Sequence[Mapping[str, float]]) -> None:
+    """Warn if the unpaired discriminator is no better than chance at the end of a run's log.
+
+    This is not an error, because a generator that matches the paintings gives the same loss.
+    """
+    losses, lengths, previous = [], [], 0.0
+    for line in log:
+        if "d" in line and line["step"] > (1 - _FINAL_FRACTION) * log[-1]["step"]:
+            losses.append(line["d"])
+            lengths.append(line["step"] - previous)  # checkpoints split the logged intervals unevenly
+        previous = line["step"]
+    if losses and (loss := fmean(losses, lengths)) >= _CHANCE_LOSS:
+        _log.warning(
+            "the discriminator ended no better than chance (loss d %.3f; chance level is 0.25): if the "
+            "samples don't look like the paintings, raise run.steps, or start a new run with a larger batch",
+            loss,
+        )
 
 
 def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:

@@ -19,7 +19,7 @@ from scenivid.training.run.checkpoint import read_checkpoint
 from scenivid.training.run.log import read_log
 from scenivid.training.translator.program import TranslatorProgram
 from scenivid.training.translator.recipe import Recipe, build_networks, open_sets
-from scenivid.training.translator.run import describe, run
+from scenivid.training.translator.run import describe, run, warn_if_at_chance
 
 
 @pytest.mark.parametrize("generator", ["translator", "lite"])
@@ -67,6 +67,29 @@ def test_a_resumed_run_equals_an_uninterrupted_one(data: Path, tmp_path: Path) -
     first, second = (read_log(tmp_path / name / "log.jsonl") for name in ("one", "two"))
     drop = [{k: v for k, v in line.items() if k != "rate"} for line in first]
     assert drop == [{k: v for k, v in line.items() if k != "rate"} for line in second]
+
+
+def test_only_a_finished_run_warns_of_a_discriminator_at_chance(data, tmp_path, caplog):
+    recipe = tiny(data, "run.steps=2")
+    run(recipe, tmp_path, minutes=0)
+    assert "chance level" not in caplog.text
+    run(recipe, tmp_path)
+    assert caplog.text.count("chance level") == 1
+
+
+@pytest.mark.parametrize(
+    ("losses", "warns"),
+    [
+        pytest.param({900: 0.1, 1000: 0.245}, True, id="ends at chance"),
+        pytest.param({900: 0.3, 1000: 0.2}, False, id="learns late"),
+        pytest.param({900: 0.2, 999: 0.2, 1000: 0.4}, False, id="one noisy step"),
+        pytest.param({1000: None}, False, id="no discriminator"),
+        pytest.param({}, False, id="empty log"),
+    ],
+)
+def test_chance_level_is_judged_on_the_last_tenth_of_the_steps(losses, warns, caplog):
+    warn_if_at_chance([{"step": step} | ({"d": loss} if loss else {}) for step, loss in losses.items()])
+    assert ("chance level" in caplog.text) == warns
 
 
 def test_accumulated_passes_equal_one_large_batch(data: Path) -> None:
