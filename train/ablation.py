@@ -1,7 +1,7 @@
 """Prepare and measure an ablation of the Scenimefy training in which the correct output is known.
 
     python train/ablation.py prepare PHOTOS data/ablation
-    python train/ablation.py measure data/ablation runs/ablation --sheet sheet.png
+    python train/ablation.py measure data/ablation runs/ablation --sheet sheet.png --plot lpips.png
 
 A built-in style is the target domain, so every held-out photo has a true stylization. The training commands
 that come between these two are in train/results/ablation/README.md.
@@ -10,6 +10,7 @@ that come between these two are in train/results/ablation/README.md.
 from __future__ import annotations
 
 import argparse
+import re
 import tempfile
 from collections.abc import Sequence
 from pathlib import Path
@@ -26,6 +27,7 @@ from torch import Tensor
 import scenivid
 from scenivid.batch.jobs import find_jobs, run_jobs
 from scenivid.perception.perceptual import PairDistance, load_lpips
+from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.stylizer import stylize_images
 from scenivid.styles.zoo import load_style
 from scenivid.training.pairs.segmenters import open_segmenter
@@ -112,17 +114,33 @@ def format_row(name: str, runs: Sequence[Sequence[float]], digits: Sequence[int]
 
 def measure_translators(data: Path, runs: Path, lpips: PairDistance) -> dict[str, Tensor]:
     """Print the translators' table, and return the held-out images by row, from each arm's first seed."""
-    photos, truth = (_read_folder(data / "heldout" / side) for side in ("source", "target"))
+    photos, truth = _read_held_out(data)
     outputs = {"photo": [photos]}
     for arm in TRANSLATORS:
         if files := sorted(runs.glob(f"{arm}*/style.safetensors")):
-            outputs[arm] = [
-                stylize_images(load_style(str(file), _CPU, smoothing=0.0), photos) for file in files
-            ]
+            outputs[arm] = [_translate(file, photos) for file in files]
     print("| | LPIPS to truth | PSNR to truth |\n|---|--:|--:|")
     for arm, seeds in outputs.items():
         print(format_row(arm, [(_mean_lpips(lpips, y, truth), psnr(y, truth)) for y in seeds], (3, 1)))
     return {"photo": photos, "truth": truth} | {arm: seeds[0] for arm, seeds in outputs.items()}
+
+
+def measure_curves(data: Path, runs: Path, lpips: PairDistance) -> dict[str, dict[int, float]]:
+    """Return the LPIPS to the truth by run and step, with the result of `start` as step 0.
+
+    Every style file in a run's folder is one point: style.safetensors, and copies of it from earlier stops.
+    """
+    photos, truth = _read_held_out(data)
+
+    def measure(folder: Path) -> dict[int, float]:
+        files = sorted({_trained_steps(file): file for file in folder.glob("*.safetensors")}.items())
+        return {step: _mean_lpips(lpips, _translate(file, photos), truth) for step, file in files}
+
+    folders = [file.parent for arm in TRANSLATORS for file in sorted(runs.glob(f"{arm}*/style.safetensors"))]
+    curves = {folder.name: measure(folder) for folder in folders}
+    start = curves.pop("start", {})
+    origin = {0: start[max(start)]} if start else {}
+    return {name: origin | curve for name, curve in curves.items()}
 
 
 def measure_finetunes(runs: Path, lpips: PairDistance) -> dict[str, Tensor]:
@@ -158,6 +176,31 @@ def write_sheet(rows: dict[str, Tensor], path: Path) -> None:
     sheet.save(path, quality=75)
 
 
+def write_plot(curves: dict[str, dict[int, float]], baseline: float, path: Path) -> None:
+    """Plot each run's LPIPS against steps, with the untouched photo's `baseline` as a horizontal line."""
+    from matplotlib.figure import Figure  # in the `dev` extra; the tables don't need it
+
+    figure = Figure(figsize=(7, 4), layout="constrained")
+    axes = figure.add_subplot(xlabel="Training steps", ylabel="LPIPS to truth (lower is better)")
+    axes.axhline(baseline, color="grey", linestyle="--", label="untouched photo")
+    for name, curve in curves.items():
+        axes.plot(list(curve), list(curve.values()), marker=".", label=name)
+    axes.grid(alpha=0.3)
+    axes.legend()
+    figure.savefig(path)
+
+
+def _trained_steps(style: Path) -> int:
+    _, card = load_checkpoint(style)
+    if match := re.search(r"(\d+) of \d+ steps", card.recipe):
+        return int(match[1])
+    raise SystemExit(f"{style} has no step count in its model card; move it out of the run's folder")
+
+
+def _translate(style: Path, photos: Tensor) -> Tensor:
+    return stylize_images(load_style(str(style), _CPU, smoothing=0.0), photos)
+
+
 def _mean_lpips(lpips: PairDistance, images: Tensor, reference: Tensor) -> float:
     batches = zip(torch.split(images, 8), torch.split(reference, 8), strict=True)
     return float(torch.cat([lpips(*batch) for batch in batches]).mean())
@@ -178,6 +221,10 @@ def _blur(image: Pixels) -> Pixels:
 def _read_square(path: Path) -> Pixels:
     with Image.open(path) as image:
         return np.array(ImageOps.fit(image.convert("RGB"), (SIDE, SIDE), Image.Resampling.BICUBIC))
+
+
+def _read_held_out(data: Path) -> tuple[Tensor, Tensor]:
+    return _read_folder(data / "heldout" / "source"), _read_folder(data / "heldout" / "target")
 
 
 def _read_folder(folder: Path) -> Tensor:
@@ -204,6 +251,7 @@ def main() -> None:
     measuring.add_argument("data", type=Path, help="folder that `prepare` filled")
     measuring.add_argument("runs", type=Path, help="folder of the runs")
     measuring.add_argument("--sheet", type=Path, help="image file for a sheet of outputs")
+    measuring.add_argument("--plot", type=Path, help="image file for LPIPS against steps; needs matplotlib")
     args = parser.parse_args()
     if args.command == "prepare":
         prepare(args.photos, args.data)
@@ -212,8 +260,11 @@ def main() -> None:
     with torch.no_grad():
         rows = measure_translators(args.data, args.runs, lpips)
         rows |= measure_finetunes(args.runs, lpips)
-    if args.sheet:
-        write_sheet(rows, args.sheet)
+        if args.sheet:
+            write_sheet(rows, args.sheet)
+        if args.plot:
+            baseline = _mean_lpips(lpips, rows["photo"], rows["truth"])
+            write_plot(measure_curves(args.data, args.runs, lpips), baseline, args.plot)
 
 
 if __name__ == "__main__":
