@@ -151,6 +151,7 @@ class StyleProgram:
         self.discriminator = move_to_device(EdgeDiscriminator(), world.device)
         self.d_optimizer = adam(self.discriminator.parameters(), 1e-3, (0.5, 0.99), world.device)
         self.reconstruction = Reconstruction(line_art=recipe.sketch is not None)
+        compile_if(self.net, recipe.compile)
         compile_if(self.reconstruction, recipe.compile)
         self.stream = BatchStream({"batch": batches}, 1, recipe.workers, world.rank, world.size)
 
@@ -166,8 +167,8 @@ class StyleProgram:
         set_learning_rate(self.optimizer, rate)
         photo, target = (self._on_device(batch[key][0]) for key in ("photo", "target"))
         tiles = bool(batch["tiles"])
-        output, target = self._output_and_target(self.net, photo, target)
         # Tiles have another size, and are too rare to be worth a second compilation.
+        output, target = self._for_losses((self.net.forward if tiles else self.net)(photo), photo, target)
         losses = (self.reconstruction.forward if tiles else self.reconstruction)(output, target, tiles)
         losses["shift"] = shift_loss(output[0], output[-1], *batch["shift"][0].tolist())
         if not tiles and self.distiller is not None:
@@ -192,11 +193,10 @@ class StyleProgram:
         """A grid whose rows are inputs, targets and outputs, with outlines drawn."""
         photo, target = map(self._on_device, self.batches.fixed(8))
         ink = 0.0 if self.distiller else self.recipe.ink
-        images = reversed(self._output_and_target(self.ema, photo, target))
+        images = reversed(self._for_losses(self.ema(photo), photo, target))
         return grid([photo, *(compose(image[:, :3], image[:, 3:4], ink) for image in images)])
 
-    def _output_and_target(self, net: Student, photo: Tensor, target: Tensor) -> tuple[Tensor, Tensor]:
-        output = net(photo)
+    def _for_losses(self, output: Tensor, photo: Tensor, target: Tensor) -> tuple[Tensor, Tensor]:
         if self.distiller is None:
             return output, target
         return self.distiller.post_process(output), self.distiller.target(photo, target, output[:, 3:4])

@@ -40,25 +40,33 @@ _ACCENT = 0.3
 """Darkness with which chins and lids are added to the sketch."""
 _SALIENT = 0.08, 0.11
 """Salience at which a stroke begins to be drawn, and at which it has its full width."""
-_LENGTH_GAIN = (6, 16, 40, 120), (0.2, 0.55, 0.95, 1.3)
+_LENGTH_GAIN = (6, 16, 40, 120), (0.2, 0.5, 0.95, 1.6)
 """Lengths of strokes, and the factors on their salience."""
-_SUBJECT_GAIN = {"silhouette": 3.2, "features": 2.6, "skin": 0.9, "hair": 0.8, "nature": 0.12}
+_SUBJECT_GAIN = {"silhouette": 4.5, "features": 2.6, "skin": 0.85, "hair": 0.62, "nature": 0.09}
 """Factors on the salience within the masks of `Subjects`."""
-_CLUTTER = 0.085
+_CLUTTER = 0.1
 """Mean darkness of unaligned pencil marks, on the calmer side of a stroke, that halves its salience."""
+_WINDING = 0.07
+"""Mean curvature, in radians per pixel, that halves it outside people: such strokes trace texture."""
 _SIDE = 5
 """Distance from a stroke at which the colours of its two sides are compared."""
-_BORDER = 0.04, 0.2
+_BORDER = 0.035, 0.2
 """Difference between those colours over which a fold comes to count as the border of an object."""
-_BORDER_GAIN = 0.58, 1.45
+_BORDER_GAIN = 0.45, 1.9
 """Factors on the salience of a fold and of a border."""
-_INNER_WIDTH, _BORDER_WIDTH = 1.5, 2.4
+_INNER_WIDTH, _BORDER_WIDTH = 1.6, 2.6
 _TAPER = 7
 _BRUSH_RADIUS = 8
 _LEGIBLE = 0.06, 0.13
 """Contrast over which letters, wires and windows come to be spared by the brush."""
 _PLAIN = 9, 0.2
-"""Sigma and tolerance of the edge-aware blur on people."""
+"""Sigma and tolerance of the edge-aware blur between the lines."""
+_CREASE = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (7, 7))
+"""Dark creases that are narrower than this are replaced by their line, which they would thicken."""
+_SMALL_FACE = 24
+"""Half the width of a face whose features are too small for landmarks, so its dark accents are kept."""
+_CALM = 14, 0.7, 0.22
+"""Sigma, tolerance and amount of a blur that lowers the contrast within busy backgrounds."""
 
 
 class LineArtTeacher:
@@ -88,9 +96,10 @@ class LineArtTeacher:
         clear = (bright + (blur(bright, 1) - blur(bright, 10)).clip(-0.05, 0.05)).clip(0, 1)
         sketch = np.sum([weight * self._sketch(clear, scale) for scale, weight in _SCALES.items()], 0)
         line = ink_sketch(sketch + _ACCENT * blur(subjects.accents, 1.2), bright, subjects)
-        painted, detail = np.dsplit(self._paint(rgb), [3])
-        detail = np.maximum(subjects.eyes, detail[..., 0] * subjects.skin * (1 - subjects.face))
-        colours = simplify_colours(painted, line, detail, subjects)
+        painted, fine = np.dsplit(self._paint(rgb), [3])
+        fine = fine[..., 0] * (1 - subjects.face) * (1 - subjects.nature)  # small faces, letters and wires
+        detail = np.maximum(subjects.eyes, fine * subjects.skin)
+        colours = simplify_colours(painted, line, smooth_step(fine, 0.1, 0.6), subjects)
         return np.dstack([colours, line, detail * (1 - cv2.dilate(line, np.ones((3, 3))))])
 
     def _sketch(self, rgb: Array, scale: float) -> Array:
@@ -118,17 +127,19 @@ def ink_sketch(sketch: Array, rgb: Array, subjects: Subjects) -> Array:
     salience, colours = ridges.copy(), blur(rgb, 2)
     for name, gain in _SUBJECT_GAIN.items():
         salience *= gain ** getattr(subjects, name)
-    drawn = []
+    figure, drawn = np.maximum(subjects.silhouette, subjects.skin), []
     for stroke in trace_strokes(ridges):
         across, length = _SIDE * normals(stroke), len(stroke)
         step = sample_along(colours, stroke + across) - sample_along(colours, stroke - across)
         step = smooth_along(step, 8)
         border = smooth_step(np.abs(step).max(1) + np.ptp(step, axis=1), *_BORDER)
         crowded = np.minimum(*(sample_along(clutter, stroke + side * across) for side in (-2, 2)))
+        bend = np.linalg.norm(np.gradient(normals(stroke), axis=0), axis=1)
+        winding = smooth_along(bend, 16) * (1 - sample_along(figure, stroke))
         score = (
             sample_along(salience, stroke)
             * np.interp(border, (0, 1), _BORDER_GAIN)
-            / (1 + (crowded / _CLUTTER) ** 2)
+            / (1 + (crowded / _CLUTTER) ** 2 + (winding / _WINDING) ** 4)
         )
         weight = smooth_step(smooth_along(score, 14) * float(np.interp(length, *_LENGTH_GAIN)), *_SALIENT)
         weight *= 1 - smooth_along(sample_along(subjects.face * (1 - subjects.silhouette), stroke), 2)
@@ -141,12 +152,21 @@ def ink_sketch(sketch: Array, rgb: Array, subjects: Subjects) -> Array:
 
 def simplify_colours(painted: Array, line: Array, detail: Array, subjects: Subjects) -> Array:
     """Remove wrinkles, stubble and weave from people, and paint the rest in broad patches."""
-    kept = np.maximum.reduce([subjects.features, subjects.brows, detail])
-    plain = domain_transform(painted, np.dstack([blur(painted**_GAMMA, 0.8), 2 * line, kept]), *_PLAIN)
-    amount = np.maximum(0.6 * subjects.person, subjects.skin) * (1 - kept)
-    broad = kuwahara(painted, _BRUSH_RADIUS) - painted
-    faint = 1 - smooth_step(cv2.dilate(blur(np.abs(broad).max(2), 1), np.ones((3, 3))), *_LEGIBLE)
-    background = np.maximum(faint * (1 - subjects.person), subjects.nature) * (1 - kept)
-    return np.asarray(
-        painted + amount[..., None] * (plain - painted) + background[..., None] * broad, np.float32
-    )
+    small_faces = subjects.skin * (1 - smooth_step(blur(subjects.skin, _SMALL_FACE), 0.45, 0.7))
+    accents = smooth_step(cv2.dilate((blur(painted, 3) - painted).max(2), np.ones((3, 3))), 0.01, 0.04)
+    kept = np.maximum.reduce([subjects.features, subjects.brows, detail, small_faces * accents])
+    inked = smooth_step(blur(line, 2), 0.02, 0.2) * (0.25 + 0.6 * subjects.person) * (1 - subjects.skin)
+    filled = _mix(painted, np.asarray(cv2.morphologyEx(painted, cv2.MORPH_CLOSE, _CREASE)), inked)
+    guide = np.dstack([blur(filled**_GAMMA, 0.8), 2 * line, kept])
+    plain = _mix(filled, domain_transform(filled, guide, *_PLAIN), 0.4 + 0.5 * subjects.person)
+    broad = kuwahara(filled, _BRUSH_RADIUS)
+    lost = cv2.dilate(blur(np.abs(broad - filled).max(2), 1), np.ones((3, 3)))
+    background = _mix(plain, broad, np.maximum(1 - smooth_step(lost, *_LEGIBLE), subjects.nature))
+    *reach, amount = _CALM
+    calm = domain_transform(background, np.dstack([blur(guide[..., :3], 3), 2 * line]), *reach)
+    background = _mix(background, calm, amount * (1 - subjects.nature))
+    return _mix(_mix(background, plain, subjects.person), painted, kept)
+
+
+def _mix(image: Array, other: Array, amount: Array) -> Array:
+    return np.asarray(image + amount[..., None] * (other - image), np.float32)
