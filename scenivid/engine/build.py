@@ -23,8 +23,9 @@ from scenivid.motion.estimators import FlowEstimator, open_estimator
 from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.stage import Analyse, EstimateFlow
 from scenivid.stages.backend import Backend
-from scenivid.stages.deflicker.stage import Deflicker, Flatten
+from scenivid.stages.deflicker.stage import Deflicker
 from scenivid.stages.finish.stage import Finish, PassThrough
+from scenivid.stages.flatten import flatten_stages
 from scenivid.stages.interpolate.hold import Hold
 from scenivid.stages.interpolate.stage import Interpolate
 from scenivid.stages.pipeline import Stage
@@ -200,7 +201,7 @@ def _list_stages(
         if plan.consistency > 0:
             stages.append(Deflicker(backend, plan.consistency))
     if plan.flats > 0:
-        stages.append(Flatten(backend, plan.flats))
+        stages += flatten_stages(backend, plan.flats, workers)
     if plan.motion and plan.motion.interval > 1:
         stages.append(Interpolate(plan.format.inference_size))
     stages.append(Finish(backend, plan.blend, plan.ink, workers))

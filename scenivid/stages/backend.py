@@ -16,6 +16,7 @@ from scenivid.pixels import Clip, PlanarImage, StoredClip
 from scenivid.stages.formats import FrameFormat
 from scenivid.stages.shots import ShotTracker
 from scenivid.styles.interface import StyleState, Stylizer
+from scenivid.styles.pyramid.flats import Drawing, History
 
 P = TypeVar("P")
 Images: TypeAlias = Any
@@ -68,11 +69,17 @@ class Backend(Protocol[P]):
     def deflicker(self, part: P, index: int, history: Any, consistency: float) -> tuple[Images, Any]:
         """Deflicker one frame. Returns it and the new history; a history of None starts a new one."""
 
-    def flatten(self, part: P, index: int, surfaces: Any, amount: float) -> tuple[Images, Any]:
-        """Flatten the colours of one frame, given the previous frame's surfaces. Returns it and its own."""
+    def drawing(self, part: P, index: int) -> Drawing | None:
+        """Return one stylized frame for `stages.flatten`; None if it has no outline map."""
+
+    def from_drawing(self, drawing: Drawing) -> Images:
+        """The inverse of `drawing`."""
+
+    def warp_surfaces(self, part: P, index: int, surfaces: Any) -> History:
+        """Warp the previous frame's `Drawing.surfaces` onto a frame that has motion."""
 
     def with_deflickered(self, part: P, outputs: Sequence[Images | None]) -> P:
-        """Store the outputs of `deflicker` or `flatten` in the part, as `with_stylized` does."""
+        """Store the outputs of `deflicker` or `from_drawing` in the part, as `with_stylized` does."""
 
     def save_history(self, history: Any) -> object:
         """Return a history of `deflicker` in the form in which it is saved."""

@@ -12,6 +12,7 @@ from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.analyse.cuts import thumbnail
 from scenivid.stages.bars import Letterboxed, clip_luma
 from scenivid.stages.shots import SegmentEdges, ShotStatus, ShotTracker, frame_checksum
+from scenivid.styles.pyramid.flats import Drawing
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -37,6 +38,7 @@ class Batch:
     step_motion: Motion | None = None
     stylized: Tensor | None = None
     """Float RGB, [T, 3, h, w], with a fourth channel if there is a line field."""
+    drawings: tuple[Drawing | None, ...] = ()
     failed: tuple[int, ...] = ()
     """Indices of the frames on which the model failed, so that the source is the result."""
     ready: Any = None
@@ -47,7 +49,7 @@ class Batch:
 
     def tensors(self) -> Iterator[Tensor]:
         """All tensors on the device."""
-        parts = self, self.motion, self.step_motion
+        parts = self, self.motion, self.step_motion, *self.drawings
         values = (value for part in parts if part for value in vars(part).values())
         return (value for value in values if isinstance(value, torch.Tensor))
 

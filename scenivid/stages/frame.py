@@ -16,6 +16,7 @@ from scenivid.stages.batches import Batch
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.reuse.selection import TileUpdate
 from scenivid.stages.shots import SegmentEdges
+from scenivid.styles.pyramid.flats import Drawing
 
 
 @dataclass(frozen=True, eq=False)
@@ -50,6 +51,8 @@ class Frame:
     """The tiles to stylize if results are reused; None at a cut, and for a repeat of the previous frame."""
     patches: tuple[Planes, ...] = ()
     """The model's output for the regions of `update`, or for the whole frame."""
+    drawings: tuple[Drawing | None, ...] = ()
+    """The stylized frame with its surfaces, between the stages of `stages.flatten`."""
     result: Clip | StoredClip | None = None
     """The output frame, from `Finish` on."""
     pending_motion: Callable[[], PlaneMotion | None] | None = None

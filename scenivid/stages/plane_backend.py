@@ -31,7 +31,7 @@ from scenivid.stages.formats import FrameFormat, convert_format, convert_layout,
 from scenivid.stages.frame import Frame, rgb_to_planes
 from scenivid.stages.shots import SegmentEdges, ShotTracker, frame_checksum
 from scenivid.styles.interface import StyleState, Stylizer
-from scenivid.styles.pyramid.flats import History, flatten
+from scenivid.styles.pyramid.flats import Drawing, History
 
 
 @dataclass(eq=False)
@@ -126,20 +126,18 @@ class PlaneBackend:
         history = history or PlaneDeflicker(*self.format.inference_size, consistency)
         return history.step(part.planes, self._stylized_planes(part), part.motion, part.cut), history
 
-    def flatten(
-        self, part: Frame, index: int, surfaces: Plane | None, amount: float
-    ) -> tuple[Planes, Plane | None]:
-        planes, motion, history = self._stylized_planes(part), part.motion, None
-        if planes.line is None:
-            return planes, None
-        if surfaces is not None and motion is not None:
-            warper = Warper(np.ascontiguousarray(np.moveaxis(motion.flow, 2, 0)))
-            warped = np.stack([warper.linear(plane) for plane in surfaces])
-            history = History(surfaces, warped, resize(motion.confidence, surfaces.shape[1:]))
-        (luma, chroma, line), surfaces = flatten(
-            planes.luma[None], planes.chroma, planes.line[None], amount, history
-        )
-        return Planes(luma[0], chroma, line[0]), surfaces
+    def drawing(self, part: Frame, index: int) -> Drawing | None:
+        planes = self._stylized_planes(part)
+        return None if planes.line is None else Drawing(planes.luma[None], planes.chroma, planes.line[None])
+
+    def from_drawing(self, drawing: Drawing) -> Planes:
+        return Planes(drawing.luma[0], drawing.chroma, drawing.line[0])
+
+    def warp_surfaces(self, part: Frame, index: int, surfaces: Plane) -> History:
+        assert part.motion is not None
+        warper = Warper(np.moveaxis(part.motion.flow, 2, 0))
+        warped = np.stack([warper.linear(plane) for plane in surfaces])
+        return History(surfaces, warped, resize(part.motion.confidence, surfaces.shape[1:]))
 
     def with_deflickered(self, part: Frame, outputs: Sequence[Planes | None]) -> Frame:
         return replace(part, stylized=outputs[0], planes=None)

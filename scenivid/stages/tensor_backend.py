@@ -24,7 +24,7 @@ from scenivid.stages.finish.tensors import downscale, finish
 from scenivid.stages.formats import FrameFormat, with_pixels
 from scenivid.stages.shots import ShotTracker
 from scenivid.styles.interface import StyleState, Stylizer
-from scenivid.styles.pyramid.flats import History, flatten_rgb
+from scenivid.styles.pyramid.flats import Drawing, History
 
 
 @dataclass(eq=False)
@@ -109,18 +109,19 @@ class TensorBackend:
         return deflicker(part.rgb[frame], part.stylized[frame], history, part.motion.at(index), consistency)
 
     @torch.inference_mode()
-    def flatten(
-        self, part: Batch, index: int, surfaces: Tensor | None, amount: float
-    ) -> tuple[Tensor, Tensor | None]:
+    def drawing(self, part: Batch, index: int) -> Drawing | None:
         assert part.stylized is not None
-        image, history = part.stylized[index : index + 1], None
-        if image.shape[1] == 3:
-            return image, None
-        if surfaces is not None and part.motion is not None:
-            motion, size = part.motion.at(index), (surfaces.shape[2], surfaces.shape[3])
-            warped = warp(surfaces, resize_flow(motion.flow, size))
-            history = History(surfaces, warped, resize_area(motion.confidence, size))
-        return flatten_rgb(image, amount, history)
+        return Drawing.from_rgb(part.stylized[index : index + 1]) if part.stylized.shape[1] > 3 else None
+
+    def from_drawing(self, drawing: Drawing) -> Tensor:
+        image: Tensor = drawing.to_rgb()
+        return image
+
+    def warp_surfaces(self, part: Batch, index: int, surfaces: Tensor) -> History:
+        assert part.motion is not None
+        motion, size = part.motion.at(index), (surfaces.shape[2], surfaces.shape[3])
+        warped = warp(surfaces, resize_flow(motion.flow, size))
+        return History(surfaces, warped, resize_area(motion.confidence, size))
 
     def save_history(self, history: DeflickerState | None) -> object:
         return history

@@ -127,7 +127,7 @@ def stylize_images(style: Stylizer, images: Tensor) -> Tensor:
     """Stylize independent images, [N, 3, H, W], with the model's flat colours and its default ink."""
     styled, _ = style.translate(images, [True] * len(images), None, None)
     if style.card.flats and styled.shape[1] > 3:
-        styled, _ = flatten_rgb(styled.float(), style.card.flats * style.strength)
+        styled = flatten_rgb(styled.float(), style.card.flats * style.strength)
     return apply_ink(styled, style.ink)
 
 

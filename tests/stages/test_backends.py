@@ -20,8 +20,9 @@ from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Clip, to_pixels
 from scenivid.stages.analyse.stage import Analyse, EstimateFlow, MotionPlan
 from scenivid.stages.backend import Backend
-from scenivid.stages.deflicker.stage import Deflicker, Flatten
+from scenivid.stages.deflicker.stage import Deflicker
 from scenivid.stages.finish.stage import Finish
+from scenivid.stages.flatten import flatten_stages
 from scenivid.stages.formats import FrameFormat
 from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.shots import SegmentLengths, ShotTracker
@@ -173,7 +174,7 @@ def test_flatten_gives_the_same_images() -> None:
     runs = [run.stylized(load_style("ink", "cpu", precision="fp32")) for run in _both()]
     before = runs[0].images("stylized")
     for run in runs:
-        run.through(Flatten(run.backend, 1.0))
+        run.through(*flatten_stages(run.backend, 1.0))
     assert _difference(runs, "stylized").mean() < STEP  # each backend uses its own flow
     assert np.abs(runs[0].images("stylized") - before).mean() > 5 * STEP
 

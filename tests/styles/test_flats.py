@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from scenivid.styles.pyramid.flats import History, flatten_rgb
+from scenivid.styles.pyramid.flats import Drawing, History, fill, find_surfaces, flatten_rgb, stabilize
 
 SKIN = np.float32([0.85, 0.64, 0.52])[:, None, None]
 
@@ -22,15 +22,16 @@ def cylinder():
 
 
 def flat(image):
-    return flatten_rgb(image, 1.0)[0]
+    return flatten_rgb(image, 1.0)
 
 
 def still_video(images):
     history = None
     for image in images:
-        result, surfaces = flatten_rgb(image, 1.0, history)
-        history = History(surfaces, surfaces, 1.0)
-        yield result
+        frame = find_surfaces(Drawing.from_rgb(image))
+        frame = stabilize(frame, history) if history else frame
+        history = History(frame.surfaces, frame.surfaces, 1.0)
+        yield fill(frame, 1.0).to_rgb()
 
 
 def test_a_gradient_becomes_a_lit_tone_and_a_crisp_cooler_shadow():
@@ -68,12 +69,26 @@ def test_dull_footage_is_brightened_but_neither_night_nor_dark_skin():
     assert change(0.36, 0.23, 0.17) < 0.045
 
 
+def test_black_clothes_are_lifted_in_daylight_but_pupils_stay_black():
+    image = drawing(SKIN)
+    image[:3, 20:80, 20:70] = image[:3, 40:50, 110:120] = 0.02
+    clothes, pupil = flat(image)[1, 45, [45, 115]]
+    assert clothes > 0.08 and pupil < 0.04
+
+
+def test_a_blank_wall_keeps_its_gradient():
+    image = cylinder()
+    image[3] = 0
+    before, after = (np.abs(np.diff(one[1, 48])).max() for one in (image, flat(image)))
+    assert after < 1.3 * before
+
+
 def test_black_and_white_footage_stays_neutral():
     assert np.ptp(flat(drawing(0.6 * cylinder()[1]))[:3], axis=0).max() < 1e-4
 
 
 def test_an_amount_of_zero_keeps_the_colours():
-    assert np.abs(flatten_rgb(cylinder(), 0.0)[0] - cylinder()).max() < 1e-5
+    assert np.abs(flatten_rgb(cylinder(), 0.0) - cylinder())[:3].max() < 1e-5
 
 
 def test_the_history_keeps_shadows_from_crawling():

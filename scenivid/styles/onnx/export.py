@@ -81,7 +81,7 @@ class WithFlats(nn.Module):
     def forward(self, image: Tensor) -> Tensor:
         styled: Tensor = self.network(image)
         if self.amount:
-            styled, _ = flatten_rgb(styled, self.amount)
+            styled = flatten_rgb(styled, self.amount)
         return styled
 
 

@@ -12,10 +12,12 @@ from typing import Any
 import cv2
 import numpy as np
 
+from scenivid.imaging.planes import cv
+from scenivid.imaging.tensors import sample_border
 from scenivid.machine.lazy import torch
 from scenivid.pixels import resize_bilinear
 
-_DERIVATIVE, _IDENTITY = (-0.5, 0.0, 0.5), (1.0,)
+_DERIVATIVES = (1.0,), (-0.5, 0.0, 0.5), (1.0, -2.0, 1.0)
 
 
 def array_module(x: Any) -> Any:
@@ -74,10 +76,59 @@ def gaussian_filter(x: Any, sigma: float, tail: float = 2.5) -> Any:
     return _separable_filter(x, kernel, kernel)
 
 
+def close(x: Any, side: int) -> Any:
+    """Morphological closing of one channel: fill the dips that are narrower than `side`, which is odd."""
+    if isinstance(x, np.ndarray):
+        return cv2.morphologyEx(x[0], cv2.MORPH_CLOSE, np.ones((side, side), np.uint8))[None]
+    for _ in range(2):
+        x = -torch.nn.functional.max_pool2d(x, side, 1, side // 2)
+    return x
+
+
+def average_along(x: Any, direction: Sequence[Any], steps: Sequence[float], scale: int = 1) -> Any:
+    """For each step, average one channel with its samples at ± step · direction.
+
+    Args:
+        direction: x and y, at a resolution that is `scale` times lower. It isn't interpolated, because
+            neighbours may have opposite signs.
+    """
+    height, width = x.shape[-2:]
+    if isinstance(x, np.ndarray):
+        field = cv.merge([part[0] for part in direction])
+        field = cv.resize(field, None, fx=scale, fy=scale, interpolation=cv2.INTER_NEAREST)[:height, :width]
+    else:
+        field = torch.nn.functional.interpolate(torch.cat([*direction], 1), scale_factor=scale)
+        field = field[..., :height, :width]
+    for step in steps:
+        x = (x + _displace(x, step * field) + _displace(x, -step * field)) * (1 / 3)
+    return x
+
+
+def sample_at_offsets(image: Any, offset: Any) -> Any:
+    """Resize a tensor to the size of `offset`, [N, 2, H, W], displacing each sample by its (x, y) pixels."""
+    height, width = offset.shape[-2:]
+    rows, columns = (torch.arange(length, device=offset.device) + 0.5 for length in (height, width))
+    x, y = offset.unbind(1)
+    grid = torch.stack([2 * (x + columns) / width - 1, 2 * (y + rows[:, None]) / height - 1], -1)
+    return sample_border(image, grid)
+
+
+def derivative(x: Any, horizontal: int, vertical: int) -> Any:
+    """Central differences of these orders, each 0..2."""
+    return _separable_filter(x, _DERIVATIVES[horizontal], _DERIVATIVES[vertical])
+
+
 def squared_gradient(x: Any) -> Any:
     """The squared gradient magnitude of each channel, from central differences."""
-    dx, dy = _separable_filter(x, _DERIVATIVE, _IDENTITY), _separable_filter(x, _IDENTITY, _DERIVATIVE)
+    dx, dy = derivative(x, 1, 0), derivative(x, 0, 1)
     return dx * dx + dy * dy
+
+
+def _displace(x: Any, offsets: Any) -> Any:
+    if isinstance(x, np.ndarray):
+        flags = cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP
+        return cv.remap(x[0], offsets, None, flags, borderMode=cv2.BORDER_REPLICATE)[None]
+    return sample_at_offsets(x, offsets)
 
 
 def _separable_filter(x: Any, horizontal: Sequence[float], vertical: Sequence[float]) -> Any:

@@ -21,8 +21,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from scenivid.imaging.tensors import sample_border
 from scenivid.styles.colour_lut import apply_to_tensor, bake_lut, lut_to_tensor
+from scenivid.styles.pyramid.filters import sample_at_offsets
 from scenivid.styles.pyramid.params import LEVELS, MAX_OFFSET, MID_GREY, MULTIPLE, PyramidParams, unet
 from scenivid.styles.pyramid.patches import flatten_patches
 from scenivid.styles.pyramid.shading import cel_shade
@@ -76,7 +76,7 @@ class UngradedPyramid(nn.Module):
             flat = flatten_patches(flat, self.params.patches)
         side = enlarge(side)
         offset = enlarge(offset.clamp(-MAX_OFFSET, MAX_OFFSET)) * (side / (1 + side.abs()))
-        flat = _upsample_with_offsets(flat, offset)
+        flat = sample_at_offsets(flat, offset)
         line = enlarge(ink) / (1 + enlarge(distance) ** 2) ** 2
         detail = enlarge(detail)
         return torch.cat([flat + detail * (frame - flat), line, detail], 1)
@@ -102,12 +102,3 @@ class Pyramid(UngradedPyramid):
         if self.params.kept:
             flat = flat + self.params.kept * (x - flat)
         return torch.cat([apply_to_tensor(self.table, flat.clamp(0, 1)), ungraded[:, 3:4]], 1)
-
-
-def _upsample_with_offsets(half: Tensor, offset: Tensor) -> Tensor:
-    """Upsample by 2, displacing each sample by `offset`, [N, 2, H, W], (x, y) in output pixels."""
-    height, width = offset.shape[-2:]
-    rows, columns = (torch.arange(length, device=offset.device) + 0.5 for length in (height, width))
-    x, y = offset.unbind(1)
-    grid = torch.stack([2 * (x + columns) / width - 1, 2 * (y + rows[:, None]) / height - 1], -1)
-    return sample_border(half, grid)
