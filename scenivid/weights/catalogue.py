@@ -125,9 +125,19 @@ SHINKAI = PublishedWeights(
     commercial=False,
     about="The official generator of Scenimefy, trained on frames of Makoto Shinkai's films",
 )
+FACE_LANDMARKER = PublishedWeights(
+    "face-landmarker",
+    "https://storage.googleapis.com/mediapipe-models/face_landmarker/face_landmarker/float16/1/"
+    "face_landmarker.task",
+    "face_landmarker.task",
+    "64184e229b263107bc2b804c6625db1341ff2bb731874b0bcc2fe6544e0bc9ff",
+    "Apache-2.0, Google",
+    "more accurate expressions for --faces anime",
+    commercial=True,
+)
 CATALOGUE = (
     *(RAFT_LARGE, RAFT_SMALL, CLIP, VGG19, VGG16, VGG16_TIMM, ALEXNET, INCEPTION, DINO, DEEPLAB, MASK2FORMER),
-    *(YUNET, STYLEGAN2_LHQ, STYLEGAN2_SHINKAI, SHINKAI),
+    *(YUNET, FACE_LANDMARKER, STYLEGAN2_LHQ, STYLEGAN2_SHINKAI, SHINKAI),
 )
 GROUPS = {
     "vgg": (VGG19, VGG16),

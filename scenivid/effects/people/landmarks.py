@@ -6,8 +6,8 @@ import cv2
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.face import EYE_CORNERS, RIGID, Face
-from scenivid.effects.people.geometry import Array, View
+from scenivid.effects.people.face import EYE_CORNERS, EYE_RINGS, RIGID, Face
+from scenivid.effects.people.geometry import Array, View, compose
 from scenivid.effects.people.history import Warp
 from scenivid.imaging.filters import ramps
 from scenivid.perception.people import EYE_SIDE, FACE_SIDE, MESH_SIDE, PeopleModels
@@ -16,6 +16,7 @@ _SEARCH_INTERVAL = 2
 """Frames between two runs of the detector."""
 _SMALL_TILE = 0.42
 """Side of the tiles in which small faces are looked for, as a fraction of the frame's longer side."""
+_IRISES = 468, 473
 _SKULL = [6, 168, 197, 5, 4, 98, 327, 33, 133, 263, 362, 9, 105, 334, 117, 346, 50, 280]
 """Mesh points at which the flow is that of the skull."""
 
@@ -67,12 +68,15 @@ def mesh_view(face: Face) -> View:
 
 def locate(models: PeopleModels, source: Canvas, view: View) -> tuple[Array, float]:
     """The mesh in pixels of the frame, and the logit of there being a face in the view."""
-    points, presence = models.mesh(view.read(source))
+    resized = View.over((0, 0, *view.size), (models.mesh_side,) * 2)
+    points, presence = models.mesh(View(compose(view.matrix, resized.matrix), resized.size).read(source))
     return np.column_stack([view.to_frame(points[:, :2]), points[:, 2] * view.scale * MESH_SIDE]), presence
 
 
 def with_eyes(models: PeopleModels, source: Canvas, points: Array) -> Face:
-    """The face with this mesh, its eyelids and irises placed by the iris model."""
+    """The face with this mesh, and with the iris model's eyes if the mesh has no irises."""
+    if len(points) > _IRISES[0]:
+        return Face(points[: _IRISES[0]], points[np.column_stack([EYE_RINGS, _IRISES]), :2])
     eyes = []
     for side, (outer, inner) in enumerate(points[EYE_CORNERS]):
         across = (inner - outer) * (-1 if side else 1)

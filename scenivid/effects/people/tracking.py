@@ -117,7 +117,8 @@ class Tracker:
             return replace(track, missed=track.missed + 1, surprise=0.0)
         if track.missed:
             return replace(track, face=with_eyes(self.models, self.source, points), missed=0)
-        face = filter_eyes(track.face, with_eyes(self.models, self.source, filter_mesh(track.face, points)))
+        seen = with_eyes(self.models, self.source, points)
+        face = filter_eyes(track.face, Face(filter_mesh(track.face, seen.points), seen.eyes))
         return replace(track, face=face, surprise=float(np.linalg.norm(_centre(face) - _centre(track.face))))
 
     def _admit(self, view: View, tracks: list[FaceTrack]) -> None:
