@@ -2,6 +2,8 @@
 
     python eval/faces.py sheets IMAGES OUT [--step N]   contact sheets, faces drawn, shift of skin tones
     python eval/faces.py blinks CLIPS                   drawn and filmed blinks in LivePortrait's clips
+    python eval/faces.py still IMAGES [--step N]        whether faces stay still under sensor noise
+    python eval/faces.py steps VIDEO                    processor time of each ordered step
 
 The sheets show each drawing over --style, with its source in a corner.
 """
@@ -9,22 +11,30 @@ The sheets show each drawing over --style, with its source in a corner.
 from __future__ import annotations
 
 import argparse
-from collections.abc import Iterator
+import tempfile
+import time
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
+from unittest.mock import patch
 
 import av
 import cv2
 import numpy as np
 
+from scenivid import stylize
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.layers import face_models
+from scenivid.effects.people.character import Character
 from scenivid.effects.people.eyes import SHUT
 from scenivid.effects.people.geometry import Array
 from scenivid.effects.people.head import Head, zone
 from scenivid.effects.people.layer import People
-from scenivid.effects.people.tracking import FaceTrack
 from scenivid.effects.scene import Scene
+from scenivid.effects.turns import Turn
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
@@ -32,6 +42,7 @@ from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import MotionAnalyser
 from scenivid.perception.people_parser import SKIN, people_parser
 from scenivid.pixels import Clip
+from scenivid.stages.reuse.stages import DeflickerTiles, Select
 
 CLOSED = {
     "d0": [(65, 66)],
@@ -42,6 +53,7 @@ CLOSED = {
 }
 """First and last frame of each blink, wink or lowered gaze; model-labelled from the filmed eyes."""
 _SIDE, _TILE_HEIGHT = 512, 300
+_NOISE_LEVELS, _STILL_FRAMES = (2, 5), 10
 
 
 def clip_of(rgb: Array) -> Clip:
@@ -60,11 +72,29 @@ def new_layer() -> People:
     return People(people_parser(), models)
 
 
-def lit_skin(scene: Scene, track: FaceTrack) -> Array:
+def drawn_character(layer: People) -> Character | None:
+    """The largest face of the last frame, if it was drawn."""
+    seen = next(iter(layer.seen.values()), None)
+    return seen.character if seen and seen.visibility.eyes else None
+
+
+def scenes_of(frames: Iterable[Array]) -> Iterator[Scene]:
+    """One shot, with its optical flow and without a style."""
+    analyser = None
+    for frame in frames:
+        source = Canvas.of(clip_of(frame))
+        analyser = analyser or MotionAnalyser(*source.size)
+        motion = analyser.step(Planes(source.luma, source.chroma))
+        yield Scene(source, source.copy(), cut=motion is None, motion=motion)
+
+
+def lit_skin(scene: Scene, layer: People) -> Array:
     """L*, chroma and hue of source and result where the skin is between its median and 90th percentile."""
-    assert track.parts is not None
+    track = layer.tracks[0]
+    parts = layer.seen[track.number].parts
+    assert parts is not None
     images = [track.face.view.read(canvas) for canvas in (scene.source, scene.result)]
-    skin = Head(track.face, images[0], track.parts).plane(SKIN) * zone(track.face.outline) > 0.5
+    skin = Head(track.face, images[0], parts).plane(SKIN) * zone(track.face.outline) > 0.5
     labs = [cv2.cvtColor(image, cv2.COLOR_RGB2Lab)[skin] for image in images]
     low, high = np.percentile(labs[0][:, 0], (50, 90))
     light, a, b = np.array(
@@ -95,8 +125,8 @@ def sheets(folder: Path, out: Path, step: int, style: str) -> None:
         layer(scene := Scene(Canvas.of(clip_of(photo)), Canvas.of(styled)))
         result = np.rint(scene.result.read() * 255).astype(np.uint8)
         tiles.append(tile_of(photo, result, path.stem))
-        if layer.tracks and layer.tracks[0].visibility.eyes:
-            tones.append(lit_skin(scene, layer.tracks[0]))
+        if drawn_character(layer):
+            tones.append(lit_skin(scene, layer))
         else:
             faceless.append(path.stem)
     print(f"features drawn on {len(tiles) - len(faceless)} of {len(tiles)}; not on:", *faceless)
@@ -119,18 +149,11 @@ def sheets(folder: Path, out: Path, step: int, style: str) -> None:
 
 def blinks(folder: Path) -> None:
     for name, spans in CLOSED.items():
-        layer, analyser, shut = new_layer(), None, []
-        for frame in read_frames(folder / f"{name}.mp4"):
-            source = Canvas.of(clip_of(frame))
-            analyser = analyser or MotionAnalyser(*source.size)
-            motion = analyser.step(Planes(source.luma, source.chroma))
-            layer(Scene(source, source.copy(), cut=motion is None, motion=motion))
-            track = next(iter(layer.tracks), None)
-            shut.append(
-                int((track.character.expression.eyes[:2] <= SHUT).sum())
-                if track and track.character and track.visibility.eyes
-                else -1
-            )
+        layer, shut = new_layer(), []
+        for scene in scenes_of(read_frames(folder / f"{name}.mp4")):
+            layer(scene)
+            character = drawn_character(layer)
+            shut.append(int((character.expression.eyes <= SHUT).sum()) if character else -1)
         timely = sum(max(shut[first - 1 : first + 2]) > 0 and shut[first - 2] < 1 for first, _ in spans)
         invented = [
             at
@@ -144,9 +167,53 @@ def blinks(folder: Path) -> None:
         )
 
 
+def still(folder: Path, step: int) -> None:
+    """Faces are found in noisy frames and drawn on the clean one, so that any change is the drawing's."""
+    layer, random = new_layer(), np.random.default_rng(0)
+    for sigma in _NOISE_LEVELS:
+        moved = {}
+        for path in sorted(folder.glob("*.jpg"))[::step]:
+            photo = cv2.resize(np.asarray(cv2.imread(str(path), cv2.IMREAD_COLOR_RGB)), (_SIDE, _SIDE))
+            noisy = photo + random.normal(0, sigma, (_STILL_FRAMES, _SIDE, _SIDE, 1))
+            results = [Canvas.of(clip_of(photo)) for _ in noisy]
+            for scene, result in zip(scenes_of(noisy.clip(0, 255).astype(np.uint8)), results, strict=True):
+                layer(replace(scene, result=result))
+            if drawn_character(layer):
+                moved[path.stem] = np.ptp([result.luma for result in results], axis=0).any()
+        names = [name for name in moved if moved[name]]
+        print(f"noise of {sigma} levels: {len(names)} of {len(moved)} drawings change in any pixel", *names)
+
+
+def steps(video: Path) -> None:
+    """Time the blocks that frames must pass one at a time; they limit the gain from more cores."""
+    times: dict[str, list[float]] = defaultdict(list)
+    in_order = Turn.in_order
+
+    @contextmanager
+    def timed(name: str) -> Iterator[None]:
+        start = time.thread_time()
+        yield
+        times[name].append(time.thread_time() - start)
+
+    @contextmanager
+    def timed_turn(turn: Turn, name: str) -> Iterator[None]:
+        with in_order(turn, name), timed(name):
+            yield
+
+    with (
+        patch.object(Turn, "in_order", timed_turn),
+        patch.object(Select, "__call__", timed("deflicker: select")(Select.__call__)),
+        patch.object(DeflickerTiles, "__call__", timed("deflicker: blend")(DeflickerTiles.__call__)),
+        tempfile.TemporaryDirectory() as scratch,
+    ):
+        stylize(video, Path(scratch, "out.mp4"), StylizeSettings(style="anime"))
+    for name, seconds in times.items():  # the first frames load the models
+        print(f"{name}: {1000 * np.mean(seconds[2:] or seconds):.1f} ms a frame")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("check", choices=["sheets", "blinks"])
+    parser.add_argument("check", choices=["sheets", "blinks", "still", "steps"])
     parser.add_argument("folder", type=Path)
     parser.add_argument("out", type=Path, nargs="?", default=Path("out"))
     parser.add_argument("--step", type=int, default=1, help="use only every n-th image")
@@ -154,6 +221,10 @@ def main() -> None:
     args = parser.parse_args()
     if args.check == "sheets":
         sheets(args.folder, args.out, args.step, args.style)
+    elif args.check == "still":
+        still(args.folder, args.step)
+    elif args.check == "steps":
+        steps(args.folder)
     else:
         blinks(args.folder)
 

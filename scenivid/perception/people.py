@@ -1,8 +1,8 @@
 """MediaPipe's models of faces, run without MediaPipe.
 
 BlazeFace (Bazarevsky et al. 2019) finds faces, and Face Mesh (Kartynnik et al. 2019) and the iris model
-(Ablavatski et al. 2020) place landmarks. Face Landmarker replaces those two where it is installed: at the same
-cost, it follows closed lids, closed lips and lopsided mouths more closely.
+(Ablavatski et al. 2020) place landmarks. Face Landmarker replaces those two where it is installed: at the
+same cost, it follows closed lids, closed lips and lopsided mouths more closely.
 Every image here is square float32 RGB in 0..1, and every position is a fraction of that square's side.
 """
 
@@ -32,7 +32,7 @@ class PeopleModels:
     """The detector and the landmark models. Calls may be concurrent; the compiled networks are shared."""
 
     def __init__(self, core: Any, folder: Path, landmarker: Path | None = None) -> None:
-        """`core` is an `openvino.Core`, `folder` holds `weights.wheel.FACES`, and `landmarker` is its extra."""
+        """`core` is an `openvino.Core`, `folder` holds `wheel.FACES`, and `landmarker` is its extra."""
         self._core, self._folder, self._landmarker = core, folder, landmarker
         self.mesh_side = _LANDMARKER_SIDE if landmarker else MESH_SIDE
         self._requests: dict[str, Any] = {}
@@ -51,7 +51,7 @@ class PeopleModels:
     def mesh(self, image: Array) -> tuple[Array, float]:
         """Landmarks of the upright face in an image of `mesh_side`, and the logit that a face is present.
 
-        They are [468, 3]. Face Landmarker appends five points for each iris, of which the first is its centre.
+        They are [468, 3]. Face Landmarker appends five points for each iris, beginning with its centre.
         """
         points, presence, *_ = self._run("face_landmark", image, self._landmarker)
         return points.reshape(-1, 3) / self.mesh_side, float(presence.ravel()[0])

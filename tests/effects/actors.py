@@ -9,7 +9,7 @@ import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people import face as mesh
-from scenivid.effects.people import tracking
+from scenivid.effects.people import layer, tracking
 from scenivid.effects.people.geometry import View, ellipse, rotation
 from scenivid.effects.scene import Scene
 from scenivid.imaging.planes import Planes
@@ -38,12 +38,16 @@ class Actor:
     jaw: float = 0
     pitch: float = 0
     smile: float = 0
+    pout: float = 0
+    surprise: float = 0
 
     @property
     def face(self):
         cos, sin = np.cos(self.yaw), np.sin(self.yaw)
         points, lips = MEAN.copy(), mesh.LIP_TOP + mesh.LIP_BOTTOM + mesh.MOUTH_TOP + mesh.MOUTH_BOTTOM
         points[lips, 1] -= 0.4 * self.smile * MEAN[lips, 0] ** 2
+        points[lips, 0] *= 1 + 0.15 * self.smile - 0.3 * self.pout
+        points[mesh.BROWS, 1] -= 0.09 * self.surprise
         points[:, 1:] = points[:, 1:] @ rotation(self.pitch).T
         points = points @ np.array([[cos, 0, sin], [0, 1, 0], [-sin, 0, cos]]) * self.unit
         points[MEAN[:, 1] > (MEAN[13, 1] + MEAN[14, 1]) / 2 + 0.02, 1] += self.jaw * self.unit
@@ -109,6 +113,7 @@ class Studio:
         self.size, self.noise, self.actors = size, noise, ()
         self.random = np.random.default_rng(0)
         self.parsed, self.light, self.analyser = 0, 1.0, MotionAnalyser(*size)
+        monkeypatch.setattr(layer, "detect", self.detect)
         monkeypatch.setattr(tracking, "detect", self.detect)
         monkeypatch.setattr(tracking, "locate", self.locate)
         monkeypatch.setattr(tracking, "with_eyes", self.with_eyes)

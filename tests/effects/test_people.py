@@ -10,8 +10,8 @@ from actors import HAIR, WALL, Actor, Studio
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.cel import Cel, stroke
-from scenivid.effects.people.geometry import View, translation
-from scenivid.effects.people.landmarks import tiles_due
+from scenivid.effects.people.geometry import View, follow
+from scenivid.effects.people.landmarks import tiles_due, with_eyes
 from scenivid.effects.people.layer import People
 from scenivid.effects.people.only import Only
 from scenivid.engine.segments.states import load_states, save_states
@@ -34,6 +34,10 @@ def people(studio):
 def drawn(layer, studio, *actors, **options):
     layer(scene := studio.scene(*actors, **options))
     return scene.result.read()
+
+
+def observed(layer):
+    return layer.seen[layer.tracks[0].number]
 
 
 def lab(rgb):
@@ -92,7 +96,7 @@ def test_a_face_that_wavers_at_a_limit_switches_only_once(studio):
     layer, shown = people(studio), []
     for yaw in [0.3, 0.45, 0.6, 0.45, 0.6, 1.0, 0.45, 0.6, 0.45, 0.6]:
         drawn(layer, studio, Actor(y=70, unit=55, yaw=yaw))
-        shown.append(layer.tracks[0].visibility.eyes)
+        shown.append(observed(layer).visibility.eyes)
     assert shown == [True] * 5 + [False] * 5
 
 
@@ -104,9 +108,9 @@ def test_what_covers_the_mouth_stays_in_front_while_the_eyes_are_drawn(studio, w
     assert np.array_equal(scene.result.luma[115:], scene.source.luma[115:])
     assert all(len(xs) > 10 for xs in whites(scene.result.read(), actor))
     for _ in range(12):
-        assert not layer.tracks[0].visibility.mouth
+        assert not observed(layer).visibility.mouth
         drawn(layer, studio, Actor())
-    assert layer.tracks[0].visibility.mouth
+    assert observed(layer).visibility.mouth
 
 
 def all_skin(rgb):
@@ -190,13 +194,58 @@ def test_a_turtleneck_stays_clothing(studio):
     assert image[NECK].argmax() == 1 and image[72, 100].argmax() == 0
 
 
-def test_a_blink_closes_both_eyes_at_once_and_only_a_lasting_difference_is_a_wink(studio):
-    layer, seen = people(studio), []
-    for opened in [(1, 1), (1, 1), (1, 0.1), (0.1, 0.1), (1, 1), (1, 1), *[(1, 0.1)] * 5]:
+def test_blinks_and_winks_are_drawn_at_once_and_a_wink_leaves_the_other_eye_open(studio):
+    layer = people(studio)
+    for opened in [(1, 1), (1, 1), (0.2, 0.1), (1, 1), (1, 0.1), (1, 0.1), (0.9, 1)]:
         actor = Actor(y=70, unit=62, opened=opened)
-        seen.append([len(xs) > 10 for xs in whites(drawn(layer, studio, actor), actor)])
-    assert seen[:5] == [[True, True]] * 2 + [[False, False]] * 2 + [[True, True]]
-    assert seen[-1] == [True, False]
+        assert [len(xs) > 10 for xs in whites(drawn(layer, studio, actor), actor)] == [
+            one > 0.5 for one in opened
+        ]
+
+
+@pytest.mark.parametrize("pose", [{}, {"yaw": 0.3}, {"pitch": -0.25}, {"pitch": 0.25}])
+@pytest.mark.parametrize("shown", ["smile", "pout", "surprise"])
+def test_an_expression_is_measured_alike_in_every_pose(studio, pose, shown):
+    layer = people(studio)
+    for frame in range(11):  # the sway keeps the track from being held before the traits have settled
+        drawn(layer, studio, Actor(100 + frame % 2, 70, 55, **pose, **{shown: frame > 7}))
+    amounts = vars(observed(layer).character.expression)
+    assert [name for name in ("smile", "pout", "surprise", "frown") if amounts[name] > 0.3] == [shown]
+
+
+def test_hair_gets_a_highlight_only_where_it_shines(studio):
+    def shine(image):
+        image[32:40, 76:96] = np.multiply(HAIR, 330)
+        return image
+
+    for retouch in (None, shine):
+        people(studio)(scene := studio.scene(Actor(), cut=True, retouch=retouch))
+        gain = (scene.result.luma - scene.source.luma)[:42]
+        assert (gain[:, :100].max() > 0.05) == bool(retouch) and not gain[:, 115:].any()
+
+
+@pytest.mark.parametrize("skin", SKINS)
+def test_the_outline_of_a_fingertip_under_an_eye_stays(studio, skin):
+    def finger(image):
+        for share, width in ((0.7, 16), (1, 12)):
+            cv2.line(image, (138, 94), (199, 110), (np.multiply(skin, 255) * share).tolist(), width)
+        return image
+
+    People(all_skin, studio)(scene := studio.scene(Actor(y=70, unit=55, skin=skin), retouch=finger))
+    red = finger(np.zeros((200, 200, 3), np.uint8))[..., 0]
+    change = (scene.result.luma - scene.source.luma) / np.mean(skin)
+    assert change[(red > 0) & (red < red.max())].max() < 0.1 < change.max()
+
+
+def test_a_dead_band_ignores_noise_and_follows_a_jump():
+    assert follow(np.ones(3), [1.09, 0.95, 3], 0.1).tolist() == [1, 1, pytest.approx(3, abs=0.01)]
+
+
+def test_a_mesh_with_irises_needs_no_iris_model():
+    face = Actor(gaze=0.1).face
+    irises = np.pad(face.eyes[:, 16], ((0, 0), (0, 1))).repeat(5, 0)
+    found = with_eyes(None, None, np.vstack([face.points, irises]))
+    assert np.array_equal(found.points, face.points) and np.array_equal(found.eyes, face.eyes)
 
 
 def test_a_wide_open_mouth_is_drawn_as_wide(studio):
@@ -289,7 +338,7 @@ def test_people_enter_and_leave(monkeypatch):
     layer = people(studio)
     for frame in range(40):
         drawn(layer, studio, Actor(300, 45, 28), *[Actor(60 + 2 * frame, 45, 26)] * (2 <= frame < 30))
-        counts.append(sum(one.visibility.eyes for one in layer.tracks))
+        counts.append(sum(one.visibility.eyes for one in layer.seen.values()))
     assert [counts[frame] for frame in (0, 29, 39)] == [1, 2, 1]
 
 
@@ -331,7 +380,7 @@ def test_only_says_so_when_nobody_is_there(studio):
 def test_a_stroke_covers_its_area_wherever_it_lies_between_pixels():
     for offset in (0.0, 0.3, 0.55):
         luma, chroma = np.zeros((20, 40), np.float32), np.zeros((2, 10, 20), np.float32)
-        cel = Cel(Canvas(luma, chroma, RGB_MATRIX), translation(0, offset))
+        cel = Cel(Canvas(luma, chroma, RGB_MATRIX), np.array([[1, 0, 0], [0, 1, offset]]))
         cel.fill(stroke(np.linspace((5, 8), (35, 11), 5), [1.5, 1.5]), (1, 1, 1))
         assert luma.sum() == pytest.approx(45, rel=0.2)
         assert luma.sum(1) @ np.arange(20) / luma.sum() == pytest.approx(9.5 + offset, abs=0.1)

@@ -22,7 +22,6 @@ import pytest
 from scenivid.errors import CheckpointError
 from scenivid.weights.download import PublishedWeights, fetch_published
 from scenivid.weights.package_index import pip_options
-from scenivid.weights.entry import PublishedWeights
 from scenivid.weights.wheel import Wheel, bundle, fetch_wheel, find_extra
 
 CONTENT = b"numbers"

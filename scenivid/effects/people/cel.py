@@ -10,20 +10,11 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from scenivid.effects.canvas import Box, Canvas
-from scenivid.effects.people.geometry import (
-    Array,
-    View,
-    bounds,
-    compose,
-    distance,
-    invert,
-    map_points,
-    translation,
-    warp_affine,
-)
+from scenivid.effects.people.geometry import Array, View, bounds, compose, invert, map_points, warp_affine
+from scenivid.imaging.filters import gradient
 from scenivid.imaging.planes import cv
 
-_LARGE = 60_000
+_LARGE = 24_000
 """Shapes get 16 samples a pixel, or 4 from this many pixels on. OpenCV's own anti-aliasing widens lines."""
 _RAMP = 1.7
 """Pixels over which an edge fades. With less, slowly moving lines crawl."""
@@ -31,6 +22,8 @@ _SOFTEN = np.array([0.14, 0.72, 0.14], np.float32)
 """Widens the edge of a supersampled shape to about `_RAMP`."""
 _SHIFT = 4
 """Fractional bits of the coordinates given to OpenCV."""
+_FAR, _INVISIBLE = 6, 0.01  # the largest distance from an edge that matters, in pixels; an opacity
+_CHROMA_POWER = 0.6  # a shadow loses less chroma than luma
 _PEN, _THINNEST_PX = 0.023, 1.0
 """The width of an ordinary line in head units, and its least width in pixels."""
 
@@ -78,6 +71,12 @@ class Cel:
     """Affine map from the coordinates of shapes, or the pixels of fields, to the canvas."""
     saturation: float = 1.0
     """Factor of every paint's chroma; 0 for a monochrome style."""
+    clip: Mask | None = None
+    """Paint goes only there."""
+
+    def clipped(self, mask: Mask) -> Cel:
+        """The same, with paint confined to a mask as well."""
+        return replace(self, clip=mask if self.clip is None else mask * self.clip)
 
     def through(self, matrix: Array) -> Cel:
         """The same with other coordinates, which `matrix` maps to the present ones."""
@@ -86,9 +85,7 @@ class Cel:
     @property
     def pixel(self) -> float:
         """The side of a pixel in the present coordinates."""
-        return float(
-            abs(self.matrix[0, 0] * self.matrix[1, 1] - self.matrix[0, 1] * self.matrix[1, 0]) ** -0.5
-        )
+        return 1 / View(self.matrix, self.canvas.size).scale
 
     @property
     def pen(self) -> float:
@@ -106,7 +103,7 @@ class Cel:
             return Mask()
         left, top, right, bottom = box
         area = (right - left) * (bottom - top)
-        halvings = 1 + (area < _LARGE) + (area < _LARGE / 16)
+        halvings = 1 + (area < _LARGE) + (area < _LARGE / 6)
         fine = np.zeros(((bottom - top) << halvings, (right - left) << halvings), np.uint8)
         corner = np.array([left, top]) - 0.5 + 0.5 / (1 << halvings)
         for polygon in polygons:
@@ -117,45 +114,53 @@ class Cel:
         return Mask(left, top, cv.sepFilter2D(fine, cv2.CV_32F, _SOFTEN / 255, _SOFTEN))
 
     def image(self, plane: Array) -> Mask:
-        """A float32 plane whose pixels are the present coordinates, at the frame's resolution."""
-        corners = np.array([(0, 0), (1, 0), (0, 1), (1, 1)]) * plane.shape[::-1] - 0.5
-        if (box := self._box(map_points(self.matrix, corners))) is None:
+        """The positive part of a float32 plane whose pixels are the present coordinates, on the frame."""
+        x, y, width, height = cv.boundingRect((plane > 0).view(np.uint8))
+        corners = [(column, row) for column in (x - 1, x + width) for row in (y - 1, y + height)]
+        if not width or (box := self._box(map_points(self.matrix, corners))) is None:
             return Mask()
         left, top, right, bottom = box
-        to_plane = compose(invert(self.matrix), translation(left, top))
-        return Mask(
-            left, top, warp_affine(plane, to_plane, (bottom - top, right - left), cv2.BORDER_CONSTANT)
-        )
+        to_plane = compose(invert(self.matrix), np.array([[1, 0, left], [0, 1, top]]))
+        size = bottom - top, right - left
+        return Mask(left, top, warp_affine(plane, to_plane, size, cv2.BORDER_CONSTANT))
 
     def region(self, plane: Array) -> Mask:
         """The coverage of the area in which a smooth plane is positive, with a crisp edge at any size."""
-        mask = self.image(0.5 + distance(plane) / (_RAMP * self.pixel))
+        distance = (plane / (gradient(plane) + 1e-4)).clip(-_FAR, _FAR)
+        mask = self.image(0.5 + distance / (_RAMP * self.pixel))
         np.clip(mask.values, 0, 1, out=mask.values)
         return mask
 
-    def paint(self, mask: Mask, colour: ArrayLike, opacity: float = 1.0, within: Mask | None = None) -> None:
+    def paint(self, mask: Mask, colour: ArrayLike, opacity: float = 1.0) -> None:
         """Lay an RGB colour over the frame."""
         planes = self.canvas.from_rgb @ np.asarray(colour) * (1, self.saturation, self.saturation)
-        self._tint(mask if within is None else mask * within, opacity, np.outer(planes, (0, 0, 1)))
+        self._tint(mask, opacity, np.outer(planes, (0, 0, 1)))
 
     def multiply(self, mask: Mask, colour: ArrayLike, opacity: float = 1.0) -> None:
         """Darken whatever paint is there, about as a filter of this RGB colour would."""
         gain, *tint = self.canvas.from_rgb @ np.asarray(colour, np.float32)
-        chroma = [(gain**0.6, shift * self.saturation, 0) for shift in tint]
+        chroma = [(gain**_CHROMA_POWER, shift * self.saturation, 0) for shift in tint]
         self._tint(mask, opacity, np.array([(gain, 0, 0), *chroma]))
 
-    def fill(
-        self, outline: ArrayLike, colour: ArrayLike, opacity: float = 1.0, within: Mask | None = None
-    ) -> None:
+    def fill(self, outline: ArrayLike, colour: ArrayLike, opacity: float = 1.0) -> None:
         """Paint a polygon."""
-        if opacity >= 0.01:
-            self.paint(self.shape(outline), colour, opacity, within)
+        if opacity >= _INVISIBLE:
+            self.paint(self.shape(outline), colour, opacity)
+
+    def line(self, path: Array, widths: Sequence[float], colour: ArrayLike, opacity: float = 1.0) -> None:
+        """Paint a `stroke` whose widths are in pens."""
+        if opacity >= _INVISIBLE:
+            self.fill(stroke(path, widths, self.pen), colour, opacity)
 
     def _tint(self, mask: Mask, opacity: float, matrix: Array) -> None:
-        if mask.values.size and opacity >= 0.01:
+        mask = mask if self.clip is None else mask * self.clip
+        if mask.values.size and opacity >= _INVISIBLE:
             self.canvas.tint(int(mask.left), int(mask.top), mask.values, opacity, matrix)
 
     def _box(self, points: Array) -> Box | None:
+        if self.clip is not None:
+            rows, columns = self.clip.window
+            points = points.clip((columns.start, rows.start), (columns.stop, rows.stop))
         box = bounds(points, self.canvas.size, 1)
         return box and self.canvas.aligned(box)
 

@@ -1,4 +1,7 @@
-"""What a face does in one frame, measured independently of the head's pose."""
+"""What a face does in one frame, measured independently of the head's pose.
+
+Lengths are in head units, and a pair of thresholds is a ramp from "not at all" to "fully".
+"""
 
 from __future__ import annotations
 
@@ -7,137 +10,101 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.effects.people.face import LIP_BOTTOM, MOUTH_BOTTOM, MOUTH_TOP, Face
-from scenivid.effects.people.geometry import Array, mix
-from scenivid.effects.people.head import Head, snap
-from scenivid.effects.people.traits import FaceTraits
+from scenivid.effects.people.geometry import Array, follow, mix
+from scenivid.effects.people.head import Head
+from scenivid.effects.people.traits import NARROWEST_EYE, FaceTraits
 from scenivid.imaging.filters import ramp, ramps
 from scenivid.perception.people_parser import SKIN
 
-_PARTED, _CLOSED = 0.065, 0.045
-"""The gap between the lips, in head units, above which the mouth opens and below which it closes again."""
-_BROW_REACH, _SEAM_REACH = 0.1, 0.075
-"""How far from the mesh the brows and the line between closed lips are looked for, in head units. The mesh
-follows neither a frown nor a pout."""
+_PARTED, _CLOSED = 0.05, 0.035  # the gap above which the mouth opens, and below which it closes again
+_SURE_GAP, _NOT_LIPS = (0.04, 0.13), (0.0, 0.6)  # a narrow gap counts if this share is teeth or darkness
+_TEETH_GREEN, _TEETH_PALLOR, _THROAT_RED = (0.22, 0.42), (0.82, 0.97), (0.6, 0.4)  # divided by the skin's
+_PALER_THAN_LIPS, _BRIGHTER_THAN_LIPS = (1.04, 1.15), (1.1, 1.4)
+_GAP_ROWS = np.linspace(0.1, 0.9, 8)[:, None, None]
+_POUT = 0.42, 0.32  # the mouth's width minus the lips' thickness; a mouth at rest has about 0.54
 _GLABELLA = np.dstack(np.meshgrid(np.linspace(-0.18, 0.18, 15), np.linspace(-0.12, 0.02, 6)))
-_FURROW = 0.02, 0.055
-"""The depth of a faint furrow there and of a clear one, in log brightness."""
-_JITTER = 0.012, 0.06
-"""Changes of those lines, in head units, that are damped as noise and that are followed at once."""
+_FURROW, _BARE = (0.008, 0.032), (0.8, 0.95)  # a frown's depth there in log brightness; a strand is not skin
+_LOW_BROWS, _RAISED_BROWS = (0.27, 0.23), (0.02, 0.06)  # `Face.brow_height`, and its excess over the usual
+_LOWERED = -0.008, 0.025  # a furrow counts in full only once the brows have come down
+_FAR_EYE = 0.3, 0.5  # the yaw at which it copies the near eye
+_WINK, _WINK_UNIT_PX = (0.15, 0.3), (35, 45)  # the difference of the openings; small faces have false ones
+_OPENNESS = (0.33, 0.46, 0.85, 1.1, 1.4), (0, 0.5, 1, 1, 1.25)
+"""Filmed and drawn opening. Closed lashes pass for a gap, and the plateau keeps an open eye still."""
+_IRIS_AT_REST, _IRIS_SHOWS = (0, -0.075), (0.3, 0.7)  # lids that are less open pull its landmark down
+_SLACK, _GAZE_SLACK = 0.08, 0.025  # changes that are only noise
 
 
 @dataclass(frozen=True, eq=False)
 class Expression:
-    """The state of the eyes and the mouth."""
+    """The state of the eyes and the mouth. Numbers run from 0 to 1."""
 
     eyes: Array
-    """How open each eye is drawn, where 1 is this person's usual opening, and the evidence of a wink: [3]."""
+    """How open each eye is drawn, where 1 is this person's usual opening, [2]."""
     gaze: Array
     """Where both irises lie relative to the middle of the eyes, in eye widths: right and down."""
     parted: bool
-    """Whether the mouth is open."""
     teeth: float
     """The fraction of the gap between the lips that shows teeth."""
+    smile: float
+    pout: float
     frown: float
-    """1 if the brows are knitted."""
-    brows: Array
-    """How far each point of `Face.brows` lies above the filmed brow, in head units, [2, n]."""
-    seam: Array
-    """The same for the line between closed lips at the points of `MOUTH_TOP`."""
+    surprise: float
 
 
-def measure_expression(
-    head: Head, traits: FaceTraits, bearded: bool, before: Expression | None
-) -> Expression:
+def measure_expression(head: Head, traits: FaceTraits, before: Expression | None) -> Expression:
     """The expression in one frame, filtered against that of the previous one."""
     face = head.face
     teeth, dark = _mouth_contents(head)
-    # The mesh leaves a gap between closed lips, so a narrow one must show something other than lips.
-    gap = face.gap * max(min(1.5 * (teeth + dark), 1), ramp(face.gap, 0.07, 0.13))
-    valleys, reach = head.valleys(0.3), np.array([0, _BROW_REACH])
-    brows = _BROW_REACH * np.array(
-        [snap(valleys * (1 - head.eye_zone), one, reach, 2)[:, 0] for one in face.brows]
-    )
-    line = (face.mesh[MOUTH_TOP] + face.mesh[MOUTH_BOTTOM]) / 2
-    seam = _SEAM_REACH * snap(head.valleys(0.14), line, np.array([0, _SEAM_REACH]), 2)[:, 0]
-    seam *= ramp(face.gap, 0.08, 0.03) * (not bearded) * ramp(face.smile, 0.4, 0)
-    frown = _frown(head) * (1 - face.smile) * (1 - traits.age)
-    if before is None:
-        eyes, gaze = _next_openness(face, traits, None), _next_gaze(face, None)
-        return Expression(eyes, gaze, gap > _PARTED, teeth, frown, brows, seam)
-    return Expression(
-        _next_openness(face, traits, before.eyes),
-        _next_gaze(face, before.gaze),
-        gap > (_CLOSED if before.parted else _PARTED),
-        float(mix(before.teeth, teeth, 0.1 + 0.5 * ramp(abs(teeth - before.teeth), 0.15, 0.5))),
-        float(mix(before.frown, frown, 0.3)),
-        _damp(before.brows, brows),
-        _damp(before.seam, seam),
-    )
+    gap = face.gap * max(ramp(teeth + dark, *_NOT_LIPS), ramp(face.gap, *_SURE_GAP))
+    parted = gap > (_CLOSED if before and before.parted else _PARTED)
+    pout = ramp(face.mouth_width - face.lip_thickness + face.gap, *_POUT)
+    lowered = ramp(traits.brow_height - face.brow_height, *_LOWERED) * ramp(face.brow_height, *_LOW_BROWS)
+    frown = ramp(_furrow(head) * lowered, *_FURROW) * (1 - face.smile) * (1 - traits.age)
+    surprise = ramp(face.brow_height - max(traits.brow_height, _LOW_BROWS[1]), *_RAISED_BROWS)
+    amounts = np.array([teeth, face.smile, pout, frown, surprise])
+    if before is not None:
+        amounts = follow(
+            [before.teeth, before.smile, before.pout, before.frown, before.surprise], amounts, _SLACK
+        )
+    eyes = _openness(face, traits, before)
+    return Expression(eyes, _gaze(face, eyes.max(), before), parted, *amounts.tolist())
 
 
-def _frown(head: Head) -> float:
-    """How deep the upright furrows between the brows are, 0..1."""
+def _furrow(head: Head) -> float:
+    """How deep the upright furrows between the brows are, in log brightness."""
     points = head.face.mesh[[9, 8]].mean(0) + _GLABELLA
     across = head.at(head.brightness, points).mean(0)
     depth = (np.minimum(across[:-4], across[4:]) - across[2:-2]).max()
-    return ramp(depth, *_FURROW) * ramp(head.probability(SKIN, points).min(), 0.8, 0.95)
+    return float(depth) * ramp(head.probability(SKIN, points).min(), *_BARE)
 
 
-def _damp(old: Array, new: Array) -> Array:
-    return mix(old, new, 0.1 + 0.6 * ramp(abs(new - old).mean(), *_JITTER))
+def _openness(face: Face, traits: FaceTraits, before: Expression | None) -> Array:
+    """Both eyes move together unless they clearly differ. Shut and open, 0 and 1, are reached exactly."""
+    ratios = face.openings / max(traits.eye_opening, NARROWEST_EYE)
+    ratios = mix(ratios, ratios[int(face.yaw < 0)], ramp(abs(face.yaw), *_FAR_EYE))
+    wink = ramp(np.ptp(ratios), *_WINK) * ramp(face.unit, *_WINK_UNIT_PX)
+    opened = np.interp(mix(ratios.mean(), ratios, wink), *_OPENNESS)
+    return opened if before is None else np.where(opened % 1, follow(before.eyes, opened, _SLACK), opened)
 
 
-def _next_openness(face: Face, traits: FaceTraits, before: Array | None) -> Array:
-    """`Expression.eyes`.
-
-    The iris model leaves a gap of up to half the usual opening between closed lids, and in a blink it often
-    closes one eye before the other. So both eyes move together unless a difference lasts for some frames.
-    """
-    ratios = face.openings / max(traits.eye_opening, 0.22)
-    ratios = mix(ratios, ratios[int(face.yaw < 0)], ramp(abs(face.yaw), 0.3, 0.5))
-    uneven = ramp(np.ptp(ratios), 0.22, 0.36) * ramp(ratios.max(), 0.62, 0.72)
-    evidence = uneven if before is None else before[2] + 0.3 * (uneven - before[2])
-    wink = ramp(evidence, 0.55, 0.7) * ramp(face.unit, 50, 60)  # in a small face, a shadow passes for one
-    ratios = mix(
-        mix(ratios.mean(), ratios.min(), max(ramp(ratios.mean(), 0.75, 0.5) * 0.7, uneven)), ratios, wink
-    )
-    shut = 0.4 + max(0.09 * wink, 0.08 * ramp(face.unit, 70, 35))  # in a small face, lashes pass for a gap
-    # The plateau keeps the lids of an open eye still.
-    opened = np.interp(ratios, [shut, shut + 0.1, 0.84, 1.15, 1.45], [0, 0.4, 1, 1, 1.2])
-    if before is not None:
-        opened = mix(before[:2], opened, 0.15 + 0.85 * ramps(abs(opened - before[:2]), 0.1, 0.4))
-    return np.append(opened, evidence)
-
-
-def _next_gaze(face: Face, before: Array | None) -> Array:
-    """`Expression.gaze`. Drawn eyes hold their gaze until it has clearly changed, as an animator's do."""
+def _gaze(face: Face, opened: float, before: Expression | None) -> Array:
+    """Drawn eyes hold their gaze until it has clearly changed, as an animator's do."""
     lids = face.lids
-    spans = np.maximum(abs(lids[:, 0, 0] - lids[:, 8, 0]), 0.1)
+    spans = abs(lids[:, 0, 0] - lids[:, 8, 0]) + 1e-3
     offsets = (lids[:, 16] - (lids[:, 0] + lids[:, 8]) / 2) / np.column_stack([spans, face.eye_widths])
-    trust = (face.openings + 0.02) ** 3 * spans
-    seen: Array = trust @ offsets / trust.sum() + (0, 0.075)
+    seen: Array = np.average(offsets, 0, face.openings**3 * spans + 1e-6) - _IRIS_AT_REST
     if before is None:
         return seen
-    # Lids that close pull the iris model's estimate down.
-    share = (
-        0.45
-        * ramp(np.hypot(*(seen - before) * (1, 0.5)), 0.025, 0.12)
-        * ramp(face.openings.max(), 0.15, 0.22)
-    )
-    return mix(before, seen, share)
+    return mix(before.gaze, follow(before.gaze, seen, _GAZE_SLACK), ramp(opened, *_IRIS_SHOWS))
 
 
 def _mouth_contents(head: Head) -> tuple[float, float]:
     """The fractions of the gap between the lips that are teeth, and that are dark, in the source."""
-    mesh = head.face.mesh
-    steps = np.linspace(0.1, 0.9, 8)[:, None, None]
-    colours = head.at(head.source, mix(mesh[MOUTH_TOP[3:8]], mesh[MOUTH_BOTTOM[3:8]], steps))
+    top, bottom, lip = (head.face.mesh[edge[3:8]] for edge in (MOUTH_TOP, MOUTH_BOTTOM, LIP_BOTTOM))
     # Teeth are brighter than the throat, and less red than the lips and the tongue.
-    red, green = np.median((colours[..., :2] + 0.01) / (head.skin[:2] + 0.01), axis=1).T
-    lips = head.at(head.source, mix(mesh[MOUTH_BOTTOM[3:8]], mesh[LIP_BOTTOM[3:8]], 0.4)).mean(0)
-    lip_red, lip_green = (lips[:2] + 0.01) / (head.skin[:2] + 0.01)
-    unlike_lips = np.maximum(
-        ramps(green / red * lip_red / lip_green, 1.04, 1.15), ramps(green / lip_green, 1.1, 1.4)
-    )
-    teeth = ramps(green, 0.3, 0.55) * ramps(green / red, 0.85, 1.0) * unlike_lips
-    return float(teeth.mean()), float(ramps(red, 0.6, 0.4).mean())
+    red, green, _ = np.median(head.colours(mix(top, bottom, _GAP_ROWS)), axis=1).T
+    lip_red, lip_green, _ = head.colours((bottom + lip) / 2).mean(0)
+    paler = ramps(green / red * lip_red / lip_green, *_PALER_THAN_LIPS)
+    teeth = np.maximum(paler, ramps(green / lip_green, *_BRIGHTER_THAN_LIPS))
+    teeth *= ramps(green, *_TEETH_GREEN) * ramps(green / red, *_TEETH_PALLOR)
+    return float(teeth.mean()), float(ramps(red, *_THROAT_RED).mean())

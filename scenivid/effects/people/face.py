@@ -37,10 +37,12 @@ CHEEKS = [
     [117, 118, 119, 100, 101, 50, 36, 205, 123, 142],
     [346, 347, 348, 329, 330, 280, 266, 425, 352, 371],
 ]
-RIGID = [6, 168, 197, 195, 5, 4, 33, 133, 263, 362, 234, 454, 127, 356, 10, 151, 116, 345, 109, 338]
-"""Points that expressions hardly move."""
 
 _SILHOUETTES = [[156, 143, 116, 123, 147, 192, 135, 169, 170], [383, 372, 345, 352, 376, 416, 364, 394, 395]]
+_SPANS, _CHEEK_MARGIN = 3.68, 0.02  # across the eyes plus across the ears; beyond a silhouette's points
+_SMILE_WEIGHTS, _SMILE, _BROW_PITCH = (1.54, 1.03, 1.86, 1.15, 0.28), (0.64, 1.4), 0.15
+"""Least-squares fits to MediaPipe's blendshapes, which therefore needn't be computed."""
+_GRIN = 0.2  # a wider gap between the lips is a dropped jaw, not a broader smile
 
 UNIT = 44
 """Pixels of the head grid per unit of head coordinates."""
@@ -73,7 +75,7 @@ class Face:
     def unit(self) -> float:
         """Pixels per unit of head coordinates."""
         spans = np.linalg.norm(self.points[[263, 454]] - self.points[[33, 234]], axis=1)
-        return float(spans.sum() / 3.68)
+        return float(spans.sum() / _SPANS)
 
     @property
     def roll(self) -> float:
@@ -108,7 +110,7 @@ class Face:
         for edge, cheek, outwards in zip((slice(0, 8), slice(13, 21)), _SILHOUETTES, (-1, 1), strict=True):
             order = self.mesh[cheek][np.argsort(self.mesh[cheek, 1])]
             reach = np.interp(oval[edge, 1], order[:, 1], order[:, 0] * outwards, right=-9)
-            oval[edge, 0] = outwards * np.maximum(oval[edge, 0] * outwards, reach + 0.02)
+            oval[edge, 0] = outwards * np.maximum(oval[edge, 0] * outwards, reach + _CHEEK_MARGIN)
         return oval
 
     @cached_property
@@ -143,17 +145,36 @@ class Face:
         centred = self.points - self.points[np.ravel(EYE_CORNERS)].mean(0)
         return np.asarray(centred @ self.axes[:2].T / self.unit)
 
-    @property
+    def drop(self, upper: list[int], lower: list[int]) -> float:
+        """How far some mesh points lie below others, in head units and seen from the front."""
+        return float((self.frontal[lower, 1] - self.frontal[upper, 1]).mean())
+
+    @cached_property
     def gap(self) -> float:
-        """The distance between the lips, in head units."""
-        return float(self.frontal[14, 1] - self.frontal[13, 1])
+        """The distance between the lips."""
+        return self.drop([13], [14])
+
+    @property
+    def lip_thickness(self) -> float:
+        """Of both lips together."""
+        return self.drop([0], [17]) - self.gap
+
+    @property
+    def mouth_width(self) -> float:
+        return float(self.frontal[291, 0] - self.frontal[61, 0])
+
+    @property
+    def brow_height(self) -> float:
+        """Of the inner halves of the brows above the eyes."""
+        return self.drop([55, 65, 285, 295], [133, 33, 362, 263]) - _BROW_PITCH * self.pitch
 
     @cached_property
     def smile(self) -> float:
         """0 for a mouth at rest, and 1 for a broad smile, whose corners are far apart and raised."""
-        left, right, top, bottom = self.frontal[[61, 291, 13, 14]]
-        lift = 0.7 * top[1] + 0.3 * bottom[1] - (left[1] + right[1]) / 2
-        return ramp(right[0] - left[0] + 2 * lift, 0.86, 1.1)
+        lifts = self.drop([61, 291], [13]), self.drop([61, 291], [2])
+        return ramp(
+            np.dot((self.mouth_width, *lifts, min(self.gap, _GRIN), self.pitch), _SMILE_WEIGHTS), *_SMILE
+        )
 
     @cached_property
     def openings(self) -> Array:

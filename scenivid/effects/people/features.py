@@ -1,124 +1,138 @@
-"""The nose, the mouth, and the lines of the face."""
+"""The nose, the mouth, and the lines of the face.
+
+Lists of integers are mesh points, lengths are in head units, and the widths of strokes are in pens.
+"""
 
 # ruff: noqa: RUF005  # a tuple added to an array is an offset, not a concatenation
 from __future__ import annotations
 
 import numpy as np
 
-from scenivid.effects.people.cel import Cel, Mask, between, stroke
+from scenivid.effects.people.cel import Cel, between, stroke
 from scenivid.effects.people.character import Character
 from scenivid.effects.people.expression import Expression
 from scenivid.effects.people.face import LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, Face
 from scenivid.effects.people.geometry import Array, curve, ellipse, mix
-from scenivid.effects.people.palette import SKIN_SHADOW, FacePalette
-from scenivid.effects.people.traits import BAGS, FOLDS
-from scenivid.imaging.colour import LUMA
+from scenivid.effects.people.palette import FacePalette
+from scenivid.effects.people.traits import FOLDS, FOREHEAD
 from scenivid.imaging.filters import ramp, smoothstep
 
-# Lists of integers are mesh points, lengths are in head units, and the widths of strokes are in pens.
 _TAPER = 0.1, 1.1, 0.9, 0.1
+_IN_VIEW = 0.55, 0.28  # the yaw at which a half of the face comes out from behind the nose
 
-_BLUSH_CENTRES, _BLUSH_RADII, _BLUSH = [[118, 50, 101], [347, 280, 330]], (0.28, 0.15), (1, 0.86, 0.88)
-_BLUSH_PX = 8
-"""Radius of the image from which a blush is enlarged."""
+_BLUSH_CENTRES, _BLUSH_STEP, _BLUSH = [[118, 50, 101], [347, 280, 330]], (0.04, 0.023), (1, 0.85, 0.87)
+_BLUSH_SPOT, _BLUSH_AMOUNT = smoothstep(np.hypot(*np.mgrid[-8:9, -8:9]), 8, 1), (0.25, 0.85)
 
-_RIDGE, _RIDGE_OFFSETS = [195, 5, 4, 1, 19], np.array([0.035, 0.045, 0.065, 0.055, -0.01])
-_RIDGE_WIDTHS, _RIDGE_SHADOW_WIDTHS = (0.05, 0.5, 1.2, 0.3), (0.3, 3, 3.8, 1)
-_NOSTRILS, _NOSTRIL_ARCH = [[240, 60, 242], [460, 290, 462]], np.array([(0, -0.01), (0, -0.025), (0, -0.005)])
-_NOSE_WINGS = [[49, 129, 64, 98], [279, 358, 294, 327]]
-_NOSE_SHINE = ellipse((0, -0.04), 0.018, 0.026)
+_RIDGE, _RIDGE_OFFSETS = [197, 5, 4, 1, 19], np.array([0.04, 0.05, 0.085, 0.075, 0.0])
+_RIDGE_WIDTHS, _RIDGE_TURN = (0.05, 0.4, 1.2, 0.3), (0.0, 0.15)
+_NOSTRILS, _NOSTRIL_ARCH = [[240, 60, 242], [460, 290, 462]], np.array([(0, -0.01), (0, -0.04), (0, -0.005)])
+_NOSE_WINGS, _WING_OPACITY, _ANIME_NOSE = [[49, 129, 64, 98], [279, 358, 294, 327]], (0.22, 0.9), 0.78
+_NOSE_SHINE, _NOSE_GLOSS = ellipse((0, -0.05), 0.02, 0.032), 0.3
 
-_JOWLS, _EYE_ENDS, _FOREHEAD = [[57, 202, 211], [287, 422, 431]], [226, 446], [69, 108, 151, 337, 299]
-_CROWS_FEET = np.array(
-    [[(0.03, 0.01), (0.08, 0.015), (0.12, 0.03)], [(0.03, 0.04), (0.08, 0.065), (0.12, 0.12)]]
+_AGE_LINES = (  # on the left and on the right, the ages between which they appear, and what a smile adds
+    (FOLDS, (0.2, 0.6), 0.15),
+    ([[128, 121, 120, 119, 118], [357, 350, 349, 348, 347]], (0.3, 0.8), 0.0),
+    ([[57, 202, 211], [287, 422, 431]], (0.5, 1.0), 0.0),
+    ([[35, 143, 34], [265, 372, 264]], (0.5, 1.0), 0.2),
+    ([[31, 111, 116], [261, 340, 345]], (0.5, 1.0), 0.2),
 )
-_BAG_DROP = 0.06
-_FURROWS = (0.08, slice(6, -6)), (-0.03, slice(2, -2))
-"""Each line on the forehead: its offset, and the part of the curve that it covers."""
+_FURROWS, _LINE_OPACITY = ((0.08, slice(6, -6)), (-0.03, slice(2, -2))), 0.7  # offset and part of `FOREHEAD`
+_FROWN_LINE = np.array([(0.07, -0.16), (0.04, -0.06), (0.08, 0.03)])
+_POUT_LINE = np.array([(0.07, -0.09), (-0.02, 0.0), (0.07, 0.09)])
 
-_MOUTH_CONTROLS = [0, 1, 3, 5, 7, 9, 10]
-_ANIME_MOUTH, _ANIME_LIPS = 0.84, 0.7
-"""The mouth's width and the lips' thickness as shares of the filmed ones."""
-_CORNER_LIFT = 0.016, 0.065
-"""How far the corners are raised at rest and in a broad smile: a line lacks the cheeks' help."""
-_UPPER_WIDTHS, _LOWER_WIDTHS = (0.6, 1.5, 1.1, 1.0, 0.7, 1.0, 1.1, 1.5, 0.6), (1.0, 0.7, 0.5, 0.7, 1.0)
-_LIP_SHINE = ellipse((-0.04, 0), 0.035, 0.011)
-_PALEST_LIPS, _UPPER_LIP = (1.0, 0.8, 0.84), (0.88, 0.84, 0.86)
-_THROAT, _TONGUE = (0.42, 0.13, 0.16), (0.85, 0.44, 0.45)
+_MOUTH_EDGES = np.array([LIP_TOP, MOUTH_TOP, MOUTH_BOTTOM, LIP_BOTTOM])[:, [0, 1, 3, 4, 5, 6, 7, 9, 10]]
+_CORNERS = np.array([1, 0.65, 0.18, 0.05, 0, 0.05, 0.18, 0.65, 1])
+_ANIME_MOUTH, _ANIME_POUT, _ANIME_LIPS = 0.83, 0.66, 0.72  # shares of the filmed width and thickness
+_CORNER_LIFT = 0.01, 0.06, -0.04  # at rest, in a smile and in a frown: a line lacks the cheeks' help
+_UPPER_WIDTHS, _LOWER_WIDTHS = (0.7, 1.5, 1.0, 1.1, 0.8, 1.1, 1.0, 1.5, 0.7), (1.0, 0.7, 0.4, 0.7, 1.0)
+_LIPSTICK, _LIP_COVER, _LIP_GLOSS = (1.3, 1.9), (0.65, 0.95), (0.12, 0.4)  # red divided by green; opacities
+_LIP_SHINE, _UNDER_LIP = ellipse((-0.04, 0), 0.045, 0.012), (0.1, 2.2, 2.6, 2.2, 0.1)
+_PALEST_LIPS, _UPPER_LIP = (0.95, 0.8, 0.86), (0.9, 0.8, 0.8)
+_STUBBLE = -2.9, -0.8  # a ramp of `FaceTraits.whiskers`
+_HAIRS, _HAIR_SPAN = [0, 4, 7, 10, 13, 17, 22], np.linspace(0.0, 0.42, 4)[:, None, None]  # from lip to nose
+_HAIR_FAN, _HAIR_TINT = 0.8, 0.15
+_THROAT, _TONGUE, _TONGUE_RADII, _TEETH = (0.42, 0.13, 0.16), (0.85, 0.44, 0.45), (0.3, 0.45), (0.1, 0.25)
 
 
-def draw_cheeks(cel: Cel, face: Face, character: Character, skin: Mask) -> None:
+def draw_cheeks(cel: Cel, face: Face, character: Character) -> None:
     """A soft blush, on young faces more than on old ones."""
-    amount = (0.25 + 0.55 * character.traits.lashes) * ramp(character.traits.age, 0.6, 0.1)
-    steps = np.linspace(-1, 1, 2 * _BLUSH_PX + 1, dtype=np.float32)
-    spot = smoothstep(np.hypot(steps, steps[:, None]), 1.0, 0.1)
-    radii = np.multiply(_BLUSH_RADII, (np.cos(face.yaw), 1))
+    amount = float(mix(*_BLUSH_AMOUNT, character.traits.lashes)) * (1 - character.traits.age)
+    step = np.multiply(_BLUSH_STEP, (np.cos(face.yaw), 1))
     for centre in face.mesh[_BLUSH_CENTRES].mean(1):
-        blush = cel.through(np.column_stack([np.diag(radii / _BLUSH_PX), centre - radii]))
-        cel.multiply(blush.image(spot) * skin, _BLUSH, amount)
+        blush = cel.through(np.column_stack([np.diag(step), centre - step * (len(_BLUSH_SPOT) // 2)]))
+        cel.multiply(blush.image(_BLUSH_SPOT), _BLUSH, amount)
 
 
-def draw_nose(cel: Cel, face: Face, character: Character, palette: FacePalette, skin: Mask) -> None:
-    """A short stroke and a sliver of shadow at the tip. Older faces also get the bridge and the wings."""
-    mesh, pen, age = face.mesh, cel.pen, character.traits.age
-    turn = float(np.clip(5 * face.yaw + 0.7, -1, 1))
-    ridge = mesh[_RIDGE] + _RIDGE_OFFSETS[:, None] * (turn, 0)
-    ridge[1] = mix(ridge[1], ridge[0], max(age, ramp(abs(face.yaw), 0.2, 0.5)))
-    line = curve(ridge[1:])
-    shadow = stroke(line - (pen * turn, 0), _RIDGE_SHADOW_WIDTHS, pen)
-    cel.multiply(cel.shape(shadow) * skin, SKIN_SHADOW, abs(turn))
-    cel.fill(stroke(line, _RIDGE_WIDTHS, pen), palette.line, 0.5 + 0.4 * abs(turn), skin)
+def draw_nose(cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float) -> None:
+    """Nostrils and wings in proportion to the person's, and the ridge of a turned nose."""
+    age = character.traits.age
+    mesh = mix(face.mesh[19], face.mesh, mix(1, _ANIME_NOSE, strength * (1 - age)))
+    ridge = mesh[_RIDGE] + _RIDGE_OFFSETS[:, None] * (np.sign(face.yaw), 0)
+    cel.line(curve(ridge), _RIDGE_WIDTHS, palette.line, ramp(abs(face.yaw), *_RIDGE_TURN))
     for outwards, nostril, wing in zip((-1, 1), mesh[_NOSTRILS], mesh[_NOSE_WINGS], strict=True):
-        for path, opacity in (
-            (mix(nostril, mesh[2], 0.2) + _NOSTRIL_ARCH, 0.6 + 0.4 * age),
-            (mix(wing, mesh[1], 0.1), 0.8 * ramp(age, 0.2, 0.7)),
-        ):
-            cel.fill(stroke(curve(path), _TAPER, pen), palette.line, opacity * _facing(face, outwards), skin)
-    cel.fill(mesh[4] + _NOSE_SHINE - (pen * turn, 0), palette.white, 0.35, skin)
+        facing = ramp(outwards * face.yaw, *_IN_VIEW)
+        cel.line(curve(nostril + _NOSTRIL_ARCH), _TAPER, palette.line, facing)
+        cel.line(curve(wing), _TAPER, palette.line, facing * float(mix(*_WING_OPACITY, age)))
+    cel.fill(mesh[4] + _NOSE_SHINE, palette.white, _NOSE_GLOSS)
 
 
-def draw_age(cel: Cel, face: Face, character: Character, palette: FacePalette, skin: Mask) -> None:
-    """The few strokes by which an animator shows age."""
-    mesh, age = face.mesh, character.traits.age
-    folds, bags, forehead = character.traits.lines
-    lines = [(curve(mesh[_FOREHEAD] + (0, drop))[part], forehead) for drop, part in _FURROWS]
+def draw_creases(cel: Cel, face: Face, character: Character, palette: FacePalette) -> None:
+    """The few strokes by which an animator shows age, a broad smile and a frown."""
+    mesh, traits, expression = face.mesh, character.traits, character.expression
+    lines = [
+        (curve(mesh[FOREHEAD] + (0, drop))[part], traits.furrows * traits.age) for drop, part in _FURROWS
+    ]
     for side, outwards in enumerate((-1, 1)):
-        old = _facing(face, outwards) * ramp(age, 0.5, 0.9)
-        lines += [
-            (curve(mesh[FOLDS[side]]), folds * _facing(face, outwards)),
-            (curve(mesh[BAGS[side]] + (0, _BAG_DROP)), bags),
-            (curve(mesh[_JOWLS[side]]), old),
-            *((curve(mesh[_EYE_ENDS[side]] + foot * (outwards, 1)), old) for foot in _CROWS_FEET),
-        ]
+        lines.append((curve(mesh[8] + _FROWN_LINE * (outwards, 1)), expression.frown))
+        for points, ages, smiling in _AGE_LINES:
+            depth = ramp(traits.age + smiling * expression.smile, *ages)
+            lines.append((curve(mesh[points[side]]), depth * ramp(outwards * face.yaw, *_IN_VIEW)))
     for path, depth in lines:
-        cel.fill(stroke(path, _TAPER, cel.pen), palette.line, 0.75 * depth, skin)
+        cel.line(path, _TAPER, palette.line, _LINE_OPACITY * depth)
 
 
-def draw_mouth(
-    cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float, skin: Mask
-) -> None:
-    """The mouth as a line or an opening; lips are only hinted at, unless they are painted."""
-    filmed, expression = character.traits.lips, character.expression
+def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float) -> None:
+    """The lips in the person's colour, and a line or an opening between them."""
+    traits, expression = character.traits, character.expression
     upper, top, bottom, lower = _mouth_curves(face, expression, strength)
-    middle = len(top) // 2
-    lipstick = ramp(np.log(filmed[0] / filmed[1]), 0.3, 0.65)
-    lips = palette.of(np.minimum(filmed / max(float(filmed @ LUMA), 0.1) ** 0.3, _PALEST_LIPS))
-    cover = 0.35 + 0.55 * lipstick
-    if character.bearded:  # pale lips would be a hole in the beard
-        lips, cover = palette.of(filmed), 0.8
-    cel.fill(between(upper, top), lips * _UPPER_LIP, cover, skin)
-    cel.fill(between(bottom, lower), lips, max(cover, 0.5), skin)
-    cel.fill((bottom[middle] + lower[middle]) / 2 + _LIP_SHINE, palette.white, 0.12 + 0.3 * lipstick, skin)
-    cel.fill(stroke(lower[middle - 5 : middle + 5], _TAPER, 0.7 * cel.pen), palette.line, 0.6, skin)
+    middle, third = len(top) // 2, len(top) // 3
+    lipstick = max(ramp(traits.lips[0] / traits.lips[1], *_LIPSTICK), expression.pout)
+    lips, cover = np.minimum(traits.lips, _PALEST_LIPS), float(mix(*_LIP_COVER, lipstick))
+    if stubble := ramp(traits.whiskers, *_STUBBLE):  # the style leaves nothing of a thin moustache
+        _draw_moustache(
+            cel,
+            curve(face.mesh[_MOUTH_EDGES[0]]),
+            face.mesh[2],
+            mix(palette.of(traits.brow), palette.ink, 0.5),
+            stubble,
+        )
+    cel.line(lower[third:-third] + (0, cel.pen), _UNDER_LIP, palette.shade)
+    cel.fill(between(upper, top), palette.of(lips * _UPPER_LIP), cover)
+    cel.fill(between(bottom, lower), palette.of(lips), cover)
+    cel.fill((bottom + lower)[middle] / 2 + _LIP_SHINE, palette.white, float(mix(*_LIP_GLOSS, lipstick)))
     if expression.parted:
-        inside, gap = cel.shape(between(top, bottom)) * skin, bottom[middle, 1] - top[middle, 1]
-        cel.paint(inside, palette.white * _THROAT)
-        tongue = ellipse(bottom[middle], 0.3 * np.ptp(bottom[:, 0]), 0.45 * gap)
-        cel.fill(tongue, palette.white * _TONGUE, 1, inside)
+        cel.paint(opening := cel.shape(between(top, bottom)), palette.white * _THROAT)
+        inside, gap = cel.clipped(opening), bottom[middle, 1] - top[middle, 1]
+        radii = np.multiply(_TONGUE_RADII, (np.ptp(bottom[:, 0]), gap))
+        inside.fill(ellipse(bottom[middle], *radii), palette.white * _TONGUE)
         row = between(top - (0, cel.pen), top[3:-3] + (0, gap * expression.teeth))
-        cel.fill(row, palette.white, ramp(expression.teeth, 0.1, 0.25), inside)
-        cel.fill(stroke(bottom, _LOWER_WIDTHS, cel.pen), palette.line, 1, skin)
-    cel.fill(stroke(top, _UPPER_WIDTHS, cel.pen), palette.line, 1, skin)
+        inside.fill(row, palette.white, ramp(expression.teeth, *_TEETH))
+        cel.line(bottom, _LOWER_WIDTHS, palette.line)
+    cel.line(top, _UPPER_WIDTHS, palette.line)
+    for corner, outwards in ((top[0], -1), (top[-1], 1)):
+        cel.line(
+            curve(corner + _POUT_LINE * (outwards, 1)), _TAPER, palette.line, ramp(expression.pout, 0.5, 1)
+        )
+
+
+def _draw_moustache(cel: Cel, lip: Array, nose: Array, colour: Array, amount: float) -> None:
+    """Hatching over a tint, on both sides of the philtrum."""
+    for half in (lip, lip[::-1]):
+        hairs = mix(half[_HAIRS], nose + (half[_HAIRS] - nose) * (_HAIR_FAN, 0), _HAIR_SPAN)
+        cel.fill(between(hairs[0], hairs[-1]), colour, amount * _HAIR_TINT)
+        cel.paint(
+            cel.shape(*(stroke(one, _TAPER, cel.pen) for one in hairs.swapaxes(0, 1))), colour, amount / 2
+        )
 
 
 def _mouth_curves(face: Face, expression: Expression, strength: float) -> list[Array]:
@@ -127,19 +141,13 @@ def _mouth_curves(face: Face, expression: Expression, strength: float) -> list[A
     Heights are those of the face seen from the front. The lips wrap around the teeth, so from below their
     corners droop, and a line that followed them would turn a smile into a grimace.
     """
-    edges = np.array([LIP_TOP, MOUTH_TOP, MOUTH_BOTTOM, LIP_BOTTOM])[:, _MOUTH_CONTROLS]
-    x, y = face.mesh[edges, 0], face.frontal[edges, 1]
-    y -= mix(*_CORNER_LIFT, face.smile) * np.linspace(-1, 1, edges.shape[1]) ** 2
-    y += (face.mesh[edges, 1] - y)[1:3, 1:-1].mean()
-    y += expression.seam[_MOUTH_CONTROLS]
-    upper, top, bottom, lower = np.dstack([mix(x.mean(), x, mix(1, _ANIME_MOUTH, strength)), y])
+    x, y = face.mesh[_MOUTH_EDGES, 0], face.frontal[_MOUTH_EDGES, 1]
+    y -= np.dot(_CORNER_LIFT, (1, expression.smile, expression.frown)) * _CORNERS
+    y += (face.mesh[_MOUTH_EDGES, 1] - y)[1:3, 1:-1].mean()
+    width = mix(1, mix(_ANIME_MOUTH, _ANIME_POUT, expression.pout), strength)
+    upper, top, bottom, lower = np.dstack([mix(x.mean(), x, width), y])
     top[[0, -1]] = bottom[[0, -1]] = upper[[0, -1]]
     if not expression.parted:
         top = bottom = (top + bottom) / 2
     fullness = mix(1, _ANIME_LIPS, strength)
     return [curve(edge) for edge in (mix(top, upper, fullness), top, bottom, mix(bottom, lower, fullness))]
-
-
-def _facing(face: Face, outwards: int) -> float:
-    """1 if the left (-1) or right (1) half of the face is in view, and 0 if it is behind the nose."""
-    return ramp(outwards * face.yaw, 0.55, 0.28)

@@ -12,7 +12,6 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from scenivid.effects.canvas import Box, Canvas
-from scenivid.imaging.filters import gradient
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
 
@@ -116,11 +115,6 @@ def invert(matrix: Array) -> Array:
     return np.asarray(cv.invertAffineTransform(matrix))
 
 
-def translation(x: float, y: float) -> Array:
-    """The affine map that adds (x, y)."""
-    return np.array([[1.0, 0, x], [0, 1, y]])
-
-
 def rotation(angle: float) -> Array:
     """The matrix that turns the x axis towards the y axis."""
     return np.array([[np.cos(angle), -np.sin(angle)], [np.sin(angle), np.cos(angle)]])
@@ -166,14 +160,19 @@ def sample_at(image: Array, points: Array) -> Array:
     return np.asarray(values).reshape(*points.shape[:-1], *image.shape[2:])
 
 
-def distance(field: Array) -> Array:
-    """The signed distance to a smooth field's zero crossing, in pixels, from -6 to 6."""
-    return np.asarray((field / (gradient(field) + 1e-4)).clip(-6, 6))
-
-
 def mix(one: ArrayLike, other: ArrayLike, share: Array | float) -> Array:
     """Linear interpolation from `one` to `other`."""
     return np.asarray(np.add(one, share * np.subtract(other, one)))
+
+
+def follow(old: ArrayLike, new: ArrayLike, slack: float) -> Array:
+    """A dead band: changes within `slack` are ignored, and much larger ones are followed without lag."""
+    return mix(old, new, follow_share(abs(np.subtract(new, old)), slack))
+
+
+def follow_share(change: Array, slack: float) -> Array:
+    """The fraction of a change of this size that `follow` passes on (the non-negative garrote)."""
+    return np.asarray(1 - (slack / np.maximum(change, slack)) ** 2)
 
 
 def profile(values: Sequence[float], count: int) -> Array:

@@ -10,39 +10,32 @@ import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.face import CHEEKS, GRID, GRID_SIZE, LIPS, TO_GRID, UNIT, Face
-from scenivid.effects.people.geometry import (
-    Array,
-    View,
-    compose,
-    ellipse,
-    invert,
-    map_points,
-    sample_at,
-    warp_affine,
-)
+from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
 from scenivid.effects.people.parsing import Parser
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import fast_blur, ramp, square
+from scenivid.imaging.filters import fast_blur, square
 from scenivid.imaging.planes import cv
 from scenivid.perception.people_parser import GLASSES
 
-GLASSES_FROM = 0.3
+GLASSES_FROM, GLASSES_UNTIL = 0.3, 0.1
 """`Head.glasses` of someone who wears them. It is low, because rims that are missed are painted over."""
 _CROP = View.square(np.array([0, 0.4]), 5.6, 192)
 """What the parser sees, in head coordinates: the upright head with its hair and its collar."""
 _TO_PARTS = invert(View.over(_CROP.extent, (96, 96)).matrix)
 _OPPONENTS = np.array([LUMA, [1, -1, 0], [0, 1, -1]], np.float32)
-_LENS = ellipse((0, 0.05), 0.22, 0.12)
+_LENS = np.array([(-0.22, 0.05), (0, -0.07), (0.22, 0.05), (0, 0.17)])
 _EYE_MARGIN, _LIP_MARGIN = 0.075, 0.05
 """How far these zones reach beyond their landmarks, in head units."""
 _LETTER_LUMA, _LETTER_CONTRAST = 0.68, 0.22
 """A caption is made to be read: its strokes, or the gaps between them, are bright and stand out."""
-_FLOOR = 0.06
-"""Added before a logarithm; low, so that contrasts are nearly the same for every skin tone."""
+_FLOOR, _BLACK = 0.06, 0.01
+"""Added before a logarithm and a division; low, so that contrasts are nearly the same for every skin tone."""
 _SKIN_POINTS = [*CHEEKS[0], *CHEEKS[1], 195, 5, 51, 281, 3, 248]
 """The cheeks and the nose, where there is skin whatever the hair and the beard."""
 _MORE_SKIN = [187, 411, 207, 427, 206, 426, 147, 376, 203, 423, 216, 436, 9, 168]
 """The lower cheeks, which catch no highlight, and the glabella."""
+_SIDE_LIGHT, _SKIN_RANK, _RANK_SPREAD = (1.25, 2.2), (0.46, 0.76), 0.25  # ratios of the cheeks; quantiles
+FINE = 0.8  # standard deviation of a blur that removes noise and aliasing, in pixels of the head grid
 _AROUND = np.array([(0, 0), (0.04, 0.02), (-0.04, 0.02), (0, -0.04)])
 
 
@@ -59,6 +52,14 @@ class Head:
     def at(self, image: Array, points: Array) -> Array:
         """An image of the head grid at points in head coordinates."""
         return sample_at(image, map_points(TO_GRID, points))
+
+    def divide_by_skin(self, rgb: Array) -> Array:
+        """Colours as factors of the skin's, never 0."""
+        return np.asarray((rgb + _BLACK) / (self.skin + _BLACK))
+
+    def colours(self, points: Array) -> Array:
+        """The source at points in head coordinates, divided by the skin's colour."""
+        return self.divide_by_skin(self.at(self.source, points))
 
     def probability(self, part: int, points: Array) -> Array:
         """The parser's probability of a class at points in head coordinates."""
@@ -81,9 +82,9 @@ class Head:
         colours = self.at(self.source, (places[:, None] + _AROUND).reshape(-1, 2))
         order = np.argsort(colours @ LUMA, kind="stable")
         # Under a hard side light, the lit side has the skin's colour; otherwise the middle tones have.
-        sides = np.median(self.at(self.source, self.face.mesh[CHEEKS]) @ LUMA, axis=1) + 0.01
-        hard = ramp(sides.max() / sides.min(), 1.25, 2.2)
-        weights = np.maximum(0.25 - abs(np.linspace(0, 1, len(order)) - 0.46 - 0.3 * hard), 0)
+        sides = np.median(self.at(self.source, self.face.mesh[CHEEKS]) @ LUMA, axis=1) + _BLACK
+        rank = np.interp(sides.max() / sides.min(), _SIDE_LIGHT, _SKIN_RANK)
+        weights = np.maximum(_RANK_SPREAD - abs(np.linspace(0, 1, len(order)) - rank), 0)
         return np.asarray(weights @ colours[order] / weights.sum(), np.float32)
 
     @cached_property
@@ -120,21 +121,6 @@ class Head:
         lines = cv.morphologyEx(words, cv2.MORPH_CLOSE, np.ones((1, 3 * UNIT // 2 | 1), np.uint8))
         return np.asarray(cv.dilate(lines, square(3)), np.float32)
 
-    def valleys(self, width: float) -> Array:
-        """How much darker each pixel is than both what is above and below it, within `width` head units."""
-        column = np.ones((round(width * UNIT) | 1, 1), np.uint8)
-        return np.asarray(cv.morphologyEx(fast_blur(self.brightness, 0.7), cv2.MORPH_BLACKHAT, column))
-
-    @cached_property
-    def grain(self) -> float:
-        """Local contrast of the fine detail on the cheeks."""
-        texture = fast_blur(np.minimum(abs(self.brightness - fast_blur(self.brightness, 0.8)), 0.06), 1.5)
-        cheeks, below_glasses = (
-            np.percentile(self.at(texture, self.face.mesh[points]), 40)
-            for points in (_SKIN_POINTS, [205, 425, 187, 411, 5, 4, 207, 427])
-        )
-        return float(min(cheeks, 1.4 * below_glasses))
-
 
 def parse_head(parser: Parser, source: Canvas, face: Face) -> Array:
     """The probabilities of the parser's classes in a crop that moves with the head, [7, h, w]."""
@@ -149,21 +135,4 @@ def zone(*outlines: Array, margin: float = 0.0) -> Array:
         cv.fillConvexPoly(plane, hull, 255, cv2.LINE_AA, shift)
         if width := round(2 * abs(margin) * UNIT):
             cv.polylines(plane, [hull], True, 255 * (margin > 0), width, cv2.LINE_AA, shift)
-    return fast_blur(plane / np.float32(255), 0.8)
-
-
-def snap(evidence: Array, path: Array, reach: Array, degree: int) -> Array:
-    """Offsets [n, 1] that move a path onto a ridge nearby, as multiples of `reach`.
-
-    Args:
-        evidence: a contrast on the head grid, about 0.1 on a faint ridge. Without a ridge, the offsets are 0.
-        path, reach: points in head coordinates, [n, 2], and how far each may move to either side.
-        degree: of the polynomial that the offsets follow along the path, which keeps it smooth.
-    """
-    steps = np.linspace(-1, 1, 15)
-    found = sample_at(evidence, map_points(TO_GRID, path + steps[:, None, None] * reach)).clip(0)
-    weights = (found + 0.02) ** 4 * (1.2 - steps[:, None] ** 2)
-    trust = found.max(0).clip(0.02, 0.15) / 0.15
-    basis = np.vander(np.linspace(-1, 1, len(path)), degree + 1)
-    fit = np.linalg.lstsq(basis * trust[:, None], steps @ weights / weights.sum(0) * trust, rcond=None)[0]
-    return np.asarray(basis @ fit).clip(-1, 1)[:, None]
+    return fast_blur(plane / np.float32(255), FINE)

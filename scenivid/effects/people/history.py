@@ -20,6 +20,7 @@ from scenivid.imaging.filters import ramps
 from scenivid.imaging.planes import cv
 from scenivid.motion.sampler import ALONG_FLOW, FlowSampler, refine_flow
 
+_DAMPING = 2e-5  # a squared gradient below which an area is too flat to refine its flow
 _STILL_PX = 0.04
 """Refined motion below this is sensor noise."""
 
@@ -66,7 +67,7 @@ class Warp:
         The flow was estimated at a lower resolution and from frame to frame. Aligning with the filtered image
         keeps its errors from adding up, which would make lines creep.
         """
-        u, v = refine_flow(self.u, self.v, now, before, 2e-5)
+        u, v = refine_flow(self.u, self.v, now, before, _DAMPING)
         moving = ramps(abs(u) + abs(v), _STILL_PX, 2 * _STILL_PX)
         return Warp(self.grid, self.previous, u * moving, v * moving)
 

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Any
 
 from scenivid.effects.people.cel import Cel
+from scenivid.effects.people.character import Observation
 from scenivid.effects.people.eyes import draw_brows, draw_eyes
-from scenivid.effects.people.face import HEAD_GRID
-from scenivid.effects.people.features import draw_age, draw_cheeks, draw_mouth, draw_nose
+from scenivid.effects.people.face import HEAD_GRID, Face
+from scenivid.effects.people.features import draw_cheeks, draw_creases, draw_mouth, draw_nose
 from scenivid.effects.people.geometry import View, invert
-from scenivid.effects.people.landmarks import tiles_due
+from scenivid.effects.people.hair import draw_sheen
+from scenivid.effects.people.head import parse_head
+from scenivid.effects.people.landmarks import detect, tiles_due
 from scenivid.effects.people.palette import measure_palette
 from scenivid.effects.people.parsing import Parser
 from scenivid.effects.people.skin import paint_skin
@@ -27,20 +29,16 @@ class People:
         """`strength` goes from the filmed proportions, 0, to anime's, 1."""
         self._parser, self._models, self._strength = parser, models, strength
         self.tracks: list[FaceTrack] = []
+        self.seen: dict[int, Observation] = {}
         self._frames = 0
 
     def __call__(self, scene: Scene, /) -> None:
+        tracks, seen = self._analyse(scene)
         source = scene.displayed
-        with scene.turn.in_order("people"):
-            if scene.cut:
-                self.tracks, self._frames = [], 0
-            tracker = Tracker(self._models, self._parser, source, scene.motion, self._frames == 0)
-            self.tracks = tracks = tracker.follow(self.tracks, tiles_due(source.size, self._frames))
-            self._frames += 1
         frame = Cel(scene.result, invert(View.over((0, 0, *source.size[::-1]), scene.result.size).matrix))
-        shown = [track for track in tracks if track.visibility.eyes]
+        shown = [track for track in tracks if seen[track.number].visibility.eyes]
         for track in reversed(shown):  # smaller faces are farther away, and are drawn first
-            self._draw(frame.through(track.face.matrix), track)
+            self._draw(frame.through(track.face.matrix), track.face, seen[track.number])
         if shown:
             scene.applied("faces")
         elif not tracks:
@@ -51,24 +49,42 @@ class People:
             scene.skipped("faces", "No face was drawn: the faces are covered, blurred or turned away.", 2)
 
     def state(self) -> object:
-        return self.tracks, self._frames
+        return self.tracks, self.seen, self._frames
 
     def restore(self, state: Any, /) -> None:
-        self.tracks, self._frames = state
+        self.tracks, self.seen, self._frames = state
 
-    def _draw(self, cel: Cel, track: FaceTrack) -> None:
+    def _analyse(self, scene: Scene) -> tuple[list[FaceTrack], dict[int, Observation]]:
+        """Each step has its own state, so consecutive frames pass through them as through a pipeline."""
+        source = scene.displayed
+        with scene.turn.in_order("face detection"):
+            frames = 0 if scene.cut else self._frames
+            views, self._frames = detect(self._models, source, tiles_due(source.size, frames)), frames + 1
+        with scene.turn.in_order("face tracking"):
+            tracker = Tracker(self._models, source, scene.motion)
+            self.tracks = tracks = tracker.follow(self.tracks if frames else [], views)
+        due = [track for track in tracks if track.drawable and not (track.held or track.staleness)]
+        parts = {track.number: parse_head(self._parser, source, track.face) for track in due}
+        with scene.turn.in_order("face observation"):
+            before, self.seen = self.seen if frames else {}, {}
+            for track in tracks:
+                known = before.get(track.number, Observation())
+                self.seen[track.number] = known.update(track, parts.get(track.number), source, not frames)
+            return tracks, self.seen
+
+    def _draw(self, cel: Cel, face: Face, seen: Observation) -> None:
         """Draw one face on a cel in its head coordinates."""
-        face, character, mouth = track.face, track.character, track.visibility.mouth
+        character, styled = seen.character, cel.read(HEAD_GRID)
         assert character is not None
-        styled = cel.read(HEAD_GRID)
         palette = measure_palette(styled, character.matte)
-        skin = paint_skin(cel, face, character.matte, styled, palette, mouth)
-        cel = replace(cel, saturation=palette.saturation)
-        draw_cheeks(cel, face, character, skin)
-        if mouth:
-            draw_age(cel, face, character, palette, skin)
-            draw_nose(cel, face, character, palette, skin)
-            draw_mouth(cel, face, character, palette, self._strength, skin)
+        draw_sheen(cel, face, character.matte.sheen, character.matte.hair, palette.highlight)
+        cel = paint_skin(cel, face, character.matte, styled, palette, seen.visibility.mouth)
+        draw_cheeks(cel, face, character)
+        if seen.visibility.mouth:
+            draw_creases(cel, face, character, palette)
+            draw_nose(cel, face, character, palette, self._strength)
+            if not character.bearded:  # the style's mouth stays, because paint would be a hole in the beard
+                draw_mouth(cel, face, character, palette, self._strength)
         if not character.glasses:  # the style's brows stay, because they can't be told from the rims
-            draw_brows(cel, face, character, palette, skin)
-        draw_eyes(cel, face, character, palette, self._strength, skin)
+            draw_brows(cel, face, character, palette)
+        draw_eyes(cel, face, character, palette, self._strength)

@@ -11,6 +11,8 @@ from scenivid.effects.people.parsing import Parser, Parts, parse
 from scenivid.effects.scene import Scene
 from scenivid.imaging.filters import ramps
 
+_EDGE = 0.3, 0.7  # the probabilities of a person between which the matte fades
+
 
 class Only:
     """Restores the source outside the people, or inside them."""
@@ -31,7 +33,7 @@ class Only:
         scene.applied("only")
         pixels = View.over((0, 0, *scene.displayed.size[::-1]), scene.result.size)
         to_grid = compose(invert(parts.current_grid.matrix), pixels.matrix)
-        matte = parts.current(ramps(parts.person, 0.3, 0.7) * parts.opacity)
+        matte = parts.current(ramps(parts.person, *_EDGE) * parts.opacity)
         matte = warp_affine(matte, to_grid, pixels.size)
         scene.result.mix(scene.source, np.subtract(1, matte) if self._stylized == "people" else matte)
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cached_property
 
 import numpy as np
 
@@ -12,8 +11,16 @@ from scenivid.effects.people.matte import SkinMatte
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import ramp
 
-SKIN_SHADOW, SKIN_INK = (0.85, 0.76, 0.78), (0.4, 0.25, 0.25)
-"""Factors of the skin's RGB. Cel painters mix its shadow and its lines redder."""
+_SHADE, _INK = np.array([0.86, 0.76, 0.75]), (0.17, 0.12, 0.15)
+_LINE = (0.14, 0.09, 0.09), (0.36, 0.22, 0.22)
+"""Factors of the skin's RGB. Its shadow and its lines are redder; dark skin has darker lines."""
+_LIGHT_SKIN, _COLOURED = (0.3, 0.7), (0.04, 0.16)  # ramps of the skin's luma and of the style's chroma
+_WHITE, _HIGHLIGHT = ((0, 0.22, 0.34, 0.62, 0.8, 1), (0.04, 0.37, 0.62, 0.73, 0.87, 0.99)), 1.15
+"""The level of white by the skin's brightest channel, and the factor of a reflection."""
+_WHITE_TINT = (0.2, 0.55, 0.8), (0.65, 0.26, 0.16)  # the skin's share in it; large under a coloured lamp
+_DARK_IRIS, _PALE_IRIS, _GLARE = (0.3, 0.18, 0.13), (0.26, 0.54), 0.7  # a ramp of luma; its factor in glasses
+_IRISES = (0.3, 0.49, 0.72), (0.36, 0.5, 0.62), (0.4, 0.48, 0.3), (0.52, 0.34, 0.17)
+_WARMTHS = -0.05, 0.13, 0.29, 0.42  # red minus blue of each, divided by luma: next to skin, grey looks blue
 
 
 @dataclass(frozen=True, eq=False)
@@ -21,8 +28,13 @@ class FacePalette:
     """The colours of one face, RGB in 0..1."""
 
     skin: Array
-    exposure: float
-    """Brightness of the brightest things near the face, 0..1."""
+    shade: Array
+    line: Array
+    ink: Array
+    """Lashes and pupils."""
+    white: Array
+    """White in this light: dim in a dark room, and tinted by a coloured lamp."""
+    highlight: Array
     saturation: float
     """1, or less where the source has no colour or the style removes it."""
 
@@ -30,43 +42,23 @@ class FacePalette:
         """Convert a colour that is relative to the skin's to RGB."""
         return np.asarray((self.skin * relative).clip(0, 1))
 
-    @cached_property
-    def shade(self) -> Array:
-        """Skin in shadow."""
-        return np.asarray(self.skin * saturate(np.array(SKIN_SHADOW), self.saturation))
-
-    @cached_property
-    def line(self) -> Array:
-        """Lines on the skin."""
-        return np.asarray(self.skin * SKIN_INK * (0.5 + 0.4 * ramp(self.skin @ LUMA, 0.3, 0.7)))
-
-    @cached_property
-    def ink(self) -> Array:
-        """Lashes and pupils."""
-        return np.asarray(self.skin * np.array([0.17, 0.12, 0.15]))
-
-    @cached_property
-    def white(self) -> Array:
-        """White in this light: dim in a dark room, and tinted by a coloured lamp."""
-        peak = float(self.skin.max()) + 1e-3
-        level = min(max(1.12 * peak + 0.05, self.exposure), 1.75 * peak + 0.04, 0.6 + 0.42 * peak, 0.99)
-        tint = 0.08 + 0.5 * ramp(1 - np.sort(self.skin)[1] / peak, 0.45, 0.8) + 0.15 * ramp(level, 0.8, 0.4)
-        return np.asarray(level * (1 + tint * (self.skin / peak - 1)))
-
-    @cached_property
-    def highlight(self) -> Array:
-        """The reflections in the eyes."""
-        return np.asarray(np.minimum(self.white * 1.15, 1))
-
 
 def measure_palette(styled: Array, matte: SkinMatte) -> FacePalette:
     """The paints for a face, from the stylized frame on its head grid, RGB."""
-    weights = matte.lit[::2, ::2, None] + 1e-6
-    skin = (styled[::2, ::2] * weights).sum((0, 1)) / weights.sum()
-    saturation = ramp(np.percentile(np.ptp(styled[::4, ::4], axis=2), 90) / (skin.max() + 0.01), 0.04, 0.16)
-    return FacePalette(skin, float(np.percentile(styled[::4, ::4].max(2), 98)), saturation)
+    weights = matte.lit.ravel() + 1e-6
+    skin = np.einsum("i,ic", weights, styled.reshape(-1, 3)) / weights.sum()
+    peak = float(skin.max()) + 1e-3
+    saturation = ramp(np.percentile(np.ptp(styled[::4, ::4], axis=2), 90) / peak, *_COLOURED)
+    shade = skin * mix(_SHADE @ LUMA, _SHADE, saturation)
+    line = skin * mix(*_LINE, ramp(skin @ LUMA, *_LIGHT_SKIN))
+    white = np.interp(peak, *_WHITE) * mix(1, skin / peak, np.interp(np.median(skin) / peak, *_WHITE_TINT))
+    return FacePalette(skin, shade, line, skin * _INK, white, np.minimum(white * _HIGHLIGHT, 1), saturation)
 
 
-def saturate(colour: Array, gain: float) -> Array:
-    """A colour with the same luma and `gain` times its chroma."""
-    return np.asarray(mix(colour @ LUMA, colour, gain).clip(0, 1))
+def iris_colour(filmed: Array, glasses: bool) -> Array:
+    """A vivid paint for an iris. The hue of a dark one is only what it mirrors, so that is brown."""
+    luma = float(filmed @ LUMA)
+    pale = [
+        np.interp((filmed[0] - filmed[2]) / (luma + 1e-3), _WARMTHS, one) for one in np.transpose(_IRISES)
+    ]
+    return mix(_DARK_IRIS, pale, ramp(luma * _GLARE**glasses, *_PALE_IRIS))

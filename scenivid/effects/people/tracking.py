@@ -2,40 +2,32 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.character import Character, observe
 from scenivid.effects.people.face import Face
-from scenivid.effects.people.geometry import Array, View, mix
-from scenivid.effects.people.head import Head, parse_head
+from scenivid.effects.people.geometry import Array, View
 from scenivid.effects.people.history import Warp
-from scenivid.effects.people.landmarks import (
-    advance,
-    detect,
-    filter_eyes,
-    filter_mesh,
-    locate,
-    mesh_view,
-    with_eyes,
-)
-from scenivid.effects.people.parsing import Parser
-from scenivid.effects.people.visibility import Visibility, check_visibility, is_drawable
-from scenivid.imaging.filters import fast_blur, ramps
+from scenivid.effects.people.landmarks import advance, detect, filter_face, locate, mesh_view, with_eyes
+from scenivid.effects.people.visibility import is_drawable
+from scenivid.imaging.filters import fast_blur
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.people import FACE_SIDE, MESH_SIDE, PeopleModels
 
 MOST_FACES = 12
 """Faces that are tracked at once; the largest are chosen."""
-_FOUND, _LOST = 1.0, -2.0
-"""The mesh model's logit above which a track begins, and below which its face counts as lost."""
+_FOUND, _LOST, _ABSENT = 1.0, -2.0, -5.0
+"""The mesh model's logits at which a track begins, at which it is lost, and at which a retry is useless."""
+_OFF_CENTRE, _SAME_VIEW = 0.04, 0.3  # shares of a view's side: the mesh is placed again; a detection is known
+_SEARCH_UNITS = 14  # side of the square in which a face is looked for when it has just been lost
+_PHANTOM_REACH, _PHANTOM_SIZE, _PHANTOM_COSINE = 2.5, 0.8, 0.5  # relative to the real face
 _MEMORY = 20
 """Frames for which a lost face is looked for where it was, so that it comes back as the same character."""
 _SNAPSHOT_UNITS, _SNAPSHOT_PX = 3.2, 96
 """Side of the square around a face in which its motion is measured."""
-_STILL = 0.02
+_STILL, _NOISE_SIGMA, _BLACK = 0.02, 1.5, 0.1
 """The largest local change of luma, relative to the face's mean, that is only noise."""
 _APART = 1.5
 """Head units between two faces that are not the same. Cheek to cheek, they are more than two apart."""
@@ -51,6 +43,8 @@ _REPARSE = 0.4, 6
 class FaceTrack:
     """One face in a shot."""
 
+    number: int
+    """Distinguishes it from the other tracks of this frame and the previous one."""
     face: Face
     """The filtered landmarks, or the last ones if the face is lost."""
     snapshot: Array | None = None
@@ -61,13 +55,17 @@ class FaceTrack:
     """How far the face was from where the flow predicted it, in pixels."""
     missed: int = 0
     """Frames since the face was last found."""
-    parts: Array | None = None
-    """The filtered result of `parse_head`; None while the face is lost, too small or turned away."""
     staleness: float = 0.0
-    """Grows from 0 after the head was parsed, and reaches 1 when that is due again."""
-    visibility: Visibility = field(default_factory=Visibility)
-    character: Character | None = None
-    """None until the eyes have been in view."""
+    """0 in a frame in which the head is parsed; it reaches 1 when that is due again."""
+    held: bool = False
+    """Whether the face is still, so that nothing about it is measured again."""
+    drawable: bool = False
+    """Whether it was found, and its size and pose allow a drawing."""
+    was_drawable: bool = False
+
+    @property
+    def jumped(self) -> bool:
+        return self.surprise > _JUMP * self.face.unit
 
 
 @dataclass(frozen=True, eq=False)
@@ -75,40 +73,40 @@ class Tracker:
     """Updates the tracks with one frame."""
 
     models: PeopleModels
-    parser: Parser
     source: Canvas
     """The frame, with square pixels."""
     motion: PlaneMotion | None
-    cut: bool
 
-    def follow(self, before: list[FaceTrack], tiles: list[View]) -> list[FaceTrack]:
-        """The tracks after this frame, largest first. `tiles` are searched for new faces."""
-        # A face that has never been drawn and cannot be now is left to the detector, which is cheaper.
-        tracks = [self._move(track) for track in before if track.character or track.parts is not None]
-        jumped = [track.face for track in tracks if track.missed in (1, 2)]
-        tiles = tiles + [View.square(_centre(face), 14 * face.unit, FACE_SIDE, face.roll) for face in jumped]
-        views = [view for view in detect(self.models, self.source, tiles) if not _is_tracked(view, tracks)]
+    def follow(self, before: list[FaceTrack], views: list[View]) -> list[FaceTrack]:
+        """The tracks after this frame, largest first. `views` are the faces that `detect` found in it."""
+        # A face that could never be drawn is left to the detector, which is cheaper.
+        tracks = [self._move(track) for track in before if track.was_drawable]
+        lost = [track.face for track in tracks if track.missed in (1, 2)]
+        tiles = [View.square(_centre(face), _SEARCH_UNITS * face.unit, FACE_SIDE, face.roll) for face in lost]
+        views = [
+            one for one in views + detect(self.models, self.source, tiles) if not _is_tracked(one, tracks)
+        ]
         if len(views) > 1:  # the mesh model is the better judge of which way up a face is
             views.sort(key=lambda view: -locate(self.models, self.source, view)[1])
-        for view in views:
+        for number, view in enumerate(views, max((track.number + 1 for track in before), default=0)):
             if not _is_tracked(view, tracks):
-                self._admit(view, tracks)
+                self._admit(view, number, tracks)
         tracks = _distinct([track for track in tracks if track.missed <= _MEMORY])
-        return [track if track in before else self._observe(track) for track in tracks]
+        return [track if track.held else self._assess(track) for track in tracks]
 
     def _move(self, track: FaceTrack) -> FaceTrack:
-        """The track with this frame's landmarks; the same object if the face is still."""
+        """The track with this frame's landmarks."""
         assert track.snapshot is not None
         grid = _snapshot_view(track.face)
         luma = grid.read_luma(self.source)
         still = _change(luma, track.snapshot) < _STILL
-        if still and not track.settling and not track.missed and track.visibility.settled:
-            return track
+        if still and not track.settling and not track.missed:
+            return replace(track, held=True)
         flow = None if self.motion is None else self.motion.flow
         warp = Warp.of(grid, grid, flow, self.source.size).refine(luma, track.snapshot)
         staleness = max(_change(luma, warp.fetch(track.snapshot)) / _REPARSE[0], 1 / _REPARSE[1])
         track = replace(track, face=advance(track.face, warp), staleness=track.staleness + staleness)
-        track = replace(track, settling=max(track.settling - 1, 0) if still else _SETTLING)
+        track = replace(track, held=False, settling=max(track.settling - 1, 0) if still else _SETTLING)
         return self._locate(track, mesh_view(track.face))
 
     def _locate(self, track: FaceTrack, view: View) -> FaceTrack:
@@ -117,11 +115,10 @@ class Tracker:
             return replace(track, missed=track.missed + 1, surprise=0.0)
         if track.missed:
             return replace(track, face=with_eyes(self.models, self.source, points), missed=0)
-        seen = with_eyes(self.models, self.source, points)
-        face = filter_eyes(track.face, Face(filter_mesh(track.face, seen.points), seen.eyes))
+        face = filter_face(track.face, with_eyes(self.models, self.source, points))
         return replace(track, face=face, surprise=float(np.linalg.norm(_centre(face) - _centre(track.face))))
 
-    def _admit(self, view: View, tracks: list[FaceTrack]) -> None:
+    def _admit(self, view: View, number: int, tracks: list[FaceTrack]) -> None:
         """Give a detection to the nearest lost track, or else add a track for it."""
         if lost := [track for track in tracks if track.missed and _distance(view, track) < 1]:
             nearest = min(lost, key=lambda track: _distance(view, track))
@@ -132,34 +129,30 @@ class Tracker:
             if presence > _FOUND:
                 # Once more, as the next frame will see it, or a still face would twitch.
                 points, _ = locate(self.models, self.source, mesh_view(Face(points, np.empty(0))))
-                tracks.append(FaceTrack(with_eyes(self.models, self.source, points)))
+                tracks.append(FaceTrack(number, with_eyes(self.models, self.source, points)))
 
-    def _observe(self, track: FaceTrack) -> FaceTrack:
-        """Decide whether a face is drawn, and measure what its drawing needs."""
-        face, source = track.face, self.source
-        track = replace(track, snapshot=_snapshot_view(face).read_luma(source))
-        if track.missed or not is_drawable(face, source.size, track.visibility.eyes):
-            return replace(track, parts=None, visibility=track.visibility.hide())
-        parts, staleness = track.parts, track.staleness
-        if parts is None or staleness >= 1:
-            seen, staleness = parse_head(self.parser, source, face), 0.0
-            # Small differences are the parser's noise, and large ones are something that has moved.
-            parts = seen if parts is None else mix(parts, seen, ramps(abs(seen - parts).max(0), -0.3, 0.8))
-        head = Head(face, face.view.read(source), parts)
-        visibility = check_visibility(head, track.visibility, self.cut, track.surprise > _JUMP * face.unit)
-        character = observe(track.character, head, source) if visibility.eyes else track.character
-        return replace(track, parts=parts, staleness=staleness, visibility=visibility, character=character)
+    def _assess(self, track: FaceTrack) -> FaceTrack:
+        """Decide whether a face can be drawn, and whether its head is parsed in this frame."""
+        drawable = not track.missed and is_drawable(track.face, self.source.size, track.drawable)
+        staleness = track.staleness if track.drawable and track.staleness < 1 else 0.0
+        track = replace(
+            track, snapshot=_snapshot_view(track.face).read_luma(self.source), staleness=staleness
+        )
+        return replace(track, drawable=drawable, was_drawable=drawable or track.was_drawable)
 
 
 def settle(models: PeopleModels, source: Canvas, view: View) -> tuple[Array, float]:
     """`locate`, repeated while the face turns out to be off the centre of the view."""
     for _ in range(3):
         points, presence = locate(models, source, view)
-        if presence < -5:
+        if presence < _ABSENT:
             break
         wanted = mesh_view(Face(points, np.empty(0)))
         corners = np.array([[0.25, 0.25], [0.75, 0.75]])
-        if abs(wanted.to_frame(corners) - view.to_frame(corners)).max() < 0.04 * view.scale * MESH_SIDE:
+        if (
+            abs(wanted.to_frame(corners) - view.to_frame(corners)).max()
+            < _OFF_CENTRE * view.scale * MESH_SIDE
+        ):
             break
         view = wanted
     return points, presence
@@ -176,7 +169,8 @@ def _snapshot_view(face: Face) -> View:
 def _change(now: Array, before: Array) -> float:
     """The largest local difference between two snapshots, without the background at their borders."""
     inner = slice(_SNAPSHOT_PX // 6, -_SNAPSHOT_PX // 6)
-    return float(abs(fast_blur(now - before, 1.5))[inner, inner].max() / (now[inner, inner].mean() + 0.1))
+    change = abs(fast_blur(now - before, _NOISE_SIGMA))
+    return float(change[inner, inner].max() / (now[inner, inner].mean() + _BLACK))
 
 
 def _distance(view: View, track: FaceTrack) -> float:
@@ -186,7 +180,7 @@ def _distance(view: View, track: FaceTrack) -> float:
 
 
 def _is_tracked(view: View, tracks: list[FaceTrack]) -> bool:
-    return any(not track.missed and _distance(view, track) < 0.3 for track in tracks)
+    return any(not track.missed and _distance(view, track) < _SAME_VIEW for track in tracks)
 
 
 def _distinct(tracks: list[FaceTrack]) -> list[FaceTrack]:
@@ -203,5 +197,6 @@ def _distinct(tracks: list[FaceTrack]) -> list[FaceTrack]:
 
 def _is_phantom(face: Face, other: Face) -> bool:
     """Whether a face is a small, turned one on another's chin or neck, as the mesh model sometimes finds."""
-    is_near = np.linalg.norm(_centre(face) - _centre(other)) < 2.5 * other.unit
-    return bool(is_near and face.unit < 0.8 * other.unit and np.cos(face.roll - other.roll) < 0.5)
+    is_near = np.linalg.norm(_centre(face) - _centre(other)) < _PHANTOM_REACH * other.unit
+    is_turned = np.cos(face.roll - other.roll) < _PHANTOM_COSINE
+    return bool(is_near and is_turned and face.unit < _PHANTOM_SIZE * other.unit)

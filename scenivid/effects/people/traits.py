@@ -1,34 +1,56 @@
-"""Facial traits: what stays the same about a person, measured in the first frames of a shot."""
+"""Facial traits: what stays the same about a person, measured in the first frames of a shot.
+
+Lengths are in head units, contrasts in log brightness, and a pair of thresholds is a ramp from 0 to 1.
+"""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass, replace
 
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.face import LIPS, MOUTH_BOTTOM, MOUTH_TOP, Face
+from scenivid.effects.people.face import LIPS, MOUTH_BOTTOM, MOUTH_TOP
 from scenivid.effects.people.geometry import Array, View, compose, curve, mix
-from scenivid.effects.people.head import Head
+from scenivid.effects.people.head import FINE, Head
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import fast_blur, ramp
+from scenivid.imaging.planes import cv
 from scenivid.perception.people_parser import FACIAL_HAIR, SKIN
 
-FOLDS = [[203, 206, 216, 212], [423, 426, 436, 432]]
-"""Mesh points along the lines from the nose to the corners of the mouth."""
-BAGS = [[232, 231, 230, 229], [452, 451, 450, 449]]
-"""Along the lines under the eyes."""
-_MOUSTACHE, _UNDER_MOUSTACHE = [[92, 165, 167], [393, 391, 322]], [[40, 39, 37], [267, 269, 270]]
-_LIP_SAMPLES = [3, 4, 6, 7, *range(13, 20)]
+FOLDS, FOREHEAD = [[203, 206, 216, 212], [423, 426, 436, 432]], [69, 108, 151, 337, 299]
+"""Mesh points along the lines from the nose to the corners of the mouth, and across the forehead."""
+NARROWEST_EYE = 0.24
+"""A smaller `Face.openings` is a squint or a blink, not the shape of the eye."""
+_SETTLED, _LEAST_WEIGHT = 6.0, 0.01  # good frames after which the traits are fixed; the weight of a bad one
+_GOOD_OPENING, _GOOD_YAW = (0.6, 0.85), (0.7, 0.3)
+
+_MOUSTACHE, _LIP_SAMPLES = [[92, 165, 167], [393, 391, 322]], [3, 4, 6, 7, *range(13, 20)]
 _LOWER_CHEEKS, _CHIN = [[205, 207, 206, 36], [425, 427, 426, 266]], [199, 175, 171, 396]
+_NO_BEARD, _CHIN_DOUBT = (-2.5, -4.0), 0.7  # decimal logarithms of a probability
+_DARK_LIP, _BRISTLY = (7, 7, 0), 40  # whiskers are darker, greyer and rougher than the cheeks
+_BROW_PROFILE = np.linspace((0, -0.16), (0, 0.13), 30)
+_BROW_CONTRAST, _BROW_WEIGHTS, _HEAVY_BROWS = (-0.6, 0.9), (0.06, 0.15), (0.135, 0.095)
+_CREASE_SIGMAS, _ACROSS_FOLD, _ACROSS_FURROW = (2.0, 0.6), (0.09, 0), (0, 0.14)
+_BARE, _FURROWS = (0.4, 0.8), (0.008, 0.024)
+_AGE_WEIGHTS, _AGE = (5.54, 5.78, -2.54, 2.72, -5.19), (-2.22, -1.6)
+"""Of the depths of the folds and the forehead's lines, the lips' thickness, their distance from the nose and
+the eyes' width: a least-squares fit to the model-labelled ages of the portraits of eval/faces.py."""
+
+# An eye is sampled in eye widths around its iris, with the outer corner on the right.
+_EYE = View(np.array([[1, 0, -24], [0, 1, -24]]) / 32, (40, 48))
+_Y, _X = (np.indices(_EYE.size) - 24) / 32
+_IRIS = (abs(np.hypot(_X, _Y) - 0.115) < 0.035) & (_Y > -0.02) & (_Y < 0.1)
+_SCLERA, _UNDER_EYE = (abs(_X) < 0.36) & (abs(_Y - 0.02) < 0.05), (abs(_X) < 0.4) & (abs(_Y - 0.35) < 0.1)
+_OUTER_LASHES, _UPPER_LID = (abs(_X - 0.41) < 0.19) & (abs(_Y + 0.1) < 0.18), np.s_[:, 7:20, 22:32]
+_DARK_LASHES, _LID_CREASE = (0.55, 0.25), (0.02, 0.25)
+_TYPICAL_SKIN, _WHITE_BALANCE = (1.22, 0.95, 0.81), 0.55
+_ALONG_LID = np.linspace(0.38, -0.38, 7)
 
 
 @dataclass(frozen=True, eq=False)
 class FaceTraits:
-    """The traits of one face.
-
-    Lengths are in head units. Colours are RGB divided by the skin's, so that they follow the light.
-    """
+    """The traits of one face. Colours are RGB divided by the skin's, so that they follow the light."""
 
     eye_opening: float
     """Height of the open eyes divided by their width."""
@@ -41,138 +63,101 @@ class FaceTraits:
     crease: float
     """How clearly the upper lid has a fold, 0..1."""
     iris: Array
-    sclera: float
-    """Luma of the whites of the eyes divided by the skin's."""
+    """Not relative to the skin, but as it would be in white light."""
     brow: Array
-    brow_weight: float
-    """The thickness of the brows."""
-    facial_hair: float
+    brow_thickness: float
+    brow_height: float
+    whiskers: float
     """The evidence of a moustache or a beard, as the decimal logarithm of a probability."""
     lips: Array
-    lines: Array
-    """Depth of the smile lines, the lines under the eyes and those on the forehead, 0..1 each."""
+    age: float
+    """0 for a young face and 1 for an old one."""
+    furrows: float
+    """Depth of the lines on the forehead, 0..1."""
+    evidence: float = 0.0
+    """The number of good frames that were averaged."""
 
-    @property
-    def age(self) -> float:
-        """0 for smooth skin, 1 for deeply lined skin."""
-        return min(float(self.lines @ [0.45, 0.55, 0.4]), 1.0)
+
+def update_traits(before: FaceTraits | None, head: Head, source: Canvas) -> FaceTraits:
+    """The traits after one more frame, which counts for little during a blink or in a turn."""
+    if before is not None and before.evidence >= _SETTLED:
+        return before
+    seen = _measure(head, source)
+    before = before or seen
+    opened = head.face.openings.min() / max(before.eye_opening, NARROWEST_EYE)
+    weight = max(ramp(opened, *_GOOD_OPENING) * ramp(abs(head.face.yaw), *_GOOD_YAW), _LEAST_WEIGHT)
+    total, pairs = before.evidence + weight, zip(astuple(before), astuple(seen), strict=True)
+    return replace(FaceTraits(*(old + weight / total * (new - old) for old, new in pairs)), evidence=total)
 
 
-def measure(head: Head, sharp: Array, glasses: bool) -> FaceTraits:
-    """Measure the traits in one frame.
-
-    Args:
-        sharp: the source around the eyes as `eye_patches` gives it.
-        glasses: whether the person wears them.
-    """
-    lids, widths = head.face.lids, head.face.eye_widths
+def _measure(head: Head, source: Canvas) -> FaceTraits:
+    face, mesh, lids = head.face, head.face.mesh, head.face.lids
     heights = np.maximum(lids[:, 1:8, 1] - lids[:, 9:16, 1], 1e-3).mean(0) ** 3
-    iris, sclera, lashes, crease = _eyes(sharp / (head.skin + 0.01), head.face.openings)
-    brow, weight = _brows(head)
-    mesh = head.face.mesh
-    lips = (mesh[LIPS] + mesh[MOUTH_TOP + MOUTH_BOTTOM])[_LIP_SAMPLES] / 2
-    beard = _facial_hair(head)
+    iris, lashes, crease = _eyes(head, source)
+    (brow, thickness), whiskers = _brows(head), _facial_hair(head)
+    folds = min(_crease(head, path, _ACROSS_FOLD) for path in mesh[FOLDS])
+    furrows = _crease(head, mesh[FOREHEAD[1:-1]], _ACROSS_FURROW)
+    furrows *= ramp(head.probability(SKIN, mesh[[*FOREHEAD, 10]]).min(), *_BARE)
+    signs = folds, furrows, face.lip_thickness, face.drop([2], [0]), face.eye_widths.mean()
     return FaceTraits(
-        eye_opening=float(head.face.openings.max()),
-        eye_tilt=float(((lids[:, 8, 1] - lids[:, 0, 1]) / widths).mean()),
-        eye_apex=float(heights @ np.linspace(0.38, -0.38, 7) / heights.sum()),
+        eye_opening=float(face.openings.max()),
+        eye_tilt=face.drop([33, 263], [133, 362]) / float(face.eye_widths.mean()),
+        eye_apex=float(np.average(_ALONG_LID, weights=heights)),
         # Deep-set eyes under heavy brows are dark too.
-        lashes=lashes * ramp(beard, -2.5, -4.0) * ramp(weight, 0.135, 0.095),
+        lashes=lashes * ramp(whiskers, *_NO_BEARD) * ramp(thickness, *_HEAVY_BROWS),
         crease=crease,
         iris=iris,
-        sclera=sclera,
         brow=brow,
-        brow_weight=weight,
-        facial_hair=beard,
-        lips=_relative(head, np.median(head.at(head.source, lips), 0)),
-        lines=_lines(head, glasses),
+        brow_thickness=thickness,
+        brow_height=face.brow_height,
+        whiskers=whiskers,
+        lips=np.median(head.colours((mesh[LIPS] + mesh[MOUTH_TOP + MOUTH_BOTTOM])[_LIP_SAMPLES] / 2), 0),
+        age=ramp(np.dot(signs, _AGE_WEIGHTS), *_AGE),
+        furrows=ramp(furrows, *_FURROWS),
     )
 
 
 def _facial_hair(head: Head) -> float:
     """The parser gives a thin moustache a probability as low as 0.001, so a dark upper lip adds to it."""
-    mesh = head.face.mesh
-    moustache = mix(mesh[_MOUSTACHE], mesh[_UNDER_MOUSTACHE], 0.2)
-    lip, cheeks = (head.at(head.brightness, points).mean(1) for points in (moustache, mesh[_LOWER_CHEEKS]))
-    above, below = (
-        np.log10(head.probability(FACIAL_HAIR, one).mean() + 1e-6) for one in (moustache, mesh[_CHIN])
-    )
-    return float(max(above + 7 * max((cheeks - lip).min(), 0), below - 0.7))
+    lip, cheeks, chin = (head.face.mesh[points] for points in (_MOUSTACHE, _LOWER_CHEEKS, _CHIN))
+    darker = (head.at(head.relative, cheeks).mean(1) - head.at(head.relative, lip).mean(1)) @ _DARK_LIP
+    bristles = fast_blur(abs(cv.Sobel(head.brightness, -1, 2, 0, ksize=1)), 2 * FINE)
+    darker += _BRISTLY * (np.median(head.at(bristles, lip), 1) - np.median(head.at(bristles, cheeks), 1))
+    above, below = (np.log10(head.probability(FACIAL_HAIR, one).mean() + 1e-6) for one in (lip, chin))
+    return float(max(above + max(darker.min(), 0), below - _CHIN_DOUBT))
 
 
-def _relative(head: Head, colour: Array) -> Array:
-    return np.asarray((colour + 0.01) / (head.skin + 0.01), float)
-
-
-def _eyes(patches: Array, openings: Array) -> tuple[Array, float, float, float]:
-    """Colour of the iris, brightness of the whites, lashes and crease, from patches relative to the skin."""
-    luma = patches @ LUMA
-    ys, xs = np.indices(luma.shape[1:]) / PATCH_WIDTH - PATCH_CENTRE[::-1, None, None]
-    radius = np.hypot(xs, ys)
-    ring = patches[
-        :, (radius > 0.08) & (radius < 0.15) & (ys > -0.02) & (ys < openings.mean() * 0.4)
-    ].reshape(-1, 3)
+def _eyes(head: Head, source: Canvas) -> tuple[Array, float, float]:
+    """The colour of the iris, the lashes and the crease."""
+    face, patches = head.face, np.empty((2, *_EYE.size, 3))
+    for patch, lids, width in zip(patches, face.lids, face.eye_widths, strict=True):
+        eye = compose(face.matrix, np.column_stack([np.diag([lids[0, 0] - lids[8, 0], width]), lids[16]]))
+        patch[:] = head.divide_by_skin(View(compose(eye, _EYE.matrix), _EYE.size).read(source))
+    luma, ring = patches @ LUMA, patches[:, _IRIS].reshape(-1, 3)
     order = np.argsort(ring @ LUMA, kind="stable")  # the brightest are reflections
-    iris = ring[order[len(order) // 5 : len(order) * 3 // 5]].mean(0) if len(ring) > 4 else np.full(3, 0.25)
-    sclera = np.percentile(luma[:, (abs(ys - 0.02) < 0.05) & (abs(xs) < 0.36)], 90)
-    # Profiles upwards from the pupil, through the lashes and the fold of the lid.
-    column = round(PATCH_CENTRE[0] * PATCH_WIDTH)
-    profiles = np.log(luma[:, :, column - 2 : column + 8].mean(2) + 0.05)
-    heights = -ys[:, 0] - openings.mean() * 0.4
-    valleys = (np.minimum(profiles[:, :-4], profiles[:, 4:]) - profiles[:, 2:-2])[
-        :, (heights[2:-2] > 0.1) & (heights[2:-2] < 0.36)
-    ]
-    outer = luma[:, (xs > 0.22) & (xs < 0.6) & (ys > -0.28) & (ys < 0.08)]
-    lid = np.median(luma[:, (abs(xs) < 0.4) & (ys > 0.25) & (ys < 0.45)], axis=1)
-    dark = (np.percentile(outer, 25, axis=1) / (lid + 0.02)).max()
-    return iris, float(sclera), ramp(dark, 0.55, 0.25), ramp(valleys.max(1).mean(), 0.02, 0.25)
-
-
-PATCH_WIDTH, PATCH_CENTRE, PATCH_SIZE = 32, np.array([0.75, 0.75]), (40, 48)
-"""Of `eye_patches`: pixels per eye width, the iris's place in eye widths, and the height and width."""
-
-
-def eye_patches(source: Canvas, face: Face) -> Array:
-    """Each eye centred on its iris with the outer corner on the right, RGB, [2, 40, 48, 3]."""
-    patches = []
-    for lids, width, outwards in zip(face.lids, face.eye_widths, (-1, 1), strict=True):
-        scale = np.array([outwards * abs(lids[0, 0] - lids[8, 0]), width])
-        local = np.column_stack([np.diag(scale / PATCH_WIDTH), lids[16] - scale * PATCH_CENTRE])
-        patches.append(View(compose(face.matrix, local), PATCH_SIZE).read(source))
-    return np.array(patches)
+    iris = ring[order[len(order) // 5 : len(order) * 3 // 5]].mean(0)
+    # The skin shows the lamp's colour, but also its own; the whites show the exposure unless they are shaded.
+    tint = mix(head.skin / (head.skin @ LUMA + 1e-3), _TYPICAL_SKIN, _WHITE_BALANCE)
+    iris *= tint / max(np.percentile(luma[:, _SCLERA], 90), 1)
+    lid = np.log(luma[_UPPER_LID].mean(2))
+    crease = ramp((np.minimum(lid[:, :-4], lid[:, 4:]) - lid[:, 2:-2]).max(1).mean(), *_LID_CREASE)
+    dark = np.percentile(luma[:, _OUTER_LASHES], 25, axis=1) / np.median(luma[:, _UNDER_EYE], axis=1)
+    return iris, ramp(dark.max(), *_DARK_LASHES), crease
 
 
 def _brows(head: Head) -> tuple[Array, float]:
-    """Colour and thickness, from profiles across both brows."""
-    steps, middles = np.linspace(-0.16, 0.13, 30), head.face.brows[:, :-8].reshape(-1, 2)
-    colours = head.at(head.source, middles[:, None] + steps[:, None] * [0, 1])
-    profile = np.median(colours, 0)
-    luma = np.log(profile @ LUMA + 0.04)
-    depth = np.linspace(luma[:3].mean(), max(luma[-6:].max(), luma[0] - 0.3), len(luma)) - luma
+    """Colour and thickness, from profiles across both brows. Faint brows count as thinner."""
+    profile = np.median(head.colours(head.face.brows[:, :-8].reshape(-1, 1, 2) + _BROW_PROFILE), 0)
+    luma = np.log(profile @ LUMA)
+    depth = np.linspace(luma[:3].mean(), (luma[-6:].max() + luma[0]) / 2, len(luma)) - luma
     darkest = 8 + int(depth[8:-5].argmax())
-    if depth[darkest] < 0.06:  # white or blond brows, or brows under a fringe
-        return _relative(head, profile[16]), 0.055
-    inside = depth > 0.5 * depth[darkest]
-    weight = np.clip(inside.sum() * 0.01, 0.05, 0.15) * (0.6 + 0.4 * ramp(depth[darkest], 0.2, 0.9))
-    return _relative(head, profile[darkest]), float(weight)
+    thickness = (depth > depth[darkest] / 2).mean() * np.ptp(_BROW_PROFILE)
+    return profile[darkest], float(np.clip(thickness * ramp(depth[darkest], *_BROW_CONTRAST), *_BROW_WEIGHTS))
 
 
-def _lines(head: Head, glasses: bool) -> Array:
-    mesh = head.face.mesh
-    valleys = fast_blur(head.brightness, 2.0) - fast_blur(head.brightness, 0.6)
-
-    def depth(paths: list[Array], across: tuple[float, float]) -> float:
-        """The deepest valley that runs along each path, within `across` of it."""
-        shifts = np.linspace(-1, 1, 9)[:, None, None] * across
-        return float(np.mean([head.at(valleys, curve(path) + shifts).mean(1).max() for path in paths]))
-
-    forehead = mesh[[108, 151, 337]] + (0, 0.03)
-    bare = ramp(head.probability(SKIN, mesh[[108, 151, 337, 10, 69, 299]]).min(), 0.4, 0.8)
-    folds = depth([mesh[one] for one in FOLDS], (0.09, 0))
-    # Rims pass for lines under the eyes.
-    bags = folds if glasses else depth([mesh[one] + (0, 0.04) for one in BAGS], (0, 0.06))
-    # A smile creases young skin too, and children have bags under their eyes, but their cheeks are smooth.
-    weathered = ramp(head.grain - 0.003 * head.face.smile, 0.0045, 0.008)
-    depths = [ramp(folds, 0.025, 0.08), ramp(bags + 0.3 * folds, 0.04, 0.09)]
-    depths.append(bare * ramp(depth([forehead], (0, 0.14)), 0.012, 0.028))
-    return np.array([weathered * one for one in depths])
+def _crease(head: Head, path: Array, reach: tuple[float, float]) -> float:
+    """The depth of the deepest valley that runs along a path, within `reach` of it."""
+    wide, fine = (fast_blur(head.brightness, sigma) for sigma in _CREASE_SIGMAS)
+    return float(
+        head.at(wide - fine, curve(path) + np.linspace(-1, 1, 9)[:, None, None] * reach).mean(1).max()
+    )

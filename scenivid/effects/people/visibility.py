@@ -13,7 +13,7 @@ import numpy as np
 
 from scenivid.effects.people.face import CHEEKS, LIPS, MOUTH_BOTTOM, MOUTH_TOP, Face
 from scenivid.effects.people.geometry import Array, mix
-from scenivid.effects.people.head import GLASSES_FROM, Head
+from scenivid.effects.people.head import FINE, GLASSES_FROM, GLASSES_UNTIL, Head
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import fast_blur, gradient, ramp, ramps
 from scenivid.imaging.planes import cv
@@ -25,32 +25,28 @@ a fraction of the frame's shorter side, below which the style's lines say as muc
 _FIRST_WAIT, _LATER_WAIT, _GRACE = 3, 12, 2
 """Consecutive frames in view after which a part is drawn, the same after it was hidden, and consecutive
 frames in doubt after which it is hidden."""
-_LARGEST_YAW, _LARGEST_PITCH = 0.6, 0.5
-"""In radians, as the mesh has them; it underestimates a turn by about a fifth."""
-_LEAST_CONTRAST = np.array([0.32, 0.32, 0.29, 0.1])
-"""Of each eye, the mouth and the nostrils; just below the faintest among the portraits of eval/faces.py."""
-_MOST_COVERED = 0.2
-"""The share of the eyes or of the lips that may seem to be something other than a face."""
-_MOST_CROSSING = 3.1
-"""Creases rarely reach this `_crossing`, and a hand of the face's own colour just exceeds it."""
-_RINGS = np.linspace(0.1, 0.4, 6)[:, None, None]
-"""Where it is measured, from the jaw (0) to the mouth (1)."""
-_LEAST_SHARPNESS = 0.42
-"""Portraits have 0.6 or more, and most have under 0.35 when they are blurred by 0.05 head units."""
-_SHUT = 0.18
-"""`Face.openings` below which an eye shows less contrast."""
-_TINTED = np.array([0.65, 0.3, 0.3])
-"""`Head.relative` of the skin behind a lens from which it counts as sunglasses."""
-_DEEP_SHADOW = -0.7
-"""Log brightness of a cheek, relative to lit skin, below which the eye above it is too dark to be judged."""
-_LENIENCE = 0.75
-"""A face that is being drawn may miss the limits by this factor, so that it doesn't flicker at a limit."""
+_LARGEST_YAW, _LARGEST_PITCH = 0.6, 0.5  # radians; the mesh underestimates a turn by about a fifth
+_LENIENCE = 0.75  # a face that is being drawn may miss the limits by this factor, so that it doesn't flicker
+_LEAST_CONTRAST, _FADED = np.array([[0.32, 0.32, 0.29, 0.1], [0.5, 0.5, 0.3, 0.3]])
+"""Of each eye, the mouth and the nostrils: just below the faintest portrait's; a share of the usual."""
+_DIM, _SMALL = ((0, 0.06, 0.15, 0.4), (0, 0.57, 0.82, 1)), (-6, 50)  # what remains of it, by luma and by size
+_SHUT, _SHUT_CONTRAST, _OTHER_EYE = 0.18, 0.4, 0.25  # a closed eye's opening and share; an open one's least
+_HIDING_YAW, _DEEP_SHADOW = 0.4, -0.7  # an eye is not judged behind the nose, or above so dark a cheek
+_MOST_COVERED = 0.2  # the share of the eyes or of the lips that may seem to be something other than a face
+_MOST_CROSSING = 3.1  # creases rarely reach this `_crossing`; a hand of the face's own colour just exceeds it
+_RINGS = np.linspace(0.1, 0.4, 6)[:, None, None]  # where it is measured, from the jaw (0) to the mouth (1)
+_HAIRLESS, _SMOOTHEST = (0.3, 0.05), 0.005  # a ramp of the parser's probability; the least texture of skin
+_LEAST_SHARPNESS = 0.42  # portraits have 0.6 or more, and under 0.35 when blurred by 0.05 head units
+_TINTED, _CHANGED = (0.65, 0.3, 0.3), (0.55, 0.2, 0.2)  # `Head.relative` of sunglasses, and of a covering
+_MOST_CHANGED, _ADAPTATION = (0.45, 0.25), (0.02, 0.1)  # upper and lower probes; per frame, covered and not
+_TEETH_GAP, _RED_LIPS, _GREY = 0.06, ((0, 0.15), (0, 0.22)), (-0.2, -0.12)  # see `_contrasts`
 _UPPER_PROBES = [*CHEEKS[0][:4], *CHEEKS[1][:4], 168, 9]
 _NOSE_AND_CHIN = [197, 5, 4, 164, 206, 426, 216, 436, 18, 200, 202, 422, 194, 418]
 _LOWER_PROBES = [*CHEEKS[0][4:], *CHEEKS[1][4:], *_NOSE_AND_CHIN]
 """Mesh points whose colour is watched."""
 _ON_LIPS, _AROUND_LIPS = [72, 302, 85, 15, 16, 315], [164, 167, 393, 200, 201, 421]
-_ACROSS = np.linspace(-1, 1, 9)[:, None, None] * (0, 1)
+_ACROSS, _LENS, _CHEEK = np.linspace(-1, 1, 9)[:, None, None] * (0, 1), (0, 0.1), (0, 0.16)  # below the lids
+_EYE_REACH, _IRIS_REACH, _MOUTH_REACH, _NOSE_REACH = 0.1, 0.03, 0.16, 0.06  # of the profiles, in head units
 
 
 @dataclass(frozen=True, eq=False)
@@ -74,11 +70,6 @@ class Visibility:
     def mouth(self) -> bool:
         """Whether the whole face is drawn."""
         return bool(self.drawn.all())
-
-    @property
-    def settled(self) -> bool:
-        """Whether no switch is pending."""
-        return not self.streak.any()
 
     def hide(self) -> Visibility:
         """The state after a frame without usable landmarks."""
@@ -120,15 +111,13 @@ def check_visibility(head: Head, before: Visibility, cut: bool, jumped: bool) ->
 def _find_features(head: Head, slack: Array) -> tuple[Array, Array]:
     """`_contrasts`, and whether the eyes and whether the nose and mouth show at their landmarks, [2]."""
     face, contrasts = head.face, _contrasts(head)
-    # Dim and small faces lose contrast.
-    luma = float(head.skin @ LUMA)
-    expected = min(1.15 * luma / (luma + 0.06), 1) * (0.5 + 0.5 * ramp(face.unit, _SMALLEST_UNIT, 50))
+    expected = np.interp(head.skin @ LUMA, *_DIM) * ramp(face.unit, *_SMALL)
     least = _LEAST_CONTRAST * expected * slack.repeat(2)
     if slack[0] < 1:  # closed lids show less
-        least[:2] *= np.where(head.face.openings < _SHUT, 0.5, 1)
+        least[:2] *= np.where(head.face.openings < _SHUT, _SHUT_CONTRAST, 1)
     else:
-        least[:2] = max(least[0], 0.25 * contrasts[:2].max())
-    if abs(face.yaw) > 0.4:  # the far eye may be hidden
+        least[:2] = max(least[0], _OTHER_EYE * contrasts[:2].max())
+    if abs(face.yaw) > _HIDING_YAW:
         contrasts[:2] = contrasts[int(face.yaw < 0)]
     elif (cheeks := np.median(head.at(head.brightness, face.mesh[CHEEKS]), axis=1)).min() < _DEEP_SHADOW:
         contrasts[cheeks.argmin()] = contrasts[:2].max()
@@ -138,7 +127,7 @@ def _find_features(head: Head, slack: Array) -> tuple[Array, Array]:
         least[3] = -np.inf
     clear = (contrasts >= least).reshape(2, 2).all(1)
     # The mesh model also finds faces on toys, pets and prints.
-    for index, points in enumerate((_under_eyes(face).reshape(-1, 2), face.mesh[LIPS])):
+    for index, points in enumerate((face.lids[:, 1:8] + _LENS, face.mesh[LIPS])):
         facial = sum(head.probability(part, points).mean() for part in (SKIN, FACIAL_HAIR, GLASSES))
         clear[index] &= facial > 1 - _MOST_COVERED / slack[index] ** 2
     return contrasts, clear
@@ -153,20 +142,22 @@ def _compare(
     if usual is None:
         return np.ones(2, bool), now if present else None
     # Glasses that are put on or taken off change the colours under them, but hide nothing.
-    usual = np.where(np.r_[np.zeros(4), head.probability(GLASSES, probes).repeat(3)] > 0.2, now, usual)
-    least = np.array([*np.where(head.face.openings < _SHUT, 0.2, 0.5), 0.3, 0.3])
+    usual = np.where(
+        np.r_[np.zeros(4), head.probability(GLASSES, probes).repeat(3)] > GLASSES_UNTIL, now, usual
+    )
+    least = _FADED * [*np.where(head.face.openings < _SHUT, _SHUT_CONTRAST, 1), 1, 1]
     faded = contrasts < usual[:4] * slack.repeat(2) * least
-    changed = np.linalg.norm((now - usual)[4:].reshape(-1, 3) / (0.55, 0.2, 0.2), axis=1) > 1
+    changed = np.linalg.norm((now - usual)[4:].reshape(-1, 3) / _CHANGED, axis=1) > 1
     covered = np.array([part.mean() for part in np.split(changed, [len(_UPPER_PROBES)])])
-    clear = ~faded.reshape(2, 2).any(1) & (covered * slack <= (0.45, 0.25))
+    clear = ~faded.reshape(2, 2).any(1) & (covered * slack <= _MOST_CHANGED)
     # What lasts, such as another light, becomes usual even while the face isn't drawn.
-    return clear, usual + (now - usual) * (0.1 if present and clear.all() else 0.02)
+    return clear, usual + (now - usual) * _ADAPTATION[int(present and clear.all())]
 
 
 def _unobstructed(head: Head, slack: Array) -> Array:
     """Whether the eyes and whether the lower face are free of captions, sunglasses and objects, [2]."""
     lettered = [(head.lettering * zone).sum() / (zone.sum() + 1) for zone in (head.eye_zone, head.lip_zone)]
-    tints = np.median(head.at(head.relative, _under_eyes(head.face)), axis=1) / _TINTED
+    tints = np.median(head.at(head.relative, head.face.lids[:, 1:8] + _LENS), axis=1) / _TINTED
     tint = np.linalg.norm(tints, axis=1).min() * (head.glasses > GLASSES_FROM)
     excess = np.maximum(np.divide(lettered, _MOST_COVERED), (tint, _crossing(head) / _MOST_CROSSING))
     return np.asarray(excess * slack < 1)
@@ -178,11 +169,12 @@ def _crossing(head: Head) -> float:
     A hand or a cup may have the skin's colour, and the parser may take it for skin, but it has such an edge.
     """
     rings = mix(head.face.jaw, head.face.mesh[13], _RINGS)
-    detail = head.at(head.relative - fast_blur(head.relative, 1.5), rings) * (1, 2, 2)
+    texture = head.relative - fast_blur(head.relative, 2 * FINE)
+    detail, grain = head.at(texture, rings) * (1, 2, 2), abs(head.at(texture, head.face.mesh[_LOWER_PROBES]))
     steps = np.linalg.norm(detail[:, 2:] - detail[:, :-2], axis=2)
-    hairless = ramps(head.probability(HAIR, rings) + head.probability(FACIAL_HAIR, rings), 0.3, 0.05)
+    hairless = ramps(head.probability(HAIR, rings) + head.probability(FACIAL_HAIR, rings), *_HAIRLESS)
     slanted = cv.dilate(steps * hairless[:, 1:-1], np.ones((1, steps.shape[1] // 6), np.uint8))
-    return float(slanted.min(0).max() / (np.median(steps) + head.grain + 0.005))
+    return float(slanted.min(0).max() / (np.median(steps) + np.median(grain[:, 0]) / 2 + _SMOOTHEST))
 
 
 def _sharpness(head: Head) -> float:
@@ -192,27 +184,22 @@ def _sharpness(head: Head) -> float:
     return float(np.sqrt(sharp / (blurred + 1e-6)) - 1)
 
 
-def _under_eyes(face: Face) -> Array:
-    """Points that a lens covers and a fringe doesn't, [2, n, 2]."""
-    return np.asarray(face.lids[:, 1:8] + np.array([0, 0.1]))
-
-
 def _contrasts(head: Head) -> Array:
     """How much darker than their surroundings each eye, the line of the mouth and the nostrils are."""
     mesh, brightness = head.face.mesh, head.brightness
     eyes = []
     for lids in head.face.lids:
-        darkest = head.at(brightness, (lids[1:8] + lids[9:16]) / 2 + 0.1 * _ACROSS).min(0)
-        iris = head.at(brightness, lids[16] + 0.03 * _ACROSS[:, 0]).mean()  # it may be in a corner
-        below = np.median(head.at(brightness, lids[2:7] + np.array([0, 0.16])))
+        darkest = head.at(brightness, (lids[1:8] + lids[9:16]) / 2 + _EYE_REACH * _ACROSS).min(0)
+        iris = head.at(brightness, lids[16] + _IRIS_REACH * _ACROSS[:, 0]).mean()  # it may be in a corner
+        below = np.median(head.at(brightness, lids[2:7] + _CHEEK))
         eyes.append(below - min(np.sort(darkest)[1], iris))
     top, bottom = mesh[MOUTH_TOP[1:-1]], mesh[MOUTH_BOTTOM[1:-1]]
-    profiles = head.at(brightness, (top + bottom) / 2 + (0.16 + 0.5 * (bottom - top)[:, 1:]) * _ACROSS)
+    profiles = head.at(brightness, (top + bottom) / 2 + (_MOUTH_REACH + (bottom - top)[:, 1:] / 2) * _ACROSS)
     valley = np.median(np.minimum(profiles[:4].max(0), profiles[5:].max(0)) - profiles[2:7].min(0))
-    if bottom[4, 1] - top[4, 1] > 0.06:  # teeth are no valley
+    if bottom[4, 1] - top[4, 1] > _TEETH_GAP:  # teeth are no valley
         valley = max(valley, np.median(np.ptp(profiles, axis=0)))
     lips, around = (np.median(head.at(head.relative, mesh[one])[:, 1]) for one in (_ON_LIPS, _AROUND_LIPS))
-    valley += 1.5 * np.clip(lips - around, 0, 0.15)
-    valley *= ramp(max(lips, around), -0.2, -0.12)  # either may be greyer than skin, but only a cup is both
-    nostrils = head.at(brightness, mesh[[60, 20, 2, 250, 290]] + 0.06 * _ACROSS).min(0).mean()
+    valley += np.interp(lips - around, *_RED_LIPS)
+    valley *= ramp(max(lips, around), *_GREY)  # either may be greyer than skin, but only a cup is both
+    nostrils = head.at(brightness, mesh[[60, 20, 2, 250, 290]] + _NOSE_REACH * _ACROSS).min(0).mean()
     return np.array([*eyes, valley, head.at(brightness, mesh[[4, 45, 275]]).mean() - nostrils])
