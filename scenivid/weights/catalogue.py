@@ -11,6 +11,7 @@ from dataclasses import replace
 
 from scenivid.errors import ConfigError
 from scenivid.weights.entry import PublishedWeights
+from scenivid.weights.extras import FACE_LANDMARKER
 
 _TORCHVISION = "https://download.pytorch.org/models/"
 NON_COMMERCIAL = "S-Lab Licence 1.0 (non-commercial), of the Scenimefy authors"
@@ -124,16 +125,6 @@ SHINKAI = PublishedWeights(
     licence=NON_COMMERCIAL,
     commercial=False,
     about="The official generator of Scenimefy, trained on frames of Makoto Shinkai's films",
-)
-FACE_LANDMARKER = PublishedWeights(
-    "face-landmarker",
-    "https://storage.googleapis.com/mediapipe-models/face_landmarker/face_landmarker/float16/1/"
-    "face_landmarker.task",
-    "face_landmarker.task",
-    "64184e229b263107bc2b804c6625db1341ff2bb731874b0bcc2fe6544e0bc9ff",
-    "Apache-2.0, Google",
-    "more accurate expressions for --faces anime",
-    commercial=True,
 )
 CATALOGUE = (
     *(RAFT_LARGE, RAFT_SMALL, CLIP, VGG19, VGG16, VGG16_TIMM, ALEXNET, INCEPTION, DINO, DEEPLAB, MASK2FORMER),

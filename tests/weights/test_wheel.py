@@ -225,7 +225,7 @@ def extra(host, tmp_path, monkeypatch):
         "more", f"http://{host}/more.task", "more.task", hashlib.sha256(b"1").hexdigest()
     )
     monkeypatch.setenv("TORCH_HOME", str(tmp_path / "torch"))
-    monkeypatch.setattr("scenivid.weights.catalogue.CATALOGUE", (extra,))
+    monkeypatch.setattr("scenivid.weights.wheel.EXTRAS", {extra.name: extra})
     return extra
 
 
