@@ -47,6 +47,7 @@ def render_video(
     """
     from scenivid.dispatch import stylize_video
     from scenivid.machine.devices import is_cpu
+    from scenivid.machine.precompile import Precompiler
 
     if as_json and str(output) == "-":
         raise click.UsageError(
@@ -59,6 +60,7 @@ def render_video(
         resume_hint(lambda: _resume_hint(output, settings.resume)),
         open_pool(workers, ray, settings.device, [source], output.absolute().parent) as pool,
         show_progress(source.name) as display,
+        Precompiler(),
     ):
         draft_helps = (
             settings.paints

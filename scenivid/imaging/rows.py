@@ -7,13 +7,13 @@ from typing import Any
 import numpy as np
 
 from scenivid.imaging.planes import Plane
-from scenivid.machine.kernels import clamp, helper, lerp
+from scenivid.machine.kernels import clamp, helper, lerp, subroutine
 
 Resizer = tuple[Any, ...]
 """The planes, the sampling positions and the buffers of `resized_row`."""
 
 
-@helper
+@subroutine("f4[:, :, ::1], intp, intp")
 def resizer(planes: Plane, height: int, width: int) -> Resizer:
     """Prepare to resize float32 planes, [c, h, w], linearly, as `cv2.resize` does."""
     count, _, columns = planes.shape
@@ -25,7 +25,7 @@ def resizer(planes: Plane, height: int, width: int) -> Resizer:
     return planes, height, lefts, shares, buffered, np.empty((3, count, width), np.float32)
 
 
-@helper
+@subroutine("Tuple((f4[:, :, ::1], intp, u4[::1], f4[::1], intp[::1], f4[:, :, ::1])), intp")
 def resized_row(resizer: Resizer, y: int) -> Plane:
     """Return a row of the resized planes, [c, width], which the next call overwrites."""
     planes, height, lefts, shares, buffered, buffers = resizer

@@ -7,6 +7,7 @@ Compiled code is cached in `$NUMBA_CACHE_DIR`, next to the source or in the user
 first that is writable. A cache next to the source is also read if it is read-only.
 """
 
+# mypy: allow-untyped-calls
 from __future__ import annotations
 
 import contextlib
@@ -32,6 +33,8 @@ _OPTIONS: dict[str, Any] = {
     "fastmath": {"nnan", "nsz", "contract", "reassoc"},
     "no_cfunc_wrapper": True,
 }
+compile_listeners: list[Callable[[str], None]] = []
+"""Each is called with the full name of a kernel before that is compiled into the cache."""
 _COMPILING = threading.RLock()
 _log = logging.getLogger(__name__)
 
@@ -88,7 +91,9 @@ class _Kernel(_Helper):
         arguments = tuple(np.float32(one) if isinstance(one, float) else one for one in arguments)
         kinds = tuple(map(_kind, arguments))
         if kinds not in self._loaded:
-            self._load(arguments)
+            from numba import typeof
+
+            self.load(tuple(map(typeof, arguments)))
             self._loaded.add(kinds)
         return self._dispatcher(*arguments)
 
@@ -99,29 +104,75 @@ class _Kernel(_Helper):
         except RuntimeError:  # no folder is writable
             return self._jit(nogil=True)
 
-    def _load(self, arguments: tuple[Any, ...]) -> None:
-        """Load or compile the code for these arguments' types, one process at a time.
+    def load(self, signature: str | tuple[Any, ...]) -> Any:
+        """Load or compile the code for these argument types, in Numba's notation, and return it.
 
-        Numba's cache mixes up its files if two processes add to it at once.
+        One process at a time does so: Numba mixes up a function's files if two add to them at once.
         """
-        from numba import typeof
+        from numba.core import sigutils
 
         from scenivid.machine.locks import hold
 
-        signature = tuple(map(typeof, arguments))
+        types, _ = sigutils.normalize_signature(signature)
         with _COMPILING, contextlib.ExitStack() as stack:
             if (folder := self._dispatcher.stats.cache_path) is not None:
                 with contextlib.suppress(OSError):
-                    stack.enter_context(hold(Path(folder, "kernels.lock"), wait=True))
+                    stack.enter_context(hold(Path(folder, f"kernel-{self.digest:08x}.lock"), wait=True))
             try:
-                if not _load_without_compiler(self._dispatcher, signature):
+                if not _load_without_compiler(self._dispatcher, types):
                     _announce(folder is not None)
-                    self._dispatcher.compile(signature)
+                    for listener in compile_listeners if folder is not None else ():
+                        listener(f"{self.__module__}.{self._function.__name__}")
+                    self._dispatcher.compile(types)
             except (OSError, EOFError, UnpicklingError):  # a full disk, or a damaged cache
                 with contextlib.suppress(OSError):
                     self._dispatcher.recompile()  # with nothing loaded, this only empties the cache
                 self.__dict__["_dispatcher"] = self._jit(nogil=True)
-                self._dispatcher.compile(signature)
+                self._dispatcher.compile(types)
+            return self._dispatcher.overloads[types]
+
+
+class _Subroutine(_Helper):
+    """A helper that has its own machine code and cache, and which kernels call by a symbol."""
+
+    def __init__(self, function: Callable[..., Any], signature: str) -> None:
+        super().__init__(function)
+        self._signature, self._kernel = signature, _Kernel(function)
+
+    @cached_property
+    def digest(self) -> int:
+        return zlib.crc32(self._signature.encode(), self._kernel.digest)
+
+    @cached_property
+    def compiled(self) -> Any:
+        from llvmlite import binding
+        from numba import types
+        from numba.core import cgutils
+        from numba.extending import intrinsic
+
+        # Numba's own symbol differs between compilations, so a cached kernel couldn't refer to that.
+        code, symbol = self._kernel.load(self._signature), f"scenivid_{self.digest:08x}"
+        binding.add_symbol(symbol, code.library.get_pointer_to_function(code.fndesc.llvm_func_name))
+        result, parameters, inlined = code.signature.return_type, code.signature.args, self._kernel.compiled
+
+        def generate(context: Any, builder: Any, signature: Any, values: Any) -> Any:
+            convention, arguments = context.call_conv, cgutils.unpack_tuple(builder, values[0])
+            if (kinds := signature.args[0].types) != parameters:
+                other = inlined.overloads[kinds]
+                context.add_linking_libs([other.library])
+                return context.call_internal(builder, other.fndesc, other.signature, arguments)
+            prototype = convention.get_function_type(result, parameters)
+            function = cgutils.get_or_insert_function(builder.module, prototype, symbol)
+            status, value = convention.call_function(builder, function, result, parameters, arguments)
+            with cgutils.if_unlikely(builder, status.is_error):
+                convention.return_status_propagate(builder, status)
+            return value
+
+        def declare(context: Any, *kinds: Any) -> Any:
+            callee = code if kinds == parameters else inlined.get_compile_result(types.none(*kinds))
+            return callee.signature.return_type(types.StarArgTuple.from_types(kinds)), generate
+
+        return intrinsic(declare)
 
 
 def _load_without_compiler(dispatcher: Any, signature: tuple[Any, ...]) -> bool:
@@ -188,6 +239,15 @@ def helper(function: _Function) -> _Function:
     return cast(_Function, _Helper(function))
 
 
+def subroutine(signature: str) -> Callable[[_Function], _Function]:
+    """Decorate a large helper that is called once per row. Inlining it would compile it again in each kernel.
+
+    Args:
+        signature: the usual types of its arguments, in Numba's notation. With others, it is inlined.
+    """
+    return lambda function: cast(_Function, _Subroutine(function, signature))
+
+
 def pixelwise(function: _Function) -> _Function:
     """Decorate a kernel that gets arrays of one shape, flattened and as float32, and returns another."""
     compiled = _Kernel(function)
@@ -234,7 +294,7 @@ class _Lerp4(_Helper):
 
         vector, lane, fused = ir.VectorType(ir.FloatType(), 4), ir.IntType(32), ("contract",)
 
-        pixel_type = types.UniTuple(types.float32, 4)  # type: ignore[no-untyped-call]
+        pixel_type = types.UniTuple(types.float32, 4)
 
         def generate(context: Any, builder: Any, signature: Any, values: Any) -> Any:
             def interpolate(pointer: Any, axes: int) -> Any:

@@ -95,6 +95,7 @@ def serve(settings: ServerSettings, ready: Callable[[str], None]) -> None:
     folders = resolve_folders(settings.folders)
     with (
         open_service(home, folders, settings.at_once, settings.device) as service,
+        service.precompiler,
         ThreadPoolExecutor(1, "scenivid-warm-up") as background,
     ):
         background.submit(service.stills.warm_up)

@@ -16,6 +16,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
 from scenivid.imaging.ink import DEFAULT_INK
 from scenivid.machine import locks
+from scenivid.machine.precompile import Precompiler
 from scenivid.styles.paths import resolve_style_file
 from scenivid.styles.zoo import entries
 from scenivid.ui.choices import STYLE_OPTIONS, Choices, Files, as_text
@@ -47,6 +48,7 @@ class UiService:
     stills: StillRenderer
     device: str
     face_models: FaceModels = field(default_factory=FaceModels)
+    precompiler: Precompiler = field(default_factory=lambda: Precompiler(everything=True))
 
     def start_preview(
         self, user: str, source: SourceFile, at: float, choices: Choices, watched: bool = False

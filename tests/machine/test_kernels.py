@@ -9,17 +9,22 @@ import pytest
 
 from scenivid.errors import ConfigError
 from scenivid.machine import atomic, kernels, locks
-from scenivid.machine.kernels import exp, kernel, lerp4, pixelwise
+from scenivid.machine.kernels import exp, kernel, lerp4, pixelwise, subroutine
 
 PROGRAM = """
 import logging, sys, numpy as np
 from constants import GAIN
-from scenivid.machine.kernels import kernel
+from scenivid.machine.kernels import compile_listeners, kernel, subroutine
+
+@subroutine("f4[::1],")
+def first(values):
+    return values[0] * GAIN
 
 @kernel
 def scale(values):
-    return values[0] * GAIN
+    return first(values)
 
+compile_listeners.append(logging.info)
 logging.basicConfig(level=logging.INFO)
 print(scale(np.ones(1, np.float32)))
 logging.info("whole library: %s", "numba.np.linalg" in sys.modules)
@@ -42,6 +47,29 @@ def _tenth(value):
 @kernel
 def _trilinear(pixels):
     return lerp4(pixels, 4, ((4, 0.25), (12, 0.5), (24, 0.9)))
+
+
+@subroutine("f4[::1], intp")
+def _tail(values, start):
+    if start < 0:
+        raise IndexError
+    return values[start:]
+
+
+@kernel
+def _call_tail(values, start):
+    return _tail(values, start)
+
+
+@pytest.mark.parametrize("step", [1, 2], ids=["declared types", "other types"])
+def test_a_subroutine_returns_arrays_and_errors_without_a_leak(step):
+    values = np.arange(6, dtype=np.float32)[::step]
+    np.testing.assert_array_equal(_call_tail(values, 1), values[1:])
+    references = sys.getrefcount(values)
+    _call_tail(values, 1)
+    assert sys.getrefcount(values) == references
+    with pytest.raises(IndexError):
+        _call_tail(values, -1)
 
 
 def test_literals_and_arguments_are_float32():
@@ -77,8 +105,13 @@ def start(tmp_path):
 def test_one_worker_compiles_and_says_so_and_a_changed_constant_is_noticed(start, tmp_path):
     outputs = [process.communicate() for process in [start(2.0), start(2.0)]]
     assert [out for out, _ in outputs] == ["2.0\n"] * 2
-    assert sorted("Compiling" in messages for _, messages in outputs) == [False, True]
-    assert sorted("whole library: True" in messages for _, messages in outputs) == [False, True]
+    compiled = [line for _, messages in outputs for line in messages.splitlines() if "__main__." in line]
+    assert sorted(compiled) == ["INFO:root:__main__.first", "INFO:root:__main__.scale"]
+    assert any("Compiling" in messages for _, messages in outputs)
+    assert start(2.0).communicate() == ("2.0\n", "INFO:root:whole library: False\n")
+    for file in tmp_path.glob("__pycache__/*first*"):  # a cached kernel finds a recompiled subroutine
+        file.unlink()
+    assert start(2.0).communicate()[0] == "2.0\n"
     assert start(3.0).communicate()[0] == "3.0\n"
     for file in tmp_path.glob("__pycache__/*.nbc"):
         file.write_bytes(file.read_bytes()[:100])

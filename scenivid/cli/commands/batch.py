@@ -74,6 +74,7 @@ def command(
     """
     from scenivid.batch.jobs import find_jobs, prepare_output_folder, run_jobs
     from scenivid.batch.shards import Claims, Shard, run_shard
+    from scenivid.machine.precompile import Precompiler
 
     settings = settings_from(options)
     skipped: list[SkippedPath] = []
@@ -105,6 +106,7 @@ def command(
             resume_hint(describe_progress),
             open_pool(workers, ray, settings.device, [job.source for job in jobs], output) as pool,
             progress_display() as show,
+            Precompiler(),
         ):
             meter, parallel_meter = Meter(show, files=len(jobs)), ParallelMeter(show, files=len(jobs))
             if pool is not None:

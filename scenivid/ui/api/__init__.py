@@ -48,6 +48,10 @@ def add_api(app: FastAPI, service: UiService, remote: RemoteAccess) -> None:
             "painting": None,  # kept for clients of earlier versions, which reported a missing package here
         }
 
+    @router.get("/kernels", summary="Get the progress of the first start's compilation: 0 to 1, or null")
+    def kernels() -> dict[str, float | None]:
+        return {"progress": service.precompiler.progress}
+
     @router.get("/phone.svg", summary="Get the address for phones as a QR code")
     def phone(request: Request) -> Response:
         address = remote.address(request)

@@ -7,7 +7,7 @@ import { DEFAULTS } from "../ui/state.ts";
 import { type ApiSource, get, post, query, remove, request, runTask, toApi, toSource } from "./api.ts";
 import { checkModels, previewable } from "./face-models.tsx";
 import { refreshJobs, toKeyframes, toProgress, watchJobs } from "./jobs.ts";
-import { server, slots } from "./server.tsx";
+import { server, slots, watchKernels } from "./server.tsx";
 import { upload } from "./upload.ts";
 
 type ApiStyle = { name: string; about: string; lines: number; commercial_use: boolean; effects: Partial<Options>; defaults: Partial<Options> };
@@ -29,6 +29,7 @@ const http: Backend = {
   async connect(onJobs) {
     const [styles, here] = await Promise.all([get<ApiStyle[]>("styles"), get<typeof server.value>("here"), watchJobs(onJobs), checkModels()]);
     server.value = here;
+    void watchKernels();
     return {
       styles: styles.sort((one, other) => rank(one) - rank(other)).map(({ name, about, lines, commercial_use, effects, defaults }) =>
         ({ name, description: about, nonCommercial: !commercial_use, defaults: { ink: lines, ...effects, ...defaults } })),

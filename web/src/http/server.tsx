@@ -1,7 +1,7 @@
 /** What only a server has: an address for phones, folders of its own, disk space, and a link for each user. */
 import { signal, useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
-import { useLatest } from "../ui/async.ts";
+import { sleep, useLatest } from "../ui/async.ts";
 import { addSource } from "../ui/clips.ts";
 import { Button, CopyButton } from "../ui/controls.tsx";
 import { Alert } from "../ui/errors.tsx";
@@ -14,6 +14,7 @@ import { connectionError } from "./jobs.ts";
 
 /** Bytes from which on disk usage is mentioned. */
 const NOTABLE_BYTES = 1e6;
+const POLL_MS = 1500, IDLE_POLLS = 5;
 
 export const server = signal<{ folders: string[]; link?: string; phone?: string }>({ folders: [] });
 
@@ -36,6 +37,18 @@ function Phone() {
 
 const Connection = () => <Alert error={connectionError.value?.message === failure.value?.message ? null : connectionError.value} />;
 
+const compiled = signal<number | null>(null);
+
+/** Follows the compilation at the server's first start, which may begin a moment after the page has loaded. */
+export async function watchKernels(): Promise<void> {
+  for (let idle = 0; idle < IDLE_POLLS; await sleep(POLL_MS)) {
+    compiled.value = await get<{ progress: number | null }>("kernels").then(({ progress }) => progress, () => null);
+    if (compiled.value === null) idle++;
+  }
+}
+
+const Compiling = () => (compiled.value === null ? null : <p class="notice" role="status">{t("compiling", { n: Math.round(100 * compiled.value) })}</p>);
+
 function OpenByPath() {
   const field = useRef<HTMLInputElement>(null), [folder] = server.value.folders;
   function open(event: Event) {
@@ -44,7 +57,7 @@ function OpenByPath() {
   }
   return (
     <>
-      <Connection />
+      <Connection /><Compiling />
       {folder && (
         <form class="row" onSubmit={open}>
           <label class="quiet" for="path">{t("on_server")}</label>
@@ -73,4 +86,4 @@ function Footer() {
   );
 }
 
-export const slots = { header: Phone, landing: OpenByPath, footer: Footer, messages: () => <><Connection /><FaceModels /></> };
+export const slots = { header: Phone, landing: OpenByPath, footer: Footer, messages: () => <><Connection /><Compiling /><FaceModels /></> };

@@ -1,0 +1,141 @@
+"""Compiles the common kernels on spare cores during a first run, and reports the progress.
+
+Numba compiles one function at a time in a process. Workers (`python -m scenivid.machine.precompile NAME…`)
+therefore fill its cache from the end of the pipeline, while the run itself begins at the start.
+"""
+
+from __future__ import annotations
+
+import gc
+import logging
+import os
+import subprocess
+import sys
+import threading
+import time
+from contextlib import suppress
+from pathlib import Path
+
+from scenivid.aliases import load
+from scenivid.machine.cores import available_cores
+from scenivid.machine.kernels import compile_listeners
+
+KERNELS = {
+    "imaging.colour._to_rgb": "plane planes int int float float float float",
+    "imaging.colour._to_planes": "planes float float",
+    "stages.deflicker.weights._history_weight": "plane plane plane float float",
+    "styles.pyramid.compiled._interleave": "planes plane",
+    "stages.finish.planes._gains": "plane plane",
+    "stages.finish.planes._fit": "plane plane planes float float",
+    "motion.sampler._warp_cubic": "planes planes planes int int",
+    "styles.pyramid.compiled._mix": "planes planes planes",
+    "imaging.filters._blend": "plane plane planes float",
+    "styles.pyramid.compiled._activate": "plane float",
+    "stages.reuse.selection._inference_weights": "plane plane plane",
+    "styles.pyramid.compiled._render": "planes row planes row plane planes plane",
+    "stages.reuse.selection._absorb": "planes planes planes planes",
+    "imaging.resampling._add_resized": "plane planes plane",
+    "stages.reuse.stages._blend_patch": "plane planes int int plane plane",
+    "effects.sky.matte._tint": "planes planes int",
+    "effects.sky.matte._alpha": "plane grey planes planes int",
+    "effects.sky.clouds._draw_discs": "plane int int",
+    "effects.sky.matte._unmix": "plane plane plane planes float float",
+    "stages.finish.planes._render": "planes grey planes planes float float float int"
+    " float float float float grey",
+}
+"""Kernels and their argument types for an 8-bit video. Any other is compiled at its first call."""
+_TYPES = {
+    "int": "intp",
+    "float": "f4",
+    "row": "f4[::1]",
+    "plane": "f4[:, ::1]",
+    "planes": "f4[:, :, ::1]",
+    "grey": "u1[:, ::1]",
+}
+_MAX_WORKERS = 3
+"""Each needs its own memory, and seconds to start the compiler."""
+_REPORT_S = 3.0
+_log = logging.getLogger(__name__)
+
+
+class Precompiler:
+    """Inside `with`, starts workers as soon as a kernel is missing from the cache.
+
+    It is only for scenivid's own programs: in a host application, `sys.executable` may not be Python.
+    """
+
+    def __init__(self, everything: bool = False) -> None:
+        """With `everything`, it also compiles for later runs: unused effects, and even on a single core."""
+        self._everything = everything
+        self._names: list[str] = []
+        self._done: set[str] = set()
+        self._workers: list[tuple[subprocess.Popen[str], threading.Thread]] = []
+        self._due = 0.0
+
+    def __enter__(self) -> Precompiler:
+        compile_listeners.append(self._on_compile)
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        compile_listeners.remove(self._on_compile)
+        for process, reader in self._workers:
+            process.kill()  # Numba renames its files into place
+            reader.join()
+
+    @property
+    def progress(self) -> float | None:
+        """The fraction of the kernels that is done; None unless workers are running."""
+        busy = any(reader.is_alive() for _, reader in self._workers)
+        return len(self._done) / len(self._names) if busy else None
+
+    def _on_compile(self, name: str) -> None:
+        if not self._names:
+            self._start()
+        self._count(name.removeprefix("scenivid."))
+
+    def _start(self) -> None:
+        self._due = time.monotonic() + _REPORT_S
+        used = [name for name in KERNELS if f"scenivid.{name.rpartition('.')[0]}" in sys.modules]
+        self._names = list(KERNELS) if self._everything else used
+        count = min(max(available_cores() - 1, int(self._everything)), _MAX_WORKERS, len(self._names))
+        paths = [str(Path(__file__).parents[2]), *filter(None, [os.environ.get("PYTHONPATH")])]
+        with suppress(OSError):  # the run compiles whatever no worker does
+            for index in range(count):
+                process = subprocess.Popen(
+                    [sys.executable, "-P", "-m", __name__, *self._names[::-1][index::count]],
+                    stdin=subprocess.DEVNULL,
+                    stdout=subprocess.PIPE,
+                    stderr=subprocess.DEVNULL,
+                    env=os.environ | {"PYTHONPATH": os.pathsep.join(paths)},
+                    text=True,
+                )
+                reader = threading.Thread(target=self._follow, args=(process,), daemon=True)
+                reader.start()
+                self._workers.append((process, reader))
+
+    def _follow(self, process: subprocess.Popen[str]) -> None:
+        with process:
+            for line in process.stdout or ():
+                self._count(line.strip())
+
+    def _count(self, name: str) -> None:
+        if name in self._done or name not in self._names:
+            return
+        self._done.add(name)
+        if time.monotonic() >= self._due:
+            self._due = time.monotonic() + _REPORT_S
+            _log.info(
+                "Compiling kernels: %d of %d", len(self._done), len(self._names), extra={"event": "begun"}
+            )
+
+
+def compile_kernel(name: str) -> object:
+    """Compile one of `KERNELS` or load it from the cache, and return its code."""
+    return load(f"scenivid.{name}").load("".join(f"{_TYPES[word]}," for word in KERNELS[name].split()))
+
+
+if __name__ == "__main__":
+    gc.set_threshold(100_000)  # the compiler's objects live long, so collecting finds little
+    for argument in sys.argv[1:]:
+        compile_kernel(argument)
+        os.write(1, f"{argument}\n".encode())  # this fails, and so ends the worker, once its parent is gone
