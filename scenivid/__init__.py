@@ -59,12 +59,12 @@ if TYPE_CHECKING:
     from scenivid.evaluation.results import FlickerReport, Row
     from scenivid.imaging.colour import Matrix
     from scenivid.keyframes.prepare import keyframe_settings
-    from scenivid.keyframes.rendering.coverage import Keyframe, Keyframes, UncertainFrame
     from scenivid.machine.cores import Threads
     from scenivid.motion.consistency import Motion, estimate_motion
     from scenivid.motion.estimators import FlowEstimator, open_estimator
     from scenivid.pixels import Clip, Layout, StoredClip
     from scenivid.stages.deflicker.tensors import DeflickerState, deflicker
+    from scenivid.stages.propagate.coverage import Keyframe, Keyframes, UncertainFrame
     from scenivid.styles.card import ModelCard, read_card
     from scenivid.styles.checkpoint import load_checkpoint, save_checkpoint
     from scenivid.styles.interface import Stylizer
@@ -111,7 +111,7 @@ _PUBLIC = {
     "scenivid.evaluation.results": ["FlickerReport", "Row"],
     "scenivid.imaging.colour": ["Matrix"],
     "scenivid.keyframes.prepare": ["keyframe_settings"],
-    "scenivid.keyframes.rendering.coverage": ["Keyframe", "Keyframes", "UncertainFrame"],
+    "scenivid.stages.propagate.coverage": ["Keyframe", "Keyframes", "UncertainFrame"],
     "scenivid.machine.cores": ["Threads"],
     "scenivid.motion.consistency": ["Motion", "estimate_motion"],
     "scenivid.motion.estimators": ["FlowEstimator", "open_estimator"],

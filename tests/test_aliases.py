@@ -25,6 +25,7 @@ DOCUMENTED = {
     "evaluation.images": "ImagesSettings evaluate_images",
     "flow.consistency": "Motion estimate_motion",
     "flow.estimators": "FlowEstimator open_estimator",
+    "keyframes.rendering.coverage": "Doubt Keyframes",
     "learn.run": "learn_style",
     "nets.checkpoint": "ModelCard read_card load_checkpoint save_checkpoint",
     "painted.film": "painted_settings",

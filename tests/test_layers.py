@@ -11,7 +11,9 @@ import pytest
 PACKAGE = Path(__file__).resolve().parents[1] / "scenivid"
 LEVEL = {
     "errors": 0,
+    "notes": 0,
     "progress": 1,
+    "reports": 1,
     "imaging": 1,
     "machine": 1,
     "pixels": 1,
@@ -21,9 +23,9 @@ LEVEL = {
     "perception": 3,
     "styles": 4,
     "effects": 4,
-    "keyframes.rendering": 4,
     "stages": 5,
     "engine": 6,
+    "keyframes": 7,
     "training": 7,
     "evaluation": 7,
     "batch": 7,
@@ -34,18 +36,19 @@ LEVEL = {
     "cluster": 7,
     "ui": 8,
     "training.learn": 8,
-    "keyframes": 8,
     "cli": 8,
     "__main__": 9,
     "aliases": 0,
 }
 """A package may import from its own level and from those below."""
-APART = {("training", "evaluation"), ("styles", "motion")}
+APART = {("training", "evaluation"), ("training", "keyframes"), ("styles", "motion")}
 """Neither knows the other."""
 ONLY_IN = {
     "click": ("cli/",),
     "decord": ("video/reading/decord_child.py",),
-    "fastapi": ("ui/api/", "ui/server.py"),
+    "fastapi": ("ui/api/", "ui/server.py", "live/server.py"),
+    "jinja2": ("reports.py",),
+    "uvicorn": ("machine/serving.py",),
     "numba": ("machine/kernels.py",),
     "rich": ("cli/terminal.py", "cli/progress.py"),  # where everything foreign is escaped
     "ray": ("cluster/ray_workers.py",),

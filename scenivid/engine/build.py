@@ -15,7 +15,6 @@ from scenivid.engine.plan import DeviceFacts, ModelFacts, Plan, SourceFacts, mak
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.errors import ConfigError
-from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 from scenivid.machine.cores import Threads, available_cores
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
@@ -30,6 +29,7 @@ from scenivid.stages.interpolate.hold import Hold
 from scenivid.stages.interpolate.stage import Interpolate
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plane_backend import PlaneBackend
+from scenivid.stages.propagate.renderer import KeyframeRenderer
 from scenivid.stages.reuse.stages import DeflickerTiles, Select, StylizeTiles
 from scenivid.stages.shots import SegmentLengths, ShotTracker
 from scenivid.stages.stylize.fetch import Fetch, PropagateKeyframes

@@ -16,6 +16,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.errors import DataError
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.frame import resize_image
 from scenivid.pixels import Bitmap
@@ -34,6 +35,8 @@ _ALIGNED_PX = 0.6
 """Displacement, in pixels of the frame, below which a painting counts as already aligned."""
 _MAX_SCALE, _MAX_SHEAR, _MAX_SHIFT = 1.3, 0.06, 0.2
 """Largest plausible scale, shear or rotation, and shift (as a fraction of the side) of a painting."""
+_MIN_SIDE = 64
+"""Minimum shorter side of an aligned pair, in pixels."""
 _IDENTITY: Affine = np.eye(2, 3, dtype=np.float32)
 
 
@@ -44,6 +47,40 @@ class Alignment:
     correlation: float
     """Correlation of the aligned edge maps, up to 1."""
     transform: Affine
+
+
+@dataclass(frozen=True, eq=False)
+class AlignedPair:
+    """A frame and its painting, aligned pixel by pixel: uint8 RGB, [H, W, 3] each."""
+
+    before: Bitmap
+    after: Bitmap
+
+
+def align_pair(
+    original: Bitmap, painted: Bitmap, name: str, frame_name: str, alignment: Alignment | None = None
+) -> tuple[AlignedPair, tuple[slice, slice] | None]:
+    """Align a painting with its frame; also return the frame's rows and columns, if it had to be cropped.
+
+    Args:
+        name, frame_name: of the painting and the frame, for error messages.
+        alignment: the painting's position on the frame, if it is already known.
+
+    Raises:
+        DataError: the painting has another aspect ratio, shows something else, or is too small.
+    """
+    if not aspect_ratios_match(original, painted):
+        raise DataError(
+            f"{name} ({_size(painted)}) has another aspect ratio than {frame_name} ({_size(original)}): "
+            "paint over the whole frame"
+        )
+    alignment = alignment or align(original, painted)
+    if alignment.correlation < MIN_CORRELATION:
+        raise DataError(f"{name} doesn't match {frame_name}: paint over the frame and keep its outlines")
+    before, after, area = crop_to_overlap(original, painted, alignment)
+    if min(before.shape[:2]) < _MIN_SIDE:
+        raise DataError(f"{name} is too small: its shorter side must be at least {_MIN_SIDE} pixels")
+    return AlignedPair(before, after), area
 
 
 def aspect_ratios_match(frame: Bitmap, painting: Bitmap) -> bool:
@@ -179,3 +216,7 @@ def _inner_rectangle(mask: NDArray[np.bool_]) -> tuple[slice, slice]:
         top, bottom = top + (worst == 0), bottom - (worst == 1)
         left, right = left + (worst == 2), right - (worst == 3)
     return slice(top, bottom), slice(left, right)
+
+
+def _size(image: Bitmap) -> str:
+    return f"{image.shape[1]}x{image.shape[0]}"

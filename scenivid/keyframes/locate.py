@@ -18,10 +18,10 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import DataError, InputError
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes import align
+from scenivid.keyframes.files import read_keyframe
 from scenivid.keyframes.frame import TIME_KEY, StillFrame, read_frame, read_frames, resize_image, time_in_name
 from scenivid.keyframes.scan import VideoOverview
 from scenivid.pixels import Bitmap
-from scenivid.training.learn.pairs import read_keyframe
 
 ASPECT_TOLERANCE = 0.02
 """Relative difference up to which two aspect ratios count as equal."""

@@ -27,6 +27,8 @@ from scenivid.engine.fingerprint import stat_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import DataError, join_names
 from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframes.align import align_pair
+from scenivid.keyframes.files import list_images, read_keyframe
 from scenivid.keyframes.frame import display_size, keyframe_size, resize_image
 from scenivid.keyframes.locate import (
     ASPECT_TOLERANCE,
@@ -36,15 +38,14 @@ from scenivid.keyframes.locate import (
     numbering_base,
 )
 from scenivid.keyframes.propagate import SampledKeyframe, find_least_certain, propagate_keyframes
-from scenivid.keyframes.rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
-from scenivid.keyframes.rendering.storage import FRAME_CACHE_SUFFIX, save_index
 from scenivid.keyframes.scan import THUMBNAIL_SIDE, FrameSampler, Progress, VideoOverview, scan_video
 from scenivid.keyframes.suggest import cell_coverage, cell_descriptors
 from scenivid.keyframes.synthesis import ExamplePair
 from scenivid.machine.atomic import atomic_write
 from scenivid.machine.paths import cache_dir
 from scenivid.pixels import Bitmap
-from scenivid.training.learn.pairs import align_pair, list_images, read_keyframe
+from scenivid.stages.propagate.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
+from scenivid.stages.propagate.storage import FRAME_CACHE_SUFFIX, save_index
 
 ProgressFactory = Callable[[str, str], AbstractContextManager[Progress]]
 """Opens a progress display, given its title and its unit."""

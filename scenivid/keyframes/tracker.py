@@ -14,7 +14,9 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import Plane, cv
-from scenivid.keyframes.rendering.correspondences import (
+from scenivid.motion.dis import Dis, Effort
+from scenivid.pixels import Bitmap
+from scenivid.stages.propagate.correspondences import (
     Correspondences,
     Mask,
     compose,
@@ -23,7 +25,7 @@ from scenivid.keyframes.rendering.correspondences import (
     sample_exemplars,
     warp,
 )
-from scenivid.keyframes.rendering.flow import (
+from scenivid.stages.propagate.flow import (
     FILL_SIGMA,
     estimate_flow,
     fill_flat_areas,
@@ -35,9 +37,7 @@ from scenivid.keyframes.rendering.flow import (
     texture_confidence,
     to_grey,
 )
-from scenivid.keyframes.rendering.redraw import detect_change, grow_mask, square
-from scenivid.motion.dis import Dis, Effort
-from scenivid.pixels import Bitmap
+from scenivid.stages.propagate.redraw import detect_change, grow_mask, square
 
 _PAINTED_LIMITS = 26.0, 0.24
 """Colour error and structure error (0 to 1) up to which a pixel still matches a painted keyframe."""

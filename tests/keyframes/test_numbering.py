@@ -10,6 +10,7 @@ import pytest
 from paintings import face, inked, save, scene, sequence
 
 from scenivid.engine import StylizeSettings
+from scenivid.keyframes.files import list_images, read_keyframe
 from scenivid.keyframes.locate import (
     FrameNumber,
     is_unpainted,
@@ -18,7 +19,6 @@ from scenivid.keyframes.locate import (
     parse_frame_number,
 )
 from scenivid.keyframes.scan import scan_video
-from scenivid.training.learn.pairs import list_images, read_keyframe
 
 SETTINGS = StylizeSettings(device="cpu")
 BY_NUMBER, BY_CONTENT = "the number in its name", "its content"

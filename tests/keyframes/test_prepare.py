@@ -17,12 +17,12 @@ from scenivid.cli import main
 from scenivid.engine import StylizeSettings
 from scenivid.errors import DataError
 from scenivid.keyframes import prepare
+from scenivid.keyframes.files import read_rgb
 from scenivid.keyframes.frame import frame_file_name, read_frame, save_frame
 from scenivid.keyframes.locate import locate_frame
 from scenivid.keyframes.prepare import format_time, keyframe_settings
 from scenivid.keyframes.scan import scan_video
 from scenivid.pixels import Bitmap
-from scenivid.training.learn.pairs import read_rgb
 
 SETTINGS = StylizeSettings(device="cpu", engine="torch")
 

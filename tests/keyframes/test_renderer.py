@@ -10,15 +10,15 @@ import pytest
 from scenes import pan, texture
 
 from scenivid.errors import CheckpointError
-from scenivid.keyframes.rendering.correspondences import (
+from scenivid.stages.propagate.correspondences import (
     Correspondences,
     compose,
     compose_upsampled,
     identity_map,
     sample_exemplars,
 )
-from scenivid.keyframes.rendering.renderer import KeyframeRenderer
-from scenivid.keyframes.rendering.storage import TrackedFrame, save_interval
+from scenivid.stages.propagate.renderer import KeyframeRenderer
+from scenivid.stages.propagate.storage import TrackedFrame, save_interval
 
 SIZE = (120, 200)
 CAMERA = pan(8, *SIZE, 2).numpy()

@@ -2,6 +2,7 @@
 
 import json
 import re
+from graphlib import TopologicalSorter
 from pathlib import Path
 
 import pytest
@@ -24,3 +25,14 @@ def test_every_language_has_every_text_with_the_same_placeholders(language):
 def test_the_front_end_knows_no_back_end():
     for path in WEB.glob("src/ui/*.ts*"):
         assert not re.search(r'from "\.\./|/api/', path.read_text(encoding="utf-8")), path.name
+
+
+def test_no_import_goes_in_a_circle():
+    graph = {
+        path: {
+            (path.parent / name).resolve()
+            for name in re.findall(r'from "(\.[^"]+)"', path.read_text("utf-8"))
+        }
+        for path in WEB.glob("src/**/*.ts*")
+    }
+    TopologicalSorter(graph).prepare()

@@ -79,8 +79,8 @@ def command(
 
 def _with_keyframes(source: Path, output: Path, painted: Path, minutes: float, settings: Any) -> Any:
     """Propagate the painted keyframes, and return the settings that render the video from them."""
+    from scenivid.keyframes.files import list_images, read_keyframe
     from scenivid.keyframes.prepare import keyframe_settings
-    from scenivid.training.learn.pairs import list_images, read_keyframe
     from scenivid.video.patterns import check_output
 
     has_style = click.get_current_context().get_parameter_source("style") is ParameterSource.COMMANDLINE

@@ -6,8 +6,8 @@ import cv2
 import numpy as np
 
 from scenivid.effects.scene import Scene
-from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 from scenivid.stages.finish.planes import size_for_inference
+from scenivid.stages.propagate.renderer import KeyframeRenderer
 from scenivid.stages.stylize.fetch import render_within_bars
 
 

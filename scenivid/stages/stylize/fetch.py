@@ -13,12 +13,12 @@ from typing import Any
 import numpy as np
 
 from scenivid.imaging.letterbox import Bars
-from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 from scenivid.pixels import PlanarImage
 from scenivid.stages.backend import Backend
 from scenivid.stages.bars import mirror_into_bars
 from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.pipeline import Stage
+from scenivid.stages.propagate.renderer import KeyframeRenderer
 
 
 @dataclass(eq=False)

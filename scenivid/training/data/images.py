@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import io
 import logging
 import tarfile
 from collections import Counter
@@ -14,17 +13,16 @@ from functools import partial
 from pathlib import Path, PurePosixPath
 from typing import IO, cast
 
-import numpy as np
-from PIL import Image, ImageOps
+from PIL import Image
 
 from scenivid.errors import DataError
-from scenivid.video.reading.images.profiles import to_srgb
+from scenivid.video.reading.images.profiles import DECODE_ERRORS, decode_srgb
 
 _log = logging.getLogger(__name__)
 
 _METADATA_SUFFIXES = frozenset((".json", ".jsonl", ".html", ".toml"))
 """Suffixes of files that describe a data set: skipped without a warning."""
-_DECODE_ERRORS = (OSError, ValueError, SyntaxError, tarfile.TarError, Image.DecompressionBombError)
+_DECODE_ERRORS = (*DECODE_ERRORS, tarfile.TarError)
 
 
 @dataclass(frozen=True)
@@ -117,16 +115,9 @@ def decode(entry: ImageEntry) -> Image.Image:
         DataError: the bytes can't be decoded.
     """
     try:
-        with Image.open(io.BytesIO(entry.read())) as image:
-            profile = image.info.get("icc_profile") or b""
-            rgb = _to_rgb(ImageOps.exif_transpose(image))
+        return decode_srgb(entry.read())
     except _DECODE_ERRORS as exc:
         raise DataError(f"{entry.path} ({entry.name}) can't be decoded: {exc}") from exc
-    if profile[16:20] != b"RGB ":
-        return rgb
-    pixels = np.asarray(rgb)
-    converted = to_srgb(pixels, profile)
-    return rgb if converted is pixels else Image.fromarray(converted)
 
 
 def _members(path: Path) -> Iterator[ImageEntry]:
@@ -154,17 +145,6 @@ def _inspect(entry: ImageEntry, min_side: int) -> tuple[str | None, str | None]:
             return None, "transparent" if image.has_transparency_data else None
     except _DECODE_ERRORS:
         return "not an image", None
-
-
-def _to_rgb(image: Image.Image) -> Image.Image:
-    if image.mode.startswith("I"):  # 16-bit grey, as I;16 or as 32-bit integers
-        grey = np.asarray(image).astype(np.float64) / 257
-        return Image.fromarray(grey.round().clip(0, 255).astype(np.uint8)).convert("RGB")
-    if image.has_transparency_data:
-        layer = image.convert("RGBA")
-        white = Image.new("RGBA", layer.size, (255, 255, 255, 255))
-        return Image.alpha_composite(white, layer).convert("RGB")
-    return image.convert("RGB")
 
 
 def _summary(counts: Counter[str]) -> str:

@@ -23,6 +23,8 @@ from PIL import Image
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, join_names
+from scenivid.keyframes.align import AlignedPair
+from scenivid.keyframes.files import list_images
 from scenivid.machine.atomic import atomic_write
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.pixels import Bitmap
@@ -34,7 +36,7 @@ from scenivid.training.data.images import ImageEntry
 from scenivid.training.learn.data import LearningData, gather_data
 from scenivid.training.learn.folder import RunFolder
 from scenivid.training.learn.metrics import measure_flicker, measure_styles, style_function, stylize_image
-from scenivid.training.learn.pairs import AlignedPair, gather_pairs, list_images
+from scenivid.training.learn.pairs import gather_pairs
 from scenivid.training.learn.recipe import EXAMPLES, PAIRS, PHOTOS, examples_recipe, pairs_recipe
 from scenivid.training.run.checkpoint import CHECKPOINT, read_checkpoint
 from scenivid.training.run.log import save_png

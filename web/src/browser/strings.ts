@@ -6,10 +6,9 @@ import en from "./locales/en.json";
 import es from "./locales/es.json";
 import ja from "./locales/ja.json";
 import zh from "./locales/zh.json";
-import type { Trouble } from "./trouble.ts";
+import type { Key, Trouble } from "./trouble.ts";
 
 export const t = translator({ en, de, es, ja, zh });
-export type Key = keyof typeof en;
 
 /** Errors that it doesn't know are returned as they are. */
 export function explained(error: unknown): Failure {

@@ -1,4 +1,6 @@
-import type { Key } from "./strings.ts";
+import type en from "./locales/en.json";
+
+export type Key = keyof typeof en;
 
 /** An error that the user can act on. The page translates its message, which is a key of `strings.ts`. */
 export class Trouble extends Error {

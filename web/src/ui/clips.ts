@@ -3,7 +3,6 @@ import { batch, effect } from "@preact/signals";
 import type { Job, Options, Source } from "./backend.ts";
 import { localError, t } from "./i18n.ts";
 import { playResult } from "./playback.ts";
-import { loadPresets } from "./presets.tsx";
 import {
   backend, cameraOpen, capabilities, type Clip, clip, clips, currentKey, failure, frame, jobOf, optionsOf, playing, rangeOf, report, revision,
   selectedClips, setOptions, styleChanges, trimTo, updateClip,
@@ -130,4 +129,8 @@ export async function restoreClips(): Promise<void> {
     name: source.id, ticked: selected, seen: key === currentKey.value, mask, part: { start, duration },
     own: painted && { painted: painted.images, taken: painted.active, keyframes: painted.keyframes },
   }] : [])));
+}
+
+export async function loadPresets(): Promise<void> {
+  presets.value = (await backend.presets?.list()) ?? [];
 }

@@ -1,6 +1,7 @@
 /** Styles that the user has saved: compared with the current one, downloaded as a style file, or deleted. */
 import { useRef } from "preact/hooks";
 import type { Options, Preset } from "./backend.ts";
+import { loadPresets } from "./clips.ts";
 import { Button, CopyButton } from "./controls.tsx";
 import { t } from "./i18n.ts";
 import { styleLabel } from "./stage.tsx";
@@ -8,10 +9,6 @@ import { backend, compared, frame, presets, previewOptions, report, setOptions, 
 import { showBothSides } from "./wipe.tsx";
 
 export const presetOptions = (preset: Preset): Partial<Options> => ({ ...STYLE_OPTIONS, ...preset.options });
-
-export async function loadPresets(): Promise<void> {
-  presets.value = (await backend.presets?.list()) ?? [];
-}
 
 export function PresetPanel() {
   const field = useRef<HTMLInputElement>(null), options = previewOptions.value, of = source.value;

@@ -12,11 +12,12 @@ from typing import Any, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
-from PIL import Image, ImageCms, UnidentifiedImageError
+from PIL import Image, ImageCms, ImageOps, UnidentifiedImageError
 
 from scenivid.pixels import Clip, Pixels, interleave
 from scenivid.video.headers.heif import heif_profile
 
+DECODE_ERRORS = (OSError, ValueError, SyntaxError, Image.DecompressionBombError)
 _SRGB_TOLERANCE = 2
 """A profile within this many 8-bit levels of sRGB counts as sRGB, since its values are rounded."""
 
@@ -57,6 +58,14 @@ def clip_to_srgb(clip: Clip, profile: bytes) -> Clip:
     """Convert each frame of a clip from the ICC profile `profile` to sRGB."""
     converted = np.stack([to_srgb(interleave(frame), profile) for frame in clip.array])
     return Clip(np.moveaxis(converted, 3, 1), clip.pts, clip.durations, clip.opacity)
+
+
+def decode_srgb(data: bytes) -> Image.Image:
+    """Decode an image to 8-bit sRGB, upright and over white, or raise one of `DECODE_ERRORS`."""
+    with Image.open(io.BytesIO(data)) as image:
+        profile = image.info.get("icc_profile") or b""
+        rgb = _to_rgb(ImageOps.exif_transpose(image))
+    return Image.fromarray(to_srgb(np.asarray(rgb), profile)) if profile[16:20] == b"RGB " else rgb
 
 
 def to_srgb(image: Pixels, profile: bytes) -> Pixels:
@@ -163,3 +172,14 @@ def _srgb_encoding_table() -> npt.NDArray[np.uint16]:
     value = np.where(light <= 0.0031308, 12.92 * light, 1.055 * light ** (1 / 2.4) - 0.055)
     table: npt.NDArray[np.uint16] = np.rint(value * 65535).astype(np.uint16)
     return table
+
+
+def _to_rgb(image: Image.Image) -> Image.Image:
+    if image.mode.startswith("I"):  # 16-bit grey, as I;16 or as 32-bit integers
+        grey = np.asarray(image).astype(np.float64) / 257
+        return Image.fromarray(grey.round().clip(0, 255).astype(np.uint8)).convert("RGB")
+    if image.has_transparency_data:
+        layer = image.convert("RGBA")
+        white = Image.new("RGBA", layer.size, (255, 255, 255, 255))
+        return Image.alpha_composite(white, layer).convert("RGB")
+    return image.convert("RGB")

@@ -5,7 +5,7 @@
  * compositor applies it at full size.
  */
 import { flowBetween, pyramid, type Flow, type Pyramid } from "./motion.ts";
-import type { Size } from "./styles.ts";
+import type { Rates, Size } from "./styles.ts";
 
 /** Unexplained difference, in [0, 1], at which trust has fallen to 1/e. */
 const DOUBT = 0.03;
@@ -21,14 +21,6 @@ const LEAST_INTERPOLATED = 0.7;
 const STILL_PX = 0.08;
 /** Changes of brightness up to this come from the codec and are ignored, in [0, 1]. */
 const FLICKER = 0.012;
-
-/** Share of a new frame in the running mean, for still and for moving pixels; see `scenivid.stages.deflicker.tensors`. */
-export interface Rates {
-  still: number;
-  moving: number;
-  moving_px: number;
-  oldest: number;
-}
 
 /** Four numbers for each small pixel: the flow to another frame in small pixels, its weight, and a change of brightness. */
 export type Field = Float32Array;

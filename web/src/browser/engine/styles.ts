@@ -1,5 +1,4 @@
 /** What the page knows of the styles: `styles.json`, written by `export_styles.py` from the engine itself. */
-import type { Rates } from "./coherence.ts";
 
 export interface Style {
   name: string;
@@ -20,6 +19,14 @@ export interface Look {
   strengths: number[];
   /** Share of the frame itself in the flat picture, at full strength. */
   kept: number;
+}
+
+/** Share of a new frame in the running mean, for still and for moving pixels; see `scenivid.stages.deflicker.tensors`. */
+export interface Rates {
+  still: number;
+  moving: number;
+  moving_px: number;
+  oldest: number;
 }
 
 export interface Engine {

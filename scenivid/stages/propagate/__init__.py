@@ -1,4 +1,4 @@
-"""Renders frames from painted keyframes that have been tracked. The pipeline imports only this part.
+"""Renders frames from painted keyframes that `scenivid.keyframes` has tracked.
 
 An *exemplar* is an image that paint is sampled from: a painted keyframe, or a frame synthesized in its style.
 A *tracked frame* is a frame whose correspondences with the exemplars are stored, at the *tracking size*.

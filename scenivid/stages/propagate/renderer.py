@@ -17,8 +17,10 @@ import numpy as np
 
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.resampling import resize
-from scenivid.keyframes.rendering import storage
-from scenivid.keyframes.rendering.correspondences import (
+from scenivid.motion.dis import Dis, Effort
+from scenivid.pixels import Bitmap
+from scenivid.stages.propagate import storage
+from scenivid.stages.propagate.correspondences import (
     Correspondences,
     Mask,
     compose,
@@ -28,8 +30,8 @@ from scenivid.keyframes.rendering.correspondences import (
     sample_exemplars,
     warp,
 )
-from scenivid.keyframes.rendering.coverage import read_keyframes
-from scenivid.keyframes.rendering.flow import (
+from scenivid.stages.propagate.coverage import read_keyframes
+from scenivid.stages.propagate.flow import (
     estimate_flow,
     fill_flat_areas,
     follow_figure,
@@ -38,9 +40,7 @@ from scenivid.keyframes.rendering.flow import (
     texture_confidence,
     to_grey,
 )
-from scenivid.keyframes.rendering.redraw import redraw, square
-from scenivid.motion.dis import Dis, Effort
-from scenivid.pixels import Bitmap
+from scenivid.stages.propagate.redraw import redraw, square
 
 _CONTENT_FACTOR, _CONTENT_MARGIN = 1.5, 2.0
 """Factor and margin, in 8-bit levels, by which a tracked frame from another time must match a frame better
