@@ -1,7 +1,6 @@
 """Writes a flicker measurement as a self-contained HTML page, with its JSON next to it.
 
-The page shows crops of consecutive frames, space-time slices, and line charts as inline SVG, which need
-neither a plotting library nor a script.
+The page shows crops of consecutive frames, space-time slices, and line charts.
 """
 
 from __future__ import annotations
@@ -9,16 +8,12 @@ from __future__ import annotations
 import base64
 import io
 import json
-import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
-from html import escape
-from importlib import resources
-from itertools import groupby, islice
+from itertools import islice
 from pathlib import Path
 
 import cv2
-import jinja2
 import numpy as np
 from PIL import Image
 
@@ -27,6 +22,7 @@ from scenivid.evaluation.lockstep import open_lockstep
 from scenivid.evaluation.results import COLUMNS, Curve, FlickerReport
 from scenivid.evaluation.warping import Frames
 from scenivid.pixels import Bitmap, interleave
+from scenivid.reports import Axis, render_page, svg_chart
 
 _HTML_FILE, _JSON_FILE = "flicker.html", "flicker.json"
 _COLOURS = {"source": "#8a8f98", "per_frame": "#e08a2e", "output": "#2b7de0"}
@@ -46,9 +42,6 @@ _HEADLINES = (
 )
 _STRIP_FRAMES, _SLICE_FRAMES = 8, 320
 _CROP_WIDTH, _SLICE_WIDTH, _POSTER_WIDTH = 220, 420, 480
-_WIDTH, _HEIGHT = 760, 240
-_LEFT, _RIGHT, _TOP, _BOTTOM = 64, 12, 12, 30
-"""The size of a chart, and the margins of its plot area."""
 _LOG_AXIS_RATIO = 30.0
 """Ratio between the medians of a chart's curves above which its axis is logarithmic."""
 
@@ -144,47 +137,19 @@ def line_chart(curves: Mapping[str, Curve], unit: str, title: str) -> str:
         return ""
     medians = [values[len(values) // 2] for values in present if values and values[0] > 0]
     logarithmic = len(medians) == len(curves) and max(medians) / min(medians) > _LOG_AXIS_RATIO
-    ticks = _axis_ticks([value for values in present for value in values], logarithmic)
-    low, high, count = ticks[0], ticks[-1], max(len(curve) for curve in curves.values())
-
-    def x(index: int) -> float:
-        return _LEFT + (_WIDTH - _LEFT - _RIGHT) * index / max(1, count - 1)
-
-    def y(value: float) -> float:
-        t = math.log(value / low) / math.log(high / low) if logarithmic else (value - low) / (high - low)
-        return _TOP + (_HEIGHT - _TOP - _BOTTOM) * (1 - min(1.0, max(0.0, t)))
-
-    parts = [
-        f'<svg viewBox="0 0 {_WIDTH} {_HEIGHT}" role="img" aria-label="{escape(title)}" '
-        'xmlns="http://www.w3.org/2000/svg">'
-    ]
-    for tick in ticks:
-        parts.append(
-            f'<line class="grid" x1="{_LEFT}" x2="{_WIDTH - _RIGHT}" y1="{y(tick):.1f}" y2="{y(tick):.1f}"/>'
-            f'<text x="{_LEFT - 6}" y="{y(tick) + 4:.1f}" text-anchor="end">{tick:.3g}</text>'
-        )
-    step = next(s * 10**p for p in range(9) for s in (1, 2, 5) if count / (s * 10**p) <= 10)
-    for index in range(0, count, step):
-        parts.append(f'<text x="{x(index):.1f}" y="{_HEIGHT - 10}" text-anchor="middle">{index}</text>')
-    parts.append(
-        f'<text transform="translate(12 {(_HEIGHT - _BOTTOM) / 2:.0f}) rotate(-90)" text-anchor="middle">'
-        f"{escape(unit)}</text>"
-    )
-    for video, curve in curves.items():
-        points = ["" if value is None else f"{x(i):.1f},{y(value):.1f}" for i, value in enumerate(curve)]
-        for line in (" ".join(run) for has_values, run in groupby(points, bool) if has_values):
-            parts.append(
-                f'<polyline fill="none" stroke="{_COLOURS[video]}" stroke-width="1.6" points="{line}"/>'
-            )
-    return "".join([*parts, "</svg>"])
+    points = {
+        video.replace("_", "-"): [None if value is None else (i, value) for i, value in enumerate(curve)]
+        for video, curve in curves.items()
+    }
+    axes = Axis("frame"), Axis(unit, logarithmic)
+    return svg_chart(title, points, axes, (760, 250), [_COLOURS[video] for video in curves])
 
 
 def _render(report: FlickerReport, figures: ReportFigures) -> str:
-    source = (resources.files("scenivid.evaluation") / "report.html").read_text(encoding="utf-8")
-    environment = jinja2.Environment(autoescape=True, undefined=jinja2.StrictUndefined)
-    environment.filters["data_uri"] = _data_uri
     videos = [video for video in COLUMNS if video != "per_frame" or report.per_frame]
-    return environment.from_string(source).render(
+    return render_page(
+        "evaluation/report.html",
+        data_uri=_data_uri,
         report=report,
         figures=figures,
         columns=[
@@ -211,20 +176,6 @@ def _scaled_curves(report: FlickerReport, key: str, scale: float) -> dict[str, C
         for video, curve in report.curves[key].items()
         if not (key == "tof" and video == "source")
     }
-
-
-def _axis_ticks(values: Sequence[float], logarithmic: bool) -> list[float]:
-    """Return the positions of the grid lines, of which the first and the last are the axis limits."""
-    if logarithmic:
-        first, last = math.floor(math.log10(min(values))), math.ceil(math.log10(max(values)))
-        return [10.0**power for power in range(first, max(last, first + 1) + 1)]
-    high = max(values) or 1.0
-    low = 0.0 if min(values) < 0.7 * high else min(values) - 0.1 * (high - min(values) or high)
-    min_step = (high - low) / 4
-    step = 10.0 ** math.floor(math.log10(min_step))
-    step *= next(factor for factor in (1, 2, 5, 10) if factor * step >= min_step)
-    low = math.floor(low / step) * step
-    return [low + index * step for index in range(math.ceil((high - low) / step - 1e-9) + 1)]
 
 
 def _centred_range(centre: int, count: int, frames: int) -> range:

@@ -4,20 +4,15 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
-from html import escape
-from importlib import resources
 from pathlib import Path
 from typing import Any
 
-from scenivid.errors import DependencyError
 from scenivid.machine.atomic import atomic_write
+from scenivid.reports import Axis, render_page, svg_chart
 from scenivid.training.chain.recipe import Recipe, stage_recipes, steps_of
 from scenivid.training.pairs.program import read_manifest
 from scenivid.training.run.log import read_log
 
-_WIDTH, _HEIGHT = 360, 170
-_LEFT, _RIGHT, _TOP, _BOTTOM = 52, 8, 10, 24
-_COLOURS = ("#3566c8", "#d1495b", "#3a8f5d", "#c98a1b", "#7a52b3", "#4d9db0")
 _MAX_POINTS = 240
 """Maximum points per curve. Longer curves are downsampled by averaging."""
 
@@ -26,35 +21,8 @@ def line_chart(log: Sequence[Mapping[str, float]], names: Sequence[str]) -> str:
     """Plot the named values from the lines of a log.jsonl as SVG; empty if none was logged twice."""
     series = {name: [(line["step"], line[name]) for line in log if name in line] for name in names}
     series = {name: _downsample(points) for name, points in series.items() if len(points) > 1}
-    if not series:
-        return ""
-    steps = [step for points in series.values() for step, _ in points]
-    values = [value for points in series.values() for _, value in points]
-    first, last, low, high = min(steps), max(steps), min(0.0, *values), max(values)
-    high = high if high > low else low + 1
-
-    def x(step: float) -> float:
-        return _LEFT + (_WIDTH - _LEFT - _RIGHT) * (step - first) / max(last - first, 1)
-
-    def y(value: float) -> float:
-        return _HEIGHT - _BOTTOM - (_HEIGHT - _TOP - _BOTTOM) * (value - low) / (high - low)
-
-    parts = [f'<svg viewBox="0 0 {_WIDTH} {_HEIGHT}" role="img" aria-label="{escape(", ".join(series))}">']
-    for value in (low, (low + high) / 2, high):
-        parts.append(
-            f'<path class="grid" d="M{_LEFT} {y(value):.1f}H{_WIDTH - _RIGHT}"/>'
-            f'<text x="{_LEFT - 5}" y="{y(value) + 4:.1f}" text-anchor="end">{value:.3g}</text>'
-        )
-    for step, anchor in ((first, "start"), (last, "end")):
-        parts.append(f'<text x="{x(step):.1f}" y="{_HEIGHT - 8}" text-anchor="{anchor}">{step:,.0f}</text>')
-    for (_, points), colour in zip(series.items(), _COLOURS, strict=False):
-        path = " ".join(f"{x(step):.1f},{y(value):.1f}" for step, value in points)
-        parts.append(f'<polyline fill="none" stroke="{colour}" stroke-width="1.5" points="{path}"/>')
-    legend = "".join(
-        f'<span class="key"><i style="background:{colour}"></i>{escape(name)} {points[-1][1]:.4g}</span>'
-        for (name, points), colour in zip(series.items(), _COLOURS, strict=False)
-    )
-    return f'<figure class="chart">{"".join(parts)}</svg><figcaption>{legend}</figcaption></figure>'
+    curves = {f"{name} {points[-1][1]:.4g}": points for name, points in series.items()}
+    return svg_chart(", ".join(series), curves, (Axis("step"), Axis()), (360, 186))
 
 
 def _downsample(points: Sequence[tuple[float, float]]) -> list[tuple[float, float]]:
@@ -113,22 +81,14 @@ def write_report(
     Args:
         metrics: a `StyleMetrics`, as a dict, for each set of images.
         rows: labels for the rows of the comparison sheet.
-
-    Raises:
-        DependencyError: jinja2 is missing.
     """
-    try:
-        import jinja2
-    except ImportError as exc:
-        raise DependencyError("the chain's report needs jinja2: pip install 'scenivid[train]'") from exc
-    source = (resources.files("scenivid.training.chain") / "page.html").read_text(encoding="utf-8")
-    template = jinja2.Environment(autoescape=True, undefined=jinja2.StrictUndefined).from_string(source)
     planned = stage_recipes(recipe, out)
     stages = [
         _stage_context(name, out, seconds[name], steps_of(stage_recipe))
         for name, stage_recipe in planned.items()
     ]
-    html = template.render(
+    html = render_page(
+        "training/chain/page.html",
         name=recipe.name,
         photos=recipe.photos.name,
         anime=recipe.anime.name,

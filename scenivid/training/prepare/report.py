@@ -7,12 +7,12 @@ import json
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
-from importlib import resources
 from pathlib import Path
 from typing import Any
 
-from scenivid.errors import DependencyError, count_noun
+from scenivid.errors import count_noun
 from scenivid.machine.atomic import atomic_write
+from scenivid.reports import render_page
 from scenivid.training.prepare.filtering import REASONS
 from scenivid.training.prepare.store import DatasetStore, ImageRecord, SourceRecord
 
@@ -60,7 +60,6 @@ def write_report(store: DatasetStore, finished: bool, settings: dict[str, Any]) 
         settings: the recipe, as plain values.
 
     Raises:
-        DependencyError: jinja2 is missing.
         OutputError: the folder can't be written.
     """
     sources = store.finished_sources.values()
@@ -96,19 +95,14 @@ def _video_summary(store: DatasetStore, video: SourceRecord) -> dict[str, Any]:
 def _render(
     store: DatasetStore, counts: DatasetCounts, videos: list[dict[str, Any]], settings: dict[str, Any]
 ) -> str:
-    try:
-        import jinja2
-    except ImportError as exc:
-        raise DependencyError("the report needs jinja2: pip install 'scenivid[train]'") from exc
-    source = (resources.files("scenivid.training.prepare") / "report.html").read_text(encoding="utf-8")
-    template = jinja2.Environment(autoescape=True, undefined=jinja2.StrictUndefined).from_string(source)
     groups = [("", "kept", [record for record in store.records if record.reason is None])]
     groups += [
         (reason, REASONS.get(reason, ""), [record for record in store.records if record.reason == reason])
         for reason in counts.dropped
     ]
     largest = max([counts.kept, *counts.dropped.values(), 1])
-    return template.render(
+    return render_page(
+        "training/prepare/report.html",
         out=store.out.name,
         counts=counts,
         videos=videos,
