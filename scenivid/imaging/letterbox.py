@@ -40,7 +40,7 @@ _SAMPLES = 480
 """Approximate number of pixels that are sampled in a line."""
 _MIN_SIDE = 48
 """Frames with a shorter side than this, in pixels, never have bars."""
-_INNER = 2
+INNER = 2
 """Lines next to a bar that scaling may have darkened."""
 
 
@@ -71,7 +71,7 @@ class Bars:
 
 
 def _within(first: int, last: int, length: int, copy: int) -> slice:
-    begin, end = (width and width + _INNER for width in (first, last))
+    begin, end = (width and width + INNER for width in (first, last))
     return slice(ceil(begin * copy / length), floor((length - end) * copy / length))
 
 

@@ -9,6 +9,8 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image as Pil
 
+from scenivid.imaging.letterbox import INNER, BarDetector, Bars, rgb_luma_sampler
+
 Image = NDArray[np.uint8]
 ANALYSIS_SIDE = 288
 """Shorter side, in pixels, at which images are analysed: about the size of the stored crops."""
@@ -27,6 +29,25 @@ class CropBox:
 
     def crop(self, image: Image) -> Image:
         return image[self.top : self.top + self.height, self.left : self.left + self.width]
+
+
+def find_content_box(
+    image: Image, shot: BarDetector | None = None, previous: CropBox | None = None
+) -> CropBox:
+    """Find the part of a frame between its bars, or the whole frame if there are none.
+
+    Args:
+        shot: the state after the frame's whole shot, so that a briefly dark edge isn't mistaken for a bar.
+        previous: the result for the previous shot. It is kept while the image is too dark to show an edge.
+    """
+    height, width = image.shape[:2]
+    if shot is None or not shot.settled:
+        box = previous or CropBox(0, 0, width, height)
+        margins = box.top, height - box.top - box.height, box.left, width - box.left - box.width
+        before = BarDetector(last_seen=Bars(*(max(0, margin - INNER) for margin in margins)))
+        shot = before.after(rgb_luma_sampler(image.transpose(2, 0, 1)), cut=True)
+    rows, columns = shot.bars.content((height, width))
+    return CropBox(columns.start, rows.start, columns.stop - columns.start, rows.stop - rows.start)
 
 
 def analysis_copy(image: Image, aspect: float = 1.0) -> Image:

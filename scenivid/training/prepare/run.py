@@ -21,10 +21,16 @@ from typing import Literal
 import numpy as np
 
 from scenivid.errors import Cancelled, ConfigError, DataError, InputError, OutputError
+from scenivid.imaging.letterbox import BarDetector
 from scenivid.machine import locks
 from scenivid.training.data.images import decode
-from scenivid.training.prepare.bars import LineProfile, find_content_box, line_profile
-from scenivid.training.prepare.crops import CropBox, Image, analysis_copy, crop_squares, luma
+from scenivid.training.prepare.crops import (
+    CropBox,
+    Image,
+    analysis_copy,
+    crop_squares,
+    find_content_box,
+)
 from scenivid.training.prepare.filtering import (
     DuplicateIndex,
     PerceptualHash,
@@ -193,7 +199,7 @@ class DatasetBuilder:
         except DataError as exc:
             self._store.add_record(ImageRecord(source.name, None, reason="unreadable", detail=str(exc)))
         else:
-            box = self._content_box(image, line_profile(luma(analysis_copy(image))), None)
+            box = self._content_box(image, None, None)
             self._check_and_store(ImageRecord(source.name, None), image, box, 1.0)
         self._store.finish_source(SourceRecord(source.name, source.key, source.bytes, False))
 
@@ -213,7 +219,7 @@ class DatasetBuilder:
             with closing(detect_shots(reader, resume, self._recipe.every_s, self._stop)) as shots:
                 for shot in shots:
                     best, last = shot.best, shot.last
-                    box = self._content_box(best.image, shot.profile, box)
+                    box = self._content_box(best.image, shot.bars, box)
                     point = shot.resume.frame, shot.resume.read_from, str(shot.resume.seconds)
                     record = ImageRecord(name, best.number, best.seconds, (shot.first, last), then=point)
                     self._check_and_store(record, best.image, box, float(reader.info.sample_aspect))
@@ -231,7 +237,7 @@ class DatasetBuilder:
             count = number + 1
             if number in numbers:
                 small = analysis_copy(image)
-                box = self._content_box(image, line_profile(luma(small)), box)
+                box = self._content_box(image, None, box)
                 record = ImageRecord(name, number, float(seconds), (number, number))
                 verdict = Verdict(None, perceptual_hash(small))
                 self._store_crops(record, verdict, image, box, float(reader.info.sample_aspect), small)
@@ -240,9 +246,9 @@ class DatasetBuilder:
             self._store.add_record(ImageRecord(name, number, reason="missing", detail=detail))
         return count
 
-    def _content_box(self, image: Image, profile: LineProfile, previous: CropBox | None) -> CropBox:
+    def _content_box(self, image: Image, shot: BarDetector | None, previous: CropBox | None) -> CropBox:
         if self._recipe.rules.bars:
-            return find_content_box(image, profile, previous)
+            return find_content_box(image, shot, previous)
         return CropBox(0, 0, image.shape[1], image.shape[0])
 
     def _check_and_store(self, record: ImageRecord, image: Image, box: CropBox, aspect: float) -> None:

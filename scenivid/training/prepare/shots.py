@@ -11,9 +11,9 @@ from pathlib import Path
 import numpy as np
 import torch
 
+from scenivid.imaging.letterbox import BarDetector, rgb_luma_sampler
 from scenivid.pixels import Clip, to_float, to_pixels
 from scenivid.stages.analyse.cuts import THUMBNAIL_SIDE, CutDetector
-from scenivid.training.prepare.bars import LineProfile, line_profile
 from scenivid.training.prepare.crops import Image, analysis_copy, luma, thumbnail
 from scenivid.training.prepare.quality import blur_score
 from scenivid.video.open import open_video
@@ -58,7 +58,7 @@ class DetectedShot:
     first: int
     last: int
     best: ScoredFrame
-    profile: LineProfile
+    bars: BarDetector
     resume: ShotResumePoint
     """Where the next shot begins."""
 
@@ -133,12 +133,11 @@ class _OpenShot:
         self._early: ScoredFrame | None = None
         """The sharpest of the first frames, for a shot that is too short to have a middle."""
         self._waiting: deque[ScoredFrame] = deque()
-        self._profile: LineProfile | None = None
+        self._bars = BarDetector()
 
     def add(self, number: int, seconds: Fraction, image: Image, small: Image) -> None:
-        grey = luma(small)
-        self._profile = line_profile(grey) if self._profile is None else self._profile.with_frame(grey)
-        frame = ScoredFrame(number, float(seconds), image, blur_score(grey))
+        self._bars = self._bars.after(rgb_luma_sampler(image.transpose(2, 0, 1)), cut=False)
+        frame = ScoredFrame(number, float(seconds), image, blur_score(luma(small)))
         self.last = number
         if number < self.first + 2 * _SHOT_MARGIN + 1:
             self._early = _sharper(self._early, frame)
@@ -150,8 +149,8 @@ class _OpenShot:
     def finish(self, next_shot: ShotResumePoint) -> DetectedShot:
         """Close the shot, which must have at least one frame."""
         best = self._best or self._early
-        assert best is not None and self._profile is not None
-        return DetectedShot(self.first, self.last, best, self._profile, next_shot)
+        assert best is not None
+        return DetectedShot(self.first, self.last, best, self._bars, next_shot)
 
 
 def _sharper(best: ScoredFrame | None, frame: ScoredFrame) -> ScoredFrame:

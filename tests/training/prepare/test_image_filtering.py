@@ -8,8 +8,14 @@ import pytest
 from synthetic_shots import scene, title_card
 
 from scenivid.errors import ConfigError
-from scenivid.training.prepare.bars import find_content_box, line_profile
-from scenivid.training.prepare.crops import CropBox, Image, analysis_copy, crop_squares, luma
+from scenivid.training.prepare.crops import (
+    CropBox,
+    Image,
+    analysis_copy,
+    crop_squares,
+    find_content_box,
+    luma,
+)
 from scenivid.training.prepare.filtering import (
     REASONS,
     DuplicateIndex,
@@ -103,32 +109,32 @@ def test_a_hash_round_trips_through_text() -> None:
 def test_bars_are_cut_to_the_pixel_or_two(height: int, bar: int) -> None:
     image = scene(6, (height * 4 // 3, height))
     image[:bar] = image[-bar:] = 3
-    box = find_content_box(image, line_profile(luma(analysis_copy(image))))
+    box = find_content_box(image)
     assert 0 <= box.top - bar <= 4 and 0 <= height - bar - (box.top + box.height) <= 4
     assert (box.left, box.width) == (0, image.shape[1])
     turned = np.ascontiguousarray(image.transpose(1, 0, 2))
-    box = find_content_box(turned, line_profile(luma(analysis_copy(turned))))
+    box = find_content_box(turned)
     assert 0 <= box.left - bar <= 4 and (box.top, box.height) == (0, turned.shape[0])
 
 
 def test_a_dark_sky_is_no_bar() -> None:
     image = scene(8)
     image[:60] = 2  # a night sky has no partner at the bottom
-    assert find_content_box(image, line_profile(luma(image))) == CropBox(0, 0, 320, 240)
+    assert find_content_box(image) == CropBox(0, 0, 320, 240)
     fading = scene(8)
     fading[:60] = fading[-60:] = 0
     slope = np.abs(np.linspace(-1, 1, 240))[:, None, None]
     fading = (scene(8) * (1 - slope) ** 2 * 0.4).astype(np.uint8)
-    assert find_content_box(fading, line_profile(luma(fading))) == CropBox(0, 0, 320, 240)
+    assert find_content_box(fading) == CropBox(0, 0, 320, 240)
 
 
 def test_bars_of_the_previous_shot_are_kept_in_the_dark() -> None:
     night = (scene(9) * 0.08).astype(np.uint8)
     night[:30] = night[-30:] = 0
     before = CropBox(0, 30, 320, 180)
-    assert find_content_box(night, line_profile(luma(night)), before) == before
+    assert find_content_box(night, previous=before) == before
     bright = scene(9)
-    assert find_content_box(bright, line_profile(luma(bright)), before) == CropBox(0, 0, 320, 240)
+    assert find_content_box(bright, previous=before) == CropBox(0, 0, 320, 240)
 
 
 def test_squares_are_left_middle_and_right() -> None:
