@@ -46,7 +46,7 @@ APART = {("training", "evaluation"), ("training", "keyframes"), ("styles", "moti
 ONLY_IN = {
     "click": ("cli/",),
     "decord": ("video/reading/decord_child.py",),
-    "fastapi": ("ui/api/", "ui/server.py", "live/server.py"),
+    "fastapi": ("ui/api/", "ui/server.py"),
     "jinja2": ("reports.py",),
     "uvicorn": ("machine/serving.py",),
     "numba": ("machine/kernels.py",),

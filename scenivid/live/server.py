@@ -1,29 +1,32 @@
-"""Serves a live stream to a browser as MJPEG, using the standard library's HTTP server."""
+"""Serves a live stream to a browser as MJPEG."""
 
 from __future__ import annotations
 
 import json
 import secrets
-import socket
 import threading
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Iterator
 from dataclasses import asdict
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from importlib.resources import files
+
+from starlette.applications import Starlette
+from starlette.requests import Request
+from starlette.responses import HTMLResponse, JSONResponse, Response, StreamingResponse
+from starlette.routing import Route
 
 from scenivid.errors import ConfigError, OutputError
 from scenivid.live.controls import LiveControls
 from scenivid.live.loop import Status
 from scenivid.machine.addresses import local_url
+from scenivid.machine.serving import http_server, listen
 
 _BOUNDARY = "frame"
 _LOOPBACK = ("127.0.0.1", "localhost", "::1")
 _MAX_BODY_BYTES = 1000
 """Size limit of a request body; the controls need far less."""
-_KEEPALIVE_S = 30.0
-"""Seconds without a new frame after which the last one is sent again: this shows whether the browser is
-still there."""
+_WAIT_S = 1.0
+"""Seconds after which a thread stops waiting for a frame, so that it is freed if its browser has gone."""
+_HEADERS = {"Cache-Control": "no-store", "X-Content-Type-Options": "nosniff"}
 
 
 class LiveServer:
@@ -53,15 +56,12 @@ class LiveServer:
         self._status: dict[str, object] = {"name": name, "style": style, "shown": 0, "ended": False}
         self.controls = controls
         self._secret = secrets.token_urlsafe(16)
-        page = files("scenivid.live").joinpath("page.html").read_bytes()
-        try:
-            self._server = _Server((host, port), _handler(self, page, host))
-        except (OSError, OverflowError) as exc:
-            raise OutputError(
-                f"can't listen on {host}:{port}: {getattr(exc, 'strerror', None) or exc}"
-            ) from exc
-        self.address = local_url(host, self._server.server_address[1], f"{self._secret}/")
-        self._thread = threading.Thread(target=self._server.serve_forever, args=(0.1,), daemon=True)
+        self._host, self._socket = host, listen(host, port, OutputError)
+        self.address = local_url(host, self._socket.getsockname()[1], f"{self._secret}/")
+        app = Starlette(routes=[Route("/{token}/{name:path}", self._respond, methods=["GET", "POST"])])
+        # It stays silent: a browser that disconnects is not an error, and stderr may carry JSON lines.
+        self._server = http_server(app, log_config=None, log_level="critical")
+        self._thread = threading.Thread(target=self._server.run, args=([self._socket],), daemon=True)
 
     def show(self, jpeg: bytes, status: Status) -> None:
         """Publish a new frame."""
@@ -69,23 +69,6 @@ class LiveServer:
             self._jpeg, self._number = jpeg, self._number + 1
             self._status |= asdict(status)
             self._changed.notify_all()
-
-    def wait_for_frame(self, number: int) -> tuple[bytes, int]:
-        """Wait for a frame after `number`, and return the newest JPEG and its number; b"" at the end."""
-        with self._changed:
-            self._changed.wait_for(lambda: self._ended or self._number > number, _KEEPALIVE_S)
-            return (b"" if self._ended else self._jpeg), self._number
-
-    def status(self) -> bytes:
-        """Return the stream's statistics and controls as JSON."""
-        with self._changed:
-            controls = self.controls.as_json() if self.controls else {}
-            return json.dumps(self._status | controls | {"dials": bool(controls)}).encode()
-
-    def resource_of(self, path: str) -> str | None:
-        """Return the resource that a URL path names, or None if the path lacks the token."""
-        token, _, rest = path.removeprefix("/").partition("/")
-        return rest if secrets.compare_digest(token.encode(), self._secret.encode()) else None
 
     def __enter__(self) -> LiveServer:
         self._thread.start()
@@ -96,97 +79,56 @@ class LiveServer:
             self._ended = True
             self._status["ended"] = True
             self._changed.notify_all()
-        self._server.shutdown()
-        self._server.server_close()
+        self._server.should_exit = True
         self._thread.join()
+        self._socket.close()
 
+    async def _respond(self, request: Request) -> Response:
+        name = request.headers.get("host", "").rsplit(":", 1)[0].strip("[]")
+        if self._host in _LOOPBACK and name not in _LOOPBACK:
+            return Response(status_code=403)  # another site's name points at this machine (DNS rebinding)
+        if not secrets.compare_digest(request.path_params["token"].encode(), self._secret.encode()):
+            return Response(status_code=404)
+        match request.method, request.path_params["name"]:
+            case "GET" | "HEAD", "":
+                return HTMLResponse(files("scenivid.live").joinpath("page.html").read_bytes(), 200, _HEADERS)
+            case "GET" | "HEAD", "status":
+                return self._status_response()
+            case "GET" | "HEAD", "stream":
+                parts = self._parts() if request.method == "GET" else ()
+                return StreamingResponse(
+                    parts, 200, _HEADERS, f"multipart/x-mixed-replace; boundary={_BOUNDARY}"
+                )
+            case "POST", "dials" if self.controls is not None:
+                return await self._update(request, self.controls)
+        return Response(status_code=404)
 
-class _Server(ThreadingHTTPServer):
-    daemon_threads = True
-    block_on_close = False
+    async def _update(self, request: Request, controls: LiveControls) -> Response:
+        length = request.headers.get("content-length", "")
+        if not length.isdecimal() or int(length) > _MAX_BODY_BYTES or "transfer-encoding" in request.headers:
+            return Response(status_code=413)
+        try:
+            values = await request.json()
+            controls.update(values if isinstance(values, dict) else {"": None})
+        except (ValueError, ConfigError) as exc:
+            return JSONResponse({"error": str(exc)}, 422, _HEADERS)
+        return self._status_response()
 
-    def __init__(self, address: tuple[str, int], handler: type[BaseHTTPRequestHandler]) -> None:
-        self.address_family = socket.AF_INET6 if ":" in address[0] else socket.AF_INET
-        super().__init__(address, handler)
+    def _status_response(self) -> Response:
+        with self._changed:
+            controls = self.controls.as_json() if self.controls else {}
+            text = json.dumps(self._status | controls | {"dials": bool(controls)})
+        return Response(text, 200, _HEADERS, "application/json")
 
-    def handle_error(self, request: object, client_address: object) -> None:
-        """Stay silent: a browser that disconnects is not an error."""
-
-
-def _handler(live: LiveServer, page: bytes, host: str) -> type[BaseHTTPRequestHandler]:
-    class Handler(BaseHTTPRequestHandler):
-        protocol_version = "HTTP/1.1"
-        timeout = 60
-
-        def _is_foreign_host(self) -> bool:
-            """Whether another site's name was pointed at this machine (DNS rebinding)."""
-            name = (self.headers.get("Host") or "").rsplit(":", 1)[0].strip("[]")
-            return host in _LOOPBACK and name not in _LOOPBACK
-
-        def do_GET(self) -> None:
-            if self._is_foreign_host():
-                self.send_error(403)
-                return
-            routes: dict[str | None, Callable[[], None]] = {
-                "": lambda: self._respond("text/html; charset=utf-8", page),
-                "status": lambda: self._respond("application/json", live.status()),
-                "stream": self._stream,
-            }
-            routes.get(live.resource_of(self.path), lambda: self.send_error(404))()
-
-        do_HEAD = do_GET  # the handlers omit the body
-
-        def do_POST(self) -> None:
-            self.close_connection = True  # so that an unread body is never parsed as a request
-            length = self.headers.get("Content-Length") or ""
-            if self._is_foreign_host():
-                self.send_error(403)
-            elif live.resource_of(self.path) != "dials" or live.controls is None:
-                self.send_error(404)
-            elif not length.isdecimal() or int(length) > _MAX_BODY_BYTES:
-                self.send_error(413)
-            else:
-                try:
-                    values = json.loads(self.rfile.read(int(length)))
-                    live.controls.update(values if isinstance(values, dict) else {"": None})
-                except (ValueError, ConfigError) as exc:
-                    self._respond("application/json", json.dumps({"error": str(exc)}).encode(), 422)
-                else:
-                    self._respond("application/json", live.status())
-
-        def log_message(self, format: str, *args: object) -> None:
-            """Disable the access log."""
-
-        def _respond(self, content_type: str, body: bytes, status: int = 200) -> None:
-            self.send_response(status)
-            self.send_header("Content-Type", content_type)
-            self.send_header("Content-Length", str(len(body)))
-            self.send_header("Cache-Control", "no-store")
-            self.send_header("X-Content-Type-Options", "nosniff")
-            self.end_headers()
-            if self.command != "HEAD":
-                self.wfile.write(body)
-
-        def _stream(self) -> None:
-            self.close_connection = True
-            self.send_response(200)
-            self.send_header("Content-Type", f"multipart/x-mixed-replace; boundary={_BOUNDARY}")
-            self.send_header("Cache-Control", "no-store")
-            self.send_header("Connection", "close")
-            self.end_headers()
-            if self.command == "HEAD":
-                return
-            number = 0
-            boundary = f"--{_BOUNDARY}\r\n".encode()
-            with suppress(OSError):  # the browser has gone
-                self.wfile.write(boundary)
-                while True:
-                    jpeg, number = live.wait_for_frame(number)
-                    if not jpeg:
-                        return
-                    head = f"Content-Type: image/jpeg\r\nContent-Length: {len(jpeg)}\r\n\r\n"
-                    # Send the next boundary at once: Chromium shows a frame only after receiving it.
-                    self.wfile.write(head.encode() + jpeg + b"\r\n" + boundary)
-                    self.wfile.flush()
-
-    return Handler
+    def _parts(self) -> Iterator[bytes]:
+        """Yield the newest frame whenever there is another, until the stream ends."""
+        boundary, sent = f"--{_BOUNDARY}\r\n".encode(), 0
+        yield boundary
+        while not self._ended:
+            with self._changed:
+                if self._number == sent and not self._ended:
+                    self._changed.wait(_WAIT_S)
+                jpeg, is_new, sent = self._jpeg, self._number > sent, self._number
+            head = f"Content-Type: image/jpeg\r\nContent-Length: {len(jpeg)}\r\n\r\n"
+            # Send the next boundary at once: Chromium shows a frame only after receiving it.
+            yield head.encode() + jpeg + b"\r\n" + boundary if is_new else b""

@@ -88,7 +88,7 @@ def serve(settings: ServerSettings, ready: Callable[[str], None]) -> None:
         InputError: a folder doesn't exist.
     """
     try:
-        import uvicorn
+        from scenivid.machine.serving import http_server, listen
     except ImportError as exc:
         raise _missing_dependency(exc) from exc
     home = settings.home or state_dir() / "ui"
@@ -100,20 +100,10 @@ def serve(settings: ServerSettings, ready: Callable[[str], None]) -> None:
     ):
         background.submit(service.stills.warm_up)
         app = build_app(service, settings)
-        config = uvicorn.Config(
-            app, settings.host, settings.port, log_level="warning", timeout_graceful_shutdown=2, lifespan="on"
-        )
-        try:
-            socket = config.bind_socket()
-        except SystemExit as exc:  # uvicorn exits if it can't bind
-            raise ConfigError(
-                f"can't listen on {settings.host}:{settings.port}: is the port in use?"
-            ) from exc
-        port = socket.getsockname()[1]
-        with socket:
-            socket.listen()  # early connections wait until the server runs
+        with listen(settings.host, settings.port, ConfigError) as socket:
+            port = socket.getsockname()[1]
             ready(local_url(settings.host, port, f"{app.key}/" if app.key else ""))
-            uvicorn.Server(config).run(sockets=[socket])
+            http_server(app, log_level="warning").run([socket])
 
 
 def _missing_dependency(exc: ImportError) -> DependencyError:

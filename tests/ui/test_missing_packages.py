@@ -19,6 +19,7 @@ def test_a_missing_package_is_named_with_its_extra(
     missing: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(sys.modules, missing, None)
+    monkeypatch.delitem(sys.modules, "scenivid.machine.serving", raising=False)
     with pytest.raises(DependencyError, match=r"scenivid\[ui\]"):
         serve(ServerSettings(home=tmp_path), lambda address: None)
 

@@ -1,0 +1,26 @@
+"""The HTTP server of the web UI and of the live viewer."""
+
+from __future__ import annotations
+
+import socket
+from typing import Any
+
+import uvicorn
+
+from scenivid.errors import ScenividError
+
+
+def listen(host: str, port: int, error: type[ScenividError]) -> socket.socket:
+    """Open a socket, at which connections wait until a server runs, or raise `error`. Port 0 is any."""
+    family = socket.AF_INET6 if ":" in host else socket.AF_INET
+    try:
+        both = host == "::" and socket.has_dualstack_ipv6()
+        return socket.create_server((host, port), family=family, dualstack_ipv6=both)
+    except (OSError, OverflowError, TypeError) as exc:  # TypeError: the name can't be encoded
+        reason = str(getattr(exc, "strerror", None) or exc).partition(" (while")[0]
+        raise error(f"can't listen on {host}:{port}: {reason}; choose another --host or --port") from exc
+
+
+def http_server(app: Any, **options: Any) -> uvicorn.Server:
+    """Create a server for an ASGI application; its `run` takes a list of sockets."""
+    return uvicorn.Server(uvicorn.Config(app, timeout_graceful_shutdown=2, lifespan="on", **options))
