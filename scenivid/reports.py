@@ -65,6 +65,7 @@ def svg_chart(
     (across, up), (width, height) = axes, size
     x_ticks, y_ticks = across.ticks([x for x, _ in points]), up.ticks([y for _, y in points])
     bottom, columns = height - _BOTTOM, (width - _LEFT) // _KEY_WIDTH
+    legend = _KEY_HEIGHT * math.ceil(len(curves) / columns)
 
     def x(value: float) -> float:
         return round(_LEFT + (width - _LEFT - _RIGHT) * across.fraction(value, x_ticks), 1)
@@ -74,7 +75,7 @@ def svg_chart(
 
     parts = [
         f'<svg xmlns="http://www.w3.org/2000/svg" role="img" aria-label="{escape(title)}" font-size="11"'
-        f' font-family="sans-serif" viewBox="0 0 {width} {height + _KEY_HEIGHT * -(-len(curves) // columns)}">'
+        f' font-family="sans-serif" viewBox="0 0 {width} {height + legend}">'
         '<rect width="100%" height="100%" fill="white" style="fill: var(--card, white)"/>',
         _text((_LEFT + width - _RIGHT) / 2, height - 8, across.label),
         f'<g transform="rotate(-90)">{_text(-bottom / 2, 12, up.label)}</g>',

@@ -12,10 +12,11 @@ from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import add_resized
 from scenivid.motion.consistency import working_size
+from scenivid.notes import Note
 
 _GLOW_SIDE = 192
 """Long side at which glow is computed, in pixels; it has no finer detail."""
-NO_GLOW = "No glow was added: the input has no highlights"
+NO_GLOW = f"{Note.NO_GLOW}: the input has no highlights"
 
 
 def skin_likeness(rgb: Plane, cast: float = 0.0) -> Plane:

@@ -5,10 +5,11 @@ from __future__ import annotations
 import numpy as np
 
 from scenivid.imaging import colour
+from scenivid.notes import Note
 from scenivid.pixels import Clip, StoredClip
 
 NOTE = (
-    "the source looks like a green or blue screen, and the style changes its key colour: key first and "
+    f"{Note.GREEN_SCREEN}, and the style changes its key colour: key first and "
     "stylize with transparency (PNG, ProRes 4444), or pick the key colour again afterwards"
 )
 INTERVAL = 24

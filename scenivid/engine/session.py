@@ -30,6 +30,7 @@ from scenivid.engine.shared_choices import share_choice
 from scenivid.engine.still import still_settings
 from scenivid.machine.cores import frame_memory, release_memory, use_threads
 from scenivid.machine.devices import is_cpu, resolve_device
+from scenivid.notes import Note
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.propagate.coverage import read_keyframes
@@ -150,7 +151,7 @@ class Session:
             self._chain.restore(journal.load_states())
             if settings.resume and not self.writer.restartable:
                 self._notes.append(
-                    f"{output.suffix} ({self.writer.encoder}) is written in one pass: an interrupted run "
+                    f"{output.suffix} ({self.writer.encoder}) {Note.NOT_RESUMABLE}: an interrupted run "
                     "starts from the beginning"
                 )
             self._resources = stack.pop_all()

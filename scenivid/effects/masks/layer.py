@@ -14,6 +14,7 @@ from scenivid.effects.scene import Scene
 from scenivid.errors import InputError, count_noun
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.resampling import resize
+from scenivid.notes import Note
 from scenivid.pixels import Clip
 from scenivid.video.container import is_pipe
 from scenivid.video.info import VideoInfo
@@ -22,9 +23,11 @@ from scenivid.video.reading.images.profiles import quiet_open
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 
-NOTHING = "The mask selects nothing, so nothing was stylized: make the area to stylize white or opaque"
-FAINT = "The mask is dark everywhere, so the style is faint: make the area to stylize white or opaque"
-EVERYTHING = "The mask selects everything, so nothing was kept: make the area to keep black or transparent"
+NOTHING = f"{Note.MASK_UNIFORM} nothing, so nothing was stylized: make the area to stylize white or opaque"
+FAINT = f"{Note.MASK_DARK}, so the style is faint: make the area to stylize white or opaque"
+EVERYTHING = (
+    f"{Note.MASK_UNIFORM} everything, so nothing was kept: make the area to keep black or transparent"
+)
 _FORMAT_NOTES = {
     Format.CLASS_NUMBERS: "The mask was read as class numbers: every class except 0 is stylized",
     Format.CLASS_COLOURS: "The mask was read as class colours: all but the background is stylized",

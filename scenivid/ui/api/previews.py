@@ -15,6 +15,7 @@ from starlette.concurrency import run_in_threadpool
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import InputError
 from scenivid.keyframes.frame import encode_png, frame_file_name, read_frame
+from scenivid.notes import note_code
 from scenivid.ui.api.messages import (
     FLAG,
     JOB_OPTIONS,
@@ -82,7 +83,9 @@ def add_previews(router: APIRouter, service: UiService) -> None:
         rendered = await asyncio.wrap_future(future)
         notes = [strip_folders(note, *(path.parent for path in files.values())) for note in rendered.notes]
         content = rendered.before if fields.get("before") else rendered.after
-        return Response(content, media_type="image/jpeg", headers={"Scenivid-Notes": json.dumps(notes)})
+        codes = [note_code(note) for note in notes]
+        headers = {"Scenivid-Notes": json.dumps(notes), "Scenivid-Note-Codes": json.dumps(codes)}
+        return Response(content, media_type="image/jpeg", headers=headers)
 
     @router.post(
         "/live",

@@ -12,6 +12,7 @@ from typing import Any, Literal
 
 from scenivid.errors import ConfigError, ScenividError
 from scenivid.machine import atomic
+from scenivid.notes import Note, note_code
 from scenivid.ui.choices import FORMATS, PAINTED, Choices, Files, as_paths, as_text
 from scenivid.ui.error_hints import explain_error
 from scenivid.ui.sources import SourceFile
@@ -29,8 +30,6 @@ LOG = "log.jsonl"
 """File with the output of `stylize --progress json`."""
 VERSION = 1
 """Version of `RECORD`; records without one have version 1."""
-_NOT_RESUMABLE = "is written in one pass"
-"""Part of the note on formats that can't be resumed, which says nothing about a finished job."""
 _log = logging.getLogger(__name__)
 
 
@@ -143,7 +142,8 @@ class JobStore:
         """Serialize a job for the API, without any server path that the user didn't name."""
         done = job.state == "done"
         report = (self.report(job) if done else None) or {}
-        notes = [note for note in report.get("notes", ()) if _NOT_RESUMABLE not in note]
+        # That a format can't be resumed says nothing about a finished job.
+        notes = [note for note in report.get("notes", ()) if Note.NOT_RESUMABLE not in note]
         folders = [path.parent for path in job.files.values()]
         hint = None if job.error is None else explain_error(job.error, job.choices.start)
         copied = (
@@ -169,6 +169,7 @@ class JobStore:
             "result_name": job.result,
             "size": self.result(job).stat().st_size if done else None,
             "notes": [strip_folders(note, *folders) for note in notes],
+            "note_codes": [note_code(note) for note in notes],
             **{name: report.get(name) for name in ("frames", "seconds", "keyframes")},
             "flicker": _json(self.folder(job) / FLICKER) if done else None,
         }

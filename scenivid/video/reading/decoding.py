@@ -19,6 +19,7 @@ from av.video.stream import VideoStream
 
 from scenivid.errors import InputError
 from scenivid.machine.cores import available_cores
+from scenivid.notes import Note
 from scenivid.video.container import decoder_of, is_pipe, packets_of
 from scenivid.video.filters import filter_graph, frame_format
 from scenivid.video.reading.diagnostics import ReadDiagnostics
@@ -97,7 +98,7 @@ def deinterlace_frames(
     for frame in frames:
         if frame.interlaced_frame:
             diagnostics.note(
-                "interlaced: deinterlaced with bwdif; --deinterlace off disables this"
+                f"{Note.DEINTERLACED} with bwdif; --deinterlace off disables this"
                 if enabled
                 else "interlaced: not deinterlaced, so combing remains (--deinterlace off)"
             )

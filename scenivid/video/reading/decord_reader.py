@@ -24,6 +24,7 @@ import numpy as np
 
 from scenivid.errors import DependencyError, InputError
 from scenivid.machine.atomic import ffmpeg_url
+from scenivid.notes import Note
 from scenivid.pixels import Clip, Pixels
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading import decord_child
@@ -53,7 +54,7 @@ def decord_reader(source: PyavSource, window: range, initial: ReadDiagnostics) -
     info, timeline = source.info, source.timeline
     if info.alpha or info.bit_depth > 8:
         losses = "transparency" if info.alpha else f"{info.bit_depth - 8} of {info.bit_depth} bits"
-        initial.note(f"decord loses {losses}; --decoder pyav keeps it")
+        initial.note(f"{Note.DECODER_LOSS} {losses}; --decoder pyav keeps it")
     if timeline.from_decoding:
         raise InputError(f"{info.path}: its timestamps are only available by decoding; use --decoder pyav")
 
@@ -62,7 +63,7 @@ def decord_reader(source: PyavSource, window: range, initial: ReadDiagnostics) -
             with _Decord() as decord:
                 yield from _read_clips(decord, info, timeline, window, batch)
         except DependencyError as exc:  # before the first frame
-            diagnostics.note(f"{exc}: using PyAV instead")
+            diagnostics.note(f"{exc}: {Note.DECODER_FALLBACK}")
             yield from source.clips(window, batch, diagnostics)
 
     return VideoReader(info, "decord (requested)", len(window), produce, initial, initial.strict)

@@ -13,6 +13,7 @@ from pathlib import Path
 import numpy as np
 
 from scenivid.errors import ConfigError, OutputError
+from scenivid.notes import Note
 from scenivid.pixels import Clip, StoredClip
 from scenivid.video.headers import webp
 from scenivid.video.info import VideoInfo
@@ -147,7 +148,7 @@ class WebpWriter(VideoWriter):
         if not self._ticks.count:
             raise OutputError(f"{self._target} can't be written: the source has no frames")
         if not self._ticks.exact:
-            self.notes.append(".webp has a time base of 1 ms: timestamps are rounded to it")
+            self.notes.append(f".webp {Note.TIMESTAMPS_ROUNDED} 1 ms: timestamps are rounded to it")
         self._file.seek(4)
         self._file.write(webp.size_field(self._file_bytes))
         self._file.finish()

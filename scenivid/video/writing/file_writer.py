@@ -15,6 +15,7 @@ from av.video.stream import VideoStream
 
 from scenivid.errors import OutputError
 from scenivid.machine import atomic
+from scenivid.notes import Note
 from scenivid.pixels import Clip, StoredClip
 from scenivid.video.colour_tags import ColourTags, apply_tags, output_tags
 from scenivid.video.formats import MATROSKA, ContainerFormat, video_time_base
@@ -195,7 +196,7 @@ class FileWriter(VideoWriter):
         if not ticks.exact:
             tick = self._container.tick or self._unit
             self.notes.append(
-                f"{self._container.suffix} has a time base of {float(tick * 1000):g} ms: timestamps are "
+                f"{self._container.suffix} {Note.TIMESTAMPS_ROUNDED} {float(tick * 1000):g} ms: timestamps are "
                 "rounded to it"
             )
         self._muxer.finish(ticks.count, self._overwrite)
@@ -226,7 +227,7 @@ class FileWriter(VideoWriter):
         if start >= 0 and earliest >= -_PRIMING:
             return None
         self.notes.append(
-            f"all timestamps are shifted by {float(-earliest):g} s: the source starts before 0, which "
+            f"{Note.TIMESTAMPS_SHIFTED} by {float(-earliest):g} s: the source starts before 0, which "
             f"{self._container.suffix} can't store"
         )
         return start - earliest

@@ -14,6 +14,7 @@ from av.video.format import VideoFormat
 
 from scenivid.errors import ConfigError, OutputError
 from scenivid.machine import atomic
+from scenivid.notes import Note
 from scenivid.pixels import Clip, StoredClip
 from scenivid.video.colour_tags import component_bits, output_tags
 from scenivid.video.info import VideoInfo
@@ -187,7 +188,7 @@ class ImageStreamWriter(_StreamWriter):
             self.notes.append(f"{kind} stores 8 bits")
         self.notes += pixel_aspect_notes(info, f".{kind}")
         if info.alpha and kind != "png":
-            self.notes.append(f"{kind} can't store transparency: the frames were composited over black")
+            self.notes.append(f"{kind} {Note.TRANSPARENCY_LOST}")
 
     def write(self, clip: Clip | StoredClip) -> None:
         if isinstance(clip, StoredClip) or clip.array.dtype != self.depth:

@@ -7,6 +7,7 @@ from fractions import Fraction
 from pathlib import Path
 
 from scenivid.errors import ConfigError, OutputError
+from scenivid.notes import Note
 from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES, codec_for, container_for
 from scenivid.video.info import VideoInfo
 from scenivid.video.patterns import check_output, is_numbered
@@ -144,7 +145,7 @@ def open_writer(
         if settings.device == "cpu" and settings.encoder != "gpu":
             raise
         on_cpu = open_file_writer("cpu")  # raises again if the GPU wasn't the cause
-        on_cpu.notes.append(f"encoding on the CPU: {refused}")
+        on_cpu.notes.append(f"{Note.ENCODER_FALLBACK}: {refused}")
         return on_cpu
 
 

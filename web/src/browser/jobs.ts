@@ -65,7 +65,7 @@ export class Jobs {
       const blob = await worker.render(id, source.id, { ...options, quality });
       const name = `${source.title.replace(/\.[^.]*$/, "")}-${options.style}.${source.isImage ? "png" : "mp4"}`;
       const url = URL.createObjectURL(new File([blob], name, { type: source.isImage ? "image/png" : "video/mp4" }));
-      const notes = [`${width} × ${height}`, ...(source.isImage ? [] : [t(`quality_${quality}`)])];
+      const notes = [`${width} × ${height}`, ...(source.isImage ? [] : [t(`quality_${quality}`)])].map(text => ({ text }));
       const posterUrl = source.isImage ? url : await poster(this.find(id)?.latest?.image);
       outcome = { state: "done", result: { url, name, bytes: blob.size, posterUrl, notes, seconds: (performance.now() - running.began) / 1000 } };
     } catch (error) {

@@ -16,7 +16,8 @@ export interface ApiSource {
 export interface ApiJob {
   id: string; source: string; title: string; still: boolean; settings: ReturnType<typeof toApi>; state: Job["state"]; progress: ApiProgress;
   error: string | null; offers: Offer[]; command: string; result: string | null; result_name: string; size: number;
-  notes: string[]; seconds: number | null; latest_frame: number | null; keyframes: ApiKeyframes; flicker: Job["flicker"] | null;
+  notes: string[]; note_codes: (string | null)[];
+  seconds: number | null; latest_frame: number | null; keyframes: ApiKeyframes; flicker: Job["flicker"] | null;
 }
 
 /** A preview or other background task. `before` counts the tasks ahead of it. */

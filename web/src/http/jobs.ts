@@ -54,7 +54,7 @@ export function toProgress(progress: ApiProgress): Progress {
 export const toKeyframes = (found?: ApiKeyframes): Keyframes => ({ times: found?.placed?.map(({ time }) => time) ?? [], next: found?.least_certain?.time ?? null });
 
 function toJob(job: ApiJob): Job {
-  const { id, state, command, result: url, notes } = job;
+  const { id, state, command, result: url } = job, notes = job.notes.map((text, index) => ({ text, code: job.note_codes[index] }));
   return {
     id, state, command, options: { ...job.settings, size: parseInt(job.settings.size || "") || null }, source: { id: job.source, title: job.title, isImage: job.still },
     progress: toProgress(job.progress), latest: latest.get(id), keyframes: toKeyframes(job.keyframes), flicker: job.flicker ?? undefined,

@@ -44,7 +44,8 @@ const http: Backend = {
   async still({ id }, at, options, size) {
     const body = JSON.stringify({ source: id, at, ...(options ? previewable(options) : { style: "none", before: true }), ...SIZES[size] });
     const response = await request("stills", { method: "POST", body });
-    return { image: await createImageBitmap(await response.blob()), notes: JSON.parse(response.headers.get("Scenivid-Notes") ?? "[]") };
+    const list = (header: string): string[] => JSON.parse(response.headers.get(header) ?? "[]"), codes = list("Scenivid-Note-Codes");
+    return { image: await createImageBitmap(await response.blob()), notes: list("Scenivid-Notes").map((text, index) => ({ text, code: codes[index] })) };
   },
   async live(image, options) {
     const canvas = document.createElement("canvas");

@@ -87,6 +87,9 @@ export interface Keyframes {
   next: number | null;
 }
 
+/** A remark about a result. One with a code is translated. */
+export type Note = { text: string; code?: string | null };
+
 export interface Job {
   id: string;
   source: Pick<Source, "id" | "title" | "isImage">;
@@ -97,7 +100,7 @@ export interface Job {
   /** The newest stylized frame of a running job. The front end doesn't close the image. */
   latest?: { at: number; image: ImageBitmap };
   error?: Failure;
-  result?: { url: string; name: string; bytes: number; posterUrl?: string; seconds?: number; notes?: string[] };
+  result?: { url: string; name: string; bytes: number; posterUrl?: string; seconds?: number; notes?: Note[] };
   command?: string;
   keyframes?: Keyframes;
   flicker?: { verdict: string; warnings: string[]; rows: Record<"key" | "label" | "source" | "output" | "better", string>[] };
@@ -169,7 +172,7 @@ export interface Backend {
   /** Several sources can be open at once. */
   open(file: File, request?: OpenRequest): Promise<Source>;
   /** One frame; without options, that of the source. The caller owns the image. */
-  still(source: Source, at: number, options: Options | null, size: StillSize): Promise<{ image: ImageBitmap; notes?: string[] }>;
+  still(source: Source, at: number, options: Options | null, size: StillSize): Promise<{ image: ImageBitmap; notes?: Note[] }>;
   /** A camera frame, stylized. It closes `image`. */
   live(image: ImageBitmap, options: Options): Promise<ImageBitmap>;
   estimate(source: Source, options: Options): Promise<Estimate>;

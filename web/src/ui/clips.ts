@@ -4,7 +4,7 @@ import type { Job, Options, Source } from "./backend.ts";
 import { localError, t } from "./i18n.ts";
 import { playResult } from "./playback.ts";
 import {
-  backend, cameraOpen, capabilities, type Clip, clip, clips, currentKey, failure, frame, jobOf, optionsOf, playing, rangeOf, report, revision,
+  backend, cameraOpen, capabilities, type Clip, clip, clips, currentKey, failure, frame, jobOf, optionsOf, playing, presets, rangeOf, report, revision,
   selectedClips, setOptions, styleChanges, trimTo, updateClip,
 } from "./state.ts";
 import { load, store } from "./storage.ts";

@@ -1,6 +1,6 @@
 /** Errors in the user's language, with a button for each way to fix them. */
 import type { ComponentChildren } from "preact";
-import type { Failure, Offer, Options } from "./backend.ts";
+import type { Failure, Note, Offer, Options } from "./backend.ts";
 import { Button } from "./controls.tsx";
 import { type Key, language, t } from "./i18n.ts";
 import { setOptions } from "./state.ts";
@@ -17,12 +17,13 @@ const KINDS: [RegExp, Key][] = [
   [/can't be downloaded/, "error_download"],
   [/no longer exists|no such file|no upload/, "error_missing"],
 ];
-const NOTES: [RegExp, Key | ""][] = [
-  [/no sky/, "note_no_sky"], [/no person was found/i, "note_no_person"], [/^No face was drawn/, "note_no_face"], [/face models are missing/, "note_no_models"],
-  [/^No glow/, "note_no_glow"], [/^The mask (selects|is dark)/, "note_mask"], [/green or blue screen/, "note_green_screen"], [/tone-mapped/, "note_hdr"],
-  [/^interlaced: deinterlaced/, "note_interlaced"], [/composited over black/, "note_transparency"],
-  [/decord|PyAV|encoding on the CPU|written in one pass|has a time base of|timestamps are shifted|^stored as/, ""],
-];
+/** The translation of a note by its code, from `scenivid/notes.py`. Those that don't concern the user are empty. */
+const NOTES: Record<string, Key | ""> = {
+  no_sky: "note_no_sky", no_person: "note_no_person", no_person_to_draw: "note_no_person", no_face: "note_no_face", no_face_models: "note_no_models",
+  no_glow: "note_no_glow", mask_uniform: "note_mask", mask_dark: "note_mask", green_screen: "note_green_screen", tone_mapped: "note_hdr",
+  deinterlaced: "note_interlaced", transparency_lost: "note_transparency",
+  decoder_loss: "", decoder_fallback: "", encoder_fallback: "", not_resumable: "", timestamps_rounded: "", timestamps_shifted: "", pixel_format: "",
+};
 /** The translation of an offer, by the option that it changes. */
 const OFFERS: Record<string, Key> = { duration: "offer_duration", on_error: "offer_skip", paint: "offer_paint" };
 
@@ -49,8 +50,8 @@ export function Alert({ error, onOffer = setOptions, children }: AlertProps) {
 const withoutFlags = (text: string) => text.replace(/^--[\w-]+( \w+)?: /, "").replace(/ \([^()]*(?<![\w-])--[a-z][^()]*\)|[;:,](?= )[^;:,]* --[a-z][^;]*/g, "");
 
 /** A note of the engine about a result with these options; empty if it doesn't concern the user. */
-export function noteText(note: string, { faces, glow }: Options): string {
-  if ((!faces && /^No face was drawn: no person/.test(note)) || (!glow && /^No glow/.test(note))) return ""; // the style asked for it, not the user
-  const known = NOTES.find(([pattern]) => pattern.test(note)), text = withoutFlags(note);
-  return known ? known[1] && t(known[1]) : text.charAt(0).toUpperCase() + text.slice(1);
+export function noteText({ text: note, code }: Note, { faces, glow }: Options): string {
+  if ((!faces && code === "no_person_to_draw") || (!glow && code === "no_glow")) return ""; // the style asked for it, not the user
+  const known = NOTES[code ?? ""], text = withoutFlags(note);
+  return known !== undefined ? known && t(known) : text.charAt(0).toUpperCase() + text.slice(1);
 }

@@ -2,7 +2,7 @@
 import { signal, useSignal } from "@preact/signals";
 import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { sleep, useLatest } from "./async.ts";
-import type { Job, MotionPreview, Options, Source, StillSize, Track } from "./backend.ts";
+import type { Job, MotionPreview, Note, Options, Source, StillSize, Track } from "./backend.ts";
 import { Viewfinder } from "./camera.tsx";
 import { Button, progressText } from "./controls.tsx";
 import { percent, styleName, t } from "./i18n.ts";
@@ -17,7 +17,7 @@ const SETTLE_MS = 120;
 const PREFETCH = 8;
 
 /** What the engine says about the still, such as that it has no sky. */
-export const notes = signal<string[]>([]);
+export const notes = signal<Note[]>([]);
 /** The left side of a motion preview, and whether it can be switched. */
 const leftTrack = signal<Track>("source"), canSwitch = signal(false);
 

@@ -12,6 +12,7 @@ import numpy as np
 from av.video.format import VideoFormat
 
 from scenivid.errors import ConfigError, OutputError
+from scenivid.notes import Note
 from scenivid.pixels import Depth
 from scenivid.video.colour_tags import component_bits, has_alpha
 from scenivid.video.info import VideoInfo
@@ -97,8 +98,7 @@ def choose_encoding(
     notes: list[str] = []
     if info.color.hdr:
         notes.append(
-            f"HDR ({info.color.transfer}) was tone-mapped to SDR, BT.709, 8 bits; use --hdr keep to "
-            "preserve it"
+            f"HDR ({info.color.transfer}) {Note.TONE_MAPPED}, BT.709, 8 bits; use --hdr keep to preserve it"
         )
     source_depth = 8 if info.color.hdr else info.bit_depth
     depth = next((count for count in entry.depths if count >= source_depth), entry.depths[-1])
@@ -111,7 +111,7 @@ def choose_encoding(
         depth = component_bits(VideoFormat(pix_fmt))
         source_depth = max(source_depth, depth)  # stylized frames have more levels than the source
     if info.alpha and not has_alpha(VideoFormat(pix_fmt)):
-        notes.append(f"{codec} as {pix_fmt} can't store transparency: the frames were composited over black")
+        notes.append(f"{codec} as {pix_fmt} {Note.TRANSPARENCY_LOST}")
     if info.alpha and codec == "gif":
         notes.append(
             "GIF has no partial transparency: semi-transparent pixels became fully transparent or opaque"
@@ -124,9 +124,9 @@ def choose_encoding(
         )
         if gpu is not None:
             return Encoding(entry, gpu.name, gpu.pix_fmt, gpu.options, deep, tuple(notes))
-        notes.append(f"{'; '.join(reasons)}: encoding on the CPU")
+        notes.append(f"{'; '.join(reasons)}: {Note.ENCODER_FALLBACK}")
     elif encoder == "gpu":
-        notes.append(f"no GPU encoder supports {codec}: encoding on the CPU")
+        notes.append(f"no GPU encoder supports {codec}: {Note.ENCODER_FALLBACK}")
     chosen = _software_encoder(entry)
     options = _merge_options(
         chosen.options,
@@ -221,8 +221,7 @@ def _loss_notes(codec: Codec, info: VideoInfo, chroma: str, depth: int, source_d
         supported = {better, f"{better}le"} & set(_encoder_formats(codec))
         advice = f"--pixel-format {better} keeps more" if supported else "ffv1 in .mkv keeps all"
         notes.append(
-            f"stored as {_colons(chroma)}, {depth} bits, for compatibility with players (source: {source}); "
-            f"{advice}"
+            f"stored as {_colons(chroma)}, {depth} bits, {Note.PIXEL_FORMAT} (source: {source}); {advice}"
         )
     if _has_odd_size(info) and chroma == "444" and info.chroma != "444" and not codec.odd_420:
         notes.append(

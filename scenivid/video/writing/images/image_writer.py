@@ -11,6 +11,7 @@ import numpy as np
 
 from scenivid.errors import OutputError, count_noun
 from scenivid.machine import atomic
+from scenivid.notes import Note
 from scenivid.pixels import Clip, Pixels, StoredClip, interleave
 from scenivid.video.formats import JPEG, STILL_SUFFIXES
 from scenivid.video.headers.pixel_aspect import PIXEL_ASPECT_SUFFIXES, add_pixel_aspect, tiff_options
@@ -145,9 +146,7 @@ class StillWriter(VideoWriter):
         elif self._tags.located:
             self.notes.append(location.LOCATION_NOTE)
         if info.alpha and self._suffix not in _SUPPORTS_ALPHA:
-            self.notes.append(
-                f"{self._suffix} can't store transparency: the frames were composited over black"
-            )
+            self.notes.append(f"{self._suffix} {Note.TRANSPARENCY_LOST}")
         self.notes += pixel_aspect_notes(info, self._suffix)
         self._target, self._overwrite, self._aspect = target, overwrite, info.sample_aspect
         self._part = atomic.create_temp_file(target)
@@ -213,7 +212,7 @@ def pixel_aspect_notes(info: VideoInfo, suffix: str) -> list[str]:
 
 def frames_only_notes(info: VideoInfo, reason: str) -> list[str]:
     """Notes on what an output with only frames loses of the source: HDR, audio, subtitles and so on."""
-    hdr = f"HDR ({info.color.transfer}) was tone-mapped to SDR, BT.709, 8 bits"
+    hdr = f"HDR ({info.color.transfer}) {Note.TONE_MAPPED}, BT.709, 8 bits"
     return [hdr] * info.color.hdr + omitted_track_notes(info, reason)
 
 
