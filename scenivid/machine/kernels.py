@@ -169,7 +169,9 @@ class _Subroutine(_Helper):
             return value
 
         def declare(context: Any, *kinds: Any) -> Any:
-            callee = code if kinds == parameters else inlined.get_compile_result(types.none(*kinds))
+            if kinds != parameters:
+                inlined.compile(kinds)
+            callee = inlined.overloads.get(kinds, code)
             return callee.signature.return_type(types.StarArgTuple.from_types(kinds)), generate
 
         return intrinsic(declare)

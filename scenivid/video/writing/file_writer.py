@@ -196,8 +196,8 @@ class FileWriter(VideoWriter):
         if not ticks.exact:
             tick = self._container.tick or self._unit
             self.notes.append(
-                f"{self._container.suffix} {Note.TIMESTAMPS_ROUNDED} {float(tick * 1000):g} ms: timestamps are "
-                "rounded to it"
+                f"{self._container.suffix} {Note.TIMESTAMPS_ROUNDED} {float(tick * 1000):g} ms: timestamps "
+                "are rounded to it"
             )
         self._muxer.finish(ticks.count, self._overwrite)
         self.notes += self._muxer.notes

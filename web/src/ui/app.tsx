@@ -4,7 +4,7 @@ import { render } from "preact";
 import { Actions, JobError } from "./actions.tsx";
 import type { Backend } from "./backend.ts";
 import { CameraActions, stream } from "./camera.tsx";
-import { addFiles, restoreClips, loadPresets } from "./clips.ts";
+import { addFiles, loadPresets, restoreClips } from "./clips.ts";
 import { Button, FileButton, Icon } from "./controls.tsx";
 import { Alert, noteText } from "./errors.tsx";
 import { ExportDialog } from "./exports.tsx";
