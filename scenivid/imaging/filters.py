@@ -10,18 +10,18 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.oklab import smooth_step
 from scenivid.imaging.planes import Grey, Plane, Planes, cv
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.rows import resized_row, resizer
-from scenivid.machine.kernels import clamp, kernel, lerp, pixelwise
+from scenivid.machine.kernels import clamp, ease, kernel, lerp, pixelwise
 
 
 def smoothstep(values: Any, low: Any, high: Any) -> Plane:
     """0 at `low`, 1 at `high` and smooth in between; `low` may be the larger one."""
     if np.ndim(values) and not (np.ndim(low) or np.ndim(high)):
         return _ramps(values, float(low), float(1 / (high - low)), 1.0)
-    ramp = np.clip((np.asarray(values, np.float32) - low) / (high - low), 0, 1)
-    return np.asarray(ramp * ramp * (3 - 2 * ramp), np.float32)
+    return np.asarray(smooth_step(np.asarray(values, np.float32), low, high), np.float32)
 
 
 @pixelwise
@@ -29,7 +29,7 @@ def _ramps(values: Plane, start: float, slope: float, smooth: float) -> Plane:
     out = np.empty_like(values)
     for i in range(len(out)):
         share = clamp((values[i] - start) * slope, 0.0, 1.0)
-        out[i] = share * share * (3.0 - 2.0 * share) if smooth else share
+        out[i] = ease(share) if smooth else share
     return out
 
 
@@ -80,9 +80,9 @@ def box_blur(plane: Plane, size: tuple[int, int]) -> Plane:
     return mean
 
 
-def mean3(plane: Plane, out: Plane | None = None) -> Plane:
+def mean3(plane: Plane) -> Plane:
     """Mean of each 3×3 neighbourhood, the border repeated; [h, w] or [h, w, c]."""
-    mean: Plane = cv.sepFilter2D(plane, -1, _THIRDS, _THIRDS, dst=out, borderType=cv2.BORDER_REPLICATE)
+    mean: Plane = cv.sepFilter2D(plane, -1, _THIRDS, _THIRDS, borderType=cv2.BORDER_REPLICATE)
     return mean
 
 

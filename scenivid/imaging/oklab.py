@@ -10,6 +10,9 @@ import sys
 from typing import Any
 
 import cv2
+import numpy as np
+
+from scenivid.machine.kernels import ease
 
 Image = Any
 Rows = tuple[tuple[float, ...], ...]
@@ -24,6 +27,7 @@ _TO_LAB = (
     (1.9779984951, -2.4285922050, 0.4505937099),
     (0.0259040371, 0.7827717662, -0.8086757660),
 )
+_FROM_LAB, _FROM_LMS = (np.linalg.inv(rows).tolist() for rows in (_TO_LAB, _TO_LMS))
 
 
 def rgb_to_oklab(rgb: Image) -> Image:
@@ -97,8 +101,7 @@ def cube(image: Image) -> Image:
 
 def smooth_step(value: Image, low: float, high: float) -> Image:
     """0 below `low`, 1 above `high`, smooth between."""
-    t = ((value - low) / (high - low)).clip(0, 1)
-    return t * t * (3 - 2 * t)
+    return ease(((value - low) / (high - low)).clip(0, 1))
 
 
 def module_of(image: Any) -> Any:
@@ -110,16 +113,3 @@ def _transform(image: Image, rows: Rows) -> Image:
     planes = [image[..., channel : channel + 1, :, :] for channel in range(3)]
     mixed = [sum(share * plane for share, plane in zip(row, planes, strict=True)) for row in rows]
     return module_of(image).concatenate(mixed, -3)
-
-
-def _inverse(rows: Rows) -> Rows:
-    (a, b, c), (d, e, f), (g, h, i) = rows
-    determinant = a * (e * i - f * h) - b * (d * i - f * g) + c * (d * h - e * g)
-    return (
-        ((e * i - f * h) / determinant, (c * h - b * i) / determinant, (b * f - c * e) / determinant),
-        ((f * g - d * i) / determinant, (a * i - c * g) / determinant, (c * d - a * f) / determinant),
-        ((d * h - e * g) / determinant, (b * g - a * h) / determinant, (a * e - b * d) / determinant),
-    )
-
-
-_FROM_LAB, _FROM_LMS = _inverse(_TO_LAB), _inverse(_TO_LMS)

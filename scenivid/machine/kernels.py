@@ -27,6 +27,7 @@ import numpy as np
 from scenivid.errors import ConfigError
 
 _Function = TypeVar("_Function", bound=Callable[..., Any])
+_Values = TypeVar("_Values", bound=Any)
 _OPTIONS: dict[str, Any] = {
     "error_model": "numpy",  # a check for division by zero would prevent vectorization
     # Approximate reciprocals are left out: they differ between vector and scalar code.
@@ -275,6 +276,12 @@ def clamp(value: Any, low: Any, high: Any) -> Any:
 def lerp(start: Any, end: Any, share: Any) -> Any:
     """Interpolate linearly: `start` at a share of 0, and `end` at 1."""
     return start + share * (end - start)
+
+
+@helper
+def ease(share: _Values) -> _Values:
+    """The curve of every smoothstep, 3t² − 2t³, for a number, an array or a tensor in [0, 1]."""
+    return share * share * (3.0 - 2.0 * share)  # type: ignore[no-any-return]
 
 
 @helper

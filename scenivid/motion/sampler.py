@@ -11,7 +11,7 @@ from scenivid.imaging.filters import fast_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.imaging.rows import resized_row, resizer
-from scenivid.machine.kernels import clamp, helper, kernel
+from scenivid.machine.kernels import clamp, ease, helper, kernel
 from scenivid.motion.warp import CUBIC
 
 ALONG_FLOW = cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP
@@ -129,7 +129,7 @@ def _sample_run(
 def _weights(share: float) -> tuple[float, float, float, float]:
     """Keys' cubic kernel with a = −`CUBIC`, for a position between the middle two of four pixels."""
     bend = -CUBIC * share * (1.0 - share)
-    before, after, step = bend * (1.0 - share), bend * share, share * share * (3.0 - 2.0 * share)
+    before, after, step = bend * (1.0 - share), bend * share, ease(share)
     return before, 1.0 - step - after, step - before, after
 
 

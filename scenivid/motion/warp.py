@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from scenivid.imaging.tensors import sample_border
+from scenivid.machine.kernels import ease
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
 
@@ -38,7 +39,7 @@ def warp(image: Tensor, flow: Tensor, mode: str = "bilinear") -> Tensor:
         return _sample(pixels, x, y, mode).to(image.dtype)
     # Torch's cubic has a = -0.75, whose gain above 1 grows into ringing when a frame is resampled again and
     # again. On one axis, Keys' cubic with any a is (1 + a/0.75) * smoothstep + (-a/0.75) * torch's.
-    smooth = _sample(pixels, _smoothstep(x), _smoothstep(y), "bilinear")
+    smooth = _sample(pixels, _ease_fraction(x), _ease_fraction(y), "bilinear")
     return torch.lerp(smooth, _sample(pixels, x, y, "bicubic"), CUBIC / 0.75).to(image.dtype)
 
 
@@ -74,8 +75,7 @@ def _sample(image: Tensor, x: Tensor, y: Tensor, mode: str) -> Tensor:
     return sample_border(image, grid, mode)
 
 
-def _smoothstep(position: Tensor) -> Tensor:
+def _ease_fraction(position: Tensor) -> Tensor:
     """Move the fraction f of a coordinate to 3f² - 2f³, so that linear sampling becomes smooth."""
     whole = position.floor()
-    part = position - whole
-    return whole + part * part * (3 - 2 * part)
+    return whole + ease(position - whole)

@@ -13,8 +13,10 @@ import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 
 from scenivid.errors import ConfigError
+from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import Plane, cv
 from scenivid.machine import atomic
+from scenivid.machine.kernels import ease
 from scenivid.pixels import Clip, Pixels
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.frame_pairs import open_pair, synchronize
@@ -191,7 +193,7 @@ class _Layout:
 def _single_wipe(time_s: float, length_s: float) -> float:
     """Position of a wipe that reveals the second video once, at the start."""
     unit_s = min(1.0, max(length_s, 0.1) / 4)
-    return 1 - _smoothstep((time_s / unit_s - 0.8) / 1.2)
+    return 1 - ease(ramp(time_s / unit_s, 0.8, 2.0))
 
 
 def _repeated_wipe(time_s: float, length_s: float) -> float:
@@ -199,13 +201,8 @@ def _repeated_wipe(time_s: float, length_s: float) -> float:
     phase = time_s * max(1, round(length_s / _WIPE_PERIOD_S)) / (length_s or 1) % 1
     return_phase = 1 - _REST / 2 - _SWEEP / 2  # from here on it returns, quicker
     if phase > return_phase:
-        return _smoothstep((phase - return_phase) / (1 - return_phase))
-    return 1 - _smoothstep((phase - _REST) / _SWEEP)
-
-
-def _smoothstep(phase: float) -> float:
-    phase = min(1.0, max(0.0, phase))
-    return phase * phase * (3 - 2 * phase)
+        return ease(ramp(phase, return_phase, 1))
+    return 1 - ease(ramp(phase, _REST, _REST + _SWEEP))
 
 
 def _crop_to_fill(image: Pixels, pixel_aspect: float, layout: _Layout, focus: Point | float) -> Pixels:

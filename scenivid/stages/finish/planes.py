@@ -17,7 +17,7 @@ from scenivid.imaging.colour import FLOATS, Levels, Matrix, Plane
 from scenivid.imaging.ink import LOCAL, TINT
 from scenivid.imaging.resampling import pad_to_even
 from scenivid.imaging.rows import mean3_row, repeat_ends, resized_row, resizer
-from scenivid.machine.kernels import clamp, helper, kernel
+from scenivid.machine.kernels import clamp, ease, helper, kernel
 from scenivid.styles.card import RESIZE_THRESHOLD
 
 WINDOW = 3
@@ -150,7 +150,7 @@ def _gains(stylized: Plane, guide: Plane) -> Plane:
             covariance = _sum3(columns[4], x) - mean * guide_mean
             slope = covariance / guide_variance
             trust = clamp((slope * covariance / variance - FOLLOWS[0]) / (FOLLOWS[1] - FOLLOWS[0]), 0.0, 1.0)
-            gains[0, y - 1, x] = BOOST * clamp(slope, -MOST, MOST) * trust * trust * (3.0 - 2.0 * trust)
+            gains[0, y - 1, x] = BOOST * clamp(slope, -MOST, MOST) * ease(trust)
     return gains
 
 

@@ -25,6 +25,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.imaging.ink import DEFAULT_INK, TINT, compose
+from scenivid.imaging.oklab import smooth_step
 from scenivid.imaging.tensors import enlarge, mean3, range3
 from scenivid.pixels import to_float
 from scenivid.stages.finish import planes as cpu
@@ -87,9 +88,7 @@ def _fit(stylized: Tensor, guide: Tensor) -> tuple[Tensor, Tensor]:
     covariance = _mean(stylized * guide) - stylized_mean * mean
     slope = covariance / (variance + NOISE)
     r_squared = slope * covariance / (stylized_variance + NOISE)
-    low, high = FOLLOWS
-    trust = ((r_squared - low) / (high - low)).clamp(0, 1)
-    cell_gain = slope.clamp(-MOST, MOST) * trust * trust * (3 - 2 * trust)
+    cell_gain = slope.clamp(-MOST, MOST) * smooth_step(r_squared, *FOLLOWS)
     gain = enlarge(cell_gain, (guide.shape[-2], guide.shape[-1])) * BOOST
     return gain, _steepen(stylized) - gain * guide
 

@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.oklab import rgb_to_oklab, to_gamut
+from scenivid.machine.kernels import ease
 
 Array = NDArray[Any]
 """An array of float32 or float64."""
@@ -129,7 +130,7 @@ def limit_size(image: Array, side: int) -> Array:
 def _bands(quantile: Array) -> Array:
     """Weights of shadows, midtones and highlights for each quantile: [P] to [P, 3]; rows sum to 1."""
     weights = (1 - np.abs(quantile.clip(_BANDS[0], _BANDS[-1])[:, None] - np.array(_BANDS)) * 3).clip(min=0)
-    weights = weights * weights * (3 - 2 * weights)
+    weights = ease(weights)
     bands: Array = weights / weights.sum(1, keepdims=True)
     return bands
 
