@@ -124,7 +124,7 @@ ALIASES = {
     "styles.engines.lite_graph": "styles.legacy.lite.graph",
     "styles.engines.lite_painter": "styles.legacy.lite.painter",
     "styles.engines.openvino_import": "machine.openvino_import",
-    "styles.engines.paint_planes": "styles.legacy.lite.paint_planes",
+    "styles.engines.paint_planes": "styles.legacy.lite.painter",
     "styles.engines.redraw_painter": "styles.int8 styles.legacy.redraw.family",
     "styles.enlarged": "pixels styles.families styles.legacy.redraw.family",
     "styles.finish": "stages.finish.tensors",

@@ -7,6 +7,8 @@ replaces `import torch` in the modules on the CPU path. Type checkers see torch 
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
@@ -23,6 +25,16 @@ def explain_import_error(
     if (error.name or "").split(".")[0] not in _TORCH:
         return error
     return DependencyError(f"this needs torch, which isn't installed: {torch_install_command(extra)}")
+
+
+@contextmanager
+def optional_import(feature: str, extra: str) -> Iterator[None]:
+    """Turn a failed import in this block into a `DependencyError` that names the extra to install."""
+    try:
+        yield
+    except ImportError as exc:
+        package = exc.name or "another package"
+        raise DependencyError(f'{feature} needs {package}: pip install "scenivid[{extra}]"') from exc
 
 
 if TYPE_CHECKING:
@@ -47,4 +59,4 @@ else:
 
     torch, functional = _Module("torch"), _Module("torch.nn.functional")
 
-__all__ = ["explain_import_error", "functional", "torch"]
+__all__ = ["explain_import_error", "functional", "optional_import", "torch"]

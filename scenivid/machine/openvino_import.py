@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import importlib
 import sys
+import threading
 from collections.abc import Iterator
 from functools import cache
 from typing import Any
@@ -43,6 +44,22 @@ def core() -> Any:
     longer exists, and the next signal crashes the process.
     """
     return import_openvino().Core()
+
+
+class Inference(threading.local):
+    """Calls a compiled model of fixed shapes from any thread, with one request for each thread."""
+
+    def __init__(self, compiled: Any) -> None:
+        self._compiled = compiled
+        self._request: Any = None
+
+    def __call__(self, *inputs: Any) -> list[Any]:
+        """Take and return arrays without the batch axis. This thread's next call overwrites the results."""
+        self._request = self._request or self._compiled.create_infer_request()
+        for tensor, array in zip(self._request.input_tensors, inputs, strict=True):
+            tensor.data[0] = array
+        self._request.infer(share_outputs=True)
+        return [tensor.data[0] for tensor in self._request.output_tensors]
 
 
 @contextlib.contextmanager

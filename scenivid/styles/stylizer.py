@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import copy
-import threading
 import warnings
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
@@ -13,11 +12,12 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
-from scenivid.errors import ConfigError, DependencyError
+from scenivid.errors import ConfigError
 from scenivid.imaging.ink import DEFAULT_INK, apply_ink
 from scenivid.machine.cores import Threads, use_threads
 from scenivid.machine.devices import choose_dtype
-from scenivid.machine.openvino_import import core, cpu_settings, import_openvino
+from scenivid.machine.lazy import optional_import
+from scenivid.machine.openvino_import import Inference, core, cpu_settings, import_openvino
 from scenivid.pixels import pad, unpad
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE, MIN_MODEL_STRENGTH, ModelCard
 from scenivid.styles.families import family_of
@@ -65,7 +65,7 @@ class LiteStylizer(Stylizer):
             return TensorAdapter(self, tile, device)
         rows, columns = (-(-side // self.multiple) * self.multiple for side in size)
         with use_threads(threads):
-            run = OpenVinoModule(self.network, (rows, columns), threads, self.dtype)
+            run = _to_openvino(self.network, (rows, columns), threads, self.dtype)
         return TensorAdapter(replace(self, run=run), None, engine="openvino")
 
     @torch.inference_mode()
@@ -90,37 +90,21 @@ class LiteStylizer(Stylizer):
         return result
 
 
-class OpenVinoModule:
-    """A PyTorch module converted to OpenVINO, for single frames of one size. It is thread-safe."""
-
-    def __init__(
-        self, network: nn.Module, size: tuple[int, int], threads: Threads, dtype: torch.dtype
-    ) -> None:
-        try:
-            openvino = import_openvino()
-        except ImportError as exc:
-            raise DependencyError(
-                '--engine openvino needs OpenVINO: pip install "scenivid[openvino]"'
-            ) from exc
-        module = copy.deepcopy(network).float().eval()
-        with warnings.catch_warnings(), torch.inference_mode():
-            warnings.simplefilter("ignore")  # the tracer warns about values that it treats as constants
-            example = torch.rand(1, 3, 64, 64)
-            module(example)  # fills caches of constants: the tracer runs it twice and compares the graphs
-            model = openvino.convert_model(module, example_input=example)
-        model.reshape([1, 3, *size])
-        settings = cpu_settings(dtype == torch.bfloat16, threads)
-        self._compiled: Any = core().compile_model(model, "CPU", settings)
-        self._local = threading.local()
-
-    def __call__(self, image: Tensor) -> Tensor:
-        """Map [1, 3, H, W] in [0, 1] to [1, C, H, W], float32."""
-        if not hasattr(self._local, "request"):
-            self._local.request = self._compiled.create_infer_request()
-        request = self._local.request
-        request.input_tensors[0].data[:] = image.numpy()
-        request.infer()
-        return torch.from_numpy(request.output_tensors[0].data.copy())
+def _to_openvino(
+    network: nn.Module, size: tuple[int, int], threads: Threads, dtype: torch.dtype
+) -> Callable[[Tensor], Tensor]:
+    """Convert a module to a thread-safe function from [1, 3, H, W] of one size to float32 [1, C, H, W]."""
+    with optional_import("--engine openvino", "openvino"):
+        openvino = import_openvino()
+    module = copy.deepcopy(network).float().eval()
+    with warnings.catch_warnings(), torch.inference_mode():
+        warnings.simplefilter("ignore")  # the tracer warns about values that it treats as constants
+        example = torch.rand(1, 3, 64, 64)
+        module(example)  # fills caches of constants: the tracer runs it twice and compares the graphs
+        model = openvino.convert_model(module, example_input=example)
+    model.reshape([1, 3, *size])
+    infer = Inference(core().compile_model(model, "CPU", cpu_settings(dtype == torch.bfloat16, threads)))
+    return lambda image: torch.from_numpy(infer(image[0].numpy())[0].copy())[None]
 
 
 def stylize_images(style: Stylizer, images: Tensor) -> Tensor:

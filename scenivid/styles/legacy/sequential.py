@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import threading
 from typing import Any, ClassVar
 
 import numpy as np
 
-from scenivid.pixels import PlanarImage
+from scenivid.machine.openvino_import import Inference
 from scenivid.styles.card import ModelCard
 from scenivid.styles.int8 import quantize
 from scenivid.styles.interface import Stylizer
@@ -22,16 +21,7 @@ class SequentialPainter(Stylizer):
 
     def __init__(self, name: str, size: tuple[int, int], network: Any, params: Any) -> None:
         self.card = ModelCard(name, self.architecture)
-        self._size, self._network, self._params, self._local = size, network, params, threading.local()
-
-    def _drawn(self, image: PlanarImage) -> list[PlanarImage]:
-        """The graph's outputs; overwritten by this thread's next call."""
-        if not hasattr(self._local, "request"):
-            self._local.request = self._network.create_infer_request()
-        request = self._local.request
-        np.copyto(request.input_tensors[0].data[0], image)
-        request.infer()
-        return [output.data[0] for output in request.output_tensors]
+        self._size, self._infer, self._params = size, Inference(network), params
 
 
 def convolution(y: Any, weights: Any, number: int, int8: bool, bend: bool, part: slice = slice(None)) -> Any:

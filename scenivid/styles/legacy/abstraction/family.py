@@ -31,7 +31,7 @@ class AbstractionPainter(SequentialPainter):
     def paint(self, rgb: PlanarImage, cut: bool, state: object) -> tuple[PlanarImage, None]:
         height, width = self._size
         rgb = pad_planes(rgb, COARSE)
-        drawn, *share = self._drawn(rgb)
+        drawn, *share = self._infer(rgb)
         rows, columns = drawn.shape[:2]
         painted = np.empty((_PLANES, rows * FINE, columns * FINE), np.float32)
         # Two pixels side by side move as one number of 8 bytes.

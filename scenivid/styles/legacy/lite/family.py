@@ -28,7 +28,7 @@ class _Graph(OpenVinoStylizer):
         tiles = list(windows(*whole, side, reach, MULTIPLE, _ALIKE))
         short = self.precision == "bf16"
         network = self.compile_graph(lite_graph(self.weights, tiles[0][1].shape, short), threads)
-        return LitePainter(self.card.name, size, tiles, network, self.weights.params.brush, short)
+        return LitePainter(self.card.name, tiles, network, self.weights.params, short)
 
 
 def _network(params: Any) -> Any:

@@ -1,7 +1,7 @@
 """A Lite network as a graph of OpenVINO, made from the weights file without torch: `network`, node by node.
 
 The frame comes extended by `BORDER` and the caller takes the border off again: both cost a copy here and a
-slow node in the graph. It ends with the last convolutions, which are made as one: see `paint_planes`.
+slow node in the graph. It ends with the last convolutions, which are made as one: see `painter`.
 Everything lies channels last, and nothing is joined or reordered on the way: each such node costs as much as
 a convolution.
 """
@@ -47,10 +47,10 @@ class LiteWeights:
 
 
 def lite_graph(weights: LiteWeights, size: tuple[int, int], short: bool) -> Any:
-    """The graph, an openvino.Model: [1, H, W/2, 6] to [1, H/2, W/2, C] for `paint_planes.laid_on`.
+    """The graph, an openvino.Model: [1, H, W/2, 6] to [1, H/2, W/2, C] for `painter._lay_on`.
 
     It takes RGB, two pixels at once. A network with a map of tones wants the image under the flat brush
-    (`dabbed_planes`) as its second input, [1, 3, H/2 + 2, W/2 + 2]: half as large, with a pixel repeated all
+    (`painter._dab`) as its second input, [1, 3, H/2 + 2, W/2 + 2]: half as large, with a pixel repeated all
     around.
 
     Args:

@@ -5,25 +5,24 @@ The network takes a frame extended and channels last, and at half the size for i
 
 from __future__ import annotations
 
-import threading
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.imaging.colour import Matrix
-from scenivid.pixels import PlanarImage
+from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.resampling import halve
+from scenivid.imaging.rows import resized_row, resizer
+from scenivid.machine.kernels import clamp, kernel, lerp
+from scenivid.machine.openvino_import import Inference
+from scenivid.pixels import PlanarImage, pad_planes
 from scenivid.styles.card import ModelCard
 from scenivid.styles.interface import Stylizer
-from scenivid.styles.legacy.lite.paint_planes import dabbed_planes, laid_on, laid_on_planes
-from scenivid.styles.legacy.lite.shape import BORDER, MULTIPLE
+from scenivid.styles.legacy.lite.brush import EVEN, offset_of, places_of, sigma, taps_of
+from scenivid.styles.legacy.lite.shape import BORDER, MULTIPLE, LiteParams
 from scenivid.styles.tiling import TileBox
-
-_Image = NDArray[Any]
-_STRIP = 32
-"""Rows that are worked on at once; even, and more than `MULTIPLE`."""
 
 
 class LitePainter(Stylizer):
@@ -34,120 +33,46 @@ class LitePainter(Stylizer):
     def __init__(
         self,
         name: str,
-        size: tuple[int, int],
         windows: Sequence[tuple[TileBox, TileBox]],
         network: Any,
-        brush: int,
+        params: LiteParams,
         short: bool,
     ) -> None:
         """Args:
-        size: height and width of the frames.
         windows: boxes of the extended frame, and what must be looked at for each; all of one shape.
         network: compiled for that shape.
-        brush: radius of the flat brush under the paint; 0 for none.
         short: as `lite_graph` has it.
         """
         self.card = ModelCard(name, "lite")
-        self._short = short
-        self._size, self._windows, self._network, self._brush = size, windows, network, brush
-        self._local = threading.local()
+        self._windows, self._infer, self._params, self._short = windows, Inference(network), params, short
 
     def paint(self, rgb: PlanarImage, cut: bool, state: object) -> tuple[PlanarImage, None]:
-        height, width = self._size
-        even = height + height % 2, width + width % 2
-        raw, base = self._painted(rgb)
-        if even != self._size:
-            rgb = np.pad(rgb, ((0, 0), (0, height % 2), (0, width % 2)))
-        painted = np.empty((raw.shape[2] // 4 - 1, *even), np.float32)
-        laid_on(raw, rgb, base, BORDER, painted)
-        return np.ascontiguousarray(painted[:, :height, :width]), None
-
-    def paint_planes(
-        self, rgb: PlanarImage, matrix: Matrix
-    ) -> tuple[PlanarImage, PlanarImage, PlanarImage | None] | None:
-        """None where a side is odd."""
-        if rgb.shape[1] % 2 or rgb.shape[2] % 2:
-            return None
-        raw, base = self._painted(rgb)
-        return laid_on_planes(raw, rgb, base, BORDER, matrix)
-
-    def _painted(self, rgb: PlanarImage) -> tuple[_Image, PlanarImage | None]:
-        """What the network gives, and the image under the flat brush, for `laid_on`."""
+        planes = [_border(plane, BORDER) for plane in pad_planes(rgb, MULTIPLE)]
+        image = cv.convertScaleAbs(cv.merge(planes), alpha=255) if self._short else cv.merge(planes)
+        brush = self._params.brush
+        base = (
+            _dab([halve(plane) for plane in planes], brush) if brush else np.full((3, 1, 1), 0.5, np.float32)
+        )
+        around = np.stack([_border(plane, 1) for plane in base])
         if len(self._windows) == 1:
-            request, image, around = self._request()
-            around = self._images()[1] if around is None else around
-            self._fill(rgb, image, around)
-            raw = self._output(request)
+            raw = self._run(image, around, self._windows[0][1])
         else:
-            image, around = self._images()
-            self._fill(rgb, image, around)
-            raw = self._tiled(image, around)
-        return raw, None if around is None else around[:, 1:-1, 1:-1]
+            raw = np.empty((len(image) // 2, image.shape[1] // 2, 4 * (4 + self._params.line)), np.float32)
+            for box, window in self._windows:
+                raw[_half(box)] = self._run(image, around, window)[_half(box.relative_to(window))]
+        return _lay_on(raw, np.ascontiguousarray(rgb), base), None
 
-    def _fill(self, rgb: PlanarImage, image: _Image, around: PlanarImage | None) -> None:
-        """Write the extended frame, and what is under a flat brush, if the network has one."""
-        if around is None:
-            extend(rgb, image, None)
-            return
-        small = np.empty((3, image.shape[0] // 2, image.shape[1] // 2), np.float32)
-        extend(rgb, image, small)
-        dabbed_planes(small, self._brush, around[:, 1:-1, 1:-1])
-        around[:, 0], around[:, -1] = around[:, 1], around[:, -2]
-        around[:, :, 0], around[:, :, -1] = around[:, :, 1], around[:, :, -2]
-
-    def _tiled(self, image: _Image, around: PlanarImage | None) -> _Image:
-        """What the network gives for the extended frame, tile by tile."""
-        raw: _Image | None = None
-        for box, wide in self._windows:
-            request, place, place_around = self._request()
-            np.copyto(place, image[wide.top : wide.bottom, wide.left : wide.right])
-            if around is not None and place_around is not None:
-                down, right = _half(wide)
-                part_of = around[:, down.start : down.stop + 2, right.start : right.stop + 2]
-                np.copyto(place_around, part_of)
-            part = self._output(request)
-            if raw is None:
-                raw = np.empty((image.shape[0] // 2, image.shape[1] // 2, part.shape[2]), part.dtype)
-            inner = box.relative_to(wide)
-            raw[_half(box)] = part[_half(inner)]
-        assert raw is not None
+    def _run(self, image: NDArray[Any], around: PlanarImage, window: TileBox) -> NDArray[Any]:
+        """Run the graph on a window of the extended frame; this thread's next call overwrites the result."""
+        pixels = image[window.top : window.bottom, window.left : window.right]
+        inputs = [pixels.reshape(len(pixels), -1, 6)]
+        if self._params.tone:
+            rows, columns = _half(window)
+            inputs.append(around[:, rows.start : rows.stop + 2, columns.start : columns.stop + 2])
+        raw: NDArray[Any] = self._infer(*inputs)[0]
+        if self._short:  # NumPy has no bfloat16, which is the upper half of a float32
+            raw = np.left_shift(raw.view(np.uint16), 16, dtype=np.uint32).view(np.float32)
         return raw
-
-    def _output(self, request: Any) -> _Image:
-        """What the network gives for what lies in its input; overwritten by the next call."""
-        request.infer()
-        raw: _Image = request.output_tensors[0].data[0]
-        return raw.view(np.uint16) if self._short else raw
-
-    def _images(self) -> tuple[_Image, PlanarImage | None]:
-        """This thread's extended frame, and that under the brush: half as large, with a pixel around it."""
-        if not hasattr(self._local, "images"):
-            size = extended_size(self._size)
-            image = np.empty((*size, 3) if len(self._windows) > 1 else (0,), self._kind)
-            self._local.images = image, np.empty(_around(size), np.float32) if self._brush else None
-        images: tuple[_Image, PlanarImage | None] = self._local.images
-        return images
-
-    @property
-    def _kind(self) -> type[np.uint8] | type[np.float32]:
-        return np.uint8 if self._short else np.float32
-
-    def _request(self) -> tuple[Any, _Image, PlanarImage | None]:
-        """This thread's request, and the arrays that it reads: image, [H, W, 3], and base."""
-        import openvino
-
-        if not hasattr(self._local, "request"):
-            size = self._windows[0][1].shape
-            places: list[_Image] = [np.empty((1, size[0], size[1] // 2, 6), self._kind)]
-            if len(self._network.inputs) > 1:
-                places.append(np.empty((1, *_around(size)), np.float32))
-            request = self._network.create_infer_request()
-            for index, place in enumerate(places):
-                request.set_input_tensor(index, openvino.Tensor(place, shared_memory=True))
-            base = places[1][0] if len(places) > 1 else None
-            self._local.request = request, places[0].reshape(*size, 3), base
-        found: tuple[Any, _Image, PlanarImage | None] = self._local.request
-        return found
 
 
 def extended_size(size: tuple[int, int]) -> tuple[int, int]:
@@ -156,57 +81,54 @@ def extended_size(size: tuple[int, int]) -> tuple[int, int]:
     return height, width
 
 
-def extend(rgb: PlanarImage, image: NDArray[Any], half: PlanarImage | None) -> None:
-    """Mirror a frame up to the multiple, as `frames.pad` has it, then repeat its last pixels.
+def _dab(planes: Sequence[Plane], radius: int) -> PlanarImage:
+    """As `brush.dabbed`, between halving and enlarging: three planes, [h, w], to [3, h, w]."""
+    side, far = 2 * taps_of(radius) + 1, offset_of(radius)
+    brushes = np.zeros((2 * far + 1, 2 * far + 1), np.float32)
+    for dy, dx in places_of(radius):
+        brushes[far + dy, far + dx] += 1
+    blur = partial(cv.GaussianBlur, ksize=(side, side), sigmaX=sigma(radius), borderType=cv.BORDER_REPLICATE)
+    gather = partial(cv.filter2D, ddepth=-1, kernel=brushes, borderType=cv.BORDER_REPLICATE)
+    means = [blur(plane) for plane in planes]
+    even = 1 / (1 + EVEN * blur(sum((plane - mean) ** 2 for plane, mean in zip(planes, means, strict=True))))
+    calm = even * np.sqrt(even)  # to the power of HARDNESS
+    total = np.maximum(gather(calm), 1e-6)
+    return np.stack([gather(mean * calm) / total for mean in means])
+
+
+@kernel
+def _lay_on(raw: Plane, rgb: PlanarImage, base: PlanarImage) -> PlanarImage:
+    """Paint over the frame, x + c · (b − x) + p. In the graph, every step of this would go through memory.
 
     Args:
-        rgb: [3, h, w] in [0, 1].
-        image: written to; [H, W, 3] of `extended_size`: float32, or bytes, which are rounded.
-        half: written to, if it is wanted: means of 2×2 pixels of it, [3, H/2, W/2].
+        raw: [H/2, W/2, 4 · (colours, maybe line, cover)] for the extended frame: of each, a 2×2 block.
+        rgb: x, [3, h, w].
+        base: b for the extended frame, at any size.
     """
-    height, width = rgb.shape[1:]
-    below, beside = image.shape[0] - height - 2 * BORDER, image.shape[1] - width - 2 * BORDER
-    mirrored = below < height and beside < width
-    for rows in _strips(height):
-        first, last = rows.start == 0, rows.stop == height
-        sides = BORDER if first else 0, below if last else 0, beside, BORDER if last else 0
-        wide = [_bordered(plane[rows], *sides, mirrored) for plane in rgb]
-        begin = 0 if first else rows.start + BORDER
-        place = image[begin : begin + wide[0].shape[0]]
-        if image.dtype == np.uint8:
-            cv2.convertScaleAbs(cv2.merge(wide), dst=place, alpha=255)
-        else:
-            cv2.merge(wide, dst=place)
-        if half is not None:
-            for plane, out in zip(wide, half[:, begin // 2 :], strict=True):
-                size = (plane.shape[1] // 2, plane.shape[0] // 2)
-                cv2.resize(plane, size, dst=out[: size[1]], interpolation=cv2.INTER_AREA)
+    _, height, width = rgb.shape
+    rows, columns, count = len(raw), raw.shape[1], raw.shape[2] // 4 - 1
+    out, bases = np.empty((count, height, width), np.float32), resizer(base, 2 * rows, 2 * columns)
+    paint = np.empty((count + 1, 2 * columns), np.float32)
+    for y in range(height):
+        blocks, under = raw[(y + BORDER) // 2], resized_row(bases, y + BORDER)
+        for index in range(count + 1):
+            at = 4 * index + 2 * (y % 2)
+            for x in range(columns):
+                paint[index, 2 * x], paint[index, 2 * x + 1] = blocks[x, at], blocks[x, at + 1]
+        for index in range(3):
+            for x in range(width):
+                cover = clamp(paint[count, x + BORDER], 0.0, 1.0)
+                paint[index, x + BORDER] += lerp(rgb[index, y, x], under[index, x + BORDER], cover)
+        for index in range(count):
+            for x in range(width):
+                out[index, y, x] = clamp(paint[index, x + BORDER], 0.0, 1.0)
+    return out
 
 
-def _around(size: tuple[int, int]) -> tuple[int, int, int]:
-    """Three channels at half the size, and a pixel on every side."""
-    return 3, size[0] // 2 + 2, size[1] // 2 + 2
+def _border(plane: Plane, width: int) -> Plane:
+    return np.asarray(cv.copyMakeBorder(plane, *(width,) * 4, cv.BORDER_REPLICATE))
 
 
 def _half(box: TileBox) -> tuple[slice, slice]:
     """Its rows and columns at half the size."""
     return slice(box.top // 2, box.bottom // 2), slice(box.left // 2, box.right // 2)
-
-
-def _strips(height: int) -> Iterator[slice]:
-    """Rows of each; the last are no fewer than the others, if there are so many."""
-    count = max(1, height // _STRIP)
-    for index in range(count):
-        yield slice(index * _STRIP, height if index == count - 1 else (index + 1) * _STRIP)
-
-
-def _bordered(
-    plane: PlanarImage, above: int, below: int, beside: int, last: int, mirrored: bool
-) -> PlanarImage:
-    """Some rows with what is mirrored `below` and `beside` them, and what is repeated around those."""
-    if below or beside:
-        how = cv2.BORDER_REFLECT_101 if mirrored else cv2.BORDER_REPLICATE
-        plane = np.asarray(cv2.copyMakeBorder(plane, 0, below, 0, beside, how), np.float32)
-    return np.asarray(
-        cv2.copyMakeBorder(plane, above, last, BORDER, BORDER, cv2.BORDER_REPLICATE), np.float32
-    )

@@ -11,6 +11,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.filters import to_uint8
 from scenivid.imaging.oklab import smooth_step
 from scenivid.pixels import PlanarImage, pad_planes
 from scenivid.styles.families import Family
@@ -52,7 +53,7 @@ class RedrawPainter(SequentialPainter):
         seen = [cv2.resize(plane, (columns, rows), interpolation=cv2.INTER_AREA) for plane in rgb]
         wide = np.stack([cv2.copyMakeBorder(plane, *(EDGE,) * 4, cv2.BORDER_REPLICATE) for plane in seen])
         small = paint_small(wide, self._params.look)
-        drawn = self._drawn(small)[0][EDGE:-EDGE, EDGE:-EDGE]
+        drawn = self._infer(small)[0][EDGE:-EDGE, EDGE:-EDGE]
         painted = np.empty((4, rows * SHRUNK, columns * SHRUNK), np.float32)
         flat = painted[:3]
         # Four pixels side by side move as one number of 16 bytes, in a third of the time.
@@ -78,8 +79,7 @@ def _lines(luma: Array) -> Array:
 def _looked_up(table: Array, value: Array, low: float, high: float) -> Array:
     """Its first entry for values up to `low`, its last from `high` on."""
     gain = 255 / (high - low)
-    place = cv2.addWeighted(value, gain, value, 0, -low * gain, dtype=cv2.CV_8U)
-    return np.asarray(cv2.LUT(place, table), np.float32)
+    return np.asarray(cv2.LUT(to_uint8(value, gain, -low * gain), table), np.float32)
 
 
 def _blurred(plane: Array, sigma: float, reach: int) -> Array:
