@@ -19,8 +19,9 @@ from typing import Any, Literal
 from scenivid.cluster.pool import Worker
 from scenivid.cluster.processes import auto_worker_count
 from scenivid.cluster.ray_actor import PendingWorker, RayWorker, size_of
-from scenivid.errors import Cancelled, ConfigError, DependencyError, ScenividError, count_noun
+from scenivid.errors import Cancelled, ConfigError, ScenividError, count_noun
 from scenivid.machine import cores
+from scenivid.machine.lazy import optional_import
 
 _WAIT_TIMEOUT_S = 0.3
 _GRACE_S = 1.2
@@ -199,9 +200,7 @@ def _run_calls(workers: Sequence[Worker]) -> list[Any]:
 
 
 def _import_ray() -> Any:
-    try:
+    with optional_import("--ray", "cluster"):
         import ray
         import ray.exceptions
-    except ImportError as exc:
-        raise DependencyError('--ray needs Ray: pip install "scenivid[cluster]"') from exc
     return ray

@@ -248,11 +248,8 @@ def _resize_clips(clips: Iterator[Clip], settings: StylizeSettings) -> Generator
 
 
 def _as_generator(clips: Iterator[Clip]) -> Generator[Clip, None, None]:
-    try:
-        yield from clips
-    finally:
-        if isinstance(clips, Generator):
-            clips.close()
+    """Make an iterator closable; `yield from` passes `close` on to a generator."""
+    yield from clips
 
 
 def _batch_clips(first: Clip, rest: Iterator[Clip], size: int) -> Generator[Clip, None, None]:

@@ -74,8 +74,7 @@ def save_style(path: Path | str, settings: StylizeSettings, description: str = "
     try:
         folder.mkdir(parents=True, exist_ok=True)
         text = as_toml(_map_paths(values, copy_in))
-        with atomic.atomic_write(path) as part:
-            part.write_text(text, encoding="utf-8")
+        atomic.write_file(path, text)
     except OSError as exc:
         raise OutputError(f"{path} can't be saved: {exc.filename}: {exc.strerror or exc}") from exc
 

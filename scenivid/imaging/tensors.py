@@ -57,9 +57,11 @@ def resize_area(image: Tensor, size: Sequence[int]) -> Tensor:
     return _with_fallback(lambda x: F.interpolate(x, tuple(size), mode="area"), image)
 
 
-def sample_border(image: Tensor, grid: Tensor, mode: str = "bilinear", align_corners: bool = False) -> Tensor:
+def sample_border(image: Tensor, grid: Tensor, mode: str = "bilinear") -> Tensor:
     """`grid_sample` with border padding. Before torch 2.13, MPS lacks this padding and bicubic sampling."""
-    return _with_fallback(lambda x, at: F.grid_sample(x, at, mode, "border", align_corners), image, grid)
+    return _with_fallback(
+        lambda x, at: F.grid_sample(x, at, mode, "border", align_corners=False), image, grid
+    )
 
 
 def _with_fallback(operation: Callable[..., Tensor], *tensors: Tensor) -> Tensor:

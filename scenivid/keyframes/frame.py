@@ -116,8 +116,7 @@ def save_frame(
 
 def write_frame(frame: StillFrame, source: Path, output: Path) -> None:
     """Write a frame to a PNG file, atomically, with its time and the video's name in text chunks."""
-    with atomic.atomic_write(output) as part:
-        part.write_bytes(encode_png(frame, source))
+    atomic.write_file(output, encode_png(frame, source))
 
 
 def encode_png(frame: StillFrame, source: Path) -> bytes:

@@ -41,7 +41,7 @@ from scenivid.keyframes.propagate import SampledKeyframe, find_least_certain, pr
 from scenivid.keyframes.scan import THUMBNAIL_SIDE, FrameSampler, Progress, VideoOverview, scan_video
 from scenivid.keyframes.suggest import cell_coverage, cell_descriptors
 from scenivid.keyframes.synthesis import ExamplePair
-from scenivid.machine.atomic import atomic_write
+from scenivid.machine.atomic import write_file
 from scenivid.machine.paths import cache_dir
 from scenivid.pixels import Bitmap
 from scenivid.stages.propagate.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
@@ -157,8 +157,7 @@ def load_manifest(index: Path) -> IndexManifest | None:
 
 def save_manifest(manifest: IndexManifest, index: Path) -> None:
     """Write the JSON file next to `index` that marks a video's cached tracking results as complete."""
-    with atomic_write(index.with_suffix(".json")) as part:
-        part.write_text(json.dumps(asdict(manifest)), encoding="utf-8")
+    write_file(index.with_suffix(".json"), json.dumps(asdict(manifest)))
 
 
 def trim_cache(index: Path, manifest: IndexManifest) -> None:

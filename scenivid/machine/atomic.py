@@ -127,6 +127,12 @@ def atomic_write(path: Path) -> Iterator[Path]:
         discard(part)
 
 
+def write_file(path: Path, content: str | bytes) -> None:
+    """Write bytes, or text as UTF-8, with `atomic_write`."""
+    with atomic_write(path) as part:
+        part.write_bytes(content.encode() if isinstance(content, str) else content)
+
+
 def sync(path: Path) -> None:
     """Flush a file to the disk: otherwise a crash could keep the rename and lose the content."""
     with path.open("r+b") as file:  # Windows syncs only files that are open for writing

@@ -10,12 +10,16 @@ import os
 import re
 import sys
 import tempfile
+from collections.abc import Callable
+from functools import lru_cache, wraps
 from pathlib import Path
+from typing import TypeVar
 
 import platformdirs
 
 from scenivid.errors import ConfigError
 
+_T = TypeVar("_T")
 _NAME = "scenivid"
 _DEVICE = re.compile(r"(con|prn|aux|nul|(com|lpt)[0-9¹²³]) *(\..*)?", re.IGNORECASE)
 
@@ -64,6 +68,18 @@ def torch_hub_dir() -> Path:
 def is_reserved_name(name: str) -> bool:
     """Whether Windows reserves this file name for a device, whatever its suffix: `nul.mp4`."""
     return _DEVICE.fullmatch(name) is not None
+
+
+def cached_by_file(function: Callable[..., _T], max_size: int = 64) -> Callable[..., _T]:
+    """Cache a function, whose first argument is a file, until that file changes."""
+    cached = lru_cache(max_size)(lambda version, *arguments: function(*arguments))
+
+    @wraps(function)
+    def call(path: Path, *rest: object) -> _T:
+        stat = path.stat()
+        return cached((stat.st_mtime_ns, stat.st_size), path, *rest)
+
+    return call
 
 
 def _scenivid_home() -> Path | None:

@@ -9,7 +9,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from scenivid.errors import CheckpointError, DependencyError
+from scenivid.errors import CheckpointError
+from scenivid.machine.lazy import optional_import
 from scenivid.perception.boxes import pool_boxes
 from scenivid.perception.perceptual import unit_distance
 from scenivid.perception.vgg import IMAGENET_MEAN, IMAGENET_STD
@@ -99,10 +100,8 @@ def untrained_dino(side: int = 224) -> DinoEncoder:
 
 
 def _architecture() -> nn.Module:
-    try:
+    with optional_import("DINOv2", "eval"):
         import timm
-    except ImportError as exc:
-        raise DependencyError("DINOv2 needs timm: pip install 'scenivid[eval]' or '[train]'") from exc
     network: nn.Module = timm.create_model(
         "vit_small_patch14_dinov2", pretrained=False, num_classes=0, img_size=_TRAINED_SIDE,
         dynamic_img_size=True,

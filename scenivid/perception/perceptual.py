@@ -11,7 +11,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from scenivid.errors import CheckpointError, DependencyError
+from scenivid.errors import CheckpointError
+from scenivid.machine.lazy import optional_import
 from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
 from scenivid.perception.vgg import Vgg19, load_vgg19
 from scenivid.weights.catalogue import ALEXNET, VGG16
@@ -109,10 +110,8 @@ def _efficientnet_distance(network: EfficientNetLite0) -> Distance:
 
 def _lpips(backbone: Literal["alex", "vgg"]) -> Any:
     """The lpips package's network, with its trained linear layers but a random backbone."""
-    try:
+    with optional_import("LPIPS", "eval"):
         import lpips
-    except ImportError as exc:
-        raise DependencyError("LPIPS needs the lpips package: pip install 'scenivid[eval]'") from exc
     with warnings.catch_warnings():  # the package calls torchvision by a deprecated name
         warnings.simplefilter("ignore")
         return lpips.LPIPS(net=backbone, pnet_rand=True, verbose=False)

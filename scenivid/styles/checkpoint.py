@@ -14,7 +14,7 @@ from torch import Tensor, nn
 from torch.overrides import TorchFunctionMode
 
 from scenivid.errors import CheckpointError, ConfigError
-from scenivid.machine.atomic import atomic_write
+from scenivid.machine.atomic import write_file
 from scenivid.styles.card import ModelCard as ModelCard
 from scenivid.styles.card import card_metadata, open_safetensors
 from scenivid.styles.card import read_card as read_card
@@ -68,9 +68,7 @@ def save_checkpoint(
 
 def write_tensors(path: Path, tensors: Mapping[str, Tensor], card: ModelCard) -> None:
     """Write tensors and a model card to a safetensors file, atomically and without converting dtypes."""
-    blob = save(dict(tensors), metadata=card_metadata(card))
-    with atomic_write(path) as part:
-        part.write_bytes(blob)
+    write_file(path, save(dict(tensors), metadata=card_metadata(card)))
 
 
 def load_checkpoint(path: Path | str, build: Build | None = None) -> tuple[nn.Module, ModelCard]:

@@ -17,7 +17,7 @@ from pathlib import Path
 from safetensors.numpy import save
 
 from scenivid.errors import CheckpointError
-from scenivid.machine.atomic import atomic_write
+from scenivid.machine.atomic import write_file
 from scenivid.styles.card import ModelCard, card_metadata, has_card, is_pickle, read_card
 from scenivid.styles.names import PUBLISHED_STYLES, check_name, download_path, is_downloaded
 from scenivid.styles.openvino_stylizer import load_without_torch, read_arrays
@@ -45,8 +45,7 @@ def import_checkpoint(path: Path, as_name: str | None = None, dest_dir: Path | N
     card = None if _is_pickled(path) or not has_card(path) else read_card(path)
     if card is not None and find_spec("torch") is None and load_without_torch(path, "fp32", 1.0) is not None:
         card = replace(card, name=name)
-        with atomic_write(target) as part:
-            part.write_bytes(save(read_arrays(path), card_metadata(card)))
+        write_file(target, save(read_arrays(path), card_metadata(card)))
     else:
         from scenivid.styles.checkpoint import load_checkpoint, save_checkpoint
         from scenivid.styles.conversion import convert_checkpoint

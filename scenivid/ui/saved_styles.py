@@ -71,8 +71,7 @@ def save(storage: Storage, user: str, name: str, choices: Choices, thumbnail: by
         file.with_suffix(f".{option}").write_text(choices.uploads[option], encoding="utf-8")
     values = _explicit_options(choices) | {option: path.name for option, path in style.files.items()}
     lines = [f"{key} = {json.dumps(value, ensure_ascii=False)}" for key, value in values.items()]
-    with atomic.atomic_write(file) as part:
-        part.write_text("\n".join([f"# {name}", *lines, ""]), encoding="utf-8")
+    atomic.write_file(file, "\n".join([f"# {name}", *lines, ""]))
     return style
 
 

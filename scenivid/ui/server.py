@@ -9,8 +9,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from scenivid.errors import ConfigError, DependencyError
+from scenivid.errors import ConfigError
 from scenivid.machine.addresses import local_url
+from scenivid.machine.lazy import optional_import
 from scenivid.machine.paths import state_dir
 from scenivid.ui.service import UiService, open_service
 from scenivid.ui.sources import resolve_folders
@@ -50,7 +51,7 @@ def build_app(service: UiService, settings: ServerSettings) -> Any:
     Raises:
         DependencyError: fastapi isn't installed.
     """
-    try:
+    with optional_import("the web UI", "ui"):
         from fastapi import FastAPI
         from starlette.responses import FileResponse
         from starlette.staticfiles import StaticFiles
@@ -58,8 +59,6 @@ def build_app(service: UiService, settings: ServerSettings) -> Any:
         from scenivid.ui.access import AccessControl, address_key, cookie_suffix, is_exposed
         from scenivid.ui.api import add_api
         from scenivid.ui.remote import RemoteAccess
-    except ImportError as exc:
-        raise _missing_dependency(exc) from exc
     for suffix, kind in _MIME_TYPES.items():
         mimetypes.add_type(kind, suffix)
     app = FastAPI(title="scenivid", docs_url=None, redoc_url=None, openapi_url="/api/openapi.json")
@@ -87,10 +86,8 @@ def serve(settings: ServerSettings, ready: Callable[[str], None]) -> None:
         ConfigError: the port is taken, or another server uses this home folder.
         InputError: a folder doesn't exist.
     """
-    try:
+    with optional_import("the web UI", "ui"):
         from scenivid.machine.serving import http_server, listen
-    except ImportError as exc:
-        raise _missing_dependency(exc) from exc
     home = settings.home or state_dir() / "ui"
     folders = resolve_folders(settings.folders)
     with (
@@ -104,7 +101,3 @@ def serve(settings: ServerSettings, ready: Callable[[str], None]) -> None:
             port = socket.getsockname()[1]
             ready(local_url(settings.host, port, f"{app.key}/" if app.key else ""))
             http_server(app, log_level="warning").run([socket])
-
-
-def _missing_dependency(exc: ImportError) -> DependencyError:
-    return DependencyError(f"the web UI needs more packages: pip install 'scenivid[ui]' ({exc})")

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 import contextlib
 import shutil
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from fractions import Fraction
-from functools import lru_cache, wraps
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from scenivid.errors import ConfigError, InputError
+from scenivid.machine.paths import cached_by_file
 from scenivid.stages.analyse.cuts import CutDetector
 from scenivid.ui.choices import exact_time
 from scenivid.ui.storage import UPLOAD, Storage, clean_name, is_id, new_id
@@ -27,7 +27,6 @@ _LEAD_IN = 6
 """Frames before the range that the cut detector sees, since it compares each frame with the last few."""
 _HEIF_SUFFIXES = (".heic", ".heif", ".avif")
 """Suffixes of images that are decoded as one-frame videos."""
-_T = TypeVar("_T")
 
 
 @dataclass(frozen=True)
@@ -143,24 +142,13 @@ class Sources:
         return path
 
 
-def _cached_by_file(function: Callable[[Path], _T], max_size: int = 64) -> Callable[[Path], _T]:
-    """Cache a function of a file until the file changes, since every move of a slider calls it again."""
-    cached = lru_cache(max_size)(lambda path, mtime_ns, size: function(path))
-
-    @wraps(function)
-    def call(path: Path) -> _T:
-        stat = path.stat()
-        return cached(path, stat.st_mtime_ns, stat.st_size)
-
-    return call
-
-
-cached_probe = _cached_by_file(probe)
-_cached_scan = _cached_by_file(scan_video, 8)
+cached_probe = cached_by_file(probe)
+"""Every move of a slider asks for it again."""
+_cached_scan = cached_by_file(scan_video, 8)
 """The frame times of a long video take longer to read than a frame."""
 
 
-@_cached_by_file
+@cached_by_file
 def poster_at(path: Path) -> float:
     """Return the time in seconds of a frame that is not blank, which is the default for previews."""
     try:

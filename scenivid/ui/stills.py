@@ -329,12 +329,15 @@ def _fit(clip: Clip, long_side: int) -> Clip:
 
 def _downscale(clip: Clip, scale: float) -> Clip:
     """Convert to 8 bits, and downscale if `scale` is below 1."""
-    planes = convert_depth(clip.array[0], np.uint8)
-    if scale < 1:
-        size = [max(2, round(side * scale)) for side in (planes.shape[2], planes.shape[1])]
-        smaller = [cv2.resize(plane, (size[0], size[1]), interpolation=cv2.INTER_AREA) for plane in planes]
-        planes = np.stack(smaller)
-    return Clip(planes[None], clip.pts)
+    height, width = (min(side, max(2, round(side * scale))) for side in clip.array.shape[2:])
+    return resize_clip(clip, width, height)
+
+
+def resize_clip(clip: Clip, width: int, height: int) -> Clip:
+    """Resize a clip and convert it to 8 bits."""
+    planes = convert_depth(clip.array, np.uint8).reshape(-1, *clip.array.shape[2:])
+    small = [cv2.resize(plane, (width, height), interpolation=cv2.INTER_AREA) for plane in planes]
+    return Clip(np.stack(small).reshape(-1, 3, height, width), clip.pts, clip.durations)
 
 
 def square_pixels(clip: Clip, aspect: Fraction) -> Clip:

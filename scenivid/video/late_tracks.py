@@ -8,7 +8,6 @@ beginning, so nothing in between has to be kept in memory.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import lru_cache
 from pathlib import Path
 from typing import BinaryIO
 
@@ -16,6 +15,8 @@ import numpy as np
 from av.audio.stream import AudioStream
 from av.container import InputContainer
 from av.video.stream import VideoStream
+
+from scenivid.machine.paths import cached_by_file
 
 _MAX_TRACKS = 64
 """Broadcasts have fewer tracks than this."""
@@ -31,8 +32,7 @@ def missed_track_offsets(container: InputContainer, path: Path) -> tuple[int, ..
     kind, streams = container.format.name, container.streams
     if kind not in _SCANNERS or (kind == "mpegts" and all(map(_has_parameters, streams))):
         return None
-    stat = path.stat()
-    offsets = _track_offsets(path, kind, stat.st_size, stat.st_mtime_ns)
+    offsets = _track_offsets(path, kind)
     known = sum(map(_has_parameters, (*streams.video, *streams.audio, *streams.subtitles)))
     return offsets if len(offsets) > known else None
 
@@ -45,8 +45,8 @@ def _has_parameters(stream: object) -> bool:
     )
 
 
-@lru_cache(maxsize=64)
-def _track_offsets(path: Path, kind: str, size: int, mtime_ns: int) -> tuple[int, ...]:
+@cached_by_file
+def _track_offsets(path: Path, kind: str) -> tuple[int, ...]:
     first: dict[int, int] = {}
     with path.open("rb") as file:
         for track, offset in _SCANNERS[kind](file):

@@ -58,8 +58,7 @@ def command(
     settings = StylizeSettings(**options)
     result = bench(settings, quick, lambda what: terminal.say(f"measuring {what}"), repeats, clip)
     if plot_path is not None:
-        with atomic.atomic_write(plot_path) as part:
-            part.write_text(plot(result))
+        atomic.write_file(plot_path, plot(result))
     if as_json:
         click.echo(json.dumps(result.as_json()))
         return

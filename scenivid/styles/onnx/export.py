@@ -19,8 +19,9 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
-from scenivid.errors import CheckpointError, DependencyError, OutputError
+from scenivid.errors import CheckpointError, OutputError
 from scenivid.machine.atomic import atomic_write
+from scenivid.machine.lazy import optional_import
 from scenivid.pixels import from_signed, to_signed
 from scenivid.styles.card import ModelCard
 from scenivid.styles.checkpoint import load_checkpoint
@@ -124,10 +125,8 @@ def export_onnx(name_or_path: str, path: Path) -> float:
         CheckpointError: The exported network doesn't agree with torch.
         OutputError: The file can't be written.
     """
-    try:
+    with optional_import("exporting", "onnx"):
         import onnx
-    except ImportError as exc:
-        raise DependencyError('exporting needs onnx: pip install "scenivid[onnx]"') from exc
     if path.suffix.lower() != ".onnx":
         raise OutputError(f"{path} should end in .onnx")
     network, card = load_graded(name_or_path)

@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from scenivid.machine.atomic import atomic_write
+from scenivid.machine.atomic import write_file
 from scenivid.reports import Axis, render_page, svg_chart
 from scenivid.training.chain.recipe import Recipe, stage_recipes, steps_of
 from scenivid.training.pairs.program import read_manifest
@@ -100,8 +100,7 @@ def write_report(
         short=[stage for stage in stages if stage["step"] < _MIN_COMPLETION * stage["steps"]],
         hours=sum(seconds.values()) / 3600,
     )
-    with atomic_write(out / REPORT) as part:
-        part.write_text(html, encoding="utf-8")
+    write_file(out / REPORT, html)
     return out / REPORT
 
 

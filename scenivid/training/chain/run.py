@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ConfigError, DataError
-from scenivid.machine.atomic import atomic_write
+from scenivid.machine.atomic import atomic_write, write_file
 from scenivid.styles.paths import find_local
 from scenivid.training.chain.evaluate import evaluate_chain
 from scenivid.training.chain.recipe import Recipe, preset, stage_recipes, steps_of
@@ -111,8 +111,7 @@ class ChainState:
         entry.seconds, entry.finished = entry.seconds + elapsed, finished
         if self.writes:
             saved = {name: asdict(entry) for name, entry in self.entries.items()}
-            with atomic_write(self.path) as part:
-                part.write_text(json.dumps({"version": VERSION, **saved}, indent=2) + "\n", encoding="utf-8")
+            write_file(self.path, json.dumps({"version": VERSION, **saved}, indent=2) + "\n")
 
 
 def run(

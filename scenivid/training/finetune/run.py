@@ -7,7 +7,6 @@ L_G is L_GAN plus the losses of `stylegan.constraints` (Scenimefy, section 3.1).
 from __future__ import annotations
 
 import copy
-import logging
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
@@ -50,7 +49,6 @@ from scenivid.training.stylegan.realism import FrechetMonitor, RealismSettings, 
 from scenivid.training.stylegan.run import NETWORKS_FILE, StyleGanProgram, open_images, plan_gan
 from scenivid.weights.catalogue import CLIP, DINO, VGG16, VGG19
 
-_log = logging.getLogger(__name__)
 _CHUNK = 8
 """Pairs measured at a time, which bounds memory."""
 _PUBLISHED = {"clip": CLIP, "dino": DINO, "vgg19": VGG19}

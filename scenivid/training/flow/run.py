@@ -23,7 +23,7 @@ from torchvision.models.optical_flow import raft_small
 from torchvision.utils import flow_to_image
 
 from scenivid.errors import CheckpointError, DataError
-from scenivid.styles.checkpoint import ModelCard, write_tensors
+from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.training.data.datasets import BatchStream
 from scenivid.training.data.images import decode, scan
 from scenivid.training.flow.motion import MotionRecipe, motion_pair
@@ -98,10 +98,6 @@ def run(
 
 def export(net: nn.Module, path: Path, steps: int, recipe: Recipe) -> None:
     """Write raft_small's weights as fp16 safetensors with a model card in the header."""
-    tensors = {
-        name: (value.half() if value.is_floating_point() else value).cpu().contiguous()
-        for name, value in net.state_dict().items()
-    }
     card = ModelCard(
         name="raft-small",
         architecture="raft_small",
@@ -111,7 +107,7 @@ def export(net: nn.Module, path: Path, steps: int, recipe: Recipe) -> None:
         f"{recipe.motion.height}, {recipe.updates} updates"
         + (f", begun from {recipe.start.name}" if recipe.start else ""),
     )
-    write_tensors(path, tensors, card)
+    save_checkpoint(path, net, card, torch.float16)
 
 
 class FlowProgram:

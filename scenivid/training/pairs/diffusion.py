@@ -21,8 +21,9 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from scenivid.errors import CheckpointError, ConfigError, DataError, DependencyError
+from scenivid.errors import CheckpointError, ConfigError, DataError
 from scenivid.machine.devices import has_native_bf16
+from scenivid.machine.lazy import optional_import
 from scenivid.pixels import to_pixels
 from scenivid.training.data.datasets import ImageSet, stack_images
 from scenivid.training.run.random_state import generator
@@ -286,11 +287,9 @@ def _card_metadata(model: str) -> str:
 
 
 def _import_diffusers() -> Any:
-    try:
+    with optional_import("making pairs by diffusion", "pairs"):
         import diffusers
         import transformers  # noqa: F401  (its text encoders)
-    except ImportError as exc:
-        raise DependencyError("pairs from diffusion models need: pip install 'scenivid[pairs]'") from exc
     return diffusers
 
 

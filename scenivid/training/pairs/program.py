@@ -13,7 +13,7 @@ import torch
 from torch import Tensor
 
 from scenivid.errors import DataError
-from scenivid.machine.atomic import atomic_write
+from scenivid.machine.atomic import write_file
 from scenivid.training.data.datasets import PAIRS_VERSION
 from scenivid.training.pairs.diffusion import is_blank
 from scenivid.training.pairs.recipe import Recipe
@@ -139,8 +139,7 @@ class PairsProgram:
         if not self._truncated and path.exists():
             lines = path.read_text(encoding="utf-8").splitlines(keepends=True)
             done = [line for line in lines if line.endswith("\n") and json.loads(line)["index"] < first]
-            with atomic_write(path) as part:
-                part.write_text("".join(done), encoding="utf-8")
+            write_file(path, "".join(done))
         self._truncated = True
         with path.open("a", encoding="utf-8") as file:
             file.writelines(json.dumps(record) + "\n" for record in records)
@@ -154,8 +153,7 @@ class PairsProgram:
         parts = [self._manifest_part(rank) for rank in range(self.world.size)]
         lines = [line for part in parts if part.exists() for line in part.read_text("utf-8").splitlines()]
         lines.sort(key=lambda line: int(json.loads(line)["index"]))
-        with atomic_write(self.out / _MANIFEST) as part:
-            part.write_text("".join(line + "\n" for line in lines), encoding="utf-8")
+        write_file(self.out / _MANIFEST, "".join(line + "\n" for line in lines))
 
     def _sheet(self, numbers: list[int], path: Path) -> None:
         """Write a contact sheet, four pairs per row, by regenerating an evenly spaced subset of `numbers`."""

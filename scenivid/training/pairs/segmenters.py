@@ -13,8 +13,9 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from scenivid.errors import CheckpointError, ConfigError, DependencyError
+from scenivid.errors import CheckpointError, ConfigError
 from scenivid.imaging.tensors import resize_area
+from scenivid.machine.lazy import optional_import
 from scenivid.perception.dino import DinoEncoder, load_dino
 from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
 from scenivid.perception.vgg import IMAGENET_MEAN, IMAGENET_STD
@@ -193,10 +194,8 @@ def _standardise(maps: Tensor) -> Tensor:
 
 
 def _import_transformers() -> Any:
-    try:
+    with optional_import("the mask2former segmenter", "pairs"):
         import transformers
-    except ImportError as exc:
-        raise DependencyError("the mask2former segmenter needs: pip install 'scenivid[pairs]'") from exc
     return transformers
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.errors import count_noun
-from scenivid.machine.atomic import atomic_write
+from scenivid.machine.atomic import write_file
 from scenivid.reports import render_page
 from scenivid.training.prepare.filtering import REASONS
 from scenivid.training.prepare.store import DatasetStore, ImageRecord, SourceRecord
@@ -72,11 +72,9 @@ def write_report(store: DatasetStore, finished: bool, settings: dict[str, Any]) 
         finished=finished,
     )
     data = {**asdict(counts), "sources": videos, "settings": settings}
-    with atomic_write(store.out / JSON_REPORT) as part:
-        part.write_text(json.dumps(data, indent=2, ensure_ascii=False) + "\n", encoding="utf-8")
+    write_file(store.out / JSON_REPORT, json.dumps(data, indent=2, ensure_ascii=False) + "\n")
     html = _render(store, counts, videos, settings)
-    with atomic_write(store.out / HTML_REPORT) as part:
-        part.write_text(html, encoding="utf-8")
+    write_file(store.out / HTML_REPORT, html)
     return counts
 
 

@@ -21,7 +21,7 @@ from typing import Any, Literal
 import cv2
 
 from scenivid.errors import DataError
-from scenivid.machine.atomic import atomic_write
+from scenivid.machine.atomic import atomic_write, write_file
 from scenivid.training.prepare.crops import Image, analysis_copy, thumbnail
 
 JOURNAL = "frames.jsonl"
@@ -96,8 +96,7 @@ class DatasetStore:
     def add(self, record: ImageRecord, images: Sequence[Image], thumb: Image) -> None:
         """Write a record's images and thumbnail, and then the record."""
         for name, image in zip(record.images, images, strict=True):
-            with atomic_write(self._image_folder / f"{name}.{self.format}") as part:
-                part.write_bytes(_encode(image, self.format))
+            write_file(self._image_folder / f"{name}.{self.format}", _encode(image, self.format))
         small = f"{len(self.records):06d}.jpg"
         thumb_path = self.out / ".thumbs" / small
         thumb_path.parent.mkdir(parents=True, exist_ok=True)

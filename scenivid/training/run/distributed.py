@@ -17,8 +17,9 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
-from scenivid.errors import ConfigError, DependencyError
+from scenivid.errors import ConfigError
 from scenivid.machine.devices import resolve_device
+from scenivid.machine.lazy import optional_import
 
 _EXIT_DELAY_S = 0.5
 """Seconds that gloo's threads get to release the last collective's tensors on a busy machine."""
@@ -102,10 +103,8 @@ def open_world() -> World:
     """
     if int(os.environ.get("WORLD_SIZE", "1")) == 1:
         return World(resolve_device("auto"))
-    try:
+    with optional_import("training", "train"):
         from accelerate import PartialState
-    except ImportError as exc:
-        raise DependencyError("training on several devices needs: pip install 'scenivid[train]'") from exc
     state = PartialState(cpu=not torch.cuda.is_available())
     _delay_exit()
     local = int(os.environ.get("LOCAL_WORLD_SIZE", state.num_processes))
@@ -124,11 +123,9 @@ def open_accelerator(device: str) -> Any:
         DependencyError: accelerate isn't installed.
         ConfigError: This process already trains with other settings.
     """
-    try:
+    with optional_import("training", "train"):
         from accelerate import Accelerator
         from accelerate.utils import DistributedDataParallelKwargs
-    except ImportError as exc:
-        raise DependencyError("training needs accelerate: pip install 'scenivid[train]'") from exc
     try:
         accelerator = Accelerator(
             cpu=device == "cpu",

@@ -103,8 +103,7 @@ class JobStore:
         folder.mkdir(exist_ok=True)
         paths = {"source_path": str(job.source_path), "pictures": [str(path) for path in job.pictures]}
         values = {"version": VERSION, **asdict(job), **paths, "files": as_text(job.files)}
-        with atomic.atomic_write(folder / RECORD) as part:
-            part.write_text(json.dumps(values), encoding="utf-8")
+        atomic.write_file(folder / RECORD, json.dumps(values))
 
     def remove(self, job: UiJob) -> None:
         """Delete the job's folder, but not its source."""

@@ -16,9 +16,9 @@ from scenivid.engine.stream import StyledFrame, stylize_clips
 from scenivid.pixels import Clip
 from scenivid.progress import Meter
 from scenivid.ui.choices import Choices, as_paths, exact_time
-from scenivid.ui.stills import encode_jpeg, square_pixels
+from scenivid.ui.stills import encode_jpeg, resize_clip, square_pixels
 from scenivid.ui.work.propagation import engine_settings
-from scenivid.ui.work.views import FOR_BROWSERS, proxy_info, resize_clip
+from scenivid.ui.work.views import FOR_BROWSERS, proxy_info
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 from scenivid.video.writing.writer import open_writer

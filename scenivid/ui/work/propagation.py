@@ -14,7 +14,7 @@ from typing import Any
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, DataError
-from scenivid.machine.atomic import atomic_write
+from scenivid.machine.atomic import write_file
 from scenivid.machine.paths import cache_dir
 from scenivid.progress import Meter
 from scenivid.stages.propagate.coverage import read_keyframes
@@ -54,8 +54,10 @@ def propagate_keyframes(values: Mapping[str, Any], meter: Meter) -> None:
                 result = prepare.keyframe_settings(source, folder / PAINTED, part, shown=show_progress)
             except DataError as exc:
                 raise DataError(strip_folders(str(exc), *private_folders)) from exc
-        with atomic_write(propagation_file(source, choices)) as file:
-            file.write_text(json.dumps({"style": result.style, "carried": str(result.carried)}), "utf-8")
+        write_file(
+            propagation_file(source, choices),
+            json.dumps({"style": result.style, "carried": str(result.carried)}),
+        )
 
     if (values["length"] or 0.0) > _SHORT_S:
         with suppress(DataError):  # the keyframes may belong to another part of the video

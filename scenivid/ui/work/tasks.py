@@ -66,8 +66,7 @@ def _flicker(values: Mapping[str, Any], meter: Meter) -> None:
         "frames": report.frames, "verdict": describe_flicker(report), "rows": rows, "figures": figures,
         "warnings": list(report.warnings),
     }  # fmt: skip
-    with atomic.atomic_write(Path(values["folder"]) / "flicker.json") as part:
-        part.write_text(json.dumps(summary), encoding="utf-8")
+    atomic.write_file(Path(values["folder"]) / "flicker.json", json.dumps(summary))
 
 
 def _export(values: Mapping[str, Any], meter: Meter) -> None:

@@ -9,15 +9,11 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
-import cv2
-import numpy as np
-
 from scenivid.errors import InputError
 from scenivid.machine import atomic
-from scenivid.pixels import Clip, convert_depth
 from scenivid.progress import Meter
 from scenivid.ui.choices import exact_time
-from scenivid.ui.stills import image_as_jpeg
+from scenivid.ui.stills import image_as_jpeg, resize_clip
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video, probe
 from scenivid.video.writing.writer import WriterSettings, open_writer
@@ -70,13 +66,6 @@ def proxy_info(info: VideoInfo, short_side: int) -> VideoInfo:
     scale = min(1.0, short_side / min(info.width, info.height))
     width, height = (max(2, 2 * round(side * scale / 2)) for side in (info.width, info.height))
     return replace(info, width=width, height=height, bit_depth=8, chroma="420", alpha=False, names=())
-
-
-def resize_clip(clip: Clip, width: int, height: int) -> Clip:
-    """Resize a clip and convert it to 8 bits."""
-    planes = convert_depth(clip.array, np.uint8).reshape(-1, *clip.array.shape[2:])
-    small = [cv2.resize(plane, (width, height), interpolation=cv2.INTER_AREA) for plane in planes]
-    return Clip(np.stack(small).reshape(-1, 3, height, width), clip.pts, clip.durations)
 
 
 def make_views(values: Mapping[str, Any], meter: Meter) -> None:
@@ -132,5 +121,4 @@ def _original_view(path: Path, start: Fraction | None) -> dict[str, Any] | None:
 
 
 def _write(folder: Path, views: Mapping[str, Any]) -> None:
-    with atomic.atomic_write(folder / VIEWS) as part:
-        part.write_text(json.dumps(views), encoding="utf-8")
+    atomic.write_file(folder / VIEWS, json.dumps(views))

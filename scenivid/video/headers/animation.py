@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import zlib
 from contextlib import suppress
-from functools import lru_cache
 from pathlib import Path
 from typing import BinaryIO
+
+from scenivid.machine.paths import cached_by_file
 
 FAST_DELAY_MS, BROWSER_DELAY_MS = 10, 100
 """Browsers show frames with a delay of 10 ms or less for 100 ms."""
@@ -24,14 +25,13 @@ def read_header(path: Path, size: int) -> bytes:
 def fast_delay_offsets(path: Path) -> tuple[int, ...]:
     """File offsets of the low bytes of a GIF's 10 ms frame delays; empty for other formats."""
     try:
-        stat = path.stat()
-        return _scan_gif_delays(path, stat.st_size, stat.st_mtime_ns)
+        return _scan_gif_delays(path)
     except OSError:  # the reader reports the error
         return ()
 
 
-@lru_cache(maxsize=16)
-def _scan_gif_delays(path: Path, size: int, mtime_ns: int) -> tuple[int, ...]:
+@cached_by_file
+def _scan_gif_delays(path: Path) -> tuple[int, ...]:
     offsets = []
     with path.open("rb") as file:
         head = file.read(13)

@@ -7,6 +7,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+from scenivid.video.headers.animation import read_header
+
 _BRANDS = {b"heic", b"heix", b"heim", b"heis", b"mif1", b"mif2", b"msf1", b"avif", b"avis"}
 _HEADER_BYTES = 2**20
 """Enough to recognise a grid and to find the colour profile, which precede the pixel data."""
@@ -34,10 +36,7 @@ class HeifGrid:
 
 def is_grid(path: Path) -> bool:
     """Whether the image is a grid of tiles, which FFmpeg exposes as one stream each."""
-    if not path.is_file():
-        return False
-    with path.open("rb") as file:
-        head = file.read(_HEADER_BYTES)
+    head = read_header(path, _HEADER_BYTES)
     if head[4:8] != b"ftyp" or head[8:12] not in _BRANDS:
         return False
     primary = _PRIMARY.search(head)
@@ -66,8 +65,7 @@ def read_grid(path: Path) -> HeifGrid | None:
 
 def heif_profile(path: Path) -> bytes:
     """The colour profile (ICC) of a photograph; empty where it has none."""
-    with path.open("rb") as file:
-        head = file.read(_HEADER_BYTES)
+    head = read_header(path, _HEADER_BYTES)
     pos = head.find(b"colrprof") - 4
     if head[4:8] != b"ftyp" or pos < 0:
         return b""

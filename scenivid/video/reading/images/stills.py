@@ -25,7 +25,7 @@ from scenivid.video.headers.pixel_aspect import read_pixel_aspect
 from scenivid.video.info import ColorInfo, VideoInfo
 from scenivid.video.patterns import is_pattern, match_pattern
 from scenivid.video.reading.diagnostics import ReadDiagnostics
-from scenivid.video.reading.images.profiles import quiet_open, read_profile, to_srgb
+from scenivid.video.reading.images.profiles import DECODE_ERRORS, quiet_open, read_profile, to_srgb
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import MAX_PIXELS, ReadSettings
 from scenivid.video.rgb import over_black
@@ -198,7 +198,7 @@ def read_image_size(path: Path) -> tuple[int, int] | None:
             width, height = header.size
             is_jpeg = header.format in ("JPEG", "MPO")
             rotated = is_jpeg and header.getexif().get(ExifTags.Base.Orientation, 1) in (5, 6, 7, 8)
-    except (OSError, ValueError, SyntaxError, Image.DecompressionBombError):
+    except DECODE_ERRORS:
         return None
     return (height, width) if rotated else (width, height)
 
@@ -296,7 +296,7 @@ def _tiff_colour(data: npt.NDArray[np.uint8], image: npt.NDArray[Any]) -> npt.ND
             if not {"A", "a"} & set(tiff.getbands()):
                 return image[..., :3]
             straight = np.asarray(tiff.convert("RGBA"))[..., [2, 1, 0, 3]]
-    except (OSError, ValueError, SyntaxError, Image.DecompressionBombError):
+    except DECODE_ERRORS:
         return image  # of a kind that Pillow doesn't know
     return straight if straight.shape == image.shape else image
 
