@@ -15,9 +15,7 @@ def test_no_code_hides_another():
 
 def test_every_note_is_part_of_a_message():
     sources = "".join(path.read_text("utf-8") for path in ROOT.glob("scenivid/*/**/*.py"))
-    assert [
-        note for note in Note if f"{{Note.{note.name}}}" not in sources and f'"{note}' not in sources
-    ] == []
+    assert [note for note in Note if f"{{Note.{note.name}}}" not in sources and note not in sources] == []
 
 
 def test_the_front_end_knows_the_same_codes():

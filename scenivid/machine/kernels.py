@@ -248,7 +248,7 @@ def subroutine(signature: str) -> Callable[[_Function], _Function]:
     Args:
         signature: the usual types of its arguments, in Numba's notation. With others, it is inlined.
     """
-    return lambda function: cast(_Function, _Subroutine(function, signature))
+    return lambda function: cast(Any, _Subroutine(function, signature))
 
 
 def pixelwise(function: _Function) -> _Function:

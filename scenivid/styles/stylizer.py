@@ -65,7 +65,7 @@ class LiteStylizer(Stylizer):
             return TensorAdapter(self, tile, device)
         rows, columns = (-(-side // self.multiple) * self.multiple for side in size)
         with use_threads(threads):
-            run = _to_openvino(self.network, (rows, columns), threads, self.dtype)
+            run = convert_to_openvino(self.network, (rows, columns), threads, self.dtype)
         return TensorAdapter(replace(self, run=run), None, engine="openvino")
 
     @torch.inference_mode()
@@ -90,7 +90,7 @@ class LiteStylizer(Stylizer):
         return result
 
 
-def _to_openvino(
+def convert_to_openvino(
     network: nn.Module, size: tuple[int, int], threads: Threads, dtype: torch.dtype
 ) -> Callable[[Tensor], Tensor]:
     """Convert a module to a thread-safe function from [1, 3, H, W] of one size to float32 [1, C, H, W]."""

@@ -14,7 +14,7 @@ from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.interface import as_stylizer
 from scenivid.styles.legacy.lite.network import OldLite, OldLiteParams
-from scenivid.styles.stylizer import LiteStylizer, OpenVinoModule
+from scenivid.styles.stylizer import LiteStylizer, convert_to_openvino
 
 THREADS = Threads(2, 1, 1)
 
@@ -48,7 +48,9 @@ def test_a_network_that_caches_its_constants_can_be_converted() -> None:
         def forward(self, image):
             return image * half()
 
-    assert OpenVinoModule(Halving(), (4, 4), THREADS, torch.float32)(torch.ones(1, 3, 4, 4)).mean() == 0.5
+    assert (
+        convert_to_openvino(Halving(), (4, 4), THREADS, torch.float32)(torch.ones(1, 3, 4, 4)).mean() == 0.5
+    )
 
 
 def test_torch_is_used_if_openvino_is_missing_or_not_selected(monkeypatch: pytest.MonkeyPatch) -> None:

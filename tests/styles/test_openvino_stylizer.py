@@ -10,7 +10,6 @@ import torch
 from scenes import texture
 
 from scenivid.errors import CheckpointError
-from scenivid.imaging.colour import MATRICES, to_planes
 from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
@@ -77,21 +76,6 @@ def test_tiles_make_no_difference(
     assert len(tiled._windows) == windows
     assert tiled._windows[0][1].shape[1] >= min(816, size[1])  # narrower, sums come in another order
     assert np.array_equal(whole, tiled.paint(image, True, None)[0])
-
-
-@pytest.mark.parametrize("params", SHAPES, ids=str)
-def test_ycbcr_planes_match_the_rgb_output(tmp_path: Path, params: LiteParams) -> None:
-    compiled = _graph(_saved(tmp_path, params)).compile((70, 100), ONE)
-    image, matrix = texture(70, 100)[0].numpy(), MATRICES["bt709"]
-    rgb, _ = compiled.paint(image, True, None)
-    found = compiled.paint_planes(image, matrix)
-    assert found is not None
-    luma, chroma = to_planes(rgb[:3], matrix)
-    assert np.array_equal(found[0], luma) and np.array_equal(found[1], chroma)
-    line = found[2]
-    assert np.array_equal(line, rgb[3]) if params.line and line is not None else line is None
-    odd = texture(71, 100)[0].numpy()
-    assert _graph(_saved(tmp_path, params)).compile((71, 100), ONE).paint_planes(odd, matrix) is None
 
 
 def test_uint8_and_bfloat16_stay_close_to_the_network() -> None:

@@ -11,7 +11,7 @@ from small_runs import SMALL
 
 from scenivid.machine.cores import Threads
 from scenivid.styles.legacy.lite.network import Lite
-from scenivid.styles.stylizer import OpenVinoModule
+from scenivid.styles.stylizer import convert_to_openvino
 
 pytest.importorskip("openvino")
 
@@ -19,7 +19,7 @@ pytest.importorskip("openvino")
 @pytest.mark.skipif(os.name == "nt", reason="no SIGUSR1")
 def test_a_signal_arrives_after_two_networks_were_freed_in_creation_order() -> None:
     """Where this breaks, the process ends with a segmentation fault."""
-    two = [OpenVinoModule(Lite(SMALL), (64, 64), Threads(1, 1, 1), torch.float32) for _ in range(2)]
+    two = [convert_to_openvino(Lite(SMALL), (64, 64), Threads(1, 1, 1), torch.float32) for _ in range(2)]
     while two:
         del two[0]
     seen: list[int] = []
