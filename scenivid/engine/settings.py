@@ -179,8 +179,8 @@ class StylizeSettings:
     deinterlace: str = option("auto", "Input", choices=DEINTERLACE,
         help="Deinterlace interlaced video.")
     on_error: str = option("stop", "Damaged files", choices=ON_ERROR,
-        help="stop: end with an error. skip or keep: omit damaged frames, and pass a frame through"
-             " unstylized if the model fails on it.")
+        help="stop: end with an error. skip (or keep, a synonym): omit damaged frames, and pass a frame"
+             " through unstylized if the model fails on it.")
     """If the model returns NaN or infinity, 'stop' ends the run too, while 'skip' and 'keep' both output the
     source frame."""
     strict: bool = option(False, "Damaged files", "flag",

@@ -33,6 +33,8 @@ SMOOTHING = 4.0
 
 A longer one preserves more of the source's brightness changes, which per-frame statistics cancel.
 """
+_EFFECT_MODELS = {"sky": "the sky segmenter", "faces": "the face models", "only": "a model that finds people"}
+"""What each key of a style file runs in addition to the style's model."""
 _log = logging.getLogger(__name__)
 add_aliases(__name__)
 
@@ -117,8 +119,13 @@ def _style_file_card(style: StyleFile, name: str, models: dict[str, StyleEntry])
         limits = f"See `scenivid styles info {style.base}` for the limitations and measurements of its model."
         if isinstance(textures := style.values.get("textures"), dict) and "screentone" in textures:
             limits = f"The screentone dots flicker much more than the source where objects move. {limits}"
-        notes = f"The licence, training data and architecture are those of {card.name}. {card.notes}"
-        card = replace(card, figures=dict.fromkeys(card.figures), limits=limits, notes=notes.strip())
+        notes = f"The licence, training data and architecture are those of {card.name}. {card.notes}".strip()
+        if others := [
+            text for key, text in _EFFECT_MODELS.items() if style.values.get(key, "keep") != "keep"
+        ]:
+            notes += f" It also runs {' and '.join(others)}, with their own licences and training data."
+            limits += " They don't cover its effects, which docs/effects.md describes."
+        card = replace(card, figures=dict.fromkeys(card.figures), limits=limits, notes=notes)
     ink = style.values.get("ink")
     usable = isinstance(ink, int | float) and 0 <= ink <= 1  # a run reports an invalid value
     description = style.description or (card.description if style.base == name else f"Based on {card.name}.")

@@ -25,6 +25,7 @@ from scenivid.styles.paths import find_local, models_dir, resolve_style_file
 from scenivid.styles.stylizer import LiteStylizer
 from scenivid.styles.translator.network import Translator
 from scenivid.styles.translator.stylizer import TranslatorStylizer
+from scenivid.styles.zoo import card_of
 from scenivid.weights.catalogue import SHINKAI
 
 CPU = torch.device("cpu")
@@ -224,3 +225,8 @@ def test_styles_are_installed_as_user_data_and_still_found_in_the_cache(
         assert zoo.installed() == ["old", "anime"] and resolve_style_file("anime").glow == 0.9
         assert zoo.find("anime") == data / "old.safetensors"
         shutil.rmtree(cache, ignore_errors=True)
+
+
+def test_a_style_with_effects_names_their_models():
+    assert "sky segmenter and the face models" in card_of("anime").notes
+    assert "also runs" not in card_of("manga").notes

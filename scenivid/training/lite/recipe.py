@@ -72,7 +72,7 @@ class Recipe:
     """Every n-th step trains one of `strengths`, in rotation."""
     begin_with: int | None = None
     """Start with this many painted pairs, and add more as another process paints them (see
-    train/paint_pairs.py); none = paint all of them first, which is required for a reproducible run."""
+    train/generate_pairs.py); none = paint all of them first, which is required for a reproducible run."""
     pairs: PairSettings = PairSettings()
     degrade: Degradation = Degradation()
     weights: LiteLossWeights = LiteLossWeights()
