@@ -24,8 +24,9 @@ _BOUNDARY = "frame"
 _LOOPBACK = ("127.0.0.1", "localhost", "::1")
 _MAX_BODY_BYTES = 1000
 """Size limit of a request body; the controls need far less."""
-_WAIT_S = 1.0
-"""Seconds after which a thread stops waiting for a frame, so that it is freed if its browser has gone."""
+_KEEPALIVE_S = 1.0
+"""Seconds without a new frame after which the last one is sent again. This frees the thread of a browser that
+has gone, and Chromium shows no image until a second one follows."""
 _HEADERS = {"Cache-Control": "no-store", "X-Content-Type-Options": "nosniff"}
 
 
@@ -127,8 +128,8 @@ class LiveServer:
         while not self._ended:
             with self._changed:
                 if self._number == sent and not self._ended:
-                    self._changed.wait(_WAIT_S)
-                jpeg, is_new, sent = self._jpeg, self._number > sent, self._number
+                    self._changed.wait(_KEEPALIVE_S)
+                jpeg, sent = self._jpeg, self._number
             head = f"Content-Type: image/jpeg\r\nContent-Length: {len(jpeg)}\r\n\r\n"
             # Send the next boundary at once: Chromium shows a frame only after receiving it.
-            yield head.encode() + jpeg + b"\r\n" + boundary if is_new else b""
+            yield head.encode() + jpeg + b"\r\n" + boundary if jpeg else b""

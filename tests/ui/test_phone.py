@@ -8,6 +8,8 @@ import pytest
 from pages import bring, needs_browser, paint, saved, shot, sync_api, until, violations
 from servers import h264_clip
 
+from scenivid.notes import note_code
+
 pytestmark = [pytest.mark.slow, needs_browser]
 expect = sync_api.expect
 DROP = """([name, bytes]) => {
@@ -160,7 +162,11 @@ def test_notes_name_no_command_line_option(page, clip):
 
     def with_notes(route):
         answer = route.fetch()
-        route.fulfill(response=answer, headers={**answer.headers, "scenivid-notes": json.dumps(notes)})
+        sent = {
+            "scenivid-notes": json.dumps(notes),
+            "scenivid-note-codes": json.dumps([*map(note_code, notes)]),
+        }
+        route.fulfill(response=answer, headers=answer.headers | sent)
 
     page.route("**/api/stills", with_notes)
     bring(page, clip)
