@@ -137,5 +137,6 @@ def compile_kernel(name: str) -> object:
 if __name__ == "__main__":
     gc.set_threshold(100_000)  # the compiler's objects live long, so collecting finds little
     for argument in sys.argv[1:]:
-        compile_kernel(argument)
+        with suppress(Exception):  # a run that needs this kernel reports the error
+            compile_kernel(argument)
         os.write(1, f"{argument}\n".encode())  # this fails, and so ends the worker, once its parent is gone

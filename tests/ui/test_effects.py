@@ -125,6 +125,11 @@ def test_previews_use_the_frame_of_the_mask_at_their_time(client, tmp_path):
         assert [glows(frame_file(tmp_path, way, number)) for number in range(3)] == [False, True, False]
 
 
+def test_a_still_has_a_code_for_each_note(client, video):
+    answer = client.post("/api/stills", json={"source": video, "style": "none", "sky": "day"})
+    assert answer.headers["Scenivid-Note-Codes"] == '["no_sky"]'
+
+
 def test_a_mask_or_sky_that_does_not_fit_is_named_without_its_folder(client, service, video):
     for option in "mask", "sky":
         answer = client.post("/api/stills", json={"source": video, option: image(client, "a.png", (8, 64))})

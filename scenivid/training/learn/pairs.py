@@ -7,10 +7,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from scenivid.errors import DataError
-from scenivid.keyframes.align import (
-    AlignedPair,
-    align_pair,
-)
+from scenivid.keyframes.align import AlignedPair, align_pair
 from scenivid.keyframes.files import list_images, read_rgb
 from scenivid.keyframes.frame import resize_image, time_in_name
 from scenivid.stages.finish.planes import size_for_inference

@@ -24,13 +24,7 @@ from scenivid.errors import Cancelled, ConfigError, DataError, InputError, Outpu
 from scenivid.imaging.letterbox import BarDetector
 from scenivid.machine import locks
 from scenivid.training.data.images import decode
-from scenivid.training.prepare.crops import (
-    CropBox,
-    Image,
-    analysis_copy,
-    crop_squares,
-    find_content_box,
-)
+from scenivid.training.prepare.crops import CropBox, Image, analysis_copy, crop_squares, find_content_box
 from scenivid.training.prepare.filtering import (
     DuplicateIndex,
     PerceptualHash,
