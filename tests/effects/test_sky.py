@@ -322,3 +322,36 @@ def test_a_sky_stays_whole_while_the_segmenter_is_briefly_unsure(monkeypatch):
     frames = played([HILLS[::2, ::2]] * 24, sky="night", sky_drift=0)
     assert len(calls) > 2
     assert np.abs(frames[-1, :40] - frames[0, :40]).max() < 0.02
+
+
+@pytest.mark.parametrize("has_sky", [True, False])
+def test_one_wrong_detection_shows_no_sky(monkeypatch, has_sky):
+    rgb, calls = HILLS.copy(), itertools.count()
+    rgb[128:168, 100:180] = rgb[0, 0]
+
+    def segment(_):
+        if next(calls) == 1:
+            return by_colour(rgb)
+        return Detection(by_colour(HILLS).sky * has_sky, has_sky)
+
+    monkeypatch.setattr(layers, "sky_segmenter", lambda: segment)
+    patch = played([rgb] * 20, sky="night", sky_drift=0)[:, 132:164, 104:176]
+    assert next(calls) > 2 and np.abs(patch - patch[0]).max() < 0.03
+
+
+def test_auto_keeps_the_warmth_and_the_colourfulness_of_the_footage():
+    rgb, sky = blue_sky(180, 320)
+
+    def blueness(colour, hour="auto"):
+        rgb[sky] = colour
+        top = drawn(Sky(hour, lambda _: by_colour(HILLS)), rgb)[0][:80]
+        return np.median(top[..., 2] - top[..., 0])
+
+    cream = 0.95, 0.91, 0.84
+    assert blueness(cream) < 0 < blueness((0.85, 0.88, 0.93)) < 0.3 < blueness((0.25, 0.5, 0.9))
+    assert blueness(cream, "day") > 0.2
+
+
+def test_auto_adds_no_colour_to_black_and_white_footage():
+    result, _ = drawn(Sky("auto", lambda _: by_colour(HILLS)), HILLS[..., [1, 1, 1]])
+    assert np.ptp(result, axis=2).max() < 0.01 < result[:80].std()

@@ -80,6 +80,18 @@ def test_a_person_in_front_does_not_drag_the_sky(name):
     assert slip_px(followed(map(frame, range(STEPS + 1)), HORIZON / WIDTH), MOVES[name](1)) < 1.33
 
 
+def test_a_passing_sign_before_a_blank_horizon_does_not_drag_the_sky():
+    sign = cv2.resize(np.random.default_rng(1).random((10, 10, 3), np.float32) * 0.7, (70, 70))
+
+    def frame(step):
+        rgb = seen(np.eye(3))
+        rgb[:200], rgb[200:290] = 0.9, 0.5
+        rgb[140:210, 540 - 5 * step : 610 - 5 * step] = sign
+        return rgb
+
+    assert slip_px(followed(map(frame, range(STEPS + 1)), HORIZON / WIDTH), np.eye(3)) < 1.33
+
+
 def test_walking_forward_is_no_zoom():
     first, (y, x) = seen(np.eye(3)), np.mgrid[:HEIGHT, :WIDTH].astype(np.float32)
     horizon = HEIGHT / 2 + HORIZON

@@ -10,6 +10,7 @@ from scenivid.effects import layers
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.layer import Sky
 from scenivid.effects.sky.presence import observe
+from scenivid.effects.sky.water import whole_water
 from scenivid.perception.sky import Detection
 
 
@@ -38,6 +39,23 @@ def test_a_reflection_fades_in_when_water_is_found_during_a_shot(monkeypatch):
     monkeypatch.setattr(layers, "sky_segmenter", lambda: lambda image: (wet if next(calls) else dry)(image))
     red = played([rgb] * 30, sky="dusk", sky_drift=0)[:, 200:, :, 0].mean(axis=(1, 2))
     assert np.abs(np.diff(red)).max() < 0.25 * abs(red[-1] - red[0])
+
+
+def test_water_that_is_found_only_in_part_mirrors_nowhere():
+    rgb, water = np.full((120, 160, 3), 0.9, np.float32), np.zeros((120, 160), np.float32)
+    rgb[60:], water[60:] = (0.2, 0.5, 0.6), 0.98
+    water[80:90, 40:60] = 0.2
+    assert whole_water(water, rgb)[62:].min() > 0.95
+    water[:, 80:] *= 0.3
+    assert whole_water(water, rgb) is None
+
+
+def test_a_line_on_the_water_shows_through_the_reflection():
+    rgb, segment = lake(0.97)
+    scene = Scene(canvas(rgb), canvas(rgb))
+    scene.result.luma[200:230, 100] = 0.05
+    Sky("day", segment)(scene)
+    assert (scene.result.luma[200:230, 100] < scene.result.luma[200:230, 102] - 0.12).all()
 
 
 def test_surf_that_passes_for_sky_is_not_painted_as_sky():

@@ -62,9 +62,15 @@ class ImageSky:
         """The time of day that the image shows, for the light on the ground."""
 
     def render(
-        self, layout: SkyLayout, hours: Plane, view: SkyView, like: Canvas, drift_s: float = 0.0
+        self,
+        layout: SkyLayout,
+        hours: Plane,
+        view: SkyView,
+        like: Canvas,
+        drift_s: float = 0.0,
+        mood: Plane | None = None,
     ) -> Canvas:
-        """The image in the view's rows, in the format of `like`. It doesn't drift."""
+        """The image in the view's rows, in the format of `like`. It neither drifts nor changes colour."""
         aspect = self._image.shape[1] / self._image.shape[0]
         above = layout.horizon + like.size[0] / view.unit / 2
         width = 1.1 * max(layout.width, above * aspect)  # with a margin for a hand-held camera

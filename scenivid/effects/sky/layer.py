@@ -15,7 +15,7 @@ from scenivid.effects.sky.layout import SkyLayout, compose
 from scenivid.effects.sky.lights import add_lights
 from scenivid.effects.sky.matte import sky_matte
 from scenivid.effects.sky.painted import PaintedSky
-from scenivid.effects.sky.palettes import HOURS, SkyPalette, hour_of, palette_at
+from scenivid.effects.sky.palettes import HOURS, SkyPalette, hour_of, match_mood, palette_at, read_mood
 from scenivid.effects.sky.presence import Presence, Segmenter, eager, observe
 from scenivid.effects.sky.tracking import SIDE, Tracking, start_tracking, track
 from scenivid.effects.sky.view import SkyView
@@ -54,6 +54,8 @@ class SkyState:
     """Weight of each of `HOURS` in the palette."""
     doubt_s: float = 0.0
     """How long the footage has suggested another time of day."""
+    mood: Plane | None = None
+    """With `auto`, the result of `read_mood`, filtered over time."""
 
 
 class Sky:
@@ -88,7 +90,7 @@ class Sky:
             before = None if scene.cut else self._shot
             shot = self._shot = self._advance(before, scene, highlights)
         assert shot.hours is not None
-        palette, opacity = palette_at(shot.hours), shot.presence.opacity
+        palette, opacity = match_mood(palette_at(shot.hours), shot.mood), shot.presence.opacity
         if not self._optional:
             scene.skipped("sky", NO_SKY)  # `_replace` overrules this
         # Footage that was filmed at dusk or at night has its light already.
@@ -125,13 +127,16 @@ class Sky:
         midtone = shot.midtone + elapsed_s / _ADAPT_S * (midtone - shot.midtone)
         shot = replace(shot, time_s=time_s, presence=presence, exposure=exposure, midtone=midtone)
         if presence.opacity == 0:
-            return replace(shot, layout=None, tracking=None, hours=_only(shot.hour))
+            return replace(shot, layout=None, tracking=None, mood=None, hours=_only(shot.hour))
 
         grey, valid = _tracked_image(scene)
         colours = scene.small[::4, ::4][presence.probability[::4, ::4] > 0.8]
         seen, lit = shot.hour, scene.small[::4, ::4][presence.probability[::4, ::4] < 0.2]
         if self._hour == "auto" and len(colours):
             seen = hour_of(colours, float(np.quantile(luma_of(lit[None]), 0.9)) if len(lit) else highlights)
+            mood = read_mood(colours, scene.small[::4, ::4])
+            last = mood if shot.mood is None else shot.mood
+            shot = replace(shot, mood=last + elapsed_s / _ADAPT_S * (mood - last))
         if shot.tracking is None or shot.hours is None:
             inside = presence.probability * _inside(scene, scene.small.shape)
             layout = compose(scene.small, inside, scene.time_s, seen, self._variation)
@@ -151,7 +156,7 @@ class Sky:
     ) -> None:
         assert shot.layout is not None and shot.tracking is not None and shot.hours is not None
         result = scene.result
-        matte = sky_matte(scene.source, scene.small, shot.presence.probability)
+        matte = sky_matte(scene, shot.presence.probability)
         if matte is None:
             relight(result, scene.display_size, palette, relit)
             return
@@ -159,13 +164,13 @@ class Sky:
         rows = len(matte.alphas[0])
         view = SkyView.of(shot.tracking.pose, result.size, rows, scene.pixel_aspect)
         drift_s = self._drift * (shot.time_s - shot.layout.start_s)
-        sky = self._backdrop.render(shot.layout, shot.hours, view, result, drift_s)
+        sky = self._backdrop.render(shot.layout, shot.hours, view, result, drift_s, shot.mood)
         if brightness < 1:
             sky = Canvas(sky.luma * np.float32(brightness), sky.chroma * np.float32(brightness), sky.matrix)
-        matte.unmix(scene.source, result)
+        matte.unmix(result)
         relight(result, scene.display_size, palette, relit, skylight(scene, matte, sky, shot.midtone))
-        if (water := shot.presence.water) is not None and water.max() > 0.4:
-            reflect(result, scene.source, scene.small, sky, (shot.presence.probability, water))
+        if (water := shot.presence.water) is not None:
+            reflect(result, scene.small, sky, shot.presence.probability, water)
         planes = zip((result.luma, *result.chroma), (sky.luma, *sky.chroma), (0, 1, 1), strict=True)
         for plane, new, resolution in planes:
             upper = plane[: len(new)]

@@ -121,8 +121,8 @@ def _kinds_for(weather: Weather, hour: str, variation: int) -> tuple[str, ...]:
     if weather.cover > 0.25:
         return ("towering", "fair", "mackerel") if hour == "day" else ("bands", "towering", "mackerel")
     if hour == "day":
-        return "clear", "clear", "fair", "fair", "mackerel", "towering"
-    return ("clear", "fair") if hour == "night" else ("bands", "bands", "mackerel", "fair")
+        return "clear", "clear", "fair", "fair", "towering"
+    return ("clear", "fair") if hour == "night" else ("bands", "bands", "fair")
 
 
 def clouds_in(layout: SkyLayout, bounds: Bounds, turn: int, high: bool) -> Iterator[Cloud]:

@@ -1,8 +1,8 @@
-"""The sky's matte at full resolution, from the segmenter's coarse probability and the source's colours.
+"""The sky's matte at full resolution. It is cut from the stylized frame, so it follows the drawing's shapes.
 
-Deep inside the sky, everything is sky except wires, poles and lettering. Near its border, a pixel is
-sky to the extent that it has the local sky colour, which keeps twigs and hair and opens gaps in foliage.
-Where sky and foreground have the same colour, the segmenter decides.
+The segmenter only says which shapes are sky. Lines stay in front whatever it says, and near a line or the
+sky's border, a pixel is sky only to the extent that it has the local sky colour. The exception is a sky with
+clouds of high contrast, whose own outlines must go.
 """
 
 from __future__ import annotations
@@ -14,18 +14,30 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.sky.matte_fields import CHROMA, matte_fields
+from scenivid.effects.scene import Scene
 from scenivid.effects.sky.titles import keep_titles
-from scenivid.imaging.filters import smoothstep, square, to_uint8
+from scenivid.imaging.colour import luma_of
+from scenivid.imaging.filters import gradient, masked_mean, smoothstep, square, to_uint8, wide_blur
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.regions import region_mean
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.rows import resized_row, resizer
 from scenivid.machine.kernels import clamp, kernel, lerp
 
 _STEP = 0.5 / 255
 """Transparency below which a pixel is all sky."""
-_CELLS = 240
-"""Cells along the frame's long side, in which specks are searched."""
+_CHROMA = 1.1
+"""Weight of a chroma difference relative to one in luma."""
+_NOISE = 0.02
+"""Colour distance that sensor noise and compression explain."""
+_WIRE = 0.035
+"""Darkness, relative to its surroundings, from which a thin structure in a clear sky is a line."""
+_CLOUDY = (0.002, 0.006, 0.008), (0.0, 0.15, 1.0)
+"""Mean slopes of the sky's luma per pixel, and what each adds to `_WIRE`, since real clouds get lines too."""
+_EDGE = 0.035
+"""Step of colour, summed over RGB, that separates two shapes. A ridge in haze has about three times that."""
+_CERTAIN = 0.6, 0.8
+"""Mean probability up to which a shape keeps its stylized pixels, and from which it is sky."""
 _CROSS = cv.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
 
 
@@ -36,81 +48,132 @@ class Matte:
     alphas: tuple[Plane, Plane]
     """1 for sky, at the resolution of luma and of chroma: [rows, W] and [rows / step, W / step]."""
     colour: Plane
-    """The source's sky as RGB at the size of the analysis, continued over the whole frame."""
+    """The stylized sky as Y, Cb and Cr, continued over the whole frame, [3, h, w]."""
 
-    def unmix(self, source: Canvas, result: Canvas) -> None:
+    def unmix(self, result: Canvas) -> None:
         """Give partly transparent pixels the foreground's own colour, so that the old sky leaves no fringe.
 
-        It is solved from: source = alpha * sky + (1 - alpha) * foreground.
+        It is solved from: result = alpha * sky + (1 - alpha) * foreground.
         """
-        behind = cv.split(cv.transform(self.colour, source.from_rgb))
-        _unmix(result.luma, source.luma, self.alphas[0], behind[0][None], 0.0, 1.0)
-        for styled, filmed, sky in zip(result.chroma, source.chroma, behind[1:], strict=True):
-            _unmix(styled, filmed, self.alphas[1], sky[None], -0.15, 0.15)
+        _unmix(result.luma, result.luma, self.alphas[0], self.colour[:1], 0.0, 1.0)
+        for styled, sky in zip(result.chroma, self.colour[1:], strict=True):
+            _unmix(styled, styled, self.alphas[1], sky[None], -0.3, 0.3)
 
 
 @kernel
-def _unmix(styled: Plane, filmed: Plane, alpha: Plane, behind: Plane, low: float, high: float) -> None:
+def _unmix(styled: Plane, mixed: Plane, alpha: Plane, behind: Plane, low: float, high: float) -> None:
     skies = resizer(behind, len(styled), styled.shape[1])
     for y in range(len(alpha)):
         sky = resized_row(skies, y)
         for x in range(alpha.shape[1]):
             share = alpha[y, x]
-            own = clamp((filmed[y, x] - share * sky[0, x]) / max(1.0 - share, _STEP), low, high)
+            own = clamp((mixed[y, x] - share * sky[0, x]) / max(1.0 - share, _STEP), low, high)
             styled[y, x] = lerp(styled[y, x], own, min(5.0 * share, 1.0) if share < 1.0 - _STEP else 0.0)
 
 
-def sky_matte(source: Canvas, small: Plane, probability: Plane) -> Matte | None:
-    """Refine a probability of sky, [h, w], given the source and its reduced copy `small`, [h, w, 3].
+def sky_matte(scene: Scene, probability: Plane) -> Matte | None:
+    """Refine a probability of sky that has the size of `Scene.small`.
 
     Returns:
         None if no part of the frame is surely sky.
     """
+    source, result = scene.source, scene.result
     (height, _), (total, _), side = source.size, probability.shape, max(probability.shape)
     found = np.flatnonzero(probability.max(axis=1) > 0.35)
     used = min(total, -(-(int(found[-1]) + side // 20) // 8) * 8) if len(found) else 0
     if not used:
         return None
-    small, probability = small[:used], probability[:used]
-    fields = matte_fields(small, probability, side, source.from_rgb)
+    levels = to_uint8(result.luma[: -(-used * height // total)])
+    around = cv.morphologyEx(levels, cv2.MORPH_CLOSE, square(max(3, max(source.size) / 320)))
+    drawn, cell = result.read(size=(total, probability.shape[1]))[:used], -(-height // total)
+    lines = cv.dilate(cv.divide(around - levels, cv.add(around, 20), scale=255), np.ones((cell, cell)))
+    lines = cv.resize(lines, drawn.shape[1::-1]) / np.float32(255)
+    fields = _fields(scene.small[:used], drawn, lines, probability[:used], side, result.from_rgb)
     if fields is None:
         return None
-    last = int(np.flatnonzero(fields.most.max(axis=1) > 0)[-1])
-    rows, step = min(min(last + 2, used) * height // total // source.step * source.step, height), source.step
-
-    def whole(field: Plane) -> Plane:
-        return np.asarray(cv.copyMakeBorder(field, 0, total - used, 0, 0, cv2.BORDER_REPLICATE))
-
-    colour = whole(fields.colour)
-    sky_luma, *sky_chroma = cv.split(cv.transform(colour, source.from_rgb))
+    last = int(np.flatnonzero(fields[-2].max(axis=1) > 0)[-1])
+    rows, step = min(min(last + 2, used) * height // total // result.step * result.step, height), result.step
+    fields = np.pad(fields, ((0, 0), (0, total - used), (0, 0)), "edge")
+    colour = fields[2::-1].copy()
     # Codecs smear chroma into the sky, which would leave a fringe.
-    tint = cv.erode(_tint(source.chroma, np.stack(sky_chroma), rows // step), _CROSS)
-    luma, slope = source.luma[:rows], 1 / (fields.other - fields.same)
-    levels = to_uint8(luma)
-    around = cv.morphologyEx(levels, cv2.MORPH_CLOSE, square(max(2, max(source.size) / 400)))
-    others = fields.other, slope, fields.least, fields.most, fields.wire, fields.lighter
-    stack = np.stack([sky_luma, *map(whole, others)])
-    alpha = _alpha(luma, around, tint[None], stack, height)
-    _erase_specks(alpha, max(source.size))
-    keep_titles(alpha, source, levels)
+    tint = cv.erode(_tint(result.chroma, colour[1:], rows // step), _CROSS)
+    alpha = _alpha(result.luma[:rows], around, tint[None], fields[2:], height)
+    keep_titles(alpha, source, to_uint8(source.luma[:rows]))
     return Matte((alpha, resize(alpha, tint.shape)), colour)
 
 
-def _erase_specks(alpha: Plane, side: int) -> None:
-    """Erase what is short, faint and isolated. Wires are long, birds are opaque, and twigs join a tree."""
-    cell = -(-side // _CELLS)
-    opacity = 1 - cv.erode(alpha, np.ones((cell, cell), np.uint8), anchor=(0, 0))[::cell, ::cell]
-    kept = cv.dilate((opacity > 0.02).view(np.uint8), None)
-    count, regions, boxes, _ = cv.connectedComponentsWithStats(kept)
-    peaks = np.zeros(count, np.float32)
-    np.maximum.at(peaks, regions[kept > 0], opacity[kept > 0])
-    specks = smoothstep(boxes[:, 2:4].max(axis=1) * cell / side, 0.14, 0.08) * smoothstep(peaks, 0.8, 0.55)
-    specks[0] = 0
-    for index in np.flatnonzero(specks):
-        left, top, width, height = boxes[index, :4]
-        part = alpha[top * cell : (top + height) * cell, left * cell : (left + width) * cell]
-        own = regions[top : top + height, left : left + width] == index
-        part += specks[index] * (1 - part) * resize(own.astype(np.float32), part.shape)
+def _fields(
+    filmed: Plane, drawn: Plane, lines: Plane, sky: Plane, side: int, from_rgb: Plane
+) -> Plane | None:
+    """Analyse the upper rows of an image whose long side is `side`; None if they show no certain sky.
+
+    Args:
+        filmed, drawn: the source and the stylized image as RGB, [h, w, 3].
+        lines: the relative darkness of its thin structures, [h, w].
+        sky: the segmenter's probability, [h, w].
+
+    Returns:
+        [8, h, w]: the sky's local Cr, Cb and Y; the colour distance from which a pixel is foreground, and the
+        slope of alpha below it; the lower and the upper bound of alpha; and the darkness that makes a line.
+    """
+    shapes = region_mean(sky, drawn, side / 10, _EDGE)
+    # A white shirt can merge with a white sky, but the segmenter rules it out.
+    shapes *= smoothstep(sky, 0.01, 0.12) * (1 - _poles(filmed, sky, side))
+    decided = smoothstep(shapes, *_CERTAIN)
+    # Clouds are measured without thin things, so that a wire or a pole doesn't count against itself.
+    slope = np.minimum(gradient(cv.medianBlur(luma_of(filmed), 5)), 0.012)
+    open_sky = cv.erode(decided, square(side / 100))
+    clouds = cv.dilate(masked_mean(slope, open_sky, side / 25), square(side / 25))
+    wire = _WIRE + np.float32(np.interp(clouds, *_CLOUDY)) * cv.blur(open_sky, square(side / 100).shape)
+    outlines = smoothstep(lines - wire, 0.03, 0.15)
+    free = _without_islands(decided * (1 - cv.morphologyEx(outlines, cv2.MORPH_CLOSE, square(side / 130))))
+    sure = cv.erode(free, square(side / 240))
+    if sure.max() < 0.5:
+        return None
+
+    colour = masked_mean(drawn, sure * sure, side / 160)
+    distance, fill = (
+        cv.transform(np.abs(cv.transform(rgb - colour, from_rgb)), np.array([[1, _CHROMA, _CHROMA]]))
+        for rgb in (drawn, cv.morphologyEx(drawn, cv2.MORPH_CLOSE, square(1)))  # with and without lines
+    )
+    same = _NOISE + 2.2 * masked_mean(np.minimum(distance, 0.1), sure, side / 60)
+    contrast = masked_mean(fill, (1 - free) * np.minimum(fill, 0.3), side / 120)
+    # Away from the certain sky, a colour must match closely.
+    border = cv.dilate(decided, square(side / 240))
+    other = np.clip(0.85 * contrast, same + 0.02, same + 0.09 + border)
+    # Colour finds the exact border and the gaps in foliage, unless the foreground has the sky's colour too.
+    alike = masked_mean(smoothstep(distance, 2.2 * same, same), 1 - decided, side / 90)
+    gaps = smoothstep(wide_blur(decided, side / 40), 0.01, 0.1) * smoothstep(shapes, 0.02, 0.12)
+    most = np.maximum(decided, np.maximum(border, gaps) * smoothstep(alike, 0.6, 0.3))
+    least = smoothstep(cv.blur(cv.erode(free, square(side / 80)), square(side / 160).shape), 0.1, 0.9)
+    planes = cv.split(cv.transform(colour, from_rgb))
+    return np.stack([*planes[::-1], other, 1 / (other - same), least, most, wire])
+
+
+def _without_islands(sky: Plane) -> Plane:
+    """Remove small regions that don't reach the top. They are sky only if they have the open sky's colour."""
+    _, regions, boxes, _ = cv.connectedComponentsWithStats((sky > 0.1).view(np.uint8), connectivity=4)
+    weights = np.maximum(smoothstep(boxes[:, 4] / boxes[1:, 4].max(initial=1), 0.06, 0.12), boxes[:, 1] == 0)
+    return np.asarray(sky * weights.take(regions), np.float32)
+
+
+def _poles(small: Plane, sky: Plane, side: int) -> Plane:
+    """1 on narrow, upright things. The segmenter misses pale ones, and no cloud is that straight."""
+    luma, across = luma_of(small), np.ones((1, 2 * round(side / 70) + 1), np.uint8)
+    contrast = np.maximum(
+        *(cv.morphologyEx(luma, how, across) for how in (cv2.MORPH_TOPHAT, cv2.MORPH_BLACKHAT))
+    )
+    sure = smoothstep(sky, 0.6, 0.9) + 1e-4
+    # A gap between two trees is narrow and upright too, but as light as the sky.
+    distinct = np.minimum(contrast, 1.5 * np.abs(luma - masked_mean(luma, sure, side / 25)))
+    leaning = cv.dilate(distinct, np.ones((1, 3), np.uint8))
+    tall = np.ones((2 * round(side / 36) + 1, 1), np.uint8)
+    upright = cv.morphologyEx(leaning, cv2.MORPH_OPEN, tall, borderValue=0)
+    clutter = masked_mean(np.minimum(contrast, 0.06), sure, side / 25)
+    poles = smoothstep(np.minimum(upright, 2 * distinct), 0.03, 0.05) * smoothstep(clutter, 0.022, 0.014)
+    # A pole continues through the skyline, where it is lost among other things.
+    below = cv.dilate(poles * sure, np.ones((side // 8 + 1, 3), np.uint8), anchor=(1, side // 8))
+    return np.asarray(np.maximum(poles, below * smoothstep(contrast, 0.015, 0.035)), np.float32)
 
 
 @kernel
@@ -121,7 +184,7 @@ def _tint(chroma: Plane, sky: Plane, rows: int) -> Plane:
     for y in range(rows):
         row = resized_row(skies, y)
         for x in range(width):
-            out[y, x] = CHROMA * (abs(chroma[0, y, x] - row[0, x]) + abs(chroma[1, y, x] - row[1, x]))
+            out[y, x] = _CHROMA * (abs(chroma[0, y, x] - row[0, x]) + abs(chroma[1, y, x] - row[1, x]))
     return out
 
 
@@ -131,7 +194,7 @@ def _alpha(luma: Plane, around: NDArray[np.uint8], tint: Plane, fields: Plane, h
 
     Args:
         around: the luma without thin dark structures, by a morphological closing.
-        fields: the sky's luma, `other`, 1 / (`other` − `same`), `least`, `most`, `wire` and `lighter`.
+        fields: the result of `_fields`, from Y on.
     """
     rows, width = luma.shape
     out = np.empty((rows, width), np.float32)
@@ -139,11 +202,11 @@ def _alpha(luma: Plane, around: NDArray[np.uint8], tint: Plane, fields: Plane, h
     for y in range(rows):
         field, chroma = resized_row(resized, y), resized_row(tints, y)
         for x in range(width):
-            lift = luma[y, x] - field[0, x]
-            distance = (chroma[0, x] + abs(lift)) * lerp(1.0, field[6, x], clamp(40.0 * lift, 0.0, 1.0))
-            alike = (field[1, x] - distance) * field[2, x]
             level = np.float32(around[y, x])
             darkness = (level - 255.0 * luma[y, x]) / min(level + 20.0, 255.0)
-            plain = clamp(1.0 - 2.3 * (darkness - field[5, x]), 0.0, 1.0)
-            out[y, x] = clamp(alike, plain * field[3, x], 1.0) * field[4, x]
+            line = clamp(1.5 * (darkness - field[5, x]), 0.0, 1.0)
+            # The colour under a line is judged, so that its soft edge darkens the new sky as it did the old.
+            lift = min(abs(level / 255.0 - field[0, x]), abs(luma[y, x] - field[0, x]))
+            alike = (field[1, x] - chroma[0, x] - lift) * field[2, x]
+            out[y, x] = clamp(alike, field[3, x], 1.0) * field[4, x] * (1.0 - line)
     return out

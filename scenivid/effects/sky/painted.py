@@ -13,7 +13,7 @@ from numpy.typing import NDArray
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.sky.clouds import Cloud, paint_cloud
 from scenivid.effects.sky.layout import SkyLayout, clouds_in
-from scenivid.effects.sky.palettes import HOURS, MOON_HEIGHT, SkyPalette, palette_at, sample_ramp
+from scenivid.effects.sky.palettes import HOURS, MOON_HEIGHT, SkyPalette, match_mood, palette_at, sample_ramp
 from scenivid.effects.sky.view import SkyView
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane, cv
@@ -69,15 +69,22 @@ class PaintedSky:
         self._painting = threading.Lock()
 
     def render(
-        self, layout: SkyLayout, hours: Plane, view: SkyView, like: Canvas, drift_s: float = 0.0
+        self,
+        layout: SkyLayout,
+        hours: Plane,
+        view: SkyView,
+        like: Canvas,
+        drift_s: float = 0.0,
+        mood: Plane | None = None,
     ) -> Canvas:
         """The sky in the view's rows, in the format of `like`.
 
         Args:
             hours: as for `palette_at`.
             drift_s: for how long the clouds have drifted at their usual speed.
+            mood: as for `match_mood`.
         """
-        palette, step = palette_at(hours).tinted(*layout.tint), like.step
+        palette, step = match_mood(palette_at(hours).tinted(*layout.tint), mood), like.step
         ramp = cv.transform(palette.cloud[None], like.from_rgb)[0]
         # The air and the high clouds have no detail that needs the full resolution.
         coarse = 2 if view.size[0] % 2 == view.size[1] % 2 == 0 else 1

@@ -1,4 +1,4 @@
-"""Colours of the sky and of its light for each time of day, and the time of day that footage shows."""
+"""Colours of the sky and of its light for each time of day, and the hour and mood that footage shows."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from dataclasses import dataclass, fields, replace
 
 import numpy as np
 
+from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane
 
@@ -13,6 +14,12 @@ MOON_HEIGHT = 0.72
 """Height of the moon and its glow, in heights of the visible sky."""
 HOURS = ("day", "dusk", "night", "dawn", "golden hour", "blue hour", "overcast")
 """The times of day, and a grey day. `--sky` can ask for the first three."""
+_VIVID = 1.5
+"""How much more colourful the painted air is than the real one."""
+_AIR = np.array([0.9, 0.8, 0.66, 0.58, 0.55, 0.55, 0.55], np.float32)[:, None]
+"""Share of a pale source's colour in each stop of the air. The zenith keeps some blue behind the clouds."""
+_CLOUD = np.array([0.6, 0.5, 0.35, 0.15, 0], np.float32)[:, None]
+"""How far each stop of the clouds follows the air, which lights their shade."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -175,3 +182,37 @@ def hour_of(colours: Plane, highlights: float = 0.0) -> str:
     if highlights < (0.4 if brightness < 0.42 else 0.3):
         return "blue hour" if blueness > 0.08 else "dusk" if brightness < 0.42 else "overcast"
     return "overcast" if blueness < (0.2 if is_dim else 0.085) and brightness < 0.86 else "day"
+
+
+def read_mood(colours: Plane, rgb: Plane) -> Plane:
+    """The sky's lower RGB, its upper RGB and the image's chroma, [7]. `colours`, [n, 3], run downwards."""
+    third = -(-len(colours) // 3)
+    upper = colours[:third]
+    blueness = upper[:, 2] - upper[:, 0]
+    clear = upper[blueness >= np.median(blueness)].mean(0)
+    return np.array([*colours[-third:].mean(0), *clear, np.quantile(np.ptp(rgb, axis=2), 0.95)], np.float32)
+
+
+def match_mood(palette: SkyPalette, mood: Plane | None) -> SkyPalette:
+    """Move a palette towards the colours that `read_mood` found; the paler those are, the farther."""
+    if mood is None:
+        return palette
+    real = mood[:6].reshape(2, 3)
+    # The palette sets the exposure, because a camera exposes for the ground.
+    real = real * (0.97 * palette.air[:3].max() / max(float(real.max()), 0.02))
+    pallor = smoothstep(np.ptp(real, axis=1).max() / max(float(real.max()), 0.02), 0.5, 0.22)
+    warmth = smoothstep(np.mean(real[:, 0] - real[:, 2]), 0, 0.06) * pallor  # blue would turn a warm sky grey
+    target = sample_ramp(_saturate(real, _VIVID), np.linspace(0, 1.6, len(_AIR), dtype=np.float32))
+    shift = (0.2 + 0.8 * pallor) * _AIR ** (1 - warmth / 2) * (target - palette.air)
+    air = palette.air + shift
+    # A mix of two colours is duller than either, so it gets the brighter one's value.
+    air *= (np.maximum(air, pallor * np.minimum(target, 1)).max(1) / air.max(1))[:, None]
+    palette = replace(palette, air=air, cloud=palette.cloud + _CLOUD * (1 + warmth / 2) * shift[1:4].mean(0))
+    saturation, parts = smoothstep(mood[6], 0.015, 0.09), ("air", "cloud", "sun", "light", "shade", "skin")
+    palette = replace(palette, **{name: _saturate(getattr(palette, name), saturation) for name in parts})
+    return replace(palette, air=palette.air.clip(0, 1), cloud=palette.cloud.clip(0, 1))
+
+
+def _saturate(rgb: Plane, factor: float | Plane) -> Plane:
+    grey = luma_of(rgb.reshape(1, -1, 3)).reshape(*rgb.shape[:-1], 1)
+    return np.asarray(grey + factor * (rgb - grey), np.float32)

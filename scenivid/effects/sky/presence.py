@@ -6,10 +6,11 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.effects.scene import Scene
-from scenivid.effects.sky.water import certain_water, sky_above_water
-from scenivid.imaging.filters import smoothstep
+from scenivid.effects.sky.water import whole_water
+from scenivid.imaging.filters import smoothstep, square
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.motion.frame_motion import PlaneMotion
@@ -24,8 +25,8 @@ _SURPRISE = 0.002
 """Share of the frame in which the sky changes unexpectedly before the segmenter runs early."""
 _FOLLOW = 0.15
 """Share of the segmenter's latest result in each frame's probability."""
-_FOLLOW_WATER = 0.06
-"""The same for water, of which the segmenter is less sure."""
+_FOLLOW_SLOWLY = 0.06
+"""The same for water and for new patches of sky. One wrong result is then too brief to show as sky."""
 _SETTLE = 0.88
 """Share of `Presence.stirred` that is left after a frame."""
 _CONFIRM_S, _LOSE_S = 0.25, 1.5
@@ -57,7 +58,7 @@ class Presence:
     opacity: float
     """The opacity of the new sky, 0..1."""
     water: Plane | None = None
-    """The probability of water, filtered over time; None until the shot has shown any."""
+    """Where water mirrors the sky, 0..1, filtered over time; None if nowhere."""
     latest_water: Plane | None = None
     """As `latest`, for water."""
 
@@ -79,17 +80,26 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
     stirred = np.maximum(_SETTLE * before.stirred, np.maximum(changed, moving))
     surprised = (changed * probability).mean() > _SURPRISE
     busy = age > 1 and (stirred * cv.blur(probability, (15, 15))).mean() > 2 * _SURPRISE
-    if age >= _EVERY or (before.opacity > 0 and (surprised or busy)):
+    confirming = sure and not before.accepted and age > 1
+    if age >= _EVERY or confirming or (before.opacity > 0 and (surprised or busy)):
         found, sure, latest_water = _segment_within_bars(scene, segment)
-        # An unsure result is patchy. A sky that is shown keeps its shape, until it fades out as a whole.
-        latest, age = found if sure or before.opacity == 0 else np.maximum(found, latest * (1 - stirred)), 0
-    probability += np.maximum(stirred, _FOLLOW) * (latest - probability)
+        if not sure and before.opacity > 0:
+            # An unsure result is patchy. The sky keeps its shape and can't spread, until it fades out.
+            found = np.maximum(np.minimum(found, cv.dilate(latest, square(3))), latest * (1 - stirred))
+        latest, age = found, 0
+    rate = np.maximum(stirred, _FOLLOW)
+    if before.opacity > 0:
+        rate[_new_patches(latest, probability)] = _FOLLOW_SLOWLY
+    probability += rate * (latest - probability)
     if water is not None or latest_water is not None:
         now, then = (
             np.zeros_like(probability) if plane is None else plane for plane in (latest_water, water)
         )
-        # Whatever moves before the water displaces it at once, but ripples must not make it appear faster.
-        water = then + np.maximum(stirred * (now < then), _FOLLOW_WATER) * (now - then)
+        # What moves before the water displaces it at once, but the reflection fades in and out as a whole.
+        level = float(then.max() + _FOLLOW_SLOWLY * (now.max() - then.max()))
+        now, then = (plane / max(float(plane.max()), 1e-6) for plane in (now if now.any() else then, then))
+        water = then + np.maximum(stirred * (now < then), _FOLLOW) * (now - then)
+        water = water * (level / float(water.max())) if level > 0.01 else None
 
     accepted = before.accepted
     # A sky that shrinks to a sliver or leaves the frame is no reason for doubt.
@@ -113,6 +123,14 @@ def eager(segment: Segmenter) -> Segmenter:
     return accept
 
 
+def _new_patches(latest: Plane, shown: Plane) -> NDArray[np.bool_]:
+    """The regions of sky in `latest` that touch neither the top edge nor the sky that is shown."""
+    count, regions = cv.connectedComponents((latest > 0.5).view(np.uint8))
+    is_new = np.arange(count) > 0
+    is_new[regions[shown > 0.6]] = is_new[regions[0]] = False
+    return np.asarray(is_new[regions])
+
+
 def _segment_within_bars(scene: Scene, segment: Segmenter) -> Detection:
     """Segment the image alone. The frame has it mirrored into its bars, which looks like no landscape."""
     height, width = scene.small.shape[:2]
@@ -124,10 +142,11 @@ def _segment_within_bars(scene: Scene, segment: Segmenter) -> Detection:
     def framed(plane: Plane) -> Plane:
         return np.asarray(cv.copyMakeBorder(resize(plane, image.shape[:2]), *margins, cv.BORDER_REFLECT))
 
-    water = None if water is None else certain_water(water)
-    if water is None:
-        return Detection(framed(sky), sure)
-    return Detection(framed(sky_above_water(sky, water)), sure, framed(water))
+    if water is not None:
+        # What lies below open water is surf or a reflection.
+        sky = sky * smoothstep(np.cumsum(water > 0.8, axis=0) / len(water), 0.08, 0.03)
+        water = whole_water(resize(water, image.shape[:2]), image) if sure else None
+    return Detection(framed(sky), sure, None if water is None else framed(water))
 
 
 def _disturbances(motion: PlaneMotion, size: tuple[int, ...]) -> tuple[Plane, Plane]:

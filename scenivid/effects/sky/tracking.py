@@ -80,7 +80,10 @@ def track(before: Tracking, grey: Grey, sky: Plane, valid: Grey, motion: PlaneMo
         velocity = 0.8 * before.velocity
         return _refill(replace(now, pose=_apply_step(before.pose, velocity), velocity=velocity), valid)
     was, are = (image_points(pixels[found].T.astype(float), grey.shape) for pixels in (before.corners, moved))
-    now = _fit_pose(now, was, are, _distance_weights(now, sky))
+    weights = _distance_weights(now, sky)
+    if motion is not None:
+        weights *= _skyline_weights(before.corners[found] - now.corners, sky, motion, grey.shape)
+    now = _fit_pose(now, was, are, weights)
     return _refill(now, valid) if now.age % _REFILL == 0 or found.mean() < 0.8 else now
 
 
@@ -119,6 +122,19 @@ def _distance_weights(now: Tracking, sky: Plane) -> Points:
     low = 1 / (1 + (pose.on_canvas(points)[0][1] / 0.1) ** 2)
     outer = 0.5 + np.abs(2 * now.corners[:, 0] / size[1] - 1)  # people stand in the middle
     return np.asarray((0.02 + 0.1 * low + beside * (0.2 + low) + within) * outer)
+
+
+def _skyline_weights(flows: Plane, sky: Plane, motion: PlaneMotion, size: tuple[int, ...]) -> Points:
+    """How well each corner moves with most of the skyline. A passing sign has better corners than the sea."""
+    is_sky = sky > 0.5
+    columns = np.flatnonzero(is_sky.any(axis=0))
+    if not len(columns):
+        return np.ones(len(flows))
+    skyline = np.stack([columns, len(sky) - is_sky[::-1, columns].argmax(axis=0)], axis=1)
+    along = _sample(motion.flow, skyline, sky.shape) * np.divide(size[::-1], motion.flow.shape[1::-1])
+    typical = np.median(along, axis=0)
+    tolerance = 2 * _TOLERANCE_PX + 3 * np.median(np.hypot(*(along - typical).T))
+    return np.asarray(1e-3 + (1 + ((flows - typical) ** 2).sum(axis=1) / tolerance**2) ** -2)
 
 
 def _fit_pose(now: Tracking, was: Points, are: Points, weights: Points) -> Tracking:
