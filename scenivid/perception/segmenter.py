@@ -46,12 +46,16 @@ class Segmenter:
         Args:
             rgb: sRGB in 0..1, [h, w, 3] with multiples of `STRIDE`. Each size is compiled once and kept.
         """
+        return self.predict(rgb)[0]
+
+    def predict(self, rgb: Image) -> tuple[Image, float]:
+        """The result of a call, and the probability that the image shows the recipe's `presence` classes."""
         size = rgb.shape[0], rgb.shape[1]
         with self._lock:
             if size not in self._networks:
                 self._networks[size] = Graph(self._arrays).compile(size).create_infer_request()
-            probabilities: Image = self._networks[size].infer([rgb.clip(0, 1)[None] * 2 - 1])[0][0]
-        return probabilities
+            outputs = self._networks[size].infer([rgb.clip(0, 1)[None] * 2 - 1])
+        return outputs[0][0], outputs[1].item()
 
 
 def read_weights(path: Path) -> dict[str, Image]:
@@ -77,13 +81,14 @@ class Graph:
         self._op = import_openvino().opset13
 
     def compile(self, size: tuple[int, int]) -> Any:
-        """A model from RGB in -1..1, [1, H, W, 3], to `probabilities`, in float32 on one thread."""
+        """A model from RGB in -1..1, [1, H, W, 3], to `probabilities` and presence, on one thread."""
         pixels = self._op.parameter([1, *size, 3], np.float32)
         image = self._op.transpose(pixels, np.array([0, 3, 1, 2]))
         maps, half = encode(self, image), self.halve(image)
-        features, coarse, _ = locate(self, maps, half)
+        features, coarse, presence = locate(self, maps, half)
         logits = refine(self, features, coarse, maps[0], half)
-        model = import_openvino().Model([self.probabilities(logits)], [pixels], "segmenter")
+        outputs = [self.probabilities(logits), self._op.sigmoid(presence)]
+        model = import_openvino().Model(outputs, [pixels], "segmenter")
         return core().compile_model(model, "CPU", cpu_settings(bf16=False, threads=Threads(1, 1, 1)))
 
     def probabilities(self, logits: Any) -> Any:

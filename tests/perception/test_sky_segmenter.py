@@ -10,9 +10,10 @@ import cv2
 import numpy as np
 import pytest
 from sky.corrections import Corrections, is_held_out
+from sky.drawing import backdrop
 
 from scenivid.errors import CheckpointError
-from scenivid.perception.sky import WEIGHTS, SkySegmenter, _fill_holes, has_sky, network_size
+from scenivid.perception.sky import WEIGHTS, SkySegmenter, network_size
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -71,20 +72,12 @@ def test_the_cost_is_about_the_same_for_every_size_and_aspect_ratio():
         assert rows % 32 == columns % 32 == 0 and 55_000 < rows * columns < 80_000
 
 
-def test_a_speck_or_a_low_confidence_region_is_not_sky():
-    speck, hesitant, sure = np.zeros((3, 100, 100), np.float32)
-    speck[:5, :10] = sure[:10] = 1
-    hesitant[:40], hesitant[:5] = 0.7, 1
-    assert [has_sky(sky) for sky in (speck, hesitant, sure)] == [False, False, True]
-
-
-def test_a_doubtful_hole_in_the_sky_is_filled_but_a_certain_one_a_logo_and_a_hill_stay():
-    sky = np.ones((100, 100), np.float32)
-    sky[70:], sky[60:70, :30], sky[10:20, 10:30], sky[10:20, 60:70] = 0, 0.3, 0.3, 0.01
-    rgb = np.zeros((100, 100, 3), np.float32)
-    sky[35:45, 10:30], rgb[35:45, 10:30, 1] = 0.3, 0.8
-    filled = _fill_holes(sky, rgb)
-    np.testing.assert_allclose(filled[[15, 15, 40, 65], [20, 65, 20, 20]], (1, 0.01, 0.3, 0.3))
+@pytest.mark.parametrize("seed", range(4))
+def test_a_mottled_backdrop_is_no_sky(segmenter, city, seed):
+    rgb = backdrop(
+        np.random.default_rng(seed), (180, 320), np.uint8(255 * cv2.resize(city[400:], (320, 180)))
+    )
+    assert not segmenter(rgb / np.float32(255)).sure
 
 
 def test_the_weights_fit_in_three_megabytes():

@@ -11,10 +11,10 @@ import numpy as np
 import pytest
 import torch
 from open_data.qt_resources import resources
-from sky import samples
+from sky import labels, samples
 from sky.corrections import Corrections, is_held_out
-from sky.dataset import WATER, Photo, read_photos
-from sky_segmenter import Result, summary
+from sky.dataset import WATER, Photo, read_marks
+from sky_segmenter import summary
 
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.perception.segmenter import Segmenter, read_weights
@@ -47,14 +47,24 @@ def sampler(tmp_path, monkeypatch):
     return samples.Sampler(photos, tmp_path)
 
 
-def test_corrections_overrule_the_teacher(tmp_path):
-    for name in ("wall", "wall-outdoors", "lake", "drawing", "unlabelled"):
-        cv2.imwrite(str(tmp_path / f"{name}.jpg"), np.zeros((40, 40, 3), np.uint8))
-        if name != "unlabelled":
-            cv2.imwrite(str(tmp_path / f"{name}.png"), np.full((8, 8), 255, np.uint8))
-    corrections = Corrections(["drawing"], ["wall*"], ["wall-outdoors"], {"lake": 0.5}, {})
-    shares = {photo.name: photo.sky_share for photo in read_photos(tmp_path, tmp_path, corrections)}
-    assert shares == {"lake": 0.5, "wall": 0, "wall-outdoors": 1}
+@pytest.mark.parametrize(
+    ("mark", "chance", "share"), [(None, 0.9, 0.5), (None, 0.4, None), (True, 0.1, 0.5), (False, 0.9, 0)]
+)
+def test_the_probe_decides_on_unmarked_images_and_leaves_out_doubtful_ones(tmp_path, mark, chance, share):
+    rgba = landscape(np.random.default_rng(0), 120)
+    cv2.imwrite(str(tmp_path / "a.jpg"), rgba[..., 2::-1])
+    shares = np.eye(3, dtype=np.float32)[np.uint8(rgba[::8, ::8, 3] == 0)]
+    image = labels.Image("everyday-a", tmp_path / "a.jpg", mark, ([1 - chance, chance], shares), shares)
+    numbers = labels.label(image, (np.array, np.array), Corrections.read())
+    assert numbers is None if share is None else np.mean(numbers == 1) == pytest.approx(share, abs=0.01)
+
+
+def test_marks_are_read_and_a_fifth_of_the_everyday_photographs_is_held_out(tmp_path):
+    with pytest.raises(SystemExit, match="CREDITS"):
+        read_marks(tmp_path)
+    (tmp_path / "CREDITS.tsv").write_text("name\tsky\na\tyes\nb\tno\nc\t\n")
+    assert read_marks(tmp_path) == {"everyday-a": True, "everyday-b": False, "everyday-c": None}
+    assert np.mean([is_held_out(f"everyday-{n}") for n in range(2000)]) == pytest.approx(0.2, abs=0.02)
 
 
 def test_all_photographs_of_a_subject_fall_on_one_side_of_the_split():
@@ -93,18 +103,9 @@ def test_fine_tuning_starts_from_the_exported_predictions_and_refuses_a_narrower
         SegmenterNetwork(load_efficientnet(), 3, (32, 32, 32, 16, 8)).start_from(arrays)
 
 
-def test_a_rejected_sky_counts_as_zero_and_an_accepted_wall_is_named():
-    sky, none = np.arange(100).reshape(10, 10) < 50, np.zeros((10, 10), bool)
-    rgb = np.zeros((10, 10, 3), np.uint8)
-    results = [
-        Result("found", rgb, sky, sky, True),
-        Result("rejected", rgb, sky, sky, False),
-        Result("wall", rgb, none, sky, True),
-        Result("room", rgb, none, sky, False),
-    ]
-    false, found = summary(results)
-    assert false == "2 images without sky: accepted 1 wall"
-    assert "rejected 1" in found and "median 0.500" in found
+def test_false_and_found_skies_are_counted_apart():
+    results = [(True, True), (True, True), (True, False), (False, True), (False, False)]
+    assert summary(results) == "false skies: 1 of 2; real skies found: 2 of 3"
 
 
 def test_a_qt_resource_file_is_unpacked_without_its_folders(tmp_path):

@@ -1,7 +1,8 @@
-"""The prepared photographs with their corrected labels, and the cutouts."""
+"""The labelled photographs, and the cutouts."""
 
 from __future__ import annotations
 
+import csv
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -9,7 +10,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from sky.corrections import Corrections, is_held_out
+from sky.corrections import EVERYDAY, is_held_out
 
 WATER, MAYBE_WATER, GROUND = 235, 245, 255
 """Alpha values outside the sky. They are nearly opaque, so that the label survives OpenCV's compositing."""
@@ -29,23 +30,23 @@ class Photo:
         return float(np.mean(self.rgba[::4, ::4, 3] < 128))
 
 
-def read_photos(images: Path, labels: Path, corrections: Corrections) -> Iterator[Photo]:
-    """The usable JPEG images of a folder. Those that are not labelled yet are skipped."""
-    for path in sorted(images.glob("*.jpg")):
-        name, label = path.stem, labels / f"{path.stem}.png"
-        if corrections.is_unusable(name) or (corrections.has_label(name) and not label.exists()):
-            continue
+def read_photos(folder: Path) -> Iterator[Photo]:
+    """The photographs that `sky.labels` has written."""
+    alphas = np.array([GROUND, 0, WATER, MAYBE_WATER], np.uint8)
+    for path in sorted(folder.glob("*.jpg")):
         rgba = cv2.cvtColor(_read(path, cv2.IMREAD_COLOR), cv2.COLOR_BGR2RGBA)
-        height, width = rgba.shape[:2]
-        if corrections.has_label(name):
-            rgba[..., 3] = 255 - cv2.resize(_read(label, cv2.IMREAD_GRAYSCALE), (width, height))
-            rgba[round(height * corrections.ground_below.get(name, 1)) :, :, 3] = 255
-            rgba[: round(height * corrections.sky_above.get(name, 0)), :, 3] = 0
-        alpha = rgba[..., 3]
-        alpha[alpha > 200] = MAYBE_WATER if name in corrections.maybe_water else GROUND
-        if (water := labels / f"{name}.water.png").exists():
-            alpha[_read(water, cv2.IMREAD_GRAYSCALE) > 0] = WATER
-        yield Photo(name, rgba)
+        rgba[..., 3] = alphas[_read(path.with_suffix(".png"), cv2.IMREAD_GRAYSCALE)]
+        yield Photo(path.stem, rgba)
+
+
+def read_marks(everyday: Path) -> dict[str, bool | None]:
+    """Whether each everyday photograph shows sky, according to CREDITS.tsv; None if that is undecided."""
+    try:
+        with (everyday / "CREDITS.tsv").open(encoding="utf-8", newline="") as file:
+            rows = csv.DictReader(file, delimiter="\t", quoting=csv.QUOTE_NONE)
+            return {EVERYDAY + row["name"]: {"yes": True, "no": False}.get(row["sky"]) for row in rows}
+    except (OSError, KeyError) as exc:
+        raise SystemExit(f"{everyday} needs a CREDITS.tsv with the columns name and sky ({exc})") from exc
 
 
 def read_cutouts(folder: Path) -> list[np.ndarray]:

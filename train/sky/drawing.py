@@ -71,6 +71,50 @@ def wall(rng: Generator, size: Size) -> np.ndarray:
     return _bytes(light[..., None] * paint_colour(rng).astype(np.float32))
 
 
+def backdrop(rng: Generator, size: Size, photo: np.ndarray) -> np.ndarray:
+    """Mottled muslin, plaster or a blackboard in a spotlight. The RGB `photo` lends it a faint texture."""
+    y, x = np.mgrid[-1 : 1 : size[0] * 1j, -1 : 1 : size[1] * 1j].astype(np.float32)
+    spot = np.exp(-((x - rng.normal(0, 0.5)) ** 2 + (y - rng.normal(0, 0.4)) ** 2) * rng.uniform(0, 0.5))
+    # Clouds are wider than they are tall, and finer towards the horizon. Stains and brush marks are not.
+    cells = int(rng.integers(2, 7))
+    stains = noise(rng, size, (cells, cells * int(rng.choice([1, 2, 4])) + 1), 5) * rng.uniform(0, 0.36) ** 2
+    grey = photo[..., 1] / np.float32(255)
+    texture = (grey - cv2.blur(grey, (25, 25))) * rng.uniform(0, 0.6) ** 2
+    colour = (paint_colour(rng) * rng.choice([0.35, 0.6, 1])).astype(np.float32)
+    return _bytes((spot * (1 + stains + texture))[..., None] * colour)
+
+
+def road(rng: Generator, size: Size, horizon: int) -> np.ndarray:
+    """Asphalt seen from a vehicle, RGB. Its streaks and markings converge, whereas ripples are level."""
+    rows, columns = np.indices(size, np.float32)
+    depth = np.maximum(rows - horizon + 8, 1)
+    across = (columns - rng.uniform(-0.1, 1.1) * size[1]) / depth
+    streaks = np.interp(across, np.linspace(-12, 12, 150), rng.normal(0, rng.uniform(0.01, 0.1), 150))
+    colour = rng.uniform(35, 150) * rng.normal((1, 1.02, 1.06), 0.04)
+    asphalt = (1 + streaks + 0.05 * noise(rng, size, (3, 3), 3))[..., None] * colour
+    for lane in rng.normal(0, 2.5, rng.integers(6)):
+        dashes = np.sin(900 / depth + lane) > rng.choice([-2, 0.2])
+        asphalt[(np.abs(across - lane) < 0.05) & dashes] = 205, 195, rng.choice([80, 195, 195])
+    return cv2.blur(_bytes(asphalt), (2, 2))
+
+
+def towers(rng: Generator, size: Size, base: int) -> np.ndarray:
+    """High-rise buildings with rows of windows that stand on the row `base`, RGBA."""
+    (height, width), rgba = size, np.zeros((*size, 4), np.uint8)
+    for _ in range(rng.integers(1, 9)):
+        wide, left = int(width * rng.uniform(0.15, 0.4) ** 2) + 3, int(rng.integers(width))
+        top = max(base - int(height * rng.uniform(0.2, 0.75) ** 2), 0)
+        face = rgba[top:, left : left + wide]
+        glass = np.array([90, 115, 150]) * rng.uniform(0.4, 1.5)
+        colour = glass if rng.random() < 0.6 else paint_colour(rng)
+        light = 1 + noise(rng, face.shape[:2], (4, 2)) * 0.07
+        light[:: rng.integers(2, 7)] *= rng.uniform(0.7, 1.1)
+        light[:, :: rng.integers(2, 7)] *= rng.uniform(0.7, 1.1)
+        light[:, : rng.integers(wide)] *= rng.uniform(0.7, 1.2)
+        face[..., :3], face[..., 3] = _bytes(light[..., None] * colour), 255
+    return rgba
+
+
 def tree(rng: Generator, foliage: np.ndarray | None) -> np.ndarray:
     """A tree as RGBA [256, 256, 4]; bare, or with leaves cut from the RGB image `foliage`."""
     wood, crown = np.zeros((2, 512, 512), np.uint8)

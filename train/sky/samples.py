@@ -19,7 +19,7 @@ import numpy as np
 from numpy.random import Generator
 
 from sky import drawing
-from sky.corrections import Corrections, is_held_out
+from sky.corrections import EVERYDAY
 from sky.dataset import GROUND, MAYBE_WATER, WATER, Photo, read_cutouts, read_photos
 from sky.drawing import Size
 
@@ -43,6 +43,8 @@ class Sampler:
             for _ in range(1 if photo.name.startswith("endless-sky") else 2)
         ]
         self._skyless = [photo.rgba for photo in photos if photo.sky_share <= 0.003]
+        self._everyday = [photo.rgba for photo in photos if photo.name.startswith(EVERYDAY)] or self._skyless
+        self._plain = sorted(map(_plainest, self._skyless), key=_busyness)[: len(self._skyless) // 2 + 1]
         self._rooms = [
             photo.rgba
             for photo in photos
@@ -53,7 +55,7 @@ class Sampler:
         self._grounds = [band for band in bands if band[..., 3].min() == GROUND]
         self._waters = [rgba for rgba in self._outdoors if np.mean(rgba[..., 3] == WATER) > 0.05]
         self._dry = [rgba for rgba in self._outdoors if np.mean(rgba[..., 3] == GROUND) > 0.2]
-        self._open_waters = [band for band in bands if np.mean(band[..., 3] == WATER) > 0.5]
+        self._open_waters = [rgba for rgba in bands + self._skyless if np.mean(rgba[..., 3] < GROUND) > 0.4]
         self._streets = [
             photo.rgba for photo in photos if photo.name.startswith("street-") and not photo.sky_share
         ] or self._skyless
@@ -75,18 +77,21 @@ class Sampler:
     def __call__(self, rng: Generator, size: Size) -> np.ndarray:
         """One sample, uint8 [H, W, 4]."""
         shares = {
-            self._outdoor: 0.22,
-            self._portrait: 0.18,
-            self._water: 0.09,
-            self._open_water: 0.02,
-            self._pavement: 0.04,
-            self._cloudscape: 0.07,
+            self._outdoor: 0.15,
+            self._snapshot: 0.16,
+            self._portrait: 0.1,
+            self._studio: 0.1,
+            self._haze: 0.1,
+            self._water: 0.05,
+            self._open_water: 0.04,
+            self._pavement: 0.05,
+            self._cloudscape: 0.06,
             self._selfie: 0.03,
-            self._low_angle: 0.04,
-            self._close_up: 0.06,
-            self._no_sky: 0.14,
-            self._ground: 0.03,
-            self._indoor: 0.07,
+            self._low_angle: 0.01,
+            self._close_up: 0.03,
+            self._no_sky: 0.06,
+            self._ground: 0.02,
+            self._indoor: 0.03,
             _title: 0.01,
         }
         rgba = list(shares)[rng.choice(len(shares), p=list(shares.values()))](rng, size)
@@ -97,11 +102,49 @@ class Sampler:
     def _portrait(self, rng: Generator, size: Size) -> np.ndarray:
         return _crop(rng, _pick(rng, self._people), size)
 
+    def _snapshot(self, rng: Generator, size: Size) -> np.ndarray:
+        rgba = _crop(rng, _pick(rng, self._everyday), size)
+        return _over(rgba, self._person(rng, size)) if rng.random() < 0.2 else rgba
+
+    def _studio(self, rng: Generator, size: Size) -> np.ndarray:
+        """People before a large backdrop: a drawn one, or the plainest part of a photograph without sky."""
+        if rng.random() < 0.5:
+            rgba = _crop(rng, _pick(rng, self._plain), size)
+        else:
+            photo = _crop(rng, _pick(rng, self._skyless), size)
+            rgba = cv2.cvtColor(drawing.backdrop(rng, size, photo), cv2.COLOR_RGB2RGBA)
+        return self._with_people(rng, rgba)
+
+    def _haze(self, rng: Generator, size: Size) -> np.ndarray:
+        """A skyline or towers that fade into the sky's colour, often defocused, behind nearer land."""
+        height, width = size
+        rgba, top = self._sky(rng, size), int(height * rng.uniform(0.1, 0.45))
+        rgba = cv2.blur(rgba, (int(rng.choice([1, 41])),) * 2)  # haze hides the clouds too
+        near = np.zeros_like(rgba)
+        near[top:] = cv2.resize(_pick(rng, self._dry), (width, height - top), interpolation=cv2.INTER_AREA)
+        horizon = int(np.sum(np.mean(near[..., 3] < 128, axis=1) > 0.5))
+        if rng.random() < 0.45:
+            far = drawing.towers(rng, size, horizon)
+        else:
+            far = cv2.resize(_pick(rng, self._dry), size[::-1], interpolation=cv2.INTER_AREA)
+            lift = np.sum(np.mean(far[..., 3] < 128, axis=1) > 0.5) - horizon * rng.uniform(0.6, 0.95)
+            far = far[(np.arange(height) + int(lift)).clip(0, height - 1)]
+        air = cv2.multiply(cv2.blur(rgba, (61, 61)), (*rng.uniform(0.93, 1) ** np.array([2, 1.3, 0.5]), 1))
+        clarity = rng.uniform(0.35, 0.8) ** 2
+        far[..., :3] = cv2.addWeighted(far, clarity, air, 1 - clarity, 0)[..., :3]
+        rgba = _over(_over(rgba, far), near)
+        if rng.random() < 0.5:
+            return rgba
+        return _over(cv2.GaussianBlur(rgba, (0, 0), rng.uniform(0.3, 2.5)), self._person(rng, size))
+
     def _open_water(self, rng: Generator, size: Size) -> np.ndarray:
         """Water up to the top edge, behind something. Without a horizon, it resembles a sky."""
         front = _crop(rng, _pick(rng, self._grounds), size)
-        front[..., 3] = drawing.outline(rng, size)
-        return self._populated(rng, _over(_crop(rng, _pick(rng, self._open_waters), size), front))
+        front[..., 3] = drawing.outline(rng, size) * (rng.random() < 0.4)
+        rgba = _over(_crop(rng, _pick(rng, self._open_waters), size), front)
+        if rng.random() < 0.4:  # glare and spray
+            rgba[..., :3] = 255 - (255 - rgba[..., :3]) * np.float32(rng.uniform(0.4, 0.9))
+        return self._populated(rng, rgba) if rng.random() < 0.4 else _over(rgba, self._person(rng, size))
 
     def _outdoor(self, rng: Generator, size: Size) -> np.ndarray:
         rgba = _crop(rng, _pick(rng, self._outdoors), size)
@@ -142,7 +185,9 @@ class Sampler:
         """Pavement or snow below a landscape. Both are as smooth as water, and snow is as light as a sky."""
         rgba, top = _crop(rng, _pick(rng, self._dry), size), int(size[0] * rng.uniform(0.35, 0.75))
         rgba[:top] = cv2.resize(rgba, (size[1], top), interpolation=cv2.INTER_AREA)
-        if rng.random() < 0.65:
+        if (kind := rng.random()) < 0.5:
+            ground = cv2.cvtColor(drawing.road(rng, size, top), cv2.COLOR_RGB2RGBA)
+        elif kind < 0.75:
             street = _pick(rng, self._streets)
             ground = _crop(rng, street[len(street) // 2 :], size)
         else:
@@ -161,7 +206,7 @@ class Sampler:
             horizon = np.sum(np.mean(rgba[..., 3] < 128, axis=1) > 0.5)
             rgba = _crop(rng, rgba[: int(horizon * rng.uniform(0.95, 1.4))], size)
         else:
-            rgba = cv2.resize(_pick(rng, self._cloudy), size[::-1], interpolation=cv2.INTER_AREA)
+            rgba = _crop(rng, _pick(rng, self._cloudy), size)
         relief = (rgba[..., :1] - rgba[..., 0].mean()) * rng.choice([-1, 1, 1])
         tint = np.array([1.6, rng.uniform(0.2, 1.2), rng.uniform(-0.8, 0.6)]) * rng.uniform(0, 1.3)
         rgba[..., :3] = (rgba[..., :3] * rng.uniform(0.6, 1) + relief * tint).clip(0, 255)
@@ -173,8 +218,8 @@ class Sampler:
 
     def _selfie(self, rng: Generator, size: Size) -> np.ndarray:
         """A close-up before defocused scenery, or before a room or a wall."""
-        if (kind := rng.random()) < 0.65:
-            rgba = _crop(rng, _pick(rng, self._outdoors), size)
+        if (kind := rng.random()) < 0.75:
+            rgba = _crop(rng, _pick(rng, self._cloudy if kind < 0.25 else self._outdoors), size)
         elif kind < 0.85:
             rgba = _crop(rng, _pick(rng, self._rooms), size)
         else:
@@ -230,6 +275,11 @@ class Sampler:
         for _ in range(rng.integers(3)):
             thing = _pick(rng, self._cutouts["outdoor" if rng.random() < 0.1 else "indoor"])
             rgba = _over(rgba, _placed(rng, thing, size, rng.uniform(0.15, 0.6), rng.uniform(0.6, 1)))
+        return self._with_people(rng, rgba)
+
+    def _with_people(self, rng: Generator, rgba: np.ndarray) -> np.ndarray:
+        """A wall with up to two people, who may cast a shadow on it."""
+        size = rgba.shape[:2]
         for _ in range(rng.choice(3, p=(0.15, 0.65, 0.2))):
             person = self._person(rng, size)
             if rng.random() < 0.4:
@@ -243,12 +293,14 @@ class Sampler:
 
     def _sky(self, rng: Generator, size: Size) -> np.ndarray:
         if rng.random() < 0.4:
-            return cv2.resize(_pick(rng, self._skies), size[::-1])
+            return _crop(rng, _pick(rng, self._skies), size)
         return np.dstack([drawing.plain_sky(rng, size), np.zeros(size, np.uint8)])
 
     def _person(self, rng: Generator, size: Size) -> np.ndarray:
-        if rng.random() < 0.45:
-            tall = rng.uniform(0.4, 1.4)
+        if rng.random() < 0.25:
+            return _placed(rng, _pick(rng, self._cutouts["busts"]), size, rng.uniform(0.6, 1.1), 1.01)
+        if rng.random() < 0.7:
+            tall = rng.uniform(0.4, 2)
             return _placed(rng, _pick(rng, self._cutouts["figures"]), size, tall, max(tall, 0.85) + 0.1)
         bust = drawing.with_torso(rng, _pick(rng, self._cutouts["heads"]))
         tall = rng.uniform(0.5, 1.5)
@@ -291,6 +343,17 @@ def _band(rgba: np.ndarray, sky: bool) -> np.ndarray:
 def _cloudiness(rgba: np.ndarray) -> float:
     sky = cv2.erode(np.uint8(rgba[::4, ::4, 3] < 128), np.ones((5, 5), np.uint8)) > 0
     return float(np.abs(cv2.Laplacian(rgba[::4, ::4, 0], cv2.CV_32F))[sky].mean())
+
+
+def _busyness(rgba: np.ndarray) -> float:
+    return float(np.abs(cv2.Laplacian(cv2.resize(rgba, (32, 32))[..., 1], cv2.CV_32F)).mean())
+
+
+def _plainest(rgba: np.ndarray) -> np.ndarray:
+    """The part of an image, two fifths of its sides, that has the least detail."""
+    rows, columns = (side // 5 for side in rgba.shape[:2])
+    parts = (rgba[y * rows :, x * columns :][: 2 * rows, : 2 * columns] for y, x in np.ndindex(4, 4))
+    return min(parts, key=_busyness)
 
 
 def _greenness(rgba: np.ndarray) -> float:
@@ -353,12 +416,11 @@ def write_samples(sampler: Sampler, folder: Path, count: int) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("data", type=Path, help="folder filled by sky.prepare and sky.teacher")
-    parser.add_argument("--count", type=int, default=14_000)
+    parser.add_argument("data", type=Path, help="folder filled by sky.prepare and sky.labels")
+    parser.add_argument("--count", type=int, default=6000)
     args = parser.parse_args()
-    photos = read_photos(args.data / "photos", args.data / "teacher", Corrections.read())
-    kept = [photo for photo in photos if not is_held_out(photo.name)]
-    write_samples(Sampler(kept, args.data / "cutouts"), args.data / "samples", args.count)
+    photos = list(read_photos(args.data / "labelled"))
+    write_samples(Sampler(photos, args.data / "cutouts"), args.data / "samples", args.count)
 
 
 if __name__ == "__main__":

@@ -33,7 +33,7 @@ PHOTOS = (
     Source("libjxl-testdata", "usr/share/libjxl-testdata/external/wesaturate", ("500px/*_srgb8.png",)),
     Source("opencv-doc", "usr/share/doc/opencv-doc/examples", _OPENCV),
 )
-"""Photographs, labelled by the teacher."""
+"""Photographs, which `sky.labels` labels."""
 
 CUTOUTS = (
     Source(

@@ -30,8 +30,6 @@ from scenivid.training.segmenter.network import SegmenterNetwork, log_probabilit
 from scenivid.training.segmenter.samples import UNKNOWN, Augmentation, LabelledFolder, SegmentationSamples
 
 _log = logging.getLogger(__name__)
-_FROZEN = ("stem", "block0", "block1")
-"""Encoder layers at strides 2 and 4. Their gradients would take a third of a step."""
 
 
 @dataclass(frozen=True)
@@ -48,6 +46,10 @@ class Recipe:
     """The label numbers after the classes. A pixel with such a label may be any of the classes listed."""
     weights: tuple[float, ...] = ()
     """Weight of each class's pixels in the loss; none = equal."""
+    presence: tuple[str, ...] = ()
+    """Classes whose presence in the whole image the network also predicts; none = all but the background."""
+    presence_weight: float = 0.05
+    """Weight of that prediction in the loss."""
     sources: tuple[LabelledFolder, ...] = (LabelledFolder(),)
     augment: Augmentation = Augmentation()
     sizes: tuple[tuple[int, ...], ...] = ((224, 224),)
@@ -59,6 +61,8 @@ class Recipe:
     """Learning rate of the decoder."""
     encoder_rate: float = 4e-3
     """Learning rate of the encoder, relative to each layer's RMS weight, which batch norm folding changes."""
+    frozen: tuple[str, ...] = ("stem", "block0", "block1")
+    """Encoder layers whose names contain one of these aren't trained. The default saves a third of a step."""
     warmup: int = 60
     compile: bool = changeable(False)
     """Whether to use torch.compile."""
@@ -67,7 +71,7 @@ class Recipe:
     """Exported weights to fine-tune. The recipe may add classes and decoder channels."""
 
     def __post_init__(self) -> None:
-        named = [*self.augment.darken, *self.augment.recolour]
+        named = [*self.presence, *self.augment.darken, *self.augment.recolour]
         named += chain(*self.unions, *(source.focus for source in self.sources))
         if unknown := sorted(set(named) - set(self.classes)):
             raise ConfigError(
@@ -75,6 +79,8 @@ class Recipe:
             )
         if len(self.classes) < 2 or len(self.weights) not in (0, len(self.classes)):
             raise ConfigError("give at least two classes, and either no weights or one for each class")
+        if self.classes[0] in self.presence or self.presence_weight < 0:
+            raise ConfigError("presence can't list the background, and presence_weight can't be negative")
         sides = [side for size in self.sizes for side in size]
         if {len(size) for size in self.sizes} != {2} or any(side < 64 or side % STRIDE for side in sides):
             raise ConfigError(f"sizes must list [height, width] in multiples of {STRIDE}, from 64")
@@ -143,6 +149,8 @@ class SegmenterProgram:
         for number, names in enumerate(labels):
             allowed[number] = torch.tensor([name in names for name in recipe.classes])
         self._allowed = allowed.to(world.device)
+        others = [name not in (recipe.presence or recipe.classes[1:]) for name in recipe.classes]
+        self._counts_as_present = 1 - self._allowed[:, others].amax(1)
         self._weights = torch.tensor(recipe.weights or [1.0] * len(recipe.classes), device=world.device)
 
         torch.manual_seed(recipe.run.seed)
@@ -157,7 +165,7 @@ class SegmenterProgram:
         decoder = [*self.net.decoder.parameters(), *self.net.norms.parameters()]
         groups = [{"params": decoder, "peak": recipe.learning_rate, "weight_decay": 0.02}]
         for name, layer in self.net.encoder.items():
-            if name.startswith(_FROZEN):
+            if any(part in name for part in recipe.frozen):
                 layer.requires_grad_(False)
                 continue
             rms = float(layer.get_parameter("weight").detach().square().mean().sqrt())
@@ -183,9 +191,9 @@ class SegmenterProgram:
         # Labels 1 and 2 of every four at stride 2 lie equally far from the centre of a pixel at stride 8.
         centres = label[:, 1 + index % 2 :: 4, 1 + index // 2 % 2 :: 4]
         coarse_loss, _ = segmentation_loss(coarse, self._allowed[centres.long()], self._weights)
-        present = (50 * ((label > 0) & (label != UNKNOWN)).float().mean((1, 2))).clamp(max=1)
-        loss = fine_loss + 0.4 * coarse_loss
-        loss = loss + 0.05 * functional.binary_cross_entropy_with_logits(presence.flatten(), present)
+        present = (50 * self._counts_as_present[label.long()].mean((1, 2))).clamp(max=1)
+        presence_loss = functional.binary_cross_entropy_with_logits(presence.flatten(), present)
+        loss = fine_loss + 0.4 * coarse_loss + recipe.presence_weight * presence_loss
         self.optimizer.zero_grad()
         loss.backward()  # type: ignore[no-untyped-call]
         trained = [parameter for parameter in self.net.parameters() if parameter.requires_grad]

@@ -75,9 +75,11 @@ def test_a_resumed_run_equals_one_in_one_go_and_its_export_computes_what_torch_d
     )
     rgb = cv2.resize(np.random.default_rng(0).random((6, 8, 3), np.float32), (128, 96))
     with torch.no_grad():
-        logits = network(torch.from_numpy(rgb).permute(2, 0, 1)[None] * 2 - 1)[0]
+        logits, _, presence = network(torch.from_numpy(rgb).permute(2, 0, 1)[None] * 2 - 1)
     expected = log_probabilities(logits).exp()[0].permute(2, 0, 1).numpy()
-    assert abs(Segmenter(weights, "This")(rgb) - expected).max() < 0.02  # the weights are rounded to int8
+    classes, present = Segmenter(weights, "This").predict(rgb)
+    assert present == pytest.approx(presence.sigmoid().item(), abs=0.02)
+    assert abs(classes - expected).max() < 0.02  # the weights are rounded to int8
     assert np.ptp(expected) > 0.05
 
 
@@ -104,6 +106,9 @@ def test_a_bad_label_is_named(recipe, tmp_path, damage, message):
         {"sizes": ((100, 96),)},
         {"weights": (1.0,)},
         {"augment": Augmentation()},
+        {"presence": ("cube",)},
+        {"presence": ("wall",)},
+        {"classes": ()},
         {"name": "../x"},
     ],
 )
