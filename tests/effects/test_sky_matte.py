@@ -33,6 +33,13 @@ def test_an_outlined_balloon_keeps_its_colour_although_the_segmenter_is_sure_of_
     assert matte_of(rgb, by_colour(rgb).sky, stylized)[66:114, 276:324].max() < 0.1
 
 
+@pytest.mark.parametrize("texture", [0, 0.3])
+def test_a_style_that_is_all_flat_or_all_texture_gets_its_sky(texture):
+    rgb, noise = landscape(180, 320), np.random.default_rng(0).random((180, 320, 1))
+    alpha = matte_of(rgb, by_colour(rgb).sky, np.full(3, 0.5) + texture * noise)
+    assert alpha[:80].mean() > 0.98 and not alpha[115:].any()
+
+
 def test_an_outline_on_the_skys_side_of_the_border_stays_whole_and_has_no_fringe():
     rgb = landscape(360, 640)
     rgb[60:250, 200:400] = 0.5, 0.4, 0.3

@@ -116,7 +116,7 @@ def _fields(
         [8, h, w]: the sky's local Cr, Cb and Y; the colour distance from which a pixel is foreground, and the
         slope of alpha below it; the lower and the upper bound of alpha; and the darkness that makes a line.
     """
-    shapes = region_mean(sky, drawn, side / 10, _EDGE)
+    shapes = region_mean(sky, 0.8 * drawn + 0.2 * filmed, side / 10, _EDGE)  # a style may lose the skyline
     # A white shirt can merge with a white sky, but the segmenter rules it out.
     shapes *= smoothstep(sky, 0.01, 0.12) * (1 - _poles(filmed, sky, side))
     decided = smoothstep(shapes, *_CERTAIN)
@@ -125,6 +125,7 @@ def _fields(
     open_sky = cv.erode(decided, square(side / 100))
     clouds = cv.dilate(masked_mean(slope, open_sky, side / 25), square(side / 25))
     wire = _WIRE + np.float32(np.interp(clouds, *_CLOUDY)) * cv.blur(open_sky, square(side / 100).shape)
+    wire += 3 * np.median(np.append(lines[open_sky > 0.5], np.float32(0)))  # brushwork all over is no outline
     outlines = smoothstep(lines - wire, 0.03, 0.15)
     free = _without_islands(decided * (1 - cv.morphologyEx(outlines, cv2.MORPH_CLOSE, square(side / 130))))
     sure = cv.erode(free, square(side / 240))
