@@ -50,6 +50,8 @@ _FULL_CONTRAST, _LOW_CONTRAST = 0.19, 0.45
 """Mean shade below which a surface's steps shrink, so that it keeps faint patterns, and their least scale."""
 _BOLDER = 2.5
 """Shade that the coverage by lines counts for in that mean: figures have few, bold tones."""
+_PALE, _PALE_RANGE, _PALE_FLATNESS = 0.55, 0.6, 0.2
+"""Lightness from and over which flatness falls, and what remains: white on white often has no outline."""
 _FAINT_SLOPE, _SOFT_STEP = 0.008, 0.25
 """Slope of the shade, per half-resolution pixel, below which a step widens, and its greatest width."""
 _DARKEST, _BRIGHTEST = -0.95, 0.22
@@ -58,7 +60,7 @@ _COOL, _RICHER = (0.024, 0.005), 0.14
 """Hue (Cb, Cr) and relative saturation that the first shadow tone adds."""
 _SKYLIGHT, _GREY = (0.027, -0.004), 0.04
 """Hue that dark greys gain, since anime has few neutral ones, and the saturation at which that is halved."""
-_DETAIL, _OTHER_HUE = 0.09, 0.028
+_DETAIL, _OTHER_HUE = 0.09, 0.022
 """Contrast of small details, and distance from the surface's hue, at which flattening is halved."""
 _BLANK, _DRAWN = 0.002, 0.018
 """Coverage by lines over which a surface becomes flat. On a blank wall or sky, steps would be blotches."""
@@ -70,7 +72,7 @@ _NIGHT, _DULL, _BRIGHT = 0.1, 0.24, 0.62
 """Mean luma at which the lift of the midtones begins, at which it is 1, and at which it ends."""
 _LIFT = 1.45
 """Gain of the lift at black. It falls towards white, where it would bleach pale patterns."""
-_TOE, _CLEARER = 0.09, 0.3
+_TOE, _CLEARER = 0.09, 0.45
 """Luma below which the lift fades, so that eyes and black hair stay dark, and the saturation that it adds."""
 _WARM, _SKIN_LIFT = 0.035, 0.17
 """Redness from which a colour may be skin, and the largest lift there: dark skin is not underexposure."""
@@ -181,6 +183,7 @@ def _find_surfaces(luma: Any, hue: Any, line: Any) -> Any:
         / (_DETAIL * (1 + _COARSER * texture)) ** 2
     )
     drawn = ((coverage - _BLANK) * (1 / (_DRAWN - _BLANK))).clip(0, 1)
+    drawn = drawn * (1 - (lit - _PALE) * (1 / _PALE_RANGE)).clip(_PALE_FLATNESS, 1)
     subject = near_line + _METERING_FLOOR
     key = _mean(luma * subject) / _mean(subject)
     lift = xp.minimum((key - _NIGHT) / (_DULL - _NIGHT), (_BRIGHT - key) / (_BRIGHT - _DULL)).clip(0, 1)

@@ -25,15 +25,15 @@ from scenivid.styles.pyramid.filters import (
 
 _ACROSS, _DIRECTION = 0.9, 1.2
 """Sigmas of the sketch's blur in all directions, and, at half resolution, of the window for its direction."""
-_SKETCH_STEPS, _PRESSURE_STEPS = (3.2,), (2.0, 2.0, 2.0)
+_SKETCH_STEPS, _PRESSURE_STEPS = (2.8,), (2.0, 2.0, 2.0)
 """Steps of successive averages along the lines, at full and at half resolution. Short ones follow curves."""
 _PAPER = 0.03
 """Added before the logarithm, so that ripples in blank areas aren't ridges."""
 _ROUND = 0.01
 """Difference between the two curvatures below which a ridge has no direction, as at a junction."""
-_LIGHTEST, _OPAQUE, _HEAVIEST = 0.08, 0.35, 0.52
+_LIGHTEST, _OPAQUE, _HEAVIEST = 0.09, 0.4, 0.54
 """Pressure at which a stroke appears, at which it is opaque, and at which it is widest."""
-_THIN, _WIDE = 0.9, 1.65
+_THIN, _WIDE = 0.95, 1.65
 """Radii of the lightest and of the heaviest stroke. Thinner ones would alias."""
 _ON_WHITE = 1.2
 """Gain of light strokes on white, where they are all that separates a pale object from a pale ground."""
@@ -44,9 +44,9 @@ _PALER = 0.25
 def redraw_lines(line: Any, luma: Any) -> Any:
     """Return a new outline map, 0..1. `luma` is that of the colours beneath it, at half resolution."""
     size, half = line.shape[-2:], luma.shape[-2:]
-    sketch = gaussian_filter(line, _ACROSS)
-    along = _tangents(gaussian_filter(resize_to(sketch, half), 0.5))
-    sketch = average_along(sketch, along, _SKETCH_STEPS, scale=2)
+    along = _tangents(gaussian_filter(resize_to(line, half), 0.7))
+    # The blur comes last, or the blocks of `along` would leave ridges.
+    sketch = gaussian_filter(average_along(line, along, _SKETCH_STEPS, scale=2), _ACROSS)
     pressure = average_along(resize_to(sketch, half), along, _PRESSURE_STEPS)
     pressure = pressure * (1 + _ON_WHITE * luma * luma * (1 - pressure / _HEAVIEST).clip(0, 1)) - _LIGHTEST
     opacity, weight = ((pressure / (end - _LIGHTEST)).clip(0, 1) for end in (_OPAQUE, _HEAVIEST))
@@ -74,6 +74,7 @@ def _squared_distance(sketch: Any) -> Any:
     skew = 0.5 * (xx - yy)
     spread = xp.sqrt(skew * skew + xy * xy + _ROUND**2)
     across = spread - skew
-    curvature = (across - yy - _ROUND).clip(1e-3, 10)
+    upward = (spread + skew + yy).clip(0, 10)  # or bumps in the valley between two lines would be dots
+    curvature = (across - yy - 0.4 * upward - _ROUND).clip(1e-3, 10)
     slope = (across * x - 2 * xy * y) * x + (spread + skew) * y * y  # squared, and times 2 · spread
     return (slope + 2e-5) / (2 * spread * curvature * curvature)
