@@ -76,6 +76,13 @@ def test_black_clothes_are_lifted_in_daylight_but_pupils_stay_black():
     assert clothes > 0.08 and pupil < 0.04
 
 
+def test_a_faint_pattern_on_white_survives():
+    image = drawing(0.88)
+    image[:3, 30:60, 60:80] = 0.85
+    inside, outside = flat(image)[1, 45, [70, 45]]
+    assert outside - inside > 0.02
+
+
 def test_a_blank_wall_keeps_its_gradient():
     image = cylinder()
     image[3] = 0

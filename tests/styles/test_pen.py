@@ -44,6 +44,11 @@ def test_a_line_keeps_its_subpixel_position_and_an_even_weight(slope):
     assert np.abs(centres(redraw(line)) - centres(line)).max() < 0.15 and weight.std() < 0.08 * weight.mean()
 
 
+def test_crowded_lines_are_lighter_than_a_single_one():
+    single, crowded = (redraw(0.6 * stroke(distance))[32, 48] for distance in (Y - 32, (Y + 1) % 6 - 3))
+    assert 0.2 < crowded < 0.8 * single
+
+
 def test_a_wobble_is_smoothed():
     line = stroke(Y - 32 - 0.5 * np.sin(0.7 * X))
     assert centres(redraw(line)).std() < 0.4 * centres(line).std()

@@ -25,6 +25,26 @@ def array_module(x: Any) -> Any:
     return np if isinstance(x, np.ndarray) else torch
 
 
+def join(*images: Any) -> Any:
+    """Concatenate the channels."""
+    return np.concatenate(images) if isinstance(images[0], np.ndarray) else torch.cat(images, 1)
+
+
+def split(x: Any, counts: Sequence[int]) -> list[Any]:
+    """Split into images with these numbers of channels."""
+    return [x[..., sum(counts[:n]) : sum(counts[: n + 1]), :, :] for n in range(len(counts))]
+
+
+def image_mean(x: Any) -> Any:
+    """The mean of each channel, keeping all axes."""
+    return x.mean((-2, -1))[..., None, None]
+
+
+def falloff(x: Any) -> Any:
+    """A weight that is 1 at 0, and a half at ±1."""
+    return 1 / (1 + x * x)
+
+
 def mix_channels(x: Any, weights: tuple[float, float, float], bias: float) -> Any:
     """The weighted sum of three channels plus `bias`, keeping the channel axis."""
     if isinstance(x, np.ndarray):
@@ -97,7 +117,7 @@ def average_along(x: Any, direction: Sequence[Any], steps: Sequence[float], scal
         field = cv.merge([part[0] for part in direction])
         field = cv.resize(field, None, fx=scale, fy=scale, interpolation=cv2.INTER_NEAREST)[:height, :width]
     else:
-        field = torch.nn.functional.interpolate(torch.cat([*direction], 1), scale_factor=scale)
+        field = torch.nn.functional.interpolate(join(*direction), scale_factor=scale)
         field = field[..., :height, :width]
     for step in steps:
         x = (x + _displace(x, step * field) + _displace(x, -step * field)) * (1 / 3)

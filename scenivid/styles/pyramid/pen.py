@@ -27,13 +27,16 @@ _ACROSS, _DIRECTION = 0.9, 1.2
 """Sigmas of the sketch's blur in all directions, and, at half resolution, of the window for its direction."""
 _SKETCH_STEPS, _PRESSURE_STEPS = (2.8,), (2.0, 2.0, 2.0)
 """Steps of successive averages along the lines, at full and at half resolution. Short ones follow curves."""
+_SURROUND, _CROWDED, _THINNING = 6.0, 0.06, 0.55
+"""Sigma of a stroke's surroundings at half resolution, their mean pressure beside a single stroke, and the
+share of any excess that the stroke loses. So hair and clutter keep only their strongest lines."""
 _PAPER = 0.03
 """Added before the logarithm, so that ripples in blank areas aren't ridges."""
 _ROUND = 0.01
 """Difference between the two curvatures below which a ridge has no direction, as at a junction."""
-_LIGHTEST, _OPAQUE, _HEAVIEST = 0.09, 0.4, 0.54
+_LIGHTEST, _OPAQUE, _HEAVIEST = 0.09, 0.38, 0.54
 """Pressure at which a stroke appears, at which it is opaque, and at which it is widest."""
-_THIN, _WIDE = 0.95, 1.65
+_THIN, _WIDE = 0.88, 1.3
 """Radii of the lightest and of the heaviest stroke. Thinner ones would alias."""
 _ON_WHITE = 1.2
 """Gain of light strokes on white, where they are all that separates a pale object from a pale ground."""
@@ -48,6 +51,7 @@ def redraw_lines(line: Any, luma: Any) -> Any:
     # The blur comes last, or the blocks of `along` would leave ridges.
     sketch = gaussian_filter(average_along(line, along, _SKETCH_STEPS, scale=2), _ACROSS)
     pressure = average_along(resize_to(sketch, half), along, _PRESSURE_STEPS)
+    pressure = pressure - _THINNING * (gaussian_filter(pressure, _SURROUND) - _CROWDED).clip(0, 1)
     pressure = pressure * (1 + _ON_WHITE * luma * luma * (1 - pressure / _HEAVIEST).clip(0, 1)) - _LIGHTEST
     opacity, weight = ((pressure / (end - _LIGHTEST)).clip(0, 1) for end in (_OPAQUE, _HEAVIEST))
     radius = _THIN + (_WIDE - _THIN) * weight
