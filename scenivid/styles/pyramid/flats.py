@@ -67,8 +67,8 @@ _BLANK, _DRAWN = 0.0012, 0.012
 """Coverage by lines over which a surface becomes flat. On a blank wall or sky, steps would be blotches."""
 _GRAIN, _CALM, _BUSY = 0.03, 0.35, 0.8
 """Contrast of a texture's elements, and the range of their density over which they come to be a texture."""
-_BRUSHWORK = 0.3
-"""Share of the model's own painting that a texture keeps."""
+_BRUSHWORK, _GREY = 0.3, 0.06
+"""Share of the model's painting that a texture keeps, twice that if grey; and the saturation of grey."""
 _MERGING, _COARSER = 4.0, 0.6
 """How much a texture weakens the barriers within it, and how much more contrast its details need."""
 _KEEP, _KEEP_EXPOSURE, _CHANGED = 0.85, 0.96, 0.12
@@ -153,7 +153,7 @@ def _half_size(luma: Any, chroma: Any) -> tuple[Any, Any]:
 
 def _find_surfaces(luma: Any, hue: Any, line: Any) -> Any:
     xp, light = array_module(luma), _lightness(luma)
-    near_line, texture = gaussian_filter((line - _DOUBTFUL).clip(0, 1), 3), _texture(light, hue)
+    near_line, (dense, texture) = gaussian_filter((line - _DOUBTFUL).clip(0, 1), 3), _texture(light, hue)
     guide = join(_LIGHT_BARRIER * light, _HUE_BARRIER * hue)
     barriers = _barriers(guide, 1 / (1 + _MERGING * texture), _LINE_BARRIER * line)
     relative = (light - _blur(light, barriers, _SURFACE[:1])).clip(-0.6, 0.3)
@@ -165,6 +165,7 @@ def _find_surfaces(luma: Any, hue: Any, line: Any) -> Any:
     deviation = _blur(abs(shade) + _BOLDER * near_line, barriers, _SURFACE[:2]) + _BOLDER * near_line
     contrast = (deviation * (1 / _FULL_CONTRAST)).clip(_LOW_CONTRAST, 1)
     flatness = _flatness(coverage, lit, texture, (light - lit - shade) ** 2 * (1 - 2 * line).clip(0, 1))
+    flatness = flatness * (1 - _BRUSHWORK * (2 * dense - texture))
     return join(light, lit, shade, contrast, flatness, surface_hue, meter(luma, near_line) + 0 * luma)
 
 
@@ -173,13 +174,17 @@ def _flatness(coverage: Any, lit: Any, texture: Any, lost: Any) -> Any:
     drawn = ((coverage - _BLANK) * (1 / (_DRAWN - _BLANK))).clip(0, 1)
     below_white = (1 - (lit - _PALE) * (1 / _PALE_RANGE)).clip(_PALE_FLATNESS, 1)
     detail = gaussian_filter(lost, 1) / (_DETAIL * (1 + _COARSER * texture)) ** 2
-    return drawn * below_white * (1 - _BRUSHWORK * texture) * falloff(detail)
+    return drawn * below_white * falloff(detail)
 
 
-def _texture(light: Any, hue: Any) -> Any:
-    """1 in foliage, waves and clutter; 0 on smooth surfaces, at single edges, and on what may be a face."""
+def _texture(light: Any, hue: Any) -> tuple[Any, Any]:
+    """Find dense detail, 0..1, and the part of it that may merge into patches, such as foliage and waves.
+
+    Single edges aren't dense. Warm detail may be a face, and grey detail a façade or lettering.
+    """
     busy = (abs(light - gaussian_filter(light, 1.5)) * (1 / _GRAIN)).clip(0, 1) * (1 - warmth(hue))
-    return ((gaussian_filter(busy, 6) - _CALM) * (1 / (_BUSY - _CALM))).clip(0, 1)
+    dense = ((gaussian_filter(busy, 6) - _CALM) * (1 / (_BUSY - _CALM))).clip(0, 1)
+    return dense, dense * (gaussian_filter(sum_channels(abs(hue)), 3) * (1 / _GREY) - 1).clip(0, 1)
 
 
 def _fill(luma: Any, chroma: Any, hue: Any, surfaces: Any, amount: float) -> tuple[Any, Any]:

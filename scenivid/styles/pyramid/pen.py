@@ -27,16 +27,16 @@ _ACROSS, _DIRECTION = 0.9, 1.2
 """Sigmas of the sketch's blur in all directions, and, at half resolution, of the window for its direction."""
 _SKETCH_STEPS, _PRESSURE_STEPS = (2.8,), (2.0, 2.0, 2.0)
 """Steps of successive averages along the lines, at full and at half resolution. Short ones follow curves."""
-_SURROUND, _CROWDED, _THINNING = 6.0, 0.06, 0.55
+_SURROUND, _CROWDED, _THINNING = 6.0, 0.06, 0.4
 """Sigma of a stroke's surroundings at half resolution, their mean pressure beside a single stroke, and the
 share of any excess that the stroke loses. So hair and clutter keep only their strongest lines."""
 _PAPER = 0.03
 """Added before the logarithm, so that ripples in blank areas aren't ridges."""
 _ROUND = 0.01
 """Difference between the two curvatures below which a ridge has no direction, as at a junction."""
-_LIGHTEST, _OPAQUE, _HEAVIEST = 0.09, 0.38, 0.54
+_LIGHTEST, _OPAQUE, _HEAVIEST = 0.09, 0.36, 0.52
 """Pressure at which a stroke appears, at which it is opaque, and at which it is widest."""
-_THIN, _WIDE = 0.88, 1.3
+_THIN, _WIDE = 0.9, 1.38
 """Radii of the lightest and of the heaviest stroke. Thinner ones would alias."""
 _ON_WHITE = 1.2
 """Gain of light strokes on white, where they are all that separates a pale object from a pale ground."""
