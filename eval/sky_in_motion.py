@@ -5,15 +5,12 @@
 slip     A virtual camera with known motion films the clip's first frame for 2 s at 540p. Corners of the
          painted clouds are compared with where that motion takes them.
 flicker  E_warp of the clip outside the sky, with `--sky keep` and with `--sky day --glow 0.5`.
-cost     Processor time of both on the clip scaled to 1080p, from start to finish, in turns.
+cost     Processor time that `--sky auto` adds to each frame of `ink` at 1080p, compared with FFmpeg's.
 """
 
 from __future__ import annotations
 
 import argparse
-import os
-import subprocess
-import sys
 import tempfile
 from collections.abc import Callable
 from dataclasses import replace
@@ -24,7 +21,9 @@ from typing import Any
 import av
 import cv2
 import numpy as np
+from benchmarks.clips import excerpt
 from numpy.typing import NDArray
+from quality_levels import costs, ffmpeg, stylize
 
 import scenivid
 from scenivid.effects.layers import sky_segmenter
@@ -122,25 +121,11 @@ def ground_flicker(clip: Path) -> list[float]:
 
 
 def processor_seconds(clip: Path, turns: int) -> list[float]:
-    """Of whole 1080p runs without and with sky and glow; the least of each."""
+    """For a 1080p frame, without start-up: of FFmpeg alone, and of `ink` without and with a sky."""
+    programs = [ffmpeg(), *(stylize("ink", "standard", options=("--sky", sky)) for sky in ("keep", "auto"))]
     with tempfile.TemporaryDirectory(prefix="scenivid-sky-") as folder:
-        large = Path(folder, "in.mp4")
-        with av.open(clip) as source, av.open(large, "w") as file:
-            stream = file.add_stream(
-                "libx264", 24, {"crf": "18", "preset": "veryfast"}, width=1920, height=1080
-            )
-            for frame in source.decode(video=0):
-                file.mux(stream.encode(av.VideoFrame.from_ndarray(frame.to_ndarray(format="rgb24"))))
-            file.mux(stream.encode())
-
-        def timed(*options: str) -> float:
-            before = os.times()
-            command = ["-m", "scenivid", "stylize", large, Path(folder, "out.mp4"), "--overwrite", "--quiet"]
-            subprocess.run([sys.executable, *map(str, command), *options], check=True)
-            return sum(os.times()[2:4]) - sum(before[2:4])
-
-        seconds = [(timed(), timed("--sky", "day", "--glow", "0.5")) for _ in range(turns)]
-    return [float(least) for least in np.min(seconds, axis=0)]
+        whole, short = (excerpt(clip, Path(folder, f"{n}.mp4"), (1920, 1080), n) for n in (FRAMES, 3))
+        return [used.cpu_s for used in costs(programs, whole, short, FRAMES, turns).values()]
 
 
 def main() -> None:
@@ -161,8 +146,8 @@ def main() -> None:
             f"E_warp outside the sky: {keep:.2e} without, {day:.2e} with; ratio {day / keep:.2f}", flush=True
         )
     if "cost" in options.measures:
-        keep, day = processor_seconds(options.clip, options.turns)
-        print(f"processor time at 1080p: {keep:.1f} s without, {day:.1f} s with; ratio {day / keep:.2f}")
+        alone, keep, auto = processor_seconds(options.clip, options.turns)
+        print(f"the sky adds {1000 * (auto - keep):.0f} ms, {(auto - keep) / alone:.2f} times FFmpeg's time")
 
 
 if __name__ == "__main__":

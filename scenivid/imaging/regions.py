@@ -25,8 +25,10 @@ def region_mean(values: Plane, rgb: Plane, reach: float, edge: float) -> Plane:
         steps = cv.transform(cv.absdiff(image, np.roll(image, 1, 0)), np.ones((1, 3), np.float32))
         return np.asarray(np.exp(-np.maximum(steps - _GRADIENT, 0) / edge - 1 / reach), np.float32)
 
-    for link in (links(cv.transpose(rgb)), links(rgb)) * 2:
-        values = _column_mean(cv.transpose(values), link)
+    across, down = links(cv.transpose(rgb)), links(rgb)
+    # Each pass leaves streaks, which the shorter reach of the later ones evens out.
+    for link in (across, down, across, 0.9 * down, 0.8 * across, 0.5 * down):
+        values = _column_mean(cv.transpose(values), np.asarray(link, np.float32))
     return values
 
 

@@ -18,10 +18,12 @@ _AREA = 352 * 192
 """Pixels that the network sees, whatever the aspect ratio."""
 _LONGEST = 512
 """Longest side of the network's input; more extreme aspect ratios are squeezed."""
-_OPEN_SKY = 0.8
-"""Probability from which an image shows open sky. A false sky is worse than a missed one."""
+_OPEN_SKY = 0.95
+"""Probability from which an image shows open sky. Most false skies in validation stay below 0.9."""
 _CONFIDENT, _MIN_AREA = 0.9, 0.01
 """Probability from which a pixel is certain sky, and the fraction of such pixels that is worth painting."""
+_MIN_CERTAINTY = 0.6
+"""Fraction of the predicted sky that must be certain, or it would be painted in patches."""
 
 
 class Detection(NamedTuple):
@@ -61,7 +63,8 @@ class SkySegmenter:
         # Enlarging the log-odds keeps borders sharper than enlarging the probabilities.
         coarse = classes[1:].clip(1e-6, 1 - 1e-6)
         sky, water = (1 / (1 + np.exp(cv.resize(np.log(1 / one - 1), (width, height)))) for one in coarse)
-        return Detection(sky, bool(open_sky > _OPEN_SKY and np.mean(sky > _CONFIDENT) >= _MIN_AREA), water)
+        is_whole = np.mean(sky > _CONFIDENT) >= max(_MIN_AREA, _MIN_CERTAINTY * float(np.mean(sky > 0.5)))
+        return Detection(sky, bool(open_sky > _OPEN_SKY and is_whole), water)
 
 
 def network_size(height: int, width: int) -> tuple[int, int]:

@@ -355,3 +355,13 @@ def test_auto_keeps_the_warmth_and_the_colourfulness_of_the_footage():
 def test_auto_adds_no_colour_to_black_and_white_footage():
     result, _ = drawn(Sky("auto", lambda _: by_colour(HILLS)), HILLS[..., [1, 1, 1]])
     assert np.ptp(result, axis=2).max() < 0.01 < result[:80].std()
+
+
+def test_a_sky_that_is_held_through_doubt_does_not_cover_what_enters_it(monkeypatch):
+    results = itertools.chain([by_colour(HILLS)], itertools.repeat(Detection(0 * HILLS[..., 0], False)))
+    monkeypatch.setattr(layers, "sky_segmenter", lambda: lambda _: next(results))
+    frames = np.array([HILLS] * 16)
+    for index, rgb in enumerate(frames):
+        rgb[:70, : 4 * index] = 0.8, 0.1, 0.1
+    first, *_, last = played(frames, sky="day", sky_drift=0)
+    assert last[5:65, :52, 2].mean() < 0.3 and np.abs(last - first)[:80, 100:].mean() < 0.02

@@ -36,7 +36,7 @@ _CLOUDY = (0.002, 0.006, 0.008), (0.0, 0.15, 1.0)
 """Mean slopes of the sky's luma per pixel, and what each adds to `_WIRE`, since real clouds get lines too."""
 _EDGE = 0.035
 """Step of colour, summed over RGB, that separates two shapes. A ridge in haze has about three times that."""
-_CERTAIN = 0.6, 0.8
+_CERTAIN = 0.65, 0.85
 """Mean probability up to which a shape keeps its stylized pixels, and from which it is sky."""
 _CROSS = cv.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
 

@@ -10,8 +10,9 @@ from numpy.typing import NDArray
 
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.water import whole_water
-from scenivid.imaging.filters import smoothstep, square
+from scenivid.imaging.filters import masked_mean, smoothstep, square
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.regions import region_mean
 from scenivid.imaging.resampling import resize
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.sampler import FlowSampler
@@ -84,8 +85,11 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
     if age >= _EVERY or confirming or (before.opacity > 0 and (surprised or busy)):
         found, sure, latest_water = _segment_within_bars(scene, segment)
         if not sure and before.opacity > 0:
-            # An unsure result is patchy. The sky keeps its shape and can't spread, until it fades out.
-            found = np.maximum(np.minimum(found, cv.dilate(latest, square(3))), latest * (1 - stirred))
+            # Keeping a sky takes less evidence than accepting one: it must be found where it was.
+            sure = before.accepted and bool(
+                np.sum((found > 0.9) & (latest > 0.5)) > 0.8 * np.sum(latest > 0.5)
+            )
+            found = np.maximum(found * cv.dilate(latest, square(6)), _hold(latest, scene.small))
         latest, age = found, 0
     rate = np.maximum(stirred, _FOLLOW)
     if before.opacity > 0:
@@ -123,6 +127,13 @@ def eager(segment: Segmenter) -> Segmenter:
     return accept
 
 
+def _hold(sky: Plane, rgb: Plane) -> Plane:
+    """Fit a sky that the flow has carried to the shapes that have its colour. An unsure result is patchy."""
+    side = max(sky.shape)
+    alike = smoothstep(cv.absdiff(rgb, masked_mean(rgb, sky * sky, side / 20)).sum(axis=2), 0.4, 0.2)
+    return alike * smoothstep(region_mean(sky * alike, rgb, side / 10, 0.04), 0.25, 0.65)
+
+
 def _new_patches(latest: Plane, shown: Plane) -> NDArray[np.bool_]:
     """The regions of sky in `latest` that touch neither the top edge nor the sky that is shown."""
     count, regions = cv.connectedComponents((latest > 0.5).view(np.uint8))
@@ -145,7 +156,7 @@ def _segment_within_bars(scene: Scene, segment: Segmenter) -> Detection:
     if water is not None:
         # What lies below open water is surf or a reflection.
         sky = sky * smoothstep(np.cumsum(water > 0.8, axis=0) / len(water), 0.08, 0.03)
-        water = whole_water(resize(water, image.shape[:2]), image) if sure else None
+        water = whole_water(resize(water, image.shape[:2]), image)
     return Detection(framed(sky), sure, None if water is None else framed(water))
 
 
