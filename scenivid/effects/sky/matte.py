@@ -35,7 +35,7 @@ _WIRE = 0.035
 _CLOUDY = (0.002, 0.006, 0.008), (0.0, 0.15, 1.0)
 """Mean slopes of the sky's luma per pixel, and what each adds to `_WIRE`, since real clouds get lines too."""
 _EDGE = 0.035
-"""Step of colour, summed over RGB, that separates two shapes. A ridge in haze has about three times that."""
+"""Step of colour, summed over RGB, that separates two shapes. It is low for the sake of ridges in haze."""
 _CERTAIN = 0.65, 0.85
 """Mean probability up to which a shape keeps its stylized pixels, and from which it is sky."""
 _CROSS = cv.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
@@ -55,9 +55,10 @@ class Matte:
 
         It is solved from: result = alpha * sky + (1 - alpha) * foreground.
         """
-        _unmix(result.luma, result.luma, self.alphas[0], self.colour[:1], 0.0, 1.0)
+        fine, coarse = self.alphas  # The kernel reads copies, because aliased arrays aren't vectorized.
+        _unmix(result.luma, result.luma[: len(fine)].copy(), fine, self.colour[:1], 0.0, 1.0)
         for styled, sky in zip(result.chroma, self.colour[1:], strict=True):
-            _unmix(styled, styled, self.alphas[1], sky[None], -0.3, 0.3)
+            _unmix(styled, styled[: len(coarse)].copy(), coarse, sky[None], -0.3, 0.3)
 
 
 @kernel
