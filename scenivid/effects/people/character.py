@@ -60,5 +60,5 @@ class Observation:
         bearded = traits.whiskers > (_BEARD_UNTIL if before and before.bearded else _BEARD_FROM)
         before = before if self.visibility.eyes else None  # only the traits outlast a gap
         expression = measure_expression(head, traits, before.expression if before else None)
-        matte = measure_matte(head, glasses, bearded, before.matte if before else None)
+        matte = measure_matte(head, glasses, bearded, traits.age, before.matte if before else None)
         return Observation(visibility, parts, Character(traits, glasses, bearded, expression, matte))

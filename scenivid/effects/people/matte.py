@@ -69,7 +69,9 @@ class SkinMatte:
     """The result of `measure_sheen`."""
 
 
-def measure_matte(head: Head, glasses: bool, bearded: bool, before: SkinMatte | None) -> SkinMatte:
+def measure_matte(
+    head: Head, glasses: bool, bearded: bool, age: float, before: SkinMatte | None
+) -> SkinMatte:
     """The matte of one frame, filtered against that of the previous one."""
     face, mesh, lenses = head.face, head.face.mesh, head.plane(GLASSES)
     bare, inside = head.plane(SKIN) + lenses, zone(face.outline, margin=-_BORDER)
@@ -98,7 +100,8 @@ def measure_matte(head: Head, glasses: bool, bearded: bool, before: SkinMatte | 
     lit, light = sure * inside * ramps(abs(head.brightness - level), *_LIT), nearby[..., 0] - level
     depth = nearby[..., 0] / mix(*_DEEP_SHADOW, inside).astype(np.float32)
     # The paint fades out softly towards a finger or a beard, which keep the style's lines and shading.
-    objects = intruders * zone(mesh[JAW], margin=-_DEEP) * cv.erode(open_skin, square(2))
+    # In an old face, such edges are mostly creases, so only their lines stay.
+    objects = intruders * zone(mesh[JAW], margin=-_DEEP) * cv.erode(open_skin, square(2)) * (1 - float(age))
     objects = np.maximum(cv.dilate(objects, square(_DEEP * UNIT)), _beard_zone(face) * bearded)
     extent *= 1 - fast_blur(objects, _HALO_PX)
     opacity = np.maximum(extent * ramps(depth, *_SHALLOW), np.minimum(2 * fast_blur(features, 2 * FINE), 1))
