@@ -10,8 +10,8 @@ INSTALL := $(BIN)/python -m pip install --quiet --constraint constraints.txt --e
 
 demo: $(BASE)
 	mkdir -p out
-	$(BIN)/scenivid stylize examples/clip.mp4 out/demo.mp4 --sky auto --glow 0.5 --overwrite
-	$(BIN)/scenivid compare examples/clip.mp4 out/demo.mp4 out/demo-compare.mp4 --overwrite
+	$(BIN)/scenivid stylize examples/demo.mp4 out/demo.mp4 --style anime --overwrite
+	$(BIN)/scenivid compare examples/demo.mp4 out/demo.mp4 out/demo-compare.mp4 --overwrite
 	@echo "Now \`scenivid\` is a command after: . $(BIN)/activate"
 
 # `check`, `quick` and `test` take folders, files or node IDs: make check TESTS="tests/engine tests/test_cli.py"

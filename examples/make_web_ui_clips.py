@@ -1,8 +1,8 @@
 """Make the videos of the web UI's start page: python examples/make_web_ui_clips.py
 
-Writes scenivid/ui/static/looks.mp4, a 2×2 grid (examples/clip.mp4, then each style, as
+Writes scenivid/ui/static/looks.mp4, a 2×2 grid (examples/demo.mp4, then each style, as
 web/src/http/main.ts lists them), and sky-*.webp, the thumbnails of the skies. Run it again when a style has
-changed. It takes half a minute.
+changed.
 """
 
 from __future__ import annotations
@@ -10,18 +10,16 @@ from __future__ import annotations
 from contextlib import closing
 from pathlib import Path
 
-import av
 import cv2
 import numpy as np
+from make_demo_clip import DEMO, SIZE, read_frames, write_video
 from PIL import Image
 
 from scenivid import StylizeSettings, frames
 
 ROOT = Path(__file__).resolve().parents[1]
 CLIP, STATIC = ROOT / "examples" / "clip.mp4", ROOT / "scenivid" / "ui" / "static"
-STYLES = ("none", "anime", "dusk", "night")
-TILE = 960, 540
-"""Width and height of each tile: together they are 1080p, which every browser decodes."""
+STYLES = ("none", "anime", "manga", "watercolor")
 SKY_CROP, SKY_TILE = np.s_[20:470, 560:1235], (180, 120)
 """The part of the example that shows a sky, and the width and height of its thumbnail."""
 
@@ -41,22 +39,9 @@ def write_skies() -> None:
 
 def main() -> None:
     """Write the clip in each style as tiles of one video, which keeps them in sync."""
-    variants = [
-        [
-            cv2.resize(frame.pixels, TILE, interpolation=cv2.INTER_AREA)
-            for frame in frames(CLIP, StylizeSettings(style=style, faces="keep"))
-        ]
-        for style in STYLES
-    ]
-    height, width = variants[0][0].shape[:2]
-    with av.open(str(STATIC / "looks.mp4"), "w", options={"movflags": "+faststart"}) as file:
-        stream = file.add_stream("libx264", rate=24, options={"crf": "27", "preset": "veryslow"})
-        context = stream.codec_context
-        context.width, context.height, context.pix_fmt = 2 * width, 2 * height, "yuv420p"
-        for four in zip(*variants, strict=True):
-            grid = np.concatenate([np.concatenate(four[:2], axis=1), np.concatenate(four[2:], axis=1)])
-            file.mux(stream.encode(av.VideoFrame.from_ndarray(np.ascontiguousarray(grid), "rgb24")))
-        file.mux(stream.encode())
+    variants = zip(*(list(read_frames(DEMO, style)) for style in STYLES), strict=True)
+    grids = (np.vstack([np.hstack(four[:2]), np.hstack(four[2:])]) for four in variants)
+    write_video(grids, STATIC / "looks.mp4", (2 * SIZE[0], 2 * SIZE[1]), 28)  # every browser decodes 1080p
 
 
 if __name__ == "__main__":

@@ -22,7 +22,7 @@ const rank = ({ name }: ApiStyle) => (ORDER.includes(name) ? ORDER.indexOf(name)
 const http: Backend = {
   persistent: true,
   followsPeople: true,
-  example: { clip: "/scenivid/clip.mp4", showcase: "/scenivid/looks.mp4", styles: ["anime", "dusk", "night"] },
+  example: { clip: "/scenivid/clip.mp4", showcase: "/scenivid/looks.mp4", styles: ["anime", "manga", "watercolor"] },
   notificationWorker: "/scenivid/notes-worker.js",
   slots,
 
