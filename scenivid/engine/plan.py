@@ -110,7 +110,7 @@ class Plan:
     guard: bool = False
     consistency: float = 0.0
     flats: float = 0.0
-    """The amount of `Flatten`."""
+    """The amount of `flatten_stages`."""
     blend: float = 1.0
     ink: float = 0.0
     """`blend` and `ink` are as in `Finish`."""
