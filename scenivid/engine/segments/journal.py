@@ -43,7 +43,7 @@ _VERSION = 3
 """Version of the journal format; a run that began with another version can't be resumed."""
 _EFFECTS_VERSION = 4
 """Version of the code that draws effects, stored as "drawing"; a journal without that key has version 1."""
-_UNCHANGED_SINCE = {"faces": 4, "only": 3, "sky": 3, "textures": 3}
+_UNCHANGED_SINCE = {"faces": 4, "only": 3, "sky": 4, "textures": 3}
 """The version since which each effect has been drawn as it is now."""
 _LEGACY_KEYFRAME_CACHE = re.compile(r"[0-9a-f]{16,}\.(?:safetensors|npz)")
 """The style in journals of earlier releases' `--painted` runs: a digest of the video and its keyframes. The

@@ -78,7 +78,7 @@ def test_people_and_skies_that_an_earlier_release_drew_are_rendered_again(tmp_pa
 @pytest.mark.parametrize(
     "effect", [{"style": "anime"}, {"faces": "anime"}, {"only": "people"}, {"sky": "day"}]
 )
-def test_of_the_third_drawing_version_only_faces_are_rendered_again(tmp_path, caplog, effect):
+def test_of_the_third_drawing_version_only_faces_and_skies_are_rendered_again(tmp_path, caplog, effect):
     settings = StylizeSettings(resume=True, **effect)
     _stop(tmp_path, settings)
     path = work_folder(tmp_path / "out.mp4") / "journal.json"
@@ -86,6 +86,6 @@ def test_of_the_third_drawing_version_only_faces_are_rendered_again(tmp_path, ca
     if "style" in effect:
         values["made"]["settings"]["network"] = weights_digest("aozora")
     path.write_text(json.dumps(values))
-    again = "anime" in effect.values()
+    again = "only" not in effect
     assert _continues(tmp_path, settings) != again
     assert ("rendering again from the start" in caplog.text) == again
