@@ -16,13 +16,13 @@ type ApiPreset = { id: string; name: string; look: Partial<Options>; picture: st
 const SIZES = { thumbnail: { thumbnail: true }, draft: { small: true }, screen: {}, full: { whole: true } };
 
 /** The first is the default, and neighbours differ the most. Installed styles follow. */
-const ORDER = ["anime", "ink", "manga", "watercolor", "night", "retro", "dusk", "cel", "gouache", "aozora"];
+const ORDER = ["anime", "ink", "watercolor", "gouache", "night", "retro", "dusk", "cel", "gouache", "aozora"];
 const rank = ({ name }: ApiStyle) => (ORDER.includes(name) ? ORDER.indexOf(name) : ORDER.length);
 
 const http: Backend = {
   persistent: true,
   followsPeople: true,
-  example: { clip: "/scenivid/clip.mp4", showcase: "/scenivid/looks.mp4", styles: ["anime", "manga", "watercolor"] },
+  example: { clip: "/scenivid/clip.mp4", showcase: "/scenivid/looks.mp4", styles: ["anime", "watercolor", "gouache"] },
   notificationWorker: "/scenivid/notes-worker.js",
   slots,
 
