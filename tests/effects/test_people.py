@@ -10,7 +10,8 @@ from actors import HAIR, WALL, Actor, Studio
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.cel import Cel, stroke
-from scenivid.effects.people.geometry import View, follow
+from scenivid.effects.people.face import TO_GRID
+from scenivid.effects.people.geometry import View, follow, map_points, sample_at
 from scenivid.effects.people.landmarks import tiles_due, with_eyes
 from scenivid.effects.people.layer import People
 from scenivid.effects.people.only import Only
@@ -90,6 +91,13 @@ def test_without_a_large_frontal_face_nothing_is_parsed_or_changed(studio, actor
     people(studio)(scene := studio.scene(actor, grain=4))
     assert np.array_equal(scene.result.read(), scene.source.read()) and not studio.parsed
     assert scene.outcomes.notes[0].startswith("No face was drawn")
+
+
+def test_no_paint_may_reach_what_lies_beside_the_cheeks(studio):
+    drawn(layer := people(studio), studio, Actor())
+    outline, opacity = layer.tracks[0].face.outline, observed(layer).character.matte.opacity
+    beside = outline[[outline[:, 0].argmin(), outline[:, 0].argmax()]] + [(-0.1, 0), (0.1, 0)]
+    assert sample_at(opacity, map_points(TO_GRID, beside)).max() < 0.05
 
 
 def test_a_face_that_wavers_at_a_limit_switches_only_once(studio):

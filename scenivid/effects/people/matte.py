@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from scenivid.effects.people.face import BROWS, CROWN, GRID_SIZE, JAW, TO_GRID, UNIT, Face
+from scenivid.effects.people.face import BROWS, CROWN, GRID, GRID_SIZE, JAW, TO_GRID, UNIT, Face
 from scenivid.effects.people.geometry import Array, follow, follow_share, map_points, mix
 from scenivid.effects.people.hair import measure_sheen
 from scenivid.effects.people.head import FINE, Head, zone
@@ -26,6 +26,7 @@ _NOSE = [168, 245, 47, 142, 203, 98, 2, 327, 423, 371, 277, 465]
 _BEARD = [93, 123, 205, 129, 1, 358, 425, 352, 323]  # the upper border of where facial hair grows
 _BROW_MARGIN, _NOSE_MARGIN, _FACE_MARGIN = 0.07, 0.03, 0.16  # how far each zone reaches beyond its landmarks
 _FOREHEAD, _NECK, _FADE = (0, -0.4), (0, 0.5), 0.09  # how far the paint runs on, and how softly it ends
+_ABOVE_EARS, _BELOW_EARS = (-0.2, -0.6), (1.0, 1.4)  # between these heights, the face has no margin
 _BORDER, _DEEP = 0.08, 0.25  # from the outline inwards: the style's lines always stay; an edge is an object's
 
 _POSSIBLE, _LIKELY, _SURE, _TRUST = (0.08, 0.3), (0.45, 0.85), (0.6, 0.9), (0.25, 1.0)  # of the parser
@@ -129,7 +130,12 @@ def measure_matte(
 def _extent(face: Face) -> Array:
     """The opacity that paint may have: 1 on the face, fading to 0 on the scalp and the neck."""
     crown, jaw = face.mesh[CROWN[2:-2]] + _FOREHEAD, face.mesh[JAW[4:-4]] + _NECK
-    return fast_blur(zone(np.vstack([face.outline, crown, jaw]), margin=_FACE_MARGIN), _FADE * UNIT)
+    soft = fast_blur(zone(np.vstack([face.outline, crown, jaw]), margin=_FACE_MARGIN), _FADE * UNIT)
+    # Beside the cheeks, skin continues only towards the back of a turned head. The rest may be an ear cup.
+    backwards = (face.mesh[[JAW[0], JAW[-1]], 0].mean(), 0)
+    head = fast_blur(zone(np.vstack([face.outline, face.outline + backwards])), FINE)
+    heights = (GRID[1, 1] * np.arange(len(soft)) + GRID[1, 2]).astype(np.float32)[:, None]
+    return np.asarray(soft * np.maximum(head, ramps(heights, *_ABOVE_EARS) + ramps(heights, *_BELOW_EARS)))
 
 
 def _intruders(head: Head, skin: Array, features: Array, inside: Array) -> Array:
