@@ -100,6 +100,7 @@ class SimulatedCuda(TorchFunctionMode):
         monkeypatch.setattr(torch.cuda, "Stream", self._new_stream)
         monkeypatch.setattr(torch.cuda, "Event", lambda blocking: Event(self))
         monkeypatch.setattr(torch.cuda, "stream", self.use)
+        monkeypatch.setattr(torch.cuda, "current_stream", lambda device: self._local.stream)
         monkeypatch.setattr(Tensor, "record_stream", lambda tensor, stream: _buffer(tensor).users.add(stream))
 
     @contextmanager

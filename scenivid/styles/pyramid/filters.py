@@ -159,12 +159,13 @@ def _separable_filter(x: Any, horizontal: Sequence[float], vertical: Sequence[fl
         return result
     F, channels = torch.nn.functional, int(x.shape[1])
     x = F.pad(x, [len(horizontal) // 2] * 2 + [len(vertical) // 2] * 2, mode="replicate")
-    x = F.conv2d(x, _kernel(tuple(horizontal), channels, x.dtype, x.device), groups=channels)
-    return F.conv2d(x, _kernel(tuple(vertical), channels, x.dtype, x.device).transpose(2, 3), groups=channels)
+    place = x.dtype, x.device, torch.cuda.current_stream(x.device) if x.is_cuda else None
+    x = F.conv2d(x, _kernel(tuple(horizontal), channels, *place), groups=channels)
+    return F.conv2d(x, _kernel(tuple(vertical), channels, *place).transpose(2, 3), groups=channels)
 
 
 @cache
-def _kernel(taps: tuple[float, ...], channels: int, dtype: Any, device: Any) -> Any:
-    """A row of taps for each channel, [C, 1, 1, taps]. Cached: a copy to the GPU waits for its stream."""
+def _kernel(taps: tuple[float, ...], channels: int, dtype: Any, device: Any, _stream: Any) -> Any:
+    """A row of taps for each channel, [C, 1, 1, taps]. Cached for each CUDA stream, as a copy waits."""
     with torch.inference_mode(False):  # training may be the next to use it
         return torch.tensor([[[taps]]] * channels, dtype=dtype, device=device)
