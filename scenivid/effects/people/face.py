@@ -50,6 +50,8 @@ GRID = np.array([[1 / UNIT, 0, -1.82], [0, 1 / UNIT, -1.9]])
 """Affine map from the head grid, which holds the face and the neck, to head coordinates."""
 GRID_SIZE = (216, 160)
 HEAD_GRID, TO_GRID = View(GRID, GRID_SIZE), invert(GRID)
+GRID_HEIGHTS = GRID[1, 1] * np.arange(GRID_SIZE[0]) + GRID[1, 2]
+"""The y of each row of the head grid, in head coordinates."""
 
 
 @dataclass(frozen=True, eq=False)

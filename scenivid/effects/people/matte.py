@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from scenivid.effects.people.face import BROWS, CROWN, GRID, GRID_SIZE, JAW, TO_GRID, UNIT, Face
+from scenivid.effects.people.face import BROWS, CROWN, GRID_HEIGHTS, GRID_SIZE, JAW, TO_GRID, UNIT, Face
 from scenivid.effects.people.geometry import Array, follow, follow_share, map_points, mix
 from scenivid.effects.people.hair import measure_sheen
 from scenivid.effects.people.head import FINE, Head, zone
@@ -134,7 +134,7 @@ def _extent(face: Face) -> Array:
     # Beside the cheeks, skin continues only towards the back of a turned head. The rest may be an ear cup.
     backwards = (face.mesh[[JAW[0], JAW[-1]], 0].mean(), 0)
     head = fast_blur(zone(np.vstack([face.outline, face.outline + backwards])), FINE)
-    heights = (GRID[1, 1] * np.arange(len(soft)) + GRID[1, 2]).astype(np.float32)[:, None]
+    heights = GRID_HEIGHTS.astype(np.float32)[:, None]
     return np.asarray(soft * np.maximum(head, ramps(heights, *_ABOVE_EARS) + ramps(heights, *_BELOW_EARS)))
 
 

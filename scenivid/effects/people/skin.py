@@ -8,7 +8,7 @@ from dataclasses import replace
 import numpy as np
 
 from scenivid.effects.people.cel import Cel, between, stroke
-from scenivid.effects.people.face import CHEEKS, GRID, TO_GRID, UNIT, Face
+from scenivid.effects.people.face import CHEEKS, GRID, GRID_HEIGHTS, TO_GRID, UNIT, Face
 from scenivid.effects.people.geometry import Array, curve, map_points, mix, profile, sample_at
 from scenivid.effects.people.head import FINE
 from scenivid.effects.people.matte import SkinMatte
@@ -93,8 +93,7 @@ def paint_skin(
 def _fringe_shadow(hair: Array) -> Array:
     """Above one half in the shadow of the hair."""
     points = np.indices(hair.shape, np.float32)[::-1].transpose(1, 2, 0)
-    heights = GRID[1, 1] * np.arange(len(hair)) + GRID[1, 2]
-    points[..., 1] -= UNIT * np.interp(heights, _FRINGE_HEIGHTS, _FRINGE_SHADOW)[:, None]
+    points[..., 1] -= UNIT * np.interp(GRID_HEIGHTS, _FRINGE_HEIGHTS, _FRINGE_SHADOW)[:, None]
     return np.asarray(sample_at(fast_blur(hair, 2 * FINE), points))
 
 

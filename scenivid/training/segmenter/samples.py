@@ -15,6 +15,7 @@ from PIL import Image
 
 from scenivid.errors import ConfigError, DataError
 from scenivid.imaging.planes import cv
+from scenivid.machine.kernels import ease
 
 Pixels = NDArray[Any]
 Size = tuple[int, int]
@@ -213,7 +214,7 @@ def _degrade(rng: Generator, rgb: Pixels) -> Pixels:
     exposure = rng.uniform(0.25, 0.6) if rng.random() < 0.08 else np.exp(rng.normal(0.03, 0.16))
     rgb = cv.transform(rgb, mixing * exposure * np.exp(rng.normal(0, 0.05, (3, 1))))
     ramp = np.linspace(0, 1, 256) ** np.exp(rng.normal(-0.08, 0.2))
-    curve = ramp + rng.uniform(-0.4, 0.5) * (ramp * ramp * (3 - 2 * ramp) - ramp)
+    curve = ramp + rng.uniform(-0.4, 0.5) * (ease(ramp) - ramp)
     rgb = cv.LUT(rgb, np.rint(curve * min(rng.uniform(215, 320), 255)).astype(np.uint8))
     if rng.random() < 0.08:  # motion blur
         rgb = cv.blur(rgb, tuple(rng.permutation([1, int(rng.choice((3, 5, 7)))]).tolist()))
