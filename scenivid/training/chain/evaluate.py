@@ -26,9 +26,8 @@ from scenivid.styles.stylizer import make_stylizer, stylize_images
 from scenivid.training.chain.recipe import Recipe
 from scenivid.training.chain.report import write_report
 from scenivid.training.data.augment import Augment
-from scenivid.training.data.datasets import stack_images
+from scenivid.training.data.datasets import InMemoryImageSet, stack_images
 from scenivid.training.data.images import decode, scan
-from scenivid.training.data.in_memory import InMemoryImageSet
 from scenivid.training.run.log import grid, save_png
 from scenivid.training.stylegan.realism import embed
 from scenivid.training.translator.run import STYLE_FILE

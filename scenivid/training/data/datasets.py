@@ -13,10 +13,11 @@ from __future__ import annotations
 import itertools
 import json
 import logging
+from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any, Generic, Protocol, TypeVar
 
 import cv2
 import torch
@@ -26,11 +27,13 @@ from torch.utils.data import DataLoader, Dataset
 
 from scenivid.errors import DataError, count_noun
 from scenivid.pixels import to_float
-from scenivid.training.data.augment import Augment, apply_crop, draw_crop
+from scenivid.training.data.augment import Augment, CropParams, apply_crop, draw_crop
 from scenivid.training.data.images import ImageEntry, decode, scan
 from scenivid.training.run.random_state import generator
 
 _log = logging.getLogger(__name__)
+_Entry = TypeVar("_Entry")
+_Item = TypeVar("_Item")
 UNSEEN_INDEX = 10**9
 """First index of crops for samples and metrics. No training run gets this far."""
 PAIRS_VERSION = 1
@@ -46,62 +49,81 @@ class InfiniteDataset(Protocol):
         """Return tensors, or a dict of tensors, that can be stacked into a batch."""
 
 
-class ImageSet:
-    """Augmented crops of unpaired images: uint8 RGB [3, size, size].
+class _CropSet(ABC, Generic[_Entry, _Item]):
+    """Crops of shuffled entries. An entry that can't be decoded is replaced by the next one.
 
     Args:
-        entries: from `images.scan`.
         salt: distinguishes sets that share a seed, so that their shuffles differ.
     """
 
-    def __init__(self, entries: Sequence[ImageEntry], augment: Augment, seed: int, salt: int = 0) -> None:
+    def __init__(self, entries: Sequence[_Entry], augment: Augment, seed: int, salt: int = 0) -> None:
         self.entries, self.augment, self.seed, self.salt = tuple(entries), augment, seed, salt
 
     def __len__(self) -> int:
         return len(self.entries)
 
-    def __getitem__(self, index: int) -> Tensor:
+    def __getitem__(self, index: int) -> _Item:
         crop = draw_crop(self.augment, generator(self.seed, self.salt, 1, index))
         for position in range(index, index + _MAX_DECODE_FAILURES):
-            entry = self.entries[shuffled_index(self.seed, self.salt, len(self), position)]
+            epoch, offset = divmod(position, len(self))
+            order = _permutation(self.seed, self.salt, len(self), epoch)
             try:
-                return apply_crop(decode(entry), crop, self.augment.size)
+                return self._read(self.entries[int(order[offset])], crop)
             except DataError as exc:
-                _warn_once(str(exc))
-        raise DataError(f"{_MAX_DECODE_FAILURES} images in a row can't be decoded, the last: {entry.path}")
+                _warn_once(problem := str(exc))
+        raise DataError(f"{_MAX_DECODE_FAILURES} images in a row can't be decoded, the last: {problem}")
+
+    @abstractmethod
+    def _read(self, entry: _Entry, crop: CropParams) -> _Item: ...
 
 
-class PairSet:
+class ImageSet(_CropSet[ImageEntry, Tensor]):
+    """Augmented crops of unpaired images from `images.scan`: uint8 RGB [3, size, size]."""
+
+    def _read(self, entry: ImageEntry, crop: CropParams) -> Tensor:
+        return apply_crop(decode(entry), crop, self.augment.size)
+
+
+class InMemoryImageSet(_CropSet[Image.Image, Tensor]):
+    """Like `ImageSet`, but the images are held in memory, so that training doesn't decode them.
+
+    Each image is stored at the smallest size at which its tightest crop needs no upscaling. That is
+    about 50 kB per image at 64 px, so 10,000 images take 0.5 GB.
+
+    Raises:
+        DataError: none of the images can be decoded.
+    """
+
+    def __init__(self, entries: Sequence[ImageEntry], augment: Augment, seed: int, salt: int = 0) -> None:
+        images = []
+        for entry in entries:
+            try:
+                images.append(_downscale(decode(entry), round(augment.size * augment.zoom_max)))
+            except DataError as exc:
+                _log.warning("%s; skipped", exc)
+        if not images:
+            raise DataError(f"none of {len(entries)} images can be decoded")
+        super().__init__(images, augment, seed, salt)
+
+    def _read(self, entry: Image.Image, crop: CropParams) -> Tensor:
+        return apply_crop(entry, crop, self.augment.size)
+
+
+class PairSet(_CropSet[tuple[ImageEntry, ImageEntry], dict[str, Tensor]]):
     """Augmented crops of (source, target) pairs: {"source", "target"}, each uint8 RGB [3, size, size].
 
     Both sides get the same crop and flip; a target of another size is resized to its source first.
     """
 
-    def __init__(
-        self, pairs: Sequence[tuple[ImageEntry, ImageEntry]], augment: Augment, seed: int, salt: int = 0
-    ) -> None:
-        self.pairs, self.augment, self.seed, self.salt = tuple(pairs), augment, seed, salt
-
-    def __len__(self) -> int:
-        return len(self.pairs)
-
-    def __getitem__(self, index: int) -> dict[str, Tensor]:
-        crop = draw_crop(self.augment, generator(self.seed, self.salt, 1, index))
-        for position in range(index, index + _MAX_DECODE_FAILURES):
-            first, second = self.pairs[shuffled_index(self.seed, self.salt, len(self), position)]
-            try:
-                source, target = decode(first), decode(second)
-            except DataError as exc:
-                _warn_once(str(exc))
-                continue
-            if target.size != source.size:
-                target = target.resize(source.size, Image.Resampling.BICUBIC)
-            size = self.augment.size
-            return {"source": apply_crop(source, crop, size), "target": apply_crop(target, crop, size)}
-        raise DataError(f"{_MAX_DECODE_FAILURES} pairs in a row can't be decoded, the last: {first.path}")
+    def _read(self, entry: tuple[ImageEntry, ImageEntry], crop: CropParams) -> dict[str, Tensor]:
+        source, target = map(decode, entry)
+        if target.size != source.size:
+            target = target.resize(source.size, Image.Resampling.BICUBIC)
+        size = self.augment.size
+        return {"source": apply_crop(source, crop, size), "target": apply_crop(target, crop, size)}
 
 
-def find_pairs(folder: Path, min_side: int = 32) -> tuple[tuple[ImageEntry, ImageEntry], ...]:
+def find_pairs(folder: Path) -> tuple[tuple[ImageEntry, ImageEntry], ...]:
     """List the image pairs in a folder, using the first of these layouts that is present.
 
     - manifest.jsonl: lines {"source": "path", "target": "path", …}, paths relative to the folder; a line
@@ -115,10 +137,10 @@ def find_pairs(folder: Path, min_side: int = 32) -> tuple[tuple[ImageEntry, Imag
     if (folder / "manifest.jsonl").is_file():
         return _from_manifest(folder)
     if (folder / "source").is_dir() and (folder / "target").is_dir():
-        sources = {entry.key: entry for entry in scan(folder / "source", min_side)}
-        targets = {entry.key: entry for entry in scan(folder / "target", min_side)}
+        sources = {entry.key: entry for entry in scan(folder / "source")}
+        targets = {entry.key: entry for entry in scan(folder / "target")}
     else:
-        sides = {entry.key: entry for entry in scan(folder, min_side)}
+        sides = {entry.key: entry for entry in scan(folder)}
         sources = {k.removesuffix(".source"): e for k, e in sides.items() if k.endswith(".source")}
         targets = {k.removesuffix(".target"): e for k, e in sides.items() if k.endswith(".target")}
     keys = sorted(sources.keys() & targets.keys())
@@ -202,9 +224,12 @@ def stack_images(images: InfiniteDataset, first: int, count: int) -> Tensor:
     return to_float(torch.stack([images[i] for i in range(first, first + count)]))
 
 
-def shuffled_index(seed: int, salt: int, count: int, position: int) -> int:
-    """Map a position in an infinite sequence to one of `count` items, reshuffled in every epoch."""
-    return int(_permutation(seed, salt, count, position // count)[position % count])
+def _downscale(image: Image.Image, shorter: int) -> Image.Image:
+    scale = shorter / min(image.size)
+    if scale >= 1:
+        return image
+    size = (max(shorter, round(image.width * scale)), max(shorter, round(image.height * scale)))
+    return image.resize(size, Image.Resampling.BICUBIC)
 
 
 @lru_cache(maxsize=16)

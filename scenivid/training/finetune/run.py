@@ -20,8 +20,7 @@ from scenivid.errors import ConfigError
 from scenivid.perception.perceptual import open_distance
 from scenivid.perception.semantic import SemanticEncoder, open_encoder
 from scenivid.training.data.augment import Augment
-from scenivid.training.data.datasets import ImageSet, stack_images
-from scenivid.training.data.in_memory import InMemoryImageSet
+from scenivid.training.data.datasets import ImageSet, InMemoryImageSet, stack_images
 from scenivid.training.pairs.segmenters import open_segmenter
 from scenivid.training.pairs.selection import score_pairs
 from scenivid.training.recipe import RunSettings, changeable

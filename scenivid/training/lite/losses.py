@@ -18,8 +18,8 @@ from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.pixels import to_float
 from scenivid.styles.legacy.lite.network import Lite
 from scenivid.training.data.augment import Augment
+from scenivid.training.data.datasets import InMemoryImageSet
 from scenivid.training.data.images import scan
-from scenivid.training.data.in_memory import InMemoryImageSet
 from scenivid.training.lite.recipe import Recipe
 from scenivid.training.losses.contrastive import (
     ContrastSettings,

@@ -16,9 +16,14 @@ from scenivid.machine.atomic import atomic_write
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.pixels import to_float, to_signed
 from scenivid.training.data.augment import Augment
-from scenivid.training.data.datasets import UNSEEN_INDEX, BatchStream, ImageSet, stack_images
+from scenivid.training.data.datasets import (
+    UNSEEN_INDEX,
+    BatchStream,
+    ImageSet,
+    InMemoryImageSet,
+    stack_images,
+)
 from scenivid.training.data.images import scan
-from scenivid.training.data.in_memory import InMemoryImageSet
 from scenivid.training.losses.feature_critic import EXAMPLES, FeatureCritic
 from scenivid.training.recipe import RunSettings, changeable
 from scenivid.training.run.distributed import World, open_world

@@ -17,9 +17,8 @@ from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.styles.translator.discriminators import PatchDiscriminator, PatchParams
 from scenivid.styles.translator.network import Translator, TranslatorParams
 from scenivid.training.data.augment import Augment
-from scenivid.training.data.datasets import ImageSet, PairSet, find_pairs
+from scenivid.training.data.datasets import ImageSet, InMemoryImageSet, PairSet, find_pairs
 from scenivid.training.data.images import scan
-from scenivid.training.data.in_memory import InMemoryImageSet
 from scenivid.training.losses.adversarial import epoch_of, gamma_schedule, pair_weight
 from scenivid.training.losses.contrastive import ContrastSettings, ProjectionHeads
 from scenivid.training.losses.temporal import MotionSettings

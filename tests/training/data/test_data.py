@@ -100,9 +100,8 @@ def test_an_epoch_shows_each_image_once_and_the_next_in_another_order(folder: Pa
     items = ImageSet(scan(folder), Augment(size=40, zoom_min=1, zoom_max=1, flip=False), seed=3)
     means = [round(float(items[index].float().mean()), 1) for index in range(50)]
     assert all(len(set(means[begin : begin + 5])) > 1 for begin in range(0, 50, 5))
-    from scenivid.training.data.datasets import shuffled_index
-
-    orders = [[shuffled_index(3, 0, 5, 5 * epoch + k) for k in range(5)] for epoch in range(6)]
+    items._read = lambda entry, _: items.entries.index(entry)
+    orders = [[items[5 * epoch + k] for k in range(5)] for epoch in range(6)]
     assert all(sorted(order) == [0, 1, 2, 3, 4] for order in orders)
     assert len({tuple(order) for order in orders}) > 1
 

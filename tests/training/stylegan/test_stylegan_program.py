@@ -13,8 +13,8 @@ from toy_stylegan import toy_recipe
 from scenivid.errors import Cancelled, CheckpointError, ConfigError
 from scenivid.styles.install import import_checkpoint
 from scenivid.training.data.augment import Augment
+from scenivid.training.data.datasets import InMemoryImageSet
 from scenivid.training.data.images import scan
-from scenivid.training.data.in_memory import InMemoryImageSet
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.distributed import World
 from scenivid.training.run.log import read_log
