@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
@@ -55,9 +54,6 @@ def command(
     source: Path,
     output: Path | None,
     as_json: bool,
-    start: Fraction | None,
-    duration: Fraction | None,
-    stream: str | None,
     workers: int | str,
     ray: str | None,
     painted: Path | None,
@@ -69,7 +65,7 @@ def command(
     INPUT and OUTPUT are each a file, a folder of frames, or - for a pipe. OUTPUT defaults to NAME-STYLE.mp4
     next to INPUT, or to an image if INPUT is one. Audio, subtitles, chapters and timestamps are preserved.
     """
-    settings = settings_from(options, start=start, duration=duration, stream=stream)
+    settings = settings_from(options)
     if output is None:
         output = default_output(source, settings.style if painted is None else "painted", settings.codec)
     if painted is not None:
@@ -93,7 +89,7 @@ def _with_keyframes(source: Path, output: Path, painted: Path, minutes: float, s
     )
 
 
-def settings_from(options: dict[str, Any], **overrides: Any) -> Any:
+def settings_from(options: dict[str, Any]) -> Any:
     """Build the engine's settings from the values of the shared options."""
     from scenivid.engine import StylizeSettings
     from scenivid.styles.onnx.options import OnnxOptions
@@ -105,4 +101,4 @@ def settings_from(options: dict[str, Any], **overrides: Any) -> Any:
         channels=values.pop("onnx_channels"),
         tensorrt=values.pop("onnx_tensorrt"),
     )
-    return StylizeSettings(**values, onnx=onnx, **overrides)
+    return StylizeSettings(**values, onnx=onnx)

@@ -94,18 +94,14 @@ _HEADINGS = {
 @progress_options
 def command(
     program: str,
-    inputs: tuple[Path, ...],
-    frames: Path | None,
     recipe: Path | None,
     overrides: tuple[str, ...],
-    photos: Path | None,
-    anime: Path | None,
-    source: str | None,
     preset: str | None,
     out: Path | None,
     minutes: float | None,
     resume: bool,
     dry_run: bool,
+    **shorthands: Any,
 ) -> None:
     """Prepare training data or train a model. Repeating the command resumes an interrupted run.
 
@@ -129,7 +125,6 @@ def command(
         recipe = recipe or module.preset(preset or "tiny")
     elif preset:
         raise click.UsageError(f"--preset applies only to chain; for {program}, use --recipe FILE")
-    shorthands = {"inputs": inputs, "frames": frames, "photos": photos, "anime": anime, "source": source}
     settings: Any = load_recipe(module.Recipe, recipe, (*overrides, *_as_overrides(program, shorthands)))
     with show_progress(program, unit=getattr(module, "UNIT", "steps"), resumed=True) as report:
         path = module.run(
@@ -145,8 +140,8 @@ def command(
 def _as_overrides(program: str, shorthands: Mapping[str, Any]) -> list[str]:
     """Convert shorthand options and inputs to the KEY=VALUE form of `--set`."""
     overrides = []
-    for name, value in shorthands.items():
-        if not value:
+    for name in _SHORTHANDS:
+        if not (value := shorthands[name]):
             continue
         if program not in _SHORTHANDS[name]:
             programs = " and ".join(_SHORTHANDS[name])

@@ -18,7 +18,7 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 from torch import Tensor, nn
-from torch.utils.data import Dataset, get_worker_info
+from torch.utils.data import get_worker_info
 from torchvision.models.optical_flow import raft_small
 from torchvision.utils import flow_to_image
 
@@ -210,7 +210,7 @@ def load_photos(folder: Path, motion: MotionRecipe) -> list[NDArray[np.uint8]]:
     return images
 
 
-class _SceneDataset(Dataset[tuple[Tensor, Tensor, Tensor]]):
+class _SceneDataset:
     """Two frames [3, H, W] in [0, 1] and their flow [2, H, W] in pixels; item i depends on (seed, i)."""
 
     def __init__(self, images: list[NDArray[np.uint8]], motion: MotionRecipe, seed: int) -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import inspect
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from importlib import import_module
 from pathlib import Path
@@ -85,6 +85,7 @@ class DiffusionSettings:
             raise ConfigError("diffusion: steps x strength must be at least 1, or no denoising step is run")
 
 
+@dataclass
 class DiffusionPairs:
     """A `PairProvider` of photograph crops and a diffusion pipeline's outputs for them.
 
@@ -99,18 +100,12 @@ class DiffusionPairs:
 
     name = "diffusers"
 
-    def __init__(
-        self,
-        photos: ImageSet,
-        pipeline: Any,
-        settings: DiffusionSettings,
-        size: int,
-        seed: int = 0,
-        models: Sequence[str] = (),
-    ) -> None:
-        self.photos, self.pipeline, self.settings = photos, pipeline, settings
-        self.size, self.seed, self.models = size, seed, tuple(models)
-        self._accepted = _accepted_arguments(pipeline)
+    photos: ImageSet
+    pipeline: Any
+    settings: DiffusionSettings
+    size: int
+    seed: int = 0
+    models: tuple[str, ...] = ()
 
     def pairs(self, first: int, count: int) -> tuple[Tensor, Tensor]:
         """Generate pairs from index `first`. An output that the content filter rejects is returned blank."""
@@ -143,11 +138,7 @@ class DiffusionPairs:
                 name: value[0] for name, value in arguments.items() if name in ("prompt", "negative_prompt")
             }
             arguments["generator"] = seeds[0]
-        accepted = (
-            arguments
-            if self._accepted is None
-            else {k: v for k, v in arguments.items() if k in self._accepted}
-        )
+        accepted = _accepted_arguments(self.pipeline, arguments)
         outputs: Tensor = torch.as_tensor(self.pipeline(**accepted).images).float().cpu()
         if outputs.shape[:2] != (count, 3):
             raise DataError(f"the pipeline returned {tuple(outputs.shape)} for {count} images")
@@ -299,12 +290,12 @@ def _unavailable_message(models: list[str]) -> str:
     return f"{named} is not available: download it elsewhere ({_HUB}) and {hint}"
 
 
-def _accepted_arguments(pipeline: Any) -> frozenset[str] | None:
-    """The keyword arguments that the pipeline accepts, or None if it accepts any."""
-    parameters: Mapping[str, inspect.Parameter] = inspect.signature(pipeline.__call__).parameters
+def _accepted_arguments(pipeline: Any, arguments: dict[str, Any]) -> dict[str, Any]:
+    """Select the arguments that the pipeline accepts."""
+    parameters = inspect.signature(pipeline.__call__).parameters
     if any(parameter.kind is inspect.Parameter.VAR_KEYWORD for parameter in parameters.values()):
-        return None
-    return frozenset(parameters)
+        return arguments
+    return {name: value for name, value in arguments.items() if name in parameters}
 
 
 def _dtype(precision: str, device: torch.device) -> torch.dtype:

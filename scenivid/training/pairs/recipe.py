@@ -25,23 +25,11 @@ from scenivid.training.pairs.sources import (
     PairProvider,
     SourceName,
     StyleGanPairs,
+    StyleGanSettings,
     StylizedPairs,
 )
 from scenivid.training.recipe import RunSettings, changeable
 from scenivid.training.stylegan.network import load_generator
-
-
-@dataclass(frozen=True)
-class StyleGanSettings:
-    """Pairs from two StyleGAN2s."""
-
-    source: Path = Path("runs/stylegan/stylegan2.pt")
-    target: Path = Path("runs/finetune/stylegan2.pt")
-    psi: float = 0.7
-    """Truncation towards the mean of 4,096 w."""
-    share_noise: bool = True
-    swap_below: int = 0
-    """Resolutions below this many px come from the source in both images; 0 = none."""
 
 
 @dataclass(frozen=True)
@@ -95,9 +83,7 @@ def open_source(recipe: Recipe, device: torch.device) -> PairProvider:
         source, target = (
             load_generator(p).to(device).requires_grad_(False) for p in (gan.source, gan.target)
         )
-        return StyleGanPairs(
-            source, target, psi=gan.psi, share_noise=gan.share_noise, swap_below=gan.swap_below, seed=seed
-        )
+        return StyleGanPairs(source, target, gan, seed)
     augment = Augment(photo.size, photo.zoom_min, photo.zoom_max)
     if recipe.pairs == "folder":
         return FolderPairs(recipe.folder, photo.size)

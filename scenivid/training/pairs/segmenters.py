@@ -6,6 +6,7 @@ real_labels, anime_labels = segmenter.label_pairs(real, anime)      # int64 [N, 
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Literal, Protocol
 
@@ -33,12 +34,11 @@ _DINO_SIDE = 168
 class PairSegmenter(Protocol):
     """Segments both images of a pair with labels that mean the same in each."""
 
-    name: str
-
     def label_pairs(self, real: Tensor, anime: Tensor) -> tuple[Tensor, Tensor]:
         """Map two batches [N, 3, H, W] in [0, 1] to int64 labels [N, h, w], at the segmenter's resolution."""
 
 
+@dataclass(frozen=True)
 class ClusterSegmenter:
     """k-means on a network's features, colour and position, with one clustering for both images of a pair.
 
@@ -51,16 +51,10 @@ class ClusterSegmenter:
         position: weight of the coordinates. With 0, images with the same materials in any layout agree.
     """
 
-    name = "clusters"
-
-    def __init__(
-        self,
-        network: EfficientNetLite0 | DinoEncoder,
-        clusters: int = 6,
-        side: int = 128,
-        position: float = 0.5,
-    ) -> None:
-        self.network, self.clusters, self.side, self.position = network, clusters, side, position
+    network: EfficientNetLite0 | DinoEncoder
+    clusters: int = 6
+    side: int = 128
+    position: float = 0.5
 
     @torch.no_grad()
     def label_pairs(self, real: Tensor, anime: Tensor) -> tuple[Tensor, Tensor]:
@@ -92,8 +86,6 @@ class ClusterSegmenter:
 class Mask2FormerSegmenter:
     """Mask2Former with Swin-B on ADE20K's 150 classes (Cheng et al. 2022), as in the paper."""
 
-    name = "mask2former"
-
     def __init__(self, network: nn.Module, processor: Any, device: torch.device | str = "cpu") -> None:
         self.network, self.processor, self.device = network.to(device).eval(), processor, device
 
@@ -113,8 +105,6 @@ class Mask2FormerSegmenter:
 
 class DeepLabSegmenter:
     """torchvision's DeepLabV3-ResNet50 on VOC's 21 classes; most of a landscape is its class background."""
-
-    name = "deeplab"
 
     def __init__(self, network: nn.Module, side: int = 256) -> None:
         self.network, self.side = network.eval(), side

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import shutil
 from collections.abc import Callable
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal, Protocol
 
@@ -36,38 +37,40 @@ class PairProvider(Protocol):
         """Pairs `first` … `first + count − 1`: (real, anime), each [count, 3, H, W] float in [0, 1]."""
 
 
+@dataclass(frozen=True)
+class StyleGanSettings:
+    """Pairs from two StyleGAN2s."""
+
+    source: Path = Path("runs/stylegan/stylegan2.pt")
+    target: Path = Path("runs/finetune/stylegan2.pt")
+    psi: float = 0.7
+    """Truncation towards the mean of 4,096 w."""
+    share_noise: bool = True
+    """Give both the same noise, which aligns pairs better. The official script doesn't."""
+    swap_below: int = 0
+    """Resolutions below this many px come from the source in both images; 0 = none."""
+
+
 class StyleGanPairs:
     """Feeds the same w to both generators. It comes from the source's mapping network, with truncation.
 
     Args:
         source, target: of equal shapes, the target fine-tuned from the source.
-        psi: truncation towards the mean of 4,096 w.
-        share_noise: give both the same noise, which aligns pairs better. The official script doesn't.
-        swap_below: take the target's resolutions below this many px from the source; 0 = none.
     """
 
     name = "stylegan"
 
-    def __init__(
-        self,
-        source: Generator,
-        target: Generator,
-        *,
-        psi: float = 0.7,
-        share_noise: bool = True,
-        swap_below: int = 0,
-        seed: int = 0,
-    ) -> None:
+    def __init__(self, source: Generator, target: Generator, settings: StyleGanSettings, seed: int) -> None:
         if source.params != target.params:
             raise ConfigError(f"the generators differ in shape: {source.params} and {target.params}")
-        self.source, self.psi, self.share_noise, self.seed = source, psi, share_noise, seed
-        self.target = swap_layers(target, source, swap_below) if swap_below else target
+        self.source, self.settings, self.seed = source, settings, seed
+        self.target = swap_layers(target, source, settings.swap_below) if settings.swap_below else target
         self.mean = mean_style(source, 4096, generator(seed, 11))
 
     @torch.no_grad()
     def pairs(self, first: int, count: int) -> tuple[Tensor, Tensor]:
         z, source_noise, target_noise = zip(*(self._draw(first + i) for i in range(count)), strict=True)
-        w = truncate(self.source.style(torch.stack(z).to(self.mean.device)), self.mean, self.psi)
+        w = truncate(self.source.style(torch.stack(z).to(self.mean.device)), self.mean, self.settings.psi)
         real = self.source(w, [torch.cat(planes) for planes in zip(*source_noise, strict=True)])
         anime = self.target(w, [torch.cat(planes) for planes in zip(*target_noise, strict=True)])
         return from_signed(real).clamp(0, 1), from_signed(anime).clamp(0, 1)
@@ -77,7 +80,7 @@ class StyleGanPairs:
         rng = generator(self.seed, 12, index)
         z = torch.randn(self.source.params.style_dim, generator=rng)
         noise = self.source.make_noise(1, rng)
-        return z, noise, noise if self.share_noise else self.source.make_noise(1, rng)
+        return z, noise, noise if self.settings.share_noise else self.source.make_noise(1, rng)
 
 
 class StylizedPairs:

@@ -102,20 +102,13 @@ def term_weights(weights: TranslatorWeights, schedule: ScheduleValues) -> dict[s
     """Current weight of each term of `generator_losses` in G's loss."""
     half = 0.5 if weights.hdce_identity else 1.0
     style = weights.style_nce**2 if schedule.double_style_nce else weights.style_nce
-    return {
-        "gan": weights.gan,
-        "features": weights.features,
+    return vars(weights) | {
         "hdce": half * weights.hdce,
         "hdce_identity": half * weights.hdce,
-        "src": weights.src,
         "pair_gan": schedule.pair_weight * weights.pair_gan,
         "style_nce": schedule.pair_weight * style,
         "pair_l1": schedule.pair_weight * weights.pair_l1,
         "pair_edges": schedule.pair_weight * weights.pair_edges,
-        "identity": weights.identity,
-        "perceptual": weights.perceptual,
-        "temporal": weights.temporal,
-        "range": weights.range,
     }
 
 
@@ -143,21 +136,26 @@ def _contrast_losses(
     hdce_loss = partial(hdce, gamma=schedule.gamma, temperature=contrast.temperature)
     style_loss = partial(patch_nce, temperature=contrast.temperature)
 
+    def project(heads: nn.Module, keys: list[Tensor], branch: int) -> tuple[list[Tensor], list[Tensor]]:
+        maps = next(queries)
+        positions = draw_positions(maps, contrast.places, (*batch.key, branch), batch.first)
+        with torch.no_grad():
+            projected_keys = heads(keys, positions)
+        return heads(maps, positions), projected_keys
+
     if photo is not None and nets.heads is not None:
-        q, k = _project(nets.heads, next(queries), outputs.photo_features, contrast.places, batch, branch=0)
+        q, k = project(nets.heads, outputs.photo_features, branch=0)
         if weights.hdce:
             losses["hdce"] = _over_layers(hdce_loss, q, k)
         if weights.src:
             losses["src"] = _over_layers(src, q, k)
     if painting is not None and nets.heads is not None and outputs.painting_features is not None:
-        q, k = _project(
-            nets.heads, next(queries), outputs.painting_features, contrast.places, batch, branch=1
-        )
+        q, k = project(nets.heads, outputs.painting_features, branch=1)
         losses["hdce_identity"] = _over_layers(hdce_loss, q, k)
     if styled is not None and nets.heads_pair is not None and batch.pair is not None:
         with torch.no_grad():
             _, targets = nets.g(batch.pair[1], translate=False)
-        q, k = _project(nets.heads_pair, next(queries), targets, contrast.places, batch, branch=2)
+        q, k = project(nets.heads_pair, targets, branch=2)
         losses["style_nce"] = _over_layers(style_loss, q, k)
     return losses
 
@@ -167,20 +165,6 @@ def _over_layers(
 ) -> Tensor:
     with torch.autocast(queries[0].device.type, enabled=False):
         return mean_over_layers([loss(q, k) for q, k in zip(queries, keys, strict=True)])
-
-
-def _project(
-    heads: nn.Module,
-    queries: tuple[Tensor, ...],
-    keys: list[Tensor],
-    count: int,
-    batch: TranslatorBatch,
-    branch: int,
-) -> tuple[list[Tensor], list[Tensor]]:
-    positions = draw_positions(queries, count, (*batch.key, branch), batch.first)
-    with torch.no_grad():
-        projected_keys = heads(keys, positions)
-    return heads(queries, positions), projected_keys
 
 
 def _critic_loss(critic: nn.Module, fake: Tensor, real: Tensor) -> Tensor:

@@ -17,7 +17,7 @@ from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.training.data.datasets import find_pairs
 from scenivid.training.pairs.program import read_manifest
 from scenivid.training.pairs.run import Recipe, run
-from scenivid.training.pairs.sources import FolderPairs, StyleGanPairs
+from scenivid.training.pairs.sources import FolderPairs, StyleGanPairs, StyleGanSettings
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.random_state import generator
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params, mean_style, truncate
@@ -61,7 +61,7 @@ def test_recipes_parse(name: str, psi: float) -> None:
 
 def test_a_pair_is_one_w_and_one_noise_through_both_generators() -> None:
     source, target = noisy(1), noisy(2)
-    real, anime = StyleGanPairs(source, target, psi=0.7, seed=3).pairs(4, 1)
+    real, anime = StyleGanPairs(source, target, StyleGanSettings(psi=0.7), 3).pairs(4, 1)
     rng = generator(3, 12, 4)
     z = torch.randn(8, generator=rng)
     noise = source.make_noise(1, rng)
@@ -72,23 +72,23 @@ def test_a_pair_is_one_w_and_one_noise_through_both_generators() -> None:
 
 def test_with_one_network_both_images_are_equal_only_if_the_noise_is_shared() -> None:
     net = noisy(1)
-    real, anime = StyleGanPairs(net, net, share_noise=True).pairs(0, 2)
+    real, anime = StyleGanPairs(net, net, StyleGanSettings(share_noise=True), 0).pairs(0, 2)
     assert torch.equal(real, anime)
-    real, anime = StyleGanPairs(net, net, share_noise=False).pairs(0, 2)
+    real, anime = StyleGanPairs(net, net, StyleGanSettings(share_noise=False), 0).pairs(0, 2)
     assert not torch.allclose(real, anime, atol=1e-3)
 
 
 def test_pairs_do_not_depend_on_how_they_are_batched() -> None:
-    pairs = StyleGanPairs(noisy(1), noisy(2))
+    pairs = StyleGanPairs(noisy(1), noisy(2), StyleGanSettings(), 0)
     together, second = pairs.pairs(0, 4)[1], pairs.pairs(2, 2)[1]
     torch.testing.assert_close(together[2:], second, atol=1e-5, rtol=1e-5)
 
 
 def test_swapping_all_layers_gives_the_source() -> None:
-    real, anime = StyleGanPairs(noisy(1), noisy(2), swap_below=64).pairs(0, 2)
+    real, anime = StyleGanPairs(noisy(1), noisy(2), StyleGanSettings(swap_below=64), 0).pairs(0, 2)
     assert torch.equal(real, anime)
     with pytest.raises(ConfigError, match="differ in shape"):
-        StyleGanPairs(noisy(1), Generator(StyleGAN2Params(32, 1 / 64, 9, 2)))
+        StyleGanPairs(noisy(1), Generator(StyleGAN2Params(32, 1 / 64, 9, 2)), StyleGanSettings(), 0)
 
 
 def test_a_run_writes_a_folder_that_the_translator_reads(networks: list[str], tmp_path: Path) -> None:
