@@ -1,11 +1,12 @@
-"""Reads TOML files that users have written, with advice for the usual mistakes."""
+"""Reads TOML files, with advice for the usual mistakes of their authors, and writes them."""
 
 from __future__ import annotations
 
+import json
 import re
 import tomllib
 from codecs import BOM_UTF16_BE, BOM_UTF16_LE
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -54,6 +55,28 @@ def read_text(path: Path) -> str:
     if "\0" in text:  # UTF-16 without a byte order mark decodes to text with NULs
         raise ConfigError(f"{path} isn't UTF-8: save as UTF-8 in your editor")
     return text
+
+
+def format_toml(values: Mapping[str, Any], inline: str | None = None) -> str:
+    """Write a TOML document. The tables inside the one that `inline` names take one line each."""
+
+    def lines(table: Mapping[str, Any], name: str) -> Iterator[str]:
+        tables = {key: value for key, value in table.items() if isinstance(value, dict) and name != inline}
+        if name and (len(tables) < len(table) or not table):
+            yield f"\n[{name}]"
+        yield from (f"{key} = {toml_value(value)}" for key, value in table.items() if key not in tables)
+        for key, value in tables.items():
+            yield from lines(value, f"{name}.{key}".lstrip("."))
+
+    return "\n".join(lines(values, "")).strip() + "\n"
+
+
+def toml_value(value: object) -> str:
+    """Write one value. TOML has no None, so that becomes the word none, as in recipes."""
+    if isinstance(value, dict):
+        return "{ " + ", ".join(f"{key} = {toml_value(item)}" for key, item in value.items()) + " }"
+    # JSON's numbers, strings and arrays are valid TOML.
+    return json.dumps("none" if value is None else value, ensure_ascii=False)
 
 
 def _advice(line: str) -> str:

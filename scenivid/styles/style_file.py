@@ -14,10 +14,9 @@ This module follows the chain of bases, confines paths to the file's folder, and
 from __future__ import annotations
 
 import difflib
-import json
 import os
 import re
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path, PureWindowsPath
 from typing import Any
@@ -25,7 +24,7 @@ from typing import Any
 from scenivid.errors import ConfigError
 from scenivid.machine.filenames import resolve_unicode_form
 from scenivid.machine.paths import misnamed_config
-from scenivid.machine.toml import read_toml
+from scenivid.machine.toml import format_toml, read_toml
 
 OPTION_KEYS = (
     "strength", "ink", "consistency", "paint", "guard", "twos", "like", "style-image", "sky", "glow", "faces",
@@ -139,7 +138,7 @@ def check_keys(table: object, known: Collection[str], where: str = "") -> Mappin
 
 def as_toml(values: Mapping[str, Any]) -> str:
     """Format values as a style file. Paths must already be relative."""
-    return "\n".join(_toml_lines({key: values[key] for key in KEYS if key in values}, "")).strip() + "\n"
+    return format_toml({key: values[key] for key in KEYS if key in values}, inline="grade.hues")
 
 
 def _read_keys(path: Path) -> dict[str, Any]:
@@ -214,18 +213,3 @@ def _merge(base: Mapping[str, Any], overrides: Mapping[str, Any], nested: bool =
         else:
             merged[key] = value
     return merged
-
-
-def _toml_lines(table: Mapping[str, Any], name: str) -> Iterator[str]:
-    tables = {key: value for key, value in table.items() if isinstance(value, dict) and name != "grade.hues"}
-    if name and (len(tables) < len(table) or not table):
-        yield f"\n[{name}]"
-    yield from (f"{key} = {_toml_value(value)}" for key, value in table.items() if key not in tables)
-    for key, value in tables.items():
-        yield from _toml_lines(value, f"{name}.{key}".lstrip("."))
-
-
-def _toml_value(value: object) -> str:
-    if isinstance(value, dict):
-        return "{ " + ", ".join(f"{key} = {_toml_value(item)}" for key, item in value.items()) + " }"
-    return json.dumps(value, ensure_ascii=False)  # JSON's numbers, strings and arrays are valid TOML

@@ -9,7 +9,6 @@
 from __future__ import annotations
 
 import contextlib
-import json
 import tomllib
 from dataclasses import dataclass, field, fields
 from pathlib import Path
@@ -19,6 +18,7 @@ from typing import Any
 from scenivid.engine.style_files import save_style
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine import atomic
+from scenivid.machine.toml import format_toml
 from scenivid.ui.archive import stream_zip
 from scenivid.ui.choices import STYLE_OPTIONS, Choices, Files
 from scenivid.ui.sources import Sources
@@ -70,8 +70,7 @@ def save(storage: Storage, user: str, name: str, choices: Choices, thumbnail: by
     for option in style.files:
         file.with_suffix(f".{option}").write_text(choices.uploads[option], encoding="utf-8")
     values = _explicit_options(choices) | {option: path.name for option, path in style.files.items()}
-    lines = [f"{key} = {json.dumps(value, ensure_ascii=False)}" for key, value in values.items()]
-    atomic.write_file(file, "\n".join([f"# {name}", *lines, ""]))
+    atomic.write_file(file, f"# {name}\n{format_toml(values)}")
     return style
 
 

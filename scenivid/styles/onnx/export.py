@@ -7,7 +7,6 @@ import io
 import itertools
 import json
 import logging
-import shutil
 import tempfile
 import warnings
 from collections.abc import Iterator
@@ -20,7 +19,7 @@ import torch
 from torch import Tensor, nn
 
 from scenivid.errors import CheckpointError, OutputError
-from scenivid.machine.atomic import atomic_write
+from scenivid.machine.atomic import write_file
 from scenivid.machine.lazy import optional_import
 from scenivid.pixels import from_signed, to_signed
 from scenivid.styles.card import ModelCard
@@ -152,8 +151,7 @@ def export_onnx(name_or_path: str, path: Path) -> float:
         difference = _max_difference(unit, multiple, temporary)
         if not difference <= TOLERANCE:
             raise CheckpointError(f"the ONNX export of {card.name} differs from torch by {difference:.2g}")
-        with atomic_write(path) as part:
-            shutil.copyfile(temporary, part)
+        write_file(path, temporary.read_bytes())
     return difference
 
 

@@ -16,7 +16,7 @@ from torch import Tensor
 
 from scenivid.engine.run import stylize
 from scenivid.engine.settings import StylizeSettings
-from scenivid.machine.atomic import atomic_write
+from scenivid.machine.atomic import write_file
 from scenivid.machine.devices import resolve_device
 from scenivid.perception.distances import frechet_distance, kernel_distance, kernel_distance_error
 from scenivid.perception.efficientnet import load_efficientnet
@@ -181,9 +181,8 @@ def evaluate_chain(recipe: Recipe, out: Path, style: Path, seconds: dict[str, fl
     metrics = [
         asdict(result) for result in measure(photos, recipe.anime, trained | others, augment, recipe.crops)
     ]
-    with atomic_write(out / "figures.json") as part:
-        summary = {"crops": recipe.crops, "side": augment.size, "sets": metrics}
-        part.write_text(json.dumps(summary, indent=2) + "\n", encoding="utf-8")
+    summary = {"crops": recipe.crops, "side": augment.size, "sets": metrics}
+    write_file(out / "figures.json", json.dumps(summary, indent=2) + "\n")
     side = max(_MIN_SHEET_SIDE, min(augment.size, 256) // 16 * 16)
     save_png(comparison_sheet(photos, trained.values(), recipe.side or side), out / "sheet.png")
     source = recipe.clip or make_clip(recipe.photos, out / "clip")

@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import json
 import logging
-import shutil
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass
@@ -19,7 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ConfigError, DataError
-from scenivid.machine.atomic import atomic_write, write_file
+from scenivid.machine.atomic import write_file
 from scenivid.styles.paths import find_local
 from scenivid.training.chain.evaluate import evaluate_chain
 from scenivid.training.chain.recipe import Recipe, preset, stage_recipes, steps_of
@@ -171,8 +170,7 @@ def run(
         world.wait()  # what one process has written is read by all
     if world.rank == 0:
         style = out / f"{recipe.name}.safetensors"
-        with atomic_write(style) as part:
-            shutil.copyfile(out / "lite" / style.name, part)
+        write_file(style, (out / "lite" / style.name).read_bytes())
         evaluate_chain(recipe, out, style, {name: entry.seconds for name, entry in state.entries.items()})
     world.wait()
     return out / "chain.html"

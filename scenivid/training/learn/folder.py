@@ -5,7 +5,6 @@ from __future__ import annotations
 import hashlib
 import json
 import logging
-import shutil
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import replace
@@ -16,7 +15,7 @@ import torch
 from PIL import Image
 
 from scenivid.errors import ConfigError, DataError
-from scenivid.machine.atomic import atomic_write
+from scenivid.machine.atomic import atomic_write, write_file
 from scenivid.training.data.images import ImageEntry
 from scenivid.training.learn.recipe import EXAMPLES, PAIRS, PHOTOS
 from scenivid.training.recipe import load_recipe
@@ -66,9 +65,8 @@ class RunFolder:
 
     def save(self, minutes: float) -> None:
         """Record the inputs, the time spent and the time limit."""
-        with atomic_write(self.path / _STATE) as part:
-            state = {"inputs": self._digest, "seconds": round(self.spent(), 1), "minutes": minutes}
-            part.write_text(json.dumps(state), encoding="utf-8")
+        state = {"inputs": self._digest, "seconds": round(self.spent(), 1), "minutes": minutes}
+        write_file(self.path / _STATE, json.dumps(state))
 
     def clear(self, name: str) -> None:
         """Remove the numbered images that an earlier command has copied into a subfolder."""
@@ -133,8 +131,7 @@ class RunFolder:
             raise self._other_run_error()
         if not (self.path / _EARLIER / CHECKPOINT).is_file():
             for file in (*self.path.glob("*.safetensors"), self.path / CHECKPOINT):
-                with atomic_write(self.path / _EARLIER / file.name) as part:
-                    shutil.copyfile(file, part)
+                write_file(self.path / _EARLIER / file.name, file.read_bytes())
         _log.info("%s was begun by an earlier release, and continues with the current network", self.path)
         return {"seconds": checkpoint["state"]["clock"]["spent"]}
 

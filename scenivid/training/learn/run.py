@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import logging
-import shutil
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -25,7 +24,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, join_names
 from scenivid.keyframes.align import AlignedPair
 from scenivid.keyframes.files import list_images
-from scenivid.machine.atomic import atomic_write
+from scenivid.machine.atomic import atomic_write, write_file
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.pixels import Bitmap
 from scenivid.styles.checkpoint import load_checkpoint, read_card, save_checkpoint
@@ -255,8 +254,7 @@ def install(style: Path, name: str) -> None:
     present = installed_file(f"{name}.safetensors")
     if present.is_file() and not read_card(present).recipe.startswith("scenivid styles learn"):
         raise ConfigError(f"{present} was not created by `styles learn`: choose another --name")
-    with atomic_write(models_dir() / present.name) as part:
-        shutil.copyfile(style, part)
+    write_file(models_dir() / present.name, style.read_bytes())
 
 
 def learn_style_from_pairs(

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import dataclasses
-import json
 import typing
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, TypeVar, get_args
 
+from scenivid.machine.toml import format_toml, toml_value
 from scenivid.training.recipe import load_recipe
 
 R = TypeVar("R")
@@ -21,7 +21,7 @@ def to_dict(recipe: Any) -> dict[str, Any]:
 
 def to_toml(recipe: Any) -> str:
     """Serialize a recipe as TOML text that `load_recipe` reads back unchanged."""
-    return _toml_table(to_dict(recipe), "")
+    return format_toml(to_dict(recipe))
 
 
 def differences(recipe: Any, saved: Mapping[str, Any]) -> list[str]:
@@ -59,7 +59,7 @@ def with_saved_settings(recipe: R, folder: Path) -> R:
         type(recipe), lambda field, hint: _is_changeable(field, hint) or Path in (hint, *get_args(hint))
     )
     return load_recipe(
-        type(recipe), saved, [f"{key}={_toml_value(current[key])}" for key in current if key in overridable]
+        type(recipe), saved, [f"{key}={toml_value(current[key])}" for key in current if key in overridable]
     )
 
 
@@ -94,19 +94,3 @@ def _keys(cls: Any, predicate: Callable[[dataclasses.Field[Any], Any], bool], pr
         elif predicate(field, hint):
             keys.add(prefix + field.name)
     return keys
-
-
-def _toml_table(values: Mapping[str, Any], prefix: str) -> str:
-    tables = {key: value for key, value in values.items() if isinstance(value, Mapping)}
-    text = "".join(f"{key} = {_toml_value(value)}\n" for key, value in values.items() if key not in tables)
-    for key, table in tables.items():
-        text += f"\n[{prefix}{key}]\n" + _toml_table(table, f"{prefix}{key}.")
-    return text
-
-
-def _toml_value(value: Any) -> str:
-    if value is None:
-        return '"none"'
-    if isinstance(value, list):
-        return "[" + ", ".join(_toml_value(item) for item in value) + "]"
-    return json.dumps(value, ensure_ascii=False)  # JSON's bools, numbers and strings are TOML's
