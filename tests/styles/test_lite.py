@@ -113,8 +113,8 @@ def test_features_have_the_announced_channels_and_sizes() -> None:
     features = network.encode(torch.rand(2, 3, 64, 64))
     assert tuple(feature.shape[1] for feature in features) == network.feature_channels
     assert [feature.shape[-1] for feature in features] == [64, 16, 8, 4]
-    assert torch.equal(network.encode(torch.ones(1, 3, 32, 32), (2, 0))[1], torch.ones(1, 3, 32, 32))
-    _, same = network.forward_with_features(torch.ones(1, 3, 32, 32), (0,))
+    assert torch.equal(network.encode(torch.ones(1, 3, 32, 32))[0], torch.ones(1, 3, 32, 32))
+    _, same = network.forward_with_features(torch.ones(1, 3, 32, 32))
     assert torch.equal(same[0], torch.ones(1, 3, 32, 32))
 
 

@@ -7,16 +7,14 @@ Chroma rises ever more slowly, so a surface's colours come closer together, and 
 
 from __future__ import annotations
 
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, replace
 
 import numpy as np
-from numpy.typing import NDArray
 
-from scenivid.errors import ConfigError
 from scenivid.imaging.oklab import linear_to_srgb, oklab_to_linear, pull_into_gamut, rgb_to_oklab, smooth_step
+from scenivid.styles.colour_lut import Array
+from scenivid.styles.pyramid.palette import Curve, check_curves
 
-Array = NDArray[np.float32]
-Curve = tuple[float, ...]
 HUES = 20, 55, 90, 120, 155, 205, 255, 315
 """Degrees at which curves over the hue are given: red, skin, straw, grass, green, cyan, sky, purple."""
 _TINTED_AT = 0.135, 0.28, 0.58, 0.78, 0.93, 1.0
@@ -45,15 +43,7 @@ class Grade:
     """Share of all that, 0..1."""
 
     def __post_init__(self) -> None:
-        for field in fields(self):
-            if isinstance(field.default, tuple):
-                values, count = tuple(map(float, getattr(self, field.name))), len(field.default)
-                fitting = len(values) >= count if field.name == "curve" else len(values) == count
-                if not fitting or not np.isfinite(values).all():
-                    raise ConfigError(f"grade: {field.name} needs {count} numbers, got {values}")
-                object.__setattr__(self, field.name, values)
-        if min(self.limit) <= 0 or not 0 <= self.strength <= 1:
-            raise ConfigError("grade: limit must be above 0, strength between 0 and 1")
+        check_curves(self)
 
     def attenuate(self, strength: float) -> Grade:
         """The same grade with less change: 1 is the grade itself, 0 leaves a picture as it is."""

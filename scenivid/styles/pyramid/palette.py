@@ -8,6 +8,7 @@ that skin doesn't have: it brightens, saturates and rotates greens and blues, an
 from __future__ import annotations
 
 from dataclasses import dataclass, fields, replace
+from typing import Any
 
 import numpy as np
 
@@ -53,15 +54,7 @@ class Palette:
     """Fraction of the change that is applied, 0..1."""
 
     def __post_init__(self) -> None:
-        for name in (field.name for field in fields(self) if isinstance(field.default, tuple)):
-            values = tuple(map(float, getattr(self, name)))
-            fits = len(values) >= 2 if name == "curve" else len(values) == len(HUES)
-            if not fits or not np.isfinite(values).all():
-                count = "at least 2" if name == "curve" else len(HUES)
-                raise ConfigError(f"colour grade: {name} needs {count} finite numbers, got {values}")
-            object.__setattr__(self, name, values)
-        if min(self.limit) <= 0 or not 0 <= self.strength <= 1:
-            raise ConfigError("colour grade: limit must be above 0, and strength between 0 and 1")
+        check_curves(self)
 
     def attenuate(self, strength: float) -> Palette:
         return replace(self, strength=self.strength * strength)
@@ -98,3 +91,17 @@ class Palette:
         headroom = np.where(change > 0, 1 - rgb, rgb).clip(1e-6)
         graded = rgb + self.strength * headroom * np.tanh(change / headroom)
         return np.asarray(graded.clip(0, 1), np.float32)
+
+
+def check_curves(grade: Any) -> None:
+    """Validate the fields of a frozen grade, and convert its curves to tuples as long as their defaults."""
+    for field in fields(grade):
+        if isinstance(field.default, tuple):
+            values, count = tuple(map(float, getattr(grade, field.name))), len(field.default)
+            fits = len(values) >= count if field.name == "curve" else len(values) == count
+            if not fits or not np.isfinite(values).all():
+                needed = f"at least {count}" if field.name == "curve" else count
+                raise ConfigError(f"colour grade: {field.name} needs {needed} finite numbers, got {values}")
+            object.__setattr__(grade, field.name, values)
+    if min(grade.limit) <= 0 or not 0 <= grade.strength <= 1:
+        raise ConfigError("colour grade: limit must be above 0, and strength between 0 and 1")

@@ -9,6 +9,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.styles.pyramid.recursive import recursive_blur
+
 Array = NDArray[np.float32]
 Pixels = NDArray[np.uint8]
 _RINGS = (0.0, 1), (0.3, 8), (0.62, 8), (0.95, 16)
@@ -76,20 +78,12 @@ def blur_along(image: Array, tangent: Array, sigma: float) -> Array:
 
 def domain_transform(rgb: Array, guide: Array, sigma: float, tolerance: float) -> Array:
     """A blur that stops at the guide's edges: the recursive filter of Gastal and Oliveira 2011."""
-    distances = [
-        1 + sigma / tolerance * np.abs(np.diff(oriented, axis=0)).mean(2, keepdims=True)
-        for oriented in (guide, guide.transpose(1, 0, 2).copy())
-    ]
-    rgb = rgb.copy()
+    distances = [1 + sigma / tolerance * np.abs(np.diff(guide, axis=axis)).mean(2).T[None] for axis in (1, 0)]
+    planes = rgb.T  # so that columns are filtered before rows
     for factor in (0.873, 0.436, 0.218):  # each a half of the last; their squares add up to 1
-        for distance in distances:
-            feedback = np.exp(-(2**0.5) / (factor * sigma) * distance)
-            for row in range(1, len(rgb)):
-                rgb[row] += feedback[row - 1] * (rgb[row - 1] - rgb[row])
-            for row in reversed(range(len(rgb) - 1)):
-                rgb[row] += feedback[row] * (rgb[row + 1] - rgb[row])
-            rgb = rgb.transpose(1, 0, 2).copy()
-    return rgb
+        links = (np.exp(-(2**0.5) / (factor * sigma) * distance, order="C") for distance in distances)
+        planes = recursive_blur(planes, *links)
+    return np.ascontiguousarray(planes.T)
 
 
 def kuwahara(rgb: Array, radius: float) -> Array:

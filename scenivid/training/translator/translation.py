@@ -71,7 +71,7 @@ class FeatureGenerator(nn.Module):
         self.net = net
 
     def forward(self, x: Tensor, translate: bool = True) -> tuple[Tensor | None, list[Tensor]]:
-        """x: [N, 3, H, W] in [0, 1] to (translation in [0, 1] or None, features of `feature_layers`)."""
+        """x: [N, 3, H, W] in [0, 1] to (translation in [0, 1] or None, features of `encode`)."""
         signed = isinstance(self.net, Translator)
         x = to_signed(x) if signed else x
         if not translate:

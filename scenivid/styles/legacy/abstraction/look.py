@@ -7,7 +7,6 @@ from dataclasses import dataclass, fields, replace
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
 from scenivid.imaging.oklab import (
@@ -18,9 +17,8 @@ from scenivid.imaging.oklab import (
     rgb_to_oklab,
     smooth_step,
 )
-from scenivid.styles.colour_lut import bake_lut
+from scenivid.styles.colour_lut import Array, bake_lut
 
-Array = NDArray[np.float32]
 _GREEN, _AZURE, _SKIN = (128, 30), (248, 34), (50, 44)
 """Hue in Oklab and half-width, in degrees."""
 _GREY, _COLOURED = 0.010, 0.100

@@ -24,6 +24,7 @@ from scenivid.styles.colour_lut import apply_to_tensor, lut_to_tensor
 from scenivid.styles.legacy.abstraction.look import colour_table
 from scenivid.styles.legacy.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
 from scenivid.styles.legacy.lite.shape import SLOPE
+from scenivid.styles.pyramid.filters import rescale
 
 __all__ = ["Abstraction", "AbstractionParams"]
 
@@ -74,27 +75,20 @@ class Abstraction(nn.Module):
         """
         params, layers = self.params, iter(self.convolutions)
 
-        def convolved(y: Tensor) -> Tensor:
-            result: Tensor = next(layers)(y)
-            return result
-
         def separable(y: Tensor, times: int) -> Tensor:
             for _ in range(times):
-                y = F.leaky_relu(convolved(convolved(y)), SLOPE)
+                depthwise, pointwise = next(layers), next(layers)
+                y = F.leaky_relu(pointwise(depthwise(y)), SLOPE)
             return y
 
-        fine = F.leaky_relu(convolved(x.to(next(self.parameters()).dtype)), SLOPE)
+        fine = F.leaky_relu(next(layers)(x.to(next(self.parameters()).dtype)), SLOPE)
         fine = separable(fine, params.before)
-        far = convolved(separable(F.avg_pool2d(fine, 2), params.far))
-        fine = separable(fine + _enlarged(far), params.after)
-        drawn = convolved(fine).float()
+        far = separable(F.avg_pool2d(fine, 2), params.far)
+        fine = separable(fine + rescale(next(layers)(far), 2), params.after)
+        drawn = next(layers)(fine).float()
         planes = F.pixel_shuffle(drawn[:, :DRAWN], FINE)
-        flat = planes[:, :3] + _enlarged(F.avg_pool2d(x, FINE))
+        flat = planes[:, :3] + rescale(F.avg_pool2d(x, FINE), FINE)
         if not params.fine:
             return torch.cat([flat, planes[:, 3:]], 1)
-        share = _enlarged(drawn[:, DRAWN:])
+        share = rescale(drawn[:, DRAWN:], FINE)
         return torch.cat([flat + share * (x - flat), planes[:, 3:], share], 1)
-
-
-def _enlarged(image: Tensor) -> Tensor:
-    return F.interpolate(image, scale_factor=2, mode="bilinear", align_corners=False)

@@ -13,11 +13,10 @@ from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
+from scenivid.styles.colour_lut import Array
 from scenivid.styles.legacy.lite.shape import SLOPE, LiteParams
 
-Array = NDArray[np.float32]
 _ENLARGED = np.array([[0.25, 0.75, 0], [0, 0.75, 0.25]])
 """How each of two pixels comes from three of a line that is half as long."""
 _TILE = 16
@@ -171,7 +170,7 @@ class _Graph:
         return x
 
     def _act(self, x: Any) -> Any:
-        return self._op.prelu(x, self._number(SLOPE))
+        return self._op.prelu(x, self._op.constant(np.array([SLOPE], np.float32)))
 
     def _double(self, x: Any) -> Any:
         scales = self._op.constant(np.array([2, 2], np.float32))
@@ -180,9 +179,6 @@ class _Graph:
         return self._op.interpolate(
             x, scales, "linear_onnx", "scales", axes=axes, coordinate_transformation_mode=mode
         )
-
-    def _number(self, value: float) -> Any:
-        return self._op.constant(np.array([value], np.float32))
 
 
 def _placed(array: Array, places: tuple[int, int] | None) -> Array:

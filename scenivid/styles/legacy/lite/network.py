@@ -57,7 +57,6 @@ class Lite(Dialled):
     """
 
     multiple = MULTIPLE
-    feature_layers = (0, 1, 2, 3)
 
     def __init__(self, params: LiteParams | None = None) -> None:
         super().__init__()
@@ -106,27 +105,23 @@ class Lite(Dialled):
 
     def forward(self, x: Tensor) -> Tensor:
         if self.training:
-            return self._decode(x, self._encode(x))
+            return self._decode(x, self.encode(x))
         x = F.pad(x, (BORDER,) * 4, mode="replicate")
-        y = self._decode(x, self._encode(x))
+        y = self._decode(x, self.encode(x))
         return y[..., BORDER:-BORDER, BORDER:-BORDER].clamp(0, 1)
 
-    def forward_with_features(
-        self, x: Tensor, layers: Sequence[int] = feature_layers
-    ) -> tuple[Tensor, list[Tensor]]:
+    def forward_with_features(self, x: Tensor) -> tuple[Tensor, list[Tensor]]:
         """The results of `forward` (in training mode) and of `encode`, from one pass."""
-        features = self._encode(x)
-        return self._decode(x, features), [features[layer] for layer in layers]
+        features = self.encode(x)
+        return self._decode(x, features), features
 
-    def encode(self, x: Tensor, layers: Sequence[int] = feature_layers) -> list[Tensor]:
-        """Features on the way down, for patch-wise losses.
-
-        Args:
-            x: [N, 3, H, W] in [0, 1].
-            layers: Any of 0 (the image), 1, 2 and 3 (at 1/4, 1/8 and 1/16).
-        """
-        features = self._encode(x)
-        return [features[layer] for layer in layers]
+    def encode(self, x: Tensor) -> list[Tensor]:
+        """Features of [N, 3, H, W] in [0, 1] for patch-wise losses: the image, and 1/4, 1/8 and 1/16."""
+        seen = x.to(self.stem.weight.dtype)
+        quarter = self.encode4(_act(self.stem(seen)))
+        eighth = self.encode8(self.down8(quarter))
+        sixteenth = self.middle(self.down16(eighth))
+        return [seen, quarter, eighth, sixteenth]
 
     def last(self) -> list[nn.Conv2d]:
         return [self.out, self.cover, *self._tone_ends()]
@@ -134,13 +129,6 @@ class Lite(Dialled):
     def _tone_ends(self) -> list[nn.Conv2d]:
         """The last convolution of the map of tones, if there is one."""
         return [conv for name, conv in self._convolutions() if name.startswith("tone.")][-1:]
-
-    def _encode(self, x: Tensor) -> list[Tensor]:
-        seen = x.to(self.stem.weight.dtype)
-        quarter = self.encode4(_act(self.stem(seen)))
-        eighth = self.encode8(self.down8(quarter))
-        sixteenth = self.middle(self.down16(eighth))
-        return [seen, quarter, eighth, sixteenth]
 
     def _decode(self, x: Tensor, skips: list[Tensor]) -> Tensor:
         seen, quarter, eighth, sixteenth = skips

@@ -9,11 +9,11 @@ from typing import Any
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
 from scenivid.imaging.filters import to_uint8
 from scenivid.imaging.oklab import smooth_step
 from scenivid.pixels import PlanarImage, pad_planes
+from scenivid.styles.colour_lut import Array
 from scenivid.styles.families import Family
 from scenivid.styles.legacy.redraw.look import paint_small
 from scenivid.styles.legacy.redraw.shape import (
@@ -33,7 +33,6 @@ from scenivid.styles.openvino_stylizer import ArrayWeights, OpenVinoStylizer
 
 MOST = 2.0
 """The network finds shapes at a quarter of the frame's size, so small frames are enlarged, by up to this."""
-Array = NDArray[np.float32]
 _RISE = np.asarray(smooth_step(np.linspace(0, 1, 256), 0, 1), np.float32)
 """`smooth_step` for numbers of 8 bits: looked up, it takes a third of the time, and no eye sees the steps."""
 
