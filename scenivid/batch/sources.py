@@ -17,6 +17,7 @@ from scenivid.errors import ConfigError, InputError, join_names
 from scenivid.machine import cloud
 from scenivid.video.container import open_container, video_stream
 from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES, VIDEO_SUFFIXES
+from scenivid.video.headers.animation import read_header
 from scenivid.video.open import probe
 from scenivid.video.reading.images.stills import frame_paths, read_image_size
 from scenivid.video.sequences import describe_sequences, find_sequences
@@ -197,11 +198,7 @@ def _sniff(path: Path, has_videos: bool) -> FileKind:
 
 
 def _is_text_file(path: Path) -> bool:
-    try:
-        with path.open("rb") as file:
-            head = file.read(512)
-    except OSError:
-        return False  # running the job reports the error
+    head = read_header(path, _HEADER_BYTES)  # if it is unreadable, running the job reports the error
     return bool(head) and is_text(head)
 
 

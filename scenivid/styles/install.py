@@ -22,6 +22,7 @@ from scenivid.styles.card import ModelCard, card_metadata, has_card, is_pickle, 
 from scenivid.styles.names import PUBLISHED_STYLES, check_name, download_path, is_downloaded
 from scenivid.styles.openvino_stylizer import load_without_torch, read_arrays
 from scenivid.styles.paths import installed_file, models_dir
+from scenivid.video.headers.animation import read_header
 from scenivid.weights.connection import failure_reason
 from scenivid.weights.download import download_lock, fetch_published, retrieve
 from scenivid.weights.entry import PublishedWeights
@@ -42,7 +43,8 @@ def import_checkpoint(path: Path, as_name: str | None = None, dest_dir: Path | N
     """
     name = check_name(as_name if as_name is not None else _name_from(path))
     target = (dest_dir or models_dir()) / f"{name}.safetensors"
-    card = None if _is_pickled(path) or not has_card(path) else read_card(path)
+    pickled = is_pickle(read_header(path, 16))
+    card = None if pickled or not has_card(path) else read_card(path)
     if card is not None and find_spec("torch") is None and load_without_torch(path, "fp32", 1.0) is not None:
         card = replace(card, name=name)
         write_file(target, save(read_arrays(path), card_metadata(card)))
@@ -50,7 +52,7 @@ def import_checkpoint(path: Path, as_name: str | None = None, dest_dir: Path | N
         from scenivid.styles.checkpoint import load_checkpoint, save_checkpoint
         from scenivid.styles.conversion import convert_checkpoint
 
-        network, card = load_checkpoint(path) if card else convert_checkpoint(path, name, _is_pickled(path))
+        network, card = load_checkpoint(path) if card else convert_checkpoint(path, name, pickled)
         card = replace(card, name=name)
         save_checkpoint(target, network, card)
     _log.info("%s kept as %s (%s)", path, target, card.licence)
@@ -115,14 +117,6 @@ def obtain(entry: PublishedWeights) -> Path:
     if find_spec("torch") is not None or installed_file(f"{entry.name}.safetensors").is_file():
         return fetch(entry)
     return download_path(entry) if is_downloaded(entry) else _download(entry, download_path(entry))
-
-
-def _is_pickled(path: Path) -> bool:
-    try:
-        with path.open("rb") as file:
-            return is_pickle(file.read(16))
-    except OSError:
-        return False
 
 
 def _name_from(path: Path) -> str:

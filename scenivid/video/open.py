@@ -131,7 +131,7 @@ def open_video(
     scan = _scan(path, how)
     if decoder == "auto" and batches and decord_supports(scan.info, scan.timeline):
         decoder = "checked decord"
-    return _open_reader(scan, decoder, start, duration, how, at)
+    return open_scanned(scan, start, at, how, duration, decoder)
 
 
 def open_scanned(
@@ -139,23 +139,15 @@ def open_scanned(
     start: Fraction | None = None,
     at: Fraction | None = None,
     settings: ReadSettings | None = None,
+    duration: Fraction | None = None,
+    decoder: str = "auto",
 ) -> VideoReader:
     """Like `open_video`, but reuse the result of `scan_video` instead of scanning the file again.
 
     Raises:
         InputError: it can't be read, or has ended at `start`.
     """
-    return _open_reader(scan, "auto", start, None, settings or ReadSettings(), at)
-
-
-def _open_reader(
-    scan: VideoScan,
-    decoder: str,
-    start: Fraction | None,
-    duration: Fraction | None,
-    settings: ReadSettings,
-    at: Fraction | None,
-) -> VideoReader:
+    settings = settings or ReadSettings()
     info, timeline, path = scan.info, scan.timeline, scan.info.path
     window = timeline.window(start, duration)
     diagnostics = ReadDiagnostics(path, settings.strict)
