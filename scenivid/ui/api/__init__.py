@@ -8,11 +8,10 @@ from typing import Any
 from fastapi import APIRouter, FastAPI, Request
 from fastapi.exceptions import RequestValidationError
 from fastapi.responses import JSONResponse, Response
-from starlette.concurrency import run_in_threadpool
 
 from scenivid.errors import ConfigError, InputError, OutputError, ScenividError, one_line
 from scenivid.ui.api.jobs import add_jobs
-from scenivid.ui.api.messages import JOB_OPTIONS, SOURCE, json_body, read_json, user_of
+from scenivid.ui.api.messages import JOB_OPTIONS, SOURCE, JsonBody, json_body, user_of
 from scenivid.ui.api.previews import add_previews
 from scenivid.ui.api.saved_styles import add_saved_styles
 from scenivid.ui.api.uploads import add_uploads
@@ -66,9 +65,9 @@ def add_api(app: FastAPI, service: UiService, remote: RemoteAccess) -> None:
         openapi_extra=json_body({"source": SOURCE}, JOB_OPTIONS),
         summary="Get the command line for a source and options",
     )
-    async def command(request: Request) -> dict[str, Any]:
-        fields, choices = split_request(await read_json(request), ("source",))
-        return await run_in_threadpool(service.command, user_of(request), fields["source"], choices)
+    def command(request: Request, body: JsonBody) -> dict[str, Any]:
+        fields, choices = split_request(body, ("source",))
+        return service.command(user_of(request), fields["source"], choices)
 
     @router.get("/disk", summary="Get the disk space used by your files, and the free space")
     def disk(request: Request) -> dict[str, Any]:
@@ -81,13 +80,11 @@ def add_api(app: FastAPI, service: UiService, remote: RemoteAccess) -> None:
         ),
         summary="Delete unused uploads, except the sources in `keep`",
     )
-    async def free(request: Request) -> dict[str, Any]:
-        keep = (await read_json(request)).get("keep", [])
+    def free(request: Request, body: JsonBody) -> dict[str, Any]:
+        keep = body.get("keep", [])
         if not isinstance(keep, list) or not all(isinstance(name, str) for name in keep):
             raise ConfigError("keep must be a list of source names")
-        return asdict(
-            await run_in_threadpool(free_space, service.storage, service.queue, user_of(request), keep)
-        )
+        return asdict(free_space(service.storage, service.queue, user_of(request), keep))
 
     add_uploads(router, service)
     add_jobs(router, service)

@@ -7,11 +7,10 @@ from typing import Annotated, Any
 
 from fastapi import APIRouter, Query, Request
 from fastapi.responses import FileResponse, Response, StreamingResponse
-from starlette.concurrency import run_in_threadpool
 
 from scenivid.engine.export import CHOICES, CROP_PATTERN, Export
 from scenivid.errors import ConfigError, InputError
-from scenivid.ui.api.messages import JOB_OPTIONS, SOURCE, inline_file, json_body, read_json, user_of
+from scenivid.ui.api.messages import JOB_OPTIONS, SOURCE, JsonBody, inline_file, json_body, user_of
 from scenivid.ui.archive import stream_zip, unique_names
 from scenivid.ui.choices import Choices
 from scenivid.ui.estimate import estimate, output_size
@@ -35,16 +34,12 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
         openapi_extra=json_body({"source": SOURCE}, JOB_OPTIONS),
         summary="Submit a job: a source and options",
     )
-    async def submit(request: Request) -> dict[str, Any]:
-        fields, choices = split_request(await read_json(request), ("source",))
+    def submit(request: Request, body: JsonBody) -> dict[str, Any]:
+        fields, choices = split_request(body, ("source",))
         user = user_of(request)
-
-        def enqueue() -> dict[str, Any]:
-            source = service.sources.find(user, fields["source"])
-            keyframe_files, files = service.keyframe_files(user, choices), service.files(user, choices)
-            return queue.jobs.as_json(queue.submit(user, source, choices, keyframe_files, files))
-
-        return await run_in_threadpool(enqueue)
+        source = service.sources.find(user, fields["source"])
+        keyframe_files, files = service.keyframe_files(user, choices), service.files(user, choices)
+        return queue.jobs.as_json(queue.submit(user, source, choices, keyframe_files, files))
 
     @router.post(
         "/estimate",
@@ -53,23 +48,18 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
         ),
         summary="Estimate the frames and seconds of jobs for these `sources`, and the first one's size",
     )
-    async def estimate_jobs(request: Request) -> dict[str, Any]:
-        values = await read_json(request)
-        names = values.pop("sources", None)
+    def estimate_jobs(request: Request, body: JsonBody) -> dict[str, Any]:
+        names = body.pop("sources", None)
         if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
             raise ConfigError("sources must be a list of source names")
-        user, choices = user_of(request), Choices.from_json(values)
-
-        def compute() -> dict[str, Any]:
-            sources = [service.sources.find(user, name) for name in names]
-            service.files(user, choices)  # refuses what a job would refuse
-            estimates = estimate(queue, sources, choices, service.stills.time_frame)
-            for first in sources[:1]:
-                size = output_size((first.height, first.width), choices, first.still)
-                estimates["height"], estimates["width"] = size
-            return estimates
-
-        return await run_in_threadpool(compute)
+        user, choices = user_of(request), Choices.from_json(body)
+        sources = [service.sources.find(user, name) for name in names]
+        service.files(user, choices)  # refuses what a job would refuse
+        estimates = estimate(queue, sources, choices, service.stills.time_frame)
+        for first in sources[:1]:
+            size = output_size((first.height, first.width), choices, first.still)
+            estimates["height"], estimates["width"] = size
+        return estimates
 
     @router.get("/jobs", summary="List all jobs, newest first")
     def jobs(request: Request) -> list[dict[str, Any]]:
@@ -155,9 +145,9 @@ def _add_results(router: APIRouter, service: UiService) -> None:
         openapi_extra=json_body({}, _EXPORT_FIELDS),
         summary="Create a video for sharing: by default a 9:16 wipe that follows the main person",
     )
-    async def make_export(number: str, request: Request) -> dict[str, Any]:
-        export, user = _parse_export(await read_json(request)), user_of(request)
-        return (await run_in_threadpool(service.start_job_task, user, number, "export", export)).as_json()
+    def make_export(number: str, request: Request, body: JsonBody) -> dict[str, Any]:
+        export, user = _parse_export(body), user_of(request)
+        return service.start_job_task(user, number, "export", export).as_json()
 
     @router.get("/jobs/{number}/exports", summary="Download it (MP4), with the same fields in the query")
     def download_export(number: str, request: Request) -> FileResponse:
@@ -172,11 +162,11 @@ def _add_results(router: APIRouter, service: UiService) -> None:
         openapi_extra=json_body({"way": {"type": "string", "enum": list(LAYOUTS)}}),
         summary="Create a short before/after video: a wipe, or a vertical one for phones",
     )
-    async def compare(number: str, request: Request) -> dict[str, Any]:
-        way, user = (await read_json(request)).get("way"), user_of(request)
+    def compare(number: str, request: Request, body: JsonBody) -> dict[str, Any]:
+        way, user = body.get("way"), user_of(request)
         if way not in LAYOUTS:
             raise ConfigError(f"way must be one of {', '.join(LAYOUTS)}, got {way!r}")
-        return (await run_in_threadpool(service.start_job_task, user, number, way)).as_json()
+        return service.start_job_task(user, number, way).as_json()
 
     @router.get("/jobs/{number}/comparisons/{way}", summary="Download a before/after video (MP4)")
     def comparison(number: str, way: str, request: Request) -> FileResponse:

@@ -9,9 +9,10 @@ import json
 import math
 from dataclasses import fields
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 from urllib.parse import quote
 
+from fastapi import Depends
 from starlette.requests import Request
 from starlette.responses import FileResponse, Response
 
@@ -32,6 +33,10 @@ def user_of(request: Request) -> str:
 async def read_json(request: Request) -> dict[str, Any]:
     """Read the request body as a small JSON object."""
     return json_object(await read_body(request, _MAX_JSON_BYTES))
+
+
+JsonBody = Annotated[dict[str, Any], Depends(read_json)]
+"""A route that takes its body this way needn't be asynchronous, so FastAPI runs it in a thread."""
 
 
 async def read_body(request: Request, max_bytes: int) -> bytes:

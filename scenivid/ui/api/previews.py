@@ -21,6 +21,7 @@ from scenivid.ui.api.messages import (
     JOB_OPTIONS,
     SECONDS,
     SOURCE,
+    JsonBody,
     attachment,
     file_body,
     inline_file,
@@ -43,18 +44,14 @@ _SIZES = ("thumbnail", "small", "whole")
 _MAX_CAMERA_BYTES = 2**21
 
 
-async def _start_task(
-    request: Request, service: UiService, start: Callable[..., BackgroundTask]
+def _start_task(
+    request: Request, body: dict[str, Any], service: UiService, start: Callable[..., BackgroundTask]
 ) -> dict[str, Any]:
     """Call `start` with the request's source, time and options; return the new task's status for JSON."""
-    fields, choices = split_request(await read_json(request), ("source", "at", "watched"))
+    fields, choices = split_request(body, ("source", "at", "watched"))
     user, at = user_of(request), parse_time(fields.get("at", 0))
-
-    def task() -> dict[str, Any]:
-        source = service.sources.find(user, fields["source"])
-        return service.task_json(start(user, source, at, choices, bool(fields.get("watched"))))
-
-    return await run_in_threadpool(task)
+    source = service.sources.find(user, fields["source"])
+    return service.task_json(start(user, source, at, choices, bool(fields.get("watched"))))
 
 
 def add_previews(router: APIRouter, service: UiService) -> None:
@@ -118,8 +115,8 @@ def add_previews(router: APIRouter, service: UiService) -> None:
         openapi_extra=json_body({"source": SOURCE}, {"at": SECONDS, "watched": FLAG, **JOB_OPTIONS}),
         summary="Start a five-second preview with and without deflickering",
     )
-    async def preview(request: Request) -> dict[str, Any]:
-        return await _start_task(request, service, service.start_preview)
+    def preview(request: Request, body: JsonBody) -> dict[str, Any]:
+        return _start_task(request, body, service, service.start_preview)
 
     @router.get("/previews/{number}", summary="Get the status of a preview or another background task")
     def status(number: str, request: Request) -> dict[str, Any]:
@@ -169,5 +166,5 @@ def add_previews(router: APIRouter, service: UiService) -> None:
         ),
         summary="Propagate painted keyframes; stills and previews are available once `followed` is true",
     )
-    async def propagate(request: Request) -> dict[str, Any]:
-        return await _start_task(request, service, service.start_propagation)
+    def propagate(request: Request, body: JsonBody) -> dict[str, Any]:
+        return _start_task(request, body, service, service.start_propagation)

@@ -14,7 +14,7 @@ from starlette.requests import ClientDisconnect
 
 from scenivid.errors import ConfigError, InputError, OutputError
 from scenivid.ui import uploads
-from scenivid.ui.api.messages import FLAG, TEXT, file_body, json_body, read_json, user_of
+from scenivid.ui.api.messages import FLAG, TEXT, JsonBody, file_body, json_body, user_of
 from scenivid.ui.disk import in_use
 from scenivid.ui.service import UiService
 from scenivid.ui.storage import UPLOAD
@@ -35,14 +35,13 @@ def add_uploads(router: APIRouter, service: UiService) -> None:
         ),
         summary="Start a resumable upload; fails if there is no disk space for it",
     )
-    async def start(request: Request) -> dict[str, Any]:
-        values = await read_json(request)
-        name, size = values.get("name"), values.get("size")
+    def start(request: Request, body: JsonBody) -> dict[str, Any]:
+        name, size = body.get("name"), body.get("size")
         if not isinstance(name, str):
             raise ConfigError("name and size (in bytes) are required")
-        if values.get("painting"):
+        if body.get("painting"):
             uploads.check_keyframe(name, size)  # type: ignore[arg-type]
-        started = await run_in_threadpool(uploads.begin, storage, user_of(request), name, size)  # type: ignore[arg-type]
+        started = uploads.begin(storage, user_of(request), name, size)  # type: ignore[arg-type]
         return started.as_json()
 
     @router.get(
