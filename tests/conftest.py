@@ -104,7 +104,7 @@ def short_learning(monkeypatch: pytest.MonkeyPatch, few_colours: None) -> None:
 @pytest.fixture
 def unweighed(monkeypatch: pytest.MonkeyPatch) -> None:
     """Dry runs tell some memory at once: `test_memory_estimate.py` holds the true one."""
-    for module in ("stylegan.plan", "translator.run", "lite.run"):
+    for module in ("stylegan.run", "translator.run", "lite.run"):
         monkeypatch.setattr(f"scenivid.training.{module}.peak_bytes", lambda run, device: 10**9)
 
 

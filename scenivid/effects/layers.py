@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import cache
 from typing import TYPE_CHECKING
 
-from scenivid.effects.scene import Layer
+from scenivid.effects.scene import Layer, Scene
 from scenivid.effects.settings import Effects
 from scenivid.errors import CheckpointError
+from scenivid.imaging import colour
+from scenivid.styles.colour_lut import Array, apply_to_planes, bake_lut, pack_lut
 
 if TYPE_CHECKING:
     from scenivid.effects.sky.presence import Segmenter
@@ -39,8 +42,6 @@ def texture_layers(effects: Effects, ink: float, consistency: float) -> list[Lay
     """The layers that grade the frame and redraw it in another medium, after all else is drawn."""
     layers: list[Layer] = []
     if effects.grade is not None:
-        from scenivid.effects.grade import Grading
-
         layers.append(Grading(effects.grade))
     if effects.textures:
         from scenivid.effects.textures.layer import TextureLayer
@@ -79,3 +80,16 @@ def sky_segmenter() -> Segmenter:
     from scenivid.perception.sky import SkySegmenter
 
     return SkySegmenter()
+
+
+class Grading:
+    """Applies a colour grade as a 3D LUT, where the model can't: skies and faces come after the model."""
+
+    def __init__(self, grade: Callable[[Array], Array]) -> None:
+        self._table = pack_lut(bake_lut(grade))
+
+    def __call__(self, scene: Scene) -> None:
+        canvas = scene.result
+        planes = colour.to_rgb(canvas.luma, canvas.chroma, canvas.matrix)
+        apply_to_planes(self._table, planes)
+        canvas.luma[:], canvas.chroma[:] = colour.to_planes(planes, canvas.matrix, canvas.step == 1)

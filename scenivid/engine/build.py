@@ -292,8 +292,7 @@ def _composite(request: Request, plan: Plan, keyframes: KeyframeRenderer | None)
     if not (effects := settings.effects) and keyframes is None:
         return None
     from scenivid.effects.masks.layer import UserMask
-    from scenivid.stages.composite.overlay import Overlay
-    from scenivid.stages.composite.stage import Composite
+    from scenivid.stages.composite.stage import Composite, Overlay
 
     mask = None
     if effects.mask is not None:

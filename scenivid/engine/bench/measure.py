@@ -21,6 +21,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.machine import cores
 from scenivid.machine.processor import processor
 from scenivid.pixels import Clip, StoredClip
+from scenivid.reports import Axis, Point, svg_chart
 from scenivid.stages.pipeline import CURRENT_NAMES, FORMER_NAMES, Stopwatch
 from scenivid.styles.zoo import find
 from scenivid.video.container import open_container, video_stream
@@ -169,6 +170,22 @@ def bench(
     }
     peak_fraction = _fraction_of_peak(settings.style, settings.model, baselines, timings)
     return BenchReport(machine, baselines, timings, runs, peak_fraction, runs_fp32)
+
+
+def plot(report: BenchReport) -> str:
+    """Return an SVG document that plots CPU milliseconds per frame against megapixels, on log-log axes."""
+    curves: dict[str, list[Point]] = {
+        "whole run": [(run.pixels / 1e6, run.ms_per_frame) for run in report.runs],
+        "FFmpeg alone": [(run.pixels / 1e6, run.ffmpeg_ms_per_frame) for run in report.runs],
+    }
+    for timing in report.timings:
+        width, height = map(int, timing.size.split("x"))
+        curves.setdefault(timing.name, []).append((width * height / 1e6, timing.ms_per_frame))
+    sizes = Axis(
+        "size, by pixels", logarithmic=True, names={run.pixels / 1e6: run.size for run in report.runs}
+    )
+    times = Axis("CPU time per frame, ms", logarithmic=True)
+    return svg_chart("CPU time per frame", curves, (sizes, times), (640, 400)) + "\n"
 
 
 def _fastest(trials: Iterable[_Timing]) -> _Timing:

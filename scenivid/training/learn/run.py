@@ -32,10 +32,9 @@ from scenivid.styles.names import canonical_name, check_name
 from scenivid.styles.paths import installed_file, models_dir
 from scenivid.styles.zoo import entries
 from scenivid.training.data.images import ImageEntry
-from scenivid.training.learn.data import LearningData, gather_data
+from scenivid.training.learn.data import LearningData, gather_data, gather_pairs
 from scenivid.training.learn.folder import RunFolder
 from scenivid.training.learn.metrics import measure_flicker, measure_styles, style_function, stylize_image
-from scenivid.training.learn.pairs import gather_pairs
 from scenivid.training.learn.recipe import EXAMPLES, PAIRS, PHOTOS, examples_recipe, pairs_recipe
 from scenivid.training.run.checkpoint import CHECKPOINT, read_checkpoint
 from scenivid.training.run.log import save_png

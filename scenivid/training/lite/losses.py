@@ -29,7 +29,7 @@ from scenivid.training.losses.contrastive import (
     mean_over_layers,
     patch_nce,
 )
-from scenivid.training.losses.projected_discriminator import ProjectedDiscriminator
+from scenivid.training.losses.feature_critic import ProjectedDiscriminator
 from scenivid.training.painter.styles import painter_style
 from scenivid.training.run.acceleration import MixedPrecision, adam
 from scenivid.training.run.distributed import World

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import logging
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
@@ -13,7 +14,10 @@ import torch
 from torch import Tensor
 
 from scenivid.machine.atomic import atomic_write
-from scenivid.perception.efficientnet import load_efficientnet
+from scenivid.machine.devices import resolve_device
+from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
+from scenivid.perception.perceptual import untrained_distance
+from scenivid.perception.semantic import untrained_encoder
 from scenivid.pixels import to_float, to_signed
 from scenivid.training.data.augment import Augment
 from scenivid.training.data.datasets import (
@@ -29,10 +33,11 @@ from scenivid.training.recipe import RunSettings, changeable
 from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid
 from scenivid.training.run.loop import Progress, train
+from scenivid.training.run.memory import allocate_optimizer_state, format_estimate, peak_bytes
 from scenivid.training.run.prerequisites import NO_PENDING_OUTPUTS, PendingOutputs, open_if_present
 from scenivid.training.run.program import Stateful
 from scenivid.training.run.random_state import generator
-from scenivid.training.stylegan.constraints import Constraints
+from scenivid.training.stylegan.constraints import ConstraintLosses, Constraints
 from scenivid.training.stylegan.discriminator import Discriminator, load_discriminator
 from scenivid.training.stylegan.gan import ExtraLosses, Gan, GanSettings
 from scenivid.training.stylegan.network import (
@@ -43,8 +48,7 @@ from scenivid.training.stylegan.network import (
     mean_style,
     read_checkpoint,
 )
-from scenivid.training.stylegan.plan import describe
-from scenivid.training.stylegan.realism import CHUNK, FrechetMonitor, RealismSettings, sample
+from scenivid.training.stylegan.realism import CHUNK, FrechetMonitor, RealismSettings, embed, sample
 
 _log = logging.getLogger(__name__)
 NETWORKS_FILE = "stylegan2.pt"
@@ -197,6 +201,54 @@ def plan_gan(
     if images is not None:
         images[0]  # checks that an image can be decoded
     _log.info("%s", describe(params, recipe.gan, recipe.realism, recipe.run.steps, constraints))
+
+
+def describe(
+    params: StyleGAN2Params,
+    gan: GanSettings,
+    realism: RealismSettings,
+    steps: int,
+    constraints: Constraints | None = None,
+) -> str:
+    """Summarise the parameter counts, steps and peak memory per device, without allocating the networks."""
+    with torch.device("meta"):
+        parts = {"generator": Generator(params), "discriminator": Discriminator(params)}
+    peak = peak_bytes(lambda: simulate_step(params, gan, realism, constraints), resolve_device("auto"))
+    schedule = f"{steps:,} steps of {gan.batch} images per process at {params.size} px"
+    return f"{format_estimate(parts, peak)}\n{schedule}"
+
+
+def simulate_step(
+    params: StyleGAN2Params,
+    settings: GanSettings,
+    realism: RealismSettings,
+    constraints: Constraints | None = None,
+) -> None:
+    """Run one step, regularisers included, with everything that training allocates, for `peak_bytes`."""
+    cpu = torch.device("cpu")
+    real = torch.empty(settings.batch, 3, params.size, params.size)
+    critic = FeatureCritic.untrained(params.size, settings.features_side) if settings.features else None
+    g = Generator(params)
+    source = copy.deepcopy(g).eval().requires_grad_(False) if constraints is not None else None
+    gan = Gan(g, Discriminator(params), settings, 0, World(cpu), critic)
+    extra = None
+    if constraints is not None and source is not None and constraints.active:
+        encoder = untrained_encoder(constraints.encoder)
+        lpips = untrained_distance("lpips") if constraints.wants_lpips else None
+        direction = encoder.global_embedding(real[:1])[0]
+        directed = constraints.semantic * constraints.directional > 0
+        losses = ConstraintLosses(source, encoder, lpips, constraints, direction if directed else None)
+        extra = partial(losses.losses, rng=torch.Generator(cpu))
+    backbone_count = 1 if constraints is None else 2  # for FD-EffNet, and for segmenting pairs
+    backbones = [
+        EfficientNetLite0().requires_grad_(False).eval()
+        for _ in range(backbone_count if realism.every else 0)
+    ]
+    allocate_optimizer_state(*filter(None, (gan.g_optimizer, gan.d_optimizer, gan.critic_optimizer)))
+    if backbones:
+        embed(sample(gan.ema, 0, 0, min(CHUNK, realism.images)), backbones[0], realism.side)
+    gan.discriminator_step(real, 0)
+    gan.generator_step(0, extra)
 
 
 def _networks(recipe: Recipe) -> tuple[Generator, Discriminator]:

@@ -12,7 +12,7 @@ from paintings import repainted, save, scene
 from scenivid.errors import ConfigError, DataError
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import read_card
-from scenivid.training.learn.pairs import gather_pairs
+from scenivid.training.learn.data import gather_pairs
 from scenivid.training.learn.run import LearnSettings, learn_style_from_pairs
 
 

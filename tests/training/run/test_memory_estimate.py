@@ -30,7 +30,7 @@ from scenivid.training.pairs import segmenters
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.distributed import World
 from scenivid.training.run.memory import peak_bytes
-from scenivid.training.stylegan import plan as gan
+from scenivid.training.stylegan import run as gan
 from scenivid.training.stylegan import run as stylegan
 from scenivid.training.stylegan.discriminator import Discriminator
 from scenivid.training.stylegan.gan import Gan, GanSettings
