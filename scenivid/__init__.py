@@ -26,57 +26,81 @@ for _variable, _no in (
 ):
     os.environ.setdefault(_variable, _no)
 
-if TYPE_CHECKING:
-    from scenivid.batch.jobs import Job, Result, find_jobs, run_jobs
-    from scenivid.batch.sources import SkippedPath
-    from scenivid.effects.settings import Effects
-    from scenivid.effects.textures.parameters import (
-        Film,
-        Paper,
-        Pen,
-        Posterize,
-        Screentone,
-        Textures,
-        Wash,
-    )
-    from scenivid.engine import Report, StylizeSettings, stylize
-    from scenivid.engine.prestylized.deflicker import deflicker_video
-    from scenivid.engine.stream import FrameStylizer, StyledFrame, frames
-    from scenivid.errors import (
-        Cancelled,
-        CheckpointError,
-        ConfigError,
-        DataError,
-        DependencyError,
-        DivergedError,
-        InputError,
-        OutputError,
-        ScenividError,
-    )
-    from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
-    from scenivid.evaluation.images import ImagesReport, ImagesSettings, evaluate_images
-    from scenivid.evaluation.lockstep import Window
-    from scenivid.evaluation.results import FlickerReport, Row
-    from scenivid.imaging.colour import Matrix
-    from scenivid.keyframes.prepare import keyframe_settings
-    from scenivid.machine.cores import Threads
-    from scenivid.motion.consistency import Motion, estimate_motion
-    from scenivid.motion.estimators import FlowEstimator, open_estimator
-    from scenivid.pixels import Clip, Layout, StoredClip
-    from scenivid.stages.deflicker.tensors import DeflickerState, deflicker
-    from scenivid.stages.propagate.coverage import Keyframe, Keyframes, UncertainFrame
-    from scenivid.styles.card import ModelCard, read_card
-    from scenivid.styles.checkpoint import load_checkpoint, save_checkpoint
-    from scenivid.styles.interface import Stylizer
-    from scenivid.styles.onnx.options import OnnxOptions
-    from scenivid.styles.zoo import load_style
-    from scenivid.video.info import AudioInfo, ColorInfo, VideoInfo
-    from scenivid.video.open import open_video, probe
-    from scenivid.video.reading.reader import VideoReader
-    from scenivid.video.reading.settings import ReadSettings
-    from scenivid.video.side_data import HdrLevels, SideData, SphericalMapping
-    from scenivid.video.writing.video_track.segments import Segment, WorkDirectory
-    from scenivid.video.writing.writer import VideoWriter, WriterSettings, open_writer
+if TYPE_CHECKING:  # `as` marks a name as exported for type checkers
+    from scenivid.batch.jobs import Job as Job
+    from scenivid.batch.jobs import Result as Result
+    from scenivid.batch.jobs import find_jobs as find_jobs
+    from scenivid.batch.jobs import run_jobs as run_jobs
+    from scenivid.batch.sources import SkippedPath as SkippedPath
+    from scenivid.effects.settings import Effects as Effects
+    from scenivid.effects.textures.parameters import Film as Film
+    from scenivid.effects.textures.parameters import Paper as Paper
+    from scenivid.effects.textures.parameters import Pen as Pen
+    from scenivid.effects.textures.parameters import Posterize as Posterize
+    from scenivid.effects.textures.parameters import Screentone as Screentone
+    from scenivid.effects.textures.parameters import Textures as Textures
+    from scenivid.effects.textures.parameters import Wash as Wash
+    from scenivid.engine import Report as Report
+    from scenivid.engine import StylizeSettings as StylizeSettings
+    from scenivid.engine import stylize as stylize
+    from scenivid.engine.prestylized.deflicker import deflicker_video as deflicker_video
+    from scenivid.engine.stream import FrameStylizer as FrameStylizer
+    from scenivid.engine.stream import StyledFrame as StyledFrame
+    from scenivid.engine.stream import frames as frames
+    from scenivid.errors import Cancelled as Cancelled
+    from scenivid.errors import CheckpointError as CheckpointError
+    from scenivid.errors import ConfigError as ConfigError
+    from scenivid.errors import DataError as DataError
+    from scenivid.errors import DependencyError as DependencyError
+    from scenivid.errors import DivergedError as DivergedError
+    from scenivid.errors import InputError as InputError
+    from scenivid.errors import OutputError as OutputError
+    from scenivid.errors import ScenividError as ScenividError
+    from scenivid.evaluation.flicker import FlickerSettings as FlickerSettings
+    from scenivid.evaluation.flicker import evaluate_flicker as evaluate_flicker
+    from scenivid.evaluation.images import ImagesReport as ImagesReport
+    from scenivid.evaluation.images import ImagesSettings as ImagesSettings
+    from scenivid.evaluation.images import evaluate_images as evaluate_images
+    from scenivid.evaluation.lockstep import Window as Window
+    from scenivid.evaluation.results import FlickerReport as FlickerReport
+    from scenivid.evaluation.results import Row as Row
+    from scenivid.imaging.colour import Matrix as Matrix
+    from scenivid.keyframes.prepare import keyframe_settings as keyframe_settings
+    from scenivid.machine.cores import Threads as Threads
+    from scenivid.motion.consistency import Motion as Motion
+    from scenivid.motion.consistency import estimate_motion as estimate_motion
+    from scenivid.motion.estimators import FlowEstimator as FlowEstimator
+    from scenivid.motion.estimators import open_estimator as open_estimator
+    from scenivid.pixels import Clip as Clip
+    from scenivid.pixels import Layout as Layout
+    from scenivid.pixels import StoredClip as StoredClip
+    from scenivid.stages.deflicker.tensors import DeflickerState as DeflickerState
+    from scenivid.stages.deflicker.tensors import deflicker as deflicker
+    from scenivid.stages.propagate.coverage import Keyframe as Keyframe
+    from scenivid.stages.propagate.coverage import Keyframes as Keyframes
+    from scenivid.stages.propagate.coverage import UncertainFrame as UncertainFrame
+    from scenivid.styles.card import ModelCard as ModelCard
+    from scenivid.styles.card import read_card as read_card
+    from scenivid.styles.checkpoint import load_checkpoint as load_checkpoint
+    from scenivid.styles.checkpoint import save_checkpoint as save_checkpoint
+    from scenivid.styles.interface import Stylizer as Stylizer
+    from scenivid.styles.onnx.options import OnnxOptions as OnnxOptions
+    from scenivid.styles.zoo import load_style as load_style
+    from scenivid.video.info import AudioInfo as AudioInfo
+    from scenivid.video.info import ColorInfo as ColorInfo
+    from scenivid.video.info import VideoInfo as VideoInfo
+    from scenivid.video.open import open_video as open_video
+    from scenivid.video.open import probe as probe
+    from scenivid.video.reading.reader import VideoReader as VideoReader
+    from scenivid.video.reading.settings import ReadSettings as ReadSettings
+    from scenivid.video.side_data import HdrLevels as HdrLevels
+    from scenivid.video.side_data import SideData as SideData
+    from scenivid.video.side_data import SphericalMapping as SphericalMapping
+    from scenivid.video.writing.video_track.segments import Segment as Segment
+    from scenivid.video.writing.video_track.segments import WorkDirectory as WorkDirectory
+    from scenivid.video.writing.writer import VideoWriter as VideoWriter
+    from scenivid.video.writing.writer import WriterSettings as WriterSettings
+    from scenivid.video.writing.writer import open_writer as open_writer
 
 _PUBLIC = {
     "scenivid.batch.jobs": ["Job", "Result", "find_jobs", "run_jobs"],
@@ -132,95 +156,14 @@ _PUBLIC = {
 }
 _HOME = {name: f"{module}.{name}" for module, names in _PUBLIC.items() for name in names}
 
-__all__ = [
-    "AudioInfo",
-    "Cancelled",
-    "CheckpointError",
-    "Clip",
-    "ColorInfo",
-    "ConfigError",
-    "DataError",
-    "DeflickerState",
-    "DependencyError",
-    "DivergedError",
-    "Doubt",
-    "Effects",
-    "Film",
-    "FlickerReport",
-    "FlickerSettings",
-    "FlowEstimator",
-    "FrameStylizer",
-    "HdrLevels",
-    "ImagesReport",
-    "ImagesSettings",
-    "InputError",
-    "Job",
-    "Keyframe",
-    "Keyframes",
-    "Layout",
-    "Matrix",
-    "Memory",
-    "ModelCard",
-    "Motion",
-    "OnnxOptions",
-    "OutputError",
-    "Paper",
-    "PassedOver",
-    "Pen",
-    "Piece",
-    "Posterize",
-    "ReadSettings",
-    "Report",
-    "Result",
-    "Row",
-    "ScenividError",
-    "Screentone",
-    "Segment",
-    "SideData",
-    "SkippedPath",
-    "SphericalMapping",
-    "StoredClip",
-    "StyledFrame",
-    "StylizeSettings",
-    "Stylizer",
-    "Textures",
-    "Threads",
-    "UncertainFrame",
-    "VideoInfo",
-    "VideoReader",
-    "VideoWriter",
-    "Wash",
-    "Window",
-    "WorkDirectory",
-    "WorkPlace",
-    "WriterSettings",
-    "deflicker",
-    "deflicker_video",
-    "estimate_motion",
-    "evaluate_flicker",
-    "evaluate_images",
-    "find_jobs",
-    "frames",
-    "keyframe_settings",
-    "load_checkpoint",
-    "load_style",
-    "open_estimator",
-    "open_video",
-    "open_writer",
-    "painted_settings",
-    "probe",
-    "read_card",
-    "run_jobs",
-    "save_checkpoint",
-    "steady",
-    "steady_film",
-    "stylize",
-]
+_FORMER = "Doubt", "Memory", "PassedOver", "Piece", "WorkPlace", "painted_settings", "steady", "steady_film"
 _HOME |= {
     old.partition(":")[2]: _HOME[new]
     for old, new in aliases.ALIASES.items()
-    if old.partition(":")[2] in __all__ and new in _HOME
+    if old.partition(":")[2] in _FORMER
 }
+if not TYPE_CHECKING:  # to a type checker, a computed list would export nothing
+    __all__ = sorted(_HOME)
 
 
 def __getattr__(name: str) -> Any:
@@ -237,4 +180,4 @@ def __getattr__(name: str) -> Any:
 
 
 def __dir__() -> list[str]:
-    return __all__
+    return sorted(_HOME)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import inspect
+import re
 import subprocess
 import sys
 import typing
@@ -84,6 +85,11 @@ def test_the_whole_error_tree_is_public() -> None:
 
 def test_all_is_what_dir_shows() -> None:
     assert dir(scenivid) == sorted(scenivid.__all__) == sorted(scenivid._HOME)
+
+
+def test_type_checkers_see_the_same_names() -> None:
+    imports = re.findall(r"from (\S+) import (\w+) as \2", inspect.getsource(scenivid))
+    assert set(imports) == {(module, name) for module, names in scenivid._PUBLIC.items() for name in names}
 
 
 def test_an_unknown_name_is_an_attribute_error() -> None:
