@@ -91,10 +91,8 @@ def evaluate_flicker(
                 "needed"
             )
         flow_name, flow = _open_flow(settings, device, exact)
-        metrics, detector = (
-            MetricAccumulator(tuple(paths), flow, _load_networks(settings, device)),
-            CutDetector(),
-        )
+        metrics = MetricAccumulator(tuple(paths), flow, _load_networks(settings, device))
+        detector = CutDetector()
         for frame_set in reader:
             metrics.add(frame_set, detector.cuts(frame_set.original)[0])
             if progress is not None:

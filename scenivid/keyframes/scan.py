@@ -142,10 +142,8 @@ class FrameSampler:
 
     def add(self, image: Bitmap, time: Fraction, shot: int) -> SampledFrame:
         """Store a frame, RGB [H, W, 3], replacing any that has the same time."""
-        index, sample = (
-            bisect_left(self.samples, time, key=lambda other: other.time),
-            SampledFrame(time, shot),
-        )
+        index = bisect_left(self.samples, time, key=lambda other: other.time)
+        sample = SampledFrame(time, shot)
         exists = index < len(self.samples) and self.samples[index].time == time
         self.samples[index : index + exists] = [sample]
         np.save(self._folder / f"{sample.name}.npy", resize_image(image, tracking_size(*image.shape[:2])))

@@ -47,11 +47,9 @@ def static_overlays(now: Plane, before: Plane, view: Homography) -> Mask | None:
     how = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
     moved = cv.warpPerspective(before, matrix, (width, height), flags=how, borderMode=cv2.BORDER_REPLICATE)
     difference = now - moved
-    strength, if_still, if_moved = (
-        sobel_magnitude(now),
-        sobel_magnitude(now - before),
-        sobel_magnitude(difference),
-    )
+    strength = sobel_magnitude(now)
+    if_still = sobel_magnitude(now - before)
+    if_moved = sobel_magnitude(difference)
     odd = (strength > _EDGE) & (if_moved > 0.2 * strength)
     fixed = odd & (if_still < _SAME * strength) & (2 * if_still < if_moved)
     votes, voters = (box_blur(strength * part, _WINDOW) for part in (fixed, odd))

@@ -248,10 +248,8 @@ class _NeuralMotion:
         self._last: Plane | None = None
 
     def step(self, source: Planes, cut: bool) -> PlaneMotion | None:
-        previous, self._last = (
-            self._last,
-            colour.to_rgb(source.luma, source.chroma, RGB_MATRIX)[None].clip(0, 1),
-        )
+        previous = self._last
+        self._last = colour.to_rgb(source.luma, source.chroma, RGB_MATRIX)[None].clip(0, 1)
         if previous is None or cut:
             return None
         with torch.inference_mode():

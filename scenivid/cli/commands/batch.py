@@ -157,10 +157,8 @@ def _summary_rows(results: list[Result]) -> Iterator[tuple[str, str, str, str, s
     for group in groups.values():
         for merged in [group] if len(group) > _MAX_SIMILAR_ROWS else [[result] for result in group]:
             first, more = merged[0], f" and {len(merged) - 1} more" if len(merged) > 1 else ""
-            frames, seconds = (
-                sum(result.frames for result in merged),
-                sum(result.seconds for result in merged),
-            )
+            frames = sum(result.frames for result in merged)
+            seconds = sum(result.seconds for result in merged)
             yield first.status, f"{first.source}{more}", str(frames), f"{seconds:.1f}", first.message
 
 

@@ -44,10 +44,8 @@ class Anchor:
         width = motion.flow.shape[1]
         x, y = (before + now / width for before, now in zip(self.shift, motion.pan, strict=True))
         flow = resize(motion.flow, tuple(-(-side // 4) for side in motion.flow.shape[:2]))
-        along, own = (
-            flow * np.float32(flow.shape[1] / width),
-            (flow - np.array(motion.pan, np.float32)) / width,
-        )
+        along = flow * np.float32(flow.shape[1] / width)
+        own = (flow - np.array(motion.pan, np.float32)) / width
         drifts = [
             _relax(cv.remap(drift, along, None, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE) + own)
             for drift in self.drifts or (np.zeros_like(flow),) * 2
@@ -86,10 +84,8 @@ def _advect(tile: Plane, side: int, offsets: Plane, fade: float, height: int, wi
         offset = resized_row(resized, y)
         for layer in range(2):
             for x in range(width):
-                u, v = (
-                    offset[2 * layer, x] + np.float32(np.int32(x)),
-                    offset[2 * layer + 1, x] + np.float32(y),
-                )
+                u = offset[2 * layer, x] + np.float32(np.int32(x))
+                v = offset[2 * layer + 1, x] + np.float32(y)
                 left, shares[2 * layer, x] = sample_position(u - period * np.floor(u / period), side + 1)
                 top, shares[2 * layer + 1, x] = sample_position(v - period * np.floor(v / period), side + 1)
                 corners[layer, x] = top * stride + 4 * left

@@ -68,10 +68,8 @@ def hatching(spacing: float) -> Grey:
     across = (x + y) * count
     line = np.floor(across).astype(np.intp) % count
     # Each line is a row of strokes that swell and taper, and that stray a little from the ruler.
-    strokes, phases = (
-        rng.integers(count // 12 + 1, count // 6 + 2, count)[line],
-        rng.random((3, count), np.float32)[:, line],
-    )
+    strokes = rng.integers(count // 12 + 1, count // 6 + 2, count)[line]
+    phases = rng.random((3, count), np.float32)[:, line]
     pressure = np.abs(np.sin(np.pi * (strokes * y + phases[0]))) ** 0.6
     stray = 0.1 * np.sin(2 * np.pi * (3 * y + phases[1])) + 0.16 * (phases[2] - 0.5)
     distance = np.minimum(2 * np.abs(across % 1 - 0.5 - stray), 1)

@@ -101,10 +101,8 @@ def _granulate(
     """Vary the pigment's density d as in Bousseau et al. 2006: C' = C − (C − C²)(d − 1)."""
     out = np.empty_like(painted)
     for i in range(len(out)):
-        value, density = (
-            clamp(painted[i], 0.0, 1.0),
-            0.3 * pigment[i] - amount * 0.105 * tooth[i] * (1.0 + 0.2 * noise[i]),
-        )
+        value = clamp(painted[i], 0.0, 1.0)
+        density = 0.3 * pigment[i] - amount * 0.105 * tooth[i] * (1.0 + 0.2 * noise[i])
         out[i] = value - value * (1.0 - value) * density * (1.0 - 0.3 * skin[i]) * (0.8 + 0.4 * value)
     return out
 

@@ -131,10 +131,8 @@ def deflicker(
 
     mean = torch.lerp(planes, history, enlarge(keep, (now.shape[-2], now.shape[-1])))
     keep_blocks = downsample(keep, BLOCK // 2)
-    reference, light = (
-        torch.lerp(light_now, reference * gain, keep_blocks),
-        torch.lerp(light_now, light, keep_blocks),
-    )
+    reference = torch.lerp(light_now, reference * gain, keep_blocks)
+    light = torch.lerp(light_now, light, keep_blocks)
     sharp, contrast = _sharpen(mean, planes, contrast, keep_blocks)
 
     is_repeat = (now == memory.source).all()

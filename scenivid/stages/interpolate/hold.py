@@ -115,10 +115,8 @@ def _warp_into(
     planes: Pixels, view: Homography, out: Pixels, rows: slice, columns: slice, border: int
 ) -> None:
     offset = np.array([[1, 0, columns.start], [0, 1, rows.start], [0, 0, 1]])
-    matrix, flags = (
-        in_pixels(view, out.shape[1], out.shape[2]) @ offset,
-        cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP,
-    )
+    matrix = in_pixels(view, out.shape[1], out.shape[2]) @ offset
+    flags = cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP
     for plane, target in zip(planes, out[:, rows, columns], strict=True):
         target[:] = cv2.warpPerspective(
             plane,

@@ -170,10 +170,8 @@ def _sample_by_majority(mapping: Correspondences, x: Plane, y: Plane) -> Corresp
     """Sample at n sub-pixel positions, using only the neighbours on the object with most bilinear weight."""
     height, width = mapping.index.shape
     x, y = np.clip(x, 0, width - 1), np.clip(y, 0, height - 1)
-    left, top = (
-        np.minimum(np.floor(x), np.float32(width - 2)),
-        np.minimum(np.floor(y), np.float32(height - 2)),
-    )
+    left = np.minimum(np.floor(x), np.float32(width - 2))
+    top = np.minimum(np.floor(y), np.float32(height - 2))
     corners = top.astype(np.intp) * width + left.astype(np.intp) + np.array([[0], [1], [width], [width + 1]])
     fx, fy, points = x - left, y - top, np.arange(len(y))
     weight = np.stack([(1 - fx) * (1 - fy), fx * (1 - fy), (1 - fx) * fy, fx * fy])

@@ -291,10 +291,8 @@ def learn_style_from_pairs(
         description=f"Trained on {len(pairs)} painted frame{'s' if len(pairs) > 1 else ''}: {after.name}",
         data=(f"pairs: {before.name}, {after.name}; licence: {settings.licence or 'not given'}",),
     )
-    evaluate, measuring = (
-        partial(_evaluate_pairs, pairs[:_MAX_EVALUATED], folder / "sheet.png"),
-        time.monotonic(),
-    )
+    evaluate = partial(_evaluate_pairs, pairs[:_MAX_EVALUATED], folder / "sheet.png")
+    measuring = time.monotonic()
     psnr_start = evaluate(recipe.start or ANCHOR)
     limits = "Trained only on its pairs; other subjects are painted like whatever they resemble."
     card = {"limits": limits, "notes": "; ".join(notes)}

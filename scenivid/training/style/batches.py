@@ -145,10 +145,8 @@ def _paste_caption(random: np.random.Generator, crop: Array) -> None:
     """Draw plain or outlined lettering into both photo and target, as detail to keep without lines."""
     size = round(np.exp(random.uniform(*np.log(_CAPTION_SIZES))))
     alphabet = list((string.ascii_uppercase if random.random() < 0.4 else _RUNNING_TEXT) + "    ")
-    letters, font = (
-        np.zeros(crop.shape[:2], np.uint8),
-        cv2.FontFace(random.choice(["sans", "sans", "italic"])),
-    )
+    letters = np.zeros(crop.shape[:2], np.uint8)
+    font = cv2.FontFace(random.choice(["sans", "sans", "italic"]))
     left, top = (len(crop) * random.uniform((-0.2, 0.3), (0.3, 0.7))).astype(int).tolist()
     weight = int(random.integers(350, 800))
     for row in range(random.integers(1, 3)):
