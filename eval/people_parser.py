@@ -87,8 +87,9 @@ def main() -> None:
     args = arguments.parse_args()
     held_out = args.data / "held-out"
     report_iou(held_out / "street", args.sheet, args.step)
-    for name, folder in (("things, held out", held_out), ("things, trained on", args.data)):
-        report_empty(name, sorted((folder / "things").glob("things-*.jpg"))[:: args.step])
+    # The built-in weights were trained on the things in both folders.
+    things = sorted(path for folder in (held_out, args.data) for path in folder.glob("things/things-*.jpg"))
+    report_empty("things, trained on", things[:: args.step])
     report_empty(
         "other images, held out",
         [
