@@ -1,8 +1,8 @@
 """Make the manual's images of the styles and their options. Run it again when the weights have changed.
 
-    python examples/make_images.py examples/clip.mp4 docs [IMAGE …]
+    python examples/make_images.py examples/clip.mp4 docs [PORTRAIT]
 
-The strip shows a frame of the clip and each further image; docs/styles.md credits those of the repository.
+The strip shows examples/demo.mp4. The manual's portrait is grace_hopper.jpg of Matplotlib's sample data.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ from typing import Any
 
 import numpy as np
 from deflicker_any_model import FlickeringModel
+from make_demo_clip import DEMO, RATE, SHOT_FRAMES
 from PIL import Image, ImageDraw
 
 from scenivid import StylizeSettings, stylize
@@ -23,11 +24,13 @@ from scenivid.engine.sheet import contact_sheet
 from scenivid.keyframes.prepare import keyframe_settings
 
 AT = Fraction(1)
-SHOWN = ("aozora", "cel", "gouache")
+SHOWN = ("none", "anime", "ink", "aozora", "cel", "gouache")
 TEXTURED = ("manga", "watercolor", "retro")
 MOVING = StylizeSettings(style="aozora", duration=Fraction(3, 2))
 DETAIL = 400, 300
 """Width and height of the part of an image that is shown, at 100 %."""
+STRIP_CROPS = (200, 0, 640, 540), (250, 0, 690, 540), (380, 0, 820, 540)
+"""The box that the strip shows of each shot of the demo clip."""
 
 
 def main() -> None:
@@ -37,14 +40,26 @@ def main() -> None:
     pictures.mkdir(parents=True, exist_ok=True)
     with TemporaryDirectory() as scratch:
         work_dir = Path(scratch)
+        strip(work_dir, pictures)
         stills(clip, more, work_dir, pictures)
         skies(clip, work_dir, pictures)
         keyframe(clip, work_dir, pictures)
         flicker(clip, work_dir, pictures)
 
 
+def strip(work_dir: Path, pictures: Path) -> None:
+    """The first frame of each shot of the demo clip, in each style without textures."""
+    shown = []
+    for shot, box in enumerate(STRIP_CROPS):
+        first = StylizeSettings(start=Fraction(shot * SHOT_FRAMES, RATE), duration=Fraction(1, 100))
+        for style in SHOWN:
+            image = frames(DEMO, work_dir / f"{style}-{shot}", replace(first, style=style))[0]
+            shown.append(("source" if style == "none" else style, image.crop(box)))
+    save(contact_sheet(shown, 330, len(SHOWN)), pictures / "strip.jpg")
+
+
 def stills(clip: Path, more: list[Path], work_dir: Path, pictures: Path) -> None:
-    """The strip of all styles, and the effect of strength, ink and inference size on one image."""
+    """The textured styles, and the effect of strength, ink and inference size on one image."""
     frame = work_dir / "frame.png"
     stylize(clip, frame, StylizeSettings(style="none", start=AT, duration=Fraction(1, 100)))
     images = [frame, *more]
@@ -58,9 +73,6 @@ def stills(clip: Path, more: list[Path], work_dir: Path, pictures: Path) -> None
         left, top = left + (DETAIL[0] - width) // 2, top + DETAIL[1] - height
         return result.crop((left, top, left + width, top + height))
 
-    styles = {"source": "none"} | {name: name for name in SHOWN}
-    shown = [(label, detail(image, 2, style=style)) for image in images for label, style in styles.items()]
-    save(contact_sheet(shown, DETAIL[0], len(styles)), pictures / "strip.jpg")
     shown = [(style, detail(image, style=style)) for image in (frame, images[-1]) for style in TEXTURED]
     save(contact_sheet(shown, DETAIL[0], len(TEXTURED)), pictures / "textures.jpg")
     for option, image, style, values in (
@@ -71,7 +83,7 @@ def stills(clip: Path, more: list[Path], work_dir: Path, pictures: Path) -> None
         flag = "inference-size" if option == "paint" else option
         zoom = 2 if option == "ink" else 1  # lines are only one or two pixels wide
         shown = [(f"--{flag} {one}", detail(image, zoom, style=style, **{option: one})) for one in values]
-        save(contact_sheet(shown, DETAIL[0], len(shown)), pictures / f"dial-{option}.jpg")
+        save(contact_sheet(shown, DETAIL[0], len(shown)), pictures / f"dial-{flag}.jpg")
 
 
 def skies(clip: Path, work_dir: Path, pictures: Path) -> None:

@@ -1,6 +1,6 @@
 """The screenshot of the web UI: python examples/make_web_ui_screenshot.py CLIP docs/pictures
 
-Needs the extras ui and dev, and a Chromium. CLIP: a second or two is enough. It takes a minute or more.
+Needs the extras ui and dev, and a Chromium. The manual shows examples/demo.mp4. It takes a minute or more.
 """
 
 from __future__ import annotations
