@@ -12,15 +12,15 @@ import argparse
 import shutil
 import sys
 import tempfile
-import time
 from collections import defaultdict
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import fmean
 
 import numpy as np
 import torch
+from benchmarks.results import SECTIONS, Figures, table
 from deflickering.artefacts import FLICKERS
 from deflickering.baselines import METHODS
 from deflickering.synthetic import SyntheticClip, Trajectory
@@ -35,12 +35,7 @@ from scenivid.evaluation.warping import (
     to_flow,
     warp_error,
 )
-from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.motion.estimators import open_estimator
-from scenivid.motion.planes import MotionAnalyser
-from scenivid.stages.deflicker.planes import PlaneDeflicker
-from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
-from scenivid.stages.frame import rgb_to_planes
 
 LONG_GAP = 8
 OURS = "`scenivid deflicker`"
@@ -73,12 +68,12 @@ def main() -> int:
     parser.add_argument("--long-side", type=int, default=480)
     parser.add_argument("--style", default="aozora")
     args = parser.parse_args()
-    print(compare(args.clips, args.frames, args.long_side, args.style))
+    print(table(compare(args.clips, args.frames, args.long_side, args.style), SECTIONS["methods"].formats))
     return 0
 
 
-def compare(clips: Sequence[Path], count: int, long_side: int, style: str) -> str:
-    """Return the Markdown table of all methods, on the first `count` frames of each clip."""
+def compare(clips: Sequence[Path], count: int, long_side: int, style: str) -> Figures:
+    """Measure all methods on the first `count` frames of each clip."""
     metrics: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
     with tempfile.TemporaryDirectory(prefix="scenivid-") as work:
         sources = [_read(path, count, long_side) for path in clips]
@@ -92,9 +87,10 @@ def compare(clips: Sequence[Path], count: int, long_side: int, style: str) -> st
             for kind, add_flicker in FLICKERS.items():
                 print(f"{name}, {kind}", file=sys.stderr)
                 flickering = add_flicker(source, clip.stylized, np.random.default_rng(1))
-                for method, frames, seconds in _run_methods(clip, flickering, Path(work)):
-                    _measure(metrics[method], kind, clip, flickering, frames, seconds)
-    return _table(metrics)
+                for method, frames in _run_methods(clip, flickering, Path(work)).items():
+                    _measure(metrics[method], kind, clip, flickering, frames)
+    columns = [*map(str.capitalize, FLICKERS), f"{LONG_GAP} frames", "Detail", "Error", "Ghosting"]
+    return {method: {name: [fmean(values[name])] for name in columns} for method, values in metrics.items()}
 
 
 def _read(path: Path, frames: int, long_side: int) -> Frames:
@@ -131,22 +127,17 @@ def _prepare(source: Frames, style: str, scene: SyntheticClip | None) -> Prepare
     )
 
 
-def _run_methods(clip: PreparedClip, flickering: Frames, work: Path) -> list[tuple[str, Frames, float]]:
-    """Run each method; return its name, its frames and its processor time without optical flow."""
-    done = [(BASELINE, flickering, 0.0)]
+def _run_methods(clip: PreparedClip, flickering: Frames, work: Path) -> dict[str, Frames]:
+    """Return the result of each method."""
+    done = {BASELINE: flickering}
     for name, method in METHODS.items():
-        started = time.process_time()
-        frames = np.stack(list(method(clip.source, flickering, clip.backward)))
-        done.append((name, np.clip(frames, 0, 1), time.process_time() - started))
+        done[name] = np.clip(np.stack(list(method(clip.source, flickering, clip.backward))), 0, 1)
     for name, frames in (("source", clip.source), ("stylized", flickering)):
         _save_frames(work / name, frames)
     paths = work / "source", work / "stylized", work / "out"
     settings = scenivid.StylizeSettings(device="cpu", overwrite=True, serial=True)
-    scenivid.steady_film(*paths, settings, checked=False)
-    done.append(
-        (OURS, _read(paths[2], len(flickering), max(flickering.shape)), _own_seconds(clip, flickering))
-    )
-    return done
+    scenivid.deflicker_video(*paths, settings, checked=False)
+    return done | {OURS: _read(paths[2], len(flickering), max(flickering.shape))}
 
 
 def _save_frames(folder: Path, frames: Frames) -> None:
@@ -157,26 +148,8 @@ def _save_frames(folder: Path, frames: Frames) -> None:
         Image.fromarray(pixels).save(folder / f"{index:05d}.png", compress_level=1)
 
 
-def _own_seconds(clip: PreparedClip, flickering: Frames) -> float:
-    """Return the processor time of scenivid's deflickering filter alone."""
-    size = flickering.shape[2], flickering.shape[3]
-    motion, deflicker, seconds = MotionAnalyser(*size), PlaneDeflicker(*size, DEFAULT_CONSISTENCY), 0.0
-    for source, stylized in zip(clip.source, flickering, strict=True):
-        planes = rgb_to_planes(source, RGB_MATRIX), rgb_to_planes(stylized, RGB_MATRIX)
-        moved = motion.step(planes[0])
-        started = time.process_time()
-        deflicker.step(*planes, moved, cut=False)
-        seconds += time.process_time() - started
-    return seconds
-
-
 def _measure(
-    values: dict[str, list[float]],
-    kind: str,
-    clip: PreparedClip,
-    flickering: Frames,
-    frames: Frames,
-    seconds: float,
+    values: dict[str, list[float]], kind: str, clip: PreparedClip, flickering: Frames, frames: Frames
 ) -> None:
     """Append a result's metrics. Its warping errors are relative to those of the flickering input."""
 
@@ -184,36 +157,23 @@ def _measure(
         pairs = zip(frames[:-gap, None], frames[gap:, None], motion, strict=True)
         return fmean(float(warp_error(i, j, pair)[0]) for i, j, pair in pairs)
 
-    values[kind].append(error(frames, 1, clip.near) / error(flickering, 1, clip.near))
-    values["far"].append(error(frames, LONG_GAP, clip.far) / error(flickering, LONG_GAP, clip.far))
+    values[kind.capitalize()].append(error(frames, 1, clip.near) / error(flickering, 1, clip.near))
+    values[f"{LONG_GAP} frames"].append(
+        error(frames, LONG_GAP, clip.far) / error(flickering, LONG_GAP, clip.far)
+    )
     late = slice(_TRAIL, None)
-    values["detail"].append(_mean_gradient(frames[late]) / _mean_gradient(clip.stylized[late]))
-    values["off"].append(255 * float(np.abs(frames[late] - clip.stylized[late]).mean()))
+    values["Detail"].append(_mean_gradient(frames[late]) / _mean_gradient(clip.stylized[late]))
+    values["Error"].append(255 * float(np.abs(frames[late] - clip.stylized[late]).mean()))
     if clip.disoccluded is not None:
         errors = [
             np.abs(a - b).mean(0)[new]
             for a, b, new in zip(frames, clip.stylized, clip.disoccluded, strict=True)
         ]
-        values["ghost"].append(255 * float(np.concatenate(errors[late]).mean()))
-    values["ms"].append(1000 * seconds / len(frames))
+        values["Ghosting"].append(255 * float(np.concatenate(errors[late]).mean()))
 
 
 def _mean_gradient(frames: Frames) -> float:
     return float(np.abs(np.diff(frames, axis=3)).mean() + np.abs(np.diff(frames, axis=2)).mean())
-
-
-def _table(metrics: dict[str, dict[str, list[float]]]) -> str:
-    formats: dict[str, Callable[[float], str]] = {
-        **dict.fromkeys([*FLICKERS, "far", "detail"], "{:.2f}".format),
-        **dict.fromkeys(["off", "ghost"], "{:.1f}".format),
-        "ms": "{:.0f}".format,
-    }
-    names = [*map(str.capitalize, FLICKERS), f"{LONG_GAP} frames", "Detail", "Error", "Ghosting", "ms"]
-    lines = [f"| | {' | '.join(names)} |", "|---|" + "--:|" * len(names)]
-    for method, values in metrics.items():
-        cells = [form(fmean(values[name])) for name, form in formats.items()]
-        lines.append(f"| {method} | {' | '.join(cells)} |")
-    return "\n".join(lines)
 
 
 if __name__ == "__main__":

@@ -35,7 +35,7 @@ from scenivid.video.open import probe
 
 HERE = Path(__file__).resolve().parents[1]
 QUALITIES = ("best", "standard", "draft")
-_START = 3
+START_FRAMES = 3
 """Frames of the clip that measures start-up. A single one would be stylized as an image, with less set-up."""
 _MEASURED_AT = 960
 """Longer side at which E_warp is measured, in pixels."""
@@ -55,6 +55,14 @@ class Program:
         return measure_command(words, os.environ | {"PYTHONPATH": str(self.tree)}, self.tree)
 
 
+@dataclass(frozen=True)
+class Cost(ResourceUsage):
+    """The times of one frame without start-up, and the peak memory."""
+
+    start_s: float
+    """Wall time for a clip of `START_FRAMES`."""
+
+
 def ffmpeg() -> Program:
     """Decoding and encoding alone."""
     x264 = "-y -i {source} -c:v libx264 -preset veryfast -crf 17 {result}"
@@ -69,7 +77,7 @@ def stylize(style: str, quality: str, tree: Path = HERE, options: Sequence[str] 
 
 def costs(
     programs: Sequence[Program], clip: Path, short: Path, frames: int, rounds: int
-) -> dict[Program, ResourceUsage]:
+) -> dict[Program, Cost]:
     """Processor and wall time for each frame of `clip` beyond those of `short`, and the peak memory."""
     runs: dict[tuple[Program, Path], list[ResourceUsage]] = {
         (program, path): [] for program in programs for path in (short, clip)
@@ -80,13 +88,14 @@ def costs(
 
     def per_frame(program: Program, field: str) -> float:
         whole, start = (min(getattr(used, field) for used in runs[program, path]) for path in (clip, short))
-        return float(whole - start) / (frames - _START)
+        return float(whole - start) / (frames - START_FRAMES)
 
     return {
-        program: ResourceUsage(
+        program: Cost(
             per_frame(program, "cpu_s"),
             per_frame(program, "wall_s"),
             max(u.peak_mb for u in runs[program, clip]),
+            min(u.wall_s for u in runs[program, short]),
         )
         for program in programs
     }
@@ -151,12 +160,14 @@ def _measure(source: Path, work: Path, args: argparse.Namespace) -> None:
     scale = args.side / min(info.width, info.height) / 2
     size = 2 * round(info.width * scale), 2 * round(info.height * scale)
     clips = {
-        n: excerpt(source, work / f"{n}.mp4", size, n) for n in {args.frames, _START, args.compared} if n
+        n: excerpt(source, work / f"{n}.mp4", size, n)
+        for n in {args.frames, START_FRAMES, args.compared}
+        if n
     }
     trees = [HERE] if args.before is None else [HERE, args.before]
     runs = {run: [stylize(*run, tree) for tree in trees] for run in product(args.style, args.quality)}
     used = costs(
-        [ffmpeg(), *chain(*runs.values())], clips[args.frames], clips[_START], args.frames, args.rounds
+        [ffmpeg(), *chain(*runs.values())], clips[args.frames], clips[START_FRAMES], args.frames, args.rounds
     )
     baseline_s = used[ffmpeg()].cpu_s
     for (style, quality), programs in runs.items():

@@ -1,70 +1,79 @@
-"""Flicker of the built-in styles with and without deflickering, and the quality of frame interpolation."""
+"""Flicker and fidelity: the figures that don't depend on the machine's speed."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
-from itertools import pairwise
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from statistics import fmean
+from typing import Any
 
+import compare_deflickering
 import numpy as np
-import torch
+from quality_levels import fidelity, stylize, warping_errors
 
 import scenivid
 from benchmarks import interpolation
+from benchmarks.clips import HEADS, SCENES, Clips
+from benchmarks.results import Row
 from scenivid.evaluation.fidelity import sharpness
 from scenivid.evaluation.lockstep import Window, open_lockstep
-from scenivid.evaluation.warping import Frames, PairFlow, pair_flow, to_flow, warp_error
-from scenivid.motion.dis import Dis
 
-STYLES = ("aozora", "cel", "gouache", "anime")
-
-
-def style_rows(work: Path, clips: Mapping[str, Path], styles: Sequence[str] = STYLES) -> Iterator[list[str]]:
-    """The heading, then for each style E_warp divided by the source's, and the sharpness that remains.
-
-    The figures are those of `scenivid eval flicker`, but the flow of a clip is estimated once for all styles.
-    """
-    yield ["Style", *clips, "Sharpness"]
-    motion = {clip: _motion(_read(clip)) for clip in clips.values()}
-    for style in styles:
-        cells, sharp = [], []
-        for clip in clips.values():
-            default = scenivid.StylizeSettings(style, codec="ffv1", overwrite=True)
-            results = []
-            for settings in (default, replace(default, consistency=0)):
-                scenivid.stylize(clip, work / "result.mkv", settings)
-                results.append(_read(work / "result.mkv"))
-            source, deflickered, per_frame = (
-                _e_warp(frames, motion[clip]) for frames in (_read(clip), *results)
-            )
-            cells.append(f"{deflickered / source:.2f} ({per_frame / source:.2f})")
-            sharp.append(sharpness(results[0]).mean() / sharpness(results[1]).mean())
-        yield [f"`{style}`", *cells, f"{fmean(sharp):.2f}"]
+STYLES = "aozora", "ink", "anime", "cel", "gouache", "manga", "watercolor", "retro"
+_HEIGHT = 360
+"""The smallest frames in which `--quality standard` reuses tiles."""
 
 
-def interpolation_rows(clips: Mapping[str, Path]) -> Iterator[list[str]]:
-    """The heading, then for each clip how `--interpolate auto` compares with inference on every frame."""
-    yield list(interpolation.HEADINGS)
-    for name, clip in clips.items():
-        frames = [pixels for pixels, _ in scenivid.frames(clip, scenivid.StylizeSettings("none"))]
-        yield list(interpolation.row(name, np.stack(frames), STYLES[0]))
+def style_rows(clips: Clips, frames: int, styles: Sequence[str] = STYLES) -> Iterator[tuple[str, Row]]:
+    """E_warp divided by the source's, with and without deflickering, and the sharpness that remains."""
+    errors, sharp = {}, []
+    for name in SCENES:
+        clip, videos = clips.scaled(name, _HEIGHT, frames), []
+        for style in styles:
+            videos.append(_render(clip, style, style=style))
+            videos.append(_render(clip, f"{style}-alone", style=style, consistency=0))
+        errors[name] = np.reshape(_relative_errors(clip, videos), (-1, 2))  # one flow serves all styles
+        with open_lockstep(videos, Window()) as together:
+            means = np.mean([sharpness(moment.frames) for moment in together], 0)
+        sharp.append(means[::2] / means[1::2])
+    for index, style in enumerate(styles):
+        row = {name: list(pairs[index]) for name, pairs in errors.items()}
+        yield f"`{style}`", row | {"Sharpness": [fmean(ratios[index] for ratios in sharp)]}
 
 
-def _read(path: Path) -> Frames:
-    with open_lockstep([path], Window()) as reader:
-        return np.concatenate([frame_set.frames for frame_set in reader])
+def people_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
+    """E_warp of each talking head divided by the source's, without and with a drawn face."""
+    for name, height in HEADS.items():
+        clip = clips.scaled(name, height, frames)
+        ink, anime = _relative_errors(clip, [_render(clip, one, style=one) for one in ("ink", "anime")])
+        yield name, {"`ink`": [ink], "`anime`": [anime]}
 
 
-def _motion(source: Frames) -> list[PairFlow]:
-    flow, frames = Dis(), torch.from_numpy(source)[:, None]
-    return [
-        pair_flow(to_flow(flow(first, second)), to_flow(flow(second, first)))
-        for first, second in pairwise(frames)
-    ]
+def quality_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
+    """How `--quality standard` compares with `best`."""
+    for name in "crowd", "magician":
+        best, standard = (stylize("aozora", quality) for quality in ("best", "standard"))
+        psnr, e_warp = fidelity(clips.scaled(name, 720, frames), best, standard)
+        yield name, {"PSNR, dB": [psnr], "E_warp": [e_warp]}
 
 
-def _e_warp(frames: Frames, motion: Sequence[PairFlow]) -> float:
-    pairs = zip(frames[:-1, None], frames[1:, None], motion, strict=True)
-    return fmean(float(warp_error(first, second, pair)[0]) for first, second, pair in pairs)
+def method_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
+    """How each deflickering method does on artificial flicker."""
+    sources = [clips.scaled(name, _HEIGHT, frames) for name in ("crowd", "magician")]
+    yield from compare_deflickering.compare(sources, frames, 320, "aozora").items()
+
+
+def interpolation_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
+    """How `--interpolate auto` compares with inference on every frame."""
+    for name in SCENES:
+        decoded = scenivid.frames(clips.scaled(name, _HEIGHT, frames), scenivid.StylizeSettings("none"))
+        yield name, interpolation.row(np.stack([pixels for pixels, _ in decoded]), "aozora")
+
+
+def _render(clip: Path, name: str, **options: Any) -> Path:
+    settings = scenivid.StylizeSettings(codec="ffv1", overwrite=True, **options)
+    return scenivid.stylize(clip, clip.with_name(f"{name}.mkv"), settings).output
+
+
+def _relative_errors(clip: Path, videos: Sequence[Path]) -> list[float]:
+    source, *errors = warping_errors([clip, *videos], Window()).sum(0)
+    return [float(error / source) for error in errors]

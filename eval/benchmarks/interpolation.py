@@ -18,6 +18,7 @@ from numpy.typing import NDArray
 from torch import Tensor
 
 import scenivid
+from benchmarks.results import Row
 from scenivid.evaluation.fidelity import fine_energy, psnr
 from scenivid.evaluation.warping import pair_flow, to_flow, warp_error
 from scenivid.motion.dis import Dis, Effort
@@ -26,7 +27,6 @@ from scenivid.styles.zoo import load_style
 
 Frames = NDArray[np.uint8]
 """RGB, [T, H, W, 3]."""
-HEADINGS = "Clip", "Inferred", "PSNR (mean, min)", "Change without", "Change with", "Fine contrast"
 
 
 class RecordingStylizer(StylizerWrapper):
@@ -59,8 +59,8 @@ def run(frames: Frames, style: str, key_frames: int | Literal["auto"]) -> tuple[
     return np.stack(result), recorder.inferred
 
 
-def row(name: str, frames: Frames, style: str) -> Sequence[str]:
-    """Measure a clip, and return its cells under `HEADINGS`."""
+def row(frames: Frames, style: str) -> Row:
+    """Measure a clip; it has no PSNR if no frame was interpolated."""
     (full, _), (sparse, keys) = run(frames, style, 1), run(frames, style, "auto")
     ages = [t - max(key for key in keys if key <= t) for t in range(len(frames))]
     source, reference, result = (
@@ -69,7 +69,7 @@ def row(name: str, frames: Frames, style: str) -> Sequence[str]:
     flow, images = Dis(Effort.MEDIUM), torch.from_numpy(source)[:, None]
     motion = [pair_flow(to_flow(flow(a, b)), to_flow(flow(b, a))) for a, b in pairwise(images)]
     interpolated = [t for t in range(len(frames)) if ages[t]]
-    decibels = psnr(reference, result)[interpolated or slice(None)]
+    decibels = psnr(reference, result)[interpolated]
     changes = []
     for clip in (reference, result):
         by_age = defaultdict(list)
@@ -78,9 +78,7 @@ def row(name: str, frames: Frames, style: str) -> Sequence[str]:
         changes.append([fmean(errors) for errors in by_age.values()])
     ratio = np.sqrt(fine_energy(result) / np.maximum(fine_energy(reference), 1e-12))
     contrast = [fmean(ratio[[t for t in range(len(frames)) if ages[t] == age]]) for age in set(ages)]
-    return (
-        name,
-        f"{len(keys)} of {len(frames)}",
-        f"{decibels.mean():.1f}, {decibels.min():.1f} dB" if interpolated else "–",
-        *(f"{min(values):.2f}-{max(values):.2f}" for values in (*changes, contrast)),
-    )
+    cells: Row = {"Inferred": [len(keys), len(frames)]}
+    ranges = {"Change without": changes[0], "Change with": changes[1], "Fine contrast": contrast}
+    cells |= {name: [min(values), max(values)] for name, values in ranges.items()}
+    return cells | ({"PSNR (mean, min)": [decibels.mean(), decibels.min()]} if interpolated else {})

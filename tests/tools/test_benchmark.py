@@ -1,43 +1,65 @@
-"""The benchmark measures, and writes its tables into the page without touching the prose."""
-
-import sys
+"""The benchmark measures, resumes, and survives a section that fails."""
 
 import benchmark
 import pytest
-from benchmarks import flicker, speed
-from benchmarks.clips import SAMPLE, excerpt
+import quality_levels
+from benchmarks import flicker, results, speed
+from benchmarks.clips import HEADS, SAMPLE, SCENES, Clips, excerpt
 
 import scenivid
+from scenivid.engine.bench.baselines import ResourceUsage
+from scenivid.video.open import probe
 
 
-def test_only_the_marked_paragraph_of_the_page_is_replaced():
-    page = benchmark.PAGE.read_text(encoding="utf-8")
-    for name in benchmark.SECTIONS:
-        page = benchmark.replaced(page, name, benchmark.table([["", name], ["a", r"\1"]]))
-    assert page.count(r"| a | \1 |") == len(benchmark.SECTIONS)
-    assert page.count("\n\n") == benchmark.PAGE.read_text(encoding="utf-8").count("\n\n")
-    with pytest.raises(SystemExit, match="marker"):
-        benchmark.replaced("no marker\n", "speed", "")
+@pytest.fixture(scope="module")
+def data(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("data")
+    clip = excerpt(SAMPLE, folder / "clip.mp4", (128, 72), 8).read_bytes()
+    for name in (*SCENES, *HEADS):
+        (folder / f"my-{name}.mp4").write_bytes(clip)
+    return folder
 
 
-def test_start_up_is_subtracted_and_slow_programs_get_fewer_frames(tmp_path, monkeypatch):
-    counts = []
+def test_only_missing_rounds_are_measured(data, tmp_path, monkeypatch):
+    calls, path = [], tmp_path / "results.json"
 
-    def run(words):
-        counts.append(len(list(scenivid.frames(words[1], scenivid.StylizeSettings("none")))))
-        return type("Used", (), {"wall_s": 3 + counts[-1] / 4, "peak_mb": 100})
+    def measure(*_):
+        calls.append(None)
+        if len(calls) == 3:
+            raise RuntimeError("the second round of speed")
+        yield "row", {"fps": [len(calls)]}
 
-    monkeypatch.setattr(speed, "measure_command", run)
-    words = (sys.executable, "{source}")
-    programs = [speed.Program("fast", words), speed.Program("slow", words, pixels=2 * 64 * 36)]
-    _, *rows = speed.speed_rows(tmp_path, programs, {(64, 36): 6})
-    assert rows == [["fast", "4.0", "100"], ["slow", "4.0", "100"]] and counts == [2, 6, 1, 3]
+    def run(*words):
+        benchmark.main(["--data", str(data), "--results", str(path), "--only", *words])
+        return [[one.figures["row"]["fps"][0] for one in results.load(path)[name]] for name in both]
+
+    both = "speed", "effects"
+    monkeypatch.setattr(benchmark, "MEASURES", dict.fromkeys(both, measure))
+    monkeypatch.setattr(benchmark, "describe_machine", lambda _: "a machine")
+    with pytest.raises(SystemExit, match="1"):
+        run(*both)
+    assert run(*both) == run(*both) == [[1, 6, 7], [2, 4, 5]]
+    assert run("effects", "--redo") == [[1, 6, 7], [8, 9, 10]]
+    with pytest.raises(SystemExit, match="1"):  # without clips, nothing is discarded
+        run(*both, "--redo", "--data", str(tmp_path))
+    assert run(*both) == [[1, 6, 7], [8, 9, 10]]
 
 
-def test_the_flicker_table_agrees_with_eval_flicker(tmp_path):
-    clip = excerpt(SAMPLE, tmp_path / "clip.mp4", (128, 72), 8, crf=0)
-    _, (_, cell, _) = flicker.style_rows(tmp_path, {"sample": clip}, ["cel"])
-    steady, alone = (float(word.strip("()")) for word in cell.split())
+def test_start_up_is_subtracted(data, tmp_path, monkeypatch):
+    def used(program, source):
+        seconds = 3 + probe(source).frames * (0.125 if program == quality_levels.ffmpeg() else 0.5)
+        return ResourceUsage(2 * seconds, seconds, 100)
+
+    monkeypatch.setattr(quality_levels.Program, "used", used)
+    monkeypatch.setattr(speed, "_compile_kernels", lambda *_: None)
+    row = dict(speed.style_rows(Clips([data], tmp_path, 0.05), 8))[results.DEFAULT]
+    assert row == {"fps": [2], "CPU, ms": [1000], "× FFmpeg": [4], "Start-up, s": [4.5], "MB": [100]}
+
+
+def test_the_flicker_table_agrees_with_eval_flicker(data, tmp_path, monkeypatch):
+    monkeypatch.setattr(flicker, "SCENES", ["sample"])
+    clips = Clips([data], tmp_path, 0.2)
+    stable, alone = dict(flicker.style_rows(clips, 8, ["cel"]))["`cel`"]["sample"]
     how = scenivid.FlickerSettings(device="cpu", perceptual=False)
-    report = scenivid.evaluate_flicker(clip, tmp_path / "result.mkv", None, how)  # the frame-by-frame result
-    assert 0 < steady < alone == pytest.approx(report.value("e_warp_over_source"), abs=0.02)
+    report = scenivid.evaluate_flicker(clips.scaled("sample", 360, 8), tmp_path / "cel-alone.mkv", None, how)
+    assert 0 < stable < alone == pytest.approx(report.value("e_warp_over_source"), abs=0.02)

@@ -1,0 +1,174 @@
+"""The stored figures, and the text of the manual that is generated from them."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+from statistics import median
+
+from scenivid.machine.atomic import atomic_write
+
+ROOT = Path(__file__).resolve().parents[2]
+RESULTS = ROOT / "docs" / "benchmarks.json"
+UNMEASURED = "not measured yet"
+DEFAULT = "default (`aozora`)"
+_MARKED = re.compile(r"(<!-- generated: ([\w-]+) -->\s*).*?(\s*<!-- end -->)", re.DOTALL)
+
+Row = dict[str, list[float]]
+"""The numbers in each cell, by column."""
+Figures = dict[str, Row]
+"""The rows of a table, by label."""
+
+
+@dataclass(frozen=True)
+class Section:
+    """One table of the benchmark."""
+
+    frames: int
+    """Frames of each clip."""
+    rounds: int
+    """3 for timings, and 1 for figures that are the same in every run."""
+    formats: Mapping[str, str] = field(default_factory=dict)
+    """Format strings of cells, by column; that of "" is for all other columns."""
+
+
+_TIMED = {"": "{:.0f}", "fps": "{:.1f}", "× FFmpeg": "{:.1f}", "Start-up, s": "{:.1f}"}
+SECTIONS = {
+    "speed": Section(33, 3, _TIMED),
+    "effects": Section(43, 3, _TIMED),
+    "resolutions": Section(63, 3, {"": "{:.1f}", "540p, MB": "{:.0f}", "2160p, MB": "{:.0f}"}),
+    "quality": Section(24, 1, {"PSNR, dB": "{:.1f}"}),
+    "flicker": Section(20, 1, {"": "{:.2f} ({:.2f})", "Sharpness": "{:.2f}"}),
+    "people": Section(75, 1),
+    "methods": Section(16, 1, {"Error": "{:.1f}", "Ghosting": "{:.1f}"}),
+    "interpolation": Section(
+        24, 1, {"": "{:.2f}-{:.2f}", "Inferred": "{:.0f} of {:.0f}", "PSNR (mean, min)": "{:.1f}, {:.1f} dB"}
+    ),
+    "sizes": Section(48, 1),
+}
+
+
+@dataclass(frozen=True)
+class Round:
+    """One measurement of a section, and its conditions."""
+
+    commit: str
+    machine: str
+    date: str
+    frames: int
+    seconds: float
+    load: float
+    """Mean number of cores that other processes kept busy."""
+    figures: Figures
+
+
+Results = dict[str, list[Round]]
+"""The finished rounds, by section."""
+
+
+def load(path: Path) -> Results:
+    """Read the results; a missing file has none."""
+    stored = json.loads(path.read_text(encoding="utf-8")) if path.exists() else {}
+    return {name: [Round(**one) for one in rounds] for name, rounds in stored.items()}
+
+
+def save(results: Results, path: Path) -> None:
+    """Write the results with one line for each row of a table, so that diffs are readable."""
+    stored = {name: [asdict(one) for one in rounds] for name, rounds in results.items()}
+    text = json.dumps(stored, indent=1, ensure_ascii=False)
+    with atomic_write(path) as part:
+        part.write_text(re.sub(r"\{[^{}]*\}", lambda row: " ".join(row[0].split()), text) + "\n", "utf-8")
+
+
+def medians(rounds: Sequence[Round]) -> Figures:
+    """The median of each number, over the rounds that have it."""
+    cells: dict[str, dict[str, list[list[float]]]] = {}
+    for one in rounds:
+        for label, row in one.figures.items():
+            for column, numbers in row.items():
+                cells.setdefault(label, {}).setdefault(column, []).append(numbers)
+    return {
+        label: {column: [median(same) for same in zip(*cell, strict=True)] for column, cell in row.items()}
+        for label, row in cells.items()
+    }
+
+
+def table(figures: Figures, formats: Mapping[str, str]) -> str:
+    """Format figures as Markdown, with the `formats` of a `Section`."""
+    columns = {name: formats.get(name, formats.get("", "{:.2f}")) for row in figures.values() for name in row}
+    rows = (
+        [label, *(form.format(*row[name]) if name in row else "–" for name, form in columns.items())]
+        for label, row in figures.items()
+    )
+    return _markdown(["", *columns], rows)
+
+
+def pages() -> list[Path]:
+    """The pages that have generated text."""
+    found = ROOT / "README.md", *sorted(ROOT.glob("docs/*.md"))
+    return [page for page in found if _MARKED.search(page.read_text(encoding="utf-8"))]
+
+
+def render(page: str, results: Results) -> str:
+    """Replace the text between each <!-- generated: NAME --> and the next <!-- end -->."""
+    figures = {name: medians(rounds) for name, rounds in results.items()}
+    texts = dict.fromkeys([*SECTIONS, "conditions", "headline", "face-flicker"], UNMEASURED)
+    texts |= {name: table(one, SECTIONS[name].formats) for name, one in figures.items()}
+    if results:
+        texts["conditions"] = _conditions(results)
+    if {"speed", "flicker"} <= figures.keys():
+        texts["headline"] = _headline(figures["speed"], figures["flicker"])
+    if "people" in figures:
+        ratios = [row["`anime`"][0] for row in figures["people"].values()]
+        texts["face-flicker"] = f"{min(ratios):.1f} to {max(ratios):.1f} times the source's"
+    return _MARKED.sub(lambda found: found[1] + texts[found[2]] + found[3], page)
+
+
+def _markdown(heading: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    first, *body = (f"| {' | '.join(row)} |" for row in (heading, *rows))
+    return "\n".join([first, "|---|" + "--:|" * (len(heading) - 1), *body])
+
+
+def _headline(speed: Figures, flicker: Figures) -> str:
+    shown = {
+        label: {column: speed[label][column] for column in ("fps", "× FFmpeg", "MB")}
+        for label in (DEFAULT, "`--quality draft`", "`--style anime`")
+    }
+    gains = [100 * (1 - cell[0] / cell[1]) for cell in flicker["`aozora`"].values() if len(cell) == 2]
+    return (
+        f"{table(shown, _TIMED)}\n\nOn {len(gains)} clips, deflickering reduces the default style's warping "
+        f"error by {min(gains):.0f} to {max(gains):.0f} % compared with frame-by-frame inference."
+    )
+
+
+def _conditions(results: Results) -> str:
+    rows = [
+        [
+            f"`{name}`",
+            ", ".join(dict.fromkeys(one.commit for one in rounds)),
+            str(rounds[0].frames),
+            str(len(rounds)),
+            f"{100 * _spread(rounds):.0f} %" if len(rounds) > 1 else "–",
+            f"{max(one.load for one in rounds):.2f}",
+            f"{sum(one.seconds for one in rounds) / 60:.1f}",
+        ]
+        for name in SECTIONS
+        if (rounds := results.get(name))
+    ]
+    machines = sorted({f"Machine: {one.machine}." for rounds in results.values() for one in rounds})
+    heading = "Section", "Commit", "Frames", "Rounds", "Spread", "Load", "Minutes"
+    return "\n\n".join([*machines, _markdown(heading, rows)])
+
+
+def _spread(rounds: Sequence[Round]) -> float:
+    """The range of a frame rate over the rounds, divided by its median; the median of all frame rates."""
+    rates = [
+        [one.figures[label][column][0] for one in rounds if label in one.figures]
+        for label, row in rounds[0].figures.items()
+        for column in row
+        if column.endswith("fps")
+    ]
+    return median((max(same) - min(same)) / abs(median(same)) for same in rates)

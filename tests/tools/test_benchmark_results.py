@@ -1,0 +1,34 @@
+"""The manual's generated figures are those of docs/benchmarks.json."""
+
+import pytest
+from benchmarks import results
+
+
+def rounds(*tables):
+    return [results.Round("abc", "a machine", "2026-01-01", 10, 60, 0.1, figures) for figures in tables]
+
+
+@pytest.mark.parametrize("page", results.pages(), ids=lambda page: page.name)
+def test_a_page_agrees_with_the_stored_figures(page):
+    text = page.read_text(encoding="utf-8")
+    assert text == results.render(text, results.load(results.RESULTS)), "run `eval/benchmark.py --render`"
+
+
+def test_the_page_shows_every_section_and_stored_sections_are_complete():
+    text = results.RESULTS.with_suffix(".md").read_text(encoding="utf-8")
+    assert all(f"<!-- generated: {name} -->" in text for name in results.SECTIONS)
+    assert "--:|" not in results.render(text, {}), "a table of figures is not generated"
+    for name, stored in results.load(results.RESULTS).items():
+        section = results.SECTIONS[name]
+        assert [one.frames for one in stored] == [section.frames] * section.rounds
+
+
+def test_tables_have_medians_and_the_prose_is_kept(tmp_path):
+    stored = {"speed": rounds(*({"a": {"fps": [fps]}, "b": {"MB": [7]}} for fps in (9, 1, 2)))}
+    results.save(stored, tmp_path / "results.json")
+    assert results.load(tmp_path / "results.json") == stored
+    page = "Before\n<!-- generated: speed -->\n\nold\n\n<!-- end -->\nAfter"
+    table = "|  | fps | MB |\n|---|--:|--:|\n| a | 2.0 | – |\n| b | – | 7 |"
+    assert results.render(page, stored) == page.replace("old", table)
+    conditions = results.render(page.replace("speed", "conditions"), stored)
+    assert "| `speed` | abc | 10 | 3 | 400 % | 0.10 | 3.0 |" in conditions
