@@ -64,7 +64,7 @@ def method_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
 
 def interpolation_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
     """How `--interpolate auto` compares with inference on every frame."""
-    for name in SCENES:
+    for name in "sample", *SCENES:
         decoded = scenivid.frames(clips.scaled(name, _HEIGHT, frames), scenivid.StylizeSettings("none"))
         yield name, interpolation.row(np.stack([pixels for pixels, _ in decoded]), "aozora")
 
