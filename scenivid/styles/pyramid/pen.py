@@ -15,6 +15,9 @@ from __future__ import annotations
 
 from typing import Any
 
+import numpy as np
+
+from scenivid.machine.kernels import helper, pixelwise
 from scenivid.styles.pyramid.filters import (
     array_module,
     average_along,
@@ -34,6 +37,8 @@ _PAPER = 0.03
 """Added before the logarithm, so that ripples in blank areas aren't ridges."""
 _ROUND = 0.01
 """Difference between the two curvatures below which a ridge has no direction, as at a junction."""
+_FLAT = 1e-3
+"""The least curvature, which plains and valleys get."""
 _LIGHTEST, _OPAQUE, _HEAVIEST = 0.09, 0.36, 0.52
 """Pressure at which a stroke appears, at which it is opaque, and at which it is widest."""
 _THIN, _WIDE = 0.9, 1.38
@@ -72,13 +77,27 @@ def _tangents(sketch: Any) -> tuple[Any, Any]:
 
 def _squared_distance(sketch: Any) -> Any:
     """From each pixel to the ridge, along the Hessian's first eigenvector; large on plains and in valleys."""
-    xp = array_module(sketch)
-    height = xp.log(sketch + _PAPER)
-    x, y, xx, xy, yy = (derivative(height, *order) for order in ((1, 0), (0, 1), (2, 0), (1, 1), (0, 2)))
+    height = array_module(sketch).log(sketch + _PAPER)
+    derivatives = [derivative(height, *order) for order in ((1, 0), (0, 1), (2, 0), (1, 1), (0, 2))]
+    return (_to_ridges if isinstance(height, np.ndarray) else _to_ridge)(*derivatives)
+
+
+@helper
+def _to_ridge(x: Any, y: Any, xx: Any, xy: Any, yy: Any) -> Any:
+    """For numbers and tensors alike, so max(a, 0) is written as (a + |a|) / 2."""
     skew = 0.5 * (xx - yy)
-    spread = xp.sqrt(skew * skew + xy * xy + _ROUND**2)
+    spread = (skew * skew + xy * xy + _ROUND * _ROUND) ** 0.5
     across = spread - skew
-    upward = (spread + skew + yy).clip(0, 10)  # or bumps in the valley between two lines would be dots
-    curvature = (across - yy - 0.4 * upward - _ROUND).clip(1e-3, 10)
-    slope = (across * x - 2 * xy * y) * x + (spread + skew) * y * y  # squared, and times 2 · spread
-    return (slope + 2e-5) / (2 * spread * curvature * curvature)
+    upward = spread + skew + yy  # subtracted, or bumps in the valley between two lines would be dots
+    bend = across - yy - 0.2 * (upward + abs(upward)) - _ROUND - _FLAT
+    curvature = 0.5 * (bend + abs(bend)) + _FLAT
+    slope = (across * x - 2.0 * xy * y) * x + (spread + skew) * y * y  # squared, and times 2 · spread
+    return (slope + 2e-5) / (2.0 * spread * curvature * curvature)
+
+
+@pixelwise
+def _to_ridges(x: Any, y: Any, xx: Any, xy: Any, yy: Any) -> Any:
+    out = np.empty_like(x)
+    for i in range(len(out)):
+        out[i] = _to_ridge(x[i], y[i], xx[i], xy[i], yy[i])
+    return out
