@@ -74,8 +74,8 @@ def new_layer() -> People:
 
 def drawn_character(layer: People) -> Character | None:
     """The largest face of the last frame, if it was drawn."""
-    seen = next(iter(layer.seen.values()), None)
-    return seen.character if seen and seen.visibility.eyes else None
+    number = next(iter(layer.seen), None)
+    return layer.characters[number] if number is not None and layer.seen[number].visibility.eyes else None
 
 
 def scenes_of(frames: Iterable[Array]) -> Iterator[Scene]:

@@ -17,7 +17,7 @@ from scenivid.effects.people.layer import People
 from scenivid.effects.people.only import Only
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.imaging.colour import RGB_MATRIX
-from scenivid.perception.people_parser import SKIN
+from scenivid.perception.people_parser import FACIAL_HAIR, SKIN
 
 SKINS = [(0.95, 0.8, 0.72), (0.72, 0.5, 0.36), (0.33, 0.21, 0.16)]
 CHEEK, NECK, CHEST = (108, 82), (160, 100), (190, 100)
@@ -39,6 +39,10 @@ def drawn(layer, studio, *actors, **options):
 
 def observed(layer):
     return layer.seen[layer.tracks[0].number]
+
+
+def character(layer):
+    return layer.characters[layer.tracks[0].number]
 
 
 def lab(rgb):
@@ -95,7 +99,7 @@ def test_without_a_large_frontal_face_nothing_is_parsed_or_changed(studio, actor
 
 def test_no_paint_may_reach_what_lies_beside_the_cheeks(studio):
     drawn(layer := people(studio), studio, Actor())
-    outline, opacity = layer.tracks[0].face.outline, observed(layer).character.matte.opacity
+    outline, opacity = layer.tracks[0].face.outline, character(layer).matte.opacity
     beside = outline[[outline[:, 0].argmin(), outline[:, 0].argmax()]] + [(-0.1, 0), (0.1, 0)]
     assert sample_at(opacity, map_points(TO_GRID, beside)).max() < 0.05
 
@@ -217,7 +221,7 @@ def test_an_expression_is_measured_alike_in_every_pose(studio, pose, shown):
     layer = people(studio)
     for frame in range(11):  # the sway keeps the track from being held before the traits have settled
         drawn(layer, studio, Actor(100 + frame % 2, 70, 55, **pose, **{shown: frame > 7}))
-    amounts = vars(observed(layer).character.expression)
+    amounts = vars(character(layer).expression)
     assert [name for name in ("smile", "pout", "surprise", "frown") if amounts[name] > 0.3] == [shown]
 
 
@@ -331,6 +335,31 @@ def test_a_moving_figure_is_not_late(studio):
 def test_a_moustache_with_stubble_does_not_become_a_beard(studio):
     image = drawn(people(studio), studio, Actor(wears="moustache"))
     assert image[116, 108].max() < 0.4 and image[141, 108, 0] > 0.6
+
+
+@pytest.mark.parametrize("x", [330, 180])
+def test_a_close_up_looks_the_same_with_masks_of_half_the_size(monkeypatch, x):
+    studio, images = Studio(monkeypatch, (720, 660)), []
+    for close_up_from in (160, 1000):
+        monkeypatch.setattr("scenivid.effects.people.character._CLOSE_UP_FROM", close_up_from)
+        scene, layer = studio.scene(Actor(x=x, y=260, unit=170), cut=True), people(studio)
+        result = replace(scene.result, chroma=scene.result.chroma[:, ::2, ::2].copy())
+        layer(replace(scene, result=result))
+        assert character(layer).close_up == (close_up_from == 160)
+        images.append(result.luma)
+    assert abs(images[0] - images[1]).mean() < 0.05 * abs(images[1] - scene.source.luma).mean()
+
+
+def test_a_parser_that_suspects_a_moustache_does_not_draw_one(studio):
+    def suspicious(rgb):
+        parts = studio.parser(rgb)
+        parts[FACIAL_HAIR] += 0.03 * parts[SKIN]
+        return parts
+
+    plain, doubted = (
+        drawn(People(one, studio), studio, Actor(), cut=True) for one in (studio.parser, suspicious)
+    )
+    assert abs(plain - doubted)[110:122].max() < 0.01
 
 
 def test_paints_follow_a_change_of_light(studio):

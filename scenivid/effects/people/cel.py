@@ -13,6 +13,7 @@ from scenivid.effects.canvas import Box, Canvas
 from scenivid.effects.people.geometry import Array, View, bounds, compose, invert, map_points, warp_affine
 from scenivid.imaging.filters import gradient
 from scenivid.imaging.planes import cv
+from scenivid.imaging.resampling import halve, resize
 
 _LARGE = 24_000
 """Shapes get 16 samples a pixel, or 4 from this many pixels on. OpenCV's own anti-aliasing widens lines."""
@@ -55,6 +56,11 @@ class Mask:
         mine, theirs = self._overlap(other)
         mine *= 1 - opacity * theirs
 
+    def scale(self, factor: int) -> Mask:
+        """The same coverage on a frame that is `factor` times as large."""
+        values = resize(self.values, tuple(factor * side for side in self.values.shape))
+        return Mask(factor * self.left, factor * self.top, values)
+
     def _overlap(self, other: Mask) -> tuple[Array, Array]:
         left, top = max(self.left, other.left), max(self.top, other.top)
         mine, theirs = (one.values[top - one.top :, left - one.left :] for one in (self, other))
@@ -81,6 +87,11 @@ class Cel:
     def through(self, matrix: Array) -> Cel:
         """The same with other coordinates, which `matrix` maps to the present ones."""
         return replace(self, matrix=compose(self.matrix, matrix))
+
+    def halve(self) -> Cel:
+        """A cel of half the size, on which masks are computed. The frame must have 4:2:0 chroma."""
+        half = replace(self.canvas, luma=halve(self.canvas.luma))
+        return Cel(half, compose(np.array([[0.5, 0, -0.25], [0, 0.5, -0.25]]), self.matrix))
 
     @property
     def pixel(self) -> float:

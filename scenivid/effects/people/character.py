@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.expression import Expression, measure_expression
@@ -15,6 +15,7 @@ from scenivid.effects.people.visibility import Visibility, check_visibility
 from scenivid.imaging.filters import ramps
 
 _BEARD_FROM, _BEARD_UNTIL = -1.0, -2.0  # `FaceTraits.whiskers`; with less, shadows would pass for a beard
+_CLOSE_UP_FROM, _CLOSE_UP_UNTIL = 160, 120  # `Face.unit`
 _GLASSES_LATER = 0.65, GLASSES_UNTIL  # to put them on and to keep them: a deep frown can pass for a frame
 _PARSER_CHANGE = -0.3, 0.8
 """Ramp of a new result's weight. A small change is the parser's noise, and a large one is motion."""
@@ -29,6 +30,8 @@ class Character:
     bearded: bool
     expression: Expression
     matte: SkinMatte
+    close_up: bool
+    """Whether the face is so large that the masks of its skin are computed at half size."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -38,27 +41,31 @@ class Observation:
     visibility: Visibility = field(default_factory=Visibility)
     parts: Array | None = None
     """The filtered result of `parse_head`; None while the track is not drawable."""
-    character: Character | None = None
-    """None until the eyes have been in view."""
 
-    def update(self, track: FaceTrack, parts: Array | None, source: Canvas, cut: bool) -> Observation:
-        """The observation after one more frame. `parts` is the parser's result, if it ran on this frame."""
+    def update(
+        self, track: FaceTrack, parts: Array | None, source: Canvas, cut: bool
+    ) -> tuple[Observation, Head | None]:
+        """The next observation, and the head if its character needs an update. `parts` is a new parse."""
         if not track.drawable:
-            return replace(self, parts=None, visibility=self.visibility.hide())
+            return Observation(self.visibility.hide()), None
         if track.held and not self.visibility.streak.any():
-            return self
+            return self, None
         if parts is not None and self.parts is not None:
             parts = mix(self.parts, parts, ramps(abs(parts - self.parts).max(0), *_PARSER_CHANGE))
         parts = self.parts if parts is None else parts
         assert parts is not None
-        head, before = Head(track.face, track.face.view.read(source), parts), self.character
+        head = Head(track.face, track.face.view.read(source), parts)
         visibility = check_visibility(head, self.visibility, cut, track.jumped)
-        if not visibility.eyes:
-            return Observation(visibility, parts, before)
-        glasses = head.glasses > (_GLASSES_LATER[before.glasses] if before else GLASSES_FROM)
-        traits = update_traits(before.traits if before else None, head, source)
-        bearded = traits.whiskers > (_BEARD_UNTIL if before and before.bearded else _BEARD_FROM)
-        before = before if self.visibility.eyes else None  # only the traits outlast a gap
-        expression = measure_expression(head, traits, before.expression if before else None)
-        matte = measure_matte(head, glasses, bearded, traits.age, before.matte if before else None)
-        return Observation(visibility, parts, Character(traits, glasses, bearded, expression, matte))
+        return Observation(visibility, parts), head if visibility.eyes else None
+
+
+def update_character(before: Character | None, head: Head, source: Canvas, was_drawn: bool) -> Character:
+    """The character after one more frame. `was_drawn` refers to the previous frame."""
+    glasses = head.glasses > (_GLASSES_LATER[before.glasses] if before else GLASSES_FROM)
+    traits = update_traits(before.traits if before else None, head, source)
+    bearded = traits.whiskers > (_BEARD_UNTIL if before and before.bearded else _BEARD_FROM)
+    close_up = head.face.unit > (_CLOSE_UP_UNTIL if before and before.close_up else _CLOSE_UP_FROM)
+    before = before if was_drawn else None  # only the traits outlast a gap
+    expression = measure_expression(head, traits, before.expression if before else None)
+    matte = measure_matte(head, glasses, bearded, traits.age, before.matte if before else None)
+    return Character(traits, glasses, bearded, expression, matte, close_up)

@@ -21,7 +21,7 @@ _SURE_GAP, _NOT_LIPS = (0.04, 0.13), (0.0, 0.6)  # a narrow gap counts if this s
 _TEETH_GREEN, _TEETH_PALLOR, _THROAT_RED = (0.22, 0.42), (0.82, 0.97), (0.6, 0.4)  # divided by the skin's
 _PALER_THAN_LIPS, _BRIGHTER_THAN_LIPS = (1.04, 1.15), (1.1, 1.4)
 _GAP_ROWS = np.linspace(0.1, 0.9, 8)[:, None, None]
-_POUT = 0.42, 0.32  # the mouth's width minus the lips' thickness; a mouth at rest has about 0.54
+_POUT = 0.39, 0.29  # the mouth's width minus the lips' thickness; a mouth at rest has about 0.54
 _GLABELLA = np.dstack(np.meshgrid(np.linspace(-0.18, 0.18, 15), np.linspace(-0.12, 0.02, 6)))
 _FURROW, _BARE = (0.008, 0.032), (0.8, 0.95)  # a frown's depth there in log brightness; a strand is not skin
 _LOW_BROWS, _RAISED_BROWS = (0.27, 0.23), (0.02, 0.06)  # `Face.brow_height`, and its excess over the usual
@@ -31,7 +31,7 @@ _WINK, _WINK_UNIT_PX = (0.15, 0.3), (35, 45)  # the difference of the openings; 
 _OPENNESS = (0.33, 0.46, 0.85, 1.1, 1.4), (0, 0.5, 1, 1, 1.25)
 """Filmed and drawn opening. Closed lashes pass for a gap, and the plateau keeps an open eye still."""
 _IRIS_AT_REST, _IRIS_SHOWS = (0, -0.075), (0.3, 0.7)  # lids that are less open pull its landmark down
-_SLACK, _GAZE_SLACK = 0.08, 0.025  # changes that are only noise
+_SLACK, _GAZE_SLACK = 0.12, 0.035  # changes that are only noise
 
 
 @dataclass(frozen=True, eq=False)
@@ -63,9 +63,8 @@ def measure_expression(head: Head, traits: FaceTraits, before: Expression | None
     surprise = ramp(face.brow_height - max(traits.brow_height, _LOW_BROWS[1]), *_RAISED_BROWS)
     amounts = np.array([teeth, face.smile, pout, frown, surprise])
     if before is not None:
-        amounts = follow(
-            [before.teeth, before.smile, before.pout, before.frown, before.surprise], amounts, _SLACK
-        )
+        last = before.teeth, before.smile, before.pout, before.frown, before.surprise
+        amounts = follow(last, amounts, _SLACK)
     eyes = _openness(face, traits, before)
     return Expression(eyes, _gaze(face, eyes.max(), before), parted, *amounts.tolist())
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from scenivid.effects.people.cel import Cel, between, stroke
+from scenivid.effects.people.cel import Cel, between
 from scenivid.effects.people.character import Character
 from scenivid.effects.people.expression import Expression
 from scenivid.effects.people.face import LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, Face
@@ -48,9 +48,6 @@ _UPPER_WIDTHS, _LOWER_WIDTHS = (0.7, 1.5, 1.0, 1.1, 0.8, 1.1, 1.0, 1.5, 0.7), (1
 _LIPSTICK, _LIP_COVER, _LIP_GLOSS = (1.3, 1.9), (0.65, 0.95), (0.12, 0.4)  # red divided by green; opacities
 _LIP_SHINE, _UNDER_LIP = ellipse((-0.04, 0), 0.045, 0.012), (0.1, 2.2, 2.6, 2.2, 0.1)
 _PALEST_LIPS, _UPPER_LIP = (0.95, 0.8, 0.86), (0.9, 0.8, 0.8)
-_STUBBLE = -2.9, -0.8  # a ramp of `FaceTraits.whiskers`
-_HAIRS, _HAIR_SPAN = [0, 4, 7, 10, 13, 17, 22], np.linspace(0.0, 0.42, 4)[:, None, None]  # from lip to nose
-_HAIR_FAN, _HAIR_TINT = 0.8, 0.15
 _THROAT, _TONGUE, _TONGUE_RADII, _TEETH = (0.42, 0.13, 0.16), (0.85, 0.44, 0.45), (0.3, 0.45), (0.1, 0.25)
 
 
@@ -98,14 +95,6 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
     middle, third = len(top) // 2, len(top) // 3
     lipstick = max(ramp(traits.lips[0] / traits.lips[1], *_LIPSTICK), expression.pout)
     lips, cover = np.minimum(traits.lips, _PALEST_LIPS), float(mix(*_LIP_COVER, lipstick))
-    if stubble := ramp(traits.whiskers, *_STUBBLE):  # the style leaves nothing of a thin moustache
-        _draw_moustache(
-            cel,
-            curve(face.mesh[_MOUTH_EDGES[0]]),
-            face.mesh[2],
-            mix(palette.of(traits.brow), palette.ink, 0.5),
-            stubble,
-        )
     cel.line(lower[third:-third] + (0, cel.pen), _UNDER_LIP, palette.shade)
     cel.fill(between(upper, top), palette.of(lips * _UPPER_LIP), cover)
     cel.fill(between(bottom, lower), palette.of(lips), cover)
@@ -122,16 +111,6 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
     for corner, outwards in ((top[0], -1), (top[-1], 1)):
         cel.line(
             curve(corner + _POUT_LINE * (outwards, 1)), _TAPER, palette.line, ramp(expression.pout, 0.5, 1)
-        )
-
-
-def _draw_moustache(cel: Cel, lip: Array, nose: Array, colour: Array, amount: float) -> None:
-    """Hatching over a tint, on both sides of the philtrum."""
-    for half in (lip, lip[::-1]):
-        hairs = mix(half[_HAIRS], nose + (half[_HAIRS] - nose) * (_HAIR_FAN, 0), _HAIR_SPAN)
-        cel.fill(between(hairs[0], hairs[-1]), colour, amount * _HAIR_TINT)
-        cel.paint(
-            cel.shape(*(stroke(one, _TAPER, cel.pen) for one in hairs.swapaxes(0, 1))), colour, amount / 2
         )
 
 

@@ -7,15 +7,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.effects.people.geometry import (
-    Array,
-    View,
-    compose,
-    invert,
-    map_points,
-    sample_at,
-    warp_affine,
-)
+from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
 from scenivid.imaging.filters import ramps
 from scenivid.imaging.planes import cv
 from scenivid.motion.sampler import ALONG_FLOW, FlowSampler, refine_flow
@@ -71,11 +63,9 @@ class Warp:
         moving = ramps(abs(u) + abs(v), _STILL_PX, 2 * _STILL_PX)
         return Warp(self.grid, self.previous, u * moving, v * moving)
 
-    def fetch(self, plane: Array, out: Array | None = None) -> Array:
+    def fetch(self, plane: Array) -> Array:
         """A plane of the previous grid on this one."""
-        return np.asarray(
-            cv.remap(plane, self.u, self.v, ALONG_FLOW, dst=out, borderMode=cv2.BORDER_REPLICATE)
-        )
+        return np.asarray(cv.remap(plane, self.u, self.v, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE))
 
     def carry(self, planes: Array) -> Array:
         """`fetch` for planes [n, h, w] that are warped again and again, and must stay sharp."""
@@ -86,11 +76,8 @@ class Warp:
         before = map_points(invert(self.previous.matrix), points)
         places = map_points(invert(self.grid.matrix), points)
         for _ in range(3):
-            places = before - self._at(places)
+            places = before - np.stack([sample_at(part, places) for part in (self.u, self.v)], -1)
         return map_points(self.grid.matrix, places)
-
-    def _at(self, places: Array) -> Array:
-        return np.stack([sample_at(part, places) for part in (self.u, self.v)], -1)
 
 
 def filter_into(history: Array, seen: Array, weight: Array) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from scenivid.effects.people.cel import Cel
-from scenivid.effects.people.character import Observation
+from scenivid.effects.people.character import Character, Observation, update_character
 from scenivid.effects.people.eyes import draw_brows, draw_eyes
 from scenivid.effects.people.face import HEAD_GRID, Face
 from scenivid.effects.people.features import draw_cheeks, draw_creases, draw_mouth, draw_nose
@@ -30,15 +30,17 @@ class People:
         self._parser, self._models, self._strength = parser, models, strength
         self.tracks: list[FaceTrack] = []
         self.seen: dict[int, Observation] = {}
+        self.characters: dict[int, Character] = {}
         self._frames = 0
 
     def __call__(self, scene: Scene, /) -> None:
-        tracks, seen = self._analyse(scene)
+        tracks, seen, characters = self._analyse(scene)
         source = scene.displayed
         frame = Cel(scene.result, invert(View.over((0, 0, *source.size[::-1]), scene.result.size).matrix))
         shown = [track for track in tracks if seen[track.number].visibility.eyes]
         for track in reversed(shown):  # smaller faces are farther away, and are drawn first
-            self._draw(frame.through(track.face.matrix), track.face, seen[track.number])
+            cel, mouth = frame.through(track.face.matrix), seen[track.number].visibility.mouth
+            self._draw(cel, track.face, characters[track.number], mouth)
         if shown:
             scene.applied("faces")
         elif not tracks:
@@ -49,12 +51,12 @@ class People:
             scene.skipped("faces", "No face was drawn: the faces are covered, blurred or turned away.", 2)
 
     def state(self) -> object:
-        return self.tracks, self.seen, self._frames
+        return self.tracks, self.seen, self.characters, self._frames
 
     def restore(self, state: Any, /) -> None:
-        self.tracks, self.seen, self._frames = state
+        self.tracks, self.seen, self.characters, self._frames = state
 
-    def _analyse(self, scene: Scene) -> tuple[list[FaceTrack], dict[int, Observation]]:
+    def _analyse(self, scene: Scene) -> tuple[list[FaceTrack], dict[int, Observation], dict[int, Character]]:
         """Each step has its own state, so consecutive frames pass through them as through a pipeline."""
         source = scene.displayed
         with scene.turn.in_order("face detection"):
@@ -66,21 +68,30 @@ class People:
         due = [track for track in tracks if track.drawable and not (track.held or track.staleness)]
         parts = {track.number: parse_head(self._parser, source, track.face) for track in due}
         with scene.turn.in_order("face observation"):
-            before, self.seen = self.seen if frames else {}, {}
-            for track in tracks:
-                known = before.get(track.number, Observation())
-                self.seen[track.number] = known.update(track, parts.get(track.number), source, not frames)
-            return tracks, self.seen
+            before = {one.number: Observation() for one in tracks} | (self.seen if frames else {})
+            self.seen, heads = {}, {}
+            for number, track in ((one.number, one) for one in tracks):
+                self.seen[number], heads[number] = before[number].update(
+                    track, parts.get(number), source, not frames
+                )
+            seen = self.seen
+        with scene.turn.in_order("face character"):
+            known = {number: one for number, one in self.characters.items() if frames and number in seen}
+            for number, head in heads.items():
+                if head is not None:
+                    was_drawn = before[number].visibility.eyes
+                    known[number] = update_character(known.get(number), head, source, was_drawn)
+            self.characters = known
+        return tracks, seen, known
 
-    def _draw(self, cel: Cel, face: Face, seen: Observation) -> None:
-        """Draw one face on a cel in its head coordinates."""
-        character, styled = seen.character, cel.read(HEAD_GRID)
-        assert character is not None
+    def _draw(self, cel: Cel, face: Face, character: Character, mouth: bool) -> None:
+        """Draw one face on a cel in its head coordinates; without `mouth`, only its upper half."""
+        styled = cel.read(HEAD_GRID)
         palette = measure_palette(styled, character.matte)
         draw_sheen(cel, face, character.matte.sheen, character.matte.hair, palette.highlight)
-        cel = paint_skin(cel, face, character.matte, styled, palette, seen.visibility.mouth)
+        cel = paint_skin(cel, face, character, styled, palette, mouth)
         draw_cheeks(cel, face, character)
-        if seen.visibility.mouth:
+        if mouth:
             draw_creases(cel, face, character, palette)
             draw_nose(cel, face, character, palette, self._strength)
             if not character.bearded:  # the style's mouth stays, because paint would be a hole in the beard

@@ -7,7 +7,7 @@ of thresholds is a ramp from 0 to 1.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import cv2
 import numpy as np
@@ -110,8 +110,7 @@ def measure_matte(
     seen = SkinMatte(skin, opacity, plain, rims, hair, lit, _find_jaw(head), light, measure_sheen(head))
     if before is None:
         return seen
-    return replace(
-        seen,
+    return SkinMatte(
         skin=_filter(before.skin, skin),
         opacity=np.maximum(mix(before.opacity, opacity, _SLOW), features),
         # Lines return at once and leave slowly, so that an edge near the threshold doesn't flicker.

@@ -7,7 +7,8 @@ from dataclasses import replace
 
 import numpy as np
 
-from scenivid.effects.people.cel import Cel, between, stroke
+from scenivid.effects.people.cel import Cel, Mask, between, stroke
+from scenivid.effects.people.character import Character
 from scenivid.effects.people.face import CHEEKS, GRID, GRID_HEIGHTS, TO_GRID, UNIT, Face
 from scenivid.effects.people.geometry import Array, curve, map_points, mix, profile, sample_at
 from scenivid.effects.people.head import FINE
@@ -18,7 +19,7 @@ from scenivid.imaging.filters import fast_blur, ramp, ramps, square, to_uint8
 from scenivid.imaging.planes import cv
 
 # Artwork. The values for the jaw and the chin run from left to right.
-_JAW_WIDTHS, _JAW_CLEARANCE = (0.1, 0.9, 1.1, 0.8, 1.1, 0.9, 0.1), 0.14
+_JAW_WIDTHS, _JAW_CLEARANCE = (0.1, 0.8, 0.8, 0.5, 0.8, 0.8, 0.1), 0.18
 _CHIN_SHADOW, _CHIN_SPREAD = (0.1, 0.36, 0.42, 0.36, 0.1), (-0.25, -0.1, 0, 0.1, 0.25)
 """How far the chin's shadow falls, and how far it spreads sideways, in head units."""
 _FRINGE_HEIGHTS, _FRINGE_SHADOW = (-1.1, -0.7), (-0.06, 0.13)
@@ -46,7 +47,7 @@ _RIM_GAIN = 1.5
 
 
 def paint_skin(
-    cel: Cel, face: Face, matte: SkinMatte, styled: Array, palette: FacePalette, mouth: bool
+    cel: Cel, face: Face, character: Character, styled: Array, palette: FacePalette, mouth: bool
 ) -> Cel:
     """Paint the skin on a cel in head coordinates, and return a cel that is clipped to it.
 
@@ -54,16 +55,29 @@ def paint_skin(
         styled: the cel on the head grid, RGB.
         mouth: whether the nose and the mouth are painted over, besides the eyes and the brows.
     """
+    matte, factor = character.matte, cel.canvas.step if character.close_up else 1
+    masks = _masks(cel.halve() if factor > 1 else cel, face, matte, styled, palette.skin, mouth)
+    if not masks[1].values.size:  # the skin is outside the frame
+        return cel.clipped(Mask())
+    bare, cover, lit, shadow = (mask.scale(factor) for mask in masks)
+    cel = replace(cel, saturation=palette.saturation)
+    cel.paint(lit, palette.skin)
+    cel.paint(shadow, palette.shade)
+    cel.clipped(bare).line(face.jaw + matte.jaw, _JAW_WIDTHS, palette.line)
+    return cel.clipped(cover)
+
+
+def _masks(cel: Cel, face: Face, matte: SkinMatte, styled: Array, paint: Array, mouth: bool) -> list[Mask]:
+    """Bare skin, the part of it that is painted over, and the opacities of the lit paint and the shade."""
     grid, luma = cel.through(GRID), np.asarray(styled @ LUMA, np.float32)
     opacity, jaw = matte.opacity, face.jaw + matte.jaw
     if not mouth:
         rows = np.arange(len(luma), dtype=np.float32)[:, None]
         opacity = opacity * ramps(rows, *map_points(TO_GRID, face.mesh[[1, 195]])[:, 1])
     # The style may end the hair a little farther out than the source does.
-    spill = ramps(cv.transform(abs(styled - palette.skin), np.ones((1, 3))), *_SAME_PAINT)
+    spill = ramps(cv.transform(abs(styled - paint), np.ones((1, 3))), *_SAME_PAINT)
     skin = matte.skin + spill * matte.hair * cv.dilate(matte.skin, square(4))
     skin = fast_blur(skin * (opacity > 0), FINE)
-    cel = replace(cel, saturation=palette.saturation)
     bare = cel.clipped(grid.region(skin - 0.5) * grid.image(opacity))
     around = bare.through(GRID).image(cv.medianBlur(to_uint8(luma), _DETAIL_PX) / np.float32(255) + _BLACK)
     detail = replace(around, values=(cel.canvas.luma[around.window] + _BLACK) / (around.values + 1e-6) - 1)
@@ -80,14 +94,10 @@ def paint_skin(
     for outline, depth in (between(jaw, jaw + fall), 1.0), *_form_shadows(face, matte.light):
         shadow.add(covered.shape(outline), depth)
     # The lit paint gets only the share that the shade leaves, or a soft edge of the shadow would have a halo.
-    assert covered.clip is not None
+    assert bare.clip is not None and covered.clip is not None
     shadow, cover = shadow * covered.clip, covered.clip
-    if not cover.values.size:  # the skin is outside the frame
-        return covered
-    grid.paint(replace(cover, values=(cover.values - shadow.values) / (1.0001 - shadow.values)), palette.skin)
-    grid.paint(shadow, palette.shade)
-    bare.line(jaw, _JAW_WIDTHS, palette.line)
-    return covered
+    lit = (cover.values - shadow.values) / (1.0001 - shadow.values) if cover.values.size else cover.values
+    return [bare.clip, cover, replace(cover, values=lit), shadow]
 
 
 def _fringe_shadow(hair: Array) -> Array:

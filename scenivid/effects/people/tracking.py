@@ -149,10 +149,8 @@ def settle(models: PeopleModels, source: Canvas, view: View) -> tuple[Array, flo
             break
         wanted = mesh_view(Face(points, np.empty(0)))
         corners = np.array([[0.25, 0.25], [0.75, 0.75]])
-        if (
-            abs(wanted.to_frame(corners) - view.to_frame(corners)).max()
-            < _OFF_CENTRE * view.scale * MESH_SIDE
-        ):
+        offset = abs(wanted.to_frame(corners) - view.to_frame(corners)).max()
+        if offset < _OFF_CENTRE * view.scale * MESH_SIDE:
             break
         view = wanted
     return points, presence

@@ -22,7 +22,7 @@ FOLDS, FOREHEAD = [[203, 206, 216, 212], [423, 426, 436, 432]], [69, 108, 151, 3
 """Mesh points along the lines from the nose to the corners of the mouth, and across the forehead."""
 NARROWEST_EYE = 0.24
 """A smaller `Face.openings` is a squint or a blink, not the shape of the eye."""
-_SETTLED, _LEAST_WEIGHT = 6.0, 0.01  # good frames after which the traits are fixed; the weight of a bad one
+_SETTLED, _LEAST_WEIGHT = 6.0, 0.1  # good frames after which the traits are fixed; a worse one is skipped
 _GOOD_OPENING, _GOOD_YAW = (0.6, 0.85), (0.7, 0.3)
 
 _MOUSTACHE, _LIP_SAMPLES = [[92, 165, 167], [393, 391, 322]], [3, 4, 6, 7, *range(13, 20)]
@@ -82,11 +82,13 @@ def update_traits(before: FaceTraits | None, head: Head, source: Canvas) -> Face
     """The traits after one more frame, which counts for little during a blink or in a turn."""
     if before is not None and before.evidence >= _SETTLED:
         return before
-    seen = _measure(head, source)
-    before = before or seen
-    opened = head.face.openings.min() / max(before.eye_opening, NARROWEST_EYE)
-    weight = max(ramp(opened, *_GOOD_OPENING) * ramp(abs(head.face.yaw), *_GOOD_YAW), _LEAST_WEIGHT)
-    total, pairs = before.evidence + weight, zip(astuple(before), astuple(seen), strict=True)
+    usual = before.eye_opening if before else head.face.openings.max()
+    opened = head.face.openings.min() / max(usual, NARROWEST_EYE)
+    weight = ramp(opened, *_GOOD_OPENING) * ramp(abs(head.face.yaw), *_GOOD_YAW)
+    if before is None or weight < _LEAST_WEIGHT:
+        return before or replace(_measure(head, source), evidence=weight)
+    total, seen = before.evidence + weight, _measure(head, source)
+    pairs = zip(astuple(before), astuple(seen), strict=True)
     return replace(FaceTraits(*(old + weight / total * (new - old) for old, new in pairs)), evidence=total)
 
 
