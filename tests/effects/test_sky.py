@@ -31,6 +31,10 @@ HILLS = landscape(180, 320)
 SKINS = [(0.3, 0.19, 0.13), (0.55, 0.37, 0.26), (0.93, 0.76, 0.66)]
 
 
+def test_auto_does_not_brighten_dull_ground():
+    assert drawn(Sky("auto", by_colour), HILLS)[0][140:].mean() == pytest.approx(HILLS[140:].mean(), rel=0.08)
+
+
 def test_the_hours_differ_and_the_ground_follows():
     day, dusk, night = (drawn(Sky(hour, by_colour), HILLS)[0] for hour in ("day", "dusk", "night"))
     red, _, blue = np.median(day[:20], axis=(0, 1))
@@ -308,15 +312,16 @@ def test_a_passer_by_is_kept_and_leaves_no_trail_of_old_sky(segmenter):
     assert frames[-1, 40:80, 190:230, 2].mean() < 0.25
 
 
-def test_a_sky_stays_whole_while_the_segmenter_is_briefly_unsure(monkeypatch):
+@pytest.mark.parametrize(("sure", "doubted"), [(False, 0.0), (True, 0.4)])
+def test_a_sky_stays_whole_while_the_segmenter_doubts_a_part(monkeypatch, sure, doubted):
     calls = []
 
     def wavering(rgb):
         probability = by_colour(rgb).sky
         calls.append(rgb)
         if len(calls) > 1:
-            probability[:, :20] = 0
-        return Detection(probability, len(calls) == 1)
+            probability[:, :20] *= doubted
+        return Detection(probability, sure or len(calls) == 1)
 
     monkeypatch.setattr(layers, "sky_segmenter", lambda: wavering)
     frames = played([HILLS[::2, ::2]] * 24, sky="night", sky_drift=0)

@@ -27,6 +27,16 @@ def test_outlines_and_a_band_between_them_stay_although_the_segmenter_is_sure_of
     assert alpha[~outer[:180]].mean() > 0.98
 
 
+def test_a_pole_keeps_its_outline_among_clouds_of_high_contrast():
+    rgb = landscape(360, 640)
+    probability = by_colour(rgb).sky
+    rgb[:170] *= 0.7 + 0.3 * np.sin(np.arange(170) / 8)[:, None, None]
+    cv2.line(rgb, (300, 230), (320, 40), (1, 1, 1), 2)
+    outline = cv2.line(np.zeros((360, 640)), (306, 230), (326, 40), 1, 1) > 0
+    stylized = np.where(outline[..., None], np.float32(0.05), rgb)
+    assert matte_of(rgb, probability, stylized)[60:150][outline[60:150]].mean() < 0.1
+
+
 def test_an_outlined_balloon_keeps_its_colour_although_the_segmenter_is_sure_of_sky():
     rgb = landscape(360, 640)
     stylized = cv2.circle(cv2.circle(rgb.copy(), (300, 90), 40, (0.9, 0.7, 0.7), -1), (300, 90), 40, 0, 2)

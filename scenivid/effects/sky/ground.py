@@ -35,8 +35,8 @@ class Skylight:
     """Gain added to the midtones of dull footage, so that it suits a clear sky."""
 
 
-def skylight(scene: Scene, matte: Matte, sky: Canvas, midtone: float) -> Skylight:
-    """The light of `sky`, which covers the matte's rows; `midtone` is the ground's mean luma."""
+def skylight(scene: Scene, matte: Matte, sky: Canvas, dullness: float) -> Skylight:
+    """The light of `sky`, which covers the matte's rows; `dullness`, 0..1, brightens the ground."""
     height, width = size = working_size(*scene.display_size, SIDE)
     side, rows = max(size), max(1, round(len(matte.alphas[0]) * height / scene.source.size[0]))
     alpha, colour = np.zeros(size, np.float32), np.zeros((*size, 3), np.float32)
@@ -46,7 +46,7 @@ def skylight(scene: Scene, matte: Matte, sky: Canvas, midtone: float) -> Skyligh
     colour = (wide_blur(colour, side / 14) + 0.02 * mean) / (wide_blur(alpha, side / 14) + 0.02)[..., None]
     beside = wide_blur(alpha, side / 30)
     haze = 0.26 * beside * smoothstep(beside, 0.85, 0.5)  # what the sky surrounds, such as a title, is near
-    return Skylight(colour, haze, 0.52 * float(smoothstep(midtone, 0.58, 0.25)))
+    return Skylight(colour, haze, 0.52 * dullness)
 
 
 def relight(

@@ -74,12 +74,8 @@ class ImageSky:
         aspect = self._image.shape[1] / self._image.shape[0]
         above = layout.horizon + like.size[0] / view.unit / 2
         width = 1.1 * max(layout.width, above * aspect)  # with a margin for a hand-held camera
-        texels = round(width * view.density)
-        size = (
-            self._image.shape[:2]
-            if texels >= self._image.shape[1]
-            else (max(1, round(texels / aspect)), texels)
-        )
+        texels = min(round(width * view.density), self._image.shape[1])
+        size = max(1, round(texels / aspect)), texels
         if (fitted := self._fitted).shape[:2] != size:
             fitted = self._fitted = cv.resize(self._image, size[::-1], interpolation=cv2.INTER_AREA)
         repeats = 2 * max(1, round(view.pose.turn / width / 2))  # whole pairs of mirror images in a turn

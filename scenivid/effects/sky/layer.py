@@ -78,25 +78,27 @@ class Sky:
         """
         self._backdrop = ImageSky(sky) if isinstance(sky, Path) else PaintedSky()
         self._hour = self._backdrop.hour if isinstance(self._backdrop, ImageSky) else str(sky)
-        self._segmenter, self._optional = eager(segmenter) if is_eager else segmenter, sky == "auto"
-        self._shot: SkyState | None = None
+        self._segmenter = eager(segmenter) if is_eager else segmenter
+        self.restore(None)
         self._variation, self._drift = variation, drift
 
     def __call__(self, scene: Scene) -> None:
         highlights = float(np.quantile(scene.small[::4, ::4].max(axis=2), 0.98))
         if scene.motion is not None:
             _ = scene.motion.camera  # fitted here, where it holds up no other frame
-        with scene.turn.in_order("sky"):
-            before = None if scene.cut else self._shot
-            shot = self._shot = self._advance(before, scene, highlights)
+        with scene.turn.in_order("sky presence"):
+            elapsed_s = 0.0 if scene.cut else min(max(float(scene.time_s) - self._time_s, 1e-3), 0.25)
+            presence = observe(None if scene.cut else self._presence, scene, self._segmenter, elapsed_s)
+            self._presence, self._time_s = presence, float(scene.time_s)
+        with scene.turn.in_order("sky tracking"):
+            shot = self._shot = self._advance(scene, presence, elapsed_s, highlights)
         assert shot.hours is not None
         palette, opacity = match_mood(palette_at(shot.hours), shot.mood), shot.presence.opacity
-        if not self._optional:
+        if self._hour != "auto":
             scene.skipped("sky", NO_SKY)  # `_replace` overrules this
         # Footage that was filmed at dusk or at night has its light already.
-        relit = float(smoothstep(shot.exposure, 0.15, 0.6)) * (
-            0.3 + 0.7 * float(shot.hours[[0, -1]].sum()) if self._hour == "auto" else 1.0
-        )
+        daylight = float(shot.hours[[0, -1]].sum()) if self._hour == "auto" else 1.0
+        relit = float(smoothstep(shot.exposure, 0.15, 0.6)) * (0.3 + 0.7 * daylight)
         without = None
         if opacity < 1:
             without = scene.result.copy() if opacity > 0 else scene.result
@@ -113,16 +115,14 @@ class Sky:
 
     def restore(self, state: SkyState | None) -> None:
         self._shot = state
+        self._presence, self._time_s = (state.presence, state.time_s) if state else (None, 0.0)
 
-    def _advance(self, before: SkyState | None, scene: Scene, highlights: float) -> SkyState:
-        time_s = float(scene.time_s)
-        elapsed_s = 0.0 if before is None else min(max(time_s - before.time_s, 1e-3), 0.25)
-        presence = observe(None if before is None else before.presence, scene, self._segmenter, elapsed_s)
+    def _advance(self, scene: Scene, presence: Presence, elapsed_s: float, highlights: float) -> SkyState:
+        time_s, before = float(scene.time_s), None if scene.cut else self._shot
         ground = 1.001 - presence.probability[::4, ::4]
         midtone = float((luma_of(scene.small[::4, ::4]) * ground).sum() / ground.sum())
-        shot = before or SkyState(
-            time_s, presence, highlights, midtone, hour=self._hour if self._hour in HOURS else "day"
-        )
+        hour = self._hour if self._hour in HOURS else "day"
+        shot = before or SkyState(time_s, presence, highlights, midtone, hour=hour)
         exposure = shot.exposure + elapsed_s / _ADAPT_S * (highlights - shot.exposure)
         midtone = shot.midtone + elapsed_s / _ADAPT_S * (midtone - shot.midtone)
         shot = replace(shot, time_s=time_s, presence=presence, exposure=exposure, midtone=midtone)
@@ -168,7 +168,9 @@ class Sky:
         if brightness < 1:
             sky = Canvas(sky.luma * np.float32(brightness), sky.chroma * np.float32(brightness), sky.matrix)
         matte.unmix(result)
-        relight(result, scene.display_size, palette, relit, skylight(scene, matte, sky, shot.midtone))
+        # `auto` keeps the footage's exposure: a dim street under a bright sky is an evening.
+        dullness = 0.0 if self._hour == "auto" else float(smoothstep(shot.midtone, 0.58, 0.25))
+        relight(result, scene.display_size, palette, relit, skylight(scene, matte, sky, dullness))
         if (water := shot.presence.water) is not None:
             reflect(result, scene.small, sky, shot.presence.probability, water)
         planes = zip((result.luma, *result.chroma), (sky.luma, *sky.chroma), (0, 1, 1), strict=True)

@@ -99,9 +99,8 @@ def compose(rgb: Plane, sky: Plane, time_s: Fraction, hour: str = "day", variati
     # The main cloud goes where most of it shows, preferably near a third of the frame's width.
     band = (rows / unit > low - 0.8 * height) & (rows / unit < low - 0.2 * height)
     places = np.linspace(0.14, 0.86, 19)
-    shows = np.exp(-(((columns[band, None] / sky.shape[1] - places) * width / (0.45 * height)) ** 2)).sum(
-        axis=0
-    )
+    offsets = (columns[band, None] / sky.shape[1] - places) * width / (0.45 * height)
+    shows = np.exp(-(offsets**2)).sum(axis=0)
     thirds = 1 + 0.5 * np.exp(-(((np.abs(places - 0.5) - 0.2) / 0.1) ** 2))
     tower = float(places[np.argmax((shows + 1) * thirds * rng.uniform(0.85, 1, len(places)))] - 0.5) * width
     palette = PALETTES[HOURS.index(hour)]

@@ -34,6 +34,8 @@ _WIRE = 0.035
 """Darkness, relative to its surroundings, from which a thin structure in a clear sky is a line."""
 _CLOUDY = (0.002, 0.006, 0.008), (0.0, 0.15, 1.0)
 """Mean slopes of the sky's luma per pixel, and what each adds to `_WIRE`, since real clouds get lines too."""
+_UPRIGHT = 0.04, 0.02
+"""By how much a thin, upright thing must stand out from the clouds' texture to keep all or any lines."""
 _EDGE = 0.035
 """Step of colour, summed over RGB, that separates two shapes. It is low for the sake of ridges in haze."""
 _CERTAIN = 0.65, 0.85
@@ -119,12 +121,15 @@ def _fields(
     """
     shapes = region_mean(sky, 0.8 * drawn + 0.2 * filmed, side / 10, _EDGE)  # a style may lose the skyline
     # A white shirt can merge with a white sky, but the segmenter rules it out.
-    shapes *= smoothstep(sky, 0.01, 0.12) * (1 - _poles(filmed, sky, side))
+    shapes *= smoothstep(sky, 0.01, 0.12) * (1 - _poles(luma := luma_of(filmed), sky, side))
     decided = smoothstep(shapes, *_CERTAIN)
     # Clouds are measured without thin things, so that a wire or a pole doesn't count against itself.
-    slope = np.minimum(gradient(cv.medianBlur(luma_of(filmed), 5)), 0.012)
+    smooth = cv.medianBlur(luma, 5)
+    slope, thin = np.minimum(gradient(smooth), 0.012), cv.dilate(np.abs(luma - smooth), np.ones((1, 3)))
     open_sky = cv.erode(decided, square(side / 100))
     clouds = cv.dilate(masked_mean(slope, open_sky, side / 25), square(side / 25))
+    upright = cv.erode(thin, np.ones((9, 1)), borderValue=0) - 2.5 * wide_blur(thin * open_sky, side / 30)
+    clouds *= smoothstep(cv.dilate(upright, square(5)), *_UPRIGHT)
     wire = _WIRE + np.float32(np.interp(clouds, *_CLOUDY)) * cv.blur(open_sky, square(side / 100).shape)
     wire += 3 * np.median(np.append(lines[open_sky > 0.5], np.float32(0)))  # brushwork all over is no outline
     outlines = smoothstep(lines - wire, 0.03, 0.15)
@@ -159,12 +164,10 @@ def _without_islands(sky: Plane) -> Plane:
     return np.asarray(sky * weights.take(regions), np.float32)
 
 
-def _poles(small: Plane, sky: Plane, side: int) -> Plane:
+def _poles(luma: Plane, sky: Plane, side: int) -> Plane:
     """1 on narrow, upright things. The segmenter misses pale ones, and no cloud is that straight."""
-    luma, across = luma_of(small), np.ones((1, 2 * round(side / 70) + 1), np.uint8)
-    contrast = np.maximum(
-        *(cv.morphologyEx(luma, how, across) for how in (cv2.MORPH_TOPHAT, cv2.MORPH_BLACKHAT))
-    )
+    across = np.ones((1, 2 * round(side / 70) + 1), np.uint8)
+    contrast = cv.max(*(cv.morphologyEx(luma, how, across) for how in (cv2.MORPH_TOPHAT, cv2.MORPH_BLACKHAT)))
     sure = smoothstep(sky, 0.6, 0.9) + 1e-4
     # A gap between two trees is narrow and upright too, but as light as the sky.
     distinct = np.minimum(contrast, 1.5 * np.abs(luma - masked_mean(luma, sure, side / 25)))

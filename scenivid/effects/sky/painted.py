@@ -226,19 +226,14 @@ def _stars(key: _PlateKey, window: Window) -> list[Plane]:
             for across, down, size, level in np.stack([u, v, radius, value], 1)[shown].astype(int).tolist():
                 cv.circle(image, (across, down), size, level, -1)
         if place == 0:
-            _moon(
-                moon,
-                (column + layout.sun_x) * density - left,
-                -MOON_HEIGHT * layout.height * density - top,
-                0.019 * density,
-            )
+            centre = np.array([column + layout.sun_x, -MOON_HEIGHT * layout.height]) * density - (left, top)
+            _moon(moon, centre, 0.019 * density)
     return [cv.GaussianBlur(plane, (0, 0), 0.5) * np.float32(1.3 / 255) for plane in (image, moon)]
 
 
-def _moon(image: Texture, x: float, y: float, radius: float) -> None:
+def _moon(image: Texture, place: Plane, radius: float) -> None:
     """Draw a crescent, with earthshine on the rest of its disc."""
-    centre = np.array([x, y]) * 16
-    centre = np.round(centre)
+    centre = np.round(place * 16)
     lit = np.zeros_like(image)
     cv.circle(lit, centre.astype(int).tolist(), int(radius * 16), 255, -1, cv2.LINE_AA, 4)
     dark = centre + np.round(np.array([-0.36, -0.22]) * radius * 16)

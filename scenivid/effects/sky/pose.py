@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass
+from functools import cached_property
 
 import numpy as np
 from numpy.typing import NDArray
@@ -78,7 +79,7 @@ class Pose:
     def _curvature(self) -> float:
         return math.sqrt(self.wide)
 
-    @property
+    @cached_property
     def _rotation(self) -> Points:
         """From the world to the camera."""
         yaw = self._curvature * self.pan

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 from numpy.typing import NDArray
@@ -32,6 +32,8 @@ _SETTLE = 0.88
 """Share of `Presence.stirred` that is left after a frame."""
 _CONFIRM_S, _LOSE_S = 0.25, 1.5
 """How long the segmenter must disagree before a sky appears in the middle of a shot, or is given up."""
+_RULED_OUT = 0.1, 0.3
+"""Probabilities below which a sure result removes sky that is being shown, in full and in part."""
 _LEAST_EAGER = 0.1
 """Probability from which `eager` may accept a sky."""
 _FADE_S = 0.5
@@ -70,6 +72,10 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
     if before is None:
         found, sure, water = _segment_within_bars(scene, segment)
         return Presence(found, found, np.zeros_like(found), 0, sure, sure, 0.0, float(sure), water, water)
+    if not (before.sure or before.opacity):  # without a sky, there is nothing to carry along the flow
+        if before.age + 1 < _EVERY:
+            return replace(before, age=before.age + 1)
+        return replace(observe(None, scene, segment, elapsed_s), accepted=False, opacity=0.0)
     motion = scene.motion or PlaneMotion(np.zeros((*size, 2), np.float32), np.ones(size, np.float32))
     sampler = FlowSampler(cv.split(motion.flow), size)
     probability, latest = sampler.linear(before.probability), sampler.linear(before.latest)
@@ -84,12 +90,12 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
     confirming = sure and not before.accepted and age > 1
     if age >= _EVERY or confirming or (before.opacity > 0 and (surprised or busy)):
         found, sure, latest_water = _segment_within_bars(scene, segment)
-        if not sure and before.opacity > 0:
-            # Keeping a sky takes less evidence than accepting one: it must be found where it was.
-            sure = before.accepted and bool(
-                np.sum((found > 0.9) & (latest > 0.5)) > 0.8 * np.sum(latest > 0.5)
-            )
-            found = np.maximum(found * cv.dilate(latest, square(6)), _hold(latest, scene.small))
+        is_kept = bool(np.sum((found > 0.9) & (latest > 0.5)) > 0.8 * np.sum(latest > 0.5))
+        if before.opacity > 0 and not (sure and is_kept):
+            # Keeping a sky takes less evidence than accepting one. A sure result must rule a part of it out.
+            held = _hold(latest, scene.small) * (smoothstep(found, *_RULED_OUT) if sure else 1)
+            found = np.maximum(found if sure else found * cv.dilate(latest, square(6)), held)
+            sure = sure or (before.accepted and is_kept)
         latest, age = found, 0
     rate = np.maximum(stirred, _FOLLOW)
     if before.opacity > 0:
@@ -139,7 +145,7 @@ def _new_patches(latest: Plane, shown: Plane) -> NDArray[np.bool_]:
     count, regions = cv.connectedComponents((latest > 0.5).view(np.uint8))
     is_new = np.arange(count) > 0
     is_new[regions[shown > 0.6]] = is_new[regions[0]] = False
-    return np.asarray(is_new[regions])
+    return np.asarray(is_new.take(regions))
 
 
 def _segment_within_bars(scene: Scene, segment: Segmenter) -> Detection:

@@ -35,14 +35,14 @@ def keep_titles(alpha: Plane, source: Canvas, levels: Grey) -> None:
     chroma = (to_uint8(plane[: rows // source.step], 255, 128) for plane in source.chroma)
     colour = cv.resize(cv.add(*(_edges(plane, wider) for plane in chroma)), (columns, rows))
     hardness = cv.max(cv.absdiff(levels, cv.blur(levels, reach.shape)), colour // 6)
-    sky = cv.compare(alpha, 0.35, cv2.CMP_GT)
+    sky = cv.compare(alpha, 0.2, cv2.CMP_GT)
     # Edges at the matte's border are no loss, except white ones: letters in an outline that the matte keeps.
     white = cv.compare(levels, cv.mean(levels[::8, ::8], sky[::8, ::8])[0] / 5 + 204.5, cv2.CMP_GT) & sky
     erased = cv.compare(hardness, _HARD, cv2.CMP_GT) & (cv.erode(sky, reach, iterations=2) | white)
     if not cv.hasNonZero(erased):
         return
     grid = -(-columns // cell), -(-rows // cell)
-    losses, shares = (cv.resize(mask, grid, interpolation=cv2.INTER_AREA) for mask in (erased, sky))
+    losses, shares = (cv.resize(mask, grid, interpolation=cv2.INTER_AREA) for mask in (erased, sky[::4]))
     # Twigs on the skyline lose edges too, but have no open sky below them.
     below = np.maximum.accumulate(np.vstack([shares[1:], 0 * shares[:1]])[::-1])[::-1]
     cells = (losses > 5) & (below > 245)
@@ -74,7 +74,7 @@ def _opacity(image: Plane, edges: Grey, sky: Plane, side: int) -> Plane:
     texture = masked_mean(edges.astype(np.float32), around, side / 60)
     scores = _SCORE @ _features(shapes, boxes, (luma, edges, texture, cv.dilate(contrast, reach)), side)
     weights = smoothstep(scores + _support(scores, boxes), 2.2, 3.0)
-    return np.asarray(opacity * cv.dilate(weights[shapes], reach), np.float32)
+    return np.asarray(opacity * cv.dilate(weights.take(shapes), reach), np.float32)
 
 
 def _white_fill(luma: Plane, sky: Plane, inside: Grey) -> Plane:
@@ -85,7 +85,7 @@ def _white_fill(luma: Plane, sky: Plane, inside: Grey) -> Plane:
     white, lift = (_means(regions[within], part[within], count) for part in (luma, lighter))
     fills = smoothstep(lift + 0.01 * (white > 0.988), 0.01, 0.016) * (white > 0.93)
     fills[regions[~within]] = 0
-    return np.asarray(cv.dilate(fills[regions], None), np.float32)
+    return np.asarray(cv.dilate(fills.astype(np.float32).take(regions), None), np.float32)
 
 
 def _support(scores: NDArray[Any], boxes: Labels) -> Plane:
@@ -108,7 +108,7 @@ def _features(shapes: Labels, boxes: Labels, planes: tuple[NDArray[Any], ...], s
     """
     luma, edges, texture, contrast = planes
     count, mask = len(boxes), (shapes > 0).view(np.uint8)
-    border = np.nonzero(mask - cv.erode(mask, None))
+    border = np.divmod(np.flatnonzero(mask > cv.erode(mask, None)), mask.shape[1])
     owners, strength = shapes[border], edges[border]
     evenness = _means(owners, strength / (cv.dilate(edges, square(side / 160))[border] + 1e-3), count)
     prominence = np.log(_means(owners, strength / (texture[border] + 1), count) + 0.01).clip(max=3)
@@ -123,9 +123,7 @@ def _features(shapes: Labels, boxes: Labels, planes: tuple[NDArray[Any], ...], s
 
 
 def _means(labels: Labels, values: NDArray[Any], count: int) -> NDArray[np.float64]:
-    return np.asarray(
-        np.bincount(labels, values, count) / np.maximum(np.bincount(labels, minlength=count), 1)
-    )
+    return np.asarray(np.bincount(labels, values, count) / np.bincount(labels, minlength=count).clip(1))
 
 
 def _edges(plane: Grey, reach: Grey) -> Grey:
