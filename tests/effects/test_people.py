@@ -362,6 +362,13 @@ def test_a_parser_that_suspects_a_moustache_does_not_draw_one(studio):
     assert abs(plain - doubted)[110:122].max() < 0.01
 
 
+def test_a_sudden_covering_is_not_drawn_over_and_does_not_tint_the_skin(studio):
+    bare = drawn(layer := people(studio), studio, Actor())
+    covered = drawn(layer, studio, Actor(wears="mask"))
+    assert not observed(layer).visibility.mouth
+    assert abs(covered - bare)[80:90, 98:103].max() < 0.03
+
+
 def test_paints_follow_a_change_of_light(studio):
     layer = people(studio)
     bright = drawn(layer, studio, Actor())

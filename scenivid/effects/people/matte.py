@@ -119,7 +119,7 @@ def measure_matte(
         ),
         rims=mix(before.rims, rims, _SLOW),
         hair=_filter(before.hair, hair),
-        lit=mix(before.lit, lit, _SLOW),
+        lit=mix(before.lit * skin, lit, _SLOW),  # what covers the skin must not tint the paint
         jaw=mix(before.jaw, seen.jaw, _SLOW * follow_share(abs(seen.jaw - before.jaw).max(), _JAW_SLACK)),
         light=mix(before.light, follow(before.light, light, _LIGHT_SLACK), _SLOW),
         sheen=mix(before.sheen, follow(before.sheen, seen.sheen, 2 * _SLACK), _SLOW),

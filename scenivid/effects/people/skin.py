@@ -55,7 +55,8 @@ def paint_skin(
         styled: the cel on the head grid, RGB.
         mouth: whether the nose and the mouth are painted over, besides the eyes and the brows.
     """
-    matte, factor = character.matte, cel.canvas.step if character.close_up else 1
+    matte = character.matte
+    factor = cel.canvas.step if character.close_up and not character.glasses else 1  # rims would be jagged
     masks = _masks(cel.halve() if factor > 1 else cel, face, matte, styled, palette.skin, mouth)
     if not masks[1].values.size:  # the skin is outside the frame
         return cel.clipped(Mask())

@@ -102,7 +102,8 @@ def check_visibility(head: Head, before: Visibility, cut: bool, jumped: bool) ->
     clear[0] &= (before.eyes or clear[1]) and _sharpness(head) > _LEAST_SHARPNESS * slack[0]
     clear = np.logical_and.accumulate(clear)
     streak = np.where(clear == before.drawn, 0, before.streak + 1)
-    switch = streak >= (1 if cut else np.where(before.drawn, 1 if jumped else _GRACE, before.wait))
+    grace = _GRACE if (present | familiar).all() and not jumped else 1  # two failed checks are not noise
+    switch = streak >= (1 if cut else np.where(before.drawn, grace, before.wait))
     drawn = before.drawn ^ switch
     wait = _LATER_WAIT if (before.drawn & ~drawn).any() else before.wait
     return Visibility(drawn, streak * ~switch, wait, usual)
@@ -190,7 +191,9 @@ def _contrasts(head: Head) -> Array:
     eyes = []
     for lids in head.face.lids:
         darkest = head.at(brightness, (lids[1:8] + lids[9:16]) / 2 + _EYE_REACH * _ACROSS).min(0)
-        iris = head.at(brightness, lids[16] + _IRIS_REACH * _ACROSS[:, 0]).mean()  # it may be in a corner
+        # In a sidelong glance, the iris lies farther in the corner than its landmark.
+        around_iris = lids[16] + _IRIS_REACH * _ACROSS + _EYE_REACH * _ACROSS[:, 0, ::-1]
+        iris = head.at(brightness, around_iris).mean(0).min()
         below = np.median(head.at(brightness, lids[2:7] + _CHEEK))
         eyes.append(below - min(np.sort(darkest)[1], iris))
     top, bottom = mesh[MOUTH_TOP[1:-1]], mesh[MOUTH_BOTTOM[1:-1]]
