@@ -84,7 +84,7 @@ class Sky:
 
     def __call__(self, scene: Scene) -> None:
         highlights = float(np.quantile(scene.small[::4, ::4].max(axis=2), 0.98))
-        if scene.motion is not None:
+        if scene.motion is not None and self._presence and self._presence.opacity:
             _ = scene.motion.camera  # fitted here, where it holds up no other frame
         with scene.turn.in_order("sky presence"):
             elapsed_s = 0.0 if scene.cut else min(max(float(scene.time_s) - self._time_s, 1e-3), 0.25)
