@@ -79,8 +79,9 @@ class Sky:
         self._backdrop = ImageSky(sky) if isinstance(sky, Path) else PaintedSky()
         self._hour = self._backdrop.hour if isinstance(self._backdrop, ImageSky) else str(sky)
         self._segmenter = eager(segmenter) if is_eager else segmenter
-        self.restore(None)
-        self._variation, self._drift = variation, drift
+        self._shot: SkyState | None = None
+        self._presence: Presence | None = None  # of the frame at `_time_s`, which may be ahead of `_shot`
+        self._variation, self._drift, self._time_s = variation, drift, 0.0
 
     def __call__(self, scene: Scene) -> None:
         highlights = float(np.quantile(scene.small[::4, ::4].max(axis=2), 0.98))
@@ -161,8 +162,7 @@ class Sky:
             relight(result, scene.display_size, palette, relit)
             return
         scene.applied("sky")
-        rows = len(matte.alphas[0])
-        view = SkyView.of(shot.tracking.pose, result.size, rows, scene.pixel_aspect)
+        view = SkyView.of(shot.tracking.pose, result.size, len(matte.alphas[0]), scene.pixel_aspect)
         drift_s = self._drift * (shot.time_s - shot.layout.start_s)
         sky = self._backdrop.render(shot.layout, shot.hours, view, result, drift_s, shot.mood)
         if brightness < 1:
