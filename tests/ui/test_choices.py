@@ -55,8 +55,7 @@ def test_every_choice_is_on_the_command_line_which_understands_it() -> None:
     context = command.make_context("stylize", words[2:])
     own = signature(command.callback or settings_from).parameters  # what isn't shared with other commands
     options = {name: value for name, value in context.params.items() if name not in own}
-    start, duration = context.params["start"], context.params["duration"]
-    understood = settings_from(options, start=start, duration=duration)
+    understood = settings_from(options)
     expected = choices.settings()
     for name in ("style", "strength", "ink", "consistency", "paint"):
         assert getattr(understood, name) == getattr(expected, name)
