@@ -9,7 +9,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from statistics import median
 
-from scenivid.machine.atomic import atomic_write
+from scenivid.machine.atomic import write_file
 
 ROOT = Path(__file__).resolve().parents[2]
 RESULTS = ROOT / "docs" / "benchmarks.json"
@@ -79,8 +79,7 @@ def save(results: Results, path: Path) -> None:
     """Write the results with one line for each row of a table, so that diffs are readable."""
     stored = {name: [asdict(one) for one in rounds] for name, rounds in results.items()}
     text = json.dumps(stored, indent=1, ensure_ascii=False)
-    with atomic_write(path) as part:
-        part.write_text(re.sub(r"\{[^{}]*\}", lambda row: " ".join(row[0].split()), text) + "\n", "utf-8")
+    write_file(path, re.sub(r"\{[^{}]*\}", lambda row: " ".join(row[0].split()), text) + "\n")
 
 
 def medians(rounds: Sequence[Round]) -> Figures:

@@ -69,12 +69,11 @@ class People:
         parts = {track.number: parse_head(self._parser, source, track.face) for track in due}
         with scene.turn.in_order("face observation"):
             before = {one.number: Observation() for one in tracks} | (self.seen if frames else {})
-            self.seen, heads = {}, {}
-            for number, track in ((one.number, one) for one in tracks):
-                self.seen[number], heads[number] = before[number].update(
-                    track, parts.get(number), source, not frames
-                )
-            seen = self.seen
+            seen, heads = {}, {}
+            for track in tracks:
+                update = before[track.number].update(track, parts.get(track.number), source, not frames)
+                seen[track.number], heads[track.number] = update
+            self.seen = seen
         with scene.turn.in_order("face character"):
             known = {number: one for number, one in self.characters.items() if frames and number in seen}
             for number, head in heads.items():

@@ -85,8 +85,10 @@ def update_traits(before: FaceTraits | None, head: Head, source: Canvas) -> Face
     usual = before.eye_opening if before else head.face.openings.max()
     opened = head.face.openings.min() / max(usual, NARROWEST_EYE)
     weight = ramp(opened, *_GOOD_OPENING) * ramp(abs(head.face.yaw), *_GOOD_YAW)
-    if before is None or weight < _LEAST_WEIGHT:
-        return before or replace(_measure(head, source), evidence=weight)
+    if before is None:
+        return replace(_measure(head, source), evidence=weight)
+    if weight < _LEAST_WEIGHT:
+        return before
     total, seen = before.evidence + weight, _measure(head, source)
     pairs = zip(astuple(before), astuple(seen), strict=True)
     return replace(FaceTraits(*(old + weight / total * (new - old) for old, new in pairs)), evidence=total)

@@ -102,13 +102,20 @@ def term_weights(weights: TranslatorWeights, schedule: ScheduleValues) -> dict[s
     """Current weight of each term of `generator_losses` in G's loss."""
     half = 0.5 if weights.hdce_identity else 1.0
     style = weights.style_nce**2 if schedule.double_style_nce else weights.style_nce
-    return vars(weights) | {
+    return {
+        "gan": weights.gan,
+        "features": weights.features,
         "hdce": half * weights.hdce,
         "hdce_identity": half * weights.hdce,
+        "src": weights.src,
         "pair_gan": schedule.pair_weight * weights.pair_gan,
         "style_nce": schedule.pair_weight * style,
         "pair_l1": schedule.pair_weight * weights.pair_l1,
         "pair_edges": schedule.pair_weight * weights.pair_edges,
+        "identity": weights.identity,
+        "perceptual": weights.perceptual,
+        "temporal": weights.temporal,
+        "range": weights.range,
     }
 
 

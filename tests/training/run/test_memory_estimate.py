@@ -30,7 +30,6 @@ from scenivid.training.pairs import segmenters
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.distributed import World
 from scenivid.training.run.memory import peak_bytes
-from scenivid.training.stylegan import run as gan
 from scenivid.training.stylegan import run as stylegan
 from scenivid.training.stylegan.discriminator import Discriminator
 from scenivid.training.stylegan.gan import Gan, GanSettings
@@ -105,7 +104,10 @@ LITE = lite.Recipe(
             translator_plan,
             lambda data: translator_plan.run(translator(data, "augment.size=32"), data, dry_run=True),
         ),
-        (gan, lambda data: logger.info(gan.describe(GAN, GanSettings(), RealismSettings(every=0), 1))),
+        (
+            stylegan,
+            lambda data: logger.info(stylegan.describe(GAN, GanSettings(), RealismSettings(every=0), 1)),
+        ),
         (lite, lambda data: lite.plan(replace(LITE, photos=data / "photos"))),
     ],
     ids=["translator", "stylegan", "lite"],
@@ -162,7 +164,7 @@ def test_a_stylegan_s_step_takes_what_was_estimated() -> None:
             trained.discriminator_step(torch.rand(2, 3, 32, 32) * 2 - 1, 0)
             trained.generator_step(0)
 
-    estimated = peak_bytes(lambda: gan.simulate_step(params, settings, RealismSettings(every=0)), CPU)
+    estimated = peak_bytes(lambda: stylegan.simulate_step(params, settings, RealismSettings(every=0)), CPU)
     assert estimated == pytest.approx(measured(run), rel=0.2)
 
 
@@ -188,6 +190,6 @@ def test_a_fine_tuning_takes_what_was_estimated(data: Path, monkeypatch: pytest.
         program.samples()
 
     estimated = peak_bytes(
-        lambda: gan.simulate_step(params, recipe.gan, recipe.realism, recipe.constraints), CPU
+        lambda: stylegan.simulate_step(params, recipe.gan, recipe.realism, recipe.constraints), CPU
     )
     assert estimated == pytest.approx(measured(run), rel=0.1)
