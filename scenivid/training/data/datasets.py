@@ -29,6 +29,7 @@ from scenivid.errors import DataError, count_noun
 from scenivid.pixels import to_float
 from scenivid.training.data.augment import Augment, CropParams, apply_crop, draw_crop
 from scenivid.training.data.images import ImageEntry, decode, scan
+from scenivid.training.run.distributed import World
 from scenivid.training.run.random_state import generator
 
 _log = logging.getLogger(__name__)
@@ -163,19 +164,14 @@ class BatchStream:
         sets: data sets by name. A batch is {name: stacked items}.
         batch: items per step and process.
         workers: worker processes; 0 loads in this process. It doesn't affect the data.
-        rank: the index of this process among `world_size`.
+        world: the processes that share each step's items; None for a single one.
     """
 
     def __init__(
-        self,
-        sets: Mapping[str, InfiniteDataset],
-        batch: int,
-        workers: int = 0,
-        rank: int = 0,
-        world_size: int = 1,
+        self, sets: Mapping[str, InfiniteDataset], batch: int, workers: int = 0, world: World | None = None
     ) -> None:
         self._items = _DictDataset(dict(sets))
-        self._batch, self._workers, self._rank, self._world_size = batch, workers, rank, world_size
+        self._batch, self._workers, self._world = batch, workers, world or World()
         self._next = -1
         self._iterator: Iterator[dict[str, Any]] | None = None
 
@@ -194,7 +190,7 @@ class BatchStream:
 
     def _start(self, first_step: int) -> Iterator[dict[str, Any]]:
         starts = (
-            (step * self._world_size + self._rank) * self._batch for step in itertools.count(first_step)
+            (step * self._world.size + self._world.rank) * self._batch for step in itertools.count(first_step)
         )
         loader = DataLoader(
             self._items,

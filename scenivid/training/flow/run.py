@@ -131,9 +131,7 @@ class FlowProgram:
             fused=self.device.type == "cuda" or None,
         )
         self._scenes = _SceneDataset(list(images), recipe.motion, recipe.run.seed)
-        self.stream = BatchStream(
-            {"scene": self._scenes}, recipe.batch, recipe.workers, self.world.rank, self.world.size
-        )
+        self.stream = BatchStream({"scene": self._scenes}, recipe.batch, recipe.workers, world)
 
     def state(self) -> Mapping[str, Stateful]:
         return {"net": self.net, "ema": self.ema, "optimizer": self.optimizer, **self.mixed.state()}

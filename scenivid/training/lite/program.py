@@ -144,7 +144,7 @@ class LiteProgram:
         sets: dict[str, InfiniteDataset] = {"crop": crops}
         if self.feature_losses is not None and self.feature_losses.paintings is not None:
             sets["painting"] = self.feature_losses.paintings
-        return BatchStream(sets, recipe.batch, recipe.workers, rank=world.rank, world_size=world.size)
+        return BatchStream(sets, recipe.batch, recipe.workers, world)
 
     def _refresh_pairs(self) -> None:
         """Add newly painted pairs. The workers have a copy of the list, so they are restarted."""

@@ -78,12 +78,6 @@ class MixedPrecision:
         return {"scaler": self.scaler} if self.scaler.is_enabled() else {}
 
 
-def enable_cudnn_benchmark(device: torch.device) -> None:
-    """Let cuDNN benchmark its algorithms for each shape, which pays off because crops have a fixed size."""
-    if device.type == "cuda":
-        torch.backends.cudnn.benchmark = True
-
-
 def adam(
     weights: Iterable[nn.Parameter], rate: float, betas: tuple[float, float], device: torch.device
 ) -> torch.optim.Adam:

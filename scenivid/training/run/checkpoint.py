@@ -130,6 +130,3 @@ class CheckpointRotation:
         """Replace an unconfirmed checkpoint with the last confirmed one."""
         if not self.confirmed and self.previous.exists():
             self.previous.replace(self.path)
-
-    def remove_previous(self) -> None:
-        self.previous.unlink(missing_ok=True)

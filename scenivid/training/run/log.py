@@ -27,7 +27,9 @@ class RunLog:
 
     def __init__(self, out: Path, step: int, tensorboard: bool = True) -> None:
         self.path, self.samples_dir = out / "log.jsonl", out / "samples"
-        _truncate_log(self.path, step)
+        if self.path.exists():
+            lines = [line for line in read_log(self.path) if line["step"] <= step]
+            self.path.write_text("".join(json.dumps(line) + "\n" for line in lines), encoding="utf-8")
         self._file = self.path.open("a", encoding="utf-8")
         self._board = _open_tensorboard(out / "tensorboard", step) if tensorboard else None
 
@@ -94,13 +96,6 @@ def save_png(image: Tensor, path: Path) -> None:
 def to_bgr(image: Tensor) -> NDArray[Any]:
     """Convert RGB [3, H, W] float in [0, 1] to OpenCV's uint8 BGR [H, W, 3]."""
     return to_pixels(image.detach().cpu()).flip(0).permute(1, 2, 0).contiguous().numpy()
-
-
-def _truncate_log(path: Path, step: int) -> None:
-    if not path.exists():
-        return
-    lines = [line for line in read_log(path) if line["step"] <= step]
-    path.write_text("".join(json.dumps(line) + "\n" for line in lines), encoding="utf-8")
 
 
 def _open_tensorboard(folder: Path, step: int) -> Any:

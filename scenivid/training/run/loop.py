@@ -25,11 +25,11 @@ from pathlib import Path
 from types import FrameType
 from typing import Any
 
+import torch
 from torch import Tensor
 
 from scenivid.errors import Cancelled, DivergedError
 from scenivid.training.recipe import RunSettings
-from scenivid.training.run.acceleration import enable_cudnn_benchmark
 from scenivid.training.run.checkpoint import CHECKPOINT, CheckpointRotation, resume
 from scenivid.training.run.distributed import World
 from scenivid.training.run.log import RunLog
@@ -69,11 +69,6 @@ class Progress:
 
     step: int
     steps: int
-    losses: Mapping[str, float]
-    """Means of the last logged interval; empty before the first."""
-    rate: float
-    """Steps per second since this process began."""
-    eta_seconds: float
 
 
 @dataclass(frozen=True)
@@ -114,13 +109,15 @@ def train(
     start_time = time.monotonic()
     seed_all(run.seed + 7919 * world.rank)
     out.mkdir(parents=True, exist_ok=True)
-    enable_cudnn_benchmark(world.device)
+    if world.device.type == "cuda":  # benchmarking pays off because crops have a fixed size
+        torch.backends.cudnn.benchmark = True
     checkpoints = CheckpointRotation(out / CHECKPOINT, monitored=bool(criteria) and world.rank == 0)
     first_step = resume(program, recipe, out, world)
     is_main = world.rank == 0
     if is_main:
         (out / "recipe.toml").write_text(to_toml(recipe), encoding="utf-8")
-    means, sums, counts = {}, {}, Counter()  # type: dict[str, float], dict[str, Tensor | float], Counter[str]
+    sums: dict[str, Tensor | float] = {}
+    counts: Counter[str] = Counter()
     last_save, watchdog, healthy = start_time, Watchdog(criteria), True
     with (
         capture_stop_signals() as signals,
@@ -136,8 +133,8 @@ def train(
             is_last = step == run.steps
             out_of_time = minutes is not None and now - start_time >= 60 * minutes
             stop = is_last or (step % world.poll_interval == 0 and world.any(out_of_time or bool(signals)))
-            save = is_last or stop or now - last_save >= 60 * run.checkpoint_minutes
-            if is_last or stop or save or step % run.log_every == 0:
+            save = stop or now - last_save >= 60 * run.checkpoint_minutes
+            if save or step % run.log_every == 0:
                 try:
                     means, sums, counts = _means(sums, counts, step), {}, Counter()
                     if log is not None:
@@ -155,13 +152,9 @@ def train(
                 checkpoints.save(program, recipe, step)
                 last_save = time.monotonic()
             if is_main and is_last:
-                checkpoints.remove_previous()
+                checkpoints.previous.unlink(missing_ok=True)
             if progress is not None:
-                rate = (step - first_step) / (time.monotonic() - start_time)
-                eta = (run.steps - step) / rate
-                if minutes is not None:
-                    eta = min(eta, max(60 * minutes - (time.monotonic() - start_time), 0.0))
-                progress(Progress(step, run.steps, means, rate, eta))
+                progress(Progress(step, run.steps))
             if stop and is_main and healthy and export is not None:
                 export(step)
             if stop and not is_last:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import json
 import typing
 from collections.abc import Callable, Mapping
 from pathlib import Path
@@ -16,7 +17,7 @@ R = TypeVar("R")
 
 def to_dict(recipe: Any) -> dict[str, Any]:
     """Convert a recipe to a nested dict of bool, int, float, str, list and None."""
-    return {field.name: _to_plain(getattr(recipe, field.name)) for field in dataclasses.fields(recipe)}
+    return dict(json.loads(json.dumps(dataclasses.asdict(recipe), default=Path.as_posix)))
 
 
 def to_toml(recipe: Any) -> str:
@@ -61,16 +62,6 @@ def with_saved_settings(recipe: R, folder: Path) -> R:
     return load_recipe(
         type(recipe), saved, [f"{key}={toml_value(current[key])}" for key in current if key in overridable]
     )
-
-
-def _to_plain(value: Any) -> Any:
-    if dataclasses.is_dataclass(value):
-        return to_dict(value)
-    if isinstance(value, Path):
-        return value.as_posix()
-    if isinstance(value, tuple):
-        return [_to_plain(item) for item in value]
-    return value
 
 
 def _flatten(values: Mapping[str, Any], prefix: str = "") -> dict[str, Any]:

@@ -142,9 +142,7 @@ class SegmenterProgram:
         self.data = SegmentationSamples(
             recipe.sources, recipe.augment, recipe.classes, len(labels), sizes, recipe.batch, recipe.run.seed
         )
-        self._stream = BatchStream(
-            {"sample": self.data}, recipe.batch, recipe.workers, world.rank, world.size
-        )
+        self._stream = BatchStream({"sample": self.data}, recipe.batch, recipe.workers, world)
         allowed = torch.ones(UNKNOWN + 1, len(recipe.classes))
         for number, names in enumerate(labels):
             allowed[number] = torch.tensor([name in names for name in recipe.classes])

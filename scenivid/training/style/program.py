@@ -153,7 +153,7 @@ class StyleProgram:
         self.reconstruction = Reconstruction(line_art=recipe.sketch is not None)
         compile_if(self.net, recipe.compile)
         compile_if(self.reconstruction, recipe.compile)
-        self.stream = BatchStream({"batch": batches}, 1, recipe.workers, world.rank, world.size)
+        self.stream = BatchStream({"batch": batches}, 1, recipe.workers, world)
 
     def state(self) -> Mapping[str, Stateful]:
         names = "net", "ema", "optimizer", "discriminator", "d_optimizer"

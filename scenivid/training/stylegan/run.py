@@ -113,7 +113,7 @@ class StyleGanProgram:
         self.recipe, self.images, self.world = recipe, images, world
         self.seed: int = recipe.run.seed
         self.gan = Gan(g, d, recipe.gan, self.seed, world, self._open_critic())
-        self.stream = BatchStream({"image": images}, recipe.gan.batch, recipe.workers, world.rank, world.size)
+        self.stream = BatchStream({"image": images}, recipe.gan.batch, recipe.workers, world)
         self.realism = self._open_realism() if recipe.realism.every and world.rank == 0 else None
 
     def fit(self, out: Path, minutes: float | None, progress: Callable[[Progress], None] | None) -> Path:

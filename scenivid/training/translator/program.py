@@ -60,9 +60,7 @@ class TranslatorProgram:
         self.world = world = World(
             self.device, self.accelerator.process_index, self.accelerator.num_processes
         )
-        self.stream = BatchStream(
-            sets, recipe.batch * recipe.accumulate, recipe.workers, world.rank, world.size
-        )
+        self.stream = BatchStream(sets, recipe.batch * recipe.accumulate, recipe.workers, world)
         self.parts = build_networks(recipe, supervised="pair" in sets)
         if recipe.weights.features:
             examples = stack_images(sets["painting"], UNSEEN_INDEX, EXAMPLES).to(self.device)

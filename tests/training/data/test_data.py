@@ -18,6 +18,7 @@ from scenivid.errors import ConfigError, DataError
 from scenivid.training.data.augment import Augment, CropParams, apply_crop, draw_crop
 from scenivid.training.data.datasets import BatchStream, ImageSet, PairSet, find_pairs
 from scenivid.training.data.images import ImageEntry, decode, scan
+from scenivid.training.run.distributed import World
 from scenivid.training.run.random_state import generator
 
 
@@ -123,7 +124,9 @@ def test_batches_depend_on_seed_and_step_alone(folder: Path, workers: int) -> No
 def test_processes_share_one_joint_batch(folder: Path) -> None:
     items = ImageSet(scan(folder), Augment(size=16), seed=1)
     joint = BatchStream({"x": items}, batch=4).batch(6)["x"]
-    parts = [BatchStream({"x": items}, batch=2, rank=rank, world_size=2).batch(6)["x"] for rank in range(2)]
+    parts = [
+        BatchStream({"x": items}, batch=2, world=World(rank=rank, size=2)).batch(6)["x"] for rank in range(2)
+    ]
     assert torch.equal(torch.cat(parts), joint)
 
 
