@@ -1,4 +1,7 @@
-"""The backend for GPUs: batches of float RGB tensors on one device. See `Backend` for the operations."""
+"""The backend for GPUs: batches of float RGB tensors on one device. See `Backend` for the operations.
+
+On CUDA, each stage has its own stream, and copies go through pinned memory, so the host doesn't wait.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,6 @@ from scenivid.motion.dis import Effort
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.motion.warp import resize_flow, warp
 from scenivid.pixels import Clip, PlanarImage, StoredClip, luma, to_float, to_pixels
-from scenivid.stages import streams
 from scenivid.stages.batches import Batch, group_frames
 from scenivid.stages.deflicker.tensors import DeflickerState, deflicker
 from scenivid.stages.finish.tensors import downscale, finish
@@ -43,7 +45,7 @@ class TensorBackend:
         return group_frames(clips, first, self.batch_size, self.shots)
 
     def wrap(self, stage: Callable[[Batch], Batch]) -> Callable[[Batch], Batch]:
-        return streams.on_own_stream(stage, self.device) if self.device.type == "cuda" else stage
+        return _on_own_stream(stage, self.device) if self.device.type == "cuda" else stage
 
     def wait(self, part: Batch) -> None:
         if part.ready is not None:
@@ -51,7 +53,7 @@ class TensorBackend:
 
     @torch.inference_mode()
     def prepare(self, part: Batch) -> Batch:
-        pixels = streams.upload(part.source.pixels, self.device)  # `split` has found the cuts and bars
+        pixels = _upload(part.source.pixels, self.device)  # `split` has found the cuts and bars
         return replace(part, pixels=pixels, rgb=downscale(pixels, self.format.inference_size))
 
     def motion_analyser(self, estimator: FlowEstimator | None, effort: Effort) -> _BatchMotion:
@@ -143,7 +145,7 @@ class TensorBackend:
         for index in part.failed:
             image[index] = source[index]
         depth = self.format.depth or np.uint8
-        pixels = streams.download(to_pixels(image, torch.uint8 if depth is np.uint8 else torch.uint16))
+        pixels = _download(to_pixels(image, torch.uint8 if depth is np.uint8 else torch.uint16))
         result = with_pixels(part.source, pixels.numpy(), depth)
         return replace(part, pixels=None, rgb=None, stylized=None, result=result)
 
@@ -165,3 +167,37 @@ class _BatchMotion:
 
     def restore(self, state: Tensor | None) -> None:
         self._last = state
+
+
+def _on_own_stream(stage: Callable[[Batch], Batch], device: torch.device) -> Callable[[Batch], Batch]:
+    """Run a stage on a new CUDA stream. The stream waits for the previous stage; the host does not."""
+    stream = torch.cuda.Stream(device)  # type: ignore[no-untyped-call]
+
+    def run(batch: Batch) -> Batch:
+        with torch.cuda.stream(stream):
+            if batch.ready is not None:
+                stream.wait_event(batch.ready)
+            for tensor in batch.tensors():
+                if tensor.is_cuda:  # or the allocator could reuse its memory while this stream still reads it
+                    tensor.record_stream(stream)
+            result = stage(batch)
+            event = torch.cuda.Event(blocking=True)  # type: ignore[no-untyped-call]
+            event.record(stream)
+        return replace(result, ready=event)
+
+    return run
+
+
+def _upload(pixels: Tensor, device: torch.device) -> Tensor:
+    """Copy a tensor to the device; on CUDA without blocking the host."""
+    if device.type == "cuda":
+        return pixels.pin_memory().to(device, non_blocking=True)
+    return pixels if device.type == "cpu" else pixels.to(device)
+
+
+def _download(pixels: Tensor) -> Tensor:
+    """Copy a tensor to the host. On CUDA, the copy is complete only after the stream's next event."""
+    if pixels.is_cuda:
+        host = torch.empty(pixels.shape, dtype=pixels.dtype, pin_memory=True)
+        return host.copy_(pixels, non_blocking=True)
+    return pixels.cpu()

@@ -22,10 +22,9 @@ from torch import Tensor
 from scenivid import ModelCard, Stylizer, StylizeSettings, open_video
 from scenivid.engine.build import Request, build
 from scenivid.pixels import Clip, to_pixels
-from scenivid.stages import streams
 from scenivid.stages.batches import Batch
 from scenivid.stages.pipeline import Stopwatch
-from scenivid.stages.tensor_backend import TensorBackend
+from scenivid.stages.tensor_backend import TensorBackend, _download, _upload
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*CUDA is not available")
 SIZE = (96, 128)
@@ -121,8 +120,8 @@ def test_the_resampling_for_devices_is_close_to_that_for_the_cpu(cuda: Simulated
 def test_a_download_arrives_with_its_event(cuda: SimulatedCuda) -> None:
     pixels = torch.arange(6, dtype=torch.uint8)
     with cuda.use(stream := Stream()):
-        uploaded = streams.upload(pixels, cuda.device)
-        downloaded = streams.download(uploaded + 1)
+        uploaded = _upload(pixels, cuda.device)
+        downloaded = _download(uploaded + 1)
         assert uploaded.device == cuda.device and not downloaded.is_cuda
         with pytest.raises(DeviceError, match="before its event"):
             downloaded.sum()
