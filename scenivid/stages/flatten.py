@@ -37,24 +37,17 @@ class _Stabilize(Stage):
 
     backend: Backend[Any]
     name: str = "flatten"
-    _previous: Any = None
 
     def __call__(self, part: Part) -> Part:
         if part.skipped:
             return part
         drawings = []
         for index, drawing in enumerate(part.drawings):
-            if drawing and part.motion and self._previous is not None and not part.cuts[index]:
-                drawing = stabilize(drawing, self.backend.warp_surfaces(part, index, self._previous))
-            self._previous = drawing and drawing.surfaces
+            if drawing and part.motion and self._state is not None and not part.cuts[index]:
+                drawing = stabilize(drawing, self.backend.warp_surfaces(part, index, self._state))
+            self._state = drawing and drawing.surfaces
             drawings.append(drawing)
         return with_state(replace(part, drawings=tuple(drawings)), self)
-
-    def state(self) -> object:
-        return self._previous
-
-    def restore(self, state: Any) -> None:
-        self._previous = state
 
 
 @dataclass(eq=False)

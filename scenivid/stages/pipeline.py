@@ -30,23 +30,24 @@ _Step = Callable[[Any], Any]
 
 
 class Stage(Protocol):
-    """One step of the pipeline. A subclass inherits the defaults of a stage without state."""
+    """One step of the pipeline. A subclass keeps its state in `_state`, or overrides both accessors."""
 
     name: str
     """The key under which its time is reported and its state is saved."""
     workers: int = 1
     """Parts that it may process at once; more than one only if it has no state, or is a `PooledStage`."""
+    _state: Any = None
 
     def __call__(self, part: Any, /) -> Any:
         """Process a part. Parts arrive in order if there is one worker."""
 
     def state(self) -> object:
         """Return the state after the last part. Later parts must not modify it."""
-        return None
+        return self._state
 
     def restore(self, state: Any, /) -> None:
         """Continue from what `state` returned."""
-        return None
+        self._state = state
 
 
 @runtime_checkable

@@ -81,12 +81,6 @@ class Guard(Stage):
         done: Part = self._backend.blend_source(part, masks)
         return with_state(done, self)
 
-    def state(self) -> object:
-        return self._state
-
-    def restore(self, state: GuardState | None) -> None:
-        self._state = state
-
 
 def update_guard(state: GuardState | None, errors: Plane) -> GuardState:
     """Move the mask one frame towards a result of `disagreement`. A state of None starts a shot."""

@@ -55,12 +55,6 @@ class Stylize(Stage):
         done: Part = self._backend.with_stylized(replace(part, failed=failed), outputs)
         return with_state(done, self)
 
-    def state(self) -> object:
-        return self._state
-
-    def restore(self, state: StyleState | None) -> None:
-        self._state = state
-
     def _find_failures(self, part: Part) -> tuple[list[Any], StyleState | None]:
         """Repeat a failed batch frame by frame. A failed frame gives None, and its state is discarded."""
         outputs, state = [], self._state
