@@ -11,6 +11,7 @@ from scenivid.motion.consistency import Motion
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.analyse.cuts import thumbnail
 from scenivid.stages.bars import Letterboxed, clip_luma
+from scenivid.stages.formats import concatenate_clips
 from scenivid.stages.shots import SegmentEdges, ShotStatus, ShotTracker, frame_checksum
 from scenivid.styles.pyramid.flats import Drawing
 
@@ -66,10 +67,10 @@ def group_frames(
         for index in range(len(clip)):
             frame = clip.part(index, index + 1)
             status = shots.observe(thumbnail(frame.array[0]), clip_luma(frame))
-            if status.begins and pending.cuts:
+            if status.segment.begins and pending.cuts:
                 yield pending.take()
-            pending.add(clip, index, status, shots.edges(0, status))
-            if status.is_full or len(pending.cuts) == size:
+            pending.add(clip, index, status)
+            if status.segment.ends or len(pending.cuts) == size:
                 yield pending.take()
     if pending.cuts:
         yield pending.take()
@@ -82,9 +83,9 @@ class _BatchBuilder:
         self._ranges: list[tuple[Clip, int, int]] = []
         self._letterboxed: list[Letterboxed | None] = []
 
-    def add(self, clip: Clip, index: int, status: ShotStatus, edges: SegmentEdges) -> None:
-        opening = self._edges if self.cuts else edges
-        self._edges = replace(edges, begins=opening.begins, before=opening.before)
+    def add(self, clip: Clip, index: int, status: ShotStatus) -> None:
+        opening = self._edges if self.cuts else status.segment
+        self._edges = replace(status.segment, begins=opening.begins, before=opening.before)
         self.cuts.append(status.cut)
         frame = clip.part(index, index + 1)
         self._letterboxed.append(Letterboxed(frame, status.bars) if status.bars else None)
@@ -95,27 +96,15 @@ class _BatchBuilder:
             self._ranges.append((clip, index, index + 1))
 
     def take(self) -> Batch:
-        source = _concatenate([clip.part(begin, end) for clip, begin, end in self._ranges])
+        source = concatenate_clips([clip.part(begin, end) for clip, begin, end in self._ranges])
         edges, letterboxed = replace(self._edges, mark=frame_checksum(source)), tuple(self._letterboxed)
         if any(letterboxed):
             frames = [boxed.filled if boxed else source.part(i, i + 1) for i, boxed in enumerate(letterboxed)]
-            source = _concatenate([_as_rgb(frame) for frame in frames])
+            source = concatenate_clips([_as_rgb(frame) for frame in frames])
         batch = Batch(source, self._number, edges, letterboxed, cuts=tuple(self.cuts))
         self._number += len(source)
         self._ranges, self.cuts, self._letterboxed = [], [], []
         return batch
-
-
-def _concatenate(clips: list[Clip]) -> Clip:
-    if len(clips) == 1:
-        return clips[0]
-    alphas = [clip.alpha for clip in clips if clip.alpha is not None]
-    return Clip(
-        torch.cat([clip.pixels for clip in clips]),
-        tuple(pts for clip in clips for pts in clip.pts),
-        tuple(duration for clip in clips for duration in clip.durations or (None,) * len(clip)),
-        torch.cat(alphas) if alphas else None,
-    )
 
 
 def _as_rgb(clip: Clip | StoredClip) -> Clip:

@@ -38,6 +38,19 @@ def with_pixels(clip: Clip, pixels: Pixels, depth: Depth) -> Clip:
     return Clip(pixels, clip.pts, clip.durations, opacity)
 
 
+def concatenate_clips(clips: list[Clip]) -> Clip:
+    """Join consecutive clips. A single one is returned as it is, without copying."""
+    if len(clips) == 1:
+        return clips[0]
+    alphas = [clip.opacity for clip in clips if clip.opacity is not None]
+    return Clip(
+        np.concatenate([clip.array for clip in clips]),
+        tuple(pts for clip in clips for pts in clip.pts),
+        tuple(duration for clip in clips for duration in clip.durations or (None,) * len(clip)),
+        np.concatenate(alphas) if alphas else None,
+    )
+
+
 def convert_format(
     source: Clip | StoredClip, depth: Depth | None, layout: Layout | None
 ) -> Clip | StoredClip:

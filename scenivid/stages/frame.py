@@ -84,4 +84,5 @@ def with_state(part: _Part, stage: Stage) -> _Part:
     """Attach the stage's state to a part that ends a segment, where the state is saved."""
     if not part.segment.ends:
         return part
-    return replace(part, segment=part.segment.with_state(stage.name, stage.state))
+    states = (*part.segment.after, (stage.name, stage.state()))
+    return replace(part, segment=replace(part.segment, after=states))

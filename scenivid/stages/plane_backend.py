@@ -61,13 +61,13 @@ class PlaneBackend:
 
     def prepare(self, part: Frame) -> Frame:
         rgb, planes, guide = self._downscale(part.source)
-        status = self.shots.observe(_cut_thumbnail(planes, self.format.matrix), clip_luma(part.source))
+        thumbnail = _cut_thumbnail(planes, self.format.matrix)
+        status = self.shots.observe(thumbnail, clip_luma(part.source), part.segment.mark)
         if status.bars:
             letterboxed = Letterboxed(part.source, status.bars)
             part = replace(part, source=letterboxed.filled, letterboxed=(letterboxed,))
             rgb, planes, guide = self._downscale(part.source)
-        segment = self.shots.edges(part.segment.mark, status)
-        return replace(part, segment=segment, rgb=rgb, planes=planes, guide=guide, cut=status.cut)
+        return replace(part, segment=status.segment, rgb=rgb, planes=planes, guide=guide, cut=status.cut)
 
     def motion_analyser(
         self, estimator: FlowEstimator | None, effort: Effort

@@ -8,8 +8,8 @@ What follows such a cut therefore depends on nothing before it except the cut de
 from __future__ import annotations
 
 import zlib
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
+from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Any
 
 from numpy.typing import NDArray
@@ -37,21 +37,6 @@ class SegmentLengths:
 
 
 @dataclass(frozen=True, eq=False)
-class ShotStatus:
-    """Whether a shot or a segment begins or ends with a frame."""
-
-    cut: bool
-    """The frame begins a shot."""
-    begins: bool
-    """The frame begins a segment."""
-    is_full: bool
-    """The segment has reached its maximum length with this frame."""
-    before: State | None = None
-    """The tracker's state before this frame, if it begins both a segment and a shot."""
-    bars: Bars = Bars()
-
-
-@dataclass(frozen=True, eq=False)
 class SegmentEdges:
     """Whether a segment begins or ends with a frame or batch, and the states to save there."""
 
@@ -65,9 +50,15 @@ class SegmentEdges:
     """A segment of the maximum length ends with the last frame, so each stage adds its state to `after`."""
     after: States = ()
 
-    def with_state(self, name: str, state: Callable[[], object]) -> SegmentEdges:
-        """Add the state of a stage if a segment ends here. `state` is called only then."""
-        return replace(self, after=(*self.after, (name, state()))) if self.ends else self
+
+@dataclass(frozen=True, eq=False)
+class ShotStatus:
+    """A frame's place in its shot and in its segment."""
+
+    cut: bool
+    """The frame begins a shot."""
+    bars: Bars
+    segment: SegmentEdges
 
 
 class ShotTracker:
@@ -79,20 +70,20 @@ class ShotTracker:
         self._cuts = CutDetector()
         self._bars: BarDetector | None = BarDetector()
 
-    def observe(self, thumbnail: BgrThumbnail, luma: LumaSampler) -> ShotStatus:
-        """Analyse the next frame."""
+    def observe(self, thumbnail: BgrThumbnail, luma: LumaSampler, checksum: int = 0) -> ShotStatus:
+        """Analyse the next frame. `checksum` becomes `SegmentEdges.mark`."""
         lengths = self._lengths
         may_end = lengths is not None and self._count >= (lengths.min_frames or lengths.max_frames)
         before = self.state() if may_end else None
-        status = self._advance(self._cuts.is_cut(thumbnail), before)
-        if self._bars is None:
-            return status
-        self._bars = self._bars.after(luma, status.cut)
-        return replace(status, bars=self._bars.bars)
+        cut = self._cuts.is_cut(thumbnail)
+        if self._bars is not None:
+            self._bars = self._bars.after(luma, cut)
+        bars = Bars() if self._bars is None else self._bars.bars
+        return ShotStatus(cut, bars, self._advance(checksum, cut, before))
 
-    def skip(self) -> ShotStatus:
+    def skip(self, checksum: int) -> SegmentEdges:
         """Count the next frame without analysing it, in a run that has no state."""
-        return self._advance(True, {}, False)
+        return self._advance(checksum, True, {}, may_end_early=False)
 
     def state(self) -> State:
         """Return the state from which the next segment can start."""
@@ -106,19 +97,19 @@ class ShotTracker:
         if state:  # a run that an earlier version began without bar detection stays without it
             self._bars = BarDetector.of_array(state["bars"]) if "bars" in state else None
 
-    def edges(self, checksum: int, status: ShotStatus) -> SegmentEdges:
-        """Return the segment edges of the latest frame, whose status is given."""
-        before = () if status.before is None else ((TRACKER_NAME, status.before),)
-        after = ((TRACKER_NAME, self.state()),) if status.is_full else ()
-        return SegmentEdges(checksum, status.begins, before, status.is_full, after)
-
-    def _advance(self, cut: bool, before: State | None, may_end_early: bool = True) -> ShotStatus:
+    def _advance(
+        self, checksum: int, cut: bool, previous: State | None, may_end_early: bool = True
+    ) -> SegmentEdges:
+        """`previous` is the state before this frame, which is needed only if a segment may begin with it."""
         if (lengths := self._lengths) is None:
-            return ShotStatus(cut, False, False)
+            return SegmentEdges(checksum)
         ends_early = cut and may_end_early and 0 < lengths.min_frames <= self._count
         begins = ends_early or self._count >= lengths.max_frames
         self._count = 1 if begins else self._count + 1
-        return ShotStatus(cut, begins, self._count == lengths.max_frames, before if begins and cut else None)
+        ends = self._count == lengths.max_frames
+        before = ((TRACKER_NAME, previous),) if begins and cut else ()
+        after = ((TRACKER_NAME, self.state()),) if ends else ()
+        return SegmentEdges(checksum, begins, before, ends, after)
 
 
 def frame_checksum(clip: Clip | StoredClip) -> int:

@@ -25,7 +25,7 @@ from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.bars import Letterboxed
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
 from scenivid.stages.finish.planes import size_for_inference
-from scenivid.stages.formats import convert_format
+from scenivid.stages.formats import concatenate_clips, convert_format
 from scenivid.stages.frame import Frame, with_state
 from scenivid.stages.pipeline import Closeable, PooledStage
 from scenivid.stages.propagate.renderer import KeyframeRenderer
@@ -176,9 +176,7 @@ class Composite(PooledStage):
 
         turns = accumulate(range(count - 1), lambda previous, _: Turn(previous), initial=Turn())
         with ThreadPoolExecutor(self._batch_workers, "scenivid-worker") as pool:
-            clips = list(pool.map(composite, range(count), turns))
-        opacity = None if clips[0].opacity is None else np.concatenate([clip.opacity for clip in clips])
-        return Clip(np.concatenate([clip.array for clip in clips]), result.pts, result.durations, opacity)
+            return concatenate_clips(list(pool.map(composite, range(count), turns)))
 
     def _frame(
         self,

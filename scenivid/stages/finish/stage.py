@@ -40,7 +40,7 @@ class PassThrough(Stage):
     name: str = "finish"
 
     def __call__(self, frame: Frame) -> Frame:
-        frame = replace(frame, segment=self.shots.edges(frame.segment.mark, self.shots.skip()))
+        frame = replace(frame, segment=self.shots.skip(frame.segment.mark))
         if self.format is None:
             return frame
         return replace(frame, result=convert_format(frame.source, self.format.depth, self.format.layout))

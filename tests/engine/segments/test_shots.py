@@ -20,7 +20,7 @@ from scenivid.engine.run import fingerprint_of
 from scenivid.engine.segments.journal import open_journal
 from scenivid.machine.lazy import torch
 from scenivid.stages.pipeline import Stopwatch
-from scenivid.stages.shots import SegmentLengths, ShotStatus, ShotTracker, States
+from scenivid.stages.shots import SegmentEdges, SegmentLengths, ShotTracker, States
 from scenivid.video.open import open_video
 from scenivid.video.reading.reader import VideoReader
 
@@ -49,17 +49,17 @@ def _short_segments(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SEGMENT_LENGTHS)
 
 
-def _seen(cuts: Sequence[int], frames: int, segments: SegmentLengths) -> Iterator[tuple[int, ShotStatus]]:
+def _seen(cuts: Sequence[int], frames: int, segments: SegmentLengths) -> Iterator[tuple[int, SegmentEdges]]:
     shots = ShotTracker(segments)
     for number in range(frames):
-        yield number, shots._advance(number in cuts, {})
+        yield number, shots._advance(0, number in cuts, {})
 
 
 def test_a_segment_ends_when_it_is_full_or_at_a_cut_once_it_is_long_enough() -> None:
     seen = list(_seen(CUTS, sum(LENGTHS), SEGMENT_LENGTHS))
     assert [number for number, one in seen if one.begins] == BEGINS
-    assert [number for number, one in seen if one.before is not None] == SPLITS
-    assert [number for number, one in seen if one.is_full] == [18, 36, 46]
+    assert [number for number, one in seen if one.before] == SPLITS
+    assert [number for number, one in seen if one.ends] == [18, 36, 46]
     assert not any(one.begins for _, one in _seen([3, 7], 40, SegmentLengths(50)))
 
 
