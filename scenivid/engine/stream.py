@@ -2,37 +2,35 @@
 
 from __future__ import annotations
 
+import itertools
 import threading
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import ExitStack, closing
 from dataclasses import replace
 from fractions import Fraction
-from itertools import islice
 from math import inf
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.output_size import output_shape
-from scenivid.engine.prestylized.reader import open_prestylized
+from scenivid.engine.prestylized.reader import PrestylizedReader, open_prestylized
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.cores import Threads, available_cores, use_threads
 from scenivid.pixels import Clip, Depth, Pixels, StoredClip, interleave
+from scenivid.stages.formats import concatenate_clips
 from scenivid.stages.pipeline import Stopwatch
+from scenivid.styles.interface import Stylizer
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.open import open_video
 from scenivid.video.reading.images.stills import RATE_HZ
+from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.resize import Resizer
 from scenivid.video.size import FrameShape
-
-if TYPE_CHECKING:
-    from scenivid.engine.prestylized.reader import PrestylizedReader
-    from scenivid.styles.interface import Stylizer
-    from scenivid.video.reading.reader import VideoReader
 
 _DEPTHS: dict[np.dtype[Any], Depth] = {np.dtype(kind): kind for kind in (np.uint8, np.uint16)}
 _CHANNELS = ((3,), (4,))
@@ -75,8 +73,8 @@ def frames(
     """
     settings = settings or StylizeSettings()
     if not isinstance(source, Path | str):
-        resized = _resize_clips(_arrays_to_clips(source, settings.fps or RATE_HZ), settings)
-        yield from _run_chain(resized, settings, stylizer)
+        clips = _arrays_to_clips(source, settings.fps or RATE_HZ)
+        yield from stylize_clips(clips, settings, stylizer=stylizer)
         return
     path = Path(source)
     with (
@@ -86,8 +84,8 @@ def frames(
         colour = ColourConversion(reader.info, lut=settings.lut)
         shape = output_shape(settings, reader.info.shape, reader.info.frames == 1)
         reader.size = shape.height, shape.width
-        clips = map(colour.before, reader.clips(1))
-        yield from _run_chain(clips, settings, stylizer, prestylized, reader, float(shape.sample_aspect))
+        converted, aspect = map(colour.before, reader.clips(1)), float(shape.sample_aspect)
+        yield from stylize_clips(converted, settings, aspect, None, stylizer, prestylized, reader)
 
 
 def stylize_clips(
@@ -95,12 +93,29 @@ def stylize_clips(
     settings: StylizeSettings,
     pixel_aspect: float = 1.0,
     origin: VideoReader | None = None,
+    stylizer: Stylizer | None = None,
+    prestylized: PrestylizedReader | None = None,
+    reader: VideoReader | None = None,
 ) -> Generator[StyledFrame, None, None]:
     """Do what `frames` does for clips of one frame each. Their timestamps select the frames of a mask.
 
-    `Request` describes `pixel_aspect` and `origin`.
+    `Request` describes the other arguments. The stages are built for the size and depth of the first clip.
     """
-    return _run_chain(_resize_clips(clips, settings), settings, pixel_aspect=pixel_aspect, origin=origin)
+    with closing(_as_generator(clips)) as rest:
+        if (first := next(rest, None)) is None:
+            raise InputError("the source has no frames")
+        clips = itertools.chain([first], rest)
+        height, width = first.array.shape[2:]
+        if reader is None:  # a reader delivers the output size itself
+            width, height, _ = output_shape(settings, FrameShape(width, height))
+            clips = map(Resizer((height, width)), clips)
+        device, depth = select_device(settings.device), _DEPTHS[first.array.dtype]
+        request = Request(settings, (height, width), device, depth, stylizer, prestylized, reader=reader)
+        chain = build(replace(request, pixel_aspect=pixel_aspect, origin=origin))
+        batches = _batch_clips(clips, chain.batch)
+        with use_threads(chain.threads), chain.running(chain.parts(batches), Stopwatch()) as results:
+            for batch in results:
+                yield from _to_frames(batch.result)
 
 
 class FrameStylizer:
@@ -213,69 +228,21 @@ class FrameStylizer:
             yield clip
 
 
-def _run_chain(
-    clips: Iterator[Clip],
-    settings: StylizeSettings,
-    stylizer: Stylizer | None = None,
-    prestylized: PrestylizedReader | None = None,
-    reader: VideoReader | None = None,
-    pixel_aspect: float = 1.0,
-    origin: VideoReader | None = None,
-) -> Generator[StyledFrame, None, None]:
-    """Build the stages for the size and depth of the first clip, and send all clips through them."""
-    with closing(_as_generator(clips)) as rest:
-        if (first := next(rest, None)) is None:
-            raise InputError("the source has no frames")
-        device, depth = select_device(settings.device), _DEPTHS[first.array.dtype]
-        height, width = first.array.shape[2:]
-        request = Request(settings, (height, width), device, depth, stylizer, prestylized, reader=reader)
-        chain = build(replace(request, pixel_aspect=pixel_aspect, origin=origin))
-        batches = _batch_clips(first, rest, chain.batch)
-        with use_threads(chain.threads), chain.running(chain.parts(batches), Stopwatch()) as results:
-            for batch in results:
-                yield from _to_frames(batch.result)
-
-
-def _resize_clips(clips: Iterator[Clip], settings: StylizeSettings) -> Generator[Clip, None, None]:
-    """Resize clips to the output size; for a file, the reader does this."""
-    resize = None
-    with closing(_as_generator(clips)) as source:
-        for clip in source:
-            if resize is None:
-                shape = output_shape(settings, FrameShape(clip.array.shape[3], clip.array.shape[2]))
-                resize = Resizer((shape.height, shape.width))
-            yield resize(clip)
-
-
 def _as_generator(clips: Iterator[Clip]) -> Generator[Clip, None, None]:
     """Make an iterator closable; `yield from` passes `close` on to a generator."""
     yield from clips
 
 
-def _batch_clips(first: Clip, rest: Iterator[Clip], size: int) -> Generator[Clip, None, None]:
-    clips = [first, *islice(rest, size - 1)]
-    while clips:
-        yield clips[0] if len(clips) == 1 else _concatenate(clips)
-        clips = list(islice(rest, size))
-
-
-def _concatenate(clips: list[Clip]) -> Clip:
-    opacity = [clip.opacity for clip in clips if clip.opacity is not None]
-    return Clip(
-        np.concatenate([clip.array for clip in clips]),
-        tuple(time for clip in clips for time in clip.pts),
-        None,
-        np.concatenate(opacity) if opacity else None,
-    )
+def _batch_clips(clips: Iterator[Clip], size: int) -> Generator[Clip, None, None]:
+    while batch := list(itertools.islice(clips, size)):
+        yield concatenate_clips(batch)
 
 
 def _arrays_to_clips(arrays: Iterable[Pixels], rate_hz: Fraction) -> Generator[Clip, None, None]:
-    shape: tuple[int, ...] | None = None
-    dtype: np.dtype[Any] | None = None
     for number, pixels in enumerate(arrays):
-        if shape is None:
+        if number == 0:
             shape, dtype = pixels.shape, pixels.dtype
-            if dtype not in _DEPTHS or len(shape) != 3 or shape[2:] not in _CHANNELS:
+            if dtype not in _DEPTHS or shape[2:] not in _CHANNELS:
                 raise InputError(
                     f"an array of {'x'.join(map(str, shape))} {dtype} is not a frame: expected height x "
                     "width x 3 or 4, uint8 or uint16"
