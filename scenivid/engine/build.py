@@ -232,7 +232,7 @@ def _open_style(request: Request, keyframes: KeyframeRenderer | None) -> tuple[S
     if keyframes is not None:
         return style, ModelFacts("keyframes", style.card, keyframes.short_side, stateless=True)
     if video is not None:
-        gaps, stateless = video.key_frames == "auto", style.stateless
+        gaps, stateless = video.has_gaps, style.stateless
         return style, ModelFacts("prestylized", style.card, video.short_side, None, stateless, has_gaps=gaps)
     if request.stylizer is not None:
         style = as_stylizer(request.stylizer)

@@ -15,13 +15,13 @@ from scenivid.styles.paths import find_local
 from scenivid.styles.zoo import load_style
 
 T = TypeVar("T")
+_CAPACITY = 6
 
 
 class ModelCache:
-    """Holds the `capacity` models that were loaded or compiled last. It serves one run at a time."""
+    """Holds the `_CAPACITY` models that were loaded or compiled last. It serves one run at a time."""
 
-    def __init__(self, capacity: int = 6) -> None:
-        self._capacity = capacity
+    def __init__(self) -> None:
         self._entries: dict[tuple[object, ...], object] = {}
 
     def open(self, settings: StylizeSettings, device: torch.device | str | None) -> Stylizer:
@@ -65,14 +65,8 @@ class ModelCache:
         """`Stylizer.for_size`, with compiled networks cached."""
         if style.engine == "own":
             return style.for_size(size, threads, tile, device, engine)
-        key = (
-            id(style),
-            size,
-            threads,
-            tile,
-            str(device),
-            engine,
-        )  # the entry keeps `style` and its id alive
+        # The entry keeps `style` alive, so that its id isn't reused.
+        key = (id(style), size, threads, tile, str(device), engine)
         return self._once(key, lambda: (style, style.for_size(size, threads, tile, device, engine)))[1]
 
     def _load(self, settings: StylizeSettings, device: torch.device | str | None, precision: str) -> Stylizer:
@@ -98,7 +92,7 @@ class ModelCache:
 
     def _once(self, key: tuple[object, ...], create: Callable[[], T]) -> T:
         if key not in self._entries:
-            while len(self._entries) >= self._capacity:
+            while len(self._entries) >= _CAPACITY:
                 self._entries.pop(next(iter(self._entries)))
             self._entries[key] = create()
         return cast(T, self._entries[key])

@@ -11,7 +11,7 @@ from contextlib import nullcontext
 from dataclasses import asdict, dataclass, replace
 from fractions import Fraction
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from scenivid.engine.fingerprint import Fingerprint, model_version_of, weights_digest
 from scenivid.engine.model_cache import ModelCache
@@ -27,12 +27,10 @@ from scenivid.errors import ConfigError, InputError
 from scenivid.machine import cloud
 from scenivid.stages.pipeline import CURRENT_NAMES, FORMER_NAMES
 from scenivid.stages.propagate.coverage import Keyframes, read_keyframes
+from scenivid.styles.interface import Stylizer
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.video.patterns import check_output
 from scenivid.video.writing.writer import is_standard_output
-
-if TYPE_CHECKING:
-    from scenivid.styles.interface import Stylizer
 
 
 @dataclass(frozen=True)

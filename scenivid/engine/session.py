@@ -13,11 +13,11 @@ from fractions import Fraction
 from itertools import count
 from math import ceil
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from scenivid.effects.outcomes import Outcomes
 from scenivid.engine import green_screen
-from scenivid.engine.build import Request, build
+from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.chain import Chain, FinishedFrames
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import frame_observer
@@ -29,12 +29,13 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.engine.still import still_settings
 from scenivid.machine.cores import frame_memory, release_memory, use_threads
-from scenivid.machine.devices import is_cpu, resolve_device
+from scenivid.machine.lazy import torch
 from scenivid.notes import Note
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.propagate.coverage import read_keyframes
 from scenivid.stages.shots import States, frame_checksum
+from scenivid.styles.interface import Stylizer
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.info import VideoInfo
@@ -42,11 +43,6 @@ from scenivid.video.open import open_video
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.writing.images.tags import keeps_profiles
 from scenivid.video.writing.writer import WriterSettings, is_standard_output, open_writer
-
-if TYPE_CHECKING:
-    import torch
-
-    from scenivid.styles.interface import Stylizer
 
 AnyClip = Clip | StoredClip
 Progress = Callable[[int, int | None], None]
@@ -302,9 +298,9 @@ def expected_frames(info: VideoInfo, start: Fraction | None, duration: Fraction 
 
 def _choose_device(name: str, shared_folder: Path | None) -> str | torch.device:
     """Resolve `--device`; with 'auto', all jobs of a batch use the same one. 'cpu' doesn't import torch."""
-    device = "cpu" if is_cpu(name) else resolve_device(name)
+    device = select_device(name)
     if name == "auto" and (shared := share_choice(shared_folder, "device", str(device))) != str(device):
-        return _choose_device(shared, None)
+        return select_device(shared)
     return device
 
 

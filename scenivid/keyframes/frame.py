@@ -110,13 +110,8 @@ def save_frame(
             output.mkdir(parents=True, exist_ok=True)
         output /= frame_file_name(source, frame.time)
         atomic.check_output(output, source, settings.overwrite)
-    write_frame(frame, source, output)
-    return output, frame
-
-
-def write_frame(frame: StillFrame, source: Path, output: Path) -> None:
-    """Write a frame to a PNG file, atomically, with its time and the video's name in text chunks."""
     atomic.write_file(output, encode_png(frame, source))
+    return output, frame
 
 
 def encode_png(frame: StillFrame, source: Path) -> bytes:

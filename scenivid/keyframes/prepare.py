@@ -113,7 +113,8 @@ def keyframe_settings(
     if manifest := load_manifest(index):
         _log_notes([*manifest.notes, "these keyframes were already tracked in an earlier run"])
     else:
-        save_manifest(manifest := _build_index(source, paths, settings, shown, index), index)
+        manifest = _build_index(source, paths, settings, shown, index)
+        write_file(index.with_suffix(".json"), json.dumps(asdict(manifest)))
     trim_cache(index, manifest)
     keyframes = read_keyframes(index)
     style = over if over is not None and keyframes and keyframes.transparent else str(index)
@@ -153,11 +154,6 @@ def load_manifest(index: Path) -> IndexManifest | None:
         if all(index.with_name(name).is_file() for name in (index.name, *manifest.stretches)):
             return manifest
     return None
-
-
-def save_manifest(manifest: IndexManifest, index: Path) -> None:
-    """Write the JSON file next to `index` that marks a video's cached tracking results as complete."""
-    write_file(index.with_suffix(".json"), json.dumps(asdict(manifest)))
 
 
 def trim_cache(index: Path, manifest: IndexManifest) -> None:

@@ -18,7 +18,7 @@ import numpy as np
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.imaging.planes import Plane
-from scenivid.keyframes.frame import frame_file_name, read_frame, write_frame
+from scenivid.keyframes.frame import encode_png, frame_file_name, read_frame
 from scenivid.keyframes.scan import Progress, ScanThumbnail, VideoOverview, scan_video
 from scenivid.machine import atomic
 from scenivid.pixels import Bitmap
@@ -71,7 +71,7 @@ def suggest(
     for thumbnail in chosen:
         frame = read_frame(source, thumbnail.time, look)
         files.append(folder / frame_file_name(source, frame.time))
-        write_frame(frame, source, files[-1])
+        atomic.write_file(files[-1], encode_png(frame, source))
     times, shots = tuple(t.time for t in chosen), tuple(t.shot for t in chosen)
     return Suggestion(tuple(files), times, shots, len(scan.shot_starts), coverage)
 

@@ -7,16 +7,11 @@ from contextlib import closing, contextmanager
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
-from typing import Literal
 
 import cv2
 import numpy as np
 
-from scenivid.engine.prestylized.matching import (
-    MAX_MISSING_FRAMES,
-    FrameTimes,
-    match_frames,
-)
+from scenivid.engine.prestylized.matching import MAX_MISSING_FRAMES, FrameTimes, match_frames
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
 from scenivid.pixels import Clip, PlanarImage
@@ -69,9 +64,9 @@ class PrestylizedReader:
         return min(self._video.reader.info.width, self._video.reader.info.height)
 
     @property
-    def key_frames(self) -> int | Literal["auto"]:
-        """The frame interpolation setting: 'auto' if some source frames have no stylized frame, else 1."""
-        return 1 if self._match is None or self._match.is_new.all() else "auto"
+    def has_gaps(self) -> bool:
+        """Whether some source frames have no stylized frame, and must be interpolated."""
+        return self._match is not None and not self._match.is_new.all()
 
     def has_own_frame(self, pts: Fraction) -> bool:
         """Whether the source frame at `pts` has a stylized frame of its own, rather than a repeated one."""
