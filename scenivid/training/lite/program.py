@@ -28,7 +28,7 @@ from scenivid.training.lite.losses import (
 from scenivid.training.lite.recipe import Recipe
 from scenivid.training.losses.adversarial import gamma_schedule
 from scenivid.training.losses.temporal import SyntheticMotion, apply_motion, sample_motion, temporal_loss
-from scenivid.training.painter.pairs import PairCrops, PairsByStrength, PairStore
+from scenivid.training.painter.pairs import PairCrops, PairStore
 from scenivid.training.painter.styles import painter_style
 from scenivid.training.run.acceleration import MixedPrecision, compile_if
 from scenivid.training.run.distributed import World
@@ -47,7 +47,7 @@ class LiteProgram:
         """`stores` holds the pairs at full strength, followed by those of each of `recipe.strengths`."""
         self.recipe, self.world = recipe, world or World(resolve_device("auto"))
         self.stores = dict(zip((1.0, *recipe.strengths), stores, strict=True))
-        self.pairs_by_strength = self._painted_pairs()
+        self.crops = self._painted_crops()
         self.device = self.world.device
         self.mixed = MixedPrecision(self.device, recipe.precision)
         torch.manual_seed(recipe.run.seed)
@@ -96,7 +96,7 @@ class LiteProgram:
         set_learning_rate(self.optimizer, rate)
         source, target, real = self.batch(index)
         inputs, motion = self._append_warped(source, index)
-        strength = self.pairs_by_strength.strength(index)
+        strength = self.crops.strength(index)
         with self.mixed.cast():
             output, features = self._forward(inputs, strength)
         losses = self._reconstruction_losses(output[: recipe.batch], target)
@@ -124,8 +124,8 @@ class LiteProgram:
 
     def samples(self) -> Tensor | None:
         """A grid whose rows are photographs, targets and outputs, with outlines drawn."""
-        pairs, size = self.pairs_by_strength.pairs[1.0], self.recipe.crop
-        pixels = torch.stack([pairs[number] for number in range(min(6, len(pairs)))])[..., :size, :size]
+        pairs, size = self.crops.pairs[1.0], self.recipe.crop
+        pixels = torch.stack(list(pairs[:6]))[..., :size, :size]
         source, target = to_float(pixels[:, :3]), to_float(pixels[:, 3 : 3 + self.net.channels])
         self.ema.eval()
         with torch.no_grad():
@@ -133,25 +133,24 @@ class LiteProgram:
         ink = painter_style(self.recipe.style).ink
         return grid([source, apply_ink(target, ink), apply_ink(output, ink)])
 
-    def _painted_pairs(self) -> PairsByStrength:
+    def _painted_crops(self) -> PairCrops:
+        recipe, global_batch = self.recipe, self.recipe.batch * self.world.size
         pairs = {strength: store.pairs() for strength, store in self.stores.items()}
-        return PairsByStrength(pairs, self.recipe.dial_every)
+        return PairCrops(pairs, recipe.dial_every, recipe.degrade, recipe.crop, global_batch, recipe.run.seed)
 
     def _open_stream(self) -> BatchStream:
-        recipe, world = self.recipe, self.world
-        global_batch = recipe.batch * world.size
-        crops = PairCrops(self.pairs_by_strength, recipe.degrade, recipe.crop, global_batch, recipe.run.seed)
-        sets: dict[str, InfiniteDataset] = {"crop": crops}
+        sets: dict[str, InfiniteDataset] = {"crop": self.crops}
         if self.feature_losses is not None and self.feature_losses.paintings is not None:
             sets["painting"] = self.feature_losses.paintings
-        return BatchStream(sets, recipe.batch, recipe.workers, world)
+        return BatchStream(sets, self.recipe.batch, self.recipe.workers, self.world)
 
     def _refresh_pairs(self) -> None:
         """Add newly painted pairs. The workers have a copy of the list, so they are restarted."""
-        pairs = self._painted_pairs()
-        if pairs.counts() != self.pairs_by_strength.counts():
+        crops = self._painted_crops()
+        if any(len(pairs) != len(self.crops.pairs[strength]) for strength, pairs in crops.pairs.items()):
             self.close()
-            self.pairs_by_strength, self.stream = pairs, self._open_stream()
+            self.crops = crops
+            self.stream = self._open_stream()
 
     def close(self) -> None:
         """Stop the data workers."""

@@ -1,7 +1,8 @@
 """The procedural painter: flattens photographs, draws their lines, and grades their colours.
 
 It is deterministic and local (about 80 px around each pixel at a shorter side of 540), so that a small
-convolutional network can learn it, and so that no pixel depends on what else a frame shows.
+convolutional network can learn it, and so that no pixel depends on what else a frame shows. Lengths are in
+pixels.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from scenivid.imaging.ink import compose
+from scenivid.imaging.ink import apply_ink
 from scenivid.imaging.oklab import rgb_to_oklab, smooth_step, to_gamut
 from scenivid.training.painter.filters import (
     bilateral,
@@ -27,8 +28,6 @@ from scenivid.training.painter.filters import (
 )
 from scenivid.training.painter.styles import PainterStyle, at_strength
 
-SHORT_SIDE = 540
-"""Shorter side of an image, in pixels, to which all lengths in a `PainterStyle` refer."""
 _COLOUR_WEIGHT = 1.6
 """Weight of a difference in colour, relative to one in lightness."""
 
@@ -53,37 +52,34 @@ class SceneMaps:
     """Confidence of blue sky."""
     gain: Tensor
     """Gain on small differences: 1 where contrast is strong, more in haze, dusk and shadow."""
-    k: float
-    """Scale factor of all lengths: the image's shorter side divided by 540."""
 
 
-def analyse_scene(lab: Tensor, k: float) -> SceneMaps:
+def analyse_scene(lab: Tensor) -> SceneMaps:
     """Compute the maps of photographs in Oklab, [N, 3, H, W]."""
-    denoised = bilateral(lab, gaussian(lab, 0.7 * k), 0.03, 2, max(1, round(k)))
+    denoised = bilateral(lab, gaussian(lab, 0.7), 0.03, 2)
     colours = torch.cat([denoised[:, :1], _COLOUR_WEIGHT * denoised[:, 1:]], 1)
-    fine, coarse = step_height(colours, 1.0 * k), step_height(colours, 3.5 * k)
-    texture = smooth_step(gaussian((fine - 1.15 * coarse).clamp(min=0), 5.0 * k), 0.012, 0.045)
+    fine, coarse = step_height(colours, 1.0), step_height(colours, 3.5)
+    texture = smooth_step(gaussian((fine - 1.15 * coarse).clamp(min=0), 5.0), 0.012, 0.045)
     c, h = chroma(denoised), hue(denoised)
-    wide = gaussian(denoised, 5.0 * k)
+    wide = gaussian(denoised, 5.0)
     cw, hw = chroma(wide), hue(wide)
     orange = 0.45 * hue_weight(hw, 60, 40) * smooth_step(cw, 0.08, 0.14)
     green = hue_weight(hw, 125, 34) + orange + 0.45 * hue_weight(hw, 0, 35)
     foliage = texture * (0.2 + smooth_step(cw, 0.008, 0.035) * 0.9 * green).clamp(max=1)
     colourful = smooth_step(c, 0.02, 0.045)
     skin = hue_weight(h, 55, 24, 4) * colourful * (1 - smooth_step(c, 0.12, 0.17)) * (1 - texture)
-    skin = smooth_step(gaussian(skin * smooth_step(denoised[:, :1], 0.3, 0.5), 5.0 * k), 0.25, 0.6)
+    skin = smooth_step(gaussian(skin * smooth_step(denoised[:, :1], 0.3, 0.5), 5.0), 0.25, 0.6)
     blue = hue_weight(h, 256, 44, 4) * colourful * smooth_step(denoised[:, :1], 0.4, 0.6)
-    sky = grow_region(blue, 1 - smooth_step(gaussian(fine, 6.0 * k), 0.03, 0.08), k)
-    base = gaussian(denoised[:, :1], 9.0 * k)
-    contrast = (gaussian((denoised[:, :1] - base) ** 2, 12.0 * k) + 1e-6).sqrt()
+    sky = grow_region(blue, 1 - smooth_step(gaussian(fine, 6.0), 0.03, 0.08))
+    base = gaussian(denoised[:, :1], 9.0)
+    contrast = (gaussian((denoised[:, :1] - base) ** 2, 12.0) + 1e-6).sqrt()
     gain = 1 / (contrast / 0.10).clamp(0.55, 1.0)
-    return SceneMaps(denoised, fine, coarse, texture, foliage, skin, sky, gain, k)
+    return SceneMaps(denoised, fine, coarse, texture, foliage, skin, sky, gain)
 
 
-def grow_region(colour: Tensor, smooth: Tensor, k: float) -> Tensor:
+def grow_region(colour: Tensor, smooth: Tensor) -> Tensor:
     """Keep a colour mask where a smooth area is near, so that a sky reaches the edges of objects."""
-    reach = 2 * round(7 * k) + 1
-    return colour * gaussian(F.max_pool2d(colour * smooth, reach, 1, reach // 2), 2.0 * k)
+    return colour * gaussian(F.max_pool2d(colour * smooth, 15, 1, 7), 2.0)
 
 
 def paint_sky(flat: Tensor, scene: SceneMaps, amount: float) -> tuple[Tensor, Tensor]:
@@ -96,13 +92,13 @@ def paint_sky(flat: Tensor, scene: SceneMaps, amount: float) -> tuple[Tensor, Te
     Returns:
         The repainted image, and a mask of where lines are suppressed, [N, 1, H, W].
     """
-    k, sky, denoised = scene.k, scene.sky, scene.denoised
-    blurred = gaussian(denoised, 1.5 * k)
+    sky, denoised = scene.sky, scene.denoised
+    blurred = gaussian(denoised, 1.5)
     light, colour = blurred[:, :1], chroma(blurred)
-    edges = gaussian(scene.fine, 4.0 * k)
-    wide = gaussian(torch.cat([sky, sky * blurred], 1), 18.0 * k)
+    edges = gaussian(scene.fine, 4.0)
+    wide = gaussian(torch.cat([sky, sky * blurred], 1), 18.0)
     zone, mean = smooth_step(wide[:, :1], 0.06, 0.3), wide[:, 1:] / (wide[:, :1] + 1e-3)
-    fine = gaussian(torch.cat([sky, sky * flat], 1), 5.0 * k)
+    fine = gaussian(torch.cat([sky, sky * flat], 1), 5.0)
     smooth = fine[:, 1:] / (fine[:, :1] + 1e-3)
     flat = flat + amount * sky * smooth_step(fine[:, :1], 0.3, 0.8) * (smooth - flat)
     # Cloud cover: how far a pixel's colour is from the surrounding blue.
@@ -110,9 +106,9 @@ def paint_sky(flat: Tensor, scene: SceneMaps, amount: float) -> tuple[Tensor, Te
     cloud = (1 - along / chroma(mean).clamp(min=0.02) ** 2).clamp(0, 1)
     brighter, smoothness = light - mean[:, :1], 1 - smooth_step(edges, 0.05, 0.13)
     pale = zone * smooth_step(brighter, -0.10, 0.02) * smoothness * (1 - smooth_step(colour, 0.09, 0.14))
-    crisp = smooth_step(1.9 * gaussian(cloud, 1.0 * k) - 0.9 * gaussian(cloud, 9.0 * k), 0.35, 0.55)
+    crisp = smooth_step(1.9 * gaussian(cloud, 1.0) - 0.9 * gaussian(cloud, 9.0), 0.35, 0.55)
     body = pale * crisp
-    around = gaussian(torch.cat([body, body * light], 1), 9.0 * k)
+    around = gaussian(torch.cat([body, body * light], 1), 9.0)
     lit = smooth_step(light - around[:, 1:] / (around[:, :1] + 1e-3) + 0.3 * (light - 0.88), -0.012, 0.014)
     tone = torch.cat([0.86 + 0.115 * lit, 0.006 - 0.006 * lit, -0.034 + 0.042 * lit], 1)
     base = torch.where(cloud < 0.5, smooth + 0.35 * (flat - smooth), flat)
@@ -121,7 +117,7 @@ def paint_sky(flat: Tensor, scene: SceneMaps, amount: float) -> tuple[Tensor, Te
     flat = torch.lerp(flat, _paint_overcast(flat, scene, blurred, edges, zone), amount)
     warm = hue_weight(hue(blurred), 60, 45) * smooth_step(colour, 0.03, 0.06) * smooth_step(light, 0.55, 0.75)
     warm = 0.6 * warm * (1 - smooth_step(edges, 0.06, 0.14)) * (1 - scene.skin)
-    return flat, torch.maximum(zone * smooth_step(brighter, -0.3, -0.14), gaussian(warm, 4.0 * k))
+    return flat, torch.maximum(zone * smooth_step(brighter, -0.3, -0.14), gaussian(warm, 4.0))
 
 
 def draw_lines(flat: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor:
@@ -133,14 +129,12 @@ def draw_lines(flat: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor:
     Args:
         flat: the flattened colours, Oklab, [N, 3, H, W]; crisp even where the photograph is soft.
     """
-    k = scene.k
     # Vivid colours count as dark, so that a step of colour alone has a dark side too.
     dark = torch.cat([flat[:, :1] - 0.35 * chroma(flat), 0.9 * flat[:, 1:2], 0.9 * flat[:, 2:]], 1)
-    ridge = dark_lines(dark, style.line * k, 3.2 * style.line * k)
+    ridge = dark_lines(dark, style.line, 3.2 * style.line)
     height = ridge[:, :1].clamp(min=0) + 0.5 * (ridge[:, 1:].amax(1, True) - ridge[:, :1].abs()).clamp(min=0)
-    reach = 2 * round(3 * k) + 1
-    fine = gaussian(F.max_pool2d(scene.fine, reach, 1, reach // 2), 2.0 * k)
-    coarse = gaussian(F.max_pool2d(scene.coarse, reach, 1, reach // 2), 2.0 * k)
+    fine = gaussian(F.max_pool2d(scene.fine, 7, 1, 3), 2.0)
+    coarse = gaussian(F.max_pool2d(scene.coarse, 7, 1, 3), 2.0)
     persistent = smooth_step(coarse / (fine + 0.03), 0.35, 0.65)
     sharp = smooth_step(fine / (coarse + 0.02), 0.42, 0.62)
     texture_weight = 1 - 0.75 * scene.foliage - 0.5 * (scene.texture - scene.foliage)
@@ -148,58 +142,45 @@ def draw_lines(flat: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor:
     strength = smooth_step(height, style.faint, style.full)
     strength = strength * smooth_step(coarse, 0.5 * style.faint, 1.3 * style.faint)
     line: Tensor = strength * persistent * sharp * texture_weight
-    crowding: Tensor = smooth_step(gaussian(line, 8.0 * k), 0.2, 0.45)
+    crowding: Tensor = smooth_step(gaussian(line, 8.0), 0.2, 0.45)
     return line * (1 - 0.7 * crowding)
 
 
-@dataclass(frozen=True, eq=False)
-class PaintedLayers:
-    """The painter's result, before the lines are drawn over the colours."""
-
-    flat: Tensor
-    """Colours without lines, sRGB float in [0, 1], [N, 3, H, W]."""
-    line: Tensor
-    """Lines, 0 (none) to 1 (full), [N, 1, H, W]; `ink.compose` draws them."""
-
-
 @torch.no_grad()
-def paint(
-    rgb: Tensor, style: PainterStyle, strength: float = 1.0, short_side: float = SHORT_SIDE
-) -> PaintedLayers:
+def paint(rgb: Tensor, style: PainterStyle, strength: float = 1.0) -> Tensor:
     """Paint photographs.
 
     Args:
         rgb: [N, 3, H, W] float in [0, 1], H and W at least 48.
         strength: 1 is the full style; less paints with smaller brushes and gentler colours.
-        short_side: of the whole image, even if `rgb` is a crop, in pixels; brushes and lines scale with it.
+
+    Returns:
+        [N, 4, H, W] in [0, 1]: sRGB without lines, and the line field, which `apply_ink` draws.
     """
-    style, k = at_strength(style, strength), short_side / SHORT_SIDE
+    style = at_strength(style, strength)
     # Variances are computed as differences of means, for which TensorFloat-32 is too imprecise.
     with torch.backends.cudnn.flags(enabled=True, allow_tf32=False):
-        scene = analyse_scene(rgb_to_oklab(rgb), k)
+        scene = analyse_scene(rgb_to_oklab(rgb))
         flat = _flatten(scene, style)
         line = draw_lines(flat, scene, style) * (1 - 0.85 * _text_mask(scene))
         flat = _cel_shade(_clump_foliage(flat, scene, style), scene, style)
         flat, line_suppression = paint_sky(flat, scene, style.sky)
-        return PaintedLayers(grade(flat, style, k), line * (1 - 0.85 * line_suppression))
+        return torch.cat([grade(flat, style), line * (1 - 0.85 * line_suppression)], 1)
 
 
-def paint_composed(
-    rgb: Tensor, style: PainterStyle, strength: float = 1.0, short_side: float = SHORT_SIDE
-) -> Tensor:
+def paint_composed(rgb: Tensor, style: PainterStyle) -> Tensor:
     """`paint`, with the lines drawn at the style's darkness: RGB [N, 3, H, W] in [0, 1]."""
-    painting = paint(rgb, style, strength, short_side)
-    return compose(painting.flat, painting.line, style.ink)
+    return apply_ink(paint(rgb, style), style.ink)
 
 
-def grade(lab: Tensor, style: PainterStyle, k: float) -> Tensor:
-    """Grade lightness, then colour: Oklab → sRGB in [0, 1], [N, 3, H, W]. See `SceneMaps.k`."""
+def grade(lab: Tensor, style: PainterStyle) -> Tensor:
+    """Grade lightness, then colour: Oklab → sRGB in [0, 1], [N, 3, H, W]."""
     c, h = chroma(lab), hue(lab)
     colourful = smooth_step(c, 0.012, 0.05)  # greys stay grey
     green, azure = hue_weight(h, 122, 28) * colourful, hue_weight(h, 250, 34) * colourful
     skin = hue_weight(h, 58, 26) * colourful * (1 - smooth_step(c, 0.10, 0.15))
     # A vivid colour made lighter would turn pale: it keeps more of its own lightness.
-    light = _adjust_lightness(lab[:, :1], azure, style, k)
+    light = _adjust_lightness(lab[:, :1], azure, style)
     light = torch.lerp(light, lab[:, :1], 0.7 * smooth_step(c, 0.1, 0.2))
     gain = 1 + (style.chroma - 1) * colourful + style.hues * (0.22 * green + 0.4 * azure)
     gain = gain + style.vivid * colourful * (1 - smooth_step(c, 0.05, 0.13))
@@ -218,7 +199,7 @@ def grade(lab: Tensor, style: PainterStyle, k: float) -> Tensor:
     angle = torch.deg2rad(h + style.hues * rotation)
     light = light + style.hues * green * 0.05 * (4 * light * (1 - light)).clamp(min=0)
     a, b = boosted * angle.cos(), boosted * angle.sin()
-    tint = 0.25 + 0.75 * smooth_step(gaussian(c, 8.0 * k), 0.012, 0.05)
+    tint = 0.25 + 0.75 * smooth_step(gaussian(c, 8.0), 0.012, 0.05)
     dark, bright = tint * (1 - smooth_step(light, 0.2, 0.6)), tint * smooth_step(light, 0.65, 0.95)
     bright = bright * (1 - smooth_step(-b, 0.0, 0.04))
     a = a + dark * style.shadow[0] + bright * style.light[0]
@@ -226,29 +207,29 @@ def grade(lab: Tensor, style: PainterStyle, k: float) -> Tensor:
     rgb: Tensor = to_gamut(torch.cat([light.clamp(0, 1), a, b], 1))
     if style.glow:
         bloom = rgb * smooth_step(light, 0.8, 1.0)
-        bloom = 0.5 * gaussian(bloom, 5.0 * k) + 0.5 * gaussian(bloom, 14.0 * k)
+        bloom = 0.5 * gaussian(bloom, 5.0) + 0.5 * gaussian(bloom, 14.0)
         rgb = 1 - (1 - rgb) * (1 - style.glow * bloom)
     return rgb
 
 
 def _flatten(scene: SceneMaps, style: PainterStyle) -> Tensor:
     """Blend a wide and a narrow Kuwahara filter, sparing fine detail, then apply bilateral filters."""
-    k, denoised, foliage = scene.k, scene.denoised, scene.foliage
-    big, small = kuwahara(denoised, style.brush * k), kuwahara(denoised, style.fine * k)
-    lost = gaussian((small - big)[:, :1].abs(), 2.0 * k) * scene.gain
+    denoised, foliage = scene.denoised, scene.foliage
+    big, small = kuwahara(denoised, style.brush), kuwahara(denoised, style.fine)
+    lost = gaussian((small - big)[:, :1].abs(), 2.0) * scene.gain
     detailed = torch.lerp(small, denoised, _protected_detail(denoised - small, scene, style))
     flat = big + smooth_step(lost, 0.010, 0.035) * (1 - 0.5 * foliage) * (detailed - big)
     for index in range(style.passes):
-        guide = flat - gaussian(flat, 9.0 * k) * (1 - 1 / scene.gain)
-        guide = (gaussian(guide, 0.6 * k) if index == 0 else guide) * scene.gain
+        guide = flat - gaussian(flat, 9.0) * (1 - 1 / scene.gain)
+        guide = (gaussian(guide, 0.6) if index == 0 else guide) * scene.gain
         tolerance = style.melt * (1.0 if index < 2 else 0.7)
-        flat = bilateral(flat, guide, tolerance, 3, max(1, round((1, 2)[index % 2] * k)))
+        flat = bilateral(flat, guide, tolerance, 3, 1 + index % 2)
     return torch.lerp(flat, detailed, _protected_detail(detailed - flat, scene, style))
 
 
 def _protected_detail(removed: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor:
     """A mask, [N, 1, H, W] in 0..1, of details that flattening must keep: letters, faces, windows."""
-    lost = gaussian(removed[:, :1].abs(), 1.0 * scene.k)
+    lost = gaussian(removed[:, :1].abs(), 1.0)
     texture = scene.texture
     protected = smooth_step(lost * style.keep * scene.gain, 0.022, 0.06) * (1 - texture)
     protected = protected + smooth_step(lost, 0.06, 0.12) * texture * (1 - scene.foliage)
@@ -257,19 +238,18 @@ def _protected_detail(removed: Tensor, scene: SceneMaps, style: PainterStyle) ->
 
 def _text_mask(scene: SceneMaps) -> Tensor:
     """A mask, [N, 1, H, W] in 0..1, of dense high-contrast strokes, which need no outlines."""
-    k = scene.k
-    stroke = (scene.denoised - gaussian(scene.denoised, 2.5 * k))[:, :1].abs()
-    strokes: Tensor = smooth_step(gaussian(stroke, 3.0 * k), 0.05, 0.11)
+    stroke = (scene.denoised - gaussian(scene.denoised, 2.5))[:, :1].abs()
+    strokes: Tensor = smooth_step(gaussian(stroke, 3.0), 0.05, 0.11)
     return strokes * scene.texture * (1 - scene.foliage)
 
 
 def _clump_foliage(lab: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor:
     """Turn foliage into clumps of three tones around its local mean: light ones warm, dark ones cool."""
-    k, light = scene.k, lab[:, :1]
-    base = gaussian(scene.denoised, 9.0 * k)
+    light = lab[:, :1]
+    base = gaussian(scene.denoised, 9.0)
     local_mean = base[:, :1]
-    deviation = (gaussian((scene.denoised[:, :1] - local_mean) ** 2, 9.0 * k) + 1e-5).sqrt()
-    z = gaussian(0.5 * (light + scene.denoised[:, :1]) - local_mean, 1.1 * k) / deviation
+    deviation = (gaussian((scene.denoised[:, :1] - local_mean) ** 2, 9.0) + 1e-5).sqrt()
+    z = gaussian(0.5 * (light + scene.denoised[:, :1]) - local_mean, 1.1) / deviation
     tone = 0.5 * (torch.tanh(4 * (z + 0.5)) + torch.tanh(4 * (z - 0.7)))
     shift = torch.cat([1.5 * deviation * tone, -0.004 * tone, 0.016 * tone], 1)
     clumps = torch.cat([local_mean, 0.5 * (base + lab)[:, 1:]], 1) + shift
@@ -278,11 +258,11 @@ def _clump_foliage(lab: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor
 
 def _cel_shade(lab: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor:
     """Quantize lightness: hard steps where it changes fast, hardly any in gentle gradients and on skin."""
-    k, light = scene.k, lab[:, :1]
+    light = lab[:, :1]
     # Edges are masked out, because their gradient says nothing about the surfaces next to them.
     inside = 1 - smooth_step(scene.coarse, 0.04, 0.10)
-    gradient = gradient_magnitude(gaussian(light, 2.5 * k))
-    steep = gaussian(torch.cat([inside, inside * gradient * k], 1), 6.0 * k)
+    gradient = gradient_magnitude(gaussian(light, 2.5))
+    steep = gaussian(torch.cat([inside, inside * gradient], 1), 6.0)
     steep = steep[:, 1:] / (steep[:, :1] + 0.02)
     hardness = 1 + 4 * smooth_step(steep, 0.0015, 0.008)
     tone = light * style.steps
@@ -293,9 +273,9 @@ def _cel_shade(lab: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor:
     return torch.cat([light + amount * (stepped - light), lab[:, 1:]], 1)
 
 
-def _adjust_lightness(light: Tensor, azure: Tensor, style: PainterStyle, k: float) -> Tensor:
+def _adjust_lightness(light: Tensor, azure: Tensor, style: PainterStyle) -> Tensor:
     """Lift the shadows of the base layer, and add the detail layer back."""
-    base = _base_lightness(light, k)
+    base = _base_lightness(light)
     lit = base + style.lift * 2 * base * (1 - base) ** 3
     lit = lit + style.air * 2 * base**2 * (1 - base) * (1 - azure)
     detail = (light - base) * style.contrast
@@ -304,15 +284,15 @@ def _adjust_lightness(light: Tensor, azure: Tensor, style: PainterStyle, k: floa
     return lit + headroom * torch.tanh(detail / headroom)
 
 
-def _base_lightness(light: Tensor, k: float) -> Tensor:
+def _base_lightness(light: Tensor) -> Tensor:
     """The lightness of regions, without halos: a guided filter (He et al. 2010) at a quarter of the size."""
     height, width = light.shape[-2:]
     padded = F.pad(light, (0, -width % 4, 0, -height % 4), mode="replicate")
     small = F.avg_pool2d(padded, 4)
-    mean, square = gaussian(torch.cat([small, small * small], 1), 4.0 * k).chunk(2, 1)
+    mean, square = gaussian(torch.cat([small, small * small], 1), 4.0).chunk(2, 1)
     variance = (square - mean * mean).clamp(min=0)
     gain = variance / (variance + 0.01)
-    coefficients = gaussian(torch.cat([gain, mean * (1 - gain)], 1), 3.0 * k)
+    coefficients = gaussian(torch.cat([gain, mean * (1 - gain)], 1), 3.0)
     coefficients = F.interpolate(coefficients, size=padded.shape[-2:], mode="bilinear", align_corners=False)
     coefficients = coefficients[..., :height, :width]
     return (coefficients[:, :1] * light.clamp(0, 1) + coefficients[:, 1:]).clamp(0, 1)
@@ -320,13 +300,12 @@ def _base_lightness(light: Tensor, k: float) -> Tensor:
 
 def _paint_overcast(flat: Tensor, scene: SceneMaps, blurred: Tensor, edges: Tensor, zone: Tensor) -> Tensor:
     """Raise the contrast of grey, bright, smooth areas; bright tones turn warm and dark ones lavender."""
-    k = scene.k
     light = blurred[:, :1]
     bright = smooth_step(scene.denoised[:, :1], 0.66, 0.82)
     grey = bright * (1 - smooth_step(chroma(scene.denoised), 0.03, 0.06))
-    grey = grow_region(grey, 1 - smooth_step(edges, 0.025, 0.06), k) * (1 - zone)
-    around = gaussian(torch.cat([grey, grey * light], 1), 16.0 * k)
-    relief = gaussian(light, 2.5 * k) - around[:, 1:] / (around[:, :1] + 1e-3)
+    grey = grow_region(grey, 1 - smooth_step(edges, 0.025, 0.06)) * (1 - zone)
+    around = gaussian(torch.cat([grey, grey * light], 1), 16.0)
+    relief = gaussian(light, 2.5) - around[:, 1:] / (around[:, :1] + 1e-3)
     tone = torch.tanh(relief / 0.03)
     shift = torch.cat([0.03 * tone, -0.001 - 0.002 * tone, -0.014 + 0.012 * tone], 1)
     weight: Tensor = grey * smooth_step(around[:, :1], 0.2, 0.6)

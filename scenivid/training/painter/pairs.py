@@ -24,7 +24,7 @@ from scenivid.pixels import to_float, to_pixels
 from scenivid.styles.paths import find_local
 from scenivid.styles.zoo import load_style
 from scenivid.training.data.images import decode, scan
-from scenivid.training.painter.painter import PaintedLayers, paint
+from scenivid.training.painter.painter import paint
 from scenivid.training.painter.styles import painter_style
 from scenivid.training.painter.views import BORDER, PairSettings, sample_view
 from scenivid.training.run.random_state import generator
@@ -48,35 +48,10 @@ class StyleTeacher:
         """Identifies the weights in the key of the cache."""
 
     @torch.no_grad()
-    def paint(self, rgb: Tensor) -> PaintedLayers:
+    def paint(self, rgb: Tensor) -> Tensor:
         """Like `painter.paint`; the line field is empty if the style outputs none."""
-        output = self.style.translate(rgb.to(self.device), [True] * len(rgb), None, None)[0].float().cpu()
-        output = output.clamp(0, 1)
-        line = output[:, 3:] if output.shape[1] == 4 else torch.zeros_like(output[:, :1])
-        return PaintedLayers(output[:, :3], line)
-
-
-@dataclass(frozen=True, eq=False)
-class PaintedPairs:
-    """Photographs and paintings of one size, aligned pixel by pixel."""
-
-    chunks: tuple[Tensor, ...]
-    """uint8 [K, 7, S, S] each: the source's RGB, the flat colours' RGB, and the lines."""
-
-    def __len__(self) -> int:
-        return sum(len(chunk) for chunk in self.chunks)
-
-    def __getitem__(self, index: int) -> Tensor:
-        for chunk in self.chunks:
-            if index < len(chunk):
-                return chunk[index]
-            index -= len(chunk)
-        raise IndexError("no such pair")
-
-    @property
-    def size(self) -> int:
-        """Side of each pair, in pixels."""
-        return self.chunks[0].shape[-1]
+        output = self.style.translate(rgb.to(self.device), [True] * len(rgb), None, None)[0].float()
+        return output if output.shape[1] == 4 else torch.cat([output, torch.zeros_like(output[:, :1])], 1)
 
 
 class PairStore:
@@ -116,7 +91,7 @@ class PairStore:
         jobs = [(n, v) for n, name in enumerate(names) for v in range(settings.views_of(name))]
         order = torch.randperm(len(jobs), generator=generator(seed, 30)).tolist()
         self.jobs = [jobs[index] for index in order][::every]
-        self._chunks: dict[Path, Tensor] = {}
+        self._chunks: list[Tensor] = []
 
     @property
     def count(self) -> int:
@@ -138,19 +113,19 @@ class PairStore:
             painting = paint(images, self.style, self.strength)
         else:
             painting = self.teacher.paint(images)
-        chunk = torch.cat([sources, *(to_pixels(part).cpu() for part in (painting.flat, painting.line))], 1)
+        chunk = torch.cat([sources, to_pixels(painting).cpu()], 1)
         with atomic_write(path) as part, part.open("wb") as file:
             np.save(file, chunk[..., BORDER:-BORDER, BORDER:-BORDER].contiguous().numpy())
         _log.info("painted %d of %d views", CHUNK * number + len(jobs), len(self.jobs))
 
-    def pairs(self) -> PaintedPairs:
-        """The painted pairs, in order, up to the first missing chunk."""
+    def pairs(self) -> list[Tensor]:
+        """The pairs up to the first missing chunk, uint8 [7, S, S] each: source RGB, flat RGB and lines."""
         for number in range(len(self._chunks), self.count):
             path = self.folder / f"{number:05d}.npy"
             if not path.exists():
                 break
-            self._chunks[path] = torch.from_numpy(np.load(path, mmap_mode="c"))
-        return PaintedPairs(tuple(self._chunks.values()))
+            self._chunks.append(torch.from_numpy(np.load(path, mmap_mode="c")))
+        return [pair for chunk in self._chunks for pair in chunk]
 
 
 def paint_all(stores: Sequence[PairStore], fraction: float = 1.0, shard: tuple[int, int] = (0, 1)) -> None:
@@ -181,12 +156,19 @@ class Degradation:
 
 
 @dataclass(frozen=True, eq=False)
-class PairsByStrength:
-    """Painted pairs for each strength, and the schedule by which the strengths are trained."""
+class PairCrops:
+    """An endless sequence of crops, for `BatchStream`: crop i is a function of (seed, i)."""
 
-    pairs: Mapping[float, PaintedPairs]
+    pairs: Mapping[float, Sequence[Tensor]]
+    """The result of `PairStore.pairs` for each strength."""
     every: int
     """Every n-th step trains one of the strengths below 1, in rotation."""
+    degrade: Degradation
+    side: int
+    """Side of a crop, in pixels; at most that of a pair."""
+    batch: int
+    """Crops per step, over all processes."""
+    seed: int
 
     def strength(self, step: int) -> float:
         """The strength that a step trains; 1 if the scheduled one has no pairs yet."""
@@ -196,29 +178,12 @@ class PairsByStrength:
         scheduled = lower[step // self.every % len(lower)]
         return scheduled if len(self.pairs[scheduled]) else 1.0
 
-    def counts(self) -> tuple[int, ...]:
-        """Number of pairs for each strength."""
-        return tuple(len(pairs) for pairs in self.pairs.values())
-
-
-@dataclass(frozen=True, eq=False)
-class PairCrops:
-    """An endless sequence of crops, for `BatchStream`: crop i is a function of (seed, i)."""
-
-    pairs_by_strength: PairsByStrength
-    degrade: Degradation
-    side: int
-    """Side of a crop, in pixels; at most that of a pair."""
-    batch: int
-    """Crops per step, over all processes."""
-    seed: int
-
     def __getitem__(self, index: int) -> dict[str, Tensor]:
         """The degraded source, float [3, C, C] in [0, 1], and its target, uint8 [4, C, C]."""
-        pairs = self.pairs_by_strength.pairs[self.pairs_by_strength.strength(index // self.batch)]
+        pairs = self.pairs[self.strength(index // self.batch)]
         random = generator(self.seed, 32, index)
         number, top, left, flip = torch.rand(4, generator=random, dtype=torch.float64).tolist()
-        offsets = pairs.size - self.side + 1
+        offsets = pairs[0].shape[-1] - self.side + 1
         y, x = int(top * offsets), int(left * offsets)
         pair = pairs[int(number * len(pairs))][:, y : y + self.side, x : x + self.side]
         pair = pair.flip(-1) if flip < 0.5 else pair

@@ -18,7 +18,6 @@ from scenivid.training.lite.program import LiteProgram
 from scenivid.training.lite.recipe import LiteLossWeights, Recipe
 from scenivid.training.lite.run import run
 from scenivid.training.losses.contrastive import ContrastSettings
-from scenivid.training.painter.pairs import PaintedPairs
 from scenivid.training.painter.views import PairSettings
 from scenivid.training.recipe import RunSettings
 from scenivid.training.run.checkpoint import CHECKPOINT, read_checkpoint
@@ -45,9 +44,9 @@ class Reddening:
         random = torch.Generator().manual_seed(0)
         source = torch.randint(0, 255, (4, 3, 10, 10), dtype=torch.uint8, generator=random)
         source = source.repeat_interleave(8, 2).repeat_interleave(8, 3)
-        self._pairs = PaintedPairs((torch.cat([source, source.flip(1), torch.zeros_like(source[:, :1])], 1),))
+        self._pairs = list(torch.cat([source, source.flip(1), torch.zeros_like(source[:, :1])], 1))
 
-    def pairs(self) -> PaintedPairs:
+    def pairs(self) -> list[Tensor]:
         return self._pairs
 
 

@@ -17,7 +17,7 @@ from scenivid.training.lite.losses import line_losses, reconstruction_losses
 from scenivid.training.lite.program import LiteProgram
 from scenivid.training.lite.recipe import LiteLossWeights, Recipe
 from scenivid.training.lite.run import model_card, run
-from scenivid.training.painter.pairs import PaintedPairs, PairStore
+from scenivid.training.painter.pairs import PairStore
 from scenivid.training.painter.styles import painter_style
 from scenivid.training.painter.views import PairSettings
 from scenivid.training.recipe import RunSettings, load_recipe
@@ -71,9 +71,9 @@ class Darkening:
         source = torch.randint(0, 255, (count, 3, 5, 5), dtype=torch.uint8)
         source = source.repeat_interleave(16, 2).repeat_interleave(16, 3)
         line = (source[:, :1] > 180).to(torch.uint8) * 255
-        self._pairs = PaintedPairs((torch.cat([source, source // 2, line], 1),))
+        self._pairs = list(torch.cat([source, source // 2, line], 1))
 
-    def pairs(self) -> PaintedPairs:
+    def pairs(self) -> list[torch.Tensor]:
         return self._pairs
 
 
@@ -143,12 +143,13 @@ def test_a_run_that_starts_early_adds_the_pairs_painted_meanwhile(recipe: Recipe
     store = PairStore(recipe.photos, "aozora", recipe.pairs, recipe.run.seed, tmp_path)
     store.paint(0)
     program = LiteProgram(recipe, [store])
-    assert len(program.pairs_by_strength.pairs[1.0]) == 8
+    assert len(program.crops.pairs[1.0]) == 8
     store.paint(1)
     program.batch(49)
-    assert len(program.pairs_by_strength.pairs[1.0]) == 8
+    assert len(program.crops.pairs[1.0]) == 8
     program.batch(50)
-    assert len(program.pairs_by_strength.pairs[1.0]) == 12
+    assert len(program.crops.pairs[1.0]) == 12
+    assert program.stream._items.sets["crop"] is program.crops
 
 
 def test_the_strength_input_is_trained_at_every_second_step(recipe: Recipe, tmp_path: Path) -> None:
@@ -158,7 +159,7 @@ def test_the_strength_input_is_trained_at_every_second_step(recipe: Recipe, tmp_
     program = LiteProgram(recipe, [Darkening() for _ in range(3)])
     image = torch.rand(1, 3, 32, 32)
     assert torch.allclose(program.ema.eval()(image), load_checkpoint(plain)[0](image), atol=1e-5)
-    assert [program.pairs_by_strength.strength(index) for index in range(5)] == [1.0, 0.25, 1.0, 0.5, 1.0]
+    assert [program.crops.strength(index) for index in range(5)] == [1.0, 0.25, 1.0, 0.5, 1.0]
     for index in range(2):
         program.step(index)
     dial = (*program.net.dial_gain, *program.net.dial_shift)

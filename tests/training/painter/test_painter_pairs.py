@@ -16,9 +16,7 @@ from scenivid.training.data.datasets import BatchStream
 from scenivid.training.painter.pairs import (
     CHUNK,
     Degradation,
-    PaintedPairs,
     PairCrops,
-    PairsByStrength,
     PairStore,
     apply_degradation,
     paint_all,
@@ -41,7 +39,7 @@ def test_pairs_are_painted_once_and_read_back(photos: Path, tmp_path: Path) -> N
     assert len(store.pairs()) == CHUNK
     paint_all([store])
     first = store.pairs()
-    assert len(first) == 10 and first.size == 64
+    assert len(first) == 10
     assert first[9].shape == (7, 64, 64) and first[9].dtype is torch.uint8
     files = sorted((tmp_path / "cache").rglob("*.npy"))
     times = [path.stat().st_mtime_ns for path in files]
@@ -116,17 +114,15 @@ def test_lettering_grey_and_dim_views_happen() -> None:
     assert dim.float().mean() < 70
 
 
-def _pairs() -> PaintedPairs:
+def _pairs() -> list[torch.Tensor]:
     source = torch.randint(0, 255, (6, 3, 96, 96), dtype=torch.uint8)
     line = source[:, :1]
-    return PaintedPairs(
-        (torch.cat([source, 255 - source, line], 1)[:4], torch.cat([source, 255 - source, line], 1)[4:])
-    )
+    return list(torch.cat([source, 255 - source, line], 1))
 
 
 def test_a_crop_follows_from_seed_and_number_and_stays_aligned() -> None:
-    levels = PairsByStrength({1.0: _pairs()}, 2)
-    crops, other = (PairCrops(levels, CLEAN, 64, 4, seed) for seed in (1, 2))
+    levels = {1.0: _pairs()}
+    crops, other = (PairCrops(levels, 2, CLEAN, 64, 4, seed) for seed in (1, 2))
     crop = crops[9]
     assert crop["source"].shape == (3, 64, 64) and crop["target"].shape == (4, 64, 64)
     assert torch.allclose(crop["source"] + to_float(crop["target"][:3]), torch.ones(1), atol=1e-6)
@@ -158,7 +154,7 @@ def test_each_camera_artefact_changes_the_image_a_little(degrade: Degradation) -
 def test_workers_draw_the_same_crops() -> None:
     cv2.setNumThreads(2)
     cv2.GaussianBlur(np.zeros((720, 1280, 3), np.uint8), (0, 0), 2.0)  # OpenCV has threads now
-    crops = PairCrops(PairsByStrength({1.0: _pairs()}, 2), Degradation(blur=1.0, jpeg=1.0), 64, 4, seed=1)
+    crops = PairCrops({1.0: _pairs()}, 2, Degradation(blur=1.0, jpeg=1.0), 64, 4, seed=1)
     alone = BatchStream({"crop": crops}, batch=4).batch(3)["crop"]
     with BatchStream({"crop": crops}, batch=4, workers=1) as stream:
         with_workers = stream.batch(3)["crop"]
