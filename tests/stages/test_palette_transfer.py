@@ -20,13 +20,17 @@ from scenivid.errors import InputError
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
 from scenivid.imaging.oklab import rgb_to_oklab
 from scenivid.perception.transport import palette_distance
-from scenivid.stages.stylize.palette import Array, identity_map, map_between, map_colours, measure_palette
 from scenivid.stages.stylize.palette_transfer import (
     EASE,
+    Array,
     IdentityStylizer,
     PaletteStylizer,
     apply_cube,
     colour_cube,
+    identity_map,
+    map_between,
+    map_colours,
+    measure_palette,
     read_palette,
 )
 

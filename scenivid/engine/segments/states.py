@@ -26,7 +26,7 @@ _CLASSES = {
     "Memory": "scenivid.stages.deflicker.tensors.DeflickerState",
     "Moments": "scenivid.styles.translator.norms.Moments",
     "Planes": "scenivid.imaging.planes.Planes",
-    "ToneMap": "scenivid.stages.stylize.palette.ToneMap",
+    "ToneMap": "scenivid.stages.stylize.palette_transfer.ToneMap",
     "Watched": "scenivid.stages.stylize.guard.GuardState",
     "Character": "scenivid.effects.people.character.Character",
     "Expression": "scenivid.effects.people.expression.Expression",

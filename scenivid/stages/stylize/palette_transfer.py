@@ -3,6 +3,9 @@
 Each shot gets one smooth colour map, fitted to its first frame, so nothing can flicker. Only if the colours
 change within a shot, as in a fade or a dissolve, is a new map fitted, which the old one approaches slowly.
 The map adds hardly any contrast, since flicker would grow with it.
+
+Maps work in Oklab. Lightness is matched by quantile. Chroma is matched in three overlapping bands of
+lightness quantiles: shadows, midtones and highlights.
 """
 
 from __future__ import annotations
@@ -10,28 +13,20 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, fields, replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.imaging.letterbox import detect_bars, rgb_luma_sampler
-from scenivid.imaging.oklab import rgb_to_oklab
+from scenivid.imaging.oklab import rgb_to_oklab, to_gamut
 from scenivid.imaging.tensors import resize_area
+from scenivid.machine.kernels import ease
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
+from scenivid.motion.consistency import working_size
 from scenivid.pixels import PlanarImage
-from scenivid.stages.stylize.palette import (
-    MAX_GAIN,
-    Array,
-    PaletteStats,
-    ToneMap,
-    identity_map,
-    limit_size,
-    map_between,
-    map_colours,
-    measure_palette,
-)
 from scenivid.styles.card import ModelCard
 from scenivid.styles.interface import StyleState, Stylizer, StylizerWrapper
 from scenivid.video.reading.images.stills import read_image
@@ -39,7 +34,24 @@ from scenivid.video.reading.images.stills import read_image
 if TYPE_CHECKING:
     from torch import Tensor
 
-
+Array = NDArray[Any]
+"""An array of float32 or float64."""
+LEVELS = 65
+"""Number of lightness values, from 0 to 1, at which a `ToneMap` is sampled."""
+_QUANTILES = 21
+"""Number of lightness quantiles: one for every twentieth of the pixels."""
+_BANDS = (1 / 6, 1 / 2, 5 / 6)
+"""The quantiles at the centres of shadows, midtones and highlights."""
+_SIDE = 160
+"""Longer side, in pixels, to which images are downscaled first, which preserves their colours."""
+MAX_GAIN = 2.2
+"""Largest factor by which contrast may grow; more would amplify noise and flicker."""
+_MIN_SLOPE = 0.2
+"""Minimum slope of the lightness curve, so that no tones merge."""
+_MIN_GAIN = 0.4
+"""Minimum factor for the contrast of colours, so that they don't turn grey."""
+_REGULARIZER = 6e-5
+"""Added to the variance of colours, so that grey images can be mapped too."""
 EASE = 16
 """Time constant, in frames, of a map that changes within a shot."""
 _REFIT_CHANGE = 0.1
@@ -61,6 +73,35 @@ _CONVERGED = 2e-4
 """Difference between two maps that is invisible, at which the map stops moving."""
 _STRIP = 64 * 1024
 """Approximate number of pixels looked up at a time, so that they stay in the processor's cache."""
+
+
+@dataclass(frozen=True, eq=False)
+class PaletteStats:
+    """Colour statistics of one or more images."""
+
+    light: Array
+    """Lightness quantiles, from the darkest to the brightest."""
+    colour: Array
+    """Mean (a, b) of each band of lightness, [3, 2]."""
+    covariance: Array
+    """Covariance of (a, b) in each band, [3, 2, 2]."""
+
+
+@dataclass(frozen=True, eq=False)
+class ToneMap:
+    """A smooth map of colours: L' = curve(L), (a, b)' = shift(L) + matrix(L) · (a, b)."""
+
+    curve: Array
+    """[LEVELS], non-decreasing."""
+    shift: Array
+    """[LEVELS, 2]."""
+    matrix: Array
+    """[LEVELS, 2, 2]."""
+
+    def toward(self, other: ToneMap, fraction: float) -> ToneMap:
+        """Interpolate between this map (0) and another (1)."""
+        pairs = [(getattr(self, entry.name), getattr(other, entry.name)) for entry in fields(self)]
+        return ToneMap(*(start + fraction * (end - start) for start, end in pairs))
 
 
 @dataclass(frozen=True, eq=False)
@@ -114,8 +155,9 @@ class PaletteStylizer(StylizerWrapper):
             inner = None if state is None else state.inner
             stylized, inner = self.stylizer.translate(image, cuts, inner, tile)
             shot, frames = state or _initial_state(), []
+            size = working_size(stylized.shape[2], stylized.shape[3], _FIT_SIDE)
             for frame, cut in zip(torch.split(stylized.float(), 1), cuts, strict=True):
-                small = _limit_tensor_size(frame[:, :3], _FIT_SIDE)[0].cpu().numpy()
+                small = resize_area(frame[:, :3], size)[0].cpu().numpy()
                 shot = _update(small, cut, shot, self.palette)
                 cube = torch.from_numpy(shot.cube).to(frame.device)
                 position = (frame[:, :3].clamp(0, 1) * 2 - 1).permute(0, 2, 3, 1)[:, None]
@@ -154,6 +196,51 @@ def read_palette(path: Path) -> PaletteStats:
     return measure_palette([planes[:, rows, columns] / np.float32(np.iinfo(planes.dtype).max)])
 
 
+def measure_palette(images: Sequence[Array]) -> PaletteStats:
+    """Pool the colours of sRGB images, [3, H, W] in [0, 1], and compute their statistics."""
+    lab = np.concatenate([_colours(image) for image in images]).astype(np.float64)
+    lab = lab[np.argsort(lab[:, 0], kind="stable")]
+    weights = _bands((np.arange(len(lab)) + 0.5) / len(lab))
+    total = weights.sum(0)[:, None]
+    colour = weights.T @ lab[:, 1:] / total
+    deviations = lab[:, None, 1:] - colour
+    covariance = np.einsum("pk,pki,pkj->kij", weights, deviations, deviations) / total[..., None]
+    indices = np.rint(np.linspace(0, len(lab) - 1, _QUANTILES)).astype(int)
+    return PaletteStats(lab[indices, 0], colour, covariance)
+
+
+def identity_map() -> ToneMap:
+    """The map that changes nothing."""
+    return ToneMap(np.linspace(0, 1, LEVELS), np.zeros((LEVELS, 2)), np.tile(np.eye(2), (LEVELS, 1, 1)))
+
+
+def map_between(source: PaletteStats, target: PaletteStats, gain: float = MAX_GAIN) -> ToneMap:
+    """Map one palette to another: monotonically in lightness, and by optimal transport in chroma.
+
+    `gain` is the largest factor by which the contrast of either may grow.
+    """
+    levels = np.linspace(0, 1, LEVELS)
+    weights = _bands(np.interp(levels, _strictly_increasing(source.light), np.linspace(0, 1, _QUANTILES)))
+    matrices = np.stack(
+        [_transport(a, b, gain) for a, b in zip(source.covariance, target.covariance, strict=True)]
+    )
+    shifts = target.colour - (matrices @ source.colour[..., None])[..., 0]
+    matrix = np.einsum("lk,kij->lij", weights, matrices)
+    return ToneMap(_curve(source.light, target.light, levels, gain), weights @ shifts, matrix)
+
+
+def map_colours(rgb: Array, tone: ToneMap) -> Array:
+    """Apply a map exactly to sRGB in [0, 1], [3, H, W]."""
+    light, a, b = rgb_to_oklab(rgb)
+    position = light.clip(0, 1) * (LEVELS - 1)
+    below = np.minimum(position, LEVELS - 2).astype(int)
+    fraction = (position - below)[..., None]
+    table = np.concatenate([tone.curve[:, None], tone.shift, tone.matrix.reshape(LEVELS, 4)], 1)
+    values = np.moveaxis(table[below] * (1 - fraction) + table[below + 1] * fraction, -1, 0)
+    mapped = values[0], values[1] + values[3] * a + values[4] * b, values[2] + values[5] * a + values[6] * b
+    return np.asarray(to_gamut(np.stack(mapped)), np.float32)
+
+
 def colour_cube(tone: ToneMap) -> Array:
     """Sample a map as a 3D LUT, float32, [1, 3, B, G, R]."""
     side = np.linspace(0, 1, _CELLS, dtype=np.float32)
@@ -181,7 +268,7 @@ def apply_cube(image: PlanarImage, cube: Array) -> PlanarImage:
 
 def _update(frame: PlanarImage, cut: bool, shot: PaletteState, palette: PaletteStats) -> PaletteState:
     """Advance the state by one stylized frame, [3, H, W], and fit a new map if the colours have changed."""
-    lab = rgb_to_oklab(limit_size(frame, 64).clip(0, 1))
+    lab = rgb_to_oklab(_limit_size(frame, 64).clip(0, 1))
     mean, blank = lab.mean((1, 2)), float(lab[0].std()) < _BLANK
     if not bool(np.isfinite(mean).all()):
         return shot
@@ -190,16 +277,16 @@ def _update(frame: PlanarImage, cut: bool, shot: PaletteState, palette: PaletteS
     seen = shot.seen
     threshold = _REFIT_CHANGE if shot.distance == 0 else _REFIT_CHANGE_MOVING
     if blank or (seen is not None and float(np.linalg.norm(mean - seen)) < threshold):
-        return _ease(shot)
+        return _approach_goal(shot)
     goal = _fit(frame, palette)
     if cut:
         return PaletteState(None, goal, colour_cube(goal), goal, mean)
-    return _ease(replace(shot, goal=goal, seen=mean))
+    return _approach_goal(replace(shot, goal=goal, seen=mean))
 
 
 def _fit(frame: PlanarImage, palette: PaletteStats) -> ToneMap:
     """Fit a map to a stylized frame, with the largest gain that stays within `_MAX_ENERGY`."""
-    small = limit_size(frame.clip(0, 1), _FIT_SIDE)
+    small = _limit_size(frame.clip(0, 1), _FIT_SIDE)
     source, limit = measure_palette([small]), _MAX_ENERGY * _gradient_energy(small)
     low, high = _GAIN_RANGE
     tone = map_between(source, palette, high)
@@ -217,7 +304,7 @@ def _initial_state() -> PaletteState:
     return PaletteState(None, identity, colour_cube(identity), identity, None)
 
 
-def _ease(shot: PaletteState) -> PaletteState:
+def _approach_goal(shot: PaletteState) -> PaletteState:
     """Move the map one frame towards its goal."""
     now, goal = shot.now, shot.goal
     if shot.distance == 0:
@@ -226,13 +313,69 @@ def _ease(shot: PaletteState) -> PaletteState:
     return replace(shot, now=now, cube=colour_cube(now))
 
 
-def _limit_tensor_size(image: Tensor, side: int) -> Tensor:
-    scale = side / max(image.shape[-2:])
-    if scale >= 1:
-        return image
-    return resize_area(image, [max(1, round(length * scale)) for length in image.shape[-2:]])
-
-
 def _gradient_energy(image: PlanarImage) -> float:
     """Mean squared gradient, to which warping errors and noise are proportional."""
     return float(np.square(np.diff(image, axis=2)).mean() + np.square(np.diff(image, axis=1)).mean())
+
+
+def _colours(image: Array) -> Array:
+    """The Oklab pixels of a downscaled copy, [P, 3]."""
+    lab: Array = rgb_to_oklab(_limit_size(image, _SIDE))
+    return lab.reshape(3, -1).T
+
+
+def _limit_size(image: Array, side: int) -> Array:
+    """Downscale [3, H, W] by area averaging to a longer side of at most `side` pixels."""
+    height, width = working_size(image.shape[1], image.shape[2], side)
+    if (height, width) == image.shape[1:]:
+        return image
+    small = [cv2.resize(plane, (width, height), interpolation=cv2.INTER_AREA) for plane in image]
+    return np.stack(small)
+
+
+def _bands(quantile: Array) -> Array:
+    """Weights of shadows, midtones and highlights for each quantile: [P] to [P, 3]; rows sum to 1."""
+    weights = (1 - np.abs(quantile.clip(_BANDS[0], _BANDS[-1])[:, None] - np.array(_BANDS)) * 3).clip(min=0)
+    weights = ease(weights)
+    bands: Array = weights / weights.sum(1, keepdims=True)
+    return bands
+
+
+def _curve(source: Array, target: Array, levels: Array, gain: float) -> Array:
+    """The quantile-matching curve of lightness, with bounded and smoothed slopes, and the target's mean."""
+    matched = np.interp(levels, _strictly_increasing(source), target)
+    slopes = (np.diff(matched) * (LEVELS - 1)).clip(_MIN_SLOPE, gain)
+    inside = (levels[1:] > source[0]) & (levels[:-1] < source[-1])
+    slopes = np.where(inside, slopes, min(gain, 1.0))  # outside, there are no such colours
+    slopes = np.convolve(np.pad(slopes, 6, mode="edge"), np.ones(13) / 13, mode="valid")
+    curve = np.concatenate([[0.0], slopes.cumsum() / (LEVELS - 1)])
+    return _shoulder(curve + (target.mean() - np.interp(source, levels, curve).mean()))
+
+
+def _shoulder(curve: Array, knee: float = 0.06) -> Array:
+    """Compress values smoothly into [0, 1] instead of clipping them."""
+    low = np.where(curve < knee, knee * np.exp((np.minimum(curve, knee) - knee) / knee), curve)
+    high = 1 - knee * np.exp((1 - knee - np.maximum(low, 1 - knee)) / knee)
+    return np.where(low > 1 - knee, high, low)
+
+
+def _transport(source: Array, target: Array, gain: float) -> Array:
+    """The linear map of least movement between two Gaussians (Monge–Kantorovich), with bounded gains."""
+    regularizer = _REGULARIZER * np.eye(2)
+    source, target = source + regularizer, target + regularizer
+    root, inverse_root = _power(source, 0.5), _power(source, -0.5)
+    values, vectors = np.linalg.eigh(inverse_root @ _power(root @ target @ root, 0.5) @ inverse_root)
+    bounded: Array = (vectors * values.clip(_MIN_GAIN, gain)) @ vectors.T
+    return bounded
+
+
+def _power(matrix: Array, power: float) -> Array:
+    values, vectors = np.linalg.eigh(matrix)
+    result: Array = (vectors * values.clip(min=1e-9) ** power) @ vectors.T
+    return result
+
+
+def _strictly_increasing(values: Array) -> Array:
+    """Make a sequence strictly increasing."""
+    increasing: Array = np.maximum.accumulate(values) + 1e-5 * np.arange(len(values))
+    return increasing
