@@ -87,7 +87,8 @@ def numbering_base(
     numbers = {path: number.value for path in paths if (number := parse_frame_number(path.name))}
     if 0 in numbers.values():
         return 0
-    if _sequence_indices(scan.names) or (settings.duration is None and scan.numbers.stop in numbers.values()):
+    names_last_frame = settings.duration is None and scan.numbers.stop in numbers.values()
+    if _sequence_indices(scan.info.names) or names_last_frame:
         return 1
     votes = 0.0
     for path, value in list(numbers.items())[:_MAX_VOTERS]:
@@ -132,7 +133,8 @@ def locate_frame(
     trimmed = (settings.start, settings.duration) != (None, None)
     by_number, radius_s = None, _MAX_RADIUS_S
     if number := parse_frame_number(path.name):
-        index = (_sequence_indices(scan.names) or {number.value: number.value - base}).get(number.value, -1)
+        indices = _sequence_indices(scan.info.names)
+        index = indices.get(number.value, -1) if indices else number.value - base
         if index in scan.numbers or (trimmed and number.padded and index >= 0):
             by_number = match_at(scan.time_of(index), "the number in its name")
         if by_number and number.padded:
@@ -210,13 +212,14 @@ def _sequence_indices(names: Sequence[str]) -> dict[int, int]:
 
 def _check_aspect_ratio(path: Path, painting: Bitmap, source: Path, scan: VideoOverview) -> None:
     height, width = painting.shape[:2]
+    info = scan.info
     fits, advice = align.aspect_ratios_match(scan.thumbnails[0].bgr, painting), "paint over a whole frame"
     if painting.shape[2] == 4:
-        fits = abs(width / height * scan.height / scan.width / scan.sample_aspect - 1) < ASPECT_TOLERANCE
+        fits = abs(width / height * info.height / info.width / info.sample_aspect - 1) < ASPECT_TOLERANCE
         advice = "export the transparent layer at the size of the canvas"
     if not fits:
         raise DataError(
-            f"{path} ({width}x{height}) has another aspect ratio than {source} ({scan.width}x{scan.height}): "
+            f"{path} ({width}x{height}) has another aspect ratio than {source} ({info.width}x{info.height}): "
             f"{advice}"
         )
 

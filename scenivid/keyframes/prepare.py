@@ -190,14 +190,14 @@ def _build_index(
             scan = scan_video(source, settings, progress, sampler)
         aligned = _locate_all(paths, source, scan, settings)
         transparent = any(keyframe.painting.shape[2] == 4 for keyframe in aligned)
-        size = keyframe_size(scan.height, scan.width, settings.paint)
+        size = keyframe_size(scan.info.height, scan.info.width, settings.paint)
         notes, placed, sampled = [], [], []
         for keyframe in aligned:
             example, time = keyframe.to_example(size, transparent), keyframe.match.frame.time
             position = f"{format_time(time)} (frame {scan.number_at(time)})"
             notes.append(f"{keyframe.path} is painted over {position}, according to {keyframe.match.method}")
             placed.append(Keyframe(keyframe.path.name, float(time), scan.number_at(time)))
-            sample = sampler.add(example.source, time + scan.first_pts, scan.shot_at(time))
+            sample = sampler.add(example.source, time + scan.info.start, scan.shot_at(time))
             sampled.append(SampledKeyframe(sample, example))
         notes += _describe_unpainted_shots(scan, aligned, transparent)
         _log_notes(notes)
@@ -208,7 +208,7 @@ def _build_index(
         _log.info("%d of %d intervals between keyframes are unchanged and reused", reused, len(files))
     uncertain = None
     if worst := find_least_certain(files):
-        time = worst[0] - scan.first_pts
+        time = worst[0] - scan.info.start
         uncertain = UncertainFrame(float(time), scan.number_at(time), round(worst[1], 3))
     save_index(files, Keyframes(tuple(placed), uncertain, transparent), min(size), index)
     return IndexManifest(notes, [file.name for file in files])
@@ -224,12 +224,13 @@ def _locate_all(
 ) -> list[_AlignedKeyframe]:
     """Locate and align the images, and sort them by time. Of several for one frame, the last is used."""
     by_time, base = dict[Fraction, _AlignedKeyframe](), numbering_base(paths, source, scan, settings)
+    info = scan.info
     for path in paths:
         image = read_keyframe(path)
         height, width = image.shape[:2]
-        if scan.sample_aspect != 1 and abs(width / height * scan.height / scan.width - 1) < ASPECT_TOLERANCE:
+        if info.sample_aspect != 1 and abs(width / height * info.height / info.width - 1) < ASPECT_TOLERANCE:
             # It was painted over a frame with non-square pixels.
-            image = resize_image(image, display_size(height, width, scan.sample_aspect))
+            image = resize_image(image, display_size(height, width, info.sample_aspect))
         match = locate_frame(path, image, source, scan, settings, base)
         keyframe = _align_keyframe(path, image, match, source)
         if is_unpainted(match.frame.image, keyframe.painting):

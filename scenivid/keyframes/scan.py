@@ -23,6 +23,7 @@ from scenivid.stages.propagate.correspondences import Correspondences
 from scenivid.stages.propagate.storage import tracking_size
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.container import is_pipe
+from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 
 Progress = Callable[[int, int | None], None]
@@ -62,34 +63,26 @@ class VideoOverview:
     shot_starts: tuple[Fraction, ...]
     end: Fraction
     """Time of the last frame that was read."""
-    width: int
-    height: int
-    sample_aspect: Fraction
-    first_pts: Fraction
-    """Presentation time of the video's first frame."""
     times: Sequence[float]
     """Time of each frame that was read."""
-    rate_hz: Fraction
-    """Frame rate, by which frames outside the part that was read are counted."""
-    names: tuple[str, ...]
-    """File names of an image sequence; empty for a video file."""
+    info: VideoInfo
 
     @property
     def numbers(self) -> range:
         """The numbers of the frames that were read."""
-        first = round(self.times[0] * self.rate_hz)
+        first = round(self.times[0] * self.info.rate_hz)
         return range(first, first + len(self.times))
 
     def number_at(self, time: Fraction) -> int:
         """Return the number of the frame that begins at a time."""
         if not self.thumbnails[0].time <= time <= self.end:
-            return round(time * self.rate_hz)
+            return round(time * self.info.rate_hz)
         return self.numbers[bisect_left(self.times, float(time))]
 
     def time_of(self, number: int) -> Fraction:
         """Return the time of a frame, which is extrapolated if the frame was not read."""
         if number not in self.numbers:
-            return number / self.rate_hz
+            return number / self.info.rate_hz
         return Fraction(self.times[self.numbers.index(number)])
 
     def shot_at(self, time: Fraction) -> int:
@@ -205,7 +198,4 @@ def scan_video(
                 thumbnails, stride = thumbnails[::2], 2 * stride
             if progress is not None:
                 progress(number + 1, info.frames)
-    shape = info.width, info.height, info.sample_aspect
-    return VideoOverview(
-        tuple(thumbnails), tuple(starts), time, *shape, info.start, times, info.rate_hz, info.names
-    )
+    return VideoOverview(tuple(thumbnails), tuple(starts), time, times, info)
