@@ -7,8 +7,7 @@ from __future__ import annotations
 
 import math
 import random
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Literal, TypeVar
 
@@ -18,6 +17,7 @@ from torch import Tensor, nn
 
 from scenivid.errors import ConfigError
 from scenivid.pixels import from_signed
+from scenivid.training.losses.adversarial import score_frozen
 from scenivid.training.losses.feature_critic import FeatureCritic
 from scenivid.training.run.acceleration import MixedPrecision, Precision, adam
 from scenivid.training.run.distributed import World
@@ -80,16 +80,6 @@ class GanSettings:
             raise ConfigError("gan: features must be at least 0 and features_side 32")
 
 
-class PathMean(nn.Module):
-    """The moving mean of the path lengths, kept with the checkpoint."""
-
-    value: Tensor
-
-    def __init__(self) -> None:
-        super().__init__()
-        self.register_buffer("value", torch.zeros(()))
-
-
 class Gan:
     """The networks, moving average and optimisers of a run. All random draws depend only on (seed, step).
 
@@ -106,20 +96,15 @@ class Gan:
         self.g, self.d = _to_device(g, device).train(), _to_device(d, device).train()
         self.ema = _to_device(Generator(g.params), device).eval().requires_grad_(False)
         self.ema.load_state_dict(g.state_dict())
-        self.path_mean = _to_device(PathMean(), device)
+        self.path_mean = nn.Module()  # the moving mean of the path lengths, in a form that checkpoints keep
+        self.path_mean.register_buffer("value", torch.zeros((), device=device))
         self.ada = _to_device(AdaptiveProbability(1.0 if settings.augment == "diffaugment" else 0.0), device)
         self.mixed = MixedPrecision(device, settings.precision)
         freeze(self.g, self.d, settings)
-        self.g_weights = [p for p in self.g.parameters() if p.requires_grad]
-        self.d_weights = [p for p in self.d.parameters() if p.requires_grad]
-        self.g_optimizer = _adam(
-            self.g_weights, settings.learning_rate, settings.path_every if settings.path else 0, device
-        )
-        self.d_optimizer = _adam(self.d_weights, settings.learning_rate, settings.r1_every, device)
+        self.g_optimizer = _adam(self.g, settings.learning_rate, settings.path_every if settings.path else 0)
+        self.d_optimizer = _adam(self.d, settings.learning_rate, settings.r1_every)
         self.critic = critic
-        self.critic_optimizer: torch.optim.Adam | None = None
-        if critic is not None:
-            self.critic_optimizer = _adam(list(critic.parameters()), settings.learning_rate, 0, device)
+        self.critic_optimizer = None if critic is None else _adam(critic, settings.learning_rate, 0)
 
     def state(self) -> dict[str, Stateful]:
         """Return the networks, averages and optimisers, for a checkpoint."""
@@ -169,17 +154,16 @@ class Gan:
     def generator_step(self, index: int, extra: ExtraLosses | None = None) -> dict[str, Tensor]:
         """One step of G, with `extra` losses on the same images; path length every `path_every` steps."""
         rng, settings = self._random(3, index), self.settings
-        with _frozen(self.d_weights):
-            w, noise = self._draw(settings.batch, rng, self._crossover(3, index))
+        w, noise = self._draw(settings.batch, rng, self._crossover(3, index))
+        with self.mixed.cast():
+            fake = self.g(w, noise).float()
+            adversarial = generator_loss(score_frozen(self.d, self._augment(fake, rng)).float())
+        parts = dict(extra(fake, w.detach(), noise)) if extra is not None else {}
+        if self.critic is not None:
             with self.mixed.cast():
-                fake = self.g(w, noise).float()
-                adversarial = generator_loss(self.d(self._augment(fake, rng)).float())
-            parts = dict(extra(fake, w.detach(), noise)) if extra is not None else {}
-            if self.critic is not None:
-                with self.mixed.cast():
-                    augmented = from_signed(self._augment(fake, rng))
-                    parts["features"] = settings.features * self.critic.generator_loss(augmented)
-            self._descend(self.g_optimizer, sum(parts.values(), adversarial))
+                augmented = from_signed(self._augment(fake, rng))
+                parts["features"] = settings.features * self.critic.generator_loss(augmented)
+        self._descend(self.g_optimizer, sum(parts.values(), adversarial))
         metrics = {"g_loss": adversarial.detach()} | {name: part.detach() for name, part in parts.items()}
         if settings.path and index % settings.path_every == 0:
             metrics |= self._path_step(rng, self._crossover(8, index))
@@ -207,8 +191,9 @@ class Gan:
         images = self.g(w, noise)
         y = torch.randn(images.shape, generator=rng, device=self.device)
         lengths = path_lengths(images, w, y)
-        penalty, new_mean = path_penalty(lengths, self.path_mean.value)
-        self.path_mean.value.copy_(self.world.mean(new_mean))
+        mean = self.path_mean.get_buffer("value")
+        penalty, new_mean = path_penalty(lengths, mean)
+        mean.copy_(self.world.mean(new_mean))
         weight = settings.path * settings.path_every
         self._descend(self.g_optimizer, weight * penalty, scaled=False)
         return {"path": penalty.detach(), "path_length": lengths.detach().mean()}
@@ -317,18 +302,8 @@ def freeze(g: Generator, d: Discriminator, settings: GanSettings) -> None:
         layer.requires_grad_(False)
 
 
-def _adam(weights: list[nn.Parameter], rate: float, every: int, device: torch.device) -> torch.optim.Adam:
+def _adam(net: nn.Module, rate: float, every: int) -> torch.optim.Adam:
     """Adam(0, 0.99), corrected for the extra step of a lazy regulariser each `every` steps (appendix B)."""
     ratio = every / (every + 1) if every else 1.0
-    return adam(weights, rate * ratio, (0.0, 0.99**ratio), device)
-
-
-@contextmanager
-def _frozen(weights: list[nn.Parameter]) -> Iterator[None]:
-    for weight in weights:
-        weight.requires_grad_(False)
-    try:
-        yield
-    finally:
-        for weight in weights:
-            weight.requires_grad_(True)
+    weights = [weight for weight in net.parameters() if weight.requires_grad]
+    return adam(weights, rate * ratio, (0.0, 0.99**ratio), weights[0].device)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from dataclasses import dataclass
 
 import torch
@@ -17,6 +17,8 @@ from scenivid.training.recipe import changeable
 from scenivid.training.run.random_state import generator
 from scenivid.training.stylegan.network import Generator, mean_style, truncate
 
+ImageSource = Callable[[int, int], Tensor]
+"""Maps a first index and a count to images [count, 3, H, W] in [0, 1], on the training device."""
 CHUNK = 32
 """Images embedded at a time, which bounds memory."""
 _SAMPLE_CHUNK = 8
@@ -51,24 +53,20 @@ def embed(images: Tensor, network: EfficientNetLite0, side: int) -> Tensor:
 
 
 class FrechetMonitor:
-    """FD-EffNet against one fixed set of real images.
+    """FD-EffNet against one fixed set of `real` images."""
 
-    Args:
-        real: batches of `CHUNK` images, [N, 3, H, W] in [0, 1], on the network's device.
-    """
-
-    def __init__(self, real: Iterable[Tensor], network: EfficientNetLite0, settings: RealismSettings) -> None:
+    def __init__(self, real: ImageSource, network: EfficientNetLite0, settings: RealismSettings) -> None:
         self.network, self.settings = network, settings
-        self.real = torch.cat([embed(batch, network, settings.side) for batch in real])
+        self.real = self._embed_all(real)
 
-    def distance(self, generate: Callable[[int, int], Tensor]) -> float:
-        """Distance to the real images of those from `generate(first, count)`, [count, 3, H, W] in [0, 1]."""
-        starts = range(0, len(self.real), CHUNK)
-        parts = [
-            embed(generate(i, min(CHUNK, len(self.real) - i)), self.network, self.settings.side)
-            for i in starts
-        ]
-        return frechet_distance(torch.cat(parts), self.real)
+    def distance(self, generated: ImageSource) -> float:
+        """The distance of as many generated images to the real ones."""
+        return frechet_distance(self._embed_all(generated), self.real)
+
+    def _embed_all(self, source: ImageSource) -> Tensor:
+        count = self.settings.images
+        batches = (source(first, min(CHUNK, count - first)) for first in range(0, count, CHUNK))
+        return torch.cat([embed(batch, self.network, self.settings.side) for batch in batches])
 
 
 @torch.no_grad()

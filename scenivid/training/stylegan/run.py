@@ -112,9 +112,15 @@ class StyleGanProgram:
     ) -> None:
         self.recipe, self.images, self.world = recipe, images, world
         self.seed: int = recipe.run.seed
-        self.gan = Gan(g, d, recipe.gan, self.seed, world, self._open_critic())
+        critic = None
+        if recipe.gan.features:
+            backbone, examples = load_efficientnet(world.device), self._unseen_crops(0, EXAMPLES)
+            critic = FeatureCritic(backbone, examples, recipe.gan.features_side).to(world.device)
+        self.gan = Gan(g, d, recipe.gan, self.seed, world, critic)
         self.stream = BatchStream({"image": images}, recipe.gan.batch, recipe.workers, world)
-        self.realism = self._open_realism() if recipe.realism.every and world.rank == 0 else None
+        self.realism = None
+        if recipe.realism.every and world.rank == 0:
+            self.realism = FrechetMonitor(self._unseen_crops, load_efficientnet(world.device), recipe.realism)
 
     def fit(self, out: Path, minutes: float | None, progress: Callable[[Progress], None] | None) -> Path:
         """Run the training loop and write `out`/stylegan2.pt, even after a time limit or Ctrl-C."""
@@ -149,22 +155,9 @@ class StyleGanProgram:
     def _extra_losses(self, index: int) -> ExtraLosses | None:
         return None
 
-    def _open_critic(self) -> FeatureCritic | None:
-        """Create the second discriminator, if any, normalised by crops that training doesn't draw."""
-        settings, device = self.recipe.gan, self.world.device
-        if not settings.features:
-            return None
-        examples = stack_images(self.images, UNSEEN_INDEX, EXAMPLES).to(device)
-        return FeatureCritic(load_efficientnet(device), examples, settings.features_side).to(device)
-
-    def _open_realism(self) -> FrechetMonitor:
-        """Set up FD-EffNet against crops that training doesn't draw."""
-        settings, device = self.recipe.realism, self.world.device
-        real = (
-            stack_images(self.images, UNSEEN_INDEX + i, min(CHUNK, settings.images - i)).to(device)
-            for i in range(0, settings.images, CHUNK)
-        )
-        return FrechetMonitor(real, load_efficientnet(device), settings)
+    def _unseen_crops(self, first: int, count: int) -> Tensor:
+        """Crops that training doesn't draw, to normalise the second discriminator and for FD-EffNet."""
+        return stack_images(self.images, UNSEEN_INDEX + first, count).to(self.world.device)
 
     def _export(self, path: Path) -> None:
         """Atomically write g, g_ema, d and the mean style in the published layout."""
@@ -194,28 +187,17 @@ def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
 def plan_gan(
     recipe: Any, augment: Augment, params: StyleGAN2Params, constraints: Constraints | None = None
 ) -> None:
-    """Do the part of a dry run that `stylegan` and `finetune` recipes share."""
+    """For `stylegan` and `finetune`: check the images, and log the sizes, steps and memory per device."""
     images = open_if_present(
         "images", lambda: open_images(recipe.images, augment, recipe.run.seed, False), recipe.images
     )
     if images is not None:
         images[0]  # checks that an image can be decoded
-    _log.info("%s", describe(params, recipe.gan, recipe.realism, recipe.run.steps, constraints))
-
-
-def describe(
-    params: StyleGAN2Params,
-    gan: GanSettings,
-    realism: RealismSettings,
-    steps: int,
-    constraints: Constraints | None = None,
-) -> str:
-    """Summarise the parameter counts, steps and peak memory per device, without allocating the networks."""
     with torch.device("meta"):
         parts = {"generator": Generator(params), "discriminator": Discriminator(params)}
-    peak = peak_bytes(lambda: simulate_step(params, gan, realism, constraints), resolve_device("auto"))
-    schedule = f"{steps:,} steps of {gan.batch} images per process at {params.size} px"
-    return f"{format_estimate(parts, peak)}\n{schedule}"
+    step = partial(simulate_step, params, recipe.gan, recipe.realism, constraints)
+    schedule = f"{recipe.run.steps:,} steps of {recipe.gan.batch} images per process at {params.size} px"
+    _log.info("%s\n%s", format_estimate(parts, peak_bytes(step, resolve_device("auto"))), schedule)
 
 
 def simulate_step(

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import copy
-import logging
 import re
 from collections.abc import Callable, Iterator
 from dataclasses import replace
@@ -42,7 +41,6 @@ from scenivid.training.translator.recipe import Recipe, open_sets
 
 pytestmark = pytest.mark.slow
 CPU = torch.device("cpu")
-logger = logging.getLogger("scenivid.test")
 
 
 def untrained(device: torch.device, weights: Path | None = None) -> EfficientNetLite0:
@@ -106,7 +104,9 @@ LITE = lite.Recipe(
         ),
         (
             stylegan,
-            lambda data: logger.info(stylegan.describe(GAN, GanSettings(), RealismSettings(every=0), 1)),
+            lambda data: stylegan.plan(
+                stylegan.Recipe(images=data / "photos", network=GAN, realism=RealismSettings(every=0))
+            ),
         ),
         (lite, lambda data: lite.plan(replace(LITE, photos=data / "photos"))),
     ],
