@@ -23,7 +23,7 @@ import cv2
 import torch
 from PIL import Image
 from torch import Tensor
-from torch.utils.data import DataLoader, Dataset
+from torch.utils.data import DataLoader, Dataset, default_collate
 
 from scenivid.errors import DataError, count_noun
 from scenivid.pixels import to_float
@@ -115,6 +115,11 @@ class PairSet(_CropSet[tuple[ImageEntry, ImageEntry], dict[str, Tensor]]):
 
     Both sides get the same crop and flip; a target of another size is resized to its source first.
     """
+
+    def stack(self, first: int, count: int) -> tuple[Tensor, Tensor]:
+        """Stack the sources and the targets of `count` pairs, each float [count, 3, H, W] in [0, 1]."""
+        batch = default_collate([self[i] for i in range(first, first + count)])
+        return to_float(batch["source"]), to_float(batch["target"])
 
     def _read(self, entry: tuple[ImageEntry, ImageEntry], crop: CropParams) -> dict[str, Tensor]:
         source, target = map(decode, entry)

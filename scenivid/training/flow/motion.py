@@ -11,7 +11,7 @@ The ground truth covers every pixel of frame 1, occluded or not. After the idea 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 import cv2
 import numpy as np
@@ -43,8 +43,7 @@ class MotionRecipe:
     """Whether to add exposure changes, blur, noise, compression and occluders in one frame only."""
 
 
-@dataclass(frozen=True)
-class MotionPair:
+class MotionPair(NamedTuple):
     """Two frames, RGB [H, W, 3] in [0, 1], and the flow from the first to the second."""
 
     first: Array
@@ -66,7 +65,7 @@ def motion_pair(
 ) -> MotionPair:
     """Draw one scene from photographs `images` (RGB uint8 [h, w, 3], any size)."""
     height, width = recipe.height, recipe.width
-    grid = _grid(height, width)
+    grid = np.dstack(np.meshgrid(np.arange(width, dtype=np.float32), np.arange(height, dtype=np.float32)))
     camera_speed = _draw_speed(recipe, rng)
     camera = _draw_homography(camera_speed, (width / 2, height / 2), rng)
     background = _LayerMotion(
@@ -96,12 +95,7 @@ def motion_pair(
         flow = np.where(before > 0.5, _forward_map(layer, grid) - grid, flow)
     if recipe.effects:
         first, second = _camera_effects(first, second, rng)
-    return _random_flip(MotionPair(first, second, flow.astype(np.float32)), rng)
-
-
-def _grid(height: int, width: int) -> Array:
-    x, y = np.meshgrid(np.arange(width, dtype=np.float32), np.arange(height, dtype=np.float32))
-    return np.dstack([x, y])
+    return _random_flip(first, second, flow.astype(np.float32), rng)
 
 
 def _draw_speed(recipe: MotionRecipe, rng: np.random.Generator) -> float:
@@ -255,8 +249,7 @@ def _camera_effects(first: Array, second: Array, rng: np.random.Generator) -> tu
     return first, second
 
 
-def _random_flip(pair: MotionPair, rng: np.random.Generator) -> MotionPair:
-    first, second, flow = pair.first, pair.second, pair.flow
+def _random_flip(first: Array, second: Array, flow: Array, rng: np.random.Generator) -> MotionPair:
     if rng.random() < 0.5:
         first, second, flow = first[:, ::-1], second[:, ::-1], flow[:, ::-1] * np.array([-1, 1], np.float32)
     if rng.random() < 0.2:

@@ -18,7 +18,7 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 from torch import Tensor, nn
-from torch.utils.data import get_worker_info
+from torch.utils.data import default_collate, get_worker_info
 from torchvision.models.optical_flow import raft_small
 from torchvision.utils import flow_to_image
 
@@ -120,7 +120,12 @@ class FlowProgram:
         self.mixed = MixedPrecision(self.device, recipe.precision)
         self.net = raft_small(weights=None)
         if recipe.start is not None:
-            _load_start(self.net, recipe.start)
+            try:
+                self.net.load_state_dict(read_state(recipe.start))
+            except RuntimeError as exc:
+                raise CheckpointError(
+                    f"start: {recipe.start} is not a torchvision raft_small state dict ({exc})"
+                ) from exc
         self.net.to(self.device, memory_format=torch.channels_last).train()
         self.ema = copy.deepcopy(self.net).requires_grad_(False)
         compile_if(self.net, recipe.compile)
@@ -157,10 +162,8 @@ class FlowProgram:
 
     def samples(self) -> Tensor | None:
         """Return a grid with rows of first frames, true flow and estimated flow."""
-        held_out = _SceneDataset(self._scenes.images, self.recipe.motion, seed=-1 - self.recipe.run.seed)
-        first, second, flow = (
-            torch.stack(part) for part in zip(*(held_out[i] for i in range(4)), strict=True)
-        )
+        held_out = replace(self._scenes, seed=-1 - self.recipe.run.seed)
+        first, second, flow = default_collate([held_out[i] for i in range(4)])
         self.ema.eval()
         with torch.no_grad():
             estimate = self.ema(
@@ -208,24 +211,16 @@ def load_photos(folder: Path, motion: MotionRecipe) -> list[NDArray[np.uint8]]:
     return images
 
 
+@dataclass(frozen=True, eq=False)
 class _SceneDataset:
     """Two frames [3, H, W] in [0, 1] and their flow [2, H, W] in pixels; item i depends on (seed, i)."""
 
-    def __init__(self, images: list[NDArray[np.uint8]], motion: MotionRecipe, seed: int) -> None:
-        self.images, self.motion, self.seed = images, motion, seed
+    images: list[NDArray[np.uint8]]
+    motion: MotionRecipe
+    seed: int
 
-    def __getitem__(self, index: int) -> tuple[Tensor, Tensor, Tensor]:
+    def __getitem__(self, index: int) -> list[Tensor]:
         if get_worker_info() is not None:
             cv2.setNumThreads(1)
         pair = motion_pair(self.images, self.motion, np.random.default_rng((self.seed % 2**32, index)))
-        first, second, flow = (
-            torch.from_numpy(part).permute(2, 0, 1) for part in (pair.first, pair.second, pair.flow)
-        )
-        return first, second, flow
-
-
-def _load_start(net: nn.Module, path: Path) -> None:
-    try:
-        net.load_state_dict(read_state(path))
-    except RuntimeError as exc:
-        raise CheckpointError(f"start: {path} is not a torchvision raft_small state dict ({exc})") from exc
+        return [torch.from_numpy(part).permute(2, 0, 1) for part in pair]

@@ -95,17 +95,13 @@ class DiffusionPairs:
         photos: crops of `settings.side` pixels.
         pipeline: a diffusers pipeline. It is given only the arguments that it accepts.
         size: side of the pairs, in pixels.
-        models: the models' names and revisions, for the manifest.
     """
-
-    name = "diffusers"
 
     photos: ImageSet
     pipeline: Any
     settings: DiffusionSettings
     size: int
     seed: int = 0
-    models: tuple[str, ...] = ()
 
     def pairs(self, first: int, count: int) -> tuple[Tensor, Tensor]:
         """Generate pairs from index `first`. An output that the content filter rejects is returned blank."""

@@ -113,7 +113,11 @@ class PairsProgram:
         Raises:
             DataError: no pair was kept.
         """
-        self._merge_manifests()
+        if self.world.size > 1:
+            parts = [self.out / _PART.format(rank) for rank in range(self.world.size)]
+            lines = [line for part in parts if part.exists() for line in part.read_text("utf-8").splitlines()]
+            lines.sort(key=lambda line: int(json.loads(line)["index"]))
+            write_file(self.out / _MANIFEST, "".join(line + "\n" for line in lines))
         records = read_manifest(self.out)
         kept = [record for record in records if record["kept"]]
         _log.info("%d of %d pairs kept", len(kept), len(records))
@@ -135,7 +139,7 @@ class PairsProgram:
 
     def _append(self, first: int, records: list[dict[str, Any]]) -> None:
         """Append to the manifest. The first call removes any lines written after the last checkpoint."""
-        path = self._manifest_part(self.world.rank)
+        path = self.out / (_MANIFEST if self.world.size == 1 else _PART.format(self.world.rank))
         if not self._truncated and path.exists():
             lines = path.read_text(encoding="utf-8").splitlines(keepends=True)
             done = [line for line in lines if line.endswith("\n") and json.loads(line)["index"] < first]
@@ -143,17 +147,6 @@ class PairsProgram:
         self._truncated = True
         with path.open("a", encoding="utf-8") as file:
             file.writelines(json.dumps(record) + "\n" for record in records)
-
-    def _manifest_part(self, rank: int) -> Path:
-        return self.out / (_MANIFEST if self.world.size == 1 else _PART.format(rank))
-
-    def _merge_manifests(self) -> None:
-        if self.world.size == 1:
-            return
-        parts = [self._manifest_part(rank) for rank in range(self.world.size)]
-        lines = [line for part in parts if part.exists() for line in part.read_text("utf-8").splitlines()]
-        lines.sort(key=lambda line: int(json.loads(line)["index"]))
-        write_file(self.out / _MANIFEST, "".join(line + "\n" for line in lines))
 
     def _sheet(self, numbers: list[int], path: Path) -> None:
         """Write a contact sheet, four pairs per row, by regenerating an evenly spaced subset of `numbers`."""

@@ -17,7 +17,7 @@ from scenivid.training.data.datasets import ImageSet
 from scenivid.training.data.images import scan
 from scenivid.training.painter.painter import paint_composed
 from scenivid.training.painter.styles import painter_style
-from scenivid.training.pairs.diffusion import DiffusionPairs, DiffusionSettings, models_of, open_pipeline
+from scenivid.training.pairs.diffusion import DiffusionPairs, DiffusionSettings, open_pipeline
 from scenivid.training.pairs.segmenters import SegmenterName
 from scenivid.training.pairs.selection import SelectionSettings
 from scenivid.training.pairs.sources import (
@@ -88,16 +88,15 @@ def open_source(recipe: Recipe, device: torch.device) -> PairProvider:
     if recipe.pairs == "folder":
         return FolderPairs(recipe.folder, photo.size)
     if recipe.pairs == "diffusers":
-        settings = recipe.diffusion
-        photos = ImageSet(scan(photo.photos), replace(augment, size=settings.side), seed)
-        pipeline = open_pipeline(settings, device)  # downloads the models, so `models_of` must follow it
-        return DiffusionPairs(photos, pipeline, settings, photo.size, seed, models_of(settings))
+        photos = ImageSet(scan(photo.photos), replace(augment, size=recipe.diffusion.side), seed)
+        pipeline = open_pipeline(recipe.diffusion, device)
+        return DiffusionPairs(photos, pipeline, recipe.diffusion, photo.size, seed)
     photos = ImageSet(scan(photo.photos), augment, seed)
     if recipe.pairs == "painter":
         stylize = partial(paint_composed, style=painter_style(photo.style))
     else:
         stylize = partial(stylize_images, load_style(photo.style, device))
-    return StylizedPairs(recipe.pairs, photos, stylize, device)
+    return StylizedPairs(photos, stylize, device)
 
 
 def input_paths(recipe: Recipe) -> tuple[Path, ...]:

@@ -27,13 +27,13 @@ from scenivid.training.data.images import scan
 from scenivid.training.pairs.diffusion import (
     check_diffusers,
     missing_models,
+    models_of,
     non_commercial_models,
     pin_revisions,
 )
 from scenivid.training.pairs.program import PairsProgram, models_in
 from scenivid.training.pairs.recipe import Recipe, input_paths, open_source
-from scenivid.training.pairs.segmenters import PairSegmenter, open_segmenter
-from scenivid.training.pairs.segmenters import weights_of as segmenter_weights
+from scenivid.training.pairs.segmenters import PairSegmenter, import_transformers, open_segmenter
 from scenivid.training.pairs.selection import Calibration, calibrate
 from scenivid.training.pairs.sources import CachedPairs, FolderPairs, PairProvider
 from scenivid.training.run.distributed import open_world
@@ -47,6 +47,7 @@ from scenivid.training.run.prerequisites import (
     report_missing_packages,
     report_missing_weights,
 )
+from scenivid.weights.catalogue import DEEPLAB, DINO, MASK2FORMER
 
 _log = logging.getLogger(__name__)
 
@@ -82,17 +83,18 @@ def run(
     segmenter = None
     if recipe.segmenter != "none":
         segmenter = open_segmenter(recipe.segmenter, world.device, recipe.segmenter_weights)
-    models = getattr(source, "models", ())
+    models: tuple[str, ...] = ()
+    if recipe.pairs == "diffusers":
+        models = models_of(pinned.diffusion)  # known only now that `open_source` has downloaded them
+        source = CachedPairs(source, out / CACHE_FOLDER)
     style = find_local(recipe.photo.style) if recipe.pairs == "redraw" else None
     restricted = non_commercial((weights for weights, _ in weights_of(recipe)), (*input_paths(recipe), style))
     restricted += non_commercial_models(models)
     if restricted:
         _log.warning("no commercial use of these pairs: made with %s", ", ".join(restricted))
     provenance = {"models": models, PAIRS_KEY: restricted}
-    if recipe.pairs == "diffusers":
-        source = CachedPairs(source, out / CACHE_FOLDER)
     candidates = min(recipe.candidates, len(source)) if isinstance(source, FolderPairs) else recipe.candidates
-    _log.info("%d candidates from %s, segmenter %s", candidates, source.name, recipe.segmenter)
+    _log.info("%d candidates from %s, segmenter %s", candidates, recipe.pairs, recipe.segmenter)
     out.mkdir(parents=True, exist_ok=True)
     calibration = None
     if segmenter is not None:
@@ -114,8 +116,15 @@ def run(
 
 
 def weights_of(recipe: Recipe) -> list[RequiredWeights]:
-    """Published weights that the selection needs."""
-    return segmenter_weights(recipe.segmenter, recipe.segmenter_weights)
+    """Published weights that the segmenter needs.
+
+    Raises:
+        DependencyError: the package that runs them is missing.
+    """
+    if recipe.segmenter == "mask2former":
+        import_transformers()
+    published = {"dino": DINO, "mask2former": MASK2FORMER, "deeplab": DEEPLAB}.get(recipe.segmenter)
+    return [] if published is None else [(published, recipe.segmenter_weights)]
 
 
 def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:

@@ -20,9 +20,8 @@ from scenivid.machine.lazy import optional_import
 from scenivid.perception.dino import DinoEncoder, load_dino
 from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
 from scenivid.perception.vgg import IMAGENET_MEAN, IMAGENET_STD
-from scenivid.training.run.prerequisites import RequiredWeights
 from scenivid.training.run.random_state import generator
-from scenivid.weights.catalogue import DEEPLAB, DINO, MASK2FORMER
+from scenivid.weights.catalogue import DEEPLAB, MASK2FORMER
 from scenivid.weights.download import fetch_published, load_published
 from scenivid.weights.torch_file import check_safe, read_state
 
@@ -145,16 +144,11 @@ def open_segmenter(
     raise ConfigError(f"unknown segmenter {name!r}; choose clusters, dino, mask2former or deeplab")
 
 
-def weights_of(name: SegmenterName | Literal["none"], user_file: Path | None = None) -> list[RequiredWeights]:
-    """List the published weights that a segmenter needs.
-
-    Raises:
-        DependencyError: the package that runs them is missing.
-    """
-    if name == "mask2former":
-        _import_transformers()
-    published = {"dino": DINO, "mask2former": MASK2FORMER, "deeplab": DEEPLAB}.get(name)
-    return [] if published is None else [(published, user_file)]
+def import_transformers() -> Any:
+    """Import the package that runs Mask2Former, or raise a DependencyError."""
+    with optional_import("the mask2former segmenter", "pairs"):
+        import transformers
+    return transformers
 
 
 def k_means(points: Tensor, clusters: int, rounds: int = 12, seed: int = 0) -> Tensor:
@@ -183,14 +177,8 @@ def _standardise(maps: Tensor) -> Tensor:
     return (maps - mean) / (maps.std(dim=(2, 3), keepdim=True) + 1e-4)
 
 
-def _import_transformers() -> Any:
-    with optional_import("the mask2former segmenter", "pairs"):
-        import transformers
-    return transformers
-
-
 def _load_mask2former(device: torch.device | str, weights: Path | None) -> Mask2FormerSegmenter:
-    library = _import_transformers()
+    library = import_transformers()
     try:
         folder = str(weights or fetch_published(MASK2FORMER))
     except CheckpointError as exc:

@@ -31,8 +31,6 @@ SourceName = Literal["stylegan", "painter", "redraw", "diffusers", "folder"]
 class PairProvider(Protocol):
     """A sequence of pairs in which pair i depends only on i, so that a run can be resumed."""
 
-    name: str
-
     def pairs(self, first: int, count: int) -> tuple[Tensor, Tensor]:
         """Pairs `first` … `first + count − 1`: (real, anime), each [count, 3, H, W] float in [0, 1]."""
 
@@ -58,8 +56,6 @@ class StyleGanPairs:
         source, target: of equal shapes, the target fine-tuned from the source.
     """
 
-    name = "stylegan"
-
     def __init__(self, source: Generator, target: Generator, settings: StyleGanSettings, seed: int) -> None:
         if source.params != target.params:
             raise ConfigError(f"the generators differ in shape: {source.params} and {target.params}")
@@ -83,13 +79,13 @@ class StyleGanPairs:
         return z, noise, noise if self.settings.share_noise else self.source.make_noise(1, rng)
 
 
+@dataclass(frozen=True)
 class StylizedPairs:
     """Crops of photographs and their versions by the procedural painter or by a style."""
 
-    def __init__(
-        self, name: str, photos: ImageSet, stylize: Callable[[Tensor], Tensor], device: torch.device | str
-    ) -> None:
-        self.name, self.photos, self.stylize, self.device = name, photos, stylize, device
+    photos: ImageSet
+    stylize: Callable[[Tensor], Tensor]
+    device: torch.device
 
     @torch.no_grad()
     def pairs(self, first: int, count: int) -> tuple[Tensor, Tensor]:
@@ -104,23 +100,18 @@ class FolderPairs:
         DataError: the folder has no pairs, or fewer than are requested.
     """
 
-    name = "folder"
-
     def __init__(self, folder: Path, size: int) -> None:
-        self.entries = find_pairs(folder)
-        self._set = PairSet(self.entries, Augment(size, 1.0, 1.0, flip=False), seed=0)
+        self._set = PairSet(find_pairs(folder), Augment(size, 1.0, 1.0, flip=False), seed=0)
 
     def __len__(self) -> int:
-        return len(self.entries)
+        return len(self._set)
 
     def pairs(self, first: int, count: int) -> tuple[Tensor, Tensor]:
         if first + count > len(self):
             raise DataError(
                 f"the folder contains {len(self)} pairs; requested {first} to {first + count - 1}"
             )
-        items = [self._set[i] for i in range(first, first + count)]
-        real, anime = (torch.stack([item[side] for item in items]) for side in ("source", "target"))
-        return to_float(real), to_float(anime)
+        return self._set.stack(first, count)
 
 
 class CachedPairs:
@@ -130,7 +121,7 @@ class CachedPairs:
     """
 
     def __init__(self, source: PairProvider, folder: Path) -> None:
-        self.source, self.folder, self.name = source, folder, source.name
+        self.source, self.folder = source, folder
 
     def pairs(self, first: int, count: int) -> tuple[Tensor, Tensor]:
         """Return cached pairs. Missing ones are generated first, with consecutive indices in one batch."""

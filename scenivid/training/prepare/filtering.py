@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from array import array
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
@@ -44,32 +43,16 @@ _MIN_FACE_SCORE = 0.7
 """A lower threshold finds more faces, but also gives more false positives."""
 
 
-@dataclass(frozen=True)
-class PerceptualHash:
-    """A fingerprint of an image, for finding near-duplicates."""
+def perceptual_hash(image: Image) -> bytes:
+    """Fingerprint an RGB image, [H, W, 3], to find near-duplicates.
 
-    layout: int
-    """64 bits: which low DCT frequencies of the luma are above their median (pHash)."""
-    colours: bytes
-    """Mean RGB of a 4 × 4 grid, 48 bytes."""
-
-    def text(self) -> str:
-        """The hash in hexadecimal."""
-        return f"{self.layout:016x}{self.colours.hex()}"
-
-    @classmethod
-    def parse(cls, text: str) -> PerceptualHash:
-        """Read a hash from the result of `text`."""
-        return cls(int(text[:16], 16), bytes.fromhex(text[16:]))
-
-
-def perceptual_hash(image: Image) -> PerceptualHash:
-    """Hash an RGB image, [H, W, 3]."""
+    The first 8 bytes say which low DCT frequencies of the luma are above their median (pHash). The other 48
+    are the mean RGB of a 4 × 4 grid.
+    """
     small = cv2.resize(luma(image), (32, 32), interpolation=cv2.INTER_AREA).astype(np.float32)
     low = cv2.dct(small)[:8, :8].ravel()
     bits = low > np.median(low[1:])
-    layout = int.from_bytes(np.packbits(bits).tobytes(), "big")
-    return PerceptualHash(layout, resize_area(image, (4, 4)).tobytes())
+    return np.packbits(bits).tobytes() + resize_area(image, (4, 4)).tobytes()
 
 
 class DuplicateIndex:
@@ -77,19 +60,20 @@ class DuplicateIndex:
 
     def __init__(self) -> None:
         self._names: list[str] = []
-        self._layouts, self._colours = array("Q"), bytearray()
+        self._layouts, self._colours = bytearray(), bytearray()
 
-    def add(self, image_hash: PerceptualHash, name: str) -> None:
+    def add(self, image_hash: bytes, name: str) -> None:
         self._names.append(name)
-        self._layouts.append(image_hash.layout)
-        self._colours += image_hash.colours
+        self._layouts += image_hash[:8]
+        self._colours += image_hash[8:]
 
-    def find_duplicate(self, image_hash: PerceptualHash, bits: int) -> str | None:
+    def find_duplicate(self, image_hash: bytes, bits: int) -> str | None:
         """Name the closest kept image with similar colours and a pHash within `bits` bits, or None."""
-        distances = np.bitwise_count(np.frombuffer(self._layouts, np.uint64) ^ np.uint64(image_hash.layout))
+        layout = np.frombuffer(image_hash[:8], np.uint64)
+        distances = np.bitwise_count(np.frombuffer(self._layouts, np.uint64) ^ layout)
         near = np.flatnonzero(distances <= bits)
         colours = np.frombuffer(self._colours, np.uint8).reshape(-1, 48)[near].astype(np.int16)
-        difference = np.abs(colours - np.frombuffer(image_hash.colours, np.uint8)).mean(axis=1)
+        difference = np.abs(colours - np.frombuffer(image_hash[8:], np.uint8)).mean(axis=1)
         near = near[difference <= _MAX_COLOUR_DIFFERENCE]
         return self._names[int(near[np.argmin(distances[near])])] if len(near) else None
 
@@ -132,7 +116,7 @@ class Verdict:
     """Whether an image is kept, or why it is dropped."""
 
     reason: Reason | None
-    hash: PerceptualHash
+    hash: bytes
     detail: str = ""
     """The measurement that decided, or the name of the similar image."""
 
@@ -160,10 +144,11 @@ def check_image(
     if contrast < rules.flattest or float(np.ptp(grey)) == 0:
         return Verdict("blank", image_hash, f"contrast {contrast:.3f}")
     if rules.text:
-        text, flat = find_text(grey), flat_fraction(grey)
-        is_title = text.lines >= 1 and text.coverage >= 0.003 and flat >= _TITLE_FLATNESS
-        if is_title or (text.lines >= 3 and text.coverage >= _CREDITS_COVERAGE):
-            detail = f"{text.lines} lines on {text.coverage:.1%}, {flat:.0%} flat"
+        lines, coverage = find_text(grey)
+        flat = flat_fraction(grey)
+        is_title = lines >= 1 and coverage >= 0.003 and flat >= _TITLE_FLATNESS
+        if is_title or (lines >= 3 and coverage >= _CREDITS_COVERAGE):
+            detail = f"{lines} lines on {coverage:.1%}, {flat:.0%} flat"
             return Verdict("text card", image_hash, detail)
     blur = blur_score(grey)
     if blur > rules.blurriest:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
 import cv2
 import numpy as np
 from numpy.typing import NDArray
@@ -26,15 +24,6 @@ _MAX_COMPONENTS = 1500
 """With more letter candidates than this, an image shows leaves or waves rather than text."""
 _MIN_LETTERS = 5
 """Letter candidates in a row that count as a line of text."""
-
-
-@dataclass(frozen=True)
-class TextLines:
-    """The lines of text in an image."""
-
-    lines: int
-    coverage: float
-    """Fraction of the area that their bounding boxes cover."""
 
 
 def blur_score(grey: Image) -> float:
@@ -63,8 +52,12 @@ def flat_fraction(grey: Image) -> float:
     return float((local_range <= _FLAT_RANGE).mean())
 
 
-def find_text(grey: Image) -> TextLines:
-    """Find lines of text: rows of high-contrast connected components of similar height and luma."""
+def find_text(grey: Image) -> tuple[int, float]:
+    """Find lines of text: rows of high-contrast connected components of similar height and luma.
+
+    Returns:
+        Their number, and the fraction of the area that their bounding boxes cover.
+    """
     height, width = grey.shape
     side = max(3, round(0.04 * height)) | 1
     kernel = np.ones((side, side), np.uint8)
@@ -77,7 +70,7 @@ def find_text(grey: Image) -> TextLines:
             if across >= 3 * down and down <= 2.2 * float(np.median(bottom - top)):
                 lines += 1
                 area += float(across * down)
-    return TextLines(lines, min(1.0, area / (height * width)))
+    return lines, min(1.0, area / (height * width))
 
 
 def _letter_candidates(grey: Image, contrast: Image) -> NDArray[np.float64]:

@@ -27,7 +27,6 @@ from scenivid.training.data.images import decode
 from scenivid.training.prepare.crops import CropBox, Image, analysis_copy, crop_squares, find_content_box
 from scenivid.training.prepare.filtering import (
     DuplicateIndex,
-    PerceptualHash,
     Rules,
     Verdict,
     check_image,
@@ -159,7 +158,7 @@ class DatasetBuilder:
         self._duplicates = DuplicateIndex()
         for record in store.records:
             if record.print:
-                self._duplicates.add(PerceptualHash.parse(record.print), record.images[0])
+                self._duplicates.add(bytes.fromhex(record.print), record.images[0])
 
     def add_source(self, source: DatasetSource, numbers: Sequence[int] | None) -> bool:
         """Process what remains of a source, and return whether it is finished.
@@ -259,7 +258,7 @@ class DatasetBuilder:
             crops = crop_squares(image, box, self._recipe.crops, self._recipe.size, aspect)
             stem = record.source if record.frame is None else f"{record.source}/frame_{record.frame}"
             names = tuple(f"{stem}_{i}" for i in range(len(crops)))
-            record = replace(record, images=names, print=verdict.hash.text())
+            record = replace(record, images=names, print=verdict.hash.hex())
             self._duplicates.add(verdict.hash, names[0])
         self._store.add(record, crops, small)
         self._store.pack(last=False)

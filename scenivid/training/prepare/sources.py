@@ -23,7 +23,10 @@ class DatasetSource:
     """Unique prefix of the names of its images, with forward slashes."""
     entry: ImageEntry
     """Its file; a photograph may be inside a tar file."""
-    is_video: bool
+
+    @property
+    def is_video(self) -> bool:
+        return Path(self.entry.name).suffix.lower() not in _PHOTO_SUFFIXES
 
     @property
     def key(self) -> str:
@@ -52,23 +55,17 @@ def find_sources(inputs: Sequence[Path], known: Mapping[str, str], exclude: Path
     Raises:
         DataError: an input doesn't exist, or there are no sources.
     """
-    taken, sources = set(known.values()), list[DatasetSource]()
-    keys = set[str]()
+    taken, sources = set(known.values()), dict[str, DatasetSource]()
     for location in inputs:
         for entry in _media_entries(location, exclude):
-            suffix = Path(entry.name).suffix.lower()
-            is_video = suffix not in _PHOTO_SUFFIXES
-            source = DatasetSource("", entry, is_video)
-            if source.key in keys:
-                continue
-            keys.add(source.key)
-            name = known.get(source.key) or _unique_name(entry.name, taken)
-            taken.add(name)
-            sources.append(DatasetSource(name, entry, is_video))
+            key = DatasetSource("", entry).key
+            if key not in sources:
+                sources[key] = DatasetSource(known.get(key) or _unique_name(entry.name, taken), entry)
+                taken.add(sources[key].name)
     if not sources:
         locations = ", ".join(map(str, inputs)) or "no inputs"
         raise DataError(f"no videos or photographs in {locations}: give files, or folders of them")
-    return sources
+    return list(sources.values())
 
 
 def read_frame_list(path: Path) -> dict[str, tuple[int, ...]]:

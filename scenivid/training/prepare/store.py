@@ -50,7 +50,7 @@ class ImageRecord:
     images: tuple[str, ...] = ()
     """Names of its images, without their suffix."""
     print: str = ""
-    """The `PerceptualHash` of a kept image, as text."""
+    """The `perceptual_hash` of a kept image, in hexadecimal."""
     box: tuple[int, ...] = ()
     """Left, top, width and height of what is inside the bars."""
     thumb: str = ""

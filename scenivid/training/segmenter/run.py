@@ -13,6 +13,7 @@ import torch
 from pytorch_optimizer import SOAP
 from torch import Tensor
 from torch.nn import functional
+from torch.utils.data import default_collate
 
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.perception.efficientnet import load_efficientnet
@@ -203,10 +204,7 @@ class SegmenterProgram:
     @torch.no_grad()
     def samples(self) -> Tensor | None:
         """Return an image grid with rows of inputs, labels and predictions, one colour for each class."""
-        pairs = [self.data[index] for index in range(self.recipe.batch)]
-        rgb, label = (
-            torch.stack([torch.from_numpy(array) for array in part]) for part in zip(*pairs, strict=True)
-        )
+        rgb, label = default_collate([self.data[index] for index in range(self.recipe.batch)])
         logits = self.net.eval().forward(_as_input(rgb.to(self.world.device)))[0]
         self.net.train()
         colours = torch.rand(UNKNOWN + 1, 3, generator=torch.Generator().manual_seed(0))

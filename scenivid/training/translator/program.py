@@ -19,7 +19,7 @@ from scenivid.perception.perceptual import open_distance
 from scenivid.pixels import to_float
 from scenivid.styles.legacy.lite.network import Lite
 from scenivid.styles.translator.network import Translator
-from scenivid.training.data.datasets import UNSEEN_INDEX, BatchStream, stack_images
+from scenivid.training.data.datasets import UNSEEN_INDEX, BatchStream, PairSet, stack_images
 from scenivid.training.losses.feature_critic import EXAMPLES, FeatureCritic
 from scenivid.training.losses.temporal import apply_motion, sample_motion
 from scenivid.training.run.acceleration import MixedPrecision, adam, compile_if, move_to_device
@@ -170,10 +170,8 @@ class TranslatorProgram:
         """Rows: photos, their translations; where there are pairs, sources, targets and translations."""
         photos = stack_images(self.sets["photo"], UNSEEN_INDEX, _PREVIEWS)
         rows = [photos, self._translate(photos)]
-        if "pair" in self.sets:
-            pairs: list[Any] = [self.sets["pair"][UNSEEN_INDEX + i] for i in range(_PREVIEWS)]
-            sources = torch.stack([to_float(pair["source"]) for pair in pairs])
-            targets = torch.stack([to_float(pair["target"]) for pair in pairs])
+        if isinstance(pairs := self.sets.get("pair"), PairSet):
+            sources, targets = pairs.stack(UNSEEN_INDEX, _PREVIEWS)
             rows += [sources, targets, self._translate(sources)]
         return grid(rows)
 

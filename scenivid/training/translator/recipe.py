@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass, field, replace
-from functools import partial
 from pathlib import Path
 from typing import Any, Literal
 
@@ -107,9 +105,8 @@ class Recipe:
             raise ConfigError("translator.blocks must be at least 4: the contrastive losses read layer 16")
         if self.lite.dial:
             raise ConfigError("lite.dial: only `train lite` trains a strength input")
-        object.__setattr__(
-            self, "lite", replace(self.lite, line=False)
-        )  # the paper's losses have no outline term
+        # The paper's losses have no outline term.
+        object.__setattr__(self, "lite", replace(self.lite, line=False))
         multiple = Lite.multiple if self.generator == "lite" else Translator.multiple
         if self.augment.size % multiple:
             raise ConfigError(f"augment.size {self.augment.size} must be a multiple of {multiple}")
@@ -138,29 +135,26 @@ def open_sets(recipe: Recipe) -> dict[str, TrainingSet]:
     Raises:
         DataError: a folder is missing or holds nothing usable.
     """
-    return {name: open_set() for name, open_set in set_openers(recipe).items()}
+    return {name: open_set(recipe, name, folders) for name, folders in set_folders(recipe).items()}
 
 
-def set_openers(recipe: Recipe) -> dict[str, Callable[[], TrainingSet]]:
-    """Return a loader for each data set of `open_sets`, so that a dry run can check them separately."""
+def set_folders(recipe: Recipe) -> dict[str, tuple[Path, ...]]:
+    """Return the folders of each data set of `open_sets`, so that a dry run can check them separately."""
     if recipe.pairs_first and not recipe.pairs:
         raise ConfigError("pairs_first: there are no pairs; name their folder in `pairs`")
-    seed, kind = recipe.run.seed, InMemoryImageSet if recipe.in_memory else ImageSet
+    sets = {"photo": (recipe.photos,), "painting": (recipe.paintings,), "pair": recipe.pair_folders}
+    return {name: folders for name, folders in sets.items() if folders}
 
-    def images(folder: Path, salt: int) -> TrainingSet:
-        return kind(scan(folder, max(8, recipe.augment.size // 2)), recipe.augment, seed, salt=salt)
 
-    def pairs() -> TrainingSet:
-        entries = [pair for folder in recipe.pair_folders for pair in find_pairs(folder)]
-        return PairSet(entries, recipe.pair_augment or recipe.augment, seed, salt=3)
-
-    openers: dict[str, Callable[[], TrainingSet]] = {
-        "photo": partial(images, recipe.photos, 1),
-        "painting": partial(images, recipe.paintings, 2),
-    }
-    if recipe.pairs:
-        openers["pair"] = pairs
-    return openers
+def open_set(recipe: Recipe, name: str, folders: tuple[Path, ...]) -> TrainingSet:
+    """Open one entry of `set_folders`."""
+    salt = {"photo": 1, "painting": 2, "pair": 3}[name]
+    if name == "pair":
+        pairs = [pair for folder in folders for pair in find_pairs(folder)]
+        return PairSet(pairs, recipe.pair_augment or recipe.augment, recipe.run.seed, salt)
+    entries = scan(folders[0], max(8, recipe.augment.size // 2))
+    kind = InMemoryImageSet if recipe.in_memory else ImageSet
+    return kind(entries, recipe.augment, recipe.run.seed, salt)
 
 
 def build_networks(recipe: Recipe, supervised: bool) -> dict[str, Any]:

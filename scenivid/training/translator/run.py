@@ -38,11 +38,11 @@ from scenivid.training.translator.losses import discriminator_losses, generator_
 from scenivid.training.translator.program import TranslatorProgram
 from scenivid.training.translator.recipe import (
     Recipe,
-    TrainingSet,
     build_networks,
+    open_set,
     open_sets,
     schedule_at,
-    set_openers,
+    set_folders,
 )
 from scenivid.training.translator.translation import TranslatorBatch, TranslatorNetworks, translate
 from scenivid.weights.catalogue import VGG16, VGG19
@@ -60,9 +60,8 @@ def describe(recipe: Recipe) -> str:
     with torch.device("meta"):
         parts = build_networks(replace(recipe, start=None), supervised=bool(recipe.pairs))
     per_step = recipe.batch * recipe.accumulate
-    return format_estimate(
-        parts, peak_bytes(lambda: simulate_step(recipe), resolve_device(recipe.device))
-    ) + (
+    peak = peak_bytes(lambda: simulate_step(recipe), resolve_device(recipe.device))
+    return format_estimate(parts, peak) + (
         f"\n{recipe.run.steps:,} steps of {per_step} images per process at {recipe.augment.size} px, "
         f"{recipe.run.steps * per_step:,} images in total; supervised: {'yes' if recipe.pairs else 'no'}"
     )
@@ -123,6 +122,7 @@ def run(
         return style
     fetch_weights(weights_of(recipe))
     sets = open_sets(recipe)
+    sources = tuple(f"{len(items):,} {name}s, licence not given" for name, items in sets.items())
     with TranslatorProgram(recipe, sets) as program:
         outcome = train(
             program,
@@ -133,7 +133,7 @@ def run(
             progress=progress,
             world=program.world,
             criteria=translator_criteria(recipe.contrast.places),
-            export=lambda step: save_checkpoint(style, program.ema, model_card(recipe, step, sources(sets))),
+            export=lambda step: save_checkpoint(style, program.ema, model_card(recipe, step, sources)),
         )
     if outcome.finished and program.world.rank == 0:
         warn_if_at_chance(read_log(out / "log.jsonl"))
@@ -161,9 +161,9 @@ def warn_if_at_chance(log: Sequence[Mapping[str, float]]) -> None:
 
 def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
     """Dry run: check the inputs, and log missing weights, the network sizes and the estimated memory."""
-    folders = {"photo": (recipe.photos,), "painting": (recipe.paintings,), "pair": recipe.pair_folders}
-    for name, open_set in set_openers(replace(recipe, in_memory=False)).items():
-        items = open_if_present(f"{name}s", open_set, *folders[name], pending=pending)
+    for name, folders in set_folders(recipe).items():
+        load = partial(open_set, replace(recipe, in_memory=False), name, folders)
+        items = open_if_present(f"{name}s", load, *folders, pending=pending)
         if items is not None:
             items[0]
             _log.info("%s: %d", name, len(items))
@@ -201,8 +201,3 @@ def model_card(recipe: Recipe, steps: int, sources: tuple[str, ...] = ()) -> Mod
         recipe=f"scenivid train translator, {steps} of {recipe.run.steps} steps, "
         f"{recipe.augment.size} px, seed {recipe.run.seed}",
     )
-
-
-def sources(sets: Mapping[str, TrainingSet]) -> tuple[str, ...]:
-    """Describe the data sets and their sizes, for the model card of a recipe without `data`."""
-    return tuple(f"{len(items):,} {name}s, licence not given" for name, items in sets.items())

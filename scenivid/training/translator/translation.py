@@ -143,13 +143,11 @@ def translate(g: nn.Module, batch: TranslatorBatch, weights: TranslatorWeights) 
     present = [image for image in inputs if image is not None]
     output, features = g(torch.cat(present))
     chunks = iter(output.split([len(image) for image in present]))
-    parts = [None if image is None else next(chunks) for image in inputs]
-    assert parts[0] is not None
-    count = len(batch.photo)
-    keys = [layer[:count].detach() for layer in features]
-    painting = (
-        [layer[count : count + len(batch.painting)].detach() for layer in features]
-        if needs_identity
-        else None
-    )
-    return Translations(parts[0], parts[1], parts[2], parts[3], keys, painting)
+    photo, painting, pair, moved = (None if image is None else next(chunks) for image in inputs)
+    assert photo is not None
+    count = len(photo)
+    photo_keys = [layer[:count].detach() for layer in features]
+    painting_keys = None
+    if painting is not None:
+        painting_keys = [layer[count : count + len(painting)].detach() for layer in features]
+    return Translations(photo, painting, pair, moved, photo_keys, painting_keys)

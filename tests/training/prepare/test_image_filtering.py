@@ -19,7 +19,6 @@ from scenivid.training.prepare.crops import (
 from scenivid.training.prepare.filtering import (
     REASONS,
     DuplicateIndex,
-    PerceptualHash,
     Reason,
     Rules,
     check_image,
@@ -75,8 +74,8 @@ def test_windows_and_leaves_are_no_letters() -> None:
     leaves = cv2.resize(
         rng.integers(0, 255, (120, 160), np.uint8), (320, 240), interpolation=cv2.INTER_LINEAR
     )
-    assert find_text(np.asarray(leaves, np.uint8)).lines == 0
-    assert find_text(luma(title_card())).lines >= 2
+    assert find_text(np.asarray(leaves, np.uint8))[0] == 0
+    assert find_text(luma(title_card()))[0] >= 2
     assert flat_fraction(luma(title_card())) > 0.7
 
 
@@ -98,11 +97,6 @@ def test_other_images_and_other_lights_are_no_duplicates() -> None:
     night = (scene(7, (160, 120)) * np.array([0.35, 0.45, 0.7])).astype(np.uint8)
     assert index.find_duplicate(perceptual_hash(night), 8) is None
     assert index.find_duplicate(perceptual_hash(scene(7, (160, 120))), 0) == "7"
-
-
-def test_a_hash_round_trips_through_text() -> None:
-    result = perceptual_hash(scene(5))
-    assert PerceptualHash.parse(result.text()) == result
 
 
 @pytest.mark.parametrize("height, bar", [(240, 30), (720, 91), (1080, 140)])
