@@ -19,8 +19,7 @@ from torch import Tensor
 from scenivid.errors import ConfigError
 from scenivid.perception.perceptual import open_distance
 from scenivid.perception.semantic import SemanticEncoder, open_encoder
-from scenivid.training.data.augment import Augment
-from scenivid.training.data.datasets import ImageSet, InMemoryImageSet, stack_images
+from scenivid.training.data.datasets import Augment, ImageSet, InMemoryImageSet, stack_images
 from scenivid.training.pairs.segmenters import open_segmenter
 from scenivid.training.pairs.selection import score_pairs
 from scenivid.training.recipe import RunSettings, changeable
@@ -36,11 +35,7 @@ from scenivid.training.run.prerequisites import (
     report_missing_weights,
 )
 from scenivid.training.run.random_state import generator
-from scenivid.training.stylegan.constraints import (
-    ConstraintLosses,
-    Constraints,
-    image_direction,
-)
+from scenivid.training.stylegan.constraints import ConstraintLosses, Constraints, image_direction
 from scenivid.training.stylegan.discriminator import Discriminator, load_discriminator
 from scenivid.training.stylegan.gan import ExtraLosses, GanSettings
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params, load_generator

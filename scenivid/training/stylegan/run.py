@@ -19,16 +19,16 @@ from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientne
 from scenivid.perception.perceptual import untrained_distance
 from scenivid.perception.semantic import untrained_encoder
 from scenivid.pixels import to_float, to_signed
-from scenivid.training.data.augment import Augment
 from scenivid.training.data.datasets import (
     UNSEEN_INDEX,
+    Augment,
     BatchStream,
     ImageSet,
     InMemoryImageSet,
     stack_images,
 )
 from scenivid.training.data.images import scan
-from scenivid.training.losses.feature_critic import EXAMPLES, FeatureCritic
+from scenivid.training.losses.adversarial import EXAMPLES, FeatureCritic
 from scenivid.training.recipe import RunSettings, changeable
 from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid
