@@ -49,8 +49,6 @@ _MAX_CROP_ZOOM = 1.25
 """Maximum zoom of crops if the recipe sets `side`: a photograph of 360 px then fills a crop of 288."""
 _PLAIN = "without StylePatchNCE"
 """The report's label for the translator that is trained for comparison."""
-
-
 _SEED = 20261122
 """Seed of the crops, the same for every chain, so that their metrics can be compared."""
 _MIN_SIDE = 64
@@ -62,6 +60,42 @@ _CHUNK = 8
 """Images stylized at once, which bounds memory."""
 _MAX_POINTS = 240
 """Maximum points per curve. Longer curves are downsampled by averaging."""
+REPORT = "chain.html"
+_SAMPLES = 5
+"""Sample sheets shown for each stage, evenly spaced over its training."""
+_CHARTS: dict[str, tuple[tuple[str, ...], ...]] = {
+    "stylegan": (
+        ("fd_effnet",), ("d_loss", "g_loss"), ("d_real", "d_fake"), ("critic", "features"), ("ada_p",),
+    ),
+    "finetune": (
+        ("fd_effnet",), ("agreement",), ("d_loss", "g_loss"), ("critic", "features"),
+        ("embedding", "perceptual", "patch", "directional"), ("ada_p",),
+    ),
+    "pairs": (("kept", "agreement"),),
+    "redraw": (),
+    "translator": (
+        ("d", "gan", "d_pair", "pair_gan"), ("critic", "features"), ("hdce", "hdce_identity", "style_nce"),
+        ("src",), ("temporal", "contrast"),
+    ),
+    "lite": (
+        ("pixel", "gradient", "sharpness", "edges", "colour"), ("shift", "temporal"),
+        ("adversarial", "perceptual"),
+    ),
+}  # fmt: skip
+"""Values of each stage's log that share a chart."""
+_CHARTS["plain"] = _CHARTS["translator"]
+_MIN_COMPLETION = 0.5
+"""Fraction of its steps that every stage must finish, or the report warns of too few."""
+_DESCRIPTIONS = {
+    "stylegan": "A StyleGAN2 of the photographs. In samples, the first row is real.",
+    "finetune": "The same model, fine-tuned to the style under semantic constraints. Rows: source, "
+    "fine-tuned; the last is real.",
+    "pairs": "The same latents through both; pairs whose segmentations disagree are dropped.",
+    "redraw": "More pairs: photographs, stylized with an existing style.",
+    "translator": "Photographs to the style. Rows: photographs, translated; sources, targets, translated.",
+    "plain": "The same without StylePatchNCE, for comparison.",
+    "lite": "A small, fast network, distilled from the translator. Rows: photographs, translator, result.",
+}
 
 
 @dataclass(frozen=True)
@@ -192,8 +226,8 @@ def evaluate_chain(recipe: Recipe, out: Path, style: Path, seconds: dict[str, fl
     report = stylize(source, out / "styled.mp4", settings)
     compare(source, out / "styled.mp4", out / "compare.mp4", overwrite=True)
     _log.info("stylized %d frames of %s", report.frames, source)
-    report_path = write_report(recipe, out, metrics, seconds, rows=("photographs", *trained))
-    _log.info("the chain's report: %s", report_path)
+    _write_report(recipe, out, metrics, seconds, rows=("photographs", *trained))
+    _log.info("the chain's report: %s", out / REPORT)
 
 
 def line_chart(log: Sequence[Mapping[str, float]], names: Sequence[str]) -> str:
@@ -210,51 +244,13 @@ def _downsample(points: Sequence[tuple[float, float]]) -> list[tuple[float, floa
     return [(group[-1][0], sum(value for _, value in group) / len(group)) for group in groups]
 
 
-REPORT = "chain.html"
-_SAMPLES = 5
-"""Sample sheets shown for each stage, evenly spaced over its training."""
-_CHARTS: dict[str, tuple[tuple[str, ...], ...]] = {
-    "stylegan": (
-        ("fd_effnet",), ("d_loss", "g_loss"), ("d_real", "d_fake"), ("critic", "features"), ("ada_p",),
-    ),
-    "finetune": (
-        ("fd_effnet",), ("agreement",), ("d_loss", "g_loss"), ("critic", "features"),
-        ("embedding", "perceptual", "patch", "directional"), ("ada_p",),
-    ),
-    "pairs": (("kept", "agreement"),),
-    "redraw": (),
-    "translator": (
-        ("d", "gan", "d_pair", "pair_gan"), ("critic", "features"), ("hdce", "hdce_identity", "style_nce"),
-        ("src",), ("temporal", "contrast"),
-    ),
-    "lite": (
-        ("pixel", "gradient", "sharpness", "edges", "colour"), ("shift", "temporal"),
-        ("adversarial", "perceptual"),
-    ),
-}  # fmt: skip
-"""Values of each stage's log that share a chart."""
-_CHARTS["plain"] = _CHARTS["translator"]
-_MIN_COMPLETION = 0.5
-"""Fraction of its steps that every stage must finish, or the report warns of too few."""
-_DESCRIPTIONS = {
-    "stylegan": "A StyleGAN2 of the photographs. In samples, the first row is real.",
-    "finetune": "The same model, fine-tuned to the style under semantic constraints. Rows: source, "
-    "fine-tuned; the last is real.",
-    "pairs": "The same latents through both; pairs whose segmentations disagree are dropped.",
-    "redraw": "More pairs: photographs, stylized with an existing style.",
-    "translator": "Photographs to the style. Rows: photographs, translated; sources, targets, translated.",
-    "plain": "The same without StylePatchNCE, for comparison.",
-    "lite": "A small, fast network, distilled from the translator. Rows: photographs, translator, result.",
-}
-
-
-def write_report(
+def _write_report(
     recipe: Recipe,
     out: Path,
     metrics: Sequence[Mapping[str, Any]],
     seconds: Mapping[str, float],
     rows: Sequence[str],
-) -> Path:
+) -> None:
     """Write `out`/chain.html, which links to the images and the video in the same folder.
 
     Args:
@@ -280,7 +276,6 @@ def write_report(
         hours=sum(seconds.values()) / 3600,
     )
     write_file(out / REPORT, html)
-    return out / REPORT
 
 
 def _stage_context(name: str, out: Path, seconds: float, steps: int) -> dict[str, Any]:
