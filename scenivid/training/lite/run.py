@@ -11,7 +11,7 @@ from __future__ import annotations
 import copy
 import logging
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import asdict
 from functools import partial
 from pathlib import Path
@@ -48,7 +48,7 @@ from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid
 from scenivid.training.run.loop import Progress, train
 from scenivid.training.run.memory import allocate_optimizer_state, format_estimate, peak_bytes
-from scenivid.training.run.prerequisites import NO_PENDING_OUTPUTS, PendingOutputs, open_if_present
+from scenivid.training.run.prerequisites import open_if_present
 from scenivid.training.run.program import Stateful, set_learning_rate, update_ema, warmup_then_cosine
 from scenivid.training.translator.losses import FeatureGenerator
 
@@ -57,7 +57,7 @@ _REFRESH_STEPS = 50
 """Steps between two checks for newly painted pairs."""
 
 
-def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
+def plan(recipe: Recipe, pending: Container[Path] = ()) -> None:
     """Report what is missing, the number of views to paint, and the sizes, steps and memory of a run.
 
     Raises:

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import json
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -66,8 +66,6 @@ from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid, save_png, to_bgr
 from scenivid.training.run.loop import Progress, train
 from scenivid.training.run.prerequisites import (
-    NO_PENDING_OUTPUTS,
-    PendingOutputs,
     RequiredWeights,
     fetch_weights,
     open_if_present,
@@ -234,7 +232,7 @@ def weights_of(recipe: Recipe) -> list[RequiredWeights]:
     return [] if published is None else [(published, recipe.segmenter_weights)]
 
 
-def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
+def plan(recipe: Recipe, pending: Container[Path] = ()) -> None:
     """Dry run: check the inputs, and log what is missing. No diffusion model is loaded."""
     if recipe.pairs == "diffusers":
         images = open_if_present("photographs", partial(scan, recipe.photo.photos), recipe.photo.photos)

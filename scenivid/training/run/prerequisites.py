@@ -3,30 +3,29 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from types import MappingProxyType
 from typing import TypeVar
 
 from scenivid.errors import CheckpointError, DependencyError
-from scenivid.training.stylegan.network import StyleGAN2Params
 from scenivid.weights.download import fetch_all
 from scenivid.weights.entry import PublishedWeights
 
 _log = logging.getLogger(__name__)
 RequiredWeights = tuple[PublishedWeights, Path | None]
 """Published weights, and the user's own file to use instead."""
-PendingOutputs = Mapping[Path, StyleGAN2Params | None]
-"""Paths that earlier stages of a chain will write, with the network's parameters for StyleGAN2 files."""
-NO_PENDING_OUTPUTS: PendingOutputs = MappingProxyType({})
 T = TypeVar("T")
 
 
 def open_if_present(
-    description: str, load: Callable[[], T], *paths: Path, pending: PendingOutputs = NO_PENDING_OUTPUTS
+    description: str, load: Callable[[], T], *paths: Path, pending: Container[Path] = ()
 ) -> T | None:
-    """Return `load()`, or None if one of `paths` is absent. Absent paths that aren't `pending` are logged."""
+    """Return `load()`, or None if one of `paths` is absent, which is logged.
+
+    Args:
+        pending: paths that earlier stages of a chain will write, so that their absence isn't logged.
+    """
     absent = [path for path in paths if not path.exists()]
     if not absent:
         return load()

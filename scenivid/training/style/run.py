@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import math
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Container
 from dataclasses import asdict
 from functools import partial
 from pathlib import Path
@@ -25,7 +25,7 @@ from scenivid.training.data.images import scan
 from scenivid.training.run.distributed import open_world
 from scenivid.training.run.loop import Progress, train
 from scenivid.training.run.memory import format_estimate, peak_bytes
-from scenivid.training.run.prerequisites import NO_PENDING_OUTPUTS, PendingOutputs, open_if_present
+from scenivid.training.run.prerequisites import open_if_present
 from scenivid.training.style.losses import Reconstruction
 from scenivid.training.style.program import StyleProgram
 from scenivid.training.style.recipe import ANCHOR, Recipe
@@ -45,7 +45,7 @@ _CALIBRATION_CROPS = 60
 """Crops on which the int8 calibration ranges are measured."""
 
 
-def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
+def plan(recipe: Recipe, pending: Container[Path] = ()) -> None:
     """Report what is missing, and the sizes, steps and memory of a run.
 
     Raises:

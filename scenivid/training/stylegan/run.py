@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-import copy
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -16,8 +15,6 @@ from torch import Tensor
 from scenivid.machine.atomic import atomic_write
 from scenivid.machine.devices import resolve_device
 from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
-from scenivid.perception.perceptual import untrained_distance
-from scenivid.perception.semantic import untrained_encoder
 from scenivid.pixels import to_float, to_signed
 from scenivid.training.data.datasets import (
     UNSEEN_INDEX,
@@ -34,10 +31,9 @@ from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid
 from scenivid.training.run.loop import Progress, train
 from scenivid.training.run.memory import allocate_optimizer_state, format_estimate, peak_bytes
-from scenivid.training.run.prerequisites import NO_PENDING_OUTPUTS, PendingOutputs, open_if_present
+from scenivid.training.run.prerequisites import open_if_present
 from scenivid.training.run.program import Stateful
 from scenivid.training.run.random_state import generator
-from scenivid.training.stylegan.constraints import ConstraintLosses, Constraints
 from scenivid.training.stylegan.discriminator import Discriminator, load_discriminator
 from scenivid.training.stylegan.gan import ExtraLosses, Gan, GanSettings
 from scenivid.training.stylegan.network import (
@@ -177,17 +173,16 @@ def open_images(folder: Path, augment: Augment, seed: int, in_memory: bool) -> I
     return images
 
 
-def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
+def plan(recipe: Recipe, pending: Container[Path] = ()) -> None:
     """Dry run: check the inputs, and log the network sizes and the estimated memory."""
-    plan_gan(recipe, recipe.augment(), recipe.network)
+    step = partial(simulate_gan_step, recipe.network, recipe.gan, recipe.realism)
+    plan_gan(recipe, recipe.augment(), recipe.network, step)
     if recipe.start is not None:
         open_if_present("start", partial(_networks, recipe), recipe.start, pending=pending)
 
 
-def plan_gan(
-    recipe: Any, augment: Augment, params: StyleGAN2Params, constraints: Constraints | None = None
-) -> None:
-    """For `stylegan` and `finetune`: check the images, and log the sizes, steps and memory per device."""
+def plan_gan(recipe: Any, augment: Augment, params: StyleGAN2Params, step: Callable[[], None]) -> None:
+    """For `stylegan` and `finetune`: check the images, and log the sizes and the memory of a `step`."""
     images = open_if_present(
         "images", lambda: open_images(recipe.images, augment, recipe.run.seed, False), recipe.images
     )
@@ -195,40 +190,21 @@ def plan_gan(
         images[0]  # checks that an image can be decoded
     with torch.device("meta"):
         parts = {"generator": Generator(params), "discriminator": Discriminator(params)}
-    step = partial(simulate_step, params, recipe.gan, recipe.realism, constraints)
     schedule = f"{recipe.run.steps:,} steps of {recipe.gan.batch} images per process at {params.size} px"
     _log.info("%s\n%s", format_estimate(parts, peak_bytes(step, resolve_device("auto"))), schedule)
 
 
-def simulate_step(
-    params: StyleGAN2Params,
-    settings: GanSettings,
-    realism: RealismSettings,
-    constraints: Constraints | None = None,
+def simulate_gan_step(
+    params: StyleGAN2Params, settings: GanSettings, realism: RealismSettings, extra: ExtraLosses | None = None
 ) -> None:
     """Run one step, regularisers included, with everything that training allocates, for `peak_bytes`."""
-    cpu = torch.device("cpu")
     real = torch.empty(settings.batch, 3, params.size, params.size)
     critic = FeatureCritic.untrained(params.size, settings.features_side) if settings.features else None
-    g = Generator(params)
-    source = copy.deepcopy(g).eval().requires_grad_(False) if constraints is not None else None
-    gan = Gan(g, Discriminator(params), settings, 0, World(cpu), critic)
-    extra = None
-    if constraints is not None and source is not None and constraints.active:
-        encoder = untrained_encoder(constraints.encoder)
-        lpips = untrained_distance("lpips") if constraints.wants_lpips else None
-        direction = encoder.global_embedding(real[:1])[0]
-        directed = constraints.semantic * constraints.directional > 0
-        losses = ConstraintLosses(source, encoder, lpips, constraints, direction if directed else None)
-        extra = partial(losses.losses, rng=torch.Generator(cpu))
-    backbone_count = 1 if constraints is None else 2  # for FD-EffNet, and for segmenting pairs
-    backbones = [
-        EfficientNetLite0().requires_grad_(False).eval()
-        for _ in range(backbone_count if realism.every else 0)
-    ]
+    gan = Gan(Generator(params), Discriminator(params), settings, 0, World(), critic)
     allocate_optimizer_state(*filter(None, (gan.g_optimizer, gan.d_optimizer, gan.critic_optimizer)))
-    if backbones:
-        embed(sample(gan.ema, 0, 0, min(CHUNK, realism.images)), backbones[0], realism.side)
+    if realism.every:
+        backbone = EfficientNetLite0().requires_grad_(False).eval()
+        embed(sample(gan.ema, 0, 0, min(CHUNK, realism.images)), backbone, realism.side)
     gan.discriminator_step(real, 0)
     gan.generator_step(0, extra)
 

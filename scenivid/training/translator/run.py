@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import copy
 import logging
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import asdict, replace
 from functools import partial
@@ -35,8 +35,6 @@ from scenivid.training.run.log import grid, read_log
 from scenivid.training.run.loop import Progress, train
 from scenivid.training.run.memory import allocate_optimizer_state, format_estimate, peak_bytes
 from scenivid.training.run.prerequisites import (
-    NO_PENDING_OUTPUTS,
-    PendingOutputs,
     RequiredWeights,
     fetch_weights,
     open_if_present,
@@ -138,7 +136,7 @@ def warn_if_at_chance(log: Sequence[Mapping[str, float]]) -> None:
         )
 
 
-def plan(recipe: Recipe, pending: PendingOutputs = NO_PENDING_OUTPUTS) -> None:
+def plan(recipe: Recipe, pending: Container[Path] = ()) -> None:
     """Dry run: check the inputs, and log missing weights, the network sizes and the estimated memory."""
     for name, folders in set_folders(recipe).items():
         load = partial(open_set, replace(recipe, in_memory=False), name, folders)

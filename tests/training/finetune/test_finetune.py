@@ -14,10 +14,9 @@ from torch import Tensor
 
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.training.finetune import run as finetune
-from scenivid.training.finetune.run import Recipe, run
+from scenivid.training.finetune.run import ConstraintLosses, Constraints, Recipe, run
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.log import read_log
-from scenivid.training.stylegan.constraints import ConstraintLosses, Constraints
 from scenivid.training.stylegan.discriminator import Discriminator
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params, read_checkpoint
 

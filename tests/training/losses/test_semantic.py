@@ -17,14 +17,14 @@ from scenivid.perception.efficientnet import EfficientNetLite0
 from scenivid.perception.perceptual import unit_distance
 from scenivid.perception.semantic import EfficientNetEncoder, SemanticEncoder, VggEncoder
 from scenivid.perception.vgg import TAPS, Vgg19, load_vgg19
-from scenivid.training.run.random_state import generator
-from scenivid.training.stylegan.constraints import (
+from scenivid.training.finetune.run import (
     directional_loss,
     draw_boxes,
     embedding_distance,
     image_direction,
     patch_contrast,
 )
+from scenivid.training.run.random_state import generator
 
 
 def tiny_clip() -> ClipEncoder:

@@ -163,7 +163,9 @@ def test_a_stylegan_s_step_takes_what_was_estimated() -> None:
             trained.discriminator_step(torch.rand(2, 3, 32, 32) * 2 - 1, 0)
             trained.generator_step(0)
 
-    estimated = peak_bytes(lambda: stylegan.simulate_step(params, settings, RealismSettings(every=0)), CPU)
+    estimated = peak_bytes(
+        lambda: stylegan.simulate_gan_step(params, settings, RealismSettings(every=0)), CPU
+    )
     assert estimated == pytest.approx(measured(run), rel=0.2)
 
 
@@ -188,7 +190,5 @@ def test_a_fine_tuning_takes_what_was_estimated(data: Path, monkeypatch: pytest.
         program.step(1)
         program.samples()
 
-    estimated = peak_bytes(
-        lambda: stylegan.simulate_step(params, recipe.gan, recipe.realism, recipe.constraints), CPU
-    )
+    estimated = peak_bytes(lambda: finetune.simulate_step(recipe, params), CPU)
     assert estimated == pytest.approx(measured(run), rel=0.1)
