@@ -13,7 +13,6 @@ from concurrent.futures import Future
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
-from scenivid import errors
 from scenivid.engine.model_cache import ModelCache
 from scenivid.errors import Cancelled, OutputError, ScenividError, one_line
 
@@ -45,33 +44,12 @@ class WorkerContext:
 
 
 @dataclass(frozen=True)
-class RemoteError:
-    """An exception as a picklable value. Any class other than scenivid's own becomes `ScenividError`."""
-
-    class_name: str
-    text: str
-    exit_status: int = 0
-
-    @classmethod
-    def of(cls, error: BaseException) -> RemoteError:
-        class_name = type(error).__name__ if isinstance(error, ScenividError) else ""
-        return cls(class_name, one_line(error), error.status if isinstance(error, Cancelled) else 0)
-
-    def to_exception(self) -> ScenividError:
-        if self.class_name == "Cancelled":
-            return Cancelled(self.text, self.exit_status)
-        error_class = getattr(errors, self.class_name, ScenividError)
-        assert issubclass(error_class, ScenividError)
-        return error_class(self.text)
-
-
-@dataclass(frozen=True)
 class Message:
     """A message from a worker: a value that its task has sent or, with `done`, the task's result or error."""
 
     value: Any = None
     done: bool = False
-    error: RemoteError | None = None
+    error: ScenividError | None = None
 
 
 def run_task(task: Task, context: WorkerContext) -> Message:
@@ -79,7 +57,16 @@ def run_task(task: Task, context: WorkerContext) -> Message:
     try:
         return Message(task.function(context, *task.arguments), done=True)
     except Exception as error:
-        return Message(done=True, error=RemoteError.of(error))
+        return Message(done=True, error=picklable_error(error))
+
+
+def picklable_error(error: BaseException) -> ScenividError:
+    """Copy an exception for another process. A class from outside `errors` becomes `ScenividError`."""
+    if isinstance(error, Cancelled):
+        return Cancelled(one_line(error), error.status)
+    if isinstance(error, ScenividError) and type(error).__module__ == ScenividError.__module__:
+        return type(error)(one_line(error))
+    return ScenividError(one_line(error))
 
 
 class Worker(Protocol):
@@ -262,7 +249,7 @@ class WorkerPool:
                 if message.error is None:
                     submission.future.set_result(message.value)
                 else:
-                    submission.future.set_exception(message.error.to_exception())
+                    submission.future.set_exception(message.error)
                 return
             try:
                 if submission.on_message is not None:

@@ -133,5 +133,5 @@ def _serve(connection: Connection) -> None:
             context = WorkerContext(cache, lambda value: connection.send(Message(value)), is_retry)
             message = run_task(task, context)
             connection.send(message)
-            if message.error is not None and message.error.class_name == Cancelled.__name__:
+            if isinstance(message.error, Cancelled):
                 return

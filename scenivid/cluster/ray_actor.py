@@ -11,7 +11,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from scenivid.cluster.pool import Message, RemoteError, Task, WorkerContext, run_task
+from scenivid.cluster.pool import Message, Task, WorkerContext, picklable_error, run_task
 from scenivid.engine.model_cache import ModelCache
 from scenivid.errors import Cancelled, ConfigError, OutputError
 
@@ -73,7 +73,7 @@ class RayWorker:
             except ray.exceptions.RayActorError:
                 pass  # `alive` reports it
             except Exception as exc:  # the actor could not even receive the task
-                return [Message(done=True, error=RemoteError.of(exc))]
+                return [Message(done=True, error=picklable_error(exc))]
         self._received += len(messages)
         if any(message.done for message in messages):
             self.run_call = None
@@ -95,7 +95,7 @@ class PendingWorker:
         ray: Any,
         options: Mapping[str, Any],
         sources: Sequence[tuple[Path, int | None]],
-        folder: Path | None,
+        folder: Path,
         timeout_s: float,
     ) -> None:
         """Request an actor, which must start within `timeout_s`. `sources` are paths with their sizes.
@@ -106,11 +106,10 @@ class PendingWorker:
         self._ray, self._folder = ray, folder
         self._timeout_s, self._deadline = timeout_s, time.monotonic() + timeout_s
         token = secrets.token_hex(8)
-        self._probe = None if folder is None else folder / f".scenivid-{token}"
-        self._reply = None if folder is None else folder / f".scenivid-{token}-seen"
+        self._probe = folder / f".scenivid-{token}"
+        self._reply = folder / f".scenivid-{token}-seen"
         try:
-            if self._probe is not None:
-                self._probe.write_text(token)
+            self._probe.write_text(token)
         except OSError as exc:
             raise OutputError(f"{folder} can't be written: {exc.strerror or exc}") from exc
         self._worker = RayWorker(ray, options)
@@ -141,7 +140,7 @@ class PendingWorker:
         except self._ray.exceptions.RayError as exc:
             self.cancel()
             raise ConfigError(f"a worker can't start: {str(exc).strip().splitlines()[-1]}") from exc
-        if not problem and self._reply is not None and not self._reply.exists():
+        if not problem and not self._reply.exists():
             problem = f"what a node wrote into {self._folder} is not visible on this machine"
         if problem:
             self.cancel()
@@ -154,7 +153,7 @@ class PendingWorker:
         self._remove_probe_files()
 
     def _remove_probe_files(self) -> None:
-        for path in filter(None, (self._probe, self._reply)):
+        for path in self._probe, self._reply:
             with suppress(OSError):
                 path.unlink()
 
@@ -197,20 +196,19 @@ class WorkerActor:
         self._stopped = True
 
     def check_storage(
-        self, sources: list[tuple[Path, int | None]], probe: Path | None, reply: Path | None, token: str
+        self, sources: list[tuple[Path, int | None]], probe: Path, reply: Path, token: str
     ) -> str:
         """Check that this node sees the driver's sources and output folder; return the problem, or ""."""
         node = socket.gethostname()
         for path, size in sources:
             if not path.exists() or size_of(path) != size:
                 return f"the node {node} doesn't see the same {path} as this machine"
-        if probe is not None and reply is not None:
-            try:
-                if probe.read_text() != token:
-                    return f"the node {node} sees a different {probe.parent}"
-                reply.write_text(token)
-            except OSError as exc:
-                return f"the node {node} can't use {probe.parent} ({exc.strerror})"
+        try:
+            if probe.read_text() != token:
+                return f"the node {node} sees a different {probe.parent}"
+            reply.write_text(token)
+        except OSError as exc:
+            return f"the node {node} can't use {probe.parent} ({exc.strerror})"
         return ""
 
 

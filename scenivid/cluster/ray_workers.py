@@ -37,12 +37,7 @@ class RayProvider:
     """A `pool.WorkerProvider` of Ray actors."""
 
     def __init__(
-        self,
-        address: str,
-        size: int | Literal["auto"] = "auto",
-        device: str = "auto",
-        sources: Sequence[Path] = (),
-        folder: Path | None = None,
+        self, address: str, size: int | Literal["auto"], device: str, sources: Sequence[Path], folder: Path
     ) -> None:
         """Connect to the cluster, start the workers, and check that they see the same files as this machine.
 
@@ -61,7 +56,7 @@ class RayProvider:
         self._ray: Any = _import_ray()
         self._wake_event = threading.Event()
         self._sources = [(path.absolute(), size_of(path)) for path in sources]
-        self._folder = None if folder is None else folder.absolute()
+        self._folder = folder.absolute()
         self._pending: PendingWorker | None = None
         self._retry_at = 0.0
         local_options = {"include_dashboard": False, "num_cpus": max(2, cores.available_cores())}

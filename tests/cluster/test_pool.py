@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pickle
 import threading
 from collections import deque
 from collections.abc import Sequence
@@ -17,11 +18,11 @@ from scenivid.batch.parallel import run_on_pool
 from scenivid.cluster.pool import (
     InlinePool,
     Message,
-    RemoteError,
     Task,
     Worker,
     WorkerContext,
     WorkerPool,
+    picklable_error,
     run_task,
 )
 from scenivid.cluster.processes import ProcessProvider, auto_worker_count
@@ -124,8 +125,8 @@ def test_tasks_run_and_their_messages_arrive_before_their_results() -> None:
 def test_an_error_keeps_its_class_and_its_message() -> None:
     with WorkerPool(ThreadProvider(1)) as pool, pytest.raises(InputError, match="it is damaged"):
         pool.submit(Task(_failing, (), "failing")).result()
-    assert isinstance(RemoteError.of(ValueError("x")).to_exception(), ScenividError)
-    assert RemoteError.of(Cancelled("stopped by SIGTERM", 143)).to_exception().status == 143  # type: ignore[attr-defined]
+    assert isinstance(picklable_error(ValueError("x")), ScenividError)
+    assert pickle.loads(pickle.dumps(picklable_error(Cancelled("stopped by SIGTERM", 143)))).status == 143  # noqa: S301
 
 
 def test_the_task_of_a_dead_worker_is_retried_and_marked_as_a_retry() -> None:

@@ -171,9 +171,9 @@ def test_tasks_are_done_by_actors(ray: FakeRay, tmp_path: Path) -> None:
     assert [path.name for path in tmp_path.iterdir()] == ["in.mp4"]
 
 
-def test_the_task_of_a_dead_actor_is_retried(ray: FakeRay) -> None:
+def test_the_task_of_a_dead_actor_is_retried(ray: FakeRay, tmp_path: Path) -> None:
     started, end = threading.Event(), threading.Event()
-    with WorkerPool(RayProvider("local", 1, "cpu")) as pool:
+    with WorkerPool(RayProvider("local", 1, "cpu", [], tmp_path)) as pool:
         future = pool.submit(Task(_waiting, (started, end), "waiting"))
         assert started.wait(30)
         ray.kill(ray.actors[0])
@@ -183,7 +183,7 @@ def test_the_task_of_a_dead_actor_is_retried(ray: FakeRay) -> None:
 
 def test_a_lost_node_leaves_the_others_working_until_capacity_returns(ray: FakeRay, tmp_path: Path) -> None:
     started, end = threading.Event(), threading.Event()
-    with WorkerPool(RayProvider("local", 2, "cpu", folder=tmp_path)) as pool:
+    with WorkerPool(RayProvider("local", 2, "cpu", [], tmp_path)) as pool:
         ray.capacity = 1
         ray.kill(ray.actors[1])  # it is idle: nobody asks it anything
         futures = [pool.submit(Task(_twice, (number,), "twice")) for number in range(9)]
@@ -202,27 +202,29 @@ def test_a_node_that_is_lost_at_the_start_leaves_the_others(
 ) -> None:
     monkeypatch.setattr(ray_workers, "_START_TIMEOUT_S", 0.2)
     ray.capacity = 1
-    with WorkerPool(RayProvider("local", 2, "cpu", folder=tmp_path)) as pool:
+    with WorkerPool(RayProvider("local", 2, "cpu", [], tmp_path)) as pool:
         assert pool.submit(Task(_twice, (4,), "twice")).result(30) == 8
     assert not list(tmp_path.iterdir())
     ray.capacity = 0
     with pytest.raises(ConfigError, match="has not started a worker"):
-        RayProvider("local", 2, "cpu")
+        RayProvider("local", 2, "cpu", [], tmp_path)
 
 
-def test_an_actor_that_can_not_be_reached_for_a_moment_does_its_task_once(ray: FakeRay) -> None:
+def test_an_actor_that_can_not_be_reached_for_a_moment_does_its_task_once(
+    ray: FakeRay, tmp_path: Path
+) -> None:
     done: list[int] = []
     reported: list[int] = []
     ray.unreachable = True
-    with WorkerPool(RayProvider("local", 1, "cpu")) as pool:
+    with WorkerPool(RayProvider("local", 1, "cpu", [], tmp_path)) as pool:
         futures = [pool.submit(Task(_counted, (done,), "counted"), reported.append) for _ in range(3)]
         assert [future.result(30) for future in futures] == [1, 2, 3]
     assert reported == [1, 2, 3] and len(ray.actors) == 1
 
 
-def test_an_unreachable_worker_is_not_replaced(ray: FakeRay) -> None:
+def test_an_unreachable_worker_is_not_replaced(ray: FakeRay, tmp_path: Path) -> None:
     started, end = threading.Event(), threading.Event()
-    with WorkerPool(RayProvider("local", 1, "cpu")) as pool:
+    with WorkerPool(RayProvider("local", 1, "cpu", [], tmp_path)) as pool:
         future = pool.submit(Task(_waiting, (started, end), "waiting"))
         assert started.wait(30)
         ray.actors[0].calls[0].set_exception(Unavailable("for a moment"))  # `keep_alive`
@@ -232,29 +234,31 @@ def test_an_unreachable_worker_is_not_replaced(ray: FakeRay) -> None:
         assert future.result(30) == "first" and len(ray.actors) == 1
 
 
-def test_a_local_cluster_is_our_own_and_signals_stay_ours(ray: FakeRay) -> None:
+def test_a_local_cluster_is_our_own_and_signals_stay_ours(ray: FakeRay, tmp_path: Path) -> None:
     def ours(*_: object) -> None: ...
 
     before = signal.signal(signal.SIGTERM, ours)
     try:
-        with WorkerPool(RayProvider("local", 1, "cpu")):
+        with WorkerPool(RayProvider("local", 1, "cpu", [], tmp_path)):
             assert signal.getsignal(signal.SIGTERM) is ours
     finally:
         signal.signal(signal.SIGTERM, before)
     assert ray.options["address"] == "local"
 
 
-def test_a_signal_that_ray_answers_ends_as_ours_do(ray: FakeRay, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_signal_that_ray_answers_ends_as_ours_do(
+    ray: FakeRay, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
     monkeypatch.setattr(ray, "init", lambda **_: sys.exit(signal.SIGTERM))
     with pytest.raises(Cancelled) as stopped:
-        RayProvider("local", 1, "cpu")
+        RayProvider("local", 1, "cpu", [], tmp_path)
     assert stopped.value.status == 143
     ray.is_shut_down = True
 
 
-def test_nodes_without_cores_are_no_workers(ray: FakeRay) -> None:
+def test_nodes_without_cores_are_no_workers(ray: FakeRay, tmp_path: Path) -> None:
     ray.machines = [_node(0), _node(4), _node(8)]
-    with WorkerPool(RayProvider("192.0.2.1:6379", "auto", "cpu")) as pool:
+    with WorkerPool(RayProvider("192.0.2.1:6379", "auto", "cpu", [], tmp_path)) as pool:
         assert pool.size == 2
     assert ray.actors[0].options["runtime_env"] == {"env_vars": {"OMP_NUM_THREADS": "4"}}
 
@@ -277,12 +281,12 @@ def test_unshared_storage_is_reported_before_any_work(
         RayProvider("local", 2, "cpu", [source], tmp_path)
 
 
-def test_a_cluster_that_is_too_small_is_reported(ray: FakeRay) -> None:
+def test_a_cluster_that_is_too_small_is_reported(ray: FakeRay, tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match="4 cores and 0 GPUs, which is not enough for 5 workers"):
-        RayProvider("192.0.2.1:6379", 5, "cpu")
+        RayProvider("192.0.2.1:6379", 5, "cpu", [], tmp_path)
 
 
-def test_without_ray_the_extra_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_without_ray_the_extra_is_named(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     import builtins
 
     real = builtins.__import__
@@ -294,4 +298,4 @@ def test_without_ray_the_extra_is_named(monkeypatch: pytest.MonkeyPatch) -> None
 
     monkeypatch.setattr(builtins, "__import__", without)
     with pytest.raises(DependencyError, match=r"scenivid\[cluster\]"):
-        RayProvider("local", 1, "cpu")
+        RayProvider("local", 1, "cpu", [], tmp_path)

@@ -66,7 +66,7 @@ def test_a_node_may_be_lost_and_another_come(cluster: Any, tmp_path: Path) -> No
     for mark in marks:
         mark.mkdir()
     before = signal.getsignal(signal.SIGTERM)
-    with WorkerPool(RayProvider(cluster.address, "auto", "cpu", folder=tmp_path)) as pool:
+    with WorkerPool(RayProvider(cluster.address, "auto", "cpu", [], tmp_path)) as pool:
         assert pool.size == 2 and signal.getsignal(signal.SIGTERM) is before
         futures = [
             pool.submit(Task(_mark_and_wait, (mark, tmp_path / f"{mark.name}.end"), mark.name))
