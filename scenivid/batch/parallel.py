@@ -26,8 +26,8 @@ from scenivid.errors import OutputError
 def run_on_pool(
     jobs: Sequence[Job],
     pool: WorkerPool,
-    on_start: StartCallback | None = None,
-    on_end: Callable[[int, Job, bool], None] | None = None,
+    on_start: StartCallback,
+    on_end: Callable[[int, Job, bool], None],
     claims: Claims | None = None,
 ) -> Iterator[Result]:
     """Run a batch's jobs on several workers, skipping finished ones, and yield each result as it ends.
@@ -52,7 +52,7 @@ def run_on_pool(
 
         def forward(frames: tuple[int, int | None]) -> None:
             nonlocal on_progress
-            on_progress = on_progress or (on_start(index, job) if on_start else None) or (lambda *_: None)
+            on_progress = on_progress or on_start(index, job) or (lambda *_: None)
             on_progress(*frames)
 
         try:
@@ -64,8 +64,7 @@ def run_on_pool(
         except OutputError as error:  # from the pool: workers have repeatedly died on this job
             result = Result(job.source, job.output, "failed", str(error), 0, 0.0)
         finally:
-            if on_end is not None:
-                on_end(index, job, result is None or result.status == "failed")
+            on_end(index, job, result is None or result.status == "failed")
         return result
 
     threads = ThreadPoolExecutor(pool.size, "scenivid-batch")

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import chain, count, pairwise
 from pathlib import Path
-from typing import Literal, NamedTuple
+from typing import Literal
 
 from scenivid.aliases import add_aliases
 from scenivid.errors import ConfigError, InputError, join_names
@@ -154,11 +154,11 @@ class _Scanner:
                 unknown.append(name)
         sniffed_images: list[str] = []
         for name in unknown:
-            kind = _sniff(folder / name, has_videos=bool(videos))
-            if kind.category == "other":
-                self.skipped.append(SkippedPath(folder / name, kind.why))
+            source = _sniff(folder / name, has_videos=bool(videos))
+            if isinstance(source, SkippedPath):
+                self.skipped.append(source)
             else:
-                (videos if kind.category == "video" else sniffed_images).append(name)
+                (videos if source.kind == "video" else sniffed_images).append(name)
         yield from (BatchSource(folder / name) for name in sorted(videos))
         yield from (BatchSource(folder / name, "image") for name in sorted(standalone + sniffed_images))
         if not stills:
@@ -184,22 +184,50 @@ class _Scanner:
         return False
 
 
-def _sniff(path: Path, has_videos: bool) -> FileKind:
+def _sniff(path: Path, has_videos: bool) -> BatchSource | SkippedPath:
     """Classify a file with an unusual suffix by its content; `has_videos` says if its folder has videos."""
     suffix = path.suffix.lower()
     if suffix in _RAW:
-        return FileKind("other", "a camera raw file: convert it first")
+        return SkippedPath(path, "a camera raw file: convert it first")
     if suffix in _PROXIES and has_videos:
-        return FileKind("other", "a camera's low-resolution proxy file")
+        return SkippedPath(path, "a camera's low-resolution proxy file")
     try:
-        return detect_kind(path) if path.is_file() else FileKind("other", "not a regular file")
+        return _classify_content(path) if path.is_file() else SkippedPath(path, "not a regular file")
     except OSError as exc:
-        return FileKind("other", f"can't be read ({exc.strerror})")
+        return SkippedPath(path, f"can't be read ({exc.strerror})")
+
+
+def _classify_content(path: Path) -> BatchSource | SkippedPath:
+    """Recognise even a damaged file: cameras and players use many suffixes. `OSError` if it is unreadable."""
+    with path.open("rb") as file:
+        head = file.read(_HEADER_BYTES)
+    if _is_text(head):
+        return SkippedPath(path, "text" if head else "an empty file")
+    unrecognised = SkippedPath(path, "neither a video nor an image")
+    try:
+        with open_container(path) as container:
+            try:
+                video_stream(container, path)
+            except InputError:
+                kinds = {stream.type for stream in container.streams}
+                return SkippedPath(path, "audio only") if "audio" in kinds else unrecognised
+        info = probe(path)
+    except InputError:
+        if head.startswith(_SIGNATURES) or head[4:8] == b"ftyp" or head[8:12] in (b"AVI ", b"WEBP"):
+            return BatchSource(path, "image" if head.startswith(_SIGNATURES[:2]) else "video")
+        return unrecognised
+    still = info.container.endswith("_pipe") or info.container in ("image2", "frames") or info.frames == 1
+    return BatchSource(path, "image" if still or info.codec in ANIMATED_CODECS else "video")
 
 
 def _is_text_file(path: Path) -> bool:
     head = read_header(path, _HEADER_BYTES)  # if it is unreadable, running the job reports the error
-    return bool(head) and is_text(head)
+    return bool(head) and _is_text(head)
+
+
+def _is_text(head: bytes) -> bool:
+    """Whether `head` is the beginning of a text file; an empty file counts as one."""
+    return all(byte >= 32 or byte in b"\t\n\r\f" for byte in head) and b"\xff" not in head
 
 
 def is_numbered_sequence(names: Sequence[str]) -> bool:
@@ -246,52 +274,6 @@ def outputs_for(sources: Sequence[BatchSource], source: Path, output: Path) -> l
             taken.add(target)
         targets.append(target)
     return targets
-
-
-class FileKind(NamedTuple):
-    """Whether a file is a video, an image, an animated image or something else."""
-
-    category: Literal["video", "image", "animated image", "other"]
-    why: str = ""
-    """For the category 'other': what the file is instead, in words for the user."""
-
-
-def detect_kind(path: Path) -> FileKind:
-    """Classify a file by its content, even if it is damaged: cameras and players use many suffixes.
-
-    Raises:
-        OSError: it can't be read.
-    """
-    with path.open("rb") as file:
-        head = file.read(_HEADER_BYTES)
-    if is_text(head):
-        return FileKind("other", "an empty file" if not head else "text")
-    has_signature = head.startswith(_SIGNATURES) or head[4:8] == b"ftyp" or head[8:12] in (b"AVI ", b"WEBP")
-    kind_if_damaged = FileKind("image" if head.startswith(_SIGNATURES[:2]) else "video")
-    unrecognised = FileKind("other", "neither a video nor an image")
-    try:
-        container = open_container(path)
-    except InputError:
-        return kind_if_damaged if has_signature else unrecognised
-    with container:
-        try:
-            video_stream(container, path)
-        except InputError:
-            kinds = {stream.type for stream in container.streams}
-            return FileKind("other", "audio only") if "audio" in kinds else unrecognised
-    try:
-        info = probe(path)
-    except InputError:
-        return kind_if_damaged if has_signature else unrecognised
-    if info.codec in ANIMATED_CODECS:
-        return FileKind("animated image")
-    still = info.container.endswith("_pipe") or info.container in ("image2", "frames") or info.frames == 1
-    return FileKind("image" if still else "video")
-
-
-def is_text(head: bytes) -> bool:
-    """Whether `head` is the beginning of a text file; an empty file counts as one."""
-    return all(byte >= 32 or byte in b"\t\n\r\f" for byte in head) and b"\xff" not in head
 
 
 def _free_path(path: Path, suffix: str, taken: set[Path]) -> Path:
