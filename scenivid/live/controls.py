@@ -8,10 +8,10 @@ from dataclasses import replace
 from typing import Any
 
 import numpy as np
-import numpy.typing as npt
 
 from scenivid.engine.settings import OPTIONS, Option, StylizeSettings
 from scenivid.errors import ConfigError
+from scenivid.pixels import Pixels
 from scenivid.styles.zoo import entries
 
 _STYLE_OPTIONS = {name: OPTIONS[name] for name in ("strength", "ink", "consistency")}
@@ -23,15 +23,12 @@ class LiveControls:
 
     def __init__(self, settings: StylizeSettings) -> None:
         self._lock = threading.Lock()
-        self._settings, self._split = settings, 0.0
+        self.settings = settings
+        """`update` replaces them as a whole, so reading them needs no lock."""
+        self._split = 0.0
         installed = [entry.name for entry in entries() if entry.path is not None]
         self.styles = installed if settings.style in installed else [settings.style, *installed]
         """Names of the styles that the viewer offers."""
-
-    @property
-    def settings(self) -> StylizeSettings:
-        with self._lock:
-            return self._settings
 
     def update(self, values: Mapping[str, Any]) -> None:
         """Set any of `style`, `strength`, `ink`, `consistency` and `split`.
@@ -51,15 +48,15 @@ class LiveControls:
                 _OPTIONS[name].check(name, value)
         with self._lock:
             changes = {name: value for name, value in values.items() if name != "split"}
-            self._settings = replace(self._settings, **changes)
+            self.settings = replace(self.settings, **changes)
             self._split = values.get("split", self._split)
 
-    def split_screen(self, before: npt.NDArray[Any], after: npt.NDArray[Any]) -> npt.NDArray[Any]:
+    def split_screen(self, before: Pixels, after: Pixels) -> Pixels:
         """Return `after`, with the left fraction `split` of its width replaced by `before`."""
         edge = round(self._split * before.shape[1])
         return np.concatenate([before[:, :edge, :3], after[:, edge:, :3]], axis=1) if edge else after
 
     def as_json(self) -> dict[str, Any]:
         with self._lock:
-            options = {name: getattr(self._settings, name) for name in _STYLE_OPTIONS}
-            return {"style": self._settings.style, "styles": self.styles, "split": self._split, **options}
+            options = {name: getattr(self.settings, name) for name in _STYLE_OPTIONS}
+            return {"style": self.settings.style, "styles": self.styles, "split": self._split, **options}

@@ -10,7 +10,6 @@ from collections import deque
 from collections.abc import Callable
 from contextlib import closing
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Protocol
 
 import cv2
 import numpy as np
@@ -23,9 +22,6 @@ from scenivid.live.controls import LiveControls
 from scenivid.live.sources import LatestFrameReader, ReceivedFrame, display_name, open_stream
 from scenivid.pixels import Pixels
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
-
-if TYPE_CHECKING:
-    from scenivid.styles.interface import Stylizer
 
 _FPS_WINDOW_S = 3.0
 """Seconds over which the frame rate is averaged."""
@@ -85,40 +81,32 @@ class Status:
         return f"{self.width}x{self.height}"
 
 
-class Screen(Protocol):
-    """Receives the stylized frames."""
-
-    def show(self, jpeg: bytes, status: Status) -> None: ...
-
-
 def run_live(
     source: str,
-    settings: StylizeSettings,
+    controls: LiveControls,
     live: LiveSettings,
-    screen: Screen,
+    show: Callable[[bytes, Status], None],
     on_resize: Callable[[Status], None] = lambda status: None,
-    stylizer: Stylizer | None = None,
-    controls: LiveControls | None = None,
 ) -> Status:
-    """Stylize a stream onto `screen` until it ends, dropping frames that arrive too quickly.
+    """Stylize a stream until it ends, dropping frames that arrive too quickly.
 
     Args:
         source: a camera, URL or file, as for `sources.open_stream`.
-        settings: file options are ignored. With `key_frames`, one inference may take the time of that many
-            frames, and those that arrive meanwhile are warped from the previous output.
+        controls: the settings, which may change meanwhile; file options are ignored. With `key_frames`, one
+            inference may take the time of that many frames, and those that arrive meanwhile are warped from
+            the previous output.
+        show: receives each stylized frame as a JPEG.
         on_resize: called whenever the frame size has settled.
-        stylizer: replaces `settings.style`.
-        controls: settings that change during the stream; they replace `settings`.
 
     Raises:
         InputError: the stream can't be opened, has no frames, or stalls.
         CheckpointError, ConfigError: as for `FrameStylizer`.
     """
-    model, statistics = _LiveStylizer(stylizer), _Statistics()
+    model, statistics = _LiveStylizer(), _Statistics()
     sizes: AdaptiveSize | None = None
     short_side = reported = 0
     with (
-        LatestFrameReader(lambda: open_stream(source, settings.reading), loop=live.loop) as reader,
+        LatestFrameReader(lambda: open_stream(source, controls.settings.reading), loop=live.loop) as reader,
         closing(model),
     ):
         deadline = None if live.duration_s is None else time.monotonic() + live.duration_s
@@ -127,18 +115,16 @@ def run_live(
                 short_side = min(frame.pixels.shape[:2])
                 sizes = AdaptiveSize(live.rate_hz, short_side, live.side)
             width, height = _scaled_size(frame.pixels, sizes.side)
-            effective = controls.settings if controls else settings
-            if model.load(effective, width, height):  # loading took time: this frame is old by now
+            if model.load(controls.settings, width, height):  # loading took time: this frame is old by now
                 frame = _next_frame(reader, source) or frame
             start = time.monotonic()
             pixels = frame.pixels
             if pixels.shape[:2] != (height, width):
                 pixels = cv2.resize(pixels, (width, height), interpolation=cv2.INTER_AREA)
-            stylized = model(pixels)
-            jpeg = _encode_jpeg(controls.split_screen(pixels, stylized) if controls else stylized)
+            jpeg = _encode_jpeg(controls.split_screen(pixels, model(pixels)))
             sizes.record(max(time.monotonic() - start, model.inference_s_per_frame))
             status = statistics.add(frame, width, height, reader.dropped)
-            screen.show(jpeg, status)
+            show(jpeg, status)
             if height != reported and statistics.is_stable:
                 on_resize(status)
                 reported = height
@@ -204,8 +190,7 @@ class AdaptiveSize:
 class _LiveStylizer:
     """Holds a stylizer for the current settings and size, and reloads it when they change."""
 
-    def __init__(self, stylizer: Stylizer | None) -> None:
-        self._stylizer = stylizer
+    def __init__(self) -> None:
         self._style: FrameStylizer | AsyncStylizer | None = None
         self._interval = 1
         self._loaded: tuple[StylizeSettings, int, int] | None = None
@@ -221,7 +206,7 @@ class _LiveStylizer:
         # A frame this small was already downscaled for speed.
         if settings.paint == "auto" and min(width, height) <= DEFAULT_INFERENCE_SIZE:
             effective = replace(settings, paint="full")
-        style = FrameStylizer(effective, width, height, stylizer=self._stylizer)
+        style = FrameStylizer(effective, width, height)
         self._style = style if self._interval == 1 else AsyncStylizer(style, width, height)
         self._loaded = (settings, width, height)
         self._style(np.zeros((height, width, 3), np.uint8))  # warm-up

@@ -37,25 +37,16 @@ class LiveServer:
     browser can watch what may be a camera.
     """
 
-    def __init__(
-        self,
-        name: str,
-        style: str,
-        host: str = "127.0.0.1",
-        port: int = 0,
-        controls: LiveControls | None = None,
-    ) -> None:
-        """Bind to `host` and `port`; port 0 picks a free one.
-
-        The viewer displays `name` and `style`, and can change `controls` if they are given.
+    def __init__(self, name: str, controls: LiveControls, host: str = "127.0.0.1", port: int = 0) -> None:
+        """Bind to `host` and `port`; port 0 picks a free one. The viewer displays `name` and sets `controls`.
 
         Raises:
             OutputError: the address can't be bound.
         """
         self._changed = threading.Condition()
         self._jpeg, self._number, self._ended = b"", 0, False
-        self._status: dict[str, object] = {"name": name, "style": style, "shown": 0, "ended": False}
-        self.controls = controls
+        self._status: dict[str, object] = {"name": name, "shown": 0}
+        self._controls = controls
         self._secret = secrets.token_urlsafe(16)
         self._host, self._socket = host, listen(host, port, OutputError)
         self.address = local_url(host, self._socket.getsockname()[1], f"{self._secret}/")
@@ -78,7 +69,6 @@ class LiveServer:
     def __exit__(self, *_: object) -> None:
         with self._changed:
             self._ended = True
-            self._status["ended"] = True
             self._changed.notify_all()
         self._server.should_exit = True
         self._thread.join()
@@ -100,25 +90,24 @@ class LiveServer:
                 return StreamingResponse(
                     parts, 200, _HEADERS, f"multipart/x-mixed-replace; boundary={_BOUNDARY}"
                 )
-            case "POST", "dials" if self.controls is not None:
-                return await self._update(request, self.controls)
+            case "POST", "dials":
+                return await self._update(request)
         return Response(status_code=404)
 
-    async def _update(self, request: Request, controls: LiveControls) -> Response:
+    async def _update(self, request: Request) -> Response:
         length = request.headers.get("content-length", "")
         if not length.isdecimal() or int(length) > _MAX_BODY_BYTES or "transfer-encoding" in request.headers:
             return Response(status_code=413)
         try:
             values = await request.json()
-            controls.update(values if isinstance(values, dict) else {"": None})
+            self._controls.update(values if isinstance(values, dict) else {"": None})
         except (ValueError, ConfigError) as exc:
             return JSONResponse({"error": str(exc)}, 422, _HEADERS)
         return self._status_response()
 
     def _status_response(self) -> Response:
         with self._changed:
-            controls = self.controls.as_json() if self.controls else {}
-            text = json.dumps(self._status | controls | {"dials": bool(controls)})
+            text = json.dumps(self._status | self._controls.as_json() | {"ended": self._ended, "dials": True})
         return Response(text, 200, _HEADERS, "application/json")
 
     def _parts(self) -> Iterator[bytes]:

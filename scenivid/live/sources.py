@@ -15,18 +15,16 @@ from dataclasses import dataclass
 from fractions import Fraction
 from itertools import chain
 from pathlib import Path
-from typing import Any
 from urllib.parse import urlsplit
 
 import av
 import cv2
 import numpy as np
-import numpy.typing as npt
 from av.container import InputContainer
 from av.video.frame import VideoFrame
 
 from scenivid.errors import InputError
-from scenivid.pixels import Clip, convert_depth, interleave
+from scenivid.pixels import Clip, Pixels, convert_depth, interleave
 from scenivid.video.container import (
     DEMUXERS,
     TEXT_ERRORS,
@@ -60,7 +58,7 @@ catching up in a rush."""
 class LiveFrame:
     """One frame of a stream."""
 
-    pixels: npt.NDArray[Any]
+    pixels: Pixels
     """RGB, uint8, [H, W, 3]."""
     due: Fraction | None
     """Presentation time in seconds after the first frame; None for live sources, whose frames are due now."""
@@ -100,7 +98,7 @@ def display_name(source: str) -> str:
 class ReceivedFrame:
     """A frame of a live stream, with the wall-clock time at which it should be shown."""
 
-    pixels: npt.NDArray[Any]
+    pixels: Pixels
     """RGB, uint8, [H, W, 3]."""
     at: float
     """When it was due, in seconds of `time.monotonic`."""
@@ -160,8 +158,7 @@ class LatestFrameReader:
                 self._changed.notify_all()
 
     def _read(self) -> None:
-        stream = self._open_frames()
-        try:
+        with closing(self._open_frames()) as stream:
             start = None
             for frame in stream:
                 now = time.monotonic()
@@ -175,8 +172,6 @@ class LatestFrameReader:
                     self.dropped += self._latest is not None
                     self._latest = ReceivedFrame(frame.pixels, due)
                     self._changed.notify_all()
-        finally:
-            stream.close()
 
 
 def _camera(name: str) -> Generator[LiveFrame, None, None]:

@@ -23,6 +23,7 @@ from torch import Tensor
 
 from scenivid.cli import main
 from scenivid.engine import StylizeSettings
+from scenivid.engine.stream import FrameStylizer
 from scenivid.errors import InputError, OutputError
 from scenivid.live import sources
 from scenivid.live.controls import LiveControls
@@ -32,6 +33,7 @@ from scenivid.live.sources import LatestFrameReader, LiveFrame, ReceivedFrame, d
 from scenivid.styles.checkpoint import ModelCard
 
 SETTINGS = StylizeSettings(style="none", device="cpu")
+CEL = StylizeSettings(style="cel")
 STATUS = Status(15.0, 20.0, 96, 64, 1, 0)
 
 
@@ -56,6 +58,10 @@ class Slow:
     ) -> tuple[Tensor, None]:
         threading.Event().wait(0.1)
         return image, None
+
+
+def use_stylizer(monkeypatch: pytest.MonkeyPatch, stylizer: Slow) -> None:
+    monkeypatch.setattr("scenivid.live.loop.FrameStylizer", partial(FrameStylizer, stylizer=stylizer))
 
 
 def grey(level: int) -> np.ndarray[Any, Any]:
@@ -112,7 +118,7 @@ def test_stream_errors_and_stalls_reach_the_consumer() -> None:
 
 def test_a_file_is_shown_at_its_pace_and_ends(clip: Path) -> None:
     screen, reported = Screen(), []
-    status = run_live(str(clip), SETTINGS, LiveSettings(), screen, reported.append)
+    status = run_live(str(clip), LiveControls(SETTINGS), LiveSettings(), screen.show, reported.append)
     assert status.shown == len(screen.shown) and status.shown + status.dropped <= FRAMES
     assert status.size == "96x64"
     picture = cv2.imdecode(np.frombuffer(screen.shown[-1][0], np.uint8), cv2.IMREAD_COLOR)
@@ -136,19 +142,22 @@ def test_a_stream_that_ends_while_the_style_loads_shows_its_last_frame(
 ) -> None:
     one = (LiveFrame(np.zeros((64, 96, 3), np.uint8), None) for _ in range(1))
     monkeypatch.setattr(f"{run_live.__module__}.open_stream", lambda *_: one)
-    assert run_live("0", SETTINGS, LiveSettings(), Screen()).shown == 1
+    assert run_live("0", LiveControls(SETTINGS), LiveSettings(), Screen().show).shown == 1
 
 
-def test_a_slow_style_drops_frames_and_never_falls_behind(clip: Path) -> None:
+def test_a_slow_style_drops_frames_and_never_falls_behind(
+    clip: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     screen = Screen()
     live = LiveSettings(side=64, loop=True, duration_s=2.0)
-    status = run_live(str(clip), StylizeSettings(device="cpu", flow="none"), live, screen, stylizer=Slow())
+    use_stylizer(monkeypatch, Slow())
+    status = run_live(str(clip), LiveControls(StylizeSettings(device="cpu", flow="none")), live, screen.show)
     assert status.dropped > status.shown  # 25 frames a second came, fewer than 10 went
     delays = [status.delay_ms for _, status in screen.shown]
     assert delays[-1] < 2 * 1000 / max(status.fps, 0.5) + 500, "one frame waits, one is worked on"
 
 
-def test_a_small_frame_is_stylized_at_full_size(clip: Path) -> None:
+def test_a_small_frame_is_stylized_at_full_size(clip: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     class Seeing(Slow):
         card = ModelCard(name="seeing", architecture="redraw")
 
@@ -157,21 +166,22 @@ def test_a_small_frame_is_stylized_at_full_size(clip: Path) -> None:
             return image, None
 
     sizes: set[tuple[int, ...]] = set()
-    run_live(
-        str(clip), StylizeSettings(device="cpu", flow="none"), LiveSettings(), Screen(), stylizer=Seeing()
-    )
+    use_stylizer(monkeypatch, Seeing())
+    controls = LiveControls(StylizeSettings(device="cpu", flow="none"))
+    run_live(str(clip), controls, LiveSettings(), Screen().show)
     assert sizes == {(64, 96)}
 
 
-def test_a_video_is_shown_with_frame_interpolation(clip: Path) -> None:
+def test_a_video_is_shown_with_frame_interpolation(clip: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     settings = StylizeSettings(device="cpu", key_frames="auto")
-    status = run_live(str(clip), settings, LiveSettings(side=64), Screen(), stylizer=Slow())
+    use_stylizer(monkeypatch, Slow())
+    status = run_live(str(clip), LiveControls(settings), LiveSettings(side=64), Screen().show)
     assert status.size == "96x64" and 0 < status.shown <= FRAMES
 
 
 def test_a_size_is_kept_where_it_is_asked_for(clip: Path) -> None:
     screen = Screen()
-    run_live(str(clip), SETTINGS, LiveSettings(side=32), screen)
+    run_live(str(clip), LiveControls(SETTINGS), LiveSettings(side=32), screen.show)
     assert {status.size for _, status in screen.shown} == {"48x32"}
 
 
@@ -272,7 +282,7 @@ def _has_ipv6() -> bool:
 
 
 def test_the_viewer_shows_the_stream_and_its_status() -> None:
-    with LiveServer("a film", "cel") as server:
+    with LiveServer("a film", LiveControls(CEL)) as server:
         assert b'<img src="stream"' in _get(server.address)
         assert json.loads(_get(f"{server.address}status"))["shown"] == 0
         server.show(b"\xff\xd8first", STATUS)
@@ -295,13 +305,13 @@ def test_the_viewer_shows_the_stream_and_its_status() -> None:
 
 @pytest.mark.skipif(not _has_ipv6(), reason="no IPv6 here")
 def test_it_listens_at_an_ipv6_address_too() -> None:
-    with LiveServer("a film", "cel", "::1") as server:
+    with LiveServer("a film", LiveControls(CEL), "::1") as server:
         assert server.address.startswith("http://[::1]:")
         assert b'<img src="stream"' in _get(server.address)
 
 
 def test_head_answers_where_get_does() -> None:
-    with LiveServer("a film", "cel") as server:
+    with LiveServer("a film", LiveControls(CEL)) as server:
         page, length = _get(server.address), []
         for name in ("", "status", "stream"):
             asked = urllib.request.Request(server.address + name, method="HEAD")
@@ -320,7 +330,7 @@ def _turn(address: str, values: object) -> dict[str, Any]:
 
 def test_the_viewer_changes_the_style_and_the_split() -> None:
     controls = LiveControls(SETTINGS)
-    with LiveServer("a film", "none", controls=controls) as server:
+    with LiveServer("a film", controls) as server:
         reported = _turn(server.address, {"style": "cel", "strength": 0.5, "split": 0.25})
         assert (reported["style"], reported["strength"], reported["split"], reported["dials"]) == (
             "cel",
@@ -353,12 +363,12 @@ def test_a_stream_follows_its_controls(clip: Path) -> None:
             controls.update({"split": 1.0})
 
     screen = Turning()
-    run_live(str(clip), StylizeSettings(style="missing"), LiveSettings(), screen, controls=controls)
+    run_live(str(clip), controls, LiveSettings(), screen.show)
     assert len(screen.shown) > 1
 
 
 def test_a_wrong_token_or_host_name_is_refused() -> None:
-    with LiveServer("a camera", "cel") as server:
+    with LiveServer("a camera", LiveControls(CEL)) as server:
         root = server.address.rsplit("/", 2)[0]
         assert _refused(f"{root}/") == _refused(f"{root}/stream") == _refused(f"{root}/guess/stream") == 404
         assert _refused(f"{server.address}../etc/passwd") == 404
@@ -366,10 +376,10 @@ def test_a_wrong_token_or_host_name_is_refused() -> None:
 
 
 def test_an_address_that_is_taken_is_one_line() -> None:
-    with LiveServer("a", "b") as server:
+    with LiveServer("a", LiveControls(CEL)) as server:
         port = int(server.address.split(":")[2].split("/")[0])
         with pytest.raises(OutputError, match="can't listen on"):
-            LiveServer("a", "b", port=port)
+            LiveServer("a", LiveControls(CEL), port=port)
 
 
 def test_the_command_shows_a_file_and_prints_its_url_and_status(

@@ -19,8 +19,6 @@ from scenivid.errors import count_noun
 from scenivid.machine.filenames import resolve_unicode_form
 
 EXAMPLES = ("scenivid live examples/clip.mp4 --no-open",)
-
-
 _COMMON = "style strength ink sky faces only consistency rate size loop duration host port open"
 _HEADINGS = {"Viewer": "host port open", **VIDEO_HEADINGS}
 
@@ -80,7 +78,7 @@ def command(
     from scenivid.live.server import LiveServer
     from scenivid.live.sources import display_name
 
-    settings = settings_from(options)
+    controls = LiveControls(settings_from(options))
     if (file := resolve_unicode_form(Path(source))).exists():
         source = str(file)
     live = LiveSettings(rate, size, loop, None if duration is None else float(duration))
@@ -90,12 +88,11 @@ def command(
             f"{status.size}: {status.fps:.1f} frames per second, {status.delay_ms:.0f} ms latency", "size"
         )
 
-    controls = LiveControls(settings)
-    with LiveServer(display_name(source), settings.style, host, port, controls) as server:
+    with LiveServer(display_name(source), controls, host, port) as server:
         terminal.say(f"streaming at {server.address}", "address")
         if browse and has_desktop():
             open_browser(server.address)
-        status = run_live(source, settings, live, server, on_resize, controls=controls)
+        status = run_live(source, controls, live, server.show, on_resize)
     terminal.say(
         f"{count_noun(status.shown, 'frame')} shown, {status.dropped} dropped, last {status.size} at "
         f"{status.fps:.1f} frames per second, {status.delay_ms:.0f} ms latency",
