@@ -46,9 +46,14 @@ def out(line: str) -> None:
     click.echo(escape_controls(line))
 
 
-def print_blocks(lines: Sequence[str]) -> None:
-    """Print unescaped block graphics, such as a QR code, on stderr, if its encoding and mode allow it."""
-    text = "\n".join(lines)
+def print_qr_code(address: str) -> None:
+    """Print a URL as a QR code of half blocks on stderr, if its encoding and mode allow it."""
+    import segno
+
+    file = io.StringIO()
+    segno.make(address, error="l", micro=False).terminal(out=file, border=2, compact=True)
+    # White on black, regardless of the terminal's colours.
+    text = "\n".join(f"\x1b[40;97m{line}\x1b[0m" for line in file.getvalue().splitlines())
     try:
         text.encode(sys.stderr.encoding or "ascii")
     except UnicodeEncodeError:

@@ -77,14 +77,10 @@ class AccessControl:
             await self.app(scope, receive, send)
             return
         headers = Headers(scope=scope)
-        rejection = self._rejection(scope, headers)
-        if rejection is not None:
-            await JSONResponse({"error": rejection[1]}, rejection[0])(scope, receive, send)
-            return
-        secret = self._secret(headers)
-        if (response := self._log_in(scope, headers)) is not None:
+        if (response := self._rejection(scope, headers) or self._log_in(scope, headers)) is not None:
             await response(scope, receive, send)
             return
+        secret = self._secret(headers)
         scope, in_address = self._without_key(scope)
         if not (in_address or self._is_authorized(headers, secret)):
             await _unauthorized(scope)(scope, receive, send)
@@ -113,18 +109,17 @@ class AccessControl:
         else:
             await self.app(scope, receive, send_with_headers)
 
-    def _rejection(self, scope: Scope, headers: Headers) -> tuple[int, str] | None:
+    def _rejection(self, scope: Scope, headers: Headers) -> Response | None:
         host = headers.get("host", "")
         if not self._is_own_host(urlsplit(f"//{host}").hostname or ""):
-            return 403, f"unknown host {host[:80]!r}: start the server with --name, or use its IP address"
+            error = f"unknown host {host[:80]!r}: start the server with --name, or use its IP address"
+            return JSONResponse({"error": error}, 403)
         if scope["method"] not in _SAFE_METHODS:
             origin = headers.get("origin")
             foreign = origin is not None and urlsplit(origin).netloc != host
             if foreign or headers.get("sec-fetch-site") in ("cross-site", "same-site"):
-                reason = (
-                    "cross-origin requests are refused (a proxy must forward the Host header with its port)"
-                )
-                return 403, reason
+                hint = "a proxy must forward the Host header with its port"
+                return JSONResponse({"error": f"cross-origin requests are refused ({hint})"}, 403)
         return None
 
     def _is_own_host(self, name: str) -> bool:
@@ -219,15 +214,15 @@ def _unauthorized(scope: Scope) -> Response:
 
 async def _head(app: ASGIApp, scope: Scope, receive: Receive, send: Send) -> None:
     """Answer a HEAD request with the headers of the corresponding GET."""
-    with anyio.CancelScope() as remainder:
+    with anyio.CancelScope() as request:
 
-        async def response(message: Message) -> None:
-            if message["type"] == "http.response.start" and not remainder.cancel_called:
+        async def send_headers(message: Message) -> None:
+            if message["type"] == "http.response.start" and not request.cancel_called:
                 await send(message)
                 await send({"type": "http.response.body"})
-                remainder.cancel()  # otherwise a whole video would be read and discarded
+                request.cancel()  # otherwise a whole video would be read and discarded
 
-        await app({**scope, "method": "GET"}, receive, response)
+        await app({**scope, "method": "GET"}, receive, send_headers)
 
 
 def user_of(secret: str) -> str:

@@ -39,12 +39,12 @@ def stream_zip(files: Sequence[tuple[str, Path]]) -> Iterator[bytes]:
 def unique_names(names: Sequence[str]) -> list[str]:
     """Number the names that repeat, ignoring case: a.mp4, a-2.mp4."""
     unique: list[str] = []
-    drain: set[str] = set()
+    taken: set[str] = set()
     for name in names:
         path, count = Path(name), 1
-        while name.lower() in drain:
+        while name.lower() in taken:
             count += 1
             name = f"{path.stem}-{count}{path.suffix}"
-        drain.add(name.lower())
+        taken.add(name.lower())
         unique.append(name)
     return unique

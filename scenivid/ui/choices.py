@@ -198,11 +198,6 @@ def _style_options(name: str, version: tuple[object, ...]) -> Mapping[str, Any]:
     return StylizeSettings(name).look.options
 
 
-def as_text(files: Files) -> dict[str, str]:
-    """Convert the paths to strings, for JSON."""
-    return {name: str(path) for name, path in files.items()}
-
-
 def as_paths(files: Mapping[str, str]) -> dict[str, Path]:
     """Convert the path strings of a mapping, as read from JSON, to `Path` objects."""
     return {name: Path(path) for name, path in files.items()}

@@ -16,7 +16,6 @@ from scenivid.machine.paths import state_dir
 from scenivid.ui.service import UiService, open_service
 from scenivid.ui.sources import resolve_folders
 
-PORT = 7860
 _STATIC = Path(__file__).with_name("static")
 _MIME_TYPES = {
     ".js": "text/javascript", ".css": "text/css", ".html": "text/html", ".json": "application/json",
@@ -31,7 +30,7 @@ class ServerSettings:
     """The options of `scenivid ui`."""
 
     host: str = "127.0.0.1"
-    port: int = PORT
+    port: int = 7860
     """0 picks a free port."""
     folders: tuple[Path, ...] = ()
     """Files below these may be stylized by their path."""
@@ -58,13 +57,11 @@ def build_app(service: UiService, settings: ServerSettings) -> Any:
 
         from scenivid.ui.access import AccessControl, address_key, cookie_suffix, is_exposed
         from scenivid.ui.api import add_api
-        from scenivid.ui.remote import RemoteAccess
     for suffix, kind in _MIME_TYPES.items():
         mimetypes.add_type(kind, suffix)
     app = FastAPI(title="scenivid", docs_url=None, redoc_url=None, openapi_url="/api/openapi.json")
-    open_to_others = is_exposed(settings.host, settings.names)
-    key = address_key(service.storage.home) if open_to_others else None
-    add_api(app, service, RemoteAccess(settings.host, key))
+    key = address_key(service.storage.home) if is_exposed(settings.host, settings.names) else None
+    add_api(app, service, settings.host, key)
     app.mount("/scenivid", StaticFiles(directory=_STATIC))
     app.get("/", include_in_schema=False)(lambda: FileResponse(_STATIC / "index.html"))
     return AccessControl(

@@ -6,6 +6,7 @@ import contextlib
 import hashlib
 import json
 import logging
+import os
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
@@ -19,7 +20,7 @@ from scenivid.machine import locks
 from scenivid.machine.precompile import Precompiler
 from scenivid.styles.paths import resolve_style_file
 from scenivid.styles.zoo import entries
-from scenivid.ui.choices import STYLE_OPTIONS, Choices, Files, as_text
+from scenivid.ui.choices import STYLE_OPTIONS, Choices, Files
 from scenivid.ui.disk import Housekeeping
 from scenivid.ui.error_hints import explain_error
 from scenivid.ui.face_models import FaceModels
@@ -60,10 +61,11 @@ class UiService:
         options = asdict(choices) | {"start": None, "duration": None, "format": None, "size": None}
         stat = source.path.stat()
         values = {
-            "source": str(source.path), "at": at, "seconds": PREVIEW_S, "choices": options,
-            "device": self.device, "files": as_text(self.files(user, choices)),
+            "source": source.path, "at": at, "seconds": PREVIEW_S, "choices": options,
+            "device": self.device, "files": self.files(user, choices),
         }  # fmt: skip
-        key = hashlib.sha256(json.dumps([values, stat.st_mtime_ns, stat.st_size]).encode()).hexdigest()[:16]
+        identity = json.dumps([values, stat.st_mtime_ns, stat.st_size], default=os.fspath)
+        key = hashlib.sha256(identity.encode()).hexdigest()[:16]
         return self.tasks.submit(user, "moving", key, self.storage.previews(user), values, watched)
 
     def keyframe_files(self, user: str, choices: Choices) -> tuple[Path, ...]:
@@ -104,8 +106,8 @@ class UiService:
         if not choices.painted:
             raise ConfigError("no keyframes were given: painted must be a list of uploads")
         values = {
-            "source": str(source.path), "at": at, "length": source.duration, "device": self.device,
-            "pictures": [str(path) for path in self.keyframe_files(user, choices)],
+            "source": source.path, "at": at, "length": source.duration, "device": self.device,
+            "pictures": self.keyframe_files(user, choices),
             "choices": {"painted": choices.painted, "paint": choices.paint},
         }  # fmt: skip
         key = propagation_file(source.path, choices).stem
@@ -115,7 +117,7 @@ class UiService:
         """Return a task's status for the API, plus a preview's frame counts or a propagation's keyframes."""
         values = task.as_json()
         if task.kind == "moving":
-            folders = [Path(path).parent for path in task.values["files"].values()]
+            folders = [path.parent for path in task.values["files"].values()]
             error = task.error and strip_folders(task.error, *folders)
             return values | {"error": error, "frames": count_frames(task.folder)}
         if task.kind == "learning":
@@ -140,7 +142,7 @@ class UiService:
         if (kind in LAYOUTS or export) and job.still:
             raise ConfigError("a comparison video needs a video as its source")
         values: dict[str, Any] = {
-            "source": str(job.source_path), "result": str(folder / job.result),
+            "source": job.source_path, "result": folder / job.result,
             "start": job.choices.start, "duration": job.choices.duration, "device": self.device,
         }  # fmt: skip
         if export is not None:
@@ -175,9 +177,7 @@ class UiService:
 
 
 @contextlib.contextmanager
-def open_service(
-    home: Path, folders: tuple[Path, ...] = (), at_once: int = 1, device: str = "auto"
-) -> Iterator[UiService]:
+def open_service(home: Path, folders: tuple[Path, ...], at_once: int, device: str) -> Iterator[UiService]:
     """Start the service. On exit, running jobs are stopped, and they resume at the next start.
 
     Raises:

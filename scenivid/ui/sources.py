@@ -15,12 +15,12 @@ from scenivid.machine.paths import cached_by_file
 from scenivid.stages.analyse.cuts import CutDetector
 from scenivid.ui.choices import exact_time
 from scenivid.ui.storage import UPLOAD, Storage, clean_name, is_id, new_id
-from scenivid.ui.uploads import PART
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_scanned, open_video, probe, scan_video
 from scenivid.video.poster import poster_time
 from scenivid.video.reading.reader import VideoReader
 
+PART = ".part"
 MAX_CUT_SEARCH_S = 30.0
 """Seconds that one request may search for scene cuts."""
 _LEAD_IN = 6

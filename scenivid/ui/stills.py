@@ -9,7 +9,7 @@ import time
 from collections import OrderedDict
 from collections.abc import Callable, Hashable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import partial
@@ -24,10 +24,9 @@ from PIL import Image
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
-from scenivid.errors import ConfigError, InputError, ScenividError
+from scenivid.errors import CheckpointError, ConfigError, InputError, ScenividError
 from scenivid.pixels import Clip, convert_depth, interleave
 from scenivid.ui.choices import NO_FILES, Choices, Files, exact_time
-from scenivid.ui.face_models import require
 from scenivid.ui.sources import SourceFile, cached_probe, open_at, poster_at
 from scenivid.ui.storage import new_id, strip_folders
 from scenivid.ui.work.propagation import engine_settings
@@ -36,6 +35,7 @@ from scenivid.video.open import open_video
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.seek import seek_frame
 from scenivid.video.tonemap import as_sdr
+from scenivid.weights.wheel import FACES, fetch_wheel
 
 LONG_SIDE = 1280
 """Longer side of a preview, in pixels."""
@@ -63,8 +63,6 @@ class Still:
 
     before: bytes
     after: bytes
-    width: int
-    height: int
     token: str = ""
     """Token with which `fetch` finds it again."""
     notes: tuple[str, ...] = ()
@@ -171,8 +169,13 @@ class StillRenderer:
         return self._threads[False].submit(stylize)
 
     def _download_models(self, settings: StylizeSettings) -> None:
-        """Called before the renderer is locked, so that a download blocks no other preview."""
-        require(settings.effects)
+        """Download the face models if the effects use them. If that fails, faces are not redrawn.
+
+        It is called before the renderer is locked, so that a download blocks no other preview.
+        """
+        if settings.effects.faces and not FACES.is_cached:
+            with suppress(CheckpointError):
+                fetch_wheel(FACES)
 
     def time_frame(self, source: SourceFile, choices: Choices) -> tuple[float, tuple[int, int]]:
         """Return the seconds that stylizing one frame takes, without loading, and its (height, width).
@@ -235,9 +238,8 @@ class StillRenderer:
         )
         after = square_pixels(_fit(after, long_side), aspect)
         before = square_pixels(_fit(clip, long_side), aspect)
-        height, width = after.array.shape[2:]
         effect_notes = tuple(notes) if settings.effects else ()
-        return Still(encode_jpeg(before), encode_jpeg(after), width, height, new_id(), effect_notes)
+        return Still(encode_jpeg(before), encode_jpeg(after), new_id(), effect_notes)
 
 
 @contextmanager
@@ -313,14 +315,11 @@ def _read_frame(source: SourceFile, at: float, long_side: int) -> Clip:
 
 def _decode_frame(source: SourceFile, begin: Fraction, last: float) -> tuple[Clip, VideoInfo]:
     """Decode the frame as a run would; fall back to earlier times, since the stated duration may be wrong."""
-    for start in (begin, exact_time(max(0.0, last - 1.0)), None):
-        try:
-            with open_at(source, start) as reader:
-                return next(iter(reader.clips(1))), reader.info
-        except InputError:
-            if start is None:
-                raise
-    raise AssertionError("the last one returns or raises")
+    for start in begin, exact_time(max(0.0, last - 1.0)):
+        with suppress(InputError), open_at(source, start) as reader:
+            return next(iter(reader.clips(1))), reader.info
+    with open_at(source, None) as reader:
+        return next(iter(reader.clips(1))), reader.info
 
 
 def _fit(clip: Clip, long_side: int) -> Clip:

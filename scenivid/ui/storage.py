@@ -110,8 +110,8 @@ class Storage:
 
 def strip_folders(text: str, *folders: Path) -> str:
     """Remove these folders from the paths in a message, leaving only file names."""
-    for storage in folders:
-        text = text.replace(f"{storage}{os.sep}", "")
+    for folder in folders:
+        text = text.replace(f"{folder}{os.sep}", "")
     return text
 
 

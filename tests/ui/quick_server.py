@@ -40,8 +40,7 @@ class QuickStills(StillRenderer):
     """Stills in opposite colours."""
 
     def _render(self, clip: Clip, settings: StylizeSettings, *size: object) -> Still:
-        height, width = clip.array.shape[2:]
-        return Still(encode_jpeg(clip), encode_jpeg(Clip(_invert(clip.array), clip.pts)), width, height)
+        return Still(encode_jpeg(clip), encode_jpeg(Clip(_invert(clip.array), clip.pts)))
 
     def _download_models(self, settings):
         pass

@@ -19,7 +19,7 @@ from PIL import Image
 from small_runs import make_clip
 from starlette.types import Message
 
-from scenivid.ui import uploads
+from scenivid.ui.api import uploads
 from scenivid.ui.choices import Choices
 from scenivid.ui.server import ServerSettings, build_app
 from scenivid.ui.service import UiService
@@ -227,7 +227,7 @@ def test_pending_stills_do_not_block_an_upload(
 ) -> None:
     make_clip(service.sources.folders[0] / "in.mkv")
     go_on = threading.Event()
-    still = Still(b"", b"", 1, 1)
+    still = Still(b"", b"")
     monkeypatch.setattr(service.stills, "still", lambda *_, **__: go_on.wait(60) and still)
     with _client(service) as client, ThreadPoolExecutor(101) as people:  # more than the server has threads
         waiting = [

@@ -67,7 +67,7 @@ def test_thumbnails_let_larger_stills_go_first(source: SourceFile, monkeypatch: 
         painted.append(choices.strength)
         begun.set()
         assert go_on.wait(30)
-        return Still(b"", b"", 1, 1, str(choices.strength))
+        return Still(b"", b"", str(choices.strength))
 
     monkeypatch.setattr(stills, "_render", paint)
 
@@ -94,7 +94,7 @@ def test_a_large_inference_size_is_rendered_before_downscaling(tmp_path: Path) -
     stills = StillRenderer("cpu")
     for paint in ("auto", 1080):
         still = stills.still("me", source, 0.0, Choices(style="none", paint=paint))
-        assert (still.width, still.height) == (1280, 720)
+        assert Image.open(io.BytesIO(still.after)).size == (1280, 720)
     sizes = {clip.pixels.shape[-1] for clip in stills._frames.values()}
     assert sizes == {1280, 1920}
 

@@ -53,7 +53,6 @@ def command(host: str, phone: bool, browse: bool | None, **options: Any) -> None
     Jobs keep running when the browser is closed, and resume when the server is restarted.
     """
     from scenivid.machine.addresses import lan_url
-    from scenivid.ui.remote import qr_lines
     from scenivid.ui.server import ServerSettings, serve
 
     host = "0.0.0.0" if phone and host == "127.0.0.1" else host
@@ -70,7 +69,7 @@ def command(host: str, phone: bool, browse: bool | None, **options: Any) -> None
         elif phone:
             terminal.say("phones can't reach this machine: it is not connected to a network")
         if phone and remote_url is not None and sys.stderr.isatty():
-            terminal.print_blocks(qr_lines(remote_url))
+            terminal.print_qr_code(remote_url)
         if browse or (browse is None and sys.stderr.isatty() and has_desktop()):
             open_browser(address)
 

@@ -2,30 +2,32 @@
 
 from __future__ import annotations
 
+import io
 from dataclasses import asdict
 from typing import Any
 
+import segno
 from fastapi import APIRouter, FastAPI, Request
 from fastapi.exceptions import RequestValidationError
 from fastapi.responses import JSONResponse, Response
 
 from scenivid.errors import ConfigError, InputError, OutputError, ScenividError, one_line
+from scenivid.machine.addresses import lan_url
 from scenivid.ui.api.jobs import add_jobs
-from scenivid.ui.api.messages import JOB_OPTIONS, SOURCE, JsonBody, json_body, user_of
+from scenivid.ui.api.messages import SOURCES, JsonBody, User, job_body, json_body
 from scenivid.ui.api.previews import add_previews
 from scenivid.ui.api.saved_styles import add_saved_styles
 from scenivid.ui.api.uploads import add_uploads
 from scenivid.ui.disk import free_space, usage
 from scenivid.ui.error_hints import explain_error
-from scenivid.ui.remote import RemoteAccess, qr_svg
 from scenivid.ui.service import UiService, split_request, style_cards
 
 _METHODS = ["GET", "POST", "PUT", "DELETE", "PATCH"]
 _STATUS: list[tuple[type[Exception], int]] = [(ConfigError, 422), (InputError, 404), (OutputError, 507)]
 
 
-def add_api(app: FastAPI, service: UiService, remote: RemoteAccess) -> None:
-    """Add the routes below /api."""
+def add_api(app: FastAPI, service: UiService, host: str, key: str | None) -> None:
+    """Add the routes below /api. The server listens on `host`; it has no secret URL `key` if it is local."""
     router = APIRouter(prefix="/api")
 
     @router.get("/styles", summary="List the installed styles")
@@ -33,17 +35,17 @@ def add_api(app: FastAPI, service: UiService, remote: RemoteAccess) -> None:
         return style_cards()
 
     @router.get("/sources", summary="Get the properties of a source: ?source=upload:… or a path")
-    def describe(request: Request, source: str) -> dict[str, Any]:
-        return service.sources.find(user_of(request), source).as_json()
+    def describe(user: User, source: str) -> dict[str, Any]:
+        return service.sources.find(user, source).as_json()
 
     @router.get("/here", summary="Get the configuration of this server")
-    def configuration(request: Request) -> dict[str, Any]:
-        service.storage.jobs(user_of(request))  # creates the user's folder, which makes their link valid
+    def configuration(request: Request, user: User) -> dict[str, Any]:
+        service.storage.jobs(user)  # creates the user's folder, which makes their link valid
         folders = [str(folder) for folder in service.sources.folders]
         return {
             "folders": folders,
             "link": request.state.link,
-            "phone": remote.address(request),
+            "phone": _phone_address(request, host, key),
             "painting": None,  # kept for clients of earlier versions, which reported a missing package here
         }
 
@@ -53,38 +55,34 @@ def add_api(app: FastAPI, service: UiService, remote: RemoteAccess) -> None:
 
     @router.get("/phone.svg", summary="Get the address for phones as a QR code")
     def phone(request: Request) -> Response:
-        address = remote.address(request)
+        address = _phone_address(request, host, key)
         if address is None:
             raise InputError(
                 "the server is only reachable from this machine: start it with `scenivid ui --phone`"
             )
-        return Response(qr_svg(address), media_type="image/svg+xml", headers={"Cache-Control": "no-store"})
+        return Response(_qr_svg(address), media_type="image/svg+xml", headers={"Cache-Control": "no-store"})
 
     @router.post(
-        "/command",
-        openapi_extra=json_body({"source": SOURCE}, JOB_OPTIONS),
-        summary="Get the command line for a source and options",
+        "/command", openapi_extra=job_body(), summary="Get the command line for a source and options"
     )
-    def command(request: Request, body: JsonBody) -> dict[str, Any]:
+    def command(user: User, body: JsonBody) -> dict[str, Any]:
         fields, choices = split_request(body, ("source",))
-        return service.command(user_of(request), fields["source"], choices)
+        return service.command(user, fields["source"], choices)
 
     @router.get("/disk", summary="Get the disk space used by your files, and the free space")
-    def disk(request: Request) -> dict[str, Any]:
-        return asdict(usage(service.storage, service.queue, user_of(request)))
+    def disk(user: User) -> dict[str, Any]:
+        return asdict(usage(service.storage, service.queue, user))
 
     @router.post(
         "/disk/free",
-        openapi_extra=json_body(
-            {}, {"keep": {"type": "array", "items": SOURCE, "description": "names of sources"}}
-        ),
+        openapi_extra=json_body({}, {"keep": SOURCES}),
         summary="Delete unused uploads, except the sources in `keep`",
     )
-    def free(request: Request, body: JsonBody) -> dict[str, Any]:
+    def free(user: User, body: JsonBody) -> dict[str, Any]:
         keep = body.get("keep", [])
         if not isinstance(keep, list) or not all(isinstance(name, str) for name in keep):
             raise ConfigError("keep must be a list of source names")
-        return asdict(free_space(service.storage, service.queue, user_of(request), keep))
+        return asdict(free_space(service.storage, service.queue, user, keep))
 
     add_uploads(router, service)
     add_jobs(router, service)
@@ -98,6 +96,24 @@ def add_api(app: FastAPI, service: UiService, remote: RemoteAccess) -> None:
     app.include_router(router)
     app.add_exception_handler(ScenividError, _error_response)
     app.add_exception_handler(RequestValidationError, _validation_response)
+
+
+def _phone_address(request: Request, host: str, key: str | None) -> str | None:
+    """Return the URL for another device of the requesting user, or None if the server is local only."""
+    if key is None:
+        return None
+    path = (request.state.link or f"/{key}").removeprefix("/") + "/"
+    server = request.scope.get("server") or ("", 0)
+    url = lan_url(host, server[1] or 0, path)
+    if url is None:  # behind a proxy, the request carries the public host name
+        url = f"{request.headers.get('x-forwarded-proto', 'http')}://{request.headers['host']}/{path}"
+    return url
+
+
+def _qr_svg(address: str) -> bytes:
+    file = io.BytesIO()
+    segno.make(address, error="m", micro=False).save(file, kind="svg", border=3, xmldecl=False, light="#fff")
+    return file.getvalue()
 
 
 async def _validation_response(request: Request, exc: Exception) -> Response:

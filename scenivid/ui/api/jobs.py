@@ -10,7 +10,7 @@ from fastapi.responses import FileResponse, Response, StreamingResponse
 
 from scenivid.engine.export import CHOICES, CROP_PATTERN, Export
 from scenivid.errors import ConfigError, InputError
-from scenivid.ui.api.messages import JOB_OPTIONS, SOURCE, JsonBody, inline_file, json_body, user_of
+from scenivid.ui.api.messages import JOB_OPTIONS, SOURCES, JsonBody, User, inline_file, job_body, json_body
 from scenivid.ui.archive import stream_zip, unique_names
 from scenivid.ui.choices import Choices
 from scenivid.ui.estimate import estimate, output_size
@@ -29,30 +29,24 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
     queue = service.queue
 
     @router.post(
-        "/jobs",
-        status_code=201,
-        openapi_extra=json_body({"source": SOURCE}, JOB_OPTIONS),
-        summary="Submit a job: a source and options",
+        "/jobs", status_code=201, openapi_extra=job_body(), summary="Submit a job: a source and options"
     )
-    def submit(request: Request, body: JsonBody) -> dict[str, Any]:
+    def submit(user: User, body: JsonBody) -> dict[str, Any]:
         fields, choices = split_request(body, ("source",))
-        user = user_of(request)
         source = service.sources.find(user, fields["source"])
         keyframe_files, files = service.keyframe_files(user, choices), service.files(user, choices)
         return queue.jobs.as_json(queue.submit(user, source, choices, keyframe_files, files))
 
     @router.post(
         "/estimate",
-        openapi_extra=json_body(
-            {"sources": {"type": "array", "items": SOURCE, "description": "names of sources"}}, JOB_OPTIONS
-        ),
+        openapi_extra=json_body({"sources": SOURCES}, JOB_OPTIONS),
         summary="Estimate the frames and seconds of jobs for these `sources`, and the first one's size",
     )
-    def estimate_jobs(request: Request, body: JsonBody) -> dict[str, Any]:
+    def estimate_jobs(user: User, body: JsonBody) -> dict[str, Any]:
         names = body.pop("sources", None)
         if not isinstance(names, list) or not all(isinstance(name, str) for name in names):
             raise ConfigError("sources must be a list of source names")
-        user, choices = user_of(request), Choices.from_json(body)
+        choices = Choices.from_json(body)
         sources = [service.sources.find(user, name) for name in names]
         service.files(user, choices)  # refuses what a job would refuse
         estimates = estimate(queue, sources, choices, service.stills.time_frame)
@@ -62,36 +56,35 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
         return estimates
 
     @router.get("/jobs", summary="List all jobs, newest first")
-    def jobs(request: Request) -> list[dict[str, Any]]:
-        return [queue.jobs.as_json(job) for job in queue.all(user_of(request))]
+    def jobs(user: User) -> list[dict[str, Any]]:
+        return [queue.jobs.as_json(job) for job in queue.all(user)]
 
     @router.get("/jobs/{number}", summary="Get the status of a job")
-    def status(number: str, request: Request) -> dict[str, Any]:
-        return queue.jobs.as_json(queue.get(user_of(request), number))
+    def status(number: str, user: User) -> dict[str, Any]:
+        return queue.jobs.as_json(queue.get(user, number))
 
     @router.post("/jobs/{number}/cancel", summary="Cancel a job; its progress is kept")
-    def cancel(number: str, request: Request) -> dict[str, Any]:
-        return queue.jobs.as_json(queue.cancel(user_of(request), number))
+    def cancel(number: str, user: User) -> dict[str, Any]:
+        return queue.jobs.as_json(queue.cancel(user, number))
 
     @router.post("/jobs/{number}/resume", summary="Resume a cancelled or failed job")
-    def resume(number: str, request: Request) -> dict[str, Any]:
-        return queue.jobs.as_json(queue.resume(user_of(request), number))
+    def resume(number: str, user: User) -> dict[str, Any]:
+        return queue.jobs.as_json(queue.resume(user, number))
 
     @router.delete(
         "/jobs/{number}",
         status_code=204,
         summary="Delete a job and its result; with ?undo=true it can be restored for an hour",
     )
-    def remove(number: str, request: Request, undo: bool = False) -> None:
-        user = user_of(request)
+    def remove(number: str, user: User, undo: bool = False) -> None:
         source = queue.get(user, number).source_path
         queue.remove(user, number, undo)
         if source not in queue.files():
             service.storage.expire_soon(source)
 
     @router.post("/jobs/{number}/restore", summary="Restore a deleted job")
-    def restore(number: str, request: Request) -> dict[str, Any]:
-        return queue.jobs.as_json(queue.restore(user_of(request), number))
+    def restore(number: str, user: User) -> dict[str, Any]:
+        return queue.jobs.as_json(queue.restore(user, number))
 
     _add_results(router, service)
 
@@ -107,8 +100,7 @@ def _add_results(router: APIRouter, service: UiService) -> None:
     queue = service.queue
 
     @router.get("/results.zip", summary="Download all finished results, or those of ?job=…&job=…")
-    def results(request: Request, job: Annotated[list[str] | None, Query()] = None) -> Response:
-        user = user_of(request)
+    def results(user: User, job: Annotated[list[str] | None, Query()] = None) -> Response:
         selected = [queue.get(user, number) for number in job] if job else queue.all(user)[::-1]
         done = [entry for entry in selected if entry.state == "done"]
         if not done:
@@ -119,21 +111,21 @@ def _add_results(router: APIRouter, service: UiService) -> None:
         return StreamingResponse(stream_zip(files), media_type="application/zip", headers=headers)
 
     @router.get("/jobs/{number}/result", summary="Download the result")
-    def result(number: str, request: Request) -> FileResponse:
-        job = queue.get_done(user_of(request), number)
+    def result(number: str, user: User) -> FileResponse:
+        job = queue.get_done(user, number)
         return FileResponse(queue.jobs.result(job), filename=job.result)
 
     @router.get("/jobs/{number}/poster", summary="Get a thumbnail of the result (JPEG)")
-    def thumbnail(number: str, request: Request) -> Response:
-        job = queue.get_done(user_of(request), number)
+    def thumbnail(number: str, user: User) -> Response:
+        job = queue.get_done(user, number)
         headers = {"Cache-Control": "private, max-age=86400"}
         return Response(poster(queue.jobs.result(job)), media_type="image/jpeg", headers=headers)
 
     @router.get(
         "/jobs/{number}/frame", summary="Get the newest frame of a running job, at `latest_frame` (JPEG)"
     )
-    def frame(number: str, request: Request) -> Response:
-        file = queue.jobs.folder(queue.get(user_of(request), number)) / latest_frame.IMAGE
+    def frame(number: str, user: User) -> Response:
+        file = queue.jobs.folder(queue.get(user, number)) / latest_frame.IMAGE
         try:
             return Response(file.read_bytes(), media_type="image/jpeg")
         except OSError:
@@ -145,13 +137,12 @@ def _add_results(router: APIRouter, service: UiService) -> None:
         openapi_extra=json_body({}, _EXPORT_FIELDS),
         summary="Create a video for sharing: by default a 9:16 wipe that follows the main person",
     )
-    def make_export(number: str, request: Request, body: JsonBody) -> dict[str, Any]:
-        export, user = _parse_export(body), user_of(request)
-        return service.start_job_task(user, number, "export", export).as_json()
+    def make_export(number: str, user: User, body: JsonBody) -> dict[str, Any]:
+        return service.start_job_task(user, number, "export", _parse_export(body)).as_json()
 
     @router.get("/jobs/{number}/exports", summary="Download it (MP4), with the same fields in the query")
-    def download_export(number: str, request: Request) -> FileResponse:
-        job, export = queue.get(user_of(request), number), _parse_export(dict(request.query_params))
+    def download_export(number: str, user: User, request: Request) -> FileResponse:
+        job, export = queue.get(user, number), _parse_export(dict(request.query_params))
         if not (file := queue.jobs.folder(job) / export_file(export)).is_file():
             raise InputError(f"job {job.number} has no such export yet: create it with POST")
         return FileResponse(file, filename=f"{Path(job.result).stem}-{export.name}.mp4")
@@ -162,35 +153,35 @@ def _add_results(router: APIRouter, service: UiService) -> None:
         openapi_extra=json_body({"way": {"type": "string", "enum": list(LAYOUTS)}}),
         summary="Create a short before/after video: a wipe, or a vertical one for phones",
     )
-    def compare(number: str, request: Request, body: JsonBody) -> dict[str, Any]:
-        way, user = body.get("way"), user_of(request)
+    def compare(number: str, user: User, body: JsonBody) -> dict[str, Any]:
+        way = body.get("way")
         if way not in LAYOUTS:
             raise ConfigError(f"way must be one of {', '.join(LAYOUTS)}, got {way!r}")
         return service.start_job_task(user, number, way).as_json()
 
     @router.get("/jobs/{number}/comparisons/{way}", summary="Download a before/after video (MP4)")
-    def comparison(number: str, way: str, request: Request) -> FileResponse:
-        job = queue.get(user_of(request), number)
+    def comparison(number: str, way: str, user: User) -> FileResponse:
+        job = queue.get(user, number)
         file = queue.jobs.folder(job) / f"{way}.mp4"
         if way not in LAYOUTS or not file.is_file():
             raise InputError(f"job {job.number} has no {way!r} comparison yet: create it with POST")
         return FileResponse(file, filename=f"{Path(job.result).stem}-{way}.mp4")
 
     @router.post("/jobs/{number}/flicker", status_code=202, summary="Measure how much the result flickers")
-    def flicker(number: str, request: Request) -> dict[str, Any]:
-        return service.start_job_task(user_of(request), number, "flicker").as_json()
+    def flicker(number: str, user: User) -> dict[str, Any]:
+        return service.start_job_task(user, number, "flicker").as_json()
 
     @router.post(
         "/jobs/{number}/views",
         status_code=202,
         summary="Create copies of source and result that browsers can play",
     )
-    def make_views(number: str, request: Request) -> dict[str, Any]:
-        return service.start_job_task(user_of(request), number, "views").as_json()
+    def make_views(number: str, user: User) -> dict[str, Any]:
+        return service.start_job_task(user, number, "views").as_json()
 
     @router.get("/jobs/{number}/views", summary="Get the URLs of those copies")
-    def views(number: str, request: Request) -> dict[str, Any]:
-        job = queue.get(user_of(request), number)
+    def views(number: str, user: User) -> dict[str, Any]:
+        job = queue.get(user, number)
         available = service.views(job)
         rate = None if job.still else float(cached_probe(queue.jobs.result(job)).rate_hz)
         return {
@@ -199,7 +190,7 @@ def _add_results(router: APIRouter, service: UiService) -> None:
         }
 
     @router.get("/jobs/{number}/views/{which}", summary="Get the playable source or result")
-    def view(number: str, which: str, request: Request) -> Response:
+    def view(number: str, which: str, user: User) -> Response:
         if which not in ("source", "result"):
             raise InputError("views are 'source' and 'result'")
-        return inline_file(service.view(user_of(request), number, which))
+        return inline_file(service.view(user, number, which))

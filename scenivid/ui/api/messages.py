@@ -25,18 +25,20 @@ _MAX_JSON_BYTES = 2**16
 """Size limit of a JSON request; all options together need far less."""
 
 
-def user_of(request: Request) -> str:
-    """Return the name of the requesting user, as the access control middleware has set it."""
+async def _user_of(request: Request) -> str:  # FastAPI would run a synchronous dependency in a thread
     return str(request.state.user)
 
 
-async def read_json(request: Request) -> dict[str, Any]:
-    """Read the request body as a small JSON object."""
+User = Annotated[str, Depends(_user_of)]
+"""The name of the requesting user, as the access control middleware has set it."""
+
+
+async def _read_json(request: Request) -> dict[str, Any]:
     return json_object(await read_body(request, _MAX_JSON_BYTES))
 
 
-JsonBody = Annotated[dict[str, Any], Depends(read_json)]
-"""A route that takes its body this way needn't be asynchronous, so FastAPI runs it in a thread."""
+JsonBody = Annotated[dict[str, Any], Depends(_read_json)]
+"""The body as a small JSON object. A route that takes it needn't be asynchronous, and then gets a thread."""
 
 
 async def read_body(request: Request, max_bytes: int) -> bytes:
@@ -106,6 +108,7 @@ SECONDS = {"type": "number", "minimum": 0}
 SOURCE = {"type": "string", "description": "the name of an upload (`upload:…`), or a path inside a --folder"}
 TEXT = {"type": "string"}
 FLAG = {"type": "boolean"}
+SOURCES = {"type": "array", "items": SOURCE, "description": "names of sources"}
 JOB_OPTIONS: dict[str, Any] = {
     field.name: _schema(OPTIONS[field.name]) for field in fields(Choices) if field.name in OPTIONS
 } | {
@@ -127,6 +130,11 @@ def json_body(required: dict[str, Any], optional: dict[str, Any] | None = None) 
     """Return the `openapi_extra` of a route whose body is a JSON object with these fields."""
     schema = {"type": "object", "required": list(required), "properties": required | (optional or {})}
     return {"requestBody": {"required": True, "content": {"application/json": {"schema": schema}}}}
+
+
+def job_body(**optional: dict[str, Any]) -> dict[str, Any]:
+    """Like `json_body`, for a source, these other fields, and the options of a job."""
+    return json_body({"source": SOURCE}, optional | JOB_OPTIONS)
 
 
 def file_body() -> dict[str, Any]:

@@ -22,15 +22,15 @@ from scenivid.ui.api.messages import (
     SECONDS,
     SOURCE,
     JsonBody,
+    User,
     attachment,
     file_body,
     inline_file,
+    job_body,
     json_body,
     json_object,
     parse_time,
     read_body,
-    read_json,
-    user_of,
 )
 from scenivid.ui.choices import Choices, exact_time
 from scenivid.ui.service import UiService, split_request
@@ -45,11 +45,11 @@ _MAX_CAMERA_BYTES = 2**21
 
 
 def _start_task(
-    request: Request, body: dict[str, Any], service: UiService, start: Callable[..., BackgroundTask]
+    user: str, body: dict[str, Any], service: UiService, start: Callable[..., BackgroundTask]
 ) -> dict[str, Any]:
     """Call `start` with the request's source, time and options; return the new task's status for JSON."""
     fields, choices = split_request(body, ("source", "at", "watched"))
-    user, at = user_of(request), parse_time(fields.get("at", 0))
+    at = parse_time(fields.get("at", 0))
     source = service.sources.find(user, fields["source"])
     return service.task_json(start(user, source, at, choices, bool(fields.get("watched"))))
 
@@ -63,15 +63,11 @@ def add_previews(router: APIRouter, service: UiService) -> None:
 
     @router.post(
         "/stills",
-        openapi_extra=json_body(
-            {"source": SOURCE},
-            {"at": SECONDS, "before": FLAG, **{name: FLAG for name in _SIZES}, **JOB_OPTIONS},
-        ),
+        openapi_extra=job_body(at=SECONDS, before=FLAG, **dict.fromkeys(_SIZES, FLAG)),
         summary="Stylize one frame (JPEG); `before` returns the source frame",
     )
-    async def still(request: Request) -> Response:
-        fields, choices = split_request(await read_json(request), ("source", "at", "before", *_SIZES))
-        user = user_of(request)
+    async def still(user: User, body: JsonBody) -> Response:
+        fields, choices = split_request(body, ("source", "at", "before", *_SIZES))
         source = await run_in_threadpool(service.sources.find, user, fields["source"])
         at = parse_time(fields["at"]) if "at" in fields else await run_in_threadpool(poster_at, source.path)
         files = await run_in_threadpool(service.files, user, choices)
@@ -89,65 +85,63 @@ def add_previews(router: APIRouter, service: UiService) -> None:
         openapi_extra=file_body(),
         summary="Stylize a camera frame (JPEG to JPEG); ?options= is a JSON object with the options of a job",
     )
-    async def live(request: Request, options: str = "{}") -> Response:
+    async def live(request: Request, user: User, options: str = "{}") -> Response:
         image = await read_body(request, _MAX_CAMERA_BYTES)
         choices = await run_in_threadpool(Choices.from_json, json_object(options, "options"))
-        files = await run_in_threadpool(service.files, user_of(request), choices)
+        files = await run_in_threadpool(service.files, user, choices)
         stylized = await asyncio.wrap_future(service.stills.live(image, choices, files))
         return Response(stylized, media_type="image/jpeg")
 
     @router.get(
         "/cuts", summary=f"Find the scene cuts between two times, at most {MAX_CUT_SEARCH_S:g} s apart"
     )
-    def cuts(source: str, start: float, end: float, request: Request) -> dict[str, list[float]]:
-        file = service.sources.find(user_of(request), source)
+    def cuts(source: str, start: float, end: float, user: User) -> dict[str, list[float]]:
+        file = service.sources.find(user, source)
         return {"cuts": cuts_between(file, parse_time(start), parse_time(end))}
 
     @router.get("/stills/{token}/{which}", summary="Get a recently stylized frame")
-    def recent_still(token: str, which: str, request: Request) -> Response:
-        rendered = service.stills.fetch(user_of(request), token)
+    def recent_still(token: str, which: str, user: User) -> Response:
+        rendered = service.stills.fetch(user, token)
         content = rendered.before if which == "before" else rendered.after
         return Response(content, media_type="image/jpeg", headers={"Cache-Control": "private, max-age=3600"})
 
     @router.post(
         "/previews",
         status_code=202,
-        openapi_extra=json_body({"source": SOURCE}, {"at": SECONDS, "watched": FLAG, **JOB_OPTIONS}),
+        openapi_extra=job_body(at=SECONDS, watched=FLAG),
         summary="Start a five-second preview with and without deflickering",
     )
-    def preview(request: Request, body: JsonBody) -> dict[str, Any]:
-        return _start_task(request, body, service, service.start_preview)
+    def preview(user: User, body: JsonBody) -> dict[str, Any]:
+        return _start_task(user, body, service, service.start_preview)
 
     @router.get("/previews/{number}", summary="Get the status of a preview or another background task")
-    def status(number: str, request: Request) -> dict[str, Any]:
-        return service.task_json(service.tasks.get(user_of(request), number))
+    def status(number: str, user: User) -> dict[str, Any]:
+        return service.task_json(service.tasks.get(user, number))
 
     @router.post("/previews/{number}/cancel", summary="Cancel a background task")
-    def cancel(number: str, request: Request) -> dict[str, Any]:
-        return service.task_json(service.tasks.cancel(user_of(request), number))
+    def cancel(number: str, user: User) -> dict[str, Any]:
+        return service.task_json(service.tasks.cancel(user, number))
 
     @router.get(
         "/previews/{number}/{way}/{frame}",
         summary="Get a frame of a preview as soon as it is ready, counted from 0 (JPEG)",
     )
-    def frame(
-        number: str, way: Literal["source", "with", "without"], frame: int, request: Request
-    ) -> Response:
-        task = service.tasks.get(user_of(request), number)
+    def frame(number: str, way: Literal["source", "with", "without"], frame: int, user: User) -> Response:
+        task = service.tasks.get(user, number)
         return inline_file(frame_file(task.folder, way, frame))
 
     @router.get(
         "/previews/{number}/{which}", summary="Get a finished preview: 'source', 'with' or 'without' (MP4)"
     )
-    def video(number: str, which: str, request: Request) -> Response:
-        task = service.tasks.get(user_of(request), number)
+    def video(number: str, which: str, user: User) -> Response:
+        task = service.tasks.get(user, number)
         if which not in VARIANTS or (task.kind, task.state) != ("moving", "done"):
             raise InputError(f"this preview has no {which!r} video yet")
         return inline_file(task.folder / f"{which}.mp4")
 
     @router.get("/frames", summary="Download a frame to paint over (PNG)")
-    def export_frame(source: str, request: Request, at: float = 0.0) -> Response:
-        path = service.sources.find(user_of(request), source).path
+    def export_frame(source: str, user: User, at: float = 0.0) -> Response:
+        path = service.sources.find(user, source).path
         image = read_frame(path, exact_time(parse_time(at)) or Fraction(0), StylizeSettings())
         headers = attachment(frame_file_name(path, image.time))
         return Response(encode_png(image, path), media_type="image/png", headers=headers)
@@ -166,5 +160,5 @@ def add_previews(router: APIRouter, service: UiService) -> None:
         ),
         summary="Propagate painted keyframes; stills and previews are available once `followed` is true",
     )
-    def propagate(request: Request, body: JsonBody) -> dict[str, Any]:
-        return _start_task(request, body, service, service.start_propagation)
+    def propagate(user: User, body: JsonBody) -> dict[str, Any]:
+        return _start_task(user, body, service, service.start_propagation)

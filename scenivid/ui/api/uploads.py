@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
+import shutil
 from collections import defaultdict
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -13,11 +16,42 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import ClientDisconnect
 
 from scenivid.errors import ConfigError, InputError, OutputError
-from scenivid.ui import uploads
-from scenivid.ui.api.messages import FLAG, TEXT, JsonBody, file_body, json_body, user_of
+from scenivid.ui.api.messages import FLAG, TEXT, JsonBody, User, file_body, json_body
 from scenivid.ui.disk import in_use
 from scenivid.ui.service import UiService
-from scenivid.ui.storage import UPLOAD
+from scenivid.ui.sources import PART
+from scenivid.ui.storage import UPLOAD, Storage, clean_name, is_id
+
+RESERVED_BYTES = 2**28
+"""Bytes of the disk that uploads must leave free."""
+_KEYFRAME_SUFFIXES = (".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".bmp")
+_MAX_KEYFRAME_BYTES = 10**8
+"""Size limit of a painted keyframe; an 8K frame as PNG is smaller."""
+
+
+@dataclass(frozen=True)
+class _Upload:
+    """An upload in progress."""
+
+    name: str
+    """Its name in the API: `upload:<id>`."""
+    part: Path
+    """File with the bytes received so far; its name holds the final size."""
+    size: int
+    """The announced size in bytes."""
+
+    @property
+    def received(self) -> int:
+        """Bytes received so far."""
+        return self.part.stat().st_size
+
+    def complete(self) -> Path:
+        """Remove the size from the file's name, as `Sources.finish_upload` expects; return the path."""
+        title = self.part.name.removesuffix(f".{self.size}{PART}")
+        return self.part.replace(self.part.with_name(f"{title}{PART}"))
+
+    def as_json(self) -> dict[str, Any]:
+        return {"name": self.name, "size": self.size, "received": self.received}
 
 
 def add_uploads(router: APIRouter, service: UiService) -> None:
@@ -35,22 +69,26 @@ def add_uploads(router: APIRouter, service: UiService) -> None:
         ),
         summary="Start a resumable upload; fails if there is no disk space for it",
     )
-    def start(request: Request, body: JsonBody) -> dict[str, Any]:
+    def start(user: User, body: JsonBody) -> dict[str, Any]:
         name, size = body.get("name"), body.get("size")
         if not isinstance(name, str):
             raise ConfigError("name and size (in bytes) are required")
         if body.get("painting"):
-            uploads.check_keyframe(name, size)  # type: ignore[arg-type]
-        started = uploads.begin(storage, user_of(request), name, size)  # type: ignore[arg-type]
-        return started.as_json()
+            _check_keyframe(name, size)
+        if isinstance(size, bool) or not isinstance(size, int) or size <= 0:
+            raise ConfigError(f"size must be a positive number of bytes, got {size!r}: is the file empty?")
+        _check_disk_space(storage, user, size)
+        source, part = sources.begin_upload(user, name)
+        part = part.with_suffix(f".{size}{PART}")
+        part.touch()
+        return _Upload(source, part, size).as_json()
 
     @router.get(
         "/uploads/{number}", summary="Get the progress of an upload, or the properties of a finished one"
     )
-    def status(number: str, request: Request) -> dict[str, Any]:
-        user = user_of(request)
+    def status(number: str, user: User) -> dict[str, Any]:
         try:
-            return uploads.find(storage, user, number).as_json()
+            return _find_unfinished(storage, user, number).as_json()
         except InputError:
             return sources.find(user, f"{UPLOAD}{number}").as_json()
 
@@ -59,12 +97,11 @@ def add_uploads(router: APIRouter, service: UiService) -> None:
         openapi_extra=file_body(),
         summary="Upload a chunk; ?at=… is its offset in bytes",
     )
-    async def upload_chunk(number: str, at: int, request: Request) -> Any:
-        user = user_of(request)
+    async def upload_chunk(number: str, at: int, user: User, request: Request) -> Any:
         generations[number] += 1
         generation = generations[number]
         async with locks[number]:  # the rest of a lost connection's chunk may still be arriving
-            upload = uploads.find(storage, user, number)
+            upload = _find_unfinished(storage, user, number)
             if at != upload.received:
                 return JSONResponse(
                     {"error": "wrong offset: continue at `received`", **upload.as_json()}, 409
@@ -80,10 +117,9 @@ def add_uploads(router: APIRouter, service: UiService) -> None:
             return await _finish_upload(service, user, upload.name, upload.complete())
 
     @router.delete("/uploads/{number}", status_code=204, summary="Delete an upload that is not in use")
-    def delete(number: str, request: Request) -> None:
-        user = user_of(request)
+    def delete(number: str, user: User) -> None:
         try:
-            part = uploads.find(storage, user, number).part
+            part = _find_unfinished(storage, user, number).part
         except InputError:
             part = sources.find(user, f"{UPLOAD}{number}").path
             if part in in_use(storage, service.queue):
@@ -99,10 +135,9 @@ def add_uploads(router: APIRouter, service: UiService) -> None:
         openapi_extra=file_body(),
         summary="Upload a file as the request body",
     )
-    async def upload(name: str, request: Request) -> Any:
-        user = user_of(request)
+    async def upload(name: str, user: User, request: Request) -> Any:
         length = int(request.headers.get("content-length") or 0)
-        await run_in_threadpool(uploads.check_disk_space, storage, user, length)
+        await run_in_threadpool(_check_disk_space, storage, user, length)
         source, part = sources.begin_upload(user, name)
         try:
             await _receive(request, part)
@@ -142,3 +177,45 @@ async def _receive(
                 await file.write(chunk)
     except OSError as exc:
         raise OutputError(f"the file can't be stored: {exc.strerror or exc}") from exc
+
+
+def _check_keyframe(name: str, size: object) -> None:
+    """Raise `ConfigError` unless the name and the size are plausible for a painted keyframe."""
+    title = clean_name(name)
+    if not title.lower().endswith(_KEYFRAME_SUFFIXES):
+        raise ConfigError(f"{title} is not an image: save the painted keyframe as PNG or JPEG")
+    if isinstance(size, int) and size > _MAX_KEYFRAME_BYTES:
+        limit = _format_size(_MAX_KEYFRAME_BYTES)
+        raise ConfigError(
+            f"{title} is {_format_size(size)}; a keyframe may be at most {limit}: save it as JPEG"
+        )
+
+
+def _find_unfinished(storage: Storage, user: str, upload_id: str) -> _Upload:
+    """Find an upload that is in progress; raise `InputError` if there is none with this ID."""
+    if is_id(upload_id):
+        with contextlib.suppress(OSError):
+            for part in (storage.uploads(user) / upload_id).glob(f"*{PART}"):
+                size = part.name.removesuffix(PART).rpartition(".")[2]
+                if size.isdecimal():
+                    return _Upload(f"{UPLOAD}{upload_id}", part, int(size))
+    raise InputError(f"no upload {upload_id!r} is in progress: start it again")
+
+
+def _check_disk_space(storage: Storage, user: str, size: int) -> None:
+    """Raise `OutputError` unless `size` bytes fit on the disk, besides the rest of the unfinished uploads."""
+    folder = storage.uploads(user)
+    pending = 0
+    for part in folder.glob(f"*/*{PART}"):
+        with contextlib.suppress(InputError, OSError):
+            other = _find_unfinished(storage, user, part.parent.name)
+            pending += other.size - other.received
+    free = shutil.disk_usage(folder).free - RESERVED_BYTES - pending
+    if size > free:
+        raise OutputError(
+            f"not enough disk space for {_format_size(size)}: {_format_size(max(0, free))} are free"
+        )
+
+
+def _format_size(size: int) -> str:
+    return f"{size / 1e9:.1f} GB" if size >= 1e8 else f"{size / 1e6:.0f} MB"

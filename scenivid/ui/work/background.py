@@ -6,11 +6,12 @@ Each kind has its own workers, so that viewing a finished job never waits for so
 from __future__ import annotations
 
 import json
+import os
 import shutil
 import threading
 import time
 from collections.abc import Callable, Mapping
-from dataclasses import asdict, dataclass, replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -53,8 +54,7 @@ class BackgroundTask:
     """Tasks of its kind that are ahead in the queue."""
 
     def as_json(self) -> dict[str, Any]:
-        values = asdict(self)
-        return {name: values[name] for name in ("id", "kind", "state", "error", "progress", "before")}
+        return {name: getattr(self, name) for name in ("id", "kind", "state", "error", "progress", "before")}
 
 
 class BackgroundTasks(ChildRunner):
@@ -178,7 +178,7 @@ class BackgroundTasks(ChildRunner):
         with self._changed:
             if task.id in self._stop_requested or self._closing:
                 return "stopped", None
-            arguments = [task.kind, json.dumps({**task.values, "folder": str(task.folder)})]
+            arguments = [task.kind, json.dumps({**task.values, "folder": task.folder}, default=os.fspath)]
             log = task.folder / f"{task.kind}.log.jsonl"
             child = self._spawn(arguments, task.folder / f"{task.kind}.out", log, log.with_suffix(".lock"))
             self._children[task.id] = child

@@ -16,7 +16,7 @@ import sys
 import threading
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any
 
 from scenivid.machine import locks
 from scenivid.machine.signals import cancellable
@@ -25,56 +25,6 @@ _KILL_TIMEOUT_S = 10.0
 """Seconds that a child gets to stop before it is killed."""
 _NICENESS = 5
 """Niceness of children, so that the server stays responsive while they work."""
-_log_lock = threading.Lock()
-
-
-class Process(Protocol):
-    """The server's view of a child process."""
-
-    @property
-    def error(self) -> str | None:
-        """The last error that it reported."""
-
-    def follow(self, progress: Callable[[dict[str, Any]], None]) -> int:
-        """Wait until it ends and return its exit status; `progress` receives each progress event."""
-
-    def stop(self) -> None:
-        """Ask it to stop, so that `follow` returns soon. Its finished work is kept for resuming."""
-
-
-Spawn = Callable[[Sequence[str], Path, Path, Path], Process]
-"""Starts a child, given its arguments, its stdout file, its log file and its lock file."""
-
-
-class ChildRunner:
-    """Base of the job queue and the background tasks: threads that each run one child at a time."""
-
-    def __init__(self, spawn: Spawn, threads: Sequence[threading.Thread]) -> None:
-        self._spawn, self._threads = spawn, threads
-        self._changed = threading.Condition()
-        self._children: dict[str, Process] = {}
-        self._stop_requested: set[str] = set()
-        self._closing = False
-
-    def start(self) -> None:
-        for thread in self._threads:
-            thread.start()
-
-    def close(self) -> None:
-        """Stop all children, and wait for the threads."""
-        with self._changed:
-            self._closing = True
-            for child in self._children.values():
-                child.stop()
-            self._changed.notify_all()
-        for thread in self._threads:
-            if thread.is_alive():
-                thread.join()
-
-    def _request_stop(self, name: str) -> None:
-        self._stop_requested.add(name)
-        if child := self._children.get(name):
-            child.stop()
 
 
 class Child:
@@ -95,8 +45,10 @@ class Child:
             )
         self._log = log
         self.error: str | None = None
+        """The last error that it reported."""
 
     def follow(self, progress: Callable[[dict[str, Any]], None]) -> int:
+        """Wait until it ends and return its exit status; `progress` receives each progress event."""
         assert self._process.stderr is not None
         with self._process.stderr as stream, self._log.open("ab") as log:
             for line in stream:
@@ -108,6 +60,7 @@ class Child:
         return status
 
     def stop(self) -> None:
+        """Ask it to stop, so that `follow` returns soon. Its finished work is kept for resuming."""
         self._close_input()
         timer = threading.Timer(_KILL_TIMEOUT_S, self._process.kill)
         timer.daemon = True
@@ -132,11 +85,39 @@ class Child:
                 self._process.stdin.close()
 
 
-def send_event(event: str, **values: Any) -> None:
-    """Send an event to the server, as a JSON line on stderr."""
-    with _log_lock:
-        sys.stderr.write(json.dumps({"event": event, **values}) + "\n")
-        sys.stderr.flush()
+Spawn = Callable[[Sequence[str], Path, Path, Path], Child]
+"""Starts a child, given its arguments, its stdout file, its log file and its lock file."""
+
+
+class ChildRunner:
+    """Base of the job queue and the background tasks: threads that each run one child at a time."""
+
+    def __init__(self, spawn: Spawn, threads: Sequence[threading.Thread]) -> None:
+        self._spawn, self._threads = spawn, threads
+        self._changed = threading.Condition()
+        self._children: dict[str, Child] = {}
+        self._stop_requested: set[str] = set()
+        self._closing = False
+
+    def start(self) -> None:
+        for thread in self._threads:
+            thread.start()
+
+    def close(self) -> None:
+        """Stop all children, and wait for the threads."""
+        with self._changed:
+            self._closing = True
+            for child in self._children.values():
+                child.stop()
+            self._changed.notify_all()
+        for thread in self._threads:
+            if thread.is_alive():
+                thread.join()
+
+    def _request_stop(self, name: str) -> None:
+        self._stop_requested.add(name)
+        if child := self._children.get(name):
+            child.stop()
 
 
 def main(arguments: Sequence[str]) -> None:
@@ -156,7 +137,7 @@ def main(arguments: Sequence[str]) -> None:
             from scenivid.ui.work import tasks
 
             with cancellable():
-                tasks.run(command, json.loads(rest[0]), send_event)
+                tasks.run(command, json.loads(rest[0]))
 
 
 def _detach_stdin() -> int:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import logging
+import os
 import shutil
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass, field, replace
@@ -13,7 +14,7 @@ from typing import Any, Literal
 from scenivid.errors import ConfigError, ScenividError
 from scenivid.machine import atomic
 from scenivid.notes import Note, note_code
-from scenivid.ui.choices import FORMATS, PAINTED, Choices, Files, as_paths, as_text
+from scenivid.ui.choices import FORMATS, PAINTED, Choices, Files, as_paths
 from scenivid.ui.error_hints import explain_error
 from scenivid.ui.sources import SourceFile
 from scenivid.ui.storage import Storage, clean_name, is_id, strip_folders
@@ -101,9 +102,8 @@ class JobStore:
         """Write the job's record atomically."""
         folder = self.folder(job)
         folder.mkdir(exist_ok=True)
-        paths = {"source_path": str(job.source_path), "pictures": [str(path) for path in job.pictures]}
-        values = {"version": VERSION, **asdict(job), **paths, "files": as_text(job.files)}
-        atomic.write_file(folder / RECORD, json.dumps(values))
+        values = {"version": VERSION, **asdict(job)}
+        atomic.write_file(folder / RECORD, json.dumps(values, default=os.fspath))
 
     def remove(self, job: UiJob) -> None:
         """Delete the job's folder, but not its source."""
@@ -145,20 +145,17 @@ class JobStore:
         notes = [note for note in report.get("notes", ()) if Note.NOT_RESUMABLE not in note]
         folders = [path.parent for path in job.files.values()]
         hint = None if job.error is None else explain_error(job.error, job.choices.start)
-        copied = (
-            "id",
-            "number",
-            "source",
-            "title",
-            "still",
-            "state",
-            "progress",
-            "created",
-            "started",
-            "finished",
-        )
         return {
-            **{name: getattr(job, name) for name in copied},
+            "id": job.id,
+            "number": job.number,
+            "source": job.source,
+            "title": job.title,
+            "still": job.still,
+            "state": job.state,
+            "progress": job.progress,
+            "created": job.created,
+            "started": job.started,
+            "finished": job.finished,
             "settings": asdict(job.choices),
             "latest_frame": latest_time(self.folder(job)) if job.state == "running" else None,
             "error": hint and hint.text,

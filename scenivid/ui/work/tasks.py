@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import sys
+import threading
 from collections.abc import Callable, Mapping
 from fractions import Fraction
 from functools import partial
@@ -24,11 +25,12 @@ LAYOUTS = ("wipe", "upright")
 """The API's names for `scenivid compare --wipe` and its vertical form, which also name the videos."""
 _MAX_COMPARISON_S = Fraction(12)
 """Seconds of a before/after video, enough for three wipes back and forth."""
+_stderr_lock = threading.Lock()
 
 
-def run(kind: str, values: Mapping[str, Any], send_event: Callable[..., None]) -> None:
+def run(kind: str, values: Mapping[str, Any]) -> None:
     """Run one task; if it fails, send an `error` event and exit with status 1."""
-    meter = Meter(lambda state: send_event("progress", **state.as_json()))
+    meter = Meter(lambda state: _send_event("progress", **state.as_json()))
     try:
         _TASKS[kind](values, meter)
     except Cancelled as stop:
@@ -36,8 +38,15 @@ def run(kind: str, values: Mapping[str, Any], send_event: Callable[..., None]) -
     except Exception as exc:  # even a bug of ours is reported in one line
         if not isinstance(exc, ScenividError):
             sys.excepthook(type(exc), exc, exc.__traceback__)
-        send_event("error", text=one_line(exc))
+        _send_event("error", text=one_line(exc))
         sys.exit(1)
+
+
+def _send_event(event: str, **values: Any) -> None:
+    """Send an event to the server, as a JSON line on stderr."""
+    with _stderr_lock:
+        sys.stderr.write(json.dumps({"event": event, **values}) + "\n")
+        sys.stderr.flush()
 
 
 def _flicker(values: Mapping[str, Any], meter: Meter) -> None:

@@ -88,7 +88,7 @@ def make_views(values: Mapping[str, Any], meter: Meter) -> None:
             _transcode(path, folder / view, start, duration, meter.begin(name))
             meter.end()
         views[name] = {"file": view, "offset": 0.0}
-    _write(folder, views)
+    atomic.write_file(folder / VIEWS, json.dumps(views))
 
 
 def reuse_originals(values: Mapping[str, Any], folder: Path) -> bool:
@@ -101,7 +101,7 @@ def reuse_originals(values: Mapping[str, Any], folder: Path) -> bool:
         if original is None:
             return False
         views[name] = original
-    _write(folder, views)
+    atomic.write_file(folder / VIEWS, json.dumps(views))
     return True
 
 
@@ -118,7 +118,3 @@ def _original_view(path: Path, start: Fraction | None) -> dict[str, Any] | None:
         return None  # `make_views` reports the error
     playable = path.suffix.lower() in _BROWSER_IMAGES if info.names and path.is_file() else is_playable(info)
     return {"file": None, "offset": float(start or 0)} if playable else None
-
-
-def _write(folder: Path, views: Mapping[str, Any]) -> None:
-    atomic.write_file(folder / VIEWS, json.dumps(views))
