@@ -172,12 +172,10 @@ class Meter:
 class ParallelMeter:
     """A `Meter` of frames for files processed in parallel; may be called from any thread."""
 
-    def __init__(
-        self, show: ProgressDisplay, files: int = 1, clock: Callable[[], float] = time.monotonic
-    ) -> None:
-        self._show, self._files, self._clock = show, files, clock
+    def __init__(self, show: ProgressDisplay, files: int) -> None:
+        self._show, self._files = show, files
         self._lock = threading.Lock()
-        self._start = clock()
+        self._start = time.monotonic()
         self._estimator = RateEstimator()
         self._active: dict[str, tuple[int, int | None, float]] = {}
         """Units done, units expected and start time of each file in progress."""
@@ -186,7 +184,7 @@ class ParallelMeter:
     def begin(self, name: str) -> Callable[[int, int | None], None]:
         """Start a file, and return its callback, which takes (done, expected or None)."""
         with self._lock:
-            self._active[name] = (0, None, self._clock())
+            self._active[name] = (0, None, time.monotonic())
 
         def update(done: int, expected: int | None) -> None:
             with self._lock:
@@ -204,7 +202,7 @@ class ParallelMeter:
             self._finished_units += done
             if start is None or failed:
                 return
-            seconds = self._clock() - start
+            seconds = time.monotonic() - start
             rate = done / seconds if seconds > 0 else None
             number, files = self._finished_files, self._files
             self._show(
@@ -212,7 +210,7 @@ class ParallelMeter:
             )
 
     def _state(self) -> ProgressState:
-        now = self._clock()
+        now = time.monotonic()
         done = sum(done for done, _, _ in self._active.values())
         totals = [expected for _, expected, _ in self._active.values()]
         total = None if None in totals else sum(expected for expected in totals if expected is not None)

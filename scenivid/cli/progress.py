@@ -59,16 +59,14 @@ def show_progress(title: str, unit: str = "frames", resumed: bool = False) -> It
         meter.end()
 
 
-def _line_display(
-    every_s: float, on_stderr: bool = True, clock: Callable[[], float] = time.monotonic
-) -> ProgressDisplay:
+def _line_display(every_s: float, on_stderr: bool = True) -> ProgressDisplay:
     """Return a display that prints a progress line at the start, every `every_s` seconds, and per file."""
-    due = clock()
+    due = time.monotonic()
 
     def show(state: ProgressState) -> None:
         nonlocal due
-        if state.finished or clock() >= due:
-            due = clock() + every_s
+        if state.finished or time.monotonic() >= due:
+            due = time.monotonic() + every_s
             terminal.progress_line(state, on_stderr)
 
     return show

@@ -31,11 +31,10 @@ def resume_hint(hint: Callable[[], str]) -> Iterator[None]:
     _hints.append(hint)
     try:
         yield
-    except (KeyboardInterrupt, Cancelled) as stop:
-        message, status = (
-            (str(stop), stop.status) if isinstance(stop, Cancelled) else ("stopped", INTERRUPTED)
-        )
-        raise Cancelled(f"{message}; {hint()}", status) from stop
+    except KeyboardInterrupt as stop:
+        raise Cancelled(f"stopped; {hint()}", INTERRUPTED) from stop
+    except Cancelled as stop:
+        raise Cancelled(f"{stop}; {hint()}", stop.status) from stop
     finally:
         _hints.pop()
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -31,11 +31,10 @@ _OPTIONS = [
 ]  # fmt: skip
 
 
-@contextmanager
 def open_pool(
     workers: int | str, ray: str | None, device: str, sources: Sequence[Path], folder: Path
-) -> Iterator[WorkerPool | None]:
-    """Open the requested worker pool, or yield None if the work stays in this process.
+) -> AbstractContextManager[WorkerPool | None]:
+    """Open the requested worker pool for `with`, which gives None if the work stays in this process.
 
     Args:
         workers: a number or 'auto'.
@@ -43,8 +42,7 @@ def open_pool(
         sources: the inputs, which every Ray node must be able to access, like the output `folder`.
     """
     if ray is None and workers == 1:
-        yield None
-        return
+        return nullcontext()
     from scenivid.cluster.pool import WorkerPool
     from scenivid.cluster.processes import ProcessProvider, auto_worker_count
 
@@ -54,12 +52,6 @@ def open_pool(
         context = click.get_current_context()
         explicit = context.get_parameter_source("workers") is not click.core.ParameterSource.DEFAULT
         size: Any = workers if explicit else "auto"
-        with WorkerPool(RayProvider(ray, size, device, sources, folder)) as pool:
-            yield pool
-        return
+        return WorkerPool(RayProvider(ray, size, device, sources, folder))
     count = auto_worker_count(device) if isinstance(workers, str) else workers
-    if count == 1:
-        yield None
-        return
-    with WorkerPool(ProcessProvider(count, device)) as pool:
-        yield pool
+    return nullcontext() if count == 1 else WorkerPool(ProcessProvider(count, device))

@@ -25,6 +25,7 @@ def command() -> None:
     """
 
 
+_PATH = click.Path(path_type=Path)
 _HEADINGS = {
     "Videos": "source styled per-frame start duration",
     "Measurement": "long-side flow flow-weights device",
@@ -41,11 +42,9 @@ _HEADINGS = {
     ),
     headings=_HEADINGS,
 )
-@click.option("--source", required=True, type=click.Path(path_type=Path), help="The original video.")
-@click.option("--styled", required=True, type=click.Path(path_type=Path), help="The stylized video.")
-@click.option(
-    "--per-frame", type=click.Path(path_type=Path), help="The same style rendered with --consistency 0."
-)
+@click.option("--source", required=True, type=_PATH, help="The original video.")
+@click.option("--styled", required=True, type=_PATH, help="The stylized video.")
+@click.option("--per-frame", type=_PATH, help="The same style rendered with --consistency 0.")
 @click.option(
     "--flow",
     type=click.Choice(["auto", "raft-large", "raft-small", "dis"]),
@@ -58,9 +57,7 @@ _HEADINGS = {
 @click.option("--duration", type=Seconds(), help="The --duration that was given to stylize.")
 @click.option("--long-side", type=click.IntRange(64), help="Downscale frames to this size before measuring.")
 @setting_option("device")
-@click.option(
-    "--report", type=click.Path(path_type=Path), help="Write an HTML report with plots into this folder."
-)
+@click.option("--report", type=_PATH, help="Write an HTML report with plots into this folder.")
 @json_option
 def flicker(
     source: Path, styled: Path, per_frame: Path | None, report: Path | None, as_json: bool, **options: Any
@@ -89,18 +86,9 @@ def flicker(
     cls=Command,
     examples=("scenivid eval images --generated photos/ --content photos/ --style paintings/",),
 )
-@click.option(
-    "--generated", required=True, type=click.Path(path_type=Path), help="Folder of stylized images."
-)
-@click.option(
-    "--style", required=True, type=click.Path(path_type=Path), help="Folder of reference images of the style."
-)
-@click.option(
-    "--content",
-    required=True,
-    type=click.Path(path_type=Path),
-    help="Folder of the originals, with the same names.",
-)
+@click.option("--generated", required=True, type=_PATH, help="Folder of stylized images.")
+@click.option("--style", required=True, type=_PATH, help="Folder of reference images of the style.")
+@click.option("--content", required=True, type=_PATH, help="Folder of the originals, with the same names.")
 @setting_option("device")
 @json_option
 def images(generated: Path, style: Path, content: Path, device: str, as_json: bool) -> None:

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from dataclasses import asdict
 from fractions import Fraction
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -33,9 +33,9 @@ def command(file: Path, max_pixels: int, as_json: bool) -> None:
 
     info = probe(file, ReadSettings(max_pixels=max_pixels))
     if as_json:
-        values = {key: _to_json(value) for key, value in asdict(info).items() if key not in _INTERNAL_FIELDS}
+        values = {key: value for key, value in asdict(info).items() if key not in _INTERNAL_FIELDS}
         del values["color"]["kept"]
-        click.echo(json.dumps(values))
+        click.echo(json.dumps(values, default=_to_json))
     else:
         terminal.table(("property", "value"), _rows(info))
 
@@ -49,7 +49,7 @@ def _rows(info: VideoInfo) -> Iterator[tuple[str, str]]:
     from scenivid.video.side_data import SideData
 
     colour, aspect, sampling = info.color, info.sample_aspect, info.chroma
-    yield "file", _to_json(info.path)
+    yield "file", str(_to_json(info.path))
     yield "format", info.codec if info.names else f"{info.codec} in {info.container}"
     yield "size", f"{info.width}x{info.height}"
     if aspect != 1:
@@ -89,13 +89,7 @@ def _rows(info: VideoInfo) -> Iterator[tuple[str, str]]:
         yield "subtitles", count_noun(info.subtitles, "track")
 
 
-def _to_json(value: Any) -> Any:
+def _to_json(value: Fraction | Path) -> float | str:
     if isinstance(value, Fraction):
         return value.numerator if value.denominator == 1 else round(float(value), 6)
-    if isinstance(value, Path):
-        return os.fsencode(value).decode(errors="backslashreplace")  # a name need not be valid UTF-8
-    if isinstance(value, dict):
-        return {key: _to_json(item) for key, item in value.items()}
-    if isinstance(value, tuple | list):
-        return [_to_json(item) for item in value]
-    return value
+    return os.fsencode(value).decode(errors="backslashreplace")  # a name need not be valid UTF-8
