@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import math
-from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from pathlib import Path
@@ -24,11 +22,8 @@ JPEG = (".jpg", ".jpeg", ".jpe", ".jfif")
 STILL_SUFFIXES = (".png", *JPEG, ".webp", ".tif", ".tiff", ".bmp")
 """Suffixes of the images that can form an image sequence, in lower case."""
 ANIMATED_CODECS = ("apng", "gif", "webp")
-_MOV_TAGS = {"title", "artist", "album", "date", "comment", "genre", "copyright", "location", "creation_time"}
-_MAX_TIMESCALE = 2**31 - 1
+MAX_TIMESCALE = 2**31 - 1
 """Ticks per second: FFmpeg's time bases are signed 32-bit integers."""
-_MAX_PLAYS = 2**16 - 1
-"""The limit of FFmpeg's GIF and APNG muxers."""
 
 
 @dataclass(frozen=True)
@@ -133,57 +128,11 @@ def codec_for(container: ContainerFormat, codec: str | None, hdr: bool = False) 
     return codec
 
 
-def mux_options(
-    container: ContainerFormat,
-    time_base: Fraction,
-    offset_units: Iterable[int],
-    metadata: Iterable[str],
-    index_first: bool = True,
-    plays: int = 0,
-    spatial: bool = False,
-) -> dict[str, str]:
-    """Muxer options that preserve timestamps and metadata.
-
-    Args:
-        time_base: of the video's timestamps, in seconds.
-        offset_units: ticks per second of the other tracks that start later than zero.
-        metadata: names of the tags to store.
-        plays: how often an animated image plays; 0 loops for ever.
-        index_first: the mov family's index comes before the data, so that a player needn't wait for it.
-        spatial: the video is 360° or 3D, which FFmpeg writes to MP4 only in its unofficial mode.
-    """
-    if container.muxer in MATROSKA:
-        # Otherwise a track that begins before zero (AAC priming) would push all others later.
-        # Without bitexact, the file contains a random ID and the output is not reproducible.
-        return {"avoid_negative_ts": "disabled", "fflags": "+bitexact"}
-    if container.muxer == "apng":
-        return {"plays": str(min(plays, _MAX_PLAYS))}
-    if container.muxer == "gif":
-        repeats = min(plays, _MAX_PLAYS) - 1
-        return {"loop": str({-1: 0, 0: -1}.get(repeats, repeats))}  # 0 is for ever, -1 never
-    if not container.exact_end:
-        return {}
-    # An offset is stored as an empty edit, in units of the movie (1 ms by default).
-    units = time_base.denominator
-    for other in offset_units:
-        common = math.lcm(units, other)
-        units = common if common <= _MAX_TIMESCALE else units
-    flags = "+faststart" if index_first else ""
-    # Most players read only the standard metadata atoms, but those can't store other tags.
-    flags += "" if _MOV_TAGS.issuperset(map(str.lower, metadata)) else "+use_metadata_tags"
-    options = {
-        "video_track_timescale": str(time_base.denominator),
-        "movie_timescale": str(units * max(1, math.ceil(1000 / units))),
-    }
-    options |= {"strict": "unofficial"} if spatial else {}
-    return options | ({"movflags": flags} if flags else {})
-
-
 def video_time_base(container: ContainerFormat, time_base: Fraction) -> Fraction:
     """The encoder's time base: that of the source, if the container can represent it."""
     if container.from_zero:
         assert container.tick is not None
         return container.tick
-    if time_base.denominator > _MAX_TIMESCALE or time_base <= 0:
+    if time_base.denominator > MAX_TIMESCALE or time_base <= 0:
         return Fraction(1, 1_000_000)
     return time_base

@@ -6,7 +6,6 @@ motion.
 
 from __future__ import annotations
 
-import contextlib
 from fractions import Fraction
 from pathlib import Path
 
@@ -59,8 +58,7 @@ class AnimationWriter(VideoWriter):
         if kind is not None:
             self._writer.__exit__(kind, *details)
             return
-        with contextlib.ExitStack() as stack:
-            stack.push(self._writer)
+        with self._writer:
             if len(self._pending) == 2 and not self._is_long_enough(self._pending[1].pts[0], self._end):
                 self._pending.pop()
             if len(self._pending) == 2:
@@ -96,7 +94,10 @@ _MAX_FILE_BYTES = 2**32 - 2
 
 
 class WebpWriter(VideoWriter):
-    """Writes an animated WebP. Each frame is encoded and written by itself, so memory stays bounded."""
+    """Writes an animated WebP. Each frame is encoded and written by itself, so memory stays bounded.
+
+    It is used inside an `AnimationWriter`, which gives every frame its final duration.
+    """
 
     def __init__(self, target: Path, info: VideoInfo, crf: float | None, overwrite: bool) -> None:
         """`crf` ranges from 0 (lossless) to 100 (smallest), and is 10 if None.
@@ -121,7 +122,6 @@ class WebpWriter(VideoWriter):
         crf = _DEFAULT_CRF if crf is None else crf
         self._quality = 101 if crf == 0 else round(100 - crf)  # 101 is lossless
         self._ticks = TickCounter(MILLISECOND, None, Fraction(0), info.rate_hz)
-        self._pending: tuple[bytes, int] | None = None
         header = webp.animation_header(info.width, info.height, info.alpha, info.plays)
         self._file, self._file_bytes = FileSink(target, overwrite), len(header)
         self._file.write(header)
@@ -132,9 +132,13 @@ class WebpWriter(VideoWriter):
         opacity = [None] * len(clip) if clip.opacity is None else clip.opacity
         durations = clip.durations or (None,) * len(clip)
         for pixels, alpha, pts, duration in zip(clip.array, opacity, clip.pts, durations, strict=True):
-            tick = self._ticks.add(pts, duration)
-            self._flush()
-            self._pending = encode_image(pixels, alpha, ".webp", self._quality), tick
+            milliseconds = self._ticks.take_length(self._ticks.add(pts, duration))
+            still = encode_image(pixels, alpha, ".webp", self._quality)
+            data = webp.animation_frame(still, self._info.width, self._info.height, milliseconds)
+            self._file.write(data)
+            self._file_bytes += len(data)
+            if self._file_bytes > _MAX_FILE_BYTES:
+                raise OutputError(f"{self._target}: a WebP file is limited to 4 GB; use .apng, or a video")
 
     def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
         try:
@@ -144,7 +148,6 @@ class WebpWriter(VideoWriter):
             self._file.abandon()
 
     def _finish(self) -> None:
-        self._flush()
         if not self._ticks.count:
             raise OutputError(f"{self._target} can't be written: the source has no frames")
         if not self._ticks.exact:
@@ -152,15 +155,3 @@ class WebpWriter(VideoWriter):
         self._file.seek(4)
         self._file.write(webp.size_field(self._file_bytes))
         self._file.finish()
-
-    def _flush(self) -> None:
-        """Write the pending frame, whose duration is known once the next one has arrived."""
-        if self._pending is None:
-            return
-        still, tick = self._pending
-        self._pending = None
-        data = webp.animation_frame(still, self._info.width, self._info.height, self._ticks.take_length(tick))
-        self._file.write(data)
-        self._file_bytes += len(data)
-        if self._file_bytes > _MAX_FILE_BYTES:
-            raise OutputError(f"{self._target}: a WebP file is limited to 4 GB; use .apng, or a video")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import ExitStack
 from fractions import Fraction
 from functools import partial
 from pathlib import Path
@@ -18,27 +19,23 @@ from scenivid.machine import atomic
 from scenivid.notes import Note
 from scenivid.pixels import Clip, StoredClip
 from scenivid.video.colour_tags import ColourTags, apply_tags, output_tags
-from scenivid.video.formats import MATROSKA, ContainerFormat, video_time_base
+from scenivid.video.filters import FrameFilter
+from scenivid.video.formats import ContainerFormat, video_time_base
 from scenivid.video.info import VideoInfo
 from scenivid.video.side_data import SideData
-from scenivid.video.writing.container.matroska import NAME_PADDING
-from scenivid.video.writing.container.muxing import Muxer
 from scenivid.video.writing.encoding.encoders import Encoding
 from scenivid.video.writing.encoding.frames import (
     FrameConverter,
-    GifQuantizer,
+    gif_palette_graph,
     quiet_encoders,
     stored_layout,
 )
 from scenivid.video.writing.interface import VideoWriter
+from scenivid.video.writing.muxing import Muxer
 from scenivid.video.writing.tracks.copied import TrimRange
 from scenivid.video.writing.tracks.tracks import SourceTracks
 from scenivid.video.writing.video_track.segments import Segment, WorkDirectory
-from scenivid.video.writing.video_track.stream_side_data import (
-    add_stream_with_side_data,
-    omitted_side_data_notes,
-    supported_side_data,
-)
+from scenivid.video.writing.video_track.stream_side_data import add_stream_with_side_data, supported_side_data
 from scenivid.video.writing.video_track.track import DirectTrack, SegmentedTrack, TickCounter
 
 _PRIMING = Fraction(1, 10)
@@ -57,71 +54,51 @@ class FileWriter(VideoWriter):
         overwrite: bool,
         start: Fraction | None,
         duration: Fraction | None,
-        work: WorkDirectory | None = None,
-        strip_location: bool = False,
+        work: WorkDirectory | None,
+        strip_location: bool,
     ) -> None:
-        unit = video_time_base(container, info.time_base)
+        self._unit = unit = video_time_base(container, info.time_base)
         tags = output_tags(info.color, encoding.pix_fmt, encoding.codec.full_range)
         self.encoder = encoding.encoder
+        self.depth = encoding.depth
+        self.restartable = encoding.restartable
+        self.stored = stored_layout(encoding, tags)
         self.notes = list(encoding.notes)
         self._target, self._info, self._container, self._overwrite = target, info, container, overwrite
-        self._trimmed, self._duration, self._unit = bool(start), duration, unit
+        self._encoding, self._start, self._duration = encoding, start, duration
         self._finishes_output = work is None or work.whole
         self._convert = FrameConverter(encoding, tags, info.alpha)
-        self.depth = encoding.depth
-        self.stored = stored_layout(encoding, tags)
-        self._palette = (
-            GifQuantizer(info.width, info.height, unit, info.alpha) if encoding.pix_fmt == "pal8" else None
+        self._add_encoder = partial(
+            _add_video_stream, info=info, container=container, encoding=encoding, tags=tags, unit=unit
         )
-        tracks = SourceTracks(info, container, strip_location)
-        try:
-            origin = self._origin(tracks)
-            ticks = TickCounter(unit, container.tick, origin, info.rate_hz)
-            if work is not None and work.ticks is not None:
-                ticks.restore(work.ticks)
+        self._palette = FrameFilter(partial(gif_palette_graph, time_base=unit))
+        with ExitStack() as cleanup:
+            self._tracks = SourceTracks(info, container, strip_location)
+            cleanup.callback(self._tracks.close)
+            origin = self._origin(self._tracks)
+            self._ticks = TickCounter(unit, container.tick, origin, info.rate_hz)
+            if work is None:
+                work = WorkDirectory(atomic.create_temp_folder(target))
+                cleanup.callback(atomic.discard, work.folder)
+            elif work.ticks is not None:
+                self._ticks.restore(work.ticks)
             begin = info.start + start if start else None
             end = (begin or info.start) + duration if duration is not None else None
             first = info.start if begin is None else begin
             window = TrimRange(begin, end, Fraction(0) if origin is None else first - origin)
-
-            encoder = partial(
-                _add_video_stream, info=info, container=container, encoding=encoding, tags=tags, unit=unit
+            self._muxer = Muxer(
+                target, info, container, unit, self._tracks, window, self._add_video_track, work.folder
             )
-            side_data = supported_side_data(info.side_data, container) if encoding.restartable else SideData()
-            if not container.from_zero:  # else the tracks' notes name them
-                self.notes += omitted_side_data_notes(info.side_data, side_data, container)
-
-            def add_video(output: OutputContainer) -> VideoStream:
-                idle = partial(encoder, idle=encoding.restartable)
-                stream = add_stream_with_side_data(output, idle, encoding.codec, side_data)
-                metadata = tracks.video_metadata(start or Fraction(0))
-                stream.metadata.update(metadata)
-                if container.muxer in MATROSKA and info.sample_aspect != 1:
-                    stream.metadata["title"] = stream.metadata.get("title", "") + NAME_PADDING
-                return stream
-
-            self._temporary_folder = None if work is not None else atomic.create_temp_folder(target)
-            directory = work or WorkDirectory(self._temporary_folder or target.parent)
-            try:
-                self._muxer = Muxer(
-                    target, info, container, unit, tracks, window, add_video, directory.folder
+            cleanup.callback(self._muxer.abandon)
+            self._video: SegmentedTrack | DirectTrack
+            if self.restartable:
+                self._video = SegmentedTrack(
+                    work.folder, work.pieces, self._add_encoder, container.muxer, self._ticks
                 )
-            except BaseException:
-                self._remove_temporary()
-                raise
-        except BaseException:
-            tracks.close()
-            raise
-        video_stream = self._muxer.video_stream
-        self._segments = self._direct = None
-        self.restartable = encoding.restartable
-        if self.restartable:
-            self._segments = SegmentedTrack(
-                directory.folder, directory.pieces, encoder, container.muxer, ticks
-            )
-        else:
-            self._direct = DirectTrack(video_stream, ticks, container.exact_end)
-        self._video_stream, self._ticks = video_stream, ticks
+                cleanup.callback(self._video.abandon)
+            else:
+                self._video = DirectTrack(self._muxer.video_stream, self._ticks)
+            self._cleanup = cleanup.pop_all()
 
     def write(self, clip: Clip | StoredClip) -> None:
         pixels = clip.luma if isinstance(clip, StoredClip) else clip.array
@@ -136,63 +113,46 @@ class FileWriter(VideoWriter):
         frames = self._convert.clip_frames(clip)
         durations = clip.durations or (None,) * len(clip)
         for frame, pts, duration in zip(frames, clip.pts, durations, strict=True):
-            if self._segments is not None:
-                with atomic.output_errors(self._target):
-                    self._segments.encode(frame, pts, duration)
-                continue
-            assert self._direct is not None
-            if self._ticks.first is None:
-                self._muxer.begin(pts if self._trimmed else None)
             with atomic.output_errors(self._target):
-                converted = frame if self._palette is None else self._palette(frame)
-                self._muxer.mux(self._direct.encode(converted, pts, duration))
-            self._muxer.copy(pts, self._window())
+                if isinstance(self._video, SegmentedTrack):
+                    self._video.encode(frame, pts, duration)
+                    continue
+                if self._ticks.first is None:
+                    self._muxer.mux(self._tracks.begin(pts if self._start else None))
+                converted = self._palette(frame) if self._encoding.pix_fmt == "pal8" else frame
+                self._muxer.mux(self._video.encode(converted, pts, duration))
+                self._muxer.mux(self._tracks.packets(pts, self._window()))
 
     @property
     def ticks(self) -> dict[str, Any]:
         return self._ticks.state()
 
     def skip(self, clip: Clip | StoredClip) -> None:
-        assert self._segments is not None
+        assert isinstance(self._video, SegmentedTrack)
         for pts, duration in zip(clip.pts, clip.durations or (None,) * len(clip), strict=True):
-            self._segments.skip(pts, duration)
+            self._video.skip(pts, duration)
 
     def end_piece(self) -> Segment | None:
-        if self._segments is None:
+        if isinstance(self._video, DirectTrack):
             return None
         with atomic.output_errors(self._target):
-            return self._segments.end_segment()
+            return self._video.end_segment()
 
     def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
-        try:
-            if kind is not None or not self._finishes_output:
-                self._muxer.abandon()
-                return
-            try:
+        with self._cleanup:
+            if kind is None and self._finishes_output:
                 self._finish()
-            except BaseException:
-                self._muxer.abandon()
-                raise
-        finally:
-            if self._segments is not None:
-                self._segments.abandon()
-            self._remove_temporary()
-
-    def _remove_temporary(self) -> None:
-        if self._temporary_folder is not None:
-            atomic.discard(self._temporary_folder)
 
     def _finish(self) -> None:
         ticks = self._ticks
         if ticks.first is None:
             raise OutputError(f"{self._target} can't be written: the source has no frames")
-        if self._segments is not None:
+        if isinstance(self._video, SegmentedTrack):
             self.end_piece()
-            self._join(self._segments, ticks.first)
+            self._join(self._video, ticks.first)
         else:
-            assert self._direct is not None
-            self._muxer.mux(self._direct.finish())
-        self._muxer.copy(None, self._window())
+            self._muxer.mux(self._video.finish())
+        self._muxer.mux(self._tracks.packets(None, self._window()))
         if not ticks.exact:
             tick = self._container.tick or self._unit
             self.notes.append(
@@ -200,17 +160,17 @@ class FileWriter(VideoWriter):
                 "are rounded to it"
             )
         self._muxer.finish(ticks.count, self._overwrite)
-        self.notes += self._muxer.notes
+        self.notes += self._muxer.notes + self._tracks.notes
 
     def _join(self, segments: SegmentedTrack, first: Fraction) -> None:
         """Mux the packets of all segments, interleaved with the other tracks."""
-        self._muxer.begin(first if self._trimmed else None)
+        self._muxer.mux(self._tracks.begin(first if self._start else None))
         window = self._window()
-        for packet in segments.packets(self._video_stream, self._container.exact_end):
+        for packet in segments.packets(self._muxer.video_stream, self._container.exact_end):
             assert packet.dts is not None
             decode_time = packet.dts * self._unit + self._ticks.shift
             self._muxer.mux([packet])
-            self._muxer.copy(max(first, decode_time), window)
+            self._muxer.mux(self._tracks.packets(max(first, decode_time), window))
 
     def _origin(self, tracks: SourceTracks) -> Fraction | None:
         """When the first frame is shown in the output, in seconds; None to leave all times as they are."""
@@ -221,7 +181,7 @@ class FileWriter(VideoWriter):
                     f"{self._container.suffix} starts at 0 s, but the source starts at {float(start):g} s"
                 )
             return Fraction(0)
-        if self._trimmed:
+        if self._start:
             return max(start, Fraction(0))
         earliest = min(start, tracks.earliest)
         if start >= 0 and earliest >= -_PRIMING:
@@ -236,9 +196,21 @@ class FileWriter(VideoWriter):
         """The range of the source that is written, measured from the actual first frame."""
         first, shift = self._ticks.first, self._ticks.shift
         assert first is not None
-        origin = first if self._trimmed else self._info.start
+        origin = first if self._start else self._info.start
         end = None if self._duration is None else origin + self._duration
-        return TrimRange(first if self._trimmed else None, end, shift)
+        return TrimRange(first if self._start else None, end, shift)
+
+    def _add_video_track(self, output: OutputContainer) -> VideoStream:
+        """Add the video stream to the final output, with its side data and tags."""
+        source, container = self._info.side_data, self._container
+        side_data = supported_side_data(source, container) if self.restartable else SideData()
+        omitted = ", ".join(source.without(side_data))
+        if omitted and not container.from_zero:  # else the tracks' notes name them
+            self.notes.append(f"side data omitted: {omitted} can't be stored in {container.suffix}")
+        add_encoder = partial(self._add_encoder, idle=self.restartable)
+        stream = add_stream_with_side_data(output, add_encoder, self._encoding.codec, side_data)
+        stream.metadata.update(self._tracks.video_metadata(self._start or Fraction(0)))
+        return stream
 
 
 def _add_video_stream(

@@ -14,6 +14,7 @@ from av.stream import Stream
 from PIL import ExifTags, Image
 
 from scenivid.video.container import open_container, packets_of
+from scenivid.video.reading.images.profiles import DECODE_ERRORS
 
 LOCATION_NOTE = "the result keeps the GPS location of its source: pass --strip-location before you share it"
 TIMED_METADATA_NOTE = (
@@ -65,8 +66,7 @@ def is_gps_log(path: Path, stream: Stream) -> bool:
 
 def is_geotagged(data: bytes) -> bool:
     """Whether the bytes of an image file hold a position, as EXIF or XMP."""
-    unreadable = OSError, ValueError, SyntaxError, Image.DecompressionBombError
-    with contextlib.suppress(*unreadable), Image.open(io.BytesIO(data)) as image:
+    with contextlib.suppress(*DECODE_ERRORS), Image.open(io.BytesIO(data)) as image:
         return b"GPSLatitude" in data or has_position(image.getexif())
     return False
 

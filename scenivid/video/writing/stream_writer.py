@@ -46,16 +46,13 @@ class FileSink:
         with atomic.output_errors(target):
             self._file = self._part.open("wb")
 
-    def write(self, data: Bytes) -> None:
+    def write(self, *chunks: Bytes) -> None:
         with atomic.output_errors(self._target):
-            self._file.write(data)
+            self._file.writelines(chunks)
 
     def seek(self, offset: int) -> None:
         with atomic.output_errors(self._target):
             self._file.seek(offset)
-
-    def flush(self) -> None:
-        """Do nothing: the file is not read before it is finished."""
 
     def finish(self) -> None:
         with atomic.output_errors(self._target):
@@ -82,24 +79,16 @@ class StandardOutput:
             raise ConfigError("the standard output is a terminal: pipe it into a program, or name a file")
         self._file: IO[bytes] = sys.stdout.buffer
 
-    def write(self, data: Bytes) -> None:
-        self._write_or_flush(data)
-
-    def flush(self) -> None:
-        self._write_or_flush(None)
-
     def finish(self) -> None:
-        self._write_or_flush(None)
+        """Do nothing: each write is flushed."""
 
     def abandon(self) -> None:
         """Do nothing: what was written can't be taken back."""
 
-    def _write_or_flush(self, data: Bytes | None) -> None:
+    def write(self, *chunks: Bytes) -> None:
         try:
-            if data is not None:
-                self._file.write(data)
-            else:
-                self._file.flush()
+            self._file.writelines(chunks)
+            self._file.flush()
         except BrokenPipeError:
             raise
         except OSError as exc:
@@ -169,11 +158,9 @@ class Y4mWriter(_StreamWriter):
     def write(self, clip: Clip | StoredClip) -> None:
         self._check_timing(clip)
         for frame in self._convert.clip_frames(clip):
-            self._sink.write(b"FRAME\n")
-            for plane in frame.planes:
-                samples = plane_view(plane, np.uint16 if component_bits(frame.format) > 8 else np.uint8)
-                self._sink.write(np.ascontiguousarray(samples).data.cast("B"))
-            self._sink.flush()
+            dtype = np.uint16 if component_bits(frame.format) > 8 else np.uint8
+            planes = (np.ascontiguousarray(plane_view(plane, dtype)) for plane in frame.planes)
+            self._sink.write(b"FRAME\n", *(plane.data.cast("B") for plane in planes))
 
 
 class ImageStreamWriter(_StreamWriter):
@@ -197,13 +184,3 @@ class ImageStreamWriter(_StreamWriter):
         opacity = [None] * len(clip) if clip.opacity is None else clip.opacity
         for pixels, alpha in zip(clip.array, opacity, strict=True):
             self._sink.write(encode_image(pixels, alpha, f".{self.encoder}", aspect=self._info.sample_aspect))
-            self._sink.flush()
-
-
-def check_stream(kind: str | None) -> str:
-    """Validate `--stream`, which defaults to Y4M; raises a ConfigError that lists the choices."""
-    if kind is None:
-        return STREAMS[0]
-    if kind not in STREAMS:
-        raise ConfigError(f"a stream must be one of {', '.join(STREAMS)}, got {kind!r}")
-    return kind

@@ -17,12 +17,11 @@ from scenivid.video.writing.file_writer import FileWriter
 from scenivid.video.writing.images.image_writer import SequenceWriter, StillWriter
 from scenivid.video.writing.interface import VideoWriter as VideoWriter  # its public place is here
 from scenivid.video.writing.stream_writer import (
+    STREAMS,
     FileSink,
     ImageStreamWriter,
-    Sink,
     StandardOutput,
     Y4mWriter,
-    check_stream,
 )
 from scenivid.video.writing.video_track.segments import WorkDirectory
 
@@ -82,9 +81,10 @@ def open_writer(
         ConfigError: settings that make no sense together.
     """
     output = Path(output)
+    if settings.stream is not None and not is_standard_output(output):
+        raise ConfigError(f"--stream applies only to standard output (-), not to {output}: omit it")
     if is_standard_output(output) or output.suffix.lower() == ".y4m":
         return _open_stream(output, info, settings)
-    _reject_stream_option(output, settings)
     folder = output.is_dir() or not output.suffix or is_numbered(output)
     suffix = output.suffix.lower()
     webp = not folder and suffix == ".webp" and info.frames != 1
@@ -154,11 +154,6 @@ def is_standard_output(output: Path) -> bool:
     return str(output) == "-"
 
 
-def _reject_stream_option(output: Path, settings: WriterSettings) -> None:
-    if settings.stream is not None:
-        raise ConfigError(f"--stream applies only to standard output (-), not to {output}: omit it")
-
-
 def _no_hdr_error(output: Path) -> ConfigError:
     return ConfigError(f"{output} can't store HDR: name a video (.mp4, .mov, .mkv), or omit --hdr")
 
@@ -167,9 +162,9 @@ def _open_stream(output: Path, info: VideoInfo, settings: WriterSettings) -> Vid
     if info.color.kept:
         raise _no_hdr_error(output)
     piped = is_standard_output(output)
-    if not piped:
-        _reject_stream_option(output, settings)
-    kind = check_stream(settings.stream) if piped else "y4m"
+    kind = "y4m" if settings.stream is None else settings.stream
+    if kind not in STREAMS:
+        raise ConfigError(f"a stream must be one of {', '.join(STREAMS)}, got {kind!r}")
     if settings.codec is not None or settings.crf is not None or settings.preset is not None:
         raise ConfigError(f"--codec, --crf and --preset don't apply to a stream of {kind}")
     if kind != "y4m" and settings.pixel_format is not None:
@@ -178,7 +173,7 @@ def _open_stream(output: Path, info: VideoInfo, settings: WriterSettings) -> Vid
     encoding = None
     if kind == "y4m":
         encoding = choose_encoding("y4m", info, None, "cpu", pixel_format=settings.pixel_format)
-    sink: Sink = StandardOutput() if piped else FileSink(target, settings.overwrite)
+    sink = StandardOutput() if piped else FileSink(target, settings.overwrite)
     try:
         return ImageStreamWriter(sink, info, kind) if encoding is None else Y4mWriter(sink, info, encoding)
     except BaseException:

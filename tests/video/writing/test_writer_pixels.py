@@ -131,7 +131,7 @@ def test_chroma_lies_on_even_columns_where_players_take_it(codec: str, pix_fmt: 
     lines = np.zeros((1, 3, 4, 32), encoding.depth)
     lines[:, 0, :, [8, 19]] = np.iinfo(encoding.depth).max
     (frame,) = FrameConverter(encoding, output_tags(info.color, encoding.pix_fmt))(lines)
-    deep = encoding.deep
+    deep = encoding.depth is np.uint16
     plane = np.frombuffer(memoryview(frame.planes[2]), np.uint16 if deep else np.uint8)
     rows = plane.reshape(frame.planes[2].height, -1)[:, :16] / (4 if deep else 1)
     assert len(rows) == (2 if chroma == "420" else 4)

@@ -16,8 +16,8 @@ from PIL import Image
 
 from scenivid.video.info import ColorInfo
 from scenivid.video.open import probe
-from scenivid.video.writing.container.matroska import set_pixel_aspect
 from scenivid.video.writing.images.tags import ImageTags, read_tags
+from scenivid.video.writing.muxing import set_pixel_aspect
 
 _MAKE = 0x010F
 BT709 = ColorInfo("bt709", False, "bt709", "bt709", True)

@@ -117,14 +117,14 @@ def test_each_frame_lasts_until_the_next_and_the_last_as_told() -> None:
         ticks.add(Fraction(n, 100), Fraction(length, 100)) for n, length in ((5, 9), (7, 9), (17, 3))
     ] == [5, 7, 17]
     assert [ticks.take_length(tick) for tick in (5, 7, 17)] == [2, 10, 3]
-    assert ticks.total == 15 and ticks.exact
+    assert ticks.exact
 
 
 def test_the_last_frame_of_unknown_length_lasts_as_long_as_the_one_before() -> None:
     ticks = TickCounter(Fraction(1, 100), None, None, Fraction(25))
     for n in (0, 7):
         ticks.add(Fraction(n, 100), None)
-    assert (ticks.take_length(0), ticks.take_length(7), ticks.total) == (7, 7, 14)
+    assert (ticks.take_length(0), ticks.take_length(7)) == (7, 7)
 
 
 def test_a_single_frame_of_unknown_length_lasts_one_period() -> None:

@@ -40,17 +40,12 @@ class Encoding:
     """FFmpeg's name: 'libx264', 'h264_nvenc', …"""
     pix_fmt: str
     options: Options
-    deep: bool
-    """Whether more than 8 bits are stored."""
+    depth: Depth
+    """The dtype of the pixels to write: uint8, or uint16 if more than 8 bits are stored."""
     notes: tuple[str, ...] = ()
     """Notes for the user about differences from the source."""
     threads: int = 0
     """The encoder's thread count; 0 lets it choose."""
-
-    @property
-    def depth(self) -> Depth:
-        """The dtype of the pixels to write: uint8, or uint16 if more than 8 bits are stored."""
-        return np.uint16 if self.deep else np.uint8
 
     @property
     def restartable(self) -> bool:
@@ -116,14 +111,14 @@ def choose_encoding(
         notes.append(
             "GIF has no partial transparency: semi-transparent pixels became fully transparent or opaque"
         )
-    deep = depth > 8 and source_depth > 8
+    dtype: Depth = np.uint16 if depth > 8 and source_depth > 8 else np.uint8
     if names := hardware.candidate_encoders(entry, device, encoder):
         assert quality is not None
         gpu, reasons = hardware.first_usable_encoder(
             names, entry, info, pix_fmt, quality, preset or "medium", device
         )
         if gpu is not None:
-            return Encoding(entry, gpu.name, gpu.pix_fmt, gpu.options, deep, tuple(notes))
+            return Encoding(entry, gpu.name, gpu.pix_fmt, gpu.options, dtype, tuple(notes))
         notes.append(f"{'; '.join(reasons)}: {Note.ENCODER_FALLBACK}")
     elif encoder == "gpu":
         notes.append(f"no GPU encoder supports {codec}: {Note.ENCODER_FALLBACK}")
@@ -138,7 +133,7 @@ def choose_encoding(
     )
     min_threads, max_threads = chosen.threads
     threads = max(min_threads, min(max_threads, round(info.height / 360)))
-    return Encoding(entry, chosen.name, pix_fmt, options, deep, tuple(notes), threads)
+    return Encoding(entry, chosen.name, pix_fmt, options, dtype, tuple(notes), threads)
 
 
 def _resolve_crf(codec: Codec, crf: float | None) -> float | None:

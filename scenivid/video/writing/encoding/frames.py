@@ -30,31 +30,26 @@ from scenivid.video.rgb import ACCURATE, over_black, plane_view
 from scenivid.video.writing.encoding.encoders import Encoding
 
 
-class GifQuantizer:
-    """Reduces each frame to a GIF palette of its own, with FFmpeg's palettegen and paletteuse."""
+def gif_palette_graph(frame: VideoFrame, time_base: Fraction) -> Graph:
+    """Build a graph that reduces each rgb24 or rgba frame to pal8, with a palette of its own.
 
-    def __init__(self, width: int, height: int, time_base: Fraction, alpha: bool = False) -> None:
-        """With `alpha`, one palette entry is reserved for pixels that are more than half transparent."""
-        graph = Graph()
-        source = graph.add_buffer(
-            width=width, height=height, format=VideoFormat("rgba" if alpha else "rgb24"), time_base=time_base
-        )
-        split = graph.add("split")
-        generate = graph.add("palettegen", f"stats_mode=single:reserve_transparent={int(alpha)}")
-        use = graph.add("paletteuse", "new=1:dither=bayer:bayer_scale=4")
-        sink = graph.add("buffersink")
-        source.link_to(split)
-        split.link_to(use, 0, 0)
-        split.link_to(generate, 1, 0)
-        generate.link_to(use, 0, 1)
-        use.link_to(sink)
-        graph.configure()
-        self._graph = graph
-
-    def __call__(self, frame: VideoFrame) -> VideoFrame:
-        """Convert an rgb24 or rgba frame to pal8, without a timestamp."""
-        self._graph.vpush(frame)
-        return self._graph.vpull()
+    With alpha, one palette entry is reserved for pixels that are more than half transparent.
+    """
+    graph = Graph()
+    source = graph.add_buffer(
+        width=frame.width, height=frame.height, format=frame.format, time_base=time_base
+    )
+    split = graph.add("split")
+    generate = graph.add("palettegen", f"stats_mode=single:reserve_transparent={has_alpha(frame.format):d}")
+    use = graph.add("paletteuse", "new=1:dither=bayer:bayer_scale=4")
+    sink = graph.add("buffersink")
+    source.link_to(split)
+    split.link_to(use, 0, 0)
+    split.link_to(generate, 1, 0)
+    generate.link_to(use, 0, 1)
+    use.link_to(sink)
+    graph.configure()
+    return graph
 
 
 _EXACT = Interpolation.AREA | ACCURATE  # chroma is averaged over the pixels that share it

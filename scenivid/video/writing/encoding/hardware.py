@@ -72,7 +72,7 @@ def first_usable_encoder(
         preset: one of `PRESETS`.
         device: 'cuda:1' encodes on the second GPU, if that is NVENC.
     """
-    if names and (pix_fmt not in _FORMATS or info.width % 2 or info.height % 2):
+    if pix_fmt not in _FORMATS or info.width % 2 or info.height % 2:
         return None, [f"no GPU encoder supports {info.width}x{info.height} as {pix_fmt}"]
     failures: dict[str, list[str]] = {}
     for name in names:

@@ -22,7 +22,7 @@ from scenivid.video.writing import location
 from scenivid.video.writing.images.tags import ImageTags, add_tags, read_tags
 from scenivid.video.writing.interface import VideoWriter
 from scenivid.video.writing.tracks.selection import omitted_track_notes
-from scenivid.video.writing.video_track.segments import Segment, WorkDirectory, sync
+from scenivid.video.writing.video_track.segments import Segment, WorkDirectory
 
 _COMPRESSION = 3  # zlib level; 9 takes many times as long for a few per cent
 _JPEG_QUALITY = 95
@@ -55,9 +55,14 @@ class SequenceWriter(VideoWriter):
         deep = info.bit_depth > 8 and not info.color.hdr and self._suffix in _SUPPORTS_16BIT
         self.depth = np.uint16 if deep else np.uint8
         self.encoder = self._suffix.lstrip(".")
-        self.notes = _sequence_notes(info) + pixel_aspect_notes(info, self._suffix)
+        self.notes = []
+        if info.container != "frames":
+            self.notes.append("an image sequence stores no timestamps or metadata")
+        self.notes += frames_only_notes(info, "an image sequence stores only frames")
+        self.notes += pixel_aspect_notes(info, self._suffix)
         self._target, self._info, self._overwrite = target, info, overwrite
-        self._names = _unique_stems(info)
+        stems = [Path(name).stem for name in info.names]
+        self._names = stems if len(set(stems)) == len(stems) else []
         self._count = 0 if work is None else work.frames
         if target.is_dir():
             _check_only_frames(target)
@@ -80,8 +85,7 @@ class SequenceWriter(VideoWriter):
     def end_piece(self) -> Segment | None:
         with atomic.output_errors(self._target):
             for path in self._unsynced:
-                with path.open("rb+") as file:
-                    sync(file)
+                atomic.sync(path)
         self._unsynced = []
         frames, self._segment_start = self._count - self._segment_start, self._count
         self._segment_count += 1
@@ -220,17 +224,6 @@ def _output_tags(info: VideoInfo, source: Path, strip_location: bool) -> ImageTa
     """The tags to copy from `source`; the profile is dropped if the colours were converted to sRGB."""
     tags = read_tags(source, strip_location) if source.is_file() else ImageTags()
     return tags if info.profiles else replace(tags, profile=b"")
-
-
-def _unique_stems(info: VideoInfo) -> tuple[str, ...]:
-    stems = tuple(Path(name).stem for name in info.names)
-    return stems if len(set(stems)) == len(stems) else ()
-
-
-def _sequence_notes(info: VideoInfo) -> list[str]:
-    is_video = info.container != "frames"
-    notes = ["an image sequence stores no timestamps or metadata"] if is_video else []
-    return notes + frames_only_notes(info, "an image sequence stores only frames")
 
 
 def _visible_files(folder: Path) -> list[Path]:

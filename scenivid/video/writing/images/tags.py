@@ -7,17 +7,16 @@ import zlib
 from dataclasses import dataclass
 from pathlib import Path
 
-from PIL import ExifTags, Image, UnidentifiedImageError
+from PIL import ExifTags
 
 from scenivid.video.formats import JPEG
 from scenivid.video.headers import webp
 from scenivid.video.patterns import is_numbered
-from scenivid.video.reading.images.profiles import quiet_open, read_profile
+from scenivid.video.reading.images.profiles import DECODE_ERRORS, quiet_open, read_profile
 from scenivid.video.writing.location import has_position, remove_position
 
 _AUTO_ROTATED = {"JPEG", "MPO"}
 """Formats whose EXIF orientation the reader has already applied."""
-_UNREADABLE = (OSError, ValueError, SyntaxError, UnidentifiedImageError, Image.DecompressionBombError)
 _STORAGE_TAGS = {*range(254, 260), 262, 266, 273, *range(277, 280), 284, 317, *range(320, 326), 330,
                  338, 339, 347, *range(529, 533), 700, 34377, 34675}  # fmt: skip
 """TIFF tags that describe how pixels are stored, and the profile, which is copied separately."""
@@ -40,7 +39,7 @@ class ImageTags:
 def read_tags(path: Path, strip_location: bool = False) -> ImageTags:
     """Read an image's metadata. Unreadable data and profiles that are not for RGB are left out."""
     profile = read_profile(path)
-    with contextlib.suppress(*_UNREADABLE), quiet_open(path) as image:
+    with contextlib.suppress(*DECODE_ERRORS), quiet_open(path) as image:
         exif = image.getexif()
         if image.format in _AUTO_ROTATED and ExifTags.Base.Orientation in exif:
             exif[ExifTags.Base.Orientation] = 1

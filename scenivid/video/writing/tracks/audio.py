@@ -77,34 +77,22 @@ class TranscodedAudio(OutputTrack):
             self.dropped += 1
             return
         for frame in frames:
-            yield from self._process_frame(self._interleave(frame), window)
+            yield from self._process_frame(_interleave(frame), window)
 
     def finish(self, window: TrimRange) -> Iterator[Packet[Any]]:
         try:
             for frame in self._decoder.decode(None):
-                yield from self._process_frame(self._interleave(frame), window)
+                yield from self._process_frame(_interleave(frame), window)
         except FFmpegError:
             self.dropped += 1
         if self._resampler is None:  # not one frame
             return
-        for frame in self._resampler.resample(None):
-            self._fifo.write(_clear_pts(frame))
-        yield from self._encode_buffered(True)
+        yield from self._encode(self._resampler.resample(None), last=True)
 
     def notes(self) -> list[str]:
         codec = _NAMES[self._encoder]
         note = f"{self._label} was re-encoded as {codec}: {self._suffix} can't store {self._name}"
         return [note, *super().notes()]
-
-    def _interleave(self, frame: AudioFrame) -> AudioFrame:
-        """Convert to a packed sample format, so that trimming and silence need to handle only one layout."""
-        if not frame.format.is_planar:
-            return frame
-        packed = AudioResampler(frame.format.packed.name).resample(frame)[0]
-        packed.pts = frame.pts
-        if frame.time_base is not None:
-            packed.time_base = frame.time_base
-        return packed
 
     def _process_frame(self, frame: AudioFrame, window: TrimRange) -> Iterator[Packet[Any]]:
         """Trim a decoded frame to `window`, fill any gap before it with silence, and encode it."""
@@ -129,32 +117,25 @@ class TranscodedAudio(OutputTrack):
             self._written = round((time - window.shift) * self._rate_hz)
         missing = round((time - self._begin - self._consumed_s) * rate)
         if missing > 0:
-            yield from self._resample_and_encode(_silence(frame, missing))
-        yield from self._resample_and_encode(frame)
+            yield from self._encode(self._resample(_silence(frame, missing)))
+        yield from self._encode(self._resample(frame))
 
-    def _resample_and_encode(self, frame: AudioFrame) -> Iterator[Packet[Any]]:
+    def _resample(self, frame: AudioFrame) -> list[AudioFrame]:
         assert self._target is not None
         self._consumed_s += Fraction(frame.samples, frame.sample_rate)
-        for attempt in range(2):
-            if self._resampler is None:
-                context = self._target.codec_context
-                self._resampler = AudioResampler(context.format, self._layout, self._rate_hz)
+        flushed = []
+        if self._resampler is not None:
             try:
-                resampled = self._resampler.resample(_clear_pts(frame))
-                break
+                return self._resampler.resample(_clear_pts(frame))
             except ValueError:  # the source has changed its rate or channels on the way
-                if attempt:
-                    raise
-                resampled = self._resampler.resample(None)
-                self._resampler = None
-                for rest in resampled:
-                    self._fifo.write(_clear_pts(rest))
+                flushed = self._resampler.resample(None)
+        self._resampler = AudioResampler(self._target.codec_context.format, self._layout, self._rate_hz)
+        return flushed + self._resampler.resample(_clear_pts(frame))
+
+    def _encode(self, resampled: list[AudioFrame], last: bool = False) -> Iterator[Packet[Any]]:
+        assert self._target is not None
         for chunk in resampled:
             self._fifo.write(_clear_pts(chunk))
-        yield from self._encode_buffered(False)
-
-    def _encode_buffered(self, last: bool) -> Iterator[Packet[Any]]:
-        assert self._target is not None
         size = self._target.codec_context.frame_size or 1024
         while self._fifo.samples >= size or (last and self._fifo.samples):
             frame = self._fifo.read(min(size, self._fifo.samples))
@@ -190,6 +171,17 @@ def _choose_layout(encoder: str, stream: AudioStream, rate_hz: int) -> str:
             continue
         return name
     raise ValueError(f"{encoder} doesn't support these {count} channels")
+
+
+def _interleave(frame: AudioFrame) -> AudioFrame:
+    """Convert to a packed sample format, so that trimming and silence need to handle only one layout."""
+    if not frame.format.is_planar:
+        return frame
+    packed = AudioResampler(frame.format.packed.name).resample(frame)[0]
+    packed.pts = frame.pts
+    if frame.time_base is not None:
+        packed.time_base = frame.time_base
+    return packed
 
 
 def _clear_pts(frame: AudioFrame) -> AudioFrame:

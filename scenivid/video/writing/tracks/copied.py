@@ -230,6 +230,3 @@ class _NullFile(io.RawIOBase):
     def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
         self._position = offset + (0, self._position, self._end)[whence]
         return self._position
-
-    def tell(self) -> int:
-        return self._position

@@ -194,7 +194,6 @@ class ConvertedSubtitles(OutputTrack):
         self._decoder = stream.codec_context
         self._name, self._encoder, self._suffix = stream.codec_context.name, encoder, suffix
         self._target: SubtitleStream | None = None
-        self._styled = stream.codec_context.name in _STYLED
 
     def add(self, output: OutputContainer) -> None:
         target = output.add_stream(self._encoder)
@@ -207,7 +206,6 @@ class ConvertedSubtitles(OutputTrack):
 
     def packets(self, packet: Packet[Any], window: TrimRange) -> Iterator[Packet[Any]]:
         length_ms = round((packet.duration or 0) * packet.time_base / _MILLISECOND)
-        time = packet.pts
         try:
             decoded = self._decoder.decode2(packet)
         except FFmpegError:
@@ -216,7 +214,7 @@ class ConvertedSubtitles(OutputTrack):
         if decoded is None:
             return
         length_ms = length_ms or min(decoded.end_display_time, _DEFAULT_LENGTH_MS) or _DEFAULT_LENGTH_MS
-        packet.pts, packet.dts = time, time
+        packet.dts = packet.pts
         packet.duration = round(length_ms * _MILLISECOND / packet.time_base)
         if not window.clip_packet(packet):
             return
@@ -237,7 +235,7 @@ class ConvertedSubtitles(OutputTrack):
         yield subtitle
 
     def notes(self) -> list[str]:
-        lost = ", without its styles" if self._styled else ""
+        lost = ", without its styles" if self._name in _STYLED else ""
         note = f"{self._label} was converted to {self._encoder}{lost}"
         return [f"{note}: {self._suffix} can't store {self._name}", *super().notes()]
 
@@ -289,12 +287,10 @@ def _first_packets(path: Path) -> dict[int, Packet[Any]]:
     with open_container(path, skip_decode=True) as source, contextlib.suppress(FFmpegError, OSError):
         missing = {stream.index: stream for stream in source.streams.audio}
         while missing:  # most come at once; then the file is read on for those that begin late
-            for packet in packets_of(source, list(missing.values())):
-                if packet.size:
-                    packets[packet.stream.index] = packet
-                    break
-            else:
+            packet = next((each for each in packets_of(source, list(missing.values())) if each.size), None)
+            if packet is None:
                 break
+            packets[packet.stream.index] = packet
             del missing[packet.stream.index]
     return packets
 

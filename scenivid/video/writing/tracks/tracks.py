@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import itertools
 import re
 from collections.abc import Iterator
 from fractions import Fraction
@@ -15,6 +14,7 @@ from av.container import InputContainer, OutputContainer
 from av.error import FFmpegError
 from av.packet import Packet
 from av.stream import Stream
+from av.video.stream import VideoStream
 
 from scenivid.errors import count_noun
 from scenivid.video.container import open_container, packets_of, plain_text
@@ -24,6 +24,7 @@ from scenivid.video.reading.timestamps.clock import StreamClock, make_continuous
 from scenivid.video.writing import location
 from scenivid.video.writing.tracks.copied import OutputTrack, TrimRange, add_stream_copy, clean_metadata
 from scenivid.video.writing.tracks.selection import TrackSelection, select_tracks
+from scenivid.video.writing.video_track.segments import AddVideoStream
 
 if TYPE_CHECKING:  # exists in PyAV's stubs only
     from av.container.core import Chapter
@@ -72,7 +73,7 @@ _MAX_ERRORS = 20
 class SourceTracks:
     """The source's audio, subtitles, covers, chapters and metadata."""
 
-    def __init__(self, info: VideoInfo, container: ContainerFormat, strip_location: bool = False) -> None:
+    def __init__(self, info: VideoInfo, container: ContainerFormat, strip_location: bool) -> None:
         """Open the source a second time and decide how each track is written.
 
         Raises:
@@ -155,17 +156,20 @@ class SourceTracks:
                 )
         return kept
 
-    def add_before(self, output: OutputContainer) -> None:
-        """Add the tracks that precede the video in the source, so that the output keeps their order."""
-        self._add(output, range(self._info.stream_index))
-
-    def add_after(self, output: OutputContainer, window: TrimRange) -> None:
-        """Add the tracks that follow the video, and then the covers, chapters and metadata."""
-        self._add(output, range(self._info.stream_index, 1 + max(self._tracks, default=0)))
+    def add_streams(
+        self, output: OutputContainer, add_video: AddVideoStream, window: TrimRange
+    ) -> VideoStream:
+        """Add the tracks in the source's order, then covers, chapters and tags; return the video track."""
+        video_index = self._info.stream_index
+        for index in sorted([video_index, *self._tracks]):
+            if index == video_index:
+                video = add_video(output)
+            else:
+                self._tracks[index].add(output)
         for track, _ in self._selection.captions:
             track.add(output)
         if self._source is None:
-            return
+            return video
         for stream, data in self._selection.covers:
             kind = {"mjpeg": "jpeg"}.get(stream.codec_context.name, stream.codec_context.name)
             if self._container.covers == "attachment":
@@ -180,9 +184,9 @@ class SourceTracks:
                     del tags[name]
             elif location.has_location(tags) and location.LOCATION_NOTE not in self._selection.notes:
                 self._selection.notes.append(location.LOCATION_NOTE)
-        chapters = _trim_chapters(self._source.chapters(), window)
-        if chapters:
+        if chapters := _trim_chapters(self._source.chapters(), window):
             output.set_chapters(chapters)
+        return video
 
     def begin(self, begin: Fraction | None) -> Iterator[Packet[Any]]:
         """Start reading packets, `begin` seconds into the source's clock or at its beginning.
@@ -200,8 +204,7 @@ class SourceTracks:
             with contextlib.suppress(FFmpegError, OSError):  # else all before it is read and dropped
                 begin = max(begin - _SEEK_MARGIN_S, self._info.start)
                 self._source.seek(int(begin * av.time_base))
-        streams = [track.stream for track in self._tracks.values()]
-        self._packets = self._demux(streams)
+        self._packets = self._demux([track.stream for track in self._tracks.values()])
         self._waiting = next(self._packets, None)
 
     def packets(self, until: Fraction | None, window: TrimRange) -> Iterator[Packet[Any]]:
@@ -236,40 +239,20 @@ class SourceTracks:
     def _demux(self, streams: list[Stream]) -> Iterator[Packet[Any]]:
         """Yield the packets that have timestamps, in file order, skipping damaged data."""
         assert self._source is not None
-        reading = make_continuous(packets_of(self._source, streams), self._clock)
-        for failures in itertools.count():
+        for failures in range(_MAX_ERRORS + 1):
             try:
-                for packet in reading:
-                    if packet.size and self._fill_timestamps(packet):
+                for packet in make_continuous(packets_of(self._source, streams), self._clock):
+                    packet.dts = packet.pts if packet.dts is None else packet.dts
+                    packet.pts = packet.dts if packet.pts is None else packet.pts
+                    if packet.size and packet.dts is not None and not _is_subtitle_gap(packet):
                         yield packet
-                break
             except (FFmpegError, OSError) as exc:
-                if failures == _MAX_ERRORS:
-                    reason = exc.strerror or exc
-                    self._selection.notes.append(
-                        f"{self._info.path}: audio and subtitles end early ({reason})"
-                    )
-                    return
-                reading = make_continuous(packets_of(self._source, streams), self._clock)
+                problem = f"audio and subtitles end early ({exc.strerror or exc})"
+            else:
+                problem = f"{count_noun(failures, 'error')} in the audio or subtitles"
+                break
         if failures:
-            self._selection.notes.append(
-                f"{self._info.path}: {count_noun(failures, 'error')} in the audio or subtitles"
-            )
-
-    def _fill_timestamps(self, packet: Packet[Any]) -> bool:
-        """Fill in a missing pts or dts; False if the packet has neither, or is a subtitle gap."""
-        if packet.dts is None:
-            packet.dts = packet.pts
-        if packet.dts is None:
-            return False
-        if packet.pts is None:
-            packet.pts = packet.dts
-        return not _is_subtitle_gap(packet)
-
-    def _add(self, output: OutputContainer, indices: range) -> None:
-        for index in indices:
-            if index in self._tracks:
-                self._tracks[index].add(output)
+            self._selection.notes.append(f"{self._info.path}: {problem}")
 
 
 def _split_timecode(metadata: dict[str, str]) -> tuple[dict[str, str], str | None]:

@@ -10,14 +10,19 @@ import contextlib
 import hashlib
 import json
 import os
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import IO, Any
+from typing import Any
 
+import av
+from av.container import OutputContainer
 from av.packet import Packet
+from av.video.frame import VideoFrame
+from av.video.stream import VideoStream
 
 from scenivid.errors import OutputError
+from scenivid.machine import atomic
 
 
 @dataclass(frozen=True)
@@ -50,66 +55,65 @@ class WorkDirectory:
     """Whether the writer finishes the output when it is closed; otherwise it only writes segments."""
 
 
-class SegmentFileWriter:
-    """Writes the files of one segment, which is valid only after `close`."""
+AddVideoStream = Callable[[OutputContainer], VideoStream]
+"""Adds the video stream to an output that has not been started, and opens its encoder."""
 
-    def __init__(self, folder: Path, number: int) -> None:
+
+class SegmentEncoder:
+    """Encodes frames into the files of one segment, which is valid only after `finish`."""
+
+    def __init__(self, folder: Path, number: int, add_video: AddVideoStream, muxer: str) -> None:
         self._number = number
-        segment = Segment(number, 0)
-        self._data, self._index = _data_path(folder, segment), _index_path(folder, segment)
+        self._data, self._index = _paths(folder, Segment(number, 0))
         self._file = self._data.open("wb")
         self._digest = hashlib.sha256()
         self._entries: list[tuple[int, int, bool]] = []
+        # This output is never started. It only configures the encoder as the real container would.
+        self._output = av.open(os.devnull, "w", format=muxer)
+        self._stream = add_video(self._output)
 
-    def add(self, packets: Iterable[Packet[Any]]) -> None:
-        """Append packets in the order of decoding."""
-        for packet in packets:
+    def encode(self, frame: VideoFrame | None) -> None:
+        """Append a frame, or flush the encoder with None. Packets are stored in the order of decoding."""
+        for packet in self._stream.encode(frame):
             assert packet.pts is not None
             content = bytes(packet)
             self._digest.update(content)
             self._file.write(content)
             self._entries.append((len(content), packet.pts, packet.is_keyframe))
 
-    def close(self) -> Segment:
+    def finish(self) -> Segment:
         """Write the JSON list of packets, flush it and the data to disk, and describe the segment.
 
         Raises:
             OSError: the disk is full, or the like.
         """
-        sync(self._file)
+        self.encode(None)
+        self._output.close()  # else its memory waits for the garbage collector
         size = self._file.tell()
         self._file.close()
-        with self._index.open("w", encoding="utf-8") as file:
-            json.dump(self._entries, file)
-            sync(file)
+        atomic.sync(self._data)
+        self._index.write_text(json.dumps(self._entries), encoding="utf-8")
+        atomic.sync(self._index)
         return Segment(self._number, len(self._entries), size, self._digest.hexdigest())
 
     def abandon(self) -> None:
-        """Close the file without finishing the segment."""
+        """Close the encoder and the file without finishing the segment."""
+        self._output.close()
         with contextlib.suppress(OSError):  # unwritten data is no longer needed
             self._file.close()
 
 
-@dataclass(frozen=True)
-class SegmentIndex:
-    """The size, pts and keyframe flag of each packet of a segment."""
-
-    sizes: Sequence[int]
-    pts: Sequence[int]
-    keys: Sequence[bool]
-
-
-def read_index(folder: Path, segment: Segment) -> SegmentIndex:
-    """Read the size, pts and keyframe flag of a segment's packets; raises OutputError if it is damaged."""
+def read_index(folder: Path, segment: Segment) -> tuple[Sequence[int], Sequence[int], Sequence[bool]]:
+    """Read the sizes, pts and keyframe flags of a segment's packets; raises OutputError if it is damaged."""
+    data, index = _paths(folder, segment)
     try:
-        entries = json.loads(_index_path(folder, segment).read_text(encoding="utf-8"))
-        sizes, pts, keys = zip(*entries, strict=True)
-        complete = sum(sizes) == segment.bytes == _data_path(folder, segment).stat().st_size
+        sizes, pts, keys = zip(*json.loads(index.read_text(encoding="utf-8")), strict=True)
+        complete = sum(sizes) == segment.bytes == data.stat().st_size
     except (OSError, ValueError, TypeError) as exc:
         raise _damage_error(folder, exc) from exc
-    if not complete or len(entries) != segment.frames:
+    if not complete or len(sizes) != segment.frames:
         raise _damage_error(folder, f"segment {segment.number} is incomplete")
-    return SegmentIndex(sizes, pts, keys)
+    return sizes, pts, keys
 
 
 def read_packets(folder: Path, segment: Segment) -> Iterator[Packet[Any]]:
@@ -119,8 +123,9 @@ def read_packets(folder: Path, segment: Segment) -> Iterator[Packet[Any]]:
         OutputError: it is damaged.
     """
     index, digest = read_index(folder, segment), hashlib.sha256()
-    with _data_path(folder, segment).open("rb") as file:
-        for size, pts, key in zip(index.sizes, index.pts, index.keys, strict=True):
+    data, _ = _paths(folder, segment)
+    with data.open("rb") as file:
+        for size, pts, key in zip(*index, strict=True):
             content = file.read(size)
             digest.update(content)
             packet: Packet[Any] = Packet(content)
@@ -130,18 +135,10 @@ def read_packets(folder: Path, segment: Segment) -> Iterator[Packet[Any]]:
         raise _damage_error(folder, f"segment {segment.number} has changed")
 
 
-def sync(file: IO[Any]) -> None:
-    """Flush an open file to disk."""
-    file.flush()
-    os.fsync(file.fileno())
-
-
-def _data_path(folder: Path, segment: Segment) -> Path:
-    return folder / segment.place / f"{segment.number:06d}.data"
-
-
-def _index_path(folder: Path, segment: Segment) -> Path:
-    return folder / segment.place / f"{segment.number:06d}.json"
+def _paths(folder: Path, segment: Segment) -> tuple[Path, Path]:
+    """The segment's data file and its index."""
+    stem = folder / segment.place / f"{segment.number:06d}"
+    return stem.with_suffix(".data"), stem.with_suffix(".json")
 
 
 def _damage_error(folder: Path, reason: object) -> OutputError:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import io
 import os
 import struct
-from collections.abc import Callable
 
 import av
 from av.container import OutputContainer
@@ -19,6 +18,7 @@ from scenivid.video.formats import ContainerFormat
 from scenivid.video.headers.ebml import element
 from scenivid.video.side_data import HdrLevels, SideData, SphericalMapping
 from scenivid.video.writing.encoding.codecs import Codec
+from scenivid.video.writing.video_track.segments import AddVideoStream
 
 _STEREO = {
     ("side by side", False): 1, ("top and bottom", True): 2, ("top and bottom", False): 3,
@@ -47,17 +47,8 @@ def supported_side_data(side_data: SideData, container: ContainerFormat) -> Side
     return SideData(side_data.levels if "levels of HDR10" in container.side_data else None, sphere, stereo)
 
 
-def omitted_side_data_notes(side_data: SideData, kept: SideData, container: ContainerFormat) -> list[str]:
-    """A note for the user about the side data that `kept` lacks, if any."""
-    names = side_data.without(kept)
-    return [f"side data omitted: {', '.join(names)} can't be stored in {container.suffix}"] if names else []
-
-
 def add_stream_with_side_data(
-    output: OutputContainer,
-    add_encoder: Callable[[OutputContainer], VideoStream],
-    codec: Codec,
-    side_data: SideData,
+    output: OutputContainer, add_encoder: AddVideoStream, codec: Codec, side_data: SideData
 ) -> VideoStream:
     """Add a video stream with `side_data`; if that is empty, add the encoder's own stream."""
     if side_data == SideData():

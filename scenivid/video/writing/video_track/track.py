@@ -2,23 +2,26 @@
 
 from __future__ import annotations
 
-import os
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
-import av
 import numpy as np
-from av.container import OutputContainer
 from av.packet import Packet
 from av.video.frame import VideoFrame
 from av.video.stream import VideoStream
 from numpy.typing import NDArray
 
 from scenivid.errors import OutputError
-from scenivid.video.writing.video_track.segments import Segment, SegmentFileWriter, read_index, read_packets
+from scenivid.video.writing.video_track.segments import (
+    AddVideoStream,
+    Segment,
+    SegmentEncoder,
+    read_index,
+    read_packets,
+)
 
 Times = NDArray[np.int64]
 
@@ -49,7 +52,7 @@ class TickCounter:
         self.shift = Fraction(0)
         """Seconds that are subtracted from every time."""
         self.unit, self._container_unit, self._origin = unit, container_unit or unit, origin
-        self._start = self._last = 0
+        self._last = 0
         self.last_length = max(1, round(1 / (rate_hz * unit)) if rate_hz > 0 else 1)
         self._lengths: dict[int, int] = {}
 
@@ -60,9 +63,7 @@ class TickCounter:
             self.shift = Fraction(0) if self._origin is None else pts - self._origin
         time = pts - self.shift
         tick = round(time / self.unit)
-        if self.count == 0:
-            self._start = tick
-        else:
+        if self.count:
             tick = max(tick, self._last + 1)
             self.last_length = tick - self._last
             if self._last in self._lengths:
@@ -88,19 +89,14 @@ class TickCounter:
             "first": None if self.first is None else str(self.first),
             "count": self.count,
             "shift": str(self.shift),
-            "places": [self._start, self._last, self.last_length],
+            "places": [0, self._last, self.last_length],  # the stored format has an unused first value
         }
 
     def restore(self, state: Mapping[str, Any]) -> None:
         """Continue from what `state` returned."""
         self.exact, self.count, self.shift = state["exact"], state["count"], Fraction(state["shift"])
         self.first = None if state["first"] is None else Fraction(state["first"])
-        self._start, self._last, self.last_length = state["places"]
-
-    @property
-    def total(self) -> int:
-        """Ticks from the first frame to the end of the last one."""
-        return self._last + self.last_length - self._start
+        _, self._last, self.last_length = state["places"]
 
 
 @dataclass(frozen=True, eq=False)
@@ -147,19 +143,18 @@ def _reorder_depth(group: Times) -> int:
 class DirectTrack:
     """Encodes frames straight into the output's stream, for codecs that can't be stored in segments.
 
-    One packet is held back, because its duration depends on the next frame, and the last one is special.
+    These (GIF, APNG, and VP9 with alpha) don't reorder frames. One packet is held back, because its duration
+    depends on the next frame.
     """
 
-    def __init__(self, stream: VideoStream, ticks: TickCounter, exact_end: bool) -> None:
-        """`stream` has an open encoder; for `exact_end`, see `packet_timing`."""
-        self.ticks = ticks
-        self._stream, self._exact_end = stream, exact_end
+    def __init__(self, stream: VideoStream, ticks: TickCounter) -> None:
+        """`stream` has an open encoder."""
+        self._stream, self._ticks = stream, ticks
         self._pending: Packet[Any] | None = None
-        self._first_dts: int | None = None
 
     def encode(self, frame: VideoFrame, pts: Fraction, length: Fraction | None) -> Iterator[Packet[Any]]:
         """Append a frame shown at `pts` seconds, for `length` seconds where that is known."""
-        frame.pts, frame.time_base = self.ticks.add(pts, length), self.ticks.unit
+        frame.pts, frame.time_base = self._ticks.add(pts, length), self._ticks.unit
         yield from self._encode_packets(frame)
 
     def finish(self) -> Iterator[Packet[Any]]:
@@ -169,35 +164,20 @@ class DirectTrack:
             OutputError: it has produced no data.
         """
         yield from self._encode_packets(None)
-        packet, self._pending = self._pending, None
-        if packet is None or packet.pts is None:
+        if self._pending is None or self._pending.pts is None:
             raise OutputError(f"{self._stream.codec_context.name} produced no data")
-        if not self._exact_end:
-            yield self._set_duration(packet)
-            return
-        # The mov family adds up durations in decoding order: the last one makes the sum right.
-        assert packet.dts is not None and self._first_dts is not None
-        packet.duration = max(1, self.ticks.total + self._first_dts - packet.dts)
-        yield packet
+        yield self._set_duration(self._pending)
 
     def _encode_packets(self, frame: VideoFrame | None) -> Iterator[Packet[Any]]:
         for packet in self._stream.encode(frame):
-            if frame is None and self.ticks.count < 3:
-                packet.dts = packet.pts  # x265 gives garbage for so few frames, and none is reordered
-            if self._first_dts is None:
-                self._first_dts = packet.dts
             if self._pending is not None:
                 yield self._set_duration(self._pending)
             self._pending = packet
 
     def _set_duration(self, packet: Packet[Any]) -> Packet[Any]:
         assert packet.pts is not None
-        packet.duration = self.ticks.take_length(packet.pts)
+        packet.duration = self._ticks.take_length(packet.pts)
         return packet
-
-
-AddVideoStream = Callable[[OutputContainer], VideoStream]
-"""Adds the video stream to an output that has not been started, and opens its encoder."""
 
 
 class SegmentedTrack:
@@ -217,7 +197,7 @@ class SegmentedTrack:
         """`finished` are the existing segments, and `muxer` is FFmpeg's name of the output container."""
         self.ticks, self.segments = ticks, list(finished)
         self._folder, self._add_video, self._muxer = folder, add_video, muxer
-        self._encoder: _SegmentEncoder | None = None
+        self._encoder: SegmentEncoder | None = None
 
     def skip(self, pts: Fraction, length: Fraction | None) -> None:
         """Advance past a frame that another writer encodes."""
@@ -226,8 +206,7 @@ class SegmentedTrack:
     def encode(self, frame: VideoFrame, pts: Fraction, length: Fraction | None) -> None:
         """Append a frame shown at `pts` seconds, for `length` seconds where that is known."""
         if self._encoder is None:
-            writer = SegmentFileWriter(self._folder, len(self.segments))
-            self._encoder = _SegmentEncoder(self._add_video, self._muxer, writer)
+            self._encoder = SegmentEncoder(self._folder, len(self.segments), self._add_video, self._muxer)
         frame.pts, frame.time_base = self.ticks.add(pts, length), self.ticks.unit
         self.ticks.take_length(frame.pts)
         self._encoder.encode(frame)
@@ -246,7 +225,8 @@ class SegmentedTrack:
         Raises:
             OutputError: a segment is damaged.
         """
-        groups = [np.array(read_index(self._folder, segment).pts, np.int64) for segment in self.segments]
+        indices = (read_index(self._folder, segment) for segment in self.segments)
+        groups = [np.array(pts, np.int64) for _, pts, _ in indices]
         times = packet_timing(groups, self.ticks.last_length, exact_end)
         number = 0
         for segment in self.segments:
@@ -261,25 +241,3 @@ class SegmentedTrack:
         if self._encoder is not None:
             self._encoder.abandon()
             self._encoder = None
-
-
-class _SegmentEncoder:
-    """The encoder and the file of one segment."""
-
-    def __init__(self, add_video: AddVideoStream, muxer: str, writer: SegmentFileWriter) -> None:
-        self._writer = writer
-        # This output is never started. It only configures the encoder as the real container would.
-        self._output = av.open(os.devnull, "w", format=muxer)
-        self._stream = add_video(self._output)
-
-    def encode(self, frame: VideoFrame) -> None:
-        self._writer.add(self._stream.encode(frame))
-
-    def finish(self) -> Segment:
-        self._writer.add(self._stream.encode(None))
-        self._output.close()  # else its memory waits for the garbage collector
-        return self._writer.close()
-
-    def abandon(self) -> None:
-        self._output.close()
-        self._writer.abandon()

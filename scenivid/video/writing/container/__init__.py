@@ -1,1 +1,0 @@
-"""Muxing the output file, and patching in what FFmpeg can't write."""
