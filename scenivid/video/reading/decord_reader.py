@@ -190,8 +190,9 @@ class _Decord:
         watchdog = threading.Timer(TIMEOUT_S, self._process.kill)
         watchdog.start()
         try:
-            process.stdin.write(json.dumps(command).encode() + b"\n")
-            process.stdin.flush()
+            with contextlib.suppress(BrokenPipeError):  # it has ended, but may have said why
+                process.stdin.write(json.dumps(command).encode() + b"\n")
+                process.stdin.flush()
             line = process.stdout.readline()
             if not line:
                 raise InputError("decord crashed on")
@@ -206,8 +207,6 @@ class _Decord:
             if process.stdout.readinto(pixels.data.cast("B")) != pixels.nbytes:  # type: ignore[attr-defined]
                 raise InputError("decord crashed on")
             return answer, pixels
-        except BrokenPipeError as exc:
-            raise InputError("decord crashed on") from exc
         finally:
             watchdog.cancel()
             watchdog.join()

@@ -72,9 +72,17 @@ def test_a_child_that_keeps_silent_is_given_up(
         next(reader.clips(2))
 
 
+@pytest.mark.parametrize("ends_before_it_is_asked", [False, True])
 def test_where_decord_cant_be_loaded_pyav_reads_with_a_note(
-    clip_cache: ClipCache, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    clip_cache: ClipCache, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, ends_before_it_is_asked: bool
 ) -> None:
+    class Ended(decord_reader._Decord):
+        def __enter__(self) -> Ended:
+            super().__enter__()._process.wait()
+            return self
+
+    if ends_before_it_is_asked:
+        monkeypatch.setattr(decord_reader, "_Decord", Ended)
     broken = f"import sys\nsys.modules['decord'] = None\n__file__ = {decord_child.__file__!r}\n"
     child(tmp_path, monkeypatch, broken + f"exec(open({decord_child.__file__!r}).read())\n")
     with open_video(clip_cache.take(make_clips.plain).path, "decord") as reader:
