@@ -44,7 +44,7 @@ def test_audio_that_begins_late_is_kept_where_it_was(
 
 def test_a_track_is_found_however_much_comes_before_it(tmp_path: Path) -> None:
     """FFmpeg looks at 5 MB; subtitles of discs begin later in every video."""
-    source = late(tmp_path / "large.vob", "-c:v", "mpeg2video", "-c:a", "ac3", seconds=12, rate="6M")
+    source = late(tmp_path / "large.vob", "-c:v", "mpeg2video", "-c:a", "ac3", seconds=36, rate="2M")
     assert source.stat().st_size > 7_000_000
     with av.open(str(source)) as file:
         assert not any(track.codec_context.sample_rate for track in file.streams.audio)
