@@ -93,28 +93,15 @@ _IMPLIED_BY_MATRIX = {
 """The primaries and the transfer function that are assumed for each matrix if they are untagged."""
 
 
-def color_info(
-    pix_fmt: VideoFormat,
-    width: int,
-    height: int,
-    *,
-    matrix: int,
-    color_range: int,
-    primaries: int,
-    transfer: int,
-) -> ColorInfo:
-    """Interpret the colour tags of a stream, guessing missing ones as players do.
+def color_info(frame: VideoFrame) -> ColorInfo:
+    """Interpret the colour tags of a decoded frame, guessing missing ones as players do.
 
-    Args:
-        width: stored pixels.
-        height: stored pixels; untagged frames of at least 1280 columns or 720 rows count as BT.709.
-        matrix: AVColorSpace.
-        color_range: AVColorRange.
-        primaries: AVColorPrimaries.
-        transfer: AVColorTransferCharacteristic.
+    Untagged frames of at least 1280 columns or 720 rows, as stored, count as BT.709.
     """
+    pix_fmt, width, height = frame.format, frame.width, frame.height
+    color_range, primaries, transfer = frame.color_range, frame.color_primaries, frame.color_trc
     rgb = pix_fmt.is_rgb or pix_fmt.has_palette
-    name = MATRIX_TAGS.get(matrix, "")
+    name = MATRIX_TAGS.get(frame.colorspace, "")
     if rgb:
         name = "gbr"
     elif name == "gbr":  # impossible for a YUV pixel format

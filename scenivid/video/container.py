@@ -76,10 +76,8 @@ def open_container(
     try:
         if pipe is not None:
             return _av_open(pipe, limits, options)
-        fast_delays = fast_delay_offsets(path)
-        if fast_delays:
-            gif = _PatchedFile(path, patched=fast_delays, byte=BROWSER_DELAY_MS // 10)
-            return _av_open(gif, limits, options)
+        if fast_delays := fast_delay_offsets(path):
+            return _av_open(_PatchedFile(path, fast_delays=fast_delays), limits, options)
         container = _av_open(ffmpeg_url(path), limits | _APNG_TIMING, options)
         offsets = missed_track_offsets(container, path)
         if offsets is None:
@@ -248,15 +246,13 @@ _EXCERPT_BYTES = 2**18
 
 
 class _PatchedFile(io.RawIOBase):
-    """A file for `av.open` that can expose only excerpts at first, and can override single bytes."""
+    """A file for `av.open` that can expose only excerpts at first, and can lengthen a GIF's delays."""
 
-    def __init__(
-        self, path: Path, offsets: Sequence[int] = (), patched: Sequence[int] = (), byte: int = 0
-    ) -> None:
+    def __init__(self, path: Path, offsets: Sequence[int] = (), fast_delays: Sequence[int] = ()) -> None:
         """
         Args:
             offsets: until `expose_whole_file`, only the start and excerpts from these offsets are read.
-            patched: increasing offsets of the bytes that are replaced by `byte`.
+            fast_delays: increasing offsets of the bytes that are replaced by the delay that browsers use.
 
         Raises:
             OSError: it can't be read.
@@ -264,7 +260,7 @@ class _PatchedFile(io.RawIOBase):
         self._file = path.open("rb", buffering=0)
         self._length = os.fstat(self._file.fileno()).st_size
         self._offsets = (0, *(offset for offset in offsets if offset >= _EXCERPT_BYTES)) if offsets else ()
-        self._patched, self._byte = patched, byte
+        self._fast_delays = fast_delays
         self._position = 0
         self.name = str(path)
 
@@ -292,21 +288,18 @@ class _PatchedFile(io.RawIOBase):
         self._file.seek(begin)
         data = self._file.read(limit)
         self._position += len(data)
-        first = bisect_left(self._patched, begin)
-        last = bisect_left(self._patched, begin + len(data))
+        first = bisect_left(self._fast_delays, begin)
+        last = bisect_left(self._fast_delays, begin + len(data))
         if first < last:
             buffer = bytearray(data)
-            for position in self._patched[first:last]:
-                buffer[position - begin] = self._byte
+            for position in self._fast_delays[first:last]:
+                buffer[position - begin] = BROWSER_DELAY_MS // 10
             data = bytes(buffer)
         return data
 
     def seek(self, offset: int, whence: int = io.SEEK_SET) -> int:
         """Move to an offset; offsets from the end refer to the real file."""
         self._position = offset + (0, self._position, self._length)[whence]
-        return self._position
-
-    def tell(self) -> int:
         return self._position
 
     def close(self) -> None:

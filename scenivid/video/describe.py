@@ -96,15 +96,7 @@ def describe(container: InputContainer, stream: VideoStream, frame: VideoFrame, 
         InputError: the video is rotated by an angle that isn't a multiple of 90 degrees.
     """
     pixel_format = frame.format
-    color = color_info(
-        pixel_format,
-        frame.width,
-        frame.height,
-        matrix=int(frame.colorspace),
-        color_range=int(frame.color_range),
-        primaries=int(frame.color_primaries),
-        transfer=int(frame.color_trc),
-    )
+    color = color_info(frame)
     if _is_dolby_vision_5(stream, frame, color):
         color = replace(color, remarks=(*color.remarks, _DOLBY_VISION_5))
     codec = stream.codec_context.codec.canonical_name

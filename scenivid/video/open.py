@@ -178,7 +178,7 @@ def open_scanned(
     else:
         name = "pyav (asked for)" if decoder == "pyav" else "pyav (auto)"
         frames = partial(source.frames, window)
-        reader = reader_from_frames(frames, info, name, len(window), diagnostics, settings.strict, seeks)
+        reader = reader_from_frames(frames, info, name, len(window), diagnostics, seeks)
     reader.ended, reader.profile = check_changes, profile
     reader.seconds = np.subtract(timeline.pts, timeline.pts[0]) * float(timeline.time_base)
     return reader

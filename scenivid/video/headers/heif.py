@@ -50,7 +50,8 @@ def read_grid(path: Path) -> HeifGrid | None:
         data = file.read(_MAX_FILE_BYTES)
     meta = next((body for name, body in _boxes(data) if name == b"meta"), b"")[4:]
     boxes = dict(_boxes(meta))
-    primary = _primary_item(boxes.get(b"pitm", b""))
+    pitm = boxes.get(b"pitm", b"")
+    primary = _read_uint(pitm, 4, 4 if pitm[:1] == b"\1" else 2)
     tiles = _tile_items(boxes.get(b"iref", b""), primary)
     layout = _item_data(boxes.get(b"iloc", b""), primary, data, boxes.get(b"idat", b""))
     if len(layout) < 8:
@@ -87,10 +88,6 @@ def _boxes(data: bytes) -> Iterator[tuple[bytes, bytes]]:
 
 def _read_uint(data: bytes, pos: int, width: int) -> int:
     return int.from_bytes(data[pos : pos + width], "big")
-
-
-def _primary_item(pitm: bytes) -> int:
-    return _read_uint(pitm, 4, 4 if pitm[:1] == b"\1" else 2)
 
 
 def _tile_items(iref: bytes, item: int) -> tuple[int, ...]:

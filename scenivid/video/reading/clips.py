@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Generator, Iterator
 from fractions import Fraction
-from typing import Any, NamedTuple
+from itertools import chain, islice
+from typing import Any, NamedTuple, TypeVar
 
 import cv2
 import numpy as np
@@ -18,6 +19,14 @@ from scenivid.video.describe import orientation
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.rgb import Plane, RgbConverter, over_black, plane_view
+
+T = TypeVar("T")
+
+
+def batched(items: Iterator[T], size: int) -> Iterator[Iterator[T]]:
+    """Split `items` into batches without collecting them; each must be used up before the next."""
+    for first in items:
+        yield chain([first], islice(items, size - 1))
 
 
 def frames_to_clips(
@@ -41,37 +50,30 @@ def frames_to_clips(
     """
     convert, source_size = RgbConverter(info.color), (info.height, info.width)
     size = source_size if size is None or info.alpha else size
-    pixels: npt.NDArray[Any] = np.empty(0, np.uint16 if info.bit_depth > 8 else np.uint8)
+    depth = np.uint16 if info.bit_depth > 8 else np.uint8
     rotation: tuple[int, bool] | None = None
-    pts: list[Fraction] = []
-    durations: list[Fraction | None] = []
-    for frame in frames:
-        if rotation is None:  # only once: reading side data keeps a frame alive until garbage collection
-            rotation = orientation(frame, info.path, info.codec)
-        if not pts:
-            pixels = np.empty((batch, 3 + info.alpha, *size), pixels.dtype)
-        order = -1 if rotation[0] % 180 else 1
-        scale_directly = size != source_size and (frame.height, frame.width)[::order] == source_size
-        planes = _match_channels(
-            _orient(convert.planes(frame, size[::order] if scale_directly else None), rotation), pixels
-        )
-        box = _Crop(0, 0, *size)
-        if not scale_directly:
-            scaled = zip(
-                _letterbox(planes[0], frame, info, diagnostics), 2 * size, 2 * source_size, strict=True
-            )
-            top, left, *sides = (value * new // old for value, new, old in scaled)
-            box = _Crop(top, left, *(max(1, side) for side in sides))
-        for target, plane in zip(pixels[len(pts)], planes, strict=True):
-            _paste_scaled(plane, target, box, 0)
-        assert frame.pts is not None
-        pts.append(frame.pts * info.time_base)
-        durations.append(frame.duration * info.time_base if frame.duration else None)
-        if len(pts) == batch:
-            yield _make_clip(pixels, pts, durations)
-            pts, durations = [], []
-    if pts:
-        yield _make_clip(pixels[: len(pts)], pts, durations)
+    for group in batched(frames, batch):
+        pixels = np.empty((batch, 3 + info.alpha, *size), depth)
+        timing = []
+        for frame, image in zip(group, pixels, strict=False):
+            # Only once: reading side data keeps a frame alive until garbage collection.
+            rotation = rotation or orientation(frame, info.path, info.codec)
+            order = -1 if rotation[0] % 180 else 1
+            scale_directly = size != source_size and (frame.height, frame.width)[::order] == source_size
+            planes = convert.planes(frame, size[::order] if scale_directly else None)
+            planes = _match_channels(_orient(planes, rotation), pixels)
+            box = _Crop(0, 0, *size)
+            if not scale_directly:
+                in_source = _letterbox(planes[0], frame, info, diagnostics)
+                scaled = zip(in_source, 2 * size, 2 * source_size, strict=True)
+                top, left, *sides = (value * new // old for value, new, old in scaled)
+                box = _Crop(top, left, *(max(1, side) for side in sides))
+            for target, plane in zip(image, planes, strict=True):
+                _paste_scaled(plane, target, box, 0)
+            timing.append(_timing(frame, info))
+        pts, durations = zip(*timing, strict=True)
+        pixels = pixels[: len(pts)]
+        yield Clip(pixels[:, :3], pts, durations, pixels[:, 3:] if info.alpha else None)
 
 
 def supports_stored_clips(info: VideoInfo) -> bool:
@@ -91,39 +93,24 @@ def frames_to_stored_clips(
     """Group frames into 4:2:0 clips; `supports_stored_clips` must hold for `info`."""
     layout = Layout(info.color.matrix, info.color.full_range)
     height, width = info.height, info.width
-    convert: VideoReformatter | None = None
+    convert = VideoReformatter()
     rotation: tuple[int, bool] | None = None
-    luma = chroma = np.empty(0, np.uint8)
-    pts: list[Fraction] = []
-    durations: list[Fraction | None] = []
-
-    def clip() -> StoredClip:
-        count = len(pts)
-        return StoredClip(luma[:count], chroma[:count], layout, tuple(pts), tuple(durations))
-
-    for frame in frames:
-        if rotation is None:
-            rotation = orientation(frame, info.path, info.codec)
-        if not pts:
-            luma = np.empty((batch, height, width), np.uint8)
-            chroma = np.empty((batch, 2, height // 2, width // 2), np.uint8)
-        converted = frame
-        if frame.format.name not in ("yuv420p", "yuvj420p"):
-            convert = convert or VideoReformatter()
-            converted = convert.reformat(frame, format="yuv420p")
-        planes = _orient([plane_view(plane) for plane in converted.planes], rotation)
-        box = _letterbox(planes[0], frame, info, diagnostics)
-        _paste_scaled(planes[0], luma[len(pts)], box, 0 if layout.full_range else 16)
-        for target, plane in zip(chroma[len(pts)], planes[1:], strict=True):
-            _paste_scaled(plane, target, _Crop(*(side // 2 for side in box)), 128)
-        assert frame.pts is not None
-        pts.append(frame.pts * info.time_base)
-        durations.append(frame.duration * info.time_base if frame.duration else None)
-        if len(pts) == batch:
-            yield clip()
-            pts, durations = [], []
-    if pts:
-        yield clip()
+    for group in batched(frames, batch):
+        luma = np.empty((batch, height, width), np.uint8)
+        chroma = np.empty((batch, 2, height // 2, width // 2), np.uint8)
+        timing = []
+        for index, frame in enumerate(group):
+            rotation = rotation or orientation(frame, info.path, info.codec)
+            is_420 = frame.format.name in ("yuv420p", "yuvj420p")
+            converted = frame if is_420 else convert.reformat(frame, format="yuv420p")
+            planes = _orient([plane_view(plane) for plane in converted.planes], rotation)
+            box = _letterbox(planes[0], frame, info, diagnostics)
+            _paste_scaled(planes[0], luma[index], box, 0 if layout.full_range else 16)
+            for target, plane in zip(chroma[index], planes[1:], strict=True):
+                _paste_scaled(plane, target, _Crop(*(side // 2 for side in box)), 128)
+            timing.append(_timing(frame, info))
+        pts, durations = zip(*timing, strict=True)
+        yield StoredClip(luma[: len(pts)], chroma[: len(pts)], layout, pts, durations)
 
 
 class _Crop(NamedTuple):
@@ -185,6 +172,7 @@ def _match_channels(planes: list[Plane], like: npt.NDArray[Any]) -> list[Plane]:
     return planes
 
 
-def _make_clip(pixels: npt.NDArray[Any], pts: list[Fraction], durations: list[Fraction | None]) -> Clip:
-    alpha = pixels[:, 3:] if pixels.shape[1] == 4 else None
-    return Clip(pixels[:, :3], tuple(pts), tuple(durations), alpha)
+def _timing(frame: VideoFrame, info: VideoInfo) -> tuple[Fraction, Fraction | None]:
+    """The frame's presentation time and its duration, if known, in seconds."""
+    assert frame.pts is not None
+    return frame.pts * info.time_base, frame.duration * info.time_base if frame.duration else None

@@ -11,7 +11,7 @@ from fractions import Fraction
 from math import floor
 from pathlib import Path
 
-from scenivid.errors import InputError
+from scenivid.errors import InputError, count_noun
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.settings import ReadSettings
@@ -61,7 +61,7 @@ def report_damage(
     corrupt = sum(first <= time <= last for time in timeline.corrupt)
     kind = info.container.partition(",")[0]
     if corrupt:
-        messages.append(f"data are missing in {corrupt} packet{'s' if corrupt > 1 else ''}")
+        messages.append(f"data are missing in {count_noun(corrupt, 'packet')}")
     if timeline.invalid_timestamps:
         messages.append(f"{timeline.invalid_timestamps} timestamps are invalid and were regenerated")
     if not timeline.integrity.intact:
@@ -88,7 +88,7 @@ def _count_gap_frames(timeline: Timeline, window: range, messages: list[str]) ->
     if lost:
         at = format_seconds(timeline.seconds(window.start + gaps[0].index - 1))
         gap_count = "a gap" if len(gaps) == 1 else f"{len(gaps)} gaps"
-        frames = "1 frame" if lost == 1 else f"{lost} frames"
+        frames = count_noun(lost, "frame")
         messages.append(f"{gap_count} in the timestamps, the first after {at} s: {frames} missing")
     return lost
 

@@ -9,7 +9,6 @@ from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
-from av.container import InputContainer
 from av.video.frame import VideoFrame
 
 from scenivid.errors import ConfigError, InputError
@@ -22,9 +21,6 @@ from scenivid.video.reading.images.stills import RATE_HZ
 from scenivid.video.reading.pyav_reader import reader_from_frames, report_concealed
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
-
-_IMAGE_FORMAT_SUFFIX = "_pipe"
-"""FFmpeg's names for streams of concatenated images end with this."""
 
 
 def pipe_reader(
@@ -47,7 +43,8 @@ def pipe_reader(
         container = cleanup.enter_context(
             open_container(path, cleanup.enter_context(open_pipe(path)), image_rate_hz=rate)
         )
-        is_images = _is_image_stream(container)
+        # FFmpeg's names for streams of concatenated images, which have no timestamps.
+        is_images = container.format.name.endswith("_pipe") or container.format.name == "mjpeg"
         if settings.rate_hz is not None and not is_images:
             raise ConfigError(f"{path} has its own timestamps: --fps applies only to images")
         stream = video_stream(container, path)
@@ -90,12 +87,9 @@ def pipe_reader(
                     f"{path}: there is no frame in the requested range (start {float(start or 0):.3f} s)"
                 )
 
-    return reader_from_frames(read_frames, info, "pyav (a pipe)", None, None, settings.strict)
-
-
-def _is_image_stream(container: InputContainer) -> bool:
-    """Whether the input consists of concatenated images, which have no timestamps."""
-    return container.format.name.endswith(_IMAGE_FORMAT_SUFFIX) or container.format.name == "mjpeg"
+    return reader_from_frames(
+        read_frames, info, "pyav (a pipe)", None, ReadDiagnostics(path, settings.strict)
+    )
 
 
 def _number_frames(frames: Iterator[VideoFrame], info: VideoInfo) -> Iterator[VideoFrame]:

@@ -140,8 +140,7 @@ def reader_from_frames(
     info: VideoInfo,
     decoder: str,
     count: int | None,
-    initial: ReadDiagnostics | None,
-    strict: bool,
+    initial: ReadDiagnostics,
     seeks: bool = False,
 ) -> VideoReader:
     """Wrap a source of decoded frames in a `VideoReader`, which describes the other arguments."""
@@ -153,7 +152,7 @@ def reader_from_frames(
         return frames_to_stored_clips(frames(diagnostics), info, batch, diagnostics)
 
     stored = produce_stored if supports_stored_clips(info) else None
-    reader = VideoReader(info, decoder, count, produce, initial, strict, stored, seeks)
+    reader = VideoReader(info, decoder, count, produce, initial, initial.strict, stored, seeks)
     return reader
 
 

@@ -85,8 +85,7 @@ class VideoReader:
         Raises:
             InputError: damaged data, or fewer frames decoded than the container holds.
         """
-        diagnostics = self._begin(batch)
-        yield from self._read_ahead(self._in_srgb(self._produce(batch, diagnostics)), diagnostics)
+        yield from self._read(self._produce, batch)
 
     def sdr_clips(self, batch: int) -> Iterator[Clip]:
         """Like `clips`, but HDR is tone-mapped to 8-bit BT.709."""
@@ -101,8 +100,7 @@ class VideoReader:
         """Like `clips`, but yield the 8-bit 4:2:0 planes without converting them to RGB."""
         if self._produce_stored is None:
             raise ValueError(f"{self.info.path} can't be read in its stored pixel format")
-        diagnostics = self._begin(batch)
-        yield from self._read_ahead(self._produce_stored(batch, diagnostics), diagnostics)
+        yield from self._read(self._produce_stored, batch)
 
     @property
     def seeks(self) -> bool:
@@ -116,19 +114,20 @@ class VideoReader:
             self._ahead.close()
             self._ahead = None
 
-    def _in_srgb(self, clips: Generator[Clip, None, None]) -> Generator[Clip, None, None]:
-        if not self.profile:
-            yield from clips
-            return
-        with closing(clips):
-            for clip in clips:
-                yield clip_to_srgb(clip, self.profile)
+    def _to_srgb(self, clip: AnyClip) -> AnyClip:
+        return clip_to_srgb(clip, self.profile) if self.profile and isinstance(clip, Clip) else clip
 
-    def _read_ahead(
-        self, clips: Generator[AnyClip, None, None], diagnostics: ReadDiagnostics
+    def _read(
+        self, produce: Callable[[int, ReadDiagnostics], Generator[AnyClip, None, None]], batch: int
     ) -> Iterator[AnyClip]:
+        if batch < 1:
+            raise ValueError(f"batch must be at least 1, got {batch}")
+        self.close()
+        self._diagnostics = diagnostics = ReadDiagnostics(self.info.path, self._strict, self._known)
+
         def finished_clips() -> Generator[AnyClip, None, None]:
-            with closing(clips):
+            with closing(produce(batch, diagnostics)) as decoded:
+                clips = map(self._to_srgb, decoded)
                 yield from clips if self.size is None else map(Resizer(self.size), clips)
             if self.ended is not None:
                 self.ended(diagnostics)
@@ -139,13 +138,6 @@ class VideoReader:
             yield from ahead
         finally:
             ahead.close()
-
-    def _begin(self, batch: int) -> ReadDiagnostics:
-        if batch < 1:
-            raise ValueError(f"batch must be at least 1, got {batch}")
-        self.close()
-        self._diagnostics = ReadDiagnostics(self.info.path, self._strict, self._known)
-        return self._diagnostics
 
     def __enter__(self) -> Self:
         return self

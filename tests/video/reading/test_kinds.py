@@ -19,7 +19,7 @@ from PIL import Image
 
 from scenivid.errors import ConfigError, InputError
 from scenivid.pixels import Clip
-from scenivid.video.colour_tags import color_info
+from scenivid.video.colour_tags import ColourTags, apply_tags, color_info
 from scenivid.video.describe import orientation
 from scenivid.video.headers.heif import is_grid
 from scenivid.video.open import open_video, probe
@@ -244,8 +244,9 @@ def test_colours_that_are_doubtful_get_a_note(tmp_path: Path) -> None:
     deep, flat = av.VideoFormat("yuv420p10le"), av.VideoFormat("yuv420p")
 
     def remarks(layout: av.VideoFormat, width: int, matrix: int, primaries: int, transfer: int) -> str:
-        tags = {"matrix": matrix, "color_range": 0, "primaries": primaries, "transfer": transfer}
-        return " ".join(color_info(layout, width, width // 2, **tags).remarks)
+        frame = av.VideoFrame(width, width // 2, layout.name)
+        apply_tags(frame, ColourTags(matrix, 0, primaries, transfer))
+        return " ".join(color_info(frame).remarks)
 
     assert "without a transfer function" in remarks(deep, 3840, 9, 9, 2)
     assert "without a transfer function" in remarks(deep, 1920, 2, 9, 2)

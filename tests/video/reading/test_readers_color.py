@@ -10,7 +10,7 @@ import numpy.typing as npt
 import pytest
 
 from scenivid.errors import InputError
-from scenivid.video.colour_tags import MATRIX_TAGS, color_info, component_bits
+from scenivid.video.colour_tags import MATRIX_TAGS, ColourTags, apply_tags, color_info, component_bits
 from scenivid.video.info import ColorInfo
 from scenivid.video.open import open_video
 from scenivid.video.reading.clips import supports_stored_clips
@@ -35,10 +35,15 @@ def frame_of(layout: str, values: tuple[int, ...]) -> av.VideoFrame:
     return frame
 
 
+def interpret(layout: str, size: tuple[int, int], stored: ColourTags) -> ColorInfo:
+    frame = av.VideoFrame(*size, layout)
+    apply_tags(frame, stored)
+    return color_info(frame)
+
+
 def tags(layout: str, matrix: str, full_range: bool) -> ColorInfo:
     code = next(code for code, name in MATRIX_TAGS.items() if name == matrix)
-    shape = av.VideoFormat(layout)
-    return color_info(shape, 32, 16, matrix=code, color_range=1 + full_range, primaries=2, transfer=2)
+    return interpret(layout, (32, 16), ColourTags(code, 1 + full_range, 2, 2))
 
 
 def rgb(values: tuple[int, ...], matrix: str, full_range: bool, depth: int) -> npt.NDArray[np.float64]:
@@ -122,13 +127,12 @@ def test_transparent_pixels_lie_over_black(layout: str, top: int) -> None:
     ],
 )
 def test_missing_tags_are_guessed_as_players_do(size: tuple[int, int], primaries: int, expected: str) -> None:
-    layout = av.VideoFormat("yuv420p")
-    info = color_info(layout, *size, matrix=2, color_range=0, primaries=primaries, transfer=2)
+    info = interpret("yuv420p", size, ColourTags(2, 0, primaries, 2))
     assert (info.matrix, info.tagged, info.full_range) == (expected, False, False)
 
 
 def test_an_impossible_tag_is_ignored() -> None:
-    info = color_info(av.VideoFormat("yuv420p"), 64, 64, matrix=0, color_range=0, primaries=3, transfer=2)
+    info = interpret("yuv420p", (64, 64), ColourTags(0, 0, 3, 2))
     assert (info.matrix, info.tagged) == ("smpte170m", False)
 
 

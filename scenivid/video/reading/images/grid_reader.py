@@ -40,13 +40,11 @@ def grid_reader(path: Path, settings: ReadSettings) -> VideoReader:
         info, profile = replace(info, profiles=True), b""
 
     def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
-        image: Pixels | None = None
+        image = np.zeros((3, grid.height, grid.width), np.uint16 if tile.bit_depth > 8 else np.uint8)
         with open_container(path) as container:
             for index, frame in _decode_tiles(container, grid, path, settings):
                 clip = next(frames_to_clips(iter([frame]), tile, 1, diagnostics))
-                image = np.zeros((3, grid.height, grid.width), clip.array.dtype) if image is None else image
                 _paste(image, clip.array[0], index, grid)
-        assert image is not None  # a grid has a tile
         yield Clip(np.ascontiguousarray(_orient(image, grid))[None], (Fraction(0),), (None,))
 
     reader = VideoReader(info, "pyav (a grid of tiles)", 1, produce, strict=settings.strict)
@@ -103,9 +101,8 @@ def _decode_tiles(
 def _paste(image: Pixels, tile: Pixels, index: int, grid: HeifGrid) -> None:
     height, width = tile.shape[1:]
     y, x = index // grid.columns * height, index % grid.columns * width
-    rows, columns = min(height, grid.height - y), min(width, grid.width - x)
-    if rows > 0 and columns > 0:
-        image[:, y : y + rows, x : x + columns] = tile[:, :rows, :columns]
+    target = image[:, y : y + height, x : x + width]  # the last tiles may extend beyond the image
+    target[:] = tile[:, : target.shape[1], : target.shape[2]]
 
 
 def _orient(image: Pixels, grid: HeifGrid) -> Pixels:

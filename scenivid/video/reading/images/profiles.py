@@ -49,7 +49,7 @@ def read_profile(path: Path) -> bytes:
             profile = header.info.get("icc_profile") or b""
     except UnidentifiedImageError:
         profile = heif_profile(path)
-    except (OSError, ValueError, SyntaxError, Image.DecompressionBombError):
+    except DECODE_ERRORS:
         return b""
     return profile if profile[16:20] == b"RGB " else b""
 

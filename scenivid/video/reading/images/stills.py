@@ -5,8 +5,9 @@ from __future__ import annotations
 import io
 import itertools
 import re
-from collections.abc import Generator, Sequence
+from collections.abc import Generator, Iterator, Sequence
 from fractions import Fraction
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +25,7 @@ from scenivid.video.headers.animation import read_header
 from scenivid.video.headers.pixel_aspect import read_pixel_aspect
 from scenivid.video.info import ColorInfo, VideoInfo
 from scenivid.video.patterns import is_pattern, match_pattern
+from scenivid.video.reading.clips import batched
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.images.profiles import DECODE_ERRORS, quiet_open, read_profile, to_srgb
 from scenivid.video.reading.reader import VideoReader
@@ -37,8 +39,11 @@ _MAX_LISTED = 5
 RATE_HZ = Fraction(24)
 """The default frame rate of an image sequence."""
 
-
-SRGB = ColorInfo(matrix="gbr", full_range=True, primaries="bt709", transfer="iec61966-2-1", tagged=True)
+_SRGB = ColorInfo(matrix="gbr", full_range=True, primaries="bt709", transfer="iec61966-2-1", tagged=True)
+image_info = partial(
+    VideoInfo, rotation=0, start=Fraction(0), chroma="rgb", stream_index=0, color=_SRGB, audio=(), subtitles=0
+)
+"""Builds a `VideoInfo` with the fields that all images have in common."""
 
 
 def natural_key(name: str) -> tuple[tuple[int, int | str], ...]:
@@ -97,25 +102,18 @@ def describe_frames(folder: Path, settings: ReadSettings) -> VideoInfo:
     first = decode_image(paths[0], settings.max_pixels)
     height, width = first.shape[:2]
     rate = settings.rate_hz or RATE_HZ
-    return VideoInfo(
+    return image_info(
         path=folder,
         width=width,
         height=height,
-        rotation=0,
         sample_aspect=read_pixel_aspect(paths[0]),
         rate_hz=rate,
         frames=len(paths),
         duration=len(paths) / rate,
-        start=Fraction(0),
         time_base=1 / rate,
         bit_depth=16 if first.dtype == np.uint16 else 8,
-        chroma="rgb",
         codec=paths[0].suffix.lower().lstrip("."),
         container="frames",
-        stream_index=0,
-        color=SRGB,
-        audio=(),
-        subtitles=0,
         alpha=first.shape[2] == 4,
         names=tuple(path.name for path in paths),
         profiles=settings.keep_profiles,
@@ -126,8 +124,7 @@ def images_reader(info: VideoInfo, window: range, settings: ReadSettings) -> Vid
     """Read the frames `window` of the folder (or single image) `info.path`."""
     folder = info.path if info.path.is_dir() else info.path.parent
     initial = ReadDiagnostics(info.path, settings.strict)
-    absent = missing_numbers([info.names[index] for index in window])
-    if absent:
+    if absent := missing_numbers([info.names[index] for index in window]):
         initial.note(absent)
     strays = sorted({path.name for path in frame_paths(info.path)} - set(info.names))
     if strays:
@@ -136,20 +133,17 @@ def images_reader(info: VideoInfo, window: range, settings: ReadSettings) -> Vid
         description = describe_sequences(sequences)
         initial.note(f"the pattern matches {description}: they are joined in the order of their names")
 
-    def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
-        pending: list[tuple[int, npt.NDArray[Any]]] = []
+    def read_frames(diagnostics: ReadDiagnostics) -> Iterator[tuple[int, npt.NDArray[Any]]]:
         for index in window:
             try:
-                pending.append((index, _read_frame(folder / info.names[index], info, settings.max_pixels)))
+                yield index, _read_frame(folder / info.names[index], info, settings.max_pixels)
             except InputError as exc:
                 if settings.on_error == "stop":
                     raise
                 diagnostics.damage(str(exc), 1)
-            if len(pending) == batch:
-                yield _make_clip(pending, info)
-                pending = []
-        if pending:
-            yield _make_clip(pending, info)
+
+    def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
+        return (_make_clip(list(group), info) for group in batched(read_frames(diagnostics), batch))
 
     def report_added_frames(diagnostics: ReadDiagnostics) -> None:
         """Report frames that another program has added in the meantime."""
@@ -264,9 +258,9 @@ def _check_size(path: Path, max_pixels: int) -> None:
         raise too_large_error(path, width, height, max_pixels)
 
 
-def _make_clip(pending: list[tuple[int, npt.NDArray[Any]]], info: VideoInfo) -> Clip:
-    frames = np.stack([np.moveaxis(image, 2, 0) for _, image in pending])
-    pts = tuple(index / info.rate_hz for index, _ in pending)
+def _make_clip(images: list[tuple[int, npt.NDArray[Any]]], info: VideoInfo) -> Clip:
+    frames = np.stack([np.moveaxis(image, 2, 0) for _, image in images])
+    pts = tuple(index / info.rate_hz for index, _ in images)
     return Clip(frames[:, :3], pts, (1 / info.rate_hz,) * len(pts), frames[:, 3:] if info.alpha else None)
 
 

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from fractions import Fraction
 from pathlib import Path
 
 import numpy as np
 import numpy.typing as npt
-from PIL import Image, UnidentifiedImageError
+from PIL import Image
 
 from scenivid.errors import InputError
 from scenivid.pixels import Clip
@@ -17,9 +17,10 @@ from scenivid.video.container import too_large_error
 from scenivid.video.headers import webp
 from scenivid.video.headers.animation import BROWSER_DELAY_MS, FAST_DELAY_MS, read_header, read_play_count
 from scenivid.video.info import VideoInfo
+from scenivid.video.reading.clips import batched
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.images.profiles import read_profile
-from scenivid.video.reading.images.stills import SRGB
+from scenivid.video.reading.images.stills import image_info
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.rgb import over_black
@@ -47,25 +48,18 @@ def describe_webp(path: Path, settings: ReadSettings) -> tuple[VideoInfo, tuple[
     if not durations_ms:
         raise InputError(f"{path}: not a readable image (damaged or empty)")
     total = sum(durations_ms) * _MILLISECOND
-    info = VideoInfo(
+    info = image_info(
         path=path,
         width=width,
         height=height,
-        rotation=0,
         sample_aspect=Fraction(1),
         rate_hz=(len(durations_ms) / total).limit_denominator(1001),
         frames=len(durations_ms),
         duration=total,
-        start=Fraction(0),
         time_base=_MILLISECOND,
         bit_depth=8,
-        chroma="rgb",
         codec="webp",
         container="webp",
-        stream_index=0,
-        color=SRGB,
-        audio=(),
-        subtitles=0,
         alpha=bool(data[20] & 16),
         plays=read_play_count(path),
     )
@@ -88,37 +82,31 @@ def webp_reader(
     if not indices:
         raise InputError(f"{path}: there is no frame in the requested range (start {float(begin):.3f} s)")
 
-    def make_clip(images: list[npt.NDArray[np.uint8]], first: int) -> Clip:
-        planes = np.stack(images).transpose(0, 3, 1, 2)
-        colour, opacity = planes[:, :3], planes[:, 3:]
-        colour = np.where(opacity == 0, np.uint8(0), colour) if info.alpha else over_black(colour, opacity)
-        frames = slice(first, first + len(images))
-        return Clip(
-            np.ascontiguousarray(colour),
-            tuple(times[frames]),
-            tuple(length * _MILLISECOND for length in durations_ms[frames]),
-            np.ascontiguousarray(opacity) if info.alpha else None,
-        )
-
-    def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
-        pending: list[npt.NDArray[np.uint8]] = []
-        first = indices[0]
+    def read_frames(diagnostics: ReadDiagnostics) -> Iterator[npt.NDArray[np.uint8]]:
+        index = indices[0]
         try:
             with Image.open(path) as image:
                 for index in indices:
                     image.seek(index)
-                    pending.append(np.asarray(image.convert("RGBA")))
-                    if len(pending) == batch:
-                        yield make_clip(pending, first)
-                        pending, first = [], index + 1
-        except (EOFError, OSError, ValueError, SyntaxError, UnidentifiedImageError) as exc:
-            lost = indices[-1] + 1 - first - len(pending)
-            text = f"frame {first + len(pending) + 1} of {len(durations_ms)} can't be decoded"
+                    yield np.asarray(image.convert("RGBA"))
+        except (EOFError, OSError, ValueError, SyntaxError) as exc:
+            text = f"frame {index + 1} of {len(durations_ms)} can't be decoded"
             if settings.on_error == "stop":
                 raise InputError(f"{path}: damaged: {text}; pass over it with --on-error skip") from exc
-            diagnostics.damage(text, lost)
-        if pending:
-            yield make_clip(pending, first)
+            diagnostics.damage(text, indices[-1] + 1 - index)
+
+    def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
+        for first, group in zip(indices[::batch], batched(read_frames(diagnostics), batch), strict=False):
+            planes = np.stack(list(group)).transpose(0, 3, 1, 2)
+            rgb, opacity = planes[:, :3], planes[:, 3:]
+            rgb = np.where(opacity == 0, np.uint8(0), rgb) if info.alpha else over_black(rgb, opacity)
+            frames = slice(first, first + len(planes))
+            yield Clip(
+                np.ascontiguousarray(rgb),
+                tuple(times[frames]),
+                tuple(length * _MILLISECOND for length in durations_ms[frames]),
+                np.ascontiguousarray(opacity) if info.alpha else None,
+            )
 
     reader = VideoReader(info, "pillow", len(indices), produce, strict=settings.strict)
     reader.profile = read_profile(path)

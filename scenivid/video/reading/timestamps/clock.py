@@ -40,13 +40,6 @@ class StreamClock:
     discontinuities: tuple[Discontinuity, ...] = ()
     """In file order; empty for nearly every file."""
 
-    def offset_at(self, position: int | None) -> Fraction:
-        """Seconds to add to the timestamps of a packet at the byte offset `position`."""
-        if not self.discontinuities or position is None:
-            return Fraction(0)
-        index = bisect_right([jump.position for jump in self.discontinuities], position)
-        return self.discontinuities[index - 1].offset if index else Fraction(0)
-
     def near_discontinuity(self, position: int | None, reach: int) -> bool:
         """Whether `position` is within `reach` bytes of a discontinuity."""
         return position is not None and any(
@@ -99,12 +92,13 @@ def make_continuous(packets: Iterator[Packet[Any]], clock: StreamClock) -> Itera
     if not clock.discontinuities:
         yield from packets
         return
-    position: dict[int, int] = {}  # only the first frame of a PES packet has a position
+    positions = [jump.position for jump in clock.discontinuities]
+    offsets = [Fraction(0), *(jump.offset for jump in clock.discontinuities)]
+    current: dict[int, Fraction] = {}  # only the first frame of a PES packet has a position
     for packet in packets:
         if packet.pos is not None and packet.pos >= 0:
-            position[packet.stream_index] = packet.pos
-        offset = clock.offset_at(position.get(packet.stream_index))
-        if offset:
+            current[packet.stream_index] = offsets[bisect_right(positions, packet.pos)]
+        if offset := current.get(packet.stream_index):
             ticks = round(offset / packet.time_base)
             packet.pts = None if packet.pts is None else packet.pts + ticks
             packet.dts = None if packet.dts is None else packet.dts + ticks

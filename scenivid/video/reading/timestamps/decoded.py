@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 from collections.abc import Sequence
 from fractions import Fraction
-from functools import lru_cache
+from functools import partial
 from math import ceil
 from pathlib import Path
 
@@ -14,6 +14,7 @@ from av.container import InputContainer
 from av.video.stream import VideoStream
 
 from scenivid.errors import InputError
+from scenivid.machine.paths import cached_by_file
 from scenivid.video.container import open_container, packets_of
 from scenivid.video.reading.decoding import decode
 from scenivid.video.reading.integrity.result import ContainerIntegrity
@@ -140,16 +141,9 @@ def _count_missing_at_end(times: list[tuple[int, int]], length: int | None) -> i
     return max(0, round((length - end) / step))
 
 
+@partial(cached_by_file, max_size=16)
 def decode_timeline(path: Path, stream_index: int, rate_hz: Fraction, clock: StreamClock) -> Timeline:
     """Decode the whole stream to find its frames and their times."""
-    stat = path.stat()
-    return _decode_timeline_cached(path, stream_index, rate_hz, clock, stat.st_size, stat.st_mtime_ns)
-
-
-@lru_cache(maxsize=16)
-def _decode_timeline_cached(
-    path: Path, stream_index: int, rate_hz: Fraction, clock: StreamClock, size: int, mtime_ns: int
-) -> Timeline:
     stamps: list[FrameTimestamps] = []
     failures: list[int] = []
     with open_container(path) as container:

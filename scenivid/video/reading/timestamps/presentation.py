@@ -63,9 +63,12 @@ def _choose_times(stamps: Sequence[FrameTimestamps], step: int) -> list[int]:
         return [time for time in presented if time is not None]
     # A container that knows decoding times only (AVI, ASF, VFW in Matroska) repeats them as presentation
     # times, out of order with B-frames. The decoder gives one frame a packet, so its time is the packet's.
-    decoded = _extrapolate_end([stamp.dts for stamp in stamps], step)
+    decoded = [stamp.dts for stamp in stamps]
+    while decoded and decoded[-1] is None:  # the decoder was flushed, so these times are extrapolated
+        decoded.pop()
     if _is_increasing(decoded):
-        return [time for time in decoded if time is not None]
+        times = [time for time in decoded if time is not None]
+        return times + [times[-1] + step * count for count in range(1, len(stamps) - len(times) + 1)]
     known = [time for time in presented if time is not None]
     if len(known) == len(stamps) == len(set(known)) and _is_regular(sorted(known)):
         return sorted(known)
@@ -124,19 +127,6 @@ def _is_regular(times: list[int]) -> bool:
     """Whether no step between sorted times is far above the median, as a corrupt timestamp would cause."""
     steps = [after - before for before, after in itertools.pairwise(times)]
     return not steps or max(steps) <= 8 * median_low(steps)
-
-
-def _extrapolate_end(times: list[int | None], step: int) -> list[int | None]:
-    """Fill in the missing times at the end, where the decoder was flushed."""
-    filled = list(times)
-    end = len(filled)
-    while end and filled[end - 1] is None:
-        end -= 1
-    for index in range(end, len(filled)):
-        before = filled[index - 1] if index else None
-        if before is not None:
-            filled[index] = before + step
-    return filled
 
 
 def _best_effort(stamps: Sequence[FrameTimestamps]) -> list[int | None]:

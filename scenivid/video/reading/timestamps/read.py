@@ -204,8 +204,7 @@ def read_timeline(path: Path, stream_index: int, first_frame: VideoFrame, rate_h
         timeline = replace(
             timeline, integrity=integrity, incomplete=not integrity.complete, announced=announced
         )
-    if end is not None:
-        timeline = replace(timeline, announced_end=end)
+    timeline = replace(timeline, announced_end=end)
     if timeline.keys and timeline.pts[0] < timeline.keys[0]:
         return _drop_undecodable_start(timeline, path, stream_index)
     return timeline
