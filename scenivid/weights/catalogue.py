@@ -10,8 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from scenivid.errors import ConfigError
-from scenivid.weights.entry import PublishedWeights
-from scenivid.weights.extras import FACE_LANDMARKER
+from scenivid.weights.entry import FACE_LANDMARKER, PublishedWeights
 
 _TORCHVISION = "https://download.pytorch.org/models/"
 NON_COMMERCIAL = "S-Lab Licence 1.0 (non-commercial), of the Scenimefy authors"
