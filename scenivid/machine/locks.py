@@ -42,20 +42,18 @@ def hold(path: Path, wait: bool = False) -> Iterator[bool]:
         lock.release()
 
 
-def _acquire(lock: filelock.BaseFileLock) -> bool:
-    for last in (*[False] * _RETRIES, True):
-        try:
-            lock.acquire()
-            return True
-        except filelock.Timeout:
-            return False
-        except OSError as exc:
-            if exc.errno in _NO_LOCKS:
-                return True
-            # NFS reports ESTALE if the previous holder, on another machine, has just removed the file.
-            if exc.errno != errno.ESTALE or last:
-                raise
-    raise AssertionError("the last try returns or raises")
+def _acquire(lock: filelock.BaseFileLock, retries: int = _RETRIES) -> bool:
+    try:
+        lock.acquire()
+    except filelock.Timeout:
+        return False
+    except OSError as exc:
+        # NFS reports ESTALE if the previous holder, on another machine, has just removed the file.
+        if exc.errno == errno.ESTALE and retries:
+            return _acquire(lock, retries - 1)
+        if exc.errno not in _NO_LOCKS:
+            raise
+    return True
 
 
 def _lock(path: Path, wait: bool) -> filelock.BaseFileLock:
