@@ -15,13 +15,13 @@ from scenivid.styles.paths import find_local
 from scenivid.styles.zoo import load_style
 
 T = TypeVar("T")
-_CAPACITY = 6
 
 
 class ModelCache:
-    """Holds the `_CAPACITY` models that were loaded or compiled last. It serves one run at a time."""
+    """Holds the `capacity` models that were loaded or compiled last. It serves one run at a time."""
 
-    def __init__(self) -> None:
+    def __init__(self, capacity: int = 6) -> None:
+        self._capacity = capacity
         self._entries: dict[tuple[object, ...], object] = {}
 
     def open(self, settings: StylizeSettings, device: torch.device | str | None) -> Stylizer:
@@ -92,7 +92,7 @@ class ModelCache:
 
     def _once(self, key: tuple[object, ...], create: Callable[[], T]) -> T:
         if key not in self._entries:
-            while len(self._entries) >= _CAPACITY:
+            while len(self._entries) >= self._capacity:
                 self._entries.pop(next(iter(self._entries)))
             self._entries[key] = create()
         return cast(T, self._entries[key])
