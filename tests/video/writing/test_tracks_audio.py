@@ -214,6 +214,18 @@ def test_a_clock_that_starts_again_runs_on(tmp_path: Path) -> None:
     assert max(times) - min(times) > 1.9
 
 
+def test_audio_that_needs_no_resampling_at_first_may_change_its_rate(tmp_path: Path) -> None:
+    parts = [tmp_path / "48000.ts", tmp_path / "32000.ts"]
+    for part in parts:
+        tone = ("-f", "lavfi", "-i", f"sine=r={part.stem}:d=1")
+        ffmpeg("-f", "lavfi", "-i", "color=s=32x32:r=25:d=1", *tone, "-c:a", "mp2", str(part))
+    joined = tmp_path / "joined.ts"
+    joined.write_bytes(b"".join(part.read_bytes() for part in parts))
+    copy(joined, tmp_path / "out.webm")
+    (audio,) = packets(tmp_path / "out.webm", "audio")
+    assert float(audio[-1][1] - audio[0][1]) == pytest.approx(2, abs=0.1)  # a few packets
+
+
 def test_what_follows_a_part_is_not_read_to_the_end(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     from scenivid.video.writing.tracks import tracks
 

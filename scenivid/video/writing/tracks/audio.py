@@ -55,6 +55,8 @@ class TranscodedAudio(OutputTrack):
         self._layout = _choose_layout(encoder, stream, self._rate_hz)
         self._target: AudioStream | None = None
         self._resampler: AudioResampler | None = None
+        self._input_format = ("", "", 0)
+        """The sample format, channel layout and rate for which the resampler was made."""
         self._fifo = AudioFifo()
         self._begin: Fraction | None = None
         self._consumed_s = Fraction(0)
@@ -124,17 +126,18 @@ class TranscodedAudio(OutputTrack):
         assert self._target is not None
         self._consumed_s += Fraction(frame.samples, frame.sample_rate)
         flushed = []
-        if self._resampler is not None:
-            try:
-                return self._resampler.resample(_clear_pts(frame))
-            except ValueError:  # the source has changed its rate or channels on the way
-                flushed = self._resampler.resample(None)
-        self._resampler = AudioResampler(self._target.codec_context.format, self._layout, self._rate_hz)
+        # The source may change these on the way. A resampler with nothing to convert wouldn't notice.
+        input_format = frame.format.name, frame.layout.name, frame.sample_rate
+        if self._resampler is None or input_format != self._input_format:
+            flushed = self._resampler.resample(None) if self._resampler else []
+            self._resampler = AudioResampler(self._target.codec_context.format, self._layout, self._rate_hz)
+            self._input_format = input_format
         return flushed + self._resampler.resample(_clear_pts(frame))
 
     def _encode(self, resampled: list[AudioFrame], last: bool = False) -> Iterator[Packet[Any]]:
         assert self._target is not None
         for chunk in resampled:
+            chunk.time_base = Fraction(1, self._rate_hz)  # the FIFO takes only one; resamplers differ
             self._fifo.write(_clear_pts(chunk))
         size = self._target.codec_context.frame_size or 1024
         while self._fifo.samples >= size or (last and self._fifo.samples):
