@@ -61,6 +61,8 @@ ALIASES = {
     "flow": "motion",
     "keyframes.rendering": "stages.propagate",
     "learn": "training.learn",
+    "motion.farneback": "evaluation.accumulator",
+    "motion.raft_steps": "motion.raft",
     "nets": "",
     "nets.abstraction": "styles.legacy.abstraction.network",
     "nets.abstraction_shape": "styles.legacy.abstraction.shape",

@@ -17,7 +17,6 @@ from numpy.typing import NDArray
 from scenivid.evaluation.fidelity import Values, fine_energy, gradient_products, psnr, sharpness, ssim_luma
 from scenivid.evaluation.lockstep import FrameSet
 from scenivid.evaluation.warping import Flow, Frames, error_maps, pair_flow, warp_error
-from scenivid.motion.farneback import farneback
 
 Embeddings = NDArray[np.float32]
 """Unit vectors, [V, D]."""
@@ -120,7 +119,7 @@ class MetricAccumulator:
         if first is not previous:
             pair = pair_flow(flow(current, first), flow(first, current))
             values["far"] = warp_error(now, first.frames, pair, "absolute")
-        motion = farneback(before, now)
+        motion = np.stack([farneback(*images) for images in zip(before, now, strict=True)])
         values["tof"] = np.sqrt(np.square(motion - motion[:1]).sum(3)).mean((1, 2))
         if self.networks.lpips:
             values["lpips"] = self.networks.lpips(before, now)
@@ -133,3 +132,16 @@ def consistency(current: Embeddings, previous: Embeddings, first: Embeddings) ->
     """Return ½(cos(current, previous) + cos(current, first)), with negative cosines as 0 (VBench), [V]."""
     total = (current * previous).sum(1).clip(min=0) + (current * first).sum(1).clip(min=0)
     return np.asarray(total / 2, np.float32)
+
+
+def farneback(first: Frames, second: Frames) -> Flow:
+    """Return the flow that defines tOF, between two RGB images in [0, 1], [3, H, W].
+
+    The parameters and the 8-bit grey are those of Chu et al. 2020 (TecoGAN).
+    """
+    greys = []
+    for image in (first, second):
+        planes = [cv2.convertScaleAbs(plane, alpha=255) for plane in image.clip(0, 1)]
+        greys.append(cv2.cvtColor(cv2.merge(planes), cv2.COLOR_RGB2GRAY))
+    flow = np.zeros((*first.shape[1:], 2), np.float32)
+    return np.asarray(cv2.calcOpticalFlowFarneback(greys[0], greys[1], flow, 0.5, 3, 15, 3, 5, 1.2, 0))

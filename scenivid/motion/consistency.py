@@ -22,6 +22,8 @@ STILL_SIDE = 512
 """Longer side, in pixels, of the working size when there is no estimator to ask for one."""
 ERROR_SCALE = 0.03
 """Unexplained difference, in [0, 1], at which confidence has fallen to 1/e."""
+FLOW_ERROR_PX = 0.35
+"""Error of the flow, in pixels, that the photometric check (`similarity`) tolerates."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -60,12 +62,12 @@ def estimate_motion(estimator: FlowEstimator | None, current: Tensor, previous: 
     assumed = None
     if estimator is None:
         backward = now.new_zeros(count, 2, *size)
-        confidence = photometric_check(now, before, backward)
+        confidence = similarity(now, warp(before, backward), FLOW_ERROR_PX)
     else:
         backward, forward = _both(estimator, now, before)
         backward = zero_noise(backward, STILL_PX * max(size) / max(height, width))
         trip = forward_backward_check(backward, forward)
-        confidence = photometric_check(now, before, backward) * trip
+        confidence = similarity(now, warp(before, backward), FLOW_ERROR_PX) * trip
         backward, assumed = assume_motion(now, before, backward, trip)
         confidence = confidence + assumed * (ASSUMED_CONFIDENCE - confidence)
     confidence = enlarge(confidence, (height, width))
@@ -121,15 +123,6 @@ def forward_backward_check(backward: Tensor, forward: Tensor) -> Tensor:
     edge = gradient_square(backward)
     smooth = 1 / (1 + (edge / (0.05 * square + 0.05)).square())
     return torch.exp(-error / tolerance) * smooth * inside(backward)
-
-
-def photometric_check(current: Tensor, previous: Tensor, backward: Tensor) -> Tensor:
-    """Soft photometric check: does the previous frame, moved along the flow, look like the current one?
-
-    Returns:
-        [N, 1, H, W] in 0..1.
-    """
-    return similarity(current, warp(previous, backward), flow_error_px=0.35)
 
 
 def similarity(image: Tensor, other: Tensor, flow_error_px: float) -> Tensor:

@@ -53,18 +53,16 @@ class Dis:
 
     def __call__(self, first: Tensor, second: Tensor) -> Tensor:
         """Flow from `first` to `second`, [N, 3, H, W] in [0, 1]: [N, 2, H, W] float32, same device."""
-        fields = _in_parallel(
-            [(self._effort, *pair) for pair in zip(_grey(first), _grey(second), strict=True)]
-        )
-        return _stacked(fields, first.device)
+        pairs = zip(_grey(first), _grey(second), strict=True)
+        return _in_parallel([(self._effort, one, other) for one, other in pairs]).to(first.device)
 
     def both(self, now: Tensor, before: Tensor) -> tuple[Tensor, Tensor]:
         """Flow from `now` to `before`, and a rough one back, which is enough to check it."""
         pairs = list(zip(_grey(now), _grey(before), strict=True))
         there = [(Effort.BRISK, one, other) for one, other in pairs]
         back = [(Effort.ROUGH, other, one) for one, other in pairs]
-        fields = _in_parallel(there + back)
-        return _stacked(fields[: len(pairs)], now.device), _stacked(fields[len(pairs) :], now.device)
+        fields = _in_parallel(there + back).to(now.device)
+        return fields[: len(pairs)], fields[len(pairs) :]
 
     def between(self, first: Grey, second: Grey) -> Field:
         """Flow from `first` to `second`, 8-bit greys [H, W]; returns [H, W, 2]."""
@@ -87,15 +85,11 @@ def _create(effort: Effort) -> Any:
     return search
 
 
-def _in_parallel(searches: Sequence[tuple[Effort, Grey, Grey]]) -> list[Field]:
-    """Run the estimates on all cores; a single thread would hold up a fast GPU."""
+def _in_parallel(searches: Sequence[tuple[Effort, Grey, Grey]]) -> Tensor:
+    """Estimate N flows, [N, 2, H, W], on all cores; a single thread would hold up a fast GPU."""
     with ThreadPoolExecutor(min(len(searches), cores.available_cores())) as pool:
-        return list(pool.map(lambda search: Dis(search[0]).between(*search[1:]), searches))
-
-
-def _stacked(fields: Sequence[Field], device: torch.device) -> Tensor:
-    """Stack flow fields, [H, W, 2] each, into a tensor, [N, 2, H, W]."""
-    return torch.from_numpy(np.stack(fields)).permute(0, 3, 1, 2).contiguous().to(device)
+        fields = list(pool.map(lambda search: Dis(search[0]).between(*search[1:]), searches))
+    return torch.from_numpy(np.stack(fields)).permute(0, 3, 1, 2).contiguous()
 
 
 def _grey(image: Tensor) -> Grey:

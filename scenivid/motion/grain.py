@@ -13,7 +13,7 @@ These are the reference formulas; `motion/grain_planes.py` has the same for plan
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from scenivid.imaging.tensors import downsample, enlarge, mean3
 from scenivid.machine.lazy import functional as F
@@ -63,7 +63,7 @@ def assume_motion(now: Tensor, before: Tensor, flow: Tensor, round_trip: Tensor)
         The flow, and the share of it that is assumed, 0..1, [N, 1, H, W].
     """
     passed = downsample(round_trip, CELL)
-    lost = 1 - _ramp(torch.minimum(_wide(passed), mean3(passed)), RELIABLE)
+    lost = 1 - ramp(torch.minimum(_wide(passed), mean3(passed)), RELIABLE)
     cells = downsample(now, CELL)
 
     def difference(other: Tensor) -> Tensor:
@@ -78,7 +78,7 @@ def assume_motion(now: Tensor, before: Tensor, flow: Tensor, round_trip: Tensor)
     pans = _sum(panned.clamp(max=FIT_LIMIT) * even) < PAN_GAIN * _sum(still.clamp(max=FIT_LIMIT) * even)
     fits = (FIT_LIMIT + 1 - torch.where(pans, panned, still)).clamp(0, 1)
     fits = lost * torch.minimum(fits, mean3(fits))
-    assumed = enlarge(fits * _ramp(_wide(fits), EXTENT), (now.shape[-2], now.shape[-1]))
+    assumed = enlarge(fits * ramp(_wide(fits), EXTENT), (now.shape[-2], now.shape[-1]))
     guess = (pan * pans).expand_as(flow)
     assumed = assumed * inside(guess)
     return flow + assumed * (guess - flow), assumed
@@ -103,8 +103,9 @@ def drift_check(drift: Tensor, assumed: Tensor) -> Tensor:
     return 1 - assumed * (worst / DRIFT_RAMP).clamp(max=1)
 
 
-def _ramp(values: Tensor, ends: tuple[float, float]) -> Tensor:
-    return ((values - ends[0]) / (ends[1] - ends[0])).clamp(0, 1)
+def ramp(values: Any, ends: tuple[float, float]) -> Any:
+    """0 at the first end, 1 at the second, and linear between them; for arrays and tensors."""
+    return ((values - ends[0]) / (ends[1] - ends[0])).clip(0, 1)
 
 
 def _wide(cells: Tensor) -> Tensor:

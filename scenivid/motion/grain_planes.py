@@ -23,7 +23,7 @@ def assume_motion(
         round_trip: [h, w].
     """
     passed = _cells(round_trip)
-    lost = 1 - _ramp(np.minimum(_wide(passed), mean3(passed)), grain.RELIABLE)
+    lost = 1 - grain.ramp(np.minimum(_wide(passed), mean3(passed)), grain.RELIABLE)
     if _wide(lost).max() <= grain.EXTENT[0]:
         return flow, None
     cells = [_cells(plane) for plane in now]
@@ -47,7 +47,7 @@ def assume_motion(
             pan = [0, 0]
     fits = np.clip(limit + 1 - change, 0, 1, dtype=np.float32)
     fits = lost * np.minimum(fits, mean3(fits))
-    fits *= _ramp(_wide(fits), grain.EXTENT)
+    fits *= grain.ramp(_wide(fits), grain.EXTENT)
     if not fits.any():
         return flow, None
     assumed = resize_linear(fits, round_trip.shape)
@@ -91,10 +91,6 @@ def _drifted(drift: Plane, assumed: Plane) -> Plane:
 
 def _cells(plane: Plane) -> Plane:
     return resize(plane, tuple(-(-side // grain.CELL) for side in plane.shape))
-
-
-def _ramp(values: Plane, ends: tuple[float, float]) -> Plane:
-    return np.clip((values - ends[0]) / (ends[1] - ends[0]), 0, 1)
 
 
 def _wide(cells: Plane) -> Plane:

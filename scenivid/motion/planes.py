@@ -14,15 +14,13 @@ from scenivid.imaging.colour import LUMA_601, YCBCR_TO_RGB
 from scenivid.imaging.filters import mean3, to_uint8, weighted_sum
 from scenivid.imaging.planes import Grey, Plane, Planes, State, cv
 from scenivid.imaging.resampling import resize
-from scenivid.motion.consistency import ERROR_SCALE, STILL_PX, STILL_SIDE, working_size
+from scenivid.motion.consistency import ERROR_SCALE, FLOW_ERROR_PX, STILL_PX, STILL_SIDE, working_size
 from scenivid.motion.dis import FINE_SIDE, Dis, Effort
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.grain import ASSUMED_CONFIDENCE
 from scenivid.motion.grain_planes import assume_motion
 from scenivid.motion.sampler import ALONG_FLOW
 
-_MISPLACED_PX = 0.35
-"""Error of the flow, in pixels, that the photometric check forgives; the same as in `motion.consistency`."""
 _TO_GREY = np.array(LUMA_601, np.float32) * 255
 
 
@@ -184,7 +182,7 @@ def _similarity(image: Plane, other: Plane) -> Plane:
     np.abs(difference, out=difference)
     error = mean3(difference[0] + difference[1] + difference[2])
     slope = mean3(np.sqrt(_gradient_square(image)))
-    share = _MISPLACED_PX / ERROR_SCALE / np.sqrt(3)
+    share = FLOW_ERROR_PX / ERROR_SCALE / np.sqrt(3)
     excess = cv.addWeighted(error, 1 / ERROR_SCALE / 3, slope, -share, -1.5 * noise / ERROR_SCALE)
     np.maximum(excess, 0, out=excess)
     return np.asarray(cv.exp(cv.multiply(excess, excess, scale=-1)), np.float32)

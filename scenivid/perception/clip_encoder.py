@@ -30,8 +30,8 @@ class ClipEncoder:
         network: open_clip's CLIP, frozen.
     """
 
-    def __init__(self, network: Any, model: str = MODEL) -> None:
-        self.network, self.model = network, model
+    def __init__(self, network: Any) -> None:
+        self.network = network
         size = network.visual.image_size
         self.size: int = size[0] if isinstance(size, tuple) else size
 
@@ -52,7 +52,7 @@ class ClipEncoder:
     @torch.no_grad()
     def text_direction(self, source: str, target: str) -> Tensor:
         """The unit vector, [D], from one description to another, such as "photo" to "anime painting"."""
-        tokenizer = open_clip.get_tokenizer(self.model)
+        tokenizer = open_clip.get_tokenizer(MODEL)
         device = next(self.network.parameters()).device
         means = []
         for description in (source, target):

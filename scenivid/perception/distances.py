@@ -35,16 +35,14 @@ def frechet_distance(first: Tensor, second: Tensor) -> float:
     return max(0.0, float(means + spread - 2 * cross))
 
 
-def kernel_distance(
-    first: Tensor, second: Tensor, subsets: int = 100, max_subset_size: int = 1000, seed: int = 0
-) -> float:
+def kernel_distance(first: Tensor, second: Tensor, subsets: int = 100, max_subset_size: int = 1000) -> float:
     """Unbiased squared MMD with the kernel (x·y/D + 1)³, mean over random subsets (Bińkowski et al. 2018).
 
     Args:
         first, second: [N, D] and [M, D] features, N, M ≥ 2.
         subsets, max_subset_size: the defaults are those of clean-fid.
     """
-    generator = torch.Generator().manual_seed(seed)
+    generator = torch.Generator().manual_seed(0)
     size = min(len(first), len(second), max_subset_size)
     x_all, y_all = first.double().cpu(), second.double().cpu()
     total = 0.0
@@ -57,15 +55,15 @@ def kernel_distance(
     return total / subsets
 
 
-def kernel_distance_error(first: Tensor, second: Tensor, halves: int = 50, seed: int = 0) -> float:
-    """Standard error of `kernel_distance` on these vectors: its deviation over random halves of both sets.
+def kernel_distance_error(first: Tensor, second: Tensor) -> float:
+    """Standard error of `kernel_distance` on these vectors: its deviation over 50 random halves of each set.
 
     Args:
         first, second: [N, D] and [M, D] features, N, M ≥ 4.
     """
-    generator = torch.Generator().manual_seed(seed)
+    generator = torch.Generator().manual_seed(0)
     distances = []
-    for _ in range(halves):
+    for _ in range(50):
         x = first[torch.randperm(len(first), generator=generator)[: len(first) // 2]]
         y = second[torch.randperm(len(second), generator=generator)[: len(second) // 2]]
         distances.append(kernel_distance(x, y, subsets=1))

@@ -36,7 +36,9 @@ class EfficientNetLite0(nn.Module):
 
     def __init__(self, state: Mapping[str, Tensor] | None = None) -> None:
         super().__init__()
-        network = _architecture()
+        with optional_import("EfficientNet", "eval"):
+            import timm
+        network: Any = timm.create_model("tf_efficientnet_lite0", pretrained=False)
         if state is not None:
             names = list(network.state_dict())
             if [key.split(".")[-1] for key in names] != [key.split(".")[-1] for key in state]:
@@ -86,12 +88,6 @@ def load_efficientnet(device: torch.device | str = "cpu", weights: Path | None =
     except (ValueError, RuntimeError) as exc:
         raise CheckpointError(f"{path} doesn't contain EfficientNet-Lite0 weights") from exc
     return network.requires_grad_(False).eval().to(device)
-
-
-def _architecture() -> Any:
-    with optional_import("EfficientNet", "eval"):
-        import timm
-    return timm.create_model("tf_efficientnet_lite0", pretrained=False)
 
 
 def _packaged_weights() -> Path:

@@ -7,7 +7,7 @@ import torch
 from scenes import pan
 
 from scenivid.motion import raft
-from scenivid.motion.raft_steps import bidirectional_flow
+from scenivid.motion.raft import bidirectional_flow
 from scenivid.pixels import to_signed
 
 
