@@ -6,12 +6,12 @@ Images are NumPy arrays or torch tensors, [..., 3, h, w], RGB in [0, 1].
 from __future__ import annotations
 
 import math
-import sys
 from typing import Any
 
 import cv2
 import numpy as np
 
+from scenivid.imaging.tensors import array_module
 from scenivid.machine.kernels import ease
 
 Image = Any
@@ -33,7 +33,7 @@ _FROM_LAB, _FROM_LMS = (np.linalg.inv(rows).tolist() for rows in (_TO_LAB, _TO_L
 def rgb_to_oklab(rgb: Image) -> Image:
     """sRGB to (L, a, b)."""
     curved = power((rgb.clip(0.04045, None) + 0.055) / 1.055, 2.4)
-    linear = module_of(rgb).where(rgb <= 0.04045, rgb / 12.92, curved)
+    linear = array_module(rgb).where(rgb <= 0.04045, rgb / 12.92, curved)
     return _transform(power(_transform(linear, _TO_LMS).clip(1e-9, None), 1 / 3), _TO_LAB)
 
 
@@ -45,7 +45,7 @@ def oklab_to_linear(lab: Image) -> Image:
 def linear_to_srgb(linear: Image) -> Image:
     """Apply the sRGB transfer function."""
     curved = 1.055 * power(linear.clip(0.0031308, None), 1 / 2.4) - 0.055
-    return module_of(linear).where(linear <= 0.0031308, 12.92 * linear, curved)
+    return array_module(linear).where(linear <= 0.0031308, 12.92 * linear, curved)
 
 
 def oklab_to_rgb(lab: Image) -> Image:
@@ -61,7 +61,7 @@ def to_gamut(lab: Image) -> Image:
 
 def pull_into_gamut(rgb: Image, grey: Image) -> Image:
     """Move colours towards the grey of their lightness, [..., 1, h, w], until they are within [0, 1]."""
-    xp = module_of(rgb)
+    xp = array_module(rgb)
     above = (1 - grey) / (rgb - grey).clip(1e-6, None)
     below = grey / (grey - rgb).clip(1e-6, None)
     share = xp.minimum(above, below)
@@ -71,7 +71,7 @@ def pull_into_gamut(rgb: Image, grey: Image) -> Image:
 
 def power(base: Image, exponent: float) -> Image:
     """`base ** exponent` above 0, in a fifth of NumPy's time for it."""
-    if module_of(base).__name__ != "numpy":
+    if not isinstance(base, np.ndarray):
         return base**exponent
     return exp(exponent * cv2.log(base.reshape(-1, base.shape[-1])).reshape(base.shape))
 
@@ -88,7 +88,7 @@ def off_hue(across: Image, up: Image, degrees: float, width: float) -> Image:
 
 def exp(image: Image) -> Image:
     """The exponential, for arrays by OpenCV, in a fifth of NumPy's time."""
-    if module_of(image).__name__ != "numpy":
+    if not isinstance(image, np.ndarray):
         return image.exp()
     # An array of three dimensions would be one with channels, of which OpenCV takes 512.
     return cv2.exp(image.reshape(-1, image.shape[-1])).reshape(image.shape)
@@ -104,12 +104,7 @@ def smooth_step(value: Image, low: float, high: float) -> Image:
     return ease(((value - low) / (high - low)).clip(0, 1))
 
 
-def module_of(image: Any) -> Any:
-    """The module, numpy or torch, that an array belongs to, without importing either."""
-    return sys.modules[type(image).__module__.partition(".")[0]]
-
-
 def _transform(image: Image, rows: Rows) -> Image:
     planes = [image[..., channel : channel + 1, :, :] for channel in range(3)]
     mixed = [sum(share * plane for share, plane in zip(row, planes, strict=True)) for row in rows]
-    return module_of(image).concatenate(mixed, -3)
+    return array_module(image).concatenate(mixed, -3)

@@ -3,13 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
 
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
 
 if TYPE_CHECKING:
     from torch import Tensor
+
+
+def array_module(x: Any) -> Any:
+    """The module that operates on `x`: `numpy` or `torch`."""
+    return np if isinstance(x, np.ndarray | np.generic) else torch
 
 
 def mean3(image: Tensor) -> Tensor:

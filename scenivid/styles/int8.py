@@ -1,4 +1,4 @@
-"""int8 inference in OpenVINO: calibration ranges and quantized convolutions."""
+"""The convolutions of a model card: their shapes, calibration ranges, and quantization in OpenVINO."""
 
 from __future__ import annotations
 
@@ -10,13 +10,23 @@ from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
 
-CalibrationRanges = tuple[tuple[float, float], ...]
+Range = tuple[float, float]
+CalibrationRanges = tuple[Range, ...]
 """The minimum and maximum input value of each quantized convolution."""
 _WEIGHT_LEVELS = 127
 """7 bits: with 8, CPUs without VNNI overflow when they add two products, and results would differ."""
 
 
-def check_ranges(ranges: Iterable[tuple[float, float]], convolutions: int, network: str) -> CalibrationRanges:
+def parameter_shapes(kernels: Iterable[tuple[object, tuple[int, ...]]]) -> dict[str, tuple[int, ...]]:
+    """The shapes in a state dict, from the name and the kernel's shape of each of its `convolutions`."""
+    return {
+        f"convolutions.{name}.{kind}": shape if kind == "weight" else shape[:1]
+        for name, shape in kernels
+        for kind in ("weight", "bias")
+    }
+
+
+def check_ranges(ranges: Iterable[Range], convolutions: int, network: str) -> CalibrationRanges:
     """Validate a card's calibration ranges: either none, or one for each quantized convolution.
 
     Raises:
@@ -30,7 +40,7 @@ def check_ranges(ranges: Iterable[tuple[float, float]], convolutions: int, netwo
     return validated
 
 
-def quantize(x: Any, weight: NDArray[np.float32], input_range: tuple[float, float]) -> tuple[Any, Any]:
+def quantize(x: Any, weight: NDArray[np.float32], input_range: Range) -> tuple[Any, Any]:
     """Quantize a convolution's input, whose calibration range is given, and its kernel; return both nodes."""
     from openvino import opset13 as op
 

@@ -3,22 +3,20 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass, replace
+from collections.abc import Callable
 from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
-from typing import Any, ClassVar, Generic, Protocol, Self, TypeVar
+from typing import Any, ClassVar, Self
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError
 from scenivid.imaging.ink import DEFAULT_INK
 from scenivid.machine.cores import Threads, allocate_threads
 from scenivid.machine.lazy import torch
-from scenivid.machine.openvino_import import core, cpu_settings
+from scenivid.machine.openvino_import import Inference, core, cpu_settings
 from scenivid.pixels import PlanarImage
 from scenivid.styles.card import (
     DEFAULT_INFERENCE_SIZE,
@@ -27,7 +25,9 @@ from scenivid.styles.card import (
     open_safetensors,
     read_card,
 )
+from scenivid.styles.colour_lut import Array
 from scenivid.styles.families import family_of
+from scenivid.styles.int8 import Range, quantize
 from scenivid.styles.interface import StyleState, Stylizer
 
 _VNNI = 23, 28
@@ -35,47 +35,24 @@ _VNNI = 23, 28
 _log = logging.getLogger(__name__)
 
 
-class Params(Protocol):
-    """The parameters of a network whose strength can be changed without changing its weights."""
-
-    def with_strength(self, strength: float) -> Self: ...
-    def shapes(self) -> Mapping[str, tuple[int, ...]]: ...
-
-
-P = TypeVar("P", bound=Params)
-
-
-@dataclass(frozen=True)
-class ArrayWeights(Generic[P]):
-    """A network's parameters, and its state dict as NumPy arrays."""
-
-    params: P
-    arrays: Mapping[str, NDArray[np.float32]]
-
-    def with_strength(self, strength: float) -> Self:
-        return replace(self, params=self.params.with_strength(strength))
-
-
 class OpenVinoStylizer(Stylizer):
     """A network that is compiled for each frame size. A family subclasses it and sets the class variables."""
 
     engine, stateless = "openvino", True
     params_type: ClassVar[Callable[..., Any]]
-    """Builds a `Params` from a card's `params`. It also has `dial` and `line`, and `spans` if it supports
-    int8."""
-    weights_type: ClassVar[Callable[..., Any]] = ArrayWeights
-    """Holds the params and the arrays, and applies a strength to them."""
-    graph: ClassVar[Any]
-    """Builds the openvino.Model from the weights, the frame size and whether to use int8."""
-    compiled_type: ClassVar[Callable[..., Stylizer]]
-    """Builds the stylizer from the card's name, the frame size, the compiled graph and the params."""
+    """Builds the parameters from a card's `params`. They have `shapes`, `with_strength`, `dial` and `line`,
+    and may have `spans` for int8, and `context`."""
+    graph: ClassVar[Callable[[Any, tuple[int, int]], Any]]
+    """The method that builds the openvino.Model for a frame size."""
+    compiled_type: ClassVar[type[CompiledNetwork]]
     faster_in_int8: ClassVar[bool] = False
     """Whether "auto" chooses int8 on processors with VNNI."""
 
-    def __init__(self, card: ModelCard, weights: Any, strength: float, precision: str) -> None:
-        self.card, self.weights, self.strength, self.precision = card, weights, strength, precision
-        self.paint_size = card.paint or DEFAULT_INFERENCE_SIZE
-        if weights.params.line:
+    def __init__(self, card: ModelCard, params: Any, arrays: dict[str, Array], precision: str) -> None:
+        """`arrays` is the network's state dict."""
+        self.card, self.params, self.arrays, self.precision = card, params, arrays, precision
+        self.paint_size, self.context = card.paint or DEFAULT_INFERENCE_SIZE, getattr(params, "context", None)
+        if params.line:
             self.ink = DEFAULT_INK if card.ink is None else card.ink
         self._last: dict[tuple[int, ...], Stylizer] = {}
 
@@ -83,15 +60,23 @@ class OpenVinoStylizer(Stylizer):
     def load(cls, path: Path, card: ModelCard, precision: str, strength: float) -> Self | None:
         """Load a weights file, or return None if it needs PyTorch. Precision "auto" picks the fastest.
 
+        The result is also None if the weights don't match the card, which the PyTorch loader reports.
+
         Raises:
             CheckpointError: the file is damaged.
             ConfigError: int8 is requested, but the model has no calibration ranges.
         """
         if precision not in ("auto", "fp32", "bf16", "int8") or not _openvino_available():
             return None
-        if (weights := cls.read(path, card)) is None:
+        try:
+            params = cls.params_type(**card.params)
+        except (ConfigError, TypeError, ValueError):
             return None
-        calibrated = bool(getattr(weights.params, "spans", ()))
+        arrays = read_arrays(path)
+        shapes = {name: array.shape for name, array in arrays.items()}
+        if shapes != params.shapes() or not all(np.isfinite(array).all() for array in arrays.values()):
+            return None
+        calibrated = bool(getattr(params, "spans", ()))
         if precision == "int8" and not calibrated:
             raise ConfigError(
                 f"--precision int8 needs calibration ranges, which {card.name} doesn't have: use fp32"
@@ -99,24 +84,19 @@ class OpenVinoStylizer(Stylizer):
         if precision == "auto":
             faster = calibrated and cls.faster_in_int8 and _has_vnni()
             precision = "bf16" if _has_bf16() else "int8" if faster else "fp32"
-        strength = max(strength, MIN_MODEL_STRENGTH) if weights.params.dial else 1.0
-        return cls(card, weights.with_strength(strength), strength, precision)
+        model = cls(card, params, arrays, precision)
+        if params.dial:
+            model.strength = max(strength, MIN_MODEL_STRENGTH)
+            model.apply_strength()
+        return model
 
-    @classmethod
-    def read(cls, path: Path, card: ModelCard) -> Any:
-        """Read the weights as NumPy arrays; None if they don't match the card, which the PyTorch loader
-        reports."""
-        try:
-            params = cls.params_type(**card.params)
-        except (ConfigError, TypeError, ValueError):
-            return None
-        arrays = read_arrays(path)
-        return cls.weights_type(params, arrays) if arrays_match(params.shapes(), arrays) else None
+    def apply_strength(self) -> None:
+        """Scale the effect of a newly loaded network by `strength`."""
+        self.params = self.params.with_strength(self.strength)
 
     def compile(self, size: tuple[int, int], threads: Threads, tile: int | None = None) -> Stylizer:
         """Return a stylizer with the network compiled for frames of `size`, (height, width)."""
-        network = self.compile_graph(self.graph(self.weights, size, self.precision == "int8"), threads)
-        return type(self).compiled_type(self.card.name, size, network, self.weights.params)
+        return self.compiled_type(self, size, self.compile_graph(self.graph(size), threads))
 
     def compile_graph(self, graph: Any, threads: Threads) -> Any:
         """Compile an openvino.Model in this model's precision."""
@@ -145,6 +125,17 @@ class OpenVinoStylizer(Stylizer):
         return compiled.paint(rgb, cut, state)
 
 
+class CompiledNetwork(Stylizer):
+    """A model's graph, compiled for frames of one size. It is thread-safe. Subclasses implement `paint`."""
+
+    engine, stateless = "openvino", True
+
+    def __init__(self, model: OpenVinoStylizer, size: tuple[int, int], network: Any) -> None:
+        self.card = ModelCard(model.card.name, model.card.architecture)
+        self._size, self._params, self._network = size, model.params, network
+        self._infer = Inference(network)
+
+
 def load_without_torch(path: Path, precision: str, strength: float) -> Stylizer | None:
     """Load a weights file if its family can run it without PyTorch; otherwise return None."""
     card = read_card(path)
@@ -152,17 +143,36 @@ def load_without_torch(path: Path, precision: str, strength: float) -> Stylizer 
     return None if load is None else load(path, card, precision, strength)
 
 
-def read_arrays(path: Path) -> dict[str, NDArray[np.float32]]:
+def read_arrays(path: Path) -> dict[str, Array]:
     """Read every tensor of a weights file as float32; raises CheckpointError if it can't be read."""
     with open_safetensors(path) as file:
         return {key: np.asarray(file.get_tensor(key), np.float32) for key in file.keys()}  # noqa: SIM118
 
 
-def arrays_match(shapes: Mapping[str, tuple[int, ...]], arrays: Mapping[str, NDArray[np.float32]]) -> bool:
-    """Whether the arrays have exactly these names and shapes, and only finite values."""
-    if {name: array.shape for name, array in arrays.items()} != shapes:
-        return False
-    return all(bool(np.isfinite(array).all()) for array in arrays.values())
+def convolve(
+    x: Any, weight: Array, bias: Array, stride: int, pad: int, dilation: int = 1, span: Range | None = None
+) -> Any:
+    """Add a convolution to a graph; it is depthwise if `weight` is [C, 1, k, k].
+
+    Args:
+        span: the calibration range of `x`, to compute in int8.
+    """
+    from openvino import opset13 as op
+
+    x, kernel = (x, op.constant(np.ascontiguousarray(weight))) if span is None else quantize(x, weight, span)
+    geometry = [stride] * 2, [pad] * 2, [pad] * 2, [dilation] * 2
+    if weight.shape[1] == 1:
+        x = op.group_convolution(x, op.unsqueeze(kernel, op.constant(np.int64(1))), *geometry)
+    else:
+        x = op.convolution(x, kernel, *geometry)
+    return x + op.constant(bias.reshape(1, -1, 1, 1))
+
+
+def upsample(x: Any) -> Any:
+    """Add bilinear upsampling by 2, with half-pixel centres, to a graph."""
+    from openvino import opset13 as op
+
+    return op.interpolate(x, np.full(2, 2, np.float32), "linear_onnx", "scales", axes=np.array([2, 3]))
 
 
 @cache

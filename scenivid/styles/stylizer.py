@@ -7,7 +7,7 @@ import warnings
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from importlib.util import find_spec
-from typing import Any
+from typing import Any, Self
 
 import torch
 from torch import Tensor, nn
@@ -25,7 +25,20 @@ from scenivid.styles.interface import StyleState as StyleState
 from scenivid.styles.interface import Stylizer as Stylizer
 from scenivid.styles.interface import TensorAdapter, precision_name
 from scenivid.styles.pyramid.flats import flatten_rgb
-from scenivid.styles.tiling import run_tiled
+from scenivid.styles.tiling import round_up, run_tiled
+
+
+class ParametricNetwork(nn.Module):
+    """A network whose strength is set by its `params` alone, so that its weights never change."""
+
+    params: Any
+    """A frozen dataclass with `with_strength`; it is the constructor's only argument."""
+
+    def with_strength(self, strength: float) -> Self:
+        """Return a copy whose effect is scaled by `strength`."""
+        weaker = type(self)(self.params.with_strength(strength)).to(next(self.parameters()))
+        weaker.load_state_dict(self.state_dict())
+        return weaker.train(self.training)
 
 
 @dataclass(eq=False)
@@ -63,7 +76,7 @@ class LiteStylizer(Stylizer):
         in_torch = engine == "torch" or (engine != "openvino" and find_spec("openvino") is None)
         if in_torch or tile is not None or str(device) != "cpu":
             return TensorAdapter(self, tile, device)
-        rows, columns = (-(-side // self.multiple) * self.multiple for side in size)
+        rows, columns = (round_up(side, self.multiple) for side in size)
         with use_threads(threads):
             run = convert_to_openvino(self.network, (rows, columns), threads, self.dtype)
         return TensorAdapter(replace(self, run=run), None, engine="openvino")

@@ -86,8 +86,8 @@ def test_the_printed_grade_is_the_one_that_runs(capsys):
     assert (rendered(written(text)) == rendered("gouache")).all()
     # On another model, the printed values must rebuild the same grade.
     other = StylizeSettings(written(text.replace('base = "gouache"', 'base = "cel"')))
-    expected = load_style("gouache").weights.params.look
-    assert other.look.grade.combine_with(load_style("cel").weights.params.look).steps == (expected,)
+    expected = load_style("gouache").params.look
+    assert other.look.grade.combine_with(load_style("cel").params.look).steps == (expected,)
 
 
 def test_options_in_a_file_equal_those_on_the_command_line():

@@ -13,31 +13,24 @@ from scenivid.imaging.planes import half_size, is_finite
 from scenivid.imaging.rows import resized_row, resizer, sample_position
 from scenivid.machine.kernels import clamp, exp, kernel, lerp, lerp4
 from scenivid.pixels import PlanarImage, pad_planes
-from scenivid.styles.card import ModelCard
 from scenivid.styles.colour_lut import Array, bake_lut, look_up, pack_lut
-from scenivid.styles.int8 import quantize
-from scenivid.styles.interface import Stylizer
-from scenivid.styles.openvino_stylizer import ArrayWeights
+from scenivid.styles.openvino_stylizer import CompiledNetwork, OpenVinoStylizer, convolve, upsample
 from scenivid.styles.pyramid.filters import rescale
-from scenivid.styles.pyramid.params import LEVELS, MAX_OFFSET, MID_GREY, MULTIPLE, PyramidParams, unet
+from scenivid.styles.pyramid.params import LEVELS, MAX_OFFSET, MID_GREY, MULTIPLE, unet
 from scenivid.styles.pyramid.patches import flatten_patches
 from scenivid.styles.pyramid.shading import cel_shade
+from scenivid.styles.tiling import round_up
 
 _AVX2 = 11
 """OpenCV's CPU_AVX2, which has no name in Python."""
 
 
-class CompiledPyramid(Stylizer):
-    """The network compiled for one frame size. It is thread-safe."""
+class CompiledPyramid(CompiledNetwork):
+    """Runs `pyramid_graph`, and renders the frame from its outputs."""
 
-    engine, stateless = "openvino", True
-
-    def __init__(self, name: str, size: tuple[int, int], network: Any, params: PyramidParams) -> None:
-        """`network` is the `pyramid_graph` compiled for `size`, the height and width of the frames."""
-        self.card = ModelCard(name, "pyramid")
-        self._size, self._network = size, network
-        self._source_weight, self._shading, self._patches = params.kept, params.shading, params.patches
-        self._lut = pack_lut(bake_lut(params.look))
+    def __init__(self, model: OpenVinoStylizer, size: tuple[int, int], network: Any) -> None:
+        super().__init__(model, size, network)
+        self._lut = pack_lut(bake_lut(model.params.look))
         self._plane_luts: dict[Matrix, Array] = {}
         self._local = threading.local()
 
@@ -69,11 +62,11 @@ class CompiledPyramid(Stylizer):
             return
         flat = _mix(_mix(levels[3], levels[2], coarse), levels[1], fine)
         fields = fine[4:]
-        _activate(fields.reshape(6, -1), float(self._source_weight))
-        if self._shading:
-            flat = cel_shade(flat, fields[4] / np.square(1 + np.square(fields[5:])), self._shading)
-        if self._patches:
-            flat = flatten_patches(flat, self._patches)
+        _activate(fields.reshape(6, -1), float(self._params.kept))
+        if self._params.shading:
+            flat = cel_shade(flat, fields[4] / np.square(1 + np.square(fields[5:])), self._params.shading)
+        if self._params.patches:
+            flat = flatten_patches(flat, self._params.patches)
         _render(levels[0], cv2.merge([*flat, flat[0]]).ravel(), fields, lut, first, others, line)
 
     def _heads(self, images: list[Array]) -> list[Array]:
@@ -173,28 +166,25 @@ def _render(
                 others[c, y // 2, x] += weight * (rgb[c + 1, 2 * x] + rgb[c + 1, 2 * x + 1])
 
 
-def pyramid_graph(weights: ArrayWeights[PyramidParams], size: tuple[int, int], int8: bool = False) -> Any:
-    """Build `unet` as an openvino.Model for frames of `size`; `int8` needs `PyramidParams.spans`."""
+def pyramid_graph(model: OpenVinoStylizer, size: tuple[int, int]) -> Any:
+    """Build `unet` as an openvino.Model for frames of `size`."""
     import openvino
     from openvino import opset13 as op
 
-    blocks = list(weights.params.blocks())
+    blocks = list(model.params.blocks())
+    spans = dict(zip(blocks, model.params.spans, strict=True)) if model.precision == "int8" else {}
 
     class Graph:
         relu, softsign = staticmethod(op.relu), staticmethod(op.softsign)
 
         def convolve(self, name: str, x: Any) -> Any:
-            weight, bias = (weights.arrays[f"convolutions.{name}.{kind}"] for kind in ("weight", "bias"))
-            kernel, pad = op.constant(weight), [int(name in blocks)] * 2
-            if int8 and name in blocks:
-                x, kernel = quantize(x, weight, weights.params.spans[blocks.index(name)])
-            x = op.convolution(x, kernel, [2 - weight.shape[2] % 2] * 2, pad, pad, [1, 1])
-            return x + op.constant(bias.reshape(1, -1, 1, 1))
+            weight, bias = (model.arrays[f"convolutions.{name}.{kind}"] for kind in ("weight", "bias"))
+            stride, pad = 2 - weight.shape[2] % 2, int(name in blocks)
+            return convolve(x, weight, bias, stride, pad, span=spans.get(name))
 
         def enlarge(self, x: Any) -> Any:
             if not cv2.checkHardwareSupport(_AVX2):
-                scales = np.full(2, 2, np.float32)
-                return op.interpolate(x, scales, "linear_onnx", "scales", axes=np.array([2, 3]))
+                return upsample(x)
             # With AVX2, a transposed convolution gives the same result in half the time.
             taps, border = np.array([0.25, 0.75, 0.75, 0.25], np.float32), np.array([0, 0, 1, 1])
             kernel = op.constant(np.tile(np.outer(taps, taps), (x.shape[1], 1, 1, 1, 1)))
@@ -202,7 +192,7 @@ def pyramid_graph(weights: ArrayWeights[PyramidParams], size: tuple[int, int], i
                 op.pad(x, border, border, "edge"), kernel, [2, 2], pads_begin=[3, 3], pads_end=[3, 3]
             )
 
-    padded = [-(-side // MULTIPLE) * MULTIPLE for side in size]
+    padded = [round_up(side, MULTIPLE) for side in size]
     images = [
         op.parameter([1, *(side // 2**level + 2 for side in padded), 3], np.float32)
         for level in (0, *range(2, LEVELS + 1))

@@ -5,7 +5,6 @@ from dataclasses import replace
 from typing import Any
 
 from scenivid.machine.lazy import torch
-from scenivid.styles.card import ModelCard
 from scenivid.styles.colour_grade import ColourGrade
 from scenivid.styles.families import Family
 from scenivid.styles.openvino_stylizer import OpenVinoStylizer
@@ -14,11 +13,7 @@ from scenivid.styles.pyramid.params import PyramidParams
 
 
 class _Graph(OpenVinoStylizer):
-    params_type, graph, compiled_type = PyramidParams, staticmethod(pyramid_graph), CompiledPyramid
-
-    def __init__(self, card: ModelCard, weights: Any, strength: float, precision: str) -> None:
-        super().__init__(card, weights, strength, precision)
-        self.context = weights.params.context
+    params_type, graph, compiled_type = PyramidParams, pyramid_graph, CompiledPyramid
 
 
 def _network(params: Any) -> Any:
@@ -32,7 +27,7 @@ def _graded(style: Any, grade: ColourGrade) -> Any:
     combined = grade.combine_with(PyramidParams(**style.card.params).look).attenuate(style.strength)
     graded = copy.copy(style)
     if isinstance(style, OpenVinoStylizer):
-        graded.weights = replace(style.weights, params=replace(style.weights.params, look=combined))
+        graded.params = replace(style.params, look=combined)
     else:  # `with_strength` builds a new module from the params
         network = copy.copy(style.network)
         network.params = replace(network.params, look=combined)

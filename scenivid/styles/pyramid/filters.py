@@ -20,11 +20,6 @@ from scenivid.pixels import resize_bilinear
 _DERIVATIVES = (1.0,), (-0.5, 0.0, 0.5), (1.0, -2.0, 1.0)
 
 
-def array_module(x: Any) -> Any:
-    """The module that operates on `x`: `numpy` or `torch`."""
-    return np if isinstance(x, np.ndarray) else torch
-
-
 def join(*images: Any) -> Any:
     """Concatenate the channels."""
     return np.concatenate(images) if isinstance(images[0], np.ndarray) else torch.cat(images, 1)

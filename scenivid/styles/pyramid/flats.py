@@ -20,8 +20,8 @@ from typing import Any
 import numpy as np
 
 from scenivid.imaging.colour import RGB_MATRIX
+from scenivid.imaging.tensors import array_module
 from scenivid.styles.pyramid.filters import (
-    array_module,
     falloff,
     gaussian_filter,
     image_mean,

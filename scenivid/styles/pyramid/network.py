@@ -26,6 +26,7 @@ from scenivid.styles.pyramid.filters import sample_at_offsets
 from scenivid.styles.pyramid.params import LEVELS, MAX_OFFSET, MID_GREY, MULTIPLE, PyramidParams, unet
 from scenivid.styles.pyramid.patches import flatten_patches
 from scenivid.styles.pyramid.shading import cel_shade
+from scenivid.styles.stylizer import ParametricNetwork
 
 __all__ = ["Pyramid", "PyramidParams", "UngradedPyramid"]
 
@@ -82,19 +83,13 @@ class UngradedPyramid(nn.Module):
         return torch.cat([flat + detail * (frame - flat), line, detail], 1)
 
 
-class Pyramid(UngradedPyramid):
+class Pyramid(UngradedPyramid, ParametricNetwork):
     """The complete network. It outputs graded RGB in [0, 1] and the line field, [N, 4, H, W]."""
 
     def __init__(self, params: PyramidParams | None = None) -> None:
         super().__init__(params)
         self.table: Tensor
         self.register_buffer("table", lut_to_tensor(bake_lut(self.params.look)), persistent=False)
-
-    def with_strength(self, strength: float) -> Pyramid:
-        """Return a copy whose effect is scaled by `strength`."""
-        weaker = Pyramid(self.params.with_strength(strength)).to(next(self.parameters()))
-        weaker.load_state_dict(self.state_dict())
-        return weaker.train(self.training)
 
     def forward(self, x: Tensor) -> Tensor:
         ungraded = super().forward(x)

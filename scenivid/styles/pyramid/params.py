@@ -9,7 +9,7 @@ from typing import Any, ClassVar, Protocol
 
 from scenivid.errors import ConfigError
 from scenivid.styles.colour_lut import Array
-from scenivid.styles.int8 import CalibrationRanges, check_ranges
+from scenivid.styles.int8 import CalibrationRanges, check_ranges, parameter_shapes
 from scenivid.styles.pyramid import patches, shading
 from scenivid.styles.pyramid.lut import LutModule
 from scenivid.styles.pyramid.palette import Palette
@@ -100,11 +100,7 @@ class PyramidParams:
 
     def shapes(self) -> dict[str, Shape]:
         """Shapes of all weights and biases, by their keys in the state dict."""
-        return {
-            f"convolutions.{name}.{kind}": shape if kind == "weight" else shape[:1]
-            for name, shape in self.layers().items()
-            for kind in ("weight", "bias")
-        }
+        return parameter_shapes(self.layers().items())
 
 
 class Operations(Protocol):

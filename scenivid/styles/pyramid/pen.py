@@ -17,14 +17,9 @@ from typing import Any
 
 import numpy as np
 
+from scenivid.imaging.tensors import array_module
 from scenivid.machine.kernels import helper, pixelwise
-from scenivid.styles.pyramid.filters import (
-    array_module,
-    average_along,
-    derivative,
-    gaussian_filter,
-    resize_to,
-)
+from scenivid.styles.pyramid.filters import average_along, derivative, gaussian_filter, resize_to
 
 _ACROSS, _DIRECTION = 0.9, 1.2
 """Sigmas of the sketch's blur in all directions, and, at half resolution, of the window for its direction."""

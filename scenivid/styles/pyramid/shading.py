@@ -17,8 +17,8 @@ from __future__ import annotations
 from typing import Any
 
 from scenivid.imaging.colour import LUMA_601
+from scenivid.imaging.tensors import array_module
 from scenivid.styles.pyramid.filters import (
-    array_module,
     average_pool,
     box_filter,
     mix_channels,

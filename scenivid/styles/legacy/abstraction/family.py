@@ -12,21 +12,20 @@ from scenivid.styles.colour_lut import apply_to_planes, pack_lut
 from scenivid.styles.families import Family
 from scenivid.styles.legacy.abstraction.look import colour_table
 from scenivid.styles.legacy.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
-from scenivid.styles.legacy.sequential import SequentialPainter, convolution
-from scenivid.styles.openvino_stylizer import ArrayWeights, OpenVinoStylizer
+from scenivid.styles.legacy.sequential import convolution
+from scenivid.styles.openvino_stylizer import CompiledNetwork, OpenVinoStylizer, upsample
+from scenivid.styles.tiling import round_up
 
 _PLANES = 4
 """Red, green, blue and the line field."""
 
 
-class AbstractionPainter(SequentialPainter):
+class CompiledAbstraction(CompiledNetwork):
     """Runs `abstraction_graph`."""
 
-    architecture = "abstraction"
-
-    def __init__(self, name: str, size: tuple[int, int], network: Any, params: AbstractionParams) -> None:
-        super().__init__(name, size, network, params)
-        self._kept, self._table = params.kept, pack_lut(colour_table(params.look))
+    def __init__(self, model: OpenVinoStylizer, size: tuple[int, int], network: Any) -> None:
+        super().__init__(model, size, network)
+        self._kept, self._table = model.params.kept, pack_lut(colour_table(model.params.look))
 
     def paint(self, rgb: PlanarImage, cut: bool, state: object) -> tuple[PlanarImage, None]:
         height, width = self._size
@@ -53,53 +52,40 @@ class AbstractionPainter(SequentialPainter):
         return np.ascontiguousarray(painted[:, :height, :width]), None
 
 
-def abstraction_graph(
-    weights: ArrayWeights[AbstractionParams], size: tuple[int, int], int8: bool = False
-) -> Any:
+def abstraction_graph(model: OpenVinoStylizer, size: tuple[int, int]) -> Any:
     """An openvino.Model: frames, [1, 3, H, W] with sides that are multiples of 4, to what is added to them
     halved and enlarged, [1, H/2, W/2, 16] in the order of `pixel_shuffle`; and, if the network says it, how
     much of the frame's own detail stays, [1, 1, H/2, W/2].
-
-    Args:
-        size: of the frames.
-        int8: whether all convolutions but the first multiply whole numbers; needs `AbstractionParams.spans`.
     """
     import openvino
     from openvino import opset13 as op
 
-    params = weights.params
-    rows, columns = (-(-side // COARSE) * COARSE for side in size)
+    params = model.params
+    rows, columns = (round_up(side, COARSE) for side in size)
     frame = op.parameter([1, 3, rows, columns], np.float32, name="frame")
     count = iter(range(len(params.layers())))
 
-    def convolved(y: Any, number: int, part: slice = slice(None), bend: bool = False) -> Any:
-        return convolution(y, weights, number, int8, bend, part)
+    def layer(y: Any, relu: bool = False) -> Any:
+        return convolution(y, model, next(count), relu)
 
     def separable(y: Any, times: int) -> Any:
         for _ in range(times):
-            y = convolved(convolved(y, next(count)), next(count), bend=True)
+            y = layer(layer(y), relu=True)
         return y
 
-    fine = separable(convolved(frame, next(count), bend=True), params.before)
+    fine = separable(layer(frame, relu=True), params.before)
     half = op.avg_pool(fine, [2, 2], [0, 0], [0, 0], [2, 2], True)
-    far = convolved(separable(half, params.far), next(count))
-    size_ = op.constant(np.array([rows // FINE, columns // FINE], np.int64))
-    far = op.interpolate(
-        far, size_, "linear_onnx", "sizes", coordinate_transformation_mode="half_pixel",
-        axes=op.constant(np.array([2, 3], np.int64)),
-    )  # fmt: skip
-    drawn = separable(op.add(fine, far), params.after)
-    last = next(count)
-    # Apart: 17 channels together take half as long again as 16 and one.
-    planes = convolved(drawn, last, slice(DRAWN))
-    parts = [op.transpose(planes, op.constant(np.array([0, 2, 3, 1], np.int64)))]
+    far = upsample(layer(separable(half, params.far)))
+    drawn, last = separable(fine + far, params.after), next(count)
+    # Computed separately, since 17 channels together take 1.5 times as long as 16 and one.
+    parts = [op.transpose(convolution(drawn, model, last, False, slice(DRAWN)), np.array([0, 2, 3, 1]))]
     if params.fine:
-        parts.append(convolved(drawn, last, slice(DRAWN, None)))
+        parts.append(convolution(drawn, model, last, False, slice(DRAWN, None)))
     return openvino.Model(parts, [frame], "abstraction")
 
 
 class _Graph(OpenVinoStylizer):
-    params_type, graph, compiled_type = AbstractionParams, staticmethod(abstraction_graph), AbstractionPainter
+    params_type, graph, compiled_type = AbstractionParams, abstraction_graph, CompiledAbstraction
     faster_in_int8 = True
 
 

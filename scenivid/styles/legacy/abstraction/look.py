@@ -18,6 +18,7 @@ from scenivid.imaging.oklab import (
     smooth_step,
 )
 from scenivid.styles.colour_lut import Array, bake_lut
+from scenivid.styles.legacy.redraw.look import quantize_tones
 
 _GREEN, _AZURE, _SKIN = (128, 30), (248, 34), (50, 44)
 """Hue in Oklab and half-width, in degrees."""
@@ -126,7 +127,7 @@ def coloured(rgb: Array, look: ColourLook) -> Array:
             * (1 - 0.8 * vivid)
         )
         share = share * (1 - 0.8 * skin)
-        lit = lit + share * (_stepped(lit, look.tones, look.steep) - lit)
+        lit = lit + share * (quantize_tones(lit, look.tones, look.steep) - lit)
 
     more = (look.chroma - 1) * (1 - look.skin * skin) + look.greens * green
     more = more + look.skies * azure * smooth_step(light, 0.3, 0.65)
@@ -162,12 +163,3 @@ def _hump(light: Array, peak: float) -> Array:
     """1 at its peak, 0 at black and at white; it rises from black without a slope."""
     fall = _GENTLE * (1 - peak) / peak
     return np.asarray((light / peak) ** _GENTLE * ((1 - light).clip(0, 1) / (1 - peak)) ** fall)
-
-
-def _stepped(light: Array, tones: float, steep: float) -> Array:
-    """Lightness drawn to the middles of its steps."""
-    tone = light * tones
-    floor = np.floor(tone)
-    return np.asarray(
-        (floor + 0.5 + 0.5 * np.tanh(steep * (tone - floor - 0.5)) / math.tanh(steep / 2)) / tones
-    )

@@ -18,18 +18,20 @@ from __future__ import annotations
 
 import torch
 import torch.nn.functional as F
-from torch import Tensor, nn
+from torch import Tensor
 
 from scenivid.styles.colour_lut import apply_to_tensor, lut_to_tensor
 from scenivid.styles.legacy.abstraction.look import colour_table
 from scenivid.styles.legacy.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
 from scenivid.styles.legacy.lite.shape import SLOPE
+from scenivid.styles.legacy.sequential import convolution_modules
 from scenivid.styles.pyramid.filters import rescale
+from scenivid.styles.stylizer import ParametricNetwork
 
 __all__ = ["Abstraction", "AbstractionParams"]
 
 
-class Abstraction(nn.Module):
+class Abstraction(ParametricNetwork):
     """[N, 3, H, W] in [0, 1] to [N, 4, H, W] in [0, 1]: colours and a line field.
 
     H and W are multiples of `multiple`.
@@ -37,28 +39,12 @@ class Abstraction(nn.Module):
 
     multiple = COARSE
 
-    def __init__(self, params: AbstractionParams | None = None) -> None:
+    def __init__(self, params: AbstractionParams) -> None:
         super().__init__()
-        self.params = params = params or AbstractionParams()
-        rows = []
-        for out, into, side, _ in params.layers():
-            groups = out if into == 1 and side == 3 else 1
-            stride, pad = (2, 1) if side == 4 else (1, side // 2)
-            rows.append(nn.Conv2d(into * groups, out, side, stride, pad, groups=groups))
-        self.convolutions = nn.ModuleList(rows)
+        self.params, self.radius = params, params.radius
+        self.convolutions = convolution_modules(params.layers())
         self.table: Tensor
         self.register_buffer("table", lut_to_tensor(colour_table(params.look)), persistent=False)
-
-    @property
-    def radius(self) -> int:
-        """Farthest pixel, in rows or columns, that an output pixel depends on."""
-        return self.params.radius
-
-    def with_strength(self, strength: float) -> Abstraction:
-        """The same network, whose look is softened."""
-        softened = Abstraction(self.params.with_strength(strength)).to(next(self.parameters()))
-        softened.load_state_dict(self.state_dict())
-        return softened.train(self.training)
 
     def forward(self, x: Tensor) -> Tensor:
         x = x.float()
@@ -66,13 +52,10 @@ class Abstraction(nn.Module):
         flat = drawn[:, :3].clamp(0, 1)
         if self.params.kept:
             flat = flat + self.params.kept * (x - flat)
-        return torch.cat([apply_to_tensor(self.table, flat), drawn[:, 3:4].clamp(0, 1)], 1)
+        return torch.cat([apply_to_tensor(self.table, flat), drawn[:, 3:].clamp(0, 1)], 1)
 
     def draw(self, x: Tensor) -> Tensor:
-        """Flat RGB, the line field and, with `AbstractionParams.fine`, the share of the frame's own detail.
-
-        [N, 4 or 5, H, W], not clamped.
-        """
+        """Flat RGB and the line field, [N, 4, H, W], not clamped."""
         params, layers = self.params, iter(self.convolutions)
 
         def separable(y: Tensor, times: int) -> Tensor:
@@ -88,7 +71,6 @@ class Abstraction(nn.Module):
         drawn = next(layers)(fine).float()
         planes = F.pixel_shuffle(drawn[:, :DRAWN], FINE)
         flat = planes[:, :3] + rescale(F.avg_pool2d(x, FINE), FINE)
-        if not params.fine:
-            return torch.cat([flat, planes[:, 3:]], 1)
-        share = rescale(drawn[:, DRAWN:], FINE)
-        return torch.cat([flat + share * (x - flat), planes[:, 3:], share], 1)
+        if params.fine:
+            flat = flat + rescale(drawn[:, DRAWN:], FINE) * (x - flat)
+        return torch.cat([flat, planes[:, 3:]], 1)

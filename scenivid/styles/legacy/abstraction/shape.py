@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Any, ClassVar
 
 from scenivid.errors import ConfigError
-from scenivid.styles.int8 import CalibrationRanges, check_ranges
+from scenivid.styles.int8 import CalibrationRanges, check_ranges, parameter_shapes
 from scenivid.styles.legacy.abstraction.look import ColourLook
 
 FINE, COARSE = 2, 4
@@ -79,12 +79,8 @@ class AbstractionParams:
         ]
 
     def shapes(self) -> dict[str, Shape]:
-        """Of the weights, by name."""
-        return {
-            f"convolutions.{number}.{kind}": shape if kind == "weight" else shape[:1]
-            for number, shape in enumerate(self.layers())
-            for kind in ("weight", "bias")
-        }
+        """Shapes of all weights and biases, by their keys in the state dict."""
+        return parameter_shapes(enumerate(self.layers()))
 
     @property
     def radius(self) -> int:

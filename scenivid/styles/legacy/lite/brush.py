@@ -16,8 +16,8 @@ from scenivid.machine.lazy import torch
 if TYPE_CHECKING:
     from torch import Tensor
 
-HARDNESS, EVEN = 1.5, 40000.0
-"""Weight of a brush over which the variance is v: (1 + EVEN · v) ^ −HARDNESS."""
+EVEN = 40000.0
+"""Weight of a brush over which the variance is v: (1 + EVEN · v) ^ −1.5."""
 
 
 def dabbed(x: Tensor, radius: int) -> Tensor:
@@ -33,7 +33,7 @@ def dabbed(x: Tensor, radius: int) -> Tensor:
     away = small - mean
     variance = _blur((away * away).sum(1, keepdim=True), radius)
     even = 1 / (1 + EVEN * variance)
-    calm = even * even.sqrt()  # to the power of HARDNESS; powers are slow in OpenVINO
+    calm = even * even.sqrt()  # to the power of 1.5; powers are slow in OpenVINO
     offset, height, width = offset_of(radius), *small.shape[-2:]
     padded = F.pad(torch.cat([mean * calm, calm], 1), (offset,) * 4, mode="replicate")
     turns = places_of(radius)

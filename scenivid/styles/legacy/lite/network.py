@@ -14,23 +14,31 @@ generalises from few pictures. The network also returns a line field, which `ink
 the colours.
 
 Convolutions pad with zeros, which is free. To hide the border, the frame is first extended by `BORDER`
-pixels, whose results are discarded. A network with a dial can paint less strongly: see `Lite.at`. Channels
+pixels, whose results are discarded. A network with a dial has a strength control: see `apply_dial`. Channels
 are multiples of 8 and memory is channels-last, as matrix units work best.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any, Self
 
 import torch.nn.functional as F
-from torch import Tensor, cat, nn, no_grad
+from torch import Tensor, cat, nn, no_grad, zeros
 
 from scenivid.errors import ConfigError
 from scenivid.styles.card import MIN_MODEL_STRENGTH
 from scenivid.styles.legacy.lite.brush import dabbed
-from scenivid.styles.legacy.lite.dial import Dialled
-from scenivid.styles.legacy.lite.shape import BORDER, MULTIPLE, SLOPE, LiteParams, receptive_radius
+from scenivid.styles.legacy.lite.shape import (
+    BORDER,
+    MULTIPLE,
+    SLOPE,
+    LiteParams,
+    apply_dial,
+    receptive_radius,
+)
 
 __all__ = ["BORDER", "MIN_MODEL_STRENGTH", "Lite", "LiteParams", "receptive_radius"]
 
@@ -46,6 +54,33 @@ class Block(nn.Module):
     def forward(self, x: Tensor) -> Tensor:
         residual: Tensor = self.second(_act(self.first(x)))
         return x + residual
+
+
+class Dialled(nn.Module):
+    """A network that has a strength control if its `params`, a frozen dataclass, have `dial` set."""
+
+    params: Any
+
+    def add_dial(self) -> None:
+        """Create the dial; call this after creating all convolutions."""
+        widths = [conv.out_channels for conv in self._convolutions().values()] if self.params.dial else []
+        self.dial_gain = nn.ParameterList(nn.Parameter(zeros(width)) for width in widths)
+        self.dial_shift = nn.ParameterList(nn.Parameter(zeros(width)) for width in widths)
+
+    def with_strength(self, strength: float) -> Self:
+        """A copy without a dial, at a strength from `MIN_MODEL_STRENGTH` to 1; itself if it has no dial."""
+        if not self.params.dial:
+            return self
+        fixed = type(self)(replace(self.params, dial=False)).to(next(self.parameters()))
+        fixed.load_state_dict(self.weights_at(strength))
+        return fixed.train(self.training)
+
+    def weights_at(self, strength: float) -> dict[str, Tensor]:
+        """The convolutions' weights and biases at a strength, by name, with gradients to the dial."""
+        return apply_dial(self.state_dict(keep_vars=True), list(self._convolutions()), strength)
+
+    def _convolutions(self) -> dict[str, nn.Conv2d]:
+        return {name: module for name, module in self.named_modules() if isinstance(module, nn.Conv2d)}
 
 
 class Lite(Dialled):
@@ -123,13 +158,6 @@ class Lite(Dialled):
         sixteenth = self.middle(self.down16(eighth))
         return [seen, quarter, eighth, sixteenth]
 
-    def last(self) -> list[nn.Conv2d]:
-        return [self.out, self.cover, *self._tone_ends()]
-
-    def _tone_ends(self) -> list[nn.Conv2d]:
-        """The last convolution of the map of tones, if there is one."""
-        return [conv for name, conv in self._convolutions() if name.startswith("tone.")][-1:]
-
     def _decode(self, x: Tensor, skips: list[Tensor]) -> Tensor:
         seen, quarter, eighth, sixteenth = skips
         y = self.decode8(eighth + _double(self.up8(sixteenth)))
@@ -147,20 +175,12 @@ class Lite(Dialled):
     @no_grad()
     def _initialise(self) -> None:
         """He initialisation; residual branches start small, paint near zero, covering half of the image."""
-        for module in self.modules():
-            if isinstance(module, nn.Conv2d):
-                nn.init.kaiming_normal_(module.weight, a=SLOPE)
-                if module.bias is not None:
-                    nn.init.zeros_(module.bias)
-        for module in self.modules():
-            if isinstance(module, Block):
-                module.second.weight.mul_(0.2)
-        self.out.weight.mul_(0.002)
-        self.cover.weight.mul_(0.02)
-        for shift in self._tone_ends():
-            shift.weight.mul_(0.02)
-        assert self.cover.bias is not None
-        self.cover.bias.fill_(0.5)
+        scales = {"out": 0.002, "cover": 0.02, "tone.4": 0.02}
+        for name, conv in self._convolutions().items():
+            assert conv.bias is not None
+            nn.init.kaiming_normal_(conv.weight, a=SLOPE)
+            conv.weight.mul_(0.2 if name.endswith(".second") else scales.get(name, 1))
+            conv.bias.fill_(0.5 if name == "cover" else 0)
 
 
 @dataclass(frozen=True)
@@ -199,22 +219,23 @@ class OldLite(Dialled):
         super().__init__()
         self.params = params = params or OldLiteParams()
         half, quarter, eighth, sixteenth = params.widths
-        self.stem = nn.Conv2d(12, half, 3)
-        self.down4 = nn.Conv2d(half, quarter, 3)
-        self.encode4 = _old_blocks(quarter, [1] * params.encode_blocks[0])
-        self.down8 = nn.Conv2d(quarter, eighth, 3)
-        self.encode8 = _old_blocks(eighth, [1] * params.encode_blocks[1])
-        self.down16 = nn.Conv2d(eighth, sixteenth, 3)
-        self.middle = _old_blocks(sixteenth, params.middle_dilations)
+        conv3 = partial(nn.Conv2d, kernel_size=3, padding=1, padding_mode="replicate")
+        self.stem = conv3(12, half)
+        self.down4 = conv3(half, quarter)
+        self.encode4 = _blocks(quarter, [1] * params.encode_blocks[0], _OldBlock)
+        self.down8 = conv3(quarter, eighth)
+        self.encode8 = _blocks(eighth, [1] * params.encode_blocks[1], _OldBlock)
+        self.down16 = conv3(eighth, sixteenth)
+        self.middle = _blocks(sixteenth, params.middle_dilations, _OldBlock)
         self.up8 = nn.Conv2d(sixteenth, eighth, 1)
-        self.decode8 = _old_blocks(eighth, [1] * params.decode_blocks[1])
+        self.decode8 = _blocks(eighth, [1] * params.decode_blocks[1], _OldBlock)
         self.up4 = nn.Conv2d(eighth, quarter, 1)
-        self.decode4 = _old_blocks(quarter, [1] * params.decode_blocks[0])
+        self.decode4 = _blocks(quarter, [1] * params.decode_blocks[0], _OldBlock)
         self.up2 = nn.Conv2d(quarter, half, 1)
-        self.decode2 = nn.Conv2d(half, half, 3)
+        self.decode2 = conv3(half, half)
         self.up1 = nn.Conv2d(half, params.head - 3, 1)
-        self.head = nn.Conv2d(params.head, params.head, 3)
-        self.out = nn.Conv2d(params.head, 3, 3)
+        self.head = conv3(params.head, params.head)
+        self.out = conv3(params.head, 3)
         self.add_dial()
 
     @property
@@ -228,25 +249,23 @@ class OldLite(Dialled):
         )
         return 16 * sixteenth + 8 * eighth + 4 * quarter + 2 * 4 + 2
 
-    def last(self) -> list[nn.Conv2d]:
-        return [self.out]
-
     def forward(self, x: Tensor) -> Tensor:
         seen = x.to(self.stem.weight.dtype)
-        half = _act(_conv3(self.stem, F.pixel_unshuffle(seen, 2)))
-        quarter = self.encode4(_conv3(self.down4, F.avg_pool2d(half, 2)))
-        eighth = self.encode8(_conv3(self.down8, F.avg_pool2d(quarter, 2)))
-        y = self.middle(_conv3(self.down16, F.avg_pool2d(eighth, 2)))
+        half = _act(self.stem(F.pixel_unshuffle(seen, 2)))
+        quarter = self.encode4(self.down4(F.avg_pool2d(half, 2)))
+        eighth = self.encode8(self.down8(F.avg_pool2d(quarter, 2)))
+        y = self.middle(self.down16(F.avg_pool2d(eighth, 2)))
         y = self.decode8(eighth + _double(self.up8(y)))
         y = self.decode4(quarter + _double(self.up4(y)))
         y = _act(half + _double(self.up2(y)))
-        y = self.up1(_act(_conv3(self.decode2, y)))
-        y = _act(_conv3(self.head, cat([_double(y), seen], 1)))
-        return (x.float() + _conv3(self.out, y).float()).clamp(0, 1)
+        y = self.up1(_act(self.decode2(y)))
+        y = _act(self.head(cat([_double(y), seen], 1)))
+        change: Tensor = self.out(y)
+        return (x.float() + change.float()).clamp(0, 1)
 
 
-def _blocks(width: int, dilations: Sequence[int]) -> nn.Sequential:
-    return nn.Sequential(*(Block(width, dilation) for dilation in dilations))
+def _blocks(width: int, dilations: Sequence[int], block: type[nn.Module] = Block) -> nn.Sequential:
+    return nn.Sequential(*(block(width, dilation) for dilation in dilations))
 
 
 def _act(x: Tensor) -> Tensor:
@@ -269,12 +288,3 @@ class _OldBlock(nn.Module):
         around = self.first.dilation[0] + 1
         residual: Tensor = self.second(_act(self.first(F.pad(x, (around,) * 4, mode="replicate"))))
         return x + residual
-
-
-def _old_blocks(width: int, dilations: Sequence[int]) -> nn.Sequential:
-    return nn.Sequential(*(_OldBlock(width, dilation) for dilation in dilations))
-
-
-def _conv3(conv: nn.Conv2d, x: Tensor) -> Tensor:
-    result: Tensor = conv(F.pad(x, (1, 1, 1, 1), mode="replicate"))
-    return result

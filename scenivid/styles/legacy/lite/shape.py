@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-import math
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
 from scenivid.errors import ConfigError
 from scenivid.styles.legacy.lite.brush import dab_reach
@@ -37,7 +38,7 @@ class LiteParams:
     line: bool = True
     """Whether a line field is given as a fourth channel."""
     dial: bool = False
-    """Whether the network can paint at less than full strength (see `Lite.at`)."""
+    """Whether the network can paint at less than full strength (see `apply_dial`)."""
 
     def __post_init__(self) -> None:
         for name in ("widths", "encode_blocks", "middle_dilations", "decode_blocks"):
@@ -96,6 +97,25 @@ class LiteParams:
         return wanted
 
 
+def apply_dial(weights: Mapping[str, Any], names: Sequence[str], strength: float) -> dict[str, Any]:
+    """The weights and biases of a network's convolutions at a strength, as arrays or as tensors.
+
+    The dial scales and shifts each convolution's output in proportion to 1 − strength. The outputs that are
+    added to the image are also scaled by the strength.
+
+    Args:
+        weights: the state dict of a network with a dial.
+        names: its convolutions, in the order of its modules.
+    """
+    restraint, dialled = 1 - strength, {}
+    for index, name in enumerate(names):
+        gain, shift = weights[f"dial_gain.{index}"], weights[f"dial_shift.{index}"]
+        scale = (1 + restraint * gain) * (strength if name in ("out", "cover", "tone.4") else 1)
+        dialled[f"{name}.weight"] = weights[f"{name}.weight"] * scale[:, None, None, None]
+        dialled[f"{name}.bias"] = weights[f"{name}.bias"] * scale + restraint * shift
+    return dialled
+
+
 def receptive_radius(params: LiteParams) -> int:
     """Radius in pixels of what one output pixel of `Lite(params)` depends on, over all phases of the grid."""
     farthest = 0
@@ -126,7 +146,7 @@ def grow(reach: tuple[int, int], by: int) -> tuple[int, int]:
 
 def halve(reach: tuple[int, int]) -> tuple[int, int]:
     """The reach before bilinear doubling: column i reads floor((i - 1) / 2) and the next."""
-    return math.floor((reach[0] - 1) / 2), math.floor((reach[1] - 1) / 2) + 1
+    return (reach[0] - 1) // 2, (reach[1] - 1) // 2 + 1
 
 
 def doubled(reach: tuple[int, int]) -> tuple[int, int]:

@@ -28,8 +28,8 @@ from scenivid.styles.legacy.redraw.shape import (
     WIDE,
     RedrawParams,
 )
-from scenivid.styles.legacy.sequential import SequentialPainter, convolution
-from scenivid.styles.openvino_stylizer import ArrayWeights, OpenVinoStylizer
+from scenivid.styles.legacy.sequential import convolution
+from scenivid.styles.openvino_stylizer import CompiledNetwork, OpenVinoStylizer
 
 MOST = 2.0
 """The network finds shapes at a quarter of the frame's size, so small frames are enlarged, by up to this."""
@@ -40,10 +40,8 @@ _INNER = slice(EDGE * SHRUNK, -EDGE * SHRUNK)
 """The frame within the enlarged small picture, in rows and columns."""
 
 
-class RedrawPainter(SequentialPainter):
+class CompiledRedraw(CompiledNetwork):
     """Runs `redraw_graph`."""
-
-    architecture = "redraw"
 
     def paint(self, rgb: PlanarImage, cut: bool, state: object) -> tuple[PlanarImage, None]:
         height, width = self._size
@@ -91,29 +89,24 @@ def _luma(rgb: Array) -> Array:
     return np.asarray(cv2.scaleAdd(rgb[2], 0.114, luma), np.float32)
 
 
-def redraw_graph(weights: ArrayWeights[RedrawParams], size: tuple[int, int], int8: bool = False) -> Any:
+def redraw_graph(model: OpenVinoStylizer, size: tuple[int, int]) -> Any:
     """An openvino.Model: small pictures, [1, 3, h, w], to what is added to them enlarged, [1, h, w, 48] in
     the order of `pixel_shuffle`. Added in the graph, it would have to be put into another order first.
-
-    Args:
-        size: of the frames.
-        int8: whether all convolutions but the first multiply whole numbers; needs `RedrawParams.spans`.
     """
     import openvino
     from openvino import opset13 as op
 
     rows, columns = (-(-side // SHRUNK) + 2 * EDGE for side in size)
     small = y = op.parameter([1, 3, rows, columns], np.float32, name="small")
-    last = len(weights.arrays) // 2 - 1
-    for number in range(last + 1):
-        depthwise = weights.arrays[f"convolutions.{number}.weight"].shape[1] == 1
-        y = convolution(y, weights, number, int8, bend=number < last and not depthwise)
-    drawn = op.transpose(y, op.constant(np.array([0, 2, 3, 1], np.int64)))
-    return openvino.Model([drawn.output(0)], [small], "redraw")
+    kernels = model.params.kernels()
+    for number, shape in enumerate(kernels):
+        depthwise = shape[1] == 1
+        y = convolution(y, model, number, relu=number < len(kernels) - 1 and not depthwise)
+    return openvino.Model([op.transpose(y, np.array([0, 2, 3, 1]))], [small], "redraw")
 
 
 class _Graph(OpenVinoStylizer):
-    params_type, graph, compiled_type = RedrawParams, staticmethod(redraw_graph), RedrawPainter
+    params_type, graph, compiled_type = RedrawParams, redraw_graph, CompiledRedraw
     faster_in_int8 = True
 
 

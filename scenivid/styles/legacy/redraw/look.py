@@ -16,7 +16,6 @@ from scenivid.imaging.oklab import (
     cube,
     exp,
     linear_to_srgb,
-    module_of,
     off_hue,
     oklab_to_linear,
     power,
@@ -24,6 +23,7 @@ from scenivid.imaging.oklab import (
     rgb_to_oklab,
     smooth_step,
 )
+from scenivid.imaging.tensors import array_module
 
 Array = Any
 """A NumPy array or a torch tensor."""
@@ -135,7 +135,7 @@ def _melted(rgb: Array, tolerance: float, down: int, across: int, near: Sequence
 
 def _added(image: Array, where: Any, part: Array) -> Array:
     """`image[where] += part`. Exported from torch, that would be a chain of slow nodes: there it is a sum."""
-    xp = module_of(image)
+    xp = array_module(image)
     if xp.__name__ == "numpy":
         image[where] += part
         return image
@@ -156,7 +156,7 @@ def _blurred(image: Array) -> Array:
     for axis in (-1, -2):
         length = image.shape[axis]
         first, last = _part(image, axis, 0, 1), _part(image, axis, length - 1, length)
-        wide = module_of(image).concatenate([first] * _REACH + [image] + [last] * _REACH, axis)
+        wide = array_module(image).concatenate([first] * _REACH + [image] + [last] * _REACH, axis)
         taps = [math.exp(-0.5 * tap**2) for tap in range(-_REACH, _REACH + 1)]
         image = sum(tap / sum(taps) * _part(wide, axis, at, at + length) for at, tap in enumerate(taps))
     return image
@@ -164,7 +164,7 @@ def _blurred(image: Array) -> Array:
 
 def _coloured(rgb: Array, look: RedrawLook) -> Array:
     """Light, then colour: greens deeper, skies clearer, a cool shade and a warm light."""
-    xp, lab = module_of(rgb), rgb_to_oklab(rgb)
+    xp, lab = array_module(rgb), rgb_to_oklab(rgb)
     light, a, b = (lab[..., channel : channel + 1, :, :] for channel in range(3))
     c = (a * a + b * b + 1e-9) ** 0.5
     across, up = a / c, b / c
@@ -192,17 +192,17 @@ def _coloured(rgb: Array, look: RedrawLook) -> Array:
     a = richer * (across - up * turn) + dark * look.shadow[0] + bright * look.light[0]
     b = richer * (up + across * turn) + dark * look.shadow[1] + bright * look.light[1]
     if look.tones:
-        lit = lit + look.parted * (_stepped(lit, look.tones) - lit)
+        lit = lit + look.parted * (quantize_tones(lit, look.tones, 4) - lit)
     lit = lit.clip(0, 1)
     # Into the gamut in linear light, as in what networks learnt from: `to_gamut` does it in sRGB.
     return linear_to_srgb(pull_into_gamut(oklab_to_linear(xp.concatenate([lit, a, b], -3)), cube(lit)))
 
 
-def _stepped(light: Array, tones: float) -> Array:
-    """Lightness drawn to the middles of its steps."""
-    tone = light * tones
-    floor = module_of(light).floor(tone)
-    return (floor + 0.5 + 0.5 * module_of(light).tanh(4 * (tone - floor - 0.5)) / math.tanh(2.0)) / tones
+def quantize_tones(light: Array, tones: float, steep: float) -> Array:
+    """Draw lightness to the middles of `tones` steps, whose borders narrow as `steep` grows."""
+    xp, tone = array_module(light), light * tones
+    floor = xp.floor(tone)
+    return (floor + 0.5 + 0.5 * xp.tanh(steep * (tone - floor - 0.5)) / math.tanh(steep / 2)) / tones
 
 
 def _part(image: Array, axis: int, first: int, stop: int) -> Array:

@@ -20,7 +20,7 @@ import math
 
 import torch
 import torch.nn.functional as F
-from torch import Tensor, nn
+from torch import Tensor
 
 from scenivid.imaging.oklab import smooth_step
 from scenivid.pixels import luma
@@ -38,11 +38,14 @@ from scenivid.styles.legacy.redraw.shape import (
     WIDE,
     RedrawParams,
 )
+from scenivid.styles.legacy.sequential import convolution_modules
+from scenivid.styles.pyramid.filters import rescale
+from scenivid.styles.stylizer import ParametricNetwork
 
 __all__ = ["Redraw", "RedrawParams"]
 
 
-class Redraw(nn.Module):
+class Redraw(ParametricNetwork):
     """[N, 3, H, W] in [0, 1] to [N, 4, H, W] in [0, 1]: flat colours and a line field.
 
     H and W are multiples of `multiple`.
@@ -50,35 +53,10 @@ class Redraw(nn.Module):
 
     multiple = SHRUNK
 
-    def __init__(self, params: RedrawParams | None = None) -> None:
+    def __init__(self, params: RedrawParams) -> None:
         super().__init__()
-        self.params = params = params or RedrawParams()
-        shapes = [shape for name, shape in params.shapes().items() if name.endswith("weight")]
-        rows = [
-            nn.Conv2d(into * groups, out, side, padding=side // 2, groups=groups)
-            for out, into, side, _ in shapes
-            for groups in [out if into == 1 else 1]
-        ]
-        with torch.no_grad():
-            for row in rows:
-                nn.init.zeros_(row.bias)  # type: ignore[arg-type]
-                if row.groups == 1:
-                    nn.init.kaiming_normal_(row.weight, a=SLOPE)
-                else:  # nearly lets pictures through: a row of random filters would blur them away
-                    row.weight.normal_(0, 0.2)[:, :, 1, 1] += 0.9
-            rows[-1].weight.mul_(0.05)  # begins with the small picture enlarged
-        self.convolutions = nn.ModuleList(rows)
-
-    @property
-    def radius(self) -> int:
-        """Farthest pixel, in rows or columns, that an output pixel depends on."""
-        return self.params.radius
-
-    def with_strength(self, strength: float) -> Redraw:
-        """The same network, whose look is softened."""
-        softened = Redraw(self.params.with_strength(strength)).to(next(self.parameters()))
-        softened.load_state_dict(self.state_dict())
-        return softened.train(self.training)
+        self.params, self.radius = params, params.radius
+        self.convolutions = convolution_modules(params.kernels())
 
     def draw(self, small: Tensor) -> Tensor:
         """A small picture, [N, 3, h, w], at full size; not clamped."""
@@ -88,7 +66,7 @@ class Redraw(nn.Module):
             if convolution.groups == 1:
                 y = F.leaky_relu(y, SLOPE)
         y = self.convolutions[-1](y)
-        return F.pixel_shuffle(y, SHRUNK).float() + _enlarged(small.float())
+        return F.pixel_shuffle(y, SHRUNK).float() + rescale(small.float(), SHRUNK)
 
     def forward(self, x: Tensor) -> Tensor:
         x = x.float()
@@ -97,17 +75,13 @@ class Redraw(nn.Module):
         border = SHRUNK * EDGE
         flat = self.draw(small)[..., border:-border, border:-border]
         lost = luma(x - flat)
-        lost = lost - _enlarged(F.avg_pool2d(lost, SHRUNK))
+        lost = lost - rescale(F.avg_pool2d(lost, SHRUNK), SHRUNK)
         share = self.params.look.fine * smooth_step(_blurred(lost.abs(), *AROUND), WEAK, STRONG)
         flat = (flat + lost * share.clamp_min(self.params.detail)).clamp(0, 1)
         light = luma(flat)
         return torch.cat(
             [flat, smooth_step(_blurred(light, *WIDE) - _blurred(light, *NARROW), FAINT, FULL)], 1
         )
-
-
-def _enlarged(small: Tensor) -> Tensor:
-    return F.interpolate(small, scale_factor=SHRUNK, mode="bilinear", align_corners=False)
 
 
 def _blurred(image: Tensor, sigma: float, reach: int) -> Tensor:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from typing import Any, ClassVar
 
 from scenivid.errors import ConfigError
-from scenivid.styles.int8 import CalibrationRanges, check_ranges
+from scenivid.styles.int8 import CalibrationRanges, check_ranges, parameter_shapes
 from scenivid.styles.legacy.redraw.look import RedrawLook
 
 SHRUNK = 4
@@ -55,24 +55,24 @@ class RedrawParams:
             raise ConfigError("redraw: width must be a multiple of 8, layers at least 0")
         if not 0 <= self.detail <= 1:
             raise ConfigError("redraw: detail must be between 0 and 1")
-        object.__setattr__(self, "spans", check_ranges(self.spans, len(self.shapes()) // 2 - 1, "redraw"))
+        object.__setattr__(self, "spans", check_ranges(self.spans, len(self.kernels()) - 1, "redraw"))
 
     def with_strength(self, strength: float) -> RedrawParams:
         """The same with less change of colour and light, and more of the frame's own detail."""
         detail = self.detail + (1 - self.detail) * (1 - strength)
         return replace(self, look=self.look.attenuate(strength), detail=detail)
 
-    def shapes(self) -> dict[str, tuple[int, ...]]:
-        """Of the weights, by name."""
+    def kernels(self) -> list[tuple[int, ...]]:
+        """Shapes of the convolutions' weights, in the order of execution."""
         width, pixels = self.width, 3 * SHRUNK**2
         layer, last = [(width, width, 3, 3)], (pixels, width, 3, 3)
         if self.separable:
             layer, last = [(width, 1, 3, 3), (width, width, 1, 1)], (pixels, width, 1, 1)
-        return {
-            f"convolutions.{number}.{kind}": shape if kind == "weight" else shape[:1]
-            for number, shape in enumerate([(width, 3, 3, 3), *layer * self.layers, last])
-            for kind in ("weight", "bias")
-        }
+        return [(width, 3, 3, 3), *layer * self.layers, last]
+
+    def shapes(self) -> dict[str, tuple[int, ...]]:
+        """Shapes of all weights and biases, by their keys in the state dict."""
+        return parameter_shapes(enumerate(self.kernels()))
 
     @property
     def radius(self) -> int:
