@@ -67,11 +67,7 @@ def convert_checkpoint(path: Path, name: str, pickled: bool) -> tuple[nn.Module,
                 f"{path} is a StyleGAN2: it generates images and can't stylize them; `scenivid train pairs` "
                 "and `train translator` make a style with it"
             )
-    return _convert_official(path, name, pickled)
-
-
-def _convert_official(path: Path, name: str, pickled: bool) -> tuple[Translator, ModelCard]:
-    if pickled:  # keys start with "module." if it was saved from DataParallel
+        # Keys start with "module." if it was saved from DataParallel.
         tensors = {key.removeprefix("module."): value for key, value in read_state(path).items()}
     else:
         tensors = read_tensors(path)

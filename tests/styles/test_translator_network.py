@@ -21,7 +21,7 @@ def _tiny() -> Translator:
     return network
 
 
-def _own(number: int, measured: Moments) -> Moments:
+def _own(measured: Moments) -> Moments:
     return measured
 
 

@@ -44,30 +44,18 @@ _EXPORTED = ("grade", "lut", "ink", "paint")
 _log = logging.getLogger(__name__)
 
 
-class UnitRange(nn.Module):
-    """Wraps a style network so that its input and output are in [0, 1]."""
-
-    def __init__(self, network: nn.Module) -> None:
-        super().__init__()
-        self.network = network
-        self.signed = isinstance(network, Translator)
-
-    def forward(self, image: Tensor) -> Tensor:
-        if self.signed:
-            return from_signed(self.network(to_signed(image)))
-        result: Tensor = self.network(image)
-        return result
-
-
 class _GradedNetwork(nn.Module):
-    """A style network, with values in [0, 1], followed by a 3D LUT. The outline map is left unchanged."""
+    """A style network with input and output in [0, 1], followed by a 3D LUT, if any, on its colours."""
 
-    def __init__(self, unit: UnitRange, lut: Tensor) -> None:
+    def __init__(self, network: nn.Module, lut: Tensor | None) -> None:
         super().__init__()
-        self.unit, self.table, self.multiple = unit, lut, getattr(unit.network, "multiple", 1)
+        self.network, self.table, self.multiple = network, lut, getattr(network, "multiple", 1)
 
     def forward(self, image: Tensor) -> Tensor:
-        styled = self.unit(image)
+        signed = isinstance(self.network, Translator)
+        styled = from_signed(self.network(to_signed(image))) if signed else self.network(image)
+        if self.table is None:
+            return styled
         return torch.cat([apply_to_tensor(self.table, styled[:, :3].clamp(0, 1)), styled[:, 3:]], 1)
 
 
@@ -91,17 +79,18 @@ def unexported_keys(name_or_path: str) -> list[str]:
 
 
 def load_graded(name_or_path: str) -> tuple[nn.Module, ModelCard]:
-    """A style's network and card, with the colour grade, LUT, ink and inference size of its style file."""
+    """A style's network, for [0, 1], and card, with the grade, LUT, ink and inference size of its file."""
     network, _ = load_checkpoint(find(name_or_path))
     file, card = resolve_style_file(canonical_name(name_or_path)), card_of(name_or_path)
     paint = file.values.get("paint", "auto")
     if paint != "auto":
         card = replace(card, paint=paint if isinstance(paint, int) else None)
     grade = parse_grade(file.values, model_values(file.base).get("grade", {}))
+    if not isinstance(network, Pyramid):
+        lut = None if grade is None else lut_to_tensor(bake_lut(grade.combine_with(None)))
+        return _GradedNetwork(network, lut), card
     if grade is None:
         return network, card
-    if not isinstance(network, Pyramid):
-        return _GradedNetwork(UnitRange(network), lut_to_tensor(bake_lut(grade.combine_with(None)))), card
     network.params = replace(network.params, look=grade.combine_with(network.params.look))
     return network.with_strength(1.0), card
 
@@ -132,7 +121,7 @@ def export_onnx(name_or_path: str, path: Path) -> float:
     if keys := unexported_keys(name_or_path):
         _log.warning("%s holds only the model, its colours and its ink, without %s", path, ", ".join(keys))
     multiple = int(getattr(network, "multiple", 1))
-    unit = WithFlats(UnitRange(network), card).eval()
+    unit = WithFlats(network, card).eval()
     numbers = {"paint": card.paint, "ink": card.ink}
     with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
         temporary = Path(scratch) / "model.onnx"

@@ -175,10 +175,7 @@ def _open(
     reference = read_style_image(style_image)
 
     def session_for(value_range: str, style: Images = reference) -> Any:
-        ranged = replace(options, value_range=value_range)
-        return inputs.bind(
-            style, lambda image, layout, dtype: encode(image, replace(ranged, layout=layout), dtype)
-        )
+        return inputs.bind(style, replace(options, value_range=value_range))
 
     if options.value_range == "auto":  # an image stylized with itself should be unchanged
         probe = _test_image((None, None), options.multiple)

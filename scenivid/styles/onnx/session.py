@@ -71,19 +71,14 @@ def describe_provider(name: str, device: torch.device | str, active: Sequence[st
 def provider_options(name: str, device: torch.device | str) -> dict[str, str]:
     """Options that select the device: by default a provider takes the first GPU, and OpenVINO the CPU."""
     index = str(device).partition(":")[2]
-    if name in (_CUDA, _TENSORRT):
-        options = {"device_id": index} if index else {}
-        return {**options, **_tensorrt_cache_options()} if name == _TENSORRT else options
+    options = {"device_id": index} if index and name in (_CUDA, _TENSORRT) else {}
+    if name == _TENSORRT:  # its engines are cached, since compiling takes minutes for each frame size
+        folder = cache_dir() / "tensorrt"
+        folder.mkdir(parents=True, exist_ok=True)
+        options |= {"trt_engine_cache_enable": "True", "trt_engine_cache_path": str(folder)}
     if name == "OpenVINOExecutionProvider" and device_type(device) == "xpu":
-        return {"device_type": f"GPU.{index}" if index else "GPU"}
-    return {}
-
-
-def _tensorrt_cache_options() -> dict[str, str]:
-    """Enable TensorRT's engine cache, since compiling takes minutes for each frame size."""
-    folder = cache_dir() / "tensorrt"
-    folder.mkdir(parents=True, exist_ok=True)
-    return {"trt_engine_cache_enable": "True", "trt_engine_cache_path": str(folder)}
+        options["device_type"] = f"GPU.{index}" if index else "GPU"
+    return options
 
 
 OPEN_TIMEOUT_S = 60.0

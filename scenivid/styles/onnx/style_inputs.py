@@ -9,7 +9,8 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -18,14 +19,13 @@ from numpy.typing import NDArray
 
 from scenivid.errors import CheckpointError
 from scenivid.machine.lazy import torch
+from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.styles.onnx.session import OPEN_TIMEOUT_S, open_session, run_session
-from scenivid.styles.onnx.stylizer import Images, resize
+from scenivid.styles.onnx.stylizer import Images, encode, resize
 from scenivid.video.reading.images.stills import read_image
 
 TYPES = {"tensor(float)": np.float32, "tensor(float16)": np.float16, "tensor(uint8)": np.uint8}
 """The supported element types of inputs."""
-Encode = Callable[[Images, str, Any], NDArray[Any]]
-"""Encodes an image in [0, 1], [1, 3, H, W], for a layout ("nchw" or "nhwc") and a dtype."""
 _LONG_SIDE = 512
 """Longer side, in pixels, of the style image, if the network takes any size."""
 _MULTIPLE = 32
@@ -63,16 +63,16 @@ class StyleInputs:
     """The session that predicts the style vector; None if the style input is an image."""
     name: str
 
-    def bind(self, image: Images, encode: Encode) -> BoundSession:
+    def bind(self, image: Images, options: OnnxOptions) -> BoundSession:
         """Fix the style input to an image in [0, 1], [1, 3, H, W]; raises CheckpointError on failure."""
         values: dict[str, NDArray[Any]] = {
             entry.name: np.ones(_concrete_shape(entry.shape, 1), TYPES.get(entry.type, np.float32))
             for entry in self.scalars
         }
         if self.predictor is None:
-            values[self.style.name] = _encode_style_image(image, self.style, encode)
+            values[self.style.name] = _encode_style_image(image, self.style, options)
         else:
-            encoded = _encode_style_image(image, self.predictor.get_inputs()[0], encode)
+            encoded = _encode_style_image(image, self.predictor.get_inputs()[0], options)
             vector = run_session(self.predictor, encoded, self.name, OPEN_TIMEOUT_S)
             shape = _concrete_shape(self.style.shape, 1)
             dynamic = [axis for axis, side in enumerate(self.style.shape) if not isinstance(side, int)]
@@ -102,7 +102,7 @@ def style_inputs(
     inputs = session.get_inputs()
     if len(inputs) == 1:
         length = _vector_length(session)
-        stylizing = None if length is None else _find_sibling(path, device, _accepts_vector(length))
+        stylizing = None if length is None else _find_sibling(path, device, partial(_accepts_vector, length))
         return None if stylizing is None else style_inputs(stylizing[0], stylizing[1], device, path)
     images = [entry for entry in inputs if _is_image(entry)]
     scalars = tuple(entry for entry in inputs if _is_scalar(entry))
@@ -139,7 +139,7 @@ def _open_predictor(path: Path, device: torch.device | str, predictor: Path | No
     return sibling[1]
 
 
-def _encode_style_image(image: Images, entry: Any, encode: Encode) -> NDArray[Any]:
+def _encode_style_image(image: Images, entry: Any, options: OnnxOptions) -> NDArray[Any]:
     """Resize and centre-crop the style image to the shape of an input, keeping its aspect ratio."""
     layout = "nhwc" if entry.shape[3] == 3 and entry.shape[1] != 3 else "nchw"
     axes = (1, 2) if layout == "nhwc" else (2, 3)
@@ -154,7 +154,8 @@ def _encode_style_image(image: Images, entry: Any, encode: Encode) -> NDArray[An
     size = [max(extent, round(side * fill)) for side, extent in zip(sides, target, strict=True)]
     image = resize(image, *size).clip(0, 1)
     top, left = (size[0] - target[0]) // 2, (size[1] - target[1]) // 2
-    return encode(image[..., top : top + target[0], left : left + target[1]], layout, TYPES[entry.type])
+    cropped = image[..., top : top + target[0], left : left + target[1]]
+    return encode(cropped, replace(options, layout=layout), TYPES[entry.type])
 
 
 def _is_image(entry: Any) -> bool:
@@ -194,13 +195,10 @@ def _lengths_match(first: int | None, second: int) -> bool:
     return first is not None and (first == second or min(first, second) < 0)
 
 
-def _accepts_vector(length: int) -> Callable[[Any], bool]:
-    def accepts(session: Any) -> bool:
-        inputs = session.get_inputs()
-        vectors = [entry for entry in inputs if not _is_image(entry) and not _is_scalar(entry)]
-        return len(inputs) > 1 and len(vectors) == 1 and _lengths_match(length, _length(vectors[0].shape))
-
-    return accepts
+def _accepts_vector(length: int, session: Any) -> bool:
+    inputs = session.get_inputs()
+    vectors = [entry for entry in inputs if not _is_image(entry) and not _is_scalar(entry)]
+    return len(inputs) > 1 and len(vectors) == 1 and _lengths_match(length, _length(vectors[0].shape))
 
 
 def _find_sibling(

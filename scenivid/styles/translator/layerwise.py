@@ -11,6 +11,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 
 import torch
 import torch.nn.functional as F
@@ -20,21 +21,18 @@ from scenivid.styles.tiling import TileBox, boxes
 from scenivid.styles.translator.network import BlurDown, BlurUp, Translator, TranslatorBlock, blur_down
 from scenivid.styles.translator.norms import InstanceNorm, Moments, merge, moments, normalise
 
-Adapt = Callable[[int, Moments], Moments]
-"""Takes the number of a normalisation layer and the moments measured there; returns the moments to use."""
+Adapt = Callable[[Moments], Moments]
+"""Takes the moments measured at each normalisation layer in turn, and returns the moments to use."""
 Interval = tuple[int, int]
 """A half-open range of rows or columns."""
 
 
 def translate_whole(network: Translator, image: Tensor, adapt: Adapt) -> Tensor:
     """Like `network(image)`, but each InstanceNorm uses the moments that `adapt` returns for it."""
-    count = 0
 
     def run(layer: nn.Module, x: Tensor) -> Tensor:
-        nonlocal count
         if isinstance(layer, InstanceNorm):
-            count += 1
-            return normalise(x, adapt(count - 1, moments(x)))
+            return normalise(x, adapt(moments(x)))
         if isinstance(layer, TranslatorBlock):
             return x + run(layer.conv_block, x)
         if isinstance(layer, nn.Sequential):
@@ -49,19 +47,15 @@ def translate_whole(network: Translator, image: Tensor, adapt: Adapt) -> Tensor:
 
 def translate_tiled(network: Translator, image: Tensor, adapt: Adapt, tile: int) -> Tensor:
     """Like `translate_whole`, for one image, in tiles of `tile` full-resolution pixels a side."""
-    device = image.device
-    run = _TiledPass(image.cpu(), device, tile, image.shape[-1])
-    count = 0
+    run = _TiledPass(image, tile)
 
     def walk(layer: nn.Module) -> None:
-        nonlocal count
         if isinstance(layer, nn.Sequential):
             for inner in layer:
                 walk(inner)
         elif isinstance(layer, InstanceNorm):
-            measured = run.finish()
-            run.pending.append(_normaliser(adapt(count, measured)))
-            count += 1
+            statistics = adapt(run.finish())
+            run.pending.append(partial(normalise, statistics=statistics))
         elif isinstance(layer, TranslatorBlock):
             run.finish()
             skip = run.features
@@ -79,17 +73,15 @@ def translate_tiled(network: Translator, image: Tensor, adapt: Adapt, tile: int)
 
     walk(network.model)
     run.finish()
-    return run.features.to(device)
+    return run.features.to(image.device)
 
 
 class _TiledPass:
     """The state of a tiled forward pass: the last complete feature map, and the operations queued on it."""
 
-    def __init__(self, features: Tensor, device: torch.device, tile: int, full_width: int) -> None:
-        self.features = features
-        self.device = device
-        self.tile = tile
-        self.full_width = full_width
+    def __init__(self, image: Tensor, tile: int) -> None:
+        self.features, self.device = image.cpu(), image.device
+        self.tile, self.full_width = tile, image.shape[-1]
         self.pending: list[Callable[[Tensor], Tensor]] = []
         """Pointwise operations not yet applied to `features`."""
         self.spatial_ops: list[_SpatialOp] = []
@@ -197,7 +189,3 @@ def _clip(interval: Interval, length: int) -> tuple[Interval, int, int]:
     """Clip an interval to the frame; also return how many rows or columns were cut off at each end."""
     inside = max(interval[0], 0), min(interval[1], length)
     return inside, inside[0] - interval[0], interval[1] - inside[1]
-
-
-def _normaliser(statistics: Moments) -> Callable[[Tensor], Tensor]:
-    return lambda x: normalise(x, Moments(statistics.mean.to(x.device), statistics.variance.to(x.device)))

@@ -61,11 +61,10 @@ class TranslatorStylizer(Stylizer):
         self, image: Tensor, cuts: Sequence[bool], state: StyleState | None, tile: int | None
     ) -> tuple[Tensor, _SmoothedMoments]:
         assert state is None or isinstance(state, _SmoothedMoments), "a state of another stylizer"
-        history = None if state is None else state.moments
         latest: list[Moments] = []
 
-        def adapt(number: int, measured: Moments) -> Moments:
-            previous = None if history is None else history[number]
+        def adapt(measured: Moments) -> Moments:
+            previous = None if state is None else state.moments[len(latest)]
             used, last = smooth(measured, previous, cuts, self.smoothing)
             latest.append(last)
             return used
