@@ -16,9 +16,8 @@ from scenivid.stages.composite import stage
 from scenivid.stages.shots import SegmentLengths
 from scenivid.weights import wheel
 
-PORTRAITS = cv2.imread(str(Path(__file__).parents[2] / "docs/pictures/people.jpg"), cv2.IMREAD_COLOR_RGB)[
-    :320
-]
+PORTRAITS = cv2.imread(str(Path(__file__).with_name("portraits.jpg")), cv2.IMREAD_COLOR_RGB)
+"""Two synthetic portraits of 320 px side by side, from David Beniaguev's SFHQ and SFHQ-T2I (MIT)."""
 
 
 @pytest.fixture
