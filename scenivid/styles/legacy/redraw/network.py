@@ -66,7 +66,8 @@ class Redraw(ParametricNetwork):
             if convolution.groups == 1:
                 y = F.leaky_relu(y, SLOPE)
         y = self.convolutions[-1](y)
-        return F.pixel_shuffle(y, SHRUNK).float() + rescale(small.float(), SHRUNK)
+        enlarged: Tensor = rescale(small.float(), SHRUNK)
+        return F.pixel_shuffle(y, SHRUNK).float() + enlarged
 
     def forward(self, x: Tensor) -> Tensor:
         x = x.float()
