@@ -83,8 +83,8 @@ class FileWriter(VideoWriter):
             elif work.ticks is not None:
                 self._ticks.restore(work.ticks)
             begin = info.start + start if start else None
-            end = (begin or info.start) + duration if duration is not None else None
             first = info.start if begin is None else begin
+            end = None if duration is None else first + duration
             window = TrimRange(begin, end, Fraction(0) if origin is None else first - origin)
             self._muxer = Muxer(
                 target, info, container, unit, self._tracks, window, self._add_video_track, work.folder
