@@ -201,9 +201,9 @@ def simulate_gan_step(
     real = torch.empty(settings.batch, 3, params.size, params.size)
     critic = FeatureCritic.untrained(params.size, settings.features_side) if settings.features else None
     gan = Gan(Generator(params), Discriminator(params), settings, 0, World(), critic)
+    backbone = EfficientNetLite0().requires_grad_(False).eval() if realism.every else None
     allocate_optimizer_state(*filter(None, (gan.g_optimizer, gan.d_optimizer, gan.critic_optimizer)))
-    if realism.every:
-        backbone = EfficientNetLite0().requires_grad_(False).eval()
+    if backbone is not None:
         embed(sample(gan.ema, 0, 0, min(CHUNK, realism.images)), backbone, realism.side)
     gan.discriminator_step(real, 0)
     gan.generator_step(0, extra)
