@@ -90,9 +90,9 @@ def run(
     if dry_run:
         program.stream.batch(0)
         return weights
-    step = train(program, recipe, out, recipe.run, minutes=minutes, progress=progress, world=world)
+    outcome = train(program, recipe, out, recipe.run, minutes=minutes, progress=progress, world=world)
     if world.rank == 0:
-        export(program.ema, weights, steps=step, recipe=recipe)
+        export(program.ema, weights, steps=outcome.step, recipe=recipe)
     return weights
 
 

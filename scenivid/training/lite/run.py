@@ -134,11 +134,11 @@ def run(
     # Painting counts towards the time limit.
     remaining = None if minutes is None else max(minutes - (time.monotonic() - began) / 60, 0.0)
     try:
-        step = train(program, recipe, out, recipe.run, minutes=remaining, progress=progress, world=world)
+        outcome = train(program, recipe, out, recipe.run, minutes=remaining, progress=progress, world=world)
     finally:
         program.close()
     if world.rank == 0:
-        save_checkpoint(weights, program.ema, model_card(recipe, step), torch.float16)
+        save_checkpoint(weights, program.ema, model_card(recipe, outcome.step), torch.float16)
     return weights
 
 

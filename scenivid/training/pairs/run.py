@@ -210,11 +210,11 @@ def run(
         calibration = open_calibration(recipe, path, source, segmenter, candidates)
     program = PairsProgram(recipe, source, segmenter, calibration, out, candidates, world, provenance)
     settings = replace(recipe.run, steps=program.steps, sample_every=0)
-    step = train(program, recipe, out, settings, minutes=minutes, progress=progress, world=world)
+    outcome = train(program, recipe, out, settings, minutes=minutes, progress=progress, world=world)
     world.wait()
     if world.rank == 0:
         program.finish()
-        if isinstance(source, CachedPairs) and step >= program.steps:
+        if isinstance(source, CachedPairs) and outcome.finished:
             source.clear()
     world.wait()
     return out

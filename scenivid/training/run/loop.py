@@ -2,7 +2,7 @@
 
 A `Program` owns its networks and optimisers and implements one step; the loop does the rest:
 
-    step = train(program, recipe, Path("runs/toy"), recipe.run, minutes=5)
+    outcome = train(program, recipe, Path("runs/toy"), recipe.run, minutes=5)
 
 Calling `train` again with the same folder resumes from the last checkpoint. On the CPU, the result is
 bit-identical to that of an uninterrupted run, provided that `step(index)` draws its data as a function of
@@ -68,6 +68,14 @@ class Progress:
 
     step: int
     steps: int
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """The step at which `train` stopped, and whether that was the last one rather than the time limit."""
+
+    step: int
+    finished: bool
 
 
 @dataclass(frozen=True)
@@ -144,7 +152,7 @@ def train(
     world: World | None = None,
     criteria: Sequence[CollapseCriterion] = (),
     export: Callable[[int], None] | None = None,
-) -> int:
+) -> Outcome:
     """Run `program` for `run.steps` steps or `minutes`, resuming from the checkpoint in `out`, if any.
 
     Writes recipe.toml, checkpoint.pt, log.jsonl, tensorboard/ and samples/ into `out`.
@@ -152,9 +160,6 @@ def train(
     Args:
         criteria: criteria for a collapsed run. No checkpoint is written while one of them is met.
         export: called on rank 0 with the last step whenever the run stops, unless it has collapsed.
-
-    Returns:
-        The number of steps done, which is below `run.steps` if the time limit ended the run.
 
     Raises:
         ConfigError: `out` holds a run with a different recipe; the message lists the differences.
@@ -220,10 +225,10 @@ def train(
                         f"stopped at step {step} of {run.steps}; run the same command to resume",
                         status=128 + signals[0],
                     )
-                return step
+                return Outcome(step, finished=False)
     if first_step >= run.steps and is_main and export is not None:
         export(first_step)
-    return max(first_step, run.steps)
+    return Outcome(max(first_step, run.steps), finished=True)
 
 
 def _means(sums: Mapping[str, Tensor | float], counts: Mapping[str, int], step: int) -> dict[str, float]:

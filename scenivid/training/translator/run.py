@@ -101,7 +101,7 @@ def run(
     sets = open_sets(recipe)
     sources = tuple(f"{len(items):,} {name}s, licence not given" for name, items in sets.items())
     with TranslatorProgram(recipe, sets) as program:
-        steps = train(
+        outcome = train(
             program,
             recipe,
             out,
@@ -112,7 +112,7 @@ def run(
             criteria=translator_criteria(recipe.contrast.places),
             export=lambda step: save_checkpoint(style, program.ema, model_card(recipe, step, sources)),
         )
-    if steps >= recipe.run.steps and program.world.rank == 0:
+    if outcome.finished and program.world.rank == 0:
         warn_if_at_chance(read_log(out / "log.jsonl"))
     return style
 

@@ -86,8 +86,8 @@ def same(a: dict[str, Tensor], b: dict[str, Tensor]) -> bool:
 def test_a_toy_program_is_trained(tmp_path: Path) -> None:
     recipe = Recipe()
     observed: list[Progress] = []
-    step = train(Toy(recipe), recipe, tmp_path, recipe.run, progress=observed.append)
-    assert step == 12
+    outcome = train(Toy(recipe), recipe, tmp_path, recipe.run, progress=observed.append)
+    assert outcome.finished and outcome.step == 12
     assert [p.step for p in observed] == list(range(1, 13))
     lines = read_log(tmp_path / "log.jsonl")
     assert [line["step"] for line in lines] == [3, 6, 9, 12]
@@ -103,12 +103,12 @@ def test_a_resumed_run_equals_an_uninterrupted_one(tmp_path: Path) -> None:
     toy.interrupt_at = 4
     with pytest.raises(Cancelled, match="step 5 of 12"):
         train(toy, recipe, tmp_path / "two", recipe.run)
-    step = train(Toy(recipe), recipe, tmp_path / "two", recipe.run, minutes=0)
-    assert step == 6
+    outcome = train(Toy(recipe), recipe, tmp_path / "two", recipe.run, minutes=0)
+    assert (outcome.step, outcome.finished) == (6, False)
     train(Toy(recipe), recipe, tmp_path / "two", recipe.run)
     assert same(weights(tmp_path / "one"), weights(tmp_path / "two"))
     again = train(Toy(recipe), recipe, tmp_path / "two", recipe.run)  # nothing left to do
-    assert again == 12
+    assert again.finished and again.step == 12
 
 
 def test_steps_may_be_raised_later_and_the_log_has_each_step_once(tmp_path: Path) -> None:

@@ -116,7 +116,7 @@ def main(folder: str) -> None:
     counts, recipe = Counts(), lite_of(here)
     for steps in (2, 3):
         done = train(counts, recipe, own, replace(RUN, steps=steps), world=world)
-    reported["steps"] = done
+    reported["steps"] = done.step
     reported["first"] = float(counts.net.weight)
     (here / f"{world.rank}.json").write_text(json.dumps(reported))
 
