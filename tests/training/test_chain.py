@@ -133,17 +133,21 @@ def test_time_left_over_goes_to_the_stages_that_follow(tmp_path: Path) -> None:
     assert 0 < state.minutes_left("b", shares, 100) < 0.02
 
 
-def test_the_steps_of_earlier_stages_count_as_done(tmp_path: Path) -> None:
+def test_the_time_left_is_no_more_than_the_minutes(tmp_path: Path) -> None:
     state, observed = ChainState(tmp_path, ("a", "b")), list[Progress]()
+    state.entries["a"].seconds = 60.0
     state.begin()
-    chain._stage_progress("b", {"a": 5, "b": 10}, state, observed.append)(Progress(1, 10))
-    assert observed == [Progress(6, 15)]
+    for minutes in (None, 2, 0.5):
+        report_progress = chain._stage_progress("b", {"a": 5, "b": 10}, state, minutes, observed.append)
+        report_progress(Progress(1, 10, {}, 1.0, 9000.0))
+    assert [now.eta_seconds for now in observed] == [9000, pytest.approx(60, abs=1), 0]
+    assert (observed[0].step, observed[0].steps) == (6, 15)
 
 
 def test_the_chain_state_of_an_earlier_release_is_resumed(tmp_path: Path) -> None:
     (tmp_path / "chain.json").write_text('{"a": {"seconds": 60.5, "finished": true}}')
     state = ChainState(tmp_path, ("a", "b"))
-    assert state.finished("a") and state.entries["a"].seconds == 60.5
+    assert state.finished("a") and state.spent() == 60.5
     state.begin()
     state.record("b")
     stored = json.loads((tmp_path / "chain.json").read_text())

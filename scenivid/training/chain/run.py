@@ -88,6 +88,11 @@ class ChainState:
         budget = (60 * minutes - others) * shares[stage] / sum(shares[name] for name in rest)
         return max(budget - self.entries[stage].seconds, 1.0) / 60
 
+    def spent(self) -> float:
+        """Seconds spent on all stages, the current one included."""
+        current = time.monotonic() - self._recorded_at if self._recorded_at else 0.0
+        return sum(entry.seconds for entry in self.entries.values()) + current
+
     def begin(self) -> None:
         """Start the clock for a stage that begins or resumes."""
         self._recorded_at = time.monotonic()
@@ -150,10 +155,14 @@ def run(
         left = None if minutes is None else state.minutes_left(stage, shares, minutes)
         limit = f", at most {left:.1f} minutes" if left is not None else ""
         _log.info("stage %d of %d: %s%s", number + 1, len(recipes), stage, limit)
-        report = _stage_progress(stage, steps, state, progress)
         state.begin()
         try:
-            program_of(stage_recipe.program).run(stage_recipe, out / stage, minutes=left, progress=report)
+            program_of(stage_recipe.program).run(
+                stage_recipe,
+                out / stage,
+                minutes=left,
+                progress=_stage_progress(stage, steps, state, minutes, progress),
+            )
         except BaseException:
             state.record(stage)
             raise
@@ -213,7 +222,11 @@ def _plan(recipe: Recipe, recipes: dict[str, Any], out: Path) -> None:
 
 
 def _stage_progress(
-    stage: str, steps: Mapping[str, int], state: ChainState, progress: Callable[[Progress], None] | None
+    stage: str,
+    steps: Mapping[str, int],
+    state: ChainState,
+    minutes: float | None,
+    progress: Callable[[Progress], None] | None,
 ) -> Callable[[Progress], None]:
     """Wrap `progress` to report a stage as part of the chain. Steps skipped for time count as done."""
     earlier_steps = sum(list(steps.values())[: list(steps).index(stage)])
@@ -221,6 +234,9 @@ def _stage_progress(
     def report(update: Progress) -> None:
         state.record(stage, throttle=True)
         if progress is not None:
-            progress(Progress(earlier_steps + update.step, sum(steps.values())))
+            left = update.eta_seconds if minutes is None else max(60 * minutes - state.spent(), 0.0)
+            progress(
+                Progress(earlier_steps + update.step, sum(steps.values()), update.losses, update.rate, left)
+            )
 
     return report

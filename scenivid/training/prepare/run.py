@@ -283,11 +283,13 @@ def _process_sources(
     progress: Callable[[Progress], None] | None,
 ) -> bool:
     """Add the sources to the store, and return whether all of them were finished."""
-    total, earlier = sum(task.length for task in tasks), 0
+    total, earlier, began = sum(task.length for task in tasks), 0, time.monotonic()
 
     def report(count: int) -> None:
         if progress is not None:
-            progress(Progress(min(earlier + count, total), total))
+            done = min(earlier + count, total)
+            rate = done / max(time.monotonic() - began, 1e-9)
+            progress(Progress(done, total, {}, rate, (total - done) / max(rate, 1e-9)))
 
     builder = DatasetBuilder(recipe, store, stop, report)
     for task in tasks:

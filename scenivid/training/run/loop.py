@@ -68,6 +68,11 @@ class Progress:
 
     step: int
     steps: int
+    losses: Mapping[str, float]
+    """Means of the last logged interval; empty before the first."""
+    rate: float
+    """Steps per second since this process began."""
+    eta_seconds: float
 
 
 @dataclass(frozen=True)
@@ -178,6 +183,7 @@ def train(
     is_main = world.rank == 0
     if is_main:
         (out / "recipe.toml").write_text(to_toml(recipe), encoding="utf-8")
+    means: dict[str, float] = {}
     sums: dict[str, Tensor | float] = {}
     counts: Counter[str] = Counter()
     last_save, watchdog, healthy = start_time, Watchdog(criteria), True
@@ -216,7 +222,11 @@ def train(
             if is_main and is_last:
                 checkpoints.previous.unlink(missing_ok=True)
             if progress is not None:
-                progress(Progress(step, run.steps))
+                rate = (step - first_step) / (time.monotonic() - start_time)
+                eta = (run.steps - step) / rate
+                if minutes is not None:
+                    eta = min(eta, max(60 * minutes - (time.monotonic() - start_time), 0.0))
+                progress(Progress(step, run.steps, means, rate, eta))
             if stop and is_main and healthy and export is not None:
                 export(step)
             if stop and not is_last:

@@ -88,7 +88,7 @@ def test_a_toy_program_is_trained(tmp_path: Path) -> None:
     observed: list[Progress] = []
     outcome = train(Toy(recipe), recipe, tmp_path, recipe.run, progress=observed.append)
     assert outcome.finished and outcome.step == 12
-    assert [p.step for p in observed] == list(range(1, 13))
+    assert [p.step for p in observed] == list(range(1, 13)) and observed[-1].eta_seconds == 0
     lines = read_log(tmp_path / "log.jsonl")
     assert [line["step"] for line in lines] == [3, 6, 9, 12]
     assert [line["index"] for line in lines] == [1, 4, 7, 10]  # means of the interval
