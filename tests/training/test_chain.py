@@ -19,8 +19,8 @@ from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.pyramid.network import Pyramid
 from scenivid.training.chain import evaluate
 from scenivid.training.chain import run as chain
-from scenivid.training.chain.evaluate import line_chart
 from scenivid.training.chain.recipe import STAGES, Recipe, preset, stage_recipes
+from scenivid.training.chain.report import line_chart
 from scenivid.training.chain.run import ChainState, run
 from scenivid.training.programs import program_of
 from scenivid.training.recipe import load_recipe

@@ -9,7 +9,7 @@ import pytest
 
 from scenivid.training.chain.recipe import Recipe as Chain
 from scenivid.training.chain.recipe import preset
-from scenivid.training.data.datasets import Augment
+from scenivid.training.data.augment import Augment
 from scenivid.training.programs import program_of
 from scenivid.training.recipe import RunSettings, load_recipe, tomllib
 

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import json
 import logging
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass
 from pathlib import Path
-from typing import Any
 
 import cv2
 import numpy as np
@@ -21,14 +20,15 @@ from scenivid.machine.atomic import write_file
 from scenivid.machine.devices import resolve_device
 from scenivid.perception.distances import frechet_distance, kernel_distance, kernel_distance_error
 from scenivid.perception.efficientnet import load_efficientnet
-from scenivid.reports import Axis, render_page, svg_chart
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.paths import find_local
 from scenivid.styles.stylizer import make_stylizer, stylize_images
-from scenivid.training.chain.recipe import Recipe, stage_recipes, steps_of
-from scenivid.training.data.datasets import Augment, InMemoryImageSet, read_manifest, stack_images
+from scenivid.training.chain.recipe import Recipe
+from scenivid.training.chain.report import write_report
+from scenivid.training.data.augment import Augment
+from scenivid.training.data.datasets import InMemoryImageSet, stack_images
 from scenivid.training.data.images import decode, scan
-from scenivid.training.run.log import grid, read_log, save_png
+from scenivid.training.run.log import grid, save_png
 from scenivid.training.stylegan.realism import embed
 from scenivid.training.translator.run import STYLE_FILE
 from scenivid.video.compare import compare
@@ -49,6 +49,8 @@ _MAX_CROP_ZOOM = 1.25
 """Maximum zoom of crops if the recipe sets `side`: a photograph of 360 px then fills a crop of 288."""
 _PLAIN = "without StylePatchNCE"
 """The report's label for the translator that is trained for comparison."""
+
+
 _SEED = 20261122
 """Seed of the crops, the same for every chain, so that their metrics can be compared."""
 _MIN_SIDE = 64
@@ -58,44 +60,6 @@ _SHEET_PHOTOS, _SHEET_COLUMNS = 8, 4
 _BASELINE = "other crops of the style"
 _CHUNK = 8
 """Images stylized at once, which bounds memory."""
-_MAX_POINTS = 240
-"""Maximum points per curve. Longer curves are downsampled by averaging."""
-REPORT = "chain.html"
-_SAMPLES = 5
-"""Sample sheets shown for each stage, evenly spaced over its training."""
-_CHARTS: dict[str, tuple[tuple[str, ...], ...]] = {
-    "stylegan": (
-        ("fd_effnet",), ("d_loss", "g_loss"), ("d_real", "d_fake"), ("critic", "features"), ("ada_p",),
-    ),
-    "finetune": (
-        ("fd_effnet",), ("agreement",), ("d_loss", "g_loss"), ("critic", "features"),
-        ("embedding", "perceptual", "patch", "directional"), ("ada_p",),
-    ),
-    "pairs": (("kept", "agreement"),),
-    "redraw": (),
-    "translator": (
-        ("d", "gan", "d_pair", "pair_gan"), ("critic", "features"), ("hdce", "hdce_identity", "style_nce"),
-        ("src",), ("temporal", "contrast"),
-    ),
-    "lite": (
-        ("pixel", "gradient", "sharpness", "edges", "colour"), ("shift", "temporal"),
-        ("adversarial", "perceptual"),
-    ),
-}  # fmt: skip
-"""Values of each stage's log that share a chart."""
-_CHARTS["plain"] = _CHARTS["translator"]
-_MIN_COMPLETION = 0.5
-"""Fraction of its steps that every stage must finish, or the report warns of too few."""
-_DESCRIPTIONS = {
-    "stylegan": "A StyleGAN2 of the photographs. In samples, the first row is real.",
-    "finetune": "The same model, fine-tuned to the style under semantic constraints. Rows: source, "
-    "fine-tuned; the last is real.",
-    "pairs": "The same latents through both; pairs whose segmentations disagree are dropped.",
-    "redraw": "More pairs: photographs, stylized with an existing style.",
-    "translator": "Photographs to the style. Rows: photographs, translated; sources, targets, translated.",
-    "plain": "The same without StylePatchNCE, for comparison.",
-    "lite": "A small, fast network, distilled from the translator. Rows: photographs, translator, result.",
-}
 
 
 @dataclass(frozen=True)
@@ -226,88 +190,5 @@ def evaluate_chain(recipe: Recipe, out: Path, style: Path, seconds: dict[str, fl
     report = stylize(source, out / "styled.mp4", settings)
     compare(source, out / "styled.mp4", out / "compare.mp4", overwrite=True)
     _log.info("stylized %d frames of %s", report.frames, source)
-    _write_report(recipe, out, metrics, seconds, rows=("photographs", *trained))
-    _log.info("the chain's report: %s", out / REPORT)
-
-
-def line_chart(log: Sequence[Mapping[str, float]], names: Sequence[str]) -> str:
-    """Plot the named values from the lines of a log.jsonl as SVG; empty if none was logged twice."""
-    series = {name: [(line["step"], line[name]) for line in log if name in line] for name in names}
-    series = {name: _downsample(points) for name, points in series.items() if len(points) > 1}
-    curves = {f"{name} {points[-1][1]:.4g}": points for name, points in series.items()}
-    return svg_chart(", ".join(series), curves, (Axis("step"), Axis()), (360, 186))
-
-
-def _downsample(points: Sequence[tuple[float, float]]) -> list[tuple[float, float]]:
-    stride = -(-len(points) // _MAX_POINTS)
-    groups = [points[i : i + stride] for i in range(0, len(points), stride)]
-    return [(group[-1][0], sum(value for _, value in group) / len(group)) for group in groups]
-
-
-def _write_report(
-    recipe: Recipe,
-    out: Path,
-    metrics: Sequence[Mapping[str, Any]],
-    seconds: Mapping[str, float],
-    rows: Sequence[str],
-) -> None:
-    """Write `out`/chain.html, which links to the images and the video in the same folder.
-
-    Args:
-        metrics: a `StyleMetrics`, as a dict, for each set of images.
-        rows: labels for the rows of the comparison sheet.
-    """
-    planned = stage_recipes(recipe, out)
-    stages = [
-        _stage_context(name, out, seconds[name], steps_of(stage_recipe))
-        for name, stage_recipe in planned.items()
-    ]
-    html = render_page(
-        "training/chain/page.html",
-        name=recipe.name,
-        photos=recipe.photos.name,
-        anime=recipe.anime.name,
-        figures=metrics,
-        crops=recipe.crops,
-        side=recipe.side or recipe.translator.augment.size,
-        rows=rows,
-        stages=stages,
-        short=[stage for stage in stages if stage["step"] < _MIN_COMPLETION * stage["steps"]],
-        hours=sum(seconds.values()) / 3600,
-    )
-    write_file(out / REPORT, html)
-
-
-def _stage_context(name: str, out: Path, seconds: float, steps: int) -> dict[str, Any]:
-    folder = out / name
-    log = read_log(folder / "log.jsonl") if (folder / "log.jsonl").exists() else []
-    sheets = sorted((folder / "samples").glob("*.png"))
-    count = min(_SAMPLES, len(sheets))
-    picked = [sheets[round(i * (len(sheets) - 1) / max(count - 1, 1))] for i in range(count)]
-    step = int(log[-1]["step"]) if log else 0
-    return {
-        "name": name,
-        "about": _DESCRIPTIONS[name],
-        "step": step,
-        "steps": steps,
-        "minutes": seconds / 60,
-        "rate": step / seconds if seconds else 0.0,
-        "charts": [chart for names in _CHARTS[name] if (chart := line_chart(log, names))],
-        "pairs": _pairs_context(folder, out) if name in ("pairs", "redraw") else None,
-        "samples": [(int(sheet.stem), sheet.relative_to(out).as_posix()) for sheet in picked],
-    }
-
-
-def _pairs_context(folder: Path, out: Path) -> dict[str, Any]:
-    records = read_manifest(folder)
-    calibration = folder / "calibration.json"
-    return {
-        "total": len(records),
-        "kept": sum(bool(record["kept"]) for record in records),
-        "calibration": json.loads(calibration.read_text(encoding="utf-8")) if calibration.exists() else None,
-        "sheets": {
-            name: (folder / f"{name}.jpg").relative_to(out).as_posix()
-            for name in ("kept", "dropped")
-            if (folder / f"{name}.jpg").exists()
-        },
-    }
+    report_path = write_report(recipe, out, metrics, seconds, rows=("photographs", *trained))
+    _log.info("the chain's report: %s", report_path)

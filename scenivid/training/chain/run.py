@@ -20,7 +20,7 @@ from typing import Any
 from scenivid.errors import ConfigError, DataError
 from scenivid.machine.atomic import write_file
 from scenivid.styles.paths import find_local
-from scenivid.training.chain.evaluate import REPORT, evaluate_chain
+from scenivid.training.chain.evaluate import evaluate_chain
 from scenivid.training.chain.recipe import Recipe, preset, stage_recipes, steps_of
 from scenivid.training.programs import program_of
 from scenivid.training.run.distributed import open_world
@@ -134,7 +134,7 @@ def run(
     recipes, minutes = stage_recipes(recipe, out), minutes or recipe.minutes
     if dry_run:
         _plan(recipe, recipes, out)
-        return out / REPORT
+        return out / "chain.html"
     _check_report_inputs(recipe)
     world = open_world()
     if world.rank == 0:
@@ -173,7 +173,7 @@ def run(
         write_file(style, (out / "lite" / style.name).read_bytes())
         evaluate_chain(recipe, out, style, {name: entry.seconds for name, entry in state.entries.items()})
     world.wait()
-    return out / REPORT
+    return out / "chain.html"
 
 
 def _check_report_inputs(recipe: Recipe) -> None:

@@ -1,7 +1,7 @@
 """Data sets and batches that depend only on (seed, step), whatever the number of workers and processes.
 
     photos = ImageSet(scan(Path("photos")), Augment(size=256), seed=0)
-    with BatchStream({"x": photos, "y": paintings, "pair": PairSet(...)}, batch=4, workers=2) as stream:
+    with Stream({"x": photos, "y": paintings, "pair": PairSet(...)}, batch=4, workers=2) as stream:
         stream.batch(1000)["x"]          # uint8 [4, 3, 256, 256]; consecutive steps are cheap
 
 Item g of a set is image permutation(seed, g // n)[g % n] with the augmentation of generator(seed, g);
@@ -15,20 +15,19 @@ import json
 import logging
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
 from typing import Any, Generic, Protocol, TypeVar
 
 import cv2
-import numpy as np
 import torch
 from PIL import Image
 from torch import Tensor
 from torch.utils.data import DataLoader, Dataset, default_collate
 
-from scenivid.errors import ConfigError, DataError, count_noun
+from scenivid.errors import DataError, count_noun
 from scenivid.pixels import to_float
+from scenivid.training.data.augment import Augment, CropParams, apply_crop, draw_crop
 from scenivid.training.data.images import ImageEntry, decode, scan
 from scenivid.training.run.distributed import World
 from scenivid.training.run.random_state import generator
@@ -38,63 +37,10 @@ _Entry = TypeVar("_Entry")
 _Item = TypeVar("_Item")
 UNSEEN_INDEX = 10**9
 """First index of crops for samples and metrics. No training run gets this far."""
-MANIFEST = "manifest.jsonl"
 PAIRS_VERSION = 1
 """Version of each line in a manifest of pairs. A line without a version has version 1."""
 _MAX_DECODE_FAILURES = 20
 """Consecutive undecodable images after which the data set counts as broken. Fewer are skipped."""
-
-
-@dataclass(frozen=True)
-class Augment:
-    """How an image becomes a training square: crop, resize, horizontal flip.
-
-    The zoom is that of CUT (Park et al. 2020), on which the paper's code is built; the paper's own is 1.
-    """
-
-    size: int = 256
-    """Side of the square, px."""
-    zoom_min: float = 286 / 256
-    """The crop's side is the image's shorter side divided by a zoom drawn from [zoom_min, zoom_max]."""
-    zoom_max: float = 286 / 256
-    flip: bool = True
-
-    def __post_init__(self) -> None:
-        if self.size < 8 or not 1 <= self.zoom_min <= self.zoom_max:
-            raise ConfigError("augment: size must be at least 8 and 1 ≤ zoom_min ≤ zoom_max")
-
-
-@dataclass(frozen=True)
-class CropParams:
-    """The random parameters of one crop. They don't depend on the image size, so a pair can share them."""
-
-    zoom: float
-    left: float
-    """Fraction of the spare width that is left of the crop, 0..1."""
-    top: float
-    flip: bool
-
-
-def draw_crop(augment: Augment, generator: torch.Generator) -> CropParams:
-    """Draw a random zoom, position and flip."""
-    zoom, left, top, flip = torch.rand(4, generator=generator, dtype=torch.float64).tolist()
-    span = augment.zoom_max - augment.zoom_min
-    return CropParams(augment.zoom_min + zoom * span, left, top, augment.flip and flip < 0.5)
-
-
-def apply_crop(image: Image.Image, params: CropParams, size: int) -> Tensor:
-    """Crop a square from `image` and resize it (bicubic, antialiased) in one resampling.
-
-    Returns:
-        uint8 RGB, [3, size, size].
-    """
-    side = min(image.size) / params.zoom
-    left = params.left * (image.width - side)
-    top = params.top * (image.height - side)
-    box = (left, top, min(left + side, image.width), min(top + side, image.height))
-    crop = image.resize((size, size), Image.Resampling.BICUBIC, box=box)
-    pixels = torch.from_numpy(np.array(crop)).permute(2, 0, 1)
-    return (pixels.flip(2) if params.flip else pixels).contiguous()
 
 
 class InfiniteDataset(Protocol):
@@ -194,7 +140,7 @@ def find_pairs(folder: Path) -> tuple[tuple[ImageEntry, ImageEntry], ...]:
     Raises:
         DataError: no pairs, or a manifest that names a missing file.
     """
-    if (folder / MANIFEST).is_file():
+    if (folder / "manifest.jsonl").is_file():
         return _from_manifest(folder)
     if (folder / "source").is_dir() and (folder / "target").is_dir():
         sources = {entry.key: entry for entry in scan(folder / "source")}
@@ -214,14 +160,6 @@ def find_pairs(folder: Path) -> tuple[tuple[ImageEntry, ImageEntry], ...]:
         used, skipped = count_noun(len(keys), "pair"), count_noun(unpaired, "image")
         _log.warning("%s: %s used, %s without a partner skipped", folder, used, skipped)
     return tuple((sources[key], targets[key]) for key in keys)
-
-
-def read_manifest(folder: Path) -> list[dict[str, Any]]:
-    """Read the records of all pairs in a folder, kept and dropped; empty if there is no manifest yet."""
-    path = folder / MANIFEST
-    if not path.exists():
-        return []
-    return [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()]
 
 
 class BatchStream:
@@ -307,7 +245,7 @@ def _warn_once(message: str) -> None:
 
 def _from_manifest(folder: Path) -> tuple[tuple[ImageEntry, ImageEntry], ...]:
     pairs = []
-    path = folder / MANIFEST
+    path = folder / "manifest.jsonl"
     for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), 1):
         try:
             record = json.loads(line)

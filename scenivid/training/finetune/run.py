@@ -27,7 +27,8 @@ from scenivid.perception.efficientnet import EfficientNetLite0
 from scenivid.perception.perceptual import Distance, open_distance, untrained_distance
 from scenivid.perception.semantic import EncoderName, SemanticEncoder, open_encoder, untrained_encoder
 from scenivid.pixels import from_signed
-from scenivid.training.data.datasets import Augment, ImageSet, InMemoryImageSet, stack_images
+from scenivid.training.data.augment import Augment
+from scenivid.training.data.datasets import ImageSet, InMemoryImageSet, stack_images
 from scenivid.training.losses.contrastive import patch_nce
 from scenivid.training.pairs.segmenters import open_segmenter
 from scenivid.training.pairs.selection import score_pairs

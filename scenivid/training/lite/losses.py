@@ -17,10 +17,10 @@ from scenivid.imaging.ink import apply_ink
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.pixels import to_float
 from scenivid.styles.legacy.lite.network import Lite
-from scenivid.training.data.datasets import Augment, InMemoryImageSet
+from scenivid.training.data.augment import Augment
+from scenivid.training.data.datasets import InMemoryImageSet
 from scenivid.training.data.images import scan
 from scenivid.training.lite.recipe import Recipe
-from scenivid.training.losses.adversarial import ProjectedDiscriminator
 from scenivid.training.losses.contrastive import (
     ContrastSettings,
     ProjectionHeads,
@@ -29,6 +29,7 @@ from scenivid.training.losses.contrastive import (
     mean_over_layers,
     patch_nce,
 )
+from scenivid.training.losses.feature_critic import ProjectedDiscriminator
 from scenivid.training.painter.styles import painter_style
 from scenivid.training.run.acceleration import MixedPrecision, adam
 from scenivid.training.run.distributed import World

@@ -10,7 +10,8 @@ from scenivid.errors import ConfigError
 from scenivid.styles.legacy.lite.network import MIN_MODEL_STRENGTH, Lite, LiteParams
 from scenivid.training.losses.contrastive import ContrastSettings
 from scenivid.training.losses.temporal import MotionSettings
-from scenivid.training.painter.pairs import Degradation, PairSettings
+from scenivid.training.painter.pairs import Degradation
+from scenivid.training.painter.views import PairSettings
 from scenivid.training.recipe import RunSettings, changeable
 from scenivid.training.run.acceleration import Precision
 

@@ -107,11 +107,6 @@ def patch_nce(q: Tensor, k: Tensor, temperature: float = 0.07) -> Tensor:
     return F.cross_entropy(logits.flatten(0, 1), labels.flatten())
 
 
-def gamma_schedule(step: int, steps: int, start: float = 50.0, end: float = 10.0) -> float:
-    """γ of the hard-negative weights, decaying linearly. A lower γ gives hard negatives more weight."""
-    return start + (end - start) * min(1.0, step / max(steps - 1, 1))
-
-
 def hard_weights(k: Tensor, gamma: float) -> Tensor:
     """Weights of the negatives, [N, P, P] in (0, 1]: higher for keys that are more similar.
 

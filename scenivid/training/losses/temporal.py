@@ -15,6 +15,7 @@ from torch import Tensor
 
 from scenivid.errors import ConfigError
 from scenivid.motion.warp import inside, warp
+from scenivid.training.losses.adversarial import masked_mean
 from scenivid.training.run.random_state import generator
 
 
@@ -74,12 +75,6 @@ def temporal_loss(styled_moved: Tensor, styled: Tensor, motion: SyntheticMotion)
     """Mean absolute difference of G(warp(x)) and warp(G(x)) over the visible pixels."""
     expected = warp(styled.float(), motion.flow.to(styled.device), "bicubic")
     return masked_mean((styled_moved.float() - expected).abs(), motion.visible.to(styled.device))
-
-
-def masked_mean(values: Tensor, mask: Tensor) -> Tensor:
-    """Mean of `values` [N, C, H, W] where `mask` [N, 1, H, W] is 1, or 0 if the mask is empty."""
-    weight = mask.expand_as(values)
-    return (values * weight).sum() / weight.sum().clamp_min(torch.finfo(torch.float32).eps)
 
 
 def visibility(flow: Tensor) -> Tensor:

@@ -18,7 +18,8 @@ from torch import Tensor
 from scenivid.errors import ConfigError, DataError
 from scenivid.machine.atomic import atomic_write
 from scenivid.pixels import from_signed, to_float
-from scenivid.training.data.datasets import Augment, ImageSet, PairSet, find_pairs, stack_images
+from scenivid.training.data.augment import Augment
+from scenivid.training.data.datasets import ImageSet, PairSet, find_pairs, stack_images
 from scenivid.training.data.images import ImageEntry, decode
 from scenivid.training.run.log import save_png
 from scenivid.training.run.random_state import generator

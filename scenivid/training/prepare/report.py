@@ -73,16 +73,7 @@ def write_report(store: DatasetStore, finished: bool, settings: dict[str, Any]) 
     )
     data = {**asdict(counts), "sources": videos, "settings": settings}
     write_file(store.out / JSON_REPORT, json.dumps(data, indent=2, ensure_ascii=False) + "\n")
-    largest = max([counts.kept, *counts.dropped.values(), 1])
-    html = render_page(
-        "training/prepare/report.html",
-        out=store.out.name,
-        counts=counts,
-        videos=videos,
-        settings=[(key, value) for key, value in settings.items() if not isinstance(value, dict)],
-        rules=list(settings.get("rules", {}).items()),
-        groups=[_group(store.out, reason, store.records, largest) for reason in (None, *counts.dropped)],
-    )
+    html = _render(store, counts, videos, settings)
     write_file(store.out / HTML_REPORT, html)
     return counts
 
@@ -99,16 +90,33 @@ def _video_summary(store: DatasetStore, video: SourceRecord) -> dict[str, Any]:
     return {"name": video.source, **counts, "notes": list(video.notes)}
 
 
-def _group(out: Path, reason: str | None, records: Sequence[ImageRecord], largest: int) -> dict[str, Any]:
-    """The report's section for the images that were dropped for `reason`, or kept if that is None."""
-    chosen = [record for record in records if record.reason == reason]
-    return {
-        "reason": reason or "",
-        "about": "kept" if reason is None else REASONS.get(reason, ""),
-        "number": len(chosen),
-        "fraction": len(chosen) / largest,
-        "thumbnails": _thumbnails(out, chosen),
-    }
+def _render(
+    store: DatasetStore, counts: DatasetCounts, videos: list[dict[str, Any]], settings: dict[str, Any]
+) -> str:
+    groups = [("", "kept", [record for record in store.records if record.reason is None])]
+    groups += [
+        (reason, REASONS.get(reason, ""), [record for record in store.records if record.reason == reason])
+        for reason in counts.dropped
+    ]
+    largest = max([counts.kept, *counts.dropped.values(), 1])
+    return render_page(
+        "training/prepare/report.html",
+        out=store.out.name,
+        counts=counts,
+        videos=videos,
+        settings=[(key, value) for key, value in settings.items() if not isinstance(value, dict)],
+        rules=list(settings.get("rules", {}).items()),
+        groups=[
+            {
+                "reason": reason,
+                "about": description,
+                "number": len(records),
+                "fraction": len(records) / largest,
+                "thumbnails": _thumbnails(store.out, records),
+            }
+            for reason, description, records in groups
+        ],
+    )
 
 
 def _thumbnails(out: Path, records: Sequence[ImageRecord]) -> list[dict[str, str]]:

@@ -15,7 +15,7 @@ from scenivid.imaging.letterbox import BarDetector, rgb_luma_sampler
 from scenivid.pixels import Clip, to_float, to_pixels
 from scenivid.stages.analyse.cuts import THUMBNAIL_SIDE, CutDetector
 from scenivid.training.prepare.crops import Image, analysis_copy, luma, thumbnail
-from scenivid.training.prepare.filtering import blur_score
+from scenivid.training.prepare.quality import blur_score
 from scenivid.video.open import open_video
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings

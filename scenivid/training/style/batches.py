@@ -37,7 +37,6 @@ _RUNNING_TEXT = 4 * string.ascii_lowercase + string.ascii_uppercase + string.dig
 _TILES_EVERY, _TILES_MARGIN = 5, 64
 """One step in five is on tiles alone, in a crop that is larger by this many pixels: periodic textures alias
 against the network's coarsest stride, which a small crop hardly shows."""
-_font = cache(ImageFont.load_default)
 
 
 class StyleBatches:
@@ -110,6 +109,11 @@ def _stack(random: np.random.Generator, crops: list[Array]) -> tuple[Tensor, Ten
     photos = np.stack([_degrade((crop[..., PHOTO] + 0.5).astype(np.uint8), random) for crop in crops])
     targets = np.stack([crop[..., TARGET.start :] for crop in crops])
     return torch.from_numpy(photos).div_(255).clamp_(0, 1), torch.from_numpy(targets).div_(255)
+
+
+@cache
+def _font(size: int) -> Any:
+    return ImageFont.load_default(size)
 
 
 def _recolour(random: np.random.Generator, crop: Array) -> None:

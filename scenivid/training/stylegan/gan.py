@@ -17,7 +17,8 @@ from torch import Tensor, nn
 
 from scenivid.errors import ConfigError
 from scenivid.pixels import from_signed
-from scenivid.training.losses.adversarial import FeatureCritic, score_frozen
+from scenivid.training.losses.adversarial import score_frozen
+from scenivid.training.losses.feature_critic import FeatureCritic
 from scenivid.training.run.acceleration import MixedPrecision, Precision, adam
 from scenivid.training.run.distributed import World
 from scenivid.training.run.program import Stateful, update_ema
@@ -83,7 +84,7 @@ class Gan:
     """The networks, moving average and optimisers of a run. All random draws depend only on (seed, step).
 
     Args:
-        critic: the second discriminator that `settings.features` asks for.
+        critic: the second discriminator that `settings.features` asks for, see `feature_critic`.
     """
 
     def __init__(

@@ -16,16 +16,16 @@ from scenivid.machine.atomic import atomic_write
 from scenivid.machine.devices import resolve_device
 from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
 from scenivid.pixels import to_float, to_signed
+from scenivid.training.data.augment import Augment
 from scenivid.training.data.datasets import (
     UNSEEN_INDEX,
-    Augment,
     BatchStream,
     ImageSet,
     InMemoryImageSet,
     stack_images,
 )
 from scenivid.training.data.images import scan
-from scenivid.training.losses.adversarial import EXAMPLES, FeatureCritic
+from scenivid.training.losses.feature_critic import EXAMPLES, FeatureCritic
 from scenivid.training.recipe import RunSettings, changeable
 from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Literal
@@ -15,14 +14,15 @@ from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.styles.translator.discriminators import PatchDiscriminator, PatchParams
 from scenivid.styles.translator.network import Translator, TranslatorParams
-from scenivid.training.data.datasets import Augment, ImageSet, InMemoryImageSet, PairSet, find_pairs
+from scenivid.training.data.augment import Augment
+from scenivid.training.data.datasets import ImageSet, InMemoryImageSet, PairSet, find_pairs
 from scenivid.training.data.images import scan
-from scenivid.training.losses.contrastive import ContrastSettings, ProjectionHeads, gamma_schedule
+from scenivid.training.losses.adversarial import epoch_of, gamma_schedule, pair_weight
+from scenivid.training.losses.contrastive import ContrastSettings, ProjectionHeads
 from scenivid.training.losses.temporal import MotionSettings
 from scenivid.training.recipe import RunSettings, changeable
 from scenivid.training.run.acceleration import Precision
-from scenivid.training.run.loop import CollapseCriterion
-from scenivid.training.translator.losses import FeatureGenerator, ScheduleValues, TranslatorWeights
+from scenivid.training.translator.translation import FeatureGenerator, ScheduleValues, TranslatorWeights
 
 
 @dataclass(frozen=True)
@@ -198,38 +198,3 @@ def schedule_at(recipe: Recipe, index: int) -> ScheduleValues:
         pair_weight=pair_weight(epoch, recipe.epochs, recipe.official_compat),
         double_style_nce=recipe.official_compat,
     )
-
-
-def translator_criteria(positions: int) -> tuple[CollapseCriterion, ...]:
-    """Collapse criteria for the logged metrics "temporal", "hdce" and "contrast".
-
-    A collapsed translator raises no error. Its output is one flat colour, its patches are indistinguishable
-    (HDCE is at its ceiling), or its output jumps when the input moves by a pixel.
-
-    Args:
-        positions: the number of patch positions in HDCE. Identical features give a loss of ln(places).
-    """
-    return (
-        CollapseCriterion("temporal", 0.5, True, "the output jumps when the input moves a little"),
-        CollapseCriterion(
-            "hdce", 0.95 * math.log(positions), True, "patches of the output are indistinguishable"
-        ),
-        CollapseCriterion("contrast", 0.01, False, "the output is one flat colour"),
-    )
-
-
-def epoch_of(step: int, steps: int, epochs: int) -> int:
-    """Return the epoch, 1 … `epochs`, that contains `step` (from 0), with all epochs equally long."""
-    return min(step * epochs // steps, epochs - 1) + 1
-
-
-def pair_weight(epoch: int, epochs: int, official: bool = False) -> float:
-    """λ_pair: the supervised branch decays along a quarter cosine, cos(π(e − 1) / 2N), e = 1 … N.
-
-    Args:
-        official: as the official code computes it, cos(π/2·N·(e − 1)), which is 1 in every epoch for
-            N = 20 (it never decays).
-    """
-    if official:
-        return math.cos(math.pi / 2 * epochs * (epoch - 1))
-    return math.cos(math.pi * (epoch - 1) / (2 * epochs))

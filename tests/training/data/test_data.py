@@ -15,16 +15,8 @@ from colour_profiles import profile
 from PIL import Image
 
 from scenivid.errors import ConfigError, DataError
-from scenivid.training.data.datasets import (
-    Augment,
-    BatchStream,
-    CropParams,
-    ImageSet,
-    PairSet,
-    apply_crop,
-    draw_crop,
-    find_pairs,
-)
+from scenivid.training.data.augment import Augment, CropParams, apply_crop, draw_crop
+from scenivid.training.data.datasets import BatchStream, ImageSet, PairSet, find_pairs
 from scenivid.training.data.images import ImageEntry, decode, scan
 from scenivid.training.run.distributed import World
 from scenivid.training.run.random_state import generator

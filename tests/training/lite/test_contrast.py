@@ -14,10 +14,11 @@ from torch import Tensor
 from scenivid.styles.checkpoint import read_tensors
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.training.lite.losses import ContrastiveLosses
+from scenivid.training.lite.program import LiteProgram
 from scenivid.training.lite.recipe import LiteLossWeights, Recipe
-from scenivid.training.lite.run import LiteProgram, run
+from scenivid.training.lite.run import run
 from scenivid.training.losses.contrastive import ContrastSettings
-from scenivid.training.painter.pairs import PairSettings
+from scenivid.training.painter.views import PairSettings
 from scenivid.training.recipe import RunSettings
 from scenivid.training.run.checkpoint import CHECKPOINT, read_checkpoint
 

@@ -14,10 +14,12 @@ from scenivid.errors import ConfigError
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.training.lite.losses import line_losses, reconstruction_losses
+from scenivid.training.lite.program import LiteProgram
 from scenivid.training.lite.recipe import LiteLossWeights, Recipe
-from scenivid.training.lite.run import LiteProgram, model_card, run
-from scenivid.training.painter.pairs import PairSettings, PairStore
+from scenivid.training.lite.run import model_card, run
+from scenivid.training.painter.pairs import PairStore
 from scenivid.training.painter.styles import painter_style
+from scenivid.training.painter.views import PairSettings
 from scenivid.training.recipe import RunSettings, load_recipe
 
 RECIPES = Path(__file__).resolve().parents[3] / "train" / "recipes"

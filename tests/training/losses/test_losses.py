@@ -12,12 +12,19 @@ from numpy.typing import NDArray
 from torch import Tensor, nn
 
 from scenivid.errors import ConfigError
-from scenivid.training.losses.adversarial import discriminator_loss, lsgan, score_frozen
+from scenivid.training.losses.adversarial import (
+    discriminator_loss,
+    epoch_of,
+    gamma_schedule,
+    lsgan,
+    masked_mean,
+    pair_weight,
+    score_frozen,
+)
 from scenivid.training.losses.contrastive import (
     ContrastSettings,
     ProjectionHeads,
     draw_positions,
-    gamma_schedule,
     gather,
     hard_weights,
     hdce,
@@ -25,8 +32,6 @@ from scenivid.training.losses.contrastive import (
     patch_nce,
     src,
 )
-from scenivid.training.losses.temporal import masked_mean
-from scenivid.training.translator.recipe import epoch_of, pair_weight
 
 Array = NDArray[np.float64]
 TAU = 0.07

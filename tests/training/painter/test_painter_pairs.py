@@ -14,16 +14,14 @@ from scenivid.errors import ConfigError, DataError
 from scenivid.pixels import to_float
 from scenivid.training.data.datasets import BatchStream
 from scenivid.training.painter.pairs import (
-    BORDER,
     CHUNK,
     Degradation,
     PairCrops,
-    PairSettings,
     PairStore,
     apply_degradation,
     paint_all,
-    sample_view,
 )
+from scenivid.training.painter.views import BORDER, PairSettings, sample_view
 
 SMALL = PairSettings(views=2, size=64, short_side=(64.0, 90.0))
 CLEAN = Degradation(blur=0.0, jpeg=0.0, noise=0.0, grain=0.0)

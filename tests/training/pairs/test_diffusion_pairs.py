@@ -17,10 +17,12 @@ from torch import Tensor
 from scenivid.cli import main
 from scenivid.errors import CheckpointError, ConfigError, DataError, DependencyError
 from scenivid.styles.licensing import licence_fields, non_commercial
-from scenivid.training.data.datasets import find_pairs, read_manifest
+from scenivid.training.data.datasets import find_pairs
 from scenivid.training.pairs import diffusion
 from scenivid.training.pairs.diffusion import DiffusionPairs, DiffusionSettings, canny_edges, open_pipeline
-from scenivid.training.pairs.run import Recipe, run
+from scenivid.training.pairs.program import read_manifest
+from scenivid.training.pairs.recipe import Recipe
+from scenivid.training.pairs.run import run
 from scenivid.training.recipe import load_recipe
 
 

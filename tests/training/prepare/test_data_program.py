@@ -16,7 +16,7 @@ from synthetic_shots import add_bars, scene, shot, title_card, write_video
 from scenivid.cli import main
 from scenivid.errors import ConfigError, DataError
 from scenivid.machine import locks
-from scenivid.training.data.datasets import Augment
+from scenivid.training.data.augment import Augment
 from scenivid.training.data.images import decode, scan
 from scenivid.training.prepare import run as program
 from scenivid.training.prepare.filtering import Rules

@@ -21,12 +21,10 @@ from scenivid.training.prepare.filtering import (
     DuplicateIndex,
     Reason,
     Rules,
-    blur_score,
     check_image,
-    find_text,
-    flat_fraction,
     perceptual_hash,
 )
+from scenivid.training.prepare.quality import blur_score, find_text, flat_fraction
 
 
 def reason(image: Image, rules: Rules | None = None, index: DuplicateIndex | None = None) -> Reason | None:

@@ -12,8 +12,8 @@ from toy_translator import max_difference, tiny
 from scenivid.training.losses.temporal import MotionSettings, sample_motion
 from scenivid.training.run import acceleration
 from scenivid.training.run.acceleration import MixedPrecision, adam, compile_if, move_to_device
+from scenivid.training.translator.program import TranslatorProgram
 from scenivid.training.translator.recipe import Recipe, open_sets
-from scenivid.training.translator.run import TranslatorProgram
 
 CPU = torch.device("cpu")
 

@@ -13,9 +13,10 @@ from toy_translator import tiny
 from scenivid.errors import DivergedError
 from scenivid.training.run.checkpoint import read_checkpoint
 from scenivid.training.run.log import read_log
-from scenivid.training.run.loop import CollapseCriterion, train
-from scenivid.training.translator.recipe import Recipe, open_sets, translator_criteria
-from scenivid.training.translator.run import TranslatorProgram
+from scenivid.training.run.loop import train
+from scenivid.training.run.watchdog import CollapseCriterion, translator_criteria
+from scenivid.training.translator.program import TranslatorProgram
+from scenivid.training.translator.recipe import Recipe, open_sets
 
 WILD, STEPS = 8, 14
 UNGUARDED = ("clip=0.0", "weights.range=0.0")

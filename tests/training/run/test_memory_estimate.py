@@ -21,7 +21,7 @@ from scenivid.perception import perceptual, semantic
 from scenivid.perception.dino import untrained_dino
 from scenivid.perception.efficientnet import EfficientNetLite0
 from scenivid.styles.legacy.lite.network import LiteParams
-from scenivid.training.data.datasets import Augment
+from scenivid.training.data.augment import Augment
 from scenivid.training.finetune import run as finetune
 from scenivid.training.lite import run as lite
 from scenivid.training.lite.recipe import LiteLossWeights
@@ -34,9 +34,10 @@ from scenivid.training.stylegan.discriminator import Discriminator
 from scenivid.training.stylegan.gan import Gan, GanSettings
 from scenivid.training.stylegan.network import Generator, StyleGAN2Params
 from scenivid.training.stylegan.realism import RealismSettings
+from scenivid.training.translator import program
 from scenivid.training.translator import run as translator_plan
+from scenivid.training.translator.program import TranslatorProgram
 from scenivid.training.translator.recipe import Recipe, open_sets
-from scenivid.training.translator.run import TranslatorProgram
 
 pytestmark = pytest.mark.slow
 CPU = torch.device("cpu")
@@ -134,7 +135,7 @@ def test_a_dry_run_logs_the_estimate(
 def test_a_translator_s_step_takes_what_was_estimated(
     data: Path, size: int, precision: str, within: float, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for module in (translator_plan, perceptual):  # reading weights takes more than a toy step
+    for module in (program, perceptual):  # reading weights takes more than a toy step
         monkeypatch.setattr(module, "load_efficientnet", untrained)
     critic_settings = [
         "weights.features=1",

@@ -14,13 +14,13 @@ import torch
 from forked import start
 
 from scenivid.styles.legacy.lite.network import LiteParams
-from scenivid.training.data.datasets import read_manifest
 from scenivid.training.flow import run as flow
 from scenivid.training.flow.motion import MotionRecipe
 from scenivid.training.lite import recipe as lite_recipe
 from scenivid.training.lite import run as lite
-from scenivid.training.painter.pairs import PairSettings
+from scenivid.training.painter.views import PairSettings
 from scenivid.training.pairs import run as pairs
+from scenivid.training.pairs.program import read_manifest
 from scenivid.training.recipe import RunSettings, load_recipe
 from scenivid.training.run.checkpoint import read_checkpoint
 from scenivid.training.run.distributed import World, open_world

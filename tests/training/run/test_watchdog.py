@@ -14,8 +14,8 @@ from torch import Tensor, nn
 from scenivid.errors import DivergedError
 from scenivid.training.recipe import RunSettings
 from scenivid.training.run.checkpoint import read_checkpoint
-from scenivid.training.run.loop import CollapseCriterion, Watchdog, train
-from scenivid.training.translator.recipe import translator_criteria
+from scenivid.training.run.loop import train
+from scenivid.training.run.watchdog import CollapseCriterion, Watchdog, translator_criteria
 
 HIGH = CollapseCriterion("error", 1.0, True, "too much")
 

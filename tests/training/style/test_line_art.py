@@ -14,7 +14,7 @@ from scenivid.training.recipe import RunSettings
 from scenivid.training.style.filters import blur
 from scenivid.training.style.line_art import teacher
 from scenivid.training.style.line_art.strokes import draw_strokes, trace_strokes
-from scenivid.training.style.line_art.teacher import Subjects
+from scenivid.training.style.line_art.subjects import Subjects
 from scenivid.training.style.losses import Reconstruction
 from scenivid.training.style.recipe import Recipe
 from scenivid.training.style.run import run

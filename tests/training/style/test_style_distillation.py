@@ -18,8 +18,9 @@ from scenivid.styles.pyramid.palette import Palette
 from scenivid.styles.pyramid.params import PyramidParams
 from scenivid.styles.zoo import find, load_style
 from scenivid.training.recipe import RunSettings
-from scenivid.training.style.distillation import Distiller, PostProcessing, fit_grade, transfer_grade
+from scenivid.training.style.distillation import Distiller, PostProcessing
 from scenivid.training.style.examples import estimate_ink, mean_texture
+from scenivid.training.style.grading import fit_grade, transfer_grade
 from scenivid.training.style.recipe import Recipe
 from scenivid.training.style.run import run
 

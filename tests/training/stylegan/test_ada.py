@@ -7,10 +7,11 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from scenivid.training.stylegan.augmentation import AdaptiveProbability, augment, warp_affine
+from scenivid.training.stylegan.augmentation import AdaptiveProbability, augment
 from scenivid.training.stylegan.discriminator import Discriminator
 from scenivid.training.stylegan.gan import r1_penalty
 from scenivid.training.stylegan.network import StyleGAN2Params
+from scenivid.training.stylegan.resample import warp_affine
 
 TOY = StyleGAN2Params(size=32, channel_multiplier=1 / 64, style_dim=8, mapping_layers=2)
 

@@ -11,11 +11,12 @@ from toy_translator import TINY, max_difference, tiny, weights, write_data
 
 from scenivid.errors import ConfigError
 from scenivid.perception.efficientnet import EfficientNetLite0
-from scenivid.training.losses.adversarial import FeatureCritic
+from scenivid.training.losses.feature_critic import FeatureCritic
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.checkpoint import read_checkpoint
 from scenivid.training.run.log import read_log
 from scenivid.training.stylegan import run as stylegan
+from scenivid.training.translator import program
 from scenivid.training.translator import run as translator
 
 
@@ -24,7 +25,7 @@ def backbone(monkeypatch: pytest.MonkeyPatch) -> EfficientNetLite0:
     """With random weights, for the programs too."""
     torch.manual_seed(0)
     outputs = EfficientNetLite0().requires_grad_(False)
-    for module in (stylegan, translator):
+    for module in (stylegan, program):
         monkeypatch.setattr(module, "load_efficientnet", lambda _: outputs)
     return outputs
 

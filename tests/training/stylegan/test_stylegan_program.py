@@ -12,7 +12,8 @@ from toy_stylegan import toy_recipe
 
 from scenivid.errors import Cancelled, CheckpointError, ConfigError
 from scenivid.styles.install import import_checkpoint
-from scenivid.training.data.datasets import Augment, InMemoryImageSet
+from scenivid.training.data.augment import Augment
+from scenivid.training.data.datasets import InMemoryImageSet
 from scenivid.training.data.images import scan
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.distributed import World

@@ -7,7 +7,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.pixels import to_signed
-from scenivid.training.losses.adversarial import lsgan, score_frozen
+from scenivid.training.losses.adversarial import lsgan, out_of_range_loss, score_frozen
 from scenivid.training.losses.contrastive import (
     ContrastSettings,
     draw_positions,
@@ -17,14 +17,13 @@ from scenivid.training.losses.contrastive import (
     src,
 )
 from scenivid.training.losses.temporal import temporal_loss
-from scenivid.training.translator.losses import (
+from scenivid.training.translator.losses import term_weights
+from scenivid.training.translator.translation import (
     ScheduleValues,
     Translations,
     TranslatorBatch,
     TranslatorNetworks,
     TranslatorWeights,
-    out_of_range_loss,
-    term_weights,
 )
 
 

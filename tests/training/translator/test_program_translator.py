@@ -17,8 +17,9 @@ from scenivid.styles.install import import_checkpoint
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.checkpoint import read_checkpoint
 from scenivid.training.run.log import read_log
+from scenivid.training.translator.program import TranslatorProgram
 from scenivid.training.translator.recipe import Recipe, build_networks, open_sets
-from scenivid.training.translator.run import TranslatorProgram, describe, run, warn_if_at_chance
+from scenivid.training.translator.run import describe, run, warn_if_at_chance
 
 
 @pytest.mark.parametrize("generator", ["translator", "lite"])

@@ -14,7 +14,7 @@ from scenivid.styles.translator.discriminators import PatchDiscriminator, PatchP
 from scenivid.styles.translator.network import Translator, TranslatorParams
 from scenivid.training.losses.contrastive import draw_positions, gather
 from scenivid.training.run.acceleration import move_to_device
-from scenivid.training.translator.losses import FeatureGenerator
+from scenivid.training.translator.translation import FeatureGenerator
 
 STEP = 1e-10
 """Small enough that no ReLU changes sides, although the initial weights are only about 1e-3."""

@@ -15,15 +15,10 @@ from toy_translator import max_difference, tiny
 
 from scenivid.errors import ConfigError
 from scenivid.training.recipe import load_recipe
-from scenivid.training.translator.losses import (
-    TranslatorBatch,
-    TranslatorNetworks,
-    generator_losses,
-    term_weights,
-    translate,
-)
+from scenivid.training.translator.losses import generator_losses, term_weights
+from scenivid.training.translator.program import TranslatorProgram
 from scenivid.training.translator.recipe import Recipe, build_networks, open_sets, schedule_at
-from scenivid.training.translator.run import TranslatorProgram
+from scenivid.training.translator.translation import TranslatorBatch, TranslatorNetworks, translate
 
 
 @pytest.mark.parametrize("generator", ["translator", "lite"])

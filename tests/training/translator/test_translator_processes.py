@@ -15,8 +15,9 @@ from forked import start
 from toy_translator import tiny, weights
 
 from scenivid.training.run.checkpoint import read_checkpoint
+from scenivid.training.translator.program import TranslatorProgram
 from scenivid.training.translator.recipe import Recipe, open_sets
-from scenivid.training.translator.run import TranslatorProgram, run
+from scenivid.training.translator.run import run
 
 
 def losses_of(recipe: Recipe) -> list[dict[str, float]]:
