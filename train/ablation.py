@@ -10,11 +10,12 @@ that come between these two are in train/results/ablation/README.md.
 from __future__ import annotations
 
 import argparse
-import re
+import json
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from statistics import mean
+from typing import Any
 
 import cv2
 import numpy as np
@@ -27,16 +28,18 @@ from torch import Tensor
 import scenivid
 from scenivid.batch.jobs import find_jobs, run_jobs
 from scenivid.perception.perceptual import PairDistance, load_lpips
-from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.stylizer import stylize_images
-from scenivid.styles.zoo import load_style
+from scenivid.pixels import from_signed, to_signed
+from scenivid.styles.translator.network import Translator, TranslatorParams
 from scenivid.training.pairs.segmenters import open_segmenter
 from scenivid.training.pairs.selection import score_pairs
+from scenivid.training.run.checkpoint import CHECKPOINT, read_checkpoint
 from scenivid.training.run.log import grid
 from scenivid.training.stylegan.network import load_generator
 from scenivid.training.stylegan.realism import sample
 
 Pixels = NDArray[np.uint8]
+Curve = dict[int, dict[str, dict[str, float]]]
+"""The figures of `score` by training step and by kind of weights (`WEIGHTS`)."""
 SIDE = 64
 """Side of all images, in px."""
 HELD_OUT, PAIRS = 128, 100
@@ -46,7 +49,8 @@ STYLE = 'base = "retro"\n[textures.film]\ngrain = 0.0\n'
 """Grain is random, so no network could predict it."""
 BLUR_PX, SHIFT_PX, MISMATCH_EVERY = 0.8, 1.5, 10
 """Flaws of the pseudo pairs at `SIDE`: σ of the blur, σ of the displacement, and pairs per wrong target."""
-TRANSLATORS = ("start", "unpaired", "pairs", "l1", "paper")
+ARMS = ("paper", "unpaired", "l1")
+WEIGHTS = {"last": "last weights, as in the paper", "averaged": "moving average of the weights"}
 FINETUNES = ("unconstrained", "constrained", "strong")
 _CPU = torch.device("cpu")
 _SHEET_COLUMNS, _SHEET_CELL_PX, _SHEET_LABEL_PX = 8, 2 * SIDE, 130
@@ -98,49 +102,66 @@ def degrade_pairs(
     return [_blur(image) for image in sources], [_blur(image) for image in mixed]
 
 
-def psnr(images: Tensor, truth: Tensor) -> float:
-    """Mean PSNR in dB of images [N, 3, H, W] in [0, 1]."""
-    return float((-10 * (images - truth).square().mean((1, 2, 3)).log10()).mean())
+def score(images: Tensor, truth: Tensor, lpips: PairDistance) -> dict[str, float]:
+    """Compare images [N, 3, H, W] in [0, 1] with the truth.
 
-
-def format_row(name: str, runs: Sequence[Sequence[float]], digits: Sequence[int]) -> str:
-    """Format a Markdown row with each metric's mean over the runs, and ± half of its range."""
-    cells = [
-        f"{mean(values):.{n}f}" + (f" ± {(max(values) - min(values)) / 2:.{n}f}" if len(runs) > 1 else "")
-        for values, n in zip(zip(*runs, strict=True), digits, strict=True)
-    ]
-    return f"| {' | '.join([name, *cells])} |"
-
-
-def measure_translators(data: Path, runs: Path, lpips: PairDistance) -> dict[str, Tensor]:
-    """Print the translators' table, and return the held-out images by row, from each arm's first seed."""
-    photos, truth = _read_held_out(data)
-    outputs = {"photo": [photos]}
-    for arm in TRANSLATORS:
-        if files := sorted(runs.glob(f"{arm}*/style.safetensors")):
-            outputs[arm] = [_translate(file, photos) for file in files]
-    print("| | LPIPS to truth | PSNR to truth |\n|---|--:|--:|")
-    for arm, seeds in outputs.items():
-        print(format_row(arm, [(_mean_lpips(lpips, y, truth), psnr(y, truth)) for y in seeds], (3, 1)))
-    return {"photo": photos, "truth": truth} | {arm: seeds[0] for arm, seeds in outputs.items()}
-
-
-def measure_curves(data: Path, runs: Path, lpips: PairDistance) -> dict[str, dict[int, float]]:
-    """Return the LPIPS to the truth by run and step, with the result of `start` as step 0.
-
-    Every style file in a run's folder is one point: style.safetensors, and copies of it from earlier stops.
+    Returns:
+        "lpips" and "psnr" (dB) as means over the images, and "cast": the length of the mean RGB error of all
+        images together, in 8-bit levels.
     """
-    photos, truth = _read_held_out(data)
+    error = images - truth
+    return {
+        "lpips": _mean_lpips(lpips, images, truth),
+        "psnr": float((-10 * error.square().mean((1, 2, 3)).log10()).mean()),
+        "cast": float(255 * error.mean((0, 2, 3)).norm()),
+    }
 
-    def measure(folder: Path) -> dict[int, float]:
-        files = sorted({_trained_steps(file): file for file in folder.glob("*.safetensors")}.items())
-        return {step: _mean_lpips(lpips, _translate(file, photos), truth) for step, file in files}
 
-    folders = [file.parent for arm in TRANSLATORS for file in sorted(runs.glob(f"{arm}*/style.safetensors"))]
-    curves = {folder.name: measure(folder) for folder in folders}
-    start = curves.pop("start", {})
-    origin = {0: start[max(start)]} if start else {}
-    return {name: origin | curve for name, curve in curves.items()}
+def translate(checkpoint: Mapping[str, Any], photos: Tensor) -> dict[str, Tensor]:
+    """Translate the photos with both of a checkpoint's `WEIGHTS`; they are the same if `ema` was 0."""
+    last = {key.removeprefix("net."): value for key, value in checkpoint["state"]["g"].items()}
+    network, outputs = Translator(TranslatorParams(**checkpoint["recipe"]["translator"])), {}
+    for kind, state in zip(WEIGHTS, (last, checkpoint["state"].get("ema", last)), strict=True):
+        network.load_state_dict(state)
+        with torch.no_grad():
+            outputs[kind] = from_signed(network(to_signed(photos)))
+    return outputs
+
+
+def measure_curve(run: Path, photos: Tensor, truth: Tensor, lpips: PairDistance) -> Curve:
+    """Score a run's checkpoint.pt and its copies from earlier stops, which are named checkpoint-*.pt.
+
+    LPIPS is slow, so the figures of each step are cached in the run's folder.
+    """
+    curve = {}
+    for file in run.glob("checkpoint*.pt"):
+        checkpoint = read_checkpoint(file)
+        cache = run / f"figures-{checkpoint['step']}.json"
+        if not cache.exists():
+            outputs = translate(checkpoint, photos)
+            cache.write_text(json.dumps({kind: score(outputs[kind], truth, lpips) for kind in WEIGHTS}))
+        curve[checkpoint["step"]] = json.loads(cache.read_text())
+    return dict(sorted(curve.items()))
+
+
+def measure_translators(data: Path, runs: Path, lpips: PairDistance, plot: Path | None) -> dict[str, Tensor]:
+    """Print the table of the translators, plot their curves, and return the held-out images by row."""
+    photos, truth = (_read_folder(data / "heldout" / side) for side in ("source", "target"))
+    names = [name for name in ("start", *ARMS) if (runs / name / CHECKPOINT).is_file()]
+    curves = {name: measure_curve(runs / name, photos, truth, lpips) for name in names}
+    untouched, rows = score(photos, truth, lpips), {"photo": photos, "truth": truth}
+    print("| | Steps | Weights | LPIPS | PSNR | Cast |\n|---|--:|---|--:|--:|--:|")
+    print(_format_row("photo", "", "", untouched))
+    for name, curve in curves.items():
+        outputs, step = translate(read_checkpoint(runs / name / CHECKPOINT), photos), max(curve)
+        for kind in WEIGHTS if name in ARMS else ["last"]:
+            print(_format_row(name, step, kind, curve[step][kind]))
+            rows[f"{name}, {kind}"] = outputs[kind]
+    if plot:
+        start = curves.pop("start", None)
+        origin = {0: start[max(start)]} if start else {}
+        write_plot({name: origin | curve for name, curve in curves.items()}, untouched, plot)
+    return rows
 
 
 def measure_finetunes(runs: Path, lpips: PairDistance) -> dict[str, Tensor]:
@@ -160,8 +181,8 @@ def measure_finetunes(runs: Path, lpips: PairDistance) -> dict[str, Tensor]:
     print("\n| | LPIPS within a pair | Agreement | LPIPS to truth |\n|---|--:|--:|--:|")
     for name, images in rows.items():
         agreement = mean(score.agreement for score in score_pairs(segmenter, source, images))
-        scores = (_mean_lpips(lpips, images, source), agreement, _mean_lpips(lpips, images, truth))
-        print(format_row(name, [scores], (3, 2, 3)))
+        within, to_truth = _mean_lpips(lpips, images, source), _mean_lpips(lpips, images, truth)
+        print(f"| {name} | {within:.3f} | {agreement:.2f} | {to_truth:.3f} |")
     return rows
 
 
@@ -176,29 +197,29 @@ def write_sheet(rows: dict[str, Tensor], path: Path) -> None:
     sheet.save(path, quality=75)
 
 
-def write_plot(curves: dict[str, dict[int, float]], baseline: float, path: Path) -> None:
-    """Plot each run's LPIPS against steps, with the untouched photo's `baseline` as a horizontal line."""
+def write_plot(curves: Mapping[str, Curve], untouched: Mapping[str, float], path: Path) -> None:
+    """Plot LPIPS and the colour cast against steps, with the `untouched` photo's as horizontal lines."""
     from matplotlib.figure import Figure  # in the `dev` extra; the tables don't need it
 
-    figure = Figure(figsize=(7, 4), layout="constrained")
-    axes = figure.add_subplot(xlabel="Training steps", ylabel="LPIPS to truth (lower is better)")
-    axes.axhline(baseline, color="grey", linestyle="--", label="untouched photo")
-    for name, curve in curves.items():
-        axes.plot(list(curve), list(curve.values()), marker=".", label=name)
-    axes.grid(alpha=0.3)
-    axes.legend()
+    figure = Figure(figsize=(10, 6), layout="constrained")
+    panels = figure.subplots(2, len(WEIGHTS), sharex=True, sharey="row", height_ratios=(2, 1))
+    labels = {"lpips": "LPIPS to truth (lower is better)", "cast": "Colour cast, 8-bit levels"}
+    for row, (metric, label) in zip(panels, labels.items(), strict=True):
+        row[0].set_ylabel(label)
+        for axes, kind in zip(row, WEIGHTS, strict=True):
+            axes.axhline(untouched[metric], color="grey", linestyle="--", label="untouched photo")
+            for name, curve in curves.items():
+                axes.plot(list(curve), [one[kind][metric] for one in curve.values()], marker=".", label=name)
+            axes.grid(alpha=0.3)
+    for (top, bottom), title in zip(panels.T, WEIGHTS.values(), strict=True):
+        top.set_title(title.capitalize())
+        bottom.set_xlabel("Training steps")
+    panels[0, -1].legend()
     figure.savefig(path)
 
 
-def _trained_steps(style: Path) -> int:
-    _, card = load_checkpoint(style)
-    if match := re.search(r"(\d+) of \d+ steps", card.recipe):
-        return int(match[1])
-    raise SystemExit(f"{style} has no step count in its model card; move it out of the run's folder")
-
-
-def _translate(style: Path, photos: Tensor) -> Tensor:
-    return stylize_images(load_style(str(style), _CPU, smoothing=0.0), photos)
+def _format_row(name: str, step: object, kind: str, figures: Mapping[str, float]) -> str:
+    return "| {} | {} | {} | {lpips:.3f} | {psnr:.1f} | {cast:.1f} |".format(name, step, kind, **figures)
 
 
 def _mean_lpips(lpips: PairDistance, images: Tensor, reference: Tensor) -> float:
@@ -221,10 +242,6 @@ def _blur(image: Pixels) -> Pixels:
 def _read_square(path: Path) -> Pixels:
     with Image.open(path) as image:
         return np.array(ImageOps.fit(image.convert("RGB"), (SIDE, SIDE), Image.Resampling.BICUBIC))
-
-
-def _read_held_out(data: Path) -> tuple[Tensor, Tensor]:
-    return _read_folder(data / "heldout" / "source"), _read_folder(data / "heldout" / "target")
 
 
 def _read_folder(folder: Path) -> Tensor:
@@ -258,13 +275,10 @@ def main() -> None:
         return
     lpips = load_lpips("vgg")
     with torch.no_grad():
-        rows = measure_translators(args.data, args.runs, lpips)
+        rows = measure_translators(args.data, args.runs, lpips, args.plot)
         rows |= measure_finetunes(args.runs, lpips)
         if args.sheet:
             write_sheet(rows, args.sheet)
-        if args.plot:
-            baseline = _mean_lpips(lpips, rows["photo"], rows["truth"])
-            write_plot(measure_curves(args.data, args.runs, lpips), baseline, args.plot)
 
 
 if __name__ == "__main__":

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -11,11 +11,11 @@ import torch
 from PIL import Image
 from scripts import load_script
 
-from scenivid.styles.checkpoint import save_checkpoint
 from scenivid.styles.translator.network import Translator, TranslatorParams
 from scenivid.training.data.datasets import find_pairs
+from scenivid.training.run.checkpoint import save_checkpoint
 from scenivid.training.translator.recipe import Recipe
-from scenivid.training.translator.run import model_card
+from scenivid.training.translator.translation import FeatureGenerator
 
 ablation = load_script("train/ablation.py")
 
@@ -62,57 +62,64 @@ def test_pairs_are_softer_and_misaligned() -> None:
     assert not np.array_equal(source, target)
 
 
-def test_an_error_of_a_tenth_is_20_db() -> None:
-    assert ablation.psnr(torch.full((2, 3, 4, 4), 0.1), torch.zeros(2, 3, 4, 4)) == pytest.approx(20)
-
-
-def test_a_row_shows_the_spread_of_several_seeds_only() -> None:
-    assert ablation.format_row("a", [(0.2, 10), (0.4, 11)], (2, 1)) == "| a | 0.30 ± 0.10 | 10.5 ± 0.5 |"
-    assert ablation.format_row("b", [(0.2, 10)], (2, 1)) == "| b | 0.20 | 10.0 |"
-
-
-def _save_flat_style(path, step, level, **card_fields):
-    """Save a translator whose output is `level` everywhere, with the model card that training writes."""
-    recipe = Recipe(translator=TranslatorParams(2, 4))
-    net = Translator(recipe.translator)
-    torch.nn.init.zeros_(net.model[-2].weight)
-    torch.nn.init.constant_(net.model[-2].bias, np.arctanh(2 * level - 1))
-    path.parent.mkdir(exist_ok=True)
-    save_checkpoint(path, net, replace(model_card(recipe, step), **card_fields))
-
-
 def _l1(images, reference):
     return (images - reference).abs().mean((1, 2, 3))
 
 
+def test_an_error_of_a_tenth_is_20_db_and_a_cast_only_if_all_images_share_it():
+    error, truth = torch.full((2, 3, 4, 4), 0.1), torch.full((2, 3, 4, 4), 0.5)
+    shared = ablation.score(truth + error, truth, _l1)
+    assert shared == pytest.approx({"lpips": 0.1, "psnr": 20, "cast": 25.5 * 3**0.5}, rel=1e-5)
+    error[1] *= -1
+    assert ablation.score(truth + error, truth, _l1) == pytest.approx(shared | {"cast": 0}, abs=1e-4)
+
+
+def _save_flat_checkpoint(path, step, last, averaged=None):
+    """Save a checkpoint of translators whose outputs have these levels everywhere."""
+    recipe = Recipe(translator=TranslatorParams(2, 4))
+
+    def network(level):
+        net = Translator(recipe.translator)
+        torch.nn.init.zeros_(net.model[-2].weight)
+        torch.nn.init.constant_(net.model[-2].bias, np.arctanh(2 * level - 1))
+        return net
+
+    state = {"g": FeatureGenerator(network(last))} | ({"ema": network(averaged)} if averaged else {})
+    path.parent.mkdir(exist_ok=True)
+    save_checkpoint(SimpleNamespace(state=lambda: state), recipe, step, path)
+
+
 @pytest.fixture
 def folder(tmp_path):
-    """Data and runs in one folder. The truth is black, so a flat style's distance is its level."""
+    """Data and runs in one folder. The truth is black, so a flat output's distance is its level."""
     ablation._write([_flat(255)], tmp_path / "heldout/source")
     ablation._write([_flat(0)], tmp_path / "heldout/target")
-    _save_flat_style(tmp_path / "start/style.safetensors", 2000, 0.8)
-    _save_flat_style(tmp_path / "paper-1/b.safetensors", 500, 0.6)
-    _save_flat_style(tmp_path / "paper-1/a.safetensors", 1000, 0.4)
-    _save_flat_style(tmp_path / "paper-1/style.safetensors", 1500, 0.2)
+    _save_flat_checkpoint(tmp_path / "start/checkpoint.pt", 2000, 0.8)
+    _save_flat_checkpoint(tmp_path / "paper/checkpoint-b.pt", 500, 0.6, 0.7)
+    _save_flat_checkpoint(tmp_path / "paper/checkpoint-a.pt", 1000, 0.4, 0.5)
+    _save_flat_checkpoint(tmp_path / "paper/checkpoint.pt", 1500, 0.2, 0.1)
     return tmp_path
 
 
-def test_a_curve_begins_at_start_and_follows_the_steps_in_the_model_cards(folder):
-    curves = ablation.measure_curves(folder, folder, _l1)
-    assert curves == {"paper-1": pytest.approx({0: 0.8, 500: 0.6, 1000: 0.4, 1500: 0.2}, abs=1 / 255)}
-    assert list(curves["paper-1"]) == [0, 500, 1000, 1500]
+def test_a_curve_follows_the_steps_of_the_checkpoints_and_is_measured_once(folder):
+    photos, truth = torch.ones(1, 3, 8, 8), torch.zeros(1, 3, 8, 8)
+    curve = ablation.measure_curve(folder / "paper", photos, truth, _l1)
+    assert list(curve) == [500, 1000, 1500]
+    assert [one["last"]["lpips"] for one in curve.values()] == pytest.approx([0.6, 0.4, 0.2])
+    assert [one["averaged"]["lpips"] for one in curve.values()] == pytest.approx([0.7, 0.5, 0.1])
+    assert ablation.measure_curve(folder / "paper", photos, truth, lpips=None) == curve
 
 
-def test_a_style_without_a_step_count_is_refused(folder):
-    _save_flat_style(folder / "paper-1/other.safetensors", 1, 0.5, recipe="imported")
-    with pytest.raises(SystemExit, match=r"other\.safetensors has no step count"):
-        ablation.measure_curves(folder, folder, _l1)
-
-
-def test_measure_plots_the_runs_and_keeps_snapshots_out_of_the_table(folder, monkeypatch, capsys):
-    plot = folder / "lpips.svg"
+def test_measure_tabulates_the_last_step_and_draws_the_plot_and_the_sheet(folder, monkeypatch, capsys):
+    plot, sheet = folder / "lpips.svg", folder / "sheet.png"
+    arguments = ["measure", folder, folder, "--plot", plot, "--sheet", sheet]
     monkeypatch.setattr(ablation, "load_lpips", lambda backbone: _l1)
-    monkeypatch.setattr("sys.argv", ["ablation.py", "measure", str(folder), str(folder), "--plot", str(plot)])
+    monkeypatch.setattr("sys.argv", ["ablation.py", *map(str, arguments)])
     ablation.main()
-    assert "| paper | 0.200 | 14.0 |" in capsys.readouterr().out
-    assert all(label in plot.read_text(encoding="utf-8") for label in ("paper-1", "untouched photo"))
+    assert capsys.readouterr().out.splitlines()[3:] == [
+        "| start | 2000 | last | 0.800 | 1.9 | 353.3 |",
+        "| paper | 1500 | last | 0.200 | 14.0 | 88.3 |",
+        "| paper | 1500 | averaged | 0.100 | 20.0 | 44.2 |",
+    ]
+    assert all(label in plot.read_text(encoding="utf-8") for label in ("paper", "untouched photo"))
+    assert sheet.is_file()
