@@ -10,7 +10,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from scenivid.errors import ConfigError
-from scenivid.weights.entry import FACE_LANDMARKER, PublishedWeights
+from scenivid.weights.entry import PublishedWeights
+from scenivid.weights.extras import FACE_LANDMARKER
 
 _TORCHVISION = "https://download.pytorch.org/models/"
 NON_COMMERCIAL = "S-Lab Licence 1.0 (non-commercial), of the Scenimefy authors"

@@ -43,16 +43,3 @@ class PublishedWeights:
         if not self.parts:
             return self.path.is_file()
         return all(any((self.path / name).is_file() for name in part.split("|")) for part in self.parts)
-
-
-FACE_LANDMARKER = PublishedWeights(
-    "face-landmarker",
-    "https://storage.googleapis.com/mediapipe-models/face_landmarker/face_landmarker/float16/1/"
-    "face_landmarker.task",
-    "face_landmarker.task",
-    "64184e229b263107bc2b804c6625db1341ff2bb731874b0bcc2fe6544e0bc9ff",
-    "Apache-2.0, Google",
-    "more accurate expressions for --faces anime",
-    commercial=True,
-)
-"""The one entry that both the catalogue and `wheel.py`, which the catalogue imports, need."""

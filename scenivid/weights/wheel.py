@@ -18,7 +18,7 @@ from scenivid.errors import CheckpointError
 from scenivid.machine import atomic, paths
 from scenivid.weights.connection import offline
 from scenivid.weights.download import download_lock, fetch_published
-from scenivid.weights.entry import FACE_LANDMARKER, PublishedWeights
+from scenivid.weights.extras import EXTRAS
 from scenivid.weights.package_index import download_wheel
 
 _log = logging.getLogger(__name__)
@@ -45,8 +45,8 @@ class Wheel:
     """Compatibility tags of the wheel to download. Its data files suit every Python and platform."""
     sha256: str = ""
     """Checksum of that wheel."""
-    extra: PublishedWeights | None = None
-    """An optional file from another host, tried once when the wheel is installed."""
+    extra: str = ""
+    """The catalogue's name of an optional file from another host, tried once when the wheel is installed."""
 
     @property
     def filename(self) -> str:
@@ -112,7 +112,7 @@ FACES = Wheel(
     commercial=True,
     tags="cp312-cp312-manylinux_2_28_x86_64",
     sha256="956eb1ebc275c629e61b085b2cab89c3a5b9e93bad1bb107348d98dafb5a4bb5",
-    extra=FACE_LANDMARKER,
+    extra="face-landmarker",
 )
 WHEELS = (REDRAW, FACES)
 
@@ -145,11 +145,12 @@ def fetch_wheel(wheel: Wheel) -> Path:
 
 def find_extra(wheel: Wheel) -> Path | None:
     """The path of `wheel.extra`, if an intact copy is bundled or cached. Nothing is downloaded."""
-    if extra := wheel.extra:
+    if wheel.extra:
+        extra = EXTRAS[wheel.extra]
         for path in filter(Path.is_file, (wheel.folder / extra.file, extra.path)):
             if hashlib.sha256(path.read_bytes()).hexdigest() == extra.sha256:
                 return path
-            _log.warning("%s is damaged: delete it and run `scenivid weights fetch %s`", path, extra.name)
+            _log.warning("%s is damaged: delete it and run `scenivid weights fetch %s`", path, wheel.extra)
     return None
 
 
@@ -162,9 +163,9 @@ def bundle(wheel: Wheel, parent: Path = BUNDLED) -> Path:
         for name in wheel.files:
             shutil.copyfile(source / Path(name).name, folder / Path(name).name)
     notice = f"These files are unmodified parts of {wheel.package} ({wheel.url}).\nLicence: {wheel.licence}\n"
-    if wheel.extra and (extra := find_extra(wheel)):
+    if extra := find_extra(wheel):
         (folder / extra.name).write_bytes(extra.read_bytes())
-        notice += f"{extra.name} is from {wheel.extra.url}.\nLicence: {wheel.extra.licence}\n"
+        notice += f"{extra.name} is from {EXTRAS[wheel.extra].url}.\nLicence: {EXTRAS[wheel.extra].licence}\n"
     (folder / "NOTICE").write_text(notice, encoding="utf-8")
     return folder
 
@@ -180,7 +181,7 @@ def is_intact(wheel: Wheel) -> bool:
 def _fetch_extra(wheel: Wheel) -> None:
     if wheel.extra:
         try:
-            fetch_published(wheel.extra)
+            fetch_published(EXTRAS[wheel.extra])
         except CheckpointError as error:
             _log.info("continuing without an optional model: %s", error)
 

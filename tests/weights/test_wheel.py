@@ -225,12 +225,13 @@ def extra(host, tmp_path, monkeypatch):
         "more", f"http://{host}/more.task", "more.task", hashlib.sha256(b"1").hexdigest()
     )
     monkeypatch.setenv("TORCH_HOME", str(tmp_path / "torch"))
+    monkeypatch.setattr("scenivid.weights.wheel.EXTRAS", {extra.name: extra})
     return extra
 
 
 def test_an_extra_is_downloaded_and_bundled_with_its_wheel(indexed, extra, tmp_path, monkeypatch, caplog):
     (tmp_path / extra.file).write_bytes(b"1")
-    folder = bundle(wheel := replace(indexed, extra=extra), tmp_path / "bundled")
+    folder = bundle(wheel := replace(indexed, extra=extra.name), tmp_path / "bundled")
     assert find_extra(wheel) == extra.path and extra.url in (folder / "NOTICE").read_text()
     extra.path.write_bytes(b"2")
     assert find_extra(wheel) is None and "weights fetch more" in caplog.text
@@ -240,6 +241,8 @@ def test_an_extra_is_downloaded_and_bundled_with_its_wheel(indexed, extra, tmp_p
 
 def test_a_wheel_works_without_its_extra_and_does_not_ask_again(indexed, extra, tmp_path):
     for _ in range(2):
-        assert (fetch_wheel(wheel := replace(indexed, extra=extra)) / "model.bin").read_bytes() == CONTENT
+        assert (
+            fetch_wheel(wheel := replace(indexed, extra=extra.name)) / "model.bin"
+        ).read_bytes() == CONTENT
         assert find_extra(wheel) is None
         (tmp_path / extra.file).write_bytes(b"1")
