@@ -53,7 +53,7 @@ ARMS = ("paper", "unpaired", "l1")
 WEIGHTS = {"last": "last weights, as in the paper", "averaged": "moving average of the weights"}
 FINETUNES = ("unconstrained", "constrained", "strong")
 _CPU = torch.device("cpu")
-_SHEET_COLUMNS, _SHEET_CELL_PX, _SHEET_LABEL_PX = 8, 2 * SIDE, 130
+_SHEET_COLUMNS, _SHEET_CELL_PX, _SHEET_LABEL_PX = 8, 2 * SIDE, 150
 
 
 def prepare(photos: Path, out: Path) -> None:
