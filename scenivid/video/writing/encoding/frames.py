@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from fractions import Fraction
@@ -28,6 +29,9 @@ from scenivid.video.colour_tags import (
 from scenivid.video.filters import left_siting_filter
 from scenivid.video.rgb import ACCURATE, over_black, plane_view
 from scenivid.video.writing.encoding.encoders import Encoding
+
+_ENVIRONMENT_LOCK = threading.RLock()
+"""Held by `quiet_encoders`, since the threads of a batch open their encoders at the same time."""
 
 
 def gif_palette_graph(frame: VideoFrame, time_base: Fraction) -> Graph:
@@ -139,15 +143,16 @@ def _stored_frames(clip: StoredClip, tags: ColourTags) -> Iterator[VideoFrame]:
 @contextmanager
 def quiet_encoders() -> Iterator[None]:
     """Keep SVT-AV1, which ignores FFmpeg's log level, from writing to stderr while it opens."""
-    previous = os.environ.get("SVT_LOG")
-    os.environ["SVT_LOG"] = "1"  # errors only
-    try:
-        yield
-    finally:
-        if previous is None:
-            del os.environ["SVT_LOG"]
-        else:
-            os.environ["SVT_LOG"] = previous
+    with _ENVIRONMENT_LOCK:
+        previous = os.environ.get("SVT_LOG")
+        os.environ["SVT_LOG"] = "1"  # errors only
+        try:
+            yield
+        finally:
+            if previous is None:
+                del os.environ["SVT_LOG"]
+            else:
+                os.environ["SVT_LOG"] = previous
 
 
 @lru_cache
