@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Iterable, Sequence
 from typing import Any, Protocol, TypeAlias, TypeVar
 
+from scenivid.imaging.drawing.flats import Drawing, History
 from scenivid.imaging.planes import Plane
 from scenivid.motion.dis import Effort
 from scenivid.motion.estimators import FlowEstimator
@@ -16,7 +17,6 @@ from scenivid.pixels import Clip, PlanarImage, StoredClip
 from scenivid.stages.formats import FrameFormat
 from scenivid.stages.shots import ShotTracker
 from scenivid.styles.interface import StyleState, Stylizer
-from scenivid.styles.pyramid.flats import Drawing, History
 
 P = TypeVar("P")
 Images: TypeAlias = Any

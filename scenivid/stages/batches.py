@@ -6,6 +6,7 @@ from collections.abc import Generator, Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, ClassVar
 
+from scenivid.imaging.drawing.flats import Drawing
 from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import Motion
 from scenivid.pixels import Clip, StoredClip
@@ -13,7 +14,6 @@ from scenivid.stages.analyse.cuts import thumbnail
 from scenivid.stages.bars import Letterboxed, clip_luma
 from scenivid.stages.formats import concatenate_clips
 from scenivid.stages.shots import SegmentEdges, ShotStatus, ShotTracker, frame_checksum
-from scenivid.styles.pyramid.flats import Drawing
 
 if TYPE_CHECKING:
     from torch import Tensor

@@ -1,14 +1,14 @@
-"""The stages that fill line art with flat colours; see `styles.pyramid.flats`. Only one is ordered."""
+"""The stages that fill line art with flat colours; see `imaging.drawing.flats`. Only one is ordered."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from typing import Any
 
+from scenivid.imaging.drawing.flats import fill, find_surfaces, stabilize
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Part, with_state
 from scenivid.stages.pipeline import Stage
-from scenivid.styles.pyramid.flats import fill, find_surfaces, stabilize
 
 
 def flatten_stages(backend: Backend[Any], amount: float, workers: int = 1) -> list[Stage]:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TypeAlias, TypeVar
 
 from scenivid.imaging import colour
+from scenivid.imaging.drawing.flats import Drawing
 from scenivid.imaging.planes import Planes
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.pixels import Clip, PlanarImage, StoredClip
@@ -16,7 +17,6 @@ from scenivid.stages.batches import Batch
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.reuse.selection import TileUpdate
 from scenivid.stages.shots import SegmentEdges
-from scenivid.styles.pyramid.flats import Drawing
 
 
 @dataclass(frozen=True, eq=False)

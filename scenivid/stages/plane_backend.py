@@ -11,6 +11,7 @@ import numpy as np
 
 from scenivid.imaging import colour
 from scenivid.imaging.colour import RGB_MATRIX
+from scenivid.imaging.drawing.flats import Drawing, History
 from scenivid.imaging.ink import TINT
 from scenivid.imaging.planes import Plane, Planes, State, copy_state, is_finite
 from scenivid.imaging.resampling import AREA_FACTOR, resize
@@ -31,7 +32,6 @@ from scenivid.stages.formats import FrameFormat, convert_format, convert_layout,
 from scenivid.stages.frame import Frame, rgb_to_planes
 from scenivid.stages.shots import SegmentEdges, ShotTracker, frame_checksum
 from scenivid.styles.interface import StyleState, Stylizer
-from scenivid.styles.pyramid.flats import Drawing, History
 
 
 @dataclass(eq=False)

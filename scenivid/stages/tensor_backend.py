@@ -12,6 +12,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from scenivid.imaging.drawing.flats import Drawing, History
 from scenivid.imaging.ink import compose
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.tensors import resize_area
@@ -26,7 +27,6 @@ from scenivid.stages.finish.tensors import downscale, finish
 from scenivid.stages.formats import FrameFormat, with_pixels
 from scenivid.stages.shots import ShotTracker
 from scenivid.styles.interface import StyleState, Stylizer
-from scenivid.styles.pyramid.flats import Drawing, History
 
 
 @dataclass(eq=False)

@@ -13,6 +13,7 @@ import torch
 from torch import Tensor, nn
 
 from scenivid.errors import ConfigError
+from scenivid.imaging.drawing.flats import flatten_rgb
 from scenivid.imaging.ink import DEFAULT_INK, apply_ink
 from scenivid.machine.cores import Threads, use_threads
 from scenivid.machine.devices import choose_dtype
@@ -24,7 +25,6 @@ from scenivid.styles.families import family_of
 from scenivid.styles.interface import StyleState as StyleState
 from scenivid.styles.interface import Stylizer as Stylizer
 from scenivid.styles.interface import TensorAdapter, precision_name
-from scenivid.styles.pyramid.flats import flatten_rgb
 from scenivid.styles.tiling import round_up, run_tiled
 
 

@@ -11,13 +11,13 @@ import torch
 from measure.shimmer import roof
 
 from scenivid.errors import ConfigError
+from scenivid.imaging import fields
 from scenivid.imaging.colour import MATRICES, to_planes
 from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
 from scenivid.styles.legacy.grade import Grade
 from scenivid.styles.openvino_stylizer import _has_vnni, load_without_torch
 from scenivid.styles.paths import built_in_dir
-from scenivid.styles.pyramid import filters
 from scenivid.styles.pyramid.network import Pyramid, PyramidParams, UngradedPyramid
 from scenivid.styles.zoo import load_style
 
@@ -215,9 +215,9 @@ def test_vnni_is_read_from_the_processor(monkeypatch, feature, found):
 
 def test_filter_kernels_are_cached_and_allow_training():
     network, image = UngradedPyramid(replace(SMALL, shading=1.0, patches=1.0)), torch.rand(1, 3, 32, 32)
-    filters._kernel.cache_clear()
+    fields._kernel.cache_clear()
     with torch.inference_mode():
         network(image)
-    created = filters._kernel.cache_info().misses
+    created = fields._kernel.cache_info().misses
     network(image).sum().backward()
-    assert filters._kernel.cache_info().misses == created > 0
+    assert fields._kernel.cache_info().misses == created > 0

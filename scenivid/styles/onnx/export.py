@@ -19,6 +19,7 @@ import torch
 from torch import Tensor, nn
 
 from scenivid.errors import CheckpointError, OutputError
+from scenivid.imaging.drawing.flats import flatten_rgb
 from scenivid.machine.atomic import write_file
 from scenivid.machine.lazy import optional_import
 from scenivid.pixels import from_signed, to_signed
@@ -30,7 +31,6 @@ from scenivid.styles.names import canonical_name
 from scenivid.styles.onnx.loading import VERSION
 from scenivid.styles.onnx.session import open_session
 from scenivid.styles.paths import resolve_style_file
-from scenivid.styles.pyramid.flats import flatten_rgb
 from scenivid.styles.pyramid.network import Pyramid
 from scenivid.styles.translator.network import Translator
 from scenivid.styles.zoo import card_of, find, model_values

@@ -9,13 +9,13 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.colour import Matrix, to_planes
+from scenivid.imaging.fields import rescale
 from scenivid.imaging.planes import half_size, is_finite
 from scenivid.imaging.rows import resized_row, resizer, sample_position
 from scenivid.machine.kernels import clamp, exp, kernel, lerp, lerp4
 from scenivid.pixels import PlanarImage, pad_planes
 from scenivid.styles.colour_lut import Array, bake_lut, look_up, pack_lut
 from scenivid.styles.openvino_stylizer import CompiledNetwork, OpenVinoStylizer, convolve, upsample
-from scenivid.styles.pyramid.filters import rescale
 from scenivid.styles.pyramid.params import LEVELS, MAX_OFFSET, MID_GREY, MULTIPLE, unet
 from scenivid.styles.pyramid.patches import flatten_patches
 from scenivid.styles.pyramid.shading import cel_shade

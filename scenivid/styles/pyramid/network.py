@@ -21,8 +21,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
+from scenivid.imaging.fields import sample_at_offsets
 from scenivid.styles.colour_lut import apply_to_tensor, bake_lut, lut_to_tensor
-from scenivid.styles.pyramid.filters import sample_at_offsets
 from scenivid.styles.pyramid.params import LEVELS, MAX_OFFSET, MID_GREY, MULTIPLE, PyramidParams, unet
 from scenivid.styles.pyramid.patches import flatten_patches
 from scenivid.styles.pyramid.shading import cel_shade

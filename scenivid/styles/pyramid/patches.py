@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from scenivid.styles.pyramid.filters import gaussian_filter, rescale, squared_gradient, sum_channels
+from scenivid.imaging.fields import gaussian_filter, rescale, squared_gradient, sum_channels
 
 RADIUS = 128
 """Radius of the filter's receptive field, in full-resolution pixels."""

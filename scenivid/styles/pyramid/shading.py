@@ -17,8 +17,7 @@ from __future__ import annotations
 from typing import Any
 
 from scenivid.imaging.colour import LUMA_601
-from scenivid.imaging.tensors import array_module
-from scenivid.styles.pyramid.filters import (
+from scenivid.imaging.fields import (
     average_pool,
     box_filter,
     mix_channels,
@@ -26,6 +25,7 @@ from scenivid.styles.pyramid.filters import (
     squared_gradient,
     zero_border,
 )
+from scenivid.imaging.tensors import array_module
 
 CELL = 16
 """Side of a cell of the grid, in pixels."""

@@ -9,7 +9,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.styles.pyramid.recursive import recursive_blur
+from scenivid.imaging.recursive import recursive_blur
 
 Array = NDArray[np.float32]
 Pixels = NDArray[np.uint8]

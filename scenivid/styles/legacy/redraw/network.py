@@ -22,6 +22,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from scenivid.imaging.fields import rescale
 from scenivid.imaging.oklab import smooth_step
 from scenivid.pixels import luma
 from scenivid.styles.legacy.lite.shape import SLOPE
@@ -39,7 +40,6 @@ from scenivid.styles.legacy.redraw.shape import (
     RedrawParams,
 )
 from scenivid.styles.legacy.sequential import convolution_modules
-from scenivid.styles.pyramid.filters import rescale
 from scenivid.styles.stylizer import ParametricNetwork
 
 __all__ = ["Redraw", "RedrawParams"]

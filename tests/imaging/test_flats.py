@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from scenivid.styles.pyramid.flats import Drawing, History, fill, find_surfaces, flatten_rgb, stabilize
+from scenivid.imaging.drawing.flats import Drawing, History, fill, find_surfaces, flatten_rgb, stabilize
 
 SKIN = np.float32([0.85, 0.64, 0.52])[:, None, None]
 

@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from scenivid.styles.pyramid.pen import redraw_lines
+from scenivid.imaging.drawing.pen import redraw_lines
 
 Y, X = np.indices((64, 96), np.float32)
 

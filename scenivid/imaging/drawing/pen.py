@@ -8,7 +8,7 @@ ridges still show where the lines run, and the ink around a ridge shows how much
     distance = slope / curvature of log(sketch) (after Steger 1998); exact for a Gaussian profile
     line     = opacity(pressure) · exp(−(distance / radius(pressure))²)
 
-Lengths are in pixels. Like `filters`, the functions accept arrays and tensors.
+Lengths are in pixels. Like `imaging.fields`, the functions accept arrays and tensors.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from typing import Any
 
 import numpy as np
 
+from scenivid.imaging.fields import average_along, derivative, gaussian_filter, resize_to
 from scenivid.imaging.tensors import array_module
 from scenivid.machine.kernels import helper, pixelwise
-from scenivid.styles.pyramid.filters import average_along, derivative, gaussian_filter, resize_to
 
 _ACROSS, _DIRECTION = 0.9, 1.2
 """Sigmas of the sketch's blur in all directions, and, at half resolution, of the window for its direction."""

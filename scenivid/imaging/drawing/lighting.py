@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from scenivid.imaging.fields import close, falloff, image_mean, join, resize_to, split, sum_channels
 from scenivid.imaging.tensors import array_module
-from scenivid.styles.pyramid.filters import close, falloff, image_mean, join, resize_to, split, sum_channels
 
 _COOL, _RICHER = (0.024, 0.005), 0.14
 """Hue (Cb, Cr) and relative saturation that the first shadow tone adds."""

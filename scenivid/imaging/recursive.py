@@ -1,6 +1,6 @@
 """An edge-aware blur of any range: the recursive filter of Gastal and Oliveira 2011.
 
-Like `filters`, it accepts both NumPy arrays, [C, h, w], and tensors, [N, C, h, w].
+Like `imaging.fields`, it accepts both NumPy arrays, [C, h, w], and tensors, [N, C, h, w].
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@ A network averages such steps into gradients, so they are computed from its outp
     flat  = lit + contrast · steps(shade / contrast)
 
 Beyond the last step, lightness follows the image, and so do small details and different hues. A gap in a line
-therefore can't erase an object. Like `filters`, the functions accept arrays and tensors.
+therefore can't erase an object. Like `imaging.fields`, the functions accept arrays and tensors.
 """
 
 from __future__ import annotations
@@ -20,8 +20,9 @@ from typing import Any
 import numpy as np
 
 from scenivid.imaging.colour import RGB_MATRIX
-from scenivid.imaging.tensors import array_module
-from scenivid.styles.pyramid.filters import (
+from scenivid.imaging.drawing.lighting import brighten, meter, spare_skin, tint_colours, warmth
+from scenivid.imaging.drawing.pen import redraw_lines
+from scenivid.imaging.fields import (
     falloff,
     gaussian_filter,
     image_mean,
@@ -32,9 +33,8 @@ from scenivid.styles.pyramid.filters import (
     squared_gradient,
     sum_channels,
 )
-from scenivid.styles.pyramid.lighting import brighten, meter, spare_skin, tint_colours, warmth
-from scenivid.styles.pyramid.pen import redraw_lines
-from scenivid.styles.pyramid.recursive import recursive_blur
+from scenivid.imaging.recursive import recursive_blur
+from scenivid.imaging.tensors import array_module
 
 _TO_BLUE, _TO_RED = 2 - 2 * RGB_MATRIX.blue, 2 - 2 * RGB_MATRIX.red
 _BLACK, _WHITE = 0.08, 1.15
