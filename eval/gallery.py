@@ -8,7 +8,10 @@ CLIPS are videos of one shot each, or folders of them. A style may be followed b
     STYLE/CLIP.mkv     the results, which a later run reuses; delete a folder to render it again
     sheet-N.png        the middle frame of each clip, as wide as on a phone: the source, then each style
     crops-CLIP.png     consecutive frames at full size, where the clip moves most
-    table.md           E_warp divided by the source's, and processor time including start-up
+    popping-CLIP.png   each style's worst popping, below the source: both frames, then the pixels in magenta
+    lag-CLIP.png       the same for lag
+    table.md           E_warp divided by the source's, popping and lag (docs/metrics.md), and processor time
+                       including start-up
     key.json           with --blind, the order of the styles in each row of the sheets
 """
 
@@ -28,14 +31,22 @@ from pathlib import Path
 import cv2
 import numpy as np
 from PIL import Image, ImageDraw, ImageOps
-from quality_levels import HERE, stylize, warping_errors
+from quality_levels import HERE, stylize
+from shot_flicker import Flicker, measure_videos
 
 from scenivid import ScenividError, Window
+from scenivid.evaluation.hotspots import Hotspot
 from scenivid.evaluation.lockstep import open_lockstep
 from scenivid.video.formats import VIDEO_SUFFIXES
 
-_PHONE_WIDTH, _ROWS = 400, 3
-_CROP_SIDE, _CROP_FRAMES = 320, 4
+_PHONE_WIDTH = 400
+"""Width of a frame on the sheets, in pixels."""
+_ROWS = 3
+"""Clips on each sheet."""
+_CROP_SIDE = 320
+"""In pixels."""
+_CROP_FRAMES = 4
+_COLUMNS = "E_warp / source", "Popping, %", "Worst popping, %", "Lag, %", "Worst lag, %", "CPU, s"
 
 
 @dataclass(frozen=True)
@@ -89,6 +100,25 @@ def save_grid(rows: Sequence[Sequence[Image.Image]], path: Path) -> None:
     Image.fromarray(np.vstack([np.hstack([np.asarray(image) for image in row]) for row in rows])).save(path)
 
 
+def save_hotspots(hotspots: Sequence[Hotspot | None], names: Sequence[str], path: Path) -> None:
+    """Write the pictures of the videos that have a hotspot, one below the other."""
+    rows = [
+        [label(Image.fromarray(spot.picture), f"{name}: {spot.share:.1%} in frame {spot.frame}")]
+        for spot, name in zip(hotspots, names, strict=True)
+        if spot
+    ]
+    if rows:
+        save_grid(rows, path)
+    else:
+        path.unlink(missing_ok=True)
+
+
+def table_figures(flicker: Flicker, cpu_s: float) -> list[float]:
+    """One video's figures, in the order of the table's columns."""
+    shares = flicker.popping.mean, flicker.popping.peak, flicker.lag.mean, flicker.lag.peak
+    return [flicker.e_warp_over_source, *(100 * share for share in shares), cpu_s]
+
+
 def write_gallery(clips: Sequence[Path], args: argparse.Namespace) -> None:
     """Render and measure all clips, printing the table as it grows."""
     window, names = Window(duration=args.duration, long_side=args.long_side), ["source", *args.style]
@@ -98,17 +128,22 @@ def write_gallery(clips: Sequence[Path], args: argparse.Namespace) -> None:
         table.append(f"| {' | '.join(cells)} |\n")
         print(table[-1], end="", flush=True)
 
-    add_row("Clip", *(f"`{style}`" for style in args.style))
-    add_row("---", *["--:"] * len(args.style))
+    def add_figures(title: str, videos: Sequence[Sequence[float]]) -> None:
+        for name, values in zip(names, videos, strict=True):
+            add_row(title, f"`{name}`", *(f"{value:.2f}" for value in values))
+
+    add_row("Clip", "Style", *_COLUMNS)
+    add_row("---", "---", *["--:"] * len(_COLUMNS))
     for clip in clips:
         results = [render(clip, variant, args.duration, args.out) for variant in args.style]
         videos = [clip, *(result.path for result in results)]
-        errors = warping_errors(videos, window, args.blur)
-        ratios = errors[:, 1:].sum(0) / (errors[:, 0].sum() or np.nan)
-        figures.append([(ratio, result.cpu_s) for ratio, result in zip(ratios, results, strict=True)])
-        add_row(clip.stem, *(f"{ratio:.2f}, {seconds:.1f} s" for ratio, seconds in figures[-1]))
+        measured = measure_videos(videos, window, args.blur)
+        figures.append(list(map(table_figures, measured, [0, *(result.cpu_s for result in results)])))
+        add_figures(clip.stem, figures[-1])
+        save_hotspots([one.popping.worst for one in measured], names, args.out / f"popping-{clip.stem}.png")
+        save_hotspots([one.lag.worst for one in measured], names, args.out / f"lag-{clip.stem}.png")
 
-        frames = middle_frames(videos, window, len(errors) + 1)
+        frames = middle_frames(videos, window, measured[0].frames)
         box = busiest_box(frames[0])
         crops = [[label(one.crop(box), name) for one in row] for row, name in zip(frames, names, strict=True)]
         save_grid(crops, args.out / f"crops-{clip.stem}.png")
@@ -120,7 +155,7 @@ def write_gallery(clips: Sequence[Path], args: argparse.Namespace) -> None:
         size = _PHONE_WIDTH, min(_PHONE_WIDTH, _PHONE_WIDTH * frames[0][0].height // frames[0][0].width)
         small = [ImageOps.pad(frames[index][-1], size) for index in (0, *order)]
         rows.append(list(map(label, small, [clip.stem, *captions])))
-    add_row("Median", *(f"{ratio:.2f}, {seconds:.1f} s" for ratio, seconds in np.nanmedian(figures, 0)))
+    add_figures("Median", np.nanmedian(figures, 0).tolist())
     (args.out / "table.md").write_text("".join(table), "utf-8")
     for start in range(0, len(rows), _ROWS):
         save_grid(rows[start : start + _ROWS], args.out / f"sheet-{start // _ROWS + 1}.png")
@@ -135,8 +170,8 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("--out", type=Path, required=True)
     parser.add_argument("--style", nargs="+", default=["ink", "anime"])
     parser.add_argument("--duration", type=Fraction, help="in seconds; by default the whole clip")
-    parser.add_argument("--long-side", type=int, help="measure E_warp at no more than this size")
-    parser.add_argument("--blur", type=float, default=0, help="for E_warp, in pixels; 4 merges halftone dots")
+    parser.add_argument("--long-side", type=int, help="measure at no more than this size")
+    parser.add_argument("--blur", type=float, default=0, help="in pixels, to measure; 4 merges halftone dots")
     parser.add_argument("--blind", action="store_true", help="shuffle the styles on the sheets")
     args = parser.parse_args(arguments)
     clips = []

@@ -20,17 +20,13 @@ from itertools import chain, product
 from pathlib import Path
 from statistics import fmean
 
-import cv2
 import imageio_ffmpeg
 import numpy as np
 from benchmarks.clips import excerpt
-from numpy.typing import NDArray
+from shot_flicker import measure_videos
 
 from scenivid.engine.bench.baselines import ResourceUsage, measure_command
 from scenivid.evaluation.lockstep import Window, open_lockstep
-from scenivid.evaluation.warping import pair_flow, warp_error
-from scenivid.imaging.colour import LUMA_601
-from scenivid.motion.dis import Dis
 from scenivid.video.open import probe
 
 HERE = Path(__file__).resolve().parents[1]
@@ -108,29 +104,8 @@ def fidelity(clip: Path, reference: Program, program: Program) -> tuple[float, f
         one.used(clip, result.name)
     with open_lockstep(results, Window()) as together:
         error = fmean(float(np.mean(np.square(moment.frames[0] - moment.frames[1]))) for moment in together)
-    _, before, after = warping_errors([clip, *results], Window(long_side=_MEASURED_AT)).sum(0)
-    return -10 * float(np.log10(max(error, 1e-10))), float(after / before)
-
-
-def warping_errors(videos: Sequence[Path], window: Window, blur: float = 0) -> NDArray[np.float64]:
-    """E_warp of each pair of frames in each video, [T − 1, V], along the flow of the first video.
-
-    Args:
-        blur: standard deviation, in pixels, of a Gaussian blur of all videos.
-    """
-    flow, errors, last = Dis(), [], None
-    with open_lockstep(videos, window) as together:
-        for frames in (moment.frames for moment in together):
-            grey = np.rint(255 * np.tensordot(LUMA_601, frames[0], 1)).astype(np.uint8)
-            if blur:
-                frames = np.array(
-                    [[cv2.GaussianBlur(plane, (0, 0), blur) for plane in one] for one in frames]
-                )
-            if last is not None:
-                pair = pair_flow(flow.between(last[0], grey), flow.between(grey, last[0]))
-                errors.append(warp_error(last[1], frames, pair))
-            last = grey, frames
-    return np.array(errors).reshape(-1, len(videos))
+    _, before, after = measure_videos([clip, *results], Window(long_side=_MEASURED_AT))
+    return -10 * float(np.log10(max(error, 1e-10))), after.e_warp / (before.e_warp or np.nan)
 
 
 def _line(cells: Sequence[str]) -> None:

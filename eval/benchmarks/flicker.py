@@ -9,7 +9,8 @@ from typing import Any
 
 import compare_deflickering
 import numpy as np
-from quality_levels import fidelity, stylize, warping_errors
+from quality_levels import fidelity, stylize
+from shot_flicker import measure_videos
 
 import scenivid
 from benchmarks import interpolation
@@ -24,28 +25,38 @@ _HEIGHT = 360
 
 
 def style_rows(clips: Clips, frames: int, styles: Sequence[str] = STYLES) -> Iterator[tuple[str, Row]]:
-    """E_warp divided by the source's, with and without deflickering, and the sharpness that remains."""
-    errors, sharp = {}, []
+    """E_warp divided by the source's, popping and lag, with and without deflickering, and sharpness."""
+    measured = {}
+    sharp = []
     for name in SCENES:
         clip, videos = clips.scaled(name, _HEIGHT, frames), []
         for style in styles:
             videos.append(_render(clip, style, style=style))
             videos.append(_render(clip, f"{style}-alone", style=style, consistency=0))
-        errors[name] = np.reshape(_relative_errors(clip, videos), (-1, 2))  # one flow serves all styles
+        measured[name] = measure_videos([clip, *videos])[1:]  # one flow serves all styles
         with open_lockstep(videos, Window()) as together:
             means = np.mean([sharpness(moment.frames) for moment in together], 0)
         sharp.append(means[::2] / means[1::2])
     for index, style in enumerate(styles):
-        row = {name: list(pairs[index]) for name, pairs in errors.items()}
+        pairs = {name: results[2 * index : 2 * index + 2] for name, results in measured.items()}
+        row = {name: [one.e_warp_over_source for one in pair] for name, pair in pairs.items()}
+        variants = list(zip(*pairs.values(), strict=True))
+        row["Popping, %"] = [100 * fmean(one.popping.mean for one in scenes) for scenes in variants]
+        row["Worst popping, %"] = [100 * max(one.popping.peak for one in scenes) for scenes in variants]
+        row["Lag, %"] = [100 * fmean(one.lag.mean for one in scenes) for scenes in variants]
         yield f"`{style}`", row | {"Sharpness": [fmean(ratios[index] for ratios in sharp)]}
 
 
 def people_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
-    """E_warp of each talking head divided by the source's, without and with a drawn face."""
+    """Each talking head's E_warp divided by the source's, popping and lag, without and with a drawn face."""
     for name, height in HEADS.items():
         clip = clips.scaled(name, height, frames)
-        ink, anime = _relative_errors(clip, [_render(clip, one, style=one) for one in ("ink", "anime")])
-        yield name, {"`ink`": [ink], "`anime`": [anime]}
+        _, ink, anime = measure_videos([clip, *(_render(clip, one, style=one) for one in ("ink", "anime"))])
+        row = {"`ink`": [ink.e_warp_over_source], "`anime`": [anime.e_warp_over_source]}
+        row["Popping, %"] = [100 * one.popping.mean for one in (ink, anime)]
+        row["Worst popping, %"] = [100 * one.popping.peak for one in (ink, anime)]
+        row["Lag, %"] = [100 * one.lag.mean for one in (ink, anime)]
+        yield name, row
 
 
 def quality_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
@@ -72,8 +83,3 @@ def interpolation_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
 def _render(clip: Path, name: str, **options: Any) -> Path:
     settings = scenivid.StylizeSettings(codec="ffv1", overwrite=True, **options)
     return scenivid.stylize(clip, clip.with_name(f"{name}.mkv"), settings).output
-
-
-def _relative_errors(clip: Path, videos: Sequence[Path]) -> list[float]:
-    source, *errors = warping_errors([clip, *videos], Window()).sum(0)
-    return [float(error / source) for error in errors]

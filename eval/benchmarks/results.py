@@ -9,6 +9,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from statistics import median
 
+from benchmarks.clips import SCENES
 from scenivid.machine.atomic import write_file
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -41,8 +42,14 @@ SECTIONS = {
     "effects": Section(43, 3, _TIMED),
     "resolutions": Section(63, 3, {"": "{:.1f}", "540p, MB": "{:.0f}", "2160p, MB": "{:.0f}"}),
     "quality": Section(24, 1, {"PSNR, dB": "{:.1f}"}),
-    "flicker": Section(20, 1, {"": "{:.2f} ({:.2f})", "Sharpness": "{:.2f}"}),
-    "people": Section(75, 1),
+    "flicker": Section(
+        20, 1, {"": "{:.2f} ({:.2f})", "Worst popping, %": "{:.0f} ({:.0f})", "Sharpness": "{:.2f}"}
+    ),
+    "people": Section(
+        75,
+        1,
+        {"Popping, %": "{:.2f}, {:.2f}", "Worst popping, %": "{:.0f}, {:.0f}", "Lag, %": "{:.1f}, {:.1f}"},
+    ),
     "methods": Section(16, 1, {"Error": "{:.1f}", "Ghosting": "{:.1f}"}),
     "interpolation": Section(
         24, 1, {"": "{:.2f}-{:.2f}", "Inferred": "{:.0f} of {:.0f}", "PSNR (mean, min)": "{:.1f}, {:.1f} dB"}
@@ -136,7 +143,8 @@ def _headline(speed: Figures, flicker: Figures) -> str:
         label: {column: speed[label][column] for column in ("fps", "× FFmpeg", "MB")}
         for label in (DEFAULT, "`--quality draft`", "`--style anime`")
     }
-    gains = [100 * (1 - cell[0] / cell[1]) for cell in flicker["`aozora`"].values() if len(cell) == 2]
+    errors = [flicker["`aozora`"][scene] for scene in SCENES]
+    gains = [100 * (1 - deflickered / per_frame) for deflickered, per_frame in errors]
     return (
         f"{table(shown, _TIMED)}\n\nOn {len(gains)} clips, deflickering reduces the default style's warping "
         f"error by {min(gains):.0f} to {max(gains):.0f} % compared with frame-by-frame inference."

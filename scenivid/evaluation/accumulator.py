@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 
 from scenivid.evaluation.fidelity import Values, fine_energy, gradient_products, psnr, sharpness, ssim_luma
 from scenivid.evaluation.lockstep import FrameSet
+from scenivid.evaluation.popping import PoppingMeter
 from scenivid.evaluation.warping import Flow, Frames, error_maps, pair_flow, warp_error
 
 Embeddings = NDArray[np.float32]
@@ -26,7 +27,19 @@ _HEAT_GRID = (18, 32)
 """Rows and columns of the heat map of the warping error."""
 _LONG_GAP = 8
 """Distance, in frames, of the pairs in e_warp_8. It reveals slow drift, which adjacent frames hide."""
-_PAIR_METRICS = ("e_warp", "e_warp_8", "near", "far", "tof", "change", "lpips", "clip", "dino")
+_PAIR_METRICS = (
+    "e_warp",
+    "e_warp_8",
+    "near",
+    "far",
+    "tof",
+    "change",
+    "lpips",
+    "clip",
+    "dino",
+    "popping",
+    "lag",
+)
 """e_warp_8 is e_warp of (t, t−8). near and far are the L1 warping errors of (t, t−1) and of (t, the shot's
 first frame). change and lpips compare neighbours without warping."""
 
@@ -63,6 +76,7 @@ class MetricAccumulator:
         """Sums of PSNR, LPIPS and the difference of mean colours, of the output to the per-frame result."""
         self.heat = np.zeros(_HEAT_GRID)
         """Sum of the warping error maps of the second video."""
+        self.meter = PoppingMeter(len(videos))
         self._flow, self._recent = flow, deque[_EmbeddedFrames](maxlen=_LONG_GAP)
         self._shot_start: _EmbeddedFrames | None = None
 
@@ -110,6 +124,7 @@ class MetricAccumulator:
         self.visible.append(float(pair.visible.mean()))
         self.heat += cv2.resize(maps[1], _HEAT_GRID[::-1], interpolation=cv2.INTER_AREA)
         values: dict[str, NDArray[Any]] = {"e_warp": pair.mean_error(maps)}
+        values |= self.meter.add(current.index, before, now, pair)
         values["change"] = np.abs(now - before).mean((1, 2, 3))
         if len(self._recent) == _LONG_GAP:
             oldest = self._recent[0]

@@ -28,6 +28,8 @@ _HTML_FILE, _JSON_FILE = "flicker.html", "flicker.json"
 _COLOURS = {"source": "#8a8f98", "per_frame": "#e08a2e", "output": "#2b7de0"}
 _CHARTS = (
     ("e_warp", "Warping error of each pair of frames", "E_warp × 1000", 1000.0),
+    ("popping", "Popping", "% of valid pixels", 100.0),
+    ("lag", "Lag", "% of changed pixels", 100.0),
     ("far", "Warping error to the first frame of the shot (L1)", "× 1000", 1000.0),
     ("tof", "Optical flow difference (tOF)", "px", 1.0),
     ("change", "Change between consecutive frames, including motion", "/255", 255.0),
@@ -38,6 +40,8 @@ _HEADLINES = (
     ("e_warp_over_per_frame", "of the per-frame flicker is left", "{:.0%}"),
     ("excess_removed", "of the avoidable flicker is removed", "{:.0%}"),
     ("e_warp_over_source", "times the source's own warping error", "{:.2f}×"),
+    ("popping", "of the pixels pop", "{:.2%}"),
+    ("lag", "of the source's changes are not followed", "{:.1%}"),
     ("sharpness_ratio", "of the sharpness is kept", "{:.0%}"),
 )
 _STRIP_FRAMES, _SLICE_FRAMES = 8, 320
@@ -170,11 +174,11 @@ def _render(report: FlickerReport, figures: ReportFigures) -> str:
 
 
 def _scaled_curves(report: FlickerReport, key: str, scale: float) -> dict[str, Curve]:
-    """Scale a metric's curves for display. The source's tOF is zero by definition, and is left out."""
+    """Scale a metric's curves for display. The source's tOF and lag are always zero, and are left out."""
     return {
         video: [None if value is None else value * scale for value in curve]
         for video, curve in report.curves[key].items()
-        if not (key == "tof" and video == "source")
+        if not (key in ("tof", "lag") and video == "source")
     }
 
 

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from scenivid.evaluation.hotspots import Hotspot
 from scenivid.evaluation.lockstep import Window
 
 Curve = Sequence[float | None]
@@ -81,6 +82,8 @@ class FlickerReport:
     warnings: tuple[str, ...]
     seconds: float
     """Wall time of the measurement."""
+    hotspots: dict[str, Hotspot] = field(default_factory=dict)
+    """The output's worst place and moment of 'popping' and of 'lag'; a key is absent if there is none."""
 
     def value(self, key: str, column: str = "output") -> float | None:
         """Return a metric, such as 'e_warp', of the video `column`: 'source', 'per_frame' or 'output'.
@@ -128,6 +131,7 @@ class FlickerReport:
                 name: {video: list(values) for video, values in curve.items()}
                 for name, curve in self.curves.items()
             },
+            "hotspots": {name: hotspot.to_dict() for name, hotspot in self.hotspots.items()},
             "warnings": list(self.warnings),
             "seconds": round(self.seconds, 3),
         }

@@ -32,9 +32,15 @@ def summarise(
     seconds: float,
 ) -> FlickerReport:
     """Build the report. `paths` has the keys `metrics.videos`; `size` is the measured height and width."""
-    rows = (*_warping_rows(metrics), *_temporal_rows(metrics), *_fidelity_rows(metrics))
+    rows = (
+        *_warping_rows(metrics),
+        *_popping_rows(metrics),
+        *_temporal_rows(metrics),
+        *_fidelity_rows(metrics),
+    )
     pairs = max(1, len(metrics.visible))
     visible = sum(metrics.visible) / pairs
+    hotspots = {"popping": metrics.meter.popping[-1].worst, "lag": metrics.meter.lag[-1].worst}
     return FlickerReport(
         source=paths["source"],
         styled=paths["output"],
@@ -56,6 +62,7 @@ def summarise(
         heat=tuple(map(tuple, (metrics.heat / pairs).tolist())),
         warnings=tuple(_warnings(rows, metrics, visible)),
         seconds=seconds,
+        hotspots={name: hotspot for name, hotspot in hotspots.items() if hotspot},
     )
 
 
@@ -128,6 +135,16 @@ def _contrast_gain(metrics: MetricAccumulator) -> float:
     """Return the per-frame result's contrast gain over the source (least squares); 0 for a flat source."""
     source, per_frame = metrics.gradients[:2].tolist()
     return float(per_frame / source) if source > 0 else 0.0
+
+
+def _popping_rows(metrics: MetricAccumulator) -> Iterator[Row]:
+    note = "" if metrics.visible else "n/a (too short)"
+    percent = partial(Row, note=note, scale=100)
+    for key, tallies in ("popping", metrics.meter.popping), ("lag", metrics.meter.lag):
+        measured = list(zip(metrics.videos, tallies, strict=True)) if metrics.visible else []
+        yield percent(key, f"{key}, %", "lower", {video: tally.mean for video, tally in measured})
+        peaks: dict[str, float | None] = {video: tally.peak for video, tally in measured[1:]}
+        yield percent(f"{key}_worst", f"{key} at the worst place, %", "lower", peaks, digits=1)
 
 
 def _temporal_rows(metrics: MetricAccumulator) -> Iterator[Row]:

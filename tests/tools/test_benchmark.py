@@ -59,7 +59,11 @@ def test_start_up_is_subtracted(data, tmp_path, monkeypatch):
 def test_the_flicker_table_agrees_with_eval_flicker(data, tmp_path, monkeypatch):
     monkeypatch.setattr(flicker, "SCENES", ["sample"])
     clips = Clips([data], tmp_path, 0.2)
-    stable, alone = dict(flicker.style_rows(clips, 8, ["cel"]))["`cel`"]["sample"]
+    row = dict(flicker.style_rows(clips, 8, ["cel"]))["`cel`"]
+    stable, alone = row["sample"]
     how = scenivid.FlickerSettings(device="cpu", perceptual=False)
     report = scenivid.evaluate_flicker(clips.scaled("sample", 360, 8), tmp_path / "cel-alone.mkv", None, how)
     assert 0 < stable < alone == pytest.approx(report.value("e_warp_over_source"), abs=0.02)
+    assert row["Popping, %"][1] == pytest.approx(100 * report.value("popping"), rel=0.1)
+    assert row["Lag, %"][1] == pytest.approx(100 * report.value("lag"), rel=0.1)
+    assert "Worst popping" in results.table({"cel": row}, results.SECTIONS["flicker"].formats)

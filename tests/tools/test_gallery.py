@@ -19,7 +19,7 @@ def test_a_blind_gallery_has_a_key_and_measures_a_copy_as_1(tmp_path):
     copy = "none --codec ffv1"
     arguments = [str(tmp_path), "--out", str(out), "--blind", "--style", copy]
     gallery.main(arguments)
-    assert "| noise | 1.00," in (out / "table.md").read_text()
+    assert f"| noise | `{copy}` | 1.00 | 0.00 | 0.00 | 0.00 | 0.00 |" in (out / "table.md").read_text()
     assert json.loads((out / "key.json").read_text()) == {"noise": {"A": copy}}
     assert cv2.imread(str(out / "sheet-1.png")).shape[1] == 2 * 400
     assert cv2.imread(str(out / "crops-noise.png")).shape[:2] == (2 * 64, 4 * 64)

@@ -73,6 +73,8 @@ def flicker(
     terminal.say(describe_flicker(result), "verdict")
     available = replace(result, rows=tuple(row for row in result.rows if row.measured))
     terminal.table(("metric", "source", "per-frame", "output", "better"), available.table(), err=True)
+    for name, hotspot in result.hotspots.items():
+        terminal.say(f"worst {name}: {hotspot.describe()}")
     for line in (*result.omissions(), *result.warnings):
         terminal.say(line)
     if report is not None:

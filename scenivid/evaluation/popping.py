@@ -1,0 +1,150 @@
+"""Popping and lag: content that changes when it shouldn't, and content that doesn't when it should.
+
+Both compare a pixel with the range of a 3×3 neighbourhood in the other frame. Unlike E_warp, they therefore
+don't punish a sharp line for a sub-pixel error of the flow. docs/metrics.md has the definitions.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from functools import reduce
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from scenivid.evaluation.hotspots import FramePair, Hotspot, Mask, local_share, update_hotspot
+from scenivid.evaluation.warping import Frames, PairFlow
+from scenivid.imaging.planes import Grey
+from scenivid.pixels import Bitmap
+
+_POP_LEVELS = 8
+"""8-bit levels outside the range from which a pixel pops: a step that is visible on a flat colour."""
+_CHANGE_LEVELS = 48
+"""8-bit levels outside the range from which the source has changed. Styles may omit fainter detail."""
+_MIN_RESPONSE = 1 / 3
+"""Fraction of the source's change that the output must show. It leaves room for styles of low contrast."""
+_NEIGHBOURHOOD = np.ones((3, 3), np.uint8)
+
+
+class Tally:
+    """One video's popping or lag so far."""
+
+    def __init__(self) -> None:
+        self.worst: Hotspot | None = None
+        """None if nothing was found, and for the source."""
+        self._found = 0
+        self._tested = 0
+
+    @property
+    def mean(self) -> float:
+        """The share of the tested pixels that were found, 0 to 1; 0 if none was tested."""
+        return self._found / max(1, self._tested)
+
+    @property
+    def peak(self) -> float:
+        """The share at the worst place and moment, 0 to 1."""
+        return self.worst.share if self.worst else 0.0
+
+    def add(self, found: Mask, tested: Mask) -> float:
+        """Count the pixels of one pair of frames, and return the share that was found in it."""
+        found_count = int(np.count_nonzero(found))
+        tested_count = int(np.count_nonzero(tested))
+        self._found += found_count
+        self._tested += tested_count
+        return found_count / max(1, tested_count)
+
+
+class PoppingMeter:
+    """Measures the popping and lag of V videos, of which the first is the source."""
+
+    def __init__(self, videos: int) -> None:
+        self.popping = [Tally() for _ in range(videos)]
+        self.lag = [Tally() for _ in range(videos)]
+
+    def add(self, frame: int, before: Frames, now: Frames, pair: PairFlow) -> dict[str, NDArray[np.float64]]:
+        """Measure two consecutive frames of each video, and return their 'popping' and 'lag', each [V].
+
+        Args:
+            frame: the number of `now`.
+            pair: the source's flow from `before` to `now`.
+        """
+        targets, inside = _flow_targets(pair)
+        valid = pair.visible & inside
+        changes = [_compare(*frames, targets, valid) for frames in zip(before, now, strict=True)]
+        source = changes[0]
+        source_share = local_share(source.pops)
+        changed = (source.steps > _CHANGE_LEVELS).any(0)
+        shares = []
+        for change, popping, lag in zip(changes, self.popping, self.lag, strict=True):
+            lags = _find_lag(source, change)
+            shares.append((popping.add(change.pops, valid), lag.add(lags, changed)))
+            shown = source.frames, change.frames
+            # Subtracting the source's share keeps a real event, such as a new subtitle, from being the worst.
+            excess = local_share(change.pops) - source_share
+            popping.worst = update_hotspot(popping.worst, frame, excess, change.pops, shown)
+            lag.worst = update_hotspot(lag.worst, frame, local_share(lags), lags, shown)
+        return dict(zip(("popping", "lag"), np.transpose(shares), strict=True))
+
+
+@dataclass(frozen=True, eq=False)
+class _Range:
+    """An image, with the least and the greatest value of each pixel's neighbourhood; each [H, W, 3]."""
+
+    image: Bitmap
+    low: Bitmap
+    high: Bitmap
+
+    @classmethod
+    def from_frame(cls, frame: Frames) -> _Range:
+        image = np.asarray(cv2.merge([cv2.convertScaleAbs(plane, alpha=255) for plane in frame]))
+        low = np.asarray(cv2.erode(image, _NEIGHBOURHOOD))
+        return cls(image, low, np.asarray(cv2.dilate(image, _NEIGHBOURHOOD)))
+
+    def sample(self, targets: NDArray[np.intp]) -> _Range:
+        return _Range(*(part.reshape(-1, 3).take(targets, 0) for part in (self.image, self.low, self.high)))
+
+    def distance_to(self, other: _Range) -> Grey:
+        """Return how many levels each pixel lies outside the other's range, in its worst channel."""
+        outside = cv2.max(cv2.subtract(self.image, other.high), cv2.subtract(other.low, self.image))
+        return np.asarray(reduce(np.maximum, cv2.split(outside)))
+
+
+@dataclass(frozen=True, eq=False)
+class _Change:
+    """How one video changes from a frame to the next."""
+
+    frames: FramePair
+    pops: Mask
+    steps: NDArray[np.uint8]
+    """Levels by which either frame lies outside the other's range, in place and along the flow, [2, H, W].
+
+    Stale content may stand still or move with the scene, and the flow is often wrong where content changes.
+    """
+
+
+def _flow_targets(pair: PairFlow) -> tuple[NDArray[np.intp], Mask]:
+    """Return the flat index of the pixel that the flow points to, and whether that is inside the frame."""
+    height, width = pair.visible.shape
+    x = np.rint(pair.flow[..., 0]).astype(np.intp) + np.arange(width)
+    y = np.rint(pair.flow[..., 1]).astype(np.intp) + np.arange(height)[:, None]
+    inside = (x >= 0) & (x < width) & (y >= 0) & (y < height)
+    return y.clip(0, height - 1) * width + x.clip(0, width - 1), inside
+
+
+def _compare(before: Frames, now: Frames, targets: NDArray[np.intp], valid: Mask) -> _Change:
+    first = _Range.from_frame(before)
+    second = _Range.from_frame(now)
+    warped = second.sample(targets)
+    vanished = first.distance_to(warped)
+    in_place = np.maximum(first.distance_to(second), second.distance_to(first))
+    along_flow = np.maximum(vanished, warped.distance_to(first))
+    pops = (vanished > _POP_LEVELS) & valid
+    return _Change((first.image, second.image), pops, np.stack([in_place, along_flow]))
+
+
+def _find_lag(source: _Change, output: _Change) -> Mask:
+    # A style may move an edge by a pixel, so a response next to the change counts.
+    response = np.stack([cv2.dilate(step, _NEIGHBOURHOOD) for step in output.steps])
+    lags = (source.steps > _CHANGE_LEVELS) & (response < np.float32(_MIN_RESPONSE) * source.steps)
+    return np.asarray(lags.any(0))
