@@ -1,9 +1,10 @@
-"""MediaPipe's models of faces, run without MediaPipe.
+"""The pretrained models of faces, run with OpenVINO.
 
 BlazeFace (Bazarevsky et al. 2019) finds faces, and Face Mesh (Kartynnik et al. 2019) and the iris model
-(Ablavatski et al. 2020) place landmarks. Face Landmarker replaces those two where it is installed: at the
-same cost, it follows closed lids, closed lips and lopsided mouths more closely.
-Every image here is square float32 RGB in 0..1, and every position is a fraction of that square's side.
+(Ablavatski et al. 2020) place landmarks. Two more are used where they are installed. Face Landmarker follows
+closed lids, closed lips and lopsided mouths more closely. YuNet (Wu et al. 2023) searches a whole frame in
+one call, and also finds small faces and profiles.
+Every image here is float32 RGB in 0..1, and every position is a fraction of its width and height.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from __future__ import annotations
 import tempfile
 import threading
 import zipfile
+from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -20,27 +22,43 @@ from numpy.typing import NDArray
 
 Array = NDArray[Any]
 
-FACE_SIDE, MESH_SIDE, EYE_SIDE = 192, 192, 64
-"""Input sizes of the models, in pixels."""
-_LANDMARKER_SIDE, _LANDMARKER_MEMBER = 256, "face_landmarks_detector.tflite"
-"""Face Landmarker's input size, and its mesh model in the archive."""
+# Input sizes of the models, in pixels.
+FACE_SIDE = 192
+MESH_SIDE = 192
+EYE_SIDE = 64
+_LANDMARKER_SIDE = 256
+
+YUNET_MULTIPLE = 32
+"""YuNet takes any height and width that are multiples of this."""
+_YUNET_STRIDES = (8, 16, 32)
+_LANDMARKER_MEMBER = "face_landmarks_detector.tflite"
+"""Face Landmarker's mesh model in its archive."""
 _ANCHORS = (np.indices((48, 48))[::-1].reshape(2, -1).T + 0.5) / 48
-"""Centres of the detector's anchors."""
+"""Centres of BlazeFace's anchors."""
 
 
 class PeopleModels:
-    """The detector and the landmark models. Calls may be concurrent; the compiled networks are shared."""
+    """The detectors and the landmark models. Calls may be concurrent; the compiled networks are shared."""
 
-    def __init__(self, core: Any, folder: Path, landmarker: Path | None = None) -> None:
-        """`core` is an `openvino.Core`, `folder` holds `wheel.FACES`, and `landmarker` is its extra."""
-        self._core, self._folder, self._landmarker = core, folder, landmarker
-        self.mesh_side = _LANDMARKER_SIDE if landmarker else MESH_SIDE
-        self._requests: dict[str, Any] = {}
-        self._locks: dict[str, threading.Lock] = {}
+    def __init__(self, core: Any, folder: Path, extras: Mapping[str, Path] | None = None) -> None:
+        """`core` is an `openvino.Core`, `folder` holds `wheel.FACES`, and `extras` are its optional files."""
+        self._core = core
+        self.files = {
+            "blazeface": folder / "face_detection_full_range_sparse.tflite",
+            "face-mesh": folder / "face_landmark.tflite",
+            "iris": folder / "iris_landmark.tflite",
+            **(extras or {}),
+        }
+        """The path of each model that is installed."""
+        self.has_yunet = "yunet" in self.files
+        self.mesh_side = _LANDMARKER_SIDE if "face-landmarker" in self.files else MESH_SIDE
+        """The input size of the most accurate mesh model."""
+        self._requests: dict[tuple[str, tuple[int, ...]], Any] = {}
+        self._locks = {name: threading.Lock() for name in self.files}
 
     def faces(self, image: Array, threshold: float = 0.55) -> Array:
         """Detections before non-maximum suppression: [n, 5] of centre x, y, width, roll in radians, score."""
-        boxes, logits = self._run("face_detection_full_range_sparse", image * 2 - 1)
+        boxes, logits = self._run("blazeface", image * 2 - 1)
         scores = 1 / (1 + np.exp(-logits.ravel().clip(-30, 30)))
         detected = np.flatnonzero(scores > threshold)
         boxes = boxes[0, detected] / FACE_SIDE
@@ -48,13 +66,34 @@ class PeopleModels:
         roll = np.arctan2(across[:, 1], across[:, 0])
         return np.column_stack([boxes[:, :2] + _ANCHORS[detected], boxes[:, 2], roll, scores[detected]])
 
-    def mesh(self, image: Array) -> tuple[Array, float]:
-        """Landmarks of the upright face in an image of `mesh_side`, and the logit that a face is present.
+    def yunet(self, image: Array, threshold: float = 0.6) -> tuple[Array, Array]:
+        """YuNet's detections before non-maximum suppression: points, [n, 7, 2], and scores, [n].
 
-        They are [468, 3]. Face Landmarker appends five points for each iris, beginning with its centre.
+        The points are the eyes, the tip of the nose, the corners of the mouth, and two corners of the box.
         """
-        points, presence, *_ = self._run("face_landmark", image, self._landmarker)
-        return points.reshape(-1, 3) / self.mesh_side, float(presence.ravel()[0])
+        height, width = image.shape[:2]
+        outputs = self._run("yunet", image.transpose(2, 0, 1)[::-1] * 255)
+        points, scores = [], []
+        for level, stride in enumerate(_YUNET_STRIDES):
+            classes, objectness, boxes, marks = (one[0] for one in outputs[level :: len(_YUNET_STRIDES)])
+            score = np.sqrt(classes * objectness).ravel()
+            found = np.flatnonzero(score > threshold)
+            cells = np.column_stack(np.divmod(found, width // stride)[::-1])
+            centres = boxes[found, :2]
+            radii = np.exp(boxes[found, 2:]) / 2
+            offsets = np.hstack([marks[found], centres - radii, centres + radii]).reshape(-1, 7, 2)
+            points.append((offsets + cells[:, None]) * stride / (width, height))
+            scores.append(score[found])
+        return np.concatenate(points), np.concatenate(scores)
+
+    def mesh(self, image: Array) -> tuple[Array, float]:
+        """Landmarks of the upright face in a square image, and the logit that a face is present.
+
+        The image's side, `MESH_SIDE` or `mesh_side`, selects the model. The landmarks are [468, 3].
+        Face Landmarker appends five points for each iris, beginning with its centre.
+        """
+        points, presence, *_ = self._run("face-mesh" if len(image) == MESH_SIDE else "face-landmarker", image)
+        return points.reshape(-1, 3) / len(image), float(presence.ravel()[0])
 
     def eye(self, image: Array) -> Array:
         """[17, 2] for an eye whose outer corner is on the left.
@@ -62,23 +101,27 @@ class PeopleModels:
         Rows 0 to 8 are the lower lid from the outer to the inner corner, 9 to 15 the upper lid in the same
         direction, and 16 is the centre of the iris.
         """
-        contour, iris = self._run("iris_landmark", image)
+        contour, iris = self._run("iris", image)
         return np.asarray(np.vstack([contour.reshape(-1, 3)[:16], iris.reshape(-1, 3)[:1]])[:, :2] / EYE_SIDE)
 
-    def _run(self, name: str, image: Array, path: Path | None = None) -> list[Array]:
-        with self._locks.setdefault(name, threading.Lock()):
-            if name not in self._requests:
-                model = _compile(self._core, path or self._folder / f"{name}.tflite")
-                self._requests[name] = model.create_infer_request()
-            return list(self._requests[name].infer(image[None]).to_tuple())
+    def _run(self, name: str, image: Array) -> list[Array]:
+        key = name, image.shape
+        with self._locks[name]:
+            if key not in self._requests:
+                self._requests[key] = _compile(
+                    self._core, self.files[name], image.shape
+                ).create_infer_request()
+            return list(self._requests[key].infer(image[None]).to_tuple())
 
 
 @cache
-def _compile(core: Any, path: Path) -> Any:
+def _compile(core: Any, path: Path, shape: tuple[int, ...]) -> Any:
     """Compile for one thread and float32, so that landmarks don't depend on the number of cores."""
     settings = {"INFERENCE_PRECISION_HINT": "f32", "INFERENCE_NUM_THREADS": 1, "ENABLE_CPU_PINNING": False}
     if path.suffix != ".task":
-        return core.compile_model(core.read_model(path), "CPU", settings)
+        model = core.read_model(path)
+        model.reshape([1, *shape])
+        return core.compile_model(model, "CPU", settings)
     # OpenVINO reads TFLite only from a file.
     with zipfile.ZipFile(path) as archive, tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
         return core.compile_model(

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 from scenivid.errors import ConfigError
 from scenivid.weights.entry import PublishedWeights
-from scenivid.weights.extras import FACE_LANDMARKER
+from scenivid.weights.extras import FACE_LANDMARKER, YUNET
 
 _TORCHVISION = "https://download.pytorch.org/models/"
 NON_COMMERCIAL = "S-Lab Licence 1.0 (non-commercial), of the Scenimefy authors"
@@ -91,15 +91,6 @@ MASK2FORMER = PublishedWeights(
     commercial=False,
     about="Mask2Former, Swin-B on ADE20K: segmentation for pair selection, as in the paper",
     parts=("config.json", "preprocessor_config.json", "model.safetensors|pytorch_model.bin"),
-)
-YUNET = PublishedWeights(
-    "yunet",
-    "https://github.com/opencv/opencv_zoo/raw/main/models/face_detection_yunet/face_detection_yunet_2023mar.onnx",
-    "face_detection_yunet_2023mar.onnx",
-    "8f2383e4dd3cfbb4553ea8718107fc0423210dc964f9f4280604804ed2552fa4",
-    licence="MIT (OpenCV Zoo)",  # "all files in this directory", says its README
-    commercial=True,
-    about="YuNet: faces, for `train data` with rules.faces = drop",
 )
 _SCENIMEFY = "https://github.com/Yuxinn-J/Scenimefy/releases/download/"
 STYLEGAN2_LHQ = PublishedWeights(

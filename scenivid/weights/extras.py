@@ -14,4 +14,14 @@ FACE_LANDMARKER = PublishedWeights(
     "more accurate expressions for --faces anime",
     commercial=True,
 )
-EXTRAS = {FACE_LANDMARKER.name: FACE_LANDMARKER}
+YUNET = PublishedWeights(
+    "yunet",
+    "https://github.com/opencv/opencv_zoo/raw/main/models/face_detection_yunet/face_detection_yunet_2023mar.onnx",
+    "face_detection_yunet_2023mar.onnx",
+    "8f2383e4dd3cfbb4553ea8718107fc0423210dc964f9f4280604804ed2552fa4",
+    # MIT covers "all files in this directory", says its README.
+    licence="MIT (OpenCV Zoo); trained on WIDER FACE, which has its own terms",
+    commercial=True,
+    about="YuNet: small faces and profiles for --faces anime, and `train data` with rules.faces = drop",
+)
+EXTRAS = {extra.name: extra for extra in (FACE_LANDMARKER, YUNET)}

@@ -111,6 +111,7 @@ class Studio:
 
     def __init__(self, monkeypatch, size=(200, 200), noise=0.0):
         self.size, self.noise, self.actors = size, noise, ()
+        self.files = {}
         self.random = np.random.default_rng(0)
         self.parsed, self.light, self.analyser = 0, 1.0, MotionAnalyser(*size)
         monkeypatch.setattr(layer, "detect", self.detect)

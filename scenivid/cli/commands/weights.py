@@ -46,6 +46,7 @@ def list_(check: bool, as_json: bool) -> None:
         ]
         wheels = [
             {**vars(wheel), "url": wheel.url, "path": str(wheel.folder), "here": wheel.is_cached}
+            | {"extra": next(iter(wheel.extras), "")}
             for wheel in WHEELS
         ]
         terminal.out(json.dumps([*files, *wheels]))

@@ -13,8 +13,8 @@ import numpy as np
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.training.prepare.crops import Image, luma, resize_area
 from scenivid.training.prepare.quality import blur_score, find_text, flat_fraction
-from scenivid.weights.catalogue import YUNET
 from scenivid.weights.download import load_published
+from scenivid.weights.extras import YUNET
 
 _MAX_COLOUR_DIFFERENCE = 14.0
 """Largest mean difference between the colours of near-duplicates, in 8-bit levels."""

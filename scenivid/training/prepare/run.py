@@ -48,7 +48,7 @@ from scenivid.training.run.prerequisites import RequiredWeights, fetch_weights, 
 from scenivid.training.run.saved_recipe import differences, to_dict
 from scenivid.video.open import probe
 from scenivid.video.reading.reader import VideoReader
-from scenivid.weights.catalogue import YUNET
+from scenivid.weights.extras import YUNET
 
 _log = logging.getLogger(__name__)
 STATE_FILE = JOURNAL
