@@ -28,6 +28,8 @@ import cv2
 import numpy as np
 from keyframe_strokes import RATE_HZ, Image, Plane, paint_keyframe, read_video, render, write
 
+from scenivid.machine.openvino_import import core
+
 PARTS = {"right eye": (33, 133, 159, 145), "left eye": (362, 263, 386, 374), "mouth": (61, 291, 13, 14)}
 """Landmarks of each part: its two corners, and the middle of its upper and lower lid or lip."""
 EYE_SHUT, EYE_OPEN = 0.72, 0.88
@@ -55,10 +57,8 @@ class Event:
 
 def landmarks(frames: Sequence[Image], folder: Path) -> Plane:
     """Landmarks of the face in each frame, [T, 468, 2], in pixels."""
-    import openvino
-
     options = {"INFERENCE_PRECISION_HINT": "f32", "INFERENCE_NUM_THREADS": 1}
-    mesh = openvino.Core().compile_model(folder / "face_landmark.tflite", "CPU", options)
+    mesh = core().compile_model(folder / "face_landmark.tflite", "CPU", options)
     (centre, side), angle, found = face_in(frames[0], folder), 0.0, []
     for frame in (frames[0], frames[0], *frames):
         place = placed(centre, side, angle, (192, 192))

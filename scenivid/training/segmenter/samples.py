@@ -37,12 +37,18 @@ class LabelledFolder:
     """Classes near which the crop is centred, if the image has any."""
     paste: float = 0.0
     """Fraction of the samples in which the foregrounds of one to three images are pasted onto a backdrop."""
+    heights: tuple[int, ...] = ()
+    """The source is used only for the recipe's `sizes` of these heights; none = all."""
 
     def __post_init__(self) -> None:
         if len(self.zoom) != 2 or not 0 < self.zoom[0] <= self.zoom[1]:
             raise ConfigError(f"zoom must be [smallest, largest] and above 0, got {list(self.zoom)}")
         if self.share <= 0 or not 0 <= self.paste <= 1:
             raise ConfigError("a source's share must be above 0, and its paste between 0 and 1")
+
+    def serves(self, height: int) -> bool:
+        """Whether samples of this height are drawn from the source."""
+        return not self.heights or height in self.heights
 
 
 @dataclass(frozen=True)
@@ -59,6 +65,8 @@ class Augmentation:
     """Classes that are sometimes made darker and browner, or paler, for skin tones that the data lacks."""
     recolour: tuple[str, ...] = ()
     """Classes that sometimes get another colour."""
+    poor_footage: float = 0.0
+    """Fraction of the samples that get coloured light, dim light, black and white, or a low resolution."""
 
 
 class SegmentationSamples:
@@ -68,6 +76,8 @@ class SegmentationSamples:
         classes: the names of label numbers 0, 1, ...
         labels: how many label numbers there are, including those that allow several classes.
         sizes, batch: consecutive batches have these heights and widths in turns.
+        unions: the classes that each further label number allows. Where `focus`, `darken` or `recolour`
+            lists all of them, it applies to that number too.
 
     Raises:
         DataError: a folder has no labelled image, or an image has no label.
@@ -82,8 +92,10 @@ class SegmentationSamples:
         sizes: Sequence[Size],
         batch: int,
         seed: int,
+        unions: Sequence[Sequence[str]] = (),
     ) -> None:
-        self._sources, self._augmentation, self._classes = sources, augmentation, list(classes)
+        self._sources, self._augmentation = sources, augmentation
+        self._allowed = [*({name} for name in classes), *map(set, unions)]
         self._labels, self._sizes, self._batch, self._seed = labels, sizes, batch, seed
         folders = {source.folder for source in sources} | {augmentation.backdrops}
         self.files = {folder: _labelled_images(folder) for folder in folders if folder is not None}
@@ -91,12 +103,14 @@ class SegmentationSamples:
     def __getitem__(self, index: int) -> tuple[Pixels, Pixels]:
         rng = np.random.default_rng((self._seed, index))
         size = self._sizes[index // self._batch % len(self._sizes)]
-        weights = np.array([source.share for source in self._sources])
+        weights = np.array([source.share if source.serves(size[0]) else 0 for source in self._sources])
         source = self._sources[rng.choice(len(weights), p=weights / weights.sum())]
         if rng.random() < source.paste:
             rgb, label = self._composite(rng, source, size)
         else:
             rgb, label = self._crop(rng, source, size)
+        if self._augmentation.poor_footage and rng.random() < self._augmentation.poor_footage:
+            rgb = _as_poor_footage(rng, rgb)
         if rng.random() < 0.04:  # black bars
             bar = rng.integers(2, size[0] // 7)
             rgb[:bar] = rgb[-bar:] = label[:bar] = label[-bar:] = 0
@@ -168,7 +182,7 @@ class SegmentationSamples:
         return rgb
 
     def _numbers(self, names: Sequence[str]) -> list[int]:
-        return [self._classes.index(name) for name in names]
+        return [number for number, allowed in enumerate(self._allowed) if allowed.issubset(names)]
 
 
 def _labelled_images(folder: Path) -> list[Path]:
@@ -198,6 +212,25 @@ def _read(path: Path, labels: int) -> tuple[Pixels, Pixels]:
 def _blend(back: Pixels, front: Pixels, inside: Pixels) -> Pixels:
     alpha = cv.GaussianBlur(inside.astype(np.float32), (3, 3), 0.7)
     return np.asarray(cv.blendLinear(front, back, alpha, 1 - alpha))
+
+
+def _as_poor_footage(rng: Generator, rgb: Pixels) -> Pixels:
+    """Apply one fault that is much stronger than those of `_degrade`."""
+    size = rgb.shape[1::-1]
+    fault = rng.choice(("coloured light", "dim light", "black and white", "low resolution"))
+    if fault == "black and white":
+        return np.asarray(cv.transform(rgb, np.tile(rng.dirichlet((3, 5, 1)), (3, 1))))
+    if fault == "low resolution":
+        scale = rng.uniform(0.3, 0.6)
+        return np.asarray(cv.resize(cv.resize(rgb, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA), size))
+    # The light differs between the four corners.
+    if fault == "coloured light":
+        gains = np.exp(rng.normal(0, 0.3, 3) + rng.normal(0, 0.2, (2, 2, 3)))
+        gains /= gains.max(2, keepdims=True)
+    else:
+        tungsten = np.array([1, 0.8, 0.55]) ** rng.uniform(-0.3, 1)
+        gains = rng.uniform(0.2, 0.7, (2, 2, 1)) * tungsten
+    return np.asarray(rgb * cv.resize(gains.astype(np.float32), size), np.uint8)
 
 
 def _degrade(rng: Generator, rgb: Pixels) -> Pixels:
