@@ -1,103 +1,125 @@
-"""Measure the people parser as the product runs it: the whole frame first, then each person's crop.
+"""Measure the people parser on the images that were set aside from its training.
 
-    PYTHONPATH=train python eval/people_parser.py data/people [--sheet worst.png]
+    PYTHONPATH=train python eval/people_parser.py data/subjects [--weights FILE]
 
-The folder is filled by the scripts in train/people. IoU is summed over the held-out street photographs, at
-their full size. Passers-by, whom the data set doesn't label, don't count; facial hair counts as skin.
+The folder is filled by the scripts in train/subjects. Masks are computed as `--only` computes them for a
+photograph, and classes from one call of the parser. Intersections and unions are summed over a set's images.
+A pixel counts only if its label decides the question.
 """
 
 from __future__ import annotations
 
 import argparse
+import tomllib
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from fractions import Fraction
+from functools import cache
 from pathlib import Path
 
 import cv2
 import numpy as np
-from people.faces import canvas_of
-from people.labels import SKIN_OR_FACIAL_HAIR, UNKNOWN, read_label, read_rgb
+from people.labels import read_label, read_rgb
+from subjects.labels import PERSON_LABELS, Label
 
-from scenivid.effects.people.geometry import Array, invert, warp_affine
-from scenivid.effects.people.parsing import parse
-from scenivid.perception import people_parser as parser
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.masks.only import refine_mask
+from scenivid.imaging.resampling import resize
+from scenivid.perception import people_parser
+from scenivid.pixels import Clip
+from scenivid.stages.matte.stage import EstimateMatte
 
-_REPORTED = {
-    "hair": parser.HAIR,
-    "skin": parser.SKIN,
-    "clothes": parser.CLOTHES,
-    "hat": parser.HAT,
-    "glasses": parser.GLASSES,
-}
-_COLOURS = np.array(
-    [(0, 0, 0), (255, 220, 0), (0, 120, 255), (0, 0, 0), (60, 200, 60), (255, 0, 255), (255, 0, 0)]
-)
+_RECIPE = Path(__file__).parents[1] / "train" / "recipes" / "subjects.toml"
+_MASKS = {"people": range(Label.SKIN, Label.ANIMAL), "subjects": range(Label.SKIN, Label.PERSON)}
+_HEAD_PARTS = Label.FACE, Label.SKIN, Label.HAIR, Label.FACIAL_HAIR, Label.GLASSES
+_HEAD_SIDES = 96, 192
+"""The sizes in pixels at which `--faces anime` shows a head to the parser."""
 
 
-def classes_of(rgb: Array) -> Array:
-    """The class of each pixel of a photograph."""
-    parts = parse(parser.people_parser(), canvas_of(rgb), None, None, 0)
-    if parts is None:
-        return np.zeros(rgb.shape[:2], np.uint8)
-    planes = np.array(
-        [
-            warp_affine(plane, invert(parts.grid.matrix), rgb.shape[:2], cv2.BORDER_CONSTANT)
-            for plane in parts.probabilities * parts.opacity
-        ]
-    )
-    planes[parser.SKIN] += planes[parser.FACIAL_HAIR]
-    return np.where(planes[1:].sum(0) - planes[parser.FACIAL_HAIR] > 0.5, planes[1:].argmax(0) + 1, 0).astype(
-        np.uint8
-    )
+@dataclass
+class Overlap:
+    """Counts the pixels of one mask over many images."""
 
+    classes: Sequence[int]
+    labelled: int = 0
+    found: int = 0
+    both: int = 0
 
-def report_iou(folder: Path, sheet: Path | None, step: int) -> None:
-    confusion, tiles = np.zeros((7, 7)), []
-    for path in sorted(folder.glob("*.jpg"))[::step]:
-        rgb, label = read_rgb(path), read_label(path)
-        label[label == SKIN_OR_FACIAL_HAIR] = parser.SKIN
-        found, known = classes_of(rgb), label != UNKNOWN
-        confusion += np.bincount(label[known] * 7 + found[known], minlength=49).reshape(7, 7)
-        marked = np.hstack([0.55 * rgb + 0.45 * _COLOURS[one % UNKNOWN] for one in (label, found)])
-        tiles.append(
-            (
-                np.mean((found != label)[known]),
-                cv2.resize(marked.astype(np.uint8), (400, 300), interpolation=cv2.INTER_AREA),
-            )
+    def add(self, found: np.ndarray, label: np.ndarray) -> None:
+        """Count a boolean mask against an image's label numbers."""
+        allowed = _allowed_classes()
+        inside = np.isin(label, [number for number, one in enumerate(allowed) if one.issubset(self.classes)])
+        outside = np.isin(
+            label, [number for number, one in enumerate(allowed) if one.isdisjoint(self.classes)]
         )
-    iou = confusion.diagonal() / (confusion.sum(0) + confusion.sum(1) - confusion.diagonal()).clip(1)
-    person = confusion[1:, 1:].sum() / (confusion.sum() - confusion[0, 0])
-    figures = ", ".join(f"{name} {iou[number]:.3f}" for name, number in _REPORTED.items())
-    print(f"IoU on {len(tiles)} photographs: person {person:.3f}, {figures}")
-    bared = confusion[parser.CLOTHES, parser.SKIN] / confusion[parser.CLOTHES].sum()
-    print(f"clothes taken for skin: {bared:.2%}")
-    if sheet:
-        worst = [tile for _, tile in sorted(tiles, key=lambda tile: -tile[0])]
-        cv2.imwrite(str(sheet), np.vstack([np.hstack(worst[at : at + 4]) for at in (0, 4, 8)])[..., ::-1])
+        self.labelled += int(inside.sum())
+        self.found += int((found & (inside | outside)).sum())
+        self.both += int((found & inside).sum())
+
+    def __str__(self) -> str:
+        totals = self.labelled + self.found - self.both, self.found, self.labelled
+        return "IoU {:.3f}, precision {:.3f}, recall {:.3f}".format(
+            *(self.both / max(one, 1) for one in totals)
+        )
 
 
-def report_empty(name: str, paths: list[Path]) -> None:
-    wrong = [path.stem for path in paths if classes_of(read_rgb(path)).any()]
-    print(f"{name}: nobody found in {len(paths) - len(wrong)} of {len(paths)}", *wrong)
+def report_masks(folder: Path) -> None:
+    """Print the accuracy of `--only people` and `--only subjects`."""
+    overlaps = {name: Overlap(classes) for name, classes in _MASKS.items()}
+    with_people = Overlap(_MASKS["people"])
+    for rgb, label in _read_all(folder):
+        clip = Clip(np.ascontiguousarray(rgb.transpose(2, 0, 1))[None], (Fraction(0),), (Fraction(1),))
+        source = Canvas.of(clip)
+        matte = EstimateMatte(source.size).step(clip, cut=True, motion=None)
+        masks = {
+            name: resize(refine_mask(getattr(matte, name), source), source.size) > 0.5 for name in _MASKS
+        }
+        for name, overlap in overlaps.items():
+            overlap.add(masks[name], label)
+        if np.isin(label, PERSON_LABELS).any():
+            with_people.add(masks["people"], label)
+    for name, overlap in {**overlaps, "people, in images with people": with_people}.items():
+        if overlap.labelled:
+            print(f"{folder.name}, --only {name}: {overlap}")
+
+
+def report_heads(folder: Path, side: int) -> None:
+    """Print the accuracy of each part in crops around faces."""
+    overlaps = {part: Overlap([part]) for part in _HEAD_PARTS}
+    for rgb, label in _read_all(folder):
+        small = cv2.resize(rgb, (side, side), interpolation=cv2.INTER_AREA) / np.float32(255)
+        found = np.argmax([resize(plane, label.shape) for plane in people_parser.people_parser()(small)], 0)
+        for part, overlap in overlaps.items():
+            overlap.add(found == part, label)
+    for part, overlap in overlaps.items():
+        print(f"{folder.name} at {side} px, {part.name.lower()}: {overlap}")
+
+
+def _read_all(folder: Path) -> Iterator[tuple[np.ndarray, np.ndarray]]:
+    if not (paths := sorted(folder.glob("*.jpg"))):
+        raise SystemExit(f"{folder} has no images: run the scripts in train/subjects first")
+    return ((read_rgb(path), read_label(path)) for path in paths)
+
+
+@cache
+def _allowed_classes() -> list[set[int]]:
+    """The classes that each label number allows."""
+    recipe = tomllib.loads(_RECIPE.read_text("utf-8"))
+    labels = [[name] for name in recipe["classes"]] + recipe["unions"]
+    return [set(map(recipe["classes"].index, names)) for names in labels]
 
 
 def main() -> None:
     arguments = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    arguments.add_argument("data", type=Path, help="folder filled by the scripts in train/people")
-    arguments.add_argument("--sheet", type=Path, help="write the twelve worst results, each beside its label")
-    arguments.add_argument("--step", type=int, default=1, help="use only every n-th image")
+    arguments.add_argument("data", type=Path, help="folder filled by the scripts in train/subjects")
+    arguments.add_argument("--weights", type=Path, default=people_parser.WEIGHTS, help="default: built-in")
     args = arguments.parse_args()
-    held_out = args.data / "held-out"
-    report_iou(held_out / "street", args.sheet, args.step)
-    # The built-in weights were trained on the things in both folders.
-    things = sorted(path for folder in (held_out, args.data) for path in folder.glob("things/things-*.jpg"))
-    report_empty("things, trained on", things[:: args.step])
-    report_empty(
-        "other images, held out",
-        [
-            one
-            for one in sorted((held_out / "empty").glob("*.jpg"))[:: args.step]
-            if not one.name.startswith("things-")
-        ],
-    )
+    people_parser.WEIGHTS = args.weights
+    for name in ("everyday", "things", "street"):
+        report_masks(args.data / "held-out" / name)
+    for name in ("everyday-faces", "covered"):
+        for side in _HEAD_SIDES:
+            report_heads(args.data / "held-out" / name, side)
 
 
 if __name__ == "__main__":
