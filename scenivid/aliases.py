@@ -39,6 +39,7 @@ ALIASES = {
     "video.writing.video_track.segments:WorkPlace": "WorkDirectory",
     # A former module, and those that have its contents. A package includes its modules.
     "colour": "imaging.colour",
+    "effects.people.only": "effects.masks.only",
     "engine.painted_film": "engine.prestylized",
     "engine.painted_film.film": "engine.prestylized.deflicker",
     "engine.pipeline": "stages.pipeline",

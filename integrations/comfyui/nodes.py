@@ -31,7 +31,7 @@ _EFFECTS = {
                        "tooltip": "Bloom and diffusion; below 0 the style's own"}),
     "faces": ([_DEFAULT, "keep", "anime"], {"tooltip": "Draw anime faces; downloads face models"}),
     "face_strength": ("FLOAT", {"default": 1.0, "min": 0.0, "max": 1.0, "step": 0.05}),
-    "only": (["everything", "people", "background"], {"tooltip": "The rest stays as filmed"}),
+    "only": (["everything", "people", "subjects", "background"], {"tooltip": "The rest stays as filmed"}),
     "mask": ("MASK", {"tooltip": "One mask, or one for each image: 1 is stylized, 0 stays as filmed"}),
 }  # fmt: skip
 """Optional inputs, so that saved workflows without them still load."""

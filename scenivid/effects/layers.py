@@ -54,10 +54,9 @@ def masking_layers(effects: Effects) -> list[Layer]:
     """The layers that restore parts of the source, with `scene.result.mix(scene.source, share)`."""
     layers: list[Layer] = []
     if effects.only is not None:
-        from scenivid.effects.people.only import Only
-        from scenivid.perception.people_parser import people_parser
+        from scenivid.effects.masks.only import Only
 
-        layers.append(Only(people_parser(), effects.only))
+        layers.append(Only(effects.only))
     return layers
 
 

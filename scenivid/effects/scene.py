@@ -25,6 +25,7 @@ from scenivid.imaging.planes import Plane
 from scenivid.imaging.resampling import halve, resize
 from scenivid.motion.consistency import working_size
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.perception.matte import Matte
 
 ANALYSIS_SIDE = 384
 """Long side of the reduced frame that layers analyse, in pixels."""
@@ -54,6 +55,8 @@ class Scene:
     """What the effects did in the run so far; add to it with `applied` and `skipped`."""
     turn: Turn = field(default_factory=Turn)
     """Orders this frame's access to the state of the layers."""
+    matte: Matte | None = None
+    """Where the subjects are, if the plan has `matte`."""
 
     @property
     def display_size(self) -> tuple[int, int]:

@@ -24,7 +24,7 @@ class Effects:
     faces: float = 0.0
     """Strength of anime faces, 0..1; 0 is off."""
     only: str | None = None
-    """'people' or 'background': the rest of the frame stays as filmed."""
+    """'people', 'subjects' or 'background': the rest of the frame stays as filmed."""
     mask: Path | None = None
     """The user's matte: white is stylized, black stays as filmed."""
     textures: Textures = Textures()

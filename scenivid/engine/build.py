@@ -27,6 +27,7 @@ from scenivid.stages.finish.stage import Finish, PassThrough
 from scenivid.stages.flatten import flatten_stages
 from scenivid.stages.interpolate.hold import Hold
 from scenivid.stages.interpolate.stage import Interpolate
+from scenivid.stages.matte.stage import EstimateMatte
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.propagate.renderer import KeyframeRenderer
@@ -182,6 +183,8 @@ def _list_stages(
     ]
     if plan.motion and not plan.tensors:
         stages.append(EstimateFlow(workers))
+    if plan.matte:
+        stages.append(EstimateMatte(plan.format.size, request.pixel_aspect))
     if keyframes is not None:
         assert not plan.tensors, "painted keyframes need the plane backend"
         stages.append(PropagateKeyframes(keyframes, plan.format.size, workers))

@@ -99,6 +99,8 @@ class Plan:
     """How thoroughly DIS searches, unless `reuse` says otherwise."""
     step_motion: bool = False
     """Whether effects need flow between consecutive frames that `motion` doesn't provide."""
+    matte: bool = False
+    """Whether each frame gets a matte of its subjects."""
     upscaled_size: tuple[int, int] | None = None
     """Height and width to which small frames are upscaled for the model."""
     reuse: ReusePlan | None = None
@@ -167,8 +169,10 @@ def make_plan(
     effort = Effort.FINE if effects.textures else Effort.BRISK
     if reuse and effects.textures:
         reuse = replace(reuse, effort=effort)
-    step_motion = effects.follow_motion and (flow == "none" or interval > 1)
-    if effects.follow_motion:
+    matte = effects.only is not None
+    follows_motion = effects.follow_motion or matte
+    step_motion = follows_motion and (flow == "none" or interval > 1)
+    if follows_motion:
         reasons["flow for effects"] = "DIS between all frames" if step_motion else "that of deflickering"
 
     parallel = model.stateless and settings.like is None  # a palette has a state
@@ -198,6 +202,7 @@ def make_plan(
         motion=MotionPlan(interval, twos) if consistency > 0 else None,
         effort=effort,
         step_motion=step_motion,
+        matte=matte,
         upscaled_size=upscaled,
         reuse=reuse,
         reuse_threads=reuse_threads,

@@ -225,8 +225,9 @@ class StylizeSettings:
              " style]")
     face_strength: float = option(1.0, "Style", "number", 0, 1,
         help="Strength of --faces anime.")
-    only: str | None = option(None, "Style", choices=("people", "background"),
-        help="Stylize only this part and leave the rest as filmed.")
+    only: str | None = option(None, "Style", choices=("people", "subjects", "background"),
+        help="Stylize only this part and leave the rest as filmed. Subjects are people, animals, and what "
+             "they hold or ride.")
     mask: Path | None = option(None, "Style", "path", metavar="FILE|DIR",
         help="Matte as an image, image sequence or video; white, opaque or any class but 0 is stylized.")
     quality: str = option("standard", "Time and size", choices=("draft", "standard", "best"),

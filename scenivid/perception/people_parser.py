@@ -2,14 +2,32 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import cache
 from pathlib import Path
 
-from scenivid.perception.segmenter import Segmenter
+from scenivid.perception.segmenter import Image, Segmenter
 
 WEIGHTS = Path(__file__).parents[1] / "weights" / "people_parser.safetensors"
-BACKGROUND, SKIN, HAIR, FACIAL_HAIR, CLOTHES, HAT, GLASSES = range(7)
-"""The classes, in the order of the output's channels. Glasses include all that is seen through the lenses."""
+
+# The classes, in the order of the output's channels. Those from `SKIN` to `FACE` are the parts of a person.
+BACKGROUND = 0
+SKIN = 1
+"""Skin outside the face: ears, neck, hands and limbs."""
+HAIR = 2
+FACIAL_HAIR = 3
+CLOTHES = 4
+HAT = 5
+GLASSES = 6
+"""With all that is seen through the lenses."""
+FACE = 7
+"""The visible part of a face: its skin, eyes, brows, lips and mouth."""
+ANIMAL = 8
+OBJECT = 9
+"""What a person holds or rides, or the object of a close-up."""
+
+Parser = Callable[[Image], Image]
+"""From RGB in 0..1, [h, w, 3], to the probability of each class, [K, h/2, w/2]."""
 
 
 @cache

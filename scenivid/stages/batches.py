@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, ClassVar
 
+from scenivid.effects.scene import ANALYSIS_SIDE
 from scenivid.imaging.drawing.flats import Drawing
+from scenivid.imaging.tensors import enlarge
 from scenivid.machine.lazy import torch
-from scenivid.motion.consistency import Motion
+from scenivid.motion.consistency import Motion, working_size
+from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.warp import resize_flow
+from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.analyse.cuts import thumbnail
 from scenivid.stages.bars import Letterboxed, clip_luma
@@ -37,6 +42,8 @@ class Batch:
     """Whether each frame begins a shot."""
     motion: Motion | None = None
     step_motion: Motion | None = None
+    mattes: tuple[Matte, ...] = ()
+    """The matte of each frame, on the host, if the run has `EstimateMatte`."""
     stylized: Tensor | None = None
     """Float RGB, [T, 3, h, w], with a fourth channel if there is a line field."""
     drawings: tuple[Drawing | None, ...] = ()
@@ -53,6 +60,17 @@ class Batch:
         parts = self, self.motion, self.step_motion, *self.drawings
         values = (value for part in parts if part for value in vars(part).values())
         return (value for value in values if isinstance(value, torch.Tensor))
+
+    def download_motion(self) -> Sequence[PlaneMotion | None]:
+        """Copy each frame's motion since the previous one to the host, at about its estimated size."""
+        unknown = [None] * len(self.cuts)
+        if (motion := self.step_motion or self.motion) is None:
+            return unknown
+        size = working_size(motion.flow.shape[2], motion.flow.shape[3], ANALYSIS_SIDE)
+        flows = resize_flow(motion.flow, size).permute(0, 2, 3, 1).contiguous().cpu().numpy()
+        confidences = enlarge(motion.confidence, size)[:, 0].cpu().numpy()
+        assumed = unknown if motion.assumed is None else enlarge(motion.assumed, size)[:, 0].cpu().numpy()
+        return [PlaneMotion(*fields) for fields in zip(flows, confidences, assumed, strict=True)]
 
 
 def group_frames(

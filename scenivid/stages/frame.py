@@ -10,6 +10,7 @@ from scenivid.imaging import colour
 from scenivid.imaging.drawing.flats import Drawing
 from scenivid.imaging.planes import Planes
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip, PlanarImage, StoredClip
 from scenivid.stages.analyse.key_frames import FrameChoice
 from scenivid.stages.bars import Letterboxed
@@ -41,6 +42,8 @@ class Frame:
     """Optical flow to the last frame on which the model ran."""
     step_motion: PlaneMotion | None = None
     """Optical flow to the previous frame, if effects need it and `motion` is absent, zero or spans frames."""
+    mattes: tuple[Matte, ...] = ()
+    """The frame's matte, if the run has `EstimateMatte`."""
     choice: FrameChoice | None = None
     """Whether the model runs on this frame; None if it runs on all frames."""
     failed: tuple[int, ...] = ()

@@ -14,7 +14,6 @@ from scenivid.effects.people.face import TO_GRID
 from scenivid.effects.people.geometry import View, follow, map_points, sample_at
 from scenivid.effects.people.landmarks import tiles_due, with_eyes
 from scenivid.effects.people.layer import People
-from scenivid.effects.people.only import Only
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.perception.people_parser import FACIAL_HAIR, SKIN
@@ -386,9 +385,8 @@ def test_people_enter_and_leave(monkeypatch):
     assert [counts[frame] for frame in (0, 29, 39)] == [1, 2, 1]
 
 
-@pytest.mark.parametrize("make", [people, lambda studio: Only(studio.parser, "background")])
-def test_a_restored_layer_gives_the_same_pixels(studio, tmp_path, make):
-    layer, restored = make(studio), make(studio)
+def test_a_restored_layer_gives_the_same_pixels(studio, tmp_path):
+    layer, restored = people(studio), people(studio)
     for x in (96, 98):
         drawn(layer, studio, Actor(x=x, wears="glasses"))
     save_states(layer.state(), tmp_path / "state")
@@ -402,23 +400,6 @@ def test_a_restored_layer_gives_the_same_pixels(studio, tmp_path, make):
             scene.result.luma[:] *= 0.9
             one(scene)
         assert np.array_equal(*(scene.result.read() for scene in scenes))
-
-
-@pytest.mark.parametrize("stylized", ["people", "background"])
-def test_only_leaves_the_rest_as_filmed(studio, stylized):
-    scene = studio.scene(Actor(), cut=True)
-    scene.result.luma[:] = 0
-    Only(studio.parser, stylized)(scene)
-    filmed = np.isclose(scene.result.luma, scene.source.luma)
-    assert filmed[:, :20].all() if stylized == "people" else not filmed[:, :20].any()
-    assert filmed[40:150, 90:110].mean() == (stylized == "background")
-
-
-def test_only_says_so_when_nobody_is_there(studio):
-    scene = studio.scene(cut=True)
-    scene.result.luma[:] = 0
-    Only(studio.parser, "people")(scene)
-    assert np.allclose(scene.result.luma, scene.source.luma) and "No person" in scene.outcomes.notes[0]
 
 
 def test_a_stroke_covers_its_area_wherever_it_lies_between_pixels():

@@ -10,7 +10,7 @@ import numpy as np
 from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
 from scenivid.imaging.filters import ramps
 from scenivid.imaging.planes import cv
-from scenivid.motion.sampler import ALONG_FLOW, FlowSampler, refine_flow
+from scenivid.motion.sampler import ALONG_FLOW, refine_flow
 
 _DAMPING = 2e-5  # a squared gradient below which an area is too flat to refine its flow
 _STILL_PX = 0.04
@@ -45,14 +45,6 @@ class Warp:
                 )
         return cls(grid, previous, u, v)
 
-    def then(self, earlier: Warp | None) -> Warp:
-        """This flow followed by one that leads further into the past."""
-        if earlier is None:
-            return self
-        return Warp(
-            self.grid, earlier.previous, self.u + self.fetch(earlier.u), self.v + self.fetch(earlier.v)
-        )
-
     def refine(self, now: Array, before: Array) -> Warp:
         """Add one Lucas-Kanade step that aligns `before`, on the previous grid, with `now`.
 
@@ -67,10 +59,6 @@ class Warp:
         """A plane of the previous grid on this one."""
         return np.asarray(cv.remap(plane, self.u, self.v, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE))
 
-    def carry(self, planes: Array) -> Array:
-        """`fetch` for planes [n, h, w] that are warped again and again, and must stay sharp."""
-        return FlowSampler([self.u, self.v], self.grid.size).cubic(planes)
-
     def advance(self, points: Array) -> Array:
         """Where points of the previous frame, [..., 2] in its pixels, are now."""
         before = map_points(invert(self.previous.matrix), points)
@@ -78,9 +66,3 @@ class Warp:
         for _ in range(3):
             places = before - np.stack([sample_at(part, places) for part in (self.u, self.v)], -1)
         return map_points(self.grid.matrix, places)
-
-
-def filter_into(history: Array, seen: Array, weight: Array) -> None:
-    """Move planes towards a new observation, in place."""
-    for plane, target in zip(history, seen, strict=True):
-        cv.accumulateProduct(target - plane, weight, plane)

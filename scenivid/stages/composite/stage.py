@@ -13,14 +13,12 @@ import numpy as np
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.layers import drawing_layers, face_models, masking_layers, texture_layers
 from scenivid.effects.outcomes import Outcomes
-from scenivid.effects.scene import ANALYSIS_SIDE, Layer, Scene, StatefulLayer
+from scenivid.effects.scene import Layer, Scene, StatefulLayer
 from scenivid.effects.settings import Effects
 from scenivid.effects.turns import Turn
 from scenivid.imaging.letterbox import Bars
-from scenivid.imaging.tensors import enlarge
-from scenivid.motion.consistency import Motion, working_size
 from scenivid.motion.frame_motion import PlaneMotion
-from scenivid.motion.warp import resize_flow
+from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.bars import Letterboxed
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
@@ -133,8 +131,9 @@ class Composite(PooledStage):
             if waits:
                 turn.wait_for_earlier_frames()
             motion = part.step_motion or part.motion
+            matte = part.mattes[0] if part.mattes else None
             done = self._frame(
-                turn, part.source, part.result, part.cut, part.number, motion, *part.letterboxed
+                turn, part.source, part.result, part.cut, part.number, motion, matte, *part.letterboxed
             )
             return with_state(replace(part, result=done), self)
         finally:
@@ -163,14 +162,15 @@ class Composite(PooledStage):
         assert result is not None
         if batch.ready is not None:
             batch.ready.synchronize()  # the finished pixels are copied to the host asynchronously
-        motion, count = (batch.step_motion or batch.motion) if self._tracks else None, len(batch.cuts)
-        motions = [None] * count if motion is None else _download(motion)
+        count = len(batch.cuts)
+        motions = batch.download_motion() if self._tracks else [None] * count
+        mattes = batch.mattes or [None] * count
 
         def composite(index: int, turn: Turn) -> Any:
             try:
                 source, styled = (clip.part(index, index + 1) for clip in (batch.source, result))
-                about = batch.cuts[index], batch.number + index, motions[index], batch.letterboxed[index]
-                return self._frame(turn, source, styled, *about)
+                about = batch.cuts[index], batch.number + index, motions[index], mattes[index]
+                return self._frame(turn, source, styled, *about, batch.letterboxed[index])
             finally:
                 turn.end()
 
@@ -186,6 +186,7 @@ class Composite(PooledStage):
         cut: bool,
         number: int,
         motion: PlaneMotion | None,
+        matte: Matte | None,
         letterboxed: Letterboxed | None = None,
     ) -> Clip | StoredClip:
         if self._masking and isinstance(styled, StoredClip):  # mixing needs one colour matrix
@@ -204,6 +205,7 @@ class Composite(PooledStage):
             pixel_aspect=self._pixel_aspect,
             outcomes=self._outcomes,
             turn=turn,
+            matte=matte,
         )
         _draw(scene, self._drawing, min(1.0, self._strength / _FULL_FROM))
         _draw(scene, self._textures, self._strength)
@@ -222,14 +224,3 @@ def _draw(scene: Scene, layers: list[Layer], opacity: float) -> None:
         layer(scene)
     if plain is not None:
         scene.result.mix(plain, 1.0 - opacity)
-
-
-def _download(motion: Motion) -> list[PlaneMotion]:
-    """Copy a batch's motion to the host, at about the size at which it was estimated."""
-    size = working_size(motion.flow.shape[2], motion.flow.shape[3], ANALYSIS_SIDE)
-    flows = resize_flow(motion.flow, size).permute(0, 2, 3, 1).contiguous().cpu().numpy()
-    confidences = enlarge(motion.confidence, size)[:, 0].cpu().numpy()
-    assumed = (
-        [None] * len(flows) if motion.assumed is None else enlarge(motion.assumed, size)[:, 0].cpu().numpy()
-    )
-    return [PlaneMotion(*fields) for fields in zip(flows, confidences, assumed, strict=True)]

@@ -1,0 +1,45 @@
+"""Where the subjects of a frame are, from the people parser's classes."""
+
+from __future__ import annotations
+
+import math
+from dataclasses import dataclass
+
+import numpy as np
+
+from scenivid.imaging.planes import Plane
+from scenivid.perception.people_parser import ANIMAL, FACE, FACIAL_HAIR, HAIR, SKIN
+from scenivid.perception.segmenter_network import STRIDE
+
+_INPUT_AREA = 512 * 288
+"""Pixels in which the parser sees a whole frame. Its time is proportional to this."""
+_MAX_UPSCALE = 1.5
+"""Factor by which a small frame is enlarged for the parser, at most; more would add no detail."""
+
+
+@dataclass(frozen=True, eq=False)
+class Matte:
+    """Soft masks that cover the whole frame at a low resolution: float32 on the host, 0..1, [h, w]."""
+
+    subjects: Plane
+    """People, animals, what people hold or ride, and an object that is shown in close-up."""
+    people: Plane
+    skin: Plane
+    """Faces included."""
+    hair: Plane
+    """Facial hair included."""
+
+
+def matte_planes(classes: Plane) -> Plane:
+    """Sum the parser's probabilities, [K, h, w], to the fields of `Matte` in their order, [4, h, w]."""
+    people = classes[SKIN:ANIMAL].sum(0)
+    subjects = people + classes[ANIMAL:].sum(0)
+    skin = classes[SKIN] + classes[FACE:ANIMAL].sum(0)
+    return np.array([subjects, people, skin, classes[HAIR] + classes[FACIAL_HAIR]], np.float32)
+
+
+def parser_input_size(height: float, width: float) -> tuple[int, int]:
+    """The height and width at which the parser sees a whole frame of this displayed size."""
+    scale = min(math.sqrt(_INPUT_AREA / (height * width)), _MAX_UPSCALE)
+    rows, columns = (STRIDE * max(round(side * scale / STRIDE), 1) for side in (height, width))
+    return rows, columns

@@ -1,0 +1,1 @@
+"""Finds the subjects of each frame: people, animals, and what they hold or ride."""

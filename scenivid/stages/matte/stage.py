@@ -1,0 +1,78 @@
+"""The matte stage. It runs on the host for single frames and for CUDA batches alike."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+
+from scenivid.imaging import colour
+from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.resampling import resize
+from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.perception import people_parser
+from scenivid.perception.matte import Matte, matte_planes, parser_input_size
+from scenivid.pixels import Clip, StoredClip
+from scenivid.stages.frame import Frame, Part, with_state
+from scenivid.stages.matte.tracking import MatteTrack, advance, start, update
+from scenivid.stages.pipeline import Stage
+
+
+class EstimateMatte(Stage):
+    """Give each frame its `Matte`. The people parser sees the whole frame, at cuts and every few frames."""
+
+    name = "matte"
+    _state: MatteTrack | None = None
+
+    def __init__(self, size: tuple[int, int], pixel_aspect: float = 1.0) -> None:
+        """`size` is the frames' height and width, and `pixel_aspect` is as in `Scene`.
+
+        Raises:
+            CheckpointError, DependencyError: the parser can't be loaded.
+        """
+        self._parser = people_parser.people_parser()
+        self._input_size = parser_input_size(size[0], size[1] * pixel_aspect)
+        self._matte_size = self._input_size[0] // 2, self._input_size[1] // 2
+
+    def __call__(self, part: Part) -> Part:
+        if not isinstance(part, Frame):
+            sources = (part.source.part(index, index + 1) for index in range(len(part.cuts)))
+            mattes = tuple(map(self.step, sources, part.cuts, part.download_motion()))
+        elif part.skipped and part.step_motion is None:
+            mattes = (self._hold(),)
+        else:
+            mattes = (self.step(part.source, part.cut, part.step_motion or part.motion),)
+        return with_state(replace(part, mattes=mattes), self)
+
+    def step(self, source: Clip | StoredClip, cut: bool, motion: PlaneMotion | None) -> Matte:
+        """Return the matte of the next frame. `motion` leads to the frame of the previous call."""
+        image = _read_rgb(source, self._matte_size)
+        if cut or motion is None or self._state is None:
+            # There is no history to average with, so the parser also sees the mirror image.
+            rgb = _read_rgb(source, self._input_size)
+            self._state = start(image, (self._observe(rgb) + self._observe(rgb[..., ::-1])[..., ::-1]) / 2)
+        else:
+            track = advance(self._state, image, motion)
+            observed = self._observe(_read_rgb(source, self._input_size)) if track.needs_observation else None
+            self._state = update(track, observed)
+        return self._state.matte
+
+    def _hold(self) -> Matte:
+        """A frame that `--twos` holds has no flow, and repeats the matte of its drawing."""
+        assert self._state is not None
+        self._state = replace(self._state, age=self._state.age + 1)
+        return self._state.matte
+
+    def _observe(self, rgb: Plane) -> Plane:
+        return matte_planes(self._parser(cv.merge(list(rgb))))
+
+
+def _read_rgb(frame: Clip | StoredClip, size: tuple[int, int]) -> Plane:
+    """One frame as RGB in 0..1, [3, h, w]. It is downscaled before it is converted, which is much faster."""
+    if isinstance(frame, Clip):
+        planes = np.array([resize(plane, size) for plane in frame.array[0]], np.float32)
+        return planes / np.float32(np.iinfo(frame.array.dtype).max)
+    luma_levels, chroma_levels = colour.levels(frame.layout.full_range)
+    luma = colour.to_values(resize(frame.luma[0], size), luma_levels)
+    chroma = np.stack([colour.to_values(resize(plane, size), chroma_levels) for plane in frame.chroma[0]])
+    return colour.to_rgb(luma, chroma, colour.MATRICES[frame.layout.matrix], clamped=True)

@@ -1,0 +1,100 @@
+"""Carries the parser's observations along the optical flow, and filters them over time.
+
+Each observation is averaged into an estimate. The matte approaches that estimate in equal steps until the
+next observation, so it doesn't pulse with the parser. Where the flow fails to explain a frame, as behind a
+moving arm, both are refilled from nearby pixels of the same colour, and the next observation counts more.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from scenivid.imaging.filters import fast_blur, ramps, smoothstep, square
+from scenivid.imaging.joint_bilateral import joint_bilateral
+from scenivid.imaging.planes import Plane, cv
+from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.sampler import FlowSampler
+from scenivid.perception.matte import Matte
+
+INTERVAL = 4
+"""Frames between two observations."""
+_FAST_INTERVAL = 2
+"""The same while the flow can't follow the subjects."""
+_FAST_FROM = 0.3
+"""Mean `MatteTrack.stale` of the subjects from which that is the case."""
+_OBSERVATION_WEIGHT = 0.4
+"""Weight of an observation where nothing is stale. Below one half, a single error flips no pixel."""
+_STALE_STEP = 0.7
+"""Fraction of the way to the estimate that the matte goes in one frame where it is stale."""
+_MISMATCH = (0.04, 0.14)
+"""Differences in RGB from the warped frame: up to the first is noise, and from the second, other content."""
+_MISMATCH_BLUR = 0.8
+"""Standard deviation in pixels, which averages away noise and aliasing."""
+_REFILL_STEP = 3
+"""Pixels between the samples from which other content is refilled. Twice this is their reach."""
+_CONTRAST = (0.12, 0.88)
+"""The probabilities that become 0 and 1 in the matte, which removes the parser's haze."""
+
+
+@dataclass(frozen=True, eq=False)
+class MatteTrack:
+    """The state after one frame. All arrays have the height and width of the parser's output."""
+
+    image: Plane
+    """The frame as RGB, [3, h, w]."""
+    estimate: Plane
+    """The running mean of the observations, as from `matte_planes`, [4, h, w]."""
+    shown: Plane
+    """The planes on their way to `estimate`."""
+    stale: Plane
+    """1 where the flow has failed since the last observation, [h, w]."""
+    age: int = 0
+    """Frames since that observation."""
+
+    @property
+    def matte(self) -> Matte:
+        """The result for this frame."""
+        return Matte(*smoothstep(self.shown, *_CONTRAST))
+
+    @property
+    def needs_observation(self) -> bool:
+        """Whether the parser should run on this frame."""
+        subjects = Matte(*self.estimate).subjects
+        is_fast = (self.stale * subjects).sum() > _FAST_FROM * subjects.sum()
+        return self.age >= (_FAST_INTERVAL if is_fast else INTERVAL)
+
+
+def start(image: Plane, observed: Plane) -> MatteTrack:
+    """Begin a shot with its first observation."""
+    snapped = _snap(observed, image)
+    return MatteTrack(image, snapped, snapped, np.zeros_like(image[0]))
+
+
+def advance(track: MatteTrack, image: Plane, motion: PlaneMotion) -> MatteTrack:
+    """Move a track onto the next frame. `update` must follow."""
+    sampler = FlowSampler(np.moveaxis(motion.flow, 2, 0), image.shape[1:])
+    planes, expected = sampler.cubic_pair(np.concatenate([track.estimate, track.shown]), track.image)
+    expected += (image - expected).mean((1, 2), keepdims=True)  # a change of exposure is not other content
+    errors = [abs(fast_blur(plane, _MISMATCH_BLUR)) for plane in image - expected]
+    mismatch = ramps(np.maximum.reduce(errors), *_MISMATCH)
+    planes += mismatch * (joint_bilateral(planes, expected, image, _REFILL_STEP) - planes)
+    estimate, shown = np.split(planes.clip(0, 1), 2)
+    around = fast_blur(cv.dilate(mismatch, square(1)), _MISMATCH_BLUR)
+    return MatteTrack(image, estimate, shown, np.maximum(sampler.linear(track.stale), around), track.age + 1)
+
+
+def update(track: MatteTrack, observed: Plane | None) -> MatteTrack:
+    """Add this frame's observation, if it has one, and take a step towards the estimate."""
+    stale = track.stale
+    if observed is not None:
+        weight = _OBSERVATION_WEIGHT + (1 - _OBSERVATION_WEIGHT) * stale
+        estimate = track.estimate + weight * (_snap(observed, track.image) - track.estimate)
+        track = replace(track, estimate=estimate, stale=np.zeros_like(stale), age=0)
+    step = np.maximum(_STALE_STEP * stale, 1 / (INTERVAL - track.age))
+    return replace(track, shown=track.shown + step * (track.estimate - track.shown))
+
+
+def _snap(observed: Plane, image: Plane) -> Plane:
+    return joint_bilateral(observed, image, image, 1)
