@@ -23,7 +23,7 @@ export interface Options {
   glow: number | null;
   faces: "keep" | "anime" | null;
   face_strength: number | null;
-  only: "people" | "background" | null;
+  only: "people" | "subjects" | "background" | null;
   twos: boolean | null;
   /** `like`, `mask` and `painted` are ids of sources. */
   like: string | null;

@@ -136,7 +136,7 @@ function Effects() {
       )}
       {supports("only") && (
         <Group label={t("only")}>
-          {([null, "people", "background"] as const).map(area => (
+          {([null, "people", "subjects", "background"] as const).map(area => (
             <Choice name="only" checked={!mask && only === area} onChange={() => setOptions({ only: area, mask: null })}>{t(`only_${area ?? "all"}`)}</Choice>
           ))}
           {!cameraOpen.value && <FileOption name="mask" id={mask ?? null} />}
