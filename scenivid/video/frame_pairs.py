@@ -1,27 +1,33 @@
 """Reads two versions of a video in step, although one may be an excerpt or have another frame rate.
 
 Either may be an image sequence or a still image. Frames correspond by time, by their order, or by the numbers
-in their file names. If one of these rules gives both inputs the same length, it applies. Otherwise the
-shorter input is searched for in the longer one.
+in their file names. If one of these rules gives both inputs the same length, it applies. Otherwise
+`content_match` searches for their overlap.
 """
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from itertools import islice
 from math import ceil
 from pathlib import Path
 
 import numpy as np
-from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError, InputError
 from scenivid.pixels import Pixels, convert_depth
 from scenivid.video.container import is_pipe
+from scenivid.video.content_match import (
+    ContentMatcher,
+    Edges,
+    Placement,
+    Rule,
+    has_equal_lengths,
+    nearest,
+    slack,
+)
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 from scenivid.video.patterns import is_pattern
@@ -34,22 +40,11 @@ _BATCH = 4
 """Frames decoded at a time."""
 _TOLERANCE_S = Fraction(1, 500)
 """Seconds within which two frames count as simultaneous: containers round to milliseconds."""
-_STILL_RATE_HZ, _STILL_LENGTH_S = Fraction(30), Fraction(4)
-"""Frame rate and default length of a clip that is made from two still images."""
-
-Edges = NDArray[np.float64]
-"""The start of each frame, and the end of the last."""
-_Rule = tuple[Edges, Edges]
-"""The edges of both inputs in a common unit, from 0."""
+_STILL_RATE_HZ = Fraction(30)
+_STILL_LENGTH_S = Fraction(4)
+"""Default length of a clip that is made from two still images."""
 _ROUNDING_S = 0.011
 """Frames that begin this close together are simultaneous, since GIF counts hundredths of a second."""
-_SIDE, _PROBES, _PROBED_FRAMES = 32, 24, 240
-"""The search compares thumbnails of this side, for this many frames among the first ones of the excerpt."""
-_SEARCHED_FRAMES = 1000, 4000, 20_000
-"""Frames searched in each round. The last number bounds the time and the memory."""
-_MIN_SCORE, _CERTAIN_SCORE = 0.35, 0.8
-"""Correlations that count as a match, and that end the search. Unrelated footage scores up to 0.1."""
-_log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True, eq=False)
@@ -195,7 +190,8 @@ def align(first: VideoReader, second: VideoReader, start: Fraction | None, has_r
     """Align two untrimmed files. The readers can't be used afterwards.
 
     Args:
-        start: the time of `first` at which `second` begins, unless it is too long for that.
+        start: the time of `first` at which `second` begins, unless `second` is too long for that and the
+            content places it elsewhere.
         has_rate: whether the user has given the frame rate of image sequences.
 
     Raises:
@@ -210,28 +206,25 @@ def align(first: VideoReader, second: VideoReader, start: Fraction | None, has_r
         numbers = sequence_positions(second.info.names)
         rules.append((by_order[0], np.append(numbers, numbers[-1] + 1.0)))
     index = min(int(np.searchsorted(a, float(start or 0) - 1e-6)), len(a) - 1)
-    (u, v), notes = rules[0], []
-    shift = u[index]
-    if whole := next((rule for rule in rules if abs(rule[0][-1] - rule[1][-1]) < _slack(rule)), None):
-        (u, v), shift = whole, 0
-    elif start is None or shift + v[-1] > u[-1] + _slack((u, v)):
-        stretched = a, b * a[-1] / b[-1]  # such as every other frame, extracted as images
-        if found := _search(first, second, rules if has_rate else [*rules, stretched]):
-            (u, v), shift = found
-        else:
-            notes.append(
-                f"{name_a} and {name_b} differ in length and can't be aligned by their content: if they are "
-                f"out of step, give --start{'' if timed else ' or --fps'}"
-            )
+    notes = []
+    placement = _place(first, second, rules, None if start is None else index, has_rate)
+    if placement is None:
+        placement = Placement(rules[0])
+        notes.append(
+            f"{name_a} and {name_b} differ in length and can't be aligned by their content: if they are "
+            f"out of step, give --start{'' if timed else ' or --fps'}"
+        )
+    u, v = placement.rule
+    shift = placement.shift
     common = np.unique(np.clip(v + shift, u[index], u[-1]))
     if len(common) < 2:
         raise InputError(
             f"{name_a} and {name_b} have no frame in common from {float(start or 0):g} s on: lower --start"
         )
     shown, own = np.interp(common, u, a), np.interp(common, v + shift, b)
-    nearest = a[_nearest(a, shown)]
-    shown = np.where(abs(nearest - shown) < min(_ROUNDING_S, np.diff(shown).min() / 2), nearest, shown)
-    if not whole or abs(a[-1] - b[-1]) > _slack((a, b)):
+    snapped = a[nearest(a, shown)]
+    shown = np.where(abs(snapped - shown) < min(_ROUNDING_S, np.diff(shown).min() / 2), snapped, shown)
+    if shift or not any(map(has_equal_lengths, rules)) or not has_equal_lengths((a, b)):
         notes.append(
             f"{name_a} from {shown[0]:.2f} to {shown[-1]:.2f} s (of {a[-1]:.2f} s) is matched with "
             f"{name_b} from {own[0]:.2f} to {own[-1]:.2f} s (of {b[-1]:.2f} s)"
@@ -245,48 +238,24 @@ def _edges(reader: VideoReader) -> Edges:
     return np.append(reader.seconds, float(reader.info.duration))
 
 
-def _slack(rule: _Rule) -> float:
-    """A difference in length that is less than a frame."""
-    return 0.75 * max(float(np.median(np.diff(edges))) for edges in rule)
-
-
-def _nearest(edges: Edges, values: Edges) -> NDArray[np.intp]:
-    return np.searchsorted((edges[1:] + edges[:-1]) / 2, values)
-
-
-def _search(first: VideoReader, second: VideoReader, rules: list[_Rule]) -> tuple[_Rule, float] | None:
-    """Find the rule and the shift of `second` with which the images agree best; None if none is a match."""
-    _log.info("Aligning the inputs by their content; --start skips this", extra={"event": "begun"})
-    first.size = second.size = _SIDE, _SIDE
-    clips = first.sdr_clips(1), second.sdr_clips(1)
-    images: tuple[list[NDArray[np.float32]], ...] = [], []
-    best, found = _MIN_SCORE, None
-    for limit in _SEARCHED_FRAMES:
-        for source, decoded in zip(clips, images, strict=True):
-            decoded += (clip.array[0].mean(0, np.float32) for clip in islice(source, limit - len(decoded)))
-        for rule in rules:
-            part = int(rule[1][-1] <= rule[0][-1])
-            short, long = rule[part], rule[1 - part]
-            probes = np.unique(np.linspace(0, min(len(images[part]), _PROBED_FRAMES) - 1, _PROBES, dtype=int))
-            wanted, available = _changes([images[part][i] for i in probes]), images[1 - part]
-            shifts = long[long + short[-1] < long[-1] + _slack(rule)][:limit]
-            for shift, frames in zip(
-                shifts, _nearest(long[:-1], shifts[:, None] + short[probes]), strict=True
-            ):
-                if frames[-1] >= len(available):
-                    break
-                if (score := float(wanted @ _changes([available[i] for i in frames]))) > best:
-                    best, found = score, (rule, shift if part else -shift)
-        if best > _CERTAIN_SCORE or max(map(len, images)) < limit:
-            break
-    return found
-
-
-def _changes(images: list[NDArray[np.float32]]) -> NDArray[np.float32]:
-    """How the gradients change over time, as a unit vector. A style alters that less than the colours."""
-    moving = images - np.mean(images, 0)
-    vector = np.append(np.diff(moving, axis=1), np.diff(moving, axis=2))
-    return np.asarray(vector / max(float(np.linalg.norm(vector)), 1.0))
+def _place(
+    first: VideoReader, second: VideoReader, rules: list[Rule], start: int | None, has_rate: bool
+) -> Placement | None:
+    """Place `second` on `first`, whose frame `start` the user may have named; None if nothing fits."""
+    at_start = Placement(rules[0], rules[0][0][start or 0])
+    if whole := next(filter(has_equal_lengths, rules), None):
+        together = Placement(whole)
+        return ContentMatcher(first, second).choose(together, at_start) if start else together
+    length_a, length_b = (edges[-1] for edges in at_start.rule)
+    if start is not None and at_start.shift + length_b <= length_a + slack(at_start.rule):
+        return at_start
+    a, b = _edges(first), _edges(second)
+    stretched = a, b * a[-1] / b[-1]  # such as every other frame, extracted as images
+    matcher = ContentMatcher(first, second)
+    found = matcher.search(rules if has_rate else [*rules, stretched])
+    if start is None:
+        return found
+    return matcher.choose(at_start, found) if found else at_start
 
 
 def _retime(frames: Iterator[DisplayFrame], alignment: Alignment | None) -> Iterator[DisplayFrame]:
