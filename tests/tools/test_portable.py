@@ -10,6 +10,7 @@ from scripts import ROOT, load_script
 
 from scenivid.cli import browser
 from scenivid.engine.bench import monitor
+from scenivid.machine import precompile
 
 libraries = load_script("portable/libraries.py")
 WORKFLOWS = {path.stem: path.read_text("utf-8") for path in (ROOT / ".github" / "workflows").glob("*.yml")}
@@ -19,6 +20,18 @@ def test_the_launcher_runs_the_script_with_which_bench_measures(tmp_path):
     launcher = [sys.executable, str(ROOT / "portable" / "start.py")]
     subprocess.run([*launcher, monitor.__file__, str(tmp_path / "used"), *launcher, "-c", "pass"], check=True)
     assert float((tmp_path / "used").read_text().split()[1]) > 0
+
+
+def test_the_launcher_runs_a_compile_worker(monkeypatch):
+    popen = subprocess.Popen
+    launcher = [sys.executable, str(ROOT / "portable" / "start.py")]
+    monkeypatch.setattr(subprocess, "Popen", lambda words, **how: popen([*launcher, *words[1:]], **how))
+    monkeypatch.setattr(precompile, "KERNELS", {"no.kernel": ""})  # a worker reports it without compiling
+    with precompile.Precompiler(everything=True) as compiler:
+        compiler._start()
+        ((_, reader),) = compiler._workers
+        reader.join(60)
+    assert compiler._done == {"no.kernel"}
 
 
 def test_only_the_cpu_parts_of_openvino_are_shipped():
