@@ -5,12 +5,12 @@ from __future__ import annotations
 import json
 import re
 import tomllib
-from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ConfigError
+from scenivid.machine.text import read_text
 
 _ASSIGNMENT = re.compile(r"\s*([\w.-]+)\s*([=:])\s*(.*?)\s*(?:\s#.*)?")
 _QUOTES = "\"'“”„‘’‚«»`´"
@@ -43,18 +43,6 @@ def read_toml(path: Path) -> dict[str, Any]:
         if typed != value and not value.endswith("\n") and _WINDOWS_PATH.match(value):
             raise ConfigError(f"{path}: {_path_advice(key, typed)}")
     return values
-
-
-def read_text(path: Path) -> str:
-    """Read UTF-8, or the UTF-16 with a byte order mark that Notepad and PowerShell write."""
-    data = path.read_bytes()
-    try:
-        text = data.decode("utf-16" if data[:2] in (BOM_UTF16_LE, BOM_UTF16_BE) else "utf-8-sig")
-    except UnicodeDecodeError:  # for example, a Windows code page
-        text = "\0"
-    if "\0" in text:  # UTF-16 without a byte order mark decodes to text with NULs
-        raise ConfigError(f"{path} isn't UTF-8: save as UTF-8 in your editor")
-    return text
 
 
 def format_toml(values: Mapping[str, Any], inline: str | None = None) -> str:

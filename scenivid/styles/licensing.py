@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 import tomllib
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
-from scenivid.errors import CheckpointError
+from scenivid.errors import CheckpointError, ConfigError
+from scenivid.machine.text import read_json_lines, read_text
 from scenivid.styles.card import UNKNOWN_LICENCE, read_card
 from scenivid.weights.catalogue import CATALOGUE
 from scenivid.weights.entry import PublishedWeights
@@ -51,10 +51,10 @@ def _restricted_sources(path: Path) -> list[str]:
             unrestricted = card.commercial_use or card.licence == UNKNOWN_LICENCE
             return [] if unrestricted else [f"the style {card.name}"]
         if path.is_dir():
-            with (path / "manifest.jsonl").open(encoding="utf-8") as file:
-                return list(json.loads(file.readline()).get(PAIRS_KEY, ()))
-        recipe = tomllib.loads((path.parent / "recipe.toml").read_text(encoding="utf-8"))
-    except (OSError, ValueError, CheckpointError):  # not written by scenivid, or deleted
+            _, record = next(read_json_lines(path / "manifest.jsonl"), (0, None))
+            return list(record.get(PAIRS_KEY, ())) if isinstance(record, dict) else []
+        recipe = tomllib.loads(read_text(path.parent / "recipe.toml"))
+    except (OSError, ValueError, CheckpointError, ConfigError):  # not written by scenivid, or deleted
         return []
     parents = [Path(recipe[key]) for key in _PARENT_KEYS if recipe.get(key)]
     return [name for parent in parents for name in _restricted_sources(parent)]

@@ -9,7 +9,7 @@ import pytest
 from scenivid.cli import COMMANDS
 from scenivid.cli.config import read_defaults
 from scenivid.errors import ConfigError
-from scenivid.machine.toml import read_text
+from scenivid.machine.text import read_text
 from scenivid.training.lite.run import Recipe
 from scenivid.training.recipe import load_recipe
 

@@ -11,7 +11,6 @@ step i of process r of R reads items (i·R + r)·batch … + batch − 1.
 from __future__ import annotations
 
 import itertools
-import json
 import logging
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
@@ -25,7 +24,8 @@ from PIL import Image
 from torch import Tensor
 from torch.utils.data import DataLoader, Dataset, default_collate
 
-from scenivid.errors import DataError, count_noun
+from scenivid.errors import ConfigError, DataError, count_noun
+from scenivid.machine.text import read_json_lines
 from scenivid.pixels import to_float
 from scenivid.training.data.augment import Augment, CropParams, apply_crop, draw_crop
 from scenivid.training.data.images import ImageEntry, decode, scan
@@ -246,16 +246,22 @@ def _warn_once(message: str) -> None:
 def _from_manifest(folder: Path) -> tuple[tuple[ImageEntry, ImageEntry], ...]:
     pairs = []
     path = folder / "manifest.jsonl"
-    for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), 1):
-        try:
-            record = json.loads(line)
-            names = (record["source"], record["target"])
-        except (json.JSONDecodeError, KeyError, TypeError) as exc:
-            raise DataError(f'{path} line {number} is not {{"source": …, "target": …}}: {exc!r}') from exc
-        if record.get("version", 1) > PAIRS_VERSION:
-            raise DataError(f"{path} was written by a newer scenivid: update scenivid")
-        if not record.get("kept", True):
-            continue
+    try:
+        records = list(read_json_lines(path))
+    except ConfigError as exc:
+        raise DataError(str(exc)) from exc
+    for number, record in records:
+        match record:
+            case {"version": int(version)} if version > PAIRS_VERSION:
+                raise DataError(f"{path} was written by a newer scenivid: update scenivid")
+            case {"kept": str()}:
+                raise DataError(f'{path} line {number}: write "kept" as true or false, without quotes')
+            case {"kept": kept} if not kept:
+                continue
+            case {"source": str(source), "target": str(target)}:
+                names = [name.replace("\\", "/") for name in (source, target)]  # as written on Windows
+            case _:
+                raise DataError(f'{path} line {number} is not {{"source": "FILE", "target": "FILE"}}')
         missing = [name for name in names if not (folder / name).is_file()]
         if missing:
             raise DataError(f"{path} line {number} names {missing[0]}, which doesn't exist")

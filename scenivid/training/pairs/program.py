@@ -14,6 +14,7 @@ from torch import Tensor
 
 from scenivid.errors import DataError
 from scenivid.machine.atomic import write_file
+from scenivid.machine.text import read_json_lines, read_text
 from scenivid.training.data.datasets import PAIRS_VERSION
 from scenivid.training.pairs.diffusion import is_blank
 from scenivid.training.pairs.recipe import Recipe
@@ -141,7 +142,7 @@ class PairsProgram:
         """Append to the manifest. The first call removes any lines written after the last checkpoint."""
         path = self.out / (_MANIFEST if self.world.size == 1 else _PART.format(self.world.rank))
         if not self._truncated and path.exists():
-            lines = path.read_text(encoding="utf-8").splitlines(keepends=True)
+            lines = filter(str.strip, read_text(path).splitlines(keepends=True))
             done = [line for line in lines if line.endswith("\n") and json.loads(line)["index"] < first]
             write_file(path, "".join(done))
         self._truncated = True
@@ -164,15 +165,14 @@ def read_manifest(folder: Path) -> list[dict[str, Any]]:
     path = folder / _MANIFEST
     if not path.exists():
         return []
-    return [json.loads(line) for line in path.read_text(encoding="utf-8").splitlines()]
+    return [record for _, record in read_json_lines(path)]
 
 
 def models_in(folder: Path) -> tuple[str, ...]:
     """The models that the first pair of a folder was made with; empty where there is none, or no model."""
     for path in (folder / _MANIFEST, folder / _PART.format(0)):
         if path.exists():
-            with path.open(encoding="utf-8") as file:
-                line = file.readline()
-            if line.endswith("\n"):  # otherwise the process was killed while writing it
+            line, newline, _ = read_text(path).lstrip().partition("\n")
+            if newline:  # otherwise the process was killed while writing it
                 return tuple(json.loads(line).get("models", ()))
     return ()

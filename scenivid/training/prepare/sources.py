@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain, count
 from pathlib import Path
 
 from scenivid.errors import ConfigError, DataError
+from scenivid.machine.text import read_json
 from scenivid.training.data.images import ImageEntry, list_files
 from scenivid.video.formats import STILL_SUFFIXES, VIDEO_SUFFIXES
 
@@ -77,9 +77,9 @@ def read_frame_list(path: Path) -> dict[str, tuple[int, ...]]:
         ConfigError: it can't be read, or has another layout.
     """
     try:
-        listed = json.loads(path.read_text(encoding="utf-8"))
-    except (OSError, ValueError) as exc:
-        raise ConfigError(f"the list of frames {path} can't be read: {exc}") from exc
+        listed = read_json(path)
+    except OSError as exc:
+        raise ConfigError(f"the list of frames {path} can't be read: {exc.strerror or exc}") from exc
     valid = isinstance(listed, dict) and all(
         isinstance(numbers, list)
         and all(isinstance(n, int) and not isinstance(n, bool) and n >= 0 for n in numbers)
