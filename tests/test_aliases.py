@@ -104,3 +104,27 @@ def test_states_that_name_a_former_module_find_their_class():
 def test_an_internal_module_has_no_alias():
     with pytest.raises(ModuleNotFoundError, match="plane_tools"):
         import_module("scenivid.stages.plane_tools")
+
+
+@former_modules
+def test_networks_return_the_features_of_the_requested_layers():
+    import torch
+    from scenivid.nets.lite import Lite
+    from scenivid.nets.translator import Translator, TranslatorParams
+
+    image = torch.rand(1, 3, 32, 32)
+    for network in Translator(TranslatorParams(4, 1)), Lite():
+        _, features = network.forward_with_features(image, layers=(2, 0))
+        torch.testing.assert_close(features, [network.encode(image, [layer])[0] for layer in (2, 0)])
+
+
+@former_modules
+def test_functions_of_training_programs_take_their_former_arguments(tmp_path, monkeypatch, caplog):
+    from scenivid.training.programs import stylegan, translator
+
+    assert translator.sources({"photo": range(1200)}) == ("1,200 photos, licence not given",)
+    recipe = stylegan.Recipe(images=(tmp_path,), network=stylegan.StyleGAN2Params(size=16))
+    monkeypatch.setattr("scenivid.training.stylegan.run.open_if_present", lambda *_: None)
+    with caplog.at_level("INFO", "scenivid"):
+        stylegan.plan_gan(recipe, recipe.augment(), recipe.network)
+    assert "at 16 px" in caplog.text

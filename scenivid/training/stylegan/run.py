@@ -175,14 +175,27 @@ def open_images(folder: Path, augment: Augment, seed: int, in_memory: bool) -> I
 
 def plan(recipe: Recipe, pending: Container[Path] = ()) -> None:
     """Dry run: check the inputs, and log the network sizes and the estimated memory."""
-    step = partial(simulate_gan_step, recipe.network, recipe.gan, recipe.realism)
-    plan_gan(recipe, recipe.augment(), recipe.network, step)
+    plan_gan(recipe, recipe.augment(), recipe.network)
     if recipe.start is not None:
         open_if_present("start", partial(_networks, recipe), recipe.start, pending=pending)
 
 
-def plan_gan(recipe: Any, augment: Augment, params: StyleGAN2Params, step: Callable[[], None]) -> None:
-    """For `stylegan` and `finetune`: check the images, and log the sizes and the memory of a `step`."""
+def plan_gan(
+    recipe: Any,
+    augment: Augment,
+    params: StyleGAN2Params,
+    step: Callable[[], None] | None = None,
+    *,
+    constraints: object = None,
+) -> None:
+    """For `stylegan` and `finetune`: check the images, and log the sizes and the memory of a `step`.
+
+    Args:
+        step: simulates one step; the default is that of a GAN without further losses.
+        constraints: accepted for existing callers, also in place of `step`; their memory isn't counted.
+    """
+    if not callable(step):
+        step = partial(simulate_gan_step, params, recipe.gan, recipe.realism)
     images = open_if_present(
         "images", lambda: open_images(recipe.images, augment, recipe.run.seed, False), recipe.images
     )

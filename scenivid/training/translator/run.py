@@ -36,6 +36,7 @@ from scenivid.training.translator.losses import discriminator_losses, generator_
 from scenivid.training.translator.program import TranslatorProgram
 from scenivid.training.translator.recipe import (
     Recipe,
+    TrainingSet,
     build_networks,
     open_set,
     open_sets,
@@ -120,7 +121,7 @@ def run(
         return style
     fetch_weights(weights_of(recipe))
     sets = open_sets(recipe)
-    sources = tuple(f"{len(items):,} {name}s, licence not given" for name, items in sets.items())
+    data = sources(sets)
     with TranslatorProgram(recipe, sets) as program:
         outcome = train(
             program,
@@ -131,7 +132,7 @@ def run(
             progress=progress,
             world=program.world,
             criteria=translator_criteria(recipe.contrast.places),
-            export=lambda step: save_checkpoint(style, program.ema, model_card(recipe, step, sources)),
+            export=lambda step: save_checkpoint(style, program.ema, model_card(recipe, step, data)),
         )
     if outcome.finished and program.world.rank == 0:
         warn_if_at_chance(read_log(out / "log.jsonl"))
@@ -177,6 +178,11 @@ def weights_of(recipe: Recipe) -> list[RequiredWeights]:
     if published is None or not recipe.weights.perceptual:
         return []
     return [(published, recipe.perceptual_weights)]
+
+
+def sources(sets: Mapping[str, TrainingSet]) -> tuple[str, ...]:
+    """Describe the data sets and their sizes, for the model card of a recipe without `data`."""
+    return tuple(f"{len(items):,} {name}s, licence not given" for name, items in sets.items())
 
 
 def model_card(recipe: Recipe, steps: int, sources: tuple[str, ...] = ()) -> ModelCard:

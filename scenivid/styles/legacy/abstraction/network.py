@@ -39,8 +39,9 @@ class Abstraction(ParametricNetwork):
 
     multiple = COARSE
 
-    def __init__(self, params: AbstractionParams) -> None:
+    def __init__(self, params: AbstractionParams | None = None) -> None:
         super().__init__()
+        params = params or AbstractionParams()
         self.params, self.radius = params, params.radius
         self.convolutions = convolution_modules(params.layers())
         self.table: Tensor

@@ -93,6 +93,9 @@ class Lite(Dialled):
 
     multiple = MULTIPLE
 
+    feature_layers = (0, 1, 2, 3)
+    """The image, and the features at 1/4, 1/8 and 1/16 of its size."""
+
     def __init__(self, params: LiteParams | None = None) -> None:
         super().__init__()
         self.params = params = params or LiteParams()
@@ -145,18 +148,21 @@ class Lite(Dialled):
         y = self._decode(x, self.encode(x))
         return y[..., BORDER:-BORDER, BORDER:-BORDER].clamp(0, 1)
 
-    def forward_with_features(self, x: Tensor) -> tuple[Tensor, list[Tensor]]:
+    def forward_with_features(
+        self, x: Tensor, layers: Sequence[int] = feature_layers
+    ) -> tuple[Tensor, list[Tensor]]:
         """The results of `forward` (in training mode) and of `encode`, from one pass."""
         features = self.encode(x)
-        return self._decode(x, features), features
+        return self._decode(x, features), [features[layer] for layer in layers]
 
-    def encode(self, x: Tensor) -> list[Tensor]:
-        """Features of [N, 3, H, W] in [0, 1] for patch-wise losses: the image, and 1/4, 1/8 and 1/16."""
+    def encode(self, x: Tensor, layers: Sequence[int] = feature_layers) -> list[Tensor]:
+        """Features of [N, 3, H, W] in [0, 1] for patch-wise losses, from any of `feature_layers`."""
         seen = x.to(self.stem.weight.dtype)
         quarter = self.encode4(_act(self.stem(seen)))
         eighth = self.encode8(self.down8(quarter))
         sixteenth = self.middle(self.down16(eighth))
-        return [seen, quarter, eighth, sixteenth]
+        features = seen, quarter, eighth, sixteenth
+        return [features[layer] for layer in layers]
 
     def _decode(self, x: Tensor, skips: list[Tensor]) -> Tensor:
         seen, quarter, eighth, sixteenth = skips

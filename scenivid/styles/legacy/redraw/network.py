@@ -53,8 +53,9 @@ class Redraw(ParametricNetwork):
 
     multiple = SHRUNK
 
-    def __init__(self, params: RedrawParams) -> None:
+    def __init__(self, params: RedrawParams | None = None) -> None:
         super().__init__()
+        params = params or RedrawParams()
         self.params, self.radius = params, params.radius
         self.convolutions = convolution_modules(params.kernels())
 
