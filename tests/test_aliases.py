@@ -114,8 +114,8 @@ def test_networks_return_the_features_of_the_requested_layers():
 
     image = torch.rand(1, 3, 32, 32)
     for network in Translator(TranslatorParams(4, 1)), Lite():
-        _, features = network.forward_with_features(image, layers=(2, 0))
-        torch.testing.assert_close(features, [network.encode(image, [layer])[0] for layer in (2, 0)])
+        _, features = network.forward_with_features(image, layers=(1, 0))
+        torch.testing.assert_close(features, [network.encode(image, [layer])[0] for layer in (1, 0)])
 
 
 @former_modules
@@ -123,8 +123,8 @@ def test_functions_of_training_programs_take_their_former_arguments(tmp_path, mo
     from scenivid.training.programs import stylegan, translator
 
     assert translator.sources({"photo": range(1200)}) == ("1,200 photos, licence not given",)
-    recipe = stylegan.Recipe(images=(tmp_path,), network=stylegan.StyleGAN2Params(size=16))
+    recipe = stylegan.Recipe(images=(tmp_path,), network=stylegan.StyleGAN2Params(size=32))
     monkeypatch.setattr("scenivid.training.stylegan.run.open_if_present", lambda *_: None)
     with caplog.at_level("INFO", "scenivid"):
         stylegan.plan_gan(recipe, recipe.augment(), recipe.network)
-    assert "at 16 px" in caplog.text
+    assert "at 32 px" in caplog.text

@@ -116,6 +116,8 @@ def test_every_example_of_the_help_works(
         monkeypatch.setattr(
             "scenivid.evaluation.flicker._load_networks", lambda settings, device: MetricNetworks()
         )
+    if words[0] == "stylize" and "anime" in words:  # would download the face models
+        monkeypatch.setenv("HF_HUB_OFFLINE", "1")
     if "--dry-run" in words:
         request.getfixturevalue("unweighed")
         request.getfixturevalue("unlearnt")

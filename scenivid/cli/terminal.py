@@ -85,7 +85,7 @@ def table(columns: Sequence[str], rows: Iterable[Sequence[str]], colours: Sequen
 
 def spinner(text: str) -> AbstractContextManager[object]:
     """Indicate work of unknown length, with a spinner on a terminal and one line elsewhere."""
-    if not (is_human_readable() and sys.stderr.isatty()):
+    if not is_interactive():
         say(text, "begun")
         return nullcontext()
     from rich.console import Console
@@ -175,6 +175,11 @@ def formatter() -> logging.Formatter | None:
 def is_human_readable() -> bool:
     """Whether stderr gets text messages, which it doesn't under --quiet or --progress json."""
     return isinstance(formatter(), _TextFormatter)
+
+
+def is_interactive() -> bool:
+    """Whether a person reads the messages on a terminal."""
+    return is_human_readable() and sys.stderr.isatty()
 
 
 def format_stop_message(text: str) -> str:

@@ -19,6 +19,7 @@ from scenivid.styles.families import families, family_of
 from scenivid.styles.names import PUBLISHED_STYLES, canonical_name
 from scenivid.styles.onnx.options import OnnxOptions, unexpected_style_image
 from scenivid.styles.presets import built_in
+from scenivid.styles.provenance import list_effect_models
 from scenivid.styles.style_file import StyleFile
 
 if TYPE_CHECKING:
@@ -33,8 +34,6 @@ SMOOTHING = 4.0
 
 A longer one preserves more of the source's brightness changes, which per-frame statistics cancel.
 """
-_EFFECT_MODELS = {"sky": "the sky segmenter", "faces": "the face models", "only": "a model that finds people"}
-"""What each key of a style file runs in addition to the style's model."""
 _log = logging.getLogger(__name__)
 add_aliases(__name__)
 
@@ -120,10 +119,8 @@ def _style_file_card(style: StyleFile, name: str, models: dict[str, StyleEntry])
         if isinstance(textures := style.values.get("textures"), dict) and "screentone" in textures:
             limits = f"The screentone dots flicker much more than the source where objects move. {limits}"
         notes = f"The licence, training data and architecture are those of {card.name}. {card.notes}".strip()
-        if others := [
-            text for key, text in _EFFECT_MODELS.items() if style.values.get(key, "keep") != "keep"
-        ]:
-            notes += f" It also runs {' and '.join(others)}, with their own licences and training data."
+        if others := list_effect_models(style, card):
+            notes += f" It also runs models with their own licences and training data: {', '.join(others)}."
             limits += " They don't cover its effects, which docs/effects.md describes."
         card = replace(card, figures=dict.fromkeys(card.figures), limits=limits, notes=notes)
     ink = style.values.get("ink")

@@ -81,19 +81,26 @@ def show(name: str) -> None:
 @click.option("--json", "as_json", is_flag=True, help="Print the whole card as JSON on stdout.")
 def info(name: str, as_json: bool) -> None:
     """Show a style's model card: licence, limitations, training data, metrics and architecture."""
+    from scenivid.styles.names import canonical_name
+    from scenivid.styles.paths import resolve_style_file
+    from scenivid.styles.provenance import list_caveats
     from scenivid.styles.zoo import card_of
 
     card = card_of(name)
+    caveats = list_caveats(resolve_style_file(canonical_name(name)), card)
     if as_json:
-        click.echo(json.dumps(_as_json(card)))
+        click.echo(json.dumps(_as_json(card) | {"provenance": caveats}))
         return
-    rows = [(_LABELS.get(key, key), _format_field(getattr(card, key))) for key in _CARD_FIELDS]
+    values = vars(card) | {"provenance": caveats}
+    if card.commercial_use and caveats:
+        values["commercial_use"] = "yes, by the licences of the models; see the provenance of their data"
+    rows = [(_LABELS.get(key, key), _format_field(values[key])) for key in _CARD_FIELDS]
     terminal.table(("field", "value"), [row for row in rows if row[1]])
 
 
 _CARD_FIELDS = (
-    "name", "description", "licence", "commercial_use", "limits", "notes", "ink", "paint", "data", "recipe",
-    "figures", "architecture",
+    "name", "description", "licence", "commercial_use", "provenance", "limits", "notes", "ink", "paint",
+    "data", "recipe", "figures", "architecture",
 )  # fmt: skip
 """The model card's fields in the order of printing; only --json includes the network's `params`."""
 _LABELS = {"commercial_use": "commercial use", "paint": "inference size"}

@@ -8,6 +8,7 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
+from scenivid.cli import terminal
 from scenivid.cli.command import Command
 from scenivid.cli.options import (
     VIDEO_HEADINGS,
@@ -22,11 +23,12 @@ from scenivid.cli.render import default_output, render_video
 from scenivid.cli.workers import worker_options
 
 EXAMPLES = (
-    "scenivid stylize examples/clip.mp4",
+    "scenivid stylize examples/clip.mp4 --style anime",
     "scenivid stylize examples/clip.mp4 sky.mp4 --sky day --glow 0.5",
     "scenivid stylize examples/clip.mp4 cel.mp4 --style cel --start 0.5",
     "scenivid stylize examples/clip.mp4 frames/ --duration 0.2 --strength 0.6",
 )
+_STYLE_HINT = "This is the default style. For line art, a painted sky and anime faces, pass --style anime."
 _COMMON = """style strength ink sky glow faces only consistency painted start duration quality size codec
     crf resume overwrite"""
 _HEADINGS = VIDEO_HEADINGS | {"Accepted for existing scripts": "minutes"}
@@ -71,6 +73,9 @@ def command(
     if painted is not None:
         settings = _with_keyframes(source, output, painted, minutes, settings)
     render_video(source, output, settings, workers=workers, ray=ray, as_json=as_json)
+    is_default = click.get_current_context().get_parameter_source("style") is ParameterSource.DEFAULT
+    if is_default and painted is None and not as_json and terminal.is_interactive():
+        terminal.say(_STYLE_HINT)
 
 
 def _with_keyframes(source: Path, output: Path, painted: Path, minutes: float, settings: Any) -> Any:
