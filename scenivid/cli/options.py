@@ -28,7 +28,7 @@ _EXTRA_OPTIONS = {
     "Performance": "",
     "Long videos and clusters": "workers ray shard",
     "Damaged files": "",
-    "ONNX models": "onnx-layout onnx-range onnx-channels onnx-tensorrt",
+    "ONNX models": "onnx-layout onnx-range onnx-output-range onnx-channels onnx-tensorrt",
 }
 """The headings in order, each with its options that aren't declared in `engine.settings`."""
 _FLAGS = {name: spellings(name)[0].removeprefix("--") for name in OPTIONS}
@@ -148,6 +148,9 @@ _STYLIZE = {_FLAGS[name]: setting_option(name) for name in OPTIONS if name not i
     "onnx-range": click.option("--onnx-range", type=click.Choice(["auto", "signed", "unit", "byte"]),
                                default="auto",
                                help="Value range of an ONNX model: -1..1, 0..1 or 0..255."),
+    "onnx-output-range": click.option(
+        "--onnx-output-range", type=click.Choice(["auto", "signed", "unit", "byte"]), default="auto",
+        help="Value range of its output, if that differs from the input's."),
     "onnx-channels": click.option("--onnx-channels", type=click.Choice(["rgb", "bgr"]), default="rgb",
                                   show_default=True,
                                   help="Channel order of an ONNX model."),

@@ -16,6 +16,8 @@ from scenivid.machine.lazy import torch
 from scenivid.pixels import PlanarImage, resize_bilinear
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from torch import Tensor
 
     from scenivid.imaging.colour import Matrix
@@ -41,6 +43,10 @@ class Stylizer:
     """Radius of the receptive field, in pixels; None if it is the whole frame."""
     bytes_per_pixel: float = 400.0
     """Peak working memory per pixel of one frame, for `--tile auto`."""
+    native_tile: int | None = None
+    """For a network of fixed size, the side in pixels that `--tile auto` means."""
+    companions: tuple[Path, ...] = ()
+    """Further weights files that were found and loaded with it, which a resumed run checks."""
     strength: float = 1.0
     """The strength that the model itself applies, 0 < s ≤ 1. The caller blends with the source for less."""
     paint_size: int | None = None

@@ -113,21 +113,28 @@ def run_tiled(run: Run, image: Tensor, tile: int, radius: int, multiple: int) ->
 
 
 def run_blended(
-    run: Callable[[NDArray[Any]], NDArray[Any]], image: NDArray[Any], height: int, width: int, overlap: int
+    run: Callable[[NDArray[Any]], NDArray[Any]],
+    image: NDArray[Any],
+    height: int,
+    width: int,
+    overlap: int,
+    lost: tuple[int, int] = (0, 0),
 ) -> NDArray[Any]:
     """Run a network with an unknown receptive field on height × width windows, cross-faded over `overlap` px.
 
     Approximate: a network that normalises over its input sees each window as an image of its own.
 
     Args:
-        image: [N, C, H, W] with H ≥ height and W ≥ width.
+        image: [N, C, H, W] with at least the size of one window and `lost`.
+        lost: Rows and columns by which the network's output is smaller than its input; the result is too.
     """
-    total, weights = None, np.zeros(image.shape[-2:], np.float32)
+    total = None
+    weights = np.zeros((image.shape[-2] - lost[0], image.shape[-1] - lost[1]), np.float32)
     fade = np.outer(_ramp(height, overlap), _ramp(width, overlap))
-    for top in _starts(image.shape[-2], height, overlap):
-        for left in _starts(image.shape[-1], width, overlap):
+    for top in _starts(weights.shape[0], height, overlap):
+        for left in _starts(weights.shape[1], width, overlap):
             box = TileBox(top, top + height, left, left + width)
-            part = run(box.crop(image))
+            part = run(image[..., top : box.bottom + lost[0], left : box.right + lost[1]])
             if total is None:
                 total = np.zeros((*part.shape[:2], *weights.shape), np.float32)
             box.crop(total)[:] += part * fade

@@ -38,7 +38,15 @@ def test_every_setting_is_an_option_of_stylize_or_known_to_be_none() -> None:
 def test_without_options_the_command_line_means_the_default_settings() -> None:
     context = click.Context(command)
     values = {param.name: param.get_default(context) for param in command.params if param.name}
-    shared = {"onnx_layout", "onnx_range", "onnx_channels", "onnx_tensorrt", "serial", *OPTIONS}
+    shared = {
+        "onnx_layout",
+        "onnx_range",
+        "onnx_output_range",
+        "onnx_channels",
+        "onnx_tensorrt",
+        "serial",
+        *OPTIONS,
+    }
     assert settings_from({name: values[name] for name in shared}) == StylizeSettings()
 
 

@@ -172,7 +172,7 @@ def test_a_network_without_an_output_is_refused(tmp_path: Path) -> None:
 
 @pytest.mark.usefixtures("runtime")
 def test_a_network_that_loops_for_ever_is_given_up(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("scenivid.styles.onnx.loading.OPEN_TIMEOUT_S", 0.3)
+    monkeypatch.setattr("scenivid.styles.onnx.probing.OPEN_TIMEOUT_S", 0.3)
     with pytest.raises(CheckpointError, match="took more than"):
         open_onnx(_loops(tmp_path / "a.onnx"), CPU, OnnxOptions(layout="nchw", value_range="unit"))
 

@@ -14,6 +14,7 @@ import torch
 
 from scenivid.engine.style_files import install_style
 from scenivid.errors import CheckpointError, ConfigError, DependencyError, OutputError
+from scenivid.machine.cores import allocate_threads
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.legacy.abstraction.look import ColourLook
@@ -110,8 +111,9 @@ def test_half_precision_networks_run(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("size", [(48, 64), (90, 160), (20, 100)])
-def test_a_fixed_size_keeps_the_aspect(tmp_path: Path, size: tuple[int, int]) -> None:
+def test_a_fixed_size_without_tiles_keeps_the_aspect(tmp_path: Path, size: tuple[int, int]) -> None:
     stylizer = open_onnx(write(tmp_path / "n.onnx", shape=(1, 64, 64)), CPU, OnnxOptions())
+    stylizer = stylizer.for_size(size, allocate_threads(False), tile=None)
     y, x = torch.meshgrid(torch.linspace(0, 1, size[0]), torch.linspace(0, 1, size[1]), indexing="ij")
     frames = torch.stack([x, y, (x + y) / 2])[None]
     styled, _ = stylizer.translate(frames, [True], None, None)
@@ -128,8 +130,8 @@ def test_tiles_are_windows_of_its_own_size(tmp_path: Path, shape: tuple[Any, ...
 
 @pytest.mark.parametrize(
     "wrong",
-    [{"rank": 2}, {"channels": 4}, {"inputs": 3}, {"channels": 1}],
-    ids=["a matrix", "four channels", "three inputs", "grey"],
+    [{"rank": 2}, {"channels": 4}, {"inputs": 3}, {"channels": 2}],
+    ids=["a matrix", "four channels", "three inputs", "two channels"],
 )
 def test_networks_of_another_kind_are_refused(tmp_path: Path, wrong: dict[str, Any]) -> None:
     with pytest.raises(CheckpointError, match="not an image-to-image network"):

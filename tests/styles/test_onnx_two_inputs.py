@@ -162,6 +162,7 @@ def test_a_style_vector_comes_from_the_predictor_in_the_same_folder(tmp_path: Pa
             zoo.load_style(str(style), CPU, style_image=image).translate(frames, [True], None, None)[0],
             image,
         )
+    assert zoo.load_style(str(compiled), CPU, style_image=image).companions == (predictor,)
     difference = tmp_path / "elsewhere"
     difference.mkdir()
     moved = predictor.rename(difference / "predict.onnx")

@@ -27,7 +27,8 @@ _HEADINGS = {"Viewer": "host port open", **VIDEO_HEADINGS}
 @click.argument("source", metavar="CAMERA|FILE|URL")
 @shared_options(
     "style strength ink style-image style-predictor like consistency flow flow-weights device precision tile"
-    " engine inference-size interpolate max-pixels onnx-layout onnx-range onnx-channels onnx-tensorrt"
+    " engine inference-size interpolate max-pixels"
+    " onnx-layout onnx-range onnx-output-range onnx-channels onnx-tensorrt"
     " sky sky-seed sky-drift sky-detect glow faces face-strength only mask"
 )
 @setting_option("quality", "draft")

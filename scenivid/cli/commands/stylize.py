@@ -103,6 +103,7 @@ def settings_from(options: dict[str, Any]) -> Any:
     onnx = OnnxOptions(
         layout=values.pop("onnx_layout"),
         value_range=values.pop("onnx_range"),
+        output_range=values.pop("onnx_output_range"),
         channels=values.pop("onnx_channels"),
         tensorrt=values.pop("onnx_tensorrt"),
     )

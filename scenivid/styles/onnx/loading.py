@@ -1,7 +1,6 @@
 """Loads any image-to-image ONNX network as a style.
 
-The layout, size and dtype are read from the file. The file doesn't state the value range, so the three usual
-ones are tried on a test image.
+The layout, size and dtype are read from the file. Probing finds the rest: see `geometry` and `ranges`.
 """
 
 from __future__ import annotations
@@ -9,6 +8,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -17,111 +17,21 @@ import numpy as np
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.lazy import torch
 from scenivid.styles.card import ModelCard
+from scenivid.styles.onnx.arrays import Images
+from scenivid.styles.onnx.geometry import Geometry, InputSize, detect_geometry
 from scenivid.styles.onnx.options import RANGES, OnnxOptions, unexpected_style_image
-from scenivid.styles.onnx.session import (
-    OPEN_TIMEOUT_S,
-    check_output_size,
-    describe_provider,
-    device_type,
-    open_session,
-    run_session,
-)
+from scenivid.styles.onnx.probing import PROBE_SIDE, Probe, draw_landscape
+from scenivid.styles.onnx.ranges import detect_ranges
+from scenivid.styles.onnx.session import check_output_size, describe_provider, device_type, open_session
 from scenivid.styles.onnx.style_inputs import TYPES, read_style_image, style_inputs
-from scenivid.styles.onnx.stylizer import Images, InputSize, OnnxStylizer, decode, encode, output_size, resize
-from scenivid.styles.tiling import round_up
+from scenivid.styles.onnx.stylizer import OnnxStylizer
 
 VERSION = 1
 """Version of the `scenivid_*` metadata; files without one have version 1."""
-_PROBE_SIZE = 256
+_Shape = list[int | None]
+"""None stands for a dynamic axis."""
 Number = TypeVar("Number", int, float)
 _log = logging.getLogger(__name__)
-
-
-def _probe(session: Any, path: Path, image: Images, dtype: Any, options: OnnxOptions) -> Images:
-    """Run the network on a test image, assuming the format in `options`."""
-    output = run_session(session, encode(image, options, dtype), path.name, OPEN_TIMEOUT_S)
-    return decode(output, options, path.name)
-
-
-def _detect_layout(
-    session: Any, path: Path, shape: list[int | None], dtype: Any, options: OnnxOptions
-) -> OnnxOptions:
-    """Resolve an "auto" layout from the input axis of size 3, or else by trying both layouts."""
-    if options.layout != "auto":
-        return options
-    if (shape[1] == 3) != (shape[3] == 3):
-        return replace(options, layout="nchw" if shape[1] == 3 else "nhwc")
-    if any(extent is not None for extent in (shape[1], shape[3])):
-        raise CheckpointError(
-            f"{path} is not an image-to-image network: input {shape} has no axis of 3 channels"
-        )
-    for layout in ("nchw", "nhwc"):
-        trial = replace(options, layout=layout)
-        fixed = (shape[2], shape[3]) if layout == "nchw" else (shape[1], shape[2])
-        try:
-            _probe(session, path, _test_image(fixed, options.multiple), dtype, trial)
-        except CheckpointError:
-            continue
-        return trial
-    raise CheckpointError(f"{path} is not an image-to-image network: it takes neither NCHW nor NHWC images")
-
-
-def _probe_small_inputs(session: Any, path: Path, size: InputSize, dtype: Any, options: OnnxOptions) -> None:
-    """Reject a network with an implausible output size, using small inputs before it gets large ones."""
-    declared = session.get_outputs()[0].shape or []
-    axes = (1, 2) if options.layout == "nhwc" else (2, 3)
-    sides = [declared[axis] if len(declared) == 4 else None for axis in axes]
-    if isinstance(sides[0], int) and isinstance(sides[1], int) and size[0] and size[1]:
-        check_output_size((sides[0], sides[1]), size[0], size[1], path.name)
-    for small in (options.multiple, 4 * options.multiple):
-        if size != (None, None) or small >= _PROBE_SIZE:
-            return
-        image = _test_image((small, small), options.multiple)
-        try:
-            output = run_session(session, encode(image, options, dtype), path.name, OPEN_TIMEOUT_S)
-        except CheckpointError:  # the network needs a larger input
-            continue
-        check_output_size(output_size(output, options), small, small, path.name)
-
-
-def _detect_range(
-    session_for: Callable[[str], Any], path: Path, size: InputSize, dtype: Any, options: OnnxOptions
-) -> str:
-    """The value range for which the network's output is most similar to the test image."""
-    image = _test_image(size, options.multiple)
-    scores = {}
-    for name in RANGES:
-        output = _probe(session_for(name), path, image, dtype, replace(options, value_range=name))
-        scores[name] = _dissimilarity(image, output)
-    ranked = sorted(scores, key=lambda name: scores[name])
-    _log.info("%s: value range %s (%s)", path.name, ranked[0], scores)
-    if scores[ranked[1]] - scores[ranked[0]] < 0.02:
-        message = "%s: its value range is a guess (%s); if colours look wrong, set --onnx-range"
-        _log.warning(message, path.name, ranked[0])
-    return ranked[0]
-
-
-def _dissimilarity(image: Images, output: Images) -> float:
-    """Score an output against its input: low for similar colours and contrast, and values within [0, 1]."""
-    if not np.isfinite(output).all():
-        return float("inf")
-    output = output[:, :3]
-    small, styled = resize(image, 32, 32), resize(output, 32, 32)
-    outside = abs(output - output.clip(0, 1)).mean()
-    return float(abs(small - styled.clip(-1, 2)).mean() + outside + abs(small.std() - styled.std()))
-
-
-def _test_image(size: InputSize, multiple: int) -> Images:
-    """A synthetic landscape in [0, 1], [1, 3, H, W], with sky, sun, hills and some grain."""
-    default = round_up(_PROBE_SIZE, multiple)
-    height, width = size[0] or default, size[1] or default
-    y, x = np.meshgrid(np.linspace(0, 1, height), np.linspace(0, 1, width), indexing="ij")
-    ground = 1 / (1 + np.exp((0.6 + 0.08 * np.sin(9 * x) - y) * 60))
-    sky = np.stack([0.35 + 0.4 * y, 0.55 + 0.3 * y, 0.9 - 0.05 * y])
-    grass = np.stack([0.25 + 0.1 * x, 0.42 - 0.1 * y, 0.12 + 0.05 * x])
-    sun = np.exp(-((x - 0.7) ** 2 + (y - 0.25) ** 2) * 90)
-    grain = np.random.default_rng(0).uniform(-0.05, 0.05, (height, width))
-    return np.asarray(sky * (1 - ground) + grass * ground + 0.5 * sun + grain, np.float32).clip(0, 1)[None]
 
 
 def open_onnx(
@@ -174,62 +84,108 @@ def _open(
         raise ConfigError(f"{path} takes its style from an image: give one with --style-image")
     reference = read_style_image(style_image)
 
-    def session_for(value_range: str, style: Images = reference) -> Any:
+    def bind(style: Images, value_range: str) -> Any:
         return inputs.bind(style, replace(options, value_range=value_range))
 
-    if options.value_range == "auto":  # an image stylized with itself should be unchanged
-        probe = _test_image((None, None), options.multiple)
-        detected = _detect_format(path, lambda name: session_for(name, probe), options)
-        options = replace(options, value_range=detected.options.value_range)
-    stylizer = _detect_format(path, session_for, options)
-    return replace(stylizer, dynamic_batch=False)  # the style input is one image
+    landscape = draw_landscape(PROBE_SIDE, PROBE_SIDE)  # an image stylized with itself should be unchanged
+    stylizer = _detect_format(path, cache(lambda value_range: bind(landscape, value_range)), options)
+    stylizer = replace(
+        stylizer,
+        session=bind(reference, stylizer.options.value_range),
+        dynamic_batch=False,  # the style input is one image
+    )
+    stylizer.paint(landscape[0], True, None)  # fail now, not on the first frame
+    stylizer.companions = tuple(file for file in inputs.files if file not in (path, predictor))
+    return stylizer
 
 
 def _detect_format(path: Path, session_for: Callable[[str], Any], options: OnnxOptions) -> OnnxStylizer:
-    """Detect layout, size and value range, and return a stylizer. `session_for` maps a range to a session."""
+    """Detect layout, sizes and value ranges, and return a stylizer. `session_for` is as in `Probe`."""
     session = session_for(options.value_range)
-    inputs, outputs = session.get_inputs(), session.get_outputs()
-    if len(inputs) != 1 or len(inputs[0].shape) != 4 or inputs[0].type not in TYPES:
-        shapes = "; ".join(f"{entry.name} {entry.type} {entry.shape}" for entry in inputs)
-        raise CheckpointError(
-            f"{path} is not an image-to-image network: expected one image as input, got {shapes}"
-        )
-    if not outputs:
-        raise CheckpointError(f"{path} is not an image-to-image network: it has no output")
-    if len(outputs[0].shape or [0] * 4) != 4:
-        raise CheckpointError(
-            f"{path} is not an image-to-image network: its output {outputs[0].name} is {outputs[0].shape}"
-        )
-    shape = [entry if isinstance(entry, int) and entry > 0 else None for entry in inputs[0].shape]
-    dtype = TYPES[inputs[0].type]
+    shape, dtype = _read_signature(path, session)
     meta = session.get_modelmeta().custom_metadata_map
     if (_parse_number(meta.get("scenivid_version"), int) or 1) > VERSION:
         raise CheckpointError(f"{path} was written by a newer scenivid: update scenivid")
-    if options.value_range == "auto" and meta.get("scenivid_range") in RANGES:
-        options = replace(options, value_range=meta["scenivid_range"])
+    if options.value_range == "auto" and (stated := meta.get("scenivid_range")) in RANGES:
+        output_range = stated if options.output_range == "auto" else options.output_range
+        options = replace(options, value_range=stated, output_range=output_range)
     if options.value_range == "auto" and dtype is np.uint8:
         options = replace(options, value_range="byte")
-    options = _detect_layout(session, path, shape, dtype, options)
-    size = (shape[2], shape[3]) if options.layout == "nchw" else (shape[1], shape[2])
-    _probe_small_inputs(session, path, size, dtype, options)
-    if options.value_range == "auto":
-        options = replace(options, value_range=_detect_range(session_for, path, size, dtype, options))
-    session = session_for(options.value_range)
+
+    probe = _detect_layout(Probe(path.name, session_for, options, dtype), shape)
+    size = _sides(shape, probe.options.layout)
+    _check_declared_output(session, probe, size)
+    geometry = detect_geometry(probe, size)
+    options = detect_ranges(probe, geometry)
+    output = replace(probe, options=options).run(draw_landscape(*geometry.probe_size))
+    ranges = " to ".join(dict.fromkeys([options.value_range, options.output_range]))
     card = ModelCard(
         path.stem,
         "onnx",
-        description=f"{path.name}, {options.layout}, {options.value_range} range",
+        description=f"{path.name}, {options.layout}, {ranges} range",
         paint=_parse_number(meta.get("scenivid_paint"), int),
         ink=_parse_number(meta.get("scenivid_ink"), float),
     )
-    image = _test_image(size, options.multiple)  # fail now, not on the first frame
-    output = _probe(session, path, image, dtype, options)
-    if output.shape[-2] < image.shape[-2] / 2 or output.shape[-1] < image.shape[-1] / 2:
-        raise CheckpointError(
-            f"{path} is not an image-to-image network: for an input of {list(image.shape[-2:])} it "
-            f"returns {list(output.shape[-2:])}"
-        )
-    return OnnxStylizer(card, session, options, size, shape[0] is None, dtype, output.shape[1] == 4)
+    _log.debug("%s: %s", card.description, geometry)
+    return OnnxStylizer(
+        card,
+        session_for(options.value_range),
+        options,
+        geometry,
+        dynamic_batch=shape[0] is None,
+        dtype=dtype,
+        grey=probe.grey,
+        lines=output.shape[1] == 4,
+    )
+
+
+def _read_signature(path: Path, session: Any) -> tuple[_Shape, Any]:
+    """Return the shape and the dtype of the input; raise `CheckpointError` unless it maps image to image."""
+    inputs = session.get_inputs()
+    outputs = session.get_outputs()
+    refusal = f"{path} is not an image-to-image network"
+    if len(inputs) != 1 or len(inputs[0].shape) != 4 or inputs[0].type not in TYPES:
+        shapes = "; ".join(f"{entry.name} {entry.type} {entry.shape}" for entry in inputs)
+        raise CheckpointError(f"{refusal}: expected one image as input, got {shapes}")
+    if not outputs:
+        raise CheckpointError(f"{refusal}: it has no output")
+    if outputs[0].shape and len(outputs[0].shape) not in (3, 4):
+        raise CheckpointError(f"{refusal}: its output {outputs[0].name} is {outputs[0].shape}")
+    return _shape_of(inputs[0]), TYPES[inputs[0].type]
+
+
+def _detect_layout(probe: Probe, shape: _Shape) -> Probe:
+    """Find the input's channel axis from its size, or else by trying both layouts."""
+    channels = {"nchw": shape[1], "nhwc": shape[3]}
+    layouts = [name for name, count in channels.items() if count in (1, 3)]
+    if probe.options.layout != "auto":
+        layouts = [probe.options.layout]
+    if len(layouts) == 1:
+        return replace(probe.assuming(layout=layouts[0]), grey=channels[layouts[0]] == 1)
+    refusal = f"{probe.name} is not an image-to-image network"
+    if any(channels.values()):
+        raise CheckpointError(f"{refusal}: input {shape} has no axis of 1 or 3 channels")
+    for layout in channels:
+        trial = probe.assuming(layout=layout)
+        if trial.output_size(Geometry(_sides(shape, layout), probe.options.multiple).probe_size):
+            return trial
+    raise CheckpointError(f"{refusal}: it takes neither NCHW nor NHWC images")
+
+
+def _check_declared_output(session: Any, probe: Probe, size: InputSize) -> None:
+    """Refuse an enormous output of fixed size without running the network."""
+    shape = _shape_of(session.get_outputs()[0])
+    height, width = _sides(shape, probe.options.layout) if len(shape) == 4 else (None, None)
+    if height and width and size[0] and size[1]:
+        check_output_size((height, width), size[0], size[1], probe.name)
+
+
+def _shape_of(port: Any) -> _Shape:
+    return [side if isinstance(side, int) and side > 0 else None for side in port.shape or []]
+
+
+def _sides(shape: _Shape, layout: str) -> InputSize:
+    return (shape[2], shape[3]) if layout == "nchw" else (shape[1], shape[2])
 
 
 def _parse_number(text: str | None, kind: Callable[[str], Number]) -> Number | None:

@@ -19,18 +19,21 @@ class OnnxOptions:
     layout: str = "auto"
     """The order of the axes: "auto", "nchw" or "nhwc"."""
     value_range: str = "auto"
-    """The range of input and output: "auto", "signed" for [-1, 1], "unit" for [0, 1], "byte" for 0..255."""
+    """The range of the input: "auto", "signed" for [-1, 1], "unit" for [0, 1], "byte" for 0..255."""
     channels: str = "rgb"
     """The channel order of input and output, "rgb" or "bgr"; it can't be detected."""
     multiple: int = 32
-    """Frames are padded to a multiple of this where the network takes any size."""
+    """Frames are padded to a multiple of this, or of a larger number if the network turns out to need it."""
     tensorrt: bool = field(default=False, repr=False)  # stored fingerprints contain the repr without it
     """Compile the network with TensorRT, for NVIDIA GPUs."""
+    output_range: str = field(default="auto", repr=False)
+    """The range of the output. With "auto", a given `value_range` applies unless the values contradict it."""
 
     def __post_init__(self) -> None:
         for name, known in (
             ("layout", ("auto", "nchw", "nhwc")),
             ("value_range", ("auto", *RANGES)),
+            ("output_range", ("auto", *RANGES)),
             ("channels", ("rgb", "bgr")),
         ):
             if getattr(self, name) not in known:

@@ -19,9 +19,9 @@ from numpy.typing import NDArray
 
 from scenivid.errors import CheckpointError
 from scenivid.machine.lazy import torch
+from scenivid.styles.onnx.arrays import Images, encode, resize
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.styles.onnx.session import OPEN_TIMEOUT_S, open_session, run_session
-from scenivid.styles.onnx.stylizer import Images, encode, resize
 from scenivid.video.reading.images.stills import read_image
 
 TYPES = {"tensor(float)": np.float32, "tensor(float16)": np.float16, "tensor(uint8)": np.uint8}
@@ -62,6 +62,8 @@ class StyleInputs:
     predictor: Any
     """The session that predicts the style vector; None if the style input is an image."""
     name: str
+    files: tuple[Path, ...] = ()
+    """The files of the stylizing network and of its predictor, if it has one."""
 
     def bind(self, image: Images, options: OnnxOptions) -> BoundSession:
         """Fix the style input to an image in [0, 1], [1, 3, H, W]; raises CheckpointError on failure."""
@@ -111,8 +113,10 @@ def style_inputs(
         content, style = sorted(images, key=_style_rank)
         return StyleInputs(session, content, style, scalars, None, path.name)
     if len(images) == 1 and len(vectors) == 1:
-        predictor_session = _open_predictor(path, device, predictor, _length(vectors[0].shape))
-        return StyleInputs(session, images[0], vectors[0], scalars, predictor_session, path.name)
+        predictor, predictor_session = _open_predictor(path, device, predictor, _length(vectors[0].shape))
+        return StyleInputs(
+            session, images[0], vectors[0], scalars, predictor_session, path.name, (path, predictor)
+        )
     signature = "; ".join(f"{entry.name} {entry.type} {entry.shape}" for entry in inputs)
     raise CheckpointError(
         f"{path} is not an image-to-image network: expected one image as input, or a content and a style "
@@ -126,9 +130,11 @@ def read_style_image(path: Path) -> Images:
     return np.asarray(pixels / np.iinfo(pixels.dtype).max, np.float32).transpose(2, 0, 1)[None]
 
 
-def _open_predictor(path: Path, device: torch.device | str, predictor: Path | None, length: int) -> Any:
+def _open_predictor(
+    path: Path, device: torch.device | str, predictor: Path | None, length: int
+) -> tuple[Path, Any]:
     if predictor is not None:
-        return open_session(predictor, device)
+        return predictor, open_session(predictor, device)
     sibling = _find_sibling(path, device, lambda session: _lengths_match(_vector_length(session), length))
     if sibling is None:
         raise CheckpointError(
@@ -136,7 +142,7 @@ def _open_predictor(path: Path, device: torch.device | str, predictor: Path | No
             "that predicts it with --style-predictor, or put that in the same folder"
         )
     _log.info("%s: its style vectors come from %s", path.name, sibling[0].name)
-    return sibling[1]
+    return sibling
 
 
 def _encode_style_image(image: Images, entry: Any, options: OnnxOptions) -> NDArray[Any]:
