@@ -25,14 +25,9 @@ from typing import TYPE_CHECKING, Any, Literal
 from scenivid.batch.sources import SkippedPath, find_sources, outputs_for
 from scenivid.dispatch import stylize_video
 from scenivid.engine import Report, StylizeSettings
-from scenivid.engine.fingerprint import (
-    Fingerprint,
-    list_images,
-    model_version_of,
-    stat_digest,
-    weights_digest,
-)
+from scenivid.engine.fingerprint import Fingerprint, list_images, stat_digest, weights_digest
 from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.segments import upgrade
 from scenivid.engine.segments.journal import interrupted_fingerprint
 from scenivid.engine.session import Progress, expected_frames
 from scenivid.errors import Cancelled, InputError, OutputError, is_user_error, one_line
@@ -44,6 +39,7 @@ if TYPE_CHECKING:
     from scenivid.styles.interface import Stylizer
 
 _UNRECORDED = "already exists, but its settings are unknown (no record); pass --overwrite to redo it"
+_EARLIER_DRAWING = "already exists, as an earlier release drew this style; pass --overwrite to draw it again"
 _DURATION_TOLERANCE_S = 0.1
 """Seconds by which the duration of a complete output may differ from its source's: containers round it."""
 _log = logging.getLogger(__name__)
@@ -202,7 +198,7 @@ def pin_model_versions(jobs: Sequence[Job]) -> list[Job]:
         if previous is None and not job.settings.overwrite:
             record = read_record(_record_file(job))
             previous = record.done or record.begun
-        if previous is not None and (version := model_version_of(style, previous)) != style:
+        if previous is not None and (version := upgrade.model_version_of(style, previous)) != style:
             versions[style] = version
             _log.warning(
                 "this batch started with an earlier model version of %s and continues with it (%s): "
@@ -257,7 +253,7 @@ class JobRunner:
         settings = job.settings
         record, existing = read_record(record_file), output_digest(job.output)
         current = self._fingerprint(job, record.done or record.begun)
-        interrupted = record.begun is not None and not record.begun.differences(current)
+        interrupted = record.begun is not None and not _changes(record.begun, current)
         if existing and not settings.overwrite:
             if not interrupted or existing == record.before:
                 return _skip_existing(job, record_file, record, current)
@@ -340,7 +336,7 @@ def read_record(path: Path) -> JobRecord:
         if values.pop("version", 1) > VERSION:
             raise OutputError(f"{path} was written by a newer scenivid: update scenivid")
         for name in ("done", "begun"):
-            values[name] = Fingerprint(**values[name]) if values[name] else None
+            values[name] = upgrade.read_recorded_fingerprint(values[name]) if values[name] else None
         return JobRecord(**values)
     except (OSError, ValueError, TypeError, KeyError, RecursionError):
         return JobRecord()
@@ -378,13 +374,18 @@ def _skip_existing(job: Job, record_file: Path, record: JobRecord, current: Fing
         return _skipped(job, _UNRECORDED)
     if record.done is None:
         raise OutputError(f"{job.output} already exists and was not made by this batch: {advice}")
-    if changes := record.done.differences(current):
+    is_earlier = upgrade.is_earlier_drawing(record.done, current, job.settings)
+    if not is_earlier and (changes := _changes(record.done, current)):
         raise OutputError(f"{job.output} already exists, but {'; '.join(changes)}: {advice}")
     if not record.is_intact(job.output):
         raise OutputError(f"{job.output} has been changed since it was made: {advice}")
     if record.done.state != current.state:
         write_record(record_file, replace(record, done=replace(record.done, state=current.state)))
-    return _skipped(job, "already exists")
+    return _skipped(job, _EARLIER_DRAWING if is_earlier else "already exists")
+
+
+def _changes(recorded: Fingerprint, current: Fingerprint) -> list[str]:
+    return upgrade.upgrade_fingerprint(recorded, current).differences(current)
 
 
 def _looks_complete(job: Job) -> bool:

@@ -11,6 +11,7 @@ import numpy as np
 from scenivid.effects.outcomes import Outcomes
 from scenivid.engine.chain import Chain
 from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.model_files import identify_models
 from scenivid.engine.plan import DeviceFacts, ModelFacts, Plan, SourceFacts, make_plan
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
@@ -147,8 +148,9 @@ def build(request: Request) -> Chain:
         "precision": style.precision,
         **plan.reported,
     }
-    if composite is not None and settings.effects.faces > 0:  # or faces could change where a run resumes
+    if composite is not None and settings.effects.faces > 0:
         resolved["face_models"] = "loaded" if composite.has_face_models else "missing"
+    resolved["models"] = identify_models(settings, style, resolved, plan.matte)
     _log.debug("after loading: %s", ", ".join(f"{name} {value}" for name, value in resolved.items()))
     backend = _backend(request.device, plan, models, shots)
     stages = _list_stages(request, plan, backend, models, keyframes, composite)
@@ -260,7 +262,7 @@ def _load_models(request: Request, plan: Plan, style: Stylizer) -> _Models:
     size, tile = plan.format.inference_size, settings.tile if isinstance(settings.tile, int) else None
     if settings.tile == "auto":
         gpu = None if str(device) == "cpu" else torch.device(device)
-        tile = auto_tile(*size, plan.batch, style.bytes_per_pixel, gpu)
+        tile = style.native_tile or auto_tile(*size, plan.batch, style.bytes_per_pixel, gpu)
     if plan.reuse and (threads := plan.reuse_threads) and estimator and estimator.name == "dis":
         band = cache.compile(style, settings, plan.reuse.grid.band, threads, tile, device)
         if band.engine == style.engine:

@@ -16,7 +16,7 @@ from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.backend import Backend
 from scenivid.stages.bars import restore_bars
 from scenivid.stages.frame import Part
-from scenivid.stages.pipeline import CURRENT_NAMES, QUEUE_DEPTH, Stage, Stopwatch, run_stages
+from scenivid.stages.pipeline import QUEUE_DEPTH, Stage, Stopwatch, run_stages
 from scenivid.stages.shots import TRACKER_NAME, SegmentEdges
 
 
@@ -88,7 +88,7 @@ class Chain:
         """Continue from the states that a chain with the same plan reported at the end of a segment."""
         by_name: dict[str, Any] = {**self.stages_by_name, TRACKER_NAME: self.backend.shots}
         for name, state in states:
-            if (stage := by_name.get(CURRENT_NAMES.get(name, name))) is not None:
+            if (stage := by_name.get(name)) is not None:
                 stage.restore(state)
 
     def _collect(self, part: Part) -> FinishedFrames:

@@ -11,11 +11,13 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.engine.settings import StylizeSettings, field_values
-from scenivid.styles.paths import earlier_versions, find_local
+from scenivid.styles.paths import find_local
 from scenivid.video.container import is_pipe
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.patterns import is_pattern, match_pattern
 
+DRAWING_VERSION = 5
+"""Raise this when a feature's drawing or saved state changes, and enter the feature in `segments.upgrade`."""
 _IGNORED_SETTINGS = frozenset(
     (
         "agreed",
@@ -33,18 +35,10 @@ _IGNORED_SETTINGS = frozenset(
     )
 )
 """Settings that don't affect the result, or that are recorded as part of another."""
-_BLOCK_BYTES, _MAX_BLOCKS = 2**18, 1024
-"""Size and number of the blocks that are read for a content digest. They cover all of a file of up to
-256 MiB, and evenly spread samples of a larger one, so that a run starts within seconds."""
-_RELEASED_DIGESTS = {
-    "ceb99d7e915959272198": "458c63e11390a00f566a",  # cel
-    "5ec60abc73bf80f5f785": "649fc079befbddb09233",  # cel-5
-    "d077db27ece66a7403c2": "7051f25271cfade073d3",  # aozora
-    "5d2e7dae0a51069d8852": "a5b97b92555991d8ad38",  # aozora-5
-    "82a2e1f36a80f95c2e41": "c73328a6d1fa20e23ab7",  # gouache
-    "5401c0673d52ad955989": "348e8605bbca4e17d3f7",  # gouache-5
-}
-"""Maps the digests of built-in models whose cards were corrected to those that earlier runs recorded."""
+_BLOCK_BYTES = 2**18
+_MAX_BLOCKS = 1024
+"""Number of blocks that are read for a content digest. They cover all of a file of up to 256 MiB, and evenly
+spread samples of a larger one, so that a run starts within seconds."""
 _CHANGE_MESSAGES = {
     "network": "the style's weights have changed",
     "grade": "the style's colour grade or LUT has changed",
@@ -65,6 +59,7 @@ class Fingerprint:
     settings: Mapping[str, Any]
     content: str = ""
     """Digest of the source's bytes; empty unless `with_content` has added it."""
+    drawing: int = DRAWING_VERSION
 
     @classmethod
     def of(cls, source: Path, settings: StylizeSettings, weights: str | None) -> Fingerprint:
@@ -75,6 +70,8 @@ class Fingerprint:
         values |= {"grade": grade and grade.digest, "textures": effects.textures or None}
         values |= {"sky": effects.sky, "glow": effects.glow or None, "faces": effects.faces or None}
         values["mask"] = effects.mask and stat_digest(effects.mask)
+        if settings.onnx.output_range != "auto":  # it isn't part of the text that is stored as "onnx"
+            values["onnx_output_range"] = settings.onnx.output_range
         stored = {key: _stored_value(value) for key, value in values.items() if key not in _IGNORED_SETTINGS}
         return cls(_path_text(source), stat_digest(source), {**stored, "network": weights})
 
@@ -95,9 +92,6 @@ class Fingerprint:
             same = self.source == current.source
             changes.append("the source has changed" if same else f"it was made from {self.source}")
         defaults = {name: _stored_value(value) for name, value in field_values(StylizeSettings()).items()}
-        # Older records lack newer settings. Their results have the best quality, which satisfies the default.
-        if current.settings.get("quality") == "best":
-            defaults["quality"] = "best"
         for name in sorted((self.settings.keys() | current.settings.keys()) - renamed):
             before, after = (side.settings.get(name, defaults.get(name)) for side in (self, current))
             if before != after:
@@ -105,17 +99,14 @@ class Fingerprint:
         return changes
 
 
-def model_version_of(style: str, previous: Fingerprint) -> str:
-    """Return the name of the earlier model version of `style` that a previous run used, or else `style`."""
-    weights = previous.settings.get("network")
-    return next((name for name in earlier_versions(style) if weights_digest(name) == weights), style)
-
-
 def weights_digest(style: str) -> str | None:
     """Return a digest of a style's weights file; None if it has none on this machine."""
     path = find_local(style)
-    digest = _file_digest(path) if path else None
-    return digest and _RELEASED_DIGESTS.get(digest, digest)
+    return file_digest(path) if path else None
+
+
+def file_digest(path: Path) -> str:
+    return hashlib.sha256(path.read_bytes()).hexdigest()[:20]
 
 
 def list_images(folder: Path) -> list[os.DirEntry[str]]:
@@ -167,10 +158,6 @@ def _content_digest(path: Path, state: str) -> str:
     return digest.hexdigest()[:20]
 
 
-def _file_digest(path: Path) -> str:
-    return hashlib.sha256(path.read_bytes()).hexdigest()[:20]
-
-
 def _path_text(path: Path) -> str:
     return os.fsencode(path).decode(errors="backslashreplace")
 
@@ -179,5 +166,5 @@ def _stored_value(value: Any) -> Any:
     if value is None or isinstance(value, bool | int | float | str):
         return value
     if isinstance(value, Path):
-        return _file_digest(value) if value.is_file() else _path_text(value)
+        return file_digest(value) if value.is_file() else _path_text(value)
     return str(value)

@@ -8,19 +8,15 @@ from __future__ import annotations
 
 import time
 from contextlib import nullcontext
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
-from scenivid.engine.fingerprint import Fingerprint, model_version_of, weights_digest
+from scenivid.engine.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.segments.journal import (
-    Journal,
-    interrupted_fingerprint,
-    legacy_keyframe_cache,
-    open_journal,
-)
+from scenivid.engine.segments.journal import Journal, interrupted_fingerprint, open_journal
+from scenivid.engine.segments.upgrade import adopt_settings
 from scenivid.engine.session import Progress, Session
 from scenivid.engine.settings import StylizeSettings, field_values
 from scenivid.errors import ConfigError, InputError
@@ -119,7 +115,8 @@ def stylize_cached(
     settings = settings_for_resume(target, settings)
     fingerprint = fingerprint_of(source, settings, stylizer)
     unsaved = Journal(target, fingerprint)  # the standard output has no work folder
-    with nullcontext(unsaved) if piped else open_journal(target, fingerprint, settings.resume) as journal:
+    opened = nullcontext(unsaved) if piped else open_journal(target, fingerprint, settings.resume, stylizer)
+    with opened as journal:
         # A worker pool saves no stage states at the end of a part, so a single run can't continue from there.
         if journal.boundary is not None and not journal.load_states():
             journal.segments, journal.boundary = [], None
@@ -147,14 +144,7 @@ def make_report(session: Session, frames: int, output: Path, seconds: float = 0.
 def settings_for_resume(target: Path, settings: StylizeSettings) -> StylizeSettings:
     """Adopt the model version, quality and keyframe cache with which an interrupted run of `target` began."""
     previous = interrupted_fingerprint(target) if settings.resume else None
-    if previous is None:
-        return settings
-    if settings.quality == "standard" and previous.settings.get("quality", "best") == "best":
-        settings = replace(settings, quality="best")  # earlier releases reused no tiles
-    file, usable = legacy_keyframe_cache(previous)
-    if file and usable and settings.carried and file.stem == settings.carried.name.partition(".")[0]:
-        return replace(settings, style=str(file), carried=file)  # it was made from the same keyframes
-    return replace(settings, style=model_version_of(settings.style, previous))
+    return settings if previous is None else adopt_settings(previous, settings)
 
 
 def fingerprint_of(source: Path, settings: StylizeSettings, stylizer: Stylizer | None = None) -> Fingerprint:

@@ -6,9 +6,10 @@ from dataclasses import replace
 import pytest
 
 from scenivid.batch.jobs import RECORDS_FOLDER, Job, JobRecord, pin_model_versions, record_path, write_record
-from scenivid.engine.fingerprint import Fingerprint, model_version_of, weights_digest
+from scenivid.engine.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.run import settings_for_resume
 from scenivid.engine.segments.journal import open_journal
+from scenivid.engine.segments.upgrade import model_version_of
 from scenivid.engine.settings import StylizeSettings
 from scenivid.styles import paths
 

@@ -13,7 +13,6 @@ from __future__ import annotations
 import contextlib
 import json
 import logging
-import re
 import shutil
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
@@ -22,13 +21,15 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.effects.outcomes import Stored
-from scenivid.engine.fingerprint import Fingerprint, weights_digest
+from scenivid.engine.fingerprint import Fingerprint
+from scenivid.engine.model_files import describe_model_changes
+from scenivid.engine.segments import upgrade
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, OutputError
 from scenivid.machine import atomic, locks
 from scenivid.stages.shots import SegmentLengths, States
-from scenivid.video.open import probe
+from scenivid.styles.interface import Stylizer
 from scenivid.video.writing.video_track.segments import Segment, WorkDirectory, read_index
 
 SCAN_FOLDER = "look"
@@ -36,18 +37,12 @@ SCAN_FOLDER = "look"
 _SEGMENT_S = 5
 """Approximate duration of a segment. Longer ones lose more work in an interruption, and shorter ones compress
 worse: compared with 10 s, files are 1 to 3 % larger at 5 s, and 4 to 17 % larger at 2 s."""
-_MIN_SEGMENT_FRAMES, _MAX_SEGMENT_FRAMES = 48, 600
+_MIN_SEGMENT_FRAMES = 48
+_MAX_SEGMENT_FRAMES = 600
 _PINNED_SETTINGS = ("device", "flow", "engine", "precision", "tile")
 _JOURNAL_FILE = "journal.json"
 _VERSION = 3
 """Version of the journal format; a run that began with another version can't be resumed."""
-_EFFECTS_VERSION = 4
-"""Version of the code that draws effects, stored as "drawing"; a journal without that key has version 1."""
-_UNCHANGED_SINCE = {"faces": 4, "only": 3, "sky": 4, "textures": 3}
-"""The version since which each effect has been drawn as it is now."""
-_LEGACY_KEYFRAME_CACHE = re.compile(r"[0-9a-f]{16,}\.(?:safetensors|npz)")
-"""The style in journals of earlier releases' `--painted` runs: a digest of the video and its keyframes. The
-.npz files can still be used, unlike the .safetensors networks. Current names add a version to the digest."""
 _log = logging.getLogger(__name__)
 
 
@@ -79,7 +74,8 @@ class Journal:
     fingerprint: Fingerprint
     segments: list[Segment] = field(default_factory=list)
     resolved: dict[str, Any] = field(default_factory=dict)
-    """The values that the 'auto' settings were resolved to when the output was started."""
+    """The values that the 'auto' settings were resolved to when the output was started. The key "models" has
+    the result of `identify_models`, or None if that is unknown."""
     boundary: Boundary | None = None
     """Where the next segment begins; None for the beginning of the source."""
     finalize: bool = True
@@ -109,19 +105,25 @@ class Journal:
 
     def record_resolved(self, resolved: Mapping[str, Any]) -> None:
         """Record the resolved settings; in a resumed run, raise `ConfigError` if they have changed."""
-        self.resolved = self.resolved or dict(resolved)
+        before = dict(self.resolved or resolved)
+        now = dict(resolved)
+        models_before = before.pop("models", {})
+        models_now = now.pop("models", {})
         changes = [
-            f"{name} was {self.resolved.get(name)}, is now {resolved.get(name)}"
-            for name in sorted(self.resolved.keys() | resolved.keys())
-            if self.resolved.get(name) != resolved.get(name)
+            f"{name} was {before.get(name)}, is now {now.get(name)}"
+            for name in sorted(before.keys() | now.keys())
+            if before.get(name) != now.get(name)
         ]
+        if models_before is not None:
+            changes += describe_model_changes(models_before, models_now)
         if changes:
             raise _cannot_resume(*changes)
+        self.resolved = dict(resolved)
 
     def load_states(self) -> States:
         """Load the state of the stages at the boundary; raise `CheckpointError` if its file is damaged."""
         states: States = () if self.boundary is None else load_states(self._states_file(self.frames))
-        return states
+        return upgrade.upgrade_states(states)
 
     def add(self, segment: Segment, boundary: Boundary, states: States) -> None:
         """Record a finished segment, the boundary at which it ends, and the state of the stages there.
@@ -147,7 +149,6 @@ class Journal:
     def write(self) -> None:
         values = {
             "version": _VERSION,
-            "drawing": _EFFECTS_VERSION,
             "made": vars(self.fingerprint),
             "settled": self.resolved,
             "pieces": [asdict(segment) for segment in self.segments],
@@ -166,12 +167,15 @@ def segment_lengths(rate_hz: Fraction) -> SegmentLengths:
 
 
 @contextlib.contextmanager
-def open_journal(target: Path, fingerprint: Fingerprint, resume: bool) -> Iterator[Journal]:
+def open_journal(
+    target: Path, fingerprint: Fingerprint, resume: bool, stylizer: Stylizer | None = None
+) -> Iterator[Journal]:
     """Open the work folder of an output, locked against other runs, and remove it at the end.
 
     Args:
         target: the output path, as `atomic.check_output` returns it.
         resume: continue what an earlier run has left, and keep the folder if this run is interrupted.
+        stylizer: the caller's own model, if it replaces the style.
 
     Raises:
         ConfigError: with `resume`, the earlier run had another source or other settings; its work is kept.
@@ -182,15 +186,8 @@ def open_journal(target: Path, fingerprint: Fingerprint, resume: bool) -> Iterat
         with atomic.output_errors(target):
             if not stack.enter_context(locks.hold(folder.with_suffix(".lock"))):
                 raise OutputError(f"another run is writing {target}: wait for it, or choose another name")
-            outdated = _outdated_feature(target, fingerprint) if resume else None
-            if outdated:
-                _log.warning(
-                    "%s was started by an earlier release, which %s differently: "
-                    "rendering again from the start, so that it has one consistent look",
-                    target.name,
-                    outdated,
-                )
-            journal = read_journal(folder, fingerprint) if resume and not outdated else None
+            continues = resume and not _is_outdated(target, fingerprint, stylizer)
+            journal = read_journal(folder, fingerprint) if continues else None
             if journal is None:
                 shutil.rmtree(folder, ignore_errors=True)
                 folder.mkdir()
@@ -243,11 +240,9 @@ def read_journal(folder: Path, fingerprint: Fingerprint) -> Journal | None:
         values = _read_values(folder)
         if (version := values["version"]) != _VERSION:
             raise _cannot_resume(f"the output was started by another version of scenivid ({version})")
-        previous = Fingerprint(**values["made"])
+        previous = upgrade.upgrade_fingerprint(Fingerprint(**values["made"]), fingerprint)
         segments = [Segment(**segment) for segment in values["pieces"]]
         resolved = dict(values["settled"])
-        if resolved.get("engine") == "onnx":  # earlier releases ran lite models on this engine
-            resolved["engine"] = "openvino"
         boundary = Boundary(**values["at"]) if values["at"] else None
     except FileNotFoundError:
         return None
@@ -272,37 +267,23 @@ def write_json(path: Path, values: Mapping[str, Any]) -> None:
     temporary.replace(path)
 
 
-def legacy_keyframe_cache(previous: Fingerprint) -> tuple[Path | None, bool]:
-    """Return the keyframe cache file of an earlier release's run, if any, and whether it is still usable."""
-    file = Path(str(previous.settings.get("style")))
-    if not (previous.settings.get("carried") and _LEGACY_KEYFRAME_CACHE.fullmatch(file.name)):
-        return None, False
-    exists = file.suffix == ".npz" and file.is_file()
-    return file, exists and weights_digest(str(file)) == previous.settings.get("network")
-
-
-def _outdated_feature(target: Path, current: Fingerprint) -> str | None:
-    """Name what an earlier release rendered differently in the unfinished output, for a warning; or None."""
-    if (previous := interrupted_fingerprint(target)) is None:
-        return None
-    before, now = previous.settings, current.settings
-    cache_file, usable = legacy_keyframe_cache(previous)
-    if cache_file and not usable and now.get("carried") and before.get("network") != now.get("network"):
-        return "propagated keyframes"
-    version = _read_values(work_folder(target)).get("drawing", 1)
-    changed = (
-        name for name, since in _UNCHANGED_SINCE.items() if version not in range(since, _EFFECTS_VERSION + 1)
+def _is_outdated(target: Path, current: Fingerprint, stylizer: Stylizer | None) -> bool:
+    """Whether the finished segments must be rendered again; if so, a warning says why."""
+    previous = interrupted_fingerprint(target)
+    if previous is None or not (feature := upgrade.find_outdated_feature(previous, current, stylizer)):
+        return False
+    _log.warning(
+        "%s was started by an earlier release, which %s differently: "
+        "rendering again from the start, so that it has one consistent look",
+        target.name,
+        feature,
     )
-    effects = {name for name in changed if before.get(name) and now.get(name)}
-    if effects & {"faces", "only"}:
-        return "found and drew people"
-    if "sky" in effects:
-        return "painted skies"
-    return "drew on non-square pixels" if effects and probe(current.source).sample_aspect != 1 else None
+    return True
 
 
 def _read_values(folder: Path) -> Any:
-    return json.loads((folder / _JOURNAL_FILE).read_text(encoding="utf-8"))
+    values = json.loads((folder / _JOURNAL_FILE).read_text(encoding="utf-8"))
+    return upgrade.upgrade_journal(values) if values["version"] == _VERSION else values
 
 
 def _cannot_resume(*reasons: str) -> ConfigError:

@@ -28,16 +28,6 @@ _CLASSES = {
     "Planes": "scenivid.imaging.planes.Planes",
     "ToneMap": "scenivid.stages.stylize.palette_transfer.ToneMap",
     "Watched": "scenivid.stages.stylize.guard.GuardState",
-    "Character": "scenivid.effects.people.character.Character",
-    "Expression": "scenivid.effects.people.expression.Expression",
-    "Face": "scenivid.effects.people.face.Face",
-    "Parts": "scenivid.effects.people.parsing.Parts",
-    "Sheet": "scenivid.effects.people.traits.FaceTraits",
-    "SkinMatte": "scenivid.effects.people.matte.SkinMatte",
-    "Track": "scenivid.effects.people.tracking.FaceTrack",
-    "View": "scenivid.effects.people.geometry.View",
-    "Visibility": "scenivid.effects.people.visibility.Visibility",
-    "Warp": "scenivid.effects.people.history.Warp",
     "Cloud": "scenivid.effects.sky.clouds.Cloud",
     "Layout": "scenivid.effects.sky.layout.SkyLayout",
     "Pose": "scenivid.effects.sky.pose.Pose",
@@ -49,7 +39,8 @@ _CLASSES = {
     "_Shot": "scenivid.stages.stylize.palette_transfer.PaletteState",
     "_Smoothed": "scenivid.styles.translator.stylizer._SmoothedMoments",
 }
-"""The dataclasses in states, by the names under which they are stored. Their fields are stored keys too."""
+"""Dataclasses that are stored under a fixed name, so that they can move; any other is stored by its path.
+Their fields are stored keys too."""
 _STORED_NAMES = {name: stored for stored, name in _CLASSES.items()}
 
 
@@ -103,9 +94,9 @@ def _pack(value: Any, tensors: dict[str, Any]) -> Any:
         return {"mapping": [[key, _pack(item, tensors)] for key, item in value.items()]}
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         cls = type(value)
-        name = _STORED_NAMES.get(f"{cls.__module__}.{cls.__name__}", f"{cls.__module__}:{cls.__qualname__}")
+        path = f"{cls.__module__}.{cls.__qualname__}"
         fields = {item.name: _pack(getattr(value, item.name), tensors) for item in dataclasses.fields(value)}
-        return {"class": name, "fields": fields}
+        return {"class": _STORED_NAMES.get(path, path), "fields": fields}
     raise TypeError(f"a state can't hold a {type(value).__name__}")
 
 
@@ -140,10 +131,10 @@ def _unpack(value: Any, tensors: Mapping[str, Any]) -> Any:
 
 def _class(name: str) -> type[Any]:
     """Look up a stored class name. A crafted file can't name anything but a dataclass of this package."""
-    module, _, class_name = name.rpartition(":")  # earlier releases stored the module of every class
-    if module and module.partition(".")[0] != "scenivid":
+    path = _CLASSES.get(name.rpartition(":")[2], name.replace(":", "."))  # "module:Class" is accepted too
+    if not path.startswith("scenivid."):
         raise ValueError(f"{name} is not a scenivid class")
-    cls = load(_CLASSES.get(class_name) or f"{module}.{class_name}")
+    cls = load(path)
     if not (isinstance(cls, type) and dataclasses.is_dataclass(cls)):
         raise ValueError(f"{name} is not a dataclass")
     return cls

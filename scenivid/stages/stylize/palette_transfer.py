@@ -117,13 +117,6 @@ class PaletteState:
     seen: Array | None
     """Mean Oklab colour of the frame to which `goal` was fitted, [3]; None before the first fit."""
 
-    def __post_init__(self) -> None:
-        for part in (self, self.now, self.goal):  # states saved by earlier versions hold tensors
-            for name in (entry.name for entry in fields(part) if entry.name != "inner"):
-                value = getattr(part, name)
-                if value is not None and not isinstance(value, ToneMap | np.ndarray):
-                    object.__setattr__(part, name, value.cpu().numpy())
-
     @property
     def distance(self) -> float:
         """The distance from the current map to `goal`."""

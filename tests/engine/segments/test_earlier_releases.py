@@ -1,15 +1,20 @@
 """A run that an earlier release started never finishes with frames that were rendered differently."""
 
 import json
-from dataclasses import replace
+from dataclasses import fields, replace
 
+import numpy as np
 import pytest
 
-from scenivid.engine.fingerprint import weights_digest
+from scenivid.batch.jobs import RECORDS_FOLDER, Job, JobRecord, record_path, run_jobs, write_record
+from scenivid.engine.fingerprint import DRAWING_VERSION, Fingerprint, weights_digest
 from scenivid.engine.run import fingerprint_of, settings_for_resume
 from scenivid.engine.segments.journal import open_journal, work_folder
+from scenivid.engine.segments.upgrade import upgrade_fingerprint, upgrade_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
+from scenivid.machine.lazy import torch
+from scenivid.stages.stylize.palette_transfer import PaletteState, ToneMap
 
 DIGEST = "0123456789abcdef01234567"
 
@@ -62,30 +67,98 @@ def test_other_keyframes_or_none_are_refused_and_cost_no_work(tmp_path):
     assert _continues(tmp_path, begun)
 
 
-@pytest.mark.parametrize("effect", [{"faces": "anime"}, {"only": "people"}, {"sky": "day"}, {"glow": 0.5}])
-@pytest.mark.parametrize("earlier", [False, True])
-def test_people_and_skies_that_an_earlier_release_drew_are_rendered_again(tmp_path, caplog, effect, earlier):
-    settings = StylizeSettings(resume=True, **effect)
-    _stop(tmp_path, settings)
-    path = work_folder(tmp_path / "out.mp4") / "journal.json"
-    if earlier:
-        path.write_text(json.dumps({k: v for k, v in json.loads(path.read_text()).items() if k != "drawing"}))
-    again = earlier and "glow" not in effect
-    assert _continues(tmp_path, settings) != again
-    assert ("rendering again from the start" in caplog.text) == again
+def _stop_in_release(folder, settings, drawing, **stored):
+    """Leave a journal as the releases up to drawing version 4 wrote it."""
+    _stop(folder, settings)
+    path = work_folder(folder / "out.mp4") / "journal.json"
+    values = json.loads(path.read_text())
+    del values["made"]["drawing"]
+    values["made"]["settings"] |= stored
+    path.write_text(json.dumps(values | ({"drawing": drawing} if drawing > 1 else {})))
+
+
+@pytest.mark.parametrize("drawing", range(1, DRAWING_VERSION + 1))
+@pytest.mark.parametrize(
+    ("options", "since"),
+    [
+        ({"style": "ink"}, 5),
+        ({"style": "anime"}, 5),
+        ({"faces": "anime"}, 5),
+        ({"only": "people"}, 5),
+        ({"sky": "day"}, 4),
+        ({"glow": 0.5}, 1),
+        ({"style": "none"}, 1),
+    ],
+)
+def test_only_what_is_drawn_differently_now_is_rendered_again(tmp_path, caplog, options, since, drawing):
+    settings = StylizeSettings(resume=True, **options)
+    _stop_in_release(tmp_path, settings, drawing)
+    assert _continues(tmp_path, settings) == (drawing >= since)
+    assert ("rendering again from the start" in caplog.text) == (drawing < since)
+
+
+@pytest.mark.parametrize("through_file", [False, True])
+def test_anime_from_before_it_was_based_on_ink_begins_again(tmp_path, caplog, through_file):
+    (file := tmp_path / "mine.toml").write_text('base = "anime"')
+    settings = StylizeSettings(str(file) if through_file else "anime", resume=True, sky="keep", faces="keep")
+    _stop_in_release(tmp_path, settings, 3, network=weights_digest("aozora"))
+    assert not _continues(tmp_path, settings)
+    assert "rendering again from the start" in caplog.text
+
+
+def test_asking_for_ink_by_mistake_costs_no_work(tmp_path):
+    settings = StylizeSettings("cel", resume=True)
+    _stop_in_release(tmp_path, settings, 4)
+    with pytest.raises(ConfigError, match="style was cel"):
+        _continues(tmp_path, replace(settings, style="ink"))
+    assert _continues(tmp_path, settings)
+
+
+@pytest.mark.parametrize(("gain", "continues"), [(0.9, True), (255.0, False)])
+def test_an_onnx_model_begins_again_only_if_it_was_misread(tmp_path, gain, continues):
+    onnx = pytest.importorskip("onnx")
+    text = f"""<ir_version: 8, opset_import: ["": 17]> net (float[1,3,h,w] x) => (float[1,3,h,w] y)
+        {{ k = Constant<value_float={gain}>() y = Mul(x, k) }}"""
+    onnx.save(onnx.parser.parse_model(text), tmp_path / "net.onnx")
+    settings = StylizeSettings(str(tmp_path / "net.onnx"), resume=True)
+    _stop_in_release(tmp_path, settings, 4)
+    assert _continues(tmp_path, settings) == continues
+
+
+def test_models_that_were_not_recorded_are_recorded_from_now_on(tmp_path):
+    settings = StylizeSettings(resume=True, sky="day")
+    _stop_in_release(tmp_path, settings, 4)
+    with open_journal(tmp_path / "out.mp4", fingerprint_of(tmp_path / "in.mp4", settings), True) as journal:
+        journal.record_resolved({"begun": "earlier", "models": {"sky-segmenter": "a"}})
+        with pytest.raises(ConfigError, match="sky-segmenter has changed"):
+            journal.record_resolved({"begun": "earlier", "models": {"sky-segmenter": "b"}})
 
 
 @pytest.mark.parametrize(
-    "effect", [{"style": "anime"}, {"faces": "anime"}, {"only": "people"}, {"sky": "day"}]
+    ("options", "status"), [({}, "skipped"), ({"strength": 0.5}, "failed"), ({"style": "ink"}, "failed")]
 )
-def test_of_the_third_drawing_version_only_faces_and_skies_are_rendered_again(tmp_path, caplog, effect):
-    settings = StylizeSettings(resume=True, **effect)
-    _stop(tmp_path, settings)
-    path = work_folder(tmp_path / "out.mp4") / "journal.json"
-    values = json.loads(path.read_text()) | {"drawing": 3}
-    if "style" in effect:
-        values["made"]["settings"]["network"] = weights_digest("aozora")
-    path.write_text(json.dumps(values))
-    again = "only" not in effect
-    assert _continues(tmp_path, settings) != again
-    assert ("rendering again from the start" in caplog.text) == again
+def test_a_batch_keeps_what_an_earlier_release_finished_and_says_so(tmp_path, options, status):
+    job = Job(tmp_path / "in.mp4", tmp_path / "out.mp4", StylizeSettings("anime"))
+    for path in job.source, job.output:
+        path.write_bytes(b"video")
+    done = replace(Fingerprint.of(job.source, job.settings, "earlier weights"), drawing=4)
+    write_record(record_path(tmp_path / RECORDS_FOLDER, job.output), JobRecord(done, size=5))
+    (result,) = run_jobs([replace(job, settings=replace(job.settings, **options))])
+    assert result.status == status
+    assert ("an earlier release" in result.message) == (status == "skipped")
+
+
+@pytest.mark.parametrize("quality", ["best", "standard", "draft"])
+def test_results_from_before_the_quality_option_are_no_drafts(quality):
+    now = Fingerprint("a", "b", {"quality": quality})
+    for stored, satisfies in ({}, ("best", "standard")), ({"quality": "standard"}, ("standard",)):
+        changes = upgrade_fingerprint(Fingerprint("a", "b", stored), now).differences(now)
+        assert bool(changes) == (quality not in satisfies)
+
+
+def test_states_get_current_stage_names_and_a_palette_gets_arrays():
+    ones = torch.ones(3)
+    tones = ToneMap(*[ones] * len(fields(ToneMap)))
+    ((name, state),) = upgrade_states((("translate", PaletteState(ones, tones, ones, tones, None)),))
+    assert name == "stylize" and state.inner is ones
+    assert all(isinstance(value, np.ndarray) for value in (state.cube, *vars(state.goal).values()))

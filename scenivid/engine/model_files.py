@@ -1,0 +1,56 @@
+"""Identifies the models that a run loads besides its style, so that it resumes only with the same ones."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from scenivid.engine.fingerprint import file_digest
+from scenivid.engine.settings import StylizeSettings
+from scenivid.styles.interface import Stylizer
+
+
+def identify_models(
+    settings: StylizeSettings, style: Stylizer, resolved: Mapping[str, Any], has_matte: bool
+) -> dict[str, str]:
+    """Return a digest of each model by its name. Files that the settings name are in the `Fingerprint`.
+
+    Args:
+        resolved: `Chain.resolved`, after all models have been loaded.
+        has_matte: as `Plan.matte`.
+    """
+    files = {path.name: path for path in style.companions}
+    if (flow := resolved["flow"]).startswith("raft") and settings.flow_weights is None:
+        from scenivid.motion.raft import built_in_weights, cached_weights
+
+        if path := cached_weights(flow) or built_in_weights(flow):
+            files[flow] = path
+    if settings.effects.sky is not None:
+        from scenivid.perception import sky
+
+        files["sky-segmenter"] = sky.WEIGHTS
+    has_faces = resolved.get("face_models") == "loaded"
+    if has_matte or has_faces:
+        from scenivid.perception import people_parser
+
+        files["people-parser"] = people_parser.WEIGHTS
+    packages = {}
+    if has_faces:
+        from scenivid.weights.wheel import FACES, find_extras
+
+        packages[FACES.name] = FACES.package  # loading verifies the checksums of its files
+        files |= find_extras(FACES)
+    return packages | {name: file_digest(path) for name, path in files.items()}
+
+
+def describe_model_changes(before: Mapping[str, str], now: Mapping[str, str]) -> list[str]:
+    """Describe for the user how two results of `identify_models` differ."""
+    changes = []
+    for name in sorted(before.keys() | now.keys()):
+        if name not in before:
+            changes.append(f"the run began without the model {name}, which is installed now")
+        elif name not in now:
+            changes.append(f"the model {name} is missing now")
+        elif before[name] != now[name]:
+            changes.append(f"the model {name} has changed")
+    return changes

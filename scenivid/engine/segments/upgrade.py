@@ -1,0 +1,206 @@
+"""Upgrades the journals, stage states and batch records of earlier releases to the current format.
+
+A stopped run continues with the look in which it began. Old drawing code isn't kept, so if a feature of that
+run is drawn differently now, `find_outdated_feature` names it, and the run begins again.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from dataclasses import fields, replace
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from scenivid.engine.fingerprint import DRAWING_VERSION, Fingerprint, weights_digest
+from scenivid.engine.settings import StylizeSettings
+from scenivid.errors import ScenividError
+from scenivid.stages.pipeline import CURRENT_NAMES
+from scenivid.stages.shots import States
+from scenivid.stages.stylize.palette_transfer import PaletteState, ToneMap
+from scenivid.styles.interface import Stylizer
+from scenivid.styles.paths import earlier_versions, find_local
+from scenivid.styles.zoo import card_of
+from scenivid.video.open import probe
+
+_UNCHANGED_SINCE = {
+    "flats": 5,
+    "faces": 5,
+    "only": 5,
+    "onnx": 5,
+    "sky": 4,
+    "textures": 3,
+}
+"""The `DRAWING_VERSION` since which each feature has been drawn, and its state stored, as it is now."""
+_MODELS_RECORDED_SINCE = 5
+"""The `DRAWING_VERSION` since which journals identify all models."""
+_UNVERSIONED_RECORDS = 4
+"""The last `DRAWING_VERSION` that batch records didn't state."""
+_RELEASED_DIGESTS = {
+    "ceb99d7e915959272198": "458c63e11390a00f566a",  # cel
+    "5ec60abc73bf80f5f785": "649fc079befbddb09233",  # cel-5
+    "d077db27ece66a7403c2": "7051f25271cfade073d3",  # aozora
+    "5d2e7dae0a51069d8852": "a5b97b92555991d8ad38",  # aozora-5
+    "82a2e1f36a80f95c2e41": "c73328a6d1fa20e23ab7",  # gouache
+    "5401c0673d52ad955989": "348e8605bbca4e17d3f7",  # gouache-5
+}
+"""Maps the digests of built-in models whose cards were corrected to those that earlier runs recorded."""
+_KEYFRAME_CACHE = re.compile(r"[0-9a-f]{16,}\.(?:safetensors|npz)")
+"""The style in journals of earlier releases' `--painted` runs: a digest of the video and its keyframes. The
+.npz files can still be used, unlike the .safetensors networks. Current names add a version to the digest."""
+
+
+def upgrade_journal(values: Mapping[str, Any]) -> dict[str, Any]:
+    """Convert the contents of a journal.json."""
+    fingerprint = {"drawing": values.get("drawing", 1), **values["made"]}
+    resolved = dict(values["settled"])
+    if resolved.get("engine") == "onnx":  # lite models ran on this engine
+        resolved["engine"] = "openvino"
+    if resolved and fingerprint["drawing"] < _MODELS_RECORDED_SINCE:
+        resolved["models"] = None
+    return {**values, "made": fingerprint, "settled": resolved}
+
+
+def upgrade_states(states: States) -> States:
+    """Convert the saved state of the stages."""
+    return tuple((CURRENT_NAMES.get(name, name), _upgrade_palette(state)) for name, state in states)
+
+
+def read_recorded_fingerprint(values: Mapping[str, Any]) -> Fingerprint:
+    """Read a fingerprint from a batch record."""
+    return replace(Fingerprint(**values), drawing=values.get("drawing", _UNVERSIONED_RECORDS))
+
+
+def upgrade_fingerprint(previous: Fingerprint, current: Fingerprint) -> Fingerprint:
+    """Restate a stored fingerprint, so that it differs from `current` only where the result would."""
+    settings = dict(previous.settings)
+    # Before `--quality`, results had the best quality, which satisfies the standard one too.
+    quality = current.settings.get("quality", "standard")
+    settings.setdefault("quality", "best" if quality == "draft" else quality)
+    if _has_weights(previous, weights := current.settings.get("network")):
+        settings["network"] = weights
+    return replace(previous, settings=settings)
+
+
+def adopt_settings(previous: Fingerprint, settings: StylizeSettings) -> StylizeSettings:
+    """Adopt the model version, quality and keyframe cache with which an interrupted run began."""
+    if settings.quality == "standard" and previous.settings.get("quality", "best") == "best":
+        settings = replace(settings, quality="best")  # it reused no tiles
+    file, usable = _keyframe_cache(previous)
+    if file and usable and settings.carried and file.stem == settings.carried.name.partition(".")[0]:
+        return replace(settings, style=str(file), carried=file)  # it was made from the same keyframes
+    return replace(settings, style=model_version_of(settings.style, previous))
+
+
+def model_version_of(style: str, previous: Fingerprint) -> str:
+    """Return the name of the earlier model version of `style` that a previous run used, or else `style`."""
+    used = (name for name in earlier_versions(style) if _has_weights(previous, weights_digest(name)))
+    return next(used, style)
+
+
+def find_outdated_feature(
+    previous: Fingerprint, current: Fingerprint, stylizer: Stylizer | None = None
+) -> str | None:
+    """Complete "an earlier release, which … differently" for a stopped run; None if it can continue.
+
+    Only what both runs use counts, so that a mistyped command is refused and costs no work.
+
+    Args:
+        stylizer: the caller's own model, which replaces the style.
+    """
+    before = previous.settings
+    now = current.settings
+    cache_file, usable = _keyframe_cache(previous)
+    if cache_file and not usable and now.get("carried") and before.get("network") != now.get("network"):
+        return "propagated keyframes"
+    changed = _changed_features(previous)
+    if "flats" in changed and (stylizer.card.flats if stylizer else _both_have_flats(previous, current)):
+        return "drew this style"
+    effects = {name for name in changed if before.get(name) and now.get(name)}
+    if effects & {"faces", "only"}:
+        return "found and drew people"
+    if "sky" in effects:
+        return "painted skies"
+    if "textures" in effects and probe(current.source).sample_aspect != 1:
+        return "drew on non-square pixels"
+    if "onnx" in effects and _has_weights(previous, now.get("network")) and _was_misread(str(now["style"])):
+        return "ran this ONNX model"
+    return None
+
+
+def is_earlier_drawing(done: Fingerprint, current: Fingerprint, settings: StylizeSettings) -> bool:
+    """Whether a finished output differs from `current` only in how its release defined the style."""
+    if "flats" not in _changed_features(done) or done.settings.get("style") != settings.style:
+        return False
+    of_style = {
+        "network",
+        "grade",
+        "textures",
+        *settings.look.options.keys() & settings.look.inherited.keys(),
+    }
+    updated = {name: value for name, value in current.settings.items() if name in of_style}
+    done = upgrade_fingerprint(replace(done, settings={**done.settings, **updated}), current)
+    return _has_flats(current) and not done.differences(current)
+
+
+def _changed_features(previous: Fingerprint) -> set[str]:
+    return {
+        name for name, since in _UNCHANGED_SINCE.items() if not since <= previous.drawing <= DRAWING_VERSION
+    }
+
+
+def _has_weights(previous: Fingerprint, digest: str | None) -> bool:
+    return previous.settings.get("network") in (digest, _RELEASED_DIGESTS.get(str(digest), digest))
+
+
+def _both_have_flats(previous: Fingerprint, current: Fingerprint) -> bool:
+    is_renamed = _has_weights(previous, current.settings.get("network"))
+    return _has_flats(current) and (is_renamed or _has_flats(previous))
+
+
+def _has_flats(run: Fingerprint) -> bool:
+    """Whether the run's style has flats today. That includes `anime` from before it was based on `ink`."""
+    try:
+        return card_of(str(run.settings.get("style"))).flats > 0
+    except ScenividError:  # it has no model card, or no longer exists
+        return False
+
+
+def _was_misread(style: str) -> bool:
+    """Whether this is an ONNX model with a border, which was stretched, or with two value ranges."""
+    if (path := find_local(style)) is None or path.suffix.lower() != ".onnx":
+        return False
+    from scenivid.styles.onnx.geometry import Border
+    from scenivid.styles.onnx.loading import open_onnx
+    from scenivid.styles.onnx.options import OnnxOptions
+
+    try:
+        model = open_onnx(path, "cpu", OnnxOptions())
+    except ScenividError:  # it needs a style image, or the run reports the error
+        return False
+    return model.geometry.border != Border() or model.options.output_range != model.options.value_range
+
+
+def _keyframe_cache(previous: Fingerprint) -> tuple[Path | None, bool]:
+    """Return the keyframe cache file of an earlier release's run, if any, and whether it is still usable."""
+    file = Path(str(previous.settings.get("style")))
+    if not (previous.settings.get("carried") and _KEYFRAME_CACHE.fullmatch(file.name)):
+        return None, False
+    exists = file.suffix == ".npz" and file.is_file()
+    return file, exists and _has_weights(previous, weights_digest(str(file)))
+
+
+def _upgrade_palette(state: Any) -> Any:
+    """Convert the tensors that the state of `--like` held to arrays."""
+    if isinstance(state, tuple):
+        return tuple(map(_upgrade_palette, state))
+    if not isinstance(state, PaletteState | ToneMap):
+        return state
+    arrays = {}
+    for name in (item.name for item in fields(state) if item.name != "inner"):
+        value = getattr(state, name)
+        is_tensor = not isinstance(value, ToneMap | np.ndarray | None)
+        arrays[name] = value.cpu().numpy() if is_tensor else _upgrade_palette(value)
+    return replace(state, **arrays)

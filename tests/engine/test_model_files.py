@@ -1,0 +1,40 @@
+"""A run records every model that it loads, and doesn't resume with others."""
+
+import pytest
+
+from scenivid.engine.build import Request, build
+from scenivid.engine.fingerprint import Fingerprint
+from scenivid.engine.model_files import identify_models
+from scenivid.engine.segments.journal import Journal, read_journal
+from scenivid.engine.settings import StylizeSettings
+from scenivid.errors import ConfigError
+from scenivid.styles.interface import Stylizer
+from scenivid.weights import wheel
+
+
+@pytest.mark.parametrize(
+    ("options", "names"),
+    [
+        ({}, set()),
+        ({"sky": "day", "only": "people"}, {"sky-segmenter", "people-parser"}),
+    ],
+)
+def test_a_chain_names_its_models(options, names):
+    assert set(build(Request(StylizeSettings(**options), (64, 96))).resolved["models"]) == names
+
+
+@pytest.mark.parametrize("name", wheel.FACES.extras)
+@pytest.mark.parametrize(("at_first", "message"), [(False, "without the model {}"), (True, "{} is missing")])
+def test_an_optional_face_model_cannot_come_or_go_unnoticed(tmp_path, monkeypatch, name, at_first, message):
+    (file := tmp_path / "model").write_text(name)
+
+    def resolve(installed):
+        monkeypatch.setattr(wheel, "find_extras", lambda _: {name: file} if installed else {})
+        loaded = {"flow": "dis", "face_models": "loaded"}
+        return {"models": identify_models(StylizeSettings(faces="anime"), Stylizer(), loaded, True)}
+
+    fingerprint = Fingerprint("a", "b", {})
+    Journal(tmp_path, fingerprint, resolved=resolve(at_first)).write()
+    read_journal(tmp_path, fingerprint).record_resolved(resolve(at_first))
+    with pytest.raises(ConfigError, match=message.format(name)):
+        read_journal(tmp_path, fingerprint).record_resolved(resolve(not at_first))
