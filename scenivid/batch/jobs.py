@@ -121,7 +121,7 @@ def find_jobs(
     if not sources:
         example = f" ({skipped[0].path.name}: {skipped[0].why})" if skipped else ""
         raise InputError(f"{source} contains no videos, image sequences or images{example}")
-    for_video = replace(settings, agreed=output / RECORDS_FOLDER)
+    for_video = replace(settings, shared_choices=output / RECORDS_FOLDER)
     for_image = replace(
         for_video, codec=None, crf=None, preset=None, pixel_format=None, hdr="sdr", encoder="auto"
     )

@@ -54,7 +54,7 @@ def render_video(
             "--json and the video can't both go to stdout; use --progress json, which reports on stderr"
         )
     parallel = workers != 1 or ray is not None
-    if parallel and "-" in (str(source), str(output), str(settings.painted_film)):
+    if parallel and "-" in (str(source), str(output), str(settings.prestylized)):
         raise click.UsageError("--workers and --ray need files: a pipe is handled by a single process")
     with (
         resume_hint(lambda: _resume_hint(output, settings.resume)),
@@ -65,7 +65,7 @@ def render_video(
         draft_helps = (
             settings.paints
             and settings.quality != "draft"
-            and not (settings.carried or settings.painted_film)
+            and not (settings.keyframe_cache or settings.prestylized)
         )
         advice = _DRAFT_ADVICE if draft_helps and is_cpu(settings.device) else None
         progress = display if as_json else with_forecast(display, source, settings.reading, advice=advice)

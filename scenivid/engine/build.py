@@ -65,7 +65,7 @@ class Request:
     stylizer: Stylizer | None = None
     """Used in place of `settings.style`."""
     prestylized: PrestylizedReader | None = None
-    """The frames of `settings.painted_film`, in place of a style."""
+    """The frames of `settings.prestylized`, in place of a style."""
     stored: Layout | None = None
     """Layout of the result if the caller can pass YUV frames; `Chain.stored` says whether it must."""
     tensors: bool | None = None
@@ -112,11 +112,11 @@ def build(request: Request) -> Chain:
     settings = request.settings
     keyframes: KeyframeRenderer | None = None
     overlay: KeyframeRenderer | None = None
-    if request.prestylized is None and settings.carried is not None:
-        keyframes = KeyframeRenderer(settings.carried)
+    if request.prestylized is None and settings.keyframe_cache is not None:
+        keyframes = KeyframeRenderer(settings.keyframe_cache)
         if keyframes.transparent:  # they are composited over the style, or over the source if there is none
             keyframes, overlay = None, keyframes
-            if settings.style == str(settings.carried):
+            if settings.style == str(settings.keyframe_cache):
                 settings = replace(settings, style="none")
                 request = replace(request, settings=settings)
     style, model = _open_style(request, keyframes)
@@ -176,7 +176,7 @@ def _list_stages(
     """The stages in the order in which frames pass them, for either backend."""
     settings, prestylized, stylizer = request.settings, request.prestylized, models.stylizer
     failures = FailurePolicy(settings.on_error, request.notes)
-    workers = 1 if plan.tensors else models.threads.painters
+    workers = 1 if plan.tensors else models.threads.workers
     reuse, window = plan.reuse, models.window_stylizer
     effort = reuse.effort if reuse and window else plan.effort
     is_prestylized = None if prestylized is None else prestylized.has_own_frame
@@ -224,14 +224,14 @@ def _check(request: Request) -> None:
     is_onnx = settings.model.lower().endswith(".onnx")
     if request.stylizer is None and settings.onnx != OnnxOptions() and not is_onnx:
         raise ConfigError(f"--onnx-* options apply only to ONNX models, and {settings.style} is not one")
-    if settings.painted_film is not None and request.prestylized is None:
+    if settings.prestylized is not None and request.prestylized is None:
         raise ConfigError("painted_film applies only to whole videos: use scenivid.deflicker_video")
 
 
 def _open_style(request: Request, keyframes: KeyframeRenderer | None) -> tuple[Stylizer, ModelFacts | None]:
     """Open the stylizer, not yet compiled, and describe it. The facts are None if no image is changed."""
     settings, video = request.settings, request.prestylized
-    style: Stylizer = IdentityStylizer(stateless=settings.carried is not None)
+    style: Stylizer = IdentityStylizer(stateless=settings.keyframe_cache is not None)
     if settings.strength == 0:
         return style, None
     if keyframes is not None:
@@ -278,7 +278,7 @@ def _open_estimator(flow: str, settings: StylizeSettings, device: torch.device |
     """Open the flow estimator; with 'auto', all jobs of a batch use the same one."""
     estimator = open_estimator(flow, device, settings.flow_weights)
     name = estimator.name if estimator else "none"
-    if flow == "auto" and (shared := share_choice(settings.agreed, "flow", name)) != name:
+    if flow == "auto" and (shared := share_choice(settings.shared_choices, "flow", name)) != name:
         return open_estimator(shared, device, settings.flow_weights)
     return estimator
 

@@ -65,7 +65,7 @@ class Fingerprint:
     def of(cls, source: Path, settings: StylizeSettings, weights: str | None) -> Fingerprint:
         """Fingerprint a run whose model has the digest `weights`. A missing source raises `OSError`."""
         values = field_values(settings)
-        values["painted_film"] = settings.painted_film and stat_digest(settings.painted_film)
+        values["painted_film"] = settings.prestylized and stat_digest(settings.prestylized)
         effects, grade = settings.effects, settings.look.grade
         values |= {"grade": grade and grade.digest, "textures": effects.textures or None}
         values |= {"sky": effects.sky, "glow": effects.glow or None, "faces": effects.faces or None}

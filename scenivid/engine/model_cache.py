@@ -29,7 +29,7 @@ class ModelCache:
         style = self._load(settings, device, settings.precision)
         if settings.precision != "auto" or style.precision == "own":
             return style
-        shared = share_choice(settings.agreed, f"precision of {settings.style}", style.precision)
+        shared = share_choice(settings.shared_choices, f"precision of {settings.style}", style.precision)
         return style if shared == style.precision else self._load(settings, device, shared)
 
     def compile(
@@ -46,7 +46,7 @@ class ModelCache:
         if settings.engine != "auto" or compiled.engine == "own" or str(device) != "cpu":
             return compiled
         choice = f"engine of {settings.style} at {size[1]}x{size[0]}"
-        if (shared := share_choice(settings.agreed, choice, compiled.engine)) == compiled.engine:
+        if (shared := share_choice(settings.shared_choices, choice, compiled.engine)) == compiled.engine:
             return compiled
         if style.engine == "openvino" and style in self._entries.values():  # a caller's own can't be reloaded
             resolved = settings.precision == "auto" and style.precision != "own"

@@ -179,7 +179,7 @@ def make_plan(
     threads = allocate_threads(parallel, device.cores)
     # On two cores, the other stages fill one of them, and a second worker would only cost memory.
     reuse_threads = Threads(1, threads.each, threads.filters) if device.cores == 2 else threads
-    workers = (reuse_threads if reuse else threads).painters
+    workers = (reuse_threads if reuse else threads).workers
     reasons["workers"] = f"{workers}, for {device.cores} cores" if parallel else "1, as the model has a state"
     batch, reasons["batch"] = _choose_batch(settings.batch, small, tensors)
     is_large = size[0] * size[1] > (_LARGE_TENSORS if tensors else _LARGE_PLANES)
@@ -264,7 +264,7 @@ def _reuse_obstacle(settings: StylizeSettings, context: int | None, small: tuple
 
 def _needs_planes(settings: StylizeSettings, consistency: float, interval: int) -> bool:
     skips_frames = (settings.twos or interval > 1) and consistency > 0 and settings.flow in _DIS
-    return skips_frames or settings.carried is not None
+    return skips_frames or settings.keyframe_cache is not None
 
 
 def _choose_inference_size(

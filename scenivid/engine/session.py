@@ -77,7 +77,7 @@ class Session:
             self._outcomes.merge(boundary.outcomes)
         self._last_pts, self._last_checksum = Fraction(0), 0
         self._size: tuple[int, int] | None = None
-        self._device = device = _choose_device(settings.device, settings.agreed)
+        self._device = device = _choose_device(settings.device, settings.shared_choices)
         with frame_memory(), ExitStack() as stack:
             seek_to = Fraction(boundary.last) if boundary and boundary.seeks else None
             self._reader = reader = self._open_reader(seek_to)
@@ -310,11 +310,11 @@ def _keyframe_alpha(settings: StylizeSettings, output: Path) -> tuple[bool, list
     Returns:
         The decision, and for transparent keyframes, a note that explains it to the user.
     """
-    keyframes = read_keyframes(settings.carried)
+    keyframes = read_keyframes(settings.keyframe_cache)
     if keyframes is None or not keyframes.transparent or settings.strength == 0:
         return False, []
     note = "the keyframes have transparency: the paint was"
-    if settings.style != str(settings.carried):
+    if settings.style != str(settings.keyframe_cache):
         background = "the video" if settings.style == "none" else f"the style {settings.style}"
         return False, [f"{note} composited over {background}"]
     if is_standard_output(output):

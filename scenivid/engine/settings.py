@@ -35,8 +35,15 @@ if TYPE_CHECKING:
 OptionKind = Literal["text", "flag", "file", "path", "number", "integer", "time", "rate", "size"]
 T = TypeVar("T")
 _NUMBERS = ("number", "integer", "time")
-SPELLINGS = {"inference_size": "paint", "interpolate": "key_frames"}
-"""The manual's names for the fields that keep a former name, under which reports and journals store them."""
+SPELLINGS = {
+    "inference_size": "paint",
+    "interpolate": "key_frames",
+    "keyframe_cache": "carried",
+    "prestylized": "painted_film",
+    "prestylized_fps": "painted_fps",
+    "shared_choices": "agreed",
+}
+"""The current names for the fields that keep a former name, under which reports and journals store them."""
 _UNRESOLVED = ResolvedStyle("", StyleFile("none"))
 
 
@@ -206,7 +213,7 @@ class StylizeSettings:
     painted_fps: Fraction | None = None
     """Frame rate of `painted_film`; None takes its own rate, or the source's if it has none."""
     carried: Path | None = None
-    """Cache file of the painted keyframes that are propagated through the video (`painted_settings`)."""
+    """Cache file of the painted keyframes that are propagated through the video (`keyframe_settings`)."""
     key_frames: int | Literal["auto"] = option(1, "Performance", "integer", 1, 4, ("auto",), "auto|1..4",
         help="Frame interpolation: run the model on about every Nth frame only; saves time with slow models.")
     twos: bool = option(False, "Style", "flag",
@@ -246,6 +253,10 @@ class StylizeSettings:
         look: ResolvedStyle = _UNRESOLVED
         inference_size: int | Literal["auto", "full"] = "auto"
         interpolate: int | Literal["auto"] = 1
+        keyframe_cache: Path | None = None
+        prestylized: Path | None = None
+        prestylized_fps: Fraction | None = None
+        shared_choices: Path | None = None
     else:
         look: InitVar[ResolvedStyle] = _UNRESOLVED
     # fmt: on
@@ -284,8 +295,8 @@ class StylizeSettings:
             raise ConfigError(
                 "--twos can't be combined with --hdr keep: each HDR frame has its own brightness"
             )
-        if self.painted_fps is not None and not 0 < self.painted_fps <= 1000:
-            raise ConfigError(f"painted_fps must be in (0, 1000], got {float(self.painted_fps):g}")
+        if self.prestylized_fps is not None and not 0 < self.prestylized_fps <= 1000:
+            raise ConfigError(f"painted_fps must be in (0, 1000], got {float(self.prestylized_fps):g}")
         if self.duration == 0:
             raise ConfigError("duration must be more than 0 seconds")
         _ = self.reading  # `ReadSettings` validates its own fields
@@ -324,7 +335,7 @@ class StylizeSettings:
     @property
     def paints(self) -> bool:
         """Whether these settings change the image at all."""
-        has_style = self.model != "none" or any((self.like, self.painted_film, self.carried))
+        has_style = self.model != "none" or any((self.like, self.prestylized, self.keyframe_cache))
         return (has_style or self.effects.draws) and self.strength > 0
 
     @property

@@ -118,7 +118,7 @@ def keyframe_settings(
     trim_cache(index, manifest)
     keyframes = read_keyframes(index)
     style = over if over is not None and keyframes and keyframes.transparent else str(index)
-    return replace(settings, style=style, carried=index)
+    return replace(settings, style=style, keyframe_cache=index)
 
 
 def format_time(seconds: Fraction | float) -> str:

@@ -30,12 +30,17 @@ _MAX_PARALLEL_FRAMES = 4
 class Threads:
     """How the CPU cores are allocated to inference and to the other stages."""
 
-    painters: int
+    workers: int
     """Number of frames that are stylized in parallel."""
     each: int
     """Number of inference threads for each of those frames."""
     filters: int
     """Number of OpenCV threads in each stage."""
+
+    @property
+    def painters(self) -> int:
+        """The former name of `workers`, which a custom `Stylizer.for_size` may read."""
+        return self.workers
 
 
 def allocate_threads(stateless: bool, cores: int | None = None) -> Threads:

@@ -80,8 +80,8 @@ def cpu_settings(bf16: bool, threads: Threads) -> dict[str, Any]:
     """The configuration for compiling a model with OpenVINO's CPU plugin."""
     return {
         "INFERENCE_PRECISION_HINT": "bf16" if bf16 else "f32",
-        "INFERENCE_NUM_THREADS": threads.painters * threads.each,
-        "NUM_STREAMS": threads.painters,
+        "INFERENCE_NUM_THREADS": threads.workers * threads.each,
+        "NUM_STREAMS": threads.workers,
         "ENABLE_CPU_PINNING": False,  # other stages need the cores as well
     }
 

@@ -151,7 +151,7 @@ class StillRenderer:
                 aspect = cached_probe(source.path).sample_aspect
                 return self._render(clip, settings, long_side if whole else LONG_SIDE, aspect, reader)
 
-        key = user, frame_key, options, thumbnail or small, settings.carried
+        key = user, frame_key, options, thumbnail or small, settings.keyframe_cache
         with self._exclusive(thumbnail), _without_folders(files):
             return _cached(self._stills, key, render, _CACHED_STILLS)
 

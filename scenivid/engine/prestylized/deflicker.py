@@ -76,7 +76,7 @@ def deflicker_settings(
         raise ConfigError("--resume needs files: a pipe can't be read or written again")
     if checked and not has_pipe:
         _check_same_scene(source, painted, settings)
-    return replace(settings, style="none", painted_film=painted if is_pipe(painted) else painted.absolute())
+    return replace(settings, style="none", prestylized=painted if is_pipe(painted) else painted.absolute())
 
 
 def _check_same_scene(source: Path, stylized: Path, settings: StylizeSettings) -> None:

@@ -46,13 +46,16 @@ class PrestylizedReader:
             reader = self._video.reader
             self.notes = [f"{path.name}: {note}" for note in reader.notes]
             self.notes += _check_aspect_ratio(path, reader.info, source.info)
-            source_times, times = frame_times(source), frame_times(reader, settings.painted_fps, _MAX_STEP)
+            source_times, times = (
+                frame_times(source),
+                frame_times(reader, settings.prestylized_fps, _MAX_STEP),
+            )
             self._match = None
             if source_times is not None and times is not None:
                 first, stop = source_times.frame_range(settings.start, settings.duration)
                 self._match = match_frames(source_times, first, stop, times)
                 self.notes += self._match.notes
-            elif settings.painted_fps is not None:
+            elif settings.prestylized_fps is not None:
                 raise ConfigError("--painted-fps needs a file: frames from a pipe are matched one by one")
         except BaseException:
             self._video.close()
@@ -120,12 +123,12 @@ def open_prestylized(
         InputError, ConfigError: see `PrestylizedReader`.
         OutputError: writing the run's `output` would overwrite the stylized video.
     """
-    if settings.painted_film is None:
+    if settings.prestylized is None:
         yield None
         return
     if output is not None and not is_standard_output(output):
-        check_output(output, settings.painted_film, overwrite=True)
-    with closing(PrestylizedReader(settings.painted_film, source, settings)) as reader:
+        check_output(output, settings.prestylized, overwrite=True)
+    with closing(PrestylizedReader(settings.prestylized, source, settings)) as reader:
         yield reader
 
 

@@ -89,8 +89,13 @@ def adopt_settings(previous: Fingerprint, settings: StylizeSettings) -> StylizeS
     if settings.quality == "standard" and previous.settings.get("quality", "best") == "best":
         settings = replace(settings, quality="best")  # it reused no tiles
     file, usable = _keyframe_cache(previous)
-    if file and usable and settings.carried and file.stem == settings.carried.name.partition(".")[0]:
-        return replace(settings, style=str(file), carried=file)  # it was made from the same keyframes
+    if (
+        file
+        and usable
+        and settings.keyframe_cache
+        and file.stem == settings.keyframe_cache.name.partition(".")[0]
+    ):
+        return replace(settings, style=str(file), keyframe_cache=file)  # it was made from the same keyframes
     return replace(settings, style=model_version_of(settings.style, previous))
 
 

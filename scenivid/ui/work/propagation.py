@@ -56,7 +56,7 @@ def propagate_keyframes(values: Mapping[str, Any], meter: Meter) -> None:
                 raise DataError(strip_folders(str(exc), *private_folders)) from exc
         write_file(
             propagation_file(source, choices),
-            json.dumps({"style": result.style, "carried": str(result.carried)}),
+            json.dumps({"style": result.style, "carried": str(result.keyframe_cache)}),
         )
 
     if (values["length"] or 0.0) > _SHORT_S:
@@ -109,12 +109,12 @@ def engine_settings(source: Path, choices: Choices, device: str, files: Files = 
         return settings
     try:
         record = json.loads(propagation_file(source, choices).read_text(encoding="utf-8"))
-        style, carried = Path(record["style"]), Path(record["carried"])
+        style, cache_file = Path(record["style"]), Path(record["carried"])
     except (OSError, ValueError, KeyError, TypeError):
-        style = carried = Path()
-    if not (style.is_file() and carried.is_file()):
+        style = cache_file = Path()
+    if not (style.is_file() and cache_file.is_file()):
         raise ConfigError("these keyframes have not been propagated yet: call POST /api/painted first")
-    return replace(settings, style=str(style), carried=carried)
+    return replace(settings, style=str(style), keyframe_cache=cache_file)
 
 
 @contextmanager
