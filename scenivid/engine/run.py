@@ -1,7 +1,7 @@
 """A complete run in one process, from a video or an image sequence to another.
 
-Memory use doesn't grow with the length of the video, and neither the batch size nor tiling affects the
-output. An error anywhere stops every thread and leaves no partial file.
+Memory use doesn't grow with the length of the video, and an error anywhere stops every thread and leaves no
+partial file.
 """
 
 from __future__ import annotations
