@@ -33,6 +33,8 @@ _EFFECTS = {
     "face_strength": ("FLOAT", {"default": 1.0, "min": 0.0, "max": 1.0, "step": 0.05}),
     "only": (["everything", "people", "subjects", "background"], {"tooltip": "The rest stays as filmed"}),
     "mask": ("MASK", {"tooltip": "One mask, or one for each image: 1 is stylized, 0 stays as filmed"}),
+    "line_width": ("FLOAT", {"default": 1.0, "min": 0.25, "max": 3.0, "step": 0.05,
+                             "tooltip": "Factor on the width of the lines of ink and anime"}),
 }  # fmt: skip
 """Optional inputs, so that saved workflows without them still load."""
 

@@ -8,6 +8,7 @@ import numpy as np
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.scene import Scene
 from scenivid.imaging.colour import luma_of
+from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import add_resized
@@ -16,6 +17,13 @@ from scenivid.notes import Note
 
 _GLOW_SIDE = 192
 """Long side at which glow is computed, in pixels; it has no finer detail."""
+_FLARE = np.array([0.62, 0.48, 0.26], np.float32)
+"""RGB that is screened over the corner from which the light comes, at full strength."""
+_FLARE_REACH = (-0.1, 1.25)
+"""Position along the light's direction, −1..1 across the frame, over which that gradient rises."""
+_FILTER = np.array([0.36, 0.26, 0.02], np.float32)
+"""Share of red, green and blue that is filtered out in the opposite corner, at full strength."""
+_FILTER_REACH = (0.15, -1.2)
 NO_GLOW = f"{Note.NO_GLOW}: the input has no highlights"
 
 
@@ -44,7 +52,10 @@ def regrade(canvas: Canvas, rgb: Plane, gain: Plane, offset: Plane) -> None:
 
 
 class Glow:
-    """Bloom around highlights and a soft diffusion, as in anime, with a strength of 0..1."""
+    """Bloom around highlights and a soft diffusion, as in anime, with a strength of 0..1.
+
+    A drawing, whose light has been metered, also gets a warm gradient from that side and a cool one opposite.
+    """
 
     def __init__(self, strength: float) -> None:
         self._strength = strength
@@ -60,10 +71,25 @@ class Glow:
         spared = 1 - 0.7 * wide_blur(skin_likeness(rgb), side / 240)
         light = wide_blur(bloom + spill, side / 240) * (self._strength * spared)[..., None]
         added = cv.transform(light * (1 - rgb), scene.result.from_rgb)  # the screen blend mode
-        if added[..., 0].max() < 0.5 / 255:
+        change = added[..., 0].max()
+        if scene.light is not None:
+            gain, offset = _gradients(scene.light, rgb.shape[:2], self._strength)
+            regrade(scene.result, rgb, gain, offset)
+            change = max(change, offset.max())
+        if change < 0.5 / 255:
             scene.skipped("glow", NO_GLOW)
         else:
             scene.applied("glow")
         for plane, part in zip((scene.result.luma, *scene.result.chroma), cv.split(added), strict=True):
             add_resized(plane, part, out=plane)
         cv.threshold(scene.result.luma, 1, 1, cv2.THRESH_TRUNC, dst=scene.result.luma)
+
+
+def _gradients(light: Light, size: tuple[int, ...], strength: float) -> tuple[Plane, Plane]:
+    """The gain and the offset of RGB, [h, w, 3]. Night and black-and-white footage get none."""
+    side, amount = (np.asarray(one).item() for one in (light.side, strength * light.daylight * light.colour))
+    down, across = (np.linspace(-1, 1, length, dtype=np.float32) for length in size)
+    towards = (side * across - down[:, None]) / (1 + abs(side))
+    flare = amount * smoothstep(towards, *_FLARE_REACH)[..., None] * _FLARE
+    shade = amount * smoothstep(towards, *_FILTER_REACH)[..., None] * _FILTER
+    return (1 - flare) * (1 - shade), flare

@@ -20,6 +20,7 @@ import numpy as np
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.turns import Turn
+from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.letterbox import Bars
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.resampling import halve, resize
@@ -57,6 +58,8 @@ class Scene:
     """Orders this frame's access to the state of the layers."""
     matte: Matte | None = None
     """Where the subjects are, if the plan has `matte`."""
+    light: Light | None = None
+    """The light of the shot, as arrays, if the style is a drawing with flat colours."""
 
     @property
     def display_size(self) -> tuple[int, int]:

@@ -24,6 +24,7 @@ from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.stage import Analyse, EstimateFlow
 from scenivid.stages.backend import Backend
 from scenivid.stages.deflicker.stage import Deflicker
+from scenivid.stages.expose import Expose
 from scenivid.stages.finish.stage import Finish, PassThrough
 from scenivid.stages.flatten import flatten_stages
 from scenivid.stages.interpolate.hold import Hold
@@ -187,6 +188,8 @@ def _list_stages(
         stages.append(EstimateFlow(workers))
     if plan.matte:
         stages.append(EstimateMatte(plan.format.size, request.pixel_aspect))
+    if plan.drawing:
+        stages.append(Expose(backend, plan.drawing.options.amount, plan.drawing.layered))
     if keyframes is not None:
         assert not plan.tensors, "painted keyframes need the plane backend"
         stages.append(PropagateKeyframes(keyframes, plan.format.size, workers))
@@ -205,8 +208,8 @@ def _list_stages(
             stages.append(Guard(backend))
         if plan.consistency > 0:
             stages.append(Deflicker(backend, plan.consistency))
-    if plan.flats > 0:
-        stages += flatten_stages(backend, plan.flats, workers)
+    if plan.drawing:
+        stages += flatten_stages(backend, plan.drawing, workers)
     if plan.motion and plan.motion.interval > 1:
         stages.append(Interpolate(plan.format.inference_size))
     stages.append(Finish(backend, plan.blend, plan.ink, workers))

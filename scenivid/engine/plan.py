@@ -13,12 +13,14 @@ from typing import Any, Literal
 import numpy as np
 
 from scenivid.engine.settings import StylizeSettings
+from scenivid.imaging.drawing.steps import REFERENCE_SIDE, DrawingOptions, scale_for
 from scenivid.machine.cores import Threads, allocate_threads
 from scenivid.motion.dis import Effort
 from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.key_frames import MAX_INTERVAL
 from scenivid.stages.analyse.stage import MotionPlan
 from scenivid.stages.finish.planes import size_for_inference
+from scenivid.stages.flatten import DrawingPlan
 from scenivid.stages.formats import FrameFormat
 from scenivid.stages.pipeline import QUEUE_DEPTH
 from scenivid.stages.reuse.stages import ReusePlan
@@ -28,6 +30,8 @@ from scenivid.styles.families import upscaled_size
 
 _DRAFT_SIDE = 360
 """Largest shorter side at which a draft runs the model, in pixels."""
+_LAYERED_SIDES = {"draft": _DRAFT_SIDE, "standard": REFERENCE_SIDE, "best": 1080}
+"""The shorter side at which a drawing with layers runs the model, by `--quality`."""
 _REUSE = {"standard": (2.1 / 255, Effort.BRISK), "draft": (4.0 / 255, Effort.ROUGH)}
 """The tolerance and the effort of `ReusePlan`; `eval/quality_levels.py` measures their effect."""
 _NOT_SHARPENED = 1.3
@@ -41,6 +45,7 @@ _MAX_COMPOSITORS = 6
 _DIS = ("auto", "dis")
 """The values of `--flow` that mean DIS for planes. Skipping frames and reusing results need it."""
 _NO_TWOS = "no frames are held: --twos needs a style other than none, --flow dis and --consistency above 0"
+_NO_DRAWING = "--line-width and --layers have no effect on this style: use --style ink or anime"
 _NO_INTERPOLATION = "every frame is stylized: --interpolate needs --flow dis and --consistency above 0"
 
 
@@ -111,8 +116,8 @@ class Plan:
     """Number of frames on which effects are drawn at once."""
     guard: bool = False
     consistency: float = 0.0
-    flats: float = 0.0
-    """The amount of `flatten_stages`."""
+    drawing: DrawingPlan | None = None
+    """None for a model without flat colours."""
     blend: float = 1.0
     ink: float = 0.0
     """`blend` and `ink` are as in `Finish`."""
@@ -143,7 +148,8 @@ def make_plan(
     upscaled = upscaled_size(model.card, size) if settings.paint == "auto" and small == size else None
     if upscaled is not None:
         reasons["upscaling"] = f"to {upscaled[1]}x{upscaled[0]} for the model, which works best at that size"
-    obstacle = _reuse_obstacle(settings, model.context, small)
+    context = None if model.card.flats else model.context  # a change of exposure would outdate every tile
+    obstacle = _reuse_obstacle(settings, context, small)
     requested, interval, reasons["interpolation"] = _choose_interval(
         settings, source, model, on_cpu, obstacle
     )
@@ -162,14 +168,21 @@ def make_plan(
         interval, reasons["interpolation"] = 1, "off, as it needs DIS, deflickering, planes and no --twos"
     if obstacle is None and (tensors or upscaled is not None):
         obstacle = "the tensor backend has no tiles" if tensors else "frames are upscaled for the model"
-    reuse = None if obstacle else plan_reuse(settings, model.context, size, small)
+    reuse = None if obstacle else plan_reuse(settings, context, size, small)
     reasons["reuse"] = f"off, as {obstacle}" if obstacle else f"on, for --quality {settings.quality}"
 
     effects = settings.effects
     effort = Effort.FINE if effects.textures else Effort.BRISK
     if reuse and effects.textures:
         reuse = replace(reuse, effort=effort)
-    matte = effects.only is not None
+    drawing = None
+    if model.card.flats:
+        options = DrawingOptions(model.card.flats * model.strength, settings.line_width, scale_for(small))
+        # Interpolation warps the strokes together with the colours.
+        drawing = DrawingPlan(options, settings.layers == "on", small if interval > 1 else size)
+    elif settings.line_width != 1 or settings.layers == "on":
+        notes += (_NO_DRAWING,)
+    matte = effects.only is not None or bool(drawing and drawing.layered)
     follows_motion = effects.follow_motion or matte
     step_motion = follows_motion and (flow == "none" or interval > 1)
     if follows_motion:
@@ -209,7 +222,7 @@ def make_plan(
         compositors=min(device.cores, _MAX_COMPOSITORS),
         guard=settings.guard == "on",
         consistency=consistency,
-        flats=model.card.flats * model.strength,
+        drawing=drawing,
         blend=min(settings.strength / model.strength, 1.0),
         ink=settings.ink if settings.ink is not None else model.ink or 0.0,
         reported=reported,
@@ -224,8 +237,10 @@ def needs_planes(settings: StylizeSettings) -> bool:
     return _needs_planes(settings, settings.consistency, interval)
 
 
-def inference_side(settings: StylizeSettings, preferred: int | None) -> int | None:
+def inference_side(settings: StylizeSettings, preferred: int | None, flats: bool = False) -> int | None:
     """The shorter side for `--inference-size auto`, given the model's preference; None for the frame's."""
+    if flats and settings.layers == "on":
+        return _LAYERED_SIDES[settings.quality]
     return min(preferred or _DRAFT_SIDE, _DRAFT_SIDE) if settings.quality == "draft" else preferred
 
 
@@ -272,9 +287,11 @@ def _choose_inference_size(
 ) -> tuple[tuple[int, int], str]:
     if model.kind == "identity":
         return size, "the full size, as no model runs"
-    side = inference_side(settings, model.paint_size) if model.kind == "model" else model.paint_size
+    side = model.paint_size
+    if model.kind == "model":
+        side = inference_side(settings, side, model.card.flats > 0)
     height, width = inference_size(settings, size, side)
-    origin = "the style" if side == model.paint_size else "--quality draft"
+    origin = "the style" if side == model.paint_size else f"--quality {settings.quality}"
     return (height, width), f"{width}x{height}, from {origin if settings.paint == 'auto' else 'the settings'}"
 
 

@@ -248,6 +248,11 @@ class StylizeSettings:
         help="Speed of the painted clouds; 0 stops them, and the twinkling of stars.")
     sky_detect: str = option("careful", "Style", choices=("careful", "eager"),
         help="eager also replaces a sky that the model is unsure of.")
+    line_width: float = option(1.0, "Style", "number", 0.25, 3,
+        help="Factor on the width of the lines of ink and anime.")
+    layers: str | None = option(None, "Style", choices=("off", "on"),
+        help="Draw people and animals as cels in front of a painted background; for ink and anime. [default:"
+             " from the style]")
     # The style as read from its file. It is not a field, but `dataclasses.replace` carries it over.
     if TYPE_CHECKING:
         look: ResolvedStyle = _UNRESOLVED

@@ -5,41 +5,76 @@ Borders are replicated.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import cache
-from typing import Any
+from typing import Any, Concatenate, ParamSpec, Protocol, TypeAlias, TypeVar
 
 import cv2
 import numpy as np
 
 from scenivid.imaging.planes import cv
-from scenivid.imaging.tensors import sample_border
+from scenivid.imaging.tensors import array_module, sample_border
 from scenivid.machine.lazy import torch
 from scenivid.pixels import resize_bilinear
 
 _DERIVATIVES = (1.0,), (-0.5, 0.0, 0.5), (1.0, -2.0, 1.0)
 
 
-def join(*images: Any) -> Any:
+class Field(Protocol):
+    """An image of floats: a NumPy array, [C, h, w], or a batch of them as a tensor, [N, C, h, w]."""
+
+    @property
+    def shape(self) -> tuple[int, ...]: ...
+    def clip(self, low: Any, high: Any, /) -> Field: ...
+    def __getitem__(self, index: Any, /) -> Field: ...
+    def __add__(self, other: Any, /) -> Field: ...
+    def __radd__(self, other: Any, /) -> Field: ...
+    def __sub__(self, other: Any, /) -> Field: ...
+    def __rsub__(self, other: Any, /) -> Field: ...
+    def __mul__(self, other: Any, /) -> Field: ...
+    def __rmul__(self, other: Any, /) -> Field: ...
+    def __truediv__(self, other: Any, /) -> Field: ...
+    def __rtruediv__(self, other: Any, /) -> Field: ...
+    def __neg__(self) -> Field: ...
+    def __abs__(self) -> Field: ...
+
+
+Value: TypeAlias = Field | float
+_Field = TypeVar("_Field", bound=Field)
+_Rest = ParamSpec("_Rest")
+
+
+def keeps_type(
+    function: Callable[Concatenate[Any, _Rest], Any],
+) -> Callable[Concatenate[_Field, _Rest], _Field]:
+    """Tell the type checker that a function with a branch for each library returns the kind that it takes."""
+    return function
+
+
+@keeps_type
+def join(x: Any, *others: Any) -> Any:
     """Concatenate the channels."""
-    return np.concatenate(images) if isinstance(images[0], np.ndarray) else torch.cat(images, 1)
+    return np.concatenate((x, *others)) if isinstance(x, np.ndarray) else torch.cat((x, *others), 1)
 
 
-def split(x: Any, counts: Sequence[int]) -> list[Any]:
-    """Split into images with these numbers of channels."""
-    return [x[..., sum(counts[:n]) : sum(counts[: n + 1]), :, :] for n in range(len(counts))]
+def split(x: Field) -> list[Field]:
+    """Split into images of one channel."""
+    return [x[..., index : index + 1, :, :] for index in range(int(x.shape[-3]))]
 
 
+@keeps_type
 def image_mean(x: Any) -> Any:
     """The mean of each channel, keeping all axes."""
     return x.mean((-2, -1))[..., None, None]
 
 
-def falloff(x: Any) -> Any:
-    """A weight that is 1 at 0, and a half at ±1."""
-    return 1 / (1 + x * x)
+@keeps_type
+def log(x: Any) -> Any:
+    """The natural logarithm."""
+    return array_module(x).log(x)
 
 
+@keeps_type
 def mix_channels(x: Any, weights: tuple[float, float, float], bias: float) -> Any:
     """The weighted sum of three channels plus `bias`, keeping the channel axis."""
     if isinstance(x, np.ndarray):
@@ -48,11 +83,13 @@ def mix_channels(x: Any, weights: tuple[float, float, float], bias: float) -> An
     return sum((weight * x[:, index : index + 1] for index, weight in enumerate(weights)), bias)
 
 
+@keeps_type
 def sum_channels(x: Any) -> Any:
     """Sum the channels, keeping the channel axis."""
     return x.sum(-3)[..., None, :, :]
 
 
+@keeps_type
 def zero_border(x: Any, margin: int) -> Any:
     """Set the outermost `margin` rows and columns to zero."""
     middle = x[..., margin:-margin, margin:-margin]
@@ -61,6 +98,7 @@ def zero_border(x: Any, margin: int) -> Any:
     return torch.nn.functional.pad(middle, [margin] * 4)
 
 
+@keeps_type
 def rescale(x: Any, factor: float) -> Any:
     """Resize bilinearly by `factor`; at 0.5 that is a 2×2 average."""
     if isinstance(x, np.ndarray):
@@ -68,38 +106,82 @@ def rescale(x: Any, factor: float) -> Any:
     return torch.nn.functional.interpolate(x, scale_factor=factor, mode="bilinear", align_corners=False)
 
 
+@keeps_type
 def resize_to(x: Any, size: Sequence[int]) -> Any:
     """Resize bilinearly to a height and width."""
     if isinstance(x, np.ndarray):
         return x if x.shape[1:] == tuple(size) else resize_bilinear(x, (size[0], size[1]))
+    if x.shape[2:] == tuple(size):
+        return x
     return torch.nn.functional.interpolate(x, tuple(size), mode="bilinear", align_corners=False)
 
 
+@keeps_type
+def resize_cubic(x: Any, size: Sequence[int]) -> Any:
+    """Resize one channel bicubically to a height and width."""
+    if x.shape[-2:] == tuple(size):
+        return x
+    if isinstance(x, np.ndarray):
+        return cv.resize(x[0], (size[1], size[0]), interpolation=cv2.INTER_CUBIC)[None]
+    return torch.nn.functional.interpolate(x, tuple(size), mode="bicubic", align_corners=False)
+
+
+@keeps_type
+def shrink(x: Any, halvings: int = 1) -> Any:
+    """Halve the resolution several times. Odd sides are rounded up."""
+    for _ in range(halvings):
+        x = resize_to(x, [(side + 1) // 2 for side in x.shape[-2:]])
+    return x
+
+
+@keeps_type
+def coarse_blur(x: Any, sigma: float) -> Any:
+    """Blur with a wide Gaussian. The result has a lower resolution, at which `sigma` is about two pixels."""
+    halvings = max(int(np.log2(sigma / 1.4)), 0)
+    return gaussian_filter(shrink(x, halvings), sigma / 2**halvings)
+
+
+@keeps_type
+def next_pixels(x: Any, axis: int) -> Any:
+    """Each pixel's neighbour below, for an `axis` of -2, or to its right, for -1."""
+    parts = (x[..., 1:, :], x[..., -1:, :]) if axis == -2 else (x[..., 1:], x[..., -1:])
+    return np.concatenate(parts, axis) if isinstance(x, np.ndarray) else torch.cat(parts, axis)
+
+
+@keeps_type
 def average_pool(x: Any, side: int) -> Any:
     """Average blocks of `side` pixels a side; `side` is a power of two that divides the height and width."""
     return x if side == 1 else average_pool(rescale(x, 0.5), side // 2)
 
 
+@keeps_type
 def box_filter(x: Any, side: int) -> Any:
     """Average the square around each pixel; `side` is odd."""
     return _separable_filter(x, [1 / side] * side, [1 / side] * side)
 
 
+@keeps_type
 def gaussian_filter(x: Any, sigma: float, tail: float = 2.5) -> Any:
     """Blur with a Gaussian that is truncated at `tail` times `sigma`."""
     kernel = cv2.getGaussianKernel(2 * round(tail * sigma) + 1, sigma).ravel().tolist()
     return _separable_filter(x, kernel, kernel)
 
 
+@keeps_type
+def dilate(x: Any, side: int) -> Any:
+    """The maximum of one channel in the square around each pixel; `side` is odd."""
+    if isinstance(x, np.ndarray):
+        return cv2.dilate(x[0], np.ones((side, side), np.uint8))[None]
+    return torch.nn.functional.max_pool2d(x, side, 1, side // 2)
+
+
+@keeps_type
 def close(x: Any, side: int) -> Any:
     """Morphological closing of one channel: fill the dips that are narrower than `side`, which is odd."""
-    if isinstance(x, np.ndarray):
-        return cv2.morphologyEx(x[0], cv2.MORPH_CLOSE, np.ones((side, side), np.uint8))[None]
-    for _ in range(2):
-        x = -torch.nn.functional.max_pool2d(x, side, 1, side // 2)
-    return x
+    return -dilate(-dilate(x, side), side)
 
 
+@keeps_type
 def average_along(x: Any, direction: Sequence[Any], steps: Sequence[float], scale: int = 1) -> Any:
     """For each step, average one channel with its samples at ± step · direction.
 
@@ -119,6 +201,7 @@ def average_along(x: Any, direction: Sequence[Any], steps: Sequence[float], scal
     return x
 
 
+@keeps_type
 def sample_at_offsets(image: Any, offset: Any) -> Any:
     """Resize a tensor to the size of `offset`, [N, 2, H, W], displacing each sample by its (x, y) pixels."""
     height, width = offset.shape[-2:]
@@ -128,11 +211,13 @@ def sample_at_offsets(image: Any, offset: Any) -> Any:
     return sample_border(image, grid)
 
 
+@keeps_type
 def derivative(x: Any, horizontal: int, vertical: int) -> Any:
     """Central differences of these orders, each 0..2."""
     return _separable_filter(x, _DERIVATIVES[horizontal], _DERIVATIVES[vertical])
 
 
+@keeps_type
 def squared_gradient(x: Any) -> Any:
     """The squared gradient magnitude of each channel, from central differences."""
     dx, dy = derivative(x, 1, 0), derivative(x, 0, 1)

@@ -16,12 +16,14 @@ TINT = (0.20, 0.15, 0.21)
 """Red, green and blue that remain under a full line, whatever lies below: ink is slightly violet."""
 LOCAL = 0.24
 """How much of the underlying colour is added to `TINT`, so that lines look richer than grey."""
+_DENSEST = 1.2
+"""The largest amount of ink. The silhouettes of cels exceed 1, so that they are dark on pale colours too."""
 
 
 def compose(flat: Tensor, line: Tensor, ink: float = DEFAULT_INK) -> Tensor:
     """Draw lines over flat colour: a line multiplies what lies below it, so skin gets brown lines.
 
-        out = flat · (1 − a · (1 − tint − local · flat)),   a = clamp(ink · line, 0, 1)
+        out = flat · (1 − a · (1 − tint − local · flat)),   a = clamp(ink · line, 0, 1.2)
 
     Args:
         flat: RGB in [0, 1], [N, 3, H, W], float.
@@ -32,7 +34,7 @@ def compose(flat: Tensor, line: Tensor, ink: float = DEFAULT_INK) -> Tensor:
         RGB in [0, 1], the shape of `flat`. `flat` itself where `line` or `ink` is 0.
     """
     tint = _tint(flat.dtype, flat.device)
-    amount = (ink * line).clamp(0, 1)
+    amount = (ink * line).clamp(0, _DENSEST)
     return flat * (1 - amount * (1 - tint - LOCAL * flat))
 
 

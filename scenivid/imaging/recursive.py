@@ -9,6 +9,7 @@ from typing import Any
 
 import numpy as np
 
+from scenivid.imaging.fields import keeps_type
 from scenivid.imaging.planes import Plane, cv
 from scenivid.machine.kernels import kernel, lerp
 from scenivid.machine.lazy import torch
@@ -17,6 +18,7 @@ _DOUBLINGS = 9
 """Steps of the parallel scan. It reaches 512 pixels, where no filter of ours has any weight left."""
 
 
+@keeps_type
 def recursive_blur(image: Any, down: Any, right: Any) -> Any:
     """Filter in all four directions with out[i] = lerp(in[i], out[i − 1], link).
 

@@ -19,7 +19,7 @@ from collections.abc import Callable
 from functools import cache, cached_property, update_wrapper
 from pathlib import Path
 from pickle import UnpicklingError
-from types import FunctionType
+from types import CodeType, FunctionType
 from typing import Any, TypeVar, cast
 
 import numpy as np
@@ -178,6 +178,36 @@ class _Subroutine(_Helper):
         return intrinsic(declare)
 
 
+class _Generated(_Helper):
+    """A helper whose body a function emits as LLVM instructions."""
+
+    def __init__(self, emit: Callable[..., None], parameters: tuple[object, ...]) -> None:
+        super().__init__(emit)
+        self._parameters = parameters
+
+    @cached_property
+    def digest(self) -> int:
+        return zlib.crc32(repr((_code_text(self._function.__code__), self._parameters)).encode())
+
+    @cached_property
+    def compiled(self) -> Any:
+        from numba import types
+        from numba.extending import intrinsic
+
+        def generate(context: Any, builder: Any, signature: Any, values: Any) -> Any:
+            data = context.make_array(signature.args[0])(context, builder, values[0]).data
+            self._function(builder, data, values[1], *self._parameters)
+            return context.get_dummy_value()
+
+        return intrinsic(lambda context, array, number: (types.void(array, number), generate))
+
+
+def _code_text(code: CodeType) -> object:
+    """What a function and its nested functions do, without their addresses in memory."""
+    constants = [_code_text(one) if isinstance(one, CodeType) else one for one in code.co_consts]
+    return code.co_code, code.co_names, constants
+
+
 def _load_without_compiler(dispatcher: Any, signature: tuple[Any, ...]) -> bool:
     """Load cached code; False if there is none.
 
@@ -235,6 +265,25 @@ def compiler_problem() -> str | None:
 def kernel(function: _Function) -> _Function:
     """Decorate a kernel. It takes positional arguments, and is compiled for each combination of types."""
     return cast(_Function, _Kernel(function))
+
+
+def generated_kernel(emit: Callable[..., None], *parameters: object) -> Callable[..., None]:
+    """Return a kernel of an array and an integer, whose body `emit` writes.
+
+    Args:
+        emit: takes llvmlite's builder, a pointer to the array's data, the integer and `parameters`.
+        parameters: values whose `repr` identifies the kernel in the cache.
+    """
+    names = globals() | {"_generated_body": _Generated(emit, parameters)}
+    return _Kernel(FunctionType(_generated.__code__, names))
+
+
+_generated_body: Callable[..., None]
+"""Each generated kernel has its own."""
+
+
+def _generated(array: Any, number: int) -> None:
+    _generated_body(array, number)  # noqa: F821
 
 
 def helper(function: _Function) -> _Function:

@@ -9,8 +9,11 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Iterable, Sequence
 from typing import Any, Protocol, TypeAlias, TypeVar
 
-from scenivid.imaging.drawing.flats import Drawing, History
+from scenivid.imaging.drawing.colours import Drawing
+from scenivid.imaging.drawing.surfaces import Surfaces
+from scenivid.imaging.fields import Field
 from scenivid.imaging.planes import Plane
+from scenivid.imaging.pointwise import Tree
 from scenivid.motion.dis import Effort
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.pixels import Clip, PlanarImage, StoredClip
@@ -69,17 +72,29 @@ class Backend(Protocol[P]):
     def deflicker(self, part: P, index: int, history: Any, consistency: float) -> tuple[Images, Any]:
         """Deflicker one frame. Returns it and the new history; a history of None starts a new one."""
 
-    def drawing(self, part: P, index: int) -> Drawing | None:
-        """Return one stylized frame for `stages.flatten`; None if it has no outline map."""
+    def unstack(self, fields: Tree) -> list[Tree]:
+        """Split the fields of a part, in any dataclass, into those of its frames."""
 
-    def from_drawing(self, drawing: Drawing) -> Images:
-        """The inverse of `drawing`."""
+    def stack(self, frames: Sequence[Tree]) -> Tree:
+        """The inverse of `unstack`."""
 
-    def warp_surfaces(self, part: P, index: int, surfaces: Any) -> History:
-        """Warp the previous frame's `Drawing.surfaces` onto a frame that has motion."""
+    def source_luma(self, part: P) -> Field:
+        """Return the luma of the source at the inference size."""
+
+    def drawing(self, part: P) -> Drawing | None:
+        """Return the stylized frames for `stages.flatten`; None if they have no outline map."""
+
+    def with_drawing(self, part: P, drawing: Drawing) -> P:
+        """The inverse of `drawing`. The outline map may have the output size."""
+
+    def warp_surfaces(self, part: P, index: int, surfaces: Surfaces) -> tuple[Surfaces, Field]:
+        """Warp the previous frame's surfaces onto a frame that has motion.
+
+        Also returns the flow's confidence.
+        """
 
     def with_deflickered(self, part: P, outputs: Sequence[Images | None]) -> P:
-        """Store the outputs of `deflicker` or `from_drawing` in the part, as `with_stylized` does."""
+        """Store the outputs of `deflicker` in the part, as `with_stylized` does."""
 
     def save_history(self, history: Any) -> object:
         """Return a history of `deflicker` in the form in which it is saved."""

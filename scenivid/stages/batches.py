@@ -7,7 +7,9 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from scenivid.effects.scene import ANALYSIS_SIDE
-from scenivid.imaging.drawing.flats import Drawing
+from scenivid.imaging.drawing.exposure import Light
+from scenivid.imaging.drawing.steps import Analysis
+from scenivid.imaging.pointwise import leaves
 from scenivid.imaging.tensors import enlarge
 from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import Motion, working_size
@@ -46,7 +48,9 @@ class Batch:
     """The matte of each frame, on the host, if the run has `EstimateMatte`."""
     stylized: Tensor | None = None
     """Float RGB, [T, 3, h, w], with a fourth channel if there is a line field."""
-    drawings: tuple[Drawing | None, ...] = ()
+    light: Light | None = None
+    analysis: Analysis | None = None
+    strokes: Tensor | None = None
     failed: tuple[int, ...] = ()
     """Indices of the frames on which the model failed, so that the source is the result."""
     ready: Any = None
@@ -57,9 +61,14 @@ class Batch:
 
     def tensors(self) -> Iterator[Tensor]:
         """All tensors on the device."""
-        parts = self, self.motion, self.step_motion, *self.drawings
-        values = (value for part in parts if part for value in vars(part).values())
+        values = *vars(self).values(), *leaves((self.motion, self.step_motion, self.light, self.analysis))
         return (value for value in values if isinstance(value, torch.Tensor))
+
+    def download_light(self) -> Sequence[Light | None]:
+        """Copy each frame's light to the host."""
+        if self.light is None:
+            return [None] * len(self.cuts)
+        return [Light(*fields) for fields in torch.stack(list(leaves(self.light)), 1).cpu().numpy()]
 
     def download_motion(self) -> Sequence[PlaneMotion | None]:
         """Copy each frame's motion since the previous one to the host, at about its estimated size."""

@@ -1,34 +1,52 @@
-"""The stages that fill line art with flat colours; see `imaging.drawing.flats`. Only one is ordered."""
+"""The stages that turn line art into a drawing; see `imaging.drawing.steps`. Only one is ordered."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from typing import Any
 
-from scenivid.imaging.drawing.flats import fill, find_surfaces, stabilize
+import numpy as np
+
+from scenivid.imaging.drawing.steps import DrawingOptions, analyse, draw
+from scenivid.imaging.drawing.surfaces import stabilize
+from scenivid.imaging.fields import resize_to
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Part, with_state
 from scenivid.stages.pipeline import Stage
 
 
-def flatten_stages(backend: Backend[Any], amount: float, workers: int = 1) -> list[Stage]:
-    """The stages that flatten colours by `amount`, 0..1, and redraw the lines."""
-    return [_FindSurfaces(backend, workers), _Stabilize(backend), _Fill(backend, amount, workers)]
+@dataclass(frozen=True)
+class DrawingPlan:
+    """How a run draws the output of a model whose card has `flats`."""
+
+    options: DrawingOptions
+    layered: bool
+    """Whether the matte separates cels from the background."""
+    stroke_size: tuple[int, int]
+    """Height and width at which strokes are drawn."""
+
+
+def flatten_stages(backend: Backend[Any], plan: DrawingPlan, workers: int = 1) -> list[Stage]:
+    """The stages that flatten and light the colours, and draw the strokes. They need `Expose`."""
+    return [_FindSurfaces(backend, plan, workers), _Stabilize(backend), _Fill(backend, plan, workers)]
 
 
 @dataclass(eq=False)
 class _FindSurfaces(Stage):
     backend: Backend[Any]
+    plan: DrawingPlan
     workers: int
     name: str = "surfaces"
 
     def __call__(self, part: Part) -> Part:
-        if part.skipped:
+        if part.skipped or len(part.failed) == len(part.cuts) or not (drawing := self.backend.drawing(part)):
             return part
-        drawings = (
-            None if n in part.failed else self.backend.drawing(part, n) for n in range(len(part.cuts))
-        )
-        return replace(part, drawings=tuple(drawing and find_surfaces(drawing) for drawing in drawings))
+        assert part.light is not None
+        matte = source = None
+        if self.plan.layered:
+            matte = self.backend.upload([np.stack([one.subjects, one.skin, one.hair]) for one in part.mattes])
+            source = self.backend.source_luma(part)
+        return replace(part, analysis=analyse(drawing, part.light, self.plan.options, matte, source))
 
 
 @dataclass(eq=False)
@@ -41,24 +59,36 @@ class _Stabilize(Stage):
     def __call__(self, part: Part) -> Part:
         if part.skipped:
             return part
-        drawings = []
-        for index, drawing in enumerate(part.drawings):
-            if drawing and part.motion and self._state is not None and not part.cuts[index]:
-                drawing = stabilize(drawing, self.backend.warp_surfaces(part, index, self._state))
-            self._state = drawing and drawing.surfaces
-            drawings.append(drawing)
-        return with_state(replace(part, drawings=tuple(drawings)), self)
+        if part.analysis is None:
+            self._state = None
+            return with_state(part, self)
+        frames = []
+        for index, surfaces in enumerate(self.backend.unstack(part.analysis.surfaces)):
+            if part.motion and self._state is not None and not part.cuts[index]:
+                surfaces = stabilize(
+                    surfaces, self._state, *self.backend.warp_surfaces(part, index, self._state)
+                )
+            self._state = None if index in part.failed else surfaces
+            frames.append(surfaces)
+        analysis = replace(part.analysis, surfaces=self.backend.stack(frames))
+        return with_state(replace(part, analysis=analysis), self)
 
 
 @dataclass(eq=False)
 class _Fill(Stage):
     backend: Backend[Any]
-    amount: float
+    plan: DrawingPlan
     workers: int
     name: str = "fill"
 
     def __call__(self, part: Part) -> Part:
-        if any(part.drawings):
-            images = [one and self.backend.from_drawing(fill(one, self.amount)) for one in part.drawings]
-            part = self.backend.with_deflickered(replace(part, drawings=()), images)
-        return part
+        if part.analysis is None:
+            return part
+        assert part.light is not None
+        size = self.plan.stroke_size
+        alpha = getattr(part.source, "opacity", None)
+        if alpha is not None:
+            alpha = resize_to(self.backend.upload(alpha / np.float32(np.iinfo(alpha.dtype).max)), size)
+        drawing = draw(part.analysis, part.light, self.plan.options, size, alpha)
+        drawn: Part = self.backend.with_drawing(replace(part, analysis=None), drawing)
+        return drawn

@@ -7,7 +7,8 @@ from dataclasses import dataclass, replace
 from typing import TypeAlias, TypeVar
 
 from scenivid.imaging import colour
-from scenivid.imaging.drawing.flats import Drawing
+from scenivid.imaging.drawing.exposure import Light
+from scenivid.imaging.drawing.steps import Analysis
 from scenivid.imaging.planes import Planes
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.matte import Matte
@@ -54,8 +55,12 @@ class Frame:
     """The tiles to stylize if results are reused; None at a cut, and for a repeat of the previous frame."""
     patches: tuple[Planes, ...] = ()
     """The model's output for the regions of `update`, or for the whole frame."""
-    drawings: tuple[Drawing | None, ...] = ()
+    light: Light | None = None
+    """The light of the shot, if the run has `Expose`."""
+    analysis: Analysis | None = None
     """The stylized frame with its surfaces, between the stages of `stages.flatten`."""
+    strokes: colour.Plane | None = None
+    """The line field at the output size, in place of that of `stylized`."""
     result: Clip | StoredClip | None = None
     """The output frame, from `Finish` on."""
     pending_motion: Callable[[], PlaneMotion | None] | None = None

@@ -11,9 +11,12 @@ import numpy as np
 
 from scenivid.imaging import colour
 from scenivid.imaging.colour import RGB_MATRIX
-from scenivid.imaging.drawing.flats import Drawing, History
+from scenivid.imaging.drawing.colours import Drawing
+from scenivid.imaging.drawing.surfaces import Surfaces
+from scenivid.imaging.fields import Field
 from scenivid.imaging.ink import TINT
 from scenivid.imaging.planes import Plane, Planes, State, copy_state, is_finite
+from scenivid.imaging.pointwise import Tree, leaves, map_leaves
 from scenivid.imaging.resampling import AREA_FACTOR, resize
 from scenivid.machine.cores import available_cores
 from scenivid.machine.lazy import torch
@@ -126,18 +129,30 @@ class PlaneBackend:
         history = history or PlaneDeflicker(*self.format.inference_size, consistency)
         return history.step(part.planes, self._stylized_planes(part), part.motion, part.cut), history
 
-    def drawing(self, part: Frame, index: int) -> Drawing | None:
+    def unstack(self, fields: Tree) -> list[Tree]:
+        return [fields]
+
+    def stack(self, frames: Sequence[Tree]) -> Tree:
+        return frames[0]
+
+    def source_luma(self, part: Frame) -> Field:
+        assert part.guide is not None
+        return part.guide[None]
+
+    def drawing(self, part: Frame) -> Drawing | None:
         planes = self._stylized_planes(part)
         return None if planes.line is None else Drawing(planes.luma[None], planes.chroma, planes.line[None])
 
-    def from_drawing(self, drawing: Drawing) -> Planes:
-        return Planes(drawing.luma[0], drawing.chroma, drawing.line[0])
+    def with_drawing(self, part: Frame, drawing: Drawing) -> Frame:
+        (luma,), chroma, (line,) = leaves(drawing)
+        if line.shape == luma.shape:
+            return replace(part, stylized=Planes(luma, chroma, line), planes=None)
+        return replace(part, stylized=Planes(luma, chroma), strokes=line, planes=None)
 
-    def warp_surfaces(self, part: Frame, index: int, surfaces: Plane) -> History:
+    def warp_surfaces(self, part: Frame, index: int, surfaces: Surfaces) -> tuple[Surfaces, Field]:
         assert part.motion is not None
         warper = Warper(np.moveaxis(part.motion.flow, 2, 0))
-        warped = np.stack([warper.linear(plane) for plane in surfaces])
-        return History(surfaces, warped, resize(part.motion.confidence, surfaces.shape[1:]))
+        return map_leaves(lambda field: warper.linear(field[0])[None], surfaces), part.motion.confidence[None]
 
     def with_deflickered(self, part: Frame, outputs: Sequence[Planes | None]) -> Frame:
         return replace(part, stylized=outputs[0], planes=None)
@@ -160,7 +175,7 @@ class PlaneBackend:
             result = self._finish_yuv(part, part.source, blend, ink)
         else:
             result = self._finish_rgb(part, part.source, blend, ink)
-        return replace(part, rgb=None, planes=None, guide=None, stylized=None, result=result)
+        return replace(part, rgb=None, planes=None, guide=None, stylized=None, strokes=None, result=result)
 
     def _downscale(self, source: Clip | StoredClip) -> tuple[PlanarImage | None, Planes, Plane]:
         """Compute a frame's `rgb`, `planes` and `guide`."""
@@ -194,6 +209,7 @@ class PlaneBackend:
             colours, line = colour.to_rgb(stylized.luma, stylized.chroma, RGB_MATRIX), stylized.line
         else:
             colours, line = stylized[:3], stylized[3] if len(stylized) > 3 else None
+        line = line if frame.strokes is None else frame.strokes
         pens = [Ink(ink, tint, line if ink > 0 else None) for tint in TINT]
         image: Plane = np.empty((3, *size), np.float32)
         if self.format.upscales:
@@ -220,8 +236,9 @@ class PlaneBackend:
         luma: colour.Plane = np.empty(source.luma.shape[1:], np.uint8)
         chroma: colour.Plane = np.empty(source.chroma.shape[1:], np.uint8)
         pens = [Ink()] * 3
-        if planes.line is not None and ink > 0:
-            pens = Ink.for_yuv(planes.line, ink, matrix, chroma.shape[1:])
+        line = planes.line if frame.strokes is None else frame.strokes
+        if line is not None and ink > 0:
+            pens = Ink.for_yuv(line, ink, matrix, chroma.shape[1:])
         if self.format.upscales:
             full, full_levels = source.luma[0], colour.levels(source.layout.full_range)[0]
             finish_plane(planes.luma, frame.guide, full, luma, full_levels, luma_levels, pens[0])

@@ -7,14 +7,19 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Sequence
 from dataclasses import dataclass, replace
+from operator import itemgetter
+from typing import cast
 
 import numpy as np
 import torch
 from torch import Tensor
 
-from scenivid.imaging.drawing.flats import Drawing, History
+from scenivid.imaging.drawing.colours import Drawing
+from scenivid.imaging.drawing.surfaces import Surfaces
+from scenivid.imaging.fields import Field
 from scenivid.imaging.ink import compose
 from scenivid.imaging.planes import Plane
+from scenivid.imaging.pointwise import Tree, leaves, map_leaves
 from scenivid.imaging.tensors import resize_area
 from scenivid.motion.consistency import Motion, estimate_motion
 from scenivid.motion.dis import Effort
@@ -65,7 +70,7 @@ class TensorBackend:
         return analyser.step(part.rgb)
 
     def upload(self, images: Sequence[PlanarImage]) -> Tensor:
-        return torch.from_numpy(np.stack(images)).to(self.device)
+        return _upload(torch.from_numpy(np.stack(images)), self.device)
 
     @torch.inference_mode()
     def stylize(
@@ -110,20 +115,29 @@ class TensorBackend:
         frame = slice(index, index + 1)
         return deflicker(part.rgb[frame], part.stylized[frame], history, part.motion.at(index), consistency)
 
-    @torch.inference_mode()
-    def drawing(self, part: Batch, index: int) -> Drawing | None:
+    def unstack(self, fields: Tree) -> list[Tree]:
+        return [map_leaves(itemgetter(slice(n, n + 1)), fields) for n in range(len(next(leaves(fields))))]
+
+    def stack(self, frames: Sequence[Tree]) -> Tree:
+        return map_leaves(lambda *fields: torch.cat(fields), *frames)
+
+    def source_luma(self, part: Batch) -> Field:
+        assert part.rgb is not None
+        return luma(part.rgb)
+
+    def drawing(self, part: Batch) -> Drawing | None:
         assert part.stylized is not None
-        return Drawing.from_rgb(part.stylized[index : index + 1]) if part.stylized.shape[1] > 3 else None
+        return Drawing.from_rgb(part.stylized) if part.stylized.shape[1] > 3 else None
 
-    def from_drawing(self, drawing: Drawing) -> Tensor:
-        image: Tensor = drawing.to_rgb()
-        return image
+    def with_drawing(self, part: Batch, drawing: Drawing) -> Batch:
+        return replace(part, stylized=cast(Tensor, drawing.rgb()), strokes=cast(Tensor, drawing.line))
 
-    def warp_surfaces(self, part: Batch, index: int, surfaces: Tensor) -> History:
+    def warp_surfaces(self, part: Batch, index: int, surfaces: Surfaces) -> tuple[Surfaces, Field]:
         assert part.motion is not None
-        motion, size = part.motion.at(index), (surfaces.shape[2], surfaces.shape[3])
-        warped = warp(surfaces, resize_flow(motion.flow, size))
-        return History(surfaces, warped, resize_area(motion.confidence, size))
+        motion = part.motion.at(index)
+        fields = torch.cat(list(leaves(surfaces)), 1)
+        warped = iter(warp(fields, resize_flow(motion.flow, (fields.shape[2], fields.shape[3]))).split(1, 1))
+        return map_leaves(lambda _: next(warped), surfaces), motion.confidence
 
     def save_history(self, history: DeflickerState | None) -> object:
         return history
@@ -135,6 +149,7 @@ class TensorBackend:
     def finish(self, part: Batch, blend: float, ink: float) -> Batch:
         assert part.pixels is not None and part.rgb is not None and part.stylized is not None
         source, image, line = to_float(part.pixels), part.stylized[:, :3], part.stylized[:, 3:]
+        line = line if part.strokes is None else part.strokes
         has_lines = line.shape[1] > 0 and ink > 0
         if self.format.upscales:
             image = finish(image, luma(part.rgb), luma(source), line if has_lines else None, ink)
@@ -147,7 +162,7 @@ class TensorBackend:
         depth = self.format.depth or np.uint8
         pixels = _download(to_pixels(image, torch.uint8 if depth is np.uint8 else torch.uint16))
         result = with_pixels(part.source, pixels.numpy(), depth)
-        return replace(part, pixels=None, rgb=None, stylized=None, result=result)
+        return replace(part, pixels=None, rgb=None, stylized=None, strokes=None, result=result)
 
 
 class _BatchMotion:

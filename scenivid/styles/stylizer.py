@@ -7,13 +7,13 @@ import warnings
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from importlib.util import find_spec
-from typing import Any, Self
+from typing import Any, Self, cast
 
 import torch
 from torch import Tensor, nn
 
 from scenivid.errors import ConfigError
-from scenivid.imaging.drawing.flats import flatten_rgb
+from scenivid.imaging.drawing.steps import draw_images
 from scenivid.imaging.ink import DEFAULT_INK, apply_ink
 from scenivid.machine.cores import Threads, use_threads
 from scenivid.machine.devices import choose_dtype
@@ -122,10 +122,13 @@ def convert_to_openvino(
 
 def stylize_images(style: Stylizer, images: Tensor) -> Tensor:
     """Stylize independent images, [N, 3, H, W], with the model's flat colours and its default ink."""
-    styled, _ = style.translate(images, [True] * len(images), None, None)
-    if style.card.flats and styled.shape[1] > 3:
-        styled = flatten_rgb(styled.float(), style.card.flats * style.strength)
-    return apply_ink(styled, style.ink)
+
+    def translate(rgb: Tensor) -> Tensor:
+        return style.translate(rgb, [True] * len(rgb), None, None)[0].float()
+
+    return apply_ink(
+        cast(Tensor, draw_images(translate, images, style.card.flats * style.strength)), style.ink
+    )
 
 
 def make_stylizer(

@@ -81,10 +81,11 @@ def inference_pixels(size: tuple[int, int], choices: Choices, reused: bool = Fal
     if choices.style not in (PAINTED, "none"):
         with suppress(ScenividError):  # the style of a finished job may have been removed
             card = card_of(choices.style)
-    side = inference_side(settings, (card and card.paint) or DEFAULT_INFERENCE_SIZE)
+    flats = bool(card and card.flats)
+    side = inference_side(settings, (card and card.paint) or DEFAULT_INFERENCE_SIZE, flats)
     small = inference_size(settings, size, side)
     larger = upscaled_size(card, size) if card and choices.paint == "auto" and small == size else None
-    context = MULTIPLE if reused and card and card.architecture == "pyramid" else None
+    context = MULTIPLE if reused and card and card.architecture == "pyramid" and not flats else None
     return round(prod(larger or small) * (_REUSE_COST if plan_reuse(settings, context, size, small) else 1))
 
 

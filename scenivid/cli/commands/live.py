@@ -29,7 +29,7 @@ _HEADINGS = {"Viewer": "host port open", **VIDEO_HEADINGS}
     "style strength ink style-image style-predictor like consistency flow flow-weights device precision tile"
     " engine inference-size interpolate max-pixels"
     " onnx-layout onnx-range onnx-output-range onnx-channels onnx-tensorrt"
-    " sky sky-seed sky-drift sky-detect glow faces face-strength only mask"
+    " sky sky-seed sky-drift sky-detect glow faces face-strength only mask line-width layers"
 )
 @setting_option("quality", "draft")
 @click.option(

@@ -1,69 +1,137 @@
-"""Gives flat colours the light of anime: bright midtones, open blacks and cool shadows.
-
-Hue and lightness are as in `flats`, at half resolution. The functions accept arrays and tensors.
-"""
+"""Gives flat colours the light of anime: clear midtones, warm light, and blue shade in place of black."""
 
 from __future__ import annotations
 
-from typing import Any
+from dataclasses import dataclass
 
-from scenivid.imaging.fields import close, falloff, image_mean, join, resize_to, split, sum_channels
-from scenivid.imaging.tensors import array_module
-
-_COOL, _RICHER = (0.024, 0.005), 0.14
-"""Hue (Cb, Cr) and relative saturation that the first shadow tone adds."""
-_SKYLIGHT, _GREY = (0.022, -0.003), 0.04
-"""Hue that dark greys gain, since anime has few neutral ones, and the saturation at which that is halved."""
-_NIGHT, _DULL, _BRIGHT = 0.1, 0.24, 0.62
-"""Mean luma at which the lift of the midtones begins, at which it is 1, and at which it ends."""
-_LIFT = 1.45
-"""Gain of the lift at black. It falls towards white, where it would bleach pale patterns."""
-_TOE, _CLEARER = 0.09, 0.45
-"""Luma below which the lift fades, so that eyes and black hair stay dark, and the saturation that it adds."""
-_WARM, _SKIN_LIFT = 0.035, 0.17
-"""Redness from which a colour may be skin, and the largest lift there: dark skin is not underexposure."""
-_MONOCHROME = 0.007
-"""Mean saturation below which footage counts as black and white, and isn't tinted."""
-_METERING_FLOOR = 0.015
-"""Weight of every pixel in the mean luma, besides its coverage by lines: a backlit subject counts most."""
-_AMBIENT, _DARK, _DAYLIGHT = 0.08, 0.34, 0.3
-"""Luma that black gains, so that lines show on it; luma at which the gain ends; mean luma of daylight."""
-_FEATURE = 9
-"""Half-resolution pixels. Narrower things, such as eyes and letters, gain only as much as what is around."""
+from scenivid.imaging.drawing.colours import Hue, to_lightness
+from scenivid.imaging.drawing.exposure import Light
+from scenivid.imaging.drawing.layers import ByLayer, Layers
+from scenivid.imaging.fields import Field, close, shrink
+from scenivid.imaging.pointwise import falloff, maximum, mix, pointwise, rise, smooth_rise, square
 
 
-def meter(luma: Any, coverage: Any) -> Any:
-    """The lift that a frame needs, 0..1, given each pixel's coverage by lines."""
-    subject = coverage + _METERING_FLOOR
-    key = image_mean(luma * subject) / image_mean(subject)
-    ramps = (key - _NIGHT) / (_DULL - _NIGHT), (_BRIGHT - key) / (_BRIGHT - _DULL)
-    return array_module(luma).minimum(*ramps).clip(0, 1)
+@dataclass(frozen=True)
+class Tint:
+    """A change of hue. Negative blue is yellow, and negative red is cyan."""
+
+    blue: float
+    red: float
 
 
-def warmth(hue: Any) -> Any:
-    """1 where a colour may be skin."""
-    blue, red = split(hue, (1, 1))
-    return ((red + 0.15 * blue) * (1 / _WARM)).clip(0, 1)
+# The colours of light and shade.
+_SHADOW = Tint(blue=0.08, red=0.0)
+"""A flat shadow, for each unit of lightness that it takes away."""
+_WARM_SHADOW = Tint(blue=0.005, red=0.05)
+"""The same on skin and other warm colours of a cel, which blue would make grey."""
+_SHADE = Tint(blue=0.062, red=-0.032)
+"""The darker parts of the background."""
+_WARM_SHADE = Tint(blue=0.05, red=-0.004)
+"""The same on warm colours, which turn violet; `_SHADE` would make wood olive."""
+_SUNLIGHT = Tint(blue=-0.008, red=0.008)
+"""The brighter parts of the background, unless they are blue."""
+_SKYLIGHT = Tint(blue=0.028, red=-0.016)
+"""Greys of the background, since anime has few neutral ones."""
+_BLACK = Tint(blue=0.45, red=-0.09)
+"""Black, for each unit of luma that it gains."""
+_COMPLEXION = Tint(blue=-0.022, red=0.02)
+"""Skin that dull light has made grey."""
+
+# Tone and saturation.
+_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.25, skin=0.14, hair=0.05)
+"""Lift of the midtones in daylight, so that cels stand out."""
+_DULL_LIFT = ByLayer(plain=0.6, background=0.65, cel=0.45, skin=0.05, hair=0.1)
+"""Further lift in a dull scene."""
+_SUN_LIFT = 0.25
+"""Further lift of the brighter parts of the background."""
+_SPARED = ByLayer(plain=0.85, background=0.3, cel=0.3)
+"""Share of `_DULL_LIFT` that warm colours lose, since they may be skin that no matte has found."""
+_SATURATION = ByLayer(plain=0.15, background=0.25, cel=0.33, skin=0.0)
+"""Relative gain of saturation. Warm and vivid colours gain less."""
+_WARM_SATURATION = 0.2
+_RICHER_SHADOW = 0.35
+"""Relative gain of saturation for each unit of lightness that a shadow takes away."""
+_AMBIENT = ByLayer(plain=0.08, background=0.075, cel=0.085, skin=0.025, hair=0.065)
+"""Luma that black gains in daylight, so that lines show on it."""
+_CURVE = 1.4
+"""Gain of a lift at black. It falls towards white, where it would bleach pale patterns."""
+_TOE = 0.09
+"""Luma below which a lift fades, so that eyes and black hair stay dark."""
+
+# What counts as what.
+_DULL = (0.62, 0.24)
+"""`Light.key` at which a scene is not dull, and fully so."""
+_SUNLIT = (-0.3, 0.5)
+_SHADED = (0.25, -0.9)
+"""Lightness, relative to the key's, over which the background becomes light, and shade."""
+_BELOW_WHITE = (0.95, 0.55)
+"""Luma over which light and shade begin to act, so that whites stay white and keep their detail."""
+_DARK = (0.36, 0.0)
+"""Luma over which a colour becomes black."""
+_FEATURE = 11
+"""Half-resolution pixels. Narrower things, such as eyes and letters, are only as black as what is around."""
+_YELLOWISH = (0.0, -0.02)
+"""Blue hue over which `_SUNLIGHT` begins."""
+_NEUTRAL = 0.03
+_GREYISH = 0.1
+_VIVID = 0.3
+"""Saturations at which a colour is half of each."""
 
 
-def spare_skin(lift: Any, hue: Any) -> Any:
-    """Limit the lift on what may be skin, and on the features within it."""
-    return lift - close(warmth(hue), _FEATURE) * (lift - _SKIN_LIFT).clip(0, 1)
+def relight(
+    luma: Field, hue: Hue, shadow: Field, layers: Layers, light: Light, amount: float
+) -> tuple[Field, Hue]:
+    """Light full-size luma and half-size hue by `amount`.
+
+    `shadow` is the lightness that shadows have taken.
+    """
+    small = shrink(luma)
+    relative = to_lightness(small) - to_lightness(light.key)
+    lift, ambient, hue = _design(small, close(small, _FEATURE), relative, hue, shadow, layers, light, amount)
+    return _brighten(luma, lift, ambient), hue
 
 
-def tint_colours(hue: Any, light: Any, shadow: Any, lift: Any) -> Any:
-    """The change of hue that makes shadows cooler and lifted colours clearer."""
-    saturation = sum_channels(abs(hue))
-    coloured = (image_mean(saturation) * (1 / _MONOCHROME) - 1).clip(0, 1)
-    dark_grey = falloff(saturation * (1 / _GREY)) * (0.6 - 0.6 * light).clip(0, 1)
-    cooler = join(*(cool * shadow + sky * dark_grey for cool, sky in zip(_COOL, _SKYLIGHT, strict=True)))
-    return hue * (_RICHER * shadow + _CLEARER * lift) + coloured * cooler
+@pointwise
+def _design(
+    luma: Field,
+    surroundings: Field,
+    relative: Field,
+    hue: Hue,
+    shadow: Field,
+    layers: Layers,
+    light: Light,
+    amount: float,
+) -> tuple[Field, Field, Hue]:
+    """The lift of the midtones, the luma that is added, and the new hue."""
+    warmth = hue.warmth
+    saturation = hue.saturation
+    scenery = layers.background * rise(luma, _BELOW_WHITE) * light.daylight
+    sun = scenery * smooth_rise(relative, _SUNLIT)
+    shade = scenery * smooth_rise(relative, _SHADED)
+
+    dullness = rise(light.key, _DULL) * (1 - _SPARED.at(layers) * warmth) * (1 - shade / 2)
+    lift = light.daylight * (_LIFT.at(layers) + _DULL_LIFT.at(layers) * dullness) + _SUN_LIFT * sun
+    ambient = light.daylight * _AMBIENT.at(layers) * square(rise(surroundings, _DARK))
+
+    warm_cel = maximum(warmth * layers.cel, layers.skin)
+    greyness = falloff(saturation / _GREYISH)
+    tints = (
+        (_SHADOW, shadow * (1 - warm_cel)),
+        (_WARM_SHADOW, shadow * warm_cel),
+        (_SHADE, shade * (1 - warmth)),
+        (_WARM_SHADE, shade * warmth * (1 + greyness) / 2),
+        (_SUNLIGHT, sun * rise(hue.blue, _YELLOWISH)),
+        (_SKYLIGHT, (scenery - shade) * falloff(saturation / _NEUTRAL)),
+        (_BLACK, ambient * greyness * (1 - layers.skin)),
+        (_COMPLEXION, layers.skin * warmth * greyness),
+    )
+    clearer = _SATURATION.at(layers) * mix(1, _WARM_SATURATION, warmth) * falloff(saturation / _VIVID)
+    gain = 1 + amount * (clearer + _RICHER_SHADOW * shadow)
+    blue = gain * hue.blue + amount * light.colour * sum(tint.blue * weight for tint, weight in tints)
+    red = gain * hue.red + amount * light.colour * sum(tint.red * weight for tint, weight in tints)
+    return amount * lift, amount * ambient, Hue(blue, red)
 
 
-def brighten(luma: Any, unshaded: Any, lift: Any, amount: float) -> Any:
-    """Lift midtones and blacks of full-size luma. `unshaded` is its half size, without shadow tones."""
-    daylight = ((image_mean(luma) - _NIGHT) / (_DAYLIGHT - _NIGHT)).clip(0, 1)
-    darkness = (1 - close(unshaded, _FEATURE) * (1 / _DARK)).clip(0, 1)
-    size, ambient = luma.shape[-2:], amount * _AMBIENT * daylight * darkness * darkness
-    curve = luma * luma * (1 - luma) * (_LIFT - luma) / (luma + _TOE)
-    return luma + resize_to(amount * lift, size) * curve + resize_to(ambient, size)
+@pointwise
+def _brighten(luma: Field, lift: Field, ambient: Field) -> Field:
+    return luma + lift * square(luma) * (1 - luma) * (_CURVE - luma) / (luma + _TOE) + ambient

@@ -1,98 +1,156 @@
-"""Redraws a model's outline map as thin, smooth strokes.
+"""Draws the ridges of a sketch as tapering strokes, at any resolution.
 
-The map is soft and faint where the model is unsure, and where deflickering has averaged a moving line. Its
-ridges still show where the lines run, and the ink around a ridge shows how much that line matters:
-
-    sketch   = the map, blurred mostly along its lines
-    pressure = sketch, blurred further along them, which closes gaps and fades specks
+    pressure = the sketch, blurred further along its lines, which fades specks
     distance = slope / curvature of log(sketch) (after Steger 1998); exact for a Gaussian profile
-    line     = opacity(pressure) · exp(−(distance / radius(pressure))²)
+    inside   = (radius(pressure)² − distance²) / (2 · radius)
 
-Lengths are in pixels. Like `imaging.fields`, the functions accept arrays and tensors.
+`inside` is the distance from the stroke's edge near that edge, and a parabola across the stroke. So it can be
+enlarged before it is thresholded.
 """
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Sequence
 
-import numpy as np
+from scenivid.imaging.drawing.layers import ByLayer, Layers
+from scenivid.imaging.drawing.sketch import Sketch
+from scenivid.imaging.fields import (
+    Field,
+    Value,
+    average_along,
+    coarse_blur,
+    derivative,
+    dilate,
+    gaussian_filter,
+    log,
+    resize_cubic,
+    shrink,
+    squared_gradient,
+)
+from scenivid.imaging.pointwise import clip, maximum, mix, pointwise, rise, sqrt, square
 
-from scenivid.imaging.fields import average_along, derivative, gaussian_filter, resize_to
-from scenivid.imaging.tensors import array_module
-from scenivid.machine.kernels import helper, pixelwise
+# Artwork. Radii are in pixels of a frame of 720 lines.
+_SILHOUETTE_RADIUS = 1.6
+_SILHOUETTE_OPACITY = 1.2
+_RADIUS = ByLayer(plain=1.45, background=0.9, cel=1.05, hair=0.9)
+"""Half the width of the other strokes, at full pressure."""
+_OPACITY = ByLayer(plain=0.95, background=0.85, cel=1.1, skin=1.0, hair=0.95)
+"""As `imaging.ink` applies it: below 1, a line is a darker tone of the colour beneath it."""
+_TAPER = ByLayer(plain=0.1, background=0.4, cel=0.5)
+"""1 makes the width proportional to the pressure, and 0 to its square root, which is more even."""
+_THINNING = ByLayer(plain=0.4, background=0.5, cel=0.55, skin=0.4, hair=1.0)
+"""Share of the surrounding pressure that a stroke loses, so that hair and clutter keep their strongest
+lines."""
+_ON_BLUR = 0.22
+"""Share of its pressure that a line of the background keeps on blur and around soft shadows."""
+_ON_WHITE = 1.2
+"""Gain of light strokes on white, where they are all that separates a pale object from a pale ground."""
+_ON_SILHOUETTE = 1.8
+"""Gain of light strokes on a silhouette."""
 
-_ACROSS, _DIRECTION = 0.9, 1.2
-"""Sigmas of the sketch's blur in all directions, and, at half resolution, of the window for its direction."""
-_SKETCH_STEPS, _PRESSURE_STEPS = (2.8,), (2.0, 2.0, 2.0)
-"""Steps of successive averages along the lines, at full and at half resolution. Short ones follow curves."""
-_SURROUND, _CROWDED, _THINNING = 6.0, 0.06, 0.4
-"""Sigma of a stroke's surroundings at half resolution, their mean pressure beside a single stroke, and the
-share of any excess that the stroke loses. So hair and clutter keep only their strongest lines."""
+# From the sketch to strokes.
+_PRESSURE = (0.1, 0.48)
+"""Pressure at which a stroke appears, and at which it is widest."""
+_PRESSURE_STEPS = (2.0, 2.0, 2.0)
+"""Steps of successive averages along the lines, in half-resolution pixels. Short ones follow curves."""
+_SURROUND = 6.0
+_UNCROWDED = 0.06
+"""Sigma of a stroke's surroundings, in half-resolution pixels, and their pressure beside a single stroke."""
+_SKETCH_SIGMA = 1.3
+"""Sigma of a line's profile in the sketch, in pixels. Distances are accurate to about one and a half times
+that."""
+_THINNEST = 0.6
+"""The least radius, in pixels of the sketch. A thinner stroke would alias, and is drawn paler instead."""
 _PAPER = 0.03
 """Added before the logarithm, so that ripples in blank areas aren't ridges."""
 _ROUND = 0.01
 """Difference between the two curvatures below which a ridge has no direction, as at a junction."""
 _FLAT = 1e-3
 """The least curvature, which plains and valleys get."""
-_LIGHTEST, _OPAQUE, _HEAVIEST = 0.09, 0.36, 0.52
-"""Pressure at which a stroke appears, at which it is opaque, and at which it is widest."""
-_THIN, _WIDE = 0.9, 1.38
-"""Radii of the lightest and of the heaviest stroke. Thinner ones would alias."""
-_ON_WHITE = 1.2
-"""Gain of light strokes on white, where they are all that separates a pale object from a pale ground."""
-_PALER = 0.25
-"""Loss of opacity on white, where a line of full strength would look heavier than on other colours."""
+_VALLEY = 0.4
+"""Share of an upward curvature that is subtracted, or bumps between two lines would be dots."""
+_OUTSIDE = -1.2
+"""The least value of `inside`, in pixels. Lower ones would ring when they are enlarged."""
+_EDGE = (-0.8, 0.5)
+"""Range of `inside`, in pixels of the sketch, over which a stroke's edge is antialiased."""
+_ALPHA_EDGE = (0.04, 0.12)
+"""Change of the blurred alpha channel within one sigma over which the outline of a cut-out appears."""
 
 
-def redraw_lines(line: Any, luma: Any) -> Any:
-    """Return a new outline map, 0..1. `luma` is that of the colours beneath it, at half resolution."""
-    size, half = line.shape[-2:], luma.shape[-2:]
-    along = _tangents(gaussian_filter(resize_to(line, half), 0.7))
-    # The blur comes last, or the blocks of `along` would leave ridges.
-    sketch = gaussian_filter(average_along(line, along, _SKETCH_STEPS, scale=2), _ACROSS)
-    pressure = average_along(resize_to(sketch, half), along, _PRESSURE_STEPS)
-    pressure = pressure - _THINNING * (gaussian_filter(pressure, _SURROUND) - _CROWDED).clip(0, 1)
-    pressure = pressure * (1 + _ON_WHITE * luma * luma * (1 - pressure / _HEAVIEST).clip(0, 1)) - _LIGHTEST
-    opacity, weight = ((pressure / (end - _LIGHTEST)).clip(0, 1) for end in (_OPAQUE, _HEAVIEST))
-    radius = _THIN + (_WIDE - _THIN) * weight
-    exponent = _squared_distance(sketch) * resize_to(-1 / (radius * radius), size)
-    profile = array_module(line).exp(exponent.clip(-20, 0))  # denormal numbers are slow
-    return profile * resize_to(opacity * (1 - _PALER * luma * luma), size)
+def draw_strokes(
+    sketch: Sketch, luma: Field, focus: Value, layers: Layers, width: float, size: Sequence[int]
+) -> Field:
+    """Return the outline map of the strokes, at the height and width `size`.
+
+    Args:
+        luma: that of the colours beneath, at half resolution.
+        focus: from `measure_focus`.
+        width: factor from the radii above to pixels of the sketch.
+    """
+    line = sketch.line
+    pressure = average_along(shrink(line), sketch.along, _PRESSURE_STEPS)
+    radius, opacity = _press(
+        pressure, coarse_blur(pressure, _SURROUND), luma, focus, sketch.silhouette, layers, width
+    )
+    if width > 1:  # a broad pen needs broad ridges
+        line = width * gaussian_filter(line, _SKETCH_SIGMA * (width**2 - 1) ** 0.5)
+        radius, opacity = (dilate(one, 2 * round(width - 1) + 1) for one in (radius, opacity))
+    height = log(line + _PAPER)
+    slopes = derivative(height, 1, 0), derivative(height, 0, 1)
+    curvatures = derivative(height, 2, 0), derivative(height, 1, 1), derivative(height, 0, 2)
+    inside = _inside(slopes, curvatures, radius, max(width, 1.0) ** 2)
+    # Finishing sharpens an enlarged frame, so the edge narrows by less than the enlargement.
+    sharpness = (int(size[0]) / int(line.shape[-2])) ** 0.5
+    return _cover(resize_cubic(inside, size), opacity, sharpness)
 
 
-def _tangents(sketch: Any) -> tuple[Any, Any]:
-    """The lines' direction (x, y), from the structure tensor. Its length falls from 1 to 0 at corners."""
-    xp, x, y = array_module(sketch), derivative(sketch, 1, 0), derivative(sketch, 0, 1)
-    xx, xy, yy = (gaussian_filter(product, _DIRECTION) for product in (x * x, x * y, y * y))
-    spread = xp.sqrt((xx - yy) ** 2 + 4 * xy * xy + 1e-16)
-    major, minor = spread + abs(xx - yy), -2 * xy
-    scale = spread / ((xx + yy + 1e-5) * xp.sqrt(major * major + minor * minor))
-    return scale * xp.where(xx < yy, major, minor), scale * xp.where(xx < yy, minor, major)
+def outline_alpha(strokes: Field, alpha: Field, width: float) -> Field:
+    """Add the silhouette of a cut-out to its strokes. `width` converts the radii above to their pixels."""
+    sigma = _SILHOUETTE_RADIUS * width
+    return _outline(strokes, squared_gradient(gaussian_filter(alpha, sigma)), sigma)
 
 
-def _squared_distance(sketch: Any) -> Any:
-    """From each pixel to the ridge, along the Hessian's first eigenvector; large on plains and in valleys."""
-    height = array_module(sketch).log(sketch + _PAPER)
-    derivatives = [derivative(height, *order) for order in ((1, 0), (0, 1), (2, 0), (1, 1), (0, 2))]
-    return (_to_ridges if isinstance(height, np.ndarray) else _to_ridge)(*derivatives)
+@pointwise
+def _outline(strokes: Field, slope: Field, sigma: float) -> Field:
+    return maximum(strokes, rise(sigma * sqrt(slope), _ALPHA_EDGE))
 
 
-@helper
-def _to_ridge(x: Any, y: Any, xx: Any, xy: Any, yy: Any) -> Any:
-    """For numbers and tensors alike, so max(a, 0) is written as (a + |a|) / 2."""
-    skew = 0.5 * (xx - yy)
-    spread = (skew * skew + xy * xy + _ROUND * _ROUND) ** 0.5
+@pointwise
+def _press(
+    pressure: Field,
+    surround: Field,
+    luma: Field,
+    focus: Value,
+    silhouette: Value,
+    layers: Layers,
+    width: float,
+) -> tuple[Field, Field]:
+    """The radius and the opacity of the strokes."""
+    inner = 1 - silhouette
+    pressure = pressure - inner * _THINNING.at(layers) * clip(surround - _UNCROWDED)
+    gain = _ON_WHITE * square(luma) + _ON_SILHOUETTE * silhouette
+    pressure = pressure * (1 + gain * clip(1 - pressure / _PRESSURE[1]))
+    weight = rise(pressure * mix(1, _ON_BLUR, inner * layers.background * (1 - focus)), _PRESSURE)
+    # Close to the square root, but with a finite slope at 0, so that no stroke appears suddenly.
+    weight = mix(3 * weight / (1 + 2 * weight), weight, _TAPER.at(layers))
+    radius = width * weight * mix(_RADIUS.at(layers), _SILHOUETTE_RADIUS, silhouette)
+    opacity = mix(_OPACITY.at(layers), _SILHOUETTE_OPACITY, silhouette)
+    return maximum(radius, _THINNEST), opacity * clip(radius / _THINNEST)
+
+
+@pointwise
+def _inside(slopes: tuple[Field, ...], curvatures: tuple[Field, ...], radius: Field, gain: float) -> Field:
+    """The distance is along the Hessian's first eigenvector; it is large on plains and in valleys."""
+    x, y, xx, xy, yy = (gain * one for one in (*slopes, *curvatures))
+    skew = (xx - yy) / 2
+    spread = sqrt(square(skew) + square(xy) + _ROUND**2)
     across = spread - skew
-    upward = spread + skew + yy  # subtracted, or bumps in the valley between two lines would be dots
-    bend = across - yy - 0.2 * (upward + abs(upward)) - _ROUND - _FLAT
-    curvature = 0.5 * (bend + abs(bend)) + _FLAT
-    slope = (across * x - 2.0 * xy * y) * x + (spread + skew) * y * y  # squared, and times 2 · spread
-    return (slope + 2e-5) / (2.0 * spread * curvature * curvature)
+    curvature = maximum(across - yy - _VALLEY * maximum(spread + skew + yy, 0) - _ROUND, _FLAT)
+    slope = (across * x - 2 * xy * y) * x + (spread + skew) * y * y  # squared, and times 2 · spread
+    squared_distance = (slope + 2e-5) / (2 * spread * square(curvature))
+    return maximum((square(radius) - squared_distance) / (2 * radius), _OUTSIDE)
 
 
-@pixelwise
-def _to_ridges(x: Any, y: Any, xx: Any, xy: Any, yy: Any) -> Any:
-    out = np.empty_like(x)
-    for i in range(len(out)):
-        out[i] = _to_ridge(x[i], y[i], xx[i], xy[i], yy[i])
-    return out
+@pointwise
+def _cover(inside: Field, opacity: Field, sharpness: float) -> Field:
+    return opacity * rise(inside * sharpness, _EDGE)

@@ -16,6 +16,7 @@ from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.scene import Layer, Scene, StatefulLayer
 from scenivid.effects.settings import Effects
 from scenivid.effects.turns import Turn
+from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.letterbox import Bars
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.matte import Matte
@@ -133,7 +134,15 @@ class Composite(PooledStage):
             motion = part.step_motion or part.motion
             matte = part.mattes[0] if part.mattes else None
             done = self._frame(
-                turn, part.source, part.result, part.cut, part.number, motion, matte, *part.letterboxed
+                turn,
+                part.source,
+                part.result,
+                part.cut,
+                part.number,
+                motion,
+                matte,
+                part.light,
+                *part.letterboxed,
             )
             return with_state(replace(part, result=done), self)
         finally:
@@ -165,12 +174,13 @@ class Composite(PooledStage):
         count = len(batch.cuts)
         motions = batch.download_motion() if self._tracks else [None] * count
         mattes = batch.mattes or [None] * count
+        lights = batch.download_light()
 
         def composite(index: int, turn: Turn) -> Any:
             try:
                 source, styled = (clip.part(index, index + 1) for clip in (batch.source, result))
                 about = batch.cuts[index], batch.number + index, motions[index], mattes[index]
-                return self._frame(turn, source, styled, *about, batch.letterboxed[index])
+                return self._frame(turn, source, styled, *about, lights[index], batch.letterboxed[index])
             finally:
                 turn.end()
 
@@ -187,6 +197,7 @@ class Composite(PooledStage):
         number: int,
         motion: PlaneMotion | None,
         matte: Matte | None,
+        light: Light | None,
         letterboxed: Letterboxed | None = None,
     ) -> Clip | StoredClip:
         if self._masking and isinstance(styled, StoredClip):  # mixing needs one colour matrix
@@ -206,6 +217,7 @@ class Composite(PooledStage):
             outcomes=self._outcomes,
             turn=turn,
             matte=matte,
+            light=light,
         )
         _draw(scene, self._drawing, min(1.0, self._strength / _FULL_FROM))
         _draw(scene, self._textures, self._strength)

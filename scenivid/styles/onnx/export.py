@@ -12,14 +12,14 @@ import warnings
 from collections.abc import Iterator
 from dataclasses import asdict, replace
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 import numpy as np
 import torch
 from torch import Tensor, nn
 
 from scenivid.errors import CheckpointError, OutputError
-from scenivid.imaging.drawing.flats import flatten_rgb
+from scenivid.imaging.drawing.steps import draw_images
 from scenivid.machine.atomic import write_file
 from scenivid.machine.lazy import optional_import
 from scenivid.pixels import from_signed, to_signed
@@ -60,17 +60,14 @@ class _GradedNetwork(nn.Module):
 
 
 class WithFlats(nn.Module):
-    """A style network followed by the flat colours of its card, if any, computed for each frame alone."""
+    """A style network with the exposure and flat colours of its card, if any, for each frame alone."""
 
     def __init__(self, network: nn.Module, card: ModelCard) -> None:
         super().__init__()
         self.network, self.amount = network, card.flats
 
     def forward(self, image: Tensor) -> Tensor:
-        styled: Tensor = self.network(image)
-        if self.amount:
-            styled = flatten_rgb(styled, self.amount)
-        return styled
+        return cast(Tensor, draw_images(self.network, image, self.amount))
 
 
 def unexported_keys(name_or_path: str) -> list[str]:

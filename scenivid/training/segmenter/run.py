@@ -95,7 +95,9 @@ class Recipe:
             raise ConfigError("give at least one source, and augment.backdrops if a source has paste")
         heights = {height for height, _ in self.sizes}
         if unserved := [one for one in heights if not any(source.serves(one) for source in self.sources)]:
-            raise ConfigError(f"no source serves samples of height {unserved[0]}: add it to a source's heights")
+            raise ConfigError(
+                f"no source serves samples of height {unserved[0]}: add it to a source's heights"
+            )
         if not self.name or Path(self.name).name != self.name:
             raise ConfigError(f"name must be a file name without a folder, got {self.name!r}")
 
@@ -147,7 +149,14 @@ class SegmenterProgram:
         labels = [*((name,) for name in recipe.classes), *recipe.unions]
         sizes = [(height, width) for height, width in recipe.sizes]
         self.data = SegmentationSamples(
-            recipe.sources, recipe.augment, recipe.classes, len(labels), sizes, recipe.batch, recipe.run.seed, recipe.unions
+            recipe.sources,
+            recipe.augment,
+            recipe.classes,
+            len(labels),
+            sizes,
+            recipe.batch,
+            recipe.run.seed,
+            recipe.unions,
         )
         self._stream = BatchStream({"sample": self.data}, recipe.batch, recipe.workers, world)
         allowed = torch.ones(UNKNOWN + 1, len(recipe.classes))
@@ -179,7 +188,9 @@ class SegmenterProgram:
         self.optimizer = SOAP(
             groups, betas=(0.9, 0.99), weight_decay=0, precondition_frequency=40, max_precondition_dim=128
         )
-        self._mixed = MixedPrecision(world.device, recipe.precision if has_native_bf16(world.device) else "fp32")
+        self._mixed = MixedPrecision(
+            world.device, recipe.precision if has_native_bf16(world.device) else "fp32"
+        )
         compile_if(self.net, recipe.compile)
 
     def state(self) -> Mapping[str, Stateful]:

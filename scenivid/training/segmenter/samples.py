@@ -222,7 +222,9 @@ def _as_poor_footage(rng: Generator, rgb: Pixels) -> Pixels:
         return np.asarray(cv.transform(rgb, np.tile(rng.dirichlet((3, 5, 1)), (3, 1))))
     if fault == "low resolution":
         scale = rng.uniform(0.3, 0.6)
-        return np.asarray(cv.resize(cv.resize(rgb, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA), size))
+        return np.asarray(
+            cv.resize(cv.resize(rgb, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA), size)
+        )
     # The light differs between the four corners.
     if fault == "coloured light":
         gains = np.exp(rng.normal(0, 0.3, 3) + rng.normal(0, 0.2, (2, 2, 3)))

@@ -1,10 +1,15 @@
 """Flat colours between lines: what is flattened, what must survive, and stability over time."""
 
+from dataclasses import replace
+
 import cv2
 import numpy as np
 import pytest
 
-from scenivid.imaging.drawing.flats import Drawing, History, fill, find_surfaces, flatten_rgb, stabilize
+from scenivid.imaging.drawing.colours import Drawing
+from scenivid.imaging.drawing.exposure import meter
+from scenivid.imaging.drawing.steps import DrawingOptions, analyse, draw
+from scenivid.imaging.drawing.surfaces import stabilize
 
 SKIN = np.float32([0.85, 0.64, 0.52])[:, None, None]
 
@@ -21,17 +26,16 @@ def cylinder():
     return drawing(SKIN * np.interp(np.arange(160), (70, 160), (1, 0.55)))
 
 
-def flat(image):
-    return flatten_rgb(image, 1.0)
+def flat(image, amount=1.0):
+    return next(still_video([image], amount))
 
 
-def still_video(images):
-    history = None
+def still_video(images, amount=1.0):
+    options, light, history = DrawingOptions(amount), meter(images[0][:3].clip(0, 1)).light, None
     for image in images:
-        frame = find_surfaces(Drawing.from_rgb(image))
-        frame = stabilize(frame, history) if history else frame
-        history = History(frame.surfaces, frame.surfaces, 1.0)
-        yield fill(frame, 1.0).to_rgb()
+        frame = analyse(Drawing.from_rgb(image), light, options)
+        history = stabilize(frame.surfaces, history, history, 1.0) if history else frame.surfaces
+        yield draw(replace(frame, surfaces=history), light, options, image.shape[1:]).to_rgb()
 
 
 def test_a_gradient_becomes_a_lit_tone_and_a_crisp_cooler_shadow():
@@ -57,16 +61,6 @@ def test_an_object_without_an_outline_keeps_its_contrast(colour, side):
         np.linalg.norm(one[:3, 45, 60 + side // 2] - one[:3, 45, 40]) for one in (image, flat(image))
     )
     assert after > 0.75 * before
-
-
-def test_dull_footage_is_brightened_but_neither_night_nor_dark_skin():
-    def change(*colour):
-        image = drawing(np.float32(colour)[:, None, None])
-        return (flat(image) - image)[1].mean()
-
-    assert change(0.2, 0.3, 0.17) > 0.1
-    assert change(0.05, 0.08, 0.14) < 0.01
-    assert change(0.36, 0.23, 0.17) < 0.045
 
 
 def test_black_clothes_are_lifted_in_daylight_but_pupils_stay_black():
@@ -95,7 +89,7 @@ def test_black_and_white_footage_stays_neutral():
 
 
 def test_an_amount_of_zero_keeps_the_colours():
-    assert np.abs(flatten_rgb(cylinder(), 0.0) - cylinder())[:3].max() < 1e-5
+    assert np.abs(flat(cylinder(), 0.0) - cylinder())[:3].max() < 1e-5
 
 
 def test_the_history_keeps_shadows_from_crawling():
@@ -111,6 +105,13 @@ def test_a_fade_does_not_lag_and_a_repeated_frame_repeats():
     images = [drawing(level) for level in (*np.linspace(0.9, 0.7, 12), 0.7)]
     *_, last, repeated = still_video(images)
     assert np.abs(last - flat(images[-1])).max() < 0.005 and np.array_equal(last, repeated)
+
+
+def test_a_caption_shows_at_once_and_changes_nothing_else():
+    captioned = cylinder()
+    captioned[:3, 64:] = 0.05
+    before, after = still_video([cylinder(), captioned])
+    assert np.abs(after - before)[:3, :40].mean() < 0.5 / 255 and after[:3, 70:].max() < 0.2
 
 
 @pytest.mark.parametrize("size", [(1, 1), (2, 9), (9, 2), (33, 47)])

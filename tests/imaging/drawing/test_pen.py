@@ -1,9 +1,13 @@
 """The pen that redraws a model's outline map."""
 
+import cv2
 import numpy as np
 import pytest
 
-from scenivid.imaging.drawing.pen import redraw_lines
+from scenivid.imaging.drawing.colours import Drawing, Reduced
+from scenivid.imaging.drawing.layers import PLAIN
+from scenivid.imaging.drawing.pen import draw_strokes
+from scenivid.imaging.drawing.sketch import make_sketch
 
 Y, X = np.indices((64, 96), np.float32)
 
@@ -13,8 +17,10 @@ def stroke(distance, sigma=0.9):
     return 0.9 / sigma * np.exp(-0.5 * (distance / sigma) ** 2)
 
 
-def redraw(line):
-    return redraw_lines(line[None].astype(np.float32), np.zeros((1, 32, 48), np.float32))[0]
+def redraw(line, width=0.75, size=X.shape):
+    drawing = Drawing.from_rgb(np.float32([0 * X] * 3 + [line]))
+    image = Reduced.of(drawing)
+    return draw_strokes(make_sketch(drawing.line, image, PLAIN), image.luma, 1.0, PLAIN, width, size)[0]
 
 
 def centres(line):
@@ -45,7 +51,9 @@ def test_a_line_keeps_its_subpixel_position_and_an_even_weight(slope):
 
 
 def test_crowded_lines_are_lighter_than_a_single_one():
-    single, crowded = (redraw(0.6 * stroke(distance))[32, 48] for distance in (Y - 32, (Y + 1) % 6 - 3))
+    single, crowded = (
+        redraw(0.6 * stroke(distance))[29:35, 48].sum() for distance in (Y - 32, (Y + 1) % 6 - 3)
+    )
     assert 0.2 < crowded < 0.8 * single
 
 
@@ -61,3 +69,21 @@ def test_a_short_gap_is_closed():
 @pytest.mark.parametrize("level", [0, 0.3])
 def test_a_map_without_ridges_has_no_lines(level):
     assert redraw(np.full_like(X, level)).max() < 1e-6
+
+
+@pytest.mark.parametrize("factor", [0.25, 0.5, 2, 3])
+def test_the_ink_of_a_stroke_is_proportional_to_its_width(factor):
+    usual, other = (redraw(stroke(Y - 32 - 0.2 * (X - 48)), width).sum() for width in (1, factor))
+    assert other / usual == pytest.approx(factor, rel=0.2)
+
+
+def test_an_enlarged_stroke_has_a_crisper_edge_than_a_resized_one():
+    line = stroke(Y - 32 - 0.2 * (X - 48))
+    drawn, resized = redraw(line, 1, (192, 288)), cv2.resize(redraw(line, 1), (288, 192))
+    assert drawn.sum() == pytest.approx(resized.sum(), rel=0.15)
+    assert (abs(drawn - 0.5) < 0.35).sum() < 0.7 * (abs(resized - 0.5) < 0.35).sum()
+
+
+def test_a_fading_line_tapers():
+    widths = (redraw(stroke(Y - 32) * X / 96, 1, (256, 384)) > 0.4).sum(0)
+    assert 0 == widths[20] < widths[130] < 0.7 * widths[360]

@@ -1,0 +1,62 @@
+"""Blurs that stop at lines and at steps of colour."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from scenivid.imaging.drawing.colours import Reduced
+from scenivid.imaging.fields import Field, Value, next_pixels
+from scenivid.imaging.pointwise import pointwise, square
+from scenivid.imaging.recursive import recursive_blur
+
+_LINEAR = 15.0
+_QUADRATIC = 45.0
+"""The distance, in pixels, that a squared step adds, and that its square adds. Gentle gradients add none."""
+_MATTE = 14.0
+"""Weight of a squared step of a matte."""
+
+
+@dataclass(frozen=True, eq=False)
+class Resistance:
+    """How strongly squared steps of lightness and of hue, and squared ink, separate neighbouring pixels."""
+
+    lightness: Value = 6.0
+    hue: Value = 2300.0
+    line: Value = 8.0
+
+
+@dataclass(frozen=True, eq=False)
+class Barriers:
+    """The extra distance from each pixel to the next one below, and to the right."""
+
+    down: Field
+    right: Field
+
+    @classmethod
+    def of(cls, image: Reduced, resistance: Resistance, mattes: Sequence[Field] = ()) -> Barriers:
+        here = image.line, image.lightness, image.hue.blue, image.hue.red, *mattes
+        down, right = (tuple(next_pixels(one, axis) for one in here) for axis in (-2, -1))
+        return cls(_distance(here, down, resistance), _distance(here, right, resistance))
+
+    def blur(self, image: Field, ranges: Sequence[float], strength: float = 1.0) -> Field:
+        """Blur with each range, in pixels; each removes the streaks of the one before."""
+        for reach in ranges:
+            down, right = (_link(distance, reach, strength) for distance in (self.down, self.right))
+            image = recursive_blur(image, down[..., :-1, :], right[..., :-1])
+        return image
+
+
+@pointwise
+def _distance(here: tuple[Field, ...], there: tuple[Field, ...], resistance: Resistance) -> Field:
+    ink = square(here[0] + there[0])
+    lightness, blue, red, *mattes = (square(a - b) for a, b in zip(here[1:], there[1:], strict=True))
+    step = resistance.line * ink + resistance.lightness * lightness + resistance.hue * (blue + red)
+    for matte in mattes:
+        step = step + _MATTE * matte
+    return step * (_LINEAR + _QUADRATIC * step)
+
+
+@pointwise
+def _link(distance: Field, reach: float, strength: float) -> Field:
+    return reach / (reach + 1 + strength * distance)

@@ -1,0 +1,104 @@
+"""The images of a drawing, and the colour space in which its paints are mixed."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from scenivid.imaging.colour import RGB_MATRIX
+from scenivid.imaging.fields import Field, join, log, mix_channels, resize_to, shrink, split
+from scenivid.imaging.pointwise import clip, exp, pointwise
+
+_TO_BLUE = 2 - 2 * RGB_MATRIX.blue
+_TO_RED = 2 - 2 * RGB_MATRIX.red
+_BLACK = 0.08
+_WHITE = 1.15
+"""Lightness is log((luma + _BLACK) / (_WHITE − luma)), so that white cloth gets paler shadows than dark."""
+HUE_FLARE = 0.25
+"""Hue is chroma / (luma + HUE_FLARE), which changes little between the light and the shade of a surface."""
+_WARM = 0.035
+"""Redness from which a colour may be skin."""
+_YELLOW = 0.15
+"""How much yellowness counts against redness."""
+
+
+@dataclass(frozen=True, eq=False)
+class Drawing:
+    """A stylized frame with its outline map, in 0..1."""
+
+    luma: Field
+    chroma: Field
+    """Cb and Cr, at full or half resolution."""
+    line: Field
+
+    @classmethod
+    def from_rgb(cls, image: Field) -> Drawing:
+        """Convert RGB followed by an outline map."""
+        red, _, blue, line = split(image)
+        luma = rgb_luma(image)
+        return cls(luma, join((blue - luma) / _TO_BLUE, (red - luma) / _TO_RED), line)
+
+    def rgb(self) -> Field:
+        """The colours, if the chroma has full resolution."""
+        cb, cr = split(self.chroma)
+        red = self.luma + _TO_RED * cr
+        blue = self.luma + _TO_BLUE * cb
+        green = (self.luma - RGB_MATRIX.red * red - RGB_MATRIX.blue * blue) / RGB_MATRIX.green
+        return clip(join(red, green, blue))
+
+    def to_rgb(self) -> Field:
+        """The inverse of `from_rgb`."""
+        return join(self.rgb(), self.line)
+
+
+@dataclass(frozen=True, eq=False)
+class Hue:
+    """Cb and Cr relative to the luma; see `HUE_FLARE`."""
+
+    blue: Field
+    red: Field
+
+    @property
+    def saturation(self) -> Field:
+        return abs(self.blue) + abs(self.red)
+
+    @property
+    def warmth(self) -> Field:
+        """1 where the colour may be skin."""
+        return clip((self.red + _YELLOW * self.blue) / _WARM)
+
+
+@dataclass(frozen=True, eq=False)
+class Reduced:
+    """A drawing at half resolution, at which it is analysed."""
+
+    luma: Field
+    lightness: Field
+    hue: Hue
+    line: Field
+
+    @classmethod
+    def of(cls, drawing: Drawing) -> Reduced:
+        luma = clip(shrink(drawing.luma))
+        hue = Hue(*split(resize_to(drawing.chroma, luma.shape[-2:]) / (luma + HUE_FLARE)))
+        return cls(luma, to_lightness(luma), hue, clip(shrink(drawing.line)))
+
+
+def rgb_luma(image: Field) -> Field:
+    """The luma of the first three channels."""
+    return mix_channels(image, (RGB_MATRIX.red, RGB_MATRIX.green, RGB_MATRIX.blue), 0.0)
+
+
+def to_lightness(luma: Field) -> Field:
+    """Convert luma; the result lies between −2.7 and 2."""
+    return log(_odds(luma))
+
+
+def to_luma(lightness: Field) -> Field:
+    """The inverse of `to_lightness`, also for pointwise formulas."""
+    return clip(_WHITE - (_WHITE + _BLACK) / (1 + exp(lightness)))
+
+
+@pointwise
+def _odds(luma: Field) -> Field:
+    luma = clip(luma)
+    return (luma + _BLACK) / (_WHITE - luma)

@@ -1,0 +1,184 @@
+"""Meters the light of a shot, and corrects exposure and white balance before a line-art model runs.
+
+The correction applies to the whole frame, skin included. Exposure is metered from the whitest details,
+because a dark subject is not underexposed, and a blank sky doesn't expose the ground. A colour cast is the
+warmth that even the coolest bright colours have, so a sunset with blue shade or a white sun has none.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from scenivid.imaging.drawing.colours import rgb_luma
+from scenivid.imaging.fields import Field, gaussian_filter, image_mean, join, log, resize_to, shrink, split
+from scenivid.imaging.pointwise import (
+    clip,
+    exp,
+    map_leaves,
+    maximum,
+    minimum,
+    mix,
+    pointwise,
+    rise,
+    sqrt,
+    square,
+)
+
+_FLARE = 0.02
+"""Added to a level before its logarithm is taken, so that noise in black has no contrast and no colour."""
+_DETAIL = (0.02, 0.12)
+"""Local contrast, in log luma, over which a pixel gains its full weight in the metering."""
+_BLANK_WEIGHT = 0.01
+"""Weight of a pixel without detail."""
+_WHITES_OF_SCENE = 0.63
+"""The level to which the whites are raised, as a power mean of the darkest channel."""
+_WHITES_OF_PORTRAIT = 0.45
+"""The same for a close-up of a person, which often contains nothing white."""
+_WHITES_WITHOUT_MATTE = 0.52
+"""The same for a frame that may be either."""
+_PORTRAIT = (0.05, 0.18)
+"""Share of skin over which a frame becomes a portrait."""
+_MAX_GAIN = 1.6
+"""1.5 stops. More would amplify noise, and undo low-key lighting."""
+_MAX_MEAN = 0.62
+"""Mean luma that the gain may reach, since a bright frame of saturated colours has no whites either."""
+_NIGHT = (0.06, 0.17)
+"""Mean luma over which a frame changes from night, which is left alone, to underexposure."""
+_DAYLIGHT = (0.1, 0.32)
+"""Mean luma, after the correction, over which `Light.daylight` rises."""
+_FADED = (0.02, 0.25)
+"""Level of the highlights over which a frame emerges from a fade to black."""
+_COOLEST = 1.1
+"""The largest ratio of blue to red that counts, so that one blue object doesn't hide a cast."""
+_CAST = (0.1, 0.42)
+"""Warmth, log(red / blue), over which the correction rises to `_MAX_COOLING`."""
+_COLOURED_LIGHT = (1.2, 0.75)
+"""Warmth at which the correction has ended, and begins to end: such light is intended."""
+_MAX_COOLING = 0.24
+_COOLING = (-0.2, 0.2, 0.8)
+"""The shares of red, green and blue in the correction, as for a change of colour temperature."""
+_MONOCHROME = (0.008, 0.02)
+"""Mean spread of the channels over which footage changes from black and white to colour."""
+_SIDE_CONTRAST = 0.06
+"""Difference in luma between the upper corners at which the light comes fully from one side."""
+_USUAL_SIDE = -0.5
+"""The side of even light; by convention it is the left."""
+_CHANGED_LEVEL = (0.01, 0.03)
+"""Change of luma over which a pixel counts as changed."""
+_CHANGED_SHARE = (0.5, 0.65)
+"""Share of changed pixels over which a shot is metered again. A caption or a passer-by covers less."""
+_ADAPTATION_S = 1.5
+"""Time constant with which the light follows the metering."""
+
+
+@dataclass(frozen=True, eq=False)
+class Light:
+    """The light of a frame. Each field has one pixel."""
+
+    gain: Field
+    """Factor on gamma-encoded RGB that corrects underexposure."""
+    cooling: Field
+    """Logarithm of blue's gain divided by red's."""
+    key: Field
+    """Mean luma of the details, after the correction."""
+    daylight: Field
+    """0 at night, and 1 by day or in a lit room."""
+    colour: Field
+    """0 for black-and-white footage, which must not be tinted, and otherwise 1."""
+    side: Field
+    """Where the light comes from: −1 is the upper left, 0 is above, and 1 is the upper right."""
+
+
+@dataclass(frozen=True, eq=False)
+class Reading:
+    """The metering of a frame on its own."""
+
+    light: Light
+    thumbnail: Field
+    """Luma, to tell how much of the frame has changed."""
+
+
+@dataclass(frozen=True, eq=False)
+class Adaptation:
+    """The light of a shot so far."""
+
+    smoothed: Light
+    target: Reading
+    """What `smoothed` approaches."""
+    thumbnail: Field
+    """That of the latest frame."""
+
+    @classmethod
+    def begin(cls, reading: Reading) -> Adaptation:
+        """Start a shot."""
+        return cls(reading.light, reading, reading.thumbnail)
+
+    def update(self, reading: Reading, elapsed_s: float) -> Adaptation:
+        """Adapt to the next frame. A repeated frame changes nothing."""
+        is_new = clip(1e9 * image_mean(abs(reading.thumbnail - self.thumbnail)))
+        changed = image_mean(rise(abs(reading.thumbnail - self.target.thumbnail), _CHANGED_LEVEL))
+        renewal = rise(changed, _CHANGED_SHARE)
+        target = map_leaves(lambda old, new: mix(old, new, renewal), self.target, reading)
+        rate = is_new * (elapsed_s / (elapsed_s + _ADAPTATION_S))
+        smoothed = map_leaves(lambda old, new: mix(old, new, rate), self.smoothed, target.light)
+        return Adaptation(smoothed, target, reading.thumbnail)
+
+    @property
+    def light(self) -> Light:
+        """The light of the latest frame. Its daylight follows a fade at once, so that black is reached."""
+        visible = rise(_soft_maximum(self.thumbnail, self.thumbnail + 1e-6), _FADED)
+        return replace(self.smoothed, daylight=self.smoothed.daylight * visible)
+
+
+def meter(rgb: Field, skin: Field | None = None) -> Reading:
+    """Meter RGB in 0..1 at the inference size. `skin` is a matte of any size."""
+    small = shrink(rgb, 2)
+    red, green, blue = split(small)
+    luma = rgb_luma(small)
+    level = log(luma + _FLARE)
+    detail = rise(abs(level - gaussian_filter(level, 1.0)), _DETAIL) + _BLANK_WEIGHT
+    whiteness = minimum(minimum(red, green), blue)
+    mean = image_mean(luma) + 1e-6
+    is_lit = rise(mean, _NIGHT)
+
+    whites = _soft_maximum(whiteness, detail)
+    if skin is None:
+        gain = _WHITES_WITHOUT_MATTE / whites
+    else:
+        gain = mix(_WHITES_OF_SCENE, _WHITES_OF_PORTRAIT, rise(image_mean(skin), _PORTRAIT)) / whites
+    gain = mix(1, clip(minimum(gain, _MAX_MEAN / mean), 1, _MAX_GAIN), is_lit)
+
+    coolness = minimum((blue + _FLARE) / (red + _FLARE), _COOLEST)
+    cast = -log(_soft_maximum(coolness, square(luma) + 1e-6))
+    thumbnail = shrink(luma, 2)
+    top = resize_to(thumbnail, (16, 16))[..., :8, :]
+    side = (image_mean(top[..., 8:]) - image_mean(top[..., :8])) / _SIDE_CONTRAST
+    light = Light(
+        gain=gain,
+        cooling=_MAX_COOLING * is_lit * rise(cast, _CAST) * rise(cast, _COLOURED_LIGHT),
+        key=clip(gain * image_mean(luma * detail) / image_mean(detail)),
+        daylight=rise(gain * mean, _DAYLIGHT),
+        colour=rise(image_mean(maximum(maximum(red, green), blue) - whiteness), _MONOCHROME),
+        side=clip(side + _USUAL_SIDE, -1, 1),
+    )
+    return Reading(light, thumbnail)
+
+
+def expose(rgb: Field, light: Light, amount: float) -> Field:
+    """Correct RGB by an `amount` of 0..1. A shoulder keeps the hue and the detail of highlights."""
+    gains = tuple(mix(1, light.gain * exp(share * light.cooling), amount) for share in _COOLING)
+    return join(*_apply_gains(tuple(split(rgb)), gains))
+
+
+@pointwise
+def _apply_gains(rgb: tuple[Field, ...], gains: tuple[Field, ...]) -> tuple[Field, ...]:
+    raised = [channel * gain for channel, gain in zip(rgb, gains, strict=True)]
+    before, after = (maximum(maximum(red, green), blue) for red, green, blue in (rgb, raised))
+    shoulder = 1 / (1 + (after - before) * before)
+    return tuple(channel * shoulder for channel in raised)
+
+
+def _soft_maximum(values: Field, weights: Field) -> Field:
+    """The weighted power mean of order 8. Unlike a quantile, it never jumps from one surface to another."""
+    powers = square(square(square(maximum(values, _FLARE))))
+    return sqrt(sqrt(sqrt(image_mean(powers * weights) / image_mean(weights))))

@@ -1,0 +1,92 @@
+"""The layers of a drawing: cels, with their skin and hair, in front of a painted background.
+
+Layers only blend the parameters of one method, so a wrong matte changes emphasis and removes nothing.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import cast
+
+from scenivid.imaging.drawing.barriers import Barriers, Resistance
+from scenivid.imaging.drawing.colours import Reduced
+from scenivid.imaging.fields import Field, gaussian_filter, resize_to, split, squared_gradient
+from scenivid.imaging.pointwise import minimum, pointwise, rise, smooth_rise
+
+_LIKELY = (0.2, 0.8)
+"""The range of the matte that is stretched to 0..1 before it spreads."""
+_SPREAD = (7.0, 2.5)
+"""Ranges, in half-resolution pixels, over which the matte spreads up to the lines. That leaves no halo."""
+_COVERED = (0.1, 0.8)
+"""The range that is stretched afterwards. It favours the cel, which closes holes."""
+_GRAIN = 0.6
+"""Sigma that keeps grain from counting as sharp detail, in pixels."""
+_FOCUS_WINDOW = 2.4
+"""Sigma of the window in which sharpness is measured, in half-resolution pixels."""
+_BLANK = 1.2e-5
+"""Squared slope below which an area has no edge that could be sharp."""
+_SHARP = (0.28, 0.4)
+"""Squared slope divided by that at half resolution. It is a quarter for blur and penumbrae."""
+
+
+@dataclass(frozen=True, eq=False)
+class Layers:
+    """Each layer's share of a pixel, 0..1, at half resolution."""
+
+    background: Field
+    cel: Field
+    """With its skin and hair."""
+    skin: Field
+    hair: Field
+
+
+_NOTHING = cast(Field, 0.0)
+PLAIN = Layers(_NOTHING, _NOTHING, _NOTHING, _NOTHING)
+"""A drawing without layers. Its shares are numbers, which formulas accept but filters don't."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class ByLayer:
+    """A parameter with a value for each layer. Skin and hair default to the cel's."""
+
+    plain: float
+    """For a drawing without layers, such as `ink`."""
+    background: float
+    cel: float
+    skin: float | None = None
+    hair: float | None = None
+
+    def at(self, layers: Layers) -> Field:
+        """The value at each pixel."""
+        value = self.plain + (self.cel - self.plain) * layers.cel
+        for own, inherited, share in (
+            (self.background, self.plain, layers.background),
+            (self.skin, self.cel, layers.skin),
+            (self.hair, self.cel, layers.hair),
+        ):
+            if own is not None and own != inherited:
+                value = value + (own - inherited) * share
+        return value
+
+
+def find_layers(image: Reduced, matte: Field) -> Layers:
+    """Fit a matte of any size, whose channels are subjects, skin and hair, to the drawing's lines."""
+    matte = resize_to(smooth_rise(matte, _LIKELY), image.luma.shape[-2:])
+    return _to_layers(*split(Barriers.of(image, Resistance()).blur(matte, _SPREAD)))
+
+
+def measure_focus(source: Field, size: tuple[int, ...]) -> Field:
+    """1 around sharp edges of the source's luma and 0 around soft ones, at half resolution, `size`."""
+    source = gaussian_filter(source, _GRAIN)
+    fine = resize_to(squared_gradient(source), size)
+    coarse = squared_gradient(gaussian_filter(resize_to(source, size), 1.0))
+    return rise(
+        gaussian_filter(fine, _FOCUS_WINDOW) / (gaussian_filter(coarse, _FOCUS_WINDOW) + _BLANK), _SHARP
+    )
+
+
+@pointwise
+def _to_layers(subjects: Field, skin: Field, hair: Field) -> Layers:
+    cel = smooth_rise(subjects, _COVERED)
+    skin = minimum(smooth_rise(skin, _COVERED), cel)
+    return Layers(1 - cel, cel, skin, minimum(smooth_rise(hair, _COVERED), cel - skin))

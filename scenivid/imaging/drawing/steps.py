@@ -1,0 +1,99 @@
+"""The steps of a drawing in their order. In video, `surfaces.stabilize` runs between the two."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from scenivid.imaging.drawing.colours import Drawing, Reduced
+from scenivid.imaging.drawing.exposure import Light, expose, meter
+from scenivid.imaging.drawing.flats import fill
+from scenivid.imaging.drawing.layers import PLAIN, Layers, find_layers, measure_focus
+from scenivid.imaging.drawing.pen import draw_strokes, outline_alpha
+from scenivid.imaging.drawing.sketch import Sketch, make_sketch
+from scenivid.imaging.drawing.surfaces import Surfaces, find_surfaces
+from scenivid.imaging.fields import Field, Value
+
+REFERENCE_SIDE = 720
+"""The shorter side, in pixels, for which the lengths of a drawing are given."""
+_MIN_SCALE = 0.75
+_MAX_SCALE = 1.5
+"""Limits of the factor on those lengths. A small frame keeps legible lines, and a large one gets finer
+ones."""
+
+
+@dataclass(frozen=True)
+class DrawingOptions:
+    """How frames are drawn."""
+
+    amount: float = 1.0
+    """How far colours are exposed, flattened and lit, 0..1."""
+    line_width: float = 1.0
+    """Factor on the width of all strokes."""
+    scale: float = _MIN_SCALE
+    """From `scale_for`."""
+
+
+@dataclass(frozen=True, eq=False)
+class Analysis:
+    """Everything from which a frame is drawn."""
+
+    drawing: Drawing
+    image: Reduced
+    layers: Layers
+    sketch: Sketch
+    focus: Value
+    surfaces: Surfaces
+
+
+def scale_for(size: Sequence[int]) -> float:
+    """The factor on lengths with which a drawing keeps its proportions at this inference size."""
+    return min(max(min(size) / REFERENCE_SIDE, _MIN_SCALE), _MAX_SCALE)
+
+
+def analyse(
+    drawing: Drawing,
+    light: Light,
+    options: DrawingOptions,
+    matte: Field | None = None,
+    source: Field | None = None,
+) -> Analysis:
+    """Analyse a model's output.
+
+    Args:
+        matte: subjects, skin and hair, at any size; None draws no layers.
+        source: the luma of the model's input, whose blur the background's lines avoid.
+    """
+    image = Reduced.of(drawing)
+    layers = PLAIN if matte is None else find_layers(image, matte)
+    focus = 1.0 if matte is None or source is None else measure_focus(source, image.luma.shape[-2:])
+    sketch = make_sketch(drawing.line, image, layers)
+    surfaces = find_surfaces(image, layers, sketch.along, light.side, options.scale)
+    return Analysis(drawing, image, layers, sketch, focus, surfaces)
+
+
+def draw(
+    analysis: Analysis, light: Light, options: DrawingOptions, size: Sequence[int], alpha: Field | None = None
+) -> Drawing:
+    """Fill the colours, and draw the strokes at the height and width `size`. `alpha` has that size too."""
+    luma, chroma = fill(
+        analysis.drawing, analysis.image, analysis.surfaces, analysis.layers, light, options.amount
+    )
+    width = options.scale * options.line_width
+    strokes = draw_strokes(analysis.sketch, analysis.image.luma, analysis.focus, analysis.layers, width, size)
+    if alpha is not None:
+        strokes = outline_alpha(strokes, alpha, width * size[0] / luma.shape[-2])
+    return Drawing(luma, chroma, strokes)
+
+
+def draw_images(model: Callable[[Any], Field], rgb: Field, amount: float) -> Field:
+    """Expose, stylize and draw single images, without layers. `model` returns RGB and an outline map."""
+    if not amount:
+        return model(rgb)
+    light = meter(rgb).light
+    styled = model(expose(rgb, light, amount))
+    if styled.shape[-3] == 3:
+        return styled
+    options = DrawingOptions(amount)
+    return draw(analyse(Drawing.from_rgb(styled), light, options), light, options, rgb.shape[-2:]).to_rgb()

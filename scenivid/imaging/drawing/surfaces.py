@@ -1,0 +1,250 @@
+"""Finds the surfaces between the lines of a drawing, with the paint and the shadow of each.
+
+    lit    = lightness, blurred within the lines and weighted towards the brighter side
+    shade  = lit − lightness, with smooth contours
+    shadow = shade − a threshold that grows with the surface's mean shade
+
+Lengths are in half-resolution pixels of a frame of 720 lines.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from scenivid.imaging.drawing.barriers import Barriers, Resistance
+from scenivid.imaging.drawing.colours import Hue, Reduced
+from scenivid.imaging.drawing.layers import PLAIN, ByLayer, Layers
+from scenivid.imaging.drawing.sketch import Direction
+from scenivid.imaging.fields import (
+    Field,
+    Value,
+    average_along,
+    coarse_blur,
+    derivative,
+    gaussian_filter,
+    image_mean,
+    join,
+    split,
+)
+from scenivid.imaging.pointwise import (
+    clip,
+    exp,
+    falloff,
+    map_leaves,
+    minimum,
+    mix,
+    pointwise,
+    rise,
+    square,
+    where_less,
+)
+
+# Artwork.
+_LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=4.5, skin=4.0, hair=2.5)
+"""Growth of a pixel's log weight in `lit` with its lightness."""
+_SHADOW_START = ByLayer(plain=0.05, background=0.05, cel=0.06, skin=0.1, hair=0.04)
+_START_BY_RELIEF = ByLayer(plain=0.56, background=0.56, cel=0.85, hair=0.6)
+"""The shade at which the shadow begins on an even surface, and its growth with the surface's mean shade."""
+_SHADOW_DEPTH = ByLayer(plain=0.08, background=0.08, cel=0.26, skin=0.24)
+_DEPTH_BY_RELIEF = ByLayer(plain=1.1, background=1.2, cel=0.9, skin=0.55)
+"""The lightness that the shadow takes away, likewise."""
+_BOLDER = ByLayer(plain=8.0, background=6.0, cel=0.0)
+"""Shade that nearby ink counts for in that mean, so that figures without a matte have few, bold tones too."""
+_MAX_RELIEF = 0.27
+"""The largest mean shade that counts."""
+_FLATNESS = ByLayer(plain=1.0, background=0.85, cel=1.0)
+_DETAIL = ByLayer(plain=0.09, background=0.09, cel=0.15, skin=0.1, hair=0.3)
+"""Contrast of small details at which flattening is halved."""
+_FORM_SHADOW = 0.9
+"""Shade along the side of a cel that faces away from the light, per slope of its blurred matte."""
+_FORM_WIDTH = 6.0
+"""Sigma of that blur."""
+_BRUSHWORK = 0.3
+"""Share of the model's painting that a texture keeps, and twice that if it is grey."""
+
+# Where surfaces end.
+_SURFACE = (65.0, 19.0, 5.0)
+"""Ranges of the blur within a surface."""
+_LIGHTNESS_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.4, hair=0.2)
+_HUE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.8, hair=0.5)
+_LINE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.25, skin=0.1, hair=0.03)
+"""Factors on `Resistance`. The paint of a cel runs across folds, fingers and strands."""
+_MERGING = 4.0
+"""How much a texture weakens the barriers within it."""
+_RELATIVE = (-0.6, 0.35)
+"""Lightness, relative to the surface's mean, beyond which a pixel's weight in `lit` stops changing."""
+_CONTOUR = (2.2,)
+_CONTOUR_BARRIER = 0.05
+_CONTOUR_SIGMA = 1.2
+"""The smoothing of a shadow's contour: a range, the strength of the barriers, and a Gaussian."""
+_CEL_SHADE = (-0.15, 0.75)
+"""Limits of the shade before a cel's is simplified, so that a button or an eye casts no blot."""
+_CEL_STEPS = (4.0, 2.5)
+"""Steps in which a cel's shade is averaged along the lines."""
+
+# What stays as the model painted it.
+_HAZE = 0.1
+"""Level of the outline map that doesn't count as ink; foliage has a haze of it."""
+_INK_WINDOW = 3.0
+_DRAWN = (0.0012, 0.012)
+"""Coverage by ink over which a surface becomes flat. On a blank wall or sky, steps would be blotches."""
+_PALE = (1.03, 0.55)
+_PALE_FLATNESS = 0.2
+"""Lightness at which flatness is least and full, and that least: white on white often has no outline."""
+_GRAIN = 0.03
+_GRAIN_SIGMA = 1.5
+"""Contrast and size of a texture's elements."""
+_TEXTURE_WINDOW = 7.0
+_BUSY = (0.35, 0.8)
+"""Density of those elements over which they become a texture."""
+_COLOURED = (0.06, 0.12)
+"""Saturation over which a texture may merge into patches. Grey detail may be a façade or lettering."""
+_COARSER = 0.6
+"""How much more contrast the details of a texture need."""
+
+# The temporal filter.
+_KEEP = 0.85
+"""Weight of the previous frame."""
+_CHANGED = 0.12
+"""Change of lightness at which that weight is halved."""
+_FADE_WINDOW = 12.0
+"""Sigma of the area over which a change counts as one of the lighting."""
+
+
+@dataclass(frozen=True, eq=False)
+class Surfaces:
+    """The fields from which a frame is painted, at half resolution."""
+
+    lightness: Field
+    """The frame's own, against which the history is checked."""
+    lit: Field
+    """Lightness of the surface's paint."""
+    hue: Hue
+    """Hue of that paint."""
+    shadow: Field
+    """Positive in the shadow, in units of lightness."""
+    depth: Field
+    """The lightness that a shadow tone takes away."""
+    flatness: Field
+    """How far each pixel takes its flat tone, 0..1."""
+
+
+@dataclass(frozen=True, eq=False)
+class _Texture:
+    dense: Field
+    """1 in dense detail, but not at single edges, nor in warm detail, which may be a face."""
+    merging: Field
+    """The part of it that merges into patches, such as foliage and waves."""
+
+
+def find_surfaces(image: Reduced, layers: Layers, along: Direction, side: Field, scale: float) -> Surfaces:
+    """Find the surfaces of a frame on its own. `side` is the light's, and `scale` multiplies their ranges."""
+    ranges = [scale * reach for reach in _SURFACE]
+    ink = gaussian_filter(clip(image.line - _HAZE), _INK_WINDOW)
+    busy, saturation = _busy(image, gaussian_filter(image.lightness, _GRAIN_SIGMA))
+    texture, resistance = _texture(
+        ink, coarse_blur(busy, _TEXTURE_WINDOW), coarse_blur(saturation, _INK_WINDOW), layers
+    )
+    barriers = Barriers.of(
+        image, resistance, () if layers is PLAIN else (layers.cel, layers.skin, layers.hair)
+    )
+
+    weighted = _weigh(image, barriers.blur(image.lightness, ranges[:1]), ink, texture, layers)
+    total, *sums = split(barriers.blur(join(*weighted), ranges))
+    lit, blue, red, coverage = (one / total for one in sums)
+
+    shade = gaussian_filter(lit - barriers.blur(image.lightness, _CONTOUR, _CONTOUR_BARRIER), _CONTOUR_SIGMA)
+    relief = barriers.blur(abs(shade), ranges[:2])
+    lost = gaussian_filter(_lost_detail(image, lit, shade), 1.0)
+    simple: Value = 0.0
+    form: Value = 0.0
+    if layers is not PLAIN:
+        simple = gaussian_filter(average_along(clip(shade, *_CEL_SHADE), along, _CEL_STEPS), _CONTOUR_SIGMA)
+        form = side * derivative(coarse_blur(layers.cel, _FORM_WIDTH), 1, 0)
+    shadow, depth = _shadow(shade, simple, form, relief, ink, layers)
+    return Surfaces(
+        image.lightness, lit, Hue(blue, red), shadow, depth, _flatness(coverage, lit, lost, texture, layers)
+    )
+
+
+def stabilize(now: Surfaces, previous: Surfaces, warped: Surfaces, confidence: Value) -> Surfaces:
+    """Blend surfaces with their history where the image matches it. A repeated frame repeats them.
+
+    Args:
+        warped: `previous`, warped onto the current frame.
+        confidence: in the flow, 0..1.
+    """
+    change = now.lightness - warped.lightness
+    match = falloff(gaussian_filter(square(change), 1.0) / _CHANGED**2)
+    # A fade must not lag. What doesn't match, such as a new caption, is no part of it.
+    fade = coarse_blur(match * change, _FADE_WINDOW) / (coarse_blur(match, _FADE_WINDOW) + 1e-6)
+    motion = image_mean(abs(now.lightness - previous.lightness))
+    return _blend(now, previous, warped, match, confidence, fade, motion)
+
+
+@pointwise
+def _blend(
+    now: Surfaces,
+    previous: Surfaces,
+    warped: Surfaces,
+    match: Field,
+    confidence: Value,
+    fade: Field,
+    motion: Field,
+) -> Surfaces:
+    keep = _KEEP * match * confidence
+    history = replace(warped, lightness=now.lightness, lit=warped.lit + fade)
+    return map_leaves(
+        lambda new, old, same: where_less(motion, 1e-12, same, mix(new, old, keep)), now, history, previous
+    )
+
+
+@pointwise
+def _busy(image: Reduced, blurred: Field) -> tuple[Field, Field]:
+    return clip(abs(image.lightness - blurred) / _GRAIN) * (1 - image.hue.warmth), image.hue.saturation
+
+
+@pointwise
+def _texture(_size: Field, busy: Field, saturation: Field, layers: Layers) -> tuple[_Texture, Resistance]:
+    dense = rise(busy, _BUSY) * (1 - layers.cel)
+    merging = dense * rise(saturation, _COLOURED)
+    weakening = 1 / (1 + _MERGING * merging)
+    resistance = Resistance(
+        lightness=Resistance.lightness * _LIGHTNESS_BARRIER.at(layers) * weakening,
+        hue=Resistance.hue * _HUE_BARRIER.at(layers) * weakening,
+        line=Resistance.line * _LINE_BARRIER.at(layers),
+    )
+    return _Texture(dense, merging), resistance
+
+
+@pointwise
+def _weigh(image: Reduced, mean: Field, ink: Field, texture: _Texture, layers: Layers) -> tuple[Field, ...]:
+    """A pixel's weight in its surface, and its weighted lightness, hue and coverage by ink."""
+    weight = exp(_LIT_BIAS.at(layers) * clip(image.lightness - mean, *_RELATIVE)) * (1.02 - image.line)
+    coverage = ink + 2 * _DRAWN[1] * texture.merging
+    return weight, *(weight * one for one in (image.lightness, image.hue.blue, image.hue.red, coverage))
+
+
+@pointwise
+def _lost_detail(image: Reduced, lit: Field, shade: Field) -> Field:
+    """The squared detail that the smooth shade lacks, except under lines."""
+    return square(image.lightness - lit + shade) * clip(1 - 2 * image.line)
+
+
+@pointwise
+def _shadow(
+    shade: Field, simple: Value, form: Value, relief: Field, ink: Field, layers: Layers
+) -> tuple[Field, Field]:
+    """`Surfaces.shadow` and `Surfaces.depth`. A cel takes the `simple` shade, unless it is very dark."""
+    relief = minimum(relief + _BOLDER.at(layers) * ink, _MAX_RELIEF)
+    shade = shade + layers.cel * (simple + _FORM_SHADOW * form - clip(shade, *_CEL_SHADE))
+    start = _SHADOW_START.at(layers) + _START_BY_RELIEF.at(layers) * relief
+    return shade - start, _SHADOW_DEPTH.at(layers) + _DEPTH_BY_RELIEF.at(layers) * relief
+
+
+@pointwise
+def _flatness(coverage: Field, lit: Field, lost: Field, texture: _Texture, layers: Layers) -> Field:
+    outlined = rise(coverage, _DRAWN) * mix(_PALE_FLATNESS, 1, rise(lit, _PALE))
+    brushwork = _BRUSHWORK * (2 * texture.dense - texture.merging)
+    detail = lost / square(_DETAIL.at(layers) * (1 + _COARSER * texture.merging))
+    return _FLATNESS.at(layers) * mix(outlined, 1, layers.cel) * (1 - brushwork) * falloff(detail)
