@@ -4,21 +4,27 @@
 
 PORTRAITS is a directory of images with one face each. The detector is MediaPipe's full-range face detector.
 Portraits are sorted by the lightness of their cheeks and split into six groups. The exit status is 1 if the
-mean absolute change in any group exceeds 8 in L* or 8° in hue.
+mean absolute change in any group exceeds 8 in L* or 8° in hue. With --bad-light, the portraits are also
+underexposed and lit by tungsten, and their cheeks are compared with the well-lit result.
 """
 
 from __future__ import annotations
 
 import argparse
 import sys
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from fractions import Fraction
 from pathlib import Path
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid import StylizeSettings, frames
+from scenivid import StylizeSettings
+from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.still import stylize_frame
+from scenivid.pixels import Clip
 
 Pixels = NDArray[np.uint8]
 """RGB, [H, W, 3]."""
@@ -26,6 +32,9 @@ Values = NDArray[np.float64]
 GROUPS = 6
 TOLERANCE = 8.0
 """Largest accepted change, in L* and in degrees of hue."""
+_BAD_LIGHT = {"−1.5 stops": (2**-1.5,) * 3, "tungsten": (1.0, 0.72, 0.42)}
+"""Factors on linear RGB."""
+_GAMMA = 2.2
 _GREY = 5.0
 """Chroma below which hue is meaningless: such portraits count for lightness only."""
 _DETECTOR_SIDE, _ANCHORS = 192, 48
@@ -87,6 +96,25 @@ def report(style: str, before: Values, after: Values) -> bool:
     return acceptable
 
 
+def _stylize(images: Iterable[Pixels], style: str) -> list[Pixels]:
+    settings, cache = StylizeSettings(style=style), ModelCache()
+    clips = (Clip(np.moveaxis(image, 2, 0)[None].copy(), (Fraction(0),)) for image in images)
+    return [
+        np.moveaxis(stylize_frame(clip, settings, cache).array[0], 0, 2).astype(np.uint8) for clip in clips
+    ]
+
+
+def _bad_light_errors(portraits: list[Portrait], well_lit: list[Pixels], style: str) -> Iterator[str]:
+    for name, factors in _BAD_LIGHT.items():
+        gains = np.power(factors, 1 / _GAMMA)
+        results = _stylize((np.rint(one.pixels * gains).astype(np.uint8) for one in portraits), style)
+        errors = [
+            np.linalg.norm((_lab(result) - _lab(expected))[one.cheeks].mean(0))
+            for one, result, expected in zip(portraits, results, well_lit, strict=True)
+        ]
+        yield f"{style}, {name}: mean ΔE from the well-lit result {np.mean(errors):.1f}"
+
+
 def _lab(pixels: Pixels) -> Values:
     return np.asarray(cv2.cvtColor(pixels.astype(np.float32) / 255, cv2.COLOR_RGB2Lab), np.float64)
 
@@ -97,6 +125,7 @@ def main() -> int:
     parser.add_argument("--detector", type=Path, required=True, help="face_detection_full_range.tflite")
     parser.add_argument("--style", nargs="+", default=["aozora", "cel", "gouache"], help="names or files")
     parser.add_argument("--every", type=int, default=1, help="measure only every Nth image")
+    parser.add_argument("--bad-light", action="store_true", help="also measure underexposure and a cast")
     args = parser.parse_args()
     if not args.portraits.is_dir() or not args.detector.is_file() or args.every < 1:
         parser.error("expected a directory of portraits, an existing detector file and --every of 1 or more")
@@ -116,10 +145,14 @@ def main() -> int:
         + "|"
     )
     before, results = np.array([one.measure(one.pixels) for one in portraits]), []
+    errors: list[str] = []
     for style in args.style:
-        settings = StylizeSettings(style=style)
-        after = [one.measure(pixels) for one in portraits for pixels, _ in frames([one.pixels], settings)]
+        stylized = _stylize((one.pixels for one in portraits), style)
+        after = [one.measure(pixels) for one, pixels in zip(portraits, stylized, strict=True)]
         results.append(report(style, before, np.array(after)))
+        if args.bad_light:
+            errors += _bad_light_errors(portraits, stylized, style)
+    print("", *errors, sep="\n")
     return int(not all(results))
 
 

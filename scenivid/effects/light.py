@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 import cv2
 import numpy as np
 
@@ -11,20 +13,32 @@ from scenivid.imaging.colour import luma_of
 from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
-from scenivid.imaging.resampling import add_resized
+from scenivid.imaging.resampling import add_resized, resize
 from scenivid.motion.consistency import working_size
 from scenivid.notes import Note
 
 _GLOW_SIDE = 192
 """Long side at which glow is computed, in pixels; it has no finer detail."""
-_FLARE = np.array([0.62, 0.48, 0.26], np.float32)
-"""RGB that is screened over the corner from which the light comes, at full strength."""
-_FLARE_REACH = (-0.1, 1.25)
-"""Position along the light's direction, −1..1 across the frame, over which that gradient rises."""
-_FILTER = np.array([0.36, 0.26, 0.02], np.float32)
-"""Share of red, green and blue that is filtered out in the opposite corner, at full strength."""
-_FILTER_REACH = (0.15, -1.2)
+_ON_SUBJECTS = 0.35
+"""Share of the glow that the cels of a drawing get; more would fade their lines."""
 NO_GLOW = f"{Note.NO_GLOW}: the input has no highlights"
+
+
+@dataclass(frozen=True)
+class _Gradient:
+    """Coloured light that grows towards one corner of a drawing. Colours are RGB at full strength."""
+
+    reach: tuple[float, float]
+    """Where it begins and where it is full; 1 is the corner of the light, and −1 the opposite one."""
+    gain: tuple[float, float, float]
+    """Relative change of the darker colours. It tints them, and keeps their contrast."""
+    screen: tuple[float, float, float]
+
+
+_GRADIENTS = (
+    _Gradient(reach=(-0.4, 1.15), gain=(1.0, 0.72, 0.12), screen=(0.22, 0.15, 0.06)),
+    _Gradient(reach=(0.1, -1.15), gain=(-0.5, -0.2, 0.55), screen=(0.0, 0.02, 0.1)),
+)
 
 
 def skin_likeness(rgb: Plane, cast: float = 0.0) -> Plane:
@@ -69,11 +83,13 @@ class Glow:
         # Diffusion lets light spill into darker neighbours only, so even areas keep their tone.
         spill = 0.3 * np.maximum(wide_blur(rgb * rgb, side / 70) - rgb * rgb, 0)
         spared = 1 - 0.7 * wide_blur(skin_likeness(rgb), side / 240)
+        if scene.light is not None and scene.matte is not None:
+            spared = 1 - (1 - _ON_SUBJECTS) * resize(scene.matte.subjects, rgb.shape[:2])
         light = wide_blur(bloom + spill, side / 240) * (self._strength * spared)[..., None]
         added = cv.transform(light * (1 - rgb), scene.result.from_rgb)  # the screen blend mode
         change = added[..., 0].max()
         if scene.light is not None:
-            gain, offset = _gradients(scene.light, rgb.shape[:2], self._strength)
+            gain, offset = _gradients(scene.light, rgb, self._strength * wide_blur(spared, side / 26))
             regrade(scene.result, rgb, gain, offset)
             change = max(change, offset.max())
         if change < 0.5 / 255:
@@ -85,11 +101,15 @@ class Glow:
         cv.threshold(scene.result.luma, 1, 1, cv2.THRESH_TRUNC, dst=scene.result.luma)
 
 
-def _gradients(light: Light, size: tuple[int, ...], strength: float) -> tuple[Plane, Plane]:
-    """The gain and the offset of RGB, [h, w, 3]. Night and black-and-white footage get none."""
-    side, amount = (np.asarray(one).item() for one in (light.side, strength * light.daylight * light.colour))
-    down, across = (np.linspace(-1, 1, length, dtype=np.float32) for length in size)
+def _gradients(light: Light, rgb: Plane, strength: Plane) -> tuple[Plane, Plane]:
+    """The gain and the offset of `rgb`, [h, w, 3]. Night and black-and-white footage get none."""
+    side, amount = (np.asarray(one).item() for one in (light.side, light.daylight * light.colour))
+    down, across = (np.linspace(-1, 1, length, dtype=np.float32) for length in rgb.shape[:2])
     towards = (side * across - down[:, None]) / (1 + abs(side))
-    flare = amount * smoothstep(towards, *_FLARE_REACH)[..., None] * _FLARE
-    shade = amount * smoothstep(towards, *_FILTER_REACH)[..., None] * _FILTER
-    return (1 - flare) * (1 - shade), flare
+    headroom = 1 - wide_blur(cv.dilate(rgb, None), 1.5)  # so that whites don't clip
+    gain, offset = np.ones_like(rgb), np.zeros_like(rgb)
+    for gradient in _GRADIENTS:
+        weight = (amount * strength * smoothstep(towards, *gradient.reach))[..., None]
+        gain += weight * (headroom * gradient.gain - gradient.screen)
+        offset += weight * gradient.screen
+    return gain, offset

@@ -13,7 +13,7 @@ from scenivid.imaging.recursive import recursive_blur
 _LINEAR = 15.0
 _QUADRATIC = 45.0
 """The distance, in pixels, that a squared step adds, and that its square adds. Gentle gradients add none."""
-_MATTE = 14.0
+_MATTE = 30.0
 """Weight of a squared step of a matte."""
 
 

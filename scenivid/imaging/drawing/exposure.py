@@ -80,7 +80,7 @@ class Light:
     cooling: Field
     """Logarithm of blue's gain divided by red's."""
     key: Field
-    """Mean luma of the details, after the correction."""
+    """Mean luma after the correction, with extra weight on details."""
     daylight: Field
     """0 at night, and 1 by day or in a lit room."""
     colour: Field
@@ -156,7 +156,7 @@ def meter(rgb: Field, skin: Field | None = None) -> Reading:
     light = Light(
         gain=gain,
         cooling=_MAX_COOLING * is_lit * rise(cast, _CAST) * rise(cast, _COLOURED_LIGHT),
-        key=clip(gain * image_mean(luma * detail) / image_mean(detail)),
+        key=clip(gain * (mean + image_mean(luma * detail) / image_mean(detail)) / 2),
         daylight=rise(gain * mean, _DAYLIGHT),
         colour=rise(image_mean(maximum(maximum(red, green), blue) - whiteness), _MONOCHROME),
         side=clip(side + _USUAL_SIDE, -1, 1),

@@ -15,18 +15,18 @@ from scenivid.imaging.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, coarse_blur, join, split, squared_gradient
 from scenivid.imaging.pointwise import clip, falloff, mix, pointwise, smooth_rise, sqrt, square
 
-_SECOND_SHADOW = ByLayer(plain=1.3, background=1.3, cel=1.6, skin=2.0, hair=1.2)
+_SECOND_SHADOW = ByLayer(plain=1.3, background=1.3, cel=1.7, skin=2.2, hair=1.6)
 """How far beyond the first shadow's start the second one begins, in depths of a shadow."""
-_TOLERANCE = ByLayer(plain=1.0, background=1.0, cel=1.4, skin=1.3, hair=1.6)
-"""The unit of the next two ranges, in depths of a shadow."""
+_TOLERANCE = ByLayer(plain=0.36, background=0.36, cel=0.7, skin=0.6, hair=0.8)
+"""The unit of the next two ranges, in lightness."""
 _BRIGHTER = (0.6, 1.3)
 _DARKER = (-0.8, -1.6)
 """Distance from its tone over which a pixel becomes a highlight or another object."""
-_OTHER_HUE = ByLayer(plain=0.026, background=0.026, cel=0.045, skin=0.04, hair=0.06)
+_OTHER_HUE = ByLayer(plain=0.026, background=0.026, cel=0.055, skin=0.045, hair=0.06)
 """Distance from the surface's hue at which flattening is halved."""
 _STEP_WIDTH = 0.7
 """Width of a shadow's edge, in half-resolution pixels."""
-_FAINT_SLOPE = ByLayer(plain=0.022, background=0.018, cel=0.006)
+_FAINT_SLOPE = ByLayer(plain=0.022, background=0.018, cel=0.004)
 """Slope, in depths per half-resolution pixel, below which that edge softens, as noise would move it far."""
 _SOFT_STEP = 0.6
 """The range of shade that the softest edge spans, in depths."""
@@ -62,7 +62,7 @@ def _shadow_edges(
     width = _STEP_WIDTH * sqrt(slope) + _SOFT_STEP * surfaces.depth * faint + 1e-3
     shadows = surfaces.shadow, surfaces.shadow - _SECOND_SHADOW.at(layers) * surfaces.depth
     edges = tuple(clip(shadow / width, -_REACH, _REACH) for shadow in shadows)
-    return edges, _TOLERANCE.at(layers) * surfaces.depth
+    return edges, _TOLERANCE.at(layers) + 0 * slope
 
 
 @pointwise

@@ -10,8 +10,16 @@ from typing import cast
 
 from scenivid.imaging.drawing.barriers import Barriers, Resistance
 from scenivid.imaging.drawing.colours import Reduced
-from scenivid.imaging.fields import Field, gaussian_filter, resize_to, split, squared_gradient
-from scenivid.imaging.pointwise import minimum, pointwise, rise, smooth_rise
+from scenivid.imaging.fields import (
+    Field,
+    gaussian_filter,
+    image_mean,
+    resize_to,
+    shrink,
+    split,
+    squared_gradient,
+)
+from scenivid.imaging.pointwise import maximum, minimum, pointwise, rise, smooth_rise
 
 _LIKELY = (0.2, 0.8)
 """The range of the matte that is stretched to 0..1 before it spreads."""
@@ -27,6 +35,8 @@ _BLANK = 1.2e-5
 """Squared slope below which an area has no edge that could be sharp."""
 _SHARP = (0.28, 0.4)
 """Squared slope divided by that at half resolution. It is a quarter for blur and penumbrae."""
+_SOFT_FOOTAGE = (0.3, -0.1)
+"""Share of sharp lines over which all lines return: footage that is soft throughout is still drawn."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -75,14 +85,16 @@ def find_layers(image: Reduced, matte: Field) -> Layers:
     return _to_layers(*split(Barriers.of(image, Resistance()).blur(matte, _SPREAD)))
 
 
-def measure_focus(source: Field, size: tuple[int, ...]) -> Field:
-    """1 around sharp edges of the source's luma and 0 around soft ones, at half resolution, `size`."""
+def measure_focus(source: Field, line: Field) -> Field:
+    """1 around sharp edges of the source's luma, and 0 around soft ones. `line` has half its resolution."""
     source = gaussian_filter(source, _GRAIN)
-    fine = resize_to(squared_gradient(source), size)
-    coarse = squared_gradient(gaussian_filter(resize_to(source, size), 1.0))
-    return rise(
+    fine = shrink(squared_gradient(source))
+    coarse = squared_gradient(gaussian_filter(shrink(source), 1.0))
+    focus = rise(
         gaussian_filter(fine, _FOCUS_WINDOW) / (gaussian_filter(coarse, _FOCUS_WINDOW) + _BLANK), _SHARP
     )
+    sharp_lines = image_mean(focus * line) / (image_mean(line) + 1e-6)
+    return maximum(focus, rise(sharp_lines, _SOFT_FOOTAGE))
 
 
 @pointwise

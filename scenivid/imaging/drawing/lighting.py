@@ -24,13 +24,13 @@ _SHADOW = Tint(blue=0.08, red=0.0)
 """A flat shadow, for each unit of lightness that it takes away."""
 _WARM_SHADOW = Tint(blue=0.005, red=0.05)
 """The same on skin and other warm colours of a cel, which blue would make grey."""
-_SHADE = Tint(blue=0.062, red=-0.032)
+_SHADE = Tint(blue=0.075, red=-0.042)
 """The darker parts of the background."""
-_WARM_SHADE = Tint(blue=0.05, red=-0.004)
+_WARM_SHADE = Tint(blue=0.065, red=-0.004)
 """The same on warm colours, which turn violet; `_SHADE` would make wood olive."""
 _SUNLIGHT = Tint(blue=-0.008, red=0.008)
 """The brighter parts of the background, unless they are blue."""
-_SKYLIGHT = Tint(blue=0.028, red=-0.016)
+_SKYLIGHT = Tint(blue=0.032, red=-0.026)
 """Greys of the background, since anime has few neutral ones."""
 _BLACK = Tint(blue=0.45, red=-0.09)
 """Black, for each unit of luma that it gains."""
@@ -38,20 +38,22 @@ _COMPLEXION = Tint(blue=-0.022, red=0.02)
 """Skin that dull light has made grey."""
 
 # Tone and saturation.
-_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.25, skin=0.14, hair=0.05)
+_LIFT = ByLayer(plain=0.0, background=0.12, cel=0.35, skin=0.3, hair=0.15)
 """Lift of the midtones in daylight, so that cels stand out."""
 _DULL_LIFT = ByLayer(plain=0.6, background=0.65, cel=0.45, skin=0.05, hair=0.1)
 """Further lift in a dull scene."""
-_SUN_LIFT = 0.25
+_SUN_LIFT = 0.35
 """Further lift of the brighter parts of the background."""
+_WHITES_LIFT = 0.55
+"""Further lift of pale clothes and fur, which are filmed grey and painted white."""
 _SPARED = ByLayer(plain=0.85, background=0.3, cel=0.3)
 """Share of `_DULL_LIFT` that warm colours lose, since they may be skin that no matte has found."""
-_SATURATION = ByLayer(plain=0.15, background=0.25, cel=0.33, skin=0.0)
+_SATURATION = ByLayer(plain=0.15, background=0.3, cel=0.3, skin=0.04)
 """Relative gain of saturation. Warm and vivid colours gain less."""
 _WARM_SATURATION = 0.2
 _RICHER_SHADOW = 0.35
 """Relative gain of saturation for each unit of lightness that a shadow takes away."""
-_AMBIENT = ByLayer(plain=0.08, background=0.075, cel=0.085, skin=0.025, hair=0.065)
+_AMBIENT = ByLayer(plain=0.08, background=0.075, cel=0.085, skin=0.05, hair=0.065)
 """Luma that black gains in daylight, so that lines show on it."""
 _CURVE = 1.4
 """Gain of a lift at black. It falls towards white, where it would bleach pale patterns."""
@@ -59,20 +61,22 @@ _TOE = 0.09
 """Luma below which a lift fades, so that eyes and black hair stay dark."""
 
 # What counts as what.
-_DULL = (0.62, 0.24)
+_DULL = (0.66, 0.26)
 """`Light.key` at which a scene is not dull, and fully so."""
-_SUNLIT = (-0.3, 0.5)
-_SHADED = (0.25, -0.9)
+_SUNLIT = (-0.45, 0.35)
+_SHADED = (0.15, -0.8)
 """Lightness, relative to the key's, over which the background becomes light, and shade."""
-_BELOW_WHITE = (0.95, 0.55)
+_BELOW_WHITE = (0.92, 0.45)
 """Luma over which light and shade begin to act, so that whites stay white and keep their detail."""
+_PALE = (0.35, 0.65)
+"""Luma over which a grey becomes a white in shade."""
 _DARK = (0.36, 0.0)
 """Luma over which a colour becomes black."""
 _FEATURE = 11
 """Half-resolution pixels. Narrower things, such as eyes and letters, are only as black as what is around."""
 _YELLOWISH = (0.0, -0.02)
 """Blue hue over which `_SUNLIGHT` begins."""
-_NEUTRAL = 0.03
+_NEUTRAL = 0.04
 _GREYISH = 0.1
 _VIVID = 0.3
 """Saturations at which a colour is half of each."""
@@ -105,16 +109,20 @@ def _design(
     """The lift of the midtones, the luma that is added, and the new hue."""
     warmth = hue.warmth
     saturation = hue.saturation
+    greyness = falloff(saturation / _GREYISH)
     scenery = layers.background * rise(luma, _BELOW_WHITE) * light.daylight
     sun = scenery * smooth_rise(relative, _SUNLIT)
     shade = scenery * smooth_rise(relative, _SHADED)
 
-    dullness = rise(light.key, _DULL) * (1 - _SPARED.at(layers) * warmth) * (1 - shade / 2)
-    lift = light.daylight * (_LIFT.at(layers) + _DULL_LIFT.at(layers) * dullness) + _SUN_LIFT * sun
+    dullness = rise(light.key, _DULL) * (1 - _SPARED.at(layers) * warmth)
+    whites = (layers.cel - layers.skin) * greyness * rise(luma, _PALE)
+    lift = (
+        light.daylight * (_LIFT.at(layers) + _WHITES_LIFT * whites + _DULL_LIFT.at(layers) * dullness)
+        + _SUN_LIFT * sun
+    )
     ambient = light.daylight * _AMBIENT.at(layers) * square(rise(surroundings, _DARK))
 
     warm_cel = maximum(warmth * layers.cel, layers.skin)
-    greyness = falloff(saturation / _GREYISH)
     tints = (
         (_SHADOW, shadow * (1 - warm_cel)),
         (_WARM_SHADOW, shadow * warm_cel),

@@ -30,11 +30,11 @@ from scenivid.imaging.fields import (
 from scenivid.imaging.pointwise import clip, maximum, mix, pointwise, rise, sqrt, square
 
 # Artwork. Radii are in pixels of a frame of 720 lines.
-_SILHOUETTE_RADIUS = 1.6
+_SILHOUETTE_RADIUS = 1.7
 _SILHOUETTE_OPACITY = 1.2
-_RADIUS = ByLayer(plain=1.45, background=0.9, cel=1.05, hair=0.9)
+_RADIUS = ByLayer(plain=1.45, background=0.95, cel=1.15, hair=0.95)
 """Half the width of the other strokes, at full pressure."""
-_OPACITY = ByLayer(plain=0.95, background=0.85, cel=1.1, skin=1.0, hair=0.95)
+_OPACITY = ByLayer(plain=0.95, background=0.9, cel=1.15, skin=1.0, hair=0.95)
 """As `imaging.ink` applies it: below 1, a line is a darker tone of the colour beneath it."""
 _TAPER = ByLayer(plain=0.1, background=0.4, cel=0.5)
 """1 makes the width proportional to the pressure, and 0 to its square root, which is more even."""
@@ -45,7 +45,7 @@ _ON_BLUR = 0.22
 """Share of its pressure that a line of the background keeps on blur and around soft shadows."""
 _ON_WHITE = 1.2
 """Gain of light strokes on white, where they are all that separates a pale object from a pale ground."""
-_ON_SILHOUETTE = 1.8
+_ON_SILHOUETTE = 2.6
 """Gain of light strokes on a silhouette."""
 
 # From the sketch to strokes.

@@ -11,7 +11,16 @@ from dataclasses import dataclass
 
 from scenivid.imaging.drawing.colours import Reduced
 from scenivid.imaging.drawing.layers import PLAIN, ByLayer, Layers
-from scenivid.imaging.fields import Field, Value, average_along, derivative, gaussian_filter, squared_gradient
+from scenivid.imaging.fields import (
+    Field,
+    Value,
+    average_along,
+    coarse_blur,
+    derivative,
+    gaussian_filter,
+    resize_to,
+    squared_gradient,
+)
 from scenivid.imaging.pointwise import clip, mix, pointwise, rise, sqrt, square, where_less
 
 Direction = tuple[Field, Field]
@@ -26,9 +35,14 @@ _ACROSS = 0.9
 _LINE_SIGMA = 0.7
 _DIRECTION_WINDOW = 1.4
 """Sigmas of the structure tensor: before the derivatives, and after their products."""
+_GRAIN_WINDOW = 5.0
+_FAINT_GAIN = 30.0
+"""The window for `Sketch.grain`, and the gain with which even faint and distant lines give a direction."""
+_SKIN_OUTLINE = 0.6
+"""Weight of the border of skin, relative to that of a cel. It keeps hands from melting into clothes."""
 _BORDER_SIGMA = 2.0
 """Blur of the matte, within which its border meets the line that belongs to it."""
-_BORDER = (0.04, 0.11)
+_BORDER = (0.04, 0.12)
 """Slope of that blurred matte over which a pixel comes to be at its border."""
 _BORDER_PULL = 0.5
 """Weight of that border in the lines' direction, so that lines behind a figure don't fray its silhouette."""
@@ -36,9 +50,9 @@ _PARALLEL = (0.2, 0.7)
 """Cosine between a line and the border over which the line becomes the silhouette."""
 _FILLER = 0.55
 """Level of the line that closes a gap."""
-_CRISP = (0.015, 0.1)
+_CRISP = (0.008, 0.07)
 """Squared slope of the matte over which that line appears; a doubtful matte draws none."""
-_EDGE = (0.012, 0.06)
+_EDGE = (0.008, 0.04)
 """Slope of the image's lightness and hue over which it appears."""
 _HUE_WEIGHT = 100.0
 """Weight of the hue's squared slope in that."""
@@ -52,6 +66,8 @@ class Sketch:
 
     line: Field
     along: Direction
+    grain: Direction
+    """The direction of the nearest lines, also between them: that of folds, limbs and locks of hair."""
     silhouette: Value
     """1 on the lines that outline a cel."""
 
@@ -62,17 +78,22 @@ def make_sketch(line: Field, image: Reduced, layers: Layers) -> Sketch:
     tensor = tuple(gaussian_filter(product, _DIRECTION_WINDOW) for product in (x * x, x * y, y * y))
     if layers is PLAIN:
         along = _tangent(tensor, (0.0, 0.0))
-        return Sketch(_smooth(clip(line), along, layers), along, 0.0)
-    normal = _gradient(layers.cel, _BORDER_SIGMA)
+        return Sketch(_smooth(clip(line), along, layers), along, along, 0.0)
+    outlined = layers.cel + _SKIN_OUTLINE * layers.skin
+    normal = _gradient(outlined, _BORDER_SIGMA)
     along = _tangent(tensor, normal)
     slopes = (
         squared_gradient(one)
-        for one in (gaussian_filter(layers.cel, 1.0), image.lightness, image.hue.blue, image.hue.red)
+        for one in (gaussian_filter(outlined, 1.0), image.lightness, image.hue.blue, image.hue.red)
     )
     filler = _close_gaps(gaussian_filter(image.line, _BORDER_SIGMA), *slopes)
     line = _smooth(_add(line, filler), along, layers)
     border, silhouette = _find_silhouette(along, normal)
-    return Sketch(_mix(line, gaussian_filter(line, _ACROSS), border), along, silhouette)
+    grain = _tangent(
+        tuple(_FAINT_GAIN * resize_to(coarse_blur(one, _GRAIN_WINDOW), x.shape[-2:]) for one in tensor),
+        (0.0, 0.0),
+    )
+    return Sketch(_mix(line, gaussian_filter(line, _ACROSS), border), along, grain, silhouette)
 
 
 def _gradient(image: Field, sigma: float) -> tuple[Field, Field]:

@@ -13,7 +13,7 @@ from scenivid.imaging.drawing.layers import PLAIN, Layers, find_layers, measure_
 from scenivid.imaging.drawing.pen import draw_strokes, outline_alpha
 from scenivid.imaging.drawing.sketch import Sketch, make_sketch
 from scenivid.imaging.drawing.surfaces import Surfaces, find_surfaces
-from scenivid.imaging.fields import Field, Value
+from scenivid.imaging.fields import Field
 
 REFERENCE_SIDE = 720
 """The shorter side, in pixels, for which the lengths of a drawing are given."""
@@ -43,7 +43,6 @@ class Analysis:
     image: Reduced
     layers: Layers
     sketch: Sketch
-    focus: Value
     surfaces: Surfaces
 
 
@@ -67,10 +66,10 @@ def analyse(
     """
     image = Reduced.of(drawing)
     layers = PLAIN if matte is None else find_layers(image, matte)
-    focus = 1.0 if matte is None or source is None else measure_focus(source, image.luma.shape[-2:])
+    focus = 1 + 0 * image.line if source is None else measure_focus(source, image.line)
     sketch = make_sketch(drawing.line, image, layers)
-    surfaces = find_surfaces(image, layers, sketch.along, light.side, options.scale)
-    return Analysis(drawing, image, layers, sketch, focus, surfaces)
+    surfaces = find_surfaces(image, layers, sketch.grain, focus, light.side, options.scale)
+    return Analysis(drawing, image, layers, sketch, surfaces)
 
 
 def draw(
@@ -81,7 +80,9 @@ def draw(
         analysis.drawing, analysis.image, analysis.surfaces, analysis.layers, light, options.amount
     )
     width = options.scale * options.line_width
-    strokes = draw_strokes(analysis.sketch, analysis.image.luma, analysis.focus, analysis.layers, width, size)
+    strokes = draw_strokes(
+        analysis.sketch, analysis.image.luma, analysis.surfaces.focus, analysis.layers, width, size
+    )
     if alpha is not None:
         strokes = outline_alpha(strokes, alpha, width * size[0] / luma.shape[-2])
     return Drawing(luma, chroma, strokes)

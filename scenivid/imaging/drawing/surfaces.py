@@ -40,22 +40,24 @@ from scenivid.imaging.pointwise import (
 )
 
 # Artwork.
-_LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=4.5, skin=4.0, hair=2.5)
+_LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=5.5, skin=5.5, hair=2.5)
 """Growth of a pixel's log weight in `lit` with its lightness."""
-_SHADOW_START = ByLayer(plain=0.05, background=0.05, cel=0.06, skin=0.1, hair=0.04)
-_START_BY_RELIEF = ByLayer(plain=0.56, background=0.56, cel=0.85, hair=0.6)
+_SHADOW_START = ByLayer(plain=0.05, background=0.05, cel=0.08, skin=0.13, hair=0.06)
+_START_BY_RELIEF = ByLayer(plain=0.56, background=0.56, cel=0.85, hair=0.7)
 """The shade at which the shadow begins on an even surface, and its growth with the surface's mean shade."""
-_SHADOW_DEPTH = ByLayer(plain=0.08, background=0.08, cel=0.26, skin=0.24)
-_DEPTH_BY_RELIEF = ByLayer(plain=1.1, background=1.2, cel=0.9, skin=0.55)
+_SHADOW_DEPTH = ByLayer(plain=0.08, background=0.08, cel=0.32, skin=0.26)
+_DEPTH_BY_RELIEF = ByLayer(plain=1.1, background=1.2, cel=0.75, skin=0.5)
 """The lightness that the shadow takes away, likewise."""
 _BOLDER = ByLayer(plain=8.0, background=6.0, cel=0.0)
 """Shade that nearby ink counts for in that mean, so that figures without a matte have few, bold tones too."""
 _MAX_RELIEF = 0.27
 """The largest mean shade that counts."""
-_FLATNESS = ByLayer(plain=1.0, background=0.85, cel=1.0)
-_DETAIL = ByLayer(plain=0.09, background=0.09, cel=0.15, skin=0.1, hair=0.3)
+_FLATNESS = ByLayer(plain=1.0, background=0.9, cel=1.0)
+_DETAIL = ByLayer(plain=0.09, background=0.11, cel=0.19, skin=0.11, hair=0.3)
 """Contrast of small details at which flattening is halved."""
-_FORM_SHADOW = 0.9
+_FOLD_SHADOW = 0.05
+"""Shade that is added beside the lines of a cel, so that shadows cling to its folds."""
+_FORM_SHADOW = 1.4
 """Shade along the side of a cel that faces away from the light, per slope of its blurred matte."""
 _FORM_WIDTH = 6.0
 """Sigma of that blur."""
@@ -63,13 +65,13 @@ _BRUSHWORK = 0.3
 """Share of the model's painting that a texture keeps, and twice that if it is grey."""
 
 # Where surfaces end.
-_SURFACE = (65.0, 19.0, 5.0)
+_SURFACE = (100.0, 26.0, 6.0)
 """Ranges of the blur within a surface."""
-_LIGHTNESS_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.4, hair=0.2)
-_HUE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.8, hair=0.5)
-_LINE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.25, skin=0.1, hair=0.03)
+_LIGHTNESS_BARRIER = ByLayer(plain=1.0, background=0.8, cel=0.4, hair=0.3)
+_HUE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.55, skin=0.45, hair=0.3)
+_LINE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.35, skin=0.2, hair=0.08)
 """Factors on `Resistance`. The paint of a cel runs across folds, fingers and strands."""
-_MERGING = 4.0
+_MERGING = 6.0
 """How much a texture weakens the barriers within it."""
 _RELATIVE = (-0.6, 0.35)
 """Lightness, relative to the surface's mean, beyond which a pixel's weight in `lit` stops changing."""
@@ -79,8 +81,15 @@ _CONTOUR_SIGMA = 1.2
 """The smoothing of a shadow's contour: a range, the strength of the barriers, and a Gaussian."""
 _CEL_SHADE = (-0.15, 0.75)
 """Limits of the shade before a cel's is simplified, so that a button or an eye casts no blot."""
-_CEL_STEPS = (4.0, 2.5)
-"""Steps in which a cel's shade is averaged along the lines."""
+_CEL_STEPS = (7.0, 4.5, 2.5)
+_CEL_SIGMA = 0.9
+"""Steps in which a cel's shade is averaged along its grain, and the blur across. Blots become pointed
+shapes."""
+_BROAD_SIGMA = 5.0
+_STREAKS = ByLayer(plain=0.0, background=0.0, cel=0.2, skin=0.1, hair=0.7)
+"""Away from lines, that shade is blurred by this sigma, except for this share."""
+_NEAR_LINE = (0.0, 0.05)
+"""Coverage by ink over which a pixel comes to be beside a line."""
 
 # What stays as the model painted it.
 _HAZE = 0.1
@@ -127,6 +136,8 @@ class Surfaces:
     """The lightness that a shadow tone takes away."""
     flatness: Field
     """How far each pixel takes its flat tone, 0..1."""
+    focus: Field
+    """From `measure_focus`."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -137,7 +148,9 @@ class _Texture:
     """The part of it that merges into patches, such as foliage and waves."""
 
 
-def find_surfaces(image: Reduced, layers: Layers, along: Direction, side: Field, scale: float) -> Surfaces:
+def find_surfaces(
+    image: Reduced, layers: Layers, grain: Direction, focus: Field, side: Field, scale: float
+) -> Surfaces:
     """Find the surfaces of a frame on its own. `side` is the light's, and `scale` multiplies their ranges."""
     ranges = [scale * reach for reach in _SURFACE]
     ink = gaussian_filter(clip(image.line - _HAZE), _INK_WINDOW)
@@ -156,14 +169,21 @@ def find_surfaces(image: Reduced, layers: Layers, along: Direction, side: Field,
     shade = gaussian_filter(lit - barriers.blur(image.lightness, _CONTOUR, _CONTOUR_BARRIER), _CONTOUR_SIGMA)
     relief = barriers.blur(abs(shade), ranges[:2])
     lost = gaussian_filter(_lost_detail(image, lit, shade), 1.0)
-    simple: Value = 0.0
-    form: Value = 0.0
     if layers is not PLAIN:
-        simple = gaussian_filter(average_along(clip(shade, *_CEL_SHADE), along, _CEL_STEPS), _CONTOUR_SIGMA)
+        streaks = gaussian_filter(
+            average_along(clip(lit - image.lightness, *_CEL_SHADE), grain, _CEL_STEPS), _CEL_SIGMA
+        )
         form = side * derivative(coarse_blur(layers.cel, _FORM_WIDTH), 1, 0)
-    shadow, depth = _shadow(shade, simple, form, relief, ink, layers)
+        shade = _simplify(shade, streaks, coarse_blur(streaks, _BROAD_SIGMA), form, ink, layers)
+    shadow, depth = _shadow(shade, relief, ink, layers)
     return Surfaces(
-        image.lightness, lit, Hue(blue, red), shadow, depth, _flatness(coverage, lit, lost, texture, layers)
+        image.lightness,
+        lit,
+        Hue(blue, red),
+        shadow,
+        depth,
+        _flatness(coverage, lit, lost, texture, layers),
+        focus,
     )
 
 
@@ -232,12 +252,17 @@ def _lost_detail(image: Reduced, lit: Field, shade: Field) -> Field:
 
 
 @pointwise
-def _shadow(
-    shade: Field, simple: Value, form: Value, relief: Field, ink: Field, layers: Layers
-) -> tuple[Field, Field]:
-    """`Surfaces.shadow` and `Surfaces.depth`. A cel takes the `simple` shade, unless it is very dark."""
+def _simplify(shade: Field, streaks: Field, broad: Field, form: Field, ink: Field, layers: Layers) -> Field:
+    """Give a cel's shade simple shapes: pointed along its lines, and broad between them."""
+    near_line = rise(ink, _NEAR_LINE)
+    simple = mix(broad, streaks + _FOLD_SHADOW, mix(_STREAKS.at(layers), 1, near_line)) + _FORM_SHADOW * form
+    return shade + layers.cel * (simple - clip(shade, *_CEL_SHADE))
+
+
+@pointwise
+def _shadow(shade: Field, relief: Field, ink: Field, layers: Layers) -> tuple[Field, Field]:
+    """`Surfaces.shadow` and `Surfaces.depth`."""
     relief = minimum(relief + _BOLDER.at(layers) * ink, _MAX_RELIEF)
-    shade = shade + layers.cel * (simple + _FORM_SHADOW * form - clip(shade, *_CEL_SHADE))
     start = _SHADOW_START.at(layers) + _START_BY_RELIEF.at(layers) * relief
     return shade - start, _SHADOW_DEPTH.at(layers) + _DEPTH_BY_RELIEF.at(layers) * relief
 

@@ -61,12 +61,13 @@ def test_a_matte_that_is_too_large_leaves_no_halo():
     assert np.abs(large - exact)[:3, FROM_LEFT > RADIUS + 3].max() < 0.03
 
 
-def test_the_background_has_no_lines_on_blur_but_a_cel_has():
+def test_the_background_has_no_lines_on_blur_unless_all_is_blurred():
     image, matte = two_discs(), matte_of(FROM_LEFT < RADIUS)
-    sharp, soft = (
-        layered(image, matte, cv2.GaussianBlur(image[1], (0, 0), sigma)[None])[3, 64] for sigma in (0.5, 5)
-    )
-    assert sharp[148] > 0.6 and soft[148] < 0.25 and soft[20] > 1
+    sharp, soft = (cv2.GaussianBlur(image[1], (0, 0), sigma)[None] for sigma in (0.5, 5))
+    lines = [
+        layered(image, matte, source)[3, 64, 148] for source in (sharp, np.where(X < 128, sharp, soft), soft)
+    ]
+    assert lines[0] > 0.6 and lines[1] < 0.25 and lines[2] > 0.6
 
 
 @pytest.mark.parametrize("seed", range(6))
