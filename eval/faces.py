@@ -31,7 +31,7 @@ from scenivid.effects.layers import face_models
 from scenivid.effects.people.character import Character
 from scenivid.effects.people.eyes import SHUT
 from scenivid.effects.people.geometry import Array
-from scenivid.effects.people.head import Head, zone
+from scenivid.effects.people.head import Head
 from scenivid.effects.people.layer import People
 from scenivid.effects.scene import Scene
 from scenivid.effects.turns import Turn
@@ -40,7 +40,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
 from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import MotionAnalyser
-from scenivid.perception.people_parser import SKIN, people_parser
+from scenivid.perception.people_parser import FACE, people_parser
 from scenivid.pixels import Clip
 from scenivid.stages.reuse.stages import DeflickerTiles, Select
 
@@ -52,8 +52,10 @@ CLOSED = {
     "s20": [(70, 74), (176, 177)],
 }
 """First and last frame of each blink, wink or lowered gaze; model-labelled from the filmed eyes."""
-_SIDE, _TILE_HEIGHT = 512, 300
-_NOISE_LEVELS, _STILL_FRAMES = (2, 5), 10
+_SIDE = 512  # of a portrait, in pixels
+_TILE_HEIGHT = 300
+_NOISE_LEVELS = (2, 5)  # standard deviations, of 255
+_STILL_FRAMES = 10
 
 
 def clip_of(rgb: Array) -> Clip:
@@ -73,9 +75,9 @@ def new_layer() -> People:
 
 
 def drawn_character(layer: People) -> Character | None:
-    """The largest face of the last frame, if it was drawn."""
-    number = next(iter(layer.seen), None)
-    return layer.characters[number] if number is not None and layer.seen[number].visibility.eyes else None
+    """The largest face of the last frame, if it got drawn eyes."""
+    character = next(iter(layer.characters.values()), None)
+    return character if character and any(eye.on for eye in character.visibility.eyes) else None
 
 
 def scenes_of(frames: Iterable[Array]) -> Iterator[Scene]:
@@ -92,10 +94,9 @@ def lit_skin(scene: Scene, layer: People) -> Array:
     """L*, chroma and hue of source and result where the skin is between its median and 90th percentile."""
     track = layer.tracks[0]
     parts = layer.seen[track.number].parts
-    assert parts is not None
-    images = [track.face.view.read(canvas) for canvas in (scene.source, scene.result)]
-    skin = Head(track.face, images[0], parts).plane(SKIN) * zone(track.face.outline) > 0.5
-    labs = [cv2.cvtColor(image, cv2.COLOR_RGB2Lab)[skin] for image in images]
+    heads = [Head(track.face, canvas, parts, track.grid) for canvas in (scene.source, scene.result)]
+    skin = heads[0].plane(FACE) * track.grid.zone(track.face.outline) > 0.5
+    labs = [cv2.cvtColor(head.source, cv2.COLOR_RGB2Lab)[skin] for head in heads]
     low, high = np.percentile(labs[0][:, 0], (50, 90))
     light, a, b = np.array(
         [np.median(lab[(labs[0][:, 0] >= low) & (labs[0][:, 0] <= high)], axis=0) for lab in labs]

@@ -9,8 +9,9 @@ import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people import face as mesh
-from scenivid.effects.people import layer, tracking
-from scenivid.effects.people.geometry import View, ellipse, rotation
+from scenivid.effects.people import landmarks, layer, tracking
+from scenivid.effects.people.detection import Detection
+from scenivid.effects.people.geometry import ellipse, rotation
 from scenivid.effects.scene import Scene
 from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import MotionAnalyser
@@ -20,6 +21,8 @@ from scenivid.pixels import Clip
 MEAN = np.loadtxt(Path(__file__).with_name("mean_face.txt")).reshape(468, 3) / 100
 BEARD = [*mesh.JAW[3:18], 436, 327, 98, 216]
 WALL, HAIR, BEARD_COLOUR, LENS = (0.3, 0.55, 0.6), (0.1, 0.12, 0.25), (0.2, 0.2, 0.08), (0.8, 0.72, 0.4)
+LIP_COLOUR = (0.9, 0.65, 0.7)
+WHITE = (0.9, 0.89, 0.88)
 STUBBLE = (0.72, 0.8, 0.9)
 
 
@@ -40,6 +43,10 @@ class Actor:
     smile: float = 0
     pout: float = 0
     surprise: float = 0
+    presence: float = 20
+    """The mesh model's logit."""
+    teeth: float = 0
+    iris: tuple | None = None
 
     @property
     def face(self):
@@ -78,9 +85,9 @@ class Actor:
         fill(oval(0, 4.2, 2, 2), self.shirt)
         for y in (3.0, 3.6) if self.stripes else ():
             fill(oval(0, y, 1.4, 0.15), self.stripes)
-        fill(oval(0, -0.4, 1.4, 1.4), HAIR)
-        fill(oval(0, 1.7, 0.6, 0.9), self.shirt if self.wears == "turtleneck" else skin * 0.9)
-        fill(points[mesh.OVAL], HAIR if self.wears == "back" else skin)
+        fill(oval(-0.6 * self.yaw, -0.4, 1.4, 1.4), HAIR)
+        fill(oval(-0.6 * self.yaw, 1.7, 0.6, 0.9), self.shirt if self.wears == "turtleneck" else skin * 0.9)
+        fill(cv2.convexHull(np.float32(points))[:, 0], HAIR if self.wears == "back" else skin)
         if self.wears == "back":
             return
         if self.wears == "moustache":  # with stubble, which the parser doesn't tell from it
@@ -90,19 +97,24 @@ class Actor:
             fill(points[BEARD], BEARD_COLOUR)
         for x in (-0.52, 0.52) if "glasses" in self.wears else ():
             fill(oval(x, 0.08, 0.42, 0.36), LENS)
-        fill(points[mesh.LIP_TOP + mesh.LIP_BOTTOM[::-1]], skin * (0.9, 0.65, 0.7))
+        fill(points[mesh.LIP_TOP + mesh.LIP_BOTTOM[::-1]], skin * LIP_COLOUR)
         fill(points[mesh.MOUTH_TOP + mesh.MOUTH_BOTTOM[::-1]], skin * 0.15)
+        if self.teeth:
+            top, bottom = points[mesh.MOUTH_TOP], points[mesh.MOUTH_BOTTOM]
+            fill(np.vstack([top, (top + self.teeth * (bottom - top))[::-1]]), WHITE)
         for path in (mesh.MOUTH_TOP, [60, 2, 290], *mesh.BROW_TOPS):
             line(points[path], skin * 0.3, 1)
         for eye in face.eyes:
-            fill(np.vstack([eye[:9], eye[15:8:-1]]), skin * 0.15)
+            fill(np.vstack([eye[:9], eye[15:8:-1]]), WHITE if self.iris else skin * 0.15)
+            if self.iris:
+                fill(ellipse(eye[16], 0.1 * self.unit, 0.08 * self.unit), self.iris)
         for x in (-0.52, 0.52):
             if self.wears == "sunglasses":
                 fill(oval(x, 0.05, 0.45, 0.36), (0.03, 0.03, 0.03))
         if self.wears in ("mask", "hand"):
             fill(
                 oval(0, 1.15, 0.9, 0.7 if self.wears == "mask" else 0.3),
-                skin if self.wears == "hand" else (0.6, 0.8, 0.9),
+                skin * 0.9 if self.wears == "hand" else (0.6, 0.8, 0.9),
             )
 
 
@@ -111,11 +123,11 @@ class Studio:
 
     def __init__(self, monkeypatch, size=(200, 200), noise=0.0):
         self.size, self.noise, self.actors = size, noise, ()
-        self.files = {}
         self.random = np.random.default_rng(0)
         self.parsed, self.light, self.analyser = 0, 1.0, MotionAnalyser(*size)
-        monkeypatch.setattr(layer, "detect", self.detect)
-        monkeypatch.setattr(tracking, "detect", self.detect)
+        monkeypatch.setattr(layer, "search_frame", self.detect)
+        monkeypatch.setattr(tracking, "search_nearby", self.detect)
+        monkeypatch.setattr(landmarks, "locate", self.locate)
         monkeypatch.setattr(tracking, "locate", self.locate)
         monkeypatch.setattr(tracking, "with_eyes", self.with_eyes)
 
@@ -134,24 +146,21 @@ class Studio:
             source, source.copy(), cut, motion=self.analyser.step(Planes(source.luma, source.chroma), cut)
         )
 
-    def detect(self, models, source, tiles):
-        views = [
-            View.square(np.array([one.x, one.y + 0.4 * one.unit]), 4 * one.unit, 192)
-            for one in self.actors
-            if one.wears != "back"
-        ]
-        return views if tiles else []
+    def detect(self, models, source, _):
+        return [Detection(one.face.centre, one.unit, 0.0, 0.9) for one in self.actors if one.wears != "back"]
 
-    def locate(self, models, source, view):
+    def locate(self, models, source, view, precise=False):
         actor = self.nearest(view.to_frame(np.array([0.5, 0.4])))
         if actor is None:
             return MEAN, -20.0
         return actor.face.points + self.random.normal(0, self.noise, (468, 3)) + self.random.normal(
             0, self.noise, 3
-        ), 20.0
+        ), actor.presence
 
     def with_eyes(self, models, source, points):
-        eyes = self.nearest(points[168, :2]).face.eyes
+        if (actor := self.nearest(points[168, :2])) is None:
+            return landmarks.with_mesh_eyes(points)
+        eyes = actor.face.eyes
         return mesh.Face(points, eyes + self.random.normal(0, self.noise, eyes.shape))
 
     def nearest(self, place):
@@ -173,10 +182,17 @@ class Studio:
         known += [(LENS, parts.GLASSES), ((0.03, 0.03, 0.03), parts.GLASSES), ((0, 0, 0), parts.BACKGROUND)]
         for actor in self.actors:
             known += [(colour, parts.CLOTHES) for colour in (actor.shirt, actor.stripes or actor.shirt)]
-            known += [(np.multiply(actor.skin, share), parts.SKIN) for share in (1, 0.9, 0.6, 0.3, 0.15)]
+            known += [
+                (np.multiply(actor.skin, share), parts.FACE) for share in (1, 0.6, 0.3, 0.15, LIP_COLOUR)
+            ]
+            known += [(np.multiply(actor.skin, 0.9), parts.SKIN), (WHITE, parts.FACE)]
+            known += [(actor.iris, parts.FACE)] if actor.iris else []
             known += [(np.multiply(actor.skin, STUBBLE), parts.FACIAL_HAIR)] * (actor.wears == "moustache")
         colours, classes = zip(*known, strict=True)
         small = cv2.medianBlur(np.ascontiguousarray(rgb), 3)[1::2, 1::2, None] / self.light
         found = np.array(classes)[abs(small - np.array(colours)).sum(3).argmin(2)]
+        # Where two of a face's colours mix, the nearest one is arbitrary.
+        facial = np.isin(found, (parts.FACE, parts.GLASSES, parts.FACIAL_HAIR))
+        found[cv2.morphologyEx(np.uint8(facial), cv2.MORPH_CLOSE, np.ones((3, 3))) > facial] = parts.FACE
         self.parsed += 1
-        return np.array([cv2.blur(np.float32(found == part), (3, 3)) for part in range(7)])
+        return np.array([cv2.blur(np.float32(found == part), (3, 3)) for part in range(parts.OBJECT + 1)])

@@ -16,6 +16,9 @@ POSES = [
     {"skin": (0.72, 0.5, 0.36), "yaw": 0.3, "jaw": 0.2},
     {"wears": "beard"},
     {"pout": 1, "opened": (1, 0.3)},
+    {"yaw": 0.65},
+    {"yaw": -1.0},
+    {"unit": 16},
 ]
 
 
@@ -25,7 +28,9 @@ def render():
     with pytest.MonkeyPatch.context() as monkeypatch:
         studio = Studio(monkeypatch, (180, 140))
         for pose in POSES:
-            People(studio.parser, studio)(scene := studio.scene(Actor(70, 64, 48, **pose), cut=True))
+            People(studio.parser, studio)(
+                scene := studio.scene(Actor(70, 64, **{"unit": 48} | pose), cut=True)
+            )
             images.append(scene.result.read())
     return np.uint8(np.rint(np.hstack(images) * 255))
 

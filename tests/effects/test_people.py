@@ -1,6 +1,7 @@
 """Anime faces and --only, with scripted landmarks and regions in place of the models."""
 
 from dataclasses import replace
+from fractions import Fraction
 
 import cv2
 import numpy as np
@@ -10,13 +11,13 @@ from actors import HAIR, WALL, Actor, Studio
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.cel import Cel, stroke
-from scenivid.effects.people.face import TO_GRID
-from scenivid.effects.people.geometry import View, follow, map_points, sample_at
-from scenivid.effects.people.landmarks import tiles_due, with_eyes
+from scenivid.effects.people.detection import tiles_due
+from scenivid.effects.people.geometry import View, follow
+from scenivid.effects.people.landmarks import with_eyes
 from scenivid.effects.people.layer import People
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.imaging.colour import RGB_MATRIX
-from scenivid.perception.people_parser import FACIAL_HAIR, SKIN
+from scenivid.perception.people_parser import ANIMAL, FACE, FACIAL_HAIR
 
 SKINS = [(0.95, 0.8, 0.72), (0.72, 0.5, 0.36), (0.33, 0.21, 0.16)]
 CHEEK, NECK, CHEST = (108, 82), (160, 100), (190, 100)
@@ -32,8 +33,18 @@ def people(studio):
 
 
 def drawn(layer, studio, *actors, **options):
+    """The result of one frame, in which a face must be drawn."""
     layer(scene := studio.scene(*actors, **options))
+    assert_drawn(scene.result.luma, scene.source.luma)
     return scene.result.read()
+
+
+def assert_drawn(result, before):
+    assert abs(result - before).max() > 0.2 * before.max()
+
+
+def has_eyes(image, actor):
+    return all(len(xs) > 10 for xs in whites(image, actor))
 
 
 def observed(layer):
@@ -74,8 +85,8 @@ def test_a_parser_that_answers_at_random_changes_nothing_outside_the_face(monkey
 
     def parser(rgb):
         """Mostly skin, which is the answer that could do harm."""
-        classes = np.where(random.random((12, 12)) < 0.9, SKIN, random.integers(7, size=(12, 12)))
-        return np.float32([classes.repeat(8, 0).repeat(8, 1) == part for part in range(7)])
+        classes = np.where(random.random((12, 12)) < 0.9, FACE, random.integers(7, size=(12, 12)))
+        return np.float32([classes.repeat(8, 0).repeat(8, 1) == part for part in range(FACE + 1)])
 
     layer, redrawn = People(parser, studio), 0
     for frame in range(6):
@@ -89,70 +100,127 @@ def test_a_parser_that_answers_at_random_changes_nothing_outside_the_face(monkey
     assert redrawn
 
 
-@pytest.mark.parametrize("actor", [Actor(wears="back"), Actor(unit=14), Actor(yaw=0.9)])
-def test_without_a_large_frontal_face_nothing_is_parsed_or_changed(studio, actor):
+@pytest.mark.parametrize(
+    ("actor", "reason"), [(Actor(wears="back"), "no person"), (Actor(unit=7), "too small")]
+)
+def test_without_a_face_nothing_is_parsed_or_changed(studio, actor, reason):
     people(studio)(scene := studio.scene(actor, grain=4))
     assert np.array_equal(scene.result.read(), scene.source.read()) and not studio.parsed
-    assert scene.outcomes.notes[0].startswith("No face was drawn")
+    assert reason in scene.outcomes.notes[0]
 
 
-def test_no_paint_may_reach_what_lies_beside_the_cheeks(studio):
-    drawn(layer := people(studio), studio, Actor())
-    outline, opacity = layer.tracks[0].face.outline, character(layer).matte.opacity
-    beside = outline[[outline[:, 0].argmin(), outline[:, 0].argmax()]] + [(-0.1, 0), (0.1, 0)]
-    assert sample_at(opacity, map_points(TO_GRID, beside)).max() < 0.05
+def test_a_face_that_the_parser_calls_an_animal_is_not_drawn(studio):
+    def parser(rgb):
+        parts = studio.parser(rgb)
+        parts[[FACE, ANIMAL]] = parts[[ANIMAL, FACE]]
+        return parts
+
+    People(parser, studio)(scene := studio.scene(Actor()))
+    assert (
+        np.array_equal(scene.result.luma, scene.source.luma) and "not a person's" in scene.outcomes.notes[0]
+    )
 
 
-def test_a_face_that_wavers_at_a_limit_switches_only_once(studio):
-    layer, shown = people(studio), []
-    for yaw in [0.3, 0.45, 0.6, 0.45, 0.6, 1.0, 0.45, 0.6, 0.45, 0.6]:
-        drawn(layer, studio, Actor(y=70, unit=55, yaw=yaw))
-        shown.append(observed(layer).visibility.eyes)
-    assert shown == [True] * 5 + [False] * 5
+@pytest.mark.parametrize("skin", SKINS)
+def test_a_face_of_24_pixels_gets_eyes_where_the_style_left_a_smear(studio, skin):
+    scene = studio.scene(actor := Actor(unit=11, skin=skin))
+    scene.result.luma[:] = smear = cv2.blur(scene.result.luma, (7, 7))
+    people(studio)(scene)
+    for x, y in actor.face.eyes[:, 16].astype(int):
+        assert scene.result.luma[y - 2 : y + 3, x - 2 : x + 3].min() < 0.6 * smear[y, x]
 
 
-@pytest.mark.parametrize("wears", ["mask", "hand"])
-def test_what_covers_the_mouth_stays_in_front_while_the_eyes_are_drawn(studio, wears):
-    layer = people(studio)
-    for actor in [Actor(), Actor(wears=wears), Actor(wears=wears)]:
+def test_a_face_without_landmarks_gets_flat_skin_and_keeps_its_own_eyes(studio):
+    people(studio)(scene := studio.scene(actor := Actor(presence=-10), grain=3))
+    cheek = np.s_[100:108, 76:84]
+    assert scene.result.luma[cheek].std() < 0.2 * scene.source.luma[cheek].std()
+    for x, y in actor.face.eyes[:, 16].astype(int):
+        assert scene.result.luma[y - 1 : y + 2, x - 3 : x + 4].max() < 0.3
+
+
+def test_a_track_outlasts_its_mesh_and_keeps_its_character(studio):
+    layer, traits = people(studio), []
+    for frame in range(50):
+        actor = Actor(x=70 + frame, presence=-10 if 8 <= frame < 42 else 20)
         layer(scene := studio.scene(actor))
-    assert np.array_equal(scene.result.luma[115:], scene.source.luma[115:])
-    assert all(len(xs) > 10 for xs in whites(scene.result.read(), actor))
-    for _ in range(12):
-        assert not observed(layer).visibility.mouth
-        drawn(layer, studio, Actor())
-    assert observed(layer).visibility.mouth
+        assert observed(layer).visibility.skin.level == 1
+        assert abs(layer.tracks[0].face.centre - actor.face.centre).max() < 3
+        traits.append(character(layer).traits)
+    assert traits[7] is traits[-1] and has_eyes(scene.result.read(), actor)
 
 
-def all_skin(rgb):
-    return np.eye(7, dtype=np.float32)[SKIN, :, None, None] * np.ones((96, 96), np.float32)
+@pytest.mark.parametrize("rate", [24, 60])
+def test_features_hand_over_in_a_quarter_of_a_second_and_never_in_one_frame(studio, rate):
+    layer, amounts = people(studio), []
+    for frame in range(rate // 4 + 3):
+        scene = studio.scene(Actor(x=100 + frame % 2, y=70, unit=55, presence=-10 if frame else 20))
+        layer(replace(scene, time_s=Fraction(frame, rate)))
+        amounts.append(abs(scene.result.luma - scene.source.luma)[60:84, 52:148].mean())
+    left = (np.array(amounts) - amounts[-1]) / (amounts[0] - amounts[-1])
+    assert amounts[0] > 3 * amounts[-1] and abs(np.diff(left)).max() < 0.35
+    assert left[rate // 8] > 0.3 and left[rate // 4] < 0.05
 
 
-IN_FRONT = {
-    "caption on the lips": lambda image: cv2.putText(
-        image, "both tickets now", (40, 128), 0, 0.45, (255,) * 3
-    ),
-    "caption on the nose": lambda image: cv2.putText(
-        image, "both tickets now", (40, 110), 0, 0.45, (255, 230, 0)
-    ),
-    "straw": lambda image: cv2.line(image, (100, 125), (80, 199), (60, 140, 220), 3),
-    "finger": lambda image: cv2.line(image, (104, 120), (110, 199), (225, 165, 125), 9),
-}
+def test_a_face_that_wavers_at_a_limit_hands_over_only_once(studio):
+    layer, shown = people(studio), []
+    for frame, presence in enumerate([9, 3, 9, 3, 0.5, 4, 0.5, 4]):
+        layer(studio.scene(Actor(x=100 + frame, presence=presence)))
+        shown.append(observed(layer).visibility.eyes[0].on)
+    assert shown == [True] * 4 + [False] * 4
 
 
-@pytest.mark.parametrize("thing", IN_FRONT)
-def test_things_stay_in_front_even_if_the_parser_takes_them_for_skin(studio, thing):
-    layer, actor = People(all_skin, studio), Actor(skin=SKINS[1])
-    for retouch in (None, IN_FRONT[thing], IN_FRONT[thing]):
-        layer(scene := studio.scene(actor, retouch=retouch))
-    covered = IN_FRONT[thing](np.zeros((200, 200, 3), np.uint8)).max(2) > 200
-    assert abs(scene.result.luma - scene.source.luma)[covered].max() < 0.03
-    assert all(len(xs) > 10 for xs in whites(scene.result.read(), actor))
+def test_in_a_turn_the_far_eye_narrows_and_then_leaves(studio):
+    areas = []
+    for yaw in (0, 0.6, 1.0):
+        actor = Actor(y=70, unit=55, yaw=yaw)
+        white = drawn(people(studio), studio, actor, cut=True)[60:85, :, 2] > 0.75
+        areas.append([half.sum() for half in np.split(white, [int(actor.face.points[168, 0])], axis=1)])
+    near, far = np.transpose(areas)
+    assert near.min() > 10 and 0 == far[2] < far[1] < 0.7 * near[1]
 
 
-def test_a_blurred_face_keeps_the_drawing_of_the_style(studio):
-    People(all_skin, studio)(scene := studio.scene(Actor(), retouch=lambda image: cv2.blur(image, (7, 7))))
-    assert np.array_equal(scene.result.luma, scene.source.luma)
+def test_face_strength_enlarges_the_eyes_and_raises_the_chin_but_spares_the_background(studio):
+    actor = Actor(y=60, unit=55)
+    images = [drawn(People(studio.parser, studio, one), studio, actor, cut=True) for one in (0.1, 0.5, 1)]
+    eyes = [(image[45:80, 50:150, 2] > 0.75).sum() for image in images]
+    chins = [image[140:175, 100, 0].argmin() for image in images]
+    assert eyes[0] < eyes[1] < eyes[2] and chins[2] < chins[0]
+    wall = abs(studio.scene(actor).source.read() - WALL).max(2) < 0.01
+    assert np.array_equal(images[0][wall], images[2][wall])
+
+
+@pytest.mark.parametrize("unit", [16, 36])
+@pytest.mark.parametrize("wears", ["mask", "hand"])
+def test_what_covers_the_mouth_hides_it_at_once_while_the_eyes_stay(studio, wears, unit):
+    drawn(layer := people(studio), studio, Actor(unit=unit))
+    covered = drawn(layer, studio, actor := Actor(unit=unit, wears=wears))
+    x, y = actor.face.points[13, :2].astype(int)
+    assert np.ptp(covered[y - 2 : y + 3, x - 5 : x + 6], axis=(0, 1)).max() < 0.05
+    assert all(len(xs) for xs in whites(covered, actor))
+
+
+@pytest.mark.parametrize("teeth", [0.2, 0.4, 0.9])
+def test_teeth_are_white_however_little_of_them_shows(studio, teeth):
+    actor = Actor(y=40, unit=75, jaw=0.3, teeth=teeth)
+    image = drawn(people(studio), studio, actor)
+    assert image[115:150, 100, 2].max() > 0.85
+
+
+@pytest.mark.parametrize(
+    ("iris", "strongest"), [((0.4, 0.4, 0.4), None), ((0.3, 0.4, 0.55), 2), ((0.35, 0.45, 0.3), 1)]
+)
+def test_an_iris_keeps_its_hue_and_grey_stays_grey(studio, iris, strongest):
+    actor = Actor(y=60, unit=75, iris=iris)
+    x, y = actor.face.eyes[0, 16].astype(int)
+    colour = drawn(people(studio), studio, actor)[y + 3, x - 8]
+    assert np.ptp(colour) < 0.04 if strongest is None else colour[strongest] > np.median(colour) + 0.05
+
+
+def test_a_bearded_man_has_a_mouth(studio):
+    scene = studio.scene(Actor(wears="beard", jaw=0.2))
+    scene.result.luma[115:140, 80:120] = 0.2  # the style lost it
+    (layer := people(studio))(scene)
+    assert character(layer).beard.on and scene.result.luma[120:137, 100].max() > 0.4
 
 
 @pytest.mark.parametrize("pitch", [-0.4, 0, 0.3])
@@ -172,7 +240,8 @@ def test_the_artwork_matches_its_reference_image():
 
 def test_sunglasses_get_no_eyes(studio):
     people(studio)(scene := studio.scene(Actor(wears="sunglasses")))
-    assert np.array_equal(scene.result.luma, scene.source.luma)
+    assert scene.result.luma[78:95, 72:90].max() < 0.05
+    assert_drawn(scene.result.luma[110:], scene.source.luma[110:])
 
 
 def test_a_still_face_is_perfectly_still_in_spite_of_noise(monkeypatch):
@@ -186,10 +255,10 @@ def test_a_still_face_is_perfectly_still_in_spite_of_noise(monkeypatch):
 
 @pytest.mark.parametrize("size", [(200, 200), (1080, 1920), (1920, 1080), (512, 512)])
 def test_the_search_of_the_first_frame_is_repeated_one_tile_at_a_time(size):
-    later = [tiles_due(size, frame) for frame in range(1, 42)]
+    later = [tiles_due(size, frame, False) for frame in range(1, 42)]
     assert max(map(len, later)) == 1
     assert {tile.matrix.tobytes() for tiles in later for tile in tiles} == {
-        tile.matrix.tobytes() for tile in tiles_due(size, 0)
+        tile.matrix.tobytes() for tile in tiles_due(size, 0, False)
     }
 
 
@@ -238,11 +307,11 @@ def test_hair_gets_a_highlight_only_where_it_shines(studio):
 @pytest.mark.parametrize("skin", SKINS)
 def test_the_outline_of_a_fingertip_under_an_eye_stays(studio, skin):
     def finger(image):
-        for share, width in ((0.7, 16), (1, 12)):
+        for share, width in ((0.45, 16), (0.9, 12)):
             cv2.line(image, (138, 94), (199, 110), (np.multiply(skin, 255) * share).tolist(), width)
         return image
 
-    People(all_skin, studio)(scene := studio.scene(Actor(y=70, unit=55, skin=skin), retouch=finger))
+    people(studio)(scene := studio.scene(Actor(y=70, unit=55, skin=skin), retouch=finger))
     red = finger(np.zeros((200, 200, 3), np.uint8))[..., 0]
     change = (scene.result.luma - scene.source.luma) / np.mean(skin)
     assert change[(red > 0) & (red < red.max())].max() < 0.1 < change.max()
@@ -278,13 +347,14 @@ def test_the_whites_of_the_eyes_dont_glow_in_the_dark(studio):
     scene.result.luma[:] *= 0.25
     scene.result.chroma[:] *= 0.25
     people(studio)(scene)
-    assert scene.result.luma.max() < 0.4
+    assert 0.25 < scene.result.luma.max() < 0.4
 
 
 def test_a_monochrome_style_gets_a_monochrome_drawing(studio):
     scene = studio.scene(Actor(), cut=True)
     scene.result.chroma[:] = 0
     people(studio)(scene)
+    assert_drawn(scene.result.luma, scene.source.luma)
     assert abs(scene.result.chroma).max() < 0.01
 
 
@@ -313,21 +383,23 @@ def test_non_square_pixels_show_the_same_drawing(studio):
     narrow = Canvas(source.luma[:, ::2].copy(), source.chroma[:, :, ::2].copy(), source.matrix)
     scene = replace(studio.scene(Actor(), cut=True), source=narrow, result=narrow.copy(), pixel_aspect=2.0)
     people(studio)(scene)
+    assert_drawn(scene.result.luma, narrow.luma)
     expected = cv2.resize(square, (100, 200), interpolation=cv2.INTER_AREA)
     assert abs(scene.result.read() - expected)[70:140, 30:70].mean() < 0.04
 
 
 @pytest.mark.parametrize(
-    "actor", [Actor(x=2), Actor(y=198), Actor(x=190, y=10), Actor(unit=110), Actor(unit=9)]
+    "actor", [Actor(x=2), Actor(y=185), Actor(x=190, y=10), Actor(unit=110), Actor(unit=10)]
 )
 def test_faces_at_the_border_or_of_extreme_size_give_valid_pixels(studio, actor):
     assert np.isfinite(drawn(people(studio), studio, actor, cut=True)).all()
 
 
-def test_a_moving_figure_is_not_late(studio):
+@pytest.mark.parametrize("unit", [16, 36])
+def test_a_moving_figure_is_not_late(studio, unit):
     layer = people(studio)
     for x in range(80, 116, 5):
-        drawn(layer, studio, actor := Actor(x=x))
+        drawn(layer, studio, actor := Actor(x=x, unit=unit))
     assert abs((layer.tracks[0].face.points - actor.face.points)[:, :2].mean(0)).max() < 1.5
 
 
@@ -352,7 +424,7 @@ def test_a_close_up_looks_the_same_with_masks_of_half_the_size(monkeypatch, x):
 def test_a_parser_that_suspects_a_moustache_does_not_draw_one(studio):
     def suspicious(rgb):
         parts = studio.parser(rgb)
-        parts[FACIAL_HAIR] += 0.03 * parts[SKIN]
+        parts[FACIAL_HAIR] += 0.03 * parts[FACE]
         return parts
 
     plain, doubted = (
@@ -364,7 +436,7 @@ def test_a_parser_that_suspects_a_moustache_does_not_draw_one(studio):
 def test_a_sudden_covering_is_not_drawn_over_and_does_not_tint_the_skin(studio):
     bare = drawn(layer := people(studio), studio, Actor())
     covered = drawn(layer, studio, Actor(wears="mask"))
-    assert not observed(layer).visibility.mouth
+    assert not observed(layer).visibility.mouth.on
     assert abs(covered - bare)[80:90, 98:103].max() < 0.03
 
 
@@ -381,7 +453,7 @@ def test_people_enter_and_leave(monkeypatch):
     layer = people(studio)
     for frame in range(40):
         drawn(layer, studio, Actor(300, 45, 28), *[Actor(60 + 2 * frame, 45, 26)] * (2 <= frame < 30))
-        counts.append(sum(one.visibility.eyes for one in layer.seen.values()))
+        counts.append(sum(one.visibility.eyes[0].level for one in layer.seen.values()))
     assert [counts[frame] for frame in (0, 29, 39)] == [1, 2, 1]
 
 

@@ -8,10 +8,10 @@ import cv2
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
+from scenivid.effects.people.detection import search_tiles
 from scenivid.effects.people.face import Face
 from scenivid.effects.people.geometry import View, invert, map_points
-from scenivid.effects.people.landmarks import detect, with_eyes
-from scenivid.effects.people.tracking import settle
+from scenivid.effects.people.landmarks import settle, with_eyes
 from scenivid.imaging import colour
 from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.machine.openvino_import import core
@@ -37,8 +37,8 @@ def find_face(rgb: np.ndarray) -> Face | None:
     """The most certain face of a square image, if its landmarks can be trusted."""
     canvas = canvas_of(rgb)
     tiles = [View.square(np.array(canvas.size) / 2, len(rgb) * zoom, FACE_SIDE) for zoom in (1, 2)]
-    for view in detect(_models(), canvas, tiles):
-        points, presence = settle(_models(), canvas, view)
+    for detection in search_tiles(_models(), canvas, tiles):
+        points, presence = settle(_models(), canvas, detection.view)
         if presence > _SURE:
             return with_eyes(_models(), canvas, points)
     return None

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 
 import cv2
@@ -10,7 +11,7 @@ import numpy as np
 from numpy.typing import ArrayLike
 
 from scenivid.effects.canvas import Box, Canvas
-from scenivid.effects.people.geometry import Array, View, bounds, compose, invert, map_points, warp_affine
+from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, warp_affine
 from scenivid.imaging.filters import gradient
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import halve, resize
@@ -23,10 +24,11 @@ _SOFTEN = np.array([0.14, 0.72, 0.14], np.float32)
 """Widens the edge of a supersampled shape to about `_RAMP`."""
 _SHIFT = 4
 """Fractional bits of the coordinates given to OpenCV."""
-_FAR, _INVISIBLE = 6, 0.01  # the largest distance from an edge that matters, in pixels; an opacity
+_FAR = 6  # the largest distance from an edge that matters, in pixels
+_INVISIBLE = 0.01  # paint of a lower opacity is skipped
 _CHROMA_POWER = 0.6  # a shadow loses less chroma than luma
-_PEN, _THINNEST_PX = 0.023, 1.0
-"""The width of an ordinary line in head units, and its least width in pixels."""
+_PEN = 0.026  # the width of an ordinary line, in head units
+_THINNEST_PX = 1.2  # its least width; a thinner line turns grey
 
 
 @dataclass(frozen=True, eq=False)
@@ -58,6 +60,8 @@ class Mask:
 
     def scale(self, factor: int) -> Mask:
         """The same coverage on a frame that is `factor` times as large."""
+        if factor == 1:
+            return self
         values = resize(self.values, tuple(factor * side for side in self.values.shape))
         return Mask(factor * self.left, factor * self.top, values)
 
@@ -87,6 +91,22 @@ class Cel:
     def through(self, matrix: Array) -> Cel:
         """The same with other coordinates, which `matrix` maps to the present ones."""
         return replace(self, matrix=compose(self.matrix, matrix))
+
+    @contextmanager
+    def group(self, opacity: float) -> Iterator[None]:
+        """Give all that is drawn within the block one opacity, so that its layers don't show through."""
+        if opacity >= 1:
+            yield
+            return
+        assert self.clip is not None
+        rows, columns = (
+            slice(one.start // self.canvas.step, one.stop // self.canvas.step) for one in self.clip.window
+        )
+        regions = self.canvas.luma[self.clip.window], self.canvas.chroma[:, rows, columns]
+        originals = [region.copy() for region in regions]
+        yield
+        for region, original in zip(regions, originals, strict=True):
+            region += (1 - opacity) * (original - region)
 
     def halve(self) -> Cel:
         """A cel of half the size, on which masks are computed. The frame must have 4:2:0 chroma."""
@@ -145,7 +165,7 @@ class Cel:
     def paint(self, mask: Mask, colour: ArrayLike, opacity: float = 1.0) -> None:
         """Lay an RGB colour over the frame."""
         planes = self.canvas.from_rgb @ np.asarray(colour) * (1, self.saturation, self.saturation)
-        self._tint(mask, opacity, np.outer(planes, (0, 0, 1)))
+        self._tint(mask, opacity, np.array([(0, 0, value) for value in planes.tolist()], np.float32))
 
     def multiply(self, mask: Mask, colour: ArrayLike, opacity: float = 1.0) -> None:
         """Darken whatever paint is there, about as a filter of this RGB colour would."""
@@ -169,11 +189,13 @@ class Cel:
             self.canvas.tint(int(mask.left), int(mask.top), mask.values, opacity, matrix)
 
     def _box(self, points: Array) -> Box | None:
-        if self.clip is not None:
-            rows, columns = self.clip.window
-            points = points.clip((columns.start, rows.start), (columns.stop, rows.stop))
-        box = bounds(points, self.canvas.size, 1)
-        return box and self.canvas.aligned(box)
+        x, y, width, height = cv.boundingRect(points.astype(np.float32))
+        rows, columns = self.clip.window if self.clip else (slice(0, side) for side in self.canvas.size)
+        left = max(x - 1, columns.start)
+        top = max(y - 1, rows.start)
+        right = min(x + width + 2, columns.stop)
+        bottom = min(y + height + 2, rows.stop)
+        return self.canvas.aligned((left, top, right, bottom)) if left < right and top < bottom else None
 
 
 def stroke(path: Array, widths: Sequence[float], scale: float = 1.0) -> Array:

@@ -2,70 +2,103 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
+
+import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.expression import Expression, measure_expression
+from scenivid.effects.people.fader import Fader
 from scenivid.effects.people.geometry import Array, mix
-from scenivid.effects.people.head import GLASSES_FROM, GLASSES_UNTIL, Head
+from scenivid.effects.people.head import Head, parser_view, regrid
 from scenivid.effects.people.matte import SkinMatte, measure_matte
 from scenivid.effects.people.tracking import FaceTrack
 from scenivid.effects.people.traits import FaceTraits, update_traits
 from scenivid.effects.people.visibility import Visibility, check_visibility
-from scenivid.imaging.filters import ramps
+from scenivid.imaging.filters import ramp, ramps
 
-_BEARD_FROM, _BEARD_UNTIL = -1.0, -2.0  # `FaceTraits.whiskers`; with less, shadows would pass for a beard
-_CLOSE_UP_FROM, _CLOSE_UP_UNTIL = 160, 120  # `Face.unit`
-_GLASSES_LATER = 0.65, GLASSES_UNTIL  # to put them on and to keep them: a deep frown can pass for a frame
-_PARSER_CHANGE = -0.3, 0.8
+_BEARD = (-2.0, -1.0)  # `FaceTraits.whiskers` to lose a beard and to get one; shadows have less
+_CLOSE_UP_FROM = 160  # `Face.unit`
+_CLOSE_UP_UNTIL = 120
+_PARSER_CHANGE = (-0.3, 0.8)
 """Ramp of a new result's weight. A small change is the parser's noise, and a large one is motion."""
+
+
+@dataclass(frozen=True, eq=False)
+class Observation:
+    """What shows of a tracked face. It doesn't depend on how the face is drawn."""
+
+    visibility: Visibility
+    parts: Array
+    """The filtered result of `parse_head`."""
 
 
 @dataclass(frozen=True, eq=False)
 class Character:
     """Everything from which a face is drawn, apart from the landmarks."""
 
+    visibility: Visibility
     traits: FaceTraits
-    glasses: bool
-    bearded: bool
+    is_known: bool
+    """Whether the traits were measured at trusted landmarks. Until then, no feature is drawn."""
+    beard: Fader
     expression: Expression
     matte: SkinMatte
     close_up: bool
     """Whether the face is so large that the masks of its skin are computed at half size."""
 
 
-@dataclass(frozen=True, eq=False)
-class Observation:
-    """What the frames so far have shown of a tracked face."""
+def observe(
+    before: Observation | None, track: FaceTrack, parts: Array | None, source: Canvas, step: float
+) -> tuple[Observation, Head]:
+    """The observation after one more frame, and the head in that frame.
 
-    visibility: Visibility = field(default_factory=Visibility)
-    parts: Array | None = None
-    """The filtered result of `parse_head`; None while the track is not drawable."""
-
-    def update(
-        self, track: FaceTrack, parts: Array | None, source: Canvas, cut: bool
-    ) -> tuple[Observation, Head | None]:
-        """The next observation, and the head if its character needs an update. `parts` is a new parse."""
-        if not track.drawable:
-            return Observation(self.visibility.hide()), None
-        if track.held and not self.visibility.streak.any():
-            return self, None
-        if parts is not None and self.parts is not None:
-            parts = mix(self.parts, parts, ramps(abs(parts - self.parts).max(0), *_PARSER_CHANGE))
-        parts = self.parts if parts is None else parts
-        assert parts is not None
-        head = Head(track.face, track.face.view.read(source), parts)
-        visibility = check_visibility(head, self.visibility, cut, track.jumped)
-        return Observation(visibility, parts), head if visibility.eyes else None
+    Args:
+        parts: the result of `parse_head`, if the parser ran in this frame.
+        step: how far a `Fader` moves in this frame.
+    """
+    if before is not None:
+        old = before.parts
+        if track.slip is not None or old.shape[1] != track.grid.parser_side // 2:
+            views = parser_view(old.shape[1]), parser_view(track.grid.parser_side // 2)
+            old = np.array([regrid(plane, *views, track.slip) for plane in old])
+        parts = old if parts is None else mix(old, parts, ramps(abs(parts - old).max(0), *_PARSER_CHANGE))
+    assert parts is not None
+    head = Head(track.face, source, parts, track.grid)
+    if before is not None and track.is_unchanged and before.visibility.is_settled:
+        return before, head
+    visibility = check_visibility(head, track, before.visibility if before else Visibility(), step)
+    return Observation(visibility, parts), head
 
 
-def update_character(before: Character | None, head: Head, source: Canvas, was_drawn: bool) -> Character:
-    """The character after one more frame. `was_drawn` refers to the previous frame."""
-    glasses = head.glasses > (_GLASSES_LATER[before.glasses] if before else GLASSES_FROM)
-    traits = update_traits(before.traits if before else None, head, source)
-    bearded = traits.whiskers > (_BEARD_UNTIL if before and before.bearded else _BEARD_FROM)
-    close_up = head.face.unit > (_CLOSE_UP_UNTIL if before and before.close_up else _CLOSE_UP_FROM)
-    before = before if was_drawn else None  # only the traits outlast a gap
-    expression = measure_expression(head, traits, before.expression if before else None)
-    matte = measure_matte(head, glasses, bearded, traits.age, before.matte if before else None)
-    return Character(traits, glasses, bearded, expression, matte, close_up)
+def update_character(
+    before: Character | None, track: FaceTrack, head: Head, visibility: Visibility, step: float
+) -> Character:
+    """The character after one more frame. While the landmarks are in doubt, it keeps its expression."""
+    if (
+        before is not None
+        and track.is_unchanged
+        and before.visibility == visibility
+        and before.beard.is_settled
+    ):
+        return before
+    is_placed = any(part.on for part in visibility.features)
+    known = before if before is not None and before.is_known else None
+    if before is None or is_placed:
+        traits = update_traits(known.traits if known else None, head)
+        expression = measure_expression(head, traits, known.expression if known else None)
+    else:
+        traits = before.traits
+        expression = before.expression
+    whiskers = ramp(traits.whiskers, *_BEARD)
+    beard = known.beard.follow(whiskers, step) if known else Fader().follow(whiskers, 1.0)
+    previous = before.matte.moved(head.grid, track.slip) if before and before.visibility.skin.level else None
+    return Character(
+        visibility=visibility,
+        traits=traits,
+        is_known=is_placed or known is not None,
+        beard=beard,
+        expression=expression,
+        matte=measure_matte(head, visibility, beard.level, previous),
+        close_up=head.face.unit > (_CLOSE_UP_UNTIL if before and before.close_up else _CLOSE_UP_FROM),
+    )

@@ -14,24 +14,41 @@ from scenivid.effects.people.geometry import Array, follow, mix
 from scenivid.effects.people.head import Head
 from scenivid.effects.people.traits import NARROWEST_EYE, FaceTraits
 from scenivid.imaging.filters import ramp, ramps
-from scenivid.perception.people_parser import SKIN
+from scenivid.perception.people_parser import FACE
 
-_PARTED, _CLOSED = 0.05, 0.035  # the gap above which the mouth opens, and below which it closes again
-_SURE_GAP, _NOT_LIPS = (0.04, 0.13), (0.0, 0.6)  # a narrow gap counts if this share is teeth or darkness
-_TEETH_GREEN, _TEETH_PALLOR, _THROAT_RED = (0.22, 0.42), (0.82, 0.97), (0.6, 0.4)  # divided by the skin's
-_PALER_THAN_LIPS, _BRIGHTER_THAN_LIPS = (1.04, 1.15), (1.1, 1.4)
-_GAP_ROWS = np.linspace(0.1, 0.9, 8)[:, None, None]
-_POUT = 0.39, 0.29  # the mouth's width minus the lips' thickness; a mouth at rest has about 0.54
+# The mouth. Colours are divided by the skin's.
+_PARTED = 0.05  # the gap above which the mouth opens
+_CLOSED = 0.035  # the gap below which it closes again
+_SURE_GAP = (0.04, 0.13)  # a gap that counts whatever shows in it
+_NOT_LIPS = (0.0, 0.6)  # a narrower one counts if this share of it is teeth or darkness
+_GAP_ROWS = np.linspace(0.1, 0.9, 8)[:, None, None]  # where it is sampled, from lip to lip
+_TEETH_GREEN = (0.22, 0.42)
+_TEETH_PALLOR = (0.82, 0.97)  # green divided by red
+_THROAT_RED = (0.6, 0.4)
+_PALER_THAN_LIPS = (1.04, 1.15)  # the ratio of their pallors
+_BRIGHTER_THAN_LIPS = (1.1, 1.4)  # the ratio of their greens
+_TEETH_RATE = 0.35  # the weight of a new frame: the lips' shadow comes and goes with each syllable
+_POUT = (0.39, 0.29)  # the mouth's width minus the lips' thickness; a mouth at rest has about 0.54
+
+# The brows.
 _GLABELLA = np.dstack(np.meshgrid(np.linspace(-0.18, 0.18, 15), np.linspace(-0.12, 0.02, 6)))
-_FURROW, _BARE = (0.008, 0.032), (0.8, 0.95)  # a frown's depth there in log brightness; a strand is not skin
-_LOW_BROWS, _RAISED_BROWS = (0.27, 0.23), (0.02, 0.06)  # `Face.brow_height`, and its excess over the usual
-_LOWERED = -0.008, 0.025  # a furrow counts in full only once the brows have come down
-_FAR_EYE = 0.3, 0.5  # the yaw at which it copies the near eye
-_WINK, _WINK_UNIT_PX = (0.15, 0.3), (35, 45)  # the difference of the openings; small faces have false ones
-_OPENNESS = (0.33, 0.46, 0.85, 1.1, 1.4), (0, 0.5, 1, 1, 1.25)
-"""Filmed and drawn opening. Closed lashes pass for a gap, and the plateau keeps an open eye still."""
-_IRIS_AT_REST, _IRIS_SHOWS = (0, -0.075), (0.3, 0.7)  # lids that are less open pull its landmark down
-_SLACK, _GAZE_SLACK = 0.12, 0.035  # changes that are only noise
+_FURROW = (0.008, 0.032)  # a frown's depth there, in log brightness
+_BARE = (0.8, 0.95)  # the parser's probability that it is no strand of hair
+_LOW_BROWS = (0.27, 0.23)  # `Face.brow_height`
+_RAISED_BROWS = (0.02, 0.06)  # its excess over the usual
+_LOWERED = (-0.008, 0.025)  # a furrow counts in full only once the brows have come down
+
+# The eyes.
+_FAR_EYE = (0.3, 0.5)  # the yaw at which it copies the near eye
+_WINK = (0.15, 0.3)  # the difference of the openings
+_WINK_UNIT_PX = (35, 45)  # smaller faces have false winks
+_FILMED_OPENINGS = (0.33, 0.46, 0.85, 1.1, 1.4)  # as shares of the usual; closed lashes pass for a gap
+_DRAWN_OPENINGS = (0, 0.5, 1, 1, 1.25)  # for each of those; the plateau keeps an open eye still
+_IRIS_AT_REST = (0, -0.075)  # from the middle of the eye's corners, in eye widths
+_IRIS_SHOWS = (0.3, 0.7)  # lids that are less open pull its landmark down
+_GAZE_SLACK = 0.035  # a change that is only noise, in eye widths
+
+_SLACK = 0.12  # the same for any amount in 0..1
 
 
 @dataclass(frozen=True, eq=False)
@@ -61,12 +78,13 @@ def measure_expression(head: Head, traits: FaceTraits, before: Expression | None
     lowered = ramp(traits.brow_height - face.brow_height, *_LOWERED) * ramp(face.brow_height, *_LOW_BROWS)
     frown = ramp(_furrow(head) * lowered, *_FURROW) * (1 - face.smile) * (1 - traits.age)
     surprise = ramp(face.brow_height - max(traits.brow_height, _LOW_BROWS[1]), *_RAISED_BROWS)
-    amounts = np.array([teeth, face.smile, pout, frown, surprise])
+    amounts = np.array([face.smile, pout, frown, surprise])
     if before is not None:
-        last = before.teeth, before.smile, before.pout, before.frown, before.surprise
+        teeth = float(mix(before.teeth, teeth, _TEETH_RATE)) if parted else before.teeth
+        last = before.smile, before.pout, before.frown, before.surprise
         amounts = follow(last, amounts, _SLACK)
     eyes = _openness(face, traits, before)
-    return Expression(eyes, _gaze(face, eyes.max(), before), parted, *amounts.tolist())
+    return Expression(eyes, _gaze(face, eyes.max(), before), parted, teeth, *amounts.tolist())
 
 
 def _furrow(head: Head) -> float:
@@ -74,15 +92,15 @@ def _furrow(head: Head) -> float:
     points = head.face.mesh[[9, 8]].mean(0) + _GLABELLA
     across = head.at(head.brightness, points).mean(0)
     depth = (np.minimum(across[:-4], across[4:]) - across[2:-2]).max()
-    return float(depth) * ramp(head.probability(SKIN, points).min(), *_BARE)
+    return float(depth) * ramp(head.probability(FACE, points).min(), *_BARE)
 
 
 def _openness(face: Face, traits: FaceTraits, before: Expression | None) -> Array:
     """Both eyes move together unless they clearly differ. Shut and open, 0 and 1, are reached exactly."""
     ratios = face.openings / max(traits.eye_opening, NARROWEST_EYE)
-    ratios = mix(ratios, ratios[int(face.yaw < 0)], ramp(abs(face.yaw), *_FAR_EYE))
+    ratios = mix(ratios, ratios[face.near_side], ramp(abs(face.yaw), *_FAR_EYE))
     wink = ramp(np.ptp(ratios), *_WINK) * ramp(face.unit, *_WINK_UNIT_PX)
-    opened = np.interp(mix(ratios.mean(), ratios, wink), *_OPENNESS)
+    opened = np.interp(mix(ratios.mean(), ratios, wink), _FILMED_OPENINGS, _DRAWN_OPENINGS)
     return opened if before is None else np.where(opened % 1, follow(before.eyes, opened, _SLACK), opened)
 
 

@@ -1,136 +1,235 @@
-"""Eyes and brows, drawn in each person's own proportions."""
+"""Eyes and brows, drawn in each person's own proportions. `distance.py` has those of distant faces."""
 
 # ruff: noqa: RUF005  # a tuple added to an array is an offset, not a concatenation
 from __future__ import annotations
+
+from dataclasses import dataclass
 
 import numpy as np
 
 from scenivid.effects.people.cel import Cel, between, stroke
 from scenivid.effects.people.character import Character
-from scenivid.effects.people.expression import Expression
-from scenivid.effects.people.face import EYE_CORNERS, Face
+from scenivid.effects.people.distance import DISTANT, detail_of, distance_of
+from scenivid.effects.people.face import EYE_CORNERS, OUTWARDS, Face
 from scenivid.effects.people.geometry import Array, curve, ellipse, mix, profile
 from scenivid.effects.people.palette import FacePalette, iris_colour
 from scenivid.effects.people.traits import NARROWEST_EYE, FaceTraits
+from scenivid.effects.people.visibility import growth_of, opacity_of
 from scenivid.imaging.filters import ramp
 
 SHUT = 0.12
 """An eye that is less open than this fraction is drawn as a line."""
 
 # Proportions, as weights of 1, the filmed opening, age, lashes and glasses.
-_ANIME_WIDTH = np.array([1.25, 0.0, -0.13, 0.1, -0.1])
-"""In filmed eye widths."""
-_FILMED_HEIGHT, _ANIME_HEIGHT = np.array([[0.0, 1.15, 0.0, 0.0, 0.0], [0.04, 1.5, -0.13, 0.07, -0.04]])
-"""In drawn eye widths."""
-_OPENINGS = NARROWEST_EYE, 0.36  # the range of filmed openings that is followed
-_TILT = (-0.04, 0.16), (-0.08, 0.14)  # filmed and drawn
-_ANIME_SHIFT = np.array([0.015, 0.05])
-"""Anime's eyes lie farther apart and lower, in head units."""
+_ANIME_WIDTH = np.array([1.25, 0.0, -0.13, 0.1, -0.12])  # in filmed eye widths
+_FILMED_HEIGHT = np.array([0.0, 1.15, 0.0, 0.0, 0.0])  # in drawn eye widths
+_ANIME_HEIGHT = np.array([0.15, 1.15, -0.15, 0.07, -0.06])
+
+_OPENINGS = (NARROWEST_EYE, 0.36)  # the range of filmed openings that is followed
+_FILMED_TILTS = (-0.04, 0.16)  # the same for `FaceTraits.eye_tilt`
+_DRAWN_TILTS = (-0.08, 0.14)
+_ANIME_SHIFT = np.array([0.015, 0.05])  # anime's eyes lie farther apart and lower, in head units
+
+# A turned head. Pairs are ramps of the yaw, in radians.
+_FAR_EYE = (0.2, 0.65)  # the far eye returns to its filmed width, and so stays inside the contour
+_FAR_HEIGHT = 0.88  # the share of its height that it keeps
+_SIDE_VIEW = (0.7, 0.95)  # the near eye becomes a wedge that opens forwards
+_BRIDGE = [9, 8, 168, 6, 197, 195, 5]  # mesh points of the ridge behind which the far eye passes
 
 # An eye runs from its inner corner at x = -0.5 to its outer one at 0.5. Each lid has five control points.
-_UPPER_X, _LOWER_X = np.array([[-0.48, -0.38, -0.04, 0.36, 0.53], [-0.48, -0.4, 0.02, 0.42, 0.53]])
-_APEX, _APEX_REACH = np.array([0, 1, 2, 1, 0]), 0.04
-"""How far each point of the upper lid follows the person's `eye_apex`."""
-_UPPER_Y, _FROWNING_Y = np.array([[0.04, -0.42, -0.6, -0.46, -0.04], [0.06, -0.22, -0.48, -0.52, -0.12]])
-_LOWER_Y, _SMILING_Y = np.array([[-0.1, 0.38, 0.47, 0.37, -0.08], [-0.1, 0.32, 0.2, 0.26, -0.08]])
-"""The lids of an open eye, in eye heights."""
-_RESTING, _LAUGHING = np.array([[0.02, 0.08, 0.16, 0.11, 0.0], [0.08, -0.05, -0.17, -0.07, 0.08]])
-"""A closed eye, in eye widths."""
-_LAUGH, _LOWER_LID_SHUT = (0.2, 0.55), 0.45  # the smile that arches closed eyes; the lower lid moves less
-_GAZE_REACH, _GAZE_AT_REST = np.array([[0.24, 0.09], [-0.02, -0.07]])
+_UPPER_X = np.array([-0.48, -0.38, -0.04, 0.36, 0.53])
+_LOWER_X = np.array([-0.48, -0.4, 0.02, 0.42, 0.53])
+_APEX = np.array([0, 1, 2, 1, 0])  # how far each point of the upper lid follows the person's `eye_apex`
+_APEX_REACH = 0.04
+# The lids of an open eye, in eye heights.
+_UPPER_Y = np.array([0.04, -0.42, -0.6, -0.46, -0.04])
+_FROWNING_Y = np.array([0.06, -0.22, -0.48, -0.52, -0.12])
+_SIDE_UPPER_Y = np.array([-0.42, -0.5, -0.5, -0.28, 0.02])
+_LOWER_Y = np.array([-0.1, 0.38, 0.47, 0.37, -0.08])
+_SMILING_Y = np.array([-0.1, 0.32, 0.2, 0.26, -0.08])
+_SIDE_LOWER_Y = np.array([-0.42, 0.5, 0.36, 0.16, 0.02])
+# A closed eye, in eye widths.
+_RESTING = np.array([0.02, 0.08, 0.16, 0.11, 0.0])
+_LAUGHING = np.array([0.08, -0.05, -0.17, -0.07, 0.08])
+_LAUGH = (0.2, 0.55)  # a ramp of the smile that arches closed eyes
+_LOWER_LID_SHUT = 0.45  # the share of its opening that the lower lid keeps in a blink
 
-# Lines, in eye widths. A pair is for bare eyes and for heavy lashes.
-_LASH, _FINE, _CREASE_ABOVE = (0.095, 0.14), 0.03, 0.075
-_WING = (0.06, 0.03), (0.14, -0.05)
-_FLICK = np.array([0.11, 0.09]), np.array([0.11, -0.08])
-"""The single lash of a closed eye and of an open one."""
-_FLICK_FROM, _SHUT_LASH, _LASH_FAN, _CREASE_OPACITY = (0.4, 0.9), 0.65, 0.7, 0.7
-_LASH_WIDTHS = 0.15, 0.8, 1.0, 1.1, 1.25, 1.0
-_CREASE_WIDTHS, _LOWER_WIDTHS, _CORNER_WIDTHS = (0.1, 1, 0.8, 0.1), (0.1, 0.9, 1.6, 0.3), (0.1, 0.5, 1)
-_BROW_WIDTHS = 0.35, 0.95, 1, 1, 0.95, 0.85, 0.7, 0.45, 0.08
-_BROW_WEIGHT, _BROW_INK = 0.8, 0.4  # a share of the filmed thickness; the ink that is mixed into the colour
+# Lines, in eye widths.
+_LASH = (0.105, 0.15)  # for bare eyes and for heavy lashes
+_LASH_WIDTHS = (0.15, 0.8, 1.0, 1.1, 1.25, 1.0)  # shares of that, from the inner corner outwards
+_SHUT_LASH = 0.65  # the share that a closed eye keeps
+_LASH_FAN = 0.7  # how far the lashes lean away from the middle
+_BARE_WING = (0.06, 0.03)  # the tip of the line, from the outer corner
+_HEAVY_WING = (0.14, -0.05)
+_SHUT_FLICK = (0.11, 0.09)  # the tip of a single lash, from its root
+_OPEN_FLICK = (0.11, -0.08)
+_FLICK_FROM = (0.4, 0.9)  # a ramp of `FaceTraits.lashes`
+_FINE = 0.03  # the crease and the lower lid
+_CREASE_ABOVE = 0.075  # from the lashes
+_CREASE_OPACITY = 0.7
+_CREASE_WIDTHS = (0.1, 1, 0.8, 0.1)
+_LOWER_WIDTHS = (0.1, 1.0, 1.7, 0.3)
+_CORNER_WIDTHS = (0.1, 0.5, 1)
+_LID_SHADOW = (0.72, 0.68, 0.76)  # a factor of RGB
+_LID_SHADOW_DEPTH = 0.26  # in eye heights
+
+_BROW_WIDTHS = (0.35, 0.95, 1, 1, 0.95, 0.85, 0.7, 0.45, 0.08)
+_BROW_WEIGHT = 0.9  # a share of the filmed thickness
+_THINNEST_BROW = 1.4  # in pens
+_BROW_INK = (0.5, 0.85)  # the ink that is mixed into the colour, close up and at a distance
 _BROW_LIFT = np.array([(0.025, 0.005, 0.015), (0.04, 0.025, 0.0), (-0.1, -0.02, 0.05), (0.07, 0.07, 0.03)])
 """How far a brow is drawn above the filmed one, in head units: at rest, smiling, frowning and surprised."""
 
-# The iris. Each ellipse is a centre and two radii, in radii of the iris.
-_IRIS_RADII = (0.22, 0.26), (0.31, 0.39)
-"""In eye widths, for the eye heights of `_IRIS_HEIGHTS`."""
-_IRIS_HEIGHTS = 0.15, 0.65
-_IRIS, _IRIS_INSIDE, _PUPIL = ellipse((0, 0), 1, 1), ellipse((0, 0), 0.9, 0.92), ellipse((0, 0), 0.38, 0.45)
-_IRIS_GLOW, _IRIS_SHADOW = ellipse((0, 0.72), 0.72, 0.42), ellipse((0, -0.62), 1.3, 0.62)
-_SPARK, _GLINT = ellipse((0.36, -0.24), 0.25, 0.19), ellipse((-0.45, 0.42), 0.12, 0.075)
-_LID_SHADOW, _LID_SHADOW_DEPTH, _GLOW_GAIN, _IRIS_SHADE = (0.72, 0.68, 0.76), 0.26, 1.65, 0.5
+# The iris, in eye widths.
+_SMALL_IRIS = (0.22, 0.26)  # its radii
+_LARGE_IRIS = (0.31, 0.39)
+_IRIS_HEIGHTS = (0.15, 0.65)  # the eyes that have those
+_GAZE_REACH = np.array([0.24, 0.09])
+_GAZE_AT_REST = (-0.02, -0.07)
+_SIDE_GAZE = (-0.2, 0.0)
+# Its parts: a centre and two radii, in radii of the iris.
+_IRIS = ellipse((0, 0), 1, 1)
+_IRIS_INSIDE = ellipse((0, 0), 0.9, 0.92)
+_PUPIL = ellipse((0, 0), 0.38, 0.45)
+_IRIS_GLOW = ellipse((0, 0.72), 0.72, 0.42)
+_IRIS_SHADOW = ellipse((0, -0.62), 1.3, 0.62)
+_SPARK = ellipse((0.36, -0.24), 0.25, 0.19)
+_GLINT = ellipse((-0.45, 0.42), 0.12, 0.075)
+_GLOW_GAIN = 1.65  # of the iris's colour
+_IRIS_SHADE = 0.5  # the opacity of its shadow
+
+
+@dataclass(frozen=True, eq=False)
+class _Eye:
+    """The shape of one eye in one frame. Lengths are in eye widths."""
+
+    matrix: Array
+    """Affine map from the eye's coordinates to the head's."""
+    iris: Array
+    """Affine map from the iris's coordinates to the eye's."""
+    top: Array
+    """The upper lid, from the inner corner outwards, [n, 2]."""
+    bottom: Array
+    height: float
+    opened: float
+    lash: float
 
 
 def draw_eyes(cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float) -> None:
-    """Draw the eyes. `strength` goes from the filmed proportions, 0, to anime's, 1."""
-    traits, expression = character.traits, character.expression
-    person = [1, np.clip(traits.eye_opening, *_OPENINGS), traits.age, traits.lashes, character.glasses]
-    size = float(mix(1, _ANIME_WIDTH @ person, strength))
-    height = float(mix(_FILMED_HEIGHT, _ANIME_HEIGHT, strength) @ person)
-    radii = mix(*_IRIS_RADII, ramp(height, *_IRIS_HEIGHTS))
-    colour = palette.white * iris_colour(traits.iris, character.glasses)
-    for side, outwards in enumerate((-1, 1)):
-        outer, inner = face.mesh[EYE_CORNERS[side]]
-        down = np.array([0, face.eye_widths[side] * size])
-        across = (outwards * max(abs(outer - inner)[0] * size, cel.pen), 0) - down * np.interp(
-            traits.eye_tilt, *_TILT
-        )
-        centre = (outer + inner) / 2 + strength * _ANIME_SHIFT * (outwards, 1)
-        eye = cel.through(np.column_stack([across, down, centre]))
-        opened = float(expression.eyes[side])
-        top, bottom = _lids(traits, height, opened, expression)
-        if opened > SHUT:
-            eye.paint(white := eye.shape(between(top, bottom)), palette.white)
-            ball = eye.clipped(white)
-            look = (expression.gaze * (outwards, 1)).clip(-_GAZE_REACH, _GAZE_REACH)
-            iris = ball.through(np.column_stack([np.diag(radii * (-outwards, 1)), look + _GAZE_AT_REST]))
-            _draw_iris(iris, colour, palette)
-            shadow = between(top - (0, _FINE), top + (0, _LID_SHADOW_DEPTH * height))
-            ball.multiply(ball.shape(shadow), _LID_SHADOW)
-            iris.paint(iris.shape(_SPARK, _GLINT), palette.highlight)
-        _draw_lids(eye, traits, palette, top, bottom, opened)
+    """Draw the eyes and the brows. `strength` goes from the filmed proportions, 0, to anime's, 1."""
+    colour = palette.white * iris_colour(character.traits.iris, character.visibility.glasses.level)
+    detail = detail_of(cel)
+    for side, confidence in enumerate(character.visibility.eyes):
+        if not confidence.level:
+            continue
+        eye = _shape_eye(face, character, side, strength * growth_of(confidence), distance_of(cel))
+        half = cel
+        if OUTWARDS[side] * face.yaw > _FAR_EYE[0]:
+            bridge = face.mesh[_BRIDGE]
+            half = cel.clipped(cel.shape(between(bridge, bridge + (OUTWARDS[side], 0))))
+        half = half.through(eye.matrix)
+        with cel.group(opacity_of(confidence)):
+            _draw_brow(cel, face.brows[side], character, palette, growth_of(confidence))
+            if eye.opened > SHUT:
+                _draw_eyeball(half, eye, colour, palette, detail)
+            _draw_lids(half, eye, character.traits, palette, detail)
 
 
-def draw_brows(cel: Cel, face: Face, character: Character, palette: FacePalette) -> None:
-    """Draw both brows, from the nose outwards."""
-    traits, expression = character.traits, character.expression
-    lift = (1, expression.smile, expression.frown, expression.surprise) @ _BROW_LIFT
-    for path in face.brows - profile(lift.tolist(), face.brows.shape[1]) * (0, 1):
-        brow = stroke(path, _BROW_WIDTHS, max(_BROW_WEIGHT * traits.brow_thickness, cel.pixel))
-        cel.fill(brow, mix(palette.of(traits.brow), palette.ink, _BROW_INK))
+def _shape_eye(face: Face, character: Character, side: int, strength: float, distance: float) -> _Eye:
+    traits = character.traits
+    outwards = OUTWARDS[side]
+    far = ramp(outwards * face.yaw, *_FAR_EYE)
+    sideways = ramp(-outwards * face.yaw, *_SIDE_VIEW)
+    person = [
+        1,
+        np.clip(traits.eye_opening, *_OPENINGS),
+        traits.age,
+        traits.lashes,
+        character.visibility.glasses.level,
+    ]
+    size = mix(1, _ANIME_WIDTH @ person * mix(1, DISTANT.eye_scale, distance), strength)
+    height = float(
+        mix(_FILMED_HEIGHT @ person, _ANIME_HEIGHT @ person * mix(1, DISTANT.eye_height, distance), strength)
+    )
+
+    outer, inner = face.mesh[EYE_CORNERS[side]]
+    down = np.array([0, face.eye_widths.mean() * size * mix(1, _FAR_HEIGHT, far)])
+    width = max(abs(outer - inner)[0] * float(mix(size, 1, far)), _FINE)
+    across = (outwards * width, 0) - down * np.interp(traits.eye_tilt, _FILMED_TILTS, _DRAWN_TILTS)
+    centre = (outer + inner) / 2 + strength * _ANIME_SHIFT * (outwards * (1 - far), 1)
+
+    radii = mix(mix(_SMALL_IRIS, _LARGE_IRIS, ramp(height, *_IRIS_HEIGHTS)), DISTANT.iris_radii, distance)
+    gaze = (character.expression.gaze * (outwards, 1)).clip(-_GAZE_REACH, _GAZE_REACH)
+    opened = float(character.expression.eyes[side])
+    top, bottom = _shape_lids(character, height, opened, sideways)
+    return _Eye(
+        matrix=np.column_stack([across, down, centre]),
+        iris=np.column_stack(
+            [np.diag(radii * (-outwards, 1)), mix(gaze, _SIDE_GAZE, sideways) + _GAZE_AT_REST]
+        ),
+        top=top,
+        bottom=bottom,
+        height=height,
+        opened=opened,
+        lash=float(mix(mix(*_LASH, traits.lashes), DISTANT.lash, distance)),
+    )
 
 
-def _lids(traits: FaceTraits, height: float, opened: float, expression: Expression) -> tuple[Array, Array]:
+def _shape_lids(character: Character, height: float, opened: float, sideways: float) -> tuple[Array, Array]:
     """The upper and the lower lid. A smile raises the lower one, and a laugh arches a closed eye."""
-    shut = mix(_RESTING, _LAUGHING, ramp(expression.smile, *_LAUGH) * expression.parted)
-    upper = mix(shut, mix(_UPPER_Y, _FROWNING_Y, expression.frown) * height, opened)
-    lower = mix(shut, mix(_LOWER_Y, _SMILING_Y, expression.smile) * height, mix(_LOWER_LID_SHUT, 1, opened))
+    expression = character.expression
+    shut = mix(_RESTING, _LAUGHING, ramp(expression.smile, *_LAUGH) if expression.parted else 0)
+    upper = mix(mix(_UPPER_Y, _FROWNING_Y, expression.frown), _SIDE_UPPER_Y, sideways)
+    lower = mix(mix(_LOWER_Y, _SMILING_Y, expression.smile), _SIDE_LOWER_Y, sideways)
+    upper = mix(shut, upper * height, opened)
+    lower = mix(shut, lower * height, mix(_LOWER_LID_SHUT, 1, opened))
     lower[[0, -1]] = upper[[0, -1]]
-    across = _UPPER_X + _APEX * np.clip(traits.eye_apex, -_APEX_REACH, _APEX_REACH)
+    across = _UPPER_X + _APEX * np.clip(character.traits.eye_apex, -_APEX_REACH, _APEX_REACH)
     return curve(np.column_stack([across, upper])), curve(np.column_stack([_LOWER_X, lower]))
 
 
-def _draw_lids(
-    cel: Cel, traits: FaceTraits, palette: FacePalette, top: Array, low: Array, opened: float
-) -> None:
-    lash, fine = max(float(mix(*_LASH, traits.lashes)), cel.pixel), max(_FINE, cel.pixel / 2)
-    if opened > SHUT:
-        crease = top[5:-9] - (0, lash + _CREASE_ABOVE)
-        cel.fill(stroke(crease, _CREASE_WIDTHS, fine), palette.line, _CREASE_OPACITY * traits.crease)
-        cel.fill(stroke(low[7:-5], _LOWER_WIDTHS, fine), palette.line)
-        cel.fill(stroke(low[-7:], _CORNER_WIDTHS, lash), palette.ink)
-    thickness = profile(_LASH_WIDTHS, len(top)) * lash * mix(_SHUT_LASH, 1, opened)
+def _draw_eyeball(cel: Cel, eye: _Eye, colour: Array, palette: FacePalette, detail: float) -> None:
+    white = cel.shape(between(eye.top, eye.bottom))
+    cel.paint(white, palette.white)
+    ball = cel.clipped(white)
+    iris = ball.through(eye.iris)
+    iris.fill(_IRIS, mix(colour * _IRIS_SHADE, palette.ink, detail))
+    if detail:
+        inside = iris.shape(_IRIS_INSIDE)
+        iris.paint(inside, colour, detail)
+        inner = iris.clipped(inside)
+        inner.fill(_IRIS_GLOW, np.minimum(colour * _GLOW_GAIN, 1), detail)
+        inner.fill(_IRIS_SHADOW, palette.ink, _IRIS_SHADE * detail)
+        inner.fill(_PUPIL, palette.ink, detail)
+        shadow = between(eye.top - (0, _FINE), eye.top + (0, _LID_SHADOW_DEPTH * eye.height))
+        ball.multiply(ball.shape(shadow), _LID_SHADOW, detail)
+        iris.fill(_GLINT, palette.highlight, detail)
+    iris.fill(_SPARK, palette.highlight)
+
+
+def _draw_lids(cel: Cel, eye: _Eye, traits: FaceTraits, palette: FacePalette, detail: float) -> None:
+    top = eye.top
+    if eye.opened > SHUT and detail:
+        crease = top[5:-9] - (0, eye.lash + _CREASE_ABOVE)
+        cel.fill(
+            stroke(crease, _CREASE_WIDTHS, _FINE), palette.line, _CREASE_OPACITY * traits.crease * detail
+        )
+        cel.fill(stroke(eye.bottom[7:-5], _LOWER_WIDTHS, _FINE), palette.line, detail)
+        cel.fill(stroke(eye.bottom[-7:], _CORNER_WIDTHS, eye.lash), palette.ink, detail)
+    thickness = profile(_LASH_WIDTHS, len(top)) * eye.lash * mix(_SHUT_LASH, 1, eye.opened)
     upper = top + thickness * np.column_stack([top[:, 0] * _LASH_FAN, -np.ones(len(top))])
-    line = np.vstack([upper[:-3], top[-1] + mix(*_WING, traits.lashes), top[::-1] + (0, _FINE / 2)])
-    flick = [upper[-13], upper[-9] + mix(*_FLICK, opened) * ramp(traits.lashes, *_FLICK_FROM), top[-7]]
-    cel.paint(cel.shape(line, flick), palette.ink)
+    wing = top[-1] + mix(_BARE_WING, _HEAVY_WING, traits.lashes)
+    line = np.vstack([upper[:-3], wing, top[::-1] + (0, _FINE / 2)])
+    tip = upper[-9] + mix(_SHUT_FLICK, _OPEN_FLICK, eye.opened) * ramp(traits.lashes, *_FLICK_FROM)
+    cel.paint(cel.shape(line, [upper[-13], tip, top[-7]]), palette.ink)
 
 
-def _draw_iris(cel: Cel, colour: Array, palette: FacePalette) -> None:
-    cel.fill(_IRIS, palette.ink)
-    cel.paint(inside := cel.shape(_IRIS_INSIDE), colour)
-    cel = cel.clipped(inside)
-    cel.fill(_IRIS_GLOW, np.minimum(colour * _GLOW_GAIN, 1))
-    cel.fill(_IRIS_SHADOW, palette.ink, _IRIS_SHADE)
-    cel.fill(_PUPIL, palette.ink)
+def _draw_brow(cel: Cel, filmed: Array, character: Character, palette: FacePalette, growth: float) -> None:
+    """Draw a brow along the filmed one. With glasses, the style's stays."""
+    traits = character.traits
+    expression = character.expression
+    lift = growth * ((1, expression.smile, expression.frown, expression.surprise) @ _BROW_LIFT)
+    path = filmed - profile(lift.tolist(), len(filmed)) * (0, 1)
+    outline = stroke(path, _BROW_WIDTHS, max(_BROW_WEIGHT * traits.brow_thickness, _THINNEST_BROW * cel.pen))
+    colour = mix(palette.of(traits.brow), palette.ink, mix(*_BROW_INK, distance_of(cel)))
+    cel.fill(outline, colour, 1 - character.visibility.glasses.level)

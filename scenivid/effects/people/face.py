@@ -12,8 +12,11 @@ from functools import cached_property
 
 import numpy as np
 
-from scenivid.effects.people.geometry import Array, View, compose, curve, invert, map_points, rotation
+from scenivid.effects.people.geometry import Array, curve, invert, map_points, rotation
 from scenivid.imaging.filters import ramp
+
+OUTWARDS = (-1, 1)
+"""For each half of the face, the direction along x that leads away from the nose."""
 
 # Indices into MediaPipe's face mesh.
 JAW = [234, 93, 132, 58, 172, 136, 150, 149, 176, 148, 152, 377, 400, 378, 379, 365, 397, 288, 361, 323, 454]
@@ -32,26 +35,22 @@ MOUTH_TOP = [78, 191, 80, 81, 82, 13, 312, 311, 310, 415, 308]
 MOUTH_BOTTOM = [78, 95, 88, 178, 87, 14, 317, 402, 318, 324, 308]
 LIP_TOP = [61, 185, 40, 39, 37, 0, 267, 269, 270, 409, 291]
 LIP_BOTTOM = [61, 146, 91, 181, 84, 17, 314, 405, 321, 375, 291]
-LIPS, BROWS = LIP_TOP + LIP_BOTTOM, np.hstack([BROW_TOPS, BROW_BOTTOMS])
+LIPS = LIP_TOP + LIP_BOTTOM
+BROWS = np.hstack([BROW_TOPS, BROW_BOTTOMS])
 CHEEKS = [
     [117, 118, 119, 100, 101, 50, 36, 205, 123, 142],
     [346, 347, 348, 329, 330, 280, 266, 425, 352, 371],
 ]
 
 _SILHOUETTES = [[156, 143, 116, 123, 147, 192, 135, 169, 170], [383, 372, 345, 352, 376, 416, 364, 394, 395]]
-_SPANS, _CHEEK_MARGIN = 3.68, 0.02  # across the eyes plus across the ears; beyond a silhouette's points
-_SMILE_WEIGHTS, _SMILE, _BROW_PITCH = (1.54, 1.03, 1.86, 1.15, 0.28), (0.64, 1.4), 0.15
-"""Least-squares fits to MediaPipe's blendshapes, which therefore needn't be computed."""
-_GRIN = 0.2  # a wider gap between the lips is a dropped jaw, not a broader smile
+_SPANS = 3.68  # the distance across the eyes plus that across the ears, in head units
+_CHEEK_MARGIN = 0.02  # how far the cheek bulges beyond a silhouette's points
 
-UNIT = 44
-"""Pixels of the head grid per unit of head coordinates."""
-GRID = np.array([[1 / UNIT, 0, -1.82], [0, 1 / UNIT, -1.9]])
-"""Affine map from the head grid, which holds the face and the neck, to head coordinates."""
-GRID_SIZE = (216, 160)
-HEAD_GRID, TO_GRID = View(GRID, GRID_SIZE), invert(GRID)
-GRID_HEIGHTS = GRID[1, 1] * np.arange(GRID_SIZE[0]) + GRID[1, 2]
-"""The y of each row of the head grid, in head coordinates."""
+# Least-squares fits to MediaPipe's blendshapes, which therefore needn't be computed.
+_SMILE_WEIGHTS = (1.54, 1.03, 1.86, 1.15, 0.28)  # of the terms in `Face.smile`
+_SMILE = (0.64, 1.4)  # their sum at rest and in a broad smile
+_BROW_PITCH = 0.15  # head units by which the brows seem to rise for each radian of pitch
+_GRIN = 0.2  # a wider gap between the lips is a dropped jaw, not a broader smile
 
 
 @dataclass(frozen=True, eq=False)
@@ -84,7 +83,7 @@ class Face:
         """Rotation in the image plane, in radians."""
         return float(np.arctan2(self.axes[0, 1], self.axes[0, 0]))
 
-    @property
+    @cached_property
     def yaw(self) -> float:
         """Rotation towards the image's right, in radians."""
         return float(np.arcsin(self.axes[0, 2]))
@@ -93,6 +92,11 @@ class Face:
     def pitch(self) -> float:
         """Rotation downwards, in radians."""
         return float(np.arcsin(self.axes[1, 2]))
+
+    @property
+    def near_side(self) -> int:
+        """The index, in a pair, of the half of the face that is turned towards the camera."""
+        return 1 if self.yaw < 0 else 0
 
     @cached_property
     def matrix(self) -> Array:
@@ -109,7 +113,7 @@ class Face:
     def outline(self) -> Array:
         """`OVAL` in head coordinates. In a turn, the far cheek's silhouette replaces the part behind it."""
         oval = self.mesh[OVAL]
-        for edge, cheek, outwards in zip((slice(0, 8), slice(13, 21)), _SILHOUETTES, (-1, 1), strict=True):
+        for edge, cheek, outwards in zip((slice(0, 8), slice(13, 21)), _SILHOUETTES, OUTWARDS, strict=True):
             order = self.mesh[cheek][np.argsort(self.mesh[cheek, 1])]
             reach = np.interp(oval[edge, 1], order[:, 1], order[:, 0] * outwards, right=-9)
             oval[edge, 0] = outwards * np.maximum(oval[edge, 0] * outwards, reach + _CHEEK_MARGIN)
@@ -131,9 +135,9 @@ class Face:
         return np.array([curve(one) for one in (self.mesh[BROW_TOPS] + self.mesh[BROW_BOTTOMS]) / 2])
 
     @cached_property
-    def view(self) -> View:
-        """The head grid in the frame."""
-        return View(compose(self.matrix, GRID), GRID_SIZE)
+    def centre(self) -> Array:
+        """The middle of the mesh's bounding box, in pixels of the frame."""
+        return np.array([(axis.min() + axis.max()) / 2 for axis in self.points.T[:2]])
 
     @cached_property
     def eye_widths(self) -> Array:

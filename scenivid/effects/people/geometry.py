@@ -48,7 +48,8 @@ class View:
     @property
     def scale(self) -> float:
         """Frame pixels per grid pixel."""
-        return float(np.sqrt(abs(np.linalg.det(self.matrix[:, :2]))))
+        (a, b, _), (c, d, _) = self.matrix.tolist()
+        return float(abs(a * d - b * c) ** 0.5)
 
     def to_frame(self, fractions: Array) -> Array:
         """Frame coordinates of points [n, 2] that are given as fractions of the grid's width and height."""

@@ -9,49 +9,96 @@ import cv2
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.face import CHEEKS, GRID, GRID_SIZE, LIPS, TO_GRID, UNIT, Face
+from scenivid.effects.people.face import LIPS, Face
 from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
-from scenivid.effects.people.parsing import Parser
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import fast_blur, square
+from scenivid.imaging.filters import fast_blur
 from scenivid.imaging.planes import cv
-from scenivid.perception.people_parser import GLASSES
+from scenivid.perception.people_parser import FACE, FACIAL_HAIR, GLASSES, Parser
 
-GLASSES_FROM, GLASSES_UNTIL = 0.3, 0.1
-"""`Head.glasses` of someone who wears them. It is low, because rims that are missed are painted over."""
-_CROP = View.square(np.array([0, 0.4]), 5.6, 192)
-"""What the parser sees, in head coordinates: the upright head with its hair and its collar."""
-_TO_PARTS = invert(View.over(_CROP.extent, (96, 96)).matrix)
+FINE = 0.8
+"""Standard deviation of a blur that removes noise and aliasing, in pixels of a head grid."""
+
+# Lengths are in head units.
+_GRID_BOX = (-2.0, -1.9, 2.0, 2.9)  # holds the face, the ears and the neck
+_PARSER_BOX = (-2.8, -2.4, 2.8, 3.2)  # also holds the hair and the collar
+_LENS = np.array([(-0.22, 0.05), (0, -0.07), (0.22, 0.05), (0, 0.17)])  # probes around the middle of an eye
+_EYE_MARGIN = 0.075  # how far the lashes reach beyond the lids' landmarks
+_LIP_MARGIN = 0.05  # the same for the lips
+_PROBES = np.mgrid[-0.8:0.8:13j, -0.7:0.8:13j].reshape(2, -1).T  # around the centre of a face
+_SKIN_RANK = 0.62  # the quantile of brightness that is lit skin: above features and shadows, below highlights
+_RANK_SPREAD = 0.25  # the quantiles on either side that are averaged with it
+
 _OPPONENTS = np.array([LUMA, [1, -1, 0], [0, 1, -1]], np.float32)
-_LENS = np.array([(-0.22, 0.05), (0, -0.07), (0.22, 0.05), (0, 0.17)])
-_EYE_MARGIN, _LIP_MARGIN = 0.075, 0.05
-"""How far these zones reach beyond their landmarks, in head units."""
-_LETTER_LUMA, _LETTER_CONTRAST = 0.68, 0.22
-"""A caption is made to be read: its strokes, or the gaps between them, are bright and stand out."""
-_FLOOR, _BLACK = 0.06, 0.01
-"""Added before a logarithm and a division; low, so that contrasts are nearly the same for every skin tone."""
-_SKIN_POINTS = [*CHEEKS[0], *CHEEKS[1], 195, 5, 51, 281, 3, 248]
-"""The cheeks and the nose, where there is skin whatever the hair and the beard."""
-_MORE_SKIN = [187, 411, 207, 427, 206, 426, 147, 376, 203, 423, 216, 436, 9, 168]
-"""The lower cheeks, which catch no highlight, and the glabella."""
-_SIDE_LIGHT, _SKIN_RANK, _RANK_SPREAD = (1.25, 2.2), (0.46, 0.76), 0.25  # ratios of the cheeks; quantiles
-FINE = 0.8  # standard deviation of a blur that removes noise and aliasing, in pixels of the head grid
-_AROUND = np.array([(0, 0), (0.04, 0.02), (-0.04, 0.02), (0, -0.04)])
+_FLOOR = 0.06  # added before a logarithm; low, so that contrasts are nearly the same for every skin tone
+_BLACK = 0.01  # added before a division
+_SHIFT = 4  # fractional bits of the coordinates given to OpenCV
+
+
+@dataclass(frozen=True)
+class HeadGrid:
+    """The pixels on which a head is measured. They move with it."""
+
+    unit: int
+    """Pixels per unit of head coordinates."""
+    parser_side: int
+    """The parser's input size for a head on this grid, in pixels."""
+
+    @cached_property
+    def view(self) -> View:
+        """The grid in head coordinates."""
+        left, top, right, bottom = _GRID_BOX
+        height, width = (4 * round(side * self.unit / 4) for side in (bottom - top, right - left))
+        return View(np.array([[1 / self.unit, 0, left], [0, 1 / self.unit, top]]), (height, width))
+
+    @cached_property
+    def points(self) -> Array:
+        """The head coordinates of each pixel, [h, w, 2]."""
+        return map_points(self.view.matrix, np.dstack(np.indices(self.view.size)[::-1])).astype(np.float32)
+
+    def to_pixels(self, points: Array) -> Array:
+        """Convert points from head coordinates."""
+        return np.asarray((points - self.view.matrix[:, 2]) * self.unit)
+
+    def at(self, image: Array, points: Array) -> Array:
+        """An image on this grid at points in head coordinates."""
+        return sample_at(image, self.to_pixels(points))
+
+    def zone(self, *outlines: Array, margin: float = 0.0) -> Array:
+        """The convex hulls of sets of points in head coordinates, widened by `margin`, as a plane."""
+        plane = np.zeros(self.view.size, np.uint8)
+        for outline in outlines:
+            hull = cv.convexHull((self.to_pixels(outline) * (1 << _SHIFT)).astype(np.int32))
+            cv.fillConvexPoly(plane, hull, 255, cv2.LINE_AA, _SHIFT)
+            if width := round(2 * abs(margin) * self.unit):
+                cv.polylines(plane, [hull], True, 255 if margin > 0 else 0, width, cv2.LINE_8, _SHIFT)
+        return fast_blur(plane / np.float32(255), FINE)
+
+
+FINE_GRID = HeadGrid(unit=44, parser_side=192)
+COARSE_GRID = HeadGrid(unit=20, parser_side=96)
+"""For small faces, of which a frame may hold many."""
 
 
 @dataclass(frozen=True, eq=False)
 class Head:
-    """A face, and the frame sampled on its head grid."""
+    """A face in one frame, with what the parser saw around it."""
 
     face: Face
-    source: Array
-    """The source on the head grid, RGB."""
+    frame: Canvas
+    """The source, with square pixels."""
     parts: Array
     """The result of `parse_head`."""
+    grid: HeadGrid
+
+    @cached_property
+    def source(self) -> Array:
+        """The frame on the grid, RGB."""
+        return View(compose(self.face.matrix, self.grid.view.matrix), self.grid.view.size).read(self.frame)
 
     def at(self, image: Array, points: Array) -> Array:
-        """An image of the head grid at points in head coordinates."""
-        return sample_at(image, map_points(TO_GRID, points))
+        """An image of the grid at points in head coordinates."""
+        return self.grid.at(image, points)
 
     def divide_by_skin(self, rgb: Array) -> Array:
         """Colours as factors of the skin's, never 0."""
@@ -63,11 +110,23 @@ class Head:
 
     def probability(self, part: int, points: Array) -> Array:
         """The parser's probability of a class at points in head coordinates."""
-        return sample_at(self.parts[part], map_points(_TO_PARTS, points))
+        return sample_at(self.parts[part], map_points(self._to_parts, points))
 
     def plane(self, part: int) -> Array:
         """The parser's probability of a class on the head grid."""
-        return warp_affine(self.parts[part], compose(_TO_PARTS, GRID), GRID_SIZE)
+        return warp_affine(
+            self.parts[part], compose(self._to_parts, self.grid.view.matrix), self.grid.view.size
+        )
+
+    @cached_property
+    def visible(self) -> Array:
+        """The probability that nothing covers the face, on the grid. Glasses and a beard belong to it."""
+        return np.asarray(self.plane(FACE) + self.plane(GLASSES) + self.plane(FACIAL_HAIR))
+
+    @cached_property
+    def probes(self) -> Array:
+        """Points that are spread over the face even if its landmarks are wrong, in head coordinates."""
+        return np.asarray(map_points(invert(self.face.matrix), self.face.centre) + _PROBES)
 
     @cached_property
     def glasses(self) -> float:
@@ -78,13 +137,10 @@ class Head:
     @cached_property
     def skin(self) -> Array:
         """The colour of lit skin, without shadows and highlights."""
-        places = self.face.mesh[_SKIN_POINTS + _MORE_SKIN]
-        colours = self.at(self.source, (places[:, None] + _AROUND).reshape(-1, 2))
+        colours = self.at(self.source, self.probes)
         order = np.argsort(colours @ LUMA, kind="stable")
-        # Under a hard side light, the lit side has the skin's colour; otherwise the middle tones have.
-        sides = np.median(self.at(self.source, self.face.mesh[CHEEKS]) @ LUMA, axis=1) + _BLACK
-        rank = np.interp(sides.max() / sides.min(), _SIDE_LIGHT, _SKIN_RANK)
-        weights = np.maximum(_RANK_SPREAD - abs(np.linspace(0, 1, len(order)) - rank), 0)
+        weights = self.probability(FACE, self.probes)[order] + 1e-3
+        weights *= np.maximum(_RANK_SPREAD - abs(weights.cumsum() / weights.sum() - _SKIN_RANK), 1e-6)
         return np.asarray(weights @ colours[order] / weights.sum(), np.float32)
 
     @cached_property
@@ -98,41 +154,38 @@ class Head:
         return np.ascontiguousarray(self.relative[..., 0])
 
     @cached_property
-    def eye_zone(self) -> Array:
-        """1 on the filmed eyes with their lashes."""
-        return zone(*self.face.lids[:, :16], margin=_EYE_MARGIN)
+    def eye_zones(self) -> list[Array]:
+        """1 on each filmed eye with its lashes."""
+        return [self.grid.zone(lids[:16], margin=_EYE_MARGIN) for lids in self.face.lids]
 
     @cached_property
     def lip_zone(self) -> Array:
         """1 on the filmed lips and between them."""
-        return zone(self.face.mesh[LIPS], margin=_LIP_MARGIN)
+        return self.grid.zone(self.face.mesh[LIPS], margin=_LIP_MARGIN)
 
     @cached_property
-    def lettering(self) -> Array:
-        """1 on and between the letters of a caption, which the parser doesn't know."""
-        luma = cv.transform(self.source, _OPPONENTS[:1])
-        yellow = self.source[..., 1] - self.source[..., 2]
-        strokes = np.maximum(*(cv.morphologyEx(one, cv2.MORPH_TOPHAT, square(3)) for one in (luma, yellow)))
-        found = (luma > _LETTER_LUMA) & (strokes > _LETTER_CONTRAST)
-        # Eyes, teeth and rims are as bright, so a line of text is followed across them from both sides.
-        found &= self.eye_zone + self.lip_zone + self.plane(GLASSES) < 0.5
-        words = cv.morphologyEx(found.view(np.uint8), cv2.MORPH_CLOSE, np.ones((3, UNIT // 3 | 1), np.uint8))
-        words = cv.morphologyEx(words, cv2.MORPH_OPEN, np.ones((2, UNIT // 2 | 1), np.uint8))
-        lines = cv.morphologyEx(words, cv2.MORPH_CLOSE, np.ones((1, 3 * UNIT // 2 | 1), np.uint8))
-        return np.asarray(cv.dilate(lines, square(3)), np.float32)
+    def _to_parts(self) -> Array:
+        return invert(parser_view(self.parts.shape[1]).matrix)
 
 
-def parse_head(parser: Parser, source: Canvas, face: Face) -> Array:
-    """The probabilities of the parser's classes in a crop that moves with the head, [7, h, w]."""
-    return parser(View(compose(face.matrix, _CROP.matrix), _CROP.size).read(source))
+def parser_view(side: int) -> View:
+    """The parser's crop in head coordinates, with this many pixels along each side."""
+    return View.over(np.add(_PARSER_BOX, 0.5), (side, side))
 
 
-def zone(*outlines: Array, margin: float = 0.0) -> Array:
-    """The convex hulls of sets of points in head coordinates, widened by `margin`, on the head grid."""
-    plane, shift = np.zeros(GRID_SIZE, np.uint8), 4
-    for outline in outlines:
-        hull = cv.convexHull((map_points(TO_GRID, outline) * (1 << shift)).astype(np.int32))
-        cv.fillConvexPoly(plane, hull, 255, cv2.LINE_AA, shift)
-        if width := round(2 * abs(margin) * UNIT):
-            cv.polylines(plane, [hull], True, 255 * (margin > 0), width, cv2.LINE_AA, shift)
-    return fast_blur(plane / np.float32(255), FINE)
+def parse_head(parser: Parser, source: Canvas, face: Face, grid: HeadGrid) -> Array:
+    """The probabilities of the parser's classes in a crop that moves with the head, [classes, h, w]."""
+    crop = parser_view(grid.parser_side)
+    parts = parser(View(compose(face.matrix, crop.matrix), crop.size).read(source))
+    if len(parts) <= FACE:  # weights without a class for the face
+        parts = np.concatenate([parts, parts[1:2]])
+        parts[1] = 0
+    return parts
+
+
+def regrid(plane: Array, old: View, new: View, slip: Array | None) -> Array:
+    """A plane of the previous frame on this frame's grid. `slip` is that of the `FaceTrack`."""
+    if slip is None and old.size == new.size:
+        return plane
+    to_old_head = new.matrix if slip is None else compose(slip, new.matrix)
+    return warp_affine(plane, compose(invert(old.matrix), to_old_head), new.size)

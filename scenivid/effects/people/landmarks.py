@@ -1,72 +1,36 @@
-"""Finding faces in a frame, and placing and filtering their landmarks."""
+"""Placing the landmarks of a face, moving them along the optical flow, and filtering them."""
 
 from __future__ import annotations
 
-import cv2
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.face import EYE_CORNERS, EYE_RINGS, Face
-from scenivid.effects.people.geometry import Array, View, compose, follow_share
+from scenivid.effects.people.geometry import Array, View, compose, follow_share, map_points
 from scenivid.effects.people.history import Warp
 from scenivid.imaging.filters import ramps
-from scenivid.perception.people import EYE_SIDE, FACE_SIDE, MESH_SIDE, PeopleModels
+from scenivid.perception.people import EYE_SIDE, MESH_SIDE, PeopleModels
 
-_SEARCH_INTERVAL = 2
-"""Frames between two runs of the detector."""
-_SMALL_TILE = 0.42
-"""Side of the tiles in which small faces are looked for, as a fraction of the frame's longer side."""
-_OVERLAP, _VIEW_SIDE, _EYE_VIEW = 1.1, 1.5, 2.3  # of tiles; the models' crops, in widths of a face and an eye
-_TURN_PENALTY = 0.08  # per radian: an upright face is far more likely than the same score in a turned tile
-_SAME_ROLL = 0.3  # the cosine above which two detections have the same orientation
-_MIDDLE, _RIM, _INSET = (0, 0.6), (0.7, 1.1), 0.04  # the flow of points this far out is read farther in
-_NOISE_PX, _POSE_NOISE, _POINT_NOISE = 0.25, 0.03, 0.016  # the mesh's jitter: pixels plus head units
-_DRIFT_RATE = 0.08  # keeps the flow's errors from adding up
+_VIEW_SIDE = 1.5  # the mesh model's crop, in sizes of the face
+_EYE_VIEW = 2.3  # the iris model's crop, in widths of the eye
+_OFF_CENTRE = 0.06  # the share of its side by which a crop may miss the face before the mesh is placed again
+_ABSENT = -5.0  # the mesh model's logit below which another attempt is useless
+_ATTEMPTS = 3
+_WELL_EXPOSED = 0.4  # the mean level to which a darker face is raised: the models lose dark skin in dim light
+_LARGEST_GAIN = 3.0  # more would only amplify noise
+_IRISES = (468, 473)  # their centres in a mesh that has them
+_FALSE_GAP = (0.2, -0.05)  # a ramp of `Face.openings` by which the iris model's lids, which never meet, close
+
+_MIDDLE = (0, 0.6)  # of a face, in head coordinates
+_RIM = (0.7, 1.1)  # a ramp of the distance from there
+_INSET = 0.04  # the share of that distance by which the flow of the rim is read farther in
+_NOISE_PX = 0.25  # the mesh's jitter at any size
+_POSE_NOISE = 0.03  # further jitter of the whole head, in head units
+_POINT_NOISE = 0.016  # the same for single points
+_DRIFT_RATE = 0.08  # the least weight of a new mesh; it keeps the flow's errors from adding up
 _CORNER_RATE = 0.1  # the mesh lowers the corners of the eyes in a blink, which would shake the whole drawing
 _NEIGHBOURS = 0.3  # head units within which points share their gain, which keeps a line's shape
-_IRISES = 468, 473  # their centres in a mesh that has them
-_FALSE_GAP = 0.2, -0.05  # a ramp of `Face.openings` by which the iris model's lids, which never meet, close
 _SKULL = [6, 168, 197, 195, 4, 143, 372, 127, 356, 9, 151, 116, 345, 109, 338]  # expressions spare these
-
-
-def tiles_due(size: tuple[int, int], frames: int) -> list[View]:
-    """Where to look for faces, `frames` into a shot of this height and width: everywhere, then in turns."""
-    turn, waiting = divmod(frames, _SEARCH_INTERVAL)
-    if waiting:
-        return []
-    middle, longer = np.array(size[::-1]) / 2, max(size)
-    # The detector finds faces within about 45° of upright, and misses one that fills its input.
-    whole, *others = (View.square(middle, longer, FACE_SIDE, quarter * np.pi / 2) for quarter in range(4))
-    others.append(View.square(middle, 2 * longer, FACE_SIDE))
-    side = _SMALL_TILE * longer
-    if side > FACE_SIDE:
-        rows, columns = (
-            np.linspace(side / 2, one - side / 2, int(_OVERLAP * one / side) + 1) for one in size
-        )
-        others += [View.square(np.array([x, y]), side, FACE_SIDE) for y in rows for x in columns]
-    if turn == 0:
-        return [whole, *others]
-    return [others[(turn - turn // 3) % len(others)] if turn % 3 else whole]
-
-
-def detect(models: PeopleModels, source: Canvas, tiles: list[View]) -> list[View]:
-    """For each face in the tiles, the view that the mesh model wants; best first.
-
-    A face that is seen in several orientations is listed in each.
-    """
-    found = []
-    for tile in tiles:
-        for x, y, width, roll, score in models.faces(tile.read(source, cv2.BORDER_CONSTANT)):
-            turned = np.arctan2(tile.matrix[1, 0], tile.matrix[0, 0])
-            centre = tile.to_frame(np.array([x, y]))
-            rank = score - _TURN_PENALTY * abs(turned)
-            found.append((rank, centre, width * tile.scale * FACE_SIDE, roll + turned))
-    kept: list[tuple[float, Array, float, float]] = []
-    for one in sorted(found, key=lambda one: -one[0]):
-        alike = (other for other in kept if np.cos(one[3] - other[3]) > _SAME_ROLL)
-        if all(np.linalg.norm(one[1] - other[1]) > 0.5 * max(one[2], other[2]) for other in alike):
-            kept.append(one)
-    return [View.square(centre, _VIEW_SIDE * width, MESH_SIDE, roll) for _, centre, width, roll in kept]
 
 
 def mesh_view(face: Face) -> View:
@@ -76,11 +40,38 @@ def mesh_view(face: Face) -> View:
     return View.square(centre, _VIEW_SIDE * face.unit * (high - low).max(), MESH_SIDE, face.roll)
 
 
-def locate(models: PeopleModels, source: Canvas, view: View) -> tuple[Array, float]:
-    """The mesh in pixels of the frame, and the logit of there being a face in the view."""
-    resized = View.over((0, 0, *view.size), (models.mesh_side,) * 2)
-    points, presence = models.mesh(View(compose(view.matrix, resized.matrix), resized.size).read(source))
+def locate(models: PeopleModels, source: Canvas, view: View, precise: bool = False) -> tuple[Array, float]:
+    """The mesh in pixels of the frame, and the logit of there being a face in the view.
+
+    Args:
+        precise: use Face Landmarker if it is installed. It is slower, and loses a turned face sooner.
+    """
+    side = models.mesh_side if precise else MESH_SIDE
+    resized = View.over((0, 0, *view.size), (side, side))
+    image = View(compose(view.matrix, resized.matrix), resized.size).read(source)
+    middle = slice(side // 3, -side // 3, 4)
+    gain = min(_WELL_EXPOSED / float(image[middle, middle].mean() + 1e-3), _LARGEST_GAIN)
+    points, presence = models.mesh((image * gain).clip(0, 1) if gain > 1 else image)
     return np.column_stack([view.to_frame(points[:, :2]), points[:, 2] * view.scale * MESH_SIDE]), presence
+
+
+def settle(models: PeopleModels, source: Canvas, view: View) -> tuple[Array, float]:
+    """`locate`, repeated while the face turns out to be off the centre of the view."""
+    corners = np.array([[0.25, 0.25], [0.75, 0.75]])
+    for _ in range(_ATTEMPTS):
+        points, presence = locate(models, source, view)
+        wanted = mesh_view(with_mesh_eyes(points))
+        offset = abs(wanted.to_frame(corners) - view.to_frame(corners)).max()
+        if presence < _ABSENT or offset < _OFF_CENTRE * view.scale * MESH_SIDE:
+            break
+        view = wanted
+    return points, presence
+
+
+def with_mesh_eyes(points: Array) -> Face:
+    """The face with this mesh and the mesh's own rough eyelids. It looks straight ahead."""
+    lids = points[EYE_RINGS, :2]
+    return Face(points, np.concatenate([lids, lids.mean(1, keepdims=True)], 1))
 
 
 def with_eyes(models: PeopleModels, source: Canvas, points: Array) -> Face:
@@ -111,6 +102,20 @@ def advance(face: Face, warp: Warp) -> Face:
     shifts[EYE_CORNERS] = rigid[EYE_CORNERS]
     spread = [np.linalg.norm(one - one.mean(0)) for one in (points[_SKULL], (points + shifts)[_SKULL])]
     return Face(np.column_stack([points + shifts, face.points[:, 2] * spread[1] / spread[0]]), face.eyes)
+
+
+def advance_rigidly(face: Face, warp: Warp) -> Face:
+    """`advance` without a change of shape, which would add up while no landmarks correct it."""
+    inner = (face.points[_SKULL, :2] + face.centre) / 2
+    shift = np.median(warp.advance(inner) - inner, axis=0)
+    return transform(face, np.column_stack([np.eye(2), shift]))
+
+
+def transform(face: Face, similarity: Array) -> Face:
+    """The face shifted, turned and scaled by an affine map of the frame."""
+    depths = face.points[:, 2] * np.hypot(*similarity[0, :2])
+    points = np.column_stack([map_points(similarity, face.points[:, :2]), depths])
+    return Face(points, map_points(similarity, face.eyes))
 
 
 def filter_face(before: Face, seen: Face) -> Face:

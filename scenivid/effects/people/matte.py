@@ -1,167 +1,210 @@
-"""Which pixels around a face may be painted as its skin.
+"""Which pixels around a face are painted as its skin, and which of the style's lines are painted over.
 
-The landmarks bound the area, and within it a pixel must have the colour of this person's skin. The parser
-only narrows that tolerance, so none of its errors can spread the paint. Lengths are in head units, and a pair
-of thresholds is a ramp from 0 to 1.
+The parser says where the face shows. Near its border, a pixel must also have the colour of this person's
+skin, so the parser's errors don't spread the paint. Lengths are in head units, and a pair of thresholds is a
+ramp from 0 to 1.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from typing import Any
 
 import cv2
 import numpy as np
 
-from scenivid.effects.people.face import BROWS, CROWN, GRID_HEIGHTS, GRID_SIZE, JAW, TO_GRID, UNIT, Face
-from scenivid.effects.people.geometry import Array, follow, follow_share, map_points, mix
+from scenivid.effects.people.face import BROWS, CROWN
+from scenivid.effects.people.geometry import Array, follow, follow_share, mix
 from scenivid.effects.people.hair import measure_sheen
-from scenivid.effects.people.head import FINE, Head, zone
-from scenivid.imaging.filters import fast_blur, gradient, masked_mean, ramps, square
+from scenivid.effects.people.head import FINE, Head, HeadGrid, regrid
+from scenivid.effects.people.jaw import Jaw, jaw_opacity, measure_jaw
+from scenivid.effects.people.visibility import Visibility, opacity_of
+from scenivid.imaging.filters import fast_blur, masked_mean, ramp, ramps, square
 from scenivid.imaging.planes import cv
-from scenivid.perception.people_parser import FACIAL_HAIR, GLASSES, HAIR, HAT, SKIN
+from scenivid.perception.people_parser import FACE, GLASSES, HAIR, HAT, SKIN
 
-# The zones of the filmed features, as mesh points.
-_SOCKETS = [[168, 55, 52, 46, 226, 110, 231, 188], [168, 285, 282, 276, 446, 339, 451, 412]]
-_NOSE = [168, 245, 47, 142, 203, 98, 2, 327, 423, 371, 277, 465]
-_BEARD = [93, 123, 205, 129, 1, 358, 425, 352, 323]  # the upper border of where facial hair grows
-_BROW_MARGIN, _NOSE_MARGIN, _FACE_MARGIN = 0.07, 0.03, 0.16  # how far each zone reaches beyond its landmarks
-_FOREHEAD, _NECK, _FADE = (0, -0.4), (0, 0.5), 0.09  # how far the paint runs on, and how softly it ends
-_ABOVE_EARS, _BELOW_EARS = (-0.2, -0.6), (1.0, 1.4)  # between these heights, the face has no margin
-_BORDER, _DEEP = 0.08, 0.25  # from the outline inwards: the style's lines always stay; an edge is an object's
+# The zones of the filmed features. Lists are mesh points, and a margin is how far a zone reaches beyond them.
+_SOCKETS = [[193, 55, 52, 46, 35, 228, 231, 245], [417, 285, 282, 276, 265, 448, 451, 465]]
+_NOSE = [168, 245, 47, 142, 203, 98, 2, 327, 423, 371, 277, 465, 4]
+_BEARD = [93, 213, 207, 203, 1, 423, 427, 433, 323]  # the upper border of where facial hair grows
+_FOREHEAD = (0, -0.3)  # how far it reaches above the mesh
+_BROW_MARGIN = 0.07
+_NOSE_MARGIN = 0.03
+_BEARD_FADE = (-0.12, 0.08)  # below that border
+_BORDER = 0.08  # from the silhouette inwards, the style's lines always stay
+_BORDER_PX = 2.5  # at least this far, because those lines are no thinner on a small face
 
-_POSSIBLE, _LIKELY, _SURE, _TRUST = (0.08, 0.3), (0.45, 0.85), (0.6, 0.9), (0.25, 1.0)  # of the parser
-_GAMUT, _IN_GAMUT = np.array([1.9, 0.45, 0.45], np.float32), (1.2, 0.7)
-"""How far light and shadow move `Head.relative` of one person's skin, and a ramp in multiples of that."""
-_TOLERANCE, _TOLERATED, _BLEMISH = np.array([0.85, 0.24, 0.24], np.float32), (-0.2, 0.2), (3, 2)
-"""The same between a pixel and the skin near it. Inside the face, a blemish may differ more."""
+_REACH = np.array([1.8, 2.15], np.float32)  # radii of the ellipse around a face in which there is paint
+_REACH_FADE = (1.0, 0.75)  # in those radii
+_GRID_FADE = (2.0, 1.7)  # the x at which the paint ends before the grid does
+
+# The parser's probabilities.
+_POSSIBLE = (0.08, 0.3)
+_SHOWS = (0.2, 0.6)  # a little below one half, because a hole in an eye is worse than a late edge
+_LIKELY = (0.45, 0.8)
+_SURE = (0.6, 0.9)
+_TRUST = (0.25, 1.0)  # to the share of `_TOLERANCE` that a pixel is allowed
+
+# Colours, as differences of `Head.relative`.
+_GAMUT = np.array([1.9, 0.45, 0.45], np.float32)  # how far light and shadow move one person's skin
+_IN_GAMUT = (1.2, 0.7)  # in multiples of that
+_TOLERANCE = np.array([0.85, 0.24, 0.24], np.float32)  # between a pixel and the skin near it
+_TOLERATED = (-0.2, 0.2)  # what is left of that tolerance
+_BLEMISH = (3, 2)  # inside the face, a spot may differ by this many tolerances
 _NEAR = 0.13  # wider than a strand or a letter, narrower than a cheek's shadow
-_DEEP_SHADOW, _SHALLOW = (-0.85, -1.6), (1.0, 0.6)
-"""Log brightness of skin that is left to the style, around the face and inside it. Paint would glow there."""
-_HALO_PX, _OFF_EYES = 3.0, (0.45, 0.15)  # a blur that widens a zone; a ramp of the eyes' zone after it
-_LIT_PERCENTILES, _LIT_EXCESS, _LIT = (80, 50), np.array([0, 0.14]), (0.12, 0.03)
-"""The paint is lit skin, but not far above the median: the gloss of dark skin would lighten it."""
-_JAW_REACH, _FAINT_EDGE = 0.09, 0.02  # the usual error of the mesh's jaw; a gradient that doesn't move it
-_EDGE, _CONTACT_SHADOW = 0.22, 0.05  # the log contrasts of a step and of a valley along a finger or a strand
-_SLACK, _LIGHT_SLACK, _JAW_SLACK = 0.15, 0.03, 0.015  # changes that are only noise
+_LIT = (0.25, 0.05)  # the difference in log brightness from lit skin
+_LIT_EXCESS = 0.1  # of lit skin over `Head.skin`; with more, the gloss of dark skin would lighten it
+
+_TRACE_SIGMA = 0.02  # a blur that removes noise
+_TRACE_RADIUS = 0.12  # half the height of an eye with its lashes
+_TRACE_DEPTH = (0.08, 0.42)  # in log brightness
+_TRACE_UNITS = (80, 50)  # `Face.unit`
+
+_SLACK = 0.15  # a change of a matte that is only noise
+_LIGHT_SLACK = 0.03  # the same in log brightness
 _SLOW = 0.2  # weight of a new frame in what must not flicker
 
 
 @dataclass(frozen=True, eq=False)
 class SkinMatte:
-    """Where one face is painted. The planes are float32 on the head grid."""
+    """Where one face is painted. The planes are float32 on `grid`."""
 
+    grid: HeadGrid
+    visible: Array
+    """Above one half where nothing covers the face. It clips the eyes and the mouth."""
+    bare: Array
+    """Above one half on the face and the neck, away from the style's lines around them."""
     skin: Array
-    """Above one half on bare skin."""
+    """Above one half where they also have the colour of skin."""
     opacity: Array
-    """1 on the face. The paint fades into the style's on the scalp, on the neck and in deep shadow."""
-    plain: Array
-    """1 where nothing lies in front of the skin, so that the style's lines are painted over too."""
+    """1 on the face. The paint fades into the style's on the scalp, on the neck and towards a beard."""
+    interior: Array
+    """1 on the face's skin, away from its silhouette and from anything in front of it."""
+    erased: Array
+    """1 where the style's lines and features are painted over."""
+    traced: Array
+    """The darkness of the filmed features of a small face, 0..1, where no drawn ones replace them."""
     rims: Array
     """1 around glasses, where even faint lines stay."""
     hair: Array
     """Above one half on hair and hats, which cast a shadow."""
     lit: Array
     """1 on the pixels from which the paint is mixed: those in the light, without the highlights."""
-    jaw: Array
-    """From `Face.jaw` to the filmed edge, where the style may have a line too, in head units, [n, 2]."""
     light: Array
     """The skin's log brightness minus that of `lit`, without the features and the texture."""
+    jaw: Jaw
     sheen: Array
     """The result of `measure_sheen`."""
 
+    def moved(self, grid: HeadGrid, slip: Array | None) -> SkinMatte:
+        """The matte with its filtered planes on the next frame's grid. `slip` is that of the `FaceTrack`."""
+        names = "visible", "bare", "skin", "opacity", "interior", "rims", "hair", "lit", "light"
+        planes: dict[str, Any] = {
+            name: regrid(getattr(self, name), self.grid.view, grid.view, slip) for name in names
+        }
+        return replace(self, grid=grid, **planes)
 
-def measure_matte(
-    head: Head, glasses: bool, bearded: bool, age: float, before: SkinMatte | None
-) -> SkinMatte:
-    """The matte of one frame, filtered against that of the previous one."""
-    face, mesh, lenses = head.face, head.face.mesh, head.plane(GLASSES)
-    bare, inside = head.plane(SKIN) + lenses, zone(face.outline, margin=-_BORDER)
-    brows, extent = zone(*mesh[BROWS], margin=_BROW_MARGIN), _extent(face)
-    lips = head.lip_zone * ramps(bare + head.plane(FACIAL_HAIR), *_POSSIBLE) * (not bearded)
 
-    sure = ramps(bare, *_SURE) * ramps(_length(head.relative, _GAMUT), *_IN_GAMUT)
-    sure *= 1 - np.maximum.reduce([head.eye_zone, brows, lips, head.lettering])
-    nearby = masked_mean(head.relative, sure * extent, _NEAR * UNIT)
+def measure_matte(head: Head, visibility: Visibility, beard: float, before: SkinMatte | None) -> SkinMatte:
+    """The matte of one frame, filtered against that of the previous one. `beard` is 0..1."""
+    grid = head.grid
+    form = visibility.form.level
+    lenses = head.plane(GLASSES)
+    inside = grid.zone(
+        np.vstack([head.face.outline, head.face.mesh[CROWN[3:-3]] + _FOREHEAD]),
+        margin=-max(_BORDER, _BORDER_PX / head.face.unit),
+    )
+    # A lens may stand out from the face, so it counts only where the mesh has skin behind it.
+    facial = head.plane(FACE) + lenses * inside * max(eye.level for eye in visibility.eyes)
+    bare = facial + head.plane(SKIN)
+    extent = _extent(head)
+    features, replaced = _feature_zones(head, visibility, beard)
+
+    in_gamut = ramps(_length(head.relative, _GAMUT), *_IN_GAMUT)
+    sure = ramps(bare, *_SURE) * in_gamut * extent
+    sure *= 1 - form * np.maximum.reduce([*head.eye_zones, head.lip_zone])
+    nearby = masked_mean(head.relative, sure, _NEAR * grid.unit)
     unlike = _length(head.relative - nearby, _TOLERANCE)
     skin = ramps(fast_blur(ramps(bare, *_TRUST) - unlike, FINE), *_TOLERATED) * ramps(bare, *_POSSIBLE)
+    visible = ramps(head.visible, *_SHOWS)
+    interior = ramps(cv.erode(head.visible, square(_BORDER * grid.unit)), *_LIKELY)
+    interior *= np.maximum(ramps(unlike, *_BLEMISH) * ramps(facial, *_LIKELY), features)
+    rims = ramps(cv.dilate(lenses, square(_BORDER * grid.unit)), *_POSSIBLE) * visibility.glasses.level
+    hair = ramps(head.plane(HAIR) + head.plane(HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior))
+    lit = sure * facial * ramps(abs(head.brightness - _LIT_EXCESS), *_LIT)
+    light = nearby[..., 0] - _LIT_EXCESS
+    bare *= np.maximum(ramps(unlike, *_BLEMISH), in_gamut)
+    bare = fast_blur(cv.erode(bare, square(_BORDER * grid.unit / 2)), FINE)
+    shaven = 1 - beard * form * _beard_zone(head) if beard else 1.0
+    opacity = extent * shaven
+    sheen = measure_sheen(head)
+    if before is not None:
+        visible = _filter(before.visible, visible)
+        bare = _filter(before.bare, bare)
+        skin = _filter(before.skin, skin)
+        opacity = mix(before.opacity, opacity, _SLOW)
+        interior = _filter(before.interior, interior)
+        rims = mix(before.rims, rims, _SLOW)
+        hair = _filter(before.hair, hair)
+        lit = mix(before.lit * skin, lit, _SLOW)  # what covers the skin must not tint the paint
+        light = mix(before.light, follow(before.light, light, _LIGHT_SLACK), _SLOW)
+        sheen = mix(before.sheen, follow(before.sheen, sheen, 2 * _SLACK), _SLOW)
 
-    rims = ramps(cv.dilate(lenses, square(3)), *_POSSIBLE) * glasses
-    open_skin = inside * ramps(bare, *_LIKELY) * (1 - brows * glasses) * (1 - rims)
-    # A fingertip can reach into an eye's socket, so only the socket's inner part is painted over in any case.
-    creased = np.maximum.reduce([brows, zone(*mesh[_SOCKETS]), zone(mesh[_NOSE], margin=_NOSE_MARGIN)])
-    features = np.maximum.reduce([creased * open_skin, head.eye_zone, lips])
-    intruders = _intruders(head, skin, features, inside)
-    clear = open_skin * (1 - intruders) * ramps(unlike, *_BLEMISH)
-    plain = np.maximum(features, clear) * (1 - head.lettering)
-    skin = np.maximum(skin * (1 - head.lettering), plain)
-    hair = ramps(head.plane(HAIR) + head.plane(HAT), *_POSSIBLE) * (1 - skin)
-
-    samples = head.brightness[::2, ::2][(sure * inside)[::2, ::2] > 0.5]
-    level = float(min(np.percentile(samples, _LIT_PERCENTILES) + _LIT_EXCESS)) if samples.size else 0.0
-    lit, light = sure * inside * ramps(abs(head.brightness - level), *_LIT), nearby[..., 0] - level
-    depth = nearby[..., 0] / mix(*_DEEP_SHADOW, inside).astype(np.float32)
-    # The paint fades out softly towards a finger or a beard, which keep the style's lines and shading.
-    # In an old face, such edges are mostly creases, so only their lines stay.
-    objects = intruders * zone(mesh[JAW], margin=-_DEEP) * cv.erode(open_skin, square(2)) * (1 - float(age))
-    objects = np.maximum(cv.dilate(objects, square(_DEEP * UNIT)), _beard_zone(face) * bearded)
-    extent *= 1 - fast_blur(objects, _HALO_PX)
-    opacity = np.maximum(extent * ramps(depth, *_SHALLOW), np.minimum(2 * fast_blur(features, 2 * FINE), 1))
-    rims *= ramps(fast_blur(head.eye_zone, _HALO_PX), *_OFF_EYES)
-    seen = SkinMatte(skin, opacity, plain, rims, hair, lit, _find_jaw(head), light, measure_sheen(head))
-    if before is None:
-        return seen
+    erased = np.minimum(replaced + form * shaven * (1 - features), 1) * inside * interior * (1 - rims)
+    for zone, eye in zip(head.eye_zones, visibility.eyes, strict=True):  # also behind glasses
+        erased = np.maximum(erased, zone * inside * visible * opacity_of(eye))
+    jaw = measure_jaw(head, before.jaw if before else None)
+    # The style's line along the jaw would double the drawn one.
+    chin = grid.zone(mix(head.face.mesh[13], head.face.jaw + jaw.offsets, jaw.neck)) * (1 - features)
+    erased = np.maximum(
+        erased, chin * (1 - inside * (1 - visible)) * ramps(bare, *_LIKELY) * jaw_opacity(visibility, beard)
+    )
+    undrawn = (1 - form) * (1 - features) + features - replaced
+    traced = undrawn * visible * opacity * (1 - rims) * (1 - erased)
+    if traced.any():
+        traced *= _trace(head)
     return SkinMatte(
-        skin=_filter(before.skin, skin),
-        opacity=np.maximum(mix(before.opacity, opacity, _SLOW), features),
-        # Lines return at once and leave slowly, so that an edge near the threshold doesn't flicker.
-        plain=np.maximum(
-            np.minimum(_filter(before.plain, plain), mix(before.plain, plain, _SLOW)), features * plain
-        ),
-        rims=mix(before.rims, rims, _SLOW),
-        hair=_filter(before.hair, hair),
-        lit=mix(before.lit * skin, lit, _SLOW),  # what covers the skin must not tint the paint
-        jaw=mix(before.jaw, seen.jaw, _SLOW * follow_share(abs(seen.jaw - before.jaw).max(), _JAW_SLACK)),
-        light=mix(before.light, follow(before.light, light, _LIGHT_SLACK), _SLOW),
-        sheen=mix(before.sheen, follow(before.sheen, seen.sheen, 2 * _SLACK), _SLOW),
+        grid, visible, bare, skin, opacity, interior, erased, traced, rims, hair, lit, light, jaw, sheen
     )
 
 
-def _extent(face: Face) -> Array:
+def _feature_zones(head: Head, visibility: Visibility, beard: float) -> tuple[Array, Array]:
+    """1 on the filmed features, and the opacity with which drawn ones replace them."""
+    grid = head.grid
+    mesh = head.face.mesh
+    zones = [
+        (grid.zone(mesh[_NOSE], margin=_NOSE_MARGIN), opacity_of(visibility.nose)),
+        (head.lip_zone, opacity_of(visibility.mouth) * (1 - beard)),  # paint would be a hole in a beard
+    ]
+    for brow, socket, eye in zip(mesh[BROWS], mesh[_SOCKETS], visibility.eyes, strict=True):
+        # With glasses, the style's brows stay, because they can't be told from the rims.
+        zones.append(
+            (grid.zone(brow, socket, margin=_BROW_MARGIN), opacity_of(eye) * (1 - visibility.glasses.level))
+        )
+    features = np.maximum.reduce([zone for zone, _ in zones])
+    return features, np.maximum.reduce([zone * opacity for zone, opacity in zones])
+
+
+def _trace(head: Head) -> Array:
+    """1 in the dark valleys of a face that is too small for the style to draw its features."""
+    smooth = fast_blur(head.brightness, _TRACE_SIGMA * head.grid.unit)
+    depth = cv.morphologyEx(smooth, cv2.MORPH_BLACKHAT, square(_TRACE_RADIUS * head.grid.unit))
+    return np.asarray(ramps(depth, *_TRACE_DEPTH) * ramp(head.face.unit, *_TRACE_UNITS))
+
+
+def _extent(head: Head) -> Array:
     """The opacity that paint may have: 1 on the face, fading to 0 on the scalp and the neck."""
-    crown, jaw = face.mesh[CROWN[2:-2]] + _FOREHEAD, face.mesh[JAW[4:-4]] + _NECK
-    soft = fast_blur(zone(np.vstack([face.outline, crown, jaw]), margin=_FACE_MARGIN), _FADE * UNIT)
-    # Beside the cheeks, skin continues only towards the back of a turned head. The rest may be an ear cup.
-    backwards = (face.mesh[[JAW[0], JAW[-1]], 0].mean(), 0)
-    head = fast_blur(zone(np.vstack([face.outline, face.outline + backwards])), FINE)
-    heights = GRID_HEIGHTS.astype(np.float32)[:, None]
-    return np.asarray(soft * np.maximum(head, ramps(heights, *_ABOVE_EARS) + ramps(heights, *_BELOW_EARS)))
+    points = head.grid.points
+    x, y = head.probes.mean(0).tolist()
+    radius = np.sqrt(((points[:1, :, 0] - x) / _REACH[0]) ** 2 + ((points[:, :1, 1] - y) / _REACH[1]) ** 2)
+    return np.asarray(ramps(radius, *_REACH_FADE) * ramps(abs(points[:1, :, 0]), *_GRID_FADE))
 
 
-def _intruders(head: Head, skin: Array, features: Array, inside: Array) -> Array:
-    """1 around edges that enter the face from outside, as a hand's do. A crease is an island."""
-    smooth = fast_blur(head.brightness, FINE)
-    edges = cv.morphologyEx(smooth, cv2.MORPH_GRADIENT, square(1)) > _EDGE
-    edges |= cv.morphologyEx(smooth, cv2.MORPH_BLACKHAT, square(2)) > _CONTACT_SHADOW
-    marks = ((edges | (skin < 0.5)) & (features < _POSSIBLE[0])) | (inside < 0.5)
-    labels = cv.connectedComponents(marks.view(np.uint8))[1]
-    return fast_blur(cv.dilate((labels == labels[0, 0]).astype(np.float32), square(1)), FINE)
-
-
-def _find_jaw(head: Head) -> Array:
-    """Offsets to the strongest edge near the jaw. They follow a polynomial, which keeps the line smooth."""
-    jaw, steps = head.face.jaw, np.linspace(-1, 1, 15)
-    reach = np.gradient(jaw, axis=0)[:, ::-1] * (1, -1)
-    reach *= _JAW_REACH / (np.linalg.norm(reach, axis=1, keepdims=True) + 1e-6)
-    edges = head.at(gradient(fast_blur(head.brightness, FINE)), jaw + steps[:, None, None] * reach)
-    weights, along = (edges + _FAINT_EDGE) ** 4 * (1 - steps[:, None] ** 2), np.linspace(-1, 1, len(jaw))
-    fit = np.polyfit(along, steps @ weights / weights.sum(0), 4, w=edges.max(0) + _FAINT_EDGE)
-    return np.asarray(reach * np.polyval(fit, along).clip(-1, 1)[:, None])
-
-
-def _beard_zone(face: Face) -> Array:
-    border = map_points(TO_GRID, face.mesh[_BEARD])
-    top = np.interp(np.arange(GRID_SIZE[1]), np.maximum.accumulate(border[:, 0]), border[:, 1])
-    return np.asarray(np.arange(GRID_SIZE[0])[:, None] > top, np.float32)
+def _beard_zone(head: Head) -> Array:
+    points = head.grid.points
+    x, y = head.face.mesh[_BEARD].T
+    top = np.interp(points[0, :, 0], np.maximum.accumulate(x), y).astype(np.float32)
+    return ramps(points[..., 1] - top, *_BEARD_FADE)
 
 
 def _filter(old: Array, new: Array) -> Array:

@@ -11,16 +11,25 @@ from scenivid.effects.people.matte import SkinMatte
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import ramp
 
-_SHADE, _INK = np.array([0.86, 0.76, 0.75]), (0.17, 0.12, 0.15)
-_LINE = (0.14, 0.09, 0.09), (0.36, 0.22, 0.22)
-"""Factors of the skin's RGB. Its shadow and its lines are redder; dark skin has darker lines."""
-_LIGHT_SKIN, _COLOURED = (0.3, 0.7), (0.04, 0.16)  # ramps of the skin's luma and of the style's chroma
-_WHITE, _HIGHLIGHT = ((0, 0.22, 0.34, 0.62, 0.8, 1), (0.04, 0.37, 0.62, 0.73, 0.87, 0.99)), 1.15
-"""The level of white by the skin's brightest channel, and the factor of a reflection."""
-_WHITE_TINT = (0.2, 0.55, 0.8), (0.65, 0.26, 0.16)  # the skin's share in it; large under a coloured lamp
-_DARK_IRIS, _PALE_IRIS, _GLARE = (0.3, 0.18, 0.13), (0.26, 0.54), 0.7  # a ramp of luma; its factor in glasses
-_IRISES = (0.3, 0.49, 0.72), (0.36, 0.5, 0.62), (0.4, 0.48, 0.3), (0.52, 0.34, 0.17)
-_WARMTHS = -0.05, 0.13, 0.29, 0.42  # red minus blue of each, divided by luma: next to skin, grey looks blue
+# Factors of the lit skin's RGB. Its shadow and its lines are redder.
+_SHADE = np.array([0.86, 0.76, 0.75])
+_INK = (0.17, 0.12, 0.15)
+_LINE_ON_DARK = (0.14, 0.09, 0.09)
+_LINE_ON_LIGHT = (0.34, 0.2, 0.2)
+_LIGHT_SKIN = (0.3, 0.7)  # a ramp of the skin's luma between those two
+_COLOURED = (0.04, 0.16)  # a ramp of the style's chroma from monochrome to colour
+
+_SKIN_PEAKS = (0, 0.22, 0.34, 0.62, 0.8, 1)  # the skin's brightest channel
+_WHITE_LEVELS = (0.04, 0.36, 0.66, 0.84, 0.93, 1.0)  # white next to each of those
+_SKIN_PALLORS = (0.2, 0.55, 0.8)  # its middle channel divided by its brightest; low under a coloured lamp
+_WHITE_TINTS = (0.6, 0.2, 0.12)  # the share of the skin's hue in white, for each of those
+_HIGHLIGHT = 1.15  # a reflection divided by white
+
+_DARK_IRIS = (0.3, 0.18, 0.13)
+_PALE_IRIS = (0.2, 0.36)  # a ramp of the filmed luma, from which the hue counts
+_GLARE = 0.7  # a factor of that luma behind glasses, whose reflections add to it
+_IRIS_LUMAS = (0.28, 0.42)  # the range of a pale iris's paint
+_IRIS_CHROMA = 1.7  # the drawn saturation divided by the filmed one; grey stays grey
 
 
 @dataclass(frozen=True, eq=False)
@@ -50,15 +59,15 @@ def measure_palette(styled: Array, matte: SkinMatte) -> FacePalette:
     peak = float(skin.max()) + 1e-3
     saturation = ramp(np.percentile(np.ptp(styled[::4, ::4], axis=2), 90) / peak, *_COLOURED)
     shade = skin * mix(_SHADE @ LUMA, _SHADE, saturation)
-    line = skin * mix(*_LINE, ramp(skin @ LUMA, *_LIGHT_SKIN))
-    white = np.interp(peak, *_WHITE) * mix(1, skin / peak, np.interp(np.median(skin) / peak, *_WHITE_TINT))
+    line = skin * mix(_LINE_ON_DARK, _LINE_ON_LIGHT, ramp(skin @ LUMA, *_LIGHT_SKIN))
+    white = np.interp(peak, _SKIN_PEAKS, _WHITE_LEVELS) * mix(
+        1, skin / peak, np.interp(np.median(skin) / peak, _SKIN_PALLORS, _WHITE_TINTS)
+    )
     return FacePalette(skin, shade, line, skin * _INK, white, np.minimum(white * _HIGHLIGHT, 1), saturation)
 
 
-def iris_colour(filmed: Array, glasses: bool) -> Array:
+def iris_colour(filmed: Array, glasses: float) -> Array:
     """A vivid paint for an iris. The hue of a dark one is only what it mirrors, so that is brown."""
     luma = float(filmed @ LUMA)
-    pale = [
-        np.interp((filmed[0] - filmed[2]) / (luma + 1e-3), _WARMTHS, one) for one in np.transpose(_IRISES)
-    ]
-    return mix(_DARK_IRIS, pale, ramp(luma * _GLARE**glasses, *_PALE_IRIS))
+    pale = mix(1, filmed / (luma + 1e-3), _IRIS_CHROMA) * np.clip(luma, *_IRIS_LUMAS)
+    return mix(_DARK_IRIS, pale.clip(0, 1), ramp(luma * float(mix(1, _GLARE, glasses)), *_PALE_IRIS))

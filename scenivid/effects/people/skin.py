@@ -1,122 +1,186 @@
-"""The skin of a face: one paint and one shadow tone between the style's lines, and the line of the jaw."""
+"""The skin of a face: one paint and one shadow tone between the style's lines, and the line of the jaw.
+
+Lists of integers are mesh points, lengths are in head units, and a pair of thresholds is a ramp from 0 to 1.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
 
+import cv2
 import numpy as np
 
-from scenivid.effects.people.cel import Cel, Mask, between, stroke
+from scenivid.effects.people.cel import Cel, Mask, between
 from scenivid.effects.people.character import Character
-from scenivid.effects.people.face import CHEEKS, GRID, GRID_HEIGHTS, TO_GRID, UNIT, Face
-from scenivid.effects.people.geometry import Array, curve, map_points, mix, profile, sample_at
+from scenivid.effects.people.distance import detail_of
+from scenivid.effects.people.face import CHEEKS, OUTWARDS, Face
+from scenivid.effects.people.geometry import Array, curve, mix, profile
 from scenivid.effects.people.head import FINE
+from scenivid.effects.people.jaw import jaw_opacity, taper_jaw
 from scenivid.effects.people.matte import SkinMatte
 from scenivid.effects.people.palette import FacePalette
+from scenivid.effects.people.visibility import growth_of, opacity_of
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import fast_blur, ramp, ramps, square, to_uint8
+from scenivid.imaging.filters import blur_within, fast_blur, ramp, ramps, to_uint8
 from scenivid.imaging.planes import cv
 
-# Artwork. The values for the jaw and the chin run from left to right.
-_JAW_WIDTHS, _JAW_CLEARANCE = (0.1, 0.8, 0.8, 0.5, 0.8, 0.8, 0.1), 0.18
-_CHIN_SHADOW, _CHIN_SPREAD = (0.1, 0.36, 0.42, 0.36, 0.1), (-0.25, -0.1, 0, 0.1, 0.25)
-"""How far the chin's shadow falls, and how far it spreads sideways, in head units."""
-_FRINGE_HEIGHTS, _FRINGE_SHADOW = (-1.1, -0.7), (-0.06, 0.13)
-"""How far the hair's shadow falls at two heights: hair that is swept back casts none."""
+# The jaw and the chin, from left to right.
+_JAW_WIDTHS = (0.1, 1.3, 1.4, 1.1, 1.4, 1.3, 0.1)  # in pens
+_CHIN_SHADOW = (0.05, 0.28, 0.34, 0.28, 0.05)  # how far it falls
+_CHIN_SPREAD = (-0.05, -0.06, 0, 0.06, 0.05)  # how far it spreads sideways
+
+# The other designed shadows.
+_FRINGE_HEIGHTS = (-1.1, -0.7)
+_FRINGE_SHADOW = (-0.06, 0.13)  # how far the hair's shadow falls at those: hair that is swept back casts none
 _RIMS = [[103, 54, 162, 234, 93, 215, 136, 176], [332, 284, 389, 454, 323, 435, 365, 400]]
 _TERMINATORS = [[67, 104, 53, 226, 101, 207, 211, 148], [297, 333, 283, 446, 330, 427, 431, 377]]
-"""Mesh points along the edge of the narrowest and of the widest shadow on each side."""
-_OUTSIDE, _FORM_OPACITY = np.array([(0.5, 3), (2, 3), (2, -2), (0.5, -2)]), 0.9
+"""The edges of the narrowest and of the widest shadow on each side."""
+_OUTSIDE = np.array([(0.5, 3), (2, 3), (2, -2), (0.5, -2)])  # closes the outline of that shadow
 _SOCKETS = [[55, 193, 189, 157, 159, 223, 222, 55], [285, 417, 413, 384, 386, 443, 442, 285]]
 _FLANKS = [[122, 196, 51, 45, 44, 220, 134, 236, 122], [351, 419, 281, 275, 274, 440, 363, 456, 351]]
 _UNDER_NOSE = [60, 237, 1, 457, 290, 290, 326, 2, 97, 60]
-_SHADED, _DEEP_SET, _SIDE_LIGHT = (-0.05, -0.45), (0.0, -0.6), (-0.02, 0.1)  # ramps of `SkinMatte.light`
+_IN_VIEW = (0.5, 0.25)  # the yaw at which a side's shadow comes out from behind the cheek
 _AMBIENT = 0.8  # so much of what both sides share is ignored, or their shadows would frame a mask
-_AIRBRUSH, _AIRBRUSHED = 0.6, (-0.05, -0.8)  # a gradient that keeps some of the filmed relief
+_AIRBRUSH = 0.5  # the opacity of a gradient that keeps some of the filmed relief
 
-_DETAIL_PX = 9
-"""Side of the median filter on the head grid. What it removes is a line, a rim, a letter or a jewel."""
-_DARK_LINE, _BRIGHT_LINE = (-0.32, -0.16), (0.45, 0.25)
-"""Contrast of such a detail with what is around it, at which it stays and at which it is painted over."""
-_SAME_PAINT = 0.25, 0.1
-"""Sums of the differences in RGB between which a stylized pixel becomes indistinguishable from the paint."""
-_PLAIN, _BLACK = (0.2, 0.7), 0.03  # a ramp of `SkinMatte.plain`; added to a luma before a division
-_RIM_GAIN = 1.5
-"""Added to the weight of a detail around glasses: a wire rim is hardly darker or brighter than skin."""
+# Ramps of `SkinMatte.light`.
+_SHADED = (-0.05, -0.45)  # to the width of a cheek's shadow
+_DEEP_SET = (0.0, -0.6)  # to the opacity of a socket's
+_SIDE_LIGHT = (-0.02, 0.1)  # of the difference between the cheeks, to the opacity of the nose's
+_AIRBRUSHED = (-0.05, -0.8)
+
+# The style's own shading: its luma divided by the paint's.
+_TONE_SIGMA = 0.04  # a blur that removes its texture
+_STYLE_SHADE = (0.92, 0.8)  # what becomes the shadow tone
+_DEEP_SHADOW = (
+    0.45,
+    0.68,
+)  # darker skin around the face is left to the style, because paint would glow there
+_GLARING = (2.0, 1.5)  # anything brighter is an earring or an earphone
+
+_DETAIL = 0.2  # side of a median filter; what it removes is a line, a rim, a letter or a jewel
+_DARK_LINE = (-0.28, -0.12)  # the contrast at which such a detail stays, and at which it is painted over
+_BRIGHT_LINE = (0.45, 0.25)
+_RIM_GAIN = 0.6  # added to its weight around glasses: a wire rim is hardly darker or brighter than skin
+_BLACK = 0.03  # added to a luma before a division
 
 
 def paint_skin(
-    cel: Cel, face: Face, character: Character, styled: Array, palette: FacePalette, mouth: bool
+    cel: Cel, face: Face, character: Character, styled: Array, palette: FacePalette, strength: float
 ) -> Cel:
     """Paint the skin on a cel in head coordinates, and return a cel that is clipped to it.
 
     Args:
         styled: the cel on the head grid, RGB.
-        mouth: whether the nose and the mouth are painted over, besides the eyes and the brows.
+        strength: from the filmed proportions, 0, to anime's, 1.
     """
     matte = character.matte
-    factor = cel.canvas.step if character.close_up and not character.glasses else 1  # rims would be jagged
-    masks = _masks(cel.halve() if factor > 1 else cel, face, matte, styled, palette.skin, mouth)
-    if not masks[1].values.size:  # the skin is outside the frame
+    visibility = character.visibility
+    factor = (
+        cel.canvas.step if character.close_up and not visibility.glasses.level else 1
+    )  # rims would be jagged
+    small = cel.halve() if factor > 1 else cel
+    luma = np.asarray(styled @ LUMA, np.float32)
+    around = cv.medianBlur(to_uint8(luma), round(_DETAIL * matte.grid.unit) | 1) / np.float32(255) + _BLACK
+    tone = blur_within(around, matte.skin, _TONE_SIGMA * matte.grid.unit) / float(
+        palette.skin @ LUMA + _BLACK
+    )
+
+    cover = _cover(small, character, around, tone)
+    if not cover.values.size:  # the skin is outside the frame
         return cel.clipped(Mask())
-    bare, cover, lit, shadow = (mask.scale(factor) for mask in masks)
-    cel = replace(cel, saturation=palette.saturation)
-    cel.paint(lit, palette.skin)
-    cel.paint(shadow, palette.shade)
-    cel.clipped(bare).line(face.jaw + matte.jaw, _JAW_WIDTHS, palette.line)
-    return cel.clipped(cover)
-
-
-def _masks(cel: Cel, face: Face, matte: SkinMatte, styled: Array, paint: Array, mouth: bool) -> list[Mask]:
-    """Bare skin, the part of it that is painted over, and the opacities of the lit paint and the shade."""
-    grid, luma = cel.through(GRID), np.asarray(styled @ LUMA, np.float32)
-    opacity, jaw = matte.opacity, face.jaw + matte.jaw
-    if not mouth:
-        rows = np.arange(len(luma), dtype=np.float32)[:, None]
-        opacity = opacity * ramps(rows, *map_points(TO_GRID, face.mesh[[1, 195]])[:, 1])
-    # The style may end the hair a little farther out than the source does.
-    spill = ramps(cv.transform(abs(styled - paint), np.ones((1, 3))), *_SAME_PAINT)
-    skin = matte.skin + spill * matte.hair * cv.dilate(matte.skin, square(4))
-    skin = fast_blur(skin * (opacity > 0), FINE)
-    bare = cel.clipped(grid.region(skin - 0.5) * grid.image(opacity))
-    around = bare.through(GRID).image(cv.medianBlur(to_uint8(luma), _DETAIL_PX) / np.float32(255) + _BLACK)
-    detail = replace(around, values=(cel.canvas.luma[around.window] + _BLACK) / (around.values + 1e-6) - 1)
-    detail.erase(grid.image(matte.rims), -_RIM_GAIN)  # a negative opacity amplifies
-    cover = replace(detail, values=ramps(detail.values, *_DARK_LINE) * ramps(detail.values, *_BRIGHT_LINE))
-    cover.add(grid.image(ramps(matte.plain, *_PLAIN)))
-    cover.add(cel.shape(stroke(jaw, _JAW_WIDTHS, _JAW_CLEARANCE)))  # the style's line would double the jaw's
-    covered = bare.clipped(cover)
-
-    # All shadows share one mask, so that they don't add up where they overlap.
-    shadow = covered.through(GRID).image(_AIRBRUSH * ramps(matte.light, *_AIRBRUSHED) + 1e-6)
-    shadow.add(grid.region(_fringe_shadow(matte.hair) * (skin > 0) - 0.5))
-    fall = np.hstack([profile(_CHIN_SPREAD, len(jaw)), profile(_CHIN_SHADOW, len(jaw))])
-    for outline, depth in (between(jaw, jaw + fall), 1.0), *_form_shadows(face, matte.light):
-        shadow.add(covered.shape(outline), depth)
+    shadow = _shadow(small.clipped(cover), face, character, tone) * cover
     # The lit paint gets only the share that the shade leaves, or a soft edge of the shadow would have a halo.
-    assert bare.clip is not None and covered.clip is not None
-    shadow, cover = shadow * covered.clip, covered.clip
-    lit = (cover.values - shadow.values) / (1.0001 - shadow.values) if cover.values.size else cover.values
-    return [bare.clip, cover, replace(cover, values=lit), shadow]
+    lit = replace(cover, values=(cover.values - shadow.values) / (1.0001 - shadow.values))
+    cel.paint(lit.scale(factor), palette.skin)
+    cel.paint(shadow.scale(factor), palette.shade)
+    cel.paint(cel.through(matte.grid.view.matrix).image(matte.traced), palette.line, visibility.skin.level)
+    _draw_jaw(cel, face, character, palette, tone, strength)
+    return cel.clipped(cover.scale(factor))
 
 
-def _fringe_shadow(hair: Array) -> Array:
+def _draw_jaw(
+    cel: Cel, face: Face, character: Character, palette: FacePalette, tone: Array, strength: float
+) -> None:
+    """The line, and the chin's shadow, which also covers the style's line."""
+    matte = character.matte
+    if not (opacity := jaw_opacity(character.visibility, character.beard.level)):
+        return
+    filmed = face.jaw + matte.jaw.offsets
+    jaw = taper_jaw(face, matte.jaw, character.traits, strength * growth_of(character.visibility.mouth))
+    fall = np.hstack([profile(_CHIN_SPREAD, len(jaw)), profile(_CHIN_SHADOW, len(jaw))]) * matte.jaw.neck
+    cel = cel.clipped(cel.through(matte.grid.view.matrix).region(matte.bare - 0.5))
+    # On a neck that is darker than the shadow tone, that tone would be a bright band.
+    neck = np.average(matte.grid.at(tone, filmed + fall), weights=fall[:, 1] ** 2 + 1e-6)
+    cel.fill(between(jaw, filmed + fall), palette.shade * min(neck / _DEEP_SHADOW[1], 1), opacity)
+    cel.line(jaw, (profile(_JAW_WIDTHS, len(jaw)) * matte.jaw.neck).ravel().tolist(), palette.line, opacity)
+
+
+def _cover(cel: Cel, character: Character, around: Array, tone: Array) -> Mask:
+    """The opacity of the paint: bare skin without the style's lines, and all that is erased."""
+    matte = character.matte
+    grid = cel.through(matte.grid.view.matrix)
+    opacity = (
+        matte.opacity * ramps(tone, *_DEEP_SHADOW) * ramps(tone, *_GLARING) * character.visibility.skin.level
+    )
+    cover = grid.image(matte.erased + np.float32(1e-6) * (opacity * matte.skin > 0))
+    bare = grid.region(fast_blur(matte.skin, FINE) - 0.5) * grid.image(opacity)
+    if bare.values.size:
+        median = grid.clipped(bare).image(around)
+        detail = replace(
+            median, values=(cel.canvas.luma[median.window] + _BLACK) / (median.values + 1e-6) - 1
+        )
+        detail.erase(grid.image(matte.rims), -_RIM_GAIN)  # a negative opacity amplifies
+        plain = ramps(detail.values, *_DARK_LINE) * ramps(detail.values, *_BRIGHT_LINE)
+        cover.add(bare * replace(detail, values=plain))
+    return cover
+
+
+def _shadow(cel: Cel, face: Face, character: Character, tone: Array) -> Mask:
+    """The share of the shadow tone within a cel's clip. One mask holds all shadows, so they don't add up.
+
+    The ears, the neck and a face without landmarks keep the shape of the style's shadows.
+    """
+    assert cel.clip is not None
+    matte = character.matte
+    form = character.visibility.form.level
+    grid = cel.through(matte.grid.view.matrix)
+    designed = np.maximum(form * matte.visible * matte.opacity, matte.erased)
+    shadow = replace(cel.clip, values=np.zeros_like(cel.clip.values))
+    shadow.add(
+        grid.image(mix(ramps(tone, *_STYLE_SHADE), _AIRBRUSH * ramps(matte.light, *_AIRBRUSHED), designed))
+    )
+    if fringe := form * detail_of(cel):
+        shadow.add(grid.region(_fringe_shadow(matte) - 0.5), fringe)
+    if form:
+        for outline, depth in _form_shadows(
+            face, matte, detail_of(cel) * opacity_of(character.visibility.nose)
+        ):
+            if depth:
+                shadow.add(cel.shape(outline), form * depth)
+    return shadow
+
+
+def _fringe_shadow(matte: SkinMatte) -> Array:
     """Above one half in the shadow of the hair."""
-    points = np.indices(hair.shape, np.float32)[::-1].transpose(1, 2, 0)
-    points[..., 1] -= UNIT * np.interp(GRID_HEIGHTS, _FRINGE_HEIGHTS, _FRINGE_SHADOW)[:, None]
-    return np.asarray(sample_at(fast_blur(hair, 2 * FINE), points))
+    rows, columns = np.indices(matte.hair.shape, np.float32)
+    rows -= matte.grid.unit * np.interp(matte.grid.points[:, :1, 1], _FRINGE_HEIGHTS, _FRINGE_SHADOW)
+    return np.asarray(cv.remap(fast_blur(matte.hair, 2 * FINE), columns, rows, cv2.INTER_LINEAR))
 
 
-def _form_shadows(face: Face, light: Array) -> Iterator[tuple[Array, float]]:
+def _form_shadows(face: Face, matte: SkinMatte, detail: float) -> Iterator[tuple[Array, float]]:
     """Outlines and opacities of designed shadows. The filmed ones only size them: they look like stains."""
-    mesh, grid = face.mesh, map_points(TO_GRID, face.mesh)
-    sides = sample_at(light, np.linspace(grid[_RIMS], grid[_TERMINATORS], 8))
+    mesh = face.mesh
+    sides = matte.grid.at(matte.light, np.linspace(mesh[_RIMS], mesh[_TERMINATORS], 8))
     widths = ramps(sides - _AMBIENT * sides.max(1, keepdims=True), *_SHADED).mean(0)[..., None]
-    cheeks = sample_at(light, grid[CHEEKS]).mean(1)
-    for side, outwards in enumerate((-1, 1)):
+    for side, outwards in enumerate(OUTWARDS):
         edge = curve(mix(mesh[_RIMS[side]], mesh[_TERMINATORS[side]], widths[side]))
-        yield np.vstack([edge, _OUTSIDE * (outwards, 1)]), _FORM_OPACITY
-        yield curve(mesh[_SOCKETS[side]]), ramp(sample_at(light, grid[_SOCKETS[side]]).mean(), *_DEEP_SET)
-        yield curve(mesh[_FLANKS[side]]), _FORM_OPACITY * ramp(cheeks[1 - side] - cheeks[side], *_SIDE_LIGHT)
-    yield curve(mesh[_UNDER_NOSE]), _FORM_OPACITY
+        yield np.vstack([edge, _OUTSIDE * (outwards, 1)]), ramp(outwards * face.yaw, *_IN_VIEW)
+    if not detail:
+        return
+    cheeks = matte.grid.at(matte.light, mesh[CHEEKS]).mean(1)
+    for side, socket in enumerate(mesh[_SOCKETS]):
+        yield curve(socket), detail * ramp(matte.grid.at(matte.light, socket).mean(), *_DEEP_SET)
+        yield curve(mesh[_FLANKS[side]]), detail * ramp(cheeks[1 - side] - cheeks[side], *_SIDE_LIGHT)
+    yield curve(mesh[_UNDER_NOSE]), detail

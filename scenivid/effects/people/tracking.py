@@ -1,4 +1,8 @@
-"""Following faces from frame to frame while they enter, leave and cross."""
+"""Following faces from frame to frame while they enter, turn away, cross and leave.
+
+A track follows the mesh. Where that fails, as in profile, the optical flow carries the last mesh, and the
+detector keeps it on the face.
+"""
 
 from __future__ import annotations
 
@@ -7,36 +11,73 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
+from scenivid.effects.people.detection import Detection, search_nearby
 from scenivid.effects.people.face import Face
-from scenivid.effects.people.geometry import Array, View
+from scenivid.effects.people.fader import Fader
+from scenivid.effects.people.geometry import (
+    Array,
+    View,
+    compose,
+    invert,
+    map_points,
+    mix,
+    rotation,
+    sample_at,
+)
+from scenivid.effects.people.head import COARSE_GRID, FINE_GRID, HeadGrid
 from scenivid.effects.people.history import Warp
-from scenivid.effects.people.landmarks import advance, detect, filter_face, locate, mesh_view, with_eyes
-from scenivid.effects.people.visibility import is_drawable
-from scenivid.imaging.filters import fast_blur
+from scenivid.effects.people.landmarks import (
+    advance,
+    advance_rigidly,
+    filter_face,
+    locate,
+    mesh_view,
+    settle,
+    transform,
+    with_eyes,
+    with_mesh_eyes,
+)
+from scenivid.imaging.filters import fast_blur, ramp
 from scenivid.motion.frame_motion import PlaneMotion
-from scenivid.perception.people import FACE_SIDE, MESH_SIDE, PeopleModels
+from scenivid.perception.people import PeopleModels
 
-MOST_FACES = 12
+MOST_FACES = 24
 """Faces that are tracked at once; the largest are chosen."""
-_FOUND, _LOST, _ABSENT = 1.0, -2.0, -5.0
-"""The mesh model's logits at which a track begins, at which it is lost, and at which a retry is useless."""
-_OFF_CENTRE, _SAME_VIEW = 0.04, 0.3  # shares of a view's side: the mesh is placed again; a detection is known
-_SEARCH_UNITS = 14  # side of the square in which a face is looked for when it has just been lost
-_PHANTOM_REACH, _PHANTOM_SIZE, _PHANTOM_COSINE = 2.5, 0.8, 0.5  # relative to the real face
-_MEMORY = 20
-"""Frames for which a lost face is looked for where it was, so that it comes back as the same character."""
-_SNAPSHOT_UNITS, _SNAPSHOT_PX = 3.2, 96
-"""Side of the square around a face in which its motion is measured."""
-_STILL, _NOISE_SIGMA, _BLACK = 0.02, 1.5, 0.1
-"""The largest local change of luma, relative to the face's mean, that is only noise."""
-_APART = 1.5
-"""Head units between two faces that are not the same. Cheek to cheek, they are more than two apart."""
-_JUMP = 0.06
-"""`FaceTrack.surprise`, in head units, from which the landmarks may have slipped off the face."""
-_SETTLING = 4
-"""Frames that the filters need to catch up with a face that has stopped moving."""
-_REPARSE = 0.4, 6
-"""The parser runs when the changes that the flow doesn't explain add up to this, or after so many frames."""
+SMALLEST_UNIT = 9.0
+"""The least `Face.unit` at which a track begins: a face about 20 pixels wide."""
+MEMORY = 30
+"""Frames for which an unseen face is looked for, so that it comes back as the same character."""
+
+_FOUND = 3.0  # the mesh model's logit at which its landmarks are first accepted
+_LOST = 0.0  # the logit below which they slip off the face
+_PRECISE_PRESENCE = (0.0, 5.0)  # a ramp of Face Landmarker's logit to the weight of its landmarks
+_PRECISE_UNITS = (
+    40,
+    48,
+)  # the `Face.unit` below which the precise models are dropped, and above which they run
+_PRECISE_UNITS_LARGEST = (18, 22)  # the same for the largest face, which is worth more time
+_SURE_DETECTION = 0.7  # the score from which a track begins without a mesh
+_PULL = 0.25  # the share of its distance to a detection that a track without a mesh covers in a frame
+
+_APART = 1.4  # head units between two faces that are not the same; cheek to cheek, there are more than two
+_REACH = 2.2  # head units by which the flow may have missed a face
+_SAME_SIZE = 1.7  # the largest ratio of sizes between a track and its detection
+_PHANTOM_REACH = 2.5  # head units from a real face within which the models imagine others
+_PHANTOM_SIZE = 0.8  # the largest ratio of their sizes
+_PHANTOM_COSINE = 0.5  # of the least angle between the two
+
+_SNAPSHOT_UNITS = 3.2  # side of the square around a face in which its motion is measured
+_SNAPSHOT_PX = 96
+_NOISE_SIGMA = 1.5  # a blur that removes sensor noise, in pixels of the snapshot
+_BLACK = 0.1  # added to the face's mean luma, because noise doesn't shrink with it
+_STILL = 0.02  # the largest local change of luma, relative to that mean, that is only noise
+_SETTLING = 4  # frames that the filters need to catch up with a face that has stopped moving
+_COASTING_FRAMES = 2  # a small face is measured at least in every third frame
+_COASTING_STEP = 0.55  # and before a `Fader` could move this far, which matters at low frame rates
+_FEATURES = [159, 386, 4, 13, 61, 291, 50, 280, 151, 199]  # mesh points at which a covering is noticed
+_COVERING_SIGMA = 2.5  # a blur that removes what a slightly wrong flow leaves, in pixels of the snapshot
+_REPARSE_CHANGE = 0.16  # the parser runs when the changes there add up to this, as a root sum of squares
+_REPARSE_FRAMES = 6  # or after this many frames
 
 
 @dataclass(frozen=True, eq=False)
@@ -46,26 +87,41 @@ class FaceTrack:
     number: int
     """Distinguishes it from the other tracks of this frame and the previous one."""
     face: Face
-    """The filtered landmarks, or the last ones if the face is lost."""
+    """The filtered landmarks. Without `has_mesh`, they give only the head's rough place and size."""
+    presence: float = -np.inf
+    """The mesh model's logit, or minus infinity if it placed no landmarks in this frame."""
+    unseen: int = 0
+    """Frames since either the mesh model or a detector found the face."""
+    precise: Fader = Fader()
+    """The weight of the models that follow eyelids and irises."""
+    slip: Array | None = None
+    """If the head coordinates were corrected in this frame, the affine map from the new to the old ones."""
     snapshot: Array | None = None
     """The source's luma around `face` in the frame in which it was placed."""
     settling: int = 0
     """Still frames that must pass before the track is held."""
     surprise: float = 0.0
-    """How far the face was from where the flow predicted it, in pixels."""
-    missed: int = 0
-    """Frames since the face was last found."""
+    """How far the face was from where the flow predicted it, in head units."""
     staleness: float = 0.0
     """0 in a frame in which the head is parsed; it reaches 1 when that is due again."""
+    coasted: int = 0
+    """Consecutive frames in which the flow alone has moved a small face, which saves the models' time."""
     held: bool = False
     """Whether the face is still, so that nothing about it is measured again."""
-    drawable: bool = False
-    """Whether it was found, and its size and pose allow a drawing."""
-    was_drawable: bool = False
 
     @property
-    def jumped(self) -> bool:
-        return self.surprise > _JUMP * self.face.unit
+    def is_unchanged(self) -> bool:
+        """Whether all that was measured in head coordinates still holds."""
+        return self.held or self.coasted > 0
+
+    @property
+    def has_mesh(self) -> bool:
+        return self.presence >= _LOST
+
+    @property
+    def grid(self) -> HeadGrid:
+        """The resolution at which the head is measured."""
+        return FINE_GRID if self.precise.on else COARSE_GRID
 
 
 @dataclass(frozen=True, eq=False)
@@ -76,92 +132,127 @@ class Tracker:
     source: Canvas
     """The frame, with square pixels."""
     motion: PlaneMotion | None
+    step: float
+    """How far a `Fader` moves in this frame."""
 
-    def follow(self, before: list[FaceTrack], views: list[View]) -> list[FaceTrack]:
-        """The tracks after this frame, largest first. `views` are the faces that `detect` found in it."""
-        # A face that could never be drawn is left to the detector, which is cheaper.
-        tracks = [self._move(track) for track in before if track.was_drawable]
-        lost = [track.face for track in tracks if track.missed in (1, 2)]
-        tiles = [View.square(_centre(face), _SEARCH_UNITS * face.unit, FACE_SIDE, face.roll) for face in lost]
-        views = [
-            one for one in views + detect(self.models, self.source, tiles) if not _is_tracked(one, tracks)
-        ]
-        if len(views) > 1:  # the mesh model is the better judge of which way up a face is
-            views.sort(key=lambda view: -locate(self.models, self.source, view)[1])
-        for number, view in enumerate(views, max((track.number + 1 for track in before), default=0)):
-            if not _is_tracked(view, tracks):
-                self._admit(view, number, tracks)
-        tracks = _distinct([track for track in tracks if track.missed <= _MEMORY])
-        return [track if track.held else self._assess(track) for track in tracks]
+    def follow(self, before: list[FaceTrack], detections: list[Detection]) -> list[FaceTrack]:
+        """The tracks after this frame, largest first. `detections` are the result of `search_frame`."""
+        tracks = [self._move(track, detections, track is before[0]) for track in before]
+        tracks = [track for track in tracks if track.unseen <= MEMORY]
+        seen = [track.face for track in tracks if not track.unseen]
+        new = [one for one in detections if one.unit >= SMALLEST_UNIT]
+        new = [one for one in new if all(_distance(one.centre, face) > _APART for face in seen)]
+        new.sort(key=lambda one: -one.unit)
+        first = max((track.number + 1 for track in before), default=0)
+        for number, detection in enumerate(new[: max(MOST_FACES - len(seen), 1)], first):
+            is_largest = not seen and _is_near(detection, new[0])
+            if track := self._begin(detection, number, is_largest):
+                tracks.append(track)
+        return [track if track.held else self._take_snapshot(track) for track in _distinct(tracks)]
 
-    def _move(self, track: FaceTrack) -> FaceTrack:
-        """The track with this frame's landmarks."""
+    def _begin(self, detection: Detection, number: int, is_largest: bool) -> FaceTrack | None:
+        precise = Fader().follow(_needs_precision(detection.unit, is_largest), 1.0)
+        face, presence = self._place(detection.view, 0.0)
+        if presence > _LOST:
+            # Once more, as the next frame will see it, or a still face would twitch.
+            face, presence = self._place(mesh_view(face), precise.level)
+        if presence > _FOUND:
+            return FaceTrack(number, face, presence, precise=precise)
+        if detection.score > _SURE_DETECTION:
+            return FaceTrack(number, _pull(face, detection, 1.0), precise=precise)
+        return None
+
+    def _move(self, track: FaceTrack, detections: list[Detection], is_largest: bool) -> FaceTrack:
+        """The track in this frame."""
         assert track.snapshot is not None
         grid = _snapshot_view(track.face)
         luma = grid.read_luma(self.source)
         still = _change(luma, track.snapshot) < _STILL
-        if still and not track.settling and not track.missed:
-            return replace(track, held=True)
+        if still and not track.settling and not track.unseen:
+            return replace(track, held=True, slip=None)
         flow = None if self.motion is None else self.motion.flow
         warp = Warp.of(grid, grid, flow, self.source.size).refine(luma, track.snapshot)
-        staleness = max(_change(luma, warp.fetch(track.snapshot)) / _REPARSE[0], 1 / _REPARSE[1])
-        track = replace(track, face=advance(track.face, warp), staleness=track.staleness + staleness)
-        track = replace(track, held=False, settling=max(track.settling - 1, 0) if still else _SETTLING)
-        return self._locate(track, mesh_view(track.face))
-
-    def _locate(self, track: FaceTrack, view: View) -> FaceTrack:
-        points, presence = settle(self.models, self.source, view)
-        if presence < (_FOUND if track.missed else _LOST):
-            return replace(track, missed=track.missed + 1, surprise=0.0)
-        if track.missed:
-            return replace(track, face=with_eyes(self.models, self.source, points), missed=0)
-        face = filter_face(track.face, with_eyes(self.models, self.source, points))
-        return replace(track, face=face, surprise=float(np.linalg.norm(_centre(face) - _centre(track.face))))
-
-    def _admit(self, view: View, number: int, tracks: list[FaceTrack]) -> None:
-        """Give a detection to the nearest lost track, or else add a track for it."""
-        if lost := [track for track in tracks if track.missed and _distance(view, track) < 1]:
-            nearest = min(lost, key=lambda track: _distance(view, track))
-            if not (found := self._locate(nearest, view)).missed:
-                tracks[tracks.index(nearest)] = found
-        elif len(tracks) < 2 * MOST_FACES:
-            points, presence = settle(self.models, self.source, view)
-            if presence > _FOUND:
-                # Once more, as the next frame will see it, or a still face would twitch.
-                points, _ = locate(self.models, self.source, mesh_view(Face(points, np.empty(0))))
-                tracks.append(FaceTrack(number, with_eyes(self.models, self.source, points)))
-
-    def _assess(self, track: FaceTrack) -> FaceTrack:
-        """Decide whether a face can be drawn, and whether its head is parsed in this frame."""
-        drawable = not track.missed and is_drawable(track.face, self.source.size, track.drawable)
-        staleness = track.staleness if track.drawable and track.staleness < 1 else 0.0
+        shifted = advance_rigidly(track.face, warp)
+        change = _feature_change(track, shifted, luma)
+        staleness = track.staleness + max((change / _REPARSE_CHANGE) ** 2, 1 / _REPARSE_FRAMES)
         track = replace(
-            track, snapshot=_snapshot_view(track.face).read_luma(self.source), staleness=staleness
+            track,
+            held=False,
+            slip=None,
+            settling=max(track.settling - 1, 0) if still else _SETTLING,
+            staleness=staleness if round(staleness, 6) < 1 else 0.0,
+            precise=track.precise.follow(_needs_precision(track.face.unit, is_largest), self.step),
         )
-        return replace(track, drawable=drawable, was_drawable=drawable or track.was_drawable)
+        may_coast = track.coasted < _COASTING_FRAMES and (track.coasted + 2) * self.step < _COASTING_STEP
+        if may_coast and track.staleness and not track.precise.level:
+            unseen = track.unseen + 1 if track.unseen else 0
+            return replace(track, face=shifted, coasted=track.coasted + 1, unseen=unseen)
+        track = replace(track, coasted=0)
+        if track.has_mesh:
+            predicted = advance(track.face, warp)
+            face, presence = self._place(mesh_view(predicted), track.precise.level)
+            if presence >= _LOST:
+                face = filter_face(predicted, face)
+                return replace(
+                    track, face=face, presence=presence, surprise=_distance(face.centre, predicted)
+                )
+        return self._recover(replace(track, face=shifted), detections)
+
+    def _recover(self, track: FaceTrack, detections: list[Detection]) -> FaceTrack:
+        """Look for a face whose mesh was lost, and try the mesh again there."""
+        before = track.face
+        expected = Detection(before.centre, before.unit, before.roll, 0.0)
+        found = search_nearby(self.models, self.source, expected) + detections
+        found = [one for one in found if _is_near(one, expected)]
+        if not found:
+            return replace(track, presence=-np.inf, unseen=track.unseen + 1)
+        detection = min(found, key=lambda one: _distance(one.centre, before))
+        face, presence = self._place(detection.view, 0.0)
+        if presence <= _FOUND:
+            face = _pull(before, detection, _PULL)
+            presence = -np.inf
+        return replace(
+            track,
+            face=face,
+            presence=presence,
+            unseen=0,
+            slip=compose(invert(before.matrix), face.matrix),
+            surprise=_distance(detection.centre, before),
+        )
+
+    def _place(self, view: View, precision: float) -> tuple[Face, float]:
+        """The landmarks and their logit. `precision` is the weight of the precise models."""
+        points, presence = settle(self.models, self.source, view)
+        rough = with_mesh_eyes(points)
+        if not precision:
+            return rough, presence
+        view = mesh_view(rough) if presence > _FOUND else view
+        points, precise_presence = locate(self.models, self.source, view, precise=True)
+        precise = with_eyes(self.models, self.source, points)
+        if presence < _LOST:
+            return precise, precise_presence
+        share = precision * ramp(precise_presence, *_PRECISE_PRESENCE)
+        face = Face(mix(rough.points, precise.points, share), mix(rough.eyes, precise.eyes, share))
+        return face, max(presence, precise_presence)
+
+    def _take_snapshot(self, track: FaceTrack) -> FaceTrack:
+        return replace(track, snapshot=_snapshot_view(track.face).read_luma(self.source))
 
 
-def settle(models: PeopleModels, source: Canvas, view: View) -> tuple[Array, float]:
-    """`locate`, repeated while the face turns out to be off the centre of the view."""
-    for _ in range(3):
-        points, presence = locate(models, source, view)
-        if presence < _ABSENT:
-            break
-        wanted = mesh_view(Face(points, np.empty(0)))
-        corners = np.array([[0.25, 0.25], [0.75, 0.75]])
-        offset = abs(wanted.to_frame(corners) - view.to_frame(corners)).max()
-        if offset < _OFF_CENTRE * view.scale * MESH_SIDE:
-            break
-        view = wanted
-    return points, presence
+def _needs_precision(unit: float, is_largest: bool) -> float:
+    return ramp(unit, *(_PRECISE_UNITS_LARGEST if is_largest else _PRECISE_UNITS))
 
 
-def _centre(face: Face) -> Array:
-    return np.asarray(face.points[:, :2].mean(0))
+def _pull(face: Face, detection: Detection, share: float) -> Face:
+    """The face moved, turned and scaled by a share of the way to a detection."""
+    turn = (detection.roll - face.roll + np.pi) % (2 * np.pi) - np.pi
+    linear = rotation(share * turn) * (detection.unit / face.unit) ** share
+    centre = mix(face.centre, detection.centre, share)
+    return transform(face, np.column_stack([linear, centre - linear @ face.centre]))
 
 
 def _snapshot_view(face: Face) -> View:
-    return View.square(_centre(face), _SNAPSHOT_UNITS * face.unit, _SNAPSHOT_PX)
+    return View.square(face.centre, _SNAPSHOT_UNITS * face.unit, _SNAPSHOT_PX)
 
 
 def _change(now: Array, before: Array) -> float:
@@ -171,30 +262,47 @@ def _change(now: Array, before: Array) -> float:
     return float(change[inner, inner].max() / (now[inner, inner].mean() + _BLACK))
 
 
-def _distance(view: View, track: FaceTrack) -> float:
-    """From a detection to a track, in sides of the detection's view."""
-    offset = _centre(track.face) - view.to_frame(np.array([0.5, 0.5]))
-    return float(np.linalg.norm(offset) / (view.scale * MESH_SIDE))
+def _feature_change(track: FaceTrack, shifted: Face, luma: Array) -> float:
+    """The largest change on the features of a face that has moved to `shifted`, relative to their luma."""
+    assert track.snapshot is not None
+    to_snapshot = invert(_snapshot_view(track.face).matrix)
+    before, now = (
+        sample_at(fast_blur(image, _COVERING_SIGMA), map_points(to_snapshot, face.points[_FEATURES, :2]))
+        for image, face in ((track.snapshot, track.face), (luma, shifted))
+    )
+    return float(abs(now - before).max() / (now.mean() + _BLACK))
 
 
-def _is_tracked(view: View, tracks: list[FaceTrack]) -> bool:
-    return any(not track.missed and _distance(view, track) < _SAME_VIEW for track in tracks)
+def _distance(point: Array, face: Face) -> float:
+    """From a point of the frame to the centre of a face, in head units."""
+    return float(np.linalg.norm(point - face.centre) / face.unit)
+
+
+def _is_near(one: Detection, expected: Detection) -> bool:
+    is_same_size = 1 / _SAME_SIZE < one.unit / expected.unit < _SAME_SIZE
+    return bool(is_same_size and np.linalg.norm(one.centre - expected.centre) < _REACH * expected.unit)
 
 
 def _distinct(tracks: list[FaceTrack]) -> list[FaceTrack]:
-    """Where faces cross, two tracks end up on the one in front: it stays with the track that expected it."""
+    """One track for each face.
+
+    Where faces cross, two tracks end up on the one in front, which stays with the track that expected it.
+    Among new tracks, the mesh model judges which way up the face is.
+    """
     kept: list[FaceTrack] = []
-    for track in sorted(tracks, key=lambda one: (one.missed, one.snapshot is None, one.surprise)):
-        if all(
-            np.linalg.norm(_centre(track.face) - _centre(one.face)) > _APART * one.face.unit for one in kept
-        ):
+    for track in sorted(
+        tracks, key=lambda one: (one.unseen, one.snapshot is None, one.surprise, -one.presence)
+    ):
+        if all(_distance(track.face.centre, one.face) > _APART for one in kept):
             kept.append(track)
-    kept = [track for track in kept if not any(_is_phantom(track.face, one.face) for one in kept)]
+    kept = [track for track in kept if not any(_is_phantom(track, other) for other in kept)]
     return sorted(kept, key=lambda one: -one.face.unit)[:MOST_FACES]
 
 
-def _is_phantom(face: Face, other: Face) -> bool:
-    """Whether a face is a small, turned one on another's chin or neck, as the mesh model sometimes finds."""
-    is_near = np.linalg.norm(_centre(face) - _centre(other)) < _PHANTOM_REACH * other.unit
-    is_turned = np.cos(face.roll - other.roll) < _PHANTOM_COSINE
-    return bool(is_near and is_turned and face.unit < _PHANTOM_SIZE * other.unit)
+def _is_phantom(track: FaceTrack, other: FaceTrack) -> bool:
+    """Whether a track is a smaller, turned face on another's chin or neck, as the models sometimes find."""
+    is_near = _distance(track.face.centre, other.face) < _PHANTOM_REACH
+    is_turned = np.cos(track.face.roll - other.face.roll) < _PHANTOM_COSINE
+    return bool(
+        is_near and is_turned and not other.unseen and track.face.unit < _PHANTOM_SIZE * other.face.unit
+    )

@@ -9,43 +9,68 @@ from dataclasses import astuple, dataclass, replace
 
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.face import LIPS, MOUTH_BOTTOM, MOUTH_TOP
-from scenivid.effects.people.geometry import Array, View, compose, curve, mix
-from scenivid.effects.people.head import FINE, Head
+from scenivid.effects.people.geometry import Array, View, compose, curve
+from scenivid.effects.people.head import FINE, FINE_GRID, Head
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import fast_blur, ramp
 from scenivid.imaging.planes import cv
-from scenivid.perception.people_parser import FACIAL_HAIR, SKIN
+from scenivid.perception.people_parser import FACE, FACIAL_HAIR
 
-FOLDS, FOREHEAD = [[203, 206, 216, 212], [423, 426, 436, 432]], [69, 108, 151, 337, 299]
-"""Mesh points along the lines from the nose to the corners of the mouth, and across the forehead."""
+FOLDS = [[203, 206, 216, 212], [423, 426, 436, 432]]
+"""Mesh points along the lines from the nose to the corners of the mouth."""
+FOREHEAD = [69, 108, 151, 337, 299]
+"""Mesh points across the forehead."""
 NARROWEST_EYE = 0.24
 """A smaller `Face.openings` is a squint or a blink, not the shape of the eye."""
-_SETTLED, _LEAST_WEIGHT = 6.0, 0.1  # good frames after which the traits are fixed; a worse one is skipped
-_GOOD_OPENING, _GOOD_YAW = (0.6, 0.85), (0.7, 0.3)
 
-_MOUSTACHE, _LIP_SAMPLES = [[92, 165, 167], [393, 391, 322]], [3, 4, 6, 7, *range(13, 20)]
-_LOWER_CHEEKS, _CHIN = [[205, 207, 206, 36], [425, 427, 426, 266]], [199, 175, 171, 396]
-_NO_BEARD, _CHIN_DOUBT = (-2.5, -4.0), 0.7  # decimal logarithms of a probability
-_DARK_LIP, _BRISTLY = (7, 7, 0), 40  # whiskers are darker, greyer and rougher than the cheeks
-_BROW_PROFILE = np.linspace((0, -0.16), (0, 0.13), 30)
-_BROW_CONTRAST, _BROW_WEIGHTS, _HEAVY_BROWS = (-0.6, 0.9), (0.06, 0.15), (0.135, 0.095)
-_CREASE_SIGMAS, _ACROSS_FOLD, _ACROSS_FURROW = (2.0, 0.6), (0.09, 0), (0, 0.14)
-_BARE, _FURROWS = (0.4, 0.8), (0.008, 0.024)
-_AGE_WEIGHTS, _AGE = (5.54, 5.78, -2.54, 2.72, -5.19), (-2.22, -1.6)
+_SETTLED = 6.0  # good frames after which the traits are fixed
+_LEAST_WEIGHT = 0.2  # a frame that counts for less is skipped
+_LARGEST_SHARE = 0.3  # of one frame in the average, so that the drawing doesn't jump
+_NEARER = 1.5  # a face that has grown by this factor is measured again
+_GOOD_OPENING = (0.6, 0.85)  # of the eyes, as a share of the usual
+_GOOD_YAW = (0.7, 0.3)  # radians
+_RESOLVED = (22, 42)  # the `Face.unit` at which creases and the colour of an iris show
+
+# Facial hair and lips. Lists are mesh points.
+_MOUSTACHE = [[92, 165, 167], [393, 391, 322]]
+_LOWER_CHEEKS = [[205, 207, 206, 36], [425, 427, 426, 266]]
+_CHIN = [199, 175, 171, 396]
+_NO_BEARD = (-2.5, -4.0)  # `FaceTraits.whiskers`
+_CHIN_DOUBT = 0.7  # subtracted from the evidence on the chin, whose shadow can pass for a beard
+_DARK_LIP = (7, 7, 0)  # weights of `Head.relative`: whiskers are darker and greyer than the cheeks
+_BRISTLY = 40  # the weight of their roughness
+_LIP_SAMPLES = [3, 4, 6, 7, *range(13, 20)]  # indices into `LIPS`, without the corners
+
+_BROW_PROFILE = np.linspace((0, -0.16), (0, 0.13), 30)  # offsets across a brow
+_BROW_CONTRAST = (-0.6, 0.9)  # a ramp to the share of its thickness that counts
+_BROW_WEIGHTS = (0.06, 0.15)  # the thinnest and the thickest
+_HEAVY_BROWS = (0.135, 0.095)  # thickness
+
+_CREASE_SIGMAS = (2.0, 0.6)  # a difference of Gaussians, in pixels of the fine grid
+_ACROSS_FOLD = (0.09, 0)  # how far a fold may lie from its landmarks
+_ACROSS_FURROW = (0, 0.14)  # the same on the forehead
+_BARE = (0.4, 0.8)  # the parser's probability that no hair lies on the forehead
+_FURROWS = (0.008, 0.024)  # their depth
+_AGE_WEIGHTS = (5.54, 5.78, -2.54, 2.72, -5.19)
 """Of the depths of the folds and the forehead's lines, the lips' thickness, their distance from the nose and
 the eyes' width: a least-squares fit to the model-labelled ages of the portraits of eval/faces.py."""
+_AGE = (-2.22, -1.6)  # that sum for a young face and for an old one
+_SQUARE_JAW = (0.78, 0.86)  # the jaw's width divided by the face's
 
 # An eye is sampled in eye widths around its iris, with the outer corner on the right.
 _EYE = View(np.array([[1, 0, -24], [0, 1, -24]]) / 32, (40, 48))
-_Y, _X = (np.indices(_EYE.size) - 24) / 32
+_Y = (np.indices(_EYE.size)[0] - 24) / 32
+_X = (np.indices(_EYE.size)[1] - 24) / 32
 _IRIS = (abs(np.hypot(_X, _Y) - 0.115) < 0.035) & (_Y > -0.02) & (_Y < 0.1)
-_SCLERA, _UNDER_EYE = (abs(_X) < 0.36) & (abs(_Y - 0.02) < 0.05), (abs(_X) < 0.4) & (abs(_Y - 0.35) < 0.1)
-_OUTER_LASHES, _UPPER_LID = (abs(_X - 0.41) < 0.19) & (abs(_Y + 0.1) < 0.18), np.s_[:, 7:20, 22:32]
-_DARK_LASHES, _LID_CREASE = (0.55, 0.25), (0.02, 0.25)
-_TYPICAL_SKIN, _WHITE_BALANCE = (1.22, 0.95, 0.81), 0.55
-_ALONG_LID = np.linspace(0.38, -0.38, 7)
+_SCLERA = (abs(_X) < 0.36) & (abs(_Y - 0.02) < 0.05)
+_UNDER_EYE = (abs(_X) < 0.4) & (abs(_Y - 0.35) < 0.1)
+_OUTER_LASHES = (abs(_X - 0.41) < 0.19) & (abs(_Y + 0.1) < 0.18)
+_UPPER_LID = np.s_[:, 7:20, 22:32]
+_ALONG_LID = np.linspace(0.38, -0.38, 7)  # the x of its landmarks
+_DARK_LASHES = (0.55, 0.25)  # their luma divided by that under the eye
+_LID_CREASE = (0.02, 0.25)  # its depth
+_TYPICAL_SCLERA = (1.02, 1.0, 0.98)  # RGB divided by luma in white light
 
 
 @dataclass(frozen=True, eq=False)
@@ -74,34 +99,44 @@ class FaceTraits:
     """0 for a young face and 1 for an old one."""
     furrows: float
     """Depth of the lines on the forehead, 0..1."""
+    square_jaw: float
+    """0 for a pointed jaw and 1 for a square one."""
+    unit: float
+    """The `Face.unit` at which the traits were measured."""
     evidence: float = 0.0
     """The number of good frames that were averaged."""
 
 
-def update_traits(before: FaceTraits | None, head: Head, source: Canvas) -> FaceTraits:
+def update_traits(before: FaceTraits | None, head: Head) -> FaceTraits:
     """The traits after one more frame, which counts for little during a blink or in a turn."""
     if before is not None and before.evidence >= _SETTLED:
-        return before
+        return replace(before, evidence=0.0) if head.face.unit > _NEARER * before.unit else before
     usual = before.eye_opening if before else head.face.openings.max()
     opened = head.face.openings.min() / max(usual, NARROWEST_EYE)
     weight = ramp(opened, *_GOOD_OPENING) * ramp(abs(head.face.yaw), *_GOOD_YAW)
     if before is None:
-        return replace(_measure(head, source), evidence=weight)
+        return replace(_measure(head), evidence=weight)
     if weight < _LEAST_WEIGHT:
         return before
-    total, seen = before.evidence + weight, _measure(head, source)
-    pairs = zip(astuple(before), astuple(seen), strict=True)
-    return replace(FaceTraits(*(old + weight / total * (new - old) for old, new in pairs)), evidence=total)
+    total = before.evidence + weight
+    share = min(weight / total, _LARGEST_SHARE)
+    pairs = zip(astuple(before), astuple(_measure(head)), strict=True)
+    return replace(FaceTraits(*(old + share * (new - old) for old, new in pairs)), evidence=total)
 
 
-def _measure(head: Head, source: Canvas) -> FaceTraits:
-    face, mesh, lids = head.face, head.face.mesh, head.face.lids
+def _measure(head: Head) -> FaceTraits:
+    head = head if head.grid == FINE_GRID else replace(head, grid=FINE_GRID)
+    face = head.face
+    mesh = face.mesh
+    lids = face.lids
+    resolved = ramp(face.unit, *_RESOLVED)
     heights = np.maximum(lids[:, 1:8, 1] - lids[:, 9:16, 1], 1e-3).mean(0) ** 3
-    iris, lashes, crease = _eyes(head, source)
-    (brow, thickness), whiskers = _brows(head), _facial_hair(head)
+    iris, lashes, crease = _eyes(head)
+    brow, thickness = _brows(head)
+    whiskers = _facial_hair(head)
     folds = min(_crease(head, path, _ACROSS_FOLD) for path in mesh[FOLDS])
     furrows = _crease(head, mesh[FOREHEAD[1:-1]], _ACROSS_FURROW)
-    furrows *= ramp(head.probability(SKIN, mesh[[*FOREHEAD, 10]]).min(), *_BARE)
+    furrows *= ramp(head.probability(FACE, mesh[[*FOREHEAD, 10]]).min(), *_BARE)
     signs = folds, furrows, face.lip_thickness, face.drop([2], [0]), face.eye_widths.mean()
     return FaceTraits(
         eye_opening=float(face.openings.max()),
@@ -110,14 +145,18 @@ def _measure(head: Head, source: Canvas) -> FaceTraits:
         # Deep-set eyes under heavy brows are dark too.
         lashes=lashes * ramp(whiskers, *_NO_BEARD) * ramp(thickness, *_HEAVY_BROWS),
         crease=crease,
-        iris=iris,
+        iris=iris * resolved,
         brow=brow,
         brow_thickness=thickness,
         brow_height=face.brow_height,
         whiskers=whiskers,
         lips=np.median(head.colours((mesh[LIPS] + mesh[MOUTH_TOP + MOUTH_BOTTOM])[_LIP_SAMPLES] / 2), 0),
-        age=ramp(np.dot(signs, _AGE_WEIGHTS), *_AGE),
+        age=ramp(np.dot(signs, _AGE_WEIGHTS), *_AGE) * resolved,
         furrows=ramp(furrows, *_FURROWS),
+        square_jaw=ramp(
+            np.ptp(face.frontal[[172, 397], 0]) / np.ptp(face.frontal[[234, 454], 0]), *_SQUARE_JAW
+        ),
+        unit=face.unit,
     )
 
 
@@ -131,18 +170,19 @@ def _facial_hair(head: Head) -> float:
     return float(max(above + max(darker.min(), 0), below - _CHIN_DOUBT))
 
 
-def _eyes(head: Head, source: Canvas) -> tuple[Array, float, float]:
+def _eyes(head: Head) -> tuple[Array, float, float]:
     """The colour of the iris, the lashes and the crease."""
     face, patches = head.face, np.empty((2, *_EYE.size, 3))
     for patch, lids, width in zip(patches, face.lids, face.eye_widths, strict=True):
         eye = compose(face.matrix, np.column_stack([np.diag([lids[0, 0] - lids[8, 0], width]), lids[16]]))
-        patch[:] = head.divide_by_skin(View(compose(eye, _EYE.matrix), _EYE.size).read(source))
+        patch[:] = head.divide_by_skin(View(compose(eye, _EYE.matrix), _EYE.size).read(head.frame))
     luma, ring = patches @ LUMA, patches[:, _IRIS].reshape(-1, 3)
     order = np.argsort(ring @ LUMA, kind="stable")  # the brightest are reflections
     iris = ring[order[len(order) // 5 : len(order) * 3 // 5]].mean(0)
-    # The skin shows the lamp's colour, but also its own; the whites show the exposure unless they are shaded.
-    tint = mix(head.skin / (head.skin @ LUMA + 1e-3), _TYPICAL_SKIN, _WHITE_BALANCE)
-    iris *= tint / max(np.percentile(luma[:, _SCLERA], 90), 1)
+    # The whites show the lamp's colour, and also the exposure unless they are shaded.
+    whites = patches[:, _SCLERA].reshape(-1, 3)
+    white = whites[np.argsort(whites @ LUMA, kind="stable")[-len(whites) // 5 :]].mean(0)
+    iris *= _TYPICAL_SCLERA / white * min(white @ LUMA, 1)
     lid = np.log(luma[_UPPER_LID].mean(2))
     crease = ramp((np.minimum(lid[:, :-4], lid[:, 4:]) - lid[:, 2:-2]).max(1).mean(), *_LID_CREASE)
     dark = np.percentile(luma[:, _OUTER_LASHES], 25, axis=1) / np.median(luma[:, _UNDER_EYE], axis=1)

@@ -1,0 +1,130 @@
+"""Finding faces in a frame. A detection may also be a dog or a wheel; the parser decides that later."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import cv2
+import numpy as np
+
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.people.geometry import Array, View
+from scenivid.perception.people import FACE_SIDE, MESH_SIDE, YUNET_MULTIPLE, PeopleModels
+
+_YUNET_INTERVAL = 6  # frames between two searches of the whole frame
+_YUNET_SIDES = (640, 960)  # limits of the longer side, which is halved: YuNet needs faces of 12 pixels
+_TILE_INTERVAL = 2  # frames between two of BlazeFace's tiles, if there is no YuNet
+_SMALL_TILE = 0.42  # side of BlazeFace's tiles for small faces, as a fraction of the frame's longer side
+_TILE_OVERLAP = 1.1  # the tiles' total length divided by the frame's
+_NEARBY_UNITS = 9  # side of the square in which a lost face is looked for, in head units
+_NEARBY_PX = 128  # YuNet's input size for that square
+
+_YUNET_BOX = 2.9  # the mean height of its boxes, in head units
+_BLAZEFACE_BOX = 2.5  # the same for BlazeFace
+_MESH_VIEW = 3.9  # side of the mesh model's first crop, in head units
+_TURN_PENALTY = 0.2  # score per radian: an upright face is far more likely than one in a turned tile
+_SAME_ROLL = 0.3  # the cosine above which two detections have the same orientation
+_SAME_PLACE = 1.25  # head units within which two detections are of the same face
+
+
+@dataclass(frozen=True, eq=False)
+class Detection:
+    """The rough place of a face."""
+
+    centre: Array
+    """In pixels of the frame, [2]."""
+    unit: float
+    """An estimate of `Face.unit`."""
+    roll: float
+    """In radians."""
+    score: float
+    """The detector's probability, reduced if it was found in a turned tile."""
+
+    @property
+    def view(self) -> View:
+        """The crop for the mesh model."""
+        return View.square(self.centre, _MESH_VIEW * self.unit, MESH_SIDE, self.roll)
+
+
+def search_frame(models: PeopleModels, source: Canvas, frames: int) -> list[Detection]:
+    """The results of the searches that are due `frames` into a shot; best first."""
+    found = search_tiles(models, source, tiles_due(source.size, frames, models.has_yunet))
+    if models.has_yunet and frames % _YUNET_INTERVAL == 0:
+        longer = max(source.size)
+        scale = min(np.clip(longer / 2, *_YUNET_SIDES) / longer, 1)
+        height, width = (int(np.ceil(side * scale / YUNET_MULTIPLE)) * YUNET_MULTIPLE for side in source.size)
+        found += _run_yunet(models, source, View.over((0, 0, width / scale, height / scale), (height, width)))
+    return _suppress_duplicates(found)
+
+
+def search_nearby(models: PeopleModels, source: Canvas, expected: Detection) -> list[Detection]:
+    """The faces around the place where one is expected; best first."""
+    pixels = _NEARBY_PX if models.has_yunet else FACE_SIDE
+    view = View.square(expected.centre, _NEARBY_UNITS * expected.unit, pixels, expected.roll)
+    run = _run_yunet if models.has_yunet else _run_blazeface
+    return _suppress_duplicates(run(models, source, view))
+
+
+def search_tiles(models: PeopleModels, source: Canvas, tiles: list[View]) -> list[Detection]:
+    """BlazeFace's results, best first. A face that is seen in several orientations is listed in each."""
+    return _suppress_duplicates([one for tile in tiles for one in _run_blazeface(models, source, tile)])
+
+
+def tiles_due(size: tuple[int, int], frames: int, has_yunet: bool) -> list[View]:
+    """Where BlazeFace looks, `frames` into a shot of this height and width: everywhere, then in turns.
+
+    Both detectors find faces within about 45° of upright, and miss one that fills their input.
+    """
+    turn, waiting = divmod(frames, _YUNET_INTERVAL if has_yunet else _TILE_INTERVAL)
+    if waiting:
+        return []
+    middle = np.array(size[::-1]) / 2
+    longer = max(size)
+    whole, *others = (View.square(middle, longer, FACE_SIDE, turns * np.pi / 2) for turns in range(4))
+    others.append(View.square(middle, 2 * longer, FACE_SIDE))
+    side = _SMALL_TILE * longer
+    if side > FACE_SIDE and not has_yunet:
+        rows, columns = (
+            np.linspace(side / 2, one - side / 2, int(_TILE_OVERLAP * one / side) + 1) for one in size
+        )
+        others += [View.square(np.array([x, y]), side, FACE_SIDE) for y in rows for x in columns]
+    if turn == 0:
+        return [whole, *others]
+    return [others[(turn - turn // 3) % len(others)] if turn % 3 else whole]
+
+
+def _run_blazeface(models: PeopleModels, source: Canvas, tile: View) -> list[Detection]:
+    turned = float(np.arctan2(tile.matrix[1, 0], tile.matrix[0, 0]))
+    return [
+        Detection(
+            centre=tile.to_frame(np.array([x, y])),
+            unit=width * tile.scale * FACE_SIDE / _BLAZEFACE_BOX,
+            roll=roll + turned,
+            score=score - _TURN_PENALTY * abs(turned),
+        )
+        for x, y, width, roll, score in models.faces(tile.read(source, cv2.BORDER_CONSTANT))
+    ]
+
+
+def _run_yunet(models: PeopleModels, source: Canvas, view: View) -> list[Detection]:
+    found = []
+    for points, score in zip(*models.yunet(view.read(source, cv2.BORDER_CONSTANT)), strict=True):
+        eyes, _, mouth, box = np.split(points, [2, 3, 5])
+        # In profile the eyes coincide, so the roll is taken from the line between them and the mouth.
+        right, down = view.to_frame(mouth.mean(0)) - view.to_frame(eyes.mean(0))
+        unit = np.ptp(box[:, 1]) * view.size[0] * view.scale / _YUNET_BOX
+        found.append(Detection(view.to_frame(box.mean(0)), unit, np.arctan2(-right, down), score))
+    return found
+
+
+def _suppress_duplicates(found: list[Detection]) -> list[Detection]:
+    kept: list[Detection] = []
+    for one in sorted(found, key=lambda one: -one.score):
+        if not any(_is_same(one, other) for other in kept):
+            kept.append(one)
+    return kept
+
+
+def _is_same(one: Detection, other: Detection) -> bool:
+    is_near = np.linalg.norm(one.centre - other.centre) < _SAME_PLACE * max(one.unit, other.unit)
+    return bool(is_near and np.cos(one.roll - other.roll) > _SAME_ROLL)

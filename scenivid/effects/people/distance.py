@@ -1,0 +1,39 @@
+"""How a face is simplified with distance: fewer strokes, and larger, bolder eyes."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from scenivid.effects.people.cel import Cel
+from scenivid.imaging.filters import ramp
+
+
+@dataclass(frozen=True)
+class DistantFace:
+    """The artwork of the smallest faces. Larger ones blend from it to that of a close-up."""
+
+    eye_scale: float = 1.16
+    """The size of distant eyes, divided by that of close ones on the same head."""
+    eye_height: float = 1.18
+    """A further factor of their height."""
+    iris_radii: tuple[float, float] = (0.33, 0.48)
+    """In eye widths. The iris fills most of the eye, which then reads as one dark shape."""
+    lash: float = 0.2
+    """The weight of the upper lid, in eye widths."""
+    units_px: tuple[float, float] = (56, 16)
+    """The distance between the eyes at which a face begins to be distant, and at which it fully is."""
+    detail_units_px: tuple[float, float] = (34, 44)
+    """The same for fine strokes, such as creases and reflections, to be left out and to be drawn in full."""
+
+
+DISTANT = DistantFace()
+
+
+def distance_of(cel: Cel) -> float:
+    """0 for a close-up and 1 for a distant face, given a cel in its head coordinates."""
+    return ramp(1 / cel.pixel, *DISTANT.units_px)
+
+
+def detail_of(cel: Cel) -> float:
+    """The opacity of fine strokes on a cel in head coordinates."""
+    return ramp(1 / cel.pixel, *DISTANT.detail_units_px)

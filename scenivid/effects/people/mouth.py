@@ -1,0 +1,111 @@
+"""The mouth. Lengths are in head units, and the widths of strokes are in pens."""
+
+# ruff: noqa: RUF005  # a tuple added to an array is an offset, not a concatenation
+from __future__ import annotations
+
+import numpy as np
+
+from scenivid.effects.people.cel import Cel, between
+from scenivid.effects.people.character import Character
+from scenivid.effects.people.distance import detail_of, distance_of
+from scenivid.effects.people.expression import Expression
+from scenivid.effects.people.face import LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, OUTWARDS, Face
+from scenivid.effects.people.features import TAPER
+from scenivid.effects.people.geometry import Array, curve, ellipse, mix
+from scenivid.effects.people.palette import FacePalette
+from scenivid.effects.people.visibility import growth_of, opacity_of
+from scenivid.imaging.filters import ramp
+
+# Shape.
+_EDGES = np.array([LIP_TOP, MOUTH_TOP, MOUTH_BOTTOM, LIP_BOTTOM])[:, [0, 1, 3, 4, 5, 6, 7, 9, 10]]
+_CORNERS = np.array([1, 0.65, 0.18, 0.05, 0, 0.05, 0.18, 0.65, 1])  # how far each point follows the corners
+_CORNER_LIFT = (0.01, 0.06, -0.04)  # at rest, in a smile and in a frown: a line lacks the cheeks' help
+_ANIME_WIDTH = 0.83  # a share of the filmed one
+_ANIME_POUT = 0.66  # the same for pursed lips
+_ANIME_FULLNESS = 0.83  # lips shrink as the mouth does, which keeps their proportions
+_ANIME_LIFT = 0.03  # towards the nose, as the lower face is shorter
+
+# Lines.
+_UPPER_WIDTHS = (0.7, 1.5, 1.0, 1.1, 0.8, 1.1, 1.0, 1.5, 0.7)
+_LOWER_WIDTHS = (1.0, 0.7, 0.4, 0.7, 1.0)
+_UNDER_LIP_WIDTHS = (0.1, 2.2, 2.6, 2.2, 0.1)  # its shadow
+_FULL_LIPS = (0.22, 0.4)  # a ramp of `Face.lip_thickness` to the opacity of a line there
+_POUT_LINE = np.array([(0.07, -0.09), (-0.02, 0.0), (0.07, 0.09)])  # from a corner
+_POUT_FROM = (0.5, 1.0)  # a ramp of `Expression.pout` to its opacity
+
+# Paint.
+_LIPSTICK = (1.3, 1.9)  # a ramp of the lips' red divided by their green
+_LIP_COVER = (0.75, 0.95)  # the opacity of bare lips and of lipstick
+_LIP_GLOSS = (0.12, 0.4)  # the same for their highlight
+_LIP_SHINE = ellipse((-0.04, 0), 0.045, 0.012)
+_DISTANT_COVER = 0.5  # the share of their opacity that distant lips keep
+_PALEST_LIPS = (1.0, 0.82, 0.9)  # factors of the skin's RGB
+_DARKEST_LIPS = (0.72, 0.2, 0.2)  # anything darker was a moustache or a shadow
+_UPPER_LIP = (0.86, 0.78, 0.78)  # factors of the lower one's
+_THROAT = (0.4, 0.12, 0.15)  # factors of white
+_TONGUE = (0.82, 0.42, 0.43)
+_TONGUE_RADII = (0.3, 0.45)  # shares of the opening's width and height
+_TEETH = (0.05, 0.75)  # a ramp of `Expression.teeth` to their share of that height
+
+
+def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float) -> None:
+    """The lips in the person's colour, and a line or an opening between them.
+
+    In a beard, the filmed mouth can't be painted out, so the drawn one keeps its size and covers it.
+    """
+    confidence = character.visibility.mouth
+    if not confidence.level:
+        return
+    expression = character.expression
+    beard = character.beard.level
+    detail = detail_of(cel)
+    upper, top, bottom, lower = _shape_mouth(face, expression, strength, growth_of(confidence) * (1 - beard))
+    lips = character.traits.lips.clip(_DARKEST_LIPS, _PALEST_LIPS)
+    lipstick = max(ramp(lips[0] / lips[1], *_LIPSTICK), expression.pout)
+    cover = max(float(mix(*_LIP_COVER, lipstick) * mix(1, _DISTANT_COVER, distance_of(cel))), beard)
+    under_lip = lower[len(lower) // 3 : -(len(lower) // 3)]
+    with cel.group(opacity_of(confidence)):
+        cel.line(under_lip + (0, cel.pen), _UNDER_LIP_WIDTHS, palette.shade, detail * (1 - beard))
+        cel.fill(between(upper, top), palette.of(lips * _UPPER_LIP), cover)
+        cel.fill(between(bottom, lower), palette.of(lips), cover)
+        cel.line(under_lip, TAPER, palette.line, detail * ramp(face.lip_thickness, *_FULL_LIPS))
+        shine = (bottom + lower)[len(lower) // 2] / 2 + _LIP_SHINE
+        cel.fill(shine, palette.white, detail * float(mix(*_LIP_GLOSS, lipstick)))
+        if expression.parted:
+            _draw_opening(cel, top, bottom, expression.teeth, palette)
+        cel.line(top, _UPPER_WIDTHS, palette.line)
+        for corner, outwards in zip(top[[0, -1]], OUTWARDS, strict=True):
+            path = curve(corner + _POUT_LINE * (outwards, 1))
+            cel.line(path, TAPER, palette.line, detail * ramp(expression.pout, *_POUT_FROM))
+
+
+def _draw_opening(cel: Cel, top: Array, bottom: Array, teeth: float, palette: FacePalette) -> None:
+    """Teeth are always opaque white. Where less of them shows, their row is shorter."""
+    middle = len(top) // 2
+    gap = bottom[middle, 1] - top[middle, 1]
+    opening = cel.shape(between(top, bottom))
+    cel.paint(opening, palette.white * _THROAT)
+    inside = cel.clipped(opening)
+    radii = np.multiply(_TONGUE_RADII, (np.ptp(bottom[:, 0]), gap))
+    inside.fill(ellipse(bottom[middle], *radii), palette.white * _TONGUE)
+    inside.fill(between(top - (0, cel.pen), top[3:-3] + (0, gap * ramp(teeth, *_TEETH))), palette.white)
+    cel.line(bottom, _LOWER_WIDTHS, palette.line)
+
+
+def _shape_mouth(face: Face, expression: Expression, strength: float, growth: float) -> list[Array]:
+    """The outer and inner edges of both lips, from the top down. With a `growth` of 0, they are as filmed.
+
+    Heights are those of the face seen from the front. The lips wrap around the teeth, so from below their
+    corners droop, and a line that followed them would turn a smile into a grimace.
+    """
+    filmed = face.mesh[_EDGES]
+    x = filmed[..., 0]
+    y = face.frontal[_EDGES, 1] - np.dot(_CORNER_LIFT, (1, expression.smile, expression.frown)) * _CORNERS
+    y += (filmed[..., 1] - y)[1:3, 1:-1].mean() - _ANIME_LIFT * strength
+    width = mix(1, mix(_ANIME_WIDTH, _ANIME_POUT, expression.pout), strength)
+    upper, top, bottom, lower = mix(filmed, np.dstack([mix(x.mean(), x, width), y]), growth)
+    top[[0, -1]] = bottom[[0, -1]] = upper[[0, -1]]
+    if not expression.parted:
+        top = bottom = (top + bottom) / 2
+    fullness = mix(1, _ANIME_FULLNESS, strength * growth)
+    return [curve(edge) for edge in (mix(top, upper, fullness), top, bottom, mix(bottom, lower, fullness))]
