@@ -2,7 +2,7 @@
 
 Bars have one level, end at a straight edge, and come in pairs of about equal width, unless they are very
 thin. Subtitles inside a bar don't end it. Bars are detected in the first frame of a shot that shows their
-edge, and from then on can only become narrower.
+edge. Later, they narrow when the image enters them, and widen only as an empty, black pair.
 """
 
 from __future__ import annotations
@@ -18,8 +18,10 @@ from numpy.typing import NDArray
 from scenivid.imaging.colour import LUMA_709
 from scenivid.pixels import Pixels
 
-_BLACK, _WHITE = 32, 224
-"""Luma up to which a bar is black, and from which a margin is white."""
+_BLACK = 32
+"""Luma up to which a bar is black."""
+_WHITE = 224
+"""Luma from which a margin is white."""
 _NOISE = 12
 """Deviation from a bar's level that compression and scanning can cause."""
 _STRAY = 0.02
@@ -118,11 +120,11 @@ class BarDetector:
                 return BarDetector(found, True, found)
             dark = self.last_seen if _are_empty(self.last_seen, luma) else Bars()
             return BarDetector(dark, False, dark)
-        if not self.bars or _bars_persist(self.bars, luma):
-            return self
-        found = _detect(luma) or Bars()
-        narrower = Bars(*map(min, astuple(self.bars), astuple(found)))
-        return BarDetector(narrower, True, narrower)
+        bars = self.bars
+        if not _bars_persist(bars, luma):
+            bars = Bars(*map(min, astuple(bars), astuple(_detect(luma) or Bars())))
+        bars = _widen(bars, luma)
+        return BarDetector(bars, True, bars)
 
     def as_array(self) -> NDArray[np.int64]:
         """The state as integers, for saving."""
@@ -153,6 +155,31 @@ def _detect(luma: LumaSampler) -> Bars | None:
     if (above is None or beside is None) and not any((*(above or ()), *(beside or ()))):
         return None
     return Bars(*(above or (0, 0)), *(beside or (0, 0)))
+
+
+def _widen(bars: Bars, luma: LumaSampler) -> Bars:
+    """Add bars that have appeared or grown during a shot.
+
+    Every frame is a new chance of a false detection, so this is stricter than at a cut: opposite bars must
+    both grow, and be black and empty. A mistake then affects only areas that are black anyway.
+    """
+    pairs = [(bars.top, bars.bottom), (bars.left, bars.right)]
+    axes = [axis for axis, pair in enumerate(pairs) if _is_black_beyond(luma, axis, pair)]
+    if not axes or not (found := _detect(luma)) or not _are_empty(found, luma):
+        return bars
+    for axis in axes:
+        first, last = (found.top, found.bottom) if axis == 0 else (found.left, found.right)
+        if first > pairs[axis][0] and last > pairs[axis][1]:
+            pairs[axis] = first, last
+    return Bars(*pairs[0], *pairs[1])
+
+
+def _is_black_beyond(luma: LumaSampler, axis: int, widths: tuple[int, int]) -> bool:
+    """Whether the image's first and last line between two bars are mostly black."""
+    ends = widths[0], luma.size[axis] - widths[1] - 1
+    whole = slice(0, luma.size[1 - axis])
+    lines = (_lines(luma, axis, slice(end, end + 1), whole) for end in ends)
+    return all((line > _BLACK).mean() <= _ENTERED for line in lines)
 
 
 def _pair(luma: LumaSampler, axis: int, across: slice) -> tuple[int, int] | None:
@@ -240,13 +267,20 @@ def _are_empty(bars: Bars, luma: LumaSampler) -> bool:
 
 
 def _bars_persist(bars: Bars, luma: LumaSampler) -> bool:
-    """Whether the image still ends at these bars, judged by their outermost and innermost lines."""
+    """Whether the image still ends at these bars, judged by their outermost and innermost lines.
+
+    A subtitle across the edge of one bar doesn't end them, or they would switch with every subtitle.
+    """
+    entered = 0
     for axis, lines, inner in _strips(bars, luma.size):
         whole = slice(0, luma.size[1 - axis])
         outer = lines.start if lines.start == 0 else lines.stop - 1
         border = _lines(luma, axis, slice(outer, outer + 1), whole)
         level = np.median(border)
         beside = _lines(luma, axis, slice(inner, inner + 1), whole)
-        if max(_deviating(border, level)[0], _deviating(beside, level)[0]) > _ENTERED:
+        covered = _deviating(beside, level)[0]
+        if _deviating(border, level)[0] > _ENTERED or covered >= _LIT:
             return False
-    return True
+        if covered > _ENTERED:
+            entered += 1
+    return entered <= 1

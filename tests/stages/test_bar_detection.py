@@ -119,11 +119,30 @@ def test_subtitles_do_not_shrink_a_bar() -> None:
     assert over([lettered, shown]) == [bars] * 2
 
 
-def test_bars_only_become_narrower_within_a_shot() -> None:
-    widths = 40, 40, 30, 20, 0, 30
-    found = over(barred(scene(), Bars(width, width)) for width in widths)
-    assert [bars.top for bars in found] == [40, 40, 30, 20, 0, 0]
-    assert found == [Bars(bars.top, bars.top) for bars in found]
+@pytest.mark.parametrize("widths", [(40, 40, 30, 20, 0, 30), (0, 0, 1, 2, 3, 8, 16, 46, 46, 20)])
+@pytest.mark.parametrize("noise", [0, 1.5])
+def test_bars_that_slide_in_or_out_are_followed_in_each_frame(widths: tuple[int, ...], noise: float) -> None:
+    for shot in (
+        [Bars(width, width) for width in widths],
+        [Bars(0, 0, width, width) for width in widths],
+        [Bars(width, width, 40, 40) for width in widths],
+    ):
+        assert over(barred(scene(), bars, 4, noise) for bars in shot) == shot
+
+
+def test_only_an_empty_black_pair_appears_during_a_shot() -> None:
+    occupied = barred(scene(), Bars(40, 40))
+    occupied[5:30, 100:180] = 150
+    for image in occupied, barred(scene(), Bars(2)), barred(scene(0.8), Bars(30, 30), 255), scene(0.03):
+        assert over([scene(), image]) == [Bars()] * 2
+    assert over(barred(scene(), Bars(top, 40)) for top in (40, 44)) == [Bars(40, 40)] * 2
+
+
+def test_a_subtitle_across_the_edge_of_a_bar_does_not_switch_the_bars() -> None:
+    plain = barred(scene(), Bars(40, 40))
+    lettered = plain.copy()
+    lettered[190:212, 40:280:2] = 235
+    assert over([plain, lettered, plain]) == [Bars(40, 40)] * 3
 
 
 def test_the_content_excludes_the_bars_at_any_scale() -> None:

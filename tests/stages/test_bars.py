@@ -120,6 +120,17 @@ def test_a_run_resumed_in_a_dark_frame_keeps_its_bars(way: str) -> None:
     assert all(shown[0][0].min() > 200 for shown in planes(again))
 
 
+@pytest.mark.parametrize("way", WAYS)
+def test_bars_that_slide_in_during_a_shot_stay_black(way: str) -> None:
+    widths = 0, 0, 2, 4, 6, 6
+    picture = np.rint(100 + 20 * texture(HEIGHT, WIDTH)[0].numpy()).astype(np.uint8)
+    frames = [np.pad(picture[:, bar : HEIGHT - bar], ((0, 0), (bar, bar), (0, 0))) for bar in widths]
+    black = 16 if way == "stored" else 0
+    for bar, (plane, *_) in zip(widths, planes(made(frames, way)), strict=True):
+        assert (plane[:bar] == black).all() and (plane[HEIGHT - bar :] == black).all()
+        assert plane[bar : HEIGHT - bar].min() > 120
+
+
 def without(state: Any) -> dict[str, Any]:
     return {name: value for name, value in state.items() if name != "bars"}
 
