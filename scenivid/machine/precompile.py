@@ -23,6 +23,7 @@ from scenivid.machine.kernels import compile_listeners
 KERNELS = {
     "imaging.colour._to_rgb": "plane planes int int float float float float",
     "imaging.colour._to_planes": "planes float float",
+    "motion.changes._compare_cells": "plane plane int",
     "stages.deflicker.weights._history_weight": "plane plane plane float float",
     "styles.pyramid.compiled._interleave": "planes plane",
     "stages.finish.planes._gains": "plane plane",

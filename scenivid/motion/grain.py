@@ -63,13 +63,13 @@ def assume_motion(now: Tensor, before: Tensor, flow: Tensor, round_trip: Tensor)
         The flow, and the share of it that is assumed, 0..1, [N, 1, H, W].
     """
     passed = downsample(round_trip, CELL)
-    lost = 1 - ramp(torch.minimum(_wide(passed), mean3(passed)), RELIABLE)
+    lost = 1 - ramp(torch.minimum(window_mean(passed), mean3(passed)), RELIABLE)
     cells = downsample(now, CELL)
 
     def difference(other: Tensor) -> Tensor:
         return mean3(cells - downsample(other, CELL)).abs().mean(dim=1, keepdim=True)
 
-    noise = _wide(difference(warp(before, flow)).clamp(max=MOST_NOISE[2])) + LEAST_NOISE
+    noise = window_mean(difference(warp(before, flow)).clamp(max=MOST_NOISE[2])) + LEAST_NOISE
     weight = (1 - lost).square() + LEAST_WEIGHT
     # Whole pixels, because interpolation would smooth the grain and favour any pan.
     pan = (_sum(downsample(flow, CELL) * weight) / _sum(weight)).round()
@@ -78,7 +78,7 @@ def assume_motion(now: Tensor, before: Tensor, flow: Tensor, round_trip: Tensor)
     pans = _sum(panned.clamp(max=FIT_LIMIT) * even) < PAN_GAIN * _sum(still.clamp(max=FIT_LIMIT) * even)
     fits = (FIT_LIMIT + 1 - torch.where(pans, panned, still)).clamp(0, 1)
     fits = lost * torch.minimum(fits, mean3(fits))
-    assumed = enlarge(fits * ramp(_wide(fits), EXTENT), (now.shape[-2], now.shape[-1]))
+    assumed = enlarge(fits * ramp(window_mean(fits), EXTENT), (now.shape[-2], now.shape[-1]))
     guess = (pan * pans).expand_as(flow)
     assumed = assumed * inside(guess)
     return flow + assumed * (guess - flow), assumed
@@ -94,11 +94,13 @@ def drift_check(drift: Tensor, assumed: Tensor) -> Tensor:
     quarter = downsample(drift, 2)
     errors = [scale.abs() for scale in (drift, mean3(drift), mean3(quarter), mean3(downsample(quarter, 2)))]
     weight = downsample(assumed, CELL)
-    total = _wide(weight) + 1e-3
+    total = window_mean(weight) + 1e-3
     worst = torch.zeros_like(weight)
     for level, factor in ((3, 1), (2, 2), (1, CELL), (0, CELL)):
         error, size = errors[level], (errors[level].shape[-2], errors[level].shape[-1])
-        noise = _wide(downsample(error, factor).clamp(max=MOST_NOISE[level]) * weight) / total + LEAST_NOISE
+        noise = (
+            window_mean(downsample(error, factor).clamp(max=MOST_NOISE[level]) * weight) / total + LEAST_NOISE
+        )
         worst = torch.maximum(enlarge(worst, size), error * enlarge(1 / noise, size) - DRIFT_LIMITS[level])
     return 1 - assumed * (worst / DRIFT_RAMP).clamp(max=1)
 
@@ -108,9 +110,10 @@ def ramp(values: Any, ends: tuple[float, float]) -> Any:
     return ((values - ends[0]) / (ends[1] - ends[0])).clip(0, 1)
 
 
-def _wide(cells: Tensor) -> Tensor:
-    padded = F.pad(cells, (WINDOW // 2,) * 4, mode="replicate")
-    return F.avg_pool2d(F.avg_pool2d(padded, (WINDOW, 1), stride=1), (1, WINDOW), stride=1)
+def window_mean(cells: Tensor, side: int = WINDOW) -> Tensor:
+    """The mean of a square window around each cell, [N, C, h, w]. The border is repeated."""
+    padded = F.pad(cells, (side // 2,) * 4, mode="replicate")
+    return F.avg_pool2d(F.avg_pool2d(padded, (side, 1), stride=1), (1, side), stride=1)
 
 
 def _sum(cells: Tensor) -> Tensor:

@@ -32,6 +32,8 @@ class MotionFrame:
     """Floats in [0, 1], [3, h, w]."""
     fine: Grey | None = None
     """The 8-bit luma at the higher resolution of `Effort.FINE`."""
+    source: Planes | None = None
+    """The frame at the inference size, if interpolation is to look for small changes in it."""
 
     @cached_property
     def grey(self) -> NDArray[np.uint8]:

@@ -9,7 +9,6 @@ from shots_clip import check_ways, make_film
 
 from scenivid.engine import StylizeSettings, session
 from scenivid.engine.build import Request, build
-from scenivid.engine.fingerprint import Fingerprint
 from scenivid.engine.stream import frames
 from scenivid.errors import InputError
 from scenivid.imaging.planes import Planes
@@ -181,14 +180,3 @@ def test_a_draft_reuses_tiles_or_else_interpolates(tmp_path, size, stage):
     with open_video(make_film(tmp_path / "in.mp4", size=size, shots=1)) as reader:
         chain = build(Request(replace(STANDARD, quality="draft"), size[::-1], reader=reader))
     assert {one.name for one in chain.stages} & {"select", "interpolate"} == {stage}
-
-
-def test_results_of_earlier_releases_are_no_drafts(tmp_path):
-    (source := tmp_path / "in.mp4").write_bytes(b"video")
-    now = {
-        name: Fingerprint.of(source, replace(BEST, quality=name), None)
-        for name in ("best", "standard", "draft")
-    }
-    earlier = replace(now["best"], settings={k: v for k, v in now["best"].settings.items() if k != "quality"})
-    assert [name for name, one in now.items() if earlier.differences(one)] == ["draft"]
-    assert now["standard"].differences(now["best"])

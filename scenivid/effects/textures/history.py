@@ -13,8 +13,9 @@ import numpy as np
 
 from scenivid.effects.turns import Turn
 from scenivid.imaging.filters import blend, fast_blur, gaussian_blur, smoothstep, sobel_magnitude, wide_blur
-from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.planes import Grey, Plane, Planes, cv
 from scenivid.imaging.resampling import resize, resize_linear
+from scenivid.motion.changes import find_plane_changes
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.sampler import FlowSampler, refine_flow
 
@@ -56,18 +57,29 @@ class History:
     """Blends named planes of one frame with those of the previous frame, and collects them for the next."""
 
     def __init__(
-        self, luma: Plane, past: Mapping[str, Plane], motion: TextureMotion | None, weight: float, turn: Turn
+        self,
+        luma: Plane,
+        source: Planes,
+        past: Mapping[str, Plane],
+        motion: TextureMotion | None,
+        weight: float,
+        turn: Turn,
     ) -> None:
         """Compute the history's weight at each pixel.
 
         Args:
             luma: the frame at a reduced size, by which the flow is judged.
+            source: the source frame, in which small changes are found. It must not be modified later.
             past: `kept` of the previous frame.
             motion: None at a cut.
             weight: of the history where the flow explains the frame, 0..1.
             turn: of this frame, by which `filter` waits until `past` has its plane.
         """
-        self.kept: dict[str, Plane] = {"luma": luma}
+        self.kept: dict[str, Plane] = {
+            "luma": luma,
+            "source luma": source.luma,
+            "source chroma": source.chroma,
+        }
         self._past, self._motion = past, motion if weight > 0 else None
         self._turn = turn
         if self._motion is None:
@@ -82,6 +94,9 @@ class History:
         speed = np.abs(self._flow).sum(0)
         limit = resize_linear(weight * (1 - 0.12 * np.minimum(speed / 2, 1)), luma.shape)
         self._weight = limit * np.maximum(1 - worst * worst, 0)
+        if "source luma" in past:  # earlier releases didn't save it
+            previous = Planes(self._warp(past["source luma"]), self._warp(past["source chroma"]))
+            self._weight *= 1 - resize(find_plane_changes(source, previous), luma.shape)
         self.kept["luma"] = blend(luma, before, self._weight)
 
     def filter(self, name: str, plane: Plane, factor: float = 1.0) -> Plane:
@@ -97,7 +112,7 @@ class History:
         return plane
 
     def _warp(self, plane: Plane) -> Plane:
-        return FlowSampler(self._flow, plane.shape).cubic(plane)
+        return FlowSampler(self._flow, plane.shape[-2:]).cubic(plane)
 
 
 def _detail(grey: Grey) -> Plane:

@@ -21,7 +21,7 @@ from scenivid.effects.textures.posterize import draw_flat_tones
 from scenivid.effects.textures.screentone import draw_screentone
 from scenivid.effects.textures.wash import draw_paper, draw_wash
 from scenivid.imaging.filters import smoothstep, to_uint8
-from scenivid.imaging.planes import Grey, Plane, cv, half_size
+from scenivid.imaging.planes import Grey, Plane, Planes, cv, half_size
 from scenivid.imaging.resampling import add_resized, resize, resize_linear
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import FINE_SIDE
@@ -90,7 +90,10 @@ class TextureLayer:
 
     def _prepare(self, scene: Scene, grey: Grey) -> TextureInput:
         coarse = (self._textures.wash or self._textures.film) and math.prod(scene.display_size) <= 4 * PIXELS
-        image = _downscale(scene.result, scene.display_size, _SOFT_PIXELS if coarse else PIXELS)
+        pixels = _SOFT_PIXELS if coarse else PIXELS
+        image = _downscale(scene.result, scene.display_size, pixels)
+        original = _downscale(scene.source, scene.display_size, pixels)
+        source = Planes(original.luma, original.chroma)
         shadows, highlights = np.quantile(image.luma[::8, ::8], (0.02, 0.95)).tolist()
         haze = min(shadows, 0.15)
         exposure = min(max(_HIGHLIGHTS / max(highlights, 0.01), 1.0), _MOST_EXPOSURE)
@@ -114,7 +117,7 @@ class TextureLayer:
                         (colourless, past.colourless),
                     )
                 )
-            history = History(luma, past.planes if past else {}, motion, self._weight, scene.turn)
+            history = History(luma, source, past.planes if past else {}, motion, self._weight, scene.turn)
             self._state = TextureState(history.kept, grey, anchor, exposure, haze, colourless)
         # The hue of nearly black pixels is noise.
         likeness = hues * smoothstep(scene.small[..., 0] * exposure, 0.05, 0.11)

@@ -6,7 +6,7 @@ These are called key frames here; they are unrelated to the keyframes that a use
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 
 import numpy as np
@@ -68,7 +68,8 @@ class IntervalSelector(MotionAnalyser):
     def choose(self, source: Planes, cut: bool, ends_segment: bool, time_s: Fraction) -> FrameChoice:
         """Decide on the next source frame. The last frame of a segment is always a key frame."""
         prestylized = None if self._is_prestylized is None else self._is_prestylized(time_s)
-        current, previous = self._matcher.frame(source), self._last
+        current = replace(self._matcher.frame(source), source=source)
+        previous = self._last
         self._distance += 1
         choice = FrameChoice(current, True)
         if previous is not None and not cut:

@@ -5,8 +5,9 @@ A recursive mean m of the stylized frames y follows the optical flow of the sour
     m ← m' + r (y − m')        m' is m warped, and multiplied by the source's change of lighting
     o = m + κ₁ m₁ + κ₂ m₂      m₁, m₂: two bands of m's detail, restored to the strength that they have in y
 
-The rate r is small where the flow is reliable. It is 1 where it isn't (disocclusion, wrong flow), and where
-the lighting has changed by more than a gain explains. Subpixel motion blurs the history by resampling it, so
+The rate r is small where the flow is reliable. It is 1 where it isn't (disocclusion, wrong flow), where
+the lighting has changed by more than a gain explains, and where the source differs sharply from its own
+recursive mean (`motion.changes`). Subpixel motion blurs the history by resampling it, so
 moving pixels have a shorter history. Blending along the flow follows Karis 2014 (temporal anti-aliasing), and
 using the source to make a black-box stylization consistent follows Lai et al. 2018.
 """
@@ -20,6 +21,7 @@ from scenivid.aliases import add_aliases
 from scenivid.imaging.colour import LUMA_709
 from scenivid.imaging.tensors import downsample, enlarge, mean3, slope
 from scenivid.machine.lazy import torch
+from scenivid.motion.changes import find_changes
 from scenivid.motion.consistency import Motion, estimate_motion
 from scenivid.motion.grain import drift_check
 from scenivid.motion.warp import resize_flow, warp
@@ -84,6 +86,10 @@ class DeflickerState:
     """The regression sums of the two bands of luma detail, averaged over time, [1, 4, h, w]."""
     grey: Tensor | None = None
     """The source's luma at half size, averaged with the same rates; None means the luma of `source`."""
+    mean_luma: Tensor | None = None
+    """The same at full size and warped like `mean`, so it has the content that `mean` shows, [1, 1, H, W]."""
+    mean_chroma: Tensor | None = None
+    """The chroma of `mean_luma`, [1, 2, ⌈H/2⌉, ⌈W/2⌉]."""
 
 
 def deflicker(
@@ -125,11 +131,19 @@ def deflicker(
     grey = warp(downsample(_luma(memory.source), 2) if memory.grey is None else memory.grey, flow)
     if motion.assumed is not None:
         trust = trust * drift_check(grey_now - grey, enlarge(motion.assumed, half))
+    luma, chroma = _subsample(now)
+    mean_luma, mean_chroma = _source_mean(memory)
+    mean_luma = warp(mean_luma, motion.flow, "cubic")
+    mean_chroma = warp(mean_chroma, flow, "cubic")
+    trust = trust * (1 - find_changes((luma, chroma), (mean_luma, mean_chroma)))
     trust = torch.minimum(trust, mean3(trust))
     age = (warp(memory.age, flow).clamp(min=1) * trust + 1).clamp(max=MAX_AGE)
     keep = trust * (1 - torch.maximum(1 / age, _rate(flow, consistency)))
 
-    mean = torch.lerp(planes, history, enlarge(keep, (now.shape[-2], now.shape[-1])))
+    keep_pixels = enlarge(keep, (now.shape[-2], now.shape[-1]))
+    mean = torch.lerp(planes, history, keep_pixels)
+    mean_luma = torch.lerp(luma, mean_luma, keep_pixels)
+    mean_chroma = torch.lerp(chroma, mean_chroma, keep)
     keep_blocks = downsample(keep, BLOCK // 2)
     reference = torch.lerp(light_now, reference * gain, keep_blocks)
     light = torch.lerp(light_now, light, keep_blocks)
@@ -139,7 +153,8 @@ def deflicker(
     output = torch.where(is_repeat, memory.output, _to_rgb(sharp).clamp(0, 1))
     mean = torch.where(is_repeat, memory.mean, mean)
     grey = torch.lerp(grey_now, grey, keep)
-    return output.to(styled.dtype), DeflickerState(now, output, mean, reference, light, age, contrast, grey)
+    state = DeflickerState(now, output, mean, reference, light, age, contrast, grey, mean_luma, mean_chroma)
+    return output.to(styled.dtype), state
 
 
 def blend_rates(consistency: float) -> tuple[float, float]:
@@ -166,6 +181,19 @@ def log_agreement(error: Array, gradient: Array) -> Array:
 def sharpening_gain(products: Array, squares: Array) -> Array:
     """The fraction by which a band of detail is amplified, from the two sums of its regression."""
     return ((products + MIN_DETAIL) / (squares + MIN_DETAIL) - 1).clip(0, MAX_SHARPENING)
+
+
+def _source_mean(memory: DeflickerState) -> tuple[Tensor, Tensor]:
+    """The luma and chroma of the source's recursive mean, which begins as the previous frame."""
+    if memory.mean_luma is None or memory.mean_chroma is None:
+        return _subsample(memory.source)
+    return memory.mean_luma, memory.mean_chroma
+
+
+def _subsample(image: Tensor) -> tuple[Tensor, Tensor]:
+    """Convert RGB to luma, and chroma at half size."""
+    planes = _to_ycbcr(image)
+    return planes[:, :1], downsample(planes[:, 1:], 2)
 
 
 def _rate(flow: Tensor, consistency: float) -> Tensor:

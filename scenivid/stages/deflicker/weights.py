@@ -11,18 +11,19 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.imaging.colour import rgb_to_ycbcr, ycbcr_to_rgb
-from scenivid.imaging.filters import blend, mean3
+from scenivid.imaging.filters import blend, blend_planes, mean3
 from scenivid.imaging.planes import Plane, Planes, State, cv, half_size
 from scenivid.imaging.resampling import add_resized, resize, resize_linear
 from scenivid.imaging.rows import mean3_row
 from scenivid.machine.kernels import exp, kernel
+from scenivid.motion.changes import find_plane_changes
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.grain_planes import drift_check
 from scenivid.motion.sampler import FlowSampler
 from scenivid.stages.deflicker import tensors as formulas
 from scenivid.stages.deflicker.tensors import BLOCK, GAIN_BLURS, LIGHT_BLURS, MAX_AGE, MOVING_PX, blend_rates
 
-_STATE_KEYS = "reference", "light", "age", "grey", "source luma", "source chroma"
+_STATE_KEYS = "reference", "light", "age", "grey", "source luma", "source chroma", "mean luma", "mean chroma"
 """Keys of the state; `tensors.DeflickerState` describes the arrays."""
 
 
@@ -71,6 +72,8 @@ class Mix:
     """Weight of the history at half size, 0..1, [⌈H/2⌉, ⌈W/2⌉]."""
     keep_blocks: Plane
     """The mean of `keep` in each block."""
+    changed: Plane
+    """1 around small changes of high contrast, where `keep` is 0; of the same size."""
 
     def relight(self, history: Planes) -> Planes:
         """Multiply a warped history by `gain` in place, and return it."""
@@ -116,6 +119,9 @@ class HistoryWeights:
             grey = resize(state["source luma"], self._half) if grey is None else grey
             grey = warper.linear(grey)
             trust *= drift_check(grey_now - grey, motion.assumed)
+        mean = warper.advance(self._source_mean())
+        changed = find_plane_changes(source, mean)
+        trust *= 1 - changed
         age, speed = warper.linear(state["age"]), warper.speed(self._half)
         still, moving = self._rates
         keep, state["age"] = _history_weight(trust, age, speed, still, math.log(moving / still))
@@ -125,7 +131,9 @@ class HistoryWeights:
         state["reference"] = blend(light, reference * gain, keep_blocks[..., None])
         state["light"] = blend(light, light_before, keep_blocks[..., None])
         state |= {"source luma": source.luma, "source chroma": source.chroma}
-        return Mix(warper, gain, keep, keep_blocks)
+        mean = blend_planes(source, mean, keep)
+        state |= {"mean luma": mean.luma, "mean chroma": mean.chroma}
+        return Mix(warper, gain, keep, keep_blocks, changed)
 
     def state(self) -> State:
         """The state, as named arrays that never change; empty before the first frame."""
@@ -134,6 +142,11 @@ class HistoryWeights:
     def restore(self, state: State) -> None:
         """Continue from what `state` returned; other keys are ignored."""
         self._state = {name: np.array(state[name], np.float32) for name in _STATE_KEYS if name in state}
+
+    def _source_mean(self) -> Planes:
+        """The source's recursive mean, which begins as the previous frame."""
+        name = "mean" if "mean luma" in self._state else "source"
+        return Planes(self._state[f"{name} luma"], self._state[f"{name} chroma"])
 
     def _light(self, grey: Plane, chroma: Plane) -> Plane:
         """The blurred RGB means of the blocks, [h, w, 3]."""

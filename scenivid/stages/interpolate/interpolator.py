@@ -6,6 +6,9 @@ how near the key frames are and how well they match the source. The residual r i
     P(t) = Σ w P(k)(x + f) + g · r,   r = S(t) − Σ w S(k)(x + f)
 
 The local mean of r is always added, as a change of lighting; its detail only where the flow is unreliable.
+
+All this is decided at the resolution of the flow, which is too low for small text. Where `motion.changes`
+finds that a key frame shows something else, the other one is used, or else r at full resolution.
 """
 
 from __future__ import annotations
@@ -19,6 +22,7 @@ from scenivid.imaging.colour import RGB_TO_YCBCR
 from scenivid.imaging.filters import blend_planes, box_blur, weighted_sum
 from scenivid.imaging.planes import Plane, Planes, cv
 from scenivid.imaging.resampling import add_resized
+from scenivid.motion.changes import find_plane_changes
 from scenivid.motion.planes import FlowMatch, MotionFrame
 from scenivid.stages.deflicker.weights import Warper
 
@@ -43,24 +47,52 @@ class Neighbour:
     stylized: Planes
     weight: float
     """Its weight where both key frames match equally well; above 0."""
+    source: Planes | None = None
+    """As `MotionFrame.source`."""
 
 
 def interpolate_frame(frame: MotionFrame, neighbours: Sequence[Neighbour]) -> Planes:
     """Interpolate a frame from the previous key frame alone, or from those on both sides."""
     first, last = neighbours[0], neighbours[-1]
     residual, confidence = frame.rgb - first.match.moved, first.match.likeness
-    out = Warper(first.match.flow).advance(first.stylized)
+    warped = [Warper(key.match.flow).advance(key.stylized) for key in neighbours]
+    out = warped[0]
     if last is not first:
         before, after = (key.weight * (key.match.likeness + _MIN_WEIGHT) for key in neighbours)
         weight = after / (before + after)
         residual += weight * (first.match.moved - last.match.moved)
         confidence = confidence + weight * (last.match.likeness - confidence)
-        out = blend_planes(out, Warper(last.match.flow).advance(last.stylized), weight)
-    for plane, correction in zip((out.luma, *out.chroma), _correction(residual, confidence), strict=True):
-        add_resized(plane, correction, out=plane)
+        out = blend_planes(out, warped[1], weight)
+    luma, *chroma = map(add_resized, (out.luma, *out.chroma), _correction(residual, confidence))
+    out = Planes(luma, np.stack(chroma), out.line)
+    if frame.source is not None and all(key.source is not None for key in neighbours):
+        out = _show_changes(out, frame.source, neighbours, warped)
     for plane in (out.luma, *out.arrays[2:]):
         np.clip(plane, 0, 1, out=plane)
     return out
+
+
+def _show_changes(
+    out: Planes, source: Planes, neighbours: Sequence[Neighbour], warped: Sequence[Planes]
+) -> Planes:
+    """Redraw `out` where the source differs sharply from a key frame; `warped` are their stylized images."""
+    changes = []
+    candidates = []
+    for key, stylized in zip(neighbours, warped, strict=True):
+        assert key.source is not None
+        reference = Warper(key.match.flow).advance(key.source)
+        changes.append(find_plane_changes(source, reference))
+        corrected = _add_residual(stylized, source, reference)
+        candidates.append(blend_planes(stylized, corrected, changes[-1]))
+    before, after = (neighbours[end].weight * (1 - changes[end] + _MIN_WEIGHT) for end in (0, -1))
+    redrawn = blend_planes(candidates[0], candidates[-1], after / (before + after))
+    return blend_planes(out, redrawn, np.maximum(changes[0], changes[-1]))
+
+
+def _add_residual(stylized: Planes, source: Planes, reference: Planes) -> Planes:
+    luma = stylized.luma + _GAIN * (source.luma - reference.luma)
+    chroma = list(map(add_resized, stylized.chroma, _GAIN * (source.chroma - reference.chroma)))
+    return Planes(luma, np.stack(chroma), stylized.line)
 
 
 def _correction(residual: Plane, confidence: Plane) -> Plane:

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-
-import numpy as np
+from typing import Any
 
 from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import Matcher, MotionFrame
@@ -43,22 +42,29 @@ class Interpolate(BufferingStage):
         return [self._draw(frame, following, (n + 1) / (len(frames) + 1)) for n, frame in enumerate(frames)]
 
     def state(self) -> object:
-        return None if self._previous is None else (self._previous[0].rgb, self._previous[1])
+        if self._previous is None:
+            return None
+        frame, stylized = self._previous
+        return frame.rgb, stylized, frame.source
 
-    def restore(self, state: tuple[np.ndarray, Planes] | None) -> None:
+    def restore(self, state: tuple[Any, ...] | None) -> None:
         self._buffer = []
-        self._previous = None if state is None else (MotionFrame(state[0]), state[1])
+        self._previous = None
+        if state is not None:
+            rgb, stylized, *source = state  # earlier releases saved no source
+            self._previous = MotionFrame(rgb, None, *source), stylized
 
     def _draw(self, frame: Frame, following: _KeyFrame | None, position: float) -> Frame:
         """`position` runs from 0 at the previous key frame to 1 at the following one."""
         choice, neighbours = frame.choice, []
         assert choice is not None and choice.match is not None
         if self._previous is not None:
-            neighbours.append(Neighbour(choice.match, self._previous[1], 1 - position))
+            key, stylized = self._previous
+            neighbours.append(Neighbour(choice.match, stylized, 1 - position, key.source))
         if following is not None:
-            neighbours.append(
-                Neighbour(self._matcher.match(choice.frame, following[0]), following[1], position)
-            )
+            key, stylized = following
+            match = self._matcher.match(choice.frame, key)
+            neighbours.append(Neighbour(match, stylized, position, key.source))
         if not neighbours:
             return replace(frame, choice=None, failed=(0,))
         return replace(frame, choice=None, stylized=interpolate_frame(choice.frame, neighbours))

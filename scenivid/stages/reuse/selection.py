@@ -8,7 +8,7 @@ deflicker's weight of the history, and a prime for warping:
 is what c lacks of the mean that running the model on every frame would give. Styles follow the source
 closely, so the lag is added to the output as a correction. The remaining error grows with the lag, and with
 the blur of edges that are resampled in every frame. The model runs on the tiles where it is largest, which
-get extra weight for the frames that they missed.
+get extra weight for the frames that they missed. It also runs wherever `motion.changes` finds a change.
 """
 
 from __future__ import annotations
@@ -37,6 +37,8 @@ _SKIN_FACTOR = 2.6
 _MAX_RESAMPLINGS = 40
 """Number of resamplings that uses up the tolerance by itself; ripples would otherwise grow on flat
 surfaces."""
+_MAX_CHANGED = 0.15
+"""Mean of `Mix.changed` in a block above which its tile is chosen. The lag is too coarse to correct text."""
 _MIN_GAIN = 0.003
 """Root mean square change of lighting below which the lag absorbs it, which saves a pass over the history."""
 _CATCH_UP = 0.6
@@ -100,7 +102,7 @@ class TileSelector:
         resamplings = resamplings + np.minimum(
             warper.speed(resamplings.shape) * np.float32(BLOCK / MOVING_PX), 1
         )
-        regions = self._grid.regions(*self._choose_tiles(lag, resamplings, current))
+        regions = self._grid.regions(*self._choose_tiles(lag, resamplings, current, mix.changed))
         chosen = np.zeros(self._half, np.float32)
         for region in self._grid.or_all(regions):
             region.crop(chosen, 2)[:] = 1
@@ -133,7 +135,7 @@ class TileSelector:
         return Planes(resize(source.luma, self._half), chroma)
 
     def _choose_tiles(
-        self, lag: Planes, resamplings: Plane, current: Planes
+        self, lag: Planes, resamplings: Plane, current: Planes, changed: Plane
     ) -> tuple[NDArray[np.bool_], Plane]:
         """Return, for each tile, whether the model must run on it, and its estimated squared error."""
         size = resamplings.shape
@@ -147,6 +149,7 @@ class TileSelector:
         weighted = self._by_tile(np.where(skin, squares * _SKIN_FACTOR**2, squares))
         chosen: NDArray[np.bool_] = weighted.mean((1, 3)) > _TILE_TOLERANCE**2
         chosen |= weighted.max((1, 3)) > _BLOCK_TOLERANCE**2
+        chosen |= self._by_tile(resize(changed, size)).max((1, 3)) > _MAX_CHANGED
         means = self._by_tile(squares).mean((1, 3))
         # The worst of the other tiles are added until the whole frame is within the tolerance.
         others = np.where(chosen, 0, means).ravel()
