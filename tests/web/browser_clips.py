@@ -21,12 +21,15 @@ def pan(path, count, cut=None, size=(160, 96)):
     """A pan over a photograph, which is upside down and has other colours from frame `cut` on."""
     width, height = size
     scene = cv2.resize(photo(), (width + 2 * count, height), interpolation=cv2.INTER_AREA)
+    views = [scene[:, 2 * index : 2 * index + width] for index in range(count)]
+    return write(path, [view if cut is None or t < cut else 255 - view[::-1] for t, view in enumerate(views)])
+
+
+def write(path, views):
     with av.open(str(path), "w", options={"movflags": "faststart"} if path.suffix == ".mp4" else {}) as file:
         video = file.add_stream("libx264", rate=30, options={"crf": "8"})
-        video.width, video.height = size
-        for index in range(count):
-            view = scene[:, 2 * index : 2 * index + width]
-            view = view if cut is None or index < cut else 255 - view[::-1]
+        video.height, video.width, _ = views[0].shape
+        for index, view in enumerate(views):
             frame = av.VideoFrame.from_ndarray(np.ascontiguousarray(view), "rgb24")
             frame.pts, frame.time_base = index, Fraction(1, 30)
             file.mux(video.encode(frame))

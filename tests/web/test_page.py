@@ -10,12 +10,13 @@ from fractions import Fraction
 from pathlib import Path
 
 import av
+import cv2
 import numpy as np
 import psutil
 import pytest
 
 sync_api = pytest.importorskip("playwright.sync_api", reason="no playwright: pip install 'scenivid[dev]'")
-from browser_clips import CLIP, decoded, pan, photo, psnr  # noqa: E402
+from browser_clips import CLIP, decoded, pan, photo, psnr, write  # noqa: E402
 from browser_page import BROWSER, ONE_CORE, QUIET, choose, finished, launched, served, start_over, unreachable  # noqa: E402
 from PIL import Image  # noqa: E402
 
@@ -133,6 +134,18 @@ def test_interpolated_frames_match_the_models_even_next_to_a_cut(page, tmp_path)
     scores = list(map(psnr, decoded(tmp_path / "draft.mp4"), decoded(tmp_path / "best.mp4")))
     assert len(scores) == 9
     assert 28 < min(scores) < 60  # close, but the draft did interpolate
+
+
+def test_a_digit_changes_in_its_own_frame_between_two_inferred_ones(page, tmp_path):
+    views = np.full((7, 96, 640, 3), 30, np.uint8)  # wide, so that the flow has half the resolution
+    for view, digit in zip(views, "8888899", strict=True):
+        cv2.putText(view, f"12:5{digit}", (40, 50), cv2.FONT_HERSHEY_SIMPLEX, 0.4, (110, 200, 110))
+    choose(page, write(tmp_path / "clock.mp4", views), quality="draft")
+    finished(page, tmp_path / "result.mp4")
+    step = views[-1].astype(float) - views[0]
+    result = np.array(decoded(tmp_path / "result.mp4"), float)
+    progress = ((result - result[0]) * step).sum((1, 2, 3)) / np.square(step).sum()
+    assert progress[:5].max() < 0.25 and progress[5:].min() > 0.7, progress
 
 
 def test_a_trim_applies_to_its_own_clip_and_unusable_files_are_listed(page, tmp_path):

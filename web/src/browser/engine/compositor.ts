@@ -38,6 +38,7 @@ export interface Compositor<Frame = unknown> {
   /**
    * Stylizes a frame with a graded keyframe K whose source is S. With the field's flow f, trust t and brightness b:
    * K(x + f) + t b + (1 − t) (source − S(x + f)). Outlines fade out below half trust.
+   * The field is too coarse for small text, so t also falls to 0 where the two sources differ by `GHOST`.
    */
   interpolate(frame: Frame, keyframe: Frame, field: Field): void;
   /**

@@ -64,9 +64,10 @@ export class CpuCompositor implements Compositor<Frame> {
     enlarge(small, this.small, field, size);
     warp(keyframe.styled, field, styled, size, NaN);
     input.set(keyframe.source);
-    warp(input, field, moved, size, 1);
+    warp(input, field, moved, size, NaN);
     for (let at = 0; at < styled.length; at += 4) {
-      const trust = field[at + 2], brighter = trust * field[at + 3], doubt = (1 - trust) / 255;
+      const alike = likeness((source[at] - moved[at]) / 255, (source[at + 1] - moved[at + 1]) / 255, (source[at + 2] - moved[at + 2]) / 255);
+      const trust = field[at + 2] * alike, brighter = trust * field[at + 3], doubt = (1 - trust) / 255;
       for (let index = at; index < at + 3; index++) styled[index] += brighter + doubt * (source[index] - moved[index]);
       if (trust < 0.5) styled[at + 3] *= 2 * trust;
     }

@@ -80,8 +80,10 @@ void main() {
   ivec2 here = ivec2(gl_FragCoord.xy);
   vec4 found = moved(AT);
   result = fetch(keyStyled, here, found.xy);
-  result.rgb += found.z * found.w + (1.0 - found.z) * (texelFetch(guide, here, 0) - fetch(keyGuide, here, found.xy)).rgb;
-  result.a *= min(1.0, 2.0 * found.z);
+  vec3 change = (texelFetch(guide, here, 0) - fetch(keyGuide, here, found.xy)).rgb;
+  float trust = found.z * likeness(change);
+  result.rgb += trust * found.w + (1.0 - trust) * change;
+  result.a *= min(1.0, 2.0 * trust);
 }`;
 
 /** The painting, blended with its own past where that still holds. */
