@@ -123,7 +123,7 @@ def test_functions_of_training_programs_take_their_former_arguments(tmp_path, mo
     from scenivid.training.programs import stylegan, translator
 
     assert translator.sources({"photo": range(1200)}) == ("1,200 photos, licence not given",)
-    recipe = stylegan.Recipe(images=(tmp_path,), network=stylegan.StyleGAN2Params(size=32))
+    recipe = stylegan.Recipe(images=tmp_path, network=stylegan.StyleGAN2Params(size=32))
     monkeypatch.setattr("scenivid.training.stylegan.run.open_if_present", lambda *_: None)
     with caplog.at_level("INFO", "scenivid"):
         stylegan.plan_gan(recipe, recipe.augment(), recipe.network)

@@ -31,17 +31,22 @@ def read_text(path: Path) -> str:
 
 def read_json(path: Path) -> Any:
     """Parse a JSON file. A repeated key is an error, since all but its last value would be lost."""
-    return _parse_json(read_text(path), path, 1)
+    if not (text := read_text(path)).strip():
+        raise ConfigError(f"{path} is empty: save or export it again")
+    return _parse_json(text, path, 1, _JSON_ADVICE)
 
 
 def read_json_lines(path: Path) -> Iterator[tuple[int, Any]]:
     """Yield the number and the value of each line of a JSON Lines file that isn't blank."""
     for number, line in enumerate(read_text(path).split("\n"), 1):
         if line.strip():
-            yield number, _parse_json(line, path, number)
+            yield (
+                number,
+                _parse_json(line, path, number, f"write one whole object on each line; {_JSON_ADVICE}"),
+            )
 
 
-def _parse_json(text: str, path: Path, first_line: int) -> Any:
+def _parse_json(text: str, path: Path, first_line: int, advice: str) -> Any:
     def to_dict(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
         values = {}
         for key, value in pairs:
@@ -54,6 +59,6 @@ def _parse_json(text: str, path: Path, first_line: int) -> Any:
         return json.loads(text, object_pairs_hook=to_dict)
     except json.JSONDecodeError as exc:
         place = f"line {first_line + exc.lineno - 1}, column {exc.colno}"
-        raise ConfigError(f"{path} {place} is not valid JSON ({exc.msg}): {_JSON_ADVICE}") from exc
+        raise ConfigError(f"{path} {place} is not valid JSON ({exc.msg}): {advice}") from exc
     except (ValueError, RecursionError) as exc:  # also a huge number, or endless brackets
         raise ConfigError(f"{path} can't be read: {exc}") from exc

@@ -57,6 +57,7 @@ def test_an_edited_manifest_keeps_its_pairs_and_its_licence(save, tmp_path):
         ('{"a": [1]}'.encode("utf-16-le"), "save as UTF-8"),
         (b'{\n"a": [1,]}', "line 2.* trailing commas"),
         (b'{"a": [1], "a": [2]}', "'a' twice"),
+        (b"\r\n", "is empty"),
     ],
 )
 def test_what_cannot_be_read_gets_advice(tmp_path, data, advice):
