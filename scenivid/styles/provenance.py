@@ -29,9 +29,10 @@ _CAVEATS = {
 def list_effect_models(style: StyleFile, card: ModelCard) -> list[str]:
     """Name the models that a style runs besides its own, which `card` describes."""
     sky, faces, only = (style.values.get(key, "keep") != "keep" for key in ("sky", "faces", "only"))
+    layered = card.flats > 0 and style.values.get("layers") == "on"
     used = {
         "the sky segmenter": sky,
-        "the people parser": faces or only,
+        "the people parser": faces or only or layered,
         "the face models": faces,
     }
     return [name for name in used if used[name]]

@@ -16,6 +16,7 @@ from scenivid.weights import wheel
     ("options", "names"),
     [
         ({}, set()),
+        ({"style": "ink", "layers": "on"}, {"people-parser"}),
         ({"sky": "day", "only": "people"}, {"sky-segmenter", "people-parser"}),
     ],
 )

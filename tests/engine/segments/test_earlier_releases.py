@@ -142,6 +142,7 @@ def test_a_batch_keeps_what_an_earlier_release_finished_and_says_so(tmp_path, op
     for path in job.source, job.output:
         path.write_bytes(b"video")
     done = replace(Fingerprint.of(job.source, job.settings, "earlier weights"), drawing=4)
+    del done.settings["layers"], done.settings["line_width"]
     write_record(record_path(tmp_path / RECORDS_FOLDER, job.output), JobRecord(done, size=5))
     (result,) = run_jobs([replace(job, settings=replace(job.settings, **options))])
     assert result.status == status
