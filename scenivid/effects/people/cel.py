@@ -28,7 +28,7 @@ _FAR = 6  # the largest distance from an edge that matters, in pixels
 _INVISIBLE = 0.01  # paint of a lower opacity is skipped
 _CHROMA_POWER = 0.6  # a shadow loses less chroma than luma
 _PEN = 0.026  # the width of an ordinary line, in head units
-_THINNEST_PX = 1.2  # its least width; a thinner line turns grey
+_THINNEST_PX = 1.35  # its least width; a thinner line turns grey
 
 
 @dataclass(frozen=True, eq=False)

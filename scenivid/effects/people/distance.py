@@ -18,7 +18,7 @@ class DistantFace:
     """A further factor of their height."""
     iris_radii: tuple[float, float] = (0.33, 0.48)
     """In eye widths. The iris fills most of the eye, which then reads as one dark shape."""
-    lash: float = 0.2
+    lash: float = 0.22
     """The weight of the upper lid, in eye widths."""
     units_px: tuple[float, float] = (56, 16)
     """The distance between the eyes at which a face begins to be distant, and at which it fully is."""

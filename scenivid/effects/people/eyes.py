@@ -57,7 +57,7 @@ _LOWER_LID_SHUT = 0.45  # the share of its opening that the lower lid keeps in a
 # Lines, in eye widths.
 _LASH = (0.105, 0.15)  # for bare eyes and for heavy lashes
 _LASH_WIDTHS = (0.15, 0.8, 1.0, 1.1, 1.25, 1.0)  # shares of that, from the inner corner outwards
-_SHUT_LASH = 0.65  # the share that a closed eye keeps
+_SHUT_LASH = 0.75  # the share that a closed eye keeps
 _LASH_FAN = 0.7  # how far the lashes lean away from the middle
 _BARE_WING = (0.06, 0.03)  # the tip of the line, from the outer corner
 _HEAVY_WING = (0.14, -0.05)
@@ -75,7 +75,7 @@ _LID_SHADOW_DEPTH = 0.26  # in eye heights
 
 _BROW_WIDTHS = (0.35, 0.95, 1, 1, 0.95, 0.85, 0.7, 0.45, 0.08)
 _BROW_WEIGHT = 0.9  # a share of the filmed thickness
-_THINNEST_BROW = 1.4  # in pens
+_THINNEST_BROW = 1.2  # in pens
 _BROW_INK = (0.5, 0.85)  # the ink that is mixed into the colour, close up and at a distance
 _BROW_LIFT = np.array([(0.025, 0.005, 0.015), (0.04, 0.025, 0.0), (-0.1, -0.02, 0.05), (0.07, 0.07, 0.03)])
 """How far a brow is drawn above the filmed one, in head units: at rest, smiling, frowning and surprised."""

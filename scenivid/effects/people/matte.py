@@ -13,7 +13,7 @@ from typing import Any
 import cv2
 import numpy as np
 
-from scenivid.effects.people.face import BROWS, CROWN
+from scenivid.effects.people.face import BROWS, CROWN, LIPS
 from scenivid.effects.people.geometry import Array, follow, follow_share, mix
 from scenivid.effects.people.hair import measure_sheen
 from scenivid.effects.people.head import FINE, Head, HeadGrid, regrid
@@ -53,12 +53,12 @@ _TOLERATED = (-0.2, 0.2)  # what is left of that tolerance
 _BLEMISH = (3, 2)  # inside the face, a spot may differ by this many tolerances
 _NEAR = 0.13  # wider than a strand or a letter, narrower than a cheek's shadow
 _LIT = (0.25, 0.05)  # the difference in log brightness from lit skin
-_LIT_EXCESS = 0.1  # of lit skin over `Head.skin`; with more, the gloss of dark skin would lighten it
+_LIT_EXCESS = 0.06  # of lit skin over `Head.skin`; with more, the gloss of dark skin would lighten it
 
 _TRACE_SIGMA = 0.02  # a blur that removes noise
 _TRACE_RADIUS = 0.12  # half the height of an eye with its lashes
 _TRACE_DEPTH = (0.08, 0.42)  # in log brightness
-_TRACE_UNITS = (80, 50)  # `Face.unit`
+_TRACE_UNITS = (60, 42)  # `Face.unit`
 
 _SLACK = 0.15  # a change of a matte that is only noise
 _LIGHT_SLACK = 0.03  # the same in log brightness
@@ -105,71 +105,107 @@ class SkinMatte:
         return replace(self, grid=grid, **planes)
 
 
+@dataclass(frozen=True, eq=False)
+class _Zones:
+    """What the landmarks say about each pixel of the head grid, 0..1."""
+
+    inside: Array
+    """Within the face's outline, and clear of the style's line along it."""
+    features: Array
+    """On the filmed eyes, brows, nose and lips."""
+    replaced: Array
+    """The same, times the opacity of the drawn ones."""
+    shaven: Array
+    """Outside a beard."""
+
+
 def measure_matte(head: Head, visibility: Visibility, beard: float, before: SkinMatte | None) -> SkinMatte:
     """The matte of one frame, filtered against that of the previous one. `beard` is 0..1."""
+    zones = _find_zones(head, visibility, beard)
+    matte = _classify(head, visibility, zones, measure_jaw(head, before.jaw if before else None))
+    if before is not None:
+        matte = _filter_matte(before, matte)
+    # What is erased is not filtered, or a filmed feature would show beside a drawn one.
+    erased = _erase(head, visibility, beard, zones, matte)
+    undrawn = (1 - visibility.form.level) * (1 - zones.features) + zones.features - zones.replaced
+    undrawn *= matte.opacity * (1 - matte.rims) * (1 - erased) * ramp(head.face.unit, *_TRACE_UNITS)
+    if not undrawn.any():
+        return replace(matte, erased=erased)
+    # On a small face, the style's inner lines are scribbles, and the traced features take their place.
+    core = fast_blur(cv.erode(matte.interior, square(_BORDER * head.grid.unit)), FINE)
+    undrawn *= visibility.skin.level
+    return replace(matte, erased=erased + undrawn * core, traced=undrawn * matte.visible * _trace(head))
+
+
+def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> SkinMatte:
+    """The matte of one frame alone, with nothing erased or traced yet."""
     grid = head.grid
-    form = visibility.form.level
-    lenses = head.plane(GLASSES)
-    inside = grid.zone(
-        np.vstack([head.face.outline, head.face.mesh[CROWN[3:-3]] + _FOREHEAD]),
-        margin=-max(_BORDER, _BORDER_PX / head.face.unit),
-    )
-    # A lens may stand out from the face, so it counts only where the mesh has skin behind it.
-    facial = head.plane(FACE) + lenses * inside * max(eye.level for eye in visibility.eyes)
-    bare = facial + head.plane(SKIN)
+    border = square(_BORDER * grid.unit)
     extent = _extent(head)
-    features, replaced = _feature_zones(head, visibility, beard)
+    lenses = head.plane(GLASSES)
+    # A lens may stand out from the face, so it counts only where the mesh has skin behind it.
+    facial = head.plane(FACE) + lenses * zones.inside * max(eye.level for eye in visibility.eyes)
+    bare = facial + head.plane(SKIN)
 
     in_gamut = ramps(_length(head.relative, _GAMUT), *_IN_GAMUT)
     sure = ramps(bare, *_SURE) * in_gamut * extent
-    sure *= 1 - form * np.maximum.reduce([*head.eye_zones, head.lip_zone])
+    sure *= 1 - visibility.form.level * np.maximum.reduce([*head.eye_zones, head.lip_zone])
     nearby = masked_mean(head.relative, sure, _NEAR * grid.unit)
     unlike = _length(head.relative - nearby, _TOLERANCE)
     skin = ramps(fast_blur(ramps(bare, *_TRUST) - unlike, FINE), *_TOLERATED) * ramps(bare, *_POSSIBLE)
-    visible = ramps(head.visible, *_SHOWS)
-    interior = ramps(cv.erode(head.visible, square(_BORDER * grid.unit)), *_LIKELY)
-    interior *= np.maximum(ramps(unlike, *_BLEMISH) * ramps(facial, *_LIKELY), features)
-    rims = ramps(cv.dilate(lenses, square(_BORDER * grid.unit)), *_POSSIBLE) * visibility.glasses.level
-    hair = ramps(head.plane(HAIR) + head.plane(HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior))
-    lit = sure * facial * ramps(abs(head.brightness - _LIT_EXCESS), *_LIT)
-    light = nearby[..., 0] - _LIT_EXCESS
-    bare *= np.maximum(ramps(unlike, *_BLEMISH), in_gamut)
-    bare = fast_blur(cv.erode(bare, square(_BORDER * grid.unit / 2)), FINE)
-    shaven = 1 - beard * form * _beard_zone(head) if beard else 1.0
-    opacity = extent * shaven
-    sheen = measure_sheen(head)
-    if before is not None:
-        visible = _filter(before.visible, visible)
-        bare = _filter(before.bare, bare)
-        skin = _filter(before.skin, skin)
-        opacity = mix(before.opacity, opacity, _SLOW)
-        interior = _filter(before.interior, interior)
-        rims = mix(before.rims, rims, _SLOW)
-        hair = _filter(before.hair, hair)
-        lit = mix(before.lit * skin, lit, _SLOW)  # what covers the skin must not tint the paint
-        light = mix(before.light, follow(before.light, light, _LIGHT_SLACK), _SLOW)
-        sheen = mix(before.sheen, follow(before.sheen, sheen, 2 * _SLACK), _SLOW)
-
-    erased = np.minimum(replaced + form * shaven * (1 - features), 1) * inside * interior * (1 - rims)
-    for zone, eye in zip(head.eye_zones, visibility.eyes, strict=True):  # also behind glasses
-        erased = np.maximum(erased, zone * inside * visible * opacity_of(eye))
-    jaw = measure_jaw(head, before.jaw if before else None)
-    # The style's line along the jaw would double the drawn one.
-    chin = grid.zone(mix(head.face.mesh[13], head.face.jaw + jaw.offsets, jaw.neck)) * (1 - features)
-    erased = np.maximum(
-        erased, chin * (1 - inside * (1 - visible)) * ramps(bare, *_LIKELY) * jaw_opacity(visibility, beard)
-    )
-    undrawn = (1 - form) * (1 - features) + features - replaced
-    traced = undrawn * visible * opacity * (1 - rims) * (1 - erased)
-    if traced.any():
-        traced *= _trace(head)
+    plausible = ramps(unlike, *_BLEMISH)
+    interior = ramps(cv.erode(head.visible, border), *_LIKELY)
+    interior *= np.maximum(plausible * ramps(facial, *_LIKELY), zones.replaced)
+    bare = cv.erode(bare * np.maximum(plausible, in_gamut), square(_BORDER * grid.unit / 2))
     return SkinMatte(
-        grid, visible, bare, skin, opacity, interior, erased, traced, rims, hair, lit, light, jaw, sheen
+        grid=grid,
+        visible=ramps(head.visible, *_SHOWS),
+        bare=fast_blur(bare, FINE),
+        skin=skin,
+        opacity=extent * zones.shaven,
+        interior=interior,
+        erased=np.zeros_like(skin),
+        traced=np.zeros_like(skin),
+        rims=ramps(cv.dilate(lenses, border), *_POSSIBLE) * visibility.glasses.level,
+        hair=ramps(head.plane(HAIR) + head.plane(HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
+        lit=sure * facial * ramps(abs(head.brightness - _LIT_EXCESS), *_LIT),
+        light=nearby[..., 0] - _LIT_EXCESS,
+        jaw=jaw,
+        sheen=measure_sheen(head),
     )
 
 
-def _feature_zones(head: Head, visibility: Visibility, beard: float) -> tuple[Array, Array]:
-    """1 on the filmed features, and the opacity with which drawn ones replace them."""
+def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
+    """Borders ignore noise but follow a large change at once, and the light changes slowly."""
+    return replace(
+        seen,
+        visible=_filter(before.visible, seen.visible),
+        bare=_filter(before.bare, seen.bare),
+        skin=_filter(before.skin, seen.skin),
+        opacity=mix(before.opacity, seen.opacity, _SLOW),
+        interior=_filter(before.interior, seen.interior),
+        rims=mix(before.rims, seen.rims, _SLOW),
+        hair=_filter(before.hair, seen.hair),
+        lit=mix(before.lit * seen.skin, seen.lit, _SLOW),  # what covers the skin must not tint the paint
+        light=mix(before.light, follow(before.light, seen.light, _LIGHT_SLACK), _SLOW),
+        sheen=mix(before.sheen, follow(before.sheen, seen.sheen, 2 * _SLACK), _SLOW),
+    )
+
+
+def _erase(head: Head, visibility: Visibility, beard: float, zones: _Zones, matte: SkinMatte) -> Array:
+    """How far the style's drawing gives way to the parts that are drawn from landmarks."""
+    plain = visibility.form.level * zones.shaven * (1 - zones.features)
+    erased = (zones.replaced + plain) * matte.interior * (1 - matte.rims)
+    for zone, eye in zip(head.eye_zones, visibility.eyes, strict=True):  # also behind glasses
+        erased = np.maximum(erased, zone * matte.visible * opacity_of(eye))
+    # The style's line along the jaw would double the drawn one.
+    face = head.face
+    chin = head.grid.zone(mix(face.mesh[LIPS].mean(0), face.jaw + matte.jaw.offsets, matte.jaw.neck))
+    chin *= (1 - zones.features) * (1 - zones.inside * (1 - matte.visible)) * ramps(matte.bare, *_LIKELY)
+    return np.asarray(np.maximum(erased * zones.inside, chin * jaw_opacity(visibility, beard)))
+
+
+def _find_zones(head: Head, visibility: Visibility, beard: float) -> _Zones:
     grid = head.grid
     mesh = head.face.mesh
     zones = [
@@ -181,15 +217,20 @@ def _feature_zones(head: Head, visibility: Visibility, beard: float) -> tuple[Ar
         zones.append(
             (grid.zone(brow, socket, margin=_BROW_MARGIN), opacity_of(eye) * (1 - visibility.glasses.level))
         )
-    features = np.maximum.reduce([zone for zone, _ in zones])
-    return features, np.maximum.reduce([zone * opacity for zone, opacity in zones])
+    outline = np.vstack([head.face.outline, mesh[CROWN[3:-3]] + _FOREHEAD])
+    return _Zones(
+        inside=grid.zone(outline, margin=-max(_BORDER, _BORDER_PX / head.face.unit)),
+        features=np.maximum.reduce([zone for zone, _ in zones]),
+        replaced=np.maximum.reduce([zone * opacity for zone, opacity in zones]),
+        shaven=1 - beard * visibility.form.level * _beard_zone(head),
+    )
 
 
 def _trace(head: Head) -> Array:
     """1 in the dark valleys of a face that is too small for the style to draw its features."""
     smooth = fast_blur(head.brightness, _TRACE_SIGMA * head.grid.unit)
     depth = cv.morphologyEx(smooth, cv2.MORPH_BLACKHAT, square(_TRACE_RADIUS * head.grid.unit))
-    return np.asarray(ramps(depth, *_TRACE_DEPTH) * ramp(head.face.unit, *_TRACE_UNITS))
+    return ramps(depth, *_TRACE_DEPTH)
 
 
 def _extent(head: Head) -> Array:

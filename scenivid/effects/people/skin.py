@@ -37,7 +37,6 @@ _RIMS = [[103, 54, 162, 234, 93, 215, 136, 176], [332, 284, 389, 454, 323, 435, 
 _TERMINATORS = [[67, 104, 53, 226, 101, 207, 211, 148], [297, 333, 283, 446, 330, 427, 431, 377]]
 """The edges of the narrowest and of the widest shadow on each side."""
 _OUTSIDE = np.array([(0.5, 3), (2, 3), (2, -2), (0.5, -2)])  # closes the outline of that shadow
-_SOCKETS = [[55, 193, 189, 157, 159, 223, 222, 55], [285, 417, 413, 384, 386, 443, 442, 285]]
 _FLANKS = [[122, 196, 51, 45, 44, 220, 134, 236, 122], [351, 419, 281, 275, 274, 440, 363, 456, 351]]
 _UNDER_NOSE = [60, 237, 1, 457, 290, 290, 326, 2, 97, 60]
 _IN_VIEW = (0.5, 0.25)  # the yaw at which a side's shadow comes out from behind the cheek
@@ -46,7 +45,6 @@ _AIRBRUSH = 0.5  # the opacity of a gradient that keeps some of the filmed relie
 
 # Ramps of `SkinMatte.light`.
 _SHADED = (-0.05, -0.45)  # to the width of a cheek's shadow
-_DEEP_SET = (0.0, -0.6)  # to the opacity of a socket's
 _SIDE_LIGHT = (-0.02, 0.1)  # of the difference between the cheeks, to the opacity of the nose's
 _AIRBRUSHED = (-0.05, -0.8)
 
@@ -95,7 +93,7 @@ def paint_skin(
     lit = replace(cover, values=(cover.values - shadow.values) / (1.0001 - shadow.values))
     cel.paint(lit.scale(factor), palette.skin)
     cel.paint(shadow.scale(factor), palette.shade)
-    cel.paint(cel.through(matte.grid.view.matrix).image(matte.traced), palette.line, visibility.skin.level)
+    cel.paint(cel.through(matte.grid.view.matrix).image(matte.traced), palette.line)
     _draw_jaw(cel, face, character, palette, tone, strength)
     return cel.clipped(cover.scale(factor))
 
@@ -180,7 +178,6 @@ def _form_shadows(face: Face, matte: SkinMatte, detail: float) -> Iterator[tuple
     if not detail:
         return
     cheeks = matte.grid.at(matte.light, mesh[CHEEKS]).mean(1)
-    for side, socket in enumerate(mesh[_SOCKETS]):
-        yield curve(socket), detail * ramp(matte.grid.at(matte.light, socket).mean(), *_DEEP_SET)
-        yield curve(mesh[_FLANKS[side]]), detail * ramp(cheeks[1 - side] - cheeks[side], *_SIDE_LIGHT)
+    for side, flank in enumerate(mesh[_FLANKS]):
+        yield curve(flank), detail * ramp(cheeks[1 - side] - cheeks[side], *_SIDE_LIGHT)
     yield curve(mesh[_UNDER_NOSE]), detail

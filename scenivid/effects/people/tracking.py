@@ -231,9 +231,10 @@ class Tracker:
         precise = with_eyes(self.models, self.source, points)
         if presence < _LOST:
             return precise, precise_presence
-        share = precision * ramp(precise_presence, *_PRECISE_PRESENCE)
-        face = Face(mix(rough.points, precise.points, share), mix(rough.eyes, precise.eyes, share))
-        return face, max(presence, precise_presence)
+        trust = ramp(precise_presence, *_PRECISE_PRESENCE)
+        if trust < 1:  # the rough eyelids would open closed eyes
+            precise = _blend(with_eyes(self.models, self.source, rough.points), precise, trust)
+        return _blend(rough, precise, precision), max(presence, precise_presence)
 
     def _take_snapshot(self, track: FaceTrack) -> FaceTrack:
         return replace(track, snapshot=_snapshot_view(track.face).read_luma(self.source))
@@ -241,6 +242,10 @@ class Tracker:
 
 def _needs_precision(unit: float, is_largest: bool) -> float:
     return ramp(unit, *(_PRECISE_UNITS_LARGEST if is_largest else _PRECISE_UNITS))
+
+
+def _blend(one: Face, other: Face, share: float) -> Face:
+    return Face(mix(one.points, other.points, share), mix(one.eyes, other.eyes, share))
 
 
 def _pull(face: Face, detection: Detection, share: float) -> Face:
