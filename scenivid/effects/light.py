@@ -36,7 +36,7 @@ class _Gradient:
 
 
 _GRADIENTS = (
-    _Gradient(reach=(-0.4, 1.15), gain=(1.0, 0.72, 0.12), screen=(0.22, 0.15, 0.06)),
+    _Gradient(reach=(-0.4, 1.15), gain=(0.9, 0.62, 0.15), screen=(0.16, 0.11, 0.04)),
     _Gradient(reach=(0.1, -1.15), gain=(-0.5, -0.2, 0.55), screen=(0.0, 0.02, 0.1)),
 )
 

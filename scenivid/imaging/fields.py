@@ -190,15 +190,20 @@ def average_along(x: Any, direction: Sequence[Any], steps: Sequence[float], scal
             neighbours may have opposite signs.
     """
     height, width = x.shape[-2:]
-    if isinstance(x, np.ndarray):
-        field = cv.merge([part[0] for part in direction])
-        field = cv.resize(field, None, fx=scale, fy=scale, interpolation=cv2.INTER_NEAREST)[:height, :width]
-    else:
-        field = torch.nn.functional.interpolate(join(*direction), scale_factor=scale)
-        field = field[..., :height, :width]
+    if not isinstance(x, np.ndarray):
+        field = torch.nn.functional.interpolate(join(*direction), scale_factor=scale)[..., :height, :width]
+        for step in steps:
+            x = (x + sample_at_offsets(x, step * field) + sample_at_offsets(x, -step * field)) * (1 / 3)
+        return x
+    offsets = cv.merge([part[0] for part in direction])
+    offsets = cv.resize(offsets, None, fx=scale, fy=scale, interpolation=cv2.INTER_NEAREST)[:height, :width]
+    plane, length = x[0], 1.0
     for step in steps:
-        x = (x + _displace(x, step * field) + _displace(x, -step * field)) * (1 / 3)
-    return x
+        offsets *= step / length
+        ahead = _displace(plane, offsets)
+        ahead += _displace(plane, np.negative(offsets, out=offsets))
+        plane, length = cv.addWeighted(plane, 1 / 3, ahead, 1 / 3, 0, ahead), step
+    return plane[None]
 
 
 @keeps_type
@@ -224,11 +229,10 @@ def squared_gradient(x: Any) -> Any:
     return dx * dx + dy * dy
 
 
-def _displace(x: Any, offsets: Any) -> Any:
-    if isinstance(x, np.ndarray):
-        flags = cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP
-        return cv.remap(x[0], offsets, None, flags, borderMode=cv2.BORDER_REPLICATE)[None]
-    return sample_at_offsets(x, offsets)
+def _displace(plane: Any, offsets: Any) -> Any:
+    return cv.remap(
+        plane, offsets, None, cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP, borderMode=cv2.BORDER_REPLICATE
+    )
 
 
 def _separable_filter(x: Any, horizontal: Sequence[float], vertical: Sequence[float]) -> Any:

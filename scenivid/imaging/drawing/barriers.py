@@ -6,13 +6,16 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from scenivid.imaging.drawing.colours import Reduced
-from scenivid.imaging.fields import Field, Value, next_pixels
+from scenivid.imaging.fields import Field, Value, box_filter, next_pixels
 from scenivid.imaging.pointwise import pointwise, square
 from scenivid.imaging.recursive import recursive_blur
 
 _LINEAR = 15.0
 _QUADRATIC = 45.0
 """The distance, in pixels, that a squared step adds, and that its square adds. Gentle gradients add none."""
+_RIM = 4.0
+_RIM_WEIGHT = 0.03
+"""The distance at which `Barriers.interior` is halved, and its least value, which thin things need."""
 _MATTE = 30.0
 """Weight of a squared step of a matte."""
 
@@ -39,6 +42,14 @@ class Barriers:
         down, right = (tuple(next_pixels(one, axis) for one in here) for axis in (-2, -1))
         return cls(_distance(here, down, resistance), _distance(here, right, resistance))
 
+    @property
+    def interior(self) -> Field:
+        """A weight that is small beside a barrier.
+
+        The filter would spread those pixels over a whole surface.
+        """
+        return 1 / (1 + box_filter(self.down + self.right, 3) / _RIM) + _RIM_WEIGHT
+
     def blur(self, image: Field, ranges: Sequence[float], strength: float = 1.0) -> Field:
         """Blur with each range, in pixels; each removes the streaks of the one before."""
         for reach in ranges:
@@ -59,4 +70,4 @@ def _distance(here: tuple[Field, ...], there: tuple[Field, ...], resistance: Res
 
 @pointwise
 def _link(distance: Field, reach: float, strength: float) -> Field:
-    return reach / (reach + 1 + strength * distance)
+    return square(reach / (reach + (1 + strength * distance) / 2))

@@ -32,9 +32,9 @@ _BLANK_WEIGHT = 0.01
 """Weight of a pixel without detail."""
 _WHITES_OF_SCENE = 0.63
 """The level to which the whites are raised, as a power mean of the darkest channel."""
-_WHITES_OF_PORTRAIT = 0.45
+_WHITES_OF_PORTRAIT = 0.43
 """The same for a close-up of a person, which often contains nothing white."""
-_WHITES_WITHOUT_MATTE = 0.52
+_WHITES_WITHOUT_MATTE = 0.5
 """The same for a frame that may be either."""
 _PORTRAIT = (0.05, 0.18)
 """Share of skin over which a frame becomes a portrait."""

@@ -15,14 +15,16 @@ from scenivid.imaging.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, coarse_blur, join, split, squared_gradient
 from scenivid.imaging.pointwise import clip, falloff, mix, pointwise, smooth_rise, sqrt, square
 
-_SECOND_SHADOW = ByLayer(plain=1.3, background=1.3, cel=1.7, skin=2.2, hair=1.6)
+_SECOND_SHADOW = ByLayer(plain=1.3, background=1.3, cel=1.6, skin=1.8, hair=1.6)
 """How far beyond the first shadow's start the second one begins, in depths of a shadow."""
+_SHEEN = ByLayer(plain=3.0, background=3.0, cel=1.0, hair=0.45)
+"""How far above the shadow's start a lighter tone begins, in lightness. Hardly anything but hair has one."""
 _TOLERANCE = ByLayer(plain=0.36, background=0.36, cel=0.7, skin=0.6, hair=0.8)
 """The unit of the next two ranges, in lightness."""
 _BRIGHTER = (0.6, 1.3)
-_DARKER = (-0.8, -1.6)
+_DARKER = (-0.9, -1.7)
 """Distance from its tone over which a pixel becomes a highlight or another object."""
-_OTHER_HUE = ByLayer(plain=0.026, background=0.026, cel=0.055, skin=0.045, hair=0.06)
+_OTHER_HUE = ByLayer(plain=0.026, background=0.022, cel=0.055, skin=0.06, hair=0.11)
 """Distance from the surface's hue at which flattening is halved."""
 _STEP_WIDTH = 0.7
 """Width of a shadow's edge, in half-resolution pixels."""
@@ -57,10 +59,14 @@ def fill(
 def _shadow_edges(
     surfaces: Surfaces, slope: Field, mean_slope: Field, layers: Layers
 ) -> tuple[tuple[Field, ...], Field]:
-    """The signed distances from the edges of both shadows, in their widths, and the tolerance of a tone."""
+    """The signed distances from the edges of both shadows and the sheen, and the tolerance of a tone."""
     faint = falloff(mean_slope / square(_FAINT_SLOPE.at(layers) * surfaces.depth))
     width = _STEP_WIDTH * sqrt(slope) + _SOFT_STEP * surfaces.depth * faint + 1e-3
-    shadows = surfaces.shadow, surfaces.shadow - _SECOND_SHADOW.at(layers) * surfaces.depth
+    shadows = (
+        surfaces.shadow,
+        surfaces.shadow - _SECOND_SHADOW.at(layers) * surfaces.depth,
+        -surfaces.shadow - _SHEEN.at(layers),
+    )
     edges = tuple(clip(shadow / width, -_REACH, _REACH) for shadow in shadows)
     return edges, _TOLERANCE.at(layers) + 0 * slope
 
@@ -76,8 +82,8 @@ def _flatten_luma(
     flatness: Field,
 ) -> tuple[Field, Field]:
     """The flat luma, and the lightness that the first shadow takes from it."""
-    first, second = (depth * clip(edge + 0.5) for edge in edges)
-    tone = lit - first - second
+    first, second, sheen = (depth * clip(edge + 0.5) for edge in edges)
+    tone = lit - first - second + sheen
     error = (lightness - tone) / tolerance
     weight = flatness * (1 - smooth_rise(error, _BRIGHTER) - smooth_rise(error, _DARKER))
     return mix(clip(luma), to_luma(tone), weight), flatness * first

@@ -34,18 +34,22 @@ _SKYLIGHT = Tint(blue=0.032, red=-0.026)
 """Greys of the background, since anime has few neutral ones."""
 _BLACK = Tint(blue=0.45, red=-0.09)
 """Black, for each unit of luma that it gains."""
-_COMPLEXION = Tint(blue=-0.022, red=0.02)
+_COMPLEXION = Tint(blue=-0.034, red=0.018)
 """Skin that dull light has made grey."""
 
 # Tone and saturation.
-_LIFT = ByLayer(plain=0.0, background=0.12, cel=0.35, skin=0.3, hair=0.15)
+_LIFT = ByLayer(plain=0.0, background=0.12, cel=0.25, skin=0.04, hair=0.1)
 """Lift of the midtones in daylight, so that cels stand out."""
-_DULL_LIFT = ByLayer(plain=0.6, background=0.65, cel=0.45, skin=0.05, hair=0.1)
+_DULL_LIFT = ByLayer(plain=0.6, background=0.65, cel=0.4, skin=0.0, hair=0.1)
 """Further lift in a dull scene."""
-_SUN_LIFT = 0.35
+_SUN_LIFT = 0.28
 """Further lift of the brighter parts of the background."""
 _WHITES_LIFT = 0.55
 """Further lift of pale clothes and fur, which are filmed grey and painted white."""
+_PALE_SKIN = 0.6
+"""The share of it that pale skin gets, whose highlights the flat paint removes."""
+_FILL_LIGHT = 0.6
+"""Further lift of skin in a shot whose exposure or cast was corrected, since that is done only in part."""
 _SPARED = ByLayer(plain=0.85, background=0.3, cel=0.3)
 """Share of `_DULL_LIFT` that warm colours lose, since they may be skin that no matte has found."""
 _SATURATION = ByLayer(plain=0.15, background=0.3, cel=0.3, skin=0.04)
@@ -53,7 +57,7 @@ _SATURATION = ByLayer(plain=0.15, background=0.3, cel=0.3, skin=0.04)
 _WARM_SATURATION = 0.2
 _RICHER_SHADOW = 0.35
 """Relative gain of saturation for each unit of lightness that a shadow takes away."""
-_AMBIENT = ByLayer(plain=0.08, background=0.075, cel=0.085, skin=0.05, hair=0.065)
+_AMBIENT = ByLayer(plain=0.08, background=0.075, cel=0.085, skin=0.04, hair=0.065)
 """Luma that black gains in daylight, so that lines show on it."""
 _CURVE = 1.4
 """Gain of a lift at black. It falls towards white, where it would bleach pale patterns."""
@@ -63,12 +67,14 @@ _TOE = 0.09
 # What counts as what.
 _DULL = (0.66, 0.26)
 """`Light.key` at which a scene is not dull, and fully so."""
+_BAD_LIGHT = (1.12, 1.42)
+"""Sum of `Light.gain` and `Light.cooling` over which `_FILL_LIGHT` begins."""
 _SUNLIT = (-0.45, 0.35)
 _SHADED = (0.15, -0.8)
 """Lightness, relative to the key's, over which the background becomes light, and shade."""
 _BELOW_WHITE = (0.92, 0.45)
 """Luma over which light and shade begin to act, so that whites stay white and keep their detail."""
-_PALE = (0.35, 0.65)
+_PALE = (0.42, 0.7)
 """Luma over which a grey becomes a white in shade."""
 _DARK = (0.36, 0.0)
 """Luma over which a colour becomes black."""
@@ -115,10 +121,13 @@ def _design(
     shade = scenery * smooth_rise(relative, _SHADED)
 
     dullness = rise(light.key, _DULL) * (1 - _SPARED.at(layers) * warmth)
-    whites = (layers.cel - layers.skin) * greyness * rise(luma, _PALE)
+    whites = mix(layers.cel * greyness, _PALE_SKIN, layers.skin) * rise(luma, _PALE)
     lift = (
         light.daylight * (_LIFT.at(layers) + _WHITES_LIFT * whites + _DULL_LIFT.at(layers) * dullness)
         + _SUN_LIFT * sun
+    )
+    lift = lift + _FILL_LIGHT * layers.skin * rise(light.gain + light.cooling, _BAD_LIGHT) * (
+        1 - rise(luma, _PALE)
     )
     ambient = light.daylight * _AMBIENT.at(layers) * square(rise(surroundings, _DARK))
 

@@ -11,6 +11,7 @@ enlarged before it is thresholded.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 
 from scenivid.imaging.drawing.layers import ByLayer, Layers
 from scenivid.imaging.drawing.sketch import Sketch
@@ -30,7 +31,7 @@ from scenivid.imaging.fields import (
 from scenivid.imaging.pointwise import clip, maximum, mix, pointwise, rise, sqrt, square
 
 # Artwork. Radii are in pixels of a frame of 720 lines.
-_SILHOUETTE_RADIUS = 1.7
+_SILHOUETTE_RADIUS = 1.6
 _SILHOUETTE_OPACITY = 1.2
 _RADIUS = ByLayer(plain=1.45, background=0.95, cel=1.15, hair=0.95)
 """Half the width of the other strokes, at full pressure."""
@@ -38,20 +39,22 @@ _OPACITY = ByLayer(plain=0.95, background=0.9, cel=1.15, skin=1.0, hair=0.95)
 """As `imaging.ink` applies it: below 1, a line is a darker tone of the colour beneath it."""
 _TAPER = ByLayer(plain=0.1, background=0.4, cel=0.5)
 """1 makes the width proportional to the pressure, and 0 to its square root, which is more even."""
-_THINNING = ByLayer(plain=0.4, background=0.5, cel=0.55, skin=0.4, hair=1.0)
+_THINNING = ByLayer(plain=0.4, background=0.5, cel=0.75, skin=0.4, hair=1.0)
 """Share of the surrounding pressure that a stroke loses, so that hair and clutter keep their strongest
 lines."""
+_OMITTED = ByLayer(plain=0.0, background=0.04, cel=0.04, skin=0.03, hair=0.02)
+"""Pressure that light strokes lose, which leaves out cracks, creases and wrinkles."""
 _ON_BLUR = 0.22
 """Share of its pressure that a line of the background keeps on blur and around soft shadows."""
 _ON_WHITE = 1.2
 """Gain of light strokes on white, where they are all that separates a pale object from a pale ground."""
-_ON_SILHOUETTE = 2.6
+_ON_SILHOUETTE = 2.0
 """Gain of light strokes on a silhouette."""
 
 # From the sketch to strokes.
 _PRESSURE = (0.1, 0.48)
 """Pressure at which a stroke appears, and at which it is widest."""
-_PRESSURE_STEPS = (2.0, 2.0, 2.0)
+_PRESSURE_STEPS = (3.2, 1.8)
 """Steps of successive averages along the lines, in half-resolution pixels. Short ones follow curves."""
 _SURROUND = 6.0
 _UNCROWDED = 0.06
@@ -59,7 +62,7 @@ _UNCROWDED = 0.06
 _SKETCH_SIGMA = 1.3
 """Sigma of a line's profile in the sketch, in pixels. Distances are accurate to about one and a half times
 that."""
-_THINNEST = 0.6
+_THINNEST = 0.7
 """The least radius, in pixels of the sketch. A thinner stroke would alias, and is drawn paler instead."""
 _PAPER = 0.03
 """Added before the logarithm, so that ripples in blank areas aren't ridges."""
@@ -71,27 +74,36 @@ _VALLEY = 0.4
 """Share of an upward curvature that is subtracted, or bumps between two lines would be dots."""
 _OUTSIDE = -1.2
 """The least value of `inside`, in pixels. Lower ones would ring when they are enlarged."""
-_EDGE = (-0.8, 0.5)
+_EDGE = (-1.05, 0.6)
 """Range of `inside`, in pixels of the sketch, over which a stroke's edge is antialiased."""
 _ALPHA_EDGE = (0.04, 0.12)
 """Change of the blurred alpha channel within one sigma over which the outline of a cut-out appears."""
 
 
-def draw_strokes(
-    sketch: Sketch, luma: Field, focus: Value, layers: Layers, width: float, size: Sequence[int]
-) -> Field:
-    """Return the outline map of the strokes, at the height and width `size`.
+@dataclass(frozen=True, eq=False)
+class Pen:
+    """The stroke that a ridge would get at each pixel, at half resolution."""
+
+    radius: Field
+    """In pixels of the sketch."""
+    opacity: Field
+
+
+def press_pen(sketch: Sketch, luma: Field, focus: Value, layers: Layers, width: float) -> Pen:
+    """Choose the weight of the strokes.
 
     Args:
         luma: that of the colours beneath, at half resolution.
         focus: from `measure_focus`.
         width: factor from the radii above to pixels of the sketch.
     """
-    line = sketch.line
-    pressure = average_along(shrink(line), sketch.along, _PRESSURE_STEPS)
-    radius, opacity = _press(
-        pressure, coarse_blur(pressure, _SURROUND), luma, focus, sketch.silhouette, layers, width
-    )
+    pressure = average_along(shrink(sketch.line), sketch.along, _PRESSURE_STEPS)
+    return _press(pressure, coarse_blur(pressure, _SURROUND), luma, focus, sketch.silhouette, layers, width)
+
+
+def draw_strokes(line: Field, pen: Pen, width: float, size: Sequence[int]) -> Field:
+    """Return the outline map of the strokes along `Sketch.line`, at the height and width `size`."""
+    radius, opacity = pen.radius, pen.opacity
     if width > 1:  # a broad pen needs broad ridges
         line = width * gaussian_filter(line, _SKETCH_SIGMA * (width**2 - 1) ** 0.5)
         radius, opacity = (dilate(one, 2 * round(width - 1) + 1) for one in (radius, opacity))
@@ -124,10 +136,10 @@ def _press(
     silhouette: Value,
     layers: Layers,
     width: float,
-) -> tuple[Field, Field]:
-    """The radius and the opacity of the strokes."""
+) -> Pen:
     inner = 1 - silhouette
     pressure = pressure - inner * _THINNING.at(layers) * clip(surround - _UNCROWDED)
+    pressure = pressure - inner * _OMITTED.at(layers) * clip(1 - pressure / _PRESSURE[1])
     gain = _ON_WHITE * square(luma) + _ON_SILHOUETTE * silhouette
     pressure = pressure * (1 + gain * clip(1 - pressure / _PRESSURE[1]))
     weight = rise(pressure * mix(1, _ON_BLUR, inner * layers.background * (1 - focus)), _PRESSURE)
@@ -135,7 +147,7 @@ def _press(
     weight = mix(3 * weight / (1 + 2 * weight), weight, _TAPER.at(layers))
     radius = width * weight * mix(_RADIUS.at(layers), _SILHOUETTE_RADIUS, silhouette)
     opacity = mix(_OPACITY.at(layers), _SILHOUETTE_OPACITY, silhouette)
-    return maximum(radius, _THINNEST), opacity * clip(radius / _THINNEST)
+    return Pen(maximum(radius, _THINNEST), opacity * clip(radius / _THINNEST))
 
 
 @pointwise

@@ -56,8 +56,9 @@ _EDGE = (0.008, 0.04)
 """Slope of the image's lightness and hue over which it appears."""
 _HUE_WEIGHT = 100.0
 """Weight of the hue's squared slope in that."""
-_GAP = (0.2, 0.0)
-"""Level of the blurred outline map over which it appears."""
+_GAP_SIGMA = 2.8
+_GAP = (0.14, 0.01)
+"""A blur of the outline map, and its level over which that line appears; it must not double another."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -86,7 +87,7 @@ def make_sketch(line: Field, image: Reduced, layers: Layers) -> Sketch:
         squared_gradient(one)
         for one in (gaussian_filter(outlined, 1.0), image.lightness, image.hue.blue, image.hue.red)
     )
-    filler = _close_gaps(gaussian_filter(image.line, _BORDER_SIGMA), *slopes)
+    filler = _close_gaps(*slopes, coarse_blur(image.line, _GAP_SIGMA))
     line = _smooth(_add(line, filler), along, layers)
     border, silhouette = _find_silhouette(along, normal)
     grain = _tangent(
@@ -125,7 +126,7 @@ def _tangent(tensor: tuple[Field, ...], normal: tuple[Value, Value]) -> Directio
 
 
 @pointwise
-def _close_gaps(nearby: Field, matte: Field, lightness: Field, blue: Field, red: Field) -> Field:
+def _close_gaps(matte: Field, lightness: Field, blue: Field, red: Field, nearby: Field) -> Field:
     """The line that is added, from the blurred outline map and from squared slopes."""
     edge = rise(sqrt(lightness + _HUE_WEIGHT * (blue + red)), _EDGE)
     return _FILLER * rise(matte, _CRISP) * edge * rise(nearby, _GAP)

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from scenivid.imaging.drawing.colours import Drawing, Reduced
 from scenivid.imaging.drawing.exposure import Light, expose, meter
 from scenivid.imaging.drawing.flats import fill
 from scenivid.imaging.drawing.layers import PLAIN, Layers, find_layers, measure_focus
-from scenivid.imaging.drawing.pen import draw_strokes, outline_alpha
-from scenivid.imaging.drawing.sketch import Sketch, make_sketch
+from scenivid.imaging.drawing.pen import draw_strokes, outline_alpha, press_pen
+from scenivid.imaging.drawing.sketch import make_sketch
 from scenivid.imaging.drawing.surfaces import Surfaces, find_surfaces
 from scenivid.imaging.fields import Field
 
@@ -34,15 +34,19 @@ class DrawingOptions:
     scale: float = _MIN_SCALE
     """From `scale_for`."""
 
+    @property
+    def pen_width(self) -> float:
+        return self.scale * self.line_width
+
 
 @dataclass(frozen=True, eq=False)
 class Analysis:
     """Everything from which a frame is drawn."""
 
     drawing: Drawing
+    """The model's colours, with the sketch as their outline map."""
     image: Reduced
     layers: Layers
-    sketch: Sketch
     surfaces: Surfaces
 
 
@@ -66,10 +70,11 @@ def analyse(
     """
     image = Reduced.of(drawing)
     layers = PLAIN if matte is None else find_layers(image, matte)
-    focus = 1 + 0 * image.line if source is None else measure_focus(source, image.line)
+    focus = 1.0 if source is None else measure_focus(source, image.line)
     sketch = make_sketch(drawing.line, image, layers)
-    surfaces = find_surfaces(image, layers, sketch.grain, focus, light.side, options.scale)
-    return Analysis(drawing, image, layers, sketch, surfaces)
+    pen = press_pen(sketch, image.luma, focus, layers, options.pen_width)
+    surfaces = find_surfaces(image, layers, sketch.grain, focus, pen, light.side, options.scale)
+    return Analysis(replace(drawing, line=sketch.line), image, layers, surfaces)
 
 
 def draw(
@@ -79,12 +84,9 @@ def draw(
     luma, chroma = fill(
         analysis.drawing, analysis.image, analysis.surfaces, analysis.layers, light, options.amount
     )
-    width = options.scale * options.line_width
-    strokes = draw_strokes(
-        analysis.sketch, analysis.image.luma, analysis.surfaces.focus, analysis.layers, width, size
-    )
+    strokes = draw_strokes(analysis.drawing.line, analysis.surfaces.pen, options.pen_width, size)
     if alpha is not None:
-        strokes = outline_alpha(strokes, alpha, width * size[0] / luma.shape[-2])
+        strokes = outline_alpha(strokes, alpha, options.pen_width * size[0] / luma.shape[-2])
     return Drawing(luma, chroma, strokes)
 
 

@@ -14,6 +14,7 @@ from dataclasses import dataclass, replace
 from scenivid.imaging.drawing.barriers import Barriers, Resistance
 from scenivid.imaging.drawing.colours import Hue, Reduced
 from scenivid.imaging.drawing.layers import PLAIN, ByLayer, Layers
+from scenivid.imaging.drawing.pen import Pen
 from scenivid.imaging.drawing.sketch import Direction
 from scenivid.imaging.fields import (
     Field,
@@ -40,11 +41,14 @@ from scenivid.imaging.pointwise import (
 )
 
 # Artwork.
-_LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=5.5, skin=5.5, hair=2.5)
+_LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=5.0, skin=4.0, hair=1.5)
 """Growth of a pixel's log weight in `lit` with its lightness."""
-_SHADOW_START = ByLayer(plain=0.05, background=0.05, cel=0.08, skin=0.13, hair=0.06)
+_SHADOW_START = ByLayer(plain=0.05, background=0.05, cel=0.1, skin=0.13, hair=0.08)
 _START_BY_RELIEF = ByLayer(plain=0.56, background=0.56, cel=0.85, hair=0.7)
 """The shade at which the shadow begins on an even surface, and its growth with the surface's mean shade."""
+_START_ON_BLACK = 0.1
+_NEAR_BLACK = (-1.5, -2.1)
+"""A later start on black cels, whose shade is mostly noise, and the lightness over which it applies."""
 _SHADOW_DEPTH = ByLayer(plain=0.08, background=0.08, cel=0.32, skin=0.26)
 _DEPTH_BY_RELIEF = ByLayer(plain=1.1, background=1.2, cel=0.75, skin=0.5)
 """The lightness that the shadow takes away, likewise."""
@@ -53,21 +57,32 @@ _BOLDER = ByLayer(plain=8.0, background=6.0, cel=0.0)
 _MAX_RELIEF = 0.27
 """The largest mean shade that counts."""
 _FLATNESS = ByLayer(plain=1.0, background=0.9, cel=1.0)
-_DETAIL = ByLayer(plain=0.09, background=0.11, cel=0.19, skin=0.11, hair=0.3)
+_DETAIL = ByLayer(plain=0.09, background=0.11, cel=0.19, skin=0.11, hair=0.4)
 """Contrast of small details at which flattening is halved."""
-_FOLD_SHADOW = 0.05
+_FOLD_SHADOW = 0.07
 """Shade that is added beside the lines of a cel, so that shadows cling to its folds."""
-_FORM_SHADOW = 1.4
+_FORM_SHADOW = 1.7
 """Shade along the side of a cel that faces away from the light, per slope of its blurred matte."""
 _FORM_WIDTH = 6.0
 """Sigma of that blur."""
 _BRUSHWORK = 0.3
 """Share of the model's painting that a texture keeps, and twice that if it is grey."""
+_AIRBRUSH = 0.9
+"""How far the blank and the blurred parts of the background become smooth gradients."""
+_SHARP_AIRBRUSH = 0.4
+"""The same for faint, sharp detail, such as the folds of a white curtain."""
+_AIRBRUSH_RANGES = (7.0, 3.0)
+_AIRBRUSH_BARRIER = 0.5
+"""The blur that makes them."""
+_UNDRAWN = (0.012, 0.0)
+"""Coverage by sharp lines over which a part becomes blank."""
+_INK_ON_FOLIAGE = 0.35
+"""Share of its opacity that a stroke keeps in a texture of the background."""
 
 # Where surfaces end.
 _SURFACE = (100.0, 26.0, 6.0)
 """Ranges of the blur within a surface."""
-_LIGHTNESS_BARRIER = ByLayer(plain=1.0, background=0.8, cel=0.4, hair=0.3)
+_LIGHTNESS_BARRIER = ByLayer(plain=1.0, background=0.8, cel=0.35, hair=0.15)
 _HUE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.55, skin=0.45, hair=0.3)
 _LINE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.35, skin=0.2, hair=0.08)
 """Factors on `Resistance`. The paint of a cel runs across folds, fingers and strands."""
@@ -79,13 +94,13 @@ _CONTOUR = (2.2,)
 _CONTOUR_BARRIER = 0.05
 _CONTOUR_SIGMA = 1.2
 """The smoothing of a shadow's contour: a range, the strength of the barriers, and a Gaussian."""
-_CEL_SHADE = (-0.15, 0.75)
+_CEL_SHADE = (-0.6, 0.75)
 """Limits of the shade before a cel's is simplified, so that a button or an eye casts no blot."""
 _CEL_STEPS = (7.0, 4.5, 2.5)
 _CEL_SIGMA = 0.9
 """Steps in which a cel's shade is averaged along its grain, and the blur across. Blots become pointed
 shapes."""
-_BROAD_SIGMA = 5.0
+_BROAD_SIGMA = 7.0
 _STREAKS = ByLayer(plain=0.0, background=0.0, cel=0.2, skin=0.1, hair=0.7)
 """Away from lines, that shade is blurred by this sigma, except for this share."""
 _NEAR_LINE = (0.0, 0.05)
@@ -114,8 +129,10 @@ _COARSER = 0.6
 # The temporal filter.
 _KEEP = 0.85
 """Weight of the previous frame."""
-_CHANGED = 0.12
+_CHANGED = 0.22
 """Change of lightness at which that weight is halved."""
+_MIN_CONFIDENCE = 0.5
+"""The least confidence in the flow that counts: where the lightness matches, a flat tone still fits."""
 _FADE_WINDOW = 12.0
 """Sigma of the area over which a change counts as one of the lighting."""
 
@@ -136,8 +153,8 @@ class Surfaces:
     """The lightness that a shadow tone takes away."""
     flatness: Field
     """How far each pixel takes its flat tone, 0..1."""
-    focus: Field
-    """From `measure_focus`."""
+    pen: Pen
+    """It is filtered over time with the other fields, so that strokes grow and fade gradually."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -149,7 +166,7 @@ class _Texture:
 
 
 def find_surfaces(
-    image: Reduced, layers: Layers, grain: Direction, focus: Field, side: Field, scale: float
+    image: Reduced, layers: Layers, grain: Direction, focus: Value, pen: Pen, side: Field, scale: float
 ) -> Surfaces:
     """Find the surfaces of a frame on its own. `side` is the light's, and `scale` multiplies their ranges."""
     ranges = [scale * reach for reach in _SURFACE]
@@ -162,7 +179,9 @@ def find_surfaces(
         image, resistance, () if layers is PLAIN else (layers.cel, layers.skin, layers.hair)
     )
 
-    weighted = _weigh(image, barriers.blur(image.lightness, ranges[:1]), ink, texture, layers)
+    weighted = _weigh(
+        image, barriers.blur(image.lightness, ranges[:1]), barriers.interior, ink, texture, layers
+    )
     total, *sums = split(barriers.blur(join(*weighted), ranges))
     lit, blue, red, coverage = (one / total for one in sums)
 
@@ -175,15 +194,18 @@ def find_surfaces(
         )
         form = side * derivative(coarse_blur(layers.cel, _FORM_WIDTH), 1, 0)
         shade = _simplify(shade, streaks, coarse_blur(streaks, _BROAD_SIGMA), form, ink, layers)
-    shadow, depth = _shadow(shade, relief, ink, layers)
-    return Surfaces(
-        image.lightness,
-        lit,
-        Hue(blue, red),
-        shadow,
-        depth,
-        _flatness(coverage, lit, lost, texture, layers),
+    shadow, depth = _shadow(shade, lit, relief, ink, layers)
+    flatness = _flatness(coverage, lit, lost, texture, layers)
+    surfaces = Surfaces(image.lightness, lit, Hue(blue, red), shadow, depth, flatness, pen)
+    if layers is PLAIN:
+        return surfaces
+    return _airbrush(
+        surfaces,
+        barriers.blur(image.lightness, _AIRBRUSH_RANGES, _AIRBRUSH_BARRIER),
+        ink,
         focus,
+        texture,
+        layers,
     )
 
 
@@ -212,7 +234,7 @@ def _blend(
     fade: Field,
     motion: Field,
 ) -> Surfaces:
-    keep = _KEEP * match * confidence
+    keep = _KEEP * match * mix(_MIN_CONFIDENCE, 1, confidence)
     history = replace(warped, lightness=now.lightness, lit=warped.lit + fade)
     return map_leaves(
         lambda new, old, same: where_less(motion, 1e-12, same, mix(new, old, keep)), now, history, previous
@@ -238,9 +260,11 @@ def _texture(_size: Field, busy: Field, saturation: Field, layers: Layers) -> tu
 
 
 @pointwise
-def _weigh(image: Reduced, mean: Field, ink: Field, texture: _Texture, layers: Layers) -> tuple[Field, ...]:
+def _weigh(
+    image: Reduced, mean: Field, interior: Field, ink: Field, texture: _Texture, layers: Layers
+) -> tuple[Field, ...]:
     """A pixel's weight in its surface, and its weighted lightness, hue and coverage by ink."""
-    weight = exp(_LIT_BIAS.at(layers) * clip(image.lightness - mean, *_RELATIVE)) * (1.02 - image.line)
+    weight = exp(_LIT_BIAS.at(layers) * clip(image.lightness - mean, *_RELATIVE)) * interior
     coverage = ink + 2 * _DRAWN[1] * texture.merging
     return weight, *(weight * one for one in (image.lightness, image.hue.blue, image.hue.red, coverage))
 
@@ -260,10 +284,11 @@ def _simplify(shade: Field, streaks: Field, broad: Field, form: Field, ink: Fiel
 
 
 @pointwise
-def _shadow(shade: Field, relief: Field, ink: Field, layers: Layers) -> tuple[Field, Field]:
+def _shadow(shade: Field, lit: Field, relief: Field, ink: Field, layers: Layers) -> tuple[Field, Field]:
     """`Surfaces.shadow` and `Surfaces.depth`."""
     relief = minimum(relief + _BOLDER.at(layers) * ink, _MAX_RELIEF)
     start = _SHADOW_START.at(layers) + _START_BY_RELIEF.at(layers) * relief
+    start = start + _START_ON_BLACK * layers.cel * rise(lit, _NEAR_BLACK)
     return shade - start, _SHADOW_DEPTH.at(layers) + _DEPTH_BY_RELIEF.at(layers) * relief
 
 
@@ -273,3 +298,18 @@ def _flatness(coverage: Field, lit: Field, lost: Field, texture: _Texture, layer
     brushwork = _BRUSHWORK * (2 * texture.dense - texture.merging)
     detail = lost / square(_DETAIL.at(layers) * (1 + _COARSER * texture.merging))
     return _FLATNESS.at(layers) * mix(outlined, 1, layers.cel) * (1 - brushwork) * falloff(detail)
+
+
+@pointwise
+def _airbrush(
+    surfaces: Surfaces, smooth: Field, ink: Field, focus: Value, texture: _Texture, layers: Layers
+) -> Surfaces:
+    """Paint the background without steps where nothing is drawn, and its foliage with little ink."""
+    share = _AIRBRUSH * layers.background * rise(ink * focus, _UNDRAWN) * (1 - texture.dense)
+    return replace(
+        surfaces,
+        lit=mix(surfaces.lit, smooth, share),
+        depth=surfaces.depth * (1 - share),
+        flatness=mix(surfaces.flatness, mix(_AIRBRUSH, _SHARP_AIRBRUSH, focus), share),
+        pen=replace(surfaces.pen, opacity=surfaces.pen.opacity * mix(1, _INK_ON_FOLIAGE, texture.merging)),
+    )

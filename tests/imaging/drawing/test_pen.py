@@ -6,7 +6,7 @@ import pytest
 
 from scenivid.imaging.drawing.colours import Drawing, Reduced
 from scenivid.imaging.drawing.layers import PLAIN
-from scenivid.imaging.drawing.pen import draw_strokes
+from scenivid.imaging.drawing.pen import draw_strokes, press_pen
 from scenivid.imaging.drawing.sketch import make_sketch
 
 Y, X = np.indices((64, 96), np.float32)
@@ -20,7 +20,8 @@ def stroke(distance, sigma=0.9):
 def redraw(line, width=0.75, size=X.shape):
     drawing = Drawing.from_rgb(np.float32([0 * X] * 3 + [line]))
     image = Reduced.of(drawing)
-    return draw_strokes(make_sketch(drawing.line, image, PLAIN), image.luma, 1.0, PLAIN, width, size)[0]
+    sketch = make_sketch(drawing.line, image, PLAIN)
+    return draw_strokes(sketch.line, press_pen(sketch, image.luma, 1.0, PLAIN, width), width, size)[0]
 
 
 def centres(line):
