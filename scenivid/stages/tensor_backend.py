@@ -16,7 +16,7 @@ from torch import Tensor
 
 from scenivid.imaging.drawing.colours import Drawing
 from scenivid.imaging.drawing.surfaces import Surfaces
-from scenivid.imaging.fields import Field
+from scenivid.imaging.fields import Field, split
 from scenivid.imaging.ink import compose
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.pointwise import Tree, leaves, map_leaves
@@ -136,7 +136,7 @@ class TensorBackend:
         assert part.motion is not None
         motion = part.motion.at(index)
         fields = torch.cat(list(leaves(surfaces)), 1)
-        warped = iter(warp(fields, resize_flow(motion.flow, (fields.shape[2], fields.shape[3]))).split(1, 1))
+        warped = iter(split(warp(fields, resize_flow(motion.flow, (fields.shape[2], fields.shape[3])))))
         return map_leaves(lambda _: next(warped), surfaces), motion.confidence
 
     def save_history(self, history: DeflickerState | None) -> object:

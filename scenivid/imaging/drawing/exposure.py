@@ -55,8 +55,12 @@ _CAST = (0.1, 0.42)
 _COLOURED_LIGHT = (1.2, 0.75)
 """Warmth at which the correction has ended, and begins to end: such light is intended."""
 _MAX_COOLING = 0.24
-_COOLING = (-0.2, 0.2, 0.8)
-"""The shares of red, green and blue in the correction, as for a change of colour temperature."""
+_RED_LOSS = 0.2
+"""Share of the correction that lowers red instead of raising blue, which keeps the exposure."""
+_GREEN = (0.2, 0.6)
+"""Limits of `Light.green`."""
+_CAST_SHOWS = (0.15, 0.45)
+"""Level over which the correction sets in. Darker colours, such as very dark skin, would turn grey."""
 _MONOCHROME = (0.008, 0.02)
 """Mean spread of the channels over which footage changes from black and white to colour."""
 _SIDE_CONTRAST = 0.06
@@ -79,6 +83,8 @@ class Light:
     """Factor on gamma-encoded RGB that corrects underexposure."""
     cooling: Field
     """Logarithm of blue's gain divided by red's."""
+    green: Field
+    """Green's share of that. It follows the cast, so that skin that is mistaken for one keeps its hue."""
     key: Field
     """Mean luma after the correction, with extra weight on details."""
     daylight: Field
@@ -150,15 +156,18 @@ def meter(rgb: Field, skin: Field | None = None) -> Reading:
 
     coolness = minimum((blue + _FLARE) / (red + _FLARE), _COOLEST)
     cast = -log(_soft_maximum(coolness, square(luma) + 1e-6))
+    coolest = square(square(square(coolness)) * luma) + 1e-12
+    redness = image_mean(coolest * log((red + _FLARE) / (green + _FLARE))) / image_mean(coolest)
     thumbnail = shrink(luma, 2)
     top = resize_to(thumbnail, (16, 16))[..., :8, :]
     side = (image_mean(top[..., 8:]) - image_mean(top[..., :8])) / _SIDE_CONTRAST
     light = Light(
         gain=gain,
         cooling=_MAX_COOLING * is_lit * rise(cast, _CAST) * rise(cast, _COLOURED_LIGHT),
+        green=clip(redness / maximum(cast, _CAST[0]), *_GREEN),
         key=clip(gain * (mean + image_mean(luma * detail) / image_mean(detail)) / 2),
         daylight=rise(gain * mean, _DAYLIGHT),
-        colour=rise(image_mean(maximum(maximum(red, green), blue) - whiteness), _MONOCHROME),
+        colour=rise(image_mean(_peak((red, green, blue)) - whiteness), _MONOCHROME),
         side=clip(side + _USUAL_SIDE, -1, 1),
     )
     return Reading(light, thumbnail)
@@ -166,14 +175,23 @@ def meter(rgb: Field, skin: Field | None = None) -> Reading:
 
 def expose(rgb: Field, light: Light, amount: float) -> Field:
     """Correct RGB by an `amount` of 0..1. A shoulder keeps the hue and the detail of highlights."""
-    gains = tuple(mix(1, light.gain * exp(share * light.cooling), amount) for share in _COOLING)
-    return join(*_apply_gains(tuple(split(rgb)), gains))
+    balance = tuple(exp((share - _RED_LOSS) * amount * light.cooling) for share in (0.0, light.green, 1.0))
+    return join(*_apply_gains(tuple(split(rgb)), mix(1, light.gain, amount), balance))
+
+
+def _peak(rgb: tuple[Field, ...]) -> Field:
+    red, green, blue = rgb
+    return maximum(maximum(red, green), blue)
 
 
 @pointwise
-def _apply_gains(rgb: tuple[Field, ...], gains: tuple[Field, ...]) -> tuple[Field, ...]:
-    raised = [channel * gain for channel, gain in zip(rgb, gains, strict=True)]
-    before, after = (maximum(maximum(red, green), blue) for red, green, blue in (rgb, raised))
+def _apply_gains(rgb: tuple[Field, ...], gain: Field, balance: tuple[Field, ...]) -> tuple[Field, ...]:
+    before = _peak(rgb)
+    shows = rise(before, _CAST_SHOWS)
+    raised = tuple(
+        channel * gain * mix(1, factor, shows) for channel, factor in zip(rgb, balance, strict=True)
+    )
+    after = _peak(raised)
     shoulder = 1 / (1 + (after - before) * before)
     return tuple(channel * shoulder for channel in raised)
 

@@ -80,6 +80,8 @@ _DARK = (0.36, 0.0)
 """Luma over which a colour becomes black."""
 _FEATURE = 11
 """Half-resolution pixels. Narrower things, such as eyes and letters, are only as black as what is around."""
+_BROWN = (0.8, 0.2)
+"""Warmth at which a black is brown, and may be skin, and at which it is neutral."""
 _YELLOWISH = (0.0, -0.02)
 """Blue hue over which `_SUNLIGHT` begins."""
 _NEUTRAL = 0.04
@@ -139,7 +141,7 @@ def _design(
         (_WARM_SHADE, shade * warmth * (1 + greyness) / 2),
         (_SUNLIGHT, sun * rise(hue.blue, _YELLOWISH)),
         (_SKYLIGHT, (scenery - shade) * falloff(saturation / _NEUTRAL)),
-        (_BLACK, ambient * greyness * (1 - layers.skin)),
+        (_BLACK, ambient * greyness * (1 - layers.skin) * rise(warmth, _BROWN)),
         (_COMPLEXION, layers.skin * warmth * greyness),
     )
     clearer = _SATURATION.at(layers) * mix(1, _WARM_SATURATION, warmth) * falloff(saturation / _VIVID)

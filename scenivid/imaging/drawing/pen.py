@@ -39,7 +39,7 @@ _OPACITY = ByLayer(plain=0.95, background=0.9, cel=1.15, skin=1.0, hair=0.95)
 """As `imaging.ink` applies it: below 1, a line is a darker tone of the colour beneath it."""
 _TAPER = ByLayer(plain=0.1, background=0.4, cel=0.5)
 """1 makes the width proportional to the pressure, and 0 to its square root, which is more even."""
-_THINNING = ByLayer(plain=0.4, background=0.5, cel=0.75, skin=0.4, hair=1.0)
+_THINNING = ByLayer(plain=0.45, background=0.5, cel=0.75, skin=0.4, hair=1.0)
 """Share of the surrounding pressure that a stroke loses, so that hair and clutter keep their strongest
 lines."""
 _OMITTED = ByLayer(plain=0.0, background=0.04, cel=0.04, skin=0.03, hair=0.02)

@@ -87,7 +87,7 @@ def make_sketch(line: Field, image: Reduced, layers: Layers) -> Sketch:
         squared_gradient(one)
         for one in (gaussian_filter(outlined, 1.0), image.lightness, image.hue.blue, image.hue.red)
     )
-    filler = _close_gaps(*slopes, coarse_blur(image.line, _GAP_SIGMA))
+    filler = _close_gaps(tuple(slopes), coarse_blur(image.line, _GAP_SIGMA))
     line = _smooth(_add(line, filler), along, layers)
     border, silhouette = _find_silhouette(along, normal)
     grain = _tangent(
@@ -126,8 +126,9 @@ def _tangent(tensor: tuple[Field, ...], normal: tuple[Value, Value]) -> Directio
 
 
 @pointwise
-def _close_gaps(matte: Field, lightness: Field, blue: Field, red: Field, nearby: Field) -> Field:
+def _close_gaps(slopes: tuple[Field, ...], nearby: Field) -> Field:
     """The line that is added, from the blurred outline map and from squared slopes."""
+    matte, lightness, blue, red = slopes
     edge = rise(sqrt(lightness + _HUE_WEIGHT * (blue + red)), _EDGE)
     return _FILLER * rise(matte, _CRISP) * edge * rise(nearby, _GAP)
 

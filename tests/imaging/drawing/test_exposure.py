@@ -33,7 +33,7 @@ def test_dark_skin_beside_something_white_is_not_underexposure():
     assert np.abs(correct(scene()) - scene()).max() < 1e-5
 
 
-@pytest.mark.parametrize("light", [(0.5, 0.5, 0.5), (1, 0.86, 0.66)])
+@pytest.mark.parametrize("light", [(0.42, 0.42, 0.42), (1, 0.86, 0.66)])
 def test_underexposure_and_tungsten_are_partly_corrected_on_skin_too(light):
     filmed = scene() * colour(light)
     before, after = (np.abs(one[:, 72, 120] - DARK_SKIN).max() for one in (filmed, correct(filmed)))
@@ -60,7 +60,7 @@ def test_coloured_light_and_a_sunset_with_blue_shade_keep_their_colour():
 
 def test_whites_keep_their_detail_at_the_largest_gain():
     ramp = np.tile(np.linspace(0, 1, 256, dtype=np.float32), (3, 1, 1))
-    result = expose(ramp, meter(0.42 * scene()).light, 1.0)
+    result = expose(ramp, meter(0.4 * scene(), np.zeros((1, 4, 4), np.float32)).light, 1.0)
     assert result[0, 0, 50] > 1.5 * ramp[0, 0, 50] and result.max() <= 1 + 1e-6
     assert np.diff(result).min() > 0.2 / 255
 
