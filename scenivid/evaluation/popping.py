@@ -74,7 +74,7 @@ class PoppingMeter:
         changes = [_compare(*frames, targets, valid) for frames in zip(before, now, strict=True)]
         source = changes[0]
         source_share = local_share(source.pops)
-        changed = (source.steps > _CHANGE_LEVELS).any(0)
+        changed = source.steps.max(0) > _CHANGE_LEVELS
         shares = []
         for change, popping, lag in zip(changes, self.popping, self.lag, strict=True):
             lags = _find_lag(source, change)
@@ -98,7 +98,7 @@ class _Range:
     @classmethod
     def from_frame(cls, frame: Frames) -> _Range:
         image = np.asarray(cv2.merge([cv2.convertScaleAbs(plane, alpha=255) for plane in frame]))
-        low = np.asarray(cv2.erode(image, _NEIGHBOURHOOD))
+        low = np.asarray(cv2.erode(image, _NEIGHBOURHOOD), np.uint8)
         return cls(image, low, np.asarray(cv2.dilate(image, _NEIGHBOURHOOD)))
 
     def sample(self, targets: NDArray[np.intp]) -> _Range:

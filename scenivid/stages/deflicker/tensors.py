@@ -7,9 +7,9 @@ A recursive mean m of the stylized frames y follows the optical flow of the sour
 
 The rate r is small where the flow is reliable. It is 1 where it isn't (disocclusion, wrong flow), where
 the lighting has changed by more than a gain explains, and where the source differs sharply from its own
-recursive mean (`motion.changes`). Subpixel motion blurs the history by resampling it, so
-moving pixels have a shorter history. Blending along the flow follows Karis 2014 (temporal anti-aliasing), and
-using the source to make a black-box stylization consistent follows Lai et al. 2018.
+recursive mean (`motion.changes`). Subpixel motion blurs the history by resampling it, so moving pixels have a
+shorter history. Blending along the flow follows Karis 2014 (temporal anti-aliasing), and using the source to
+make a black-box stylization consistent follows Lai et al. 2018.
 """
 
 from __future__ import annotations
