@@ -4,7 +4,6 @@ A `Program` records what is computed from its `Term`s. It becomes a kernel with 
 Numba would compile such long formulas slowly, and may not vectorize a loop over many arrays.
 """
 
-# mypy: allow-untyped-calls
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
@@ -83,15 +82,14 @@ class Program:
 
 
 def _emit_loop(
+    ir: Any,
+    cgutils: Any,
     builder: Any,
     addresses: Any,
     length: Any,
     instructions: Sequence[_Instruction],
     stores: Sequence[tuple[int, int]],
 ) -> None:
-    from llvmlite import ir
-    from numba.core import cgutils
-
     vector = ir.VectorType(ir.FloatType(), LANES)
     lane = ir.IntType(32)
     flags = ("contract", "nsz")

@@ -191,12 +191,14 @@ class _Generated(_Helper):
 
     @cached_property
     def compiled(self) -> Any:
+        from llvmlite import ir
         from numba import types
+        from numba.core import cgutils
         from numba.extending import intrinsic
 
         def generate(context: Any, builder: Any, signature: Any, values: Any) -> Any:
             data = context.make_array(signature.args[0])(context, builder, values[0]).data
-            self._function(builder, data, values[1], *self._parameters)
+            self._function(ir, cgutils, builder, data, values[1], *self._parameters)
             return context.get_dummy_value()
 
         return intrinsic(lambda context, array, number: (types.void(array, number), generate))
@@ -271,7 +273,8 @@ def generated_kernel(emit: Callable[..., None], *parameters: object) -> Callable
     """Return a kernel of an array and an integer, whose body `emit` writes.
 
     Args:
-        emit: takes llvmlite's builder, a pointer to the array's data, the integer and `parameters`.
+        emit: takes the modules `llvmlite.ir` and `numba.core.cgutils`, a builder, a pointer to the array's
+            data, the integer and `parameters`.
         parameters: values whose `repr` identifies the kernel in the cache.
     """
     names = globals() | {"_generated_body": _Generated(emit, parameters)}

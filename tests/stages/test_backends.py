@@ -15,14 +15,16 @@ from torch import Tensor
 
 from scenivid import ModelCard, Stylizer, load_style
 from scenivid.imaging import colour
+from scenivid.imaging.drawing.steps import DrawingOptions
 from scenivid.imaging.planes import Planes
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Clip, to_pixels
 from scenivid.stages.analyse.stage import Analyse, EstimateFlow, MotionPlan
 from scenivid.stages.backend import Backend
 from scenivid.stages.deflicker.stage import Deflicker
+from scenivid.stages.expose import Expose
 from scenivid.stages.finish.stage import Finish
-from scenivid.stages.flatten import flatten_stages
+from scenivid.stages.flatten import DrawingPlan, flatten_stages
 from scenivid.stages.formats import FrameFormat
 from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.shots import SegmentLengths, ShotTracker
@@ -72,10 +74,10 @@ class Run:
             self.parts = [stage(part) for part in self.parts]
         return self
 
-    def stylized(self, model: Stylizer | None = None) -> Run:
+    def stylized(self, model: Stylizer | None = None, *before: Any) -> Run:
         stylize = Stylize(self.backend, model or Tint(), FailurePolicy("keep", self.notes))
         flow = [EstimateFlow()] if isinstance(self.backend, PlaneBackend) else []
-        return self.through(Analyse(self.backend, MotionPlan(), Dis(), Effort.BRISK), *flow, stylize)
+        return self.through(Analyse(self.backend, MotionPlan(), Dis(), Effort.BRISK), *flow, *before, stylize)
 
     def images(self, field: str) -> np.ndarray:
         """A field of all frames, [T, C, h, w]."""
@@ -170,13 +172,16 @@ def test_deflicker_gives_the_same_images() -> None:
     assert np.abs(runs[0].images("stylized") - before)[1].mean() > 5 * STEP
 
 
-def test_flatten_gives_the_same_images() -> None:
-    runs = [run.stylized(load_style("ink", "cpu", precision="fp32")) for run in _both()]
-    before = runs[0].images("stylized")
+@pytest.mark.parametrize("stroke_size", [SMALL, SIZE])
+def test_exposure_and_flattening_give_the_same_images(stroke_size: tuple[int, int]) -> None:
+    model, runs = load_style("ink", "cpu", precision="fp32"), _both()
     for run in runs:
-        run.through(*flatten_stages(run.backend, 1.0))
-    assert _difference(runs, "stylized").mean() < STEP  # each backend uses its own flow
-    assert np.abs(runs[0].images("stylized") - before).mean() > 5 * STEP
+        run.stylized(model, Expose(run.backend, 1.0, False))
+        run.through(*flatten_stages(run.backend, DrawingPlan(DrawingOptions(), False, stroke_size)))
+        run.through(Finish(run.backend, 1.0, 1.0))
+    assert _difference(runs, "result").mean() < STEP  # each backend uses its own flow
+    plain = Run(False).stylized(model)
+    assert _difference([runs[0], plain.through(Finish(plain.backend, 1.0, 1.0))], "result").mean() > 5 * STEP
 
 
 @pytest.mark.parametrize("tensors", [False, True])

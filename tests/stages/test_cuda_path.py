@@ -158,9 +158,10 @@ def test_the_simulation_fails_on_mixed_devices(cuda: SimulatedCuda) -> None:
         _simulate(cuda, SETTINGS, model=OnTheHost())
 
 
-def test_flat_colours_stay_on_the_device(cuda: SimulatedCuda) -> None:
+@pytest.mark.parametrize("settings", [SETTINGS, replace(SETTINGS, layers="on", glow=0.5)])
+def test_flat_colours_stay_on_the_device(cuda: SimulatedCuda, settings: StylizeSettings) -> None:
     model = Flickering()
     model.card = replace(model.card, flats=1.0)
-    expected = _run(SETTINGS, _clips(2), "cpu", model).astype(int)
-    assert np.abs(_simulate(cuda, SETTINGS, 2, model) - expected).mean() < 0.1
+    expected = _run(settings, _clips(2), "cpu", model).astype(int)
+    assert np.abs(_simulate(cuda, settings, 2, model) - expected).mean() < 0.1
     assert np.abs(_run(SETTINGS, _clips(2), "cpu") - expected).mean() > 1

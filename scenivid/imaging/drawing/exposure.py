@@ -54,12 +54,12 @@ _CAST = (0.1, 0.42)
 """Warmth, log(red / blue), over which the correction rises to `_MAX_COOLING`."""
 _COLOURED_LIGHT = (1.2, 0.75)
 """Warmth at which the correction has ended, and begins to end: such light is intended."""
-_MAX_COOLING = 0.24
-_RED_LOSS = 0.2
+_MAX_COOLING = 0.22
+_RED_LOSS = 0.3
 """Share of the correction that lowers red instead of raising blue, which keeps the exposure."""
 _GREEN = (0.2, 0.6)
 """Limits of `Light.green`."""
-_CAST_SHOWS = (0.15, 0.45)
+_CAST_SHOWS = (0.15, 0.4)
 """Level over which the correction sets in. Darker colours, such as very dark skin, would turn grey."""
 _MONOCHROME = (0.008, 0.02)
 """Mean spread of the channels over which footage changes from black and white to colour."""
