@@ -48,6 +48,8 @@ _PROMINENT = 0.03
 _HEADS_NUMBERS = np.array([0, Label.HAIR, Label.SKIN, Label.CLOTHES, Label.HAT, Label.GLASSES], np.uint8)
 _STREET_BAGS = [2, 33, 56]
 """Bag, purse and wallet in Clothing Co-Parsing."""
+_NO_ANIMAL = ("2444429", "3653963", "1661950", "269314")
+"""Ends of the names of photographs in which DETR takes something else for an animal; model-judged."""
 
 Labelled = tuple[np.ndarray, list[FoundFace]]
 
@@ -90,6 +92,8 @@ class Labeller:
         """SAM's masks give the outlines, and the teacher gives the parts of people where it is sure."""
         with np.load(self.out / "instances" / f"{path.stem}.npz") as stored:
             label, people = _label_instances(Instances(**stored), rgb.shape[:2])
+        if path.stem.endswith(_NO_ANIMAL):
+            label[label == Label.ANIMAL] = Label.BACKGROUND
         for person in people:
             left, top, width, height = cv2.boundingRect(person.astype(np.uint8))
             if max(width, height) >= _MIN_FIGURE:

@@ -16,14 +16,13 @@ from torch.nn import functional
 from torch.utils.data import default_collate
 
 from scenivid.errors import CheckpointError, ConfigError
-from scenivid.machine.devices import has_native_bf16
 from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.perception.segmenter import read_weights
 from scenivid.perception.segmenter_network import STRIDE
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.training.data.datasets import BatchStream
 from scenivid.training.recipe import RunSettings, changeable
-from scenivid.training.run.acceleration import MixedPrecision, compile_if
+from scenivid.training.run.acceleration import compile_if
 from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid
 from scenivid.training.run.loop import Progress, train
@@ -66,8 +65,6 @@ class Recipe:
     frozen: tuple[str, ...] = ("stem", "block0", "block1")
     """Encoder layers whose names contain one of these aren't trained. The default saves a third of a step."""
     warmup: int = 60
-    precision: Literal["fp32", "bf16"] = "fp32"
-    """Of the forward pass. On a device without bfloat16, it is always float32."""
     compile: bool = changeable(False)
     """Whether to use torch.compile."""
     workers: int = changeable(0)
@@ -188,9 +185,6 @@ class SegmenterProgram:
         self.optimizer = SOAP(
             groups, betas=(0.9, 0.99), weight_decay=0, precondition_frequency=40, max_precondition_dim=128
         )
-        self._mixed = MixedPrecision(
-            world.device, recipe.precision if has_native_bf16(world.device) else "fp32"
-        )
         compile_if(self.net, recipe.compile)
 
     def state(self) -> Mapping[str, Stateful]:
@@ -203,14 +197,13 @@ class SegmenterProgram:
         for group in self.optimizer.param_groups:
             group["lr"] = group["peak"] * factor
         rgb, label = (part.to(self.world.device) for part in self._stream.batch(index)["sample"])
-        with self._mixed.cast():
-            fine, coarse, presence = self.net(_as_input(rgb))
+        fine, coarse, presence = self.net(_as_input(rgb))
         fine_loss, iou = segmentation_loss(fine, self._allowed[label.long()], self._weights)
         # Labels 1 and 2 of every four at stride 2 lie equally far from the centre of a pixel at stride 8.
         centres = label[:, 1 + index % 2 :: 4, 1 + index // 2 % 2 :: 4]
         coarse_loss, _ = segmentation_loss(coarse, self._allowed[centres.long()], self._weights)
         present = (50 * self._counts_as_present[label.long()].mean((1, 2))).clamp(max=1)
-        presence_loss = functional.binary_cross_entropy_with_logits(presence.flatten().float(), present)
+        presence_loss = functional.binary_cross_entropy_with_logits(presence.flatten(), present)
         loss = fine_loss + 0.4 * coarse_loss + recipe.presence_weight * presence_loss
         self.optimizer.zero_grad()
         loss.backward()  # type: ignore[no-untyped-call]
