@@ -45,10 +45,12 @@ _GOOD_MASK = 0.6
 """SAM's estimated IoU from which a mask is used."""
 _PROMINENT = 0.03
 """Fraction of the image from which an object that nobody holds may be the photograph's subject."""
+_NOTICEABLE = 0.015
+"""Fraction of the image from which it counts as one of people, or of animals."""
 _HEADS_NUMBERS = np.array([0, Label.HAIR, Label.SKIN, Label.CLOTHES, Label.HAT, Label.GLASSES], np.uint8)
 _STREET_BAGS = [2, 33, 56]
 """Bag, purse and wallet in Clothing Co-Parsing."""
-_NO_ANIMAL = ("2444429", "3653963", "1661950", "269314")
+_NO_ANIMAL = ("2444429", "3653963", "1661950", "269314", "dae9b79", "d6f0d73", "dc23399", "b5fc86d")
 """Ends of the names of photographs in which DETR takes something else for an animal; model-judged."""
 
 Labelled = tuple[np.ndarray, list[FoundFace]]
@@ -106,10 +108,6 @@ class Labeller:
             parts = self._head_parts(rgb, face)
             inside = np.isin(label, PERSON_LABELS) & (parts.sum(2) > 0.99)
             label[inside] = _sure_parts(parts[inside])
-        if path.stem.startswith("small-") and not people and Label.ANIMAL not in label:
-            # Each of these shows one ImageNet class, often an animal or object that DETR doesn't know.
-            middle = label[_region(np.array([0.15, 0.15, 0.85, 0.85]), label.shape)]
-            middle[middle == Label.BACKGROUND] = Label.NOT_PERSON
         return label, faces
 
     def things(self, path: Path, rgb: np.ndarray) -> Labelled:
@@ -190,15 +188,10 @@ def _region(box: np.ndarray, size: tuple[int, ...]) -> tuple[slice, slice]:
 def _groups(name: str, label: np.ndarray) -> list[str]:
     """The folders that an image is written to, so that the recipe can weight what is rare."""
     shares = np.bincount(label.ravel(), minlength=256) / label.size
-    if name != "everyday":
-        return [name]
-    people = shares[PERSON_LABELS].sum()
-    groups = {
-        name: True,
-        "people": people > 0.015,
-        "animals": shares[Label.ANIMAL] > 0.015,
-        "empty": shares[Label.BACKGROUND] == 1,
-    }
+    groups = {name: True, "animals": shares[Label.ANIMAL] > _NOTICEABLE}
+    if name == "everyday":
+        groups["people"] = shares[PERSON_LABELS].sum() > _NOTICEABLE
+        groups["empty"] = shares[Label.BACKGROUND] == 1
     return [group for group, belongs in groups.items() if belongs]
 
 

@@ -53,6 +53,21 @@ def test_samples_are_seeded_and_their_labels_align_with_their_pixels(recipe):
         assert np.mean((grey > 0.15 * grey.max()) == (label > 0)) > 0.85
 
 
+def test_a_source_serves_only_its_heights_and_poor_footage_keeps_the_labels(recipe, tmp_path):
+    sources = (
+        LabelledFolder(tmp_path / "shapes", heights=(64,)),
+        LabelledFolder(tmp_path / "walls", heights=(96,)),
+    )
+    plain, poor = (
+        SegmentationSamples(sources, Augmentation(poor_footage=share), CLASSES, 3, [(64, 64), (96, 96)], 1, 0)
+        for share in (0, 1)
+    )
+    assert [plain[index][1].any() for index in range(12)] == [True, False] * 6
+    for index in range(0, 24, 2):
+        assert (poor[index][0] != plain[index][0]).any()
+        np.testing.assert_array_equal(poor[index][1][5:-5], plain[index][1][5:-5])  # without the black bars
+
+
 def test_a_union_is_satisfied_by_any_of_its_classes_and_favours_none():
     allowed = torch.tensor([0.0, 1, 1]).expand(1, 2, 2, 3)
     wrong, one, other = (
@@ -109,6 +124,7 @@ def test_a_bad_label_is_named(recipe, tmp_path, damage, message):
         {"presence": ("cube",)},
         {"presence": ("wall",)},
         {"classes": ()},
+        {"sources": (LabelledFolder(heights=(128,)),)},
         {"name": "../x"},
     ],
 )
@@ -118,8 +134,8 @@ def test_a_recipe_that_cannot_work_is_refused(recipe, change):
 
 
 def test_the_people_recipe_has_the_classes_of_the_built_in_parser():
-    recipe = load_recipe(Recipe, Path(__file__).parents[3] / "train" / "recipes" / "people.toml")
+    recipe = load_recipe(Recipe, Path(__file__).parents[3] / "train" / "recipes" / "subjects.toml")
     assert [getattr(people_parser, name.upper().replace(" ", "_")) for name in recipe.classes] == list(
-        range(7)
+        range(10)
     )
     assert people_parser.WEIGHTS.stem == recipe.name and people_parser.WEIGHTS.stat().st_size < 4e6
