@@ -40,6 +40,7 @@ ALIASES = {
     # A former module, and those that have its contents. A package includes its modules.
     "colour": "imaging.colour",
     "effects.people.only": "effects.masks.only",
+    "effects.people.parsing": "perception.people_parser",
     "engine.painted_film": "engine.prestylized",
     "engine.painted_film.film": "engine.prestylized.deflicker",
     "engine.pipeline": "stages.pipeline",

@@ -26,9 +26,7 @@ _FAST_FROM = 0.3
 """Mean `MatteTrack.stale` of the subjects from which that is the case."""
 _OBSERVATION_WEIGHT = 0.4
 """Weight of an observation where nothing is stale. Below one half, a single error flips no pixel."""
-_STALE_STEP = 0.7
-"""Fraction of the way to the estimate that the matte goes in one frame where it is stale."""
-_MISMATCH = (0.04, 0.14)
+_MISMATCH = (0.03, 0.11)
 """Differences in RGB from the warped frame: up to the first is noise, and from the second, other content."""
 _MISMATCH_BLUR = 0.8
 """Standard deviation in pixels, which averages away noise and aliasing."""
@@ -87,13 +85,12 @@ def advance(track: MatteTrack, image: Plane, motion: PlaneMotion) -> MatteTrack:
 
 def update(track: MatteTrack, observed: Plane | None) -> MatteTrack:
     """Add this frame's observation, if it has one, and take a step towards the estimate."""
-    stale = track.stale
     if observed is not None:
-        weight = _OBSERVATION_WEIGHT + (1 - _OBSERVATION_WEIGHT) * stale
+        weight = _OBSERVATION_WEIGHT + (1 - _OBSERVATION_WEIGHT) * track.stale
         estimate = track.estimate + weight * (_snap(observed, track.image) - track.estimate)
-        track = replace(track, estimate=estimate, stale=np.zeros_like(stale), age=0)
-    step = np.maximum(_STALE_STEP * stale, 1 / (INTERVAL - track.age))
-    return replace(track, shown=track.shown + step * (track.estimate - track.shown))
+        track = replace(track, estimate=estimate, stale=np.zeros_like(track.stale), age=0)
+    frames_left = INTERVAL - track.age
+    return replace(track, shown=track.shown + (track.estimate - track.shown) / frames_left)
 
 
 def _snap(observed: Plane, image: Plane) -> Plane:
