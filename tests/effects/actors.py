@@ -9,7 +9,7 @@ import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people import face as mesh
-from scenivid.effects.people import landmarks, layer, tracking
+from scenivid.effects.people import head, landmarks, layer, tracking
 from scenivid.effects.people.detection import Detection
 from scenivid.effects.people.geometry import ellipse, rotation
 from scenivid.effects.scene import Scene
@@ -127,6 +127,7 @@ class Studio:
         self.parsed, self.light, self.analyser = 0, 1.0, MotionAnalyser(*size)
         monkeypatch.setattr(layer, "search_frame", self.detect)
         monkeypatch.setattr(tracking, "search_nearby", self.detect)
+        monkeypatch.setattr(head, "brighten", lambda crop: crop)  # `parser` knows exact colours
         monkeypatch.setattr(landmarks, "locate", self.locate)
         monkeypatch.setattr(tracking, "locate", self.locate)
         monkeypatch.setattr(tracking, "with_eyes", self.with_eyes)

@@ -86,7 +86,7 @@ def test_a_parser_that_answers_at_random_changes_nothing_outside_the_face(monkey
     def parser(rgb):
         """Mostly skin, which is the answer that could do harm."""
         classes = np.where(random.random((12, 12)) < 0.9, FACE, random.integers(7, size=(12, 12)))
-        return np.float32([classes.repeat(8, 0).repeat(8, 1) == part for part in range(FACE + 1)])
+        return np.float32([classes.repeat(8, 0).repeat(8, 1) == part for part in range(ANIMAL + 1)])
 
     layer, redrawn = People(parser, studio), 0
     for frame in range(6):
@@ -197,6 +197,29 @@ def test_what_covers_the_mouth_hides_it_at_once_while_the_eyes_stay(studio, wear
     x, y = actor.face.points[13, :2].astype(int)
     assert np.ptp(covered[y - 2 : y + 3, x - 5 : x + 6], axis=(0, 1)).max() < 0.05
     assert all(len(xs) for xs in whites(covered, actor))
+
+
+THIN_OBJECTS = {
+    "caption on the lips": lambda image: cv2.putText(
+        image, "both tickets now", (40, 128), 0, 0.45, (255,) * 3
+    ),
+    "caption on the nose": lambda image: cv2.putText(
+        image, "both tickets now", (40, 110), 0, 0.45, (255, 230, 0)
+    ),
+    "straw": lambda image: cv2.line(image, (100, 125), (80, 199), (60, 140, 220), 3),
+}
+
+
+@pytest.mark.parametrize("thing", THIN_OBJECTS)
+def test_thin_objects_stay_in_front_even_if_the_parser_misses_them(studio, thing):
+    parts = np.zeros((ANIMAL + 1, 96, 96), np.float32)
+    parts[FACE] = 1
+    layer, actor = People(lambda rgb: parts, studio), Actor(skin=SKINS[1])
+    for retouch in (None, THIN_OBJECTS[thing]):
+        layer(scene := studio.scene(actor, retouch=retouch))
+    covered = THIN_OBJECTS[thing](np.zeros((200, 200, 3), np.uint8)).max(2) > 200
+    assert abs(scene.result.luma - scene.source.luma)[covered].max() < 0.03
+    assert has_eyes(scene.result.read(), actor)
 
 
 @pytest.mark.parametrize("teeth", [0.2, 0.4, 0.9])

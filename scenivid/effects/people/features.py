@@ -33,6 +33,8 @@ _RIDGE = [197, 5, 4, 1, 19]
 _RIDGE_OFFSETS = np.array([0.04, 0.05, 0.085, 0.075, 0.0])  # towards the far cheek
 _RIDGE_WIDTHS = (0.05, 0.4, 1.2, 0.3)
 _RIDGE_TURN = (0.0, 0.15)  # a ramp of the yaw to its opacity
+_TURNED_WIDTHS = (0.2, 0.9, 1.4, 0.8)  # in a three-quarter view
+_TURNED = (0.2, 0.5)  # a ramp of the yaw to those
 _NOSTRILS = [[240, 60, 242], [460, 290, 462]]
 _NOSTRIL_ARCH = np.array([(0, -0.01), (0, -0.04), (0, -0.005)])
 _NOSE_WINGS = [[49, 129, 64, 98], [279, 358, 294, 327]]
@@ -73,7 +75,8 @@ def draw_nose(cel: Cel, face: Face, character: Character, palette: FacePalette, 
     mesh = mix(face.mesh[19], face.mesh, mix(1, _ANIME_NOSE, strength * growth_of(confidence) * (1 - age)))
     # As the head turns, the ridge itself becomes the nose's outline.
     ridge = mesh[_RIDGE] + _RIDGE_OFFSETS[:, None] * (np.sign(face.yaw) - face.yaw, 0)
-    cel.line(curve(ridge), _RIDGE_WIDTHS, palette.line, opacity * ramp(abs(face.yaw), *_RIDGE_TURN))
+    widths = mix(_RIDGE_WIDTHS, _TURNED_WIDTHS, ramp(abs(face.yaw), *_TURNED)).tolist()
+    cel.line(curve(ridge), widths, palette.line, opacity * ramp(abs(face.yaw), *_RIDGE_TURN))
     for outwards, nostril, wing in zip(OUTWARDS, mesh[_NOSTRILS], mesh[_NOSE_WINGS], strict=True):
         facing = ramp(outwards * face.yaw, *_IN_VIEW)
         cel.line(curve(nostril + _NOSTRIL_ARCH), TAPER, palette.line, opacity * facing)

@@ -12,7 +12,7 @@ from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.face import LIPS, Face
 from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import fast_blur
+from scenivid.imaging.filters import fast_blur, square
 from scenivid.imaging.planes import cv
 from scenivid.perception.people_parser import FACE, FACIAL_HAIR, GLASSES, Parser
 
@@ -28,6 +28,17 @@ _LIP_MARGIN = 0.05  # the same for the lips
 _PROBES = np.mgrid[-0.8:0.8:13j, -0.7:0.8:13j].reshape(2, -1).T  # around the centre of a face
 _SKIN_RANK = 0.62  # the quantile of brightness that is lit skin: above features and shadows, below highlights
 _RANK_SPREAD = 0.25  # the quantiles on either side that are averaged with it
+
+_WELL_EXPOSED = 0.4  # the mean level to which a darker face is raised for the models
+_LARGEST_GAIN = 3.0  # more would only amplify noise
+
+# A caption is made to be read: its strokes, or the gaps between them, are bright and stand out.
+_LETTER_LUMA = 0.68
+_LETTER_CONTRAST = 0.22
+_LETTER_GAP = np.ones((3, 15), np.uint8)  # in pixels of the fine grid, like the next two
+_SHORTEST_WORD = np.ones((2, 23), np.uint8)
+_WORD_GAP = np.ones((1, 67), np.uint8)  # wider than a mouth
+_STRAW = -0.8  # a redness of `Head.relative` that not even teeth have
 
 _OPPONENTS = np.array([LUMA, [1, -1, 0], [0, 1, -1]], np.float32)
 _FLOOR = 0.06  # added before a logarithm; low, so that contrasts are nearly the same for every skin tone
@@ -54,7 +65,9 @@ class HeadGrid:
     @cached_property
     def points(self) -> Array:
         """The head coordinates of each pixel, [h, w, 2]."""
-        return map_points(self.view.matrix, np.dstack(np.indices(self.view.size)[::-1])).astype(np.float32)
+        return map_points(self.view.matrix, np.indices(self.view.size)[::-1].transpose(1, 2, 0)).astype(
+            np.float32
+        )
 
     def to_pixels(self, points: Array) -> Array:
         """Convert points from head coordinates."""
@@ -121,7 +134,26 @@ class Head:
     @cached_property
     def visible(self) -> Array:
         """The probability that nothing covers the face, on the grid. Glasses and a beard belong to it."""
-        return np.asarray(self.plane(FACE) + self.plane(GLASSES) + self.plane(FACIAL_HAIR))
+        return np.asarray(
+            (self.plane(FACE) + self.plane(GLASSES) + self.plane(FACIAL_HAIR)) * (1 - self.thin_objects)
+        )
+
+    @cached_property
+    def thin_objects(self) -> Array:
+        """1 on a caption and on a coloured straw, which are too thin for the parser."""
+        if self.grid != FINE_GRID:
+            return np.zeros(self.grid.view.size, np.float32)
+        luma = cv.transform(self.source, _OPPONENTS[:1])
+        yellow = self.source[..., 1] - self.source[..., 2]
+        strokes = np.maximum(*(cv.morphologyEx(one, cv2.MORPH_TOPHAT, square(3)) for one in (luma, yellow)))
+        letters = (luma > _LETTER_LUMA) & (strokes > _LETTER_CONTRAST)
+        # Eyes, teeth and rims are as bright, so a line of text is followed across them from both sides.
+        letters &= sum(self.eye_zones) + self.lip_zone + self.plane(GLASSES) < 0.5
+        words = cv.morphologyEx(letters.view(np.uint8), cv2.MORPH_CLOSE, _LETTER_GAP)
+        words = cv.morphologyEx(words, cv2.MORPH_OPEN, _SHORTEST_WORD)
+        lines = cv.dilate(cv.morphologyEx(words, cv2.MORPH_CLOSE, _WORD_GAP), square(2))
+        straw = (self.relative[..., 1] < _STRAW) & (self.source[..., 0] < luma) & (self.lip_zone > 0)
+        return np.asarray(cv.dilate(lines | straw, square(1)), np.float32)
 
     @cached_property
     def probes(self) -> Array:
@@ -176,11 +208,18 @@ def parser_view(side: int) -> View:
 def parse_head(parser: Parser, source: Canvas, face: Face, grid: HeadGrid) -> Array:
     """The probabilities of the parser's classes in a crop that moves with the head, [classes, h, w]."""
     crop = parser_view(grid.parser_side)
-    parts = parser(View(compose(face.matrix, crop.matrix), crop.size).read(source))
+    parts = parser(brighten(View(compose(face.matrix, crop.matrix), crop.size).read(source)))
     if len(parts) <= FACE:  # weights without a class for the face
-        parts = np.concatenate([parts, parts[1:2]])
+        parts = np.concatenate([parts, parts[1:2], 0 * parts[:1]])
         parts[1] = 0
     return parts
+
+
+def brighten(crop: Array) -> Array:
+    """Raise the exposure of a square crop whose middle is dark: the models lose dark skin in dim light."""
+    middle = slice(len(crop) // 3, -len(crop) // 3, 4)
+    gain = min(_WELL_EXPOSED / float(crop[middle, middle].mean() + 1e-3), _LARGEST_GAIN)
+    return np.asarray((crop * gain).clip(0, 1)) if gain > 1 else crop
 
 
 def regrid(plane: Array, old: View, new: View, slip: Array | None) -> Array:

@@ -7,6 +7,7 @@ import numpy as np
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.face import EYE_CORNERS, EYE_RINGS, Face
 from scenivid.effects.people.geometry import Array, View, compose, follow_share, map_points
+from scenivid.effects.people.head import brighten
 from scenivid.effects.people.history import Warp
 from scenivid.imaging.filters import ramps
 from scenivid.perception.people import EYE_SIDE, MESH_SIDE, PeopleModels
@@ -16,8 +17,6 @@ _EYE_VIEW = 2.3  # the iris model's crop, in widths of the eye
 _OFF_CENTRE = 0.06  # the share of its side by which a crop may miss the face before the mesh is placed again
 _ABSENT = -5.0  # the mesh model's logit below which another attempt is useless
 _ATTEMPTS = 3
-_WELL_EXPOSED = 0.4  # the mean level to which a darker face is raised: the models lose dark skin in dim light
-_LARGEST_GAIN = 3.0  # more would only amplify noise
 _IRISES = (468, 473)  # their centres in a mesh that has them
 _FALSE_GAP = (0.2, -0.05)  # a ramp of `Face.openings` by which the iris model's lids, which never meet, close
 
@@ -49,9 +48,7 @@ def locate(models: PeopleModels, source: Canvas, view: View, precise: bool = Fal
     side = models.mesh_side if precise else MESH_SIDE
     resized = View.over((0, 0, *view.size), (side, side))
     image = View(compose(view.matrix, resized.matrix), resized.size).read(source)
-    middle = slice(side // 3, -side // 3, 4)
-    gain = min(_WELL_EXPOSED / float(image[middle, middle].mean() + 1e-3), _LARGEST_GAIN)
-    points, presence = models.mesh((image * gain).clip(0, 1) if gain > 1 else image)
+    points, presence = models.mesh(brighten(image))
     return np.column_stack([view.to_frame(points[:, :2]), points[:, 2] * view.scale * MESH_SIDE]), presence
 
 

@@ -29,12 +29,15 @@ _NOSE = [168, 245, 47, 142, 203, 98, 2, 327, 423, 371, 277, 465, 4]
 _BEARD = [93, 213, 207, 203, 1, 423, 427, 433, 323]  # the upper border of where facial hair grows
 _FOREHEAD = (0, -0.3)  # how far it reaches above the mesh
 _BROW_MARGIN = 0.07
+_CREASE_MARGIN = 0.17  # around the lids
+_RIM_WIDTH = 0.24  # from the border of `SkinMatte.rims` to the inner edge of a thick frame
 _NOSE_MARGIN = 0.03
 _BEARD_FADE = (-0.12, 0.08)  # below that border
 _BORDER = 0.08  # from the silhouette inwards, the style's lines always stay
 _BORDER_PX = 2.5  # at least this far, because those lines are no thinner on a small face
 
-_REACH = np.array([1.8, 2.15], np.float32)  # radii of the ellipse around a face in which there is paint
+_REACH = (1.8, 2.15)  # radii of the ellipse around a face in which there is paint
+_FACE_REACH = (1.5, 1.9)  # the same for the face itself
 _REACH_FADE = (1.0, 0.75)  # in those radii
 _GRID_FADE = (2.0, 1.7)  # the x at which the paint ends before the grid does
 
@@ -47,7 +50,8 @@ _TRUST = (0.25, 1.0)  # to the share of `_TOLERANCE` that a pixel is allowed
 
 # Colours, as differences of `Head.relative`.
 _GAMUT = np.array([1.9, 0.45, 0.45], np.float32)  # how far light and shadow move one person's skin
-_IN_GAMUT = (1.2, 0.7)  # in multiples of that
+_NECK_GAMUT = np.array([2.4, 0.4, 0.28], np.float32)  # the same for the ears and the neck
+_IN_GAMUT = (1.2, 0.7)  # in multiples of those
 _TOLERANCE = np.array([0.85, 0.24, 0.24], np.float32)  # between a pixel and the skin near it
 _TOLERATED = (-0.2, 0.2)  # what is left of that tolerance
 _BLEMISH = (3, 2)  # inside the face, a spot may differ by this many tolerances
@@ -55,6 +59,7 @@ _NEAR = 0.13  # wider than a strand or a letter, narrower than a cheek's shadow
 _LIT = (0.25, 0.05)  # the difference in log brightness from lit skin
 _LIT_EXCESS = 0.06  # of lit skin over `Head.skin`; with more, the gloss of dark skin would lighten it
 
+_TRACE_REACH = (1.3, 1.3)  # radii of the ellipse in which features are traced
 _TRACE_SIGMA = 0.02  # a blur that removes noise
 _TRACE_RADIUS = 0.12  # half the height of an eye with its lashes
 _TRACE_DEPTH = (0.08, 0.42)  # in log brightness
@@ -133,7 +138,7 @@ def measure_matte(head: Head, visibility: Visibility, beard: float, before: Skin
         return replace(matte, erased=erased)
     # On a small face, the style's inner lines are scribbles, and the traced features take their place.
     core = fast_blur(cv.erode(matte.interior, square(_BORDER * head.grid.unit)), FINE)
-    undrawn *= visibility.skin.level
+    undrawn *= visibility.skin.level * _extent(head, _TRACE_REACH)
     return replace(matte, erased=erased + undrawn * core, traced=undrawn * matte.visible * _trace(head))
 
 
@@ -141,11 +146,14 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
     """The matte of one frame alone, with nothing erased or traced yet."""
     grid = head.grid
     border = square(_BORDER * grid.unit)
-    extent = _extent(head)
+    extent = _extent(head, _REACH)
     lenses = head.plane(GLASSES)
     # A lens may stand out from the face, so it counts only where the mesh has skin behind it.
     facial = head.plane(FACE) + lenses * zones.inside * max(eye.level for eye in visibility.eyes)
-    bare = facial + head.plane(SKIN)
+    # Beyond the face, what has another hue may be a scarf, or someone else.
+    akin = ramps(_length(head.relative, _NECK_GAMUT), *_IN_GAMUT)
+    facial *= np.maximum(_extent(head, _FACE_REACH), akin)
+    bare = (facial + head.plane(SKIN) * akin) * (1 - head.thin_objects)
 
     in_gamut = ramps(_length(head.relative, _GAMUT), *_IN_GAMUT)
     sure = ramps(bare, *_SURE) * in_gamut * extent
@@ -196,7 +204,12 @@ def _erase(head: Head, visibility: Visibility, beard: float, zones: _Zones, matt
     """How far the style's drawing gives way to the parts that are drawn from landmarks."""
     plain = visibility.form.level * zones.shaven * (1 - zones.features)
     erased = (zones.replaced + plain) * matte.interior * (1 - matte.rims)
-    for zone, eye in zip(head.eye_zones, visibility.eyes, strict=True):  # also behind glasses
+    eye_zones = head.eye_zones
+    if glasses := visibility.glasses.level:  # the middle of a lens has no rim, only the eye's creases
+        clear = glasses * ramps(cv.erode(matte.rims, square(_RIM_WIDTH * head.grid.unit)), *_SURE)
+        creases = [clear * head.grid.zone(lids, margin=_CREASE_MARGIN) for lids in head.face.lids]
+        eye_zones = list(np.maximum(eye_zones, creases))
+    for zone, eye in zip(eye_zones, visibility.eyes, strict=True):
         erased = np.maximum(erased, zone * matte.visible * opacity_of(eye))
     # The style's line along the jaw would double the drawn one.
     face = head.face
@@ -233,11 +246,11 @@ def _trace(head: Head) -> Array:
     return ramps(depth, *_TRACE_DEPTH)
 
 
-def _extent(head: Head) -> Array:
-    """The opacity that paint may have: 1 on the face, fading to 0 on the scalp and the neck."""
+def _extent(head: Head, radii: tuple[float, float]) -> Array:
+    """An ellipse around the face, with a soft edge."""
     points = head.grid.points
     x, y = head.probes.mean(0).tolist()
-    radius = np.sqrt(((points[:1, :, 0] - x) / _REACH[0]) ** 2 + ((points[:, :1, 1] - y) / _REACH[1]) ** 2)
+    radius = np.sqrt(((points[:1, :, 0] - x) / radii[0]) ** 2 + ((points[:, :1, 1] - y) / radii[1]) ** 2)
     return np.asarray(ramps(radius, *_REACH_FADE) * ramps(abs(points[:1, :, 0]), *_GRID_FADE))
 
 

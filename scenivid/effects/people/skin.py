@@ -163,8 +163,9 @@ def _shadow(cel: Cel, face: Face, character: Character, tone: Array) -> Mask:
 def _fringe_shadow(matte: SkinMatte) -> Array:
     """Above one half in the shadow of the hair."""
     rows, columns = np.indices(matte.hair.shape, np.float32)
-    rows -= matte.grid.unit * np.interp(matte.grid.points[:, :1, 1], _FRINGE_HEIGHTS, _FRINGE_SHADOW)
-    return np.asarray(cv.remap(fast_blur(matte.hair, 2 * FINE), columns, rows, cv2.INTER_LINEAR))
+    fall = np.interp(matte.grid.points[:, :1, 1], _FRINGE_HEIGHTS, _FRINGE_SHADOW) * matte.grid.unit
+    hair = fast_blur(matte.hair, 2 * FINE)
+    return np.asarray(cv.remap(hair, columns, rows - fall.astype(np.float32), cv2.INTER_LINEAR))
 
 
 def _form_shadows(face: Face, matte: SkinMatte, detail: float) -> Iterator[tuple[Array, float]]:

@@ -55,7 +55,7 @@ _PRECISE_UNITS = (
     40,
     48,
 )  # the `Face.unit` below which the precise models are dropped, and above which they run
-_PRECISE_UNITS_LARGEST = (18, 22)  # the same for the largest face, which is worth more time
+_PRECISE_UNITS_LARGEST = (16, 19)  # the same for the largest face, which is worth more time
 _SURE_DETECTION = 0.7  # the score from which a track begins without a mesh
 _PULL = 0.25  # the share of its distance to a detection that a track without a mesh covers in a frame
 

@@ -30,6 +30,7 @@ _LARGEST_SHARE = 0.3  # of one frame in the average, so that the drawing doesn't
 _NEARER = 1.5  # a face that has grown by this factor is measured again
 _GOOD_OPENING = (0.6, 0.85)  # of the eyes, as a share of the usual
 _GOOD_YAW = (0.7, 0.3)  # radians
+_GOOD_VIEW = (0.7, 0.9)  # the share of the mesh that nothing covers
 _RESOLVED = (22, 42)  # the `Face.unit` at which creases and the colour of an iris show
 
 # Facial hair and lips. Lists are mesh points.
@@ -108,12 +109,13 @@ class FaceTraits:
 
 
 def update_traits(before: FaceTraits | None, head: Head) -> FaceTraits:
-    """The traits after one more frame, which counts for little during a blink or in a turn."""
+    """The traits after one more frame, which counts for little in a blink, in a turn or if it is covered."""
     if before is not None and before.evidence >= _SETTLED:
         return replace(before, evidence=0.0) if head.face.unit > _NEARER * before.unit else before
     usual = before.eye_opening if before else head.face.openings.max()
     opened = head.face.openings.min() / max(usual, NARROWEST_EYE)
     weight = ramp(opened, *_GOOD_OPENING) * ramp(abs(head.face.yaw), *_GOOD_YAW)
+    weight *= ramp(head.at(head.visible, head.face.mesh).mean(), *_GOOD_VIEW)
     if before is None:
         return replace(_measure(head), evidence=weight)
     if weight < _LEAST_WEIGHT:

@@ -16,25 +16,28 @@ from scenivid.effects.people.fader import Fader
 from scenivid.effects.people.head import Head
 from scenivid.effects.people.tracking import MEMORY, SMALLEST_UNIT, FaceTrack
 from scenivid.imaging.filters import ramp
+from scenivid.perception.people_parser import ANIMAL
 
 _OPAQUE_FROM = 0.6  # the level up to which a feature dissolves
 _GROWS_FROM = 0.35  # the level from which it grows to anime's proportions
 
 # The parser's probability of a visible face.
-_HUMAN = (0.1, 0.3)  # over the whole face; a profile fills only half of the probes
+_HUMAN = (0.1, 0.3)  # over the whole face, minus an animal's; a profile fills only half of the probes
 _UNCOVERED = (0.4, 0.7)  # on a feature
 _GLIMPSED = (0.15, 0.35)  # on the second eye, which must match the first even if only a part of it shows
 
-_PRESENCE = (1.0, 6.0)  # the mesh model's logit
+_PRESENCE = (0.5, 4.5)  # the mesh model's logit
+_ADRIFT = 0.4  # the `FaceTrack.surprise` from which a lost mesh no longer lies on the face
+_HURRY = 1.6  # its features then leave this much faster
 _UNSEEN = (MEMORY / 2, 0)  # frames; the rest of the track's life is left for the handover
 _SIZE = (0.85 * SMALLEST_UNIT, SMALLEST_UNIT)
 _PITCH = (0.8, 0.65)  # radians
 
 # Yaw in radians. The mesh underestimates it: a full profile has about 1.
-_NOSE_YAW = (0.78, 0.66)  # beyond this, the nose is a part of the silhouette
+_NOSE_YAW = (0.66, 0.56)  # beyond this, the nose is a part of the silhouette
 _MOUTH_YAW = (0.88, 0.76)  # the same for the lips
 _SMALL_UNITS = (45, 65)
-_SMALL_YAWS = (0.2, 0.0)  # added to that at those sizes, because the style draws no lips on a small profile
+_SMALL_YAWS = (0.2, 0.0)  # added to both at those sizes, where the style draws no nose or lips
 _FAR_EYE_YAW = (0.9, 0.8)  # the eye is behind the nose
 _SIDE_VIEW = (0.7, 0.95)  # a ramp to a profile, in which the mesh easily slips
 _SIDE_DOUBT = 3.0  # subtracted from the logit there
@@ -87,11 +90,12 @@ def growth_of(part: Fader) -> float:
 
 
 def check_visibility(head: Head, track: FaceTrack, before: Visibility, step: float) -> Visibility:
-    """The state after one more frame, in which each level moves by at most `step`."""
+    """The state after one more frame, in which each level moves by `step`."""
     face = head.face
     turn = abs(face.yaw)
-    lips_show = ramp(turn - np.interp(face.unit, _SMALL_UNITS, _SMALL_YAWS), *_MOUTH_YAW)
-    human = ramp(head.at(head.visible, head.probes).mean(), *_HUMAN)
+    allowance = np.interp(face.unit, _SMALL_UNITS, _SMALL_YAWS)
+    lips_show = ramp(turn - allowance, *_MOUTH_YAW)
+    human = ramp((head.at(head.visible, head.probes) - head.probability(ANIMAL, head.probes)).mean(), *_HUMAN)
     skin = min(human, ramp(track.unseen, *_UNSEEN), ramp(face.unit, *_SIZE))
     presence = track.presence - _SIDE_DOUBT * ramp(turn, *_SIDE_VIEW)
     placed = min(skin, ramp(presence, *_PRESENCE), ramp(abs(face.pitch), *_PITCH))
@@ -103,16 +107,19 @@ def check_visibility(head: Head, track: FaceTrack, before: Visibility, step: flo
     pair = min(placed, ramp(shown.max(), *_UNCOVERED), ramp(_lens_tint(head), *_TINT) if glasses.on else 1)
     if pair and any(eye.on for eye in before.eyes):
         pair = placed = 1.0  # what comes back into view joins the rest
+    paint = before.skin.follow(skin, step)
+    if not track.has_mesh and (track.unseen or track.surprise > _ADRIFT):
+        step *= _HURRY
     eyes = tuple(
         eye.follow(min(pair, ramp(share, *_GLIMPSED), ramp(outwards * face.yaw, *_FAR_EYE_YAW)), step)
         for eye, share, outwards in zip(before.eyes, shown, OUTWARDS, strict=True)
     )
     nose, mouth = (ramp(head.at(head.visible, face.mesh[one]).mean(), *_UNCOVERED) for one in (_NOSE, LIPS))
     return Visibility(
-        skin=before.skin.follow(skin, step),
+        skin=paint,
         form=before.form.follow(min(placed, lips_show), step),
         eyes=eyes,
-        nose=before.nose.follow(min(placed, nose, ramp(turn, *_NOSE_YAW)), step),
+        nose=before.nose.follow(min(placed, nose, ramp(turn - allowance, *_NOSE_YAW)), step),
         mouth=before.mouth.follow(min(placed, mouth, lips_show), step),
         glasses=glasses,
     )
