@@ -31,8 +31,11 @@ from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.geometry import Array, View, compose
 from scenivid.effects.scene import Scene
 
-PORTRAITS, FRAMES, LINE_UP = 60, 40, 6
-_SIDE, _TILE = 512, 256
+PORTRAITS = 60
+FRAMES = 40
+LINE_UP = 6
+_SIDE = 512
+_TILE = 256
 _FACE = View.square(np.array([0, 0.4]), 3.0, _TILE)
 _OVAL = cv2.ellipse(np.zeros((_TILE, _TILE), np.uint8), ((128, 128), (190, 240), 0), 1, -1)[..., None]
 """Hides the background, the clothes and most of the hair, which would give a match away."""

@@ -66,7 +66,8 @@ class Mask:
         return Mask(factor * self.left, factor * self.top, values)
 
     def _overlap(self, other: Mask) -> tuple[Array, Array]:
-        left, top = max(self.left, other.left), max(self.top, other.top)
+        left = max(self.left, other.left)
+        top = max(self.top, other.top)
         mine, theirs = (one.values[top - one.top :, left - one.left :] for one in (self, other))
         height, width = map(min, mine.shape, theirs.shape)
         return mine[:height, :width], theirs[:height, :width]
@@ -201,7 +202,9 @@ class Cel:
 def stroke(path: Array, widths: Sequence[float], scale: float = 1.0) -> Array:
     """The outline of a brush stroke along `path`, [n, 2], whose width passes through `widths` · `scale`."""
     tangents = np.empty_like(path)
-    tangents[1:-1], tangents[0], tangents[-1] = path[2:] - path[:-2], path[1] - path[0], path[-1] - path[-2]
+    tangents[1:-1] = path[2:] - path[:-2]
+    tangents[0] = path[1] - path[0]
+    tangents[-1] = path[-1] - path[-2]
     lengths = np.hypot(tangents[:, 0], tangents[:, 1]) + 1e-9
     travelled = lengths.cumsum() - lengths[0]
     width = np.interp(travelled / travelled[-1] * (len(widths) - 1), range(len(widths)), widths) * scale

@@ -117,7 +117,7 @@ class _Eye:
 
 def draw_eyes(cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float) -> None:
     """Draw the eyes and the brows. `strength` goes from the filmed proportions, 0, to anime's, 1."""
-    colour = palette.white * iris_colour(character.traits.iris, character.visibility.glasses.level)
+    colour = palette.white.mean() * iris_colour(character.traits.iris, character.visibility.glasses.level)
     detail = detail_of(cel)
     for side, confidence in enumerate(character.visibility.eyes):
         if not confidence.level:

@@ -83,8 +83,10 @@ class View:
         # Reducing by a whole factor, from a multiple of it, is fast and doesn't shimmer when the box moves.
         factor = max(1, min(int(self.scale + 0.3), box[2] - box[0], box[3] - box[1]))
         factor -= factor % 2 * (factor > 2)  # halving is much faster than other factors
-        left, top = box[0] - box[0] % factor, box[1] - box[1] % factor
-        width, height = (box[2] - left) // factor, (box[3] - top) // factor
+        left = box[0] - box[0] % factor
+        top = box[1] - box[1] % factor
+        width = (box[2] - left) // factor
+        height = (box[3] - top) // factor
         image = region((left, top, left + width * factor, top + height * factor), (height, width))
         matrix = self.matrix / factor
         matrix[:, 2] += (0.5 - np.array([left, top])) / factor - 0.5
@@ -123,9 +125,12 @@ def rotation(angle: float) -> Array:
 
 def bounds(points: Array, size: tuple[int, int], margin: int = 0) -> Box | None:
     """The pixels of an image of `size` that surround the points; None if there are none."""
-    (left, top), (right, bottom) = points.min(0).tolist(), points.max(0).tolist()
-    x0, y0 = max(int(left) - margin, 0), max(int(top) - margin, 0)
-    x1, y1 = min(int(right) + 2 + margin, size[1]), min(int(bottom) + 2 + margin, size[0])
+    left, top = points.min(0).tolist()
+    right, bottom = points.max(0).tolist()
+    x0 = max(int(left) - margin, 0)
+    y0 = max(int(top) - margin, 0)
+    x1 = min(int(right) + 2 + margin, size[1])
+    y1 = min(int(bottom) + 2 + margin, size[0])
     return (x0, y0, x1, y1) if x0 < x1 and y0 < y1 else None
 
 
@@ -140,7 +145,8 @@ def _corner_cutting(count: int) -> Array:
     """Three rounds of Chaikin's algorithm as a matrix."""
     weights = np.eye(count)
     for _ in range(3):
-        here, following = weights[:-1], weights[1:]
+        here = weights[:-1]
+        following = weights[1:]
         cut = np.stack([3 * here + following, here + 3 * following], 1).reshape(-1, count) / 4
         weights = np.vstack([weights[:1], cut[1:-1], weights[-1:]])
     return weights

@@ -24,7 +24,7 @@ _GRID_BOX = (-2.0, -1.9, 2.0, 2.9)  # holds the face, the ears and the neck
 _PARSER_BOX = (-2.8, -2.4, 2.8, 3.2)  # also holds the hair and the collar
 _LENS = np.array([(-0.22, 0.05), (0, -0.07), (0.22, 0.05), (0, 0.17)])  # probes around the middle of an eye
 _EYE_MARGIN = 0.075  # how far the lashes reach beyond the lids' landmarks
-_LIP_MARGIN = 0.05  # the same for the lips
+LIP_MARGIN = 0.05  # the same for the lips
 _PROBES = np.mgrid[-0.8:0.8:13j, -0.7:0.8:13j].reshape(2, -1).T  # around the centre of a face
 _SKIN_RANK = 0.62  # the quantile of brightness that is lit skin: above features and shadows, below highlights
 _RANK_SPREAD = 0.25  # the quantiles on either side that are averaged with it
@@ -33,9 +33,11 @@ _WELL_EXPOSED = 0.4  # the mean level to which a darker face is raised for the m
 _LARGEST_GAIN = 3.0  # more would only amplify noise
 
 # A caption is made to be read: its strokes, or the gaps between them, are bright and stand out.
+# The structuring elements are in pixels of the fine grid.
 _LETTER_LUMA = 0.68
 _LETTER_CONTRAST = 0.22
-_LETTER_GAP = np.ones((3, 15), np.uint8)  # in pixels of the fine grid, like the next two
+_STEM = np.ones((1, 7), np.uint8)  # wider than an upright stroke; the gloss on a crease runs across
+_LETTER_GAP = np.ones((3, 15), np.uint8)
 _SHORTEST_WORD = np.ones((2, 23), np.uint8)
 _WORD_GAP = np.ones((1, 67), np.uint8)  # wider than a mouth
 _STRAW = -0.8  # a redness of `Head.relative` that not even teeth have
@@ -145,10 +147,14 @@ class Head:
             return np.zeros(self.grid.view.size, np.float32)
         luma = cv.transform(self.source, _OPPONENTS[:1])
         yellow = self.source[..., 1] - self.source[..., 2]
-        strokes = np.maximum(*(cv.morphologyEx(one, cv2.MORPH_TOPHAT, square(3)) for one in (luma, yellow)))
-        letters = (luma > _LETTER_LUMA) & (strokes > _LETTER_CONTRAST)
+        letters, stems = (
+            np.maximum(*(cv.morphologyEx(one, cv2.MORPH_TOPHAT, shape) for one in (luma, yellow)))
+            > _LETTER_CONTRAST
+            for shape in (square(3), _STEM)
+        )
+        letters &= (luma > _LETTER_LUMA) & (cv.dilate(stems.view(np.uint8), square(4)) > 0)
         # Eyes, teeth and rims are as bright, so a line of text is followed across them from both sides.
-        letters &= sum(self.eye_zones) + self.lip_zone + self.plane(GLASSES) < 0.5
+        letters &= sum(self.eye_zones) + self.lip_zone + cv.dilate(self.plane(GLASSES), square(5)) < 0.5
         words = cv.morphologyEx(letters.view(np.uint8), cv2.MORPH_CLOSE, _LETTER_GAP)
         words = cv.morphologyEx(words, cv2.MORPH_OPEN, _SHORTEST_WORD)
         lines = cv.dilate(cv.morphologyEx(words, cv2.MORPH_CLOSE, _WORD_GAP), square(2))
@@ -193,7 +199,7 @@ class Head:
     @cached_property
     def lip_zone(self) -> Array:
         """1 on the filmed lips and between them."""
-        return self.grid.zone(self.face.mesh[LIPS], margin=_LIP_MARGIN)
+        return self.grid.zone(self.face.mesh[LIPS], margin=LIP_MARGIN)
 
     @cached_property
     def _to_parts(self) -> Array:

@@ -34,7 +34,8 @@ _SKULL = [6, 168, 197, 195, 4, 143, 372, 127, 356, 9, 151, 116, 345, 109, 338]  
 
 def mesh_view(face: Face) -> View:
     """The view that the mesh model wants."""
-    low, high = face.mesh.min(0), face.mesh.max(0)
+    low = face.mesh.min(0)
+    high = face.mesh.max(0)
     centre = face.matrix @ [*(low + high) / 2, 1]
     return View.square(centre, _VIEW_SIDE * face.unit * (high - low).max(), MESH_SIDE, face.roll)
 
@@ -78,7 +79,8 @@ def with_eyes(models: PeopleModels, source: Canvas, points: Array) -> Face:
     eyes = []
     for side, (outer, inner) in enumerate(points[EYE_CORNERS]):
         across = (inner - outer) * (-1 if side else 1)
-        roll, width = np.arctan2(across[1], across[0]), float(np.linalg.norm(across))
+        roll = np.arctan2(across[1], across[0])
+        width = float(np.linalg.norm(across))
         view = View.square((outer + inner)[:2] / 2, _EYE_VIEW * width, EYE_SIDE, roll, mirror=bool(side))
         eyes.append(view.to_frame(models.eye(view.read(source))))
     lids = np.array(eyes)
@@ -89,7 +91,8 @@ def with_eyes(models: PeopleModels, source: Canvas, points: Array) -> Face:
 
 def advance(face: Face, warp: Warp) -> Face:
     """The face of the previous frame, moved along the optical flow."""
-    points, centre = face.points[:, :2], face.points[_SKULL, :2].mean(0)
+    points = face.points[:, :2]
+    centre = face.points[_SKULL, :2].mean(0)
     # At the silhouette, the flow is mixed with that of the background.
     inner = points + _INSET * (centre - points) * ramps(np.hypot(*(face.mesh - _MIDDLE).T), *_RIM)[:, None]
     shifts = warp.advance(inner) - inner
@@ -120,12 +123,15 @@ def filter_face(before: Face, seen: Face) -> Face:
 
     The head's rigid motion is filtered first, from many points, so that it doesn't count as expression.
     """
-    old, new = before.points[_SKULL], seen.points[_SKULL]
-    old_centre, new_centre = old.mean(0), new.mean(0)
+    old = before.points[_SKULL]
+    new = seen.points[_SKULL]
+    old_centre = old.mean(0)
+    new_centre = new.mean(0)
     left, stretch, right = np.linalg.svd((old - old_centre).T @ (new - new_centre))
     linear = left @ right * stretch.sum() / ((old - old_centre) ** 2).sum()
     moved = (before.points - old_centre) @ linear + new_centre
-    motion, expression = moved - before.points, seen.points - moved
+    motion = moved - before.points
+    expression = seen.points - moved
     travelled = np.sqrt((motion[_SKULL, :2] ** 2).sum(1).mean())
     near = before.mesh.astype(np.float32) / _NEIGHBOURS
     squares = (near**2).sum(1)

@@ -106,7 +106,7 @@ class People:
         matte = character.matte
         grid = cel.through(matte.grid.view.matrix)
         styled = cel.read(matte.grid.view)
-        palette = measure_palette(styled, matte)
+        palette = measure_palette(styled, face, matte)
         cel = replace(cel, saturation=palette.saturation)
         if matte.sheen.any():
             draw_sheen(

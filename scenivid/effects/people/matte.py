@@ -19,18 +19,19 @@ from scenivid.effects.people.hair import measure_sheen
 from scenivid.effects.people.head import FINE, Head, HeadGrid, regrid
 from scenivid.effects.people.jaw import Jaw, jaw_opacity, measure_jaw
 from scenivid.effects.people.visibility import Visibility, opacity_of
-from scenivid.imaging.filters import fast_blur, masked_mean, ramp, ramps, square
+from scenivid.imaging.filters import blur_within, fast_blur, masked_mean, ramp, ramps, square
 from scenivid.imaging.planes import cv
 from scenivid.perception.people_parser import FACE, GLASSES, HAIR, HAT, SKIN
 
 # The zones of the filmed features. Lists are mesh points, and a margin is how far a zone reaches beyond them.
 _SOCKETS = [[193, 55, 52, 46, 35, 228, 231, 245], [417, 285, 282, 276, 265, 448, 451, 465]]
 _NOSE = [168, 245, 47, 142, 203, 98, 2, 327, 423, 371, 277, 465, 4]
+_NOSE_TIP = [195, 49, 64, 98, 2, 327, 294, 279]  # lies in front of any glasses
 _BEARD = [93, 213, 207, 203, 1, 423, 427, 433, 323]  # the upper border of where facial hair grows
 _FOREHEAD = (0, -0.3)  # how far it reaches above the mesh
 _BROW_MARGIN = 0.07
 _CREASE_MARGIN = 0.17  # around the lids
-_RIM_WIDTH = 0.24  # from the border of `SkinMatte.rims` to the inner edge of a thick frame
+_RIM_WIDTH = 0.27  # from the border of `SkinMatte.rims` to the inner edge of a thick frame
 _NOSE_MARGIN = 0.03
 _BEARD_FADE = (-0.12, 0.08)  # below that border
 _BORDER = 0.08  # from the silhouette inwards, the style's lines always stay
@@ -55,6 +56,7 @@ _IN_GAMUT = (1.2, 0.7)  # in multiples of those
 _TOLERANCE = np.array([0.85, 0.24, 0.24], np.float32)  # between a pixel and the skin near it
 _TOLERATED = (-0.2, 0.2)  # what is left of that tolerance
 _BLEMISH = (3, 2)  # inside the face, a spot may differ by this many tolerances
+_HUELESS = (-1.3, -1.6)  # the log brightness of a shadow under the chin whose colour says nothing
 _NEAR = 0.13  # wider than a strand or a letter, narrower than a cheek's shadow
 _LIT = (0.25, 0.05)  # the difference in log brightness from lit skin
 _LIT_EXCESS = 0.06  # of lit skin over `Head.skin`; with more, the gloss of dark skin would lighten it
@@ -139,7 +141,9 @@ def measure_matte(head: Head, visibility: Visibility, beard: float, before: Skin
     # On a small face, the style's inner lines are scribbles, and the traced features take their place.
     core = fast_blur(cv.erode(matte.interior, square(_BORDER * head.grid.unit)), FINE)
     undrawn *= visibility.skin.level * _extent(head, _TRACE_REACH)
-    return replace(matte, erased=erased + undrawn * core, traced=undrawn * matte.visible * _trace(head))
+    return replace(
+        matte, erased=erased + undrawn * core, traced=undrawn * ramps(matte.visible, *_LIKELY) * _trace(head)
+    )
 
 
 def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> SkinMatte:
@@ -150,13 +154,15 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
     lenses = head.plane(GLASSES)
     # A lens may stand out from the face, so it counts only where the mesh has skin behind it.
     facial = head.plane(FACE) + lenses * zones.inside * max(eye.level for eye in visibility.eyes)
+    bare = (facial + head.plane(SKIN)) * (1 - head.thin_objects)
     # Beyond the face, what has another hue may be a scarf, or someone else.
-    akin = ramps(_length(head.relative, _NECK_GAMUT), *_IN_GAMUT)
-    facial *= np.maximum(_extent(head, _FACE_REACH), akin)
-    bare = (facial + head.plane(SKIN) * akin) * (1 - head.thin_objects)
+    akin = blur_within(ramps(_length(head.relative, _NECK_GAMUT), *_IN_GAMUT), bare, _NEAR * grid.unit)
+    extent *= np.maximum(facial * _extent(head, _FACE_REACH), ramps(akin, *_LIKELY))
 
     in_gamut = ramps(_length(head.relative, _GAMUT), *_IN_GAMUT)
-    sure = ramps(bare, *_SURE) * in_gamut * extent
+    # Below the eyes, a lamp may give half of the face any colour.
+    cheeks = zones.inside * facial * (grid.points[..., 1] > 0)
+    sure = ramps(bare, *_SURE) * np.maximum(in_gamut, cheeks) * extent
     sure *= 1 - visibility.form.level * np.maximum.reduce([*head.eye_zones, head.lip_zone])
     nearby = masked_mean(head.relative, sure, _NEAR * grid.unit)
     unlike = _length(head.relative - nearby, _TOLERANCE)
@@ -164,7 +170,8 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
     plausible = ramps(unlike, *_BLEMISH)
     interior = ramps(cv.erode(head.visible, border), *_LIKELY)
     interior *= np.maximum(plausible * ramps(facial, *_LIKELY), zones.replaced)
-    bare = cv.erode(bare * np.maximum(plausible, in_gamut), square(_BORDER * grid.unit / 2))
+    bare *= np.maximum.reduce([plausible, in_gamut, ramps(head.brightness, *_HUELESS)])
+    bare = cv.erode(bare, square(_BORDER * grid.unit / 2))
     return SkinMatte(
         grid=grid,
         visible=ramps(head.visible, *_SHOWS),
@@ -176,7 +183,7 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
         traced=np.zeros_like(skin),
         rims=ramps(cv.dilate(lenses, border), *_POSSIBLE) * visibility.glasses.level,
         hair=ramps(head.plane(HAIR) + head.plane(HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
-        lit=sure * facial * ramps(abs(head.brightness - _LIT_EXCESS), *_LIT),
+        lit=sure * in_gamut * facial * ramps(abs(head.brightness - _LIT_EXCESS), *_LIT),
         light=nearby[..., 0] - _LIT_EXCESS,
         jaw=jaw,
         sheen=measure_sheen(head),
@@ -208,6 +215,8 @@ def _erase(head: Head, visibility: Visibility, beard: float, zones: _Zones, matt
     if glasses := visibility.glasses.level:  # the middle of a lens has no rim, only the eye's creases
         clear = glasses * ramps(cv.erode(matte.rims, square(_RIM_WIDTH * head.grid.unit)), *_SURE)
         creases = [clear * head.grid.zone(lids, margin=_CREASE_MARGIN) for lids in head.face.lids]
+        tip = glasses * head.grid.zone(head.face.mesh[_NOSE_TIP], margin=_NOSE_MARGIN)
+        erased = np.maximum(erased, tip * matte.interior * opacity_of(visibility.nose))
         eye_zones = list(np.maximum(eye_zones, creases))
     for zone, eye in zip(eye_zones, visibility.eyes, strict=True):
         erased = np.maximum(erased, zone * matte.visible * opacity_of(eye))

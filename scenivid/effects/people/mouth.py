@@ -9,9 +9,10 @@ from scenivid.effects.people.cel import Cel, between
 from scenivid.effects.people.character import Character
 from scenivid.effects.people.distance import detail_of, distance_of
 from scenivid.effects.people.expression import Expression
-from scenivid.effects.people.face import LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, OUTWARDS, Face
+from scenivid.effects.people.face import LIP_BOTTOM, LIP_TOP, LIPS, MOUTH_BOTTOM, MOUTH_TOP, OUTWARDS, Face
 from scenivid.effects.people.features import TAPER
 from scenivid.effects.people.geometry import Array, curve, ellipse, mix
+from scenivid.effects.people.head import LIP_MARGIN
 from scenivid.effects.people.palette import FacePalette
 from scenivid.effects.people.visibility import growth_of, opacity_of
 from scenivid.imaging.filters import ramp
@@ -42,6 +43,7 @@ _DISTANT_COVER = 0.5  # the share of their opacity that distant lips keep
 _PALEST_LIPS = (1.0, 0.82, 0.9)  # factors of the skin's RGB
 _DARKEST_LIPS = (0.72, 0.2, 0.2)  # anything darker was a moustache or a shadow
 _UPPER_LIP = (0.86, 0.78, 0.78)  # factors of the lower one's
+_IN_BEARD = 0.86  # a factor of both, which would otherwise glow against the hair
 _THROAT = (0.4, 0.12, 0.15)  # factors of white
 _TONGUE = (0.82, 0.42, 0.43)
 _TONGUE_RADII = (0.3, 0.45)  # shares of the opening's width and height
@@ -51,7 +53,7 @@ _TEETH = (0.05, 0.75)  # a ramp of `Expression.teeth` to their share of that hei
 def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float) -> None:
     """The lips in the person's colour, and a line or an opening between them.
 
-    In a beard, the filmed mouth can't be painted out, so the drawn one keeps its size and covers it.
+    In a beard, the filmed lips are first painted out in the beard's colour.
     """
     confidence = character.visibility.mouth
     if not confidence.level:
@@ -59,13 +61,17 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
     expression = character.expression
     beard = character.beard.level
     detail = detail_of(cel)
-    upper, top, bottom, lower = _shape_mouth(face, expression, strength, growth_of(confidence) * (1 - beard))
-    lips = character.traits.lips.clip(_DARKEST_LIPS, _PALEST_LIPS)
+    upper, top, bottom, lower = _shape_mouth(face, expression, strength, growth_of(confidence))
+    lips = character.traits.lips.clip(_DARKEST_LIPS, _PALEST_LIPS) * mix(1, _IN_BEARD, beard)
     lipstick = max(ramp(lips[0] / lips[1], *_LIPSTICK), expression.pout)
-    cover = max(float(mix(*_LIP_COVER, lipstick) * mix(1, _DISTANT_COVER, distance_of(cel))), beard)
+    cover = float(mix(*_LIP_COVER, lipstick) * mix(1, _DISTANT_COVER, distance_of(cel)))
     under_lip = lower[len(lower) // 3 : -(len(lower) // 3)]
     with cel.group(opacity_of(confidence)):
         cel.line(under_lip + (0, cel.pen), _UNDER_LIP_WIDTHS, palette.shade, detail * (1 - beard))
+        if beard:
+            grid = character.matte.grid
+            filmed = grid.zone(face.mesh[LIPS], margin=LIP_MARGIN)
+            cel.paint(cel.through(grid.view.matrix).image(filmed), palette.whiskers, beard)
         cel.fill(between(upper, top), palette.of(lips * _UPPER_LIP), cover)
         cel.fill(between(bottom, lower), palette.of(lips), cover)
         cel.line(under_lip, TAPER, palette.line, detail * ramp(face.lip_thickness, *_FULL_LIPS))

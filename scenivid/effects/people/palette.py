@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from scenivid.effects.people.face import LIPS, Face
 from scenivid.effects.people.geometry import Array, mix
 from scenivid.effects.people.matte import SkinMatte
 from scenivid.imaging.colour import LUMA
@@ -18,6 +19,7 @@ _LINE_ON_DARK = (0.14, 0.09, 0.09)
 _LINE_ON_LIGHT = (0.34, 0.2, 0.2)
 _LIGHT_SKIN = (0.3, 0.7)  # a ramp of the skin's luma between those two
 _COLOURED = (0.04, 0.16)  # a ramp of the style's chroma from monochrome to colour
+_AROUND_LIPS = np.array([1.15, 1.45])  # where a beard is sampled, in their width and height
 
 _SKIN_PEAKS = (0, 0.22, 0.34, 0.62, 0.8, 1)  # the skin's brightest channel
 _WHITE_LEVELS = (0.04, 0.36, 0.66, 0.84, 0.93, 1.0)  # white next to each of those
@@ -26,8 +28,8 @@ _WHITE_TINTS = (0.6, 0.2, 0.12)  # the share of the skin's hue in white, for eac
 _HIGHLIGHT = 1.15  # a reflection divided by white
 
 _DARK_IRIS = (0.3, 0.18, 0.13)
-_PALE_IRIS = (0.2, 0.36)  # a ramp of the filmed luma, from which the hue counts
-_GLARE = 0.7  # a factor of that luma behind glasses, whose reflections add to it
+_PALE_IRIS = (0.21, 0.35)  # a ramp of the filmed luma, from which the hue counts
+_GLARE = 0.55  # a factor of that luma behind glasses, whose reflections add to it
 _IRIS_LUMAS = (0.28, 0.42)  # the range of a pale iris's paint
 _IRIS_CHROMA = 1.7  # the drawn saturation divided by the filmed one; grey stays grey
 
@@ -38,6 +40,8 @@ class FacePalette:
 
     skin: Array
     shade: Array
+    whiskers: Array
+    """What the style drew around the lips."""
     line: Array
     ink: Array
     """Lashes and pupils."""
@@ -52,7 +56,7 @@ class FacePalette:
         return np.asarray((self.skin * relative).clip(0, 1))
 
 
-def measure_palette(styled: Array, matte: SkinMatte) -> FacePalette:
+def measure_palette(styled: Array, face: Face, matte: SkinMatte) -> FacePalette:
     """The paints for a face, from the stylized frame on its head grid, RGB."""
     weights = matte.lit.ravel() + 1e-6
     skin = np.einsum("i,ic", weights, styled.reshape(-1, 3)) / weights.sum()
@@ -63,7 +67,11 @@ def measure_palette(styled: Array, matte: SkinMatte) -> FacePalette:
     white = np.interp(peak, _SKIN_PEAKS, _WHITE_LEVELS) * mix(
         1, skin / peak, np.interp(np.median(skin) / peak, _SKIN_PALLORS, _WHITE_TINTS)
     )
-    return FacePalette(skin, shade, line, skin * _INK, white, np.minimum(white * _HIGHLIGHT, 1), saturation)
+    lips = face.mesh[LIPS]
+    whiskers = matte.grid.at(styled, mix(lips.mean(0), lips, _AROUND_LIPS)).mean(0)
+    return FacePalette(
+        skin, shade, whiskers, line, skin * _INK, white, np.minimum(white * _HIGHLIGHT, 1), saturation
+    )
 
 
 def iris_colour(filmed: Array, glasses: float) -> Array:

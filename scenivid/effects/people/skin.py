@@ -51,10 +51,8 @@ _AIRBRUSHED = (-0.05, -0.8)
 # The style's own shading: its luma divided by the paint's.
 _TONE_SIGMA = 0.04  # a blur that removes its texture
 _STYLE_SHADE = (0.92, 0.8)  # what becomes the shadow tone
-_DEEP_SHADOW = (
-    0.45,
-    0.68,
-)  # darker skin around the face is left to the style, because paint would glow there
+_DEEP_SHADOW = (0.45, 0.68)
+"""Darker skin around the face is left to the style, because paint would glow there."""
 _GLARING = (2.0, 1.5)  # anything brighter is an earring or an earphone
 
 _DETAIL = 0.2  # side of a median filter; what it removes is a line, a rim, a letter or a jewel
@@ -75,9 +73,8 @@ def paint_skin(
     """
     matte = character.matte
     visibility = character.visibility
-    factor = (
-        cel.canvas.step if character.close_up and not visibility.glasses.level else 1
-    )  # rims would be jagged
+    may_halve = character.close_up and not visibility.glasses.level  # rims would be jagged
+    factor = cel.canvas.step if may_halve else 1
     small = cel.halve() if factor > 1 else cel
     luma = np.asarray(styled @ LUMA, np.float32)
     around = cv.medianBlur(to_uint8(luma), round(_DETAIL * matte.grid.unit) | 1) / np.float32(255) + _BLACK
@@ -119,9 +116,8 @@ def _cover(cel: Cel, character: Character, around: Array, tone: Array) -> Mask:
     """The opacity of the paint: bare skin without the style's lines, and all that is erased."""
     matte = character.matte
     grid = cel.through(matte.grid.view.matrix)
-    opacity = (
-        matte.opacity * ramps(tone, *_DEEP_SHADOW) * ramps(tone, *_GLARING) * character.visibility.skin.level
-    )
+    opacity = matte.opacity * character.visibility.skin.level
+    opacity *= ramps(tone, *_DEEP_SHADOW) * ramps(tone, *_GLARING)
     cover = grid.image(matte.erased + np.float32(1e-6) * (opacity * matte.skin > 0))
     bare = grid.region(fast_blur(matte.skin, FINE) - 0.5) * grid.image(opacity)
     if bare.values.size:

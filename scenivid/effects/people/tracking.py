@@ -51,12 +51,11 @@ MEMORY = 30
 _FOUND = 3.0  # the mesh model's logit at which its landmarks are first accepted
 _LOST = 0.0  # the logit below which they slip off the face
 _PRECISE_PRESENCE = (0.0, 5.0)  # a ramp of Face Landmarker's logit to the weight of its landmarks
-_PRECISE_UNITS = (
-    40,
-    48,
-)  # the `Face.unit` below which the precise models are dropped, and above which they run
+_PRECISE_UNITS = (40, 48)
+"""The `Face.unit` below which the precise models are dropped, and above which they run."""
 _PRECISE_UNITS_LARGEST = (16, 19)  # the same for the largest face, which is worth more time
-_SURE_DETECTION = 0.7  # the score from which a track begins without a mesh
+_PRECISE_YAW = (0.88, 0.72)  # a ramp of the yaw to their weight: in profile, their eyelids flutter
+_SURE_DETECTION = 0.6  # the score from which a track begins without a mesh
 _PULL = 0.25  # the share of its distance to a detection that a track without a mesh covers in a frame
 
 _APART = 1.4  # head units between two faces that are not the same; cheek to cheek, there are more than two
@@ -184,6 +183,7 @@ class Tracker:
             precise=track.precise.follow(_needs_precision(track.face.unit, is_largest), self.step),
         )
         may_coast = track.coasted < _COASTING_FRAMES and (track.coasted + 2) * self.step < _COASTING_STEP
+        may_coast &= track.has_mesh or not detections
         if may_coast and track.staleness and not track.precise.level:
             unseen = track.unseen + 1 if track.unseen else 0
             return replace(track, face=shifted, coasted=track.coasted + 1, unseen=unseen)
@@ -224,6 +224,7 @@ class Tracker:
         """The landmarks and their logit. `precision` is the weight of the precise models."""
         points, presence = settle(self.models, self.source, view)
         rough = with_mesh_eyes(points)
+        precision *= ramp(abs(rough.yaw), *_PRECISE_YAW)
         if not precision:
             return rough, presence
         view = mesh_view(rough) if presence > _FOUND else view
@@ -296,7 +297,8 @@ def _distinct(tracks: list[FaceTrack]) -> list[FaceTrack]:
     """
     kept: list[FaceTrack] = []
     for track in sorted(
-        tracks, key=lambda one: (one.unseen, one.snapshot is None, one.surprise, -one.presence)
+        tracks,
+        key=lambda one: (one.unseen, one.snapshot is None, not one.has_mesh, one.surprise, -one.presence),
     ):
         if all(_distance(track.face.centre, one.face) > _APART for one in kept):
             kept.append(track)
@@ -309,5 +311,5 @@ def _is_phantom(track: FaceTrack, other: FaceTrack) -> bool:
     is_near = _distance(track.face.centre, other.face) < _PHANTOM_REACH
     is_turned = np.cos(track.face.roll - other.face.roll) < _PHANTOM_COSINE
     return bool(
-        is_near and is_turned and not other.unseen and track.face.unit < _PHANTOM_SIZE * other.face.unit
+        is_near and is_turned and other.has_mesh and track.face.unit < _PHANTOM_SIZE * other.face.unit
     )

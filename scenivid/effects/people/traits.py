@@ -174,11 +174,13 @@ def _facial_hair(head: Head) -> float:
 
 def _eyes(head: Head) -> tuple[Array, float, float]:
     """The colour of the iris, the lashes and the crease."""
-    face, patches = head.face, np.empty((2, *_EYE.size, 3))
+    face = head.face
+    patches = np.empty((2, *_EYE.size, 3))
     for patch, lids, width in zip(patches, face.lids, face.eye_widths, strict=True):
         eye = compose(face.matrix, np.column_stack([np.diag([lids[0, 0] - lids[8, 0], width]), lids[16]]))
         patch[:] = head.divide_by_skin(View(compose(eye, _EYE.matrix), _EYE.size).read(head.frame))
-    luma, ring = patches @ LUMA, patches[:, _IRIS].reshape(-1, 3)
+    luma = patches @ LUMA
+    ring = patches[:, _IRIS].reshape(-1, 3)
     order = np.argsort(ring @ LUMA, kind="stable")  # the brightest are reflections
     iris = ring[order[len(order) // 5 : len(order) * 3 // 5]].mean(0)
     # The whites show the lamp's colour, and also the exposure unless they are shaded.

@@ -13,6 +13,7 @@ import numpy as np
 
 from scenivid.effects.people.face import LIPS, OUTWARDS
 from scenivid.effects.people.fader import Fader
+from scenivid.effects.people.geometry import Array
 from scenivid.effects.people.head import Head
 from scenivid.effects.people.tracking import MEMORY, SMALLEST_UNIT, FaceTrack
 from scenivid.imaging.filters import ramp
@@ -44,14 +45,15 @@ _SIDE_DOUBT = 3.0  # subtracted from the logit there
 
 _ACROSS_EYE = np.linspace((0, -0.2), (0, 0.2), 11)[:, None]  # from the lid to the cheek, in head units
 _EYE_RATIO = 3.0  # side light or a wink can make one eye this much fainter
-_MISMATCH = (0.36, 0.1)
+_MISMATCH = (0.36, 0.1)  # the contrast by which the other eye exceeds that ratio
 _RESOLVED = (30, 45)  # a ramp of `Face.unit`; smaller eyes have no reliable contrast
 
 _NOSE = [1, 4, 5, 195, 98, 327]  # mesh points
 _GLASSES = (0.15, 0.45)  # `Head.glasses`
 _BELOW_LIDS = (0, 0.1)  # where a lens shows plain skin, in head units
 _DARK_LENS = (0.65, 0.3, 0.3)  # `Head.relative` of sunglasses, which the parser doesn't tell from clear ones
-_TINT = (1.3, 1.0)  # in multiples of that
+_TINT = (1.4, 1.0)  # in multiples of that
+_CLARITY = (-0.8, -0.2)  # an eye's contrast minus its lens's darkness; the range is wide enough for a blink
 
 
 @dataclass(frozen=True)
@@ -93,52 +95,58 @@ def check_visibility(head: Head, track: FaceTrack, before: Visibility, step: flo
     """The state after one more frame, in which each level moves by `step`."""
     face = head.face
     turn = abs(face.yaw)
-    allowance = np.interp(face.unit, _SMALL_UNITS, _SMALL_YAWS)
-    lips_show = ramp(turn - allowance, *_MOUTH_YAW)
-    human = ramp((head.at(head.visible, head.probes) - head.probability(ANIMAL, head.probes)).mean(), *_HUMAN)
-    skin = min(human, ramp(track.unseen, *_UNSEEN), ramp(face.unit, *_SIZE))
-    presence = track.presence - _SIDE_DOUBT * ramp(turn, *_SIDE_VIEW)
-    placed = min(skin, ramp(presence, *_PRESENCE), ramp(abs(face.pitch), *_PITCH))
+    human = (head.at(head.visible, head.probes) - head.probability(ANIMAL, head.probes)).mean()
+    found = min(ramp(human, *_HUMAN), ramp(track.unseen, *_UNSEEN), ramp(face.unit, *_SIZE))
+    skin = before.skin.follow(found, step)
     glasses = before.glasses.follow(ramp(head.glasses, *_GLASSES), step) if track.has_mesh else before.glasses
 
-    shown = head.at(head.visible, face.lids).mean(1)
-    if not glasses.on and shown.min() > _UNCOVERED[0] and turn < _SIDE_VIEW[0]:
-        placed = min(placed, ramp(_eye_mismatch(head), *_MISMATCH))
-    pair = min(placed, ramp(shown.max(), *_UNCOVERED), ramp(_lens_tint(head), *_TINT) if glasses.on else 1)
+    eye_shares = head.at(head.visible, face.lids).mean(1)
+    presence = track.presence - _SIDE_DOUBT * ramp(turn, *_SIDE_VIEW)
+    placed = min(found, ramp(presence, *_PRESENCE), ramp(abs(face.pitch), *_PITCH))
+    if not glasses.on and eye_shares.min() > _UNCOVERED[0] and turn < _SIDE_VIEW[0]:
+        placed = min(placed, _eyes_match(head))
+    pair = min(placed, ramp(eye_shares.max(), *_UNCOVERED), _lenses_are_clear(head) if glasses.on else 1)
     if pair and any(eye.on for eye in before.eyes):
         pair = placed = 1.0  # what comes back into view joins the rest
-    paint = before.skin.follow(skin, step)
     if not track.has_mesh and (track.unseen or track.surprise > _ADRIFT):
         step *= _HURRY
     eyes = tuple(
         eye.follow(min(pair, ramp(share, *_GLIMPSED), ramp(outwards * face.yaw, *_FAR_EYE_YAW)), step)
-        for eye, share, outwards in zip(before.eyes, shown, OUTWARDS, strict=True)
+        for eye, share, outwards in zip(before.eyes, eye_shares, OUTWARDS, strict=True)
     )
+
+    turn -= np.interp(face.unit, _SMALL_UNITS, _SMALL_YAWS)
+    form = min(placed, ramp(turn, *_MOUTH_YAW))
     nose, mouth = (ramp(head.at(head.visible, face.mesh[one]).mean(), *_UNCOVERED) for one in (_NOSE, LIPS))
+    is_hidden = not placed and not mouth  # what is left of the mouth would lie on what covers it
     return Visibility(
-        skin=paint,
-        form=before.form.follow(min(placed, lips_show), step),
+        skin=skin,
+        form=before.form.follow(form, step),
         eyes=eyes,
-        nose=before.nose.follow(min(placed, nose, ramp(turn - allowance, *_NOSE_YAW)), step),
-        mouth=before.mouth.follow(min(placed, mouth, lips_show), step),
+        nose=before.nose.follow(min(placed, nose, ramp(turn, *_NOSE_YAW)), step),
+        mouth=Fader() if is_hidden else before.mouth.follow(min(form, mouth), step),
         glasses=glasses,
     )
 
 
-def _eye_mismatch(head: Head) -> float:
-    """Positive if one eye is a much fainter valley than the other, in log brightness.
+def _eyes_match(head: Head) -> float:
+    """Evidence that no other face covers an eye, as in a kiss. To the parser, both are visible faces."""
+    fainter, darker = np.sort(_eye_contrasts(head))
+    return ramp((darker - _EYE_RATIO * fainter) * ramp(head.face.unit, *_RESOLVED), *_MISMATCH)
 
-    That happens when another face covers it, as in a kiss. To the parser, both are visible faces.
-    """
+
+def _lenses_are_clear(head: Head) -> float:
+    """Evidence against sunglasses: the skin keeps its colour behind a lens, and the near eye shows."""
+    tints = np.median(head.at(head.relative, head.face.lids[:, 1:8] + _BELOW_LIDS), axis=1)
+    tint = np.linalg.norm(tints / _DARK_LENS, axis=1).min()
+    clarity = (_eye_contrasts(head) + tints[:, 0])[head.face.near_side]
+    return min(ramp(tint, *_TINT), ramp(clarity, *_CLARITY))
+
+
+def _eye_contrasts(head: Head) -> Array:
+    """How much darker each eye is than the skin above and below it, in log brightness, [2]."""
     lids = head.face.lids
     middles = ((lids[:, 1:8] + lids[:, 9:16]) / 2).reshape(-1, 2)
     profiles = head.at(head.brightness, middles + _ACROSS_EYE)
     depths = np.minimum(profiles[:4].max(0), profiles[-4:].max(0)) - profiles[3:-3].min(0)
-    fainter, darker = sorted(np.median(depths.reshape(2, -1), axis=1))
-    return float(darker - _EYE_RATIO * fainter) * ramp(head.face.unit, *_RESOLVED)
-
-
-def _lens_tint(head: Head) -> float:
-    """How much the clearer lens changes the colour of the skin behind it."""
-    tints = np.median(head.at(head.relative, head.face.lids[:, 1:8] + _BELOW_LIDS), axis=1)
-    return float(np.linalg.norm(tints / _DARK_LENS, axis=1).min())
+    return np.asarray(np.median(depths.reshape(2, -1), axis=1))
