@@ -1,1 +1,1 @@
-"""Anime faces (`layer`) and the person matte of `--only` (`only`)."""
+"""Anime faces: `--faces anime`. docs/design.md lists the steps."""

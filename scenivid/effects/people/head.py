@@ -157,7 +157,7 @@ class Head:
         letters &= sum(self.eye_zones) + self.lip_zone + cv.dilate(self.plane(GLASSES), square(5)) < 0.5
         words = cv.morphologyEx(letters.view(np.uint8), cv2.MORPH_CLOSE, _LETTER_GAP)
         words = cv.morphologyEx(words, cv2.MORPH_OPEN, _SHORTEST_WORD)
-        lines = cv.dilate(cv.morphologyEx(words, cv2.MORPH_CLOSE, _WORD_GAP), square(2))
+        lines = cv.dilate(cv.morphologyEx(words, cv2.MORPH_CLOSE, _WORD_GAP), square(3))
         straw = (self.relative[..., 1] < _STRAW) & (self.source[..., 0] < luma) & (self.lip_zone > 0)
         return np.asarray(cv.dilate(lines | straw, square(1)), np.float32)
 

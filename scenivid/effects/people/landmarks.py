@@ -7,8 +7,8 @@ import numpy as np
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.face import EYE_CORNERS, EYE_RINGS, Face
 from scenivid.effects.people.geometry import Array, View, compose, follow_share, map_points
+from scenivid.effects.people.grid_flow import Warp
 from scenivid.effects.people.head import brighten
-from scenivid.effects.people.history import Warp
 from scenivid.imaging.filters import ramps
 from scenivid.perception.people import EYE_SIDE, MESH_SIDE, PeopleModels
 

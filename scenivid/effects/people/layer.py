@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
@@ -30,8 +31,15 @@ _LARGEST_STEP = 0.5  # of a `Fader` within a shot, however low the frame rate
 class People:
     """Redraws each face as an anime character's, over what the style drew."""
 
-    def __init__(self, parser: Parser, models: PeopleModels, strength: float = 1.0) -> None:
-        """`strength` goes from the filmed proportions, 0, to anime's, 1."""
+    def __init__(
+        self,
+        parser: Parser,
+        models: PeopleModels,
+        strength: float = 1.0,
+        select: Callable[[Scene, list[FaceTrack]], list[FaceTrack]] = lambda scene, tracks: tracks,
+    ) -> None:
+        """`strength` goes from the filmed proportions, 0, to anime's, 1. `select` may drop tracks."""
+        self._select = select
         self._parser = parser
         self._models = models
         self._strength = strength
@@ -63,7 +71,8 @@ class People:
         detections = search_frame(self._models, source, frames)
         with scene.turn.in_order("face tracking"):
             tracker = Tracker(self._models, source, scene.motion, step)
-            self.tracks = tracks = tracker.follow(self.tracks if frames else [], detections)
+            tracks = tracker.follow(self.tracks if frames else [], detections)
+            self.tracks = tracks = self._select(scene, tracks)
         due = [track for track in tracks if not (track.is_unchanged or track.staleness)]
         parts = {track.number: parse_head(self._parser, source, track.face, track.grid) for track in due}
         with scene.turn.in_order("face observation"):

@@ -24,8 +24,8 @@ from scenivid.effects.people.geometry import (
     rotation,
     sample_at,
 )
+from scenivid.effects.people.grid_flow import Warp
 from scenivid.effects.people.head import COARSE_GRID, FINE_GRID, HeadGrid
-from scenivid.effects.people.history import Warp
 from scenivid.effects.people.landmarks import (
     advance,
     advance_rigidly,
