@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import cache
 from pathlib import Path
+from typing import NamedTuple
 
 import cv2
 import numpy as np
@@ -24,9 +25,19 @@ from scenivid.video.patterns import is_numbered
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.writing.writer import WriterSettings, open_writer
 
+
+class Framing(NamedTuple):
+    """Where a crop lies, in fractions of the frame's width and height."""
+
+    x: float
+    y: float
+    min_width: float = 0.0
+    """A crop that would be narrower shows this width, with blurred bars above and below."""
+
+
 Point = tuple[float, float]
 """x and y as fractions of the frame's width and height."""
-Focus = Callable[[float], Point]
+Focus = Callable[[float], Point | Framing]
 """From seconds after the first frame to the point on which a crop is centred."""
 CENTRE: Point = 0.5, 0.5
 SHAPES = {"9:16": (9, 16), "4:5": (4, 5), "1:1": (1, 1), "source": None}
@@ -37,6 +48,10 @@ _REST, _SWEEP = 0.15, 0.3
 """Fractions of a period for which the wipe rests at the start, and which it takes to cross the frame."""
 _MAX_WIDTH = 1080
 """In pixels; the usual width of phone videos."""
+_BAR_PIXELS = 24
+"""Side to which the image behind blurred bars is reduced."""
+_BAR_BRIGHTNESS = 0.6
+"""Factor that sets the bars apart from the image."""
 _LABELS = "Before", "After"
 
 
@@ -205,7 +220,9 @@ def _repeated_wipe(time_s: float, length_s: float) -> float:
     return 1 - ease(ramp(phase, _REST, _REST + _SWEEP))
 
 
-def _crop_to_fill(image: Pixels, pixel_aspect: float, layout: _Layout, focus: Point | float) -> Pixels:
+def _crop_to_fill(
+    image: Pixels, pixel_aspect: float, layout: _Layout, focus: Point | Framing | float
+) -> Pixels:
     """Scale an image to cover a part of the layout, and crop it around a point or at a position."""
     size = np.array([layout.part_width, layout.part_height])
     sides = np.array(image.shape[:0:-1])
@@ -213,6 +230,13 @@ def _crop_to_fill(image: Pixels, pixel_aspect: float, layout: _Layout, focus: Po
         return image[:, : size[1], : size[0]]
     ratio = size[0] * sides[1] / (size[1] * sides[0] * pixel_aspect)
     extent = sides * np.minimum((ratio, 1 / ratio), 1)
+    if isinstance(focus, Framing):
+        width = min(focus.min_width, 1) * sides[0]
+        rows = max(round(size[1] * extent[0] / max(width, extent[0])), 1)
+        focus = focus.x, focus.y
+        if rows < size[1]:
+            wide = _crop_to_fill(image, pixel_aspect, replace(layout, part_height=rows), focus)
+            return _with_blurred_bars(wide, layout.part_height)
     corner = focus * sides - extent / 2 if isinstance(focus, tuple) else focus * (sides - extent)
     corner = np.clip(corner, 0, sides - extent)
     if (extent > 1.3 * size).any():
@@ -223,6 +247,18 @@ def _crop_to_fill(image: Pixels, pixel_aspect: float, layout: _Layout, focus: Po
     matrix = np.column_stack([np.diag(extent / size), corner + extent / size / 2 - 0.5])
     how = {"flags": cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP, "borderMode": cv2.BORDER_REPLICATE}
     return np.stack([cv.warpAffine(plane, matrix, size, **how) for plane in image])
+
+
+def _with_blurred_bars(image: Pixels, height: int) -> Pixels:
+    """Centre an image before a blurred and stretched copy of that height."""
+    _, rows, width = image.shape
+    padded = np.empty((3, height, width), image.dtype)
+    for plane, out in zip(image, padded, strict=True):
+        small = cv.resize(plane, (_BAR_PIXELS, _BAR_PIXELS), interpolation=cv2.INTER_AREA)
+        out[:] = cv.resize(cv.GaussianBlur(small * np.float32(_BAR_BRIGHTNESS), (0, 0), 2), (width, height))
+    top = (height - rows) // 2
+    padded[:, top : top + rows] = image
+    return padded
 
 
 def _label(image: Pixels, text: str) -> Pixels:

@@ -7,10 +7,10 @@ import numpy as np
 import pytest
 
 from scenivid.cli import main
-from scenivid.engine import export
+from scenivid.engine import framing
 from scenivid.engine.export import Export, follow_person, write_export
 from scenivid.errors import ConfigError
-from scenivid.perception.people_parser import BACKGROUND, SKIN
+from scenivid.perception.people_parser import ANIMAL, BACKGROUND, SKIN
 from scenivid.progress import Meter
 from scenivid.video.open import open_video
 
@@ -58,14 +58,15 @@ def walker(places, seed=0):
 
 
 @pytest.fixture(autouse=True)
-def red_is_skin(monkeypatch):
+def red_is_skin_and_blue_an_animal(monkeypatch):
     def parse(rgb):
-        parts = np.zeros((7, *rgb[::2, ::2].shape[:2]), np.float32)
+        parts = np.zeros((10, *rgb[::2, ::2].shape[:2]), np.float32)
         parts[SKIN] = rgb[::2, ::2, 0] > rgb[::2, ::2, 1] + 0.4
-        parts[BACKGROUND] = 1 - parts[SKIN]
+        parts[ANIMAL] = rgb[::2, ::2, 2] > rgb[::2, ::2, 1] + 0.4
+        parts[BACKGROUND] = 1 - parts.sum(0)
         return parts
 
-    monkeypatch.setattr(export, "people_parser", lambda: parse)
+    monkeypatch.setattr(framing, "people_parser", lambda: parse)
 
 
 @pytest.mark.parametrize(
@@ -110,6 +111,22 @@ def test_the_crop_keeps_a_walker_in_its_middle(tmp_path, crop):
     write_export(clip, clip, tmp_path / "out.mp4", Export("9:16", "result", crop), SILENT)
     middles = [share(frame[80, 40:50], RED) for frame in decoded(tmp_path / "out.mp4")]
     assert np.mean(middles) > 0.9 if crop == "follow" else np.mean(middles) < 0.2
+
+
+@pytest.mark.parametrize("person", [30, 110, None])
+def test_the_crop_keeps_an_animal_whole_and_widens_only_if_it_must(tmp_path, person):
+    frames = walker([person] * 8)
+    for frame in frames:
+        frame[50:70, 118:138] = BLUE
+    clip = video(tmp_path / "a.mp4", frames)
+    write_export(clip, clip, tmp_path / "out.mp4", Export("9:16", "result"), SILENT)
+    shown = decoded(tmp_path / "out.mp4")[4]
+    rows, columns = (
+        sum(share(line, BLUE) > 0.03 for line in lines) for lines in (shown, shown.swapaxes(0, 1))
+    )
+    assert columns == pytest.approx(rows, abs=2)
+    assert rows == pytest.approx(14 if person == 30 else 35, abs=4)  # 4:2:0 blurs both edges
+    assert (share(shown, RED) > 0.01) == (person is not None)
 
 
 def test_the_path_ignores_swaying_jumps_at_a_cut_and_centres_an_empty_shot(tmp_path):
