@@ -19,7 +19,7 @@ from scenivid.notes import Note
 
 _GLOW_SIDE = 192
 """Long side at which glow is computed, in pixels; it has no finer detail."""
-_ON_SUBJECTS = 0.35
+_ON_SUBJECTS = 0.25
 """Share of the glow that the cels of a drawing get; more would fade their lines."""
 NO_GLOW = f"{Note.NO_GLOW}: the input has no highlights"
 

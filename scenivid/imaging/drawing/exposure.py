@@ -52,8 +52,8 @@ _COOLEST = 1.1
 """The largest ratio of blue to red that counts, so that one blue object doesn't hide a cast."""
 _CAST = (0.1, 0.42)
 """Warmth, log(red / blue), over which the correction rises to `_MAX_COOLING`."""
-_COLOURED_LIGHT = (1.2, 0.75)
-"""Warmth at which the correction has ended, and begins to end: such light is intended."""
+_COLOURED_LIGHT = (0.7, 0.55)
+"""Mean saturation at which the corrections have ended, and begin to end: such light is intended."""
 _MAX_COOLING = 0.22
 _RED_LOSS = 0.3
 """Share of the correction that lowers red instead of raising blue, which keeps the exposure."""
@@ -145,14 +145,16 @@ def meter(rgb: Field, skin: Field | None = None) -> Reading:
     detail = rise(abs(level - gaussian_filter(level, 1.0)), _DETAIL) + _BLANK_WEIGHT
     whiteness = minimum(minimum(red, green), blue)
     mean = image_mean(luma) + 1e-6
-    is_lit = rise(mean, _NIGHT)
+    peak = image_mean(_peak((red, green, blue)))
+    spread = peak - image_mean(whiteness)
+    correction = rise(mean, _NIGHT) * rise(spread / (peak + _FLARE), _COLOURED_LIGHT)
 
     whites = _soft_maximum(whiteness, detail)
     if skin is None:
         gain = _WHITES_WITHOUT_MATTE / whites
     else:
         gain = mix(_WHITES_OF_SCENE, _WHITES_OF_PORTRAIT, rise(image_mean(skin), _PORTRAIT)) / whites
-    gain = mix(1, clip(minimum(gain, _MAX_MEAN / mean), 1, _MAX_GAIN), is_lit)
+    gain = mix(1, clip(minimum(gain, _MAX_MEAN / mean), 1, _MAX_GAIN), correction)
 
     coolness = minimum((blue + _FLARE) / (red + _FLARE), _COOLEST)
     cast = -log(_soft_maximum(coolness, square(luma) + 1e-6))
@@ -163,11 +165,11 @@ def meter(rgb: Field, skin: Field | None = None) -> Reading:
     side = (image_mean(top[..., 8:]) - image_mean(top[..., :8])) / _SIDE_CONTRAST
     light = Light(
         gain=gain,
-        cooling=_MAX_COOLING * is_lit * rise(cast, _CAST) * rise(cast, _COLOURED_LIGHT),
+        cooling=_MAX_COOLING * correction * rise(cast, _CAST),
         green=clip(redness / maximum(cast, _CAST[0]), *_GREEN),
         key=clip(gain * (mean + image_mean(luma * detail) / image_mean(detail)) / 2),
         daylight=rise(gain * mean, _DAYLIGHT),
-        colour=rise(image_mean(_peak((red, green, blue)) - whiteness), _MONOCHROME),
+        colour=rise(spread, _MONOCHROME),
         side=clip(side + _USUAL_SIDE, -1, 1),
     )
     return Reading(light, thumbnail)

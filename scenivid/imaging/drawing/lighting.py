@@ -38,15 +38,15 @@ _COMPLEXION = Tint(blue=-0.034, red=0.018)
 """Skin that dull light has made grey."""
 
 # Tone and saturation.
-_LIFT = ByLayer(plain=0.0, background=0.12, cel=0.25, skin=0.04, hair=0.1)
+_LIFT = ByLayer(plain=0.0, background=0.06, cel=0.25, skin=0.1, hair=0.1)
 """Lift of the midtones in daylight, so that cels stand out."""
-_DULL_LIFT = ByLayer(plain=0.6, background=0.65, cel=0.4, skin=0.0, hair=0.1)
+_DULL_LIFT = ByLayer(plain=0.6, background=0.6, cel=0.4, skin=0.0, hair=0.1)
 """Further lift in a dull scene."""
 _SUN_LIFT = 0.28
 """Further lift of the brighter parts of the background."""
 _WHITES_LIFT = 0.55
 """Further lift of pale clothes and fur, which are filmed grey and painted white."""
-_PALE_SKIN = 0.6
+_PALE_SKIN = 0.45
 """The share of it that pale skin gets, whose highlights the flat paint removes."""
 _FILL_LIGHT = 0.6
 """Further lift of skin in a shot whose exposure or cast was corrected, since that is done only in part."""
@@ -67,8 +67,10 @@ _TOE = 0.09
 # What counts as what.
 _DULL = (0.66, 0.26)
 """`Light.key` at which a scene is not dull, and fully so."""
-_BAD_LIGHT = (1.12, 1.42)
-"""Sum of `Light.gain` and `Light.cooling` over which `_FILL_LIGHT` begins."""
+_BAD_LIGHT = (1.15, 1.48)
+"""`Light.gain` over which `_FILL_LIGHT` begins."""
+_DIM_LAMPS = 2.0
+"""The gain that `Light.cooling` counts for in that, since warm lamps make skin look darker."""
 _SUNLIT = (-0.45, 0.35)
 _SHADED = (0.15, -0.8)
 """Lightness, relative to the key's, over which the background becomes light, and shade."""
@@ -128,7 +130,7 @@ def _design(
         light.daylight * (_LIFT.at(layers) + _WHITES_LIFT * whites + _DULL_LIFT.at(layers) * dullness)
         + _SUN_LIFT * sun
     )
-    lift = lift + _FILL_LIGHT * layers.skin * rise(light.gain + light.cooling, _BAD_LIGHT) * (
+    lift = lift + _FILL_LIGHT * layers.skin * rise(light.gain + _DIM_LAMPS * light.cooling, _BAD_LIGHT) * (
         1 - rise(luma, _PALE)
     )
     ambient = light.daylight * _AMBIENT.at(layers) * square(rise(surroundings, _DARK))

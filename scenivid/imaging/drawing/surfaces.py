@@ -41,10 +41,10 @@ from scenivid.imaging.pointwise import (
 )
 
 # Artwork.
-_LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=5.0, skin=4.0, hair=1.5)
+_LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=5.0, skin=1.2, hair=1.5)
 """Growth of a pixel's log weight in `lit` with its lightness."""
-_SHADOW_START = ByLayer(plain=0.05, background=0.05, cel=0.1, skin=0.13, hair=0.08)
-_START_BY_RELIEF = ByLayer(plain=0.56, background=0.56, cel=0.85, hair=0.7)
+_SHADOW_START = ByLayer(plain=0.05, background=0.05, cel=0.1, skin=0.08, hair=0.08)
+_START_BY_RELIEF = ByLayer(plain=0.56, background=0.56, cel=0.85, skin=0.55, hair=0.7)
 """The shade at which the shadow begins on an even surface, and its growth with the surface's mean shade."""
 _START_ON_BLACK = 0.1
 _NEAR_BLACK = (-1.5, -2.1)
