@@ -25,16 +25,21 @@ _FACE = FACE_CROP / FACES_ACROSS
 """Size of the face in its crop, in pixels."""
 _SIDE = 160
 """Side of the square in which an occluder is drawn, in pixels."""
-_VARIANTS = {"heads-faces": 2, "street-faces": 1, "everyday-faces": 6}
+_VARIANTS = {"heads-faces": 2, "street-faces": 1, "everyday-faces": 3}
 """Covered copies of each face. Everyday faces are few, and closest to those in videos."""
+_RARE = Label.FACIAL_HAIR, Label.GLASSES, Label.SKIN_OR_FACE
+"""Faces with much of one of these labels get twice as many. The last is large where a face is in profile."""
+_GREY = 0.12
+"""Fraction of the copies that are dark and without colour."""
 _SHARES = {
-    "hand": 0.27,
-    "drawn hand": 0.17,
-    "object": 0.13,
-    "cup": 0.13,
-    "cloth": 0.12,
-    "hair": 0.08,
-    "caption": 0.1,
+    "hand": 0.23,
+    "drawn hand": 0.15,
+    "object": 0.12,
+    "cup": 0.1,
+    "straw": 0.08,
+    "cloth": 0.08,
+    "hair": 0.06,
+    "caption": 0.18,
 }
 
 
@@ -111,6 +116,13 @@ def draw_cup(rng: Generator) -> Occluder:
     return Occluder((shade * roundness)[..., None] * colour, np.sign(shade), Label.OBJECT, 1.1, 40)
 
 
+def draw_straw(rng: Generator) -> Occluder:
+    """A thin rod of one colour, like a straw or a pen."""
+    width = int(rng.integers(5, 12))
+    rgb = np.full((_SIDE, width, 3), rng.uniform(10, 255, 3))
+    return Occluder(rgb, np.ones((_SIDE, width)), Label.OBJECT, 1.2, 40)
+
+
 def draw_caption(rng: Generator) -> Occluder:
     """A line of random letters, outlined or on a bar."""
     text = "".join(rng.choice([*string.ascii_letters, *" " * 8], 24))
@@ -144,6 +156,10 @@ def cover(
     shadow = np.roll(cv2.blur(alpha, (9, 9)), rng.integers(-4, 5, 2), (0, 1)) * rng.uniform(0, 0.45)
     back = (rgb * (1 - shadow[..., None])).astype(np.float32)
     mixed = cv2.blendLinear(cv2.GaussianBlur(front, (0, 0), 0.7 * softness), back, alpha, 1 - alpha)
+    if occluder.label == Label.INANIMATE:  # the gaps between letters are finer than the parser's output
+        alpha = cv2.morphologyEx(1.5 * alpha, cv2.MORPH_CLOSE, np.ones((5, 7), np.uint8))
+    if rng.random() < _GREY:
+        mixed[:] = mixed.mean(2, keepdims=True) * rng.uniform(0.5, 1)
     return mixed.clip(0, 255).astype(np.uint8), np.where(alpha > 0.5, np.uint8(occluder.label), label)
 
 
@@ -162,15 +178,15 @@ def _cover_all(out: Path) -> None:
         "cloth": [replace(one, label=Label.CLOTHES_OR_OBJECT, length=1.5 * one.length) for one in cloth],
         "hair": [*cutouts(images("heads")[::6], Label.HAIR, 4000)],
     }
-    drawn = {"drawn hand": draw_hand, "cup": draw_cup, "caption": draw_caption}
+    drawn = {"drawn hand": draw_hand, "cup": draw_cup, "straw": draw_straw, "caption": draw_caption}
     rng = np.random.default_rng(0)
     for path in images(*_VARIANTS):
         rgb, label = read_rgb(path), read_label(path)
         if not (label == Label.FACE).any():
             continue
-        for index, kind in enumerate(
-            rng.choice([*_SHARES], _VARIANTS[path.parent.name], p=[*_SHARES.values()])
-        ):
+        is_rare = max((label == one).sum() for one in _RARE) > 0.2 * (label == Label.FACE).sum()
+        copies = _VARIANTS[path.parent.name] * (2 if is_rare else 1)
+        for index, kind in enumerate(rng.choice([*_SHARES], copies, p=[*_SHARES.values()])):
             if kind in drawn:
                 occluder = drawn[kind](rng)
             else:

@@ -46,7 +46,7 @@ _GOOD_MASK = 0.6
 _PROMINENT = 0.03
 """Fraction of the image from which an object that nobody holds may be the photograph's subject."""
 _NOTICEABLE = 0.015
-"""Fraction of the image from which it counts as one of people, or of animals."""
+"""Fraction of the image from which it counts as one of people, animals or objects."""
 _HEADS_NUMBERS = np.array([0, Label.HAIR, Label.SKIN, Label.CLOTHES, Label.HAT, Label.GLASSES], np.uint8)
 _STREET_BAGS = [2, 33, 56]
 """Bag, purse and wallet in Clothing Co-Parsing."""
@@ -191,6 +191,8 @@ def _groups(name: str, label: np.ndarray) -> list[str]:
     groups = {name: True, "animals": shares[Label.ANIMAL] > _NOTICEABLE}
     if name == "everyday":
         groups["people"] = shares[PERSON_LABELS].sum() > _NOTICEABLE
+        groups["objects"] = shares[Label.OBJECT] > _NOTICEABLE
+        groups["clutter"] = shares[Label.NOT_PERSON] > _NOTICEABLE and not groups["people"]
         groups["empty"] = shares[Label.BACKGROUND] == 1
     return [group for group, belongs in groups.items() if belongs]
 
