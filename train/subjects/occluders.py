@@ -74,7 +74,7 @@ def cutouts(paths: list[Path], label: Label, min_area: int) -> Iterator[Occluder
 
 def draw_hand(rng: Generator) -> Occluder:
     """A grey hand of shaded capsules. Few photographed hands are large enough to show their fingers."""
-    shade = np.zeros((_SIDE, _SIDE), np.float32)
+    shade: np.ndarray = np.zeros((_SIDE, _SIDE), np.float32)
     light = rng.normal(0, 0.12, 2)
 
     def limb(points: np.ndarray, width: float, rim: float) -> None:
@@ -138,7 +138,7 @@ def cover(
     rng: Generator, rgb: np.ndarray, label: np.ndarray, occluder: Occluder
 ) -> tuple[np.ndarray, np.ndarray]:
     """Paste an occluder, with its shadow, on or beside the face. A hand gets the face's colour."""
-    front = occluder.rgb.astype(np.float32)
+    front: np.ndarray = occluder.rgb.astype(np.float32)
     if occluder.label == Label.SKIN:
         tone = np.median(rgb[label == Label.FACE], 0) * np.exp(
             rng.normal(0.05, 0.13) + rng.normal(0, 0.025, 3)

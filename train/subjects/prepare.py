@@ -150,7 +150,7 @@ def _label_instances(found: Instances, size: tuple[int, ...]) -> tuple[np.ndarra
     """The label map without parts, and each person's mask. A doubtful detection makes its box unknown."""
     label = np.zeros(size, np.uint8)
     masks = {
-        index: _mask(found.logits[index], size) for index in np.flatnonzero(found.qualities > _GOOD_MASK)
+        int(index): _mask(found.logits[index], size) for index in np.flatnonzero(found.qualities > _GOOD_MASK)
     }
     people = [mask for index, mask in masks.items() if found.kinds[index] == "person"]
     within_reach = grow(np.any([label > 0, *people], axis=0), 4)
