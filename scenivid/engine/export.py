@@ -13,8 +13,14 @@ from scenivid.errors import ConfigError
 from scenivid.progress import Meter
 from scenivid.video.compare import SHAPES, compare
 from scenivid.video.container import is_pipe
+from scenivid.video.labels import TEXTS
 
-CHOICES = {"shape": tuple(SHAPES), "layout": ("wipe", "both", "result")}
+CHOICES = {
+    "shape": tuple(SHAPES),
+    "layout": ("wipe", "both", "result"),
+    "size": ("auto", "1080p"),
+    "language": tuple(TEXTS),
+}
 """The values that these fields of `Export` can have."""
 CROP_PATTERN = "^(follow|centre|center|(100|[1-9]?[0-9])%)$"
 
@@ -28,6 +34,10 @@ class Export:
     """A wipe from the source to the result, both next to each other, or the result alone."""
     crop: str = "follow"
     """Whether the crop follows the subjects, or its position: 'centre', or '0%' (left or top) to '100%'."""
+    size: str = "auto"
+    """A cropped shape is as wide as the source's shorter side, up to 1080 pixels; '1080p' is always 1080."""
+    language: str = "en"
+    """Of the labels."""
 
     def __post_init__(self) -> None:
         for name, known in CHOICES.items():
@@ -41,9 +51,21 @@ class Export:
             object.__setattr__(self, "crop", "centre")
 
     @property
+    def follows(self) -> bool:
+        """Whether there is a crop that follows the subjects."""
+        return self.crop == "follow" and self.shape != "source"
+
+    @property
+    def position(self) -> float:
+        """Of any other crop, from 0 (left or top) to 1."""
+        return int(self.crop[:-1]) / 100 if self.crop.endswith("%") else 0.5
+
+    @property
     def name(self) -> str:
         """A part of a file name, such as 'wipe-9x16'."""
         suffix = "" if self.crop == "follow" else f"-{self.crop.rstrip('%')}"
+        suffix += "" if self.size == "auto" else f"-{self.size}"
+        suffix += "" if self.language == "en" else f"-{self.language}"
         return f"{self.layout}-{self.shape.replace(':', 'x')}{suffix}"
 
 
@@ -54,7 +76,6 @@ def write_export(
 
     `options`, the returned notes and the errors are those of `compare`.
     """
-    follows = export.crop == "follow" and export.shape != "source"
     piped = is_pipe(source)  # it can't be read twice
     notes = compare(
         source,
@@ -64,9 +85,11 @@ def write_export(
         shape=export.shape,
         wipe=export.layout == "wipe",
         alone=export.layout == "result",
-        find_focus=partial(follow_person, meter=meter) if follows and not piped else None,
-        position=int(export.crop[:-1]) / 100 if export.crop.endswith("%") else 0.5,
+        find_focus=partial(follow_person, meter=meter) if export.follows and not piped else None,
+        position=export.position,
+        language=export.language,
+        full_width=export.size == "1080p",
         progress=meter.begin(output.name),
     )
     meter.end()
-    return [*notes, "a pipe is cropped to its centre"] if follows and piped else notes
+    return [*notes, "a pipe is cropped to its centre"] if export.follows and piped else notes

@@ -5,22 +5,21 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
 import cv2
 import numpy as np
-from PIL import Image, ImageDraw, ImageFont
 
 from scenivid.errors import ConfigError
 from scenivid.imaging.filters import ramp
-from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.planes import cv
 from scenivid.machine import atomic
 from scenivid.machine.kernels import ease
 from scenivid.pixels import Clip, Pixels
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.frame_pairs import open_pair, synchronize
+from scenivid.video.labels import TEXTS, add_label
 from scenivid.video.patterns import is_numbered
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.writing.writer import WriterSettings, open_writer
@@ -52,7 +51,6 @@ _BAR_PIXELS = 24
 """Side to which the image behind blurred bars is reduced."""
 _BAR_BRIGHTNESS = 0.6
 """Factor that sets the bars apart from the image."""
-_LABELS = "Before", "After"
 
 
 def compare(
@@ -74,6 +72,8 @@ def compare(
     find_focus: Callable[[VideoReader], Focus] | None = None,
     position: float = 0.5,
     fps: Fraction | None = None,
+    language: str = "en",
+    full_width: bool = False,
 ) -> list[str]:
     """Write `first` and `second` into one video, scaled to the size of `first`.
 
@@ -98,17 +98,21 @@ def compare(
         find_focus: called with the reader of `first` if frames are cropped.
         position: of the crop without `find_focus`, from 0 (left or top) to 1 (right or bottom).
         fps: frame rate of image sequences; by default, they follow the other input.
+        language: of the labels: en, de, es, ja or zh.
+        full_width: make a cropped `shape` 1080 pixels wide, even from a smaller source.
 
     Returns:
         Notes for the user about the alignment, and about anything that could not be preserved.
 
     Raises:
-        ConfigError: the shape is unknown, or `fps` is given without an image sequence.
+        ConfigError: the shape or the language is unknown, or `fps` is given without an image sequence.
         InputError: one of the inputs is not a video.
         OutputError: the output exists, is one of the inputs, or can't be written.
     """
     if shape is not None and shape not in SHAPES:
         raise ConfigError(f"shape must be one of {', '.join(SHAPES)}, got {shape!r}")
+    if language not in TEXTS:
+        raise ConfigError(f"language must be one of {', '.join(TEXTS)}, got {language!r}")
     atomic.check_output(output, second, overwrite)
     suffix = output.suffix.lower()
     is_image = suffix in STILL_SUFFIXES and not is_numbered(output) and not (wipe and suffix == ".webp")
@@ -118,7 +122,7 @@ def compare(
         length_s = float(info.duration or _WIPE_PERIOD_S)
         aspects = [float(one.info.sample_aspect) if shape else 1.0 for one in inputs.readers]
         size = info.height, round(info.width * aspects[0])
-        layout = _Layout.of(*size, stacked, wipe or alone, upright, shape)
+        layout = _Layout.of(*size, stacked, wipe or alone, upright, shape, full_width)
         output_info = replace(
             info,
             width=layout.width,
@@ -146,12 +150,29 @@ def compare(
                     _crop_to_fill(*one, layout, focus(float(time)) if focus else position) for one in shown
                 ]
                 if labels:
-                    parts = [_label(*named) for named in zip(parts, _LABELS[hidden:], strict=True)]
+                    parts = [add_label(part, side == 1, language) for side, part in enumerate(parts, hidden)]
                 # The writer trims the other tracks to these timestamps, so they must be those of `first`.
                 writer.write(Clip(layout.combine(parts, edge)[None], (info.start + time,), (length,)))
                 if progress is not None:
                     progress(count, info.frames and max(count, info.frames))
     return [*inputs.notes, *writer.notes]
+
+
+def compare_frames(
+    first: Pixels, second: Pixels, shape: str, show: str, focus: Point | Framing | float, language: str
+) -> Pixels:
+    """Arrange two images with square pixels, [3, H, W], as `compare` does for a `shape`.
+
+    Args:
+        show: 'wipe', which is half done, 'both', or 'result'.
+        focus: the centre of the crop, or its `position`.
+    """
+    _, height, width = first.shape
+    layout = _Layout.of(height, width, False, show != "both", False, shape)
+    before, after = (_crop_to_fill(image, 1.0, layout, focus) for image in (first, second))
+    if show == "result":
+        return after
+    return layout.combine([add_label(before, False, language), add_label(after, True, language)], 0.5)
 
 
 @dataclass(frozen=True)
@@ -166,13 +187,21 @@ class _Layout:
 
     @classmethod
     def of(
-        cls, height: int, width: int, stacked: bool, single: bool, upright: bool, shape: str | None
+        cls,
+        height: int,
+        width: int,
+        stacked: bool,
+        single: bool,
+        upright: bool,
+        shape: str | None,
+        full_width: bool = False,
     ) -> _Layout:
         """Choose the layout for a first video of this size; `single` is for one image instead of two."""
         axis = None if single else 1 if stacked else 2
         if shape and (sides := SHAPES[shape]):
             across, down = sides
-            unit = 2 * max(1, min(_MAX_WIDTH, height, width) // (2 * across))
+            total_width = _MAX_WIDTH if full_width else min(_MAX_WIDTH, height, width)
+            unit = 2 * max(1, total_width // (2 * across))
             # Stacked parts are twice as wide as the shape, and those side by side half as wide.
             axis = 1 if axis and width * down >= 0.98 * height * across else axis
             return cls(unit * down // (2 if axis == 1 else 1), unit * across // (2 if axis == 2 else 1), axis)
@@ -259,28 +288,3 @@ def _with_blurred_bars(image: Pixels, height: int) -> Pixels:
     top = (height - rows) // 2
     padded[:, top : top + rows] = image
     return padded
-
-
-def _label(image: Pixels, text: str) -> Pixels:
-    """A copy with a badge in an upper corner. "After" is on the right, where a wipe reveals it first."""
-    _, height, width = image.shape
-    badge, margin = _badge(text, max(8, round((height * width) ** 0.5 / 26))), min(height, width) // 24
-    _, rows, columns = badge.shape
-    if margin + rows > height or margin + columns > width:
-        return image
-    left = margin if text == _LABELS[0] else width - margin - columns
-    labelled = image.copy()
-    region = labelled[:, margin : margin + rows, left : left + columns]
-    region[:] = region * (1 - 0.65 * badge[0]) * (1 - badge[1]) + 255 * badge[1]
-    return labelled
-
-
-@cache
-def _badge(text: str, size: int) -> Plane:
-    """The coverage of a rounded box and of its text, from 0 to 1, [2, h, w]."""
-    font = ImageFont.load_default(2 * size)
-    sides = round(font.getlength(text)) + 3 * size, round(3.4 * size)
-    box, letters = Image.new("L", sides), Image.new("L", sides)
-    ImageDraw.Draw(box).rounded_rectangle((0, 0, sides[0] - 1, sides[1] - 1), sides[1] / 2, 255)
-    ImageDraw.Draw(letters).text((sides[0] / 2, sides[1] / 2), text, 255, font, "mm", stroke_width=size // 24)
-    return np.array([np.asarray(layer.reduce(2)) / 255 for layer in (box, letters)], np.float32)

@@ -25,8 +25,8 @@ from scenivid.progress import Meter
         "scenivid compare examples/clip.mp4 examples/clip.mp4 post.mp4 --shape 9:16 --wipe --duration 0.2",
     ),
     headings={
-        "Layout": "stacked wipe alone labels",
-        "Shape": "shape crop vertical",
+        "Layout": "stacked wipe alone labels language",
+        "Shape": "shape crop size vertical",
         "Time": "start duration fps",
         "Output": "overwrite strip-location",
         **LOGGING_HEADINGS,
@@ -51,6 +51,18 @@ from scenivid.progress import Meter
 )
 @click.option("--labels/--no-labels", default=None, help='Write "Before" on A and "After" on B.')
 @click.option(
+    "--language",
+    type=click.Choice(["en", "de", "es", "ja", "zh"]),
+    default="en",
+    help="Language of the labels.",
+)
+@click.option(
+    "--size",
+    type=click.Choice(["auto", "1080p"]),
+    default="auto",
+    help="1080p enlarges a smaller source to a --shape that is 1080 pixels wide, such as 1080x1920.",
+)
+@click.option(
     *spellings("upright"),
     "upright",
     is_flag=True,
@@ -68,7 +80,7 @@ from scenivid.progress import Meter
 @setting_option("overwrite")
 @shared_options("strip-location")
 def command(
-    first: Path, second: Path, output: Path, shape: str | None, crop: str | None, **options: Any
+    first: Path, second: Path, output: Path, shape: str | None, crop: str | None, size: str, **options: Any
 ) -> None:
     """Write a before/after video that shows A and B side by side, with the height and audio of A."""
     from scenivid.engine.export import Export, write_export
@@ -80,6 +92,8 @@ def command(
         raise click.UsageError("--vertical can't be combined with --shape; use --shape 4:5")
     if crop and not shape:
         raise click.UsageError("--crop needs a --shape, such as --shape 9:16")
+    if size != "auto" and shape in (None, "source"):
+        raise click.UsageError("--size needs a --shape that crops, such as --shape 9:16")
     if options["labels"] is None:
         del options["labels"]
     if shape is None:
@@ -87,7 +101,13 @@ def command(
     else:
         wipe, alone = options.pop("wipe"), options.pop("alone")
         try:
-            export = Export(shape, "wipe" if wipe else "result" if alone else "both", crop or "follow")
+            export = Export(
+                shape,
+                "wipe" if wipe else "result" if alone else "both",
+                crop or "follow",
+                size,
+                options.pop("language"),
+            )
         except ConfigError as exc:
             raise click.UsageError(str(exc)) from exc
         with progress_display() as show:
