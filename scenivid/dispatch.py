@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.model_cache import ModelCache, default_cache
 from scenivid.engine.run import Report, stylize_cached
 from scenivid.engine.segments.journal import has_unfinished_parts
 from scenivid.engine.session import Progress
@@ -27,7 +27,7 @@ def stylize_video(
     stylizer: Stylizer | None = None,
 ) -> Report:
     """Run `engine.stylize`, split into parts if a pool is given or has left unfinished parts to resume."""
-    cache = cache or ModelCache()
+    cache = cache or default_cache()
     if pool is None and not (settings.resume and has_unfinished_parts(output)):
         return stylize_cached(cache, source, output, settings, progress, stylizer)
     from scenivid.cluster.pool import InlinePool

@@ -13,24 +13,41 @@ from scenivid.imaging import colour
 from scenivid.styles.colour_lut import Array, apply_to_planes, bake_lut, pack_lut
 
 if TYPE_CHECKING:
+    from scenivid.effects.people.tracking import FaceTrack
+    from scenivid.effects.sky.layer import Sky, SkyState
     from scenivid.effects.sky.presence import Segmenter
     from scenivid.perception.people import PeopleModels
 
+FaceSelection = Callable[[Scene, list["FaceTrack"]], list["FaceTrack"]]
+"""Returns those of a frame's faces that are to be drawn."""
 
-def drawing_layers(effects: Effects, faces: PeopleModels | None) -> list[Layer]:
+
+def sky_layer(effects: Effects, first: SkyState | None = None) -> Sky | None:
+    """The sky layer, if the run has one. `first` is as in `Sky`."""
+    if effects.sky is None:
+        return None
+    from scenivid.effects.sky.layer import Sky
+
+    return Sky(effects.sky, sky_segmenter(), effects.sky_seed, effects.sky_drift, effects.sky_eager, first)
+
+
+def drawing_layers(
+    effects: Effects,
+    faces: PeopleModels | None,
+    first_sky: SkyState | None = None,
+    select_faces: FaceSelection | None = None,
+) -> list[Layer]:
     """The layers that draw, back to front. Modules are imported only when their layer is used."""
     layers: list[Layer] = []
-    if effects.sky is not None:
-        from scenivid.effects.sky.layer import Sky
-
-        layers.append(
-            Sky(effects.sky, sky_segmenter(), effects.sky_seed, effects.sky_drift, effects.sky_eager)
-        )
+    if sky := sky_layer(effects, first_sky):
+        layers.append(sky)
     if effects.faces > 0 and faces is not None:
         from scenivid.effects.people.layer import People
         from scenivid.perception.people_parser import people_parser
 
-        layers.append(People(people_parser(), faces, effects.faces))
+        layers.append(
+            People(people_parser(), faces, effects.faces, select_faces or (lambda _, tracks: tracks))
+        )
     if effects.glow > 0:
         from scenivid.effects.light import Glow
 

@@ -4,21 +4,25 @@ from __future__ import annotations
 
 import logging
 from dataclasses import dataclass, field, replace
+from fractions import Fraction
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
 from scenivid.effects.outcomes import Outcomes
 from scenivid.engine.chain import Chain
-from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.face_point import FacePoint
+from scenivid.engine.model_cache import ModelCache, default_cache
 from scenivid.engine.model_files import identify_models
 from scenivid.engine.plan import DeviceFacts, ModelFacts, Plan, SourceFacts, make_plan
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
+from scenivid.engine.shot_state import ShotState
 from scenivid.errors import ConfigError
 from scenivid.machine.cores import Threads, available_cores
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
+from scenivid.motion.dis import Effort
 from scenivid.motion.estimators import FlowEstimator, open_estimator
 from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.stage import Analyse, EstimateFlow
@@ -42,9 +46,11 @@ from scenivid.stages.stylize.stage import FailurePolicy, Stylize
 from scenivid.styles.interface import Stylizer, UpscalingStylizer, as_stylizer
 from scenivid.styles.onnx.options import OnnxOptions, unexpected_style_image
 from scenivid.styles.tiling import auto_tile
+from scenivid.video.container import is_pipe
 from scenivid.video.reading.images.stills import RATE_HZ
 
 if TYPE_CHECKING:
+    from scenivid.engine.kept_faces import KeptFaces
     from scenivid.engine.prestylized.reader import PrestylizedReader
     from scenivid.stages.composite.stage import Composite
     from scenivid.video.reading.reader import VideoReader
@@ -73,7 +79,7 @@ class Request:
     """Forces the tensor backend or the plane backend; None leaves the choice to the plan."""
     segment_lengths: SegmentLengths | None = None
     """None makes the whole run one segment."""
-    model_cache: ModelCache = field(default_factory=ModelCache)
+    model_cache: ModelCache = field(default_factory=default_cache)
     notes: list[str] = field(default_factory=list)
     """Remarks for the user, to which stages append."""
     reader: VideoReader | None = None
@@ -86,6 +92,8 @@ class Request:
     """Displayed width of one pixel of the frames divided by its height."""
     outcomes: Outcomes = field(default_factory=Outcomes)
     """Where compositing layers record whether they did anything."""
+    shot: ShotState = field(default_factory=ShotState)
+    """For a preview, what a whole run has decided by its first frame."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -166,6 +174,36 @@ def select_device(name: str) -> torch.device | str:
     return "cpu" if is_cpu(name) else resolve_device(name)
 
 
+def plan_on_host(request: Request) -> Plan:
+    """Plan a run for the plane backend, with the errors of `build`. Nothing is compiled."""
+    _, model = _open_style(request, None)
+    source = SourceFacts(request.size, request.depth, request.stored)
+    return make_plan(
+        request.settings, source, model, DeviceFacts(str(request.device), available_cores(), False)
+    )
+
+
+def analysis_stages(
+    request: Request,
+    plan: Plan,
+    backend: Backend[Any],
+    estimator: FlowEstimator | None,
+    effort: Effort,
+    workers: int = 1,
+) -> list[Stage]:
+    """The first stages, which look only at the source."""
+    prestylized = request.prestylized
+    is_prestylized = None if prestylized is None else prestylized.has_own_frame
+    stages: list[Stage] = [Analyse(backend, plan.motion, estimator, effort, is_prestylized, plan.step_motion)]
+    if plan.motion and not plan.tensors:
+        stages.append(EstimateFlow(workers))
+    if plan.matte:
+        stages.append(EstimateMatte(plan.format.size, request.pixel_aspect))
+    if plan.drawing:
+        stages.append(Expose(backend, plan.drawing.options.amount, plan.drawing.layered, request.shot.light))
+    return stages
+
+
 def _list_stages(
     request: Request,
     plan: Plan,
@@ -180,16 +218,7 @@ def _list_stages(
     workers = 1 if plan.tensors else models.threads.workers
     reuse, window = plan.reuse, models.window_stylizer
     effort = reuse.effort if reuse and window else plan.effort
-    is_prestylized = None if prestylized is None else prestylized.has_own_frame
-    stages: list[Stage] = [
-        Analyse(backend, plan.motion, models.estimator, effort, is_prestylized, plan.step_motion)
-    ]
-    if plan.motion and not plan.tensors:
-        stages.append(EstimateFlow(workers))
-    if plan.matte:
-        stages.append(EstimateMatte(plan.format.size, request.pixel_aspect))
-    if plan.drawing:
-        stages.append(Expose(backend, plan.drawing.options.amount, plan.drawing.layered))
+    stages = analysis_stages(request, plan, backend, models.estimator, effort, workers)
     if keyframes is not None:
         assert not plan.tensors, "painted keyframes need the plane backend"
         stages.append(PropagateKeyframes(keyframes, plan.format.size, workers))
@@ -297,6 +326,7 @@ def _backend(device: torch.device | str, plan: Plan, models: _Models, shots: Sho
 def _composite(request: Request, plan: Plan, keyframes: KeyframeRenderer | None) -> Composite | None:
     """Create the compositing stage if the run has effects or transparent keyframes."""
     settings = request.settings
+    kept_faces = _kept_faces(request)
     if not (effects := settings.effects) and keyframes is None:
         return None
     from scenivid.effects.masks.layer import UserMask
@@ -322,4 +352,24 @@ def _composite(request: Request, plan: Plan, keyframes: KeyframeRenderer | None)
         request.outcomes,
         workers=1 if plan.tensors else plan.compositors,
         batch_workers=plan.compositors,
+        first_sky=request.shot.sky,
+        select_faces=kept_faces,
     )
+
+
+def _kept_faces(request: Request) -> KeptFaces | None:
+    """Find the faces of `--keep-face`, so that a wrong point is reported before the first frame."""
+    settings = request.settings
+    if not settings.keep_face:
+        return None
+    if not settings.effects.faces:
+        request.notes.append("--keep-face has no effect, because no faces are redrawn")
+        return None
+    reader = request.origin or request.reader
+    if reader is None or is_pipe(reader.info.path):
+        raise ConfigError("--keep-face needs a file as the source, because it reads the shot twice")
+    from scenivid.engine.kept_faces import KeptFaces
+
+    points = (FacePoint.parse(text, settings.start) for text in settings.keep_face)
+    paths = [request.model_cache.face_path(reader.info.path, point, settings.reading) for point in points]
+    return KeptFaces(paths, Fraction(0) if request.origin else reader.info.start)

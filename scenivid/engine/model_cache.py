@@ -3,8 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TypeVar, cast
+from contextvars import ContextVar
+from pathlib import Path
+from typing import TYPE_CHECKING, TypeVar, cast
 
+from scenivid.engine.face_point import FacePoint
+from scenivid.engine.fingerprint import stat_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.machine.cores import Threads
@@ -13,12 +17,23 @@ from scenivid.styles.graded import with_grade
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.paths import find_local
 from scenivid.styles.zoo import load_style
+from scenivid.video.reading.settings import ReadSettings
+
+if TYPE_CHECKING:
+    from scenivid.engine.kept_faces import FacePath
 
 T = TypeVar("T")
+resident_cache: ContextVar[ModelCache | None] = ContextVar("resident_cache", default=None)
+"""Set by a process that carries out one command after another, so that they share their models."""
+
+
+def default_cache() -> ModelCache:
+    """The cache of a run whose caller passes none."""
+    return resident_cache.get() or ModelCache()
 
 
 class ModelCache:
-    """Holds the `capacity` models that were loaded or compiled last. It serves one run at a time."""
+    """Holds the `capacity` models that were used last. It serves one run at a time."""
 
     def __init__(self, capacity: int = 6) -> None:
         self._capacity = capacity
@@ -69,6 +84,14 @@ class ModelCache:
         key = (id(style), size, threads, tile, str(device), engine)
         return self._once(key, lambda: (style, style.for_size(size, threads, tile, device, engine)))[1]
 
+    def face_path(self, source: Path, point: FacePoint, reading: ReadSettings) -> FacePath:
+        """As `FacePath`, with its errors. It is cached, so that each preview continues the tracking."""
+        from scenivid.engine.kept_faces import FacePath
+
+        return self._once(
+            (source, stat_digest(source), point, reading), lambda: FacePath(source, point, reading)
+        )
+
     def _load(self, settings: StylizeSettings, device: torch.device | str | None, precision: str) -> Stylizer:
         grade = settings.model_grade
         key = (settings.model, grade, str(device), precision, settings.strength, settings.onnx)
@@ -95,4 +118,5 @@ class ModelCache:
             while len(self._entries) >= self._capacity:
                 self._entries.pop(next(iter(self._entries)))
             self._entries[key] = create()
+        self._entries[key] = self._entries.pop(key)
         return cast(T, self._entries[key])

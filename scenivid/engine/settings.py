@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar
 
 from scenivid.effects.settings import SKIES, Effects
+from scenivid.engine.face_point import check_face_points
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
 from scenivid.errors import ConfigError
 from scenivid.styles.names import canonical_name
@@ -253,6 +254,12 @@ class StylizeSettings:
     layers: str | None = option(None, "Style", choices=("off", "on"),
         help="Draw people and animals as cels in front of a painted background; for ink and anime. [default:"
              " from the style]")
+    exposure: float = option(0.0, "Style", "number", -4, 4,
+        help="Brightness of the result, in stops; it is added to that of the style's grade.")
+    saturation: float = option(1.0, "Style", "number", 0, 4,
+        help="Factor on the saturation of the result; 0 is black and white.")
+    keep_face: tuple[str, ...] | None = None
+    """Faces that `faces="anime"` leaves undrawn, each as `X%,Y%[@TIME]`."""
     # The style as read from its file. It is not a field, but `dataclasses.replace` carries it over.
     if TYPE_CHECKING:
         look: ResolvedStyle = _UNRESOLVED
@@ -296,6 +303,7 @@ class StylizeSettings:
             if declared.kind in ("file", "path") and (path := getattr(self, name)):
                 object.__setattr__(self, name, Path(path))
         check_options(self)
+        object.__setattr__(self, "keep_face", check_face_points(self.keep_face))
         if self.twos and self.hdr == "keep":
             raise ConfigError(
                 "--twos can't be combined with --hdr keep: each HDR frame has its own brightness"
@@ -333,9 +341,14 @@ class StylizeSettings:
     def _grades(self) -> tuple[ColourGrade | None, ColourGrade | None]:
         """The grade split between the model and compositing, which is slower but covers skies and faces."""
         grade = self.look.grade
+        if is_adjusted := self.exposure != 0 or self.saturation != 1:
+            from scenivid.styles.colour_grade import ColourGrade
+
+            grade = (grade or ColourGrade()).adjust(self.exposure, self.saturation)
         if grade is None or self.model == "none":
             return None, grade
-        return grade.split() if self.sky not in (None, "keep") or self.faces == "anime" else (grade, None)
+        is_composited = is_adjusted or self.sky not in (None, "keep") or self.faces == "anime"
+        return grade.split() if is_composited else (grade, None)
 
     @property
     def paints(self) -> bool:

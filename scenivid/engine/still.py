@@ -7,6 +7,7 @@ from dataclasses import replace
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.shot_state import ShotState
 from scenivid.machine.cores import use_threads
 from scenivid.pixels import Clip
 from scenivid.stages.pipeline import Stopwatch
@@ -25,13 +26,14 @@ def stylize_frame(
     notes: list[str] | None = None,
     pixel_aspect: float = 1.0,
     origin: VideoReader | None = None,
+    shot: ShotState | None = None,
 ) -> Clip:
     """Stylize a clip of one frame, and return it with 8 bits per channel.
 
     Args:
         cache: keeps models loaded between calls.
         notes: messages for the user are appended to it.
-        pixel_aspect, origin: as in `Request`.
+        pixel_aspect, origin, shot: as in `Request`.
 
     Raises:
         CheckpointError: the style can't be loaded.
@@ -45,6 +47,7 @@ def stylize_frame(
         model_cache=cache or ModelCache(),
         pixel_aspect=pixel_aspect,
         origin=origin,
+        shot=shot or ShotState(),
     )
     chain = build(request)
     with use_threads(chain.threads), chain.running(chain.parts([frame]), Stopwatch()) as results:

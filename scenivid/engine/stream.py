@@ -19,6 +19,7 @@ from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.prestylized.reader import PrestylizedReader, open_prestylized
 from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.shot_state import ShotState
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.cores import Threads, available_cores, use_threads
 from scenivid.pixels import Clip, Depth, Pixels, StoredClip, interleave
@@ -96,6 +97,7 @@ def stylize_clips(
     stylizer: Stylizer | None = None,
     prestylized: PrestylizedReader | None = None,
     reader: VideoReader | None = None,
+    shot: ShotState | None = None,
 ) -> Generator[StyledFrame, None, None]:
     """Do what `frames` does for clips of one frame each. Their timestamps select the frames of a mask.
 
@@ -111,7 +113,7 @@ def stylize_clips(
             clips = map(Resizer((height, width)), clips)
         device, depth = select_device(settings.device), _DEPTHS[first.array.dtype]
         request = Request(settings, (height, width), device, depth, stylizer, prestylized, reader=reader)
-        chain = build(replace(request, pixel_aspect=pixel_aspect, origin=origin))
+        chain = build(replace(request, pixel_aspect=pixel_aspect, origin=origin, shot=shot or ShotState()))
         batches = _batch_clips(clips, chain.batch)
         with use_threads(chain.threads), chain.running(chain.parts(batches), Stopwatch()) as results:
             for batch in results:

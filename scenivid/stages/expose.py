@@ -5,7 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Any
 
-from scenivid.imaging.drawing.exposure import Adaptation, expose, meter
+from scenivid.imaging.drawing.exposure import Adaptation, Reading, expose, meter
+from scenivid.imaging.fields import resize_to
+from scenivid.imaging.pointwise import map_leaves
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Part, with_state
 from scenivid.stages.pipeline import Stage
@@ -19,7 +21,14 @@ class Expose(Stage):
     amount: float
     layered: bool
     """Whether the metering uses the matte."""
+    first: Adaptation | None = None
+    """In a preview, the light that a whole run has at the first frame, as arrays."""
     name: str = "expose"
+
+    @property
+    def adaptation(self) -> Adaptation | None:
+        """The light of the shot after the latest frame."""
+        return self._state[0] if self._state else None
 
     def __call__(self, part: Part) -> Part:
         adaptation, time_s = self._state or (None, 0.0)
@@ -31,7 +40,9 @@ class Expose(Stage):
         for reading, cut, pts in zip(
             self.backend.unstack(meter(part.rgb, skin)), part.cuts, part.source.pts, strict=True
         ):
-            if cut or adaptation is None:
+            if adaptation is None and self.first is not None:
+                adaptation = self._adopt(self.first, reading)
+            elif cut or adaptation is None:
                 adaptation = Adaptation.begin(reading)
             else:
                 adaptation = adaptation.update(reading, abs(float(pts) - time_s))
@@ -41,3 +52,9 @@ class Expose(Stage):
         light = self.backend.stack(lights)
         exposed: Any = expose(part.rgb, light, self.amount)
         return with_state(replace(part, light=light, stylized=exposed), self)
+
+    def _adopt(self, first: Adaptation, reading: Reading) -> Adaptation:
+        """Convert an adaptation to this backend, and to the size of the frame that gave `reading`."""
+        first = map_leaves(lambda field: self.backend.upload([field]), first)
+        thumbnail = resize_to(first.target.thumbnail, reading.thumbnail.shape[-2:])
+        return replace(first, target=replace(first.target, thumbnail=thumbnail), thumbnail=reading.thumbnail)

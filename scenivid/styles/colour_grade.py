@@ -115,6 +115,12 @@ class ColourGrade:
         """A hash of all values and of the LUT's contents."""
         return hashlib.sha256(repr(self).encode() + self.lut).hexdigest()[:20]
 
+    def adjust(self, exposure: float, saturation: float) -> ColourGrade:
+        """Add stops to the exposure, and multiply the saturation."""
+        own = self.adjustments
+        adjusted = replace(own, exposure=own.exposure + exposure, saturation=own.saturation * saturation)
+        return replace(self, adjustments=adjusted)
+
     def split(self) -> tuple[ColourGrade | None, ColourGrade | None]:
         """Split into the curves, which replace a model's own, and the rest, which is applied after them."""
         curves = replace(self, adjustments=Adjustments(), lut=b"")

@@ -28,7 +28,8 @@ from scenivid.machine.toml import format_toml, read_toml
 
 OPTION_KEYS = (
     "strength", "ink", "consistency", "paint", "guard", "twos", "like", "style-image", "sky", "glow", "faces",
-    "face-strength", "only", "sky-seed", "sky-drift", "sky-detect", "line-width", "layers",
+    "face-strength", "only", "sky-seed", "sky-drift", "sky-detect", "line-width", "layers", "exposure",
+    "saturation",
 )  # fmt: skip
 """The command-line options that describe a style, rather than a source, an output or a machine."""
 KEYS = ("description", "base", *OPTION_KEYS, "lut", "grade", "textures")

@@ -31,7 +31,7 @@ SILENT = {"serial", "onnx", "agreed", "painted_film", "painted_fps", "carried"}
 
 def test_every_setting_is_an_option_of_stylize_or_known_to_be_none() -> None:
     names = {field.name for field in fields(StylizeSettings)}
-    assert OPTIONS.keys() == names - SILENT
+    assert OPTIONS.keys() == names - SILENT - {"keep_face"}  # `stylize` declares this repeatable one itself
     assert {param.name for param in command.params} >= OPTIONS.keys()
 
 
@@ -83,7 +83,7 @@ def _example(name, file):
     if option.kind in ("time", "rate"):
         return 2, Fraction(2)
     if option.kind == "number":
-        return 0, 0.0
+        return option.minimum, float(option.minimum)
     words = [word for word in option.choices if word != getattr(StylizeSettings, name)] or ["cel"]
     by_kind = {"integer": int(option.minimum) + 1, "flag": True, "size": "360p"}
     return ("dusk" if name == "sky" else by_kind.get(option.kind, words[0]),) * 2

@@ -30,6 +30,7 @@ _HEADINGS = {"Viewer": "host port open", **VIDEO_HEADINGS}
     " engine inference-size interpolate max-pixels"
     " onnx-layout onnx-range onnx-output-range onnx-channels onnx-tensorrt"
     " sky sky-seed sky-drift sky-detect glow faces face-strength only mask line-width layers"
+    " exposure saturation"
 )
 @setting_option("quality", "draft")
 @click.option(

@@ -30,7 +30,7 @@ EXAMPLES = (
 )
 _STYLE_HINT = "This is the default style. For line art, a painted sky and anime faces, pass --style anime."
 _COMMON = """style strength ink sky glow faces only consistency painted start duration quality size codec
-    crf resume overwrite"""
+    resume overwrite"""
 _HEADINGS = VIDEO_HEADINGS | {"Accepted for existing scripts": "minutes"}
 
 
@@ -47,6 +47,13 @@ _HEADINGS = VIDEO_HEADINGS | {"Accepted for existing scripts": "minutes"}
     help="Propagate keyframes that you painted (see `scenivid frame`) through the video. A number in a file"
     " name is read as the frame number. Transparent areas show the source, or the style if you pass --style;"
     " otherwise ProRes and PNG output holds only your paint, with alpha.",
+)
+@click.option(
+    "--keep-face",
+    multiple=True,
+    metavar="X%,Y%[@TIME]",
+    help="Leave the face at this point undrawn by --faces anime, for as long as it is tracked in its shot."
+    " TIME defaults to --start. Repeat the option for more faces.",
 )
 @click.option("--minutes", type=FiniteRange(0, min_open=True), default=3.0, help="Has no effect.")
 @setting_option("start")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 
@@ -68,10 +69,13 @@ class Sky:
         variation: int = 0,
         drift: float = 1.0,
         is_eager: bool = False,
+        first: SkyState | None = None,
     ) -> None:
         """Prepare the sky that `sky` names: 'auto', one of `HOURS`, or an image file.
 
-        The last three arguments are the fields `sky_seed`, `sky_drift` and `sky_eager` of `Effects`.
+        Args:
+            variation, drift, is_eager: the fields `sky_seed`, `sky_drift` and `sky_eager` of `Effects`.
+            first: in a preview, the state that a whole run has after the first frame.
 
         Raises:
             InputError: the image can't be used.
@@ -82,17 +86,25 @@ class Sky:
         self._shot: SkyState | None = None
         self._presence: Presence | None = None  # of the frame at `_time_s`, which may be ahead of `_shot`
         self._variation, self._drift, self._time_s = variation, drift, 0.0
+        self._first = first
 
-    def __call__(self, scene: Scene) -> None:
+    def follow(self, scene: Scene) -> tuple[SkyState, float]:
+        """Advance to a frame without drawing; return the state, and the brightness of its highlights."""
         highlights = float(np.quantile(scene.small[::4, ::4].max(axis=2), 0.98))
+        given = _adopt(self._first, scene) if self._first and scene.number == 0 else None
         if scene.motion is not None and self._presence and self._presence.opacity:
             _ = scene.motion.camera  # fitted here, where it holds up no other frame
         with scene.turn.in_order("sky presence"):
             elapsed_s = 0.0 if scene.cut else min(max(float(scene.time_s) - self._time_s, 1e-3), 0.25)
-            presence = observe(None if scene.cut else self._presence, scene, self._segmenter, elapsed_s)
+            before = None if scene.cut else self._presence
+            presence = given.presence if given else observe(before, scene, self._segmenter, elapsed_s)
             self._presence, self._time_s = presence, float(scene.time_s)
         with scene.turn.in_order("sky tracking"):
-            shot = self._shot = self._advance(scene, presence, elapsed_s, highlights)
+            shot = self._shot = given or self._advance(scene, presence, elapsed_s, highlights)
+        return shot, highlights
+
+    def __call__(self, scene: Scene) -> None:
+        shot, highlights = self.follow(scene)
         assert shot.hours is not None
         palette, opacity = match_mood(palette_at(shot.hours), shot.mood), shot.presence.opacity
         if self._hour != "auto":
@@ -111,7 +123,7 @@ class Sky:
             if without is not None:
                 scene.result.mix(without, 1 - opacity)
 
-    def state(self) -> object:
+    def state(self) -> SkyState | None:
         return self._shot
 
     def restore(self, state: SkyState | None) -> None:
@@ -178,6 +190,24 @@ class Sky:
             upper = plane[: len(new)]
             cv.accumulateProduct(np.subtract(new, upper, out=new), matte.alphas[resolution], upper)
         add_lights(scene, shot.presence.probability, shot.midtone)
+
+
+def _adopt(shot: SkyState, scene: Scene) -> SkyState:
+    """Convert another run's state of this frame to the size and the timestamps of `scene`."""
+    planes: dict[str, Any] = {
+        name: resize(value, scene.small.shape[:2])
+        for name, value in vars(shot.presence).items()
+        if isinstance(value, np.ndarray)
+    }
+    time_s = float(scene.time_s)
+    layout = shot.layout and replace(shot.layout, start_s=shot.layout.start_s + (time_s - shot.time_s))
+    tracking = shot.tracking
+    grey, valid = _tracked_image(scene)
+    if tracking is not None and tracking.grey.shape != grey.shape:
+        tracking = replace(start_tracking(grey, 0.0, valid), pose=tracking.pose, velocity=tracking.velocity)
+    return replace(
+        shot, time_s=time_s, presence=replace(shot.presence, **planes), layout=layout, tracking=tracking
+    )
 
 
 def _only(hour: str) -> Plane:

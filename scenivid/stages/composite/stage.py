@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.layers import drawing_layers, face_models, masking_layers, texture_layers
+from scenivid.effects.layers import FaceSelection, drawing_layers, face_models, masking_layers, texture_layers
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.scene import Layer, Scene, StatefulLayer
 from scenivid.effects.settings import Effects
@@ -31,6 +31,7 @@ from scenivid.stages.propagate.renderer import KeyframeRenderer
 from scenivid.stages.stylize.fetch import render_within_bars
 
 if TYPE_CHECKING:
+    from scenivid.effects.sky.layer import SkyState
     from scenivid.stages.batches import Batch
 
 _FULL_FROM = 0.5
@@ -80,6 +81,8 @@ class Composite(PooledStage):
         outcomes: Outcomes | None = None,
         workers: int = 1,
         batch_workers: int = 1,
+        first_sky: SkyState | None = None,
+        select_faces: FaceSelection | None = None,
     ) -> None:
         """Load what the layers need.
 
@@ -90,6 +93,8 @@ class Composite(PooledStage):
             pixel_aspect, outcomes: as in `Scene`.
             workers: the number of single frames that are composited at once.
             batch_workers: the same for the frames of a batch.
+            first_sky: as `first` in `Sky`.
+            select_faces: None draws all faces.
 
         Raises:
             InputError: a sky file can't be used.
@@ -97,7 +102,7 @@ class Composite(PooledStage):
         """
         faces = face_models(notes) if effects.faces > 0 else None
         self.has_face_models = faces is not None
-        self._drawing = drawing_layers(effects, faces)
+        self._drawing = drawing_layers(effects, faces, first_sky, select_faces)
         self._masking = masking_layers(effects)
         self._textures = texture_layers(effects, 1.0 if ink is None else ink, consistency)
         if mask is not None:

@@ -1,0 +1,63 @@
+"""Computes the `ShotState` of each frame with the stages of a run, but without stylizing anything."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.layers import sky_layer
+from scenivid.effects.scene import Scene
+from scenivid.engine.build import Request, analysis_stages, plan_on_host
+from scenivid.engine.shot_state import ShotState
+from scenivid.imaging.letterbox import Bars
+from scenivid.motion.dis import Dis
+from scenivid.pixels import Clip, StoredClip
+from scenivid.stages.expose import Expose
+from scenivid.stages.frame import Frame
+from scenivid.stages.plane_backend import PlaneBackend
+from scenivid.stages.shots import ShotTracker
+
+
+class ShotAnalyser:
+    """Follows the light and the sky through consecutive frames, exactly as a run on the CPU does."""
+
+    def __init__(self, request: Request) -> None:
+        """The argument and the errors are those of `build`."""
+        plan = plan_on_host(request)
+        shots = ShotTracker()
+        effort = plan.reuse.effort if plan.reuse else plan.effort
+        self._stages = analysis_stages(request, plan, PlaneBackend(plan.format, shots), Dis(), effort)
+        self._expose = next((stage for stage in self._stages if isinstance(stage, Expose)), None)
+        self._sky = sky_layer(request.settings.effects)
+        self._stateful: list[Any] = [shots, *self._stages, *filter(None, [self._sky])]
+        self._holds_frames = bool(plan.motion and plan.motion.twos)
+        self._pixel_aspect = request.pixel_aspect
+
+    def step(self, clip: Clip | StoredClip) -> ShotState:
+        """Analyse the next frame."""
+        frame = Frame(clip, 0)
+        for stage in self._stages:
+            frame = stage(frame)
+        if self._sky and not (frame.skipped and self._holds_frames):
+            source = Canvas.of(frame.source)
+            scene = Scene(
+                source,
+                source,
+                cut=frame.cut,
+                time_s=clip.pts[0],
+                bars=frame.letterboxed[0].bars if frame.letterboxed else Bars(),
+                motion=None if frame.cut else frame.step_motion or frame.motion,
+                pixel_aspect=self._pixel_aspect,
+            )
+            self._sky.follow(scene)
+        return ShotState(
+            self._expose.adaptation if self._expose else None, self._sky.state() if self._sky else None
+        )
+
+    def state(self) -> list[object]:
+        """A snapshot from which an analyser of the same request can continue."""
+        return [part.state() for part in self._stateful]
+
+    def restore(self, states: list[object]) -> None:
+        for part, state in zip(self._stateful, states, strict=True):
+            part.restore(state)

@@ -1,0 +1,20 @@
+"""What a run has decided for a shot by some frame, so that a preview of that frame can draw the same."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from scenivid.effects.sky.layer import SkyState
+    from scenivid.imaging.drawing.exposure import Adaptation
+
+
+@dataclass(frozen=True, eq=False)
+class ShotState:
+    """The state after a frame. A preview may use it at any frame size; None is decided from its own frame."""
+
+    light: Adaptation | None = None
+    """Exposure, white balance and the side of the light."""
+    sky: SkyState | None = None
+    """Whether there is a sky, its clouds and time of day, and where the camera points."""

@@ -1,0 +1,89 @@
+"""`--keep-face`, with a stand-in for the tracker that takes red and green discs for faces."""
+
+from fractions import Fraction
+from types import SimpleNamespace
+
+import av
+import cv2
+import numpy as np
+import pytest
+
+from scenivid.effects.people import layer
+from scenivid.engine import StylizeSettings, kept_faces, stylize
+from scenivid.engine.face_point import FacePoint
+from scenivid.engine.stream import FrameStylizer
+from scenivid.errors import ConfigError
+from scenivid.stages.composite import stage
+
+RED, GREEN = 0, 1
+CUTS = (3, 15)
+
+
+def find_discs(canvas):
+    rgb = canvas.read()
+    centres = (np.argwhere(rgb[..., number] - rgb[..., 2] > 0.7).mean(0)[::-1] for number in (RED, GREEN))
+    return [SimpleNamespace(number=n, face=SimpleNamespace(centre=at, unit=5)) for n, at in enumerate(centres)]
+
+
+@pytest.fixture
+def drawn(tmp_path, monkeypatch):
+    """Runs a clip in which the red disc moves, and returns the discs that each frame would draw."""
+    with av.open(str(tmp_path / "in.mkv"), "w") as file:
+        stream = file.add_stream("ffv1", rate=10, width=160, height=96)
+        for index in range(18):
+            noise = np.random.default_rng(np.searchsorted(CUTS, index, "right")).integers(0, 255, (24, 40, 1))
+            image = cv2.resize(np.uint8(noise).repeat(3, 2), (160, 96))
+            cv2.circle(image, (20 + 6 * index, 24), 6, (255, 0, 0), -1)
+            cv2.circle(image, (80, 72), 6, (0, 255, 0), -1)
+            file.mux(stream.encode(av.VideoFrame.from_ndarray(image, "rgb24")))
+        file.mux(stream.encode())
+    seen = {}
+
+    def draw(people, scene):
+        seen[round(10 * scene.time_s)] = [one.number for one in people._select(scene, find_discs(scene.source))]
+
+    def run(*points, **options):
+        settings = StylizeSettings("none", **{"faces": "anime", **options}, keep_face=points)
+        return seen, stylize(tmp_path / "in.mkv", tmp_path / "out.mkv", settings).notes
+
+    for module in stage, kept_faces:
+        monkeypatch.setattr(module, "face_models", lambda notes: object())
+    monkeypatch.setattr(kept_faces, "search_frame", lambda models, canvas, frames: find_discs(canvas))
+    monkeypatch.setattr(kept_faces.Tracker, "follow", lambda tracker, before, found: found)
+    monkeypatch.setattr(kept_faces, "_CHUNK_FRAMES", 4)
+    monkeypatch.setattr(layer.People, "__call__", draw)
+    return run
+
+
+def test_a_face_is_kept_before_and_after_its_frame_but_not_beyond_its_shot(drawn):
+    seen, _ = drawn("50%,25%@1")
+    assert seen == {index: [GREEN] if index in range(*CUTS) else [RED, GREEN] for index in range(18)}
+
+
+def test_several_faces_are_kept_and_their_time_defaults_to_the_start(drawn):
+    seen, _ = drawn("72%,25%", "50%,75%@1.7", start=Fraction(16, 10))
+    assert seen == {16: [], 17: []}
+
+
+@pytest.mark.parametrize(("point", "message"), [("5%,90%@1", "no face.*50%,25% and 50%,75%"), ("50%,25%@9", "@9: ")])
+def test_a_point_without_a_face_is_an_error_before_any_output(drawn, tmp_path, point, message):
+    with pytest.raises(ConfigError, match=message):
+        drawn(point)
+    assert not (tmp_path / "out.mkv").exists()
+
+
+def test_it_needs_anime_faces_and_a_file(drawn):
+    assert any("--keep-face has no effect" in note for note in drawn("5%,5%", faces="keep", glow=0.5)[1])
+    with pytest.raises(ConfigError, match="needs a file"):
+        FrameStylizer(StylizeSettings("none", faces="anime", keep_face=("5%,5%",)), 64, 64)
+
+
+@pytest.mark.parametrize("text", ["40,30", "140%,30%", "40%,30%@", "40%,30%@-1", "", 7])
+def test_a_malformed_point_is_refused(text):
+    with pytest.raises(ConfigError, match="such as 40%,30%"):
+        StylizeSettings(keep_face=[text])
+
+
+def test_a_point_survives_being_printed():
+    point = FacePoint.parse("40.5%,30%@1:01:05.125")
+    assert point == FacePoint(0.405, 0.3, Fraction("3665.125")) == FacePoint.parse(str(point))
