@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.effects.settings import SKIES
 from scenivid.engine import resolved_style
+from scenivid.engine.face_point import check_face_points
 from scenivid.engine.settings import OPTIONS, StylizeSettings, check_options, with_field_names
 from scenivid.errors import ConfigError
 from scenivid.styles.paths import installed_files
@@ -83,11 +84,16 @@ class Choices(_StyleOptions):
     """An upload name."""
     quality: str | None = None
     size: str | None = None
+    keep_face: tuple[str, ...] | None = None
+    over: str | None = None
+    """The style that shows through transparent keyframes; None shows the source."""
 
     def __post_init__(self) -> None:
         if self.painted is not None:
             object.__setattr__(self, "painted", _check_keyframes(self.painted))
             object.__setattr__(self, "style", PAINTED)
+        if self.over is not None and not (self.painted and isinstance(self.over, str)):
+            raise ConfigError("over names the style below transparent keyframes, so it needs painted")
         if not (self.sky is None or self.sky in SKIES or _is_upload(self.sky)):
             raise ConfigError(f"sky must be one of {', '.join(SKIES)}, or an upload, got {self.sky!r}")
         for name in "mask", "like":
@@ -96,6 +102,9 @@ class Choices(_StyleOptions):
         if not (self.twos is None or isinstance(self.twos, bool)):
             raise ConfigError(f"twos must be true or false, got {self.twos!r}")
         check_options(self)
+        if points := check_face_points(self.keep_face):  # previews have no `start` to default to
+            points = tuple(one if "@" in one else f"{one}@{format_value(self.start or 0)}" for one in points)
+        object.__setattr__(self, "keep_face", points)
         if self.duration == 0:
             raise ConfigError("duration must be more than 0 seconds")
         if self.format is not None and self.format not in [*FORMATS]:
@@ -113,7 +122,8 @@ class Choices(_StyleOptions):
             if name not in known:
                 raise ConfigError(f"unknown option {name!r}; known options: {', '.join(known)}")
         choices = cls(**values)
-        defaults = _style_options(choices.style, _styles_version()) if choices.painted is None else {}
+        has_style = choices.painted is None or choices.over is not None
+        defaults = _style_options(choices.over or choices.style, _styles_version()) if has_style else {}
         return replace(
             choices, **{name: defaults[name] for name in _ALWAYS_SET if name in defaults.keys() - values}
         )
@@ -149,6 +159,7 @@ class Choices(_StyleOptions):
             files: the paths that replace `uploads`.
         """
         arguments = ["--painted", painted] if self.painted else ["--style", self.style]
+        arguments += ["--style", self.over] if self.over else []
         for field in fields(self)[1:]:
             value = str(files[field.name]) if field.name in files else getattr(self, field.name)
             needed = field.name in STYLE_OPTIONS or value != field.default
@@ -158,6 +169,8 @@ class Choices(_StyleOptions):
                     arguments.append(f"--{flag}" if value else f"--no-{flag}")
                 else:
                     arguments += [f"--{flag}", format_value(value)]
+        for point in self.keep_face or ():
+            arguments += ["--keep-face", point]
         codec = FORMATS[self.output_format(still)][1]
         return arguments + (["--codec", codec] if codec else [])
 
@@ -174,7 +187,8 @@ class Choices(_StyleOptions):
             name: value for name in (*STYLE_OPTIONS, "quality") if (value := getattr(self, name)) is not None
         }
         values |= {name: files[name] for name in self.uploads}
-        return StylizeSettings(device=device, **values)
+        values["style"] = self.over or self.style
+        return StylizeSettings(device=device, keep_face=self.keep_face, **values)
 
 
 def _styles_version() -> tuple[object, ...]:

@@ -78,9 +78,9 @@ def inference_pixels(size: tuple[int, int], choices: Choices, reused: bool = Fal
     With `reused`, they are discounted as for a typical video frame, if these options reuse tiles.
     """
     card, settings = None, _settings(choices)
-    if choices.style not in (PAINTED, "none"):
+    if settings.style not in (PAINTED, "none"):
         with suppress(ScenividError):  # the style of a finished job may have been removed
-            card = card_of(choices.style)
+            card = card_of(settings.style)
     flats = bool(card and card.flats)
     side = inference_side(settings, (card and card.paint) or DEFAULT_INFERENCE_SIZE, flats)
     small = inference_size(settings, size, side)

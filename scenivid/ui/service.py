@@ -8,11 +8,13 @@ import json
 import logging
 import os
 from collections.abc import Iterator
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
+from math import inf
 from pathlib import Path
 from typing import Any
 
 from scenivid.engine.export import Export
+from scenivid.engine.segments.states import save_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
 from scenivid.imaging.ink import DEFAULT_INK
@@ -29,12 +31,18 @@ from scenivid.ui.stills import StillRenderer
 from scenivid.ui.storage import UPLOAD, Storage, strip_folders
 from scenivid.ui.work.background import BackgroundTask, BackgroundTasks
 from scenivid.ui.work.jobs import JobStore, UiJob, result_name
-from scenivid.ui.work.preview import PREVIEW_S, count_frames
+from scenivid.ui.work.preview import PREVIEW_S, SHOT_STATE, count_frames
 from scenivid.ui.work.propagation import is_propagated, keyframe_coverage, propagation_file, read_notes
 from scenivid.ui.work.queue import Queue
 from scenivid.ui.work.tasks import LAYOUTS
 from scenivid.ui.work.views import VIEWS, reuse_originals
+from scenivid.ui.work.warm import WarmWorkers
+from scenivid.ui.work.warm_up import WARM_UP_FRAMES
 
+_PREVIEW_WAIT_S = 5.0
+"""Seconds for which a video preview waits for the analysis of its shot, before it starts without."""
+_LOADING_OPTIONS = ("style", "strength", "paint", "quality", "size", "sky", "faces", "only")
+"""The options that change which models are loaded, or the size for which they are compiled."""
 _log = logging.getLogger(__name__)
 
 
@@ -50,23 +58,67 @@ class UiService:
     device: str
     face_models: FaceModels = field(default_factory=FaceModels)
     precompiler: Precompiler = field(default_factory=lambda: Precompiler(everything=True))
+    workers: WarmWorkers | None = None
 
     def start_preview(
-        self, user: str, source: SourceFile, at: float, choices: Choices, watched: bool = False
+        self,
+        user: str,
+        source: SourceFile,
+        at: float,
+        choices: Choices,
+        watched: bool = False,
+        draft: bool = False,
     ) -> BackgroundTask:
-        """Start a short video preview at `at` seconds; if `watched`, it stops when nobody polls it."""
+        """Start a short video preview at `at` seconds. Within the trimmed range, it ends with that range.
+
+        Args:
+            watched: stop it when nobody polls it.
+            draft: render at the draft quality, but with the sky and the light of `choices.quality`.
+        """
         if source.still:
             raise ConfigError(f"{source.title} is an image: only videos have a video preview")
         choices.output_format(source.still)
-        options = asdict(choices) | {"start": None, "duration": None, "format": None, "size": None}
+        files = self.files(user, choices)
+        shot, done = self.stills.follow_shot(source, at, choices, files, _PREVIEW_WAIT_S)
+        left_s = round((choices.start or 0) + (choices.duration or inf) - at, 6)
+        values = self._preview_values(
+            source, at, replace(choices, quality="draft") if draft else choices, files
+        )
+        values |= {"seconds": min(left_s, PREVIEW_S) if left_s > 0 else PREVIEW_S, "provisional": done < 1}
         stat = source.path.stat()
-        values = {
-            "source": source.path, "at": at, "seconds": PREVIEW_S, "choices": options,
-            "device": self.device, "files": self.files(user, choices),
-        }  # fmt: skip
-        identity = json.dumps([values, stat.st_mtime_ns, stat.st_size], default=os.fspath)
+        identity = json.dumps([values, asdict(choices), stat.st_mtime_ns, stat.st_size], default=os.fspath)
         key = hashlib.sha256(identity.encode()).hexdigest()[:16]
-        return self.tasks.submit(user, "moving", key, self.storage.previews(user), values, watched)
+
+        def save_shot(folder: Path) -> None:
+            save_states(shot, folder / SHOT_STATE)
+
+        return self.tasks.submit(
+            user, "moving", key, self.storage.previews(user), values, watched, prepare=save_shot
+        )
+
+    def warm_up(self, source: SourceFile, at: float, choices: Choices, files: Files) -> None:
+        """Have the workers load what a job and a video preview with these options need."""
+        if self.workers is None or choices.painted or self.precompiler.progress is not None:
+            return
+        choices = replace(choices, keep_face=None, mask=None, format=None)
+        job = self._preview_values(source, at, choices, files)
+        job["seconds"] = None if source.still else (WARM_UP_FRAMES - 0.01) / source.rate_hz
+        quality = "best" if choices.quality == "best" else "draft"  # as the front end asks
+        preview = None if source.still else job | {"choices": job["choices"] | {"quality": quality}}
+        job |= {"choices": asdict(choices), "output": "warm-up.jpg" if source.still else "warm-up.mp4"}
+        key = (
+            source.height,
+            source.width,
+            source.still,
+            *(getattr(choices, name) for name in _LOADING_OPTIONS),
+        )
+        self.workers.prepare(key, job, preview)
+
+    def _preview_values(
+        self, source: SourceFile, at: float, choices: Choices, files: Files
+    ) -> dict[str, Any]:
+        options = asdict(replace(choices, start=None, duration=None, format=None, size=None))
+        return {"source": source.path, "at": at, "choices": options, "device": self.device, "files": files}
 
     def keyframe_files(self, user: str, choices: Choices) -> tuple[Path, ...]:
         """Return the files of the painted keyframes.
@@ -119,7 +171,11 @@ class UiService:
         if task.kind == "moving":
             folders = [path.parent for path in task.values["files"].values()]
             error = task.error and strip_folders(task.error, *folders)
-            return values | {"error": error, "frames": count_frames(task.folder)}
+            return values | {
+                "error": error,
+                "frames": count_frames(task.folder),
+                "provisional": task.values["provisional"],
+            }
         if task.kind == "learning":
             error = None if task.error is None else explain_error(task.error).text
             items = {"followed": is_propagated(task.key), "keyframes": keyframe_coverage(task.key)}
@@ -139,14 +195,14 @@ class UiService:
         folder = self.queue.jobs.folder(job)
         if kind == "flicker" and job.still:
             raise ConfigError("flicker can only be measured in a video")
-        if (kind in LAYOUTS or export) and job.still:
+        if kind in LAYOUTS and job.still:
             raise ConfigError("a comparison video needs a video as its source")
         values: dict[str, Any] = {
             "source": job.source_path, "result": folder / job.result,
             "start": job.choices.start, "duration": job.choices.duration, "device": self.device,
         }  # fmt: skip
         if export is not None:
-            key, values = f"{job.id}/{export.name}", {**values, "export": asdict(export)}
+            key, values = f"{job.id}/{export.name}", {**values, "export": asdict(export), "still": job.still}
             return self.tasks.submit(user, kind, key, folder, values)
         done = kind == "views" and reuse_originals(values, folder)
         return self.tasks.submit(user, kind, job.id, folder, values, done=done)
@@ -188,9 +244,13 @@ def open_service(home: Path, folders: tuple[Path, ...], at_once: int, device: st
     with locks.hold(home / "server.lock") as locked:
         if not locked:
             raise ConfigError(f"another scenivid ui is using {home}: stop it, or pass a different --home")
-        queue, tasks = Queue(JobStore(storage), at_once, device), BackgroundTasks()
+        workers = WarmWorkers()
+        queue = Queue(JobStore(storage), at_once, device, spawn=workers.jobs)
+        tasks = BackgroundTasks(workers.previews)
         housekeeping = Housekeeping(storage, queue)
-        service = UiService(storage, Sources(storage, folders), queue, tasks, StillRenderer(device), device)
+        service = UiService(
+            storage, Sources(storage, folders), queue, tasks, StillRenderer(device), device, workers=workers
+        )
         housekeeping.start()
         queue.start()
         tasks.start()
@@ -200,6 +260,7 @@ def open_service(home: Path, folders: tuple[Path, ...], at_once: int, device: st
             housekeeping.close()
             queue.close()
             tasks.close()
+            workers.close()
             service.stills.close()
 
 
@@ -211,10 +272,17 @@ def style_cards() -> list[dict[str, Any]]:
             continue
         card, preset = entry.card, resolve_style_file(entry.name)
         try:
-            options = StylizeSettings(entry.name).look.options
+            style = StylizeSettings(entry.name).look
         except ConfigError as exc:
             _log.warning("%s", exc)
             continue
+        options = style.options
+        has_lines = bool(card.params and card.params.get("line"))
+        effective = {
+            "line_width": card.flats,
+            "ink": has_lines or style.textures.pen,
+            "saturation": not style.textures.screentone,
+        }
         sky = preset.sky.name if isinstance(preset.sky, Path) else preset.sky
         names = [
             name for name, value in options.items() if name in STYLE_OPTIONS and not isinstance(value, Path)
@@ -223,11 +291,12 @@ def style_cards() -> list[dict[str, Any]]:
             {
                 "name": entry.name,
                 "about": card.description,
-                "ink": bool(card.params.get("line")) if card.params else False,
+                "ink": has_lines,
                 "lines": DEFAULT_INK if card.ink is None else card.ink,
                 "licence": card.licence,
                 "commercial_use": card.commercial_use,
                 "effects": {"sky": sky, "glow": preset.glow, "faces": preset.faces},
+                "inert": [name for name, has_effect in effective.items() if not has_effect],
                 "defaults": {name: options[name] for name in names},
             }
         )

@@ -23,7 +23,7 @@ from scenivid.video.reading.reader import VideoReader
 PART = ".part"
 MAX_CUT_SEARCH_S = 30.0
 """Seconds that one request may search for scene cuts."""
-_LEAD_IN = 6
+CUT_HISTORY = 6
 """Frames before the range that the cut detector sees, since it compares each frame with the last few."""
 _HEIF_SUFFIXES = (".heic", ".heif", ".avif")
 """Suffixes of images that are decoded as one-frame videos."""
@@ -183,7 +183,7 @@ def cuts_between(source: SourceFile, start: float, end: float) -> list[float]:
     if source.still or (source.duration is not None and start >= source.duration):
         return []
     frame_s = 1 / max(source.rate_hz, 1.0)
-    first = max(0.0, start - _LEAD_IN * frame_s)
+    first = max(0.0, start - CUT_HISTORY * frame_s)
     detector, times = CutDetector(), []
     with open_at(source, exact_time(first)) as reader:
         for clip in reader.clips(1):

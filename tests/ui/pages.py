@@ -47,9 +47,9 @@ def bring(page: sync_api.Page, *clips: Path) -> None:
     page.locator(".wipe").wait_for()
 
 
-def paint(page: sync_api.Page) -> None:
-    """Press the one button, and wait until all is done."""
-    page.locator("#start").click()
+def paint(page: sync_api.Page, button: str = "#start") -> None:
+    """Press the main button, or that of a batch, and wait until all is done."""
+    page.locator(button).click()
     page.locator(".actions[data-state=done]").wait_for()
 
 

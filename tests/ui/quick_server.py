@@ -17,6 +17,7 @@ import numpy as np
 import uvicorn
 
 from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.shot_state import ShotState
 from scenivid.pixels import Clip
 from scenivid.progress import Meter
 from scenivid.ui.choices import Choices
@@ -45,7 +46,10 @@ class QuickStills(StillRenderer):
     def _download_models(self, settings):
         pass
 
-    def time_frame(self, source: SourceFile, choices: Choices) -> tuple[float, tuple[int, int]]:
+    def follow_shot(self, *arguments):
+        return ShotState(), 1.0
+
+    def time_frame(self, source: SourceFile, choices: Choices, files) -> tuple[float, tuple[int, int]]:
         return 1.0, (source.height, source.width)
 
 
@@ -122,7 +126,7 @@ def preview(values: dict[str, Any]) -> None:
         (folder / way).mkdir()
     with av.open(values["source"]) as source:
         for number, frame in enumerate(source.decode(video=0)):
-            if number == PREVIEW_FRAMES:
+            if number == min(PREVIEW_FRAMES, round(24 * values["seconds"])):
                 break
             pixels = np.moveaxis(frame.to_ndarray(format="rgb24"), 2, 0)[None]
             for way in VARIANTS:

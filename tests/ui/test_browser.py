@@ -110,7 +110,7 @@ def test_options_reach_the_command_line_and_survive_a_reload(page: sync_api.Page
     bring(page, clip)
     page.get_by_role("radio", name="cel").check()
     page.get_by_text("Advanced").click()
-    lines = page.get_by_label("Lines", exact=True)
+    lines = page.get_by_label("Line opacity", exact=True)
     (own,) = (card["lines"] for card in style_cards() if card["name"] == "cel")
     assert float(lines.input_value()) == own  # where the style itself is
     page.get_by_label("Strength", exact=True).fill("0.5")

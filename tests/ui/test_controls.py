@@ -114,7 +114,7 @@ def test_a_trim_belongs_to_its_clip(page, clip, tmp_path):
     expect(page.locator(".files li").first).to_contain_text("0:00.00 to 0:00.25")
     page.get_by_role("button", name="other.mp4 160").click()
     expect(page.get_by_label("Trim end")).to_have_value("12")
-    paint(page)
+    paint(page, "#start-all")
     assert {name: job["duration"] for name, job in jobs(page).items()} == {
         "walk.mp4": 0.25,
         "other.mp4": None,

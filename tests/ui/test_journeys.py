@@ -39,7 +39,7 @@ def test_a_filmmaker_compares_two_styles_and_renders_a_part_with_one(
     for frame, name in (("3", "Start here"), ("6", "End here")):
         page.get_by_label("Frame", exact=True).fill(frame)
         page.get_by_role("button", name=name).click()
-    page.get_by_text("0:00.13 to 0:00.29").wait_for()
+    page.locator(".files").get_by_text("0:00.13 to 0:00.29").wait_for()
     paint(page)
     page.get_by_role("radio", name="gouache").check()
     expect(page.locator("#start")).to_be_visible()  # which isn't painted yet
@@ -55,8 +55,8 @@ def test_a_studio_renders_three_clips_in_one_style_with_one_click(
     bring(page, *clips)
     page.get_by_role("radio", name="cel").check()
     page.get_by_label("Stylize 3.mp4").uncheck()
-    expect(page.locator("#start")).to_have_text("Stylize 3 files")
-    paint(page)
+    expect(page.locator("#start-all")).to_have_text("Stylize 3 files")
+    paint(page, "#start-all")
     shot(page, "service")
     archive = saved(page, page.locator(".actions").get_by_role("link", name="Save all 3"), tmp_path)
     with zipfile.ZipFile(archive) as files:

@@ -141,7 +141,7 @@ def test_adding_a_file_unticks_a_clip_only_if_its_result_is_up_to_date(page, cli
     page.get_by_role("radio", name="manga").check()
     bring(page, h264_clip(tmp_path / "third.mp4", frames=2))
     expect(page.get_by_label("Stylize second.mp4")).to_be_checked()
-    expect(page.locator("#start")).to_have_text("Stylize 2 files")
+    expect(page.locator("#start-all")).to_have_text("Stylize 2 files")
 
 
 def test_the_time_is_shown_in_minutes_and_seconds_and_accepts_a_timecode(page, clip):

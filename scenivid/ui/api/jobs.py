@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -14,6 +15,7 @@ from scenivid.ui.api.messages import JOB_OPTIONS, SOURCES, JsonBody, User, inlin
 from scenivid.ui.archive import stream_zip, unique_names
 from scenivid.ui.choices import Choices
 from scenivid.ui.estimate import estimate, output_size
+from scenivid.ui.export_preview import preview_export
 from scenivid.ui.service import UiService, split_request
 from scenivid.ui.sources import cached_probe
 from scenivid.ui.stills import poster
@@ -48,8 +50,8 @@ def add_jobs(router: APIRouter, service: UiService) -> None:
             raise ConfigError("sources must be a list of source names")
         choices = Choices.from_json(body)
         sources = [service.sources.find(user, name) for name in names]
-        service.files(user, choices)  # refuses what a job would refuse
-        estimates = estimate(queue, sources, choices, service.stills.time_frame)
+        measure = partial(service.stills.time_frame, files=service.files(user, choices))
+        estimates = estimate(queue, sources, choices, measure)
         for first in sources[:1]:
             size = output_size((first.height, first.width), choices, first.still)
             estimates["height"], estimates["width"] = size
@@ -140,12 +142,20 @@ def _add_results(router: APIRouter, service: UiService) -> None:
     def make_export(number: str, user: User, body: JsonBody) -> dict[str, Any]:
         return service.start_job_task(user, number, "export", _parse_export(body)).as_json()
 
-    @router.get("/jobs/{number}/exports", summary="Download it (MP4), with the same fields in the query")
+    @router.get(
+        "/jobs/{number}/exports/preview", summary="Get one frame of an export before it is made (JPEG)"
+    )
+    def export_frame(number: str, user: User, request: Request) -> Response:
+        job = queue.get_done(user, number)
+        image = preview_export(job, queue.jobs.result(job), _parse_export(dict(request.query_params)))
+        return Response(image, media_type="image/jpeg", headers={"Cache-Control": "private, max-age=3600"})
+
+    @router.get("/jobs/{number}/exports", summary="Download it, with the same fields in the query")
     def download_export(number: str, user: User, request: Request) -> FileResponse:
         job, export = queue.get(user, number), _parse_export(dict(request.query_params))
-        if not (file := queue.jobs.folder(job) / export_file(export)).is_file():
+        if not (file := queue.jobs.folder(job) / export_file(export, job.still)).is_file():
             raise InputError(f"job {job.number} has no such export yet: create it with POST")
-        return FileResponse(file, filename=f"{Path(job.result).stem}-{export.name}.mp4")
+        return FileResponse(file, filename=f"{Path(job.result).stem}-{export.name}{file.suffix}")
 
     @router.post(
         "/jobs/{number}/comparisons",

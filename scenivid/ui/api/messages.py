@@ -62,10 +62,10 @@ def json_object(text: str | bytes, name: str = "the body") -> dict[str, Any]:
     return values
 
 
-def parse_time(value: object) -> float:
+def parse_time(value: object, name: str = "at") -> float:
     """Validate a time in seconds."""
     if isinstance(value, bool) or not isinstance(value, int | float) or not 0 <= value <= 1e6:
-        raise ConfigError(f"at must be a time in seconds, got {value!r}")
+        raise ConfigError(f"{name} must be a time in seconds, got {value!r}")
     return float(value)
 
 
@@ -122,6 +122,8 @@ JOB_OPTIONS: dict[str, Any] = {
         "items": TEXT,
         "description": "uploads with painted keyframes of this video, used instead of a style",
     },
+    "over": TEXT | {"description": "the style that shows through transparent keyframes"},
+    "keep_face": {"type": "array", "items": TEXT, "description": "faces to leave undrawn, as X%,Y%[@TIME]"},
     "minutes": {"description": "ignored; accepted for compatibility"},
 }
 

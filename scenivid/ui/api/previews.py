@@ -5,7 +5,9 @@ from __future__ import annotations
 import asyncio
 import json
 from collections.abc import Callable
+from dataclasses import replace
 from fractions import Fraction
+from functools import partial
 from typing import Any, Literal
 
 from fastapi import APIRouter, Request
@@ -14,8 +16,9 @@ from starlette.concurrency import run_in_threadpool
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import InputError
-from scenivid.keyframes.frame import encode_png, frame_file_name, read_frame
+from scenivid.keyframes.frame import encode_png, frame_file_name, read_frame, resize_image
 from scenivid.notes import note_code
+from scenivid.pixels import interleave
 from scenivid.ui.api.messages import (
     FLAG,
     JOB_OPTIONS,
@@ -35,12 +38,17 @@ from scenivid.ui.api.messages import (
 from scenivid.ui.choices import Choices, exact_time
 from scenivid.ui.service import UiService, split_request
 from scenivid.ui.sources import MAX_CUT_SEARCH_S, cuts_between, poster_at
+from scenivid.ui.stills import LEAD_IN_WAIT_S
 from scenivid.ui.storage import strip_folders
 from scenivid.ui.work.background import BackgroundTask
 from scenivid.ui.work.preview import VARIANTS, frame_file
 
 _SIZES = ("thumbnail", "small", "whole")
 """Flags that select another size of a still; see `StillRenderer.still`."""
+_WAIT = SECONDS | {
+    "description": "seconds to wait for the analysis of the shot up to this frame. If the header"
+    " Scenivid-Lead-In is below 1, sky and exposure are provisional: repeat the request to continue."
+}
 _MAX_CAMERA_BYTES = 2**21
 
 
@@ -55,7 +63,7 @@ def _start_task(
 
 
 def add_previews(router: APIRouter, service: UiService) -> None:
-    """Add the routes below /stills, /live, /cuts, /previews, /frames, /painted and /models."""
+    """Add the routes below /stills, /live, /cuts, /previews, /faces, /frames, /painted and /models."""
     faces = service.face_models
     states = "State of the face models: missing, downloading, failed or ready"
     router.get("/models/faces", summary=states)(faces.status)
@@ -63,21 +71,28 @@ def add_previews(router: APIRouter, service: UiService) -> None:
 
     @router.post(
         "/stills",
-        openapi_extra=job_body(at=SECONDS, before=FLAG, **dict.fromkeys(_SIZES, FLAG)),
+        openapi_extra=job_body(at=SECONDS, before=FLAG, wait=_WAIT, **dict.fromkeys(_SIZES, FLAG)),
         summary="Stylize one frame (JPEG); `before` returns the source frame",
     )
     async def still(user: User, body: JsonBody) -> Response:
-        fields, choices = split_request(body, ("source", "at", "before", *_SIZES))
+        fields, choices = split_request(body, ("source", "at", "before", "wait", *_SIZES))
         source = await run_in_threadpool(service.sources.find, user, fields["source"])
         at = parse_time(fields["at"]) if "at" in fields else await run_in_threadpool(poster_at, source.path)
         files = await run_in_threadpool(service.files, user, choices)
         sizes = {name: bool(fields.get(name)) for name in _SIZES}
-        future = service.stills.submit(user, source, at, choices, files=files, **sizes)
+        wait_s = min(parse_time(fields.get("wait", LEAD_IN_WAIT_S), "wait"), LEAD_IN_WAIT_S)
+        future = service.stills.submit(user, source, at, choices, files=files, wait_s=wait_s, **sizes)
         rendered = await asyncio.wrap_future(future)
+        if not (fields.get("before") or sizes["thumbnail"] or sizes["small"]):
+            service.warm_up(source, at, choices, files)
         notes = [strip_folders(note, *(path.parent for path in files.values())) for note in rendered.notes]
         content = rendered.before if fields.get("before") else rendered.after
         codes = [note_code(note) for note in notes]
-        headers = {"Scenivid-Notes": json.dumps(notes), "Scenivid-Note-Codes": json.dumps(codes)}
+        headers = {
+            "Scenivid-Notes": json.dumps(notes),
+            "Scenivid-Note-Codes": json.dumps(codes),
+            "Scenivid-Lead-In": str(rendered.lead_in),
+        }
         return Response(content, media_type="image/jpeg", headers=headers)
 
     @router.post(
@@ -108,11 +123,12 @@ def add_previews(router: APIRouter, service: UiService) -> None:
     @router.post(
         "/previews",
         status_code=202,
-        openapi_extra=job_body(at=SECONDS, watched=FLAG),
+        openapi_extra=job_body(at=SECONDS, watched=FLAG, draft=FLAG),
         summary="Start a five-second preview with and without deflickering",
     )
     def preview(user: User, body: JsonBody) -> dict[str, Any]:
-        return _start_task(user, body, service, service.start_preview)
+        start = partial(service.start_preview, draft=bool(body.pop("draft", False)))
+        return _start_task(user, body, service, start)
 
     @router.get("/previews/{number}", summary="Get the status of a preview or another background task")
     def status(number: str, user: User) -> dict[str, Any]:
@@ -139,10 +155,25 @@ def add_previews(router: APIRouter, service: UiService) -> None:
             raise InputError(f"this preview has no {which!r} video yet")
         return inline_file(task.folder / f"{which}.mp4")
 
-    @router.get("/frames", summary="Download a frame to paint over (PNG)")
-    def export_frame(source: str, user: User, at: float = 0.0) -> Response:
-        path = service.sources.find(user, source).path
+    @router.post(
+        "/faces", openapi_extra=job_body(at=SECONDS), summary="Find the faces in a frame, for `keep_face`"
+    )
+    def find_faces(user: User, body: JsonBody) -> list[dict[str, Any]]:
+        fields, choices = split_request(body, ("source", "at"))
+        source = service.sources.find(user, fields["source"])
+        return service.stills.faces(source, parse_time(fields.get("at", 0)), choices.keep_face or ())
+
+    @router.get(
+        "/frames", summary="Download a frame to paint over (PNG); ?options=, as for /live, stylizes it"
+    )
+    def export_frame(source: str, user: User, at: float = 0.0, options: str | None = None) -> Response:
+        file = service.sources.find(user, source)
+        path = file.path
         image = read_frame(path, exact_time(parse_time(at)) or Fraction(0), StylizeSettings())
+        if options is not None:
+            choices = Choices.from_json(json_object(options, "options"))
+            stylized = service.stills.lossless(file, at, choices, service.files(user, choices))
+            image = replace(image, image=resize_image(interleave(stylized.array[0]), image.image.shape[:2]))
         headers = attachment(frame_file_name(path, image.time))
         return Response(encode_png(image, path), media_type="image/png", headers=headers)
 

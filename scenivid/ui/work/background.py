@@ -80,12 +80,13 @@ class BackgroundTasks(ChildRunner):
         values: Mapping[str, Any],
         watched: bool = False,
         done: bool = False,
+        prepare: Callable[[Path], None] | None = None,
     ) -> BackgroundTask:
         """Start a task, unless one with the same key is queued, running or done.
 
         A new preview or propagation stops the user's older one, which is obsolete. The arguments are the
         fields of `BackgroundTask`; those two kinds get their own subfolder of `folder`. With `done`, the
-        output exists already and the task is only recorded.
+        output exists already and the task is only recorded. `prepare` writes input files into its folder.
         """
         with self._changed:
             for task in self._tasks.values():
@@ -100,6 +101,9 @@ class BackgroundTasks(ChildRunner):
             state: JobState = "done" if done else "queued"
             task_id = new_id()
             folder = folder / task_id if kind in _TRANSIENT else folder
+            if prepare is not None:
+                folder.mkdir(parents=True, exist_ok=True)
+                prepare(folder)
             task = BackgroundTask(
                 task_id, user, kind, key, folder, values, state, watched=watched, polled_at=self._clock()
             )

@@ -16,68 +16,47 @@ import sys
 import threading
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any
+from typing import IO, Any, Protocol
 
 from scenivid.machine import locks
 from scenivid.machine.signals import cancellable
 
-_KILL_TIMEOUT_S = 10.0
+KILL_TIMEOUT_S = 10.0
 """Seconds that a child gets to stop before it is killed."""
 _NICENESS = 5
 """Niceness of children, so that the server stays responsive while they work."""
 
 
-class Child:
-    """A child process that runs a job or task. Its stdout goes to `result`; stderr is appended to `log`."""
+class Command(Protocol):
+    """A job or a task that runs in another process."""
 
-    def __init__(self, arguments: Sequence[str], result: Path, log: Path, lock: Path) -> None:
-        package = str(Path(__file__).resolve().parents[3])
-        paths = [package, *filter(None, [os.environ.get("PYTHONPATH")])]
-        with result.open("wb") as output:
-            self._process = subprocess.Popen(
-                [sys.executable, "-m", "scenivid.ui.work.child", str(lock), *arguments],
-                stdin=subprocess.PIPE,
-                stdout=output,
-                stderr=subprocess.PIPE,
-                env=os.environ | {"PYTHONPATH": os.pathsep.join(paths)},
-                start_new_session=True,  # Ctrl-C is for the server, which then stops its children
-                creationflags=getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0),  # the same on Windows
-            )
-        self._log = log
-        self.error: str | None = None
-        """The last error that it reported."""
+    error: str | None
+    """The last error that it reported."""
 
     def follow(self, progress: Callable[[dict[str, Any]], None]) -> int:
         """Wait until it ends and return its exit status; `progress` receives each progress event."""
-        assert self._process.stderr is not None
-        with self._process.stderr as stream, self._log.open("ab") as log:
-            for line in stream:
-                log.write(line)
-                log.flush()
-                self._handle_line(line, progress)
-        status = self._process.wait()
-        self._close_input()
-        return status
 
     def stop(self) -> None:
         """Ask it to stop, so that `follow` returns soon. Its finished work is kept for resuming."""
-        self._close_input()
-        timer = threading.Timer(_KILL_TIMEOUT_S, self._process.kill)
-        timer.daemon = True
-        timer.start()
 
-    def _handle_line(self, line: bytes, progress: Callable[[dict[str, Any]], None]) -> None:
-        try:
-            values = json.loads(line)
-        except ValueError:
-            values = None
-        if not isinstance(values, dict):
-            text = line.decode(errors="replace").strip()
-            self.error = text or self.error
-        elif values.get("event") == "progress":
-            progress({name: value for name, value in values.items() if name != "event"})
-        elif values.get("event") == "error":
-            self.error = str(values.get("text"))
+
+class Child:
+    """A `Command` with a process of its own. Its stdout goes to `result`; stderr is appended to `log`."""
+
+    def __init__(self, arguments: Sequence[str], result: Path, log: Path, lock: Path) -> None:
+        with result.open("wb") as output:
+            self._process = start_process("scenivid.ui.work.child", [str(lock), *arguments], output)
+        self._log = log
+        self.error: str | None = None
+
+    def follow(self, progress: Callable[[dict[str, Any]], None]) -> int:
+        with self._process:
+            _, self.error = read_events(self._process, self._log, progress)
+            return self._process.wait()
+
+    def stop(self) -> None:
+        self._close_input()
+        start_timer(KILL_TIMEOUT_S, self._process.kill)
 
     def _close_input(self) -> None:
         with contextlib.suppress(OSError):
@@ -85,7 +64,59 @@ class Child:
                 self._process.stdin.close()
 
 
-Spawn = Callable[[Sequence[str], Path, Path, Path], Child]
+def start_process(module: str, arguments: Sequence[str], stdout: IO[bytes] | int) -> subprocess.Popen[bytes]:
+    """Run a module of this package, with pipes for stdin and stderr."""
+    package = str(Path(__file__).resolve().parents[3])
+    paths = [package, *filter(None, [os.environ.get("PYTHONPATH")])]
+    return subprocess.Popen(
+        [sys.executable, "-m", module, *arguments],
+        stdin=subprocess.PIPE,
+        stdout=stdout,
+        stderr=subprocess.PIPE,
+        env=os.environ | {"PYTHONPATH": os.pathsep.join(paths)},
+        start_new_session=True,  # Ctrl-C is for the server, which then stops its children
+        creationflags=getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0),  # the same on Windows
+    )
+
+
+def read_events(
+    process: subprocess.Popen[bytes], log: Path, progress: Callable[[dict[str, Any]], None]
+) -> tuple[int | None, str | None]:
+    """Append stderr to `log` until a command ends.
+
+    Returns:
+        The status in a warm worker's `exit` event, or None if the process has ended; and the last error.
+    """
+    assert process.stderr is not None
+    error = None
+    with log.open("ab", buffering=0) as file:
+        for line in filter(bytes.strip, process.stderr):
+            try:
+                values = json.loads(line)
+            except ValueError:
+                values = None
+            if not isinstance(values, dict):
+                values = {"event": "error", "text": line.decode(errors="replace").strip()}
+            event = values.pop("event", None)
+            if event == "exit":
+                return values["status"], error
+            file.write(line)
+            if event == "progress":
+                progress(values)
+            elif event == "error":
+                error = str(values.get("text"))
+    return None, error
+
+
+def start_timer(seconds: float, action: Callable[[], None]) -> threading.Timer:
+    """Start a timer that doesn't keep the server from exiting."""
+    timer = threading.Timer(seconds, action)
+    timer.daemon = True
+    timer.start()
+    return timer
+
+
+Spawn = Callable[[Sequence[str], Path, Path, Path], Command]
 """Starts a child, given its arguments, its stdout file, its log file and its lock file."""
 
 
@@ -95,7 +126,7 @@ class ChildRunner:
     def __init__(self, spawn: Spawn, threads: Sequence[threading.Thread]) -> None:
         self._spawn, self._threads = spawn, threads
         self._changed = threading.Condition()
-        self._children: dict[str, Child] = {}
+        self._children: dict[str, Command] = {}
         self._stop_requested: set[str] = set()
         self._closing = False
 
@@ -122,11 +153,17 @@ class ChildRunner:
 
 def main(arguments: Sequence[str]) -> None:
     """Run a child; the arguments are the path of its lock file, the command, and the command's arguments."""
-    threading.Thread(target=_terminate_at_eof, args=(_detach_stdin(),), daemon=True).start()
-    _lower_priority()
-    lock, command, *rest = arguments
-    with locks.hold(Path(lock), wait=True):
+    threading.Thread(target=_terminate_at_eof, args=(detach_stdin(),), daemon=True).start()
+    lower_priority()
+    run_command(arguments[0], arguments[1:], threading.Event())
+
+
+def run_command(lock: str | None, arguments: Sequence[str], interrupt: threading.Event) -> None:
+    """Run a command in this process, which exits if it fails. `interrupt` is as in `tasks.run`."""
+    command, *rest = arguments
+    with locks.hold(Path(lock), wait=True) if lock else contextlib.nullcontext():
         if command == "stylize":
+            assert lock is not None
             from scenivid.cli import main as scenivid
             from scenivid.ui.work.latest_frame import writing_frames
 
@@ -137,10 +174,10 @@ def main(arguments: Sequence[str]) -> None:
             from scenivid.ui.work import tasks
 
             with cancellable():
-                tasks.run(command, json.loads(rest[0]))
+                tasks.run(command, json.loads(rest[0]), interrupt)
 
 
-def _detach_stdin() -> int:
+def detach_stdin() -> int:
     """Move stdin to a new file descriptor, which is returned, and put the null device in its place.
 
     On Windows, querying the type of a pipe blocks while another thread reads it, and libraries with their own
@@ -153,17 +190,22 @@ def _detach_stdin() -> int:
 
 
 def _terminate_at_eof(pipe: int) -> None:
-    """Wait until `pipe` is closed, then raise SIGTERM in the main thread."""
+    """Wait until `pipe` is closed, then terminate."""
     with contextlib.suppress(OSError):
         while os.read(pipe, 4096):
             pass
+    terminate_main_thread()
+
+
+def terminate_main_thread() -> None:
+    """Raise SIGTERM in the main thread."""
     if hasattr(signal, "pthread_kill"):
         signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGTERM)  # interrupts a blocking call
     else:  # Windows, where os.kill would end the process before it could clean up
         signal.raise_signal(signal.SIGTERM)
 
 
-def _lower_priority() -> None:
+def lower_priority() -> None:
     if sys.platform == "win32":
         import psutil
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import closing, contextmanager, suppress
 from dataclasses import replace
 from fractions import Fraction
 from itertools import count
@@ -12,6 +12,7 @@ from typing import Any
 
 import numpy as np
 
+from scenivid.engine.segments.states import load_states
 from scenivid.engine.stream import StyledFrame, stylize_clips
 from scenivid.pixels import Clip
 from scenivid.progress import Meter
@@ -26,6 +27,8 @@ from scenivid.video.writing.writer import open_writer
 PREVIEW_S = 5.0
 SHORT_SIDE = 540
 """Shorter side in pixels: near the inference size, so that strokes are as large as in the result."""
+SHOT_STATE = "shot.safetensors"
+"""The file in a preview's folder that holds the `ShotState` of its first frame."""
 VARIANTS = ("source", "with", "without")
 """The three videos of a preview: the source, and the style with and without deflickering."""
 
@@ -50,6 +53,7 @@ def render_preview(values: Mapping[str, Any], meter: Meter) -> None:
     files = as_paths(values.get("files", {}))
     settings = engine_settings(Path(values["source"]), choices, values["device"], files)
     part = (exact_time(values["at"]), exact_time(values["seconds"]))
+    shot = load_states(folder / SHOT_STATE) if (folder / SHOT_STATE).exists() else None
     progress, times = meter.begin("preview"), []
     with open_video(Path(values["source"]), start=part[0], duration=part[1]) as reader:
         info, total = proxy_info(reader.info, SHORT_SIDE), reader.frames
@@ -66,19 +70,21 @@ def render_preview(values: Mapping[str, Any], meter: Meter) -> None:
                     write_source(clip)
                     yield _with_time(clip, clip.pts[0] - info.start)
 
-            for number, frame in enumerate(stylize_clips(source_clips(), settings, aspect, reader)):
-                if number == 0:  # the estimated time should not include loading the style
-                    progress = meter.begin("preview", done=1)
-                write(_clip(frame, times[number]))
-                progress(number + 1, None if total is None else 2 * total)
+            with closing(stylize_clips(source_clips(), settings, aspect, reader, shot=shot)) as frames:
+                for number, frame in enumerate(frames):
+                    if number == 0:  # the estimated time should not include loading the style
+                        progress = meter.begin("preview", done=1)
+                    write(_clip(frame, times[number]))
+                    progress(number + 1, None if total is None else 2 * total)
     per_frame = replace(settings, consistency=0.0)
     with _variant_writer(folder, "without", info, *part) as write, open_video(folder / "source.mp4") as copy:
         clips = (
             _with_time(clip, pts[0] - info.start) for clip, (pts, _) in zip(copy.clips(1), times, strict=True)
         )
-        for number, frame in enumerate(stylize_clips(clips, per_frame, aspect, reader)):
-            write(_clip(frame, times[number]))
-            progress(len(times) + number + 1, 2 * len(times))
+        with closing(stylize_clips(clips, per_frame, aspect, reader, shot=shot)) as frames:
+            for number, frame in enumerate(frames):
+                write(_clip(frame, times[number]))
+                progress(len(times) + number + 1, 2 * len(times))
     meter.end()
 
 

@@ -114,7 +114,11 @@ def engine_settings(source: Path, choices: Choices, device: str, files: Files = 
         style = cache_file = Path()
     if not (style.is_file() and cache_file.is_file()):
         raise ConfigError("these keyframes have not been propagated yet: call POST /api/painted first")
-    return replace(settings, style=str(style), keyframe_cache=cache_file)
+    if choices.over and not ((keyframes := read_keyframes(cache_file)) and keyframes.transparent):
+        raise ConfigError(
+            f"these keyframes have no transparency, so they would hide {choices.over}: omit over"
+        )
+    return replace(settings, style=choices.over or str(style), keyframe_cache=cache_file)
 
 
 @contextmanager

@@ -14,11 +14,12 @@ from typing import Any
 from scenivid.engine.export import Export, write_export
 from scenivid.errors import Cancelled, ScenividError, one_line
 from scenivid.machine import atomic
-from scenivid.progress import Meter
+from scenivid.progress import Meter, ProgressState
 from scenivid.ui.choices import exact_time
 from scenivid.ui.work.preview import render_preview
 from scenivid.ui.work.propagation import propagate_keyframes
 from scenivid.ui.work.views import make_views
+from scenivid.ui.work.warm_up import warm_up
 from scenivid.video.compare import compare
 
 LAYOUTS = ("wipe", "upright")
@@ -28,21 +29,34 @@ _MAX_COMPARISON_S = Fraction(12)
 _stderr_lock = threading.Lock()
 
 
-def run(kind: str, values: Mapping[str, Any]) -> None:
-    """Run one task; if it fails, send an `error` event and exit with status 1."""
-    meter = Meter(lambda state: _send_event("progress", **state.as_json()))
+class Interrupted(BaseException):
+    """A task was stopped between two frames, which leaves its process fit for the next."""
+
+
+def run(kind: str, values: Mapping[str, Any], interrupt: threading.Event) -> None:
+    """Run one task; if it fails, send an `error` event and exit with status 1.
+
+    Raises:
+        Interrupted: `interrupt` was set.
+    """
+
+    def report(state: ProgressState) -> None:
+        if interrupt.is_set():
+            raise Interrupted
+        send_event("progress", **state.as_json())
+
     try:
-        _TASKS[kind](values, meter)
+        _TASKS[kind](values, Meter(report))
     except Cancelled as stop:
         sys.exit(stop.status)
     except Exception as exc:  # even a bug of ours is reported in one line
         if not isinstance(exc, ScenividError):
             sys.excepthook(type(exc), exc, exc.__traceback__)
-        _send_event("error", text=one_line(exc))
+        send_event("error", text=one_line(exc))
         sys.exit(1)
 
 
-def _send_event(event: str, **values: Any) -> None:
+def send_event(event: str, **values: Any) -> None:
     """Send an event to the server, as a JSON line on stderr."""
     with _stderr_lock:
         sys.stderr.write(json.dumps({"event": event, **values}) + "\n")
@@ -81,15 +95,20 @@ def _flicker(values: Mapping[str, Any], meter: Meter) -> None:
 def _export(values: Mapping[str, Any], meter: Meter) -> None:
     """Write a video for sharing into the job's folder."""
     export, start, duration = Export(**values["export"]), values["start"] or 0, values["duration"]
-    files = Path(values["source"]), Path(values["result"]), Path(values["folder"]) / export_file(export)
+    files = (
+        Path(values["source"]),
+        Path(values["result"]),
+        Path(values["folder"]) / export_file(export, values["still"]),
+    )
     write_export(
         *files, export, meter, start=exact_time(start), duration=exact_time(duration), overwrite=True
     )
 
 
-def export_file(export: Export) -> str:
-    """The name of an export in its job's folder."""
-    return f"{export.name}.export.mp4"
+def export_file(export: Export, is_image: bool = False) -> str:
+    """The name of an export in its job's folder. Of an image, only a wipe becomes a video."""
+    suffix = "jpg" if is_image and export.layout != "wipe" else "mp4"
+    return f"{export.name}.export.{suffix}"
 
 
 def _comparison(layout: str, values: Mapping[str, Any], meter: Meter) -> None:
@@ -112,6 +131,7 @@ def _comparison(layout: str, values: Mapping[str, Any], meter: Meter) -> None:
 
 _TASKS: Mapping[str, Callable[[Mapping[str, Any], Meter], None]] = {
     "moving": render_preview,
+    "warm-up": warm_up,
     "learning": propagate_keyframes,
     "views": make_views,
     "flicker": _flicker,

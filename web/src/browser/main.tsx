@@ -46,7 +46,7 @@ const browser: Backend = {
     return source;
   },
   find: async id => sources.get(id)!.source,
-  still: async ({ id }, at, options, size) => ({ image: await inTurn(worker => worker.still(id, at, options, STILL_SIDES[size])) }),
+  still: async ({ id }, at, options, size) => ({ image: await inTurn(worker => worker.still(id, at, options && { ...options, start: null, duration: null, size: null }, STILL_SIDES[size])) }),
   live: (image, options) => inTurn(worker => worker.live(image, options)),
   estimate: ({ id }, options) => estimate(id, options),
   submit: async (source, options) => jobs.submit(source, options),
@@ -56,7 +56,8 @@ const browser: Backend = {
     return { source: { url, offset: offsets.source }, result: { url: result!.url, offset: offsets.result }, rate };
   },
   cuts: async ({ id }, start, end) => (await worker()).cuts(id, start, end),
-  async export({ id, source, options }, what, onProgress) {
+  async export({ id, source, options }, chosen, onProgress) {
+    const what = { ...chosen, labels: [t("labelBefore"), t("labelAfter")] };
     const client = await worker(), timer = setInterval(async () => {
       const fraction = await client.comparisonProgress(id, what);
       if (fraction !== null) onProgress({ fraction });

@@ -4,9 +4,11 @@ import type { Failure, Job, Offer, Options, Source, Track } from "../ui/backend.
 import { localError, t } from "../ui/i18n.ts";
 
 const POLL_MS = 400;
+/** While the user waits for a task's first result. */
+const FIRST_POLL_MS = 80;
 
 export type ApiProgress = { name?: string; done: number; total: number | null; eta_seconds?: number | null } | null;
-export type ApiKeyframes = { placed?: { time: number }[]; least_certain?: { time: number } | null } | null;
+export type ApiKeyframes = { placed?: { time: number }[]; least_certain?: { time: number } | null; transparent?: boolean } | null;
 
 export interface ApiSource {
   name: string; title: string; width: number; height: number; rate_hz: number; frames: number | null; duration: number | null;
@@ -23,7 +25,7 @@ export interface ApiJob {
 /** A preview or other background task. `before` counts the tasks ahead of it. */
 export interface Task {
   id: string; state: Job["state"]; progress: ApiProgress; error: string | null; before?: number;
-  frames?: Record<Track, number>; notes?: string[]; followed?: boolean; keyframes?: ApiKeyframes;
+  frames?: Record<Track, number>; notes?: string[]; followed?: boolean; provisional?: boolean; keyframes?: ApiKeyframes;
 }
 
 export function refusal(status: number, { error, offers }: { error?: string | null; offers?: Offer[] }): Failure {
@@ -53,7 +55,7 @@ export async function runTask(path: string, body?: object, onUpdate?: (task: Tas
     while (task.state !== "failed" && !signal?.aborted) {
       onUpdate?.(task);
       if (task.state !== "queued" && task.state !== "running") return;
-      await sleep(POLL_MS);
+      await sleep((task.progress?.done ?? 0) < 2 && !task.before ? FIRST_POLL_MS : POLL_MS);
       task = await get(`previews/${task.id}`);
     }
     if (task.state === "failed") throw refusal(500, task);
@@ -62,8 +64,9 @@ export async function runTask(path: string, body?: object, onUpdate?: (task: Tas
   }
 }
 
-/** The API takes `size` as the command line does. */
-export const toApi = (options: Options) => ({ ...options, size: options.size && `${options.size}p` });
+/** The API takes `size` as the command line does, and the style below keyframes as `over`. */
+export const toApi = (options: Options) =>
+  ({ ...options, size: options.size && `${options.size}p`, over: options.painted && options.style !== "painted" ? options.style : null });
 
 export function toSource({ name, title, width, height, rate_hz, frames, duration, still, hdr, poster }: ApiSource): Source {
   const rate = rate_hz || 24;

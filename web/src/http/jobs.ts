@@ -5,12 +5,14 @@ import { t } from "../ui/i18n.ts";
 import { failure, revision } from "../ui/state.ts";
 import { type ApiJob, type ApiKeyframes, type ApiProgress, get, refusal } from "./api.ts";
 
-const POLL_MS = { ending: 250, busy: 1000, idle: 5000, lost: 2000, hidden: 10_000 };
+const POLL_MS = { starting: 100, ending: 250, busy: 1000, idle: 5000, lost: 2000, hidden: 10_000 };
+/** Quick polls of a queued job, after which it is taken to wait for another user's. */
+const QUEUED_POLLS = 5;
 
 export const connectionError = signal<Failure | null>(null);
 /** The newest frame of each running job. */
 const latest = new Map<string, Job["latest"]>();
-let listener: (jobs: Job[]) => void, timer = 0, requests = 0, answered = 0, previous = "";
+let listener: (jobs: Job[]) => void, timer = 0, requests = 0, answered = 0, queuedPolls = 0, previous = "";
 
 export function watchJobs(onJobs: typeof listener): Promise<void> {
   listener = onJobs;
@@ -31,7 +33,10 @@ export async function refreshJobs(): Promise<void> {
     if (connectionError.value) [failure.value, revision.value] = [null, revision.value + 1]; // requests failed meanwhile
     [answered, previous, connectionError.value] = [number, text, null];
     const ending = running.some(({ progress }) => progress && ((progress.eta_seconds ?? Infinity) < 1.5 || progress.done === progress.total));
-    wait = POLL_MS[ending ? "ending" : running.length || found.some(({ state }) => state === "queued") ? "busy" : "idle"];
+    const queued = found.some(({ state }) => state === "queued");
+    const starting = running.length ? running.some(({ progress }) => !progress?.done) : queued && ++queuedPolls < QUEUED_POLLS;
+    if (!queued) queuedPolls = 0;
+    wait = POLL_MS[starting ? "starting" : ending ? "ending" : running.length || queued ? "busy" : "idle"];
   } catch (error) {
     connectionError.value = error as Failure;
   }
@@ -51,12 +56,14 @@ export function toProgress(progress: ApiProgress): Progress {
   return propagating ? { fraction: null, label: t("propagating") } : { fraction, secondsLeft: progress?.eta_seconds };
 }
 
-export const toKeyframes = (found?: ApiKeyframes): Keyframes => ({ times: found?.placed?.map(({ time }) => time) ?? [], next: found?.least_certain?.time ?? null });
+export const toKeyframes = (found?: ApiKeyframes): Keyframes =>
+  ({ transparent: found?.transparent, times: found?.placed?.map(({ time }) => time) ?? [], next: found?.least_certain?.time ?? null });
 
 function toJob(job: ApiJob): Job {
-  const { id, state, command, result: url } = job, notes = job.notes.map((text, index) => ({ text, code: job.note_codes[index] }));
+  const { id, state, command, result: url, settings: { over, ...settings } } = job, notes = job.notes.map((text, index) => ({ text, code: job.note_codes[index] }));
   return {
-    id, state, command, options: { ...job.settings, size: parseInt(job.settings.size || "") || null }, source: { id: job.source, title: job.title, isImage: job.still },
+    id, state, command, options: { ...settings, style: over ?? settings.style, size: parseInt(settings.size || "") || null },
+    source: { id: job.source, title: job.title, isImage: job.still },
     progress: toProgress(job.progress), latest: latest.get(id), keyframes: toKeyframes(job.keyframes), flicker: job.flicker ?? undefined,
     error: job.error ? refusal(500, job) : undefined,
     result: url ? { url, notes, name: job.result_name, bytes: job.size, seconds: job.seconds ?? undefined, posterUrl: `/api/jobs/${id}/poster` } : undefined,

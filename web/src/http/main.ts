@@ -1,27 +1,39 @@
 /** `scenivid ui`: the front end with the HTTP API as its back end. */
 import { mount } from "../ui/app.tsx";
-import type { Backend, Options, View } from "../ui/backend.ts";
+import type { Backend, Export, Options, Progress, Style, View } from "../ui/backend.ts";
 import { draw } from "../ui/controls.tsx";
-import { t } from "../ui/i18n.ts";
+import { language, t } from "../ui/i18n.ts";
 import { DEFAULTS } from "../ui/state.ts";
-import { type ApiSource, get, post, query, remove, request, runTask, toApi, toSource } from "./api.ts";
+import { type ApiSource, get, post, query, remove, request, runTask, type Task, toApi, toSource } from "./api.ts";
 import { checkModels, previewable } from "./face-models.tsx";
 import { refreshJobs, toKeyframes, toProgress, watchJobs } from "./jobs.ts";
 import { server, slots, watchKernels } from "./server.tsx";
 import { upload } from "./upload.ts";
 
-type ApiStyle = { name: string; about: string; lines: number; commercial_use: boolean; effects: Partial<Options>; defaults: Partial<Options> };
+type ApiStyle = { name: string; about: string; lines: number; commercial_use: boolean; effects: Partial<Options>; defaults: Partial<Options>; inert: Style["inert"] };
 type ApiPreset = { id: string; name: string; look: Partial<Options>; picture: string; style_file: string; command: string };
 
 const SIZES = { thumbnail: { thumbnail: true }, draft: { small: true }, screen: {}, full: { whole: true } };
+/** Seconds for which a still waits for the analysis of its shot. */
+const WAIT_S = { first: 0.3, patient: 1 };
 
 /** The first is the default, and neighbours differ the most. Installed styles follow. */
 const ORDER = ["anime", "ink", "watercolor", "gouache", "night", "retro", "dusk", "cel", "gouache", "aozora"];
 const rank = ({ name }: ApiStyle) => (ORDER.includes(name) ? ORDER.indexOf(name) : ORDER.length);
 
+const exportFields = (what: Export) => ({ ...what, language: language.value });
+
+/** The task's second half renders the frames again without deflickering. Playback doesn't wait for that, so it isn't counted. */
+function previewProgress({ progress }: Task): Progress {
+  if (!progress?.total) return toProgress(progress);
+  const { done, total, eta_seconds } = progress, left = Math.max(0, total / 2 - done);
+  return { fraction: 1 - (2 * left) / total, secondsLeft: eta_seconds && (eta_seconds * left) / (total - done) };
+}
+
 const http: Backend = {
   persistent: true,
   followsPeople: true,
+  exportsImages: true,
   example: { clip: "/scenivid/clip.mp4", showcase: "/scenivid/looks.mp4", styles: ["anime", "watercolor", "gouache"] },
   notificationWorker: "/scenivid/notes-worker.js",
   slots,
@@ -31,8 +43,8 @@ const http: Backend = {
     server.value = here;
     void watchKernels();
     return {
-      styles: styles.sort((one, other) => rank(one) - rank(other)).map(({ name, about, lines, commercial_use, effects, defaults }) =>
-        ({ name, description: about, nonCommercial: !commercial_use, defaults: { ink: lines, ...effects, ...defaults } })),
+      styles: styles.sort((one, other) => rank(one) - rank(other)).map(({ name, about, lines, commercial_use, effects, defaults, inert }) =>
+        ({ name, inert, description: about, nonCommercial: !commercial_use, defaults: { ink: lines, ...effects, ...defaults } })),
       options: Object.keys(DEFAULTS) as (keyof Options)[],
       formats: ["mp4", "mp4-hevc", "webm", "gif", "mov-prores", "mkv-ffv1", "png", "jpg"],
     };
@@ -41,11 +53,13 @@ const http: Backend = {
   find: async id => toSource(await get<ApiSource>(`sources?${query({ source: id })}`)),
   cuts: async ({ id }, start, end) => (await get<{ cuts: number[] }>(`cuts?${query({ source: id, start, end })}`)).cuts,
 
-  async still({ id }, at, options, size) {
-    const body = JSON.stringify({ source: id, at, ...(options ? previewable(options) : { style: "none", before: true }), ...SIZES[size] });
+  async still({ id }, at, options, size, patient) {
+    const wait = patient ? WAIT_S.patient : WAIT_S.first;
+    const body = JSON.stringify({ source: id, at, wait, ...(options ? toApi(previewable(options)) : { style: "none", before: true }), ...SIZES[size] });
     const response = await request("stills", { method: "POST", body });
     const list = (header: string): string[] => JSON.parse(response.headers.get(header) ?? "[]"), codes = list("Scenivid-Note-Codes");
-    return { image: await createImageBitmap(await response.blob()), notes: list("Scenivid-Notes").map((text, index) => ({ text, code: codes[index] })) };
+    const leadIn = Number(response.headers.get("Scenivid-Lead-In") ?? 1);
+    return { image: await createImageBitmap(await response.blob()), leadIn, notes: list("Scenivid-Notes").map((text, index) => ({ text, code: codes[index] })) };
   },
   async live(image, options) {
     const canvas = document.createElement("canvas");
@@ -56,11 +70,13 @@ const http: Backend = {
     return createImageBitmap(await response.blob());
   },
   preview: ({ id: source }, at, options, onUpdate, signal) =>
-    runTask("previews", { source, at, watched: true, ...previewable(options), quality: options.quality === "best" ? "best" : "draft" }, ({ id, state, progress, before, frames }) => onUpdate({
-      ...toProgress(progress), ...(state === "queued" && before && { label: t("ahead_in_queue", { n: before }) }),
-      ready: frames ?? { source: 0, with: 0, without: 0 },
-      frame: async (track, index) => (await request(`previews/${id}/${track}/${index}`)).blob(),
+    runTask("previews", { source, at, watched: true, ...toApi(previewable(options)), draft: options.quality !== "best" }, task => onUpdate({
+      ...previewProgress(task), ...(task.state === "queued" && task.before && { label: t("ahead_in_queue", { n: task.before }) }),
+      ready: task.frames ?? { source: 0, with: 0, without: 0 },
+      provisional: task.provisional,
+      frame: async (track, index) => (await request(`previews/${task.id}/${track}/${index}`)).blob(),
     }), signal),
+  faces: ({ id }, at, keep_face) => post("faces", { source: id, at, keep_face }),
   estimate: ({ id }, options) => post("estimate", { sources: [id], ...toApi(options) }),
   command: async ({ id }, options) => (await post<{ command: string }>("command", { source: id, ...toApi(options) })).command,
   skyUrl: name => `/scenivid/sky-${name}.webp`,
@@ -73,9 +89,11 @@ const http: Backend = {
     return { ...views, rate: views.result.rate || 24 };
   },
   async export({ id }, what, onProgress) {
-    await runTask(`jobs/${id}/exports`, what, ({ progress }) => onProgress(toProgress(progress)));
-    return `/api/jobs/${id}/exports?${query(what)}`;
+    const fields = exportFields(what);
+    await runTask(`jobs/${id}/exports`, fields, ({ progress }) => onProgress(toProgress(progress)));
+    return `/api/jobs/${id}/exports?${query(fields)}`;
   },
+  exportPreviewUrl: ({ id }, what) => `/api/jobs/${id}/exports/preview?${query(exportFields({ ...what, size: "auto" }))}`,
   measure: ({ id }, onProgress) => runTask(`jobs/${id}/flicker`, undefined, ({ progress }) => onProgress(toProgress(progress))).then(refreshJobs),
   archiveUrl: jobs => `/api/results.zip?${jobs.map(({ id }) => `job=${id}`).join("&")}`,
 
@@ -85,7 +103,7 @@ const http: Backend = {
     remove: ({ id }) => remove(`looks/${id}`),
   },
   keyframes: {
-    frameUrl: ({ id }, at) => `/api/frames?${query({ source: id, at })}`,
+    frameUrl: ({ id }, at, options) => `/api/frames?${query({ source: id, at, ...(options && { options: JSON.stringify(toApi(previewable(options))) }) })}`,
     propagate: ({ id }, at, { painted, paint }, signal, onUpdate) =>
       runTask("painted", { source: id, at, painted, paint, watched: true }, ({ state, progress, notes = [], followed, keyframes }) => {
         const done = state === "done", counted = progress?.name === "following the painting" && progress.total;

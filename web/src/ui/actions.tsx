@@ -5,21 +5,30 @@ import { useLatest } from "./async.ts";
 import type { Estimate, Job, Options, Progress } from "./backend.ts";
 import { Button, download, Icon, ProgressLine } from "./controls.tsx";
 import { Alert } from "./errors.tsx";
-import { exporting, SaveExport, Share, SHAREABLE_BYTES, STORY } from "./exports.tsx";
+import { canExport, exporting, SaveExport, Share, SHAREABLE_BYTES, STORY } from "./exports.tsx";
 import { fileSize, t } from "./i18n.ts";
 import { markSaved, NotifyOption } from "./notify.tsx";
-import { following, playResult, stop } from "./playback.ts";
+import { choosingFaces, following, playResult, stop } from "./playback.ts";
 import {
-  backend, clip, failure, isBusy, job, jobOf, jobs, optionsOf, report, revision, selectedClips, setOptions, settings, updateClip,
+  backend, type Clip, clip, failure, isBusy, job, jobOf, jobs, lastChanged, options, optionsOf, report, revision, selectedClips, setOptions, settings,
+  source, updateClip,
 } from "./state.ts";
 import { shown } from "./wipe.tsx";
 
-/** For all selected clips; its quality and size are those of the first. */
+/** For the clip in view. */
 export const estimate = signal<Estimate | null>(null);
-const selectedJobs = computed(() => selectedClips.value.flatMap(one => jobOf(one) ?? []));
+/** The clips that were last started together. */
+const batchKeys = signal<number[]>([]);
+/** What the buttons act on: the clip in view, or its batch for as long as that is up to date. */
+const targets = computed(() => {
+  const members = selectedClips.value.filter(({ key }) => batchKeys.value.includes(key)), current = clip.value;
+  if (!current || current.error) return [];
+  return members.includes(current) && members.every(one => one.pending || jobOf(one)) ? members : [current];
+});
+const targetJobs = computed(() => targets.value.flatMap(one => jobOf(one) ?? []));
 const state = computed(() => {
-  const found = selectedJobs.value;
-  if (!found.length || found.length < selectedClips.value.length) return selectedClips.value.some(({ pending }) => pending) ? "pending" : "idle";
+  const found = targetJobs.value;
+  if (!found.length || found.length < targets.value.length) return targets.value.some(({ pending }) => pending) ? "pending" : "idle";
   return found.some(isBusy) ? "running" : (["failed", "stopped"] as const).find(name => found.some(one => one.state === name)) ?? "done";
 });
 /** The clip whose result plays as soon as it is done. A short job may be done before the page has seen it run. */
@@ -28,13 +37,16 @@ let awaited: number | undefined;
 function watch(): void {
   stop();
   [awaited, following.value, failure.value] = [clip.value?.key, true, null];
+  choosingFaces.value = false;
+  lastChanged.value = null;
 }
 
 /** Clips that are still being opened follow as soon as they are, with the settings of this moment. */
-async function start(): Promise<void> {
-  const chosen = selectedClips.value.filter(one => !jobOf(one)), shared = settings.value;
-  const resumed = selectedJobs.value.filter(one => one.state === "stopped" || one.state === "failed");
+async function start(wanted: Clip[]): Promise<void> {
+  const chosen = wanted.filter(one => !jobOf(one) && !one.pending), shared = settings.value;
+  const resumed = wanted.flatMap(one => jobOf(one) ?? []).filter(one => one.state === "stopped" || one.state === "failed");
   watch();
+  batchKeys.value = wanted.map(({ key }) => key);
   for (const one of chosen) updateClip(one.key, { pending: shared });
   for (const one of chosen.filter(({ source }) => source)) {
     await backend.submit(one.source!, optionsOf(one, shared)).catch(report);
@@ -44,8 +56,9 @@ async function start(): Promise<void> {
 }
 
 async function cancel(): Promise<void> {
-  for (const { key } of selectedClips.value) updateClip(key, { pending: undefined });
-  for (const one of selectedJobs.value.filter(isBusy).reverse()) await backend.control(one, "cancel"); // the queued ones first
+  const busy = targetJobs.value.filter(isBusy);
+  for (const { key } of targets.value) updateClip(key, { pending: undefined });
+  for (const one of busy.reverse()) await backend.control(one, "cancel"); // the queued ones first
 }
 
 /** Replaces a failed job by one with the options that an error offers. */
@@ -57,7 +70,7 @@ export async function retryWith(failed: Job, changes: Partial<Options>): Promise
 }
 
 export function JobError() {
-  const failed = selectedJobs.value.find(one => one.state === "failed");
+  const failed = targetJobs.value.find(one => one.state === "failed");
   return <Alert error={failed?.error} onOffer={changes => retryWith(failed!, changes)} />;
 }
 
@@ -70,17 +83,25 @@ function totalProgress(found: Job[]): Progress {
 }
 
 export function Actions() {
-  const box = useRef<HTMLDivElement>(null), now = state.value, found = selectedJobs.value, chosen = selectedClips.value;
+  const box = useRef<HTMLDivElement>(null), now = state.value, found = targetJobs.value, chosen = targets.value;
   const hadFocus = box.current?.contains(document.activeElement);
   useLayoutEffect(() => void (hadFocus && box.current!.querySelector<HTMLElement>(".button")?.focus({ preventScroll: true })), [now]);
   useLayoutEffect(() => {
     if (isBusy(job.value)) awaited = clip.value!.key;
     else if (job.value?.state === "done" && awaited === clip.value!.key) (awaited = undefined), playResult();
   }, [job.value?.id, job.value?.state]);
-  const label = chosen.length > 1 ? t("stylize_files", { n: chosen.length }) : t(chosen[0]?.source?.isImage ? "stylize_image" : "stylize_video");
+  const label = t(chosen[0]?.source?.isImage ? "stylize_image" : "stylize_video"), ticked = selectedClips.value;
+  const offersBatch = ticked.length > 1 && ticked.some(one => !chosen.includes(one) && !one.pending && !jobOf(one));
+  const batchButton = offersBatch && <Button id="start-all" class="button" onClick={() => start(ticked)}>{t("stylize_files", { n: ticked.length })}</Button>;
   return (
     <div class="actions" ref={box} data-state={now}>
-      {now === "idle" && <><Button id="start" class="button primary" disabled={!chosen.length} onClick={start}>{label}</Button><EstimateLine /></>}
+      {now === "idle" && (
+        <>
+          <Button id="start" class="button primary" disabled={!chosen.length} aria-describedby="start-about" onClick={() => start(chosen)}>{label}</Button>
+          {batchButton}
+          {chosen.length ? <EstimateLine /> : <p id="start-about" class="quiet estimate">{t("start_unusable")}</p>}
+        </>
+      )}
       {(now === "pending" || now === "running") && (
         <>
           <ProgressLine progress={now === "running" ? totalProgress(found) : { fraction: null, label: t(chosen.every(one => one.source) ? "starting" : "starts_later") }} />
@@ -88,32 +109,28 @@ export function Actions() {
           <p class="quiet">{!backend.persistent && `${t("keep_open")} `}<NotifyOption /></p>
         </>
       )}
-      {(now === "stopped" || now === "failed") && <Button class="button primary" onClick={start}>{t(now === "failed" ? "try_again" : "resume")}</Button>}
+      {(now === "stopped" || now === "failed") && <Button class="button primary" onClick={() => start(chosen)}>{t(now === "failed" ? "try_again" : "resume")}</Button>}
       {now === "done" && (found.length > 1 ? <SaveAll class="button primary" of={found} /> : <SaveButtons key={found[0].id} job={found[0]} />)}
+      {now !== "idle" && batchButton}
       <p class="hidden" role="status">{now === "done" && t("finished")}</p>
     </div>
   );
 }
 
 function EstimateLine() {
-  const videos = selectedClips.value.filter(one => one.source?.isImage === false).map(one => [one.source!, optionsOf(one)] as const);
+  const video = source.value?.isImage === false ? source.value : null, wanted = options.value;
   const stale = useSignal(true);
   const waiting = !shown.value; // measuring the speed would delay the first picture
-  const inputs = [videos, waiting, revision.value, jobs.value.filter(one => one.state === "done").length];
+  const inputs = [video?.id, wanted, waiting, revision.value, jobs.value.filter(one => one.state === "done").length];
   useLayoutEffect(() => void (stale.value = true), [JSON.stringify(inputs)]);
   useLatest(async signal => {
     if (waiting) return;
-    let sum = null as Estimate | null;
-    for (const [source, options] of videos) {
-      const one = await backend.estimate(source, options).catch(() => ({ seconds: null }));
-      if (signal.aborted) return;
-      sum = { ...(sum ?? one), seconds: (sum?.seconds ?? 0) + (one.seconds ?? NaN) };
-    }
-    [estimate.value, stale.value] = [sum, false];
+    const found = video && (await backend.estimate(video, wanted).catch(() => null));
+    if (!signal.aborted) [estimate.value, stale.value] = [found, false];
   }, inputs, 400);
   const { seconds, width, height } = (!stale.value && estimate.value) || {};
   const time = seconds && (seconds < 90 ? t("about_seconds", { n: Math.ceil(seconds) }) : t("about_minutes", { n: Math.round(seconds / 60) }));
-  return <p class="quiet estimate">{[width && videos.length === 1 && `${width} × ${height}`, time].filter(Boolean).join(" · ")}</p>;
+  return <p id="start-about" class="quiet estimate">{[width && `${width} × ${height}`, time].filter(Boolean).join(" · ")}</p>;
 }
 
 export function SaveAll({ of, class: name }: { of: Job[]; class: string }) {
@@ -130,7 +147,7 @@ function SaveButtons({ job: done }: { job: Job }) {
         <Icon name="download" /><span class="wide">{label}</span><span class="narrow">{t("save")}</span>
       </a>
       {bytes < SHAREABLE_BYTES && <Share url={url} name={name} onShared={() => markSaved(done)} />}
-      {!isImage && (
+      {canExport(done) && (
         <div class="row">
           <SaveExport job={done} what={STORY} class="button">{t("save_story")}</SaveExport>
           <Button class="button" icon="crop" label={t("export")} onClick={() => (exporting.value = done)}><span class="wide">{t("export")}</span></Button>

@@ -12,8 +12,8 @@ import { ACCEPT, acceptDrops, FileList } from "./files.tsx";
 import { language, LANGUAGES, t } from "./i18n.ts";
 import { Landing } from "./landing.tsx";
 import { watchJobs } from "./notify.tsx";
-import { sheetOpen, Sidebar } from "./options.tsx";
-import { togglePlayback } from "./playback.ts";
+import { optionHint, sheetOpen, Sidebar } from "./options.tsx";
+import { choosingFaces, togglePlayback } from "./playback.ts";
 import { removed, Results } from "./results.tsx";
 import { aspectRatio, notes, Stage } from "./stage.tsx";
 import { backend, cameraOpen, clip, clips, connect, failure, jobs, options, report, source } from "./state.ts";
@@ -40,7 +40,7 @@ export async function mount(to: Backend): Promise<void> {
   });
   document.onfullscreenchange = () => void (document.fullscreenElement || (fullscreen.value = false));
   document.onkeydown = event => {
-    if (event.key === "Escape") fullscreen.value = sheetOpen.value = false;
+    if (event.key === "Escape") fullscreen.value = sheetOpen.value = choosingFaces.value = false;
     if (event.key !== " " || !(event.target as Element).matches("body, [type=range]") || source.value?.isImage !== false) return;
     event.preventDefault();
     togglePlayback();
@@ -107,7 +107,7 @@ function Messages() {
       <Alert error={failure.value}><Button icon="close" label={t("dismiss")} onClick={() => (failure.value = null)} /></Alert>
       {!cameraOpen.value && <><Alert error={clip.value?.error} /><JobError /></>}
       {Slot && <Slot />}
-      <p class="notice" role="status">{[silent && t("camera_silent"), source.value?.warning, ...notes.value.map(note => noteText(note, options.value))].filter(Boolean).join(" ")}</p>
+      <p class="notice" role="status">{[silent && t("camera_silent"), source.value?.warning, optionHint(), ...notes.value.map(note => noteText(note, options.value))].filter(Boolean).join(" ")}</p>
     </div>
   );
 }

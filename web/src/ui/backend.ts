@@ -12,6 +12,11 @@ export interface Options {
   style: string;
   strength: number;
   ink: number | null;
+  line_width: number | null;
+  layers: "off" | "on" | null;
+  /** In stops. */
+  exposure: number | null;
+  saturation: number | null;
   consistency: number;
   paint: number | "auto" | "full";
   /** A built-in sky, or the id of a source. */
@@ -23,9 +28,11 @@ export interface Options {
   glow: number | null;
   faces: "keep" | "anime" | null;
   face_strength: number | null;
+  /** Faces that stay undrawn, each as a `Face.point`. */
+  keep_face: string[] | null;
   only: "people" | "subjects" | "background" | null;
   twos: boolean | null;
-  /** `like`, `mask` and `painted` are ids of sources. */
+  /** `like`, `mask` and `painted` are ids of sources. Keyframes lie over `style`, unless that is "painted". */
   like: string | null;
   mask: string | null;
   painted: string[] | null;
@@ -45,6 +52,8 @@ export interface Style {
   nonCommercial?: boolean;
   /** The values that null options take with this style. */
   defaults?: Partial<Options>;
+  /** Options that have no effect with this style. */
+  inert?: (keyof Options)[];
 }
 
 export interface Capabilities {
@@ -85,7 +94,15 @@ export interface Keyframes {
   times: number[];
   /** Where another keyframe would help most. */
   next: number | null;
+  /** They are a layer, through which a style can show. */
+  transparent?: boolean;
 }
+
+/** A circle in fractions of the frame. `kept_by` lists the values of `keep_face` that mean this face. */
+export type Face = { x: number; y: number; radius_x: number; radius_y: number; point: string; kept_by: string[] };
+
+/** Below 1, `leadIn` is the analysed fraction of the shot before the frame; asking again continues. Until then, sky and light are provisional. */
+export type Still = { image: ImageBitmap; notes?: Note[]; leadIn?: number };
 
 /** A remark about a result. One with a code is translated. */
 export type Note = { text: string; code?: string | null };
@@ -116,6 +133,8 @@ export type Track = "source" | "with" | "without";
 export interface MotionPreview extends Progress {
   /** Frames that are ready. `without` may stay 0. */
   ready: Record<Track, number>;
+  /** Sky and light may differ from those of the result. */
+  provisional?: boolean;
   frame(track: Track, index: number): Promise<Blob>;
 }
 
@@ -130,7 +149,13 @@ export interface Preset {
 }
 
 /** A video for sharing. `both` shows the source and the result next to each other. */
-export type Export = { shape: "9:16" | "4:5" | "1:1" | "source"; layout: "wipe" | "both" | "result"; crop: "follow" | "centre" | `${number}%` };
+export type Export = {
+  shape: "9:16" | "4:5" | "1:1" | "source";
+  layout: "wipe" | "both" | "result";
+  crop: "follow" | "centre" | `${number}%`;
+  /** A cropped video is as wide as the source's shorter side, up to 1080 pixels, or always 1080. */
+  size: "auto" | "1080p";
+};
 
 /** A fix for an error: the options with which the job would succeed. */
 export type Offer = { label: string; settings: Partial<Options> };
@@ -162,6 +187,8 @@ export interface Backend {
   maxSize?: number;
   /** An export's crop can follow the main person, or be positioned. If not, it stays in the centre. */
   followsPeople?: boolean;
+  /** Images can be exported too: a wipe as a video, and the other layouts as JPEG. */
+  exportsImages?: boolean;
   /** A service worker to show notifications on Android, if the page has none. */
   notificationWorker?: string;
   /** Parts of the page that only this back end has. They may import from `src/ui`. */
@@ -171,8 +198,8 @@ export interface Backend {
   connect(onJobs: (jobs: Job[]) => void): Promise<Capabilities>;
   /** Several sources can be open at once. */
   open(file: File, request?: OpenRequest): Promise<Source>;
-  /** One frame; without options, that of the source. The caller owns the image. */
-  still(source: Source, at: number, options: Options | null, size: StillSize): Promise<{ image: ImageBitmap; notes?: Note[] }>;
+  /** One frame; without options, that of the source. The caller owns the image. `patient` allows more time for `leadIn`. */
+  still(source: Source, at: number, options: Options | null, size: StillSize, patient?: boolean): Promise<Still>;
   /** A camera frame, stylized. It closes `image`. */
   live(image: ImageBitmap, options: Options): Promise<ImageBitmap>;
   estimate(source: Source, options: Options): Promise<Estimate>;
@@ -185,13 +212,17 @@ export interface Backend {
   /** Makes a video for sharing, and returns its URL. */
   export(job: Job, what: Export, onProgress: (progress: Progress) => void): Promise<string>;
 
+  /** One frame of an export. Without it, the centre of the result's poster is shown. */
+  exportPreviewUrl?(job: Job, what: Export): string;
+  /** The faces in a frame; `kept` are the values of `keep_face`. */
+  faces?(source: Source, at: number, kept: string[]): Promise<Face[]>;
   /** The source is no longer listed. Jobs may still need it. */
   close?(id: string): void;
   /** A source by its id: after a reload, or to reopen a job. */
   find?(id: string): Promise<Source>;
   /** Scene cuts with `start` < time <= `end`. The front end asks for a few seconds at a time, while no job runs. */
   cuts?(source: Source, start: number, end: number): Promise<number[]>;
-  /** Renders about five seconds from `at`, until `signal` aborts. */
+  /** Renders about five seconds from `at`, at most to the end of the trimmed range, until `signal` aborts. */
   preview?(source: Source, at: number, options: Options, onUpdate: (preview: MotionPreview) => void, signal: AbortSignal): Promise<void>;
   /** Fills in `job.flicker`. */
   measure?(job: Job, onProgress: (progress: Progress) => void): Promise<void>;
@@ -209,8 +240,8 @@ export interface Backend {
     remove(preset: Preset): Promise<void>;
   };
   keyframes?: {
-    /** The frame to paint over, as a download. */
-    frameUrl(source: Source, at: number): string;
+    /** The frame to paint over, as a download; with `options`, it is stylized. */
+    frameUrl(source: Source, at: number, options?: Options): string;
     /** Propagates `options.painted`. Previews work once `keyframes` is reported. */
     propagate(source: Source, at: number, options: Options, signal: AbortSignal,
       onUpdate: (update: Progress & { notes: string[]; keyframes?: Keyframes }) => void): Promise<void>;

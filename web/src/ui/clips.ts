@@ -11,7 +11,7 @@ import { load, store } from "./storage.ts";
 
 /** A clip in `localStorage`, in the format of earlier versions. */
 type StoredClip = {
-  name: string; ticked?: boolean; seen: boolean; mask?: string | null; part?: Partial<Pick<Options, "start" | "duration">>;
+  name: string; ticked?: boolean; seen: boolean; mask?: string | null; keep_face?: string[] | null; part?: Partial<Pick<Options, "start" | "duration">>;
   own?: { painted: string[]; taken: boolean; keyframes?: Job["keyframes"] };
 };
 
@@ -19,7 +19,7 @@ let lastKey = 0;
 /** Files are opened one after the other. */
 let opening = Promise.resolve();
 
-const newClip = (title: string, more: Partial<Clip>): Clip => ({ key: ++lastKey, title, selected: true, start: null, duration: null, mask: null, ...more });
+const newClip = (title: string, more: Partial<Clip>): Clip => ({ key: ++lastKey, title, selected: true, start: null, duration: null, mask: null, keep_face: null, ...more });
 const byKey = (key: number) => clips.value.find(one => one.key === key);
 const identity = (file?: File) => `${file?.name}/${file?.size}/${file?.lastModified}`;
 
@@ -118,15 +118,15 @@ export async function restoreClips(): Promise<void> {
   if (!backend.persistent) return;
   const find = (id: string) => backend.find?.(id).catch(() => undefined);
   const stored = load<StoredClip[]>("tray") ?? [];
-  const found = await Promise.all(stored.map(async ({ name, ticked = true, mask = null, part, own }) => {
+  const found = await Promise.all(stored.map(async ({ name, ticked = true, mask = null, keep_face = null, part, own }) => {
     const source = await find(name), complete = own && (await Promise.all(own.painted.map(find))).every(Boolean);
     const painted = complete ? { images: own.painted, active: own.taken, keyframes: own.keyframes ?? { times: [], next: null } } : undefined;
-    return source && newClip(source.title, { source, selected: ticked, mask, painted, ...part });
+    return source && newClip(source.title, { source, selected: ticked, mask, keep_face, painted, ...part });
   }));
   clips.value = found.filter(one => one !== undefined);
   showClip(found[stored.findIndex(({ seen }) => seen)] ?? clips.value[0]);
-  effect(() => void store("tray", clips.value.flatMap(({ key, source, selected, mask, start, duration, painted }): StoredClip[] => source ? [{
-    name: source.id, ticked: selected, seen: key === currentKey.value, mask, part: { start, duration },
+  effect(() => void store("tray", clips.value.flatMap(({ key, source, selected, mask, keep_face, start, duration, painted }): StoredClip[] => source ? [{
+    name: source.id, ticked: selected, seen: key === currentKey.value, mask, keep_face, part: { start, duration },
     own: painted && { painted: painted.images, taken: painted.active, keyframes: painted.keyframes },
   }] : [])));
 }

@@ -10,6 +10,7 @@ const KINDS: [RegExp, Key][] = [
   [/out of memory/, "error_memory"],
   [/disk space|no space|storage space|disk is full/i, "error_disk"],
   [/matches no frame|keyframe|painted/, "error_keyframe"],
+  [/no face at that point/, "error_face"],
   [/\bsky\b/, "error_sky"],
   [/\b(mask|matte)\b/, "error_mask"],
   [/not (a video|an image)|no video|can't (be )?read|unsupported/, "error_format"],
@@ -50,8 +51,8 @@ export function Alert({ error, onOffer = setOptions, children }: AlertProps) {
 const withoutFlags = (text: string) => text.replace(/^--[\w-]+( \w+)?: /, "").replace(/ \([^()]*(?<![\w-])--[a-z][^()]*\)|[;:,](?= )[^;:,]* --[a-z][^;]*/g, "");
 
 /** A note of the engine about a result with these options; empty if it doesn't concern the user. */
-export function noteText({ text: note, code }: Note, { faces, glow }: Options): string {
-  if ((!faces && code === "no_person_to_draw") || (!glow && code === "no_glow")) return ""; // the style asked for it, not the user
+export function noteText({ text: note, code }: Note, { faces, face_strength, glow }: Options): string {
+  if ((!faces && !face_strength && code === "no_person_to_draw") || (!glow && code === "no_glow")) return ""; // the style asked for it, not the user
   const known = NOTES[code ?? ""], text = withoutFlags(note);
   return known !== undefined ? known && t(known) : text.charAt(0).toUpperCase() + text.slice(1);
 }

@@ -53,7 +53,7 @@ export function FileList() {
   }
   const item = (one: Clip) => (
     <li key={one.key} data-failed={Boolean(one.error)} aria-current={one.key === currentKey.value}>
-      {(many || !one.selected) && (
+      {many && (
         <input type="checkbox" checked={one.selected && !one.error} disabled={Boolean(one.error)} aria-label={t("stylize_this", { title: one.title })}
           onChange={event => updateClip(one.key, { selected: event.currentTarget.checked })} />
       )}

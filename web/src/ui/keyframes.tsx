@@ -1,7 +1,7 @@
 /** Keyframe painting: a frame is saved, painted over and uploaded, and the painting is propagated through the clip. */
 import { signal, useSignal } from "@preact/signals";
 import { useLatest } from "./async.ts";
-import type { Progress, Source } from "./backend.ts";
+import type { Options, Progress, Source } from "./backend.ts";
 import { openFile } from "./clips.ts";
 import { Button, FileButton, ProgressLine } from "./controls.tsx";
 import { t, timecode } from "./i18n.ts";
@@ -37,7 +37,7 @@ async function propagate(target: Clip, images: string[]): Promise<void> {
       if (controller.signal.aborted) return;
       task.value = { key, controller, progress, notes };
       if (!keyframes || (started && progress.fraction !== 1)) return;
-      updateClip(key, { painted: { images, keyframes, active: !started || Boolean(clip.value?.painted?.active) } });
+      updateClip(key, { painted: { images, keyframes, active: started ? Boolean(clip.value?.painted?.active) : !keyframes.transparent } });
       revision.value++;
       if (!started && key === currentKey.value) stop(), togglePlayback();
       started = true;
@@ -58,14 +58,20 @@ function Painting({ id, label }: { id: string; label: string }) {
 export function KeyframePanel({ of }: { of: Source }) {
   const current = clip.value!, { images = [], keyframes } = current.painted ?? {}, running = task.value?.key === current.key ? task.value : null;
   const next = keyframes?.next == null ? null : Math.round(keyframes.next * of.rate);
+  const frameUrl = (options?: Options) => backend.keyframes!.frameUrl(of, timeOf(frame.value, of), options);
   return (
     <details open={isOpen.value} onToggle={event => (isOpen.value = event.currentTarget.open)}>
       <summary>{t("keyframe_title")}</summary>
       <div class="panel">
         <p>{t("keyframe_about")}</p>
         <ol class="steps">
-          <li><a class="chip" href={backend.keyframes!.frameUrl(of, timeOf(frame.value, of))} download="">{t("keyframe_save")}</a></li>
-          <li>{t("keyframe_paint")}</li>
+          <li>
+            <div class="row">
+              <a class="chip" href={frameUrl()} download="">{t("keyframe_save")}</a>
+              <a class="chip" href={frameUrl(optionsOf({ ...current, painted: undefined }))} download="">{t("keyframe_save_stylized")}</a>
+            </div>
+          </li>
+          <li>{t("keyframe_paint")} {t("keyframe_layer")}</li>
           <li><FileButton id="keyframe-file" accept="image/*" multiple onFiles={addKeyframes}>{t("keyframe_upload")}</FileButton></li>
         </ol>
         {images.length > 0 && (

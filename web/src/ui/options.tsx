@@ -7,11 +7,13 @@ import { useLatest } from "./async.ts";
 import type { Failure, Options } from "./backend.ts";
 import { addStyle, openFile } from "./clips.ts";
 import { Button, Choice, CopyButton, FileButton, Group, Icon } from "./controls.tsx";
+import { chooseFaces } from "./faces.tsx";
 import { type Key, localError, percent, styleAbout, styleName, t } from "./i18n.ts";
 import { KeyframePanel } from "./keyframes.tsx";
+import { choosingFaces } from "./playback.ts";
 import { presetOptions, PresetPanel } from "./presets.tsx";
 import {
-  backend, cameraOpen, capabilities, clip, currentKey, options, presets, previewOptions, resolved, sameOptions, setOptions, settings, source,
+  backend, cameraOpen, capabilities, clip, currentKey, inertOptions, lastChanged, options, presets, previewOptions, resolved, sameOptions, setOptions, settings, source,
   STYLE_OPTIONS, styleChanges, styleDefaults, styleOptions, supports, updateClip,
 } from "./state.ts";
 import { Thumbnail } from "./thumbnail.tsx";
@@ -22,6 +24,13 @@ const SIZES = [360, 480, 720, 1080, 1440, 2160], IMAGE_FORMATS = ["png", "jpg"];
 const GLOW = 0.5;
 /** Presets that get a tile; the panel lists all. */
 const PRESET_TILES = 8;
+
+/** Options that a still at screen size doesn't show, each with the text that says so. */
+const HINTS: Record<string, Key> = {
+  consistency: "hint_motion", twos: "hint_motion", quality: "hint_quality", paint: "hint_detail",
+  size: "hint_file", format: "hint_file", picture: "hint_file", hdr: "hint_file",
+};
+export const optionHint = (name = lastChanged.value ?? "") => HINTS[name] && t(HINTS[name]);
 
 /** The style's own value is stored as null, so that the next style brings its own. */
 function setEffect<Name extends "sky" | "glow" | "faces" | "twos">(name: Name, value: Options[Name]): void {
@@ -44,7 +53,7 @@ export function Sidebar() {
         <div class="row title"><strong>{t("options")}</strong><Button onClick={() => (sheetOpen.value = false)}>{t("done")}</Button></div>
         {supports("sky") && <Skies />}
         <Effects />
-        <Slider name="strength" />
+        <div class="sliders"><Slider name="strength" /><Slider name="line_width" /><Slider name="exposure" /><Slider name="saturation" /></div>
         {!cameraOpen.value && <Output />}
         <details open={advanced.value} onToggle={event => (advanced.value = event.currentTarget.open)}>
           <summary>{t("advanced")}</summary>{advanced.value && <Advanced />}
@@ -125,12 +134,17 @@ function FileOption({ name, id, tile }: { name: "sky" | "mask" | "like"; id: str
 }
 
 function Effects() {
-  const { style, glow, faces, only, mask } = resolved(options.value);
+  const { style, glow, faces, only, mask, keep_face } = resolved(options.value);
   return (
     <>
       {supports("glow") && (
         <Group label={t("effects")}>
           <Choice checked={faces === "anime"} onChange={on => setEffect("faces", on ? "anime" : "keep")}>{t("faces")}</Choice>
+          {faces === "anime" && backend.faces && source.value && (
+            <Button title={t("keep_face_about")} aria-pressed={choosingFaces.value} onClick={() => ((sheetOpen.value = false), chooseFaces())}>
+              {keep_face ? t("keep_face_count", { n: keep_face.length }) : t("keep_face")}
+            </Button>
+          )}
           <Choice checked={glow > 0} onChange={on => setEffect("glow", on ? styleDefaults(style!).glow || GLOW : 0)}>{t("glow")}</Choice>
         </Group>
       )}
@@ -150,7 +164,7 @@ function Output() {
   const { quality, size } = options.value, { width = 0, height = 0 } = source.value ?? {}, id = useId();
   const sizes = SIZES.filter(side => side === size || (side < Math.min(width, height) && side <= (backend.maxSize ?? side)));
   return (
-    <>
+    <div class="output">
       {supports("quality") && !source.value?.isImage && (
         <Group label={t("quality")}>
           {QUALITIES.map(name => (
@@ -168,23 +182,28 @@ function Output() {
           </select>
         </div>
       )}
-    </>
+    </div>
   );
 }
 
-type SliderProps = { name: "strength" | "ink" | "glow" | "face_strength" | "consistency"; low?: number; pictures?: boolean };
+/** The ends of each slider. */
+const RANGES = {
+  strength: [0, 1], ink: [0, 1], glow: [0, 1], face_strength: [0, 1], consistency: [0, 1], line_width: [0.25, 3], exposure: [-1.5, 1.5], saturation: [0, 2],
+};
+type SliderProps = { name: keyof typeof RANGES; low?: number; pictures?: boolean };
 
 /** With `pictures`, its two ends are shown on the current frame. */
 function Slider({ name, low = 0, pictures }: SliderProps) {
-  const id = useId(), value = resolved(options.value)[name]!, text = percent(value);
+  const id = useId(), value = resolved(options.value)[name]!, [min, max] = RANGES[name];
+  const text = name === "exposure" ? `${value > 0 ? "+" : ""}${value.toFixed(2)}` : percent(value);
   const end = (at: number) => pictures && <Thumbnail options={{ ...previewOptions.value, [name]: at }} label={percent(at)} />;
-  if (!supports(name)) return null;
+  if (!supports(name) || inertOptions(options.value.style).includes(name)) return null;
   return (
-    <div class="field field-row">
+    <div class="field field-row" title={optionHint(name)}>
       <label for={id}>{t(`option_${name}`)}</label>
       <div class="slider">
         {end(low)}
-        <input type="range" id={id} max={1} step={0.01} value={value} aria-valuetext={text} style={`--to:${100 * value}%`}
+        <input type="range" id={id} min={min} max={max} step={max > 1 ? 0.05 : 0.01} value={value} aria-valuetext={text} style={`--to:${(100 * (value - min)) / (max - min)}%`}
           onInput={event => setOptions({ [name]: event.currentTarget.valueAsNumber })} />
         {end(1)}
         <span aria-hidden="true">{text}</span>
@@ -217,8 +236,8 @@ function Advanced() {
       )}
       {isVideo && supports("twos") && (
         <Group label={t("video")}>
-          <Choice title={t("twos_about")} checked={now.twos} onChange={on => (setEffect("twos", on), on && setOptions({ hdr: null }))}>{t("twos")}</Choice>
-          {of?.hdr && <Choice checked={Boolean(now.hdr)} onChange={on => (setOptions({ hdr: on ? "keep" : null }), on && setEffect("twos", false))}>{t("hdr")}</Choice>}
+          <Choice title={t("twos_about")} checked={now.twos} onChange={on => (on && setOptions({ hdr: null }), setEffect("twos", on))}>{t("twos")}</Choice>
+          {of?.hdr && <Choice checked={Boolean(now.hdr)} onChange={on => (on && setEffect("twos", false), setOptions({ hdr: on ? "keep" : null }))}>{t("hdr")}</Choice>}
         </Group>
       )}
       {formats.length > 1 && (

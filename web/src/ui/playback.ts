@@ -1,12 +1,13 @@
 /** What the stage shows at the playhead, and the commands that move the playhead. */
 import { batch, computed, effect, signal } from "@preact/signals";
-import { backend, cameraOpen, compared, frame, isBusy, job, playing, previewOptions, rangeOf, source } from "./state.ts";
+import { backend, cameraOpen, compared, frame, isBusy, job, playing, rangeOf, source, stageOptions } from "./state.ts";
 
 /** The motion preview: its first frame, and how many frames are ready. */
 export const motion = signal<{ first: number; count: number } | null>(null);
 /** The playhead follows a running job, until the user moves it. */
 export const following = signal(true);
 export const zoomed = signal(false);
+export const choosingFaces = signal(false);
 export const muted = signal(true);
 
 const within = (index: number, [first, end]: number[]) => index >= first && index < end;
@@ -26,7 +27,7 @@ export const restingFrame = signal(0);
 effect(() => void (playing.value || view.value === "live" || (restingFrame.value = frame.value)));
 
 // A motion preview belongs to one source and one set of options.
-const subject = computed(() => JSON.stringify([source.value?.id, previewOptions.value, compared.value?.id]));
+const subject = computed(() => JSON.stringify([source.value?.id, stageOptions.value, compared.value?.id]));
 subject.subscribe(stop);
 
 export function stop(): void {
@@ -54,5 +55,13 @@ export function playResult(): void {
 export function togglePlayback(): void {
   if (playing.value || view.value === "result" || motion.value) playing.value = !playing.value;
   else if (job.value?.state === "done") playResult();
-  else if (backend.preview) batch(() => ([motion.value, playing.value] = [{ first: frame.value, count: 0 }, true]));
+  else if (backend.preview) batch(playPreview);
+}
+
+/** From outside the trimmed range, or from its last frame, it begins at the range's start. */
+function playPreview(): void {
+  const [first, end] = rangeOf(stageOptions.value, source.value!);
+  if (!within(frame.value, [first, end - 1])) frame.value = first;
+  motion.value = { first: frame.value, count: 0 };
+  playing.value = true;
 }

@@ -5,7 +5,7 @@ import type { Failure, Job } from "./backend.ts";
 import { openJob } from "./clips.ts";
 import { Button, CopyButton, ProgressLine } from "./controls.tsx";
 import { Alert, noteText } from "./errors.tsx";
-import { exporting } from "./exports.tsx";
+import { canExport, exporting } from "./exports.tsx";
 import { clock, fileSize, styleName, t } from "./i18n.ts";
 import { markSaved } from "./notify.tsx";
 import { backend, isBusy, jobs } from "./state.ts";
@@ -60,7 +60,7 @@ function Card({ job }: { job: Job }) {
         <Alert error={error.value ?? job.error} onOffer={changes => attempt(() => retryWith(job, changes))} />
         <div class="row">
           {result && <a class="chip" href={result.url} download={result.name} aria-label={`${t("save")}: ${result.name}`} onClick={() => markSaved(job)}>{t("save")}</a>}
-          {result && !isImage && <Button onClick={() => (exporting.value = job)}>{t("export")}</Button>}
+          {result && canExport(job) && <Button onClick={() => (exporting.value = job)}>{t("export")}</Button>}
           {isBusy(job) && button(t("cancel"), () => backend.control(job, "cancel"))}
           {(state === "stopped" || state === "failed") && button(t("resume"), () => backend.control(job, "resume"))}
           {result && backend.measure && !isImage && !job.flicker && measuring.value === null && button(t("measure"), measure)}

@@ -5,14 +5,17 @@ import { sleep, useLatest } from "./async.ts";
 import type { Job, MotionPreview, Note, Options, Source, StillSize, Track } from "./backend.ts";
 import { Viewfinder } from "./camera.tsx";
 import { Button, progressText } from "./controls.tsx";
+import { FacePicker } from "./faces.tsx";
 import { percent, styleName, t } from "./i18n.ts";
-import { motion, stop, view, zoomed } from "./playback.ts";
+import { choosingFaces, motion, stop, view, zoomed } from "./playback.ts";
 import { Player } from "./player.tsx";
-import { backend, type Clip, clip, compared, DEFAULTS, failure, frame, job, playing, previewOptions, revision, source, timeOf } from "./state.ts";
-import { reveal, revealed, show, showBothSides, shown, Wipe } from "./wipe.tsx";
+import { backend, type Clip, clip, compared, DEFAULTS, failure, frame, isBusy, job, playing, previewOptions, resolved, revision, source, stageOptions, timeOf } from "./state.ts";
+import { rendering, reveal, revealed, show, showBothSides, shown, Wipe } from "./wipe.tsx";
 
 /** Milliseconds without a change after which the draft of a still is replaced. */
 const SETTLE_MS = 120;
+/** Milliseconds between checks while the analysis of a shot gives way to a job or a motion preview. */
+const PAUSE_MS = 500;
 /** Frames of a motion preview that are fetched before they are due. */
 const PREFETCH = 8;
 
@@ -25,6 +28,7 @@ export const styleLabel = ({ style, strength }: Options) => `${styleName(style)}
 
 export function Stage() {
   const now = view.value, current = source.value;
+  const canChooseFaces = current && !playing.value && !zoomed.value && resolved(stageOptions.value).faces === "anime";
   const labels = now === "motion" ? [<TrackSwitch />, t("after")] : now === "still" && compared.value
     ? [compared.value.name, styleLabel(previewOptions.value)] : [t("before"), t("after")];
   return (
@@ -35,6 +39,7 @@ export function Stage() {
       {now === "camera" && <Viewfinder />}
       {now === "still" && <Still source={current!} />}
       {now === "live" && <Live latest={job.value!.latest!} source={current!} />}
+      {choosingFaces.value && canChooseFaces && <FacePicker key={current.id} source={current} />}
       {motion.value && <Motion key={motion.value.first} first={motion.value.first} source={current!} />}
     </div>
   );
@@ -53,33 +58,41 @@ function LocalCopy({ clip: { file, title, error, progress, source: opened } }: {
   );
 }
 
-/** After the first image of a source, a draft comes first, so that scrubbing and sliders respond at once. */
+/**
+ * After the first image of a source, a draft comes first, so that scrubbing and sliders respond at once.
+ * The last one is requested again until the back end has analysed the shot up to its frame.
+ */
 function Still({ source: of }: { source: Source }) {
-  const at = timeOf(frame.value, of), right = previewOptions.value, left = compared.value && { ...DEFAULTS, ...compared.value.options };
-  const busy = useSignal(false), error = useRef<unknown>(null);
+  const at = timeOf(frame.value, of), right = stageOptions.value, left = compared.value && { ...DEFAULTS, ...compared.value.options };
+  const leadIn = useSignal(1), error = useRef<unknown>(null);
   useLatest(async signal => {
-    async function render(size: StillSize) {
-      const [after, before] = await Promise.all([right, left].map(options => backend.still(of, at, options, size)));
+    async function render(size: StillSize, patient = false) {
+      const [after, before] = await Promise.all([right, left].map(options => backend.still(of, at, options, size, patient)));
       if (view.value === "still" && source.value === of) {
         show("still", after.image, before.image);
         if (!revealed.has(of.id)) reveal(of);
         notes.value = after.notes ?? [];
       }
       for (const { image } of [after, before]) image.close();
+      if (size !== "draft") leadIn.value = Math.min(after.leadIn ?? 1, before.leadIn ?? 1);
     }
-    busy.value = true;
+    const size = zoomed.value ? "full" : "screen";
+    rendering.value++;
     try {
       if (!zoomed.value && revealed.has(of.id)) await render("draft").then(() => sleep(SETTLE_MS));
-      if (!signal.aborted) await render(zoomed.value ? "full" : "screen");
+      if (!signal.aborted) await render(size);
       if (failure.value === error.current) failure.value = null; // another frame has no such fault
     } catch (caught) {
       throw (error.current = caught);
     } finally {
-      busy.value = false;
+      rendering.value--;
     }
+    while (leadIn.value < 1 && !signal.aborted) await (isBusy(job.value) || motion.value ? sleep(PAUSE_MS, signal) : render(size, true));
   }, [of.id, at, left, right, zoomed.value, revision.value]);
   useLayoutEffect(() => () => void (notes.value = []), []);
-  return busy.value && !motion.value ? <p class="badge status slow">{t("stylizing")}</p> : null;
+  if (motion.value) return null;
+  if (leadIn.value < 1) return <p class="badge status" role="status">{t("provisional")} · {percent(leadIn.value)}</p>;
+  return rendering.value ? <p class="badge status slow">{t("stylizing")}</p> : null;
 }
 
 function Live({ latest: { at, image }, source: { rate, frames } }: { latest: NonNullable<Job["latest"]>; source: Source }) {
@@ -92,17 +105,17 @@ function Live({ latest: { at, image }, source: { rate, frames } }: { latest: Non
 
 /** Plays what there is of a few seconds, while the rest is rendered. Both sides are always of the same frame. */
 function Motion({ source: of, first }: { source: Source; first: number }) {
-  const preview = useSignal<MotionPreview | null>(null), rendering = useSignal(true), due = useRef(0);
+  const preview = useSignal<MotionPreview | null>(null), unfinished = useSignal(true), due = useRef(0);
   const files = useMemo(() => new Map<string, Promise<Blob>>(), []); // compressed: five decoded seconds would fill the memory
   useLatest(async signal => {
     [leftTrack.value, canSwitch.value] = ["source", false];
-    await backend.preview!(of, timeOf(first, of), previewOptions.value, update => {
+    await backend.preview!(of, timeOf(first, of), stageOptions.value, update => {
       if (!signal.aborted) [preview.value, canSwitch.value, motion.value] = [update, update.ready.without > 0, { first, count: update.ready.with }];
     }, signal).catch(error => {
       if (!signal.aborted) setTimeout(stop);
       throw error;
     });
-    rendering.value = false;
+    unfinished.value = false;
   }, []);
 
   const tracks: Track[] = ["with", leftTrack.value];
@@ -125,7 +138,9 @@ function Motion({ source: of, first }: { source: Source; first: number }) {
     await sleep(due.current - performance.now());
     if (!signal.aborted) frame.value = first + ((index + 1) % count());
   }, [frame.value, playing.value, tracks, Math.min(2, count())]);
-  return rendering.value ? <p class="badge status" role="status">{preview.value ? progressText(preview.value) : t("stylizing")}</p> : null;
+  const progress = unfinished.value && preview.value?.fraction !== 1 && (preview.value ? progressText(preview.value) : t("stylizing"));
+  const status = [preview.value?.provisional && t("provisional"), progress].filter(Boolean).join(" · ");
+  return status ? <p class="badge status" role="status">{status}</p> : null;
 }
 
 function TrackSwitch() {

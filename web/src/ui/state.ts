@@ -6,13 +6,13 @@ import { load, store } from "./storage.ts";
 /** The options that make up a style; a preset stores them. */
 export const STYLE_OPTIONS = {
   strength: 1, ink: null, consistency: 0.7, paint: "auto", sky: null, glow: null, faces: null, face_strength: null, only: null, twos: null, like: null,
-  guard: null, sky_seed: null, sky_drift: null, sky_detect: null,
+  guard: null, sky_seed: null, sky_drift: null, sky_detect: null, line_width: null, layers: null, exposure: null, saturation: null,
 } satisfies Partial<Options>;
 /** The options that each clip has for itself. */
-const CLIP_OPTIONS = { start: null, duration: null, mask: null };
+const CLIP_OPTIONS = { start: null, duration: null, mask: null, keep_face: null };
 export const DEFAULTS: Options = { style: "", ...STYLE_OPTIONS, ...CLIP_OPTIONS, painted: null, quality: null, size: null, format: null, hdr: null };
 /** What null stands for, unless the style says otherwise. */
-const NEUTRAL = { ...STYLE_OPTIONS, sky: "keep", glow: 0, faces: "keep", twos: false, ink: 0.3, face_strength: 1 } as const;
+const NEUTRAL = { ...STYLE_OPTIONS, sky: "keep", glow: 0, faces: "keep", twos: false, ink: 0.3, face_strength: 1, line_width: 1, exposure: 0, saturation: 1 } as const;
 
 /** The options that all clips share. `picture` is the format of images. */
 export type Settings = Options & { picture: string | null };
@@ -31,6 +31,7 @@ export interface Clip extends Pick<Options, keyof typeof CLIP_OPTIONS> {
   pending?: Settings;
   /** The playhead, while another clip is shown. */
   frame?: number;
+  /** While they are `active`, keyframes replace the style. Otherwise, transparent ones lie over it. */
   painted?: { images: string[]; keyframes?: Keyframes; active: boolean };
   /** A job that was opened from the results counts as the clip's job until its options change. */
   opened?: { job: string; options: Options };
@@ -50,6 +51,8 @@ export const compared = signal<Preset | null>(null);
 /** Incrementing it renders all previews again. */
 export const revision = signal(0);
 export const failure = signal<Failure | null>(null);
+/** The option that the user changed last, if it was a single one. */
+export const lastChanged = signal<string | null>(null);
 
 const stored = load<{ style: string; dials: Partial<Settings> & { own_ink?: boolean } }>("dials");
 export const settings = signal<Settings>({
@@ -60,8 +63,10 @@ export const clip = computed(() => clips.value.find(({ key }) => key === current
 export const source = computed(() => (cameraOpen.value ? undefined : clip.value?.source));
 export const selectedClips = computed(() => clips.value.filter(({ selected, error }) => selected && !error));
 export const options = computed(() => optionsOf(cameraOpen.value ? undefined : clip.value));
-/** The options of a preview, which has no range and no format. */
-export const previewOptions = computed<Options>(() => ({ ...options.value, start: null, duration: null, format: null, hdr: null, size: null }));
+/** The options of the stage. The range and the size count, because they affect the sky and the light. */
+export const stageOptions = computed<Options>(() => ({ ...options.value, format: null, hdr: null }));
+/** The options of thumbnails and presets. */
+export const previewOptions = computed<Options>(() => ({ ...stageOptions.value, start: null, duration: null, size: null, keep_face: null }));
 export const job = computed(() => (source.value ? jobOf(clip.value!) : undefined));
 
 export async function connect(to: Backend): Promise<void> {
@@ -90,16 +95,20 @@ export function trimTo(first: number, end: number, of: Source): Pick<Options, "s
 
 export function optionsOf(one: Clip | undefined, shared = settings.value): Options {
   const { styles } = capabilities.value, isImage = one?.source?.isImage, format = isImage ? shared.picture : shared.format;
-  const painted = one?.painted?.active ? one.painted.images : null;
+  const painted = one?.painted?.active || one?.painted?.keyframes?.transparent ? one.painted.images : null;
+  const chosen = one?.painted?.active ? undefined : styles.find(({ name }) => name === shared.style) ?? styles[0];
+  const style = chosen?.name ?? "painted", drawsFaces = (shared.faces ?? chosen?.defaults?.faces) === "anime";
   const wanted: Options = {
     ...shared, painted, mask: one?.mask ?? null, start: one?.start ?? null, duration: one?.duration ?? null,
     paint: Number(shared.paint) || shared.paint, format: format === "mp4" || format === "png" ? null : format,
     hdr: shared.hdr && one?.source?.hdr && !isImage ? "keep" : null, ...(isImage && { twos: null, quality: null }),
+    keep_face: (drawsFaces && one?.keep_face) || null, ...Object.fromEntries(inertOptions(style).map(name => [name, null])),
   };
-  const style = painted ? "painted" : (styles.find(({ name }) => name === shared.style) ?? styles[0])?.name;
   return { ...DEFAULTS, ...Object.fromEntries(capabilities.value.options.map(name => [name, wanted[name]])), style };
 }
 
+export const inertOptions = (style: string): (keyof Options)[] =>
+  style === "painted" ? ["line_width"] : capabilities.value.styles.find(({ name }) => name === style)?.inert ?? [];
 export const styleDefaults = (name: string) => ({ ...NEUTRAL, ...defined(capabilities.value.styles.find(style => style.name === name)?.defaults) });
 const defined = <Values extends object>(values?: Values) =>
   Object.fromEntries(Object.entries(values ?? {}).filter(([, value]) => value != null)) as { [Name in keyof Values]?: NonNullable<Values[Name]> };
@@ -128,6 +137,7 @@ export function setOptions(changes: Partial<Settings>): void {
     updateClip(currentKey.value, { ...pick(true), ...(painted && changes.style && { painted: { ...painted, active: changes.style === "painted" } }) });
     settings.value = { ...settings.value, ...pick(false), ...(changes.style === "painted" && { style: settings.value.style }) };
     failure.value = null;
+    lastChanged.value = Object.keys(changes).length === 1 ? Object.keys(changes)[0] : null;
   });
   store("dials", { style: settings.value.style, dials: settings.value });
 }

@@ -1,22 +1,26 @@
 /** Small pictures of the current frame. They are rendered one at a time, in the order of the page. */
 import { computed } from "@preact/signals";
 import { useRef } from "preact/hooks";
-import { useLatest } from "./async.ts";
+import { sleep, useLatest } from "./async.ts";
 import type { Options, Source } from "./backend.ts";
 import { cameraFrame, stream } from "./camera.tsx";
 import { draw, sizeOf } from "./controls.tsx";
-import { restingFrame } from "./playback.ts";
+import { motion, restingFrame } from "./playback.ts";
 import { backend, isBusy, job, revision, source, timeOf } from "./state.ts";
-import { shown } from "./wipe.tsx";
+import { rendering, shown } from "./wipe.tsx";
 
 /** Milliseconds that thumbnails wait: for a short job, for a clip's first picture, or else for the large one. */
 const delayMs = computed(() => (isBusy(job.value) ? 30_000 : shown.value?.of !== source.value?.id ? 3000 : 300));
+const RETRY_MS = 50;
 const CAMERA_PX = 180;
 let queue: Promise<unknown> = Promise.resolve();
 
-/** Runs `work` after all earlier background work, unless it is aborted by then. It is tried twice, and failures aren't reported. */
+/** Runs `work` after the stage's image and all earlier background work, unless it is aborted by then. It is tried twice, and failures aren't reported. */
 export function inBackground(signal: AbortSignal, work: () => Promise<unknown>): Promise<unknown> {
-  const attempt = () => signal.aborted || work();
+  async function attempt() {
+    while (!signal.aborted && (rendering.value || motion.value?.count === 0)) await sleep(RETRY_MS);
+    return signal.aborted || work();
+  }
   return (queue = queue.then(attempt).catch(attempt).catch(() => {}));
 }
 

@@ -116,6 +116,7 @@ function VideoControls({ of }: { of: Source }) {
       <span class="trim">{supports("start") && <>
         <Button class="tool wide" icon="trimStart" label={t("start_here")} onClick={() => trim(frame.value, end > frame.value ? end : frames)} />
         <Button class="tool wide" icon="trimEnd" label={t("end_here")} onClick={() => trim(first <= frame.value ? first : 0, frame.value + 1)} />
+        {end - first < frames && <span class="badge narrow trim-times">{t("from_to", { from: timecode(first, rate), to: timecode(end, rate) })}</span>}
         {frames > 1.2 * excerpt && (frame.value !== first || end - first !== excerpt) && <Button onClick={takeExcerpt}>{t("excerpt", { n: EXCERPT_S })}</Button>}
         {end - first < frames && <Button onClick={() => trim(0, frames)}>{t("whole_video")}</Button>}
       </>}</span>

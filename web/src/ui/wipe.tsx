@@ -18,6 +18,8 @@ export const figure = createRef<HTMLElement>();
 const canvases = [createRef<HTMLCanvasElement>(), createRef<HTMLCanvasElement>()];
 /** What the canvases hold. */
 export const shown = signal<{ view: typeof view.value; of?: string; width: number; height: number; split: boolean } | null>(null);
+/** The number of stills that are being rendered for the stage. Thumbnails wait for them. */
+export const rendering = signal(0);
 
 /** Without `before`, the other picture fills the stage. */
 export function show(from: typeof view.value, after: CanvasImageSource, before?: CanvasImageSource): void {

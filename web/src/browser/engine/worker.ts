@@ -1,7 +1,7 @@
 /** The worker behind the browser app: everything that takes time happens here. Previews may overlap one running job. */
 import type { Estimate, Export, Options, Quality } from "../../ui/backend.ts";
 import { Trouble } from "../trouble.ts";
-import { writeComparison } from "./comparison.ts";
+import { type LabelledExport, writeComparison } from "./comparison.ts";
 import { findCuts } from "./cuts.ts";
 import { lastShown } from "./encoder.ts";
 import { findRenderer } from "./gl.ts";
@@ -35,7 +35,7 @@ const timings = new Map<string, Promise<Timing>>(), outputs = new Map<string, Pl
 const compared = new Map<string, number>();
 let running: AbortController | null = null;
 
-const exportKey = (job: string, { shape, layout }: Export) => `${job}/${shape}/${layout}`;
+const exportKey = (job: string, what: Export) => `${job}/${JSON.stringify(what)}`;
 
 const calls = {
   /** Load the runtime and run the network once, which shows that the device works. Says where it runs. */
@@ -117,7 +117,7 @@ const calls = {
   cuts: (id: string, start: number, end: number) => findCuts(sources.get(id)!.video!, start, end, () => Promise.allSettled(timings.values())),
 
   /** A before/after video of a finished job. Its file exists until `forget`, or until it is made again. */
-  async comparison(job: string, id: string, { start }: Options, what: Export): Promise<Blob> {
+  async comparison(job: string, id: string, { start }: Options, what: LabelledExport): Promise<Blob> {
     const key = exportKey(job, what);
     await calls.forget(key);
     const store = await newStore();

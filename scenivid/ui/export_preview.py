@@ -1,0 +1,39 @@
+"""One frame of an export, which shows its crop before the export is made."""
+
+from __future__ import annotations
+
+from fractions import Fraction
+from pathlib import Path
+
+from scenivid.engine.export import Export
+from scenivid.engine.framing import follow_person
+from scenivid.machine.paths import cached_by_file
+from scenivid.pixels import Clip
+from scenivid.progress import Meter
+from scenivid.ui.choices import exact_time
+from scenivid.ui.sources import poster_at
+from scenivid.ui.stills import encode_jpeg, small_frame
+from scenivid.ui.work.jobs import UiJob
+from scenivid.video.compare import Focus, compare_frames
+from scenivid.video.open import open_video
+
+_SEARCH_S = 6.0
+"""Seconds after the frame in which subjects are searched. Later ones can still widen the export's crop."""
+
+
+def preview_export(job: UiJob, result: Path, export: Export) -> bytes:
+    """Return a JPEG of the first frame that is not blank; raise `InputError` if a file can't be read."""
+    start = job.choices.start or 0.0
+    at = 0.0 if job.still else poster_at(result)
+    duration = None if job.still else min(at + _SEARCH_S, job.choices.duration or at + _SEARCH_S)
+    focus = _focus(job.source_path, start, duration)(start + at) if export.follows else export.position
+    before = small_frame(job.source_path, start + at).array[0]
+    after = small_frame(result, at).array[0]
+    image = compare_frames(before, after, export.shape, export.layout, focus, export.language)
+    return encode_jpeg(Clip(image[None], (Fraction(0),)))
+
+
+@cached_by_file
+def _focus(source: Path, start: float, duration: float | None) -> Focus:
+    with open_video(source, start=exact_time(start or None), duration=exact_time(duration)) as reader:
+        return follow_person(reader, Meter(lambda state: None))

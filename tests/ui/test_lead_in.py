@@ -1,0 +1,108 @@
+"""A preview has the sky and the light that a run has at its frame."""
+
+import io
+import json
+from dataclasses import replace
+from fractions import Fraction
+
+import av
+import cv2
+import numpy as np
+import pytest
+from PIL import Image
+
+from scenivid.effects import layers
+from scenivid.engine import stylize
+from scenivid.engine.shot_analyser import ShotAnalyser
+from scenivid.perception.sky import Detection
+from scenivid.progress import Meter
+from scenivid.ui import lead_in
+from scenivid.ui.choices import Choices, exact_time
+from scenivid.ui.sources import SourceFile, cached_probe
+from scenivid.ui.stills import StillRenderer
+from scenivid.ui.work.preview import frame_file, render_preview
+
+pytestmark = pytest.mark.slow
+CHOICES = Choices(style="ink", sky="day")
+CUT = 26
+
+
+@pytest.fixture
+def source(tmp_path, monkeypatch):
+    """Two pans at 10 fps, over ground that grows brighter."""
+
+    def segment(rgb):
+        return Detection(np.float32(rgb[..., 2] - rgb[..., 0] > 0.25), True, None)
+
+    monkeypatch.setattr(layers, "sky_segmenter", lambda: segment)
+    with av.open(str(path := tmp_path / "in.mp4"), "w") as file:
+        stream = file.add_stream("libx264", rate=10, width=192, height=128, options={"crf": "8"})
+        for index in range(CUT + 8):
+            shot, age = divmod(index, CUT)
+            ground = cv2.resize(np.random.default_rng(shot).uniform(20, 90, (24, 48)), (256, 128))
+            image = np.uint8(ground[:, 2 * age : 2 * age + 192, None].repeat(3, 2) * min(1 + age / 6, 2.5))
+            image[: 24 if shot else 70] = 60, 110, 200
+            file.mux(stream.encode(av.VideoFrame.from_ndarray(image, "rgb24")))
+        file.mux(stream.encode())
+    return SourceFile.from_info("", path, cached_probe(path))
+
+
+@pytest.fixture
+def steps(monkeypatch):
+    """The numbers of the frames that were analysed."""
+    numbers, step = [], ShotAnalyser.step
+    monkeypatch.setattr(
+        ShotAnalyser, "step", lambda self, clip: numbers.append(10 * clip.pts[0]) or step(self, clip)
+    )
+    return numbers
+
+
+def rendered(source, choices, frame):
+    start = exact_time(choices.start or 0)
+    settings = replace(choices.settings("cpu"), start=start, duration=Fraction(frame + 1, 10) - start, crf=4)
+    with av.open(str(stylize(source.path, source.path.with_name("out.mp4"), settings).output)) as file:
+        return list(file.decode(video=0))[-1].to_image()
+
+
+def differences(jpeg, image):
+    """Levels between the skies, and between the mean levels of the ground.
+
+    Skies are compared in blocks, because YUV frames get their high clouds at half the resolution.
+    """
+    gap = np.asarray(Image.open(io.BytesIO(jpeg)).reduce(8), float) - np.asarray(image.reduce(8))
+    return np.array([abs(gap[:2]).mean(), abs(gap[10:].mean())])
+
+
+@pytest.mark.parametrize(("start", "frame"), [(None, 7), (0.2, 7), (None, CUT + 7)])
+def test_a_still_has_the_clouds_and_the_exposure_of_the_render(source, start, frame):
+    choices, stills = replace(CHOICES, start=start), StillRenderer("cpu")
+    expected = rendered(source, choices, frame)
+    provisional, final = (stills.still("me", source, frame / 10, choices, wait_s=wait) for wait in (0, 1e3))
+    assert provisional.lead_in < final.lead_in == 1
+    assert differences(final.after, expected).max() < 3  # both are compressed
+    assert differences(provisional.after, expected).min() > 5
+
+
+def test_play_continues_the_shot_and_ends_at_the_trim_handle(source, service):
+    choices = replace(CHOICES, start=0.1, duration=0.8)
+    expected = rendered(source, choices, 8)
+    task = service.start_preview("me", source, 0.6, choices, draft=True)
+    render_preview(json.loads(json.dumps({**task.values, "folder": task.folder}, default=str)), Meter(print))
+    assert service.task_json(task)["frames"]["with"] == 3
+    assert differences(frame_file(task.folder, "with", 2).read_bytes(), expected).max() < 4
+
+
+def test_an_analysis_in_slices_gives_the_same_and_sliders_do_not_repeat_it(source, steps):
+    stills = StillRenderer("cpu")
+    slices = [stills.still("me", source, 0.4, CHOICES, wait_s=1e-9) for _ in range(4)]
+    assert [still.lead_in for still in slices] == [0.25, 0.5, 0.75, 1]
+    moved = replace(CHOICES, strength=0.6, line_width=2, exposure=1, saturation=0.5, glow=1, consistency=0.2)
+    assert stills.still("me", source, 0.4, moved, small=True).lead_in == 1
+    assert stills.still("me", source, 2.0, Choices(style="cel")).lead_in == 1
+    assert steps == [0, 1, 2, 3, 4]
+    assert slices[-1].after == StillRenderer("cpu").still("me", source, 0.4, CHOICES).after
+
+
+def test_earlier_shots_are_not_analysed(source, steps):
+    StillRenderer("cpu").follow_shot(source, (CUT + 2) / 10, CHOICES, {}, 1e3)
+    assert CUT - lead_in.CUT_HISTORY <= steps[0] < CUT and steps[-1] == CUT + 2
