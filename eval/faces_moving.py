@@ -89,14 +89,12 @@ def cost(clip: Path) -> None:
             if scene.number >= _WARM_UP:
                 seconds[name] += time.process_time() - start
         if scene.number >= _WARM_UP:
-            further += len(layers["all"][0].tracks) - len(layers["one"][0].tracks)
+            further += sum(seen.visibility.skin.on for seen in layers["all"][0].seen.values()) - 1
     if further <= 0:
         raise SystemExit(f"{clip} has no second face: choose a clip of a crowd")
     each = (seconds["all"] - seconds["one"]) / further
     ffmpeg = transcoding_time(clip)
-    print(
-        f"{clip.stem}: {1000 * each:.1f} ms a further face, {each / ffmpeg:.2f} of FFmpeg's time for a frame"
-    )
+    print(f"{clip.stem}: {1000 * each:.1f} ms a further painted face, {each / ffmpeg:.2f} of FFmpeg's time")
 
 
 def transcoding_time(clip: Path) -> float:

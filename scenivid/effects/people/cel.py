@@ -18,6 +18,7 @@ from scenivid.imaging.resampling import halve, resize
 
 _LARGE = 24_000
 """Shapes get 16 samples a pixel, or 4 from this many pixels on. OpenCV's own anti-aliasing widens lines."""
+_SMALL = 1_500  # below this many pixels, they get 64
 _RAMP = 1.7
 """Pixels over which an edge fades. With less, slowly moving lines crawl."""
 _SOFTEN = np.array([0.14, 0.72, 0.14], np.float32)
@@ -135,7 +136,7 @@ class Cel:
             return Mask()
         left, top, right, bottom = box
         area = (right - left) * (bottom - top)
-        halvings = 1 + (area < _LARGE) + (area < _LARGE / 6)
+        halvings = 1 + (area < _LARGE) + (area < _SMALL)
         fine = np.zeros(((bottom - top) << halvings, (right - left) << halvings), np.uint8)
         corner = np.array([left, top]) - 0.5 + 0.5 / (1 << halvings)
         for polygon in polygons:

@@ -17,7 +17,7 @@ from scenivid.effects.people.traits import FaceTraits, update_traits
 from scenivid.effects.people.visibility import Visibility, check_visibility
 from scenivid.imaging.filters import ramp, ramps
 
-_BEARD = (-2.0, -1.0)  # `FaceTraits.whiskers` to lose a beard and to get one; shadows have less
+_BEARD = (-2.2, -1.4)  # `FaceTraits.whiskers` to lose a beard and to get one; shadows have less
 _CLOSE_UP_FROM = 160  # `Face.unit`
 _CLOSE_UP_UNTIL = 120
 _PARSER_CHANGE = (-0.3, 0.8)
@@ -65,7 +65,8 @@ def observe(
         parts = old if parts is None else mix(old, parts, ramps(abs(parts - old).max(0), *_PARSER_CHANGE))
     assert parts is not None
     head = Head(track.face, source, parts, track.grid)
-    if before is not None and track.is_unchanged and before.visibility.is_settled:
+    is_leaving = before is not None and before.visibility.skin.on and track.is_dormant
+    if before is not None and track.is_unchanged and before.visibility.is_settled and not is_leaving:
         return before, head
     visibility = check_visibility(head, track, before.visibility if before else Visibility(), step)
     return Observation(visibility, parts), head

@@ -78,7 +78,7 @@ class Face:
         spans = np.linalg.norm(self.points[[263, 454]] - self.points[[33, 234]], axis=1)
         return float(spans.sum() / _SPANS)
 
-    @property
+    @cached_property
     def roll(self) -> float:
         """Rotation in the image plane, in radians."""
         return float(np.arctan2(self.axes[0, 1], self.axes[0, 0]))

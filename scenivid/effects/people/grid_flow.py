@@ -39,10 +39,9 @@ class Warp:
         if flow is not None:
             to_frame = View.over((0, 0, *frame[::-1]), (flow.shape[0], flow.shape[1])).matrix
             to_flow = compose(invert(to_frame), grid.matrix)
-            for axis, (part, out) in enumerate(zip(cv.split(flow), (u, v), strict=True)):
-                out += warp_affine(
-                    part * float(to_frame[axis, axis] * to_previous[axis, axis]), to_flow, grid.size
-                )
+            sampled = warp_affine(flow, to_flow, grid.size)
+            for axis, out in enumerate((u, v)):
+                out += sampled[..., axis] * float(to_frame[axis, axis] * to_previous[axis, axis])
         return cls(grid, previous, u, v)
 
     def refine(self, now: Array, before: Array) -> Warp:

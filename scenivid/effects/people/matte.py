@@ -129,7 +129,10 @@ class _Zones:
 def measure_matte(head: Head, visibility: Visibility, beard: float, before: SkinMatte | None) -> SkinMatte:
     """The matte of one frame, filtered against that of the previous one. `beard` is 0..1."""
     zones = _find_zones(head, visibility, beard)
-    matte = _classify(head, visibility, zones, measure_jaw(head, before.jaw if before else None))
+    jaw = before.jaw if before else None
+    if jaw is None or visibility.form.on:
+        jaw = measure_jaw(head, jaw)
+    matte = _classify(head, visibility, zones, jaw)
     if before is not None:
         matte = _filter_matte(before, matte)
     # What is erased is not filtered, or a filmed feature would show beside a drawn one.
@@ -209,6 +212,8 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
 
 def _erase(head: Head, visibility: Visibility, beard: float, zones: _Zones, matte: SkinMatte) -> Array:
     """How far the style's drawing gives way to the parts that are drawn from landmarks."""
+    if not any(part.level for part in visibility.features):
+        return matte.erased
     plain = visibility.form.level * zones.shaven * (1 - zones.features)
     erased = (zones.replaced + plain) * matte.interior * (1 - matte.rims)
     eye_zones = head.eye_zones

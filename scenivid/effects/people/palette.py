@@ -11,6 +11,7 @@ from scenivid.effects.people.geometry import Array, mix
 from scenivid.effects.people.matte import SkinMatte
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import ramp
+from scenivid.imaging.planes import cv
 
 # Factors of the lit skin's RGB. Its shadow and its lines are redder.
 _SHADE = np.array([0.86, 0.76, 0.75])
@@ -18,6 +19,7 @@ _INK = (0.17, 0.12, 0.15)
 _LINE_ON_DARK = (0.14, 0.09, 0.09)
 _LINE_ON_LIGHT = (0.34, 0.2, 0.2)
 _LIGHT_SKIN = (0.3, 0.7)  # a ramp of the skin's luma between those two
+_VIVID_RANK = 0.9  # the quantile of chroma around a face that shows whether the style has colour
 _COLOURED = (0.04, 0.16)  # a ramp of the style's chroma from monochrome to colour
 _AROUND_LIPS = np.array([1.15, 1.45])  # where a beard is sampled, in their width and height
 
@@ -61,11 +63,12 @@ def measure_palette(styled: Array, face: Face, matte: SkinMatte) -> FacePalette:
     weights = matte.lit.ravel() + 1e-6
     skin = np.einsum("i,ic", weights, styled.reshape(-1, 3)) / weights.sum()
     peak = float(skin.max()) + 1e-3
-    saturation = ramp(np.percentile(np.ptp(styled[::4, ::4], axis=2), 90) / peak, *_COLOURED)
+    chromas = np.sort(np.ptp(np.array(cv.split(styled[::4, ::4])), axis=0), axis=None)
+    saturation = ramp(chromas[int(_VIVID_RANK * len(chromas))] / peak, *_COLOURED)
     shade = skin * mix(_SHADE @ LUMA, _SHADE, saturation)
     line = skin * mix(_LINE_ON_DARK, _LINE_ON_LIGHT, ramp(skin @ LUMA, *_LIGHT_SKIN))
     white = np.interp(peak, _SKIN_PEAKS, _WHITE_LEVELS) * mix(
-        1, skin / peak, np.interp(np.median(skin) / peak, _SKIN_PALLORS, _WHITE_TINTS)
+        1, skin / peak, np.interp(np.sort(skin)[1] / peak, _SKIN_PALLORS, _WHITE_TINTS)
     )
     lips = face.mesh[LIPS]
     whiskers = matte.grid.at(styled, mix(lips.mean(0), lips, _AROUND_LIPS)).mean(0)

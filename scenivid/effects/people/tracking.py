@@ -45,8 +45,9 @@ MOST_FACES = 24
 """Faces that are tracked at once; the largest are chosen."""
 SMALLEST_UNIT = 9.0
 """The least `Face.unit` at which a track begins: a face about 20 pixels wide."""
-MEMORY = 30
-"""Frames for which an unseen face is looked for, so that it comes back as the same character."""
+SEARCH_FRAMES = 10
+"""Frames for which an unseen face is looked for where it was. Then it waits for `search_frame`."""
+_MEMORY = 40  # frames for which an unseen track is kept, so that its face comes back as the same character
 
 _FOUND = 3.0  # the mesh model's logit at which its landmarks are first accepted
 _LOST = 0.0  # the logit below which they slip off the face
@@ -55,7 +56,7 @@ _PRECISE_UNITS = (40, 48)
 """The `Face.unit` below which the precise models are dropped, and above which they run."""
 _PRECISE_UNITS_LARGEST = (16, 19)  # the same for the largest face, which is worth more time
 _PRECISE_YAW = (0.88, 0.72)  # a ramp of the yaw to their weight: in profile, their eyelids flutter
-_SURE_DETECTION = 0.6  # the score from which a track begins without a mesh
+_SURE_DETECTION = 0.68  # the score from which a track begins without a mesh
 _PULL = 0.25  # the share of its distance to a detection that a track without a mesh covers in a frame
 
 _APART = 1.4  # head units between two faces that are not the same; cheek to cheek, there are more than two
@@ -76,7 +77,7 @@ _COASTING_STEP = 0.55  # and before a `Fader` could move this far, which matters
 _FEATURES = [159, 386, 4, 13, 61, 291, 50, 280, 151, 199]  # mesh points at which a covering is noticed
 _COVERING_SIGMA = 2.5  # a blur that removes what a slightly wrong flow leaves, in pixels of the snapshot
 _REPARSE_CHANGE = 0.16  # the parser runs when the changes there add up to this, as a root sum of squares
-_REPARSE_FRAMES = 6  # or after this many frames
+_REPARSE_FRAMES = 9  # or after this many frames
 
 
 @dataclass(frozen=True, eq=False)
@@ -106,12 +107,17 @@ class FaceTrack:
     coasted: int = 0
     """Consecutive frames in which the flow alone has moved a small face, which saves the models' time."""
     held: bool = False
-    """Whether the face is still, so that nothing about it is measured again."""
+    """Whether the face is still or the track dormant, so that nothing about it is measured again."""
 
     @property
     def is_unchanged(self) -> bool:
         """Whether all that was measured in head coordinates still holds."""
         return self.held or self.coasted > 0
+
+    @property
+    def is_dormant(self) -> bool:
+        """Whether the face is no longer looked for."""
+        return self.unseen >= SEARCH_FRAMES
 
     @property
     def has_mesh(self) -> bool:
@@ -135,9 +141,9 @@ class Tracker:
     """How far a `Fader` moves in this frame."""
 
     def follow(self, before: list[FaceTrack], detections: list[Detection]) -> list[FaceTrack]:
-        """The tracks after this frame, largest first. `detections` are the result of `search_frame`."""
+        """The next tracks, largest first and dormant last, given the result of `search_frame`."""
         tracks = [self._move(track, detections, track is before[0]) for track in before]
-        tracks = [track for track in tracks if track.unseen <= MEMORY]
+        tracks = [track for track in tracks if track.unseen <= _MEMORY]
         seen = [track.face for track in tracks if not track.unseen]
         new = [one for one in detections if one.unit >= SMALLEST_UNIT]
         new = [one for one in new if all(_distance(one.centre, face) > _APART for face in seen)]
@@ -164,6 +170,9 @@ class Tracker:
     def _move(self, track: FaceTrack, detections: list[Detection], is_largest: bool) -> FaceTrack:
         """The track in this frame."""
         assert track.snapshot is not None
+        detections = [one for one in detections if _is_near(one, _as_detection(track.face))]
+        if track.is_dormant and not detections:
+            return replace(track, held=True, slip=None, unseen=track.unseen + 1)
         grid = _snapshot_view(track.face)
         luma = grid.read_luma(self.source)
         still = _change(luma, track.snapshot) < _STILL
@@ -182,9 +191,7 @@ class Tracker:
             staleness=staleness if round(staleness, 6) < 1 else 0.0,
             precise=track.precise.follow(_needs_precision(track.face.unit, is_largest), self.step),
         )
-        may_coast = track.coasted < _COASTING_FRAMES and (track.coasted + 2) * self.step < _COASTING_STEP
-        may_coast &= track.has_mesh or not detections
-        if may_coast and track.staleness and not track.precise.level:
+        if self._may_coast(track, detections):
             unseen = track.unseen + 1 if track.unseen else 0
             return replace(track, face=shifted, coasted=track.coasted + 1, unseen=unseen)
         track = replace(track, coasted=0)
@@ -198,10 +205,17 @@ class Tracker:
                 )
         return self._recover(replace(track, face=shifted), detections)
 
+    def _may_coast(self, track: FaceTrack, detections: list[Detection]) -> bool:
+        """Whether the flow alone may move a track in this frame."""
+        if detections and not track.has_mesh:
+            return False
+        is_recent = track.coasted < _COASTING_FRAMES and (track.coasted + 2) * self.step < _COASTING_STEP
+        return is_recent and track.staleness > 0 and not track.precise.level
+
     def _recover(self, track: FaceTrack, detections: list[Detection]) -> FaceTrack:
         """Look for a face whose mesh was lost, and try the mesh again there."""
         before = track.face
-        expected = Detection(before.centre, before.unit, before.roll, 0.0)
+        expected = _as_detection(before)
         found = search_nearby(self.models, self.source, expected) + detections
         found = [one for one in found if _is_near(one, expected)]
         if not found:
@@ -216,6 +230,7 @@ class Tracker:
             face=face,
             presence=presence,
             unseen=0,
+            staleness=0.0 if track.unseen else track.staleness,
             slip=compose(invert(before.matrix), face.matrix),
             surprise=_distance(detection.centre, before),
         )
@@ -284,6 +299,10 @@ def _distance(point: Array, face: Face) -> float:
     return float(np.linalg.norm(point - face.centre) / face.unit)
 
 
+def _as_detection(face: Face) -> Detection:
+    return Detection(face.centre, face.unit, face.roll, 0.0)
+
+
 def _is_near(one: Detection, expected: Detection) -> bool:
     is_same_size = 1 / _SAME_SIZE < one.unit / expected.unit < _SAME_SIZE
     return bool(is_same_size and np.linalg.norm(one.centre - expected.centre) < _REACH * expected.unit)
@@ -303,7 +322,7 @@ def _distinct(tracks: list[FaceTrack]) -> list[FaceTrack]:
         if all(_distance(track.face.centre, one.face) > _APART for one in kept):
             kept.append(track)
     kept = [track for track in kept if not any(_is_phantom(track, other) for other in kept)]
-    return sorted(kept, key=lambda one: -one.face.unit)[:MOST_FACES]
+    return sorted(kept, key=lambda one: (one.is_dormant, -one.face.unit))[:MOST_FACES]
 
 
 def _is_phantom(track: FaceTrack, other: FaceTrack) -> bool:

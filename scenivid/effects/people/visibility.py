@@ -15,7 +15,7 @@ from scenivid.effects.people.face import LIPS, OUTWARDS
 from scenivid.effects.people.fader import Fader
 from scenivid.effects.people.geometry import Array
 from scenivid.effects.people.head import Head
-from scenivid.effects.people.tracking import MEMORY, SMALLEST_UNIT, FaceTrack
+from scenivid.effects.people.tracking import SEARCH_FRAMES, SMALLEST_UNIT, FaceTrack
 from scenivid.imaging.filters import ramp
 from scenivid.perception.people_parser import ANIMAL
 
@@ -30,7 +30,7 @@ _GLIMPSED = (0.15, 0.35)  # on the second eye, which must match the first even i
 _PRESENCE = (0.5, 4.5)  # the mesh model's logit
 _ADRIFT = 0.4  # the `FaceTrack.surprise` from which a lost mesh no longer lies on the face
 _HURRY = 1.6  # its features then leave this much faster
-_UNSEEN = (MEMORY / 2, 0)  # frames; the rest of the track's life is left for the handover
+_UNSEEN = (SEARCH_FRAMES, 0)  # frames; the rest of the track's life is left for the handover
 _SIZE = (0.85 * SMALLEST_UNIT, SMALLEST_UNIT)
 _PITCH = (0.8, 0.65)  # radians
 
@@ -103,7 +103,7 @@ def check_visibility(head: Head, track: FaceTrack, before: Visibility, step: flo
     eye_shares = head.at(head.visible, face.lids).mean(1)
     presence = track.presence - _SIDE_DOUBT * ramp(turn, *_SIDE_VIEW)
     placed = min(found, ramp(presence, *_PRESENCE), ramp(abs(face.pitch), *_PITCH))
-    if not glasses.on and eye_shares.min() > _UNCOVERED[0] and turn < _SIDE_VIEW[0]:
+    if placed and not glasses.on and eye_shares.min() > _UNCOVERED[0] and turn < _SIDE_VIEW[0]:
         placed = min(placed, _eyes_match(head))
     pair = min(placed, ramp(eye_shares.max(), *_UNCOVERED), _lenses_are_clear(head) if glasses.on else 1)
     if pair and any(eye.on for eye in before.eyes):
