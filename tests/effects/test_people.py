@@ -316,17 +316,6 @@ def test_an_expression_is_measured_alike_in_every_pose(studio, pose, shown):
     assert [name for name in ("smile", "pout", "surprise", "frown") if amounts[name] > 0.3] == [shown]
 
 
-def test_hair_gets_a_highlight_only_where_it_shines(studio):
-    def shine(image):
-        image[32:40, 76:96] = np.multiply(HAIR, 330)
-        return image
-
-    for retouch in (None, shine):
-        people(studio)(scene := studio.scene(Actor(), cut=True, retouch=retouch))
-        gain = (scene.result.luma - scene.source.luma)[:42]
-        assert (gain[:, :100].max() > 0.05) == bool(retouch) and not gain[:, 115:].any()
-
-
 @pytest.mark.parametrize("skin", SKINS)
 def test_the_outline_of_a_fingertip_under_an_eye_stays(studio, skin):
     def finger(image):

@@ -55,7 +55,7 @@ _LAUGH = (0.2, 0.55)  # a ramp of the smile that arches closed eyes
 _LOWER_LID_SHUT = 0.45  # the share of its opening that the lower lid keeps in a blink
 
 # Lines, in eye widths.
-_LASH = (0.105, 0.15)  # for bare eyes and for heavy lashes
+_LASH = (0.125, 0.17)  # for bare eyes and for heavy lashes
 _LASH_WIDTHS = (0.15, 0.8, 1.0, 1.1, 1.25, 1.0)  # shares of that, from the inner corner outwards
 _SHUT_LASH = 0.75  # the share that a closed eye keeps
 _LASH_FAN = 0.7  # how far the lashes lean away from the middle

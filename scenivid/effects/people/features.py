@@ -35,6 +35,7 @@ _RIDGE_WIDTHS = (0.05, 0.4, 1.2, 0.3)
 _RIDGE_TURN = (0.0, 0.15)  # a ramp of the yaw to its opacity
 _TURNED_WIDTHS = (0.2, 0.9, 1.4, 0.8)  # in a three-quarter view
 _TURNED = (0.2, 0.5)  # a ramp of the yaw to those
+_DISTANT_NOSE = np.array([(-0.09, -0.01), (0, 0.02), (0.09, -0.01)])  # one stroke in place of the nostrils
 _NOSTRILS = [[240, 60, 242], [460, 290, 462]]
 _NOSTRIL_ARCH = np.array([(0, -0.01), (0, -0.04), (0, -0.005)])
 _NOSE_WINGS = [[49, 129, 64, 98], [279, 358, 294, 327]]
@@ -43,11 +44,9 @@ _NOSE_SHINE = ellipse((0, -0.05), 0.02, 0.032)
 _NOSE_GLOSS = 0.3  # its opacity
 
 _AGE_LINES = (  # on the left and on the right, the ages between which they appear, and what a smile adds
-    (FOLDS, (0.2, 0.6), 0.15),
-    ([[128, 121, 120, 119, 118], [357, 350, 349, 348, 347]], (0.3, 0.8), 0.0),
-    ([[57, 202, 211], [287, 422, 431]], (0.5, 1.0), 0.0),
+    (FOLDS, (0.35, 0.7), 0.1),
+    ([[128, 121, 120, 119, 118], [357, 350, 349, 348, 347]], (0.45, 0.85), 0.0),
     ([[35, 143, 34], [265, 372, 264]], (0.5, 1.0), 0.2),
-    ([[31, 111, 116], [261, 340, 345]], (0.5, 1.0), 0.2),
 )
 _FURROWS = ((0.08, slice(6, -6)), (-0.03, slice(2, -2)))  # the offset and the part of `FOREHEAD` of each
 _LINE_OPACITY = 0.7
@@ -77,9 +76,12 @@ def draw_nose(cel: Cel, face: Face, character: Character, palette: FacePalette, 
     ridge = mesh[_RIDGE] + _RIDGE_OFFSETS[:, None] * (np.sign(face.yaw) - face.yaw, 0)
     widths = mix(_RIDGE_WIDTHS, _TURNED_WIDTHS, ramp(abs(face.yaw), *_TURNED)).tolist()
     cel.line(curve(ridge), widths, palette.line, opacity * ramp(abs(face.yaw), *_RIDGE_TURN))
+    cel.line(curve(mesh[19] + _DISTANT_NOSE), TAPER, palette.line, opacity - detail)
+    if not detail:
+        return
     for outwards, nostril, wing in zip(OUTWARDS, mesh[_NOSTRILS], mesh[_NOSE_WINGS], strict=True):
         facing = ramp(outwards * face.yaw, *_IN_VIEW)
-        cel.line(curve(nostril + _NOSTRIL_ARCH), TAPER, palette.line, opacity * facing)
+        cel.line(curve(nostril + _NOSTRIL_ARCH), TAPER, palette.line, detail * facing)
         cel.line(curve(wing), TAPER, palette.line, detail * facing * float(mix(*_WING_OPACITY, age)))
     cel.fill(mesh[4] + _NOSE_SHINE, palette.white, detail * _NOSE_GLOSS)
 

@@ -19,7 +19,7 @@ from scenivid.imaging.filters import fast_blur, gradient, ramp, ramps
 from scenivid.imaging.planes import cv
 from scenivid.perception.people_parser import FACE, SKIN
 
-_TAPER = (0, 0.02, 0.07, 0.1, 0.09, 0.055, 0.09, 0.1, 0.07, 0.02, 0)
+_TAPER = (0, 0.04, 0.12, 0.17, 0.15, 0.09, 0.15, 0.17, 0.12, 0.04, 0)
 """How far the line moves inwards, ear to ear."""
 _MILDER = 0.6  # the share of that which an old or a square face is spared
 _FRONTAL = (0.5, 0.2)  # a ramp of the yaw; a turned chin is a part of the silhouette

@@ -14,7 +14,6 @@ from scenivid.effects.people.face import Face
 from scenivid.effects.people.fader import HANDOVER_S
 from scenivid.effects.people.features import draw_cheeks, draw_creases, draw_nose
 from scenivid.effects.people.geometry import View, invert
-from scenivid.effects.people.hair import draw_sheen
 from scenivid.effects.people.head import parse_head
 from scenivid.effects.people.mouth import draw_mouth
 from scenivid.effects.people.palette import measure_palette
@@ -117,14 +116,6 @@ class People:
         styled = cel.read(matte.grid.view)
         palette = measure_palette(styled, face, matte)
         cel = replace(cel, saturation=palette.saturation)
-        if matte.sheen.any():
-            draw_sheen(
-                cel,
-                face,
-                matte.sheen,
-                grid.image(matte.hair * character.visibility.form.level),
-                palette.highlight,
-            )
         skin = paint_skin(cel, face, character, styled, palette, self._strength)
         if not any(part.level for part in character.visibility.features):
             return

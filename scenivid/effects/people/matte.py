@@ -15,7 +15,6 @@ import numpy as np
 
 from scenivid.effects.people.face import BROWS, CROWN, LIPS
 from scenivid.effects.people.geometry import Array, follow, follow_share, mix
-from scenivid.effects.people.hair import measure_sheen
 from scenivid.effects.people.head import FINE, Head, HeadGrid, regrid
 from scenivid.effects.people.jaw import Jaw, jaw_opacity, measure_jaw
 from scenivid.effects.people.visibility import Visibility, opacity_of
@@ -63,9 +62,9 @@ _LIT_EXCESS = 0.06  # of lit skin over `Head.skin`; with more, the gloss of dark
 
 _TRACE_REACH = (1.3, 1.3)  # radii of the ellipse in which features are traced
 _TRACE_SIGMA = 0.02  # a blur that removes noise
-_TRACE_RADIUS = 0.12  # half the height of an eye with its lashes
+_TRACE_RADII = (0.12, 0.07)  # of the widest valley: a whole eye on a small face, its lashes on a large one
 _TRACE_DEPTH = (0.08, 0.42)  # in log brightness
-_TRACE_UNITS = (60, 42)  # `Face.unit`
+_SCRIBBLED = (60, 42)  # the `Face.unit` below which the style's features are scribbles
 
 _SLACK = 0.15  # a change of a matte that is only noise
 _LIGHT_SLACK = 0.03  # the same in log brightness
@@ -90,7 +89,7 @@ class SkinMatte:
     erased: Array
     """1 where the style's lines and features are painted over."""
     traced: Array
-    """The darkness of the filmed features of a small face, 0..1, where no drawn ones replace them."""
+    """The darkness of the filmed features, 0..1, where no drawn ones replace them."""
     rims: Array
     """1 around glasses, where even faint lines stay."""
     hair: Array
@@ -100,8 +99,6 @@ class SkinMatte:
     light: Array
     """The skin's log brightness minus that of `lit`, without the features and the texture."""
     jaw: Jaw
-    sheen: Array
-    """The result of `measure_sheen`."""
 
     def moved(self, grid: HeadGrid, slip: Array | None) -> SkinMatte:
         """The matte with its filtered planes on the next frame's grid. `slip` is that of the `FaceTrack`."""
@@ -138,11 +135,12 @@ def measure_matte(head: Head, visibility: Visibility, beard: float, before: Skin
     # What is erased is not filtered, or a filmed feature would show beside a drawn one.
     erased = _erase(head, visibility, beard, zones, matte)
     undrawn = (1 - visibility.form.level) * (1 - zones.features) + zones.features - zones.replaced
-    undrawn *= matte.opacity * (1 - matte.rims) * (1 - erased) * ramp(head.face.unit, *_TRACE_UNITS)
+    undrawn *= matte.opacity * (1 - matte.rims) * (1 - erased)
     if not undrawn.any():
         return replace(matte, erased=erased)
     # On a small face, the style's inner lines are scribbles, and the traced features take their place.
     core = fast_blur(cv.erode(matte.interior, square(_BORDER * head.grid.unit)), FINE)
+    core *= ramp(head.face.unit, *_SCRIBBLED)
     undrawn *= visibility.skin.level * _extent(head, _TRACE_REACH)
     return replace(
         matte, erased=erased + undrawn * core, traced=undrawn * ramps(matte.visible, *_LIKELY) * _trace(head)
@@ -189,7 +187,6 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
         lit=sure * in_gamut * facial * ramps(abs(head.brightness - _LIT_EXCESS), *_LIT),
         light=nearby[..., 0] - _LIT_EXCESS,
         jaw=jaw,
-        sheen=measure_sheen(head),
     )
 
 
@@ -206,7 +203,6 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
         hair=_filter(before.hair, seen.hair),
         lit=mix(before.lit * seen.skin, seen.lit, _SLOW),  # what covers the skin must not tint the paint
         light=mix(before.light, follow(before.light, seen.light, _LIGHT_SLACK), _SLOW),
-        sheen=mix(before.sheen, follow(before.sheen, seen.sheen, 2 * _SLACK), _SLOW),
     )
 
 
@@ -254,9 +250,10 @@ def _find_zones(head: Head, visibility: Visibility, beard: float) -> _Zones:
 
 
 def _trace(head: Head) -> Array:
-    """1 in the dark valleys of a face that is too small for the style to draw its features."""
+    """1 in the dark valleys of a face: its eyes, brows, nostrils and lips."""
     smooth = fast_blur(head.brightness, _TRACE_SIGMA * head.grid.unit)
-    depth = cv.morphologyEx(smooth, cv2.MORPH_BLACKHAT, square(_TRACE_RADIUS * head.grid.unit))
+    radius = np.interp(head.face.unit, _SCRIBBLED[::-1], _TRACE_RADII)
+    depth = cv.morphologyEx(smooth, cv2.MORPH_BLACKHAT, square(radius * head.grid.unit))
     return ramps(depth, *_TRACE_DEPTH)
 
 

@@ -24,26 +24,22 @@ _CORNER_LIFT = (0.01, 0.06, -0.04)  # at rest, in a smile and in a frown: a line
 _ANIME_WIDTH = 0.83  # a share of the filmed one
 _ANIME_POUT = 0.66  # the same for pursed lips
 _ANIME_FULLNESS = 0.83  # lips shrink as the mouth does, which keeps their proportions
-_ANIME_LIFT = 0.03  # towards the nose, as the lower face is shorter
+_ANIME_LIFT = 0.045  # towards the nose, as the lower face is shorter
 
 # Lines.
 _UPPER_WIDTHS = (0.7, 1.5, 1.0, 1.1, 0.8, 1.1, 1.0, 1.5, 0.7)
 _LOWER_WIDTHS = (1.0, 0.7, 0.4, 0.7, 1.0)
-_UNDER_LIP_WIDTHS = (0.1, 2.2, 2.6, 2.2, 0.1)  # its shadow
-_FULL_LIPS = (0.22, 0.4)  # a ramp of `Face.lip_thickness` to the opacity of a line there
+_FULL_LIPS = (0.16, 0.36)  # a ramp of `Face.lip_thickness` to the opacity of a line under the lower lip
 _POUT_LINE = np.array([(0.07, -0.09), (-0.02, 0.0), (0.07, 0.09)])  # from a corner
 _POUT_FROM = (0.5, 1.0)  # a ramp of `Expression.pout` to its opacity
 
 # Paint.
 _LIPSTICK = (1.3, 1.9)  # a ramp of the lips' red divided by their green
-_LIP_COVER = (0.75, 0.95)  # the opacity of bare lips and of lipstick
-_LIP_GLOSS = (0.12, 0.4)  # the same for their highlight
-_LIP_SHINE = ellipse((-0.04, 0), 0.045, 0.012)
+_LIP_COVER = (0.55, 0.9)  # the opacity of bare lips and of lipstick
 _DISTANT_COVER = 0.5  # the share of their opacity that distant lips keep
-_PALEST_LIPS = (1.0, 0.82, 0.9)  # factors of the skin's RGB
+_PALEST_LIPS = (0.95, 0.78, 0.84)  # factors of the skin's RGB
 _DARKEST_LIPS = (0.72, 0.2, 0.2)  # anything darker was a moustache or a shadow
-_UPPER_LIP = (0.86, 0.78, 0.78)  # factors of the lower one's
-_IN_BEARD = 0.86  # a factor of both, which would otherwise glow against the hair
+_IN_BEARD = 0.86  # a factor of the lips' RGB, which would otherwise glow against the hair
 _THROAT = (0.4, 0.12, 0.15)  # factors of white
 _TONGUE = (0.82, 0.42, 0.43)
 _TONGUE_RADII = (0.3, 0.45)  # shares of the opening's width and height
@@ -65,37 +61,34 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
     lips = character.traits.lips.clip(_DARKEST_LIPS, _PALEST_LIPS) * mix(1, _IN_BEARD, beard)
     lipstick = max(ramp(lips[0] / lips[1], *_LIPSTICK), expression.pout)
     cover = float(mix(*_LIP_COVER, lipstick) * mix(1, _DISTANT_COVER, distance_of(cel)))
+    cover = max(cover, beard)
     under_lip = lower[len(lower) // 3 : -(len(lower) // 3)]
     with cel.group(opacity_of(confidence)):
-        cel.line(under_lip + (0, cel.pen), _UNDER_LIP_WIDTHS, palette.shade, detail * (1 - beard))
         if beard:
             grid = character.matte.grid
             filmed = grid.zone(face.mesh[LIPS], margin=LIP_MARGIN)
             cel.paint(cel.through(grid.view.matrix).image(filmed), palette.whiskers, beard)
-        cel.fill(between(upper, top), palette.of(lips * _UPPER_LIP), cover)
-        cel.fill(between(bottom, lower), palette.of(lips), cover)
+        cel.fill(between(upper, lower), palette.of(lips), cover)
         cel.line(under_lip, TAPER, palette.line, detail * ramp(face.lip_thickness, *_FULL_LIPS))
-        shine = (bottom + lower)[len(lower) // 2] / 2 + _LIP_SHINE
-        cel.fill(shine, palette.white, detail * float(mix(*_LIP_GLOSS, lipstick)))
         if expression.parted:
-            _draw_opening(cel, top, bottom, expression.teeth, palette)
+            draw_opening(cel, top, bottom, expression.teeth, palette.white, palette.line)
         cel.line(top, _UPPER_WIDTHS, palette.line)
         for corner, outwards in zip(top[[0, -1]], OUTWARDS, strict=True):
             path = curve(corner + _POUT_LINE * (outwards, 1))
             cel.line(path, TAPER, palette.line, detail * ramp(expression.pout, *_POUT_FROM))
 
 
-def _draw_opening(cel: Cel, top: Array, bottom: Array, teeth: float, palette: FacePalette) -> None:
-    """Teeth are always opaque white. Where less of them shows, their row is shorter."""
+def draw_opening(cel: Cel, top: Array, bottom: Array, teeth: float, white: Array, line: Array) -> None:
+    """Draw the gap between two lips. Teeth are always opaque; where less of them shows, they are shorter."""
     middle = len(top) // 2
     gap = bottom[middle, 1] - top[middle, 1]
     opening = cel.shape(between(top, bottom))
-    cel.paint(opening, palette.white * _THROAT)
+    cel.paint(opening, white * _THROAT)
     inside = cel.clipped(opening)
     radii = np.multiply(_TONGUE_RADII, (np.ptp(bottom[:, 0]), gap))
-    inside.fill(ellipse(bottom[middle], *radii), palette.white * _TONGUE)
-    inside.fill(between(top - (0, cel.pen), top[3:-3] + (0, gap * ramp(teeth, *_TEETH))), palette.white)
-    cel.line(bottom, _LOWER_WIDTHS, palette.line)
+    inside.fill(ellipse(bottom[middle], *radii), white * _TONGUE)
+    inside.fill(between(top - (0, cel.pen), top[3:-3] + (0, gap * ramp(teeth, *_TEETH))), white)
+    cel.line(bottom, _LOWER_WIDTHS, line)
 
 
 def _shape_mouth(face: Face, expression: Expression, strength: float, growth: float) -> list[Array]:

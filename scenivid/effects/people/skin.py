@@ -32,7 +32,7 @@ _CHIN_SPREAD = (-0.05, -0.06, 0, 0.06, 0.05)  # how far it spreads sideways
 
 # The other designed shadows.
 _FRINGE_HEIGHTS = (-1.1, -0.7)
-_FRINGE_SHADOW = (-0.06, 0.13)  # how far the hair's shadow falls at those: hair that is swept back casts none
+_FRINGE_SHADOW = (0.04, 0.19)  # how far the hair's shadow falls at those: hair that is swept back casts less
 _RIMS = [[103, 54, 162, 234, 93, 215, 136, 176], [332, 284, 389, 454, 323, 435, 365, 400]]
 _TERMINATORS = [[67, 104, 53, 226, 101, 207, 211, 148], [297, 333, 283, 446, 330, 427, 431, 377]]
 """The edges of the narrowest and of the widest shadow on each side."""
@@ -41,11 +41,13 @@ _FLANKS = [[122, 196, 51, 45, 44, 220, 134, 236, 122], [351, 419, 281, 275, 274,
 _UNDER_NOSE = [60, 237, 1, 457, 290, 290, 326, 2, 97, 60]
 _IN_VIEW = (0.5, 0.25)  # the yaw at which a side's shadow comes out from behind the cheek
 _AMBIENT = 0.8  # so much of what both sides share is ignored, or their shadows would frame a mask
-_AIRBRUSH = 0.5  # the opacity of a gradient that keeps some of the filmed relief
+_UNLIT_SHADE = (0.5, 0.48, 0.52)  # a factor of RGB
+_AIRBRUSH = 0.4  # the opacity of a gradient that keeps some of the filmed relief
 
 # Ramps of `SkinMatte.light`.
 _SHADED = (-0.05, -0.45)  # to the width of a cheek's shadow
 _SIDE_LIGHT = (-0.02, 0.1)  # of the difference between the cheeks, to the opacity of the nose's
+_UNLIT = (-1.0, -1.7)  # to a second shadow, for the dark side of a face in hard light
 _AIRBRUSHED = (-0.05, -0.8)
 
 # The style's own shading: its luma divided by the paint's.
@@ -58,7 +60,7 @@ _GLARING = (2.0, 1.5)  # anything brighter is an earring or an earphone
 _DETAIL = 0.2  # side of a median filter; what it removes is a line, a rim, a letter or a jewel
 _DARK_LINE = (-0.28, -0.12)  # the contrast at which such a detail stays, and at which it is painted over
 _BRIGHT_LINE = (0.45, 0.25)
-_RIM_GAIN = 0.6  # added to its weight around glasses: a wire rim is hardly darker or brighter than skin
+_RIM_GAIN = 1.5  # added to its weight where faint lines must stay: wire rims, and the style's own features
 _BLACK = 0.03  # added to a luma before a division
 
 
@@ -90,9 +92,12 @@ def paint_skin(
     lit = replace(cover, values=(cover.values - shadow.values) / (1.0001 - shadow.values))
     cel.paint(lit.scale(factor), palette.skin)
     cel.paint(shadow.scale(factor), palette.shade)
-    cel.paint(cel.through(matte.grid.view.matrix).image(matte.traced), palette.line)
+    grid = cel.through(matte.grid.view.matrix)
+    cover = cover.scale(factor)
+    cel.multiply(grid.image(ramps(matte.light, *_UNLIT)) * cover, _UNLIT_SHADE)
+    cel.paint(grid.image(matte.traced), palette.line)
     _draw_jaw(cel, face, character, palette, tone, strength)
-    return cel.clipped(cover.scale(factor))
+    return cel.clipped(cover)
 
 
 def _draw_jaw(
@@ -125,7 +130,8 @@ def _cover(cel: Cel, character: Character, around: Array, tone: Array) -> Mask:
         detail = replace(
             median, values=(cel.canvas.luma[median.window] + _BLACK) / (median.values + 1e-6) - 1
         )
-        detail.erase(grid.image(matte.rims), -_RIM_GAIN)  # a negative opacity amplifies
+        delicate = np.maximum(matte.rims, matte.visible * (1 - character.visibility.form.level))
+        detail.erase(grid.image(delicate), -_RIM_GAIN)  # a negative opacity amplifies
         plain = ramps(detail.values, *_DARK_LINE) * ramps(detail.values, *_BRIGHT_LINE)
         cover.add(bare * replace(detail, values=plain))
     return cover
