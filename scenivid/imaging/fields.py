@@ -172,7 +172,8 @@ def dilate(x: Any, side: int) -> Any:
     """The maximum of one channel in the square around each pixel; `side` is odd."""
     if isinstance(x, np.ndarray):
         return cv2.dilate(x[0], np.ones((side, side), np.uint8))[None]
-    return torch.nn.functional.max_pool2d(x, side, 1, side // 2)
+    pool = torch.nn.functional.max_pool2d
+    return pool(pool(x, (side, 1), 1, (side // 2, 0)), (1, side), 1, (0, side // 2))
 
 
 @keeps_type

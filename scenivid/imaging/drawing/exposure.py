@@ -30,13 +30,13 @@ _DETAIL = (0.02, 0.12)
 """Local contrast, in log luma, over which a pixel gains its full weight in the metering."""
 _BLANK_WEIGHT = 0.01
 """Weight of a pixel without detail."""
-_WHITES_OF_SCENE = 0.63
+_WHITES_OF_SCENE = 0.64
 """The level to which the whites are raised, as a power mean of the darkest channel."""
-_WHITES_OF_PORTRAIT = 0.43
+_WHITES_OF_PORTRAIT = 0.41
 """The same for a close-up of a person, which often contains nothing white."""
 _WHITES_WITHOUT_MATTE = 0.5
 """The same for a frame that may be either."""
-_PORTRAIT = (0.05, 0.18)
+_PORTRAIT = (0.04, 0.1)
 """Share of skin over which a frame becomes a portrait."""
 _MAX_GAIN = 1.6
 """1.5 stops. More would amplify noise, and undo low-key lighting."""

@@ -14,6 +14,7 @@ from scenivid.imaging.fields import (
     Field,
     gaussian_filter,
     image_mean,
+    join,
     resize_to,
     shrink,
     split,
@@ -23,9 +24,9 @@ from scenivid.imaging.pointwise import maximum, minimum, pointwise, rise, smooth
 
 _LIKELY = (0.2, 0.8)
 """The range of the matte that is stretched to 0..1 before it spreads."""
-_SPREAD = (7.0, 2.5)
+_SPREAD = (5.0, 2.0)
 """Ranges, in half-resolution pixels, over which the matte spreads up to the lines. That leaves no halo."""
-_COVERED = (0.1, 0.8)
+_COVERED = (0.2, 0.75)
 """The range that is stretched afterwards. It favours the cel, which closes holes."""
 _GRAIN = 0.6
 """Sigma that keeps grain from counting as sharp detail, in pixels."""
@@ -82,7 +83,9 @@ class ByLayer:
 def find_layers(image: Reduced, matte: Field) -> Layers:
     """Fit a matte of any size, whose channels are subjects, skin and hair, to the drawing's lines."""
     matte = resize_to(smooth_rise(matte, _LIKELY), image.luma.shape[-2:])
-    return _to_layers(*split(Barriers.of(image, Resistance()).blur(matte, _SPREAD)))
+    barriers = Barriers.of(image, Resistance())
+    weight = barriers.interior
+    return _to_layers(*split(barriers.blur(join(weight, weight * matte), _SPREAD)))
 
 
 def measure_focus(source: Field, line: Field) -> Field:
@@ -98,7 +101,7 @@ def measure_focus(source: Field, line: Field) -> Field:
 
 
 @pointwise
-def _to_layers(subjects: Field, skin: Field, hair: Field) -> Layers:
-    cel = smooth_rise(subjects, _COVERED)
-    skin = minimum(smooth_rise(skin, _COVERED), cel)
-    return Layers(1 - cel, cel, skin, minimum(smooth_rise(hair, _COVERED), cel - skin))
+def _to_layers(weight: Field, *sums: Field) -> Layers:
+    cel, skin, hair = (smooth_rise(one / weight, _COVERED) for one in sums)
+    skin = minimum(skin, cel)
+    return Layers(1 - cel, cel, skin, minimum(hair, cel - skin))

@@ -34,22 +34,22 @@ _SKYLIGHT = Tint(blue=0.032, red=-0.026)
 """Greys of the background, since anime has few neutral ones."""
 _BLACK = Tint(blue=0.45, red=-0.09)
 """Black, for each unit of luma that it gains."""
-_COMPLEXION = Tint(blue=-0.034, red=0.018)
+_COMPLEXION = Tint(blue=-0.036, red=0.016)
 """Skin that dull light has made grey."""
 
 # Tone and saturation.
-_LIFT = ByLayer(plain=0.0, background=0.06, cel=0.25, skin=0.1, hair=0.1)
+_LIFT = ByLayer(plain=0.0, background=0.06, cel=0.2, skin=0.03, hair=0.1)
 """Lift of the midtones in daylight, so that cels stand out."""
 _DULL_LIFT = ByLayer(plain=0.6, background=0.6, cel=0.4, skin=0.0, hair=0.1)
 """Further lift in a dull scene."""
 _SUN_LIFT = 0.28
 """Further lift of the brighter parts of the background."""
-_WHITES_LIFT = 0.55
+_WHITES_LIFT = 0.5
 """Further lift of pale clothes and fur, which are filmed grey and painted white."""
 _PALE_SKIN = 0.45
 """The share of it that pale skin gets, whose highlights the flat paint removes."""
-_FILL_LIGHT = 0.6
-"""Further lift of skin in a shot whose exposure or cast was corrected, since that is done only in part."""
+_FILL_LIGHT = 0.48
+"""Lift of skin in a shot that is known to be badly lit: about as much as its surroundings get."""
 _SPARED = ByLayer(plain=0.85, background=0.3, cel=0.3)
 """Share of `_DULL_LIFT` that warm colours lose, since they may be skin that no matte has found."""
 _SATURATION = ByLayer(plain=0.15, background=0.3, cel=0.3, skin=0.04)
@@ -67,7 +67,7 @@ _TOE = 0.09
 # What counts as what.
 _DULL = (0.66, 0.26)
 """`Light.key` at which a scene is not dull, and fully so."""
-_BAD_LIGHT = (1.15, 1.48)
+_BAD_LIGHT = (1.15, 1.4)
 """`Light.gain` over which `_FILL_LIGHT` begins."""
 _DIM_LAMPS = 2.0
 """The gain that `Light.cooling` counts for in that, since warm lamps make skin look darker."""
@@ -76,14 +76,16 @@ _SHADED = (0.15, -0.8)
 """Lightness, relative to the key's, over which the background becomes light, and shade."""
 _BELOW_WHITE = (0.92, 0.45)
 """Luma over which light and shade begin to act, so that whites stay white and keep their detail."""
-_PALE = (0.42, 0.7)
+_PALE = (0.48, 0.72)
 """Luma over which a grey becomes a white in shade."""
 _DARK = (0.36, 0.0)
 """Luma over which a colour becomes black."""
-_FEATURE = 11
+_FEATURE = 21
 """Half-resolution pixels. Narrower things, such as eyes and letters, are only as black as what is around."""
 _BROWN = (0.8, 0.2)
 """Warmth at which a black is brown, and may be skin, and at which it is neutral."""
+_REDDISH = (0.0, 0.02)
+"""Red hue over which a colour in the skin's matte is skin, rather than an eye or a tooth."""
 _YELLOWISH = (0.0, -0.02)
 """Blue hue over which `_SUNLIGHT` begins."""
 _NEUTRAL = 0.04
@@ -144,7 +146,7 @@ def _design(
         (_SUNLIGHT, sun * rise(hue.blue, _YELLOWISH)),
         (_SKYLIGHT, (scenery - shade) * falloff(saturation / _NEUTRAL)),
         (_BLACK, ambient * greyness * (1 - layers.skin) * rise(warmth, _BROWN)),
-        (_COMPLEXION, layers.skin * warmth * greyness),
+        (_COMPLEXION, layers.skin * greyness * rise(hue.red, _REDDISH)),
     )
     clearer = _SATURATION.at(layers) * mix(1, _WARM_SATURATION, warmth) * falloff(saturation / _VIVID)
     gain = 1 + amount * (clearer + _RICHER_SHADOW * shadow)

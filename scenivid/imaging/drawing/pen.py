@@ -42,9 +42,9 @@ _TAPER = ByLayer(plain=0.1, background=0.4, cel=0.5)
 _THINNING = ByLayer(plain=0.45, background=0.5, cel=0.75, skin=0.4, hair=1.0)
 """Share of the surrounding pressure that a stroke loses, so that hair and clutter keep their strongest
 lines."""
-_OMITTED = ByLayer(plain=0.0, background=0.04, cel=0.04, skin=0.03, hair=0.02)
+_OMITTED = ByLayer(plain=0.0, background=0.04, cel=0.05, skin=0.03, hair=0.02)
 """Pressure that light strokes lose, which leaves out cracks, creases and wrinkles."""
-_ON_BLUR = 0.22
+_ON_BLUR = 0.28
 """Share of its pressure that a line of the background keeps on blur and around soft shadows."""
 _ON_WHITE = 1.2
 """Gain of light strokes on white, where they are all that separates a pale object from a pale ground."""

@@ -2,7 +2,7 @@
 
 The map is soft and faint where the model is unsure, and where deflickering has averaged a moving line. It is
 blurred along its lines, which straightens them and closes short gaps. Longer gaps in a silhouette are closed
-with the edge of the matte, but only where the image has an edge too. Lengths are in half-resolution pixels.
+along the image's strongest edge near the matte's border. Lengths are in half-resolution pixels.
 """
 
 from __future__ import annotations
@@ -17,9 +17,9 @@ from scenivid.imaging.fields import (
     average_along,
     coarse_blur,
     derivative,
+    dilate,
     gaussian_filter,
     resize_to,
-    squared_gradient,
 )
 from scenivid.imaging.pointwise import clip, mix, pointwise, rise, sqrt, square, where_less
 
@@ -48,17 +48,22 @@ _BORDER_PULL = 0.5
 """Weight of that border in the lines' direction, so that lines behind a figure don't fray its silhouette."""
 _PARALLEL = (0.2, 0.7)
 """Cosine between a line and the border over which the line becomes the silhouette."""
-_FILLER = 0.55
+_FILLER = 0.5
 """Level of the line that closes a gap."""
-_CRISP = (0.008, 0.07)
-"""Squared slope of the matte over which that line appears; a doubtful matte draws none."""
-_EDGE = (0.008, 0.04)
-"""Slope of the image's lightness and hue over which it appears."""
+_NEAR_BORDER = (0.025, 0.07)
+"""As `_BORDER`, for that line. The matte is softer in a gap, where no line stops it."""
+_EDGE_SIGMA = 0.8
+"""Blur of the image before its edges are found, so that texture has none."""
 _HUE_WEIGHT = 100.0
-"""Weight of the hue's squared slope in that."""
-_GAP_SIGMA = 2.8
-_GAP = (0.14, 0.01)
-"""A blur of the outline map, and its level over which that line appears; it must not double another."""
+"""Weight of the hue's squared slope in an edge, relative to that of the lightness."""
+_EDGE = (0.015, 0.05)
+"""Slope over which an edge closes a gap."""
+_EDGE_WINDOW = 7
+_STRONGEST = (0.6, 1.0)
+"""Only the crest of the strongest edge does: the side of the window, and the range of the relative slope."""
+_GAP_WINDOW = 3
+_GAP = (0.5, 0.1)
+"""The side of a window, and the greatest level of the outline map in it over which it becomes a gap."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -83,13 +88,12 @@ def make_sketch(line: Field, image: Reduced, layers: Layers) -> Sketch:
     outlined = layers.cel + _SKIN_OUTLINE * layers.skin
     normal = _gradient(outlined, _BORDER_SIGMA)
     along = _tangent(tensor, normal)
-    slopes = (
-        squared_gradient(one)
-        for one in (gaussian_filter(outlined, 1.0), image.lightness, image.hue.blue, image.hue.red)
-    )
-    filler = _close_gaps(tuple(slopes), coarse_blur(image.line, _GAP_SIGMA))
-    line = _smooth(_add(line, filler), along, layers)
     border, silhouette = _find_silhouette(along, normal)
+    edge = _edge_slope(
+        normal, *(_gradient(one, _EDGE_SIGMA) for one in (image.lightness, image.hue.blue, image.hue.red))
+    )
+    filler = _close_gaps(edge, dilate(edge, _EDGE_WINDOW), dilate(image.line, _GAP_WINDOW), normal)
+    line = _smooth(_add(line, filler), along, layers)
     grain = _tangent(
         tuple(_FAINT_GAIN * resize_to(coarse_blur(one, _GRAIN_WINDOW), x.shape[-2:]) for one in tensor),
         (0.0, 0.0),
@@ -126,11 +130,18 @@ def _tangent(tensor: tuple[Field, ...], normal: tuple[Value, Value]) -> Directio
 
 
 @pointwise
-def _close_gaps(slopes: tuple[Field, ...], nearby: Field) -> Field:
-    """The line that is added, from the blurred outline map and from squared slopes."""
-    matte, lightness, blue, red = slopes
-    edge = rise(sqrt(lightness + _HUE_WEIGHT * (blue + red)), _EDGE)
-    return _FILLER * rise(matte, _CRISP) * edge * rise(nearby, _GAP)
+def _edge_slope(normal: Direction, *gradients: Direction) -> Field:
+    """The image's slope across the matte's border, from the gradients of its lightness and hue."""
+    lightness, blue, red = (square(x * normal[0] + y * normal[1]) for x, y in gradients)
+    return sqrt((lightness + _HUE_WEIGHT * (blue + red)) / (square(normal[0]) + square(normal[1]) + 1e-5))
+
+
+@pointwise
+def _close_gaps(edge: Field, strongest: Field, ink: Field, normal: Direction) -> Field:
+    border = rise(sqrt(square(normal[0]) + square(normal[1])), _NEAR_BORDER)
+    return (
+        _FILLER * border * rise(edge, _EDGE) * rise(edge / (strongest + 1e-6), _STRONGEST) * rise(ink, _GAP)
+    )
 
 
 @pointwise

@@ -36,6 +36,7 @@ from scenivid.imaging.pointwise import (
     mix,
     pointwise,
     rise,
+    smooth_rise,
     square,
     where_less,
 )
@@ -43,21 +44,21 @@ from scenivid.imaging.pointwise import (
 # Artwork.
 _LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=5.0, skin=1.2, hair=1.5)
 """Growth of a pixel's log weight in `lit` with its lightness."""
-_SHADOW_START = ByLayer(plain=0.05, background=0.05, cel=0.1, skin=0.08, hair=0.08)
+_SHADOW_START = ByLayer(plain=0.05, background=0.08, cel=0.1, skin=0.08, hair=0.08)
 _START_BY_RELIEF = ByLayer(plain=0.56, background=0.56, cel=0.85, skin=0.55, hair=0.7)
 """The shade at which the shadow begins on an even surface, and its growth with the surface's mean shade."""
 _START_ON_BLACK = 0.1
 _NEAR_BLACK = (-1.5, -2.1)
 """A later start on black cels, whose shade is mostly noise, and the lightness over which it applies."""
-_SHADOW_DEPTH = ByLayer(plain=0.08, background=0.08, cel=0.32, skin=0.26)
+_SHADOW_DEPTH = ByLayer(plain=0.08, background=0.11, cel=0.32, skin=0.26)
 _DEPTH_BY_RELIEF = ByLayer(plain=1.1, background=1.2, cel=0.75, skin=0.5)
 """The lightness that the shadow takes away, likewise."""
-_BOLDER = ByLayer(plain=8.0, background=6.0, cel=0.0)
+_BOLDER = ByLayer(plain=8.0, background=3.0, cel=0.0)
 """Shade that nearby ink counts for in that mean, so that figures without a matte have few, bold tones too."""
 _MAX_RELIEF = 0.27
 """The largest mean shade that counts."""
 _FLATNESS = ByLayer(plain=1.0, background=0.9, cel=1.0)
-_DETAIL = ByLayer(plain=0.09, background=0.11, cel=0.19, skin=0.11, hair=0.4)
+_DETAIL = ByLayer(plain=0.09, background=0.11, cel=0.17, skin=0.11, hair=0.4)
 """Contrast of small details at which flattening is halved."""
 _FOLD_SHADOW = 0.07
 """Shade that is added beside the lines of a cel, so that shadows cling to its folds."""
@@ -74,8 +75,10 @@ _SHARP_AIRBRUSH = 0.4
 _AIRBRUSH_RANGES = (7.0, 3.0)
 _AIRBRUSH_BARRIER = 0.5
 """The blur that makes them."""
-_UNDRAWN = (0.012, 0.0)
+_UNDRAWN = (0.02, 0.0)
 """Coverage by sharp lines over which a part becomes blank."""
+_BESIDE_CEL = (0.2, 0.05)
+"""Levels of the blurred matte at which a line belongs to a cel, and to the background."""
 _INK_ON_FOLIAGE = 0.35
 """Share of its opacity that a stroke keeps in a texture of the background."""
 
@@ -199,14 +202,10 @@ def find_surfaces(
     surfaces = Surfaces(image.lightness, lit, Hue(blue, red), shadow, depth, flatness, pen)
     if layers is PLAIN:
         return surfaces
-    return _airbrush(
-        surfaces,
-        barriers.blur(image.lightness, _AIRBRUSH_RANGES, _AIRBRUSH_BARRIER),
-        ink,
-        focus,
-        texture,
-        layers,
-    )
+    smooth = barriers.blur(image.lightness, _AIRBRUSH_RANGES, _AIRBRUSH_BARRIER)
+    apart = rise(coarse_blur(layers.cel, _INK_WINDOW), _BESIDE_CEL)
+    drawn = _background_ink(image.line, focus, apart)
+    return _airbrush(surfaces, smooth, coarse_blur(drawn, _TEXTURE_WINDOW), apart, focus, texture, layers)
 
 
 def stabilize(now: Surfaces, previous: Surfaces, warped: Surfaces, confidence: Value) -> Surfaces:
@@ -301,15 +300,29 @@ def _flatness(coverage: Field, lit: Field, lost: Field, texture: _Texture, layer
 
 
 @pointwise
+def _background_ink(line: Field, focus: Value, apart: Field) -> Field:
+    """Sharp lines, except for silhouettes: those would get a halo of flat paint."""
+    return clip(line - _HAZE) * focus * apart
+
+
+@pointwise
 def _airbrush(
-    surfaces: Surfaces, smooth: Field, ink: Field, focus: Value, texture: _Texture, layers: Layers
+    surfaces: Surfaces,
+    smooth: Field,
+    drawn: Field,
+    apart: Field,
+    focus: Value,
+    texture: _Texture,
+    layers: Layers,
 ) -> Surfaces:
     """Paint the background without steps where nothing is drawn, and its foliage with little ink."""
-    share = _AIRBRUSH * layers.background * rise(ink * focus, _UNDRAWN) * (1 - texture.dense)
+    share = _AIRBRUSH * layers.background * smooth_rise(drawn, _UNDRAWN) * (1 - texture.dense)
     return replace(
         surfaces,
         lit=mix(surfaces.lit, smooth, share),
         depth=surfaces.depth * (1 - share),
         flatness=mix(surfaces.flatness, mix(_AIRBRUSH, _SHARP_AIRBRUSH, focus), share),
-        pen=replace(surfaces.pen, opacity=surfaces.pen.opacity * mix(1, _INK_ON_FOLIAGE, texture.merging)),
+        pen=replace(
+            surfaces.pen, opacity=surfaces.pen.opacity * mix(1, _INK_ON_FOLIAGE, apart * texture.merging)
+        ),
     )
