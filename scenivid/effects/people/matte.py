@@ -26,11 +26,12 @@ from scenivid.perception.people_parser import FACE, GLASSES, HAIR, HAT, SKIN
 _SOCKETS = [[193, 55, 52, 46, 35, 228, 231, 245], [417, 285, 282, 276, 265, 448, 451, 465]]
 _NOSE = [168, 245, 47, 142, 203, 98, 2, 327, 423, 371, 277, 465, 4]
 _NOSE_TIP = [195, 49, 64, 98, 2, 327, 294, 279]  # lies in front of any glasses
+_FRAMES = [[8, 105, 162, 234, 50, 36, 197], [8, 334, 389, 454, 280, 266, 197]]  # where glasses usually lie
 _BEARD = [93, 213, 207, 203, 1, 423, 427, 433, 323]  # the upper border of where facial hair grows
 _FOREHEAD = (0, -0.3)  # how far it reaches above the mesh
 _BROW_MARGIN = 0.07
 _CREASE_MARGIN = 0.17  # around the lids
-_RIM_WIDTH = 0.27  # from the border of `SkinMatte.rims` to the inner edge of a thick frame
+_RIM_WIDTH = 0.14  # of a thick frame
 _NOSE_MARGIN = 0.03
 _BEARD_FADE = (-0.12, 0.08)  # below that border
 _BORDER = 0.08  # from the silhouette inwards, the style's lines always stay
@@ -153,6 +154,7 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
     border = square(_BORDER * grid.unit)
     extent = _extent(head, _REACH)
     lenses = head.plane(GLASSES)
+    glasses = visibility.glasses.level
     # A lens may stand out from the face, so it counts only where the mesh has skin behind it.
     facial = head.plane(FACE) + lenses * zones.inside * max(eye.level for eye in visibility.eyes)
     bare = (facial + head.plane(SKIN)) * (1 - head.thin_objects)
@@ -182,7 +184,7 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
         interior=interior,
         erased=np.zeros_like(skin),
         traced=np.zeros_like(skin),
-        rims=ramps(cv.dilate(lenses, border), *_POSSIBLE) * visibility.glasses.level,
+        rims=_rim_zone(head, lenses) * glasses if glasses else np.zeros_like(skin),
         hair=ramps(head.plane(HAIR) + head.plane(HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
         lit=sure * in_gamut * facial * ramps(abs(head.brightness - _LIT_EXCESS), *_LIT),
         light=nearby[..., 0] - _LIT_EXCESS,
@@ -214,7 +216,7 @@ def _erase(head: Head, visibility: Visibility, beard: float, zones: _Zones, matt
     erased = (zones.replaced + plain) * matte.interior * (1 - matte.rims)
     eye_zones = head.eye_zones
     if glasses := visibility.glasses.level:  # the middle of a lens has no rim, only the eye's creases
-        clear = glasses * ramps(cv.erode(matte.rims, square(_RIM_WIDTH * head.grid.unit)), *_SURE)
+        clear = glasses * ramps(cv.erode(head.plane(GLASSES), square(_RIM_WIDTH * head.grid.unit)), *_SURE)
         creases = [clear * head.grid.zone(lids, margin=_CREASE_MARGIN) for lids in head.face.lids]
         tip = glasses * head.grid.zone(head.face.mesh[_NOSE_TIP], margin=_NOSE_MARGIN)
         erased = np.maximum(erased, tip * matte.interior * opacity_of(visibility.nose))
@@ -263,6 +265,12 @@ def _extent(head: Head, radii: tuple[float, float]) -> Array:
     x, y = head.probes.mean(0).tolist()
     radius = np.sqrt(((points[:1, :, 0] - x) / radii[0]) ** 2 + ((points[:, :1, 1] - y) / radii[1]) ** 2)
     return np.asarray(ramps(radius, *_REACH_FADE) * ramps(abs(points[:1, :, 0]), *_GRID_FADE))
+
+
+def _rim_zone(head: Head, lenses: Array) -> Array:
+    """The parser misses parts of a wire frame, so the usual place of glasses counts too."""
+    found = ramps(cv.dilate(lenses, square(_BORDER * head.grid.unit)), *_POSSIBLE)
+    return np.asarray(np.maximum(found, head.grid.zone(*head.face.mesh[_FRAMES])))
 
 
 def _beard_zone(head: Head) -> Array:

@@ -49,7 +49,7 @@ _MISMATCH = (0.36, 0.1)  # the contrast by which the other eye exceeds that rati
 _RESOLVED = (30, 45)  # a ramp of `Face.unit`; smaller eyes have no reliable contrast
 
 _NOSE = [1, 4, 5, 195, 98, 327]  # mesh points
-_GLASSES = (0.15, 0.45)  # `Head.glasses`
+_GLASSES = (0.08, 0.35)  # `Head.glasses`
 _BELOW_LIDS = (0, 0.1)  # where a lens shows plain skin, in head units
 _DARK_LENS = (0.65, 0.3, 0.3)  # `Head.relative` of sunglasses, which the parser doesn't tell from clear ones
 _TINT = (1.4, 1.0)  # in multiples of that
