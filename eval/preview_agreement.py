@@ -87,7 +87,9 @@ def main() -> None:
     agreeing = {"alone": 0, "preview": 0}
     for clip in options.clips:
         info = probe(clip)
-        settings = StylizeSettings(options.style, device="cpu", duration=(2 * options.frame + 1) / (2 * info.rate_hz))
+        settings = StylizeSettings(
+            options.style, device="cpu", duration=(2 * options.frame + 1) / (2 * info.rate_hz)
+        )
         with TemporaryDirectory() as folder, record_decisions() as run:
             stylize_cached(cache, clip, Path(folder, "out.mp4"), settings)
             with open_video(Path(folder, "out.mp4")) as reader:
@@ -97,7 +99,9 @@ def main() -> None:
         line = f"{clip.stem:32} sky {run[max(run)].sky.presence.opacity:.1f}"
         for name, wait_s in ("alone", 0.0), ("preview", np.inf):
             with record_decisions() as drawn:
-                still = stills.still("", SourceFile.from_info("", clip, info), at, Choices(style=options.style), wait_s=wait_s)
+                still = stills.still(
+                    "", SourceFile.from_info("", clip, info), at, Choices(style=options.style), wait_s=wait_s
+                )
             images.append(Image.open(io.BytesIO(still.after)))
             rendered, shown = (np.asarray(images[index].resize(_COMPARED_SIZE), float) for index in (0, -1))
             sky = drawn[0].same_sky(run[max(run)])

@@ -152,7 +152,7 @@ ALIASES = {
     "styles.openvino_import": "machine.openvino_import",
     "styles.painter": "styles.interface",
     "styles.pyramid.filters": "imaging.fields",
-    "styles.pyramid.flats": "imaging.drawing.flats",
+    "styles.pyramid.flats": "imaging.drawing.flats imaging.drawing.surfaces imaging.drawing.history",
     "styles.pyramid.grade": "styles.legacy.grade",
     "styles.pyramid.lighting": "imaging.drawing.lighting",
     "styles.pyramid.pen": "imaging.drawing.pen",

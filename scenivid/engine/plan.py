@@ -324,7 +324,7 @@ def _choose_backend(device: DeviceFacts, planes_only: bool) -> tuple[bool, str]:
         return False, "planes, which are faster on a CPU"
     if planes_only:
         return False, f"planes, for skipped frames or painted keyframes; only networks run on {device.name}"
-    return True, f"tensors, so that all stages run on {device.name}"
+    return True, f"tensors, on {device.name}; the matte, DIS and effects run on the CPU"
 
 
 def _choose_batch(requested: int | str, size: tuple[int, int], tensors: bool) -> tuple[int, str]:

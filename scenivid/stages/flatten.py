@@ -7,8 +7,8 @@ from typing import Any
 
 import numpy as np
 
+from scenivid.imaging.drawing.history import stabilize
 from scenivid.imaging.drawing.steps import DrawingOptions, analyse, draw
-from scenivid.imaging.drawing.surfaces import stabilize
 from scenivid.imaging.fields import resize_to
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Part, with_state

@@ -22,7 +22,9 @@ CUTS = (3, 15)
 def find_discs(canvas):
     rgb = canvas.read()
     centres = (np.argwhere(rgb[..., number] - rgb[..., 2] > 0.7).mean(0)[::-1] for number in (RED, GREEN))
-    return [SimpleNamespace(number=n, face=SimpleNamespace(centre=at, unit=5)) for n, at in enumerate(centres)]
+    return [
+        SimpleNamespace(number=n, face=SimpleNamespace(centre=at, unit=5)) for n, at in enumerate(centres)
+    ]
 
 
 @pytest.fixture
@@ -40,7 +42,9 @@ def drawn(tmp_path, monkeypatch):
     seen = {}
 
     def draw(people, scene):
-        seen[round(10 * scene.time_s)] = [one.number for one in people._select(scene, find_discs(scene.source))]
+        seen[round(10 * scene.time_s)] = [
+            one.number for one in people._select(scene, find_discs(scene.source))
+        ]
 
     def run(*points, **options):
         settings = StylizeSettings("none", **{"faces": "anime", **options}, keep_face=points)
@@ -65,7 +69,9 @@ def test_several_faces_are_kept_and_their_time_defaults_to_the_start(drawn):
     assert seen == {16: [], 17: []}
 
 
-@pytest.mark.parametrize(("point", "message"), [("5%,90%@1", "no face.*50%,25% and 50%,75%"), ("50%,25%@9", "@9: ")])
+@pytest.mark.parametrize(
+    ("point", "message"), [("5%,90%@1", "no face.*50%,25% and 50%,75%"), ("50%,25%@9", "@9: ")]
+)
 def test_a_point_without_a_face_is_an_error_before_any_output(drawn, tmp_path, point, message):
     with pytest.raises(ConfigError, match=message):
         drawn(point)

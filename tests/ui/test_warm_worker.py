@@ -22,20 +22,36 @@ def worker():
 @pytest.fixture
 def values(tmp_path):
     clip = h264_clip(tmp_path / "in.mp4", frames=480, size=(64, 48))
-    return {"source": str(clip), "at": 0, "seconds": 20, "choices": {"style": "none"}, "device": "cpu", "files": {}}
+    return {
+        "source": str(clip),
+        "at": 0,
+        "seconds": 20,
+        "choices": {"style": "none"},
+        "device": "cpu",
+        "files": {},
+    }
 
 
 @pytest.fixture
 def start(worker, values, tmp_path):
     def start(kind, *more):
-        job = [values["source"], str(tmp_path / "out.mp4"), "--style=none", "--overwrite", "--json", "--progress=json"]
+        job = [
+            values["source"],
+            str(tmp_path / "out.mp4"),
+            "--style=none",
+            "--overwrite",
+            "--json",
+            "--progress=json",
+        ]
         arguments = job if kind == "stylize" else [json.dumps(values | {"folder": str(tmp_path)})]
         return worker([kind, *arguments, *more], tmp_path / "report", tmp_path / "log", tmp_path / "lock")
 
     return start
 
 
-def test_one_process_serves_jobs_and_a_cancelled_preview_until_it_is_idle(worker, start, values, tmp_path, monkeypatch):
+def test_one_process_serves_jobs_and_a_cancelled_preview_until_it_is_idle(
+    worker, start, values, tmp_path, monkeypatch
+):
     worker.warm_up("key", values | {"seconds": 0.1, "output": "x.mp4"})
     process = worker._process
     for seconds in 1, 2:

@@ -1,1 +1,1 @@
-"""Turns a line-art model's colours and outline map into a drawing: exposure, flat colours and strokes."""
+"""Turns a line-art model's colours and outline map into a drawing; `steps` lists how."""

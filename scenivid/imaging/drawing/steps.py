@@ -1,4 +1,4 @@
-"""The steps of a drawing in their order. In video, `surfaces.stabilize` runs between the two."""
+"""The steps of a drawing in their order. In video, `history.stabilize` runs between the two."""
 
 from __future__ import annotations
 
@@ -6,11 +6,13 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+from scenivid.imaging.drawing.background import paint_background
 from scenivid.imaging.drawing.colours import Drawing, Reduced
 from scenivid.imaging.drawing.exposure import Light, expose, meter
 from scenivid.imaging.drawing.flats import fill
 from scenivid.imaging.drawing.layers import PLAIN, Layers, find_layers, measure_focus
 from scenivid.imaging.drawing.pen import draw_strokes, outline_alpha, press_pen
+from scenivid.imaging.drawing.regions import find_regions
 from scenivid.imaging.drawing.sketch import make_sketch
 from scenivid.imaging.drawing.surfaces import Surfaces, find_surfaces
 from scenivid.imaging.fields import Field
@@ -73,7 +75,10 @@ def analyse(
     focus = 1.0 if source is None else measure_focus(source, image.line)
     sketch = make_sketch(drawing.line, image, layers)
     pen = press_pen(sketch, image.luma, focus, layers, options.pen_width)
-    surfaces = find_surfaces(image, layers, sketch.grain, focus, pen, light.side, options.scale)
+    regions = find_regions(image, layers)
+    surfaces = find_surfaces(image, regions, layers, sketch.grain, pen, light.side, options.scale)
+    if layers is not PLAIN:
+        surfaces = paint_background(surfaces, image, regions, focus, layers)
     return Analysis(replace(drawing, line=sketch.line), image, layers, surfaces)
 
 

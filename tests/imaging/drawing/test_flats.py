@@ -8,8 +8,8 @@ import pytest
 
 from scenivid.imaging.drawing.colours import Drawing
 from scenivid.imaging.drawing.exposure import meter
+from scenivid.imaging.drawing.history import stabilize
 from scenivid.imaging.drawing.steps import DrawingOptions, analyse, draw
-from scenivid.imaging.drawing.surfaces import stabilize
 
 SKIN = np.float32([0.85, 0.64, 0.52])[:, None, None]
 

@@ -1,0 +1,81 @@
+"""Decides where the surfaces of a drawing end, and which of them are textures.
+
+Lengths are in half-resolution pixels.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from scenivid.imaging.drawing.barriers import Barriers, Resistance
+from scenivid.imaging.drawing.colours import Reduced
+from scenivid.imaging.drawing.layers import PLAIN, ByLayer, Layers
+from scenivid.imaging.fields import Field, coarse_blur, gaussian_filter, resize_to
+from scenivid.imaging.pointwise import clip, pointwise, rise
+
+_LIGHTNESS_BARRIER = ByLayer(plain=1.0, background=0.8, cel=0.35, hair=0.15)
+_HUE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.55, skin=0.45, hair=0.3)
+_LINE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.35, skin=0.2, hair=0.08)
+"""Factors on `Resistance`. The paint of a cel runs across folds, fingers and strands."""
+_MERGING = 6.0
+"""How much a texture weakens the barriers within it."""
+HAZE = 0.1
+"""Level of the outline map that doesn't count as ink; foliage has a haze of it."""
+_INK_WINDOW = 3.0
+"""Sigma of `Regions.ink`."""
+_GRAIN = 0.03
+_GRAIN_SIGMA = 1.5
+"""Contrast and size of a texture's elements."""
+_TEXTURE_WINDOW = 7.0
+_BUSY = (0.35, 0.8)
+"""Density of those elements over which they become a texture."""
+_COLOURED = (0.06, 0.12)
+"""Saturation over which a texture may merge into patches. Grey detail may be a façade or lettering."""
+
+
+@dataclass(frozen=True, eq=False)
+class Texture:
+    """How far each pixel belongs to a texture, 0..1."""
+
+    dense: Field
+    """1 in dense detail, but not at single edges, nor in warm detail, which may be a face."""
+    merging: Field
+    """The part of it that merges into patches, such as foliage and waves."""
+
+
+@dataclass(frozen=True, eq=False)
+class Regions:
+    """The extent and the kind of a drawing's surfaces."""
+
+    barriers: Barriers
+    texture: Texture
+    ink: Field
+    """Local coverage by lines."""
+
+
+def find_regions(image: Reduced, layers: Layers) -> Regions:
+    """Analyse one frame."""
+    busy, saturation = _busy(image, gaussian_filter(image.lightness, _GRAIN_SIGMA))
+    busy = resize_to(coarse_blur(busy, _TEXTURE_WINDOW), busy.shape[-2:])
+    texture, resistance = _texture(busy, coarse_blur(saturation, _INK_WINDOW), layers)
+    mattes = () if layers is PLAIN else (layers.cel, layers.skin, layers.hair)
+    ink = gaussian_filter(clip(image.line - HAZE), _INK_WINDOW)
+    return Regions(Barriers.of(image, resistance, mattes), texture, ink)
+
+
+@pointwise
+def _busy(image: Reduced, blurred: Field) -> tuple[Field, Field]:
+    return clip(abs(image.lightness - blurred) / _GRAIN) * (1 - image.hue.warmth), image.hue.saturation
+
+
+@pointwise
+def _texture(busy: Field, saturation: Field, layers: Layers) -> tuple[Texture, Resistance]:
+    dense = rise(busy, _BUSY) * (1 - layers.cel)
+    merging = dense * rise(saturation, _COLOURED)
+    weakening = 1 / (1 + _MERGING * merging)
+    resistance = Resistance(
+        lightness=Resistance.lightness * _LIGHTNESS_BARRIER.at(layers) * weakening,
+        hue=Resistance.hue * _HUE_BARRIER.at(layers) * weakening,
+        line=Resistance.line * _LINE_BARRIER.at(layers),
+    )
+    return Texture(dense, merging), resistance
