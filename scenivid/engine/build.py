@@ -327,7 +327,7 @@ def _composite(request: Request, plan: Plan, keyframes: KeyframeRenderer | None)
     """Create the compositing stage if the run has effects or transparent keyframes."""
     settings = request.settings
     kept_faces = _kept_faces(request)
-    if not (effects := settings.effects) and keyframes is None:
+    if not (effects := plan.effects) and keyframes is None:
         return None
     from scenivid.effects.masks.layer import UserMask
     from scenivid.stages.composite.stage import Composite, Overlay

@@ -8,10 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
+from math import sqrt
 from typing import Any, Literal
 
 import numpy as np
 
+from scenivid.effects.settings import Effects
 from scenivid.engine.settings import StylizeSettings
 from scenivid.imaging.drawing.steps import REFERENCE_SIDE, DrawingOptions, scale_for
 from scenivid.machine.cores import Threads, allocate_threads
@@ -121,6 +123,8 @@ class Plan:
     blend: float = 1.0
     ink: float = 0.0
     """`blend` and `ink` are as in `Finish`."""
+    effects: Effects = field(default_factory=Effects)
+    """Those of the settings, weakened with the strength of a drawing with layers."""
     reported: Mapping[str, Any] = field(default_factory=dict)
     """Resolved settings that are recorded only where they apply, so that older journals still match."""
     notes: tuple[str, ...] = ()
@@ -176,8 +180,16 @@ def make_plan(
     if reuse and effects.textures:
         reuse = replace(reuse, effort=effort)
     drawing = None
+    ink = settings.ink if settings.ink is not None else model.ink or 0.0
     if model.card.flats:
-        options = DrawingOptions(model.card.flats * model.strength, settings.line_width, scale_for(small))
+        line_width = settings.line_width
+        if settings.layers == "on":  # outlines and faces dominate a cel, so its strength must show in them
+            line_width *= sqrt(model.strength)
+            ink *= sqrt(model.strength)
+            effects = replace(
+                effects, glow=effects.glow * model.strength, faces=effects.faces * model.strength**3
+            )
+        options = DrawingOptions(model.card.flats * model.strength, line_width, scale_for(small))
         # Interpolation warps the strokes together with the colours.
         drawing = DrawingPlan(options, settings.layers == "on", small if interval > 1 else size)
     elif settings.line_width != 1 or settings.layers == "on":
@@ -224,7 +236,8 @@ def make_plan(
         consistency=consistency,
         drawing=drawing,
         blend=min(settings.strength / model.strength, 1.0),
-        ink=settings.ink if settings.ink is not None else model.ink or 0.0,
+        ink=ink,
+        effects=effects,
         reported=reported,
         notes=notes,
         reasons=reasons,
