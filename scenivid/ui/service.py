@@ -41,6 +41,8 @@ from scenivid.ui.work.warm_up import WARM_UP_FRAMES
 
 _PREVIEW_WAIT_S = 5.0
 """Seconds for which a video preview waits for the analysis of its shot, before it starts without."""
+_WARM_UP_SIDE = 1080
+"""Shorter side, in pixels, to which a warm-up reduces an image, because a job may have to wait for it."""
 _LOADING_OPTIONS = ("style", "strength", "paint", "quality", "size", "sky", "faces", "only")
 """The options that change which models are loaded, or the size for which they are compiled."""
 _log = logging.getLogger(__name__)
@@ -101,6 +103,8 @@ class UiService:
         if self.workers is None or choices.painted or self.precompiler.progress is not None:
             return
         choices = replace(choices, keep_face=None, mask=None, format=None)
+        if source.still and choices.size is None and min(source.height, source.width) > _WARM_UP_SIDE:
+            choices = replace(choices, size=f"{_WARM_UP_SIDE}p")
         job = self._preview_values(source, at, choices, files)
         job["seconds"] = None if source.still else (WARM_UP_FRAMES - 0.01) / source.rate_hz
         quality = "best" if choices.quality == "best" else "draft"  # as the front end asks
@@ -277,12 +281,7 @@ def style_cards() -> list[dict[str, Any]]:
             _log.warning("%s", exc)
             continue
         options = style.options
-        has_lines = bool(card.params and card.params.get("line"))
-        effective = {
-            "line_width": card.flats,
-            "ink": has_lines or style.textures.pen,
-            "saturation": not style.textures.screentone,
-        }
+        effective = {"line_width": card.flats, "saturation": not style.textures.screentone}
         sky = preset.sky.name if isinstance(preset.sky, Path) else preset.sky
         names = [
             name for name, value in options.items() if name in STYLE_OPTIONS and not isinstance(value, Path)
@@ -291,7 +290,7 @@ def style_cards() -> list[dict[str, Any]]:
             {
                 "name": entry.name,
                 "about": card.description,
-                "ink": has_lines,
+                "ink": bool(card.params.get("line")) if card.params else False,
                 "lines": DEFAULT_INK if card.ink is None else card.ink,
                 "licence": card.licence,
                 "commercial_use": card.commercial_use,

@@ -24,6 +24,8 @@ PICTURES = os.environ.get("SCENIVID_SCREENSHOTS")
 PATIENCE_MS = int(os.environ.get("SCENIVID_PATIENCE_MS", 240_000))
 """A machine may be busy; where it isn't, nothing here takes three seconds."""
 
+SCREENS = {"desktop": {"width": 1440, "height": 900}, "phone": {"width": 390, "height": 844}}
+
 Visit = Callable[[], sync_api.Page]
 
 needs_browser = pytest.mark.skipif(
@@ -51,6 +53,16 @@ def paint(page: sync_api.Page, button: str = "#start") -> None:
     """Press the main button, or that of a batch, and wait until all is done."""
     page.locator(button).click()
     page.locator(".actions[data-state=done]").wait_for()
+
+
+@contextmanager
+def options_sheet(page: sync_api.Page) -> Iterator[None]:
+    """On a phone, keep the options open inside this block."""
+    if page.locator(".opener").is_visible():
+        page.locator(".opener").click()
+    yield
+    if page.locator(".sheet[data-open=true]").count():
+        page.locator(".sheet .title button").click()
 
 
 def saved(page: sync_api.Page, link: sync_api.Locator, folder: Path) -> Path:

@@ -46,6 +46,9 @@ class QuickStills(StillRenderer):
     def _download_models(self, settings):
         pass
 
+    def _reach_faces(self, *arguments):
+        return True
+
     def follow_shot(self, *arguments):
         return ShotState(), 1.0
 

@@ -12,6 +12,7 @@ import pytest
 from PIL import Image
 
 from scenivid.effects import layers
+from scenivid.effects.sky.layer import Sky
 from scenivid.engine import stylize
 from scenivid.engine.shot_analyser import ShotAnalyser
 from scenivid.perception.sky import Detection
@@ -74,13 +75,22 @@ def differences(jpeg, image):
 
 
 @pytest.mark.parametrize(("start", "frame"), [(None, 7), (0.2, 7), (None, CUT + 7)])
-def test_a_still_has_the_clouds_and_the_exposure_of_the_render(source, start, frame):
+def test_a_still_has_the_clouds_and_the_exposure_of_the_render(source, start, frame, monkeypatch):
+    skies, replace_sky = {}, Sky._replace
+
+    def record(layer, scene, shot, *more):
+        skies[10 * scene.time_s] = shot.layout, repr(shot.tracking.pose), shot.hour, scene.light.gain.item()
+        replace_sky(layer, scene, shot, *more)
+
+    monkeypatch.setattr(Sky, "_replace", record)
     choices, stills = replace(CHOICES, start=start), StillRenderer("cpu")
-    expected = rendered(source, choices, frame)
-    provisional, final = (stills.still("me", source, frame / 10, choices, wait_s=wait) for wait in (0, 1e3))
-    assert provisional.lead_in < final.lead_in == 1
-    assert differences(final.after, expected).max() < 3  # both are compressed
-    assert differences(provisional.after, expected).min() > 5
+    image = rendered(source, choices, frame)
+    expected = skies.pop(frame)
+    provisional = stills.still("me", source, frame / 10, choices, wait_s=0)
+    assert provisional.lead_in < 1 and skies.pop(frame) != expected
+    final = stills.still("me", source, frame / 10, choices, wait_s=1e3)
+    assert final.lead_in == 1 and skies.pop(frame) == expected
+    assert (differences(final.after, image) < differences(provisional.after, image) / 2).all()
 
 
 def test_play_continues_the_shot_and_ends_at_the_trim_handle(source, service):
