@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import Any
 
+from scenivid.engine.observer import serial_parts
 from scenivid.machine.cores import Threads
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.backend import Backend
@@ -81,6 +82,7 @@ class Chain:
             queue_depth=self.queue_depth,
             wrap=self.backend.wrap,
             max_active=self.backend.max_active,
+            serial_parts=serial_parts.get(),
         ) as results:
             yield map(self._collect, results)
 

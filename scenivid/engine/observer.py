@@ -15,3 +15,5 @@ frame_observer: ContextVar[Callable[[Clip | StoredClip, VideoInfo], None] | None
 
 It must not modify or keep the frame. Workers in other processes don't call it.
 """
+serial_parts: ContextVar[int] = ContextVar("serial_parts", default=0)
+"""As in `run_stages`. A front end sets it, because its user waits for the first frames."""

@@ -13,6 +13,7 @@ from collections import deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
+from itertools import chain, islice
 from typing import Any, Protocol, runtime_checkable
 
 from scenivid.machine.read_ahead import ReadAhead
@@ -109,6 +110,7 @@ def run_stages(
     queue_depth: int = QUEUE_DEPTH,
     wrap: Callable[[_Step], _Step] | None = None,
     max_active: int | None = None,
+    serial_parts: int = 0,
 ) -> Iterator[Iterator[Any]]:
     """Send `parts` through all stages, and provide an iterator of the results, in order.
 
@@ -121,6 +123,8 @@ def run_stages(
         wrap: applied once to each stage, to add what its device needs.
         max_active: parts that all stages together may process at once; None for no limit. Threads that share
             a core evict each other's planes from its cache.
+        serial_parts: parts that are finished before any thread starts. Their results come much sooner,
+            because later parts don't fill the queues first.
     """
     slots = contextlib.nullcontext() if serial or max_active is None else threading.Semaphore(max_active)
 
@@ -130,9 +134,11 @@ def run_stages(
 
     threads: list[ReadAhead[Any]] = []
     results: Iterator[Any] = iter(parts)
-    try:
-        for stage in stages:
-            step = partial(timed, stage.name, stage if wrap is None else wrap(stage))
+    steps = [(stage, partial(timed, stage.name, stage if wrap is None else wrap(stage))) for stage in stages]
+
+    def connect() -> Iterator[Any]:
+        nonlocal results
+        for stage, step in steps:
             workers = 1 if serial else stage.workers
             if workers > 1 and isinstance(stage, PooledStage):
                 results = _map(stage.admit, results, 1)
@@ -142,17 +148,34 @@ def run_stages(
             if not serial:
                 threads.append(ReadAhead(outputs, queue_depth, stage.name))
                 results = threads[-1]
-        yield results
+        return results
+
+    def start_serially() -> Iterator[Any]:
+        for part in islice(results, serial_parts):
+            yield from _run_alone(part, steps)
+        yield from connect()
+
+    try:
+        yield start_serially() if serial_parts else connect()
     finally:
         for thread in threads:
             thread.stop()
         for thread in reversed(threads):
             thread.close()
-        if serial:
+        if not threads:
             _close(results)
         for stage in stages:
             if isinstance(stage, Closeable):
                 stage.close()
+
+
+def _run_alone(part: Any, steps: Sequence[tuple[Stage, _Step]]) -> list[Any]:
+    """Send one part through all stages, and return the parts that are finished by that."""
+    parts = [part]
+    for stage, step in steps:
+        outputs = map(step, parts)
+        parts = list(chain.from_iterable(outputs) if isinstance(stage, BufferingStage) else outputs)
+    return parts
 
 
 def _map(step: _Step, parts: Iterator[Any], workers: int) -> Generator[Any, None, None]:

@@ -2,6 +2,7 @@
 
 import io
 import json
+from contextvars import copy_context
 from dataclasses import replace
 from fractions import Fraction
 
@@ -14,7 +15,9 @@ from PIL import Image
 from scenivid.effects import layers
 from scenivid.effects.sky.layer import Sky
 from scenivid.engine import stylize
+from scenivid.engine.observer import serial_parts
 from scenivid.engine.shot_analyser import ShotAnalyser
+from scenivid.engine.stream import frames
 from scenivid.perception.sky import Detection
 from scenivid.progress import Meter
 from scenivid.ui import lead_in
@@ -116,3 +119,14 @@ def test_an_analysis_in_slices_gives_the_same_and_sliders_do_not_repeat_it(sourc
 def test_earlier_shots_are_not_analysed(source, steps):
     StillRenderer("cpu").follow_shot(source, (CUT + 2) / 10, CHOICES, {}, 1e3)
     assert CUT - lead_in.CUT_HISTORY <= steps[0] < CUT and steps[-1] == CUT + 2
+
+
+@pytest.mark.parametrize("options", [{}, {"quality": "draft"}, {"twos": True}, {"style": "cel"}])
+def test_finishing_the_first_frames_serially_changes_no_pixel(source, options):
+    settings = replace(CHOICES.settings("cpu"), duration=Fraction(7, 10), **options)
+
+    def run(count):
+        serial_parts.set(count)
+        return [frame.pixels for frame in frames(source.path, settings)]
+
+    assert np.array_equal(copy_context().run(run, 3), copy_context().run(run, 0))

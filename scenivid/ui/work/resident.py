@@ -17,6 +17,9 @@ from typing import Any
 
 from scenivid.ui.work.child import detach_stdin, lower_priority, run_command, terminate_main_thread
 
+_FIRST_FRAMES = 3
+"""Frames that are finished first, so that the page has something to show while the pipeline fills."""
+
 
 def main() -> None:
     commands: SimpleQueue[dict[str, Any] | None] = SimpleQueue()
@@ -24,10 +27,12 @@ def main() -> None:
     threading.Thread(target=_read_input, args=(detach_stdin(), commands, interrupt), daemon=True).start()
     lower_priority()
     from scenivid.engine.model_cache import ModelCache, resident_cache
+    from scenivid.engine.observer import serial_parts
     from scenivid.machine.cores import release_memory
     from scenivid.ui.work.tasks import Interrupted, send_event
 
     resident_cache.set(ModelCache())
+    serial_parts.set(_FIRST_FRAMES)
     while command := commands.get():
         status = 0
         try:
