@@ -110,7 +110,7 @@ def main() -> None:
             line += f" | {name}: sky {sky:d}, light {light:d}, levels {abs(rendered - shown).mean():4.1f}"
         print(line, flush=True)
         if options.images:
-            row = np.hstack([image.resize(images[-1].size).reduce(2) for image in images])
+            row = np.hstack([np.asarray(image.resize(images[-1].size).reduce(2)) for image in images])
             Image.fromarray(row).save(options.images / f"{clip.stem}.png")
     print(f"agreeing, of {len(options.clips)}: {agreeing}")
     sys.exit(agreeing["preview"] < len(options.clips))

@@ -54,7 +54,7 @@ def _badge(language: str, is_after: bool, em_px: int) -> Plane:
     y = list(TEXTS).index(language) * CELL_HEIGHT_PX
     with Image.open(LETTERING) as sheet:
         cell = sheet.crop((x, y, x + CELL_WIDTH_PX, y + CELL_HEIGHT_PX))
-    left, *_, right = np.flatnonzero(np.asarray(cell).any(axis=0))
+    left, *_, right = np.flatnonzero(np.asarray(cell).any(axis=0)).tolist()
     letters = cell.crop((left - _PADDING_PX, 0, right + _PADDING_PX, cell.height))
     box = Image.new("L", letters.size)
     ImageDraw.Draw(box).rounded_rectangle((0, 0, box.width - 1, box.height - 1), box.height / 2, 255)
