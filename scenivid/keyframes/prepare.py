@@ -28,6 +28,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import DataError, join_names
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.align import align_pair
+from scenivid.keyframes.faces.plan import describe_missing_models, identify_face_models, plan_faces
 from scenivid.keyframes.files import list_images, read_keyframe
 from scenivid.keyframes.frame import display_size, keyframe_size, resize_image
 from scenivid.keyframes.locate import (
@@ -109,11 +110,13 @@ def keyframe_settings(
     """
     source, paths = Path(source), sorted(list_images(Path(painted)), key=_save_order)
     contents = [part for path in paths for part in (path.name, path.read_bytes())]
-    index = cache_path(source, settings, contents)
+    flow_index = cache_path(source, settings, contents)
+    face_models = identify_face_models()
+    index = _index_with_faces(flow_index, face_models)
     if manifest := load_manifest(index):
         _log_notes([*manifest.notes, "these keyframes were already tracked in an earlier run"])
     else:
-        manifest = _build_index(source, paths, settings, shown, index)
+        manifest = _build_index(source, paths, settings, shown, flow_index, face_models)
         write_file(index.with_suffix(".json"), json.dumps(asdict(manifest)))
     trim_cache(index, manifest)
     keyframes = read_keyframes(index)
@@ -134,7 +137,7 @@ class IndexManifest:
     notes: Sequence[str]
     """The messages about the keyframes, which are logged again when the index is reused."""
     stretches: Sequence[str]
-    """Names of the interval files that the index refers to."""
+    """Names of the files that belong to the index: intervals, face poses, and the index without faces."""
 
 
 def cache_path(source: Path, settings: StylizeSettings, key: Sequence[object]) -> Path:
@@ -181,9 +184,15 @@ def _build_index(
     paths: Sequence[Path],
     settings: StylizeSettings,
     open_progress: ProgressFactory,
-    index: Path,
+    flow_index: Path,
+    face_models: str | None,
 ) -> IndexManifest:
-    """Find each painted image's frame, track them, and cache the results, listed in the file `index`."""
+    """Find each painted image's frame, track them, and cache the results.
+
+    Args:
+        flow_index: the index without faces. It is kept too, for stopped runs that began without them.
+        face_models: the result of `identify_face_models`.
+    """
     with TemporaryDirectory(prefix="scenivid-") as folder:
         sampler = FrameSampler(Path(folder), settings.paint)
         with open_progress(f"looking through {source.name}", "frames") as progress:
@@ -200,18 +209,45 @@ def _build_index(
             sample = sampler.add(example.source, time + scan.info.start, scan.shot_at(time))
             sampled.append(SampledKeyframe(sample, example))
         notes += _describe_unpainted_shots(scan, aligned, transparent)
+        if face_models is None:
+            notes += describe_missing_models(sampled)
         _log_notes(notes)
         with open_progress("following the painting", "frames") as progress:
             interval_path = partial(cache_path, source, settings)
             files, reused = propagate_keyframes(sampler, sampled, interval_path, progress)
     if reused:
         _log.info("%d of %d intervals between keyframes are unchanged and reused", reused, len(files))
-    uncertain = None
-    if worst := find_least_certain(files):
-        time = worst[0] - scan.info.start
-        uncertain = UncertainFrame(float(time), scan.number_at(time), round(worst[1], 3))
-    save_index(files, Keyframes(tuple(placed), uncertain, transparent), min(size), index)
-    return IndexManifest(notes, [file.name for file in files])
+    keyframes = Keyframes(tuple(placed), _find_uncertain(files, scan), transparent)
+    if not load_manifest(flow_index):
+        save_index(files, keyframes, min(size), flow_index)
+    if face_models is None:
+        return IndexManifest(notes, [file.name for file in files])
+
+    with open_progress("following the painting's faces", "frames") as progress:
+        faces = plan_faces(
+            source, settings, scan, sampled, lambda shot: interval_path([face_models, shot]), progress
+        )
+    if faces.turns and (turn := _find_uncertain(files, scan, max(faces.turns)[1])):
+        keyframes = replace(keyframes, least_certain=turn)
+        notes.append(
+            f"a painted head turns too far at {format_time(turn.time)}: painting a frame there would help"
+        )
+        _log_notes(notes[-1:])
+    save_index(files, keyframes, min(size), _index_with_faces(flow_index, face_models), faces.as_entries())
+    return IndexManifest(notes, [file.name for file in (*files, *faces.files, flow_index)])
+
+
+def _index_with_faces(flow_index: Path, face_models: str | None) -> Path:
+    return flow_index.with_suffix(f".{face_models}.npz") if face_models else flow_index
+
+
+def _find_uncertain(
+    files: Sequence[Path], scan: VideoOverview, turn_s: float | None = None
+) -> UncertainFrame | None:
+    if (worst := find_least_certain(files, turn_s)) is None:
+        return None
+    time = worst[0] - scan.info.start
+    return UncertainFrame(float(time), scan.number_at(time), round(worst[1], 3))
 
 
 def _log_notes(notes: Sequence[str]) -> None:

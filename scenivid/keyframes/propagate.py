@@ -116,13 +116,20 @@ def propagate_keyframes(
     return files, reused
 
 
-def find_least_certain(files: Sequence[Path]) -> tuple[Fraction, float] | None:
-    """Return the time of the frame that the keyframes cover least, and its uncovered fraction; or None."""
+def find_least_certain(files: Sequence[Path], turn_s: float | None = None) -> tuple[Fraction, float] | None:
+    """Return the time of the frame that the keyframes cover least, and its uncovered fraction; or None.
+
+    Args:
+        turn_s: the time at which a painted head has turned too far. The nearest tracked frame is returned.
+    """
     times, unmatched = list[str](), list[float]()
     for file in files:
         with open_archive(file) as entries:
             times += entries["times"].tolist()
             unmatched += entries["unmatched"].tolist()
+    if turn_s is not None:
+        nearest = int(np.argmin([abs(Fraction(time) - turn_s) for time in times]))
+        return Fraction(times[nearest]), unmatched[nearest]
     if (worst := max(unmatched)) < _MIN_UNMATCHED:
         return None
     groups = groupby(range(len(times)), lambda index: unmatched[index] >= _NEAR_WORST * worst)

@@ -14,7 +14,7 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.engine.fingerprint import DRAWING_VERSION, Fingerprint, weights_digest
+from scenivid.engine.fingerprint import DRAWING_VERSION, Fingerprint, file_digest, weights_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ScenividError
 from scenivid.stages.pipeline import CURRENT_NAMES
@@ -96,6 +96,7 @@ def adopt_settings(previous: Fingerprint, settings: StylizeSettings) -> StylizeS
         and file.stem == settings.keyframe_cache.name.partition(".")[0]
     ):
         return replace(settings, style=str(file), keyframe_cache=file)  # it was made from the same keyframes
+    settings = _adopt_face_tracking(previous, settings)
     return replace(settings, style=model_version_of(settings.style, previous))
 
 
@@ -195,6 +196,17 @@ def _keyframe_cache(previous: Fingerprint) -> tuple[Path | None, bool]:
         return None, False
     exists = file.suffix == ".npz" and file.is_file()
     return file, exists and _has_weights(previous, weights_digest(str(file)))
+
+
+def _adopt_face_tracking(previous: Fingerprint, settings: StylizeSettings) -> StylizeSettings:
+    """Return to the index of the same keyframes that was built without face models, or with other ones."""
+    if (index := settings.keyframe_cache) is None:
+        return settings
+    for file in (index, *sorted(index.parent.glob(f"{index.name.partition('.')[0]}.*.npz"))):
+        if file.is_file() and file_digest(file) == previous.settings.get("carried"):
+            style = str(file) if settings.style == str(index) else settings.style
+            return replace(settings, style=style, keyframe_cache=file)
+    return settings
 
 
 def _upgrade_palette(state: Any) -> Any:

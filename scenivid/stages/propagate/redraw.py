@@ -90,13 +90,18 @@ def grow_mask(mask: Bitmap, diameter: int = _GROW_PX) -> Bitmap:
 
 
 def redraw(
-    image: Bitmap, mapping: Correspondences, exemplars: Mapping[int, Exemplar], model: ColourRegressor
+    image: Bitmap,
+    mapping: Correspondences,
+    exemplars: Mapping[int, Exemplar],
+    model: ColourRegressor,
+    hidden: Mask | None = None,
 ) -> Bitmap:
     """Sample a frame's paint from the keyframes, and redraw it where their sources differ from the frame.
 
     Args:
         image: the frame, RGB, [H, W, 3].
         exemplars: the keyframes that `mapping` refers to, at the frame's size and with `guide` set.
+        hidden: pixels that the caller will paint over, which needn't be redrawn.
     """
     paint = sample_exemplars({i: e.paint for i, e in exemplars.items()}, mapping, cv2.INTER_CUBIC)
     guide = sample_exemplars({i: e.guide for i, e in exemplars.items() if e.guide is not None}, mapping)
@@ -117,7 +122,10 @@ def redraw(
             labels = warp(exemplar.labels, mapping.offset, cv2.INTER_NEAREST)
             labels *= mapping.index == index
             weight = _keep_strokes_intact(weight, change, labels, inside)
-    for box, mask in _regions(weight):
+    if hidden is not None:
+        weight[hidden] = 0
+    for box, region in _regions(weight):
+        mask = region if hidden is None else region & ~hidden[box]
         _blend_prediction(paint[box], image[box], guide[box][..., 3], weight[box], mask, model)
     return paint if tracked is None else _despeckle(paint, tracked)
 

@@ -31,6 +31,8 @@ from scenivid.stages.propagate.correspondences import (
     warp,
 )
 from scenivid.stages.propagate.coverage import read_keyframes
+from scenivid.stages.propagate.faces.index import FACES_ENTRY
+from scenivid.stages.propagate.faces.renderer import FaceRenderer, redraw_with_faces
 from scenivid.stages.propagate.flow import (
     estimate_flow,
     fill_flat_areas,
@@ -76,6 +78,7 @@ class KeyframeRenderer:
             self._files = [files[interval] if indexed else path for interval in self._intervals]
             self.short_side = int(entries["short_side"]) if indexed else min(entries["painting0"].shape[:2])
             """Shorter side of the exemplars, in pixels."""
+            self._faces = FaceRenderer(path) if FACES_ENTRY in entries else None
         self._cache = storage.FrameCache() if indexed else None
         keyframes = read_keyframes(path)
         self.transparent = keyframes is not None and keyframes.transparent
@@ -109,9 +112,16 @@ class KeyframeRenderer:
                 exemplars = {i: self._read_exemplar(file, i, size) for i in mapping.used_indices()}
             if model is None:
                 return sample_exemplars({i: e.paint for i, e in exemplars.items()}, mapping, cv2.INTER_CUBIC)
+            if self._faces:
+                interval_s = self._seconds[self._intervals == self._intervals[neighbours[0]]][[0, -1]]
+                if people := self._faces.find(image, float(time), interval_s):
+                    return redraw_with_faces(image, mapping, exemplars, model, people)
             return redraw(image, mapping, exemplars, model)
 
-        return self._cache.get(file, image, time, render_uncached) if self._cache else render_uncached()
+        if self._cache is None:
+            return render_uncached()
+        variant = self._faces.cache_key(float(time)) if self._faces else ""
+        return self._cache.get(file, image, time, render_uncached, variant)
 
     def _interpolate(
         self, image: Bitmap, first: int, second: int, t: float, redraws: bool

@@ -70,10 +70,16 @@ class FrameCache:
     def __init__(self) -> None:
         self._bytes_left = _FRAME_CACHE_BYTES
 
-    def get(self, interval: Path, image: Bitmap, time: Fraction, render: Callable[[], Bitmap]) -> Bitmap:
-        """Return the cached result for a source frame, or call `render` and try to cache its result."""
-        name = f"{time.numerator}-{time.denominator}-{image.shape[1]}-{zlib.crc32(image.tobytes()):08x}.npy"
-        file = interval.with_suffix(FRAME_CACHE_SUFFIX) / name
+    def get(
+        self, interval: Path, image: Bitmap, time: Fraction, render: Callable[[], Bitmap], variant: str = ""
+    ) -> Bitmap:
+        """Return the cached result for a source frame, or call `render` and try to cache its result.
+
+        Args:
+            variant: identifies what else the result depends on.
+        """
+        name = f"{time.numerator}-{time.denominator}-{image.shape[1]}-{zlib.crc32(image.tobytes()):08x}"
+        file = interval.with_suffix(FRAME_CACHE_SUFFIX) / f"{name}{variant}.npy"
         with suppress(OSError, ValueError, EOFError):
             return np.asarray(np.load(file, allow_pickle=False), np.uint8)
         result = render()
@@ -108,7 +114,7 @@ def save_interval(
         OutputError: the file can't be written.
     """
     rows = []
-    with _create_archive(path) as put:
+    with create_archive(path) as put:
         for number, frame in enumerate(frames):
             steps = np.rint(frame.mapping.offset * _OFFSET_STEPS).astype(np.int16)
             put(f"shift{number}", np.diff(steps, axis=2, prepend=np.int16(0)))  # compresses far better
@@ -129,11 +135,18 @@ def save_interval(
             put(name, np.array([row[column] for row in rows]))
 
 
-def save_index(intervals: Sequence[Path], keyframes: Keyframes, short_side: int, path: Path) -> None:
+def save_index(
+    intervals: Sequence[Path],
+    keyframes: Keyframes,
+    short_side: int,
+    path: Path,
+    faces: Mapping[str, NDArray[Any]] | None = None,
+) -> None:
     """Write the .npz file that lists a video's keyframes, its tracked frames and the files that hold them.
 
     Args:
         intervals: the files that `save_interval` wrote, in order of time and in the folder of `path`.
+        faces: the entries that `faces.index` describes.
 
     Raises:
         CheckpointError: one of these files is damaged.
@@ -144,13 +157,15 @@ def save_index(intervals: Sequence[Path], keyframes: Keyframes, short_side: int,
         with open_archive(interval) as entries:
             for name, values in columns.items():
                 values.append(entries[name])
-    with _create_archive(path) as put:
+    with create_archive(path) as put:
         for name, values in columns.items():
             put(name, np.concatenate(values))
         put("shots", np.repeat(np.arange(len(intervals)), [len(order) for order in columns["order"]]))
         put("stretches", np.array([interval.name for interval in intervals]))
         put("short_side", np.array(short_side))
         put(KEYFRAMES_ENTRY, np.array(json.dumps(keyframes.as_json())))
+        for name, array in (faces or {}).items():
+            put(name, array)
 
 
 @contextmanager
@@ -224,7 +239,8 @@ def rescale(image: NDArray[Any], size: tuple[int, int]) -> Bitmap:
 
 
 @contextmanager
-def _create_archive(path: Path) -> Iterator[Callable[[str, NDArray[Any]], None]]:
+def create_archive(path: Path) -> Iterator[Callable[[str, NDArray[Any]], None]]:
+    """Write an .npz file atomically; yields a function that adds an array under a name."""
     with (
         atomic_write(path) as part,
         zipfile.ZipFile(part, "w", zipfile.ZIP_DEFLATED, compresslevel=1) as file,

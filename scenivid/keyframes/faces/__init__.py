@@ -1,0 +1,1 @@
+"""Tracks the faces that keyframes show, for `stages.propagate.faces` to render."""
