@@ -32,7 +32,7 @@ def tracked(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[Bitmap]:
 
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
     monkeypatch.setattr(prepare, "propagate_keyframes", keep)
-    monkeypatch.setattr(prepare, "find_least_certain", lambda files: None)
+    monkeypatch.setattr(prepare, "find_least_certain", lambda files, turn_s: None)
     monkeypatch.setattr(prepare, "save_index", lambda *arguments: None)
     return paintings
 

@@ -52,6 +52,9 @@ _IRIS_ASPECTS = (1.0, 1.1, 1.2)  # its height divided by its width
 _WHITE_FROM = np.array([0.3, 0.6])  # a ramp from the pallor of the iris, 0, to that of the whites, 1
 _WHITE_VOTE = 1.5  # against an ellipse, for a white pixel in it; a dark one counts 1 in its favour
 _HIDDEN_VOTE = 0.1  # the same for a pixel under the lids
+_MISSED_IRIS = (
+    0.03  # with more dark paint beside the ellipse, as a share of it, moving it would tear the iris
+)
 _WHITE_CONTRAST = (
     48.0  # pallor (lightness minus chroma) by which whites must exceed the iris for it to move on its own
 )
@@ -115,6 +118,10 @@ def find_eye(rgb: Array, matrix: Array, ring: Array, brow: Array, skin: Array) -
         return None
     iris = _fit_iris(pallor, inner, ramps(depth, lash_px / 2, 2 * lash_px))
     whites = _find_whites(pallor, (depth > 1) & (iris < -1), inner & (iris > 0), unlike)
+    if whites is not None:
+        missed = (depth > lash_px) & (iris < -2) & (signed_distance(whites) < -2)
+        missed[: round(np.mean(top + bottom) / 2)] = False  # the upper half has lashes and their shadow
+        whites = whites if missed.sum() < _MISSED_IRIS * (iris > 0).sum() else None
     opening = inner if whites is None else _fill_hull(np.argwhere(whites | inner & (iris > 0))[:, ::-1])
     edges = (np.column_stack([columns, fast_blur(edge[None], 1.5)[0]]) for edge in (top, bottom))
     upper, lower = (map_points(view.matrix, edge) for edge in edges)

@@ -56,8 +56,14 @@ class PaintedFace:
     is_realistic: bool = False
 
     @classmethod
-    def of(cls, paint: Bitmap, frame: Bitmap, pose: Pose, landmarks: Array) -> PaintedFace:
-        """Analyse a keyframe, given the RGB frame under it and its own landmarks in pixels."""
+    def of(
+        cls, paint: Bitmap, frame: Bitmap, pose: Pose, landmarks: Array, is_drawn: bool = False
+    ) -> PaintedFace:
+        """Analyse a keyframe, given the RGB frame under it and its own landmarks in pixels.
+
+        Args:
+            is_drawn: it is known not to be realistic, which shut eyes wouldn't show.
+        """
         face = pose.face
         rgb = composite(paint, frame)
         inside = _fill_face(face, paint.shape)
@@ -77,7 +83,12 @@ class PaintedFace:
             probes = map_points(face.matrix, mix(points.mean(0), points, np.array(scale)))
             return bool(sample_at(paint, probes)[:, 3].mean() > _OPAQUE)
 
-        if is_covered(face.mesh) and is_covered(face.lids[:, -1]) and is_realistic(rgb, frame, face):
+        if (
+            not is_drawn
+            and is_covered(face.mesh)
+            and is_covered(face.lids[:, -1])
+            and is_realistic(rgb, frame, face)
+        ):
             mouth = PaintedMouth.of(paint, pose, face.mesh, None)
             return cls(
                 pose,

@@ -107,7 +107,10 @@ class FaceRenderer:
 
     def _analyse(self, number: int) -> PaintedFace:
         face = self._faces[number]
-        return PaintedFace.of(*self._images(face["keyframe"]), self._pose(number, face["row"]), face["mesh"])
+        most_open = self._donors(number)[0]
+        is_drawn = most_open != number and not self._painted(most_open).is_realistic
+        pose = self._pose(number, face["row"])
+        return PaintedFace.of(*self._images(face["keyframe"]), pose, face["mesh"], is_drawn)
 
     def _read_images(self, keyframe: int) -> tuple[Bitmap, Bitmap]:
         with open_archive(self._path) as entries:
