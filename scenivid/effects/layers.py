@@ -45,9 +45,8 @@ def drawing_layers(
         from scenivid.effects.people.layer import People
         from scenivid.perception.people_parser import people_parser
 
-        layers.append(
-            People(people_parser(), faces, effects.faces, select_faces or (lambda _, tracks: tracks))
-        )
+        select = select_faces or (lambda _, tracks: tracks)
+        layers.append(People(people_parser(), faces, effects.faces, select, effects.line_width))
     if effects.glow > 0:
         from scenivid.effects.light import Glow
 

@@ -37,6 +37,8 @@ class Effects:
     """The speed of the clouds, relative to the usual one."""
     sky_eager: bool = False
     """Whether a doubtful sky is replaced too."""
+    line_width: float = 1.0
+    """The relative width of the style's outlines, which a drawn jaw matches."""
 
     @property
     def draws(self) -> bool:

@@ -189,6 +189,7 @@ def make_plan(
             effects = replace(
                 effects, glow=effects.glow * model.strength, faces=effects.faces * model.strength**3
             )
+        effects = replace(effects, line_width=line_width)
         options = DrawingOptions(model.card.flats * model.strength, line_width, scale_for(small))
         # Interpolation warps the strokes together with the colours.
         drawing = DrawingPlan(options, settings.layers == "on", small if interval > 1 else size)

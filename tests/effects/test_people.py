@@ -239,6 +239,12 @@ def test_an_iris_keeps_its_hue_and_grey_stays_grey(studio, iris, strongest):
     assert np.ptp(colour) < 0.04 if strongest is None else colour[strongest] > np.median(colour) + 0.05
 
 
+def test_the_jaw_follows_the_line_width(studio):
+    layers = (People(studio.parser, studio, line_width=width) for width in (0.5, 2))
+    thin, bold = (drawn(layer, studio, Actor(y=60, unit=55))[140:175, 90:110, 0] < 0.5 for layer in layers)
+    assert bold.sum() > 2 * thin.sum() + 20
+
+
 def test_a_bearded_man_has_a_mouth(studio):
     scene = studio.scene(Actor(wears="beard", jaw=0.2))
     scene.result.luma[115:140, 80:120] = 0.2  # the style lost it

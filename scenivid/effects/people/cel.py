@@ -85,6 +85,8 @@ class Cel:
     """Factor of every paint's chroma; 0 for a monochrome style."""
     clip: Mask | None = None
     """Paint goes only there."""
+    line_width: float = 1.0
+    """Factor of the lines that continue the style's outlines."""
 
     def clipped(self, mask: Mask) -> Cel:
         """The same, with paint confined to a mask as well."""

@@ -36,9 +36,11 @@ class People:
         models: PeopleModels,
         strength: float = 1.0,
         select: Callable[[Scene, list[FaceTrack]], list[FaceTrack]] = lambda scene, tracks: tracks,
+        line_width: float = 1.0,
     ) -> None:
         """`strength` goes from the filmed proportions, 0, to anime's, 1. `select` may drop tracks."""
         self._select = select
+        self._line_width = line_width
         self._parser = parser
         self._models = models
         self._strength = strength
@@ -50,7 +52,7 @@ class People:
 
     def __call__(self, scene: Scene, /) -> None:
         to_source = View.over((0, 0, *scene.displayed.size[::-1]), scene.result.size).matrix
-        frame = Cel(scene.result, invert(to_source))
+        frame = Cel(scene.result, invert(to_source), line_width=self._line_width)
         for face, character in reversed(self._analyse(scene)):  # smaller faces are farther away
             if character.visibility.skin.level:
                 self._draw(frame.through(face.matrix), face, character)

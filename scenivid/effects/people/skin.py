@@ -52,7 +52,7 @@ _AIRBRUSHED = (-0.05, -0.8)
 
 # The style's own shading: its luma divided by the paint's.
 _TONE_SIGMA = 0.04  # a blur that removes its texture
-_STYLE_SHADE = (0.92, 0.8)  # what becomes the shadow tone
+_STYLE_SHADE = (0.96, 0.76)  # what becomes the shadow tone
 _DEEP_SHADOW = (0.45, 0.68)
 """Darker skin around the face is left to the style, because paint would glow there."""
 _GLARING = (2.0, 1.5)  # anything brighter is an earring or an earphone
@@ -114,7 +114,8 @@ def _draw_jaw(
     # On a neck that is darker than the shadow tone, that tone would be a bright band.
     neck = np.average(matte.grid.at(tone, filmed + fall), weights=fall[:, 1] ** 2 + 1e-6)
     cel.fill(between(jaw, filmed + fall), palette.shade * min(neck / _DEEP_SHADOW[1], 1), opacity)
-    cel.line(jaw, (profile(_JAW_WIDTHS, len(jaw)) * matte.jaw.neck).ravel().tolist(), palette.line, opacity)
+    widths = profile(_JAW_WIDTHS, len(jaw)) * matte.jaw.neck * cel.line_width
+    cel.line(jaw, widths.ravel().tolist(), palette.line, opacity)
 
 
 def _cover(cel: Cel, character: Character, around: Array, tone: Array) -> Mask:
