@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 from dataclasses import dataclass, field, replace
-from fractions import Fraction
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -85,7 +84,7 @@ class Request:
     reader: VideoReader | None = None
     """The source's reader, to whose frames those of a mask are matched; None for live input."""
     origin: VideoReader | None = None
-    """In place of `reader` for a preview, whose times count from the source's first frame; may be closed."""
+    """In place of `reader` for a preview, whose frames have that reader's timestamps; may be closed."""
     layer_alone: bool = False
     """Whether transparent keyframes are output with their alpha instead of being composited."""
     pixel_aspect: float = 1.0
@@ -335,7 +334,7 @@ def _composite(request: Request, plan: Plan, keyframes: KeyframeRenderer | None)
     mask = None
     if effects.mask is not None:
         source, preview = request.origin or request.reader, request.origin is not None
-        mask = UserMask(effects.mask, request.size, source, settings.fps or RATE_HZ, rebased=preview)
+        mask = UserMask(effects.mask, request.size, source, settings.fps or RATE_HZ)
         if not preview:
             mask.check(settings.start)
         request.notes.extend(mask.notes)
@@ -372,4 +371,4 @@ def _kept_faces(request: Request) -> KeptFaces | None:
 
     points = (FacePoint.parse(text, settings.start) for text in settings.keep_face)
     paths = [request.model_cache.face_path(reader.info.path, point, settings.reading) for point in points]
-    return KeptFaces(paths, Fraction(0) if request.origin else reader.info.start)
+    return KeptFaces(paths, reader.info.start)

@@ -154,8 +154,10 @@ class FacePath:
             raise ConfigError(f"--keep-face {point}: {exc}") from exc
         distances = {number: place.distance(point) for number, place in search.places.items()}
         if min(distances.values(), default=inf) > _POINT_REACH:
-            others = " and ".join(f"{place.x:.0%},{place.y:.0%}" for place in search.places.values())
-            advice = f"that frame has one at {others}" if others else "add the @TIME of a frame that shows it"
+            others = "; ".join(f"{place.x:.0%},{place.y:.0%}" for place in search.places.values())
+            advice = (
+                f"that frame has faces at {others}" if others else "add the @TIME of a frame that shows it"
+            )
             raise ConfigError(f"--keep-face {point}: there is no face at that point; {advice}")
         number = min(distances, key=distances.__getitem__)
         self._places = deque([(search.time_s, search.places[number])])

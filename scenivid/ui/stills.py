@@ -162,7 +162,7 @@ class StillRenderer:
                 clip = _downscale(clip, THUMBNAIL_SHORT_SIDE / min(clip.array.shape[2:]))
             known = (
                 settings
-                if self._reach_faces(source, clip.pts[0], settings, 0.0)
+                if self._reach_faces(source, _time_of(clip, source), settings, 0.0)
                 else replace(settings, keep_face=None)
             )
             with _open_origin(source, known) as reader:
@@ -187,7 +187,7 @@ class StillRenderer:
         settings = replace(settings, start=exact_time(choices.start), size=choices.size)
         while True:
             with self._exclusive(thumbnail), _without_folders(files):
-                time_s = self._frame(source, at, _render_long_side(source, choices)).pts[0]
+                time_s = _time_of(self._frame(source, at, _render_long_side(source, choices)), source)
                 began = time.monotonic()
                 deadline = began + min(wait_s, _LEAD_IN_SLICE_S)
                 if not self._reach_faces(source, time_s, settings, deadline):
@@ -226,7 +226,7 @@ class StillRenderer:
         settings = StylizeSettings(faces="anime")
         self._download_models(settings)
         with self._exclusive(thumbnail=False):
-            time_s = self._frame(source, at, LONG_SIDE).pts[0]
+            time_s = _time_of(self._frame(source, at, LONG_SIDE), source)
             places = FaceSearch(source.path, time_s, settings.reading).places.values()
             kept = {point: self._face_path(source, point, settings).at(time_s) for point in points}
         rounded_s = Fraction(floor(1000 * time_s), 1000)  # rounding up would select the next frame
@@ -362,6 +362,11 @@ def _open_origin(source: SourceFile, settings: StylizeSettings) -> AbstractConte
     return open_at(source, None) if settings.mask or settings.keep_face else nullcontext()
 
 
+def _time_of(frame: Clip, source: SourceFile) -> Fraction:
+    """Seconds after the source's first frame."""
+    return frame.pts[0] - cached_probe(source.path).start
+
+
 def _round_position(fraction: float) -> float:
     """Round to a tenth of a percent, within the frame."""
     return round(min(max(fraction, 0), 1), 3)
@@ -429,14 +434,14 @@ def _decode_jpeg(image: bytes) -> Clip:
 
 
 def _read_frame(source: SourceFile, at: float, long_side: int) -> Clip:
-    """Read the frame at `at` seconds as 8-bit SDR that fits `long_side`; its pts counts from frame 0."""
+    """Read the frame at `at` seconds as 8-bit SDR that fits `long_side`, with the source's timestamp."""
     last = max(0.0, (source.duration or 0.0) - 1 / max(source.rate_hz, 1.0))
     begin = exact_time(min(at, last)) or Fraction(0)
     info = cached_probe(source.path)
     clip = seek_frame(info, begin)
     if clip is None:
         clip, info = _decode_frame(source, begin, last)
-    return Clip(_fit(as_sdr(clip, info), long_side).array, (clip.pts[0] - info.start,))
+    return _fit(as_sdr(clip, info), long_side)
 
 
 def _decode_frame(source: SourceFile, begin: Fraction, last: float) -> tuple[Clip, VideoInfo]:

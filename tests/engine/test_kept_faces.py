@@ -70,7 +70,7 @@ def test_several_faces_are_kept_and_their_time_defaults_to_the_start(drawn):
 
 
 @pytest.mark.parametrize(
-    ("point", "message"), [("5%,90%@1", "no face.*50%,25% and 50%,75%"), ("50%,25%@9", "@9: ")]
+    ("point", "message"), [("5%,90%@1", "no face.*50%,25%; 50%,75%"), ("50%,25%@9", "@9: ")]
 )
 def test_a_point_without_a_face_is_an_error_before_any_output(drawn, tmp_path, point, message):
     with pytest.raises(ConfigError, match=message):

@@ -29,6 +29,7 @@ from scenivid.ui.work.preview import frame_file, render_preview
 pytestmark = pytest.mark.slow
 CHOICES = Choices(style="ink", sky="day")
 CUT = 26
+FIRST_PTS = 20
 
 
 @pytest.fixture
@@ -46,7 +47,9 @@ def source(tmp_path, monkeypatch):
             ground = cv2.resize(np.random.default_rng(shot).uniform(20, 90, (24, 48)), (256, 128))
             image = np.uint8(ground[:, 2 * age : 2 * age + 192, None].repeat(3, 2) * min(1 + age / 6, 2.5))
             image[: 24 if shot else 70] = 60, 110, 200
-            file.mux(stream.encode(av.VideoFrame.from_ndarray(image, "rgb24")))
+            frame = av.VideoFrame.from_ndarray(image, "rgb24")
+            frame.pts = FIRST_PTS + index
+            file.mux(stream.encode(frame))
         file.mux(stream.encode())
     return SourceFile.from_info("", path, cached_probe(path))
 
@@ -56,7 +59,9 @@ def steps(monkeypatch):
     """The numbers of the frames that were analysed."""
     numbers, step = [], ShotAnalyser.step
     monkeypatch.setattr(
-        ShotAnalyser, "step", lambda self, clip: numbers.append(10 * clip.pts[0]) or step(self, clip)
+        ShotAnalyser,
+        "step",
+        lambda self, clip: numbers.append(10 * clip.pts[0] - FIRST_PTS) or step(self, clip),
     )
     return numbers
 
@@ -82,7 +87,12 @@ def test_a_still_has_the_clouds_and_the_exposure_of_the_render(source, start, fr
     skies, replace_sky = {}, Sky._replace
 
     def record(layer, scene, shot, *more):
-        skies[10 * scene.time_s] = shot.layout, repr(shot.tracking.pose), shot.hour, scene.light.gain.item()
+        skies[10 * scene.time_s - FIRST_PTS] = (
+            shot.layout,
+            repr(shot.tracking.pose),
+            shot.hour,
+            scene.light.gain.item(),
+        )
         replace_sky(layer, scene, shot, *more)
 
     monkeypatch.setattr(Sky, "_replace", record)

@@ -156,7 +156,7 @@ def test_a_trim_applies_to_its_own_clip_and_unusable_files_are_listed(page, tmp_
     page.get_by_role("slider", name="Strength").fill("0")
     page.locator(".trim_start").fill("2")
     page.locator(".trim_end").fill("7")
-    page.click("#start")
+    page.click("#start-all")
     page.locator(".actions[data-state=done]").wait_for()
     for clip, kept in zip(clips, (slice(2, 7), slice(None)), strict=True):
         with page.expect_download() as download:

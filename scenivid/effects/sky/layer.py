@@ -193,21 +193,17 @@ class Sky:
 
 
 def _adopt(shot: SkyState, scene: Scene) -> SkyState:
-    """Convert another run's state of this frame to the size and the timestamps of `scene`."""
+    """Convert another run's state of this frame to the size of `scene`."""
     planes: dict[str, Any] = {
         name: resize(value, scene.small.shape[:2])
         for name, value in vars(shot.presence).items()
         if isinstance(value, np.ndarray)
     }
-    time_s = float(scene.time_s)
-    layout = shot.layout and replace(shot.layout, start_s=shot.layout.start_s + (time_s - shot.time_s))
     tracking = shot.tracking
     grey, valid = _tracked_image(scene)
     if tracking is not None and tracking.grey.shape != grey.shape:
         tracking = replace(start_tracking(grey, 0.0, valid), pose=tracking.pose, velocity=tracking.velocity)
-    return replace(
-        shot, time_s=time_s, presence=replace(shot.presence, **planes), layout=layout, tracking=tracking
-    )
+    return replace(shot, presence=replace(shot.presence, **planes), tracking=tracking)
 
 
 def _only(hour: str) -> Plane:

@@ -68,7 +68,7 @@ def render_preview(values: Mapping[str, Any], meter: Meter) -> None:
                     clip = resize_clip(clip, info.width, info.height)
                     times.append((clip.pts, clip.durations))
                     write_source(clip)
-                    yield _with_time(clip, clip.pts[0] - info.start)
+                    yield clip
 
             with closing(stylize_clips(source_clips(), settings, aspect, reader, shot=shot)) as frames:
                 for number, frame in enumerate(frames):
@@ -78,9 +78,7 @@ def render_preview(values: Mapping[str, Any], meter: Meter) -> None:
                     progress(number + 1, None if total is None else 2 * total)
     per_frame = replace(settings, consistency=0.0)
     with _variant_writer(folder, "without", info, *part) as write, open_video(folder / "source.mp4") as copy:
-        clips = (
-            _with_time(clip, pts[0] - info.start) for clip, (pts, _) in zip(copy.clips(1), times, strict=True)
-        )
+        clips = (Clip(clip.array, pts) for clip, (pts, _) in zip(copy.clips(1), times, strict=True))
         with closing(stylize_clips(clips, per_frame, aspect, reader, shot=shot)) as frames:
             for number, frame in enumerate(frames):
                 write(_clip(frame, times[number]))
@@ -105,11 +103,6 @@ def _variant_writer(
             writer.write(clip)
 
         yield write
-
-
-def _with_time(clip: Clip, seconds: Fraction) -> Clip:
-    """Stamp a frame with its time after the source's first frame, by which a mask is matched."""
-    return Clip(clip.array, (seconds,))
 
 
 def _clip(frame: StyledFrame, times: tuple[Any, Any]) -> Clip:
