@@ -85,6 +85,8 @@ class Cel:
     """Factor of every paint's chroma; 0 for a monochrome style."""
     clip: Mask | None = None
     """Paint goes only there."""
+    prominence: float = 0.0
+    """1 for a face that is worth more time, such as the frame's largest, and 0 for one in a crowd."""
     line_width: float = 1.0
     """Factor of the lines that continue the style's outlines."""
 

@@ -44,6 +44,8 @@ class Character:
     beard: Fader
     expression: Expression
     matte: SkinMatte
+    prominence: float
+    """As in `Cel`."""
     close_up: bool
     """Whether the face is so large that the masks of its skin are computed at half size."""
 
@@ -101,5 +103,6 @@ def update_character(
         beard=beard,
         expression=expression,
         matte=measure_matte(head, visibility, beard.level, previous),
+        prominence=track.precise.level,
         close_up=head.face.unit > (_CLOSE_UP_UNTIL if before and before.close_up else _CLOSE_UP_FROM),
     )

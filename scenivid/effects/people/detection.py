@@ -16,8 +16,8 @@ _YUNET_SIDES = (640, 960)  # limits of the longer side, which is halved: YuNet n
 _TILE_INTERVAL = 2  # frames between two of BlazeFace's tiles, if there is no YuNet
 _SMALL_TILE = 0.42  # side of BlazeFace's tiles for small faces, as a fraction of the frame's longer side
 _TILE_OVERLAP = 1.1  # the tiles' total length divided by the frame's
-_NEARBY_UNITS = 7  # side of the square in which a lost face is looked for, in head units
-_NEARBY_PX = 96  # YuNet's input size for that square
+_NEARBY_UNITS = 6  # side of the square in which a lost face is looked for, in head units
+_NEARBY_PX = 128  # YuNet's input size for that square; with less, it loses dark profiles
 
 _YUNET_BOX = 2.9  # the mean height of its boxes, in head units
 _BLAZEFACE_BOX = 2.5  # the same for BlazeFace

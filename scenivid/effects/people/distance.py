@@ -20,10 +20,12 @@ class DistantFace:
     """In eye widths. The iris fills most of the eye, which then reads as one dark shape."""
     lash: float = 0.22
     """The weight of the upper lid, in eye widths."""
-    units_px: tuple[float, float] = (56, 16)
+    units_px: tuple[float, float] = (44, 15)
     """The distance between the eyes at which a face begins to be distant, and at which it fully is."""
     detail_units_px: tuple[float, float] = (34, 44)
     """The same for fine strokes, such as creases and reflections, to be left out and to be drawn in full."""
+    prominent_gain: float = 1.55
+    """A prominent face gets the fine strokes of one that is this much larger."""
 
 
 DISTANT = DistantFace()
@@ -36,4 +38,4 @@ def distance_of(cel: Cel) -> float:
 
 def detail_of(cel: Cel) -> float:
     """The opacity of fine strokes on a cel in head coordinates."""
-    return ramp(1 / cel.pixel, *DISTANT.detail_units_px)
+    return ramp(DISTANT.prominent_gain**cel.prominence / cel.pixel, *DISTANT.detail_units_px)

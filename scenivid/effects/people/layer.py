@@ -117,7 +117,7 @@ class People:
         grid = cel.through(matte.grid.view.matrix)
         styled = cel.read(matte.grid.view)
         palette = measure_palette(styled, face, matte)
-        cel = replace(cel, saturation=palette.saturation)
+        cel = replace(cel, saturation=palette.saturation, prominence=character.prominence)
         skin = paint_skin(cel, face, character, styled, palette, self._strength)
         if not any(part.level for part in character.visibility.features):
             return

@@ -31,7 +31,8 @@ _NEARER = 1.5  # a face that has grown by this factor is measured again
 _GOOD_OPENING = (0.6, 0.85)  # of the eyes, as a share of the usual
 _GOOD_YAW = (0.7, 0.3)  # radians
 _GOOD_VIEW = (0.7, 0.9)  # the share of the mesh that nothing covers
-_RESOLVED = (22, 42)  # the `Face.unit` at which creases and the colour of an iris show
+_RESOLVED = (22, 42)  # the `Face.unit` at which creases show
+_IRIS_RESOLVED = (20, 32)  # the same for the colour of an iris
 
 # Facial hair and lips. Lists are mesh points.
 _MOUSTACHE = [[92, 165, 167], [393, 391, 322]]
@@ -39,6 +40,8 @@ _LOWER_CHEEKS = [[205, 207, 206, 36], [425, 427, 426, 266]]
 _CHIN = [199, 175, 171, 396]
 _NO_BEARD = (-2.5, -4.0)  # `FaceTraits.whiskers`
 _CHIN_DOUBT = 0.7  # subtracted from the evidence on the chin, whose shadow can pass for a beard
+_BLURRED = (90, 45)  # the `Face.unit` at which single hairs can't be told from creases and shadows
+_BLUR_DOUBT = 1.0  # subtracted from the evidence then
 _DARK_LIP = (7, 7, 0)  # weights of `Head.relative`: whiskers are darker and greyer than the cheeks
 _BRISTLY = 40  # the weight of their roughness
 _LIP_SAMPLES = [3, 4, 6, 7, *range(13, 20)]  # indices into `LIPS`, without the corners
@@ -135,7 +138,7 @@ def _measure(head: Head) -> FaceTraits:
     heights = np.maximum(lids[:, 1:8, 1] - lids[:, 9:16, 1], 1e-3).mean(0) ** 3
     iris, lashes, crease = _eyes(head)
     brow, thickness = _brows(head)
-    whiskers = _facial_hair(head)
+    whiskers = _facial_hair(head) - _BLUR_DOUBT * ramp(face.unit, *_BLURRED)
     folds = min(_crease(head, path, _ACROSS_FOLD) for path in mesh[FOLDS])
     furrows = _crease(head, mesh[FOREHEAD[1:-1]], _ACROSS_FURROW)
     furrows *= ramp(head.probability(FACE, mesh[[*FOREHEAD, 10]]).min(), *_BARE)
@@ -147,7 +150,7 @@ def _measure(head: Head) -> FaceTraits:
         # Deep-set eyes under heavy brows are dark too.
         lashes=lashes * ramp(whiskers, *_NO_BEARD) * ramp(thickness, *_HEAVY_BROWS),
         crease=crease,
-        iris=iris * resolved,
+        iris=iris * ramp(face.unit, *_IRIS_RESOLVED),
         brow=brow,
         brow_thickness=thickness,
         brow_height=face.brow_height,
