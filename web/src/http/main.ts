@@ -106,7 +106,7 @@ const http: Backend = {
     frameUrl: ({ id }, at, options) => `/api/frames?${query({ source: id, at, ...(options && { options: JSON.stringify(toApi(previewable(options))) }) })}`,
     propagate: ({ id }, at, { painted, paint }, signal, onUpdate) =>
       runTask("painted", { source: id, at, painted, paint, watched: true }, ({ state, progress, notes = [], followed, keyframes }) => {
-        const done = state === "done", counted = progress?.name?.startsWith("following the painting") && progress.total;
+        const done = state === "done", counted = progress && progress.name?.startsWith("following the painting") && progress.total;
         onUpdate({
           notes, fraction: done ? 1 : counted ? progress.done / counted : null, keyframes: done || followed ? toKeyframes(keyframes) : undefined,
           ...(counted && progress.eta_seconds ? { secondsLeft: progress.eta_seconds } : { label: t(followed ? "propagating" : "keyframe_locating") }),
