@@ -197,7 +197,8 @@ def analysis_stages(
     if plan.motion and not plan.tensors:
         stages.append(EstimateFlow(workers))
     if plan.matte:
-        stages.append(EstimateMatte(plan.format.size, request.pixel_aspect))
+        precise = request.settings.effects.only is not None
+        stages.append(EstimateMatte(plan.format.size, request.pixel_aspect, precise))
     if plan.drawing:
         stages.append(Expose(backend, plan.drawing.options.amount, plan.drawing.layered, request.shot.light))
     return stages

@@ -13,6 +13,7 @@ from scenivid.effects.scene import Scene
 from scenivid.engine import StylizeSettings
 from scenivid.engine.build import Request, build
 from scenivid.engine.segments.states import load_states, save_states
+from scenivid.engine.stream import FrameStylizer
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception import people_parser as parts
@@ -72,7 +73,9 @@ def finished_parts(device="cpu", tensors=False, **options):
     settings = replace(StylizeSettings(style="cel", only="people"), **options)
     chain = build(Request(settings, SIZE, device, tensors=tensors))
     clips = [frame(20 + 2 * number, number) for number in range(10)]
-    with run_stages(chain.parts(clips), chain.stages, Stopwatch(), wrap=chain.backend.wrap) as results:
+    with run_stages(
+        chain.parts(clips), chain.stages, Stopwatch(), serial=chain.serial, wrap=chain.backend.wrap
+    ) as results:
         return list(results)
 
 
@@ -82,7 +85,7 @@ def finished_parts(device="cpu", tensors=False, **options):
 def test_the_matte_follows_a_person_between_observations(parser, options):
     scores = [iou(part.mattes[0], 20 + 2 * part.number) for part in finished_parts(**options)]
     assert len(scores) == 10 and min(scores) > 0.92
-    assert len(parser.inputs) == 4  # twice at the cut, then in every fourth frame
+    assert len(parser.inputs) == 6  # twice at the cut, then in every second frame
 
 
 def test_a_held_frame_has_the_matte_of_its_drawing():
@@ -98,6 +101,24 @@ def test_batches_of_any_size_have_the_same_mattes(device):
     )
     np.testing.assert_equal([vars(matte) for matte in small], [vars(matte) for matte in large])
     assert iou(large[7], 34) > 0.92
+
+
+def test_the_simulated_device_gives_the_mattes_of_the_cpu(monkeypatch):
+    from simulated_cuda import SimulatedCuda
+
+    options = {"style": "none", "glow": 0.5, "batch": 4, "tile": "none", "serial": True}
+    expected = finished_parts("cpu", True, **options)[-1].mattes[-1]
+    cuda = SimulatedCuda(monkeypatch)
+    with cuda.use():
+        found = finished_parts(cuda.device, True, **options)[-1].mattes[-1]
+    np.testing.assert_allclose(found.people, expected.people, atol=1e-3)
+
+
+def test_live_frames_are_masked():
+    image = np.ascontiguousarray(frame(20).array[0].transpose(1, 2, 0))
+    with FrameStylizer(StylizeSettings(style="cel", only="people"), *SIZE[::-1]) as stylize:
+        change = abs([stylize(image) for _ in range(3)][-1].astype(int) - image)
+    assert change[person(20)].mean() > 2 and change[:, 70:].max() == 0
 
 
 def test_a_wrong_flow_leaves_no_trail():

@@ -14,7 +14,7 @@ from scenivid.perception import people_parser
 from scenivid.perception.matte import Matte, matte_planes, parser_input_size
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.frame import Frame, Part, with_state
-from scenivid.stages.matte.tracking import MatteTrack, advance, start, update
+from scenivid.stages.matte.tracking import INTERVAL, PRECISE_INTERVAL, MatteTrack, advance, start, update
 from scenivid.stages.pipeline import Stage
 
 
@@ -24,13 +24,16 @@ class EstimateMatte(Stage):
     name = "matte"
     _state: MatteTrack | None = None
 
-    def __init__(self, size: tuple[int, int], pixel_aspect: float = 1.0) -> None:
+    def __init__(self, size: tuple[int, int], pixel_aspect: float = 1.0, precise: bool = False) -> None:
         """`size` is the frames' height and width, and `pixel_aspect` is as in `Scene`.
+
+        With `precise`, the parser runs twice as often, so the matte lags less behind fast limbs.
 
         Raises:
             CheckpointError, DependencyError: the parser can't be loaded.
         """
         self._parser = people_parser.people_parser()
+        self._interval = PRECISE_INTERVAL if precise else INTERVAL
         self._input_size = parser_input_size(size[0], size[1] * pixel_aspect)
         self._matte_size = self._input_size[0] // 2, self._input_size[1] // 2
 
@@ -53,8 +56,9 @@ class EstimateMatte(Stage):
             self._state = start(image, (self._observe(rgb) + self._observe(rgb[..., ::-1])[..., ::-1]) / 2)
         else:
             track = advance(self._state, image, motion)
-            observed = self._observe(_read_rgb(source, self._input_size)) if track.needs_observation else None
-            self._state = update(track, observed)
+            is_due = track.needs_observation(self._interval)
+            observed = self._observe(_read_rgb(source, self._input_size)) if is_due else None
+            self._state = update(track, observed, self._interval)
         return self._state.matte
 
     def _hold(self) -> Matte:

@@ -20,10 +20,10 @@ from scenivid.perception.matte import Matte
 
 INTERVAL = 4
 """Frames between two observations."""
-_FAST_INTERVAL = 2
-"""The same while the flow can't follow the subjects."""
+PRECISE_INTERVAL = 2
+"""The same where the matte's border is visible in the result, as with `--only`."""
 _FAST_FROM = 0.3
-"""Mean `MatteTrack.stale` of the subjects from which that is the case."""
+"""Mean `MatteTrack.stale` of the subjects from which the interval is halved."""
 _OBSERVATION_WEIGHT = 0.4
 """Weight of an observation where nothing is stale. Below one half, a single error flips no pixel."""
 _MISMATCH = (0.03, 0.11)
@@ -56,12 +56,11 @@ class MatteTrack:
         """The result for this frame."""
         return Matte(*smoothstep(self.shown, *_CONTRAST))
 
-    @property
-    def needs_observation(self) -> bool:
+    def needs_observation(self, interval: int) -> bool:
         """Whether the parser should run on this frame."""
         subjects = Matte(*self.estimate).subjects
         is_fast = (self.stale * subjects).sum() > _FAST_FROM * subjects.sum()
-        return self.age >= (_FAST_INTERVAL if is_fast else INTERVAL)
+        return self.age >= (interval // 2 if is_fast else interval)
 
 
 def start(image: Plane, observed: Plane) -> MatteTrack:
@@ -83,13 +82,13 @@ def advance(track: MatteTrack, image: Plane, motion: PlaneMotion) -> MatteTrack:
     return MatteTrack(image, estimate, shown, np.maximum(sampler.linear(track.stale), around), track.age + 1)
 
 
-def update(track: MatteTrack, observed: Plane | None) -> MatteTrack:
+def update(track: MatteTrack, observed: Plane | None, interval: int) -> MatteTrack:
     """Add this frame's observation, if it has one, and take a step towards the estimate."""
     if observed is not None:
         weight = _OBSERVATION_WEIGHT + (1 - _OBSERVATION_WEIGHT) * track.stale
         estimate = track.estimate + weight * (_snap(observed, track.image) - track.estimate)
         track = replace(track, estimate=estimate, stale=np.zeros_like(track.stale), age=0)
-    frames_left = INTERVAL - track.age
+    frames_left = interval - track.age
     return replace(track, shown=track.shown + (track.estimate - track.shown) / frames_left)
 
 
