@@ -14,7 +14,7 @@ import numpy as np
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.perception.matte import Matte, matte_planes, parser_input_size
-from scenivid.perception.people_parser import ANIMAL, GLASSES, HAT, OBJECT, people_parser
+from scenivid.perception.people_parser import ANIMAL, GLASSES, HAT, people_parser
 from scenivid.pixels import Pixels
 from scenivid.progress import Meter
 from scenivid.stages.analyse.cuts import CutDetector, thumbnail
@@ -44,7 +44,7 @@ _CORE = 0.75
 """Fraction of a head's radius that is eroded, which separates it from the heads and hands that it touches."""
 _BELOW_HEAD = 0.08
 """How far the crop's centre lies below the head."""
-_MARGIN = 0.05
+_MARGIN = 0.08
 """Space beside a person and an animal that share the crop. It also covers the lag of the smoothing."""
 
 
@@ -93,9 +93,7 @@ def _search(time_s: float, image: Pixels, last_head: _Place | None) -> _Search:
     return _Search(
         time_s,
         head=_main_head(matte.people, unclothed, last_head),
-        animal=_largest_region(
-            classes[ANIMAL:OBJECT].sum(0), max(_MIN_AREA, _MIN_ANIMAL * matte.people.mean())
-        ),
+        animal=_largest_region(classes[ANIMAL], max(_MIN_AREA, _MIN_ANIMAL * matte.people.mean())),
         subject=_largest_region(matte.subjects, _MIN_AREA),
     )
 

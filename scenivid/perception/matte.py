@@ -34,7 +34,7 @@ def matte_planes(classes: Plane) -> Plane:
     """Sum the parser's probabilities, [K, h, w], to the fields of `Matte` in their order, [4, h, w]."""
     people = classes[SKIN:ANIMAL].sum(0)
     subjects = people + classes[ANIMAL:].sum(0)
-    skin = classes[SKIN] + classes[FACE:ANIMAL].sum(0)
+    skin = classes[SKIN] + classes[FACE]
     return np.array([subjects, people, skin, classes[HAIR] + classes[FACIAL_HAIR]], np.float32)
 
 

@@ -43,7 +43,7 @@ def talk(tmp_path, monkeypatch):
 def test_the_parser_tells_hair_skin_and_glasses_apart():
     classes = parts.people_parser()(PORTRAITS[:, 320:640] / np.float32(255)).argmax(0)
     found = [classes[at] for at in ((10, 10), (18, 80), (92, 78), (74, 60), (150, 135))]
-    assert found == [parts.BACKGROUND, parts.HAIR, parts.SKIN, parts.GLASSES, parts.CLOTHES]
+    assert found == [parts.BACKGROUND, parts.HAIR, parts.FACE, parts.GLASSES, parts.CLOTHES]
 
 
 def test_without_the_face_models_a_run_succeeds_with_one_note(pan, tmp_path):

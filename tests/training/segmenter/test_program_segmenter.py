@@ -138,4 +138,5 @@ def test_the_people_recipe_has_the_classes_of_the_built_in_parser():
     assert [getattr(people_parser, name.upper().replace(" ", "_")) for name in recipe.classes] == list(
         range(10)
     )
+    assert len(read_weights(people_parser.WEIGHTS)["fine.bias"]) == len(recipe.classes) - 1
     assert people_parser.WEIGHTS.stem == recipe.name and people_parser.WEIGHTS.stat().st_size < 4e6

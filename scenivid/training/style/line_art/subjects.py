@@ -64,21 +64,23 @@ def find_subjects(rgb: Array) -> Subjects:
     """Analyse a roughly square photograph, [H, W, 3]. The face models are downloaded on first use."""
     classes = parser.people_parser()(_resize(rgb, (_PARSER_SIDE, _PARSER_SIDE)))
     parts = [_resize(plane, rgb.shape) for plane in classes]
-    person, hair = 1 - parts[parser.BACKGROUND], parts[parser.HAIR]
-    head = parts[parser.SKIN] + parts[parser.FACIAL_HAIR] + parts[parser.GLASSES]
+    person = np.sum(parts[parser.SKIN : parser.ANIMAL], 0)
+    skin = parts[parser.SKIN] + parts[parser.FACE]
+    hair = parts[parser.HAIR]
+    head = skin + parts[parser.FACIAL_HAIR] + parts[parser.GLASSES]
     borders = cv2.morphologyEx(np.dstack([person, hair, head]), cv2.MORPH_GRADIENT, np.ones((9, 9)))
     masks = _face_masks(rgb)
     features = np.maximum.reduce([masks["eyes"], masks["mouth"], masks["nose"]])
     return Subjects(
         person,
-        parts[parser.SKIN],
+        skin,
         hair + parts[parser.FACIAL_HAIR],
         np.maximum(smooth_step(borders.max(2), 0.25, 0.7), masks["jaw"]),
-        masks["inside"] * (1 - features) * (parts[parser.SKIN] + parts[parser.FACIAL_HAIR]),
+        masks["inside"] * (1 - features) * (skin + parts[parser.FACIAL_HAIR]),
         features,
         masks["eyes"],
         masks["brows"],
-        masks["accents"] * parts[parser.SKIN],
+        masks["accents"] * skin,
         _nature(rgb) * (1 - person),
     )
 
