@@ -53,7 +53,6 @@ class UserMask:
         size: tuple[int, int],
         source: VideoReader | None,
         rate_hz: Fraction,
-        rebased: bool = False,
     ) -> None:
         """Check that the mask fits the source.
 
@@ -61,7 +60,6 @@ class UserMask:
             size: height and width of the frames.
             source: its reader, which may be closed; None for frames that come from no file.
             rate_hz: the frame rate of such frames.
-            rebased: the frames' times count from the source's first frame, unlike those of its reader.
 
         Raises:
             InputError: the mask can't be read, or its shape doesn't fit.
@@ -70,7 +68,7 @@ class UserMask:
             raise InputError("--mask can't be a pipe; save the mask to a file")
         self._path, self._source = path, source
         self._rate_hz = rate_hz if source is None else source.info.rate_hz
-        self._start_s = Fraction(0) if source is None or rebased else source.info.start
+        self._start_s = Fraction(0) if source is None else source.info.start
         self._video: IndexedReader | None = None
         self._last: tuple[int, Plane] | None = None
         with closing(IndexedReader(path, ReadSettings())) as video:
