@@ -11,10 +11,10 @@ import argparse
 from pathlib import Path
 
 import numpy as np
-
 from people.faces import find_face
 from people.labels import read_label, read_rgb
 from people.variants import with_glasses
+
 from subjects.labels import Label
 from subjects.prepare import save
 
