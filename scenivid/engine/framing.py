@@ -44,7 +44,7 @@ _CORE = 0.75
 """Fraction of a head's radius that is eroded, which separates it from the heads and hands that it touches."""
 _BELOW_HEAD = 0.08
 """How far the crop's centre lies below the head."""
-_MARGIN = 0.08
+_MARGIN = 0.05
 """Space beside a person and an animal that share the crop. It also covers the lag of the smoothing."""
 
 
