@@ -78,7 +78,7 @@ def describe_missing_models(keyframes: Sequence[SampledKeyframe]) -> list[str]:
         return []
     for keyframe in keyframes:
         image = resize_image(keyframe.example.source, _GLANCE_SIZE).astype(np.float32) / np.float32(255)
-        if (people_parser.people_parser()(image)[people_parser.FACE :][:1] > 0.5).sum() >= _LEAST_FACE_PX:
+        if (people_parser.people_parser()(image)[people_parser.FACE] > 0.5).sum() >= _LEAST_FACE_PX:
             return [
                 f"painted faces stay cleaner with the face models: run `scenivid weights fetch {FACES.name}`"
             ]
