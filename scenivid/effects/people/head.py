@@ -214,11 +214,7 @@ def parser_view(side: int) -> View:
 def parse_head(parser: Parser, source: Canvas, face: Face, grid: HeadGrid) -> Array:
     """The probabilities of the parser's classes in a crop that moves with the head, [classes, h, w]."""
     crop = parser_view(grid.parser_side)
-    parts = parser(brighten(View(compose(face.matrix, crop.matrix), crop.size).read(source)))
-    if len(parts) <= FACE:  # weights without a class for the face
-        parts = np.concatenate([parts, parts[1:2], 0 * parts[:1]])
-        parts[1] = 0
-    return parts
+    return parser(brighten(View(compose(face.matrix, crop.matrix), crop.size).read(source)))
 
 
 def brighten(crop: Array) -> Array:

@@ -19,7 +19,7 @@ from scenivid.imaging.filters import fast_blur, gradient, ramp, ramps
 from scenivid.imaging.planes import cv
 from scenivid.perception.people_parser import FACE, SKIN
 
-_TAPER = (0, 0.04, 0.12, 0.17, 0.15, 0.09, 0.15, 0.17, 0.12, 0.04, 0)
+_TAPER = (0, 0.04, 0.11, 0.13, 0.08, 0.025, 0.08, 0.13, 0.11, 0.04, 0)
 """How far the line moves inwards, ear to ear."""
 _MILDER = 0.6  # the share of that which an old or a square face is spared
 _FRONTAL = (0.5, 0.2)  # a ramp of the yaw; a turned chin is a part of the silhouette
@@ -30,7 +30,7 @@ _FAINT_EDGE = 0.9  # a gradient that doesn't move the line, in log brightness pe
 _BEYOND = 0.14  # how far outside the jaw the neck is looked for
 _NECK = (0.4, 0.8)  # a ramp of the parser's probability of skin there
 _NECK_SIGMA = 9.0  # points of `Face.jaw` over which the taper sets in
-_ROOM = (0.4, 1.0)  # a ramp of the neck's share of those points
+_ROOM = (0.2, 0.8)  # a ramp of the neck's share of those points
 _SMOOTHING = 3.0  # a blur along the line that removes kinks, in points
 _SLACK = 0.015  # a change of the offsets that is only noise
 _NECK_SLACK = 0.1  # the same for `Jaw.neck`

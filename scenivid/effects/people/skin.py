@@ -22,7 +22,7 @@ from scenivid.effects.people.matte import SkinMatte
 from scenivid.effects.people.palette import FacePalette
 from scenivid.effects.people.visibility import growth_of, opacity_of
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import blur_within, fast_blur, ramp, ramps, to_uint8
+from scenivid.imaging.filters import blur_within, fast_blur, ramp, ramps, square, to_uint8
 from scenivid.imaging.planes import cv
 
 # The jaw and the chin, from left to right.
@@ -57,6 +57,9 @@ _DEEP_SHADOW = (0.45, 0.68)
 """Darker skin around the face is left to the style, because paint would glow there."""
 _GLARING = (2.0, 1.5)  # anything brighter is an earring or an earphone
 
+_SPILL = 0.1  # how far the style's skin may reach into the filmed hair
+_SAME_PAINT = (0.25, 0.1)  # the sum of its differences from the paint, in RGB
+
 _DETAIL = 0.2  # side of a median filter; what it removes is a line, a rim, a letter or a jewel
 _DARK_LINE = (-0.28, -0.12)  # the contrast at which such a detail stays, and at which it is painted over
 _BRIGHT_LINE = (0.45, 0.25)
@@ -84,7 +87,10 @@ def paint_skin(
         palette.skin @ LUMA + _BLACK
     )
 
-    cover = _cover(small, character, around, tone)
+    # The style may end the hair a little farther out than the source does.
+    spill = ramps(cv.transform(abs(styled - palette.skin), np.ones((1, 3))), *_SAME_PAINT)
+    skin = matte.skin + spill * matte.hair * cv.dilate(matte.skin, square(_SPILL * matte.grid.unit))
+    cover = _cover(small, character, skin, around, tone)
     if not cover.values.size:  # the skin is outside the frame
         return cel.clipped(Mask())
     shadow = _shadow(small.clipped(cover), face, character, tone) * cover
@@ -118,14 +124,14 @@ def _draw_jaw(
     cel.line(jaw, widths.ravel().tolist(), palette.line, opacity)
 
 
-def _cover(cel: Cel, character: Character, around: Array, tone: Array) -> Mask:
+def _cover(cel: Cel, character: Character, skin: Array, around: Array, tone: Array) -> Mask:
     """The opacity of the paint: bare skin without the style's lines, and all that is erased."""
     matte = character.matte
     grid = cel.through(matte.grid.view.matrix)
     opacity = matte.opacity * character.visibility.skin.level
     opacity *= ramps(tone, *_DEEP_SHADOW) * ramps(tone, *_GLARING)
-    cover = grid.image(matte.erased + np.float32(1e-6) * (opacity * matte.skin > 0))
-    bare = grid.region(fast_blur(matte.skin, FINE) - 0.5) * grid.image(opacity)
+    cover = grid.image(matte.erased + np.float32(1e-6) * (opacity * skin > 0))
+    bare = grid.region(fast_blur(skin, FINE) - 0.5) * grid.image(opacity)
     if bare.values.size:
         median = grid.clipped(bare).image(around)
         detail = replace(

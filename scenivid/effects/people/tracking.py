@@ -77,6 +77,7 @@ _COASTING_STEP = 0.55  # and before a `Fader` could move this far, which matters
 _FEATURES = [159, 386, 4, 13, 61, 291, 50, 280, 151, 199]  # mesh points at which a covering is noticed
 _COVERING_SIGMA = 2.5  # a blur that removes what a slightly wrong flow leaves, in pixels of the snapshot
 _REPARSE_CHANGE = 0.16  # the parser runs when the changes there add up to this, as a root sum of squares
+_REPARSE_TURN_PX = 1.5  # or when a large head has turned this far, at one head unit from its axis
 _REPARSE_FRAMES = 9  # or after this many frames
 
 
@@ -182,13 +183,12 @@ class Tracker:
         warp = Warp.of(grid, grid, flow, self.source.size).refine(luma, track.snapshot)
         shifted = advance_rigidly(track.face, warp)
         change = _feature_change(track, shifted, luma)
-        staleness = track.staleness + max((change / _REPARSE_CHANGE) ** 2, 1 / _REPARSE_FRAMES)
+        track = _age(track, max((change / _REPARSE_CHANGE) ** 2, 1 / _REPARSE_FRAMES))
         track = replace(
             track,
             held=False,
             slip=None,
             settling=max(track.settling - 1, 0) if still else _SETTLING,
-            staleness=staleness if round(staleness, 6) < 1 else 0.0,
             precise=track.precise.follow(_needs_precision(track.face.unit, is_largest), self.step),
         )
         if self._may_coast(track, detections):
@@ -200,6 +200,9 @@ class Tracker:
             face, presence = self._place(mesh_view(predicted), track.precise.level)
             if presence >= _LOST:
                 face = filter_face(predicted, face)
+                if track.staleness:  # a turn moves the silhouette and the neck in head coordinates
+                    turn_px = float(abs(face.axes - track.face.axes).max()) * face.unit
+                    track = _age(track, track.precise.level * turn_px / _REPARSE_TURN_PX)
                 return replace(
                     track, face=face, presence=presence, surprise=_distance(face.centre, predicted)
                 )
@@ -254,6 +257,12 @@ class Tracker:
 
     def _take_snapshot(self, track: FaceTrack) -> FaceTrack:
         return replace(track, snapshot=_snapshot_view(track.face).read_luma(self.source))
+
+
+def _age(track: FaceTrack, amount: float) -> FaceTrack:
+    """Add to a track's staleness. From 1 it returns to 0, which calls for the parser."""
+    staleness = track.staleness + amount
+    return replace(track, staleness=staleness if staleness < 1 else 0.0)
 
 
 def _needs_precision(unit: float, is_largest: bool) -> float:
