@@ -29,7 +29,7 @@ from scenivid import stylize
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.layers import face_models
 from scenivid.effects.people.character import Character
-from scenivid.effects.people.eyes import SHUT
+from scenivid.effects.people.expression import SHUT
 from scenivid.effects.people.geometry import Array
 from scenivid.effects.people.head import Head
 from scenivid.effects.people.layer import People

@@ -17,7 +17,7 @@ from scenivid.effects.people.traits import FaceTraits, update_traits
 from scenivid.effects.people.visibility import Visibility, check_visibility
 from scenivid.imaging.filters import ramp, ramps
 
-_BEARD = (-2.2, -1.45)  # `FaceTraits.whiskers` to lose a beard and to get one; shadows have less
+_BEARD = (-2.0, -1.1)  # `FaceTraits.whiskers` to lose a beard and to get one; shadows have less
 _CLOSE_UP_FROM = 160  # `Face.unit`
 _CLOSE_UP_UNTIL = 120
 _PARSER_CHANGE = (-0.3, 0.8)

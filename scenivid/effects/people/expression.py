@@ -16,6 +16,9 @@ from scenivid.effects.people.traits import NARROWEST_EYE, FaceTraits
 from scenivid.imaging.filters import ramp, ramps
 from scenivid.perception.people_parser import FACE
 
+SHUT = 0.12
+"""An eye that is less open than this fraction is drawn as a line."""
+
 # The mouth. Colours are divided by the skin's.
 _PARTED = 0.05  # the gap above which the mouth opens
 _CLOSED = 0.035  # the gap below which it closes again
@@ -101,6 +104,7 @@ def _openness(face: Face, traits: FaceTraits, before: Expression | None) -> Arra
     ratios = mix(ratios, ratios[face.near_side], ramp(abs(face.yaw), *_FAR_EYE))
     wink = ramp(np.ptp(ratios), *_WINK) * ramp(face.unit, *_WINK_UNIT_PX)
     opened = np.interp(mix(ratios.mean(), ratios, wink), _FILMED_OPENINGS, _DRAWN_OPENINGS)
+    opened[opened <= SHUT] = 0  # or the dead band would hold a slowly closing eye ajar
     return opened if before is None else np.where(opened % 1, follow(before.eyes, opened, _SLACK), opened)
 
 

@@ -10,15 +10,13 @@ import numpy as np
 from scenivid.effects.people.cel import Cel, between, stroke
 from scenivid.effects.people.character import Character
 from scenivid.effects.people.distance import DISTANT, detail_of, distance_of
+from scenivid.effects.people.expression import SHUT
 from scenivid.effects.people.face import EYE_CORNERS, OUTWARDS, Face
 from scenivid.effects.people.geometry import Array, curve, ellipse, mix, profile
 from scenivid.effects.people.palette import FacePalette, iris_colour
 from scenivid.effects.people.traits import NARROWEST_EYE, FaceTraits
 from scenivid.effects.people.visibility import growth_of, opacity_of
 from scenivid.imaging.filters import ramp
-
-SHUT = 0.12
-"""An eye that is less open than this fraction is drawn as a line."""
 
 # Proportions, as weights of 1, the filmed opening, age, lashes and glasses.
 _ANIME_WIDTH = np.array([1.25, 0.0, -0.13, 0.1, -0.12])  # in filmed eye widths
