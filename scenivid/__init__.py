@@ -58,6 +58,7 @@ if TYPE_CHECKING:  # `as` marks a name as exported for type checkers
     from scenivid.errors import ScenividError as ScenividError
     from scenivid.evaluation.flicker import FlickerSettings as FlickerSettings
     from scenivid.evaluation.flicker import evaluate_flicker as evaluate_flicker
+    from scenivid.evaluation.hotspots import Hotspot as Hotspot
     from scenivid.evaluation.images import ImagesReport as ImagesReport
     from scenivid.evaluation.images import ImagesSettings as ImagesSettings
     from scenivid.evaluation.images import evaluate_images as evaluate_images
@@ -132,6 +133,7 @@ _PUBLIC = {
     "scenivid.evaluation.flicker": ["FlickerSettings", "evaluate_flicker"],
     "scenivid.evaluation.images": ["ImagesReport", "ImagesSettings", "evaluate_images"],
     "scenivid.evaluation.lockstep": ["Window"],
+    "scenivid.evaluation.hotspots": ["Hotspot"],
     "scenivid.evaluation.results": ["FlickerReport", "Row"],
     "scenivid.imaging.colour": ["Matrix"],
     "scenivid.keyframes.prepare": ["keyframe_settings"],
