@@ -57,7 +57,7 @@ _SATURATION = ByLayer(plain=0.15, background=0.3, cel=0.3, skin=0.04)
 _WARM_SATURATION = 0.2
 _RICHER_SHADOW = 0.35
 """Relative gain of saturation for each unit of lightness that a shadow takes away."""
-_AMBIENT = ByLayer(plain=0.08, background=0.075, cel=0.085, skin=0.04, hair=0.065)
+_AMBIENT = ByLayer(plain=0.08, background=0.075, cel=0.085, skin=0.08, hair=0.075)
 """Luma that black gains in daylight, so that lines show on it."""
 _CURVE = 1.4
 """Gain of a lift at black. It falls towards white, where it would bleach pale patterns."""
