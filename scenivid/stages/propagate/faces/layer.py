@@ -186,7 +186,7 @@ class _FaceDrawing:
         offsets = cv.merge([sample_at(plane, pixels) for plane in self.mapping.offset])
         index = cv.remap(self.mapping.index, pixels, None, cv2.INTER_NEAREST, borderValue=-1)
         difference = cv.transform(pixels + offsets, self.to_painting) - positions
-        trust = ramps(cv.magnitude(*cv2.split(difference)) / face.pose.face.unit, *_SAME_POINT)
+        trust = ramps(np.linalg.norm(difference, axis=2) / face.pose.face.unit, *_SAME_POINT)
         trust *= index == self.appearance.exemplars[face]
         share = ramps(self.depth, *_FOLLOWS_FLOW) * (not self.appearance.is_detached)
         share = np.maximum(share, 1 - self.appearance.level)
