@@ -22,7 +22,7 @@ class Tint:
 # The colours of light and shade.
 _SHADOW = Tint(blue=0.08, red=0.0)
 """A flat shadow, for each unit of lightness that it takes away."""
-_WARM_SHADOW = Tint(blue=0.005, red=0.05)
+WARM_SHADOW = Tint(blue=0.005, red=0.05)
 """The same on skin and other warm colours of a cel, which blue would make grey."""
 _SHADE = Tint(blue=0.075, red=-0.042)
 """The darker parts of the background."""
@@ -140,7 +140,7 @@ def _design(
     warm_cel = maximum(warmth * layers.cel, layers.skin)
     tints = (
         (_SHADOW, shadow * (1 - warm_cel)),
-        (_WARM_SHADOW, shadow * warm_cel),
+        (WARM_SHADOW, shadow * warm_cel),
         (_SHADE, shade * (1 - warmth)),
         (_WARM_SHADE, shade * warmth * (1 + greyness) / 2),
         (_SUNLIGHT, sun * rise(hue.blue, _YELLOWISH)),
