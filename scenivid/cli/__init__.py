@@ -43,6 +43,8 @@ _HELP_OPTIONS = {"-h", "--help", "--help-all", "--version"}
 """Options that work even if the user's defaults are broken."""
 _COMPLETION = "_SCENIVID_COMPLETE"
 """Environment variable that the shell sets to request tab completion."""
+_BLAS_SPIN = "18"
+"""Idle OpenBLAS threads spin for 2¹⁸ cycles. The default, 2²⁸, wastes 0.1 s on each core at every import."""
 _STOPPED = f"stopped; {NOTHING_LEFT}"
 
 
@@ -108,6 +110,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     the signal, which a shell reports as 130 for Ctrl-C, 143 for SIGTERM and 129 for SIGHUP.
     """
     os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")  # spinning threads starve a shared machine
+    os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", _BLAS_SPIN)
     if arguments is None:  # The imports create many objects and no garbage, so collecting would waste time.
         gc.set_threshold(10_000)
         atexit.register(gc.freeze)

@@ -8,8 +8,6 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 import click
-from rich.console import Console
-from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
 
 from scenivid.cli import terminal
 from scenivid.cli.terminal import escape_controls
@@ -74,6 +72,9 @@ def _line_display(every_s: float, on_stderr: bool = True) -> ProgressDisplay:
 
 @contextmanager
 def _bar_display() -> Iterator[ProgressDisplay]:
+    from rich.console import Console
+    from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
+
     columns = [
         TextColumn("{task.description}", markup=False), BarColumn(), MofNCompleteColumn(),
         TimeElapsedColumn(), TextColumn("{task.fields[rate]}", style="cyan", markup=False),

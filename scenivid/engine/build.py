@@ -35,7 +35,6 @@ from scenivid.stages.interpolate.stage import Interpolate
 from scenivid.stages.matte.stage import EstimateMatte
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plane_backend import PlaneBackend
-from scenivid.stages.propagate.renderer import KeyframeRenderer
 from scenivid.stages.reuse.stages import DeflickerTiles, Select, StylizeTiles
 from scenivid.stages.shots import SegmentLengths, ShotTracker
 from scenivid.stages.stylize.fetch import Fetch, PropagateKeyframes
@@ -52,6 +51,7 @@ if TYPE_CHECKING:
     from scenivid.engine.kept_faces import KeptFaces
     from scenivid.engine.prestylized.reader import PrestylizedReader
     from scenivid.stages.composite.stage import Composite
+    from scenivid.stages.propagate.renderer import KeyframeRenderer
     from scenivid.video.reading.reader import VideoReader
 
 _log = logging.getLogger(__name__)
@@ -121,7 +121,9 @@ def build(request: Request) -> Chain:
     keyframes: KeyframeRenderer | None = None
     overlay: KeyframeRenderer | None = None
     if request.prestylized is None and settings.keyframe_cache is not None:
-        keyframes = KeyframeRenderer(settings.keyframe_cache)
+        from scenivid.stages.propagate import renderer
+
+        keyframes = renderer.KeyframeRenderer(settings.keyframe_cache)
         if keyframes.transparent:  # they are composited over the style, or over the source if there is none
             keyframes, overlay = None, keyframes
             if settings.style == str(settings.keyframe_cache):

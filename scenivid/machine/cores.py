@@ -30,17 +30,17 @@ _MAX_PARALLEL_FRAMES = 4
 class Threads:
     """How the CPU cores are allocated to inference and to the other stages."""
 
-    workers: int
-    """Number of frames that are stylized in parallel."""
+    painters: int
+    """`workers`, under the name that the public API has for it."""
     each: int
     """Number of inference threads for each of those frames."""
     filters: int
     """Number of OpenCV threads in each stage."""
 
     @property
-    def painters(self) -> int:
-        """The former name of `workers`, which a custom `Stylizer.for_size` may read."""
-        return self.workers
+    def workers(self) -> int:
+        """Number of frames that are stylized in parallel."""
+        return self.painters
 
 
 def allocate_threads(stateless: bool, cores: int | None = None) -> Threads:

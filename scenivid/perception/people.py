@@ -13,12 +13,15 @@ import tempfile
 import threading
 import zipfile
 from collections.abc import Mapping
+from contextlib import ExitStack
 from functools import cache
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
+
+from scenivid.machine.compiled_models import compile_cached
 
 Array = NDArray[Any]
 
@@ -118,12 +121,16 @@ class PeopleModels:
 def _compile(core: Any, path: Path, shape: tuple[int, ...]) -> Any:
     """Compile for one thread and float32, so that landmarks don't depend on the number of cores."""
     settings = {"INFERENCE_PRECISION_HINT": "f32", "INFERENCE_NUM_THREADS": 1, "ENABLE_CPU_PINNING": False}
-    if path.suffix != ".task":
-        model = core.read_model(path)
-        model.reshape([1, *shape])
-        return core.compile_model(model, "CPU", settings)
-    # OpenVINO reads TFLite only from a file.
-    with zipfile.ZipFile(path) as archive, tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
-        return core.compile_model(
-            core.read_model(archive.extract(_LANDMARKER_MEMBER, folder)), "CPU", settings
-        )
+    with ExitStack() as stack:
+
+        def read() -> Any:
+            if path.suffix != ".task":
+                model = core.read_model(path)
+                model.reshape([1, *shape])
+                return model
+            # OpenVINO reads TFLite only from a file.
+            folder = stack.enter_context(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
+            with zipfile.ZipFile(path) as archive:
+                return core.read_model(archive.extract(_LANDMARKER_MEMBER, folder))
+
+        return compile_cached(read, settings, [path, Path(__file__)], shape)

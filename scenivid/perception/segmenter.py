@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+import zlib
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -13,8 +14,10 @@ from safetensors import SafetensorError
 from safetensors.numpy import load_file
 
 from scenivid.errors import CheckpointError, DependencyError
+from scenivid.machine.compiled_models import compile_cached
 from scenivid.machine.cores import Threads
 from scenivid.machine.openvino_import import core, cpu_settings, import_openvino
+from scenivid.perception import segmenter_network
 from scenivid.perception.segmenter_network import encode, locate, refine
 
 Image = NDArray[np.float32]
@@ -36,7 +39,7 @@ class Segmenter:
             core()
         except (ImportError, OSError, RuntimeError) as exc:
             raise DependencyError(f"{purpose} needs OpenVINO ({exc}): pip install openvino") from exc
-        self._arrays = read_weights(weights)
+        self._stored = _read_stored(weights)
         self._networks: dict[tuple[int, int], Any] = {}
         self._lock = threading.Lock()
 
@@ -53,9 +56,17 @@ class Segmenter:
         size = rgb.shape[0], rgb.shape[1]
         with self._lock:
             if size not in self._networks:
-                self._networks[size] = Graph(self._arrays).compile(size).create_infer_request()
+                self._networks[size] = self._compile(size).create_infer_request()
             outputs = self._networks[size].infer([rgb.clip(0, 1)[None] * 2 - 1])
         return outputs[0][0], outputs[1].item()
+
+    def _compile(self, size: tuple[int, int]) -> Any:
+        settings = cpu_settings(bf16=False, threads=Threads(1, 1, 1))
+        sources = [Path(__file__), Path(segmenter_network.__file__)]
+        checksums = [zlib.crc32(self._stored[name].data) for name in sorted(self._stored)]
+        return compile_cached(
+            lambda: Graph(_dequantize(self._stored)).build(size), settings, sources, checksums, size
+        )
 
 
 def read_weights(path: Path) -> dict[str, Image]:
@@ -64,10 +75,18 @@ def read_weights(path: Path) -> dict[str, Image]:
     Raises:
         CheckpointError: the file is missing or damaged.
     """
+    return _dequantize(_read_stored(path))
+
+
+def _read_stored(path: Path) -> dict[str, NDArray[Any]]:
     try:
-        arrays = {name: array.astype(np.float32) for name, array in load_file(path).items()}
+        return load_file(path)
     except (OSError, SafetensorError) as exc:
         raise CheckpointError(f"Can't read the weights {path}: reinstall scenivid") from exc
+
+
+def _dequantize(stored: Mapping[str, NDArray[Any]]) -> dict[str, Image]:
+    arrays = {name: array.astype(np.float32) for name, array in stored.items()}
     for name in [name for name in arrays if name.endswith(".scale")]:
         arrays[name.replace(".scale", ".weight")] *= arrays.pop(name)
     return arrays
@@ -80,16 +99,15 @@ class Graph:
         self._arrays = arrays
         self._op = import_openvino().opset13
 
-    def compile(self, size: tuple[int, int]) -> Any:
-        """A model from RGB in -1..1, [1, H, W, 3], to `probabilities` and presence, on one thread."""
+    def build(self, size: tuple[int, int]) -> Any:
+        """A model from RGB in -1..1, [1, H, W, 3], to `probabilities` and presence."""
         pixels = self._op.parameter([1, *size, 3], np.float32)
         image = self._op.transpose(pixels, np.array([0, 3, 1, 2]))
         maps, half = encode(self, image), self.halve(image)
         features, coarse, presence = locate(self, maps, half)
         logits = refine(self, features, coarse, maps[0], half)
         outputs = [self.probabilities(logits), self._op.sigmoid(presence)]
-        model = import_openvino().Model(outputs, [pixels], "segmenter")
-        return core().compile_model(model, "CPU", cpu_settings(bf16=False, threads=Threads(1, 1, 1)))
+        return import_openvino().Model(outputs, [pixels], "segmenter")
 
     def probabilities(self, logits: Any) -> Any:
         """The probability of every class; with two classes, of class 1 alone and at twice the resolution."""

@@ -27,12 +27,12 @@ from scenivid.stages.finish.planes import size_for_inference
 from scenivid.stages.formats import concatenate_clips, convert_format
 from scenivid.stages.frame import Frame, with_state
 from scenivid.stages.pipeline import Closeable, PooledStage
-from scenivid.stages.propagate.renderer import KeyframeRenderer
 from scenivid.stages.stylize.fetch import render_within_bars
 
 if TYPE_CHECKING:
     from scenivid.effects.sky.layer import SkyState
     from scenivid.stages.batches import Batch
+    from scenivid.stages.propagate.renderer import KeyframeRenderer
 
 _FULL_FROM = 0.5
 """`--strength` from which skies, faces and glow are opaque. Textures fade over the whole range."""

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -18,7 +18,9 @@ from scenivid.stages.backend import Backend
 from scenivid.stages.bars import mirror_into_bars
 from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.pipeline import Stage
-from scenivid.stages.propagate.renderer import KeyframeRenderer
+
+if TYPE_CHECKING:
+    from scenivid.stages.propagate.renderer import KeyframeRenderer
 
 
 @dataclass(eq=False)

@@ -1,0 +1,59 @@
+"""Compiles OpenVINO models for the CPU, and caches the results on disk.
+
+OpenVINO's own `CACHE_DIR` finds a reshaped or generated model only after it has been read or built again.
+"""
+
+from __future__ import annotations
+
+import io
+import os
+import zlib
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import cv2
+
+from scenivid.machine.compiled_cache import entry_name, read_entry, write_entry
+from scenivid.machine.openvino_import import core, import_openvino
+
+_FEATURES = range(512)
+"""OpenCV's numbers for instruction sets, up to CV_HARDWARE_MAX_FEATURE."""
+
+
+def compile_cached(
+    build: Callable[[], Any], settings: Mapping[str, Any], files: Sequence[Path], *parameters: object
+) -> Any:
+    """Return an openvino.CompiledModel, from the cache if possible.
+
+    Args:
+        build: returns the openvino.Model.
+        files: the weights and the source files that determine it.
+        parameters: all else that does, such as the size of its input.
+    """
+    try:
+        checksums = [zlib.crc32(file.read_bytes()) for file in files]
+    except OSError:  # an installation without source files
+        return core().compile_model(build(), "CPU", settings)
+    name = entry_name(_describe_target(), settings, checksums, parameters)
+    if content := read_entry(name):
+        with suppress(RuntimeError):
+            return core().import_model(io.BytesIO(content), "CPU", settings)
+    compiled = core().compile_model(build(), "CPU", settings)
+    with suppress(RuntimeError), io.BytesIO() as stream:
+        compiled.export_model(stream)
+        write_entry(name, stream.getvalue())
+    return compiled
+
+
+@cache
+def _describe_target() -> object:
+    """The compiler and the processor. Different machines may share a home folder."""
+    return (
+        import_openvino().get_version(),
+        [core().get_property("CPU", name) for name in ("FULL_DEVICE_NAME", "OPTIMIZATION_CAPABILITIES")],
+        [feature for feature in _FEATURES if cv2.checkHardwareSupport(feature)],
+        os.environ.get("ONEDNN_MAX_CPU_ISA"),
+    )
