@@ -27,7 +27,7 @@ from scenivid.effects.sky.layer import Sky, SkyState
 from scenivid.engine import StylizeSettings
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.run import stylize_cached
-from scenivid.imaging.pointwise import leaves
+from scenivid.imaging.trees import leaves
 from scenivid.pixels import interleave
 from scenivid.ui.choices import Choices
 from scenivid.ui.sources import SourceFile

@@ -13,11 +13,9 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import cv
-from scenivid.imaging.tensors import array_module, sample_border
+from scenivid.imaging.tensors import sample_border, sampling_grid
 from scenivid.machine.lazy import torch
 from scenivid.pixels import resize_bilinear
-
-_DERIVATIVES = (1.0,), (-0.5, 0.0, 0.5), (1.0, -2.0, 1.0)
 
 
 class Field(Protocol):
@@ -65,13 +63,9 @@ def split(x: Field) -> list[Field]:
 @keeps_type
 def image_mean(x: Any) -> Any:
     """The mean of each channel, keeping all axes."""
-    return x.mean((-2, -1))[..., None, None]
-
-
-@keeps_type
-def log(x: Any) -> Any:
-    """The natural logarithm."""
-    return array_module(x).log(x)
+    if isinstance(x, np.ndarray):
+        return np.array([[[cv2.mean(plane)[0]]] for plane in x], np.float32)
+    return x.mean((-2, -1), keepdim=True)
 
 
 @keeps_type
@@ -142,13 +136,6 @@ def coarse_blur(x: Any, sigma: float) -> Any:
 
 
 @keeps_type
-def next_pixels(x: Any, axis: int) -> Any:
-    """Each pixel's neighbour below, for an `axis` of -2, or to its right, for -1."""
-    parts = (x[..., 1:, :], x[..., -1:, :]) if axis == -2 else (x[..., 1:], x[..., -1:])
-    return np.concatenate(parts, axis) if isinstance(x, np.ndarray) else torch.cat(parts, axis)
-
-
-@keeps_type
 def average_pool(x: Any, side: int) -> Any:
     """Average blocks of `side` pixels a side; `side` is a power of two that divides the height and width."""
     return x if side == 1 else average_pool(rescale(x, 0.5), side // 2)
@@ -157,14 +144,14 @@ def average_pool(x: Any, side: int) -> Any:
 @keeps_type
 def box_filter(x: Any, side: int) -> Any:
     """Average the square around each pixel; `side` is odd."""
-    return _separable_filter(x, [1 / side] * side, [1 / side] * side)
+    return separable_filter(x, [1 / side] * side, [1 / side] * side)
 
 
 @keeps_type
 def gaussian_filter(x: Any, sigma: float, tail: float = 2.5) -> Any:
     """Blur with a Gaussian that is truncated at `tail` times `sigma`."""
     kernel = cv2.getGaussianKernel(2 * round(tail * sigma) + 1, sigma).ravel().tolist()
-    return _separable_filter(x, kernel, kernel)
+    return separable_filter(x, kernel, kernel)
 
 
 @keeps_type
@@ -183,60 +170,14 @@ def close(x: Any, side: int) -> Any:
 
 
 @keeps_type
-def average_along(x: Any, direction: Sequence[Any], steps: Sequence[float], scale: int = 1) -> Any:
-    """For each step, average one channel with its samples at ± step · direction.
-
-    Args:
-        direction: x and y, at a resolution that is `scale` times lower. It isn't interpolated, because
-            neighbours may have opposite signs.
-    """
-    height, width = x.shape[-2:]
-    if not isinstance(x, np.ndarray):
-        field = torch.nn.functional.interpolate(join(*direction), scale_factor=scale)[..., :height, :width]
-        for step in steps:
-            x = (x + sample_at_offsets(x, step * field) + sample_at_offsets(x, -step * field)) * (1 / 3)
-        return x
-    offsets = cv.merge([part[0] for part in direction])
-    offsets = cv.resize(offsets, None, fx=scale, fy=scale, interpolation=cv2.INTER_NEAREST)[:height, :width]
-    plane, length = x[0], 1.0
-    for step in steps:
-        offsets *= step / length
-        ahead = _displace(plane, offsets)
-        ahead += _displace(plane, np.negative(offsets, out=offsets))
-        plane, length = cv.addWeighted(plane, 1 / 3, ahead, 1 / 3, 0, ahead), step
-    return plane[None]
-
-
-@keeps_type
 def sample_at_offsets(image: Any, offset: Any) -> Any:
     """Resize a tensor to the size of `offset`, [N, 2, H, W], displacing each sample by its (x, y) pixels."""
-    height, width = offset.shape[-2:]
-    rows, columns = (torch.arange(length, device=offset.device) + 0.5 for length in (height, width))
-    x, y = offset.unbind(1)
-    grid = torch.stack([2 * (x + columns) / width - 1, 2 * (y + rows[:, None]) / height - 1], -1)
-    return sample_border(image, grid)
+    return sample_border(image, sampling_grid(offset))
 
 
 @keeps_type
-def derivative(x: Any, horizontal: int, vertical: int) -> Any:
-    """Central differences of these orders, each 0..2."""
-    return _separable_filter(x, _DERIVATIVES[horizontal], _DERIVATIVES[vertical])
-
-
-@keeps_type
-def squared_gradient(x: Any) -> Any:
-    """The squared gradient magnitude of each channel, from central differences."""
-    dx, dy = derivative(x, 1, 0), derivative(x, 0, 1)
-    return dx * dx + dy * dy
-
-
-def _displace(plane: Any, offsets: Any) -> Any:
-    return cv.remap(
-        plane, offsets, None, cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP, borderMode=cv2.BORDER_REPLICATE
-    )
-
-
-def _separable_filter(x: Any, horizontal: Sequence[float], vertical: Sequence[float]) -> Any:
+def separable_filter(x: Any, horizontal: Sequence[float], vertical: Sequence[float]) -> Any:
+    """Correlate each channel with an odd number of taps along each axis."""
     if isinstance(x, np.ndarray):
         result, kernels = np.empty_like(x), (np.array(horizontal, np.float32), np.array(vertical, np.float32))
         for plane, output in zip(x, result, strict=True):

@@ -1,27 +1,31 @@
-"""Per-pixel formulas that are written once. On tensors they run as written, and on arrays as one kernel.
+"""Per-pixel formulas that are written once, and run as one kernel on arrays and as fused tensor operations.
 
-A formula uses +, -, *, /, `abs` and the functions of this module. It can't branch on its arguments.
+A formula uses +, -, *, /, `abs` and the functions of this module. It can't branch on its arguments. The
+formula as it is written is the reference: it serves ONNX export, tiny images and the parity tests.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
-from dataclasses import is_dataclass
+from collections.abc import Callable, Sequence
 from functools import wraps
+from itertools import count, islice
 from math import prod
 from typing import Any, TypeVar, cast
 
 import numpy as np
 
-from scenivid.imaging.fields import Field, Value, resize_to
+from scenivid.imaging.fields import Field, Value, join, resize_to, separable_filter
 from scenivid.imaging.tensors import array_module
-from scenivid.machine.expressions import LANES, Program, Term
+from scenivid.imaging.trees import leaves, with_leaves
+from scenivid.machine.expressions import Program, Term
 from scenivid.machine.kernels import ease
+from scenivid.machine.lazy import torch
+from scenivid.machine.tensor_program import run_on_tensors
+from scenivid.machine.vector_loop import LANES, MIN_ENLARGEMENT, VectorLoop
 
 _Formula = TypeVar("_Formula", bound=Callable[..., Any])
-Tree = TypeVar("Tree")
-"""A value, or nested tuples and dataclasses of values."""
 Range = tuple[float, float]
+_DERIVATIVES = (1.0,), (-0.5, 0.0, 0.5), (1.0, -2.0, 1.0)
 
 
 def pointwise(formula: _Formula) -> _Formula:
@@ -30,71 +34,79 @@ def pointwise(formula: _Formula) -> _Formula:
     Arguments and results may be grouped in tuples and dataclasses. Fields are resized to the size of the
     first one, except for those of one pixel, which are broadcast.
     """
-    kernels: dict[tuple[bool, ...], tuple[Callable[..., None], Any]] = {}
+    traces: dict[int, _Trace] = {}
 
     @wraps(formula)
     def call(*arguments: Any) -> Any:
-        first = next(leaves(arguments))
-        size = first.shape[-2:]
-        arguments = map_leaves(lambda one: resize_to(one, size) if _is_image(one) else one, arguments)
-        if not isinstance(first, np.ndarray) or first.size < LANES:
+        values = leaves(arguments)
+        if _is_traced(values[0]):  # a formula that another one calls becomes part of that
             return formula(*arguments)
-        arrays = [np.ascontiguousarray(one, np.float32) for one in leaves(arguments)]
-        assert all(array.size in (1, first.size) for array in arrays)
-        kinds = tuple(array.size > 1 for array in arrays)
-        if kinds not in kernels:
-            program = Program()
-            terms = (program.argument(*one) for one in enumerate(kinds))
-            traced = formula(*map_leaves(lambda _: next(terms), arguments))
-            kernels[kinds] = program.compile(list(leaves(traced)), len(kinds)), traced
-        kernel, traced = kernels[kinds]
-        results = map_leaves(lambda _: np.empty(first.shape, np.float32), traced)
-        kernel(np.array([one.ctypes.data for one in (*arrays, *leaves(results))], np.uintp), first.size)
-        return results
+        if _runs_as_written(values[0]):
+            return formula(*with_leaves(arguments, _resize_to_first(values)))
+        if len(values) not in traces:
+            traces[len(values)] = _Trace(formula, arguments)
+        trace = traces[len(values)]
+        return trace.on_arrays(values) if isinstance(values[0], np.ndarray) else trace.on_tensors(values)
 
     return cast(_Formula, call)
 
 
-def leaves(tree: object) -> Iterator[Any]:
-    """The values in nested tuples and dataclasses."""
-    if isinstance(tree, tuple) or _is_group(tree):
-        for branch in tree if isinstance(tree, tuple) else vars(tree).values():
-            yield from leaves(branch)
-    else:
-        yield tree
+def stack(*channels: Field) -> Field:
+    """Join channels into one result of a formula, which a kernel writes in place."""
+    return cast(Field, list(channels)) if _is_traced(*channels) else join(*channels)
 
 
-def map_leaves(function: Callable[..., Any], tree: Tree, *others: Tree) -> Tree:
-    """Apply a function to the corresponding values of several trees, keeping their structure."""
-    trees: tuple[Any, ...] = tree, *others
-    if isinstance(tree, tuple):
-        return cast(Tree, tuple(map_leaves(function, *branches) for branches in zip(*trees, strict=True)))
-    if _is_group(tree):
-        return type(tree)(*map_leaves(function, *(tuple(vars(one).values()) for one in trees)))
-    return cast(Tree, function(*trees))
+def convolve(x: Field, horizontal: Sequence[float], vertical: Sequence[float]) -> Field:
+    """Filter an argument that has the first one's size, with one tap or three along each axis."""
+    term: Any = x
+    if not _is_traced(x):
+        return separable_filter(x, horizontal, vertical)
+    parts = (
+        term.neighbour(right, down) * (across * along)
+        for down, along in enumerate(vertical, -(len(vertical) // 2))
+        for right, across in enumerate(horizontal, -(len(horizontal) // 2))
+        if across and along
+    )
+    return cast(Field, sum(parts))
+
+
+def derivative(x: Field, horizontal: int, vertical: int) -> Field:
+    """Central differences of these orders, each 0..2; see `convolve`."""
+    return convolve(x, _DERIVATIVES[horizontal], _DERIVATIVES[vertical])
+
+
+def gradient(x: Field) -> tuple[Field, Field]:
+    """The derivatives to the right and downwards."""
+    return derivative(x, 1, 0), derivative(x, 0, 1)
+
+
+def squared_gradient(x: Field) -> Field:
+    """The squared magnitude of `gradient`."""
+    across, down = gradient(x)
+    return square(across) + square(down)
 
 
 def where_less(left: Field, right: Value, then: Value, otherwise: Value) -> Field:
     """`then` where `left` is less than `right`, and `otherwise` elsewhere."""
     x: Any = left
-    if isinstance(x, Term):
+    if _is_traced(x):
         return _record("select", x, right, then, otherwise)
     return cast(Field, array_module(x).where(x < right, then, otherwise))
 
 
 def minimum(x: Field, limit: Value) -> Field:
     """The smaller value."""
-    return where_less(x, limit, x, limit) if _is_traced(x) else x.clip(None, limit)
+    return _record("minimum", x, limit) if _is_traced(x) else x.clip(None, limit)
 
 
 def maximum(x: Field, limit: Value) -> Field:
     """The larger value."""
-    return where_less(x, limit, limit, x) if _is_traced(x) else x.clip(limit, None)
+    return _record("maximum", x, limit) if _is_traced(x) else x.clip(limit, None)
 
 
 def clip(x: Field, low: float = 0.0, high: float = 1.0) -> Field:
     """Limit to a range."""
-    return minimum(maximum(x, low), high) if _is_traced(x) else x.clip(low, high)
+    return _record("clip", x, low, high) if _is_traced(x) else x.clip(low, high)
 
 
 def sqrt(x: Field) -> Field:
@@ -104,11 +116,12 @@ def sqrt(x: Field) -> Field:
 
 def exp(x: Field) -> Field:
     """The exponential function. In a kernel, its relative error is 1e-5 up to ±6."""
-    if not _is_traced(x):
-        return cast(Field, array_module(x).exp(x))
-    x = x / 16
-    power = 1 + x * (1 + x * (1 / 2 + x * (1 / 6 + x * (1 / 24 + x * (1 / 120 + x / 720)))))
-    return square(square(square(square(power))))
+    return _record("exp", x) if _is_traced(x) else cast(Field, array_module(x).exp(x))
+
+
+def log(x: Field) -> Field:
+    """The natural logarithm of positive values."""
+    return _record("log", x) if _is_traced(x) else cast(Field, array_module(x).log(x))
 
 
 def square(x: Field) -> Field:
@@ -118,6 +131,8 @@ def square(x: Field) -> Field:
 
 def mix(start: Value, end: Value, share: Value) -> Field:
     """Interpolate linearly: `start` at a share of 0, and `end` at 1."""
+    if _is_traced(start, end, share):
+        return _record("mix", start, end, share)
     return cast(Field, start + share * (end - start))
 
 
@@ -137,16 +152,53 @@ def falloff(x: Field) -> Field:
     return 1 / (1 + x * x)
 
 
-def _record(operation: str, term: Any, *others: Any) -> Field:
-    return cast(Field, term.program.apply(operation, term, *others))
+class _Trace:
+    """A formula as a program."""
+
+    def __init__(self, formula: Callable[..., Any], arguments: tuple[Any, ...]) -> None:
+        program = Program()
+        self._tree = formula(*with_leaves(arguments, map(program.argument, count())))
+        stacks = [one if isinstance(one, list) else [one] for one in leaves(self._tree)]
+        self._channels = [len(terms) for terms in stacks]
+        self._program = program.instructions, [term.number for terms in stacks for term in terms]
+        self._loop = VectorLoop(*self._program)
+
+    def on_arrays(self, values: list[Any]) -> Any:
+        size = values[0].shape[1:]
+        results = [np.empty((channels, *size), np.float32) for channels in self._channels]
+        planes = [plane[None] for result in results for plane in result]
+        self._loop([_for_loop(one, size) for one in values], planes)
+        return with_leaves(self._tree, results)
+
+    def on_tensors(self, values: list[Any]) -> Any:
+        planes: Any = iter(run_on_tensors(*self._program, _resize_to_first(values)))
+        results = (join(*islice(planes, n)) if n > 1 else next(planes) for n in self._channels)
+        return with_leaves(self._tree, results)
 
 
-def _is_traced(value: object) -> bool:
-    return isinstance(value, Term)
+def _runs_as_written(first: Any) -> bool:
+    if isinstance(first, np.ndarray):
+        return bool(first.shape[-1] <= LANES)
+    return torch.onnx.is_in_onnx_export() or torch.jit.is_tracing()
 
 
-def _is_group(value: object) -> bool:
-    return is_dataclass(value) and not _is_traced(value)
+def _for_loop(value: Any, size: tuple[int, ...]) -> Any:
+    """Convert an argument, and resize it unless the loop enlarges it."""
+    image = np.array(value, np.float32, copy=None, order="C", ndmin=3)
+    assert len(image) == 1, "a formula's fields have one channel"
+    return image if MIN_ENLARGEMENT * image.shape[2] <= size[1] else resize_to(image, size)
+
+
+def _resize_to_first(values: list[Any]) -> list[Any]:
+    return [resize_to(one, values[0].shape[-2:]) if _is_image(one) else one for one in values]
+
+
+def _record(operation: str, *operands: Any) -> Field:
+    return cast(Field, next(filter(_is_traced, operands)).program.apply(operation, *operands))
+
+
+def _is_traced(*values: object) -> bool:
+    return any(isinstance(value, Term) for value in values)
 
 
 def _is_image(value: object) -> bool:

@@ -64,6 +64,14 @@ def resize_area(image: Tensor, size: Sequence[int]) -> Tensor:
     return _with_fallback(lambda x: F.interpolate(x, tuple(size), mode="area"), image)
 
 
+def sampling_grid(offset: Tensor) -> Tensor:
+    """The grid for `sample_border` that displaces each pixel by its (x, y) in `offset`, [N, 2, H, W]."""
+    height, width = offset.shape[-2:]
+    rows, columns = (torch.arange(length, device=offset.device) + 0.5 for length in (height, width))
+    x, y = offset.unbind(1)
+    return torch.stack([2 * (x + columns) / width - 1, 2 * (y + rows[:, None]) / height - 1], -1)
+
+
 def sample_border(image: Tensor, grid: Tensor, mode: str = "bilinear") -> Tensor:
     """`grid_sample` with border padding. Before torch 2.13, MPS lacks this padding and bicubic sampling."""
     return _with_fallback(

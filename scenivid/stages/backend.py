@@ -10,10 +10,9 @@ from collections.abc import Callable, Generator, Iterable, Sequence
 from typing import Any, Protocol, TypeAlias, TypeVar
 
 from scenivid.imaging.drawing.colours import Drawing
-from scenivid.imaging.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field
 from scenivid.imaging.planes import Plane
-from scenivid.imaging.pointwise import Tree
+from scenivid.imaging.trees import Tree
 from scenivid.motion.dis import Effort
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.pixels import Clip, PlanarImage, StoredClip
@@ -24,6 +23,12 @@ from scenivid.styles.interface import StyleState, Stylizer
 P = TypeVar("P")
 Images: TypeAlias = Any
 """One or more stylized frames in the backend's own representation, which is opaque to the stages."""
+
+
+class Warp(Protocol):
+    """Warps the fields of previous frames onto those `frames` of a part."""
+
+    def __call__(self, fields: Tree, frames: slice) -> Tree: ...
 
 
 class Backend(Protocol[P]):
@@ -87,11 +92,8 @@ class Backend(Protocol[P]):
     def with_drawing(self, part: P, drawing: Drawing) -> P:
         """The inverse of `drawing`. The outline map may have the output size."""
 
-    def warp_surfaces(self, part: P, index: int, surfaces: Surfaces) -> tuple[Surfaces, Field]:
-        """Warp the previous frame's surfaces onto a frame that has motion.
-
-        Also returns the flow's confidence.
-        """
+    def warper(self, part: P, size: Sequence[int]) -> tuple[Warp, Field]:
+        """For a part with motion: the warp of fields of this height and width, and the flow's confidence."""
 
     def with_deflickered(self, part: P, outputs: Sequence[Images | None]) -> P:
         """Store the outputs of `deflicker` in the part, as `with_stylized` does."""

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any, ClassVar
 from scenivid.effects.scene import ANALYSIS_SIDE
 from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.drawing.steps import Analysis
-from scenivid.imaging.pointwise import leaves
 from scenivid.imaging.tensors import enlarge
+from scenivid.imaging.trees import leaves
 from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import Motion, working_size
 from scenivid.motion.frame_motion import PlaneMotion
@@ -68,7 +68,7 @@ class Batch:
         """Copy each frame's light to the host."""
         if self.light is None:
             return [None] * len(self.cuts)
-        return [Light(*fields) for fields in torch.stack(list(leaves(self.light)), 1).cpu().numpy()]
+        return [Light(*fields) for fields in torch.stack(leaves(self.light), 1).cpu().numpy()]
 
     def download_motion(self) -> Sequence[PlaneMotion | None]:
         """Copy each frame's motion since the previous one to the host, at about its estimated size."""

@@ -7,7 +7,7 @@ from typing import Any
 
 from scenivid.imaging.drawing.exposure import Adaptation, Reading, expose, meter
 from scenivid.imaging.fields import resize_to
-from scenivid.imaging.pointwise import map_leaves
+from scenivid.imaging.trees import map_leaves
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Part, with_state
 from scenivid.stages.pipeline import Stage
@@ -50,7 +50,7 @@ class Expose(Stage):
             lights.append(adaptation.light)
         self._state = adaptation, time_s
         light = self.backend.stack(lights)
-        exposed: Any = expose(part.rgb, light, self.amount)
+        exposed: Any = expose(part.rgb, light, self.amount) if self.amount else None
         return with_state(replace(part, light=light, stylized=exposed), self)
 
     def _adopt(self, first: Adaptation, reading: Reading) -> Adaptation:

@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.imaging.drawing.history import stabilize
+from scenivid.imaging.drawing.history import compare, stabilize
 from scenivid.imaging.drawing.steps import DrawingOptions, analyse, draw
 from scenivid.imaging.fields import resize_to
 from scenivid.stages.backend import Backend
@@ -62,15 +62,21 @@ class _Stabilize(Stage):
         if part.analysis is None:
             self._state = None
             return with_state(part, self)
-        frames = []
-        for index, surfaces in enumerate(self.backend.unstack(part.analysis.surfaces)):
-            if part.motion and self._state is not None and not part.cuts[index]:
-                surfaces = stabilize(
-                    surfaces, self._state, *self.backend.warp_surfaces(part, index, self._state)
-                )
-            self._state = None if index in part.failed else surfaces
-            frames.append(surfaces)
-        analysis = replace(part.analysis, surfaces=self.backend.stack(frames))
+        backend = self.backend
+        images = backend.unstack(part.analysis.image.lightness)
+        frames = backend.unstack(part.analysis.surfaces)
+        last_image, history = self._state or (images[0], None)
+        if part.motion:
+            warp, confidence = backend.warper(part, last_image.shape[-2:])
+            previous = backend.stack([last_image, *images[:-1]])
+            batch = compare(part.analysis.image.lightness, previous, warp(previous, slice(None)), confidence)
+            for index, continuity in enumerate(backend.unstack(batch)):
+                if history is not None and not part.cuts[index]:
+                    warped = warp(history, slice(index, index + 1))
+                    frames[index] = stabilize(frames[index], history, warped, continuity)
+                history = None if index in part.failed else frames[index]
+        self._state = None if len(frames) - 1 in part.failed else (images[-1], frames[-1])
+        analysis = replace(part.analysis, surfaces=backend.stack(frames))
         return with_state(replace(part, analysis=analysis), self)
 
 

@@ -12,12 +12,11 @@ import numpy as np
 from scenivid.imaging import colour
 from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.drawing.colours import Drawing
-from scenivid.imaging.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field
 from scenivid.imaging.ink import TINT
 from scenivid.imaging.planes import Plane, Planes, State, copy_state, is_finite
-from scenivid.imaging.pointwise import Tree, leaves, map_leaves
 from scenivid.imaging.resampling import AREA_FACTOR, resize
+from scenivid.imaging.trees import Tree, leaves, map_leaves
 from scenivid.machine.cores import available_cores
 from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import estimate_motion, working_size
@@ -27,6 +26,7 @@ from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.planes import MotionAnalyser
 from scenivid.pixels import Clip, Pixels, PlanarImage, StoredClip
 from scenivid.stages.analyse.cuts import THUMBNAIL_SIDE, BgrThumbnail
+from scenivid.stages.backend import Warp
 from scenivid.stages.bars import Letterboxed, clip_luma
 from scenivid.stages.deflicker.planes import PlaneDeflicker
 from scenivid.stages.deflicker.weights import Warper
@@ -149,10 +149,14 @@ class PlaneBackend:
             return replace(part, stylized=Planes(luma, chroma, line), planes=None)
         return replace(part, stylized=Planes(luma, chroma), strokes=line, planes=None)
 
-    def warp_surfaces(self, part: Frame, index: int, surfaces: Surfaces) -> tuple[Surfaces, Field]:
+    def warper(self, part: Frame, size: Sequence[int]) -> tuple[Warp, Field]:
         assert part.motion is not None
         warper = Warper(np.moveaxis(part.motion.flow, 2, 0))
-        return map_leaves(lambda field: warper.linear(field[0])[None], surfaces), part.motion.confidence[None]
+
+        def warp(fields: Tree, frames: slice) -> Tree:
+            return map_leaves(lambda field: warper.linear(field[0])[None], fields)
+
+        return warp, part.motion.confidence[None]
 
     def with_deflickered(self, part: Frame, outputs: Sequence[Planes | None]) -> Frame:
         return replace(part, stylized=outputs[0], planes=None)

@@ -15,17 +15,17 @@ import torch
 from torch import Tensor
 
 from scenivid.imaging.drawing.colours import Drawing
-from scenivid.imaging.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, split
 from scenivid.imaging.ink import compose
 from scenivid.imaging.planes import Plane
-from scenivid.imaging.pointwise import Tree, leaves, map_leaves
-from scenivid.imaging.tensors import resize_area
+from scenivid.imaging.tensors import resize_area, sample_border, sampling_grid
+from scenivid.imaging.trees import Tree, leaves, map_leaves, with_leaves
 from scenivid.motion.consistency import Motion, estimate_motion
 from scenivid.motion.dis import Effort
 from scenivid.motion.estimators import FlowEstimator
-from scenivid.motion.warp import resize_flow, warp
+from scenivid.motion.warp import resize_flow
 from scenivid.pixels import Clip, PlanarImage, StoredClip, luma, to_float, to_pixels
+from scenivid.stages.backend import Warp
 from scenivid.stages.batches import Batch, group_frames
 from scenivid.stages.deflicker.tensors import DeflickerState, deflicker
 from scenivid.stages.finish.tensors import downscale, finish
@@ -116,7 +116,7 @@ class TensorBackend:
         return deflicker(part.rgb[frame], part.stylized[frame], history, part.motion.at(index), consistency)
 
     def unstack(self, fields: Tree) -> list[Tree]:
-        return [map_leaves(itemgetter(slice(n, n + 1)), fields) for n in range(len(next(leaves(fields))))]
+        return [map_leaves(itemgetter(slice(n, n + 1)), fields) for n in range(len(leaves(fields)[0]))]
 
     def stack(self, frames: Sequence[Tree]) -> Tree:
         return map_leaves(lambda *fields: torch.cat(fields), *frames)
@@ -132,12 +132,14 @@ class TensorBackend:
     def with_drawing(self, part: Batch, drawing: Drawing) -> Batch:
         return replace(part, stylized=cast(Tensor, drawing.rgb()), strokes=cast(Tensor, drawing.line))
 
-    def warp_surfaces(self, part: Batch, index: int, surfaces: Surfaces) -> tuple[Surfaces, Field]:
+    def warper(self, part: Batch, size: Sequence[int]) -> tuple[Warp, Field]:
         assert part.motion is not None
-        motion = part.motion.at(index)
-        fields = torch.cat(list(leaves(surfaces)), 1)
-        warped = iter(split(warp(fields, resize_flow(motion.flow, (fields.shape[2], fields.shape[3])))))
-        return map_leaves(lambda _: next(warped), surfaces), motion.confidence
+        grid = sampling_grid(resize_flow(part.motion.flow, (size[0], size[1])))
+
+        def warp(fields: Tree, frames: slice) -> Tree:
+            return with_leaves(fields, split(sample_border(torch.cat(leaves(fields), 1), grid[frames])))
+
+        return warp, part.motion.confidence
 
     def save_history(self, history: DeflickerState | None) -> object:
         return history

@@ -1,12 +1,26 @@
 """Formulas that are compiled for arrays, against the same formulas in NumPy and PyTorch."""
 
+import random
 from dataclasses import dataclass
 
 import cv2
 import numpy as np
 import pytest
 
-from scenivid.imaging.pointwise import clip, exp, maximum, minimum, pointwise, smooth_rise, sqrt, where_less
+from scenivid.imaging.pointwise import (
+    clip,
+    derivative,
+    exp,
+    log,
+    maximum,
+    minimum,
+    mix,
+    pointwise,
+    smooth_rise,
+    sqrt,
+    stack,
+    where_less,
+)
 from scenivid.machine.lazy import torch
 
 
@@ -18,13 +32,14 @@ class Pair:
 
 def formula(pair, factor):
     a, b = pair.one, pair.other
-    ratio = (2 - a) / (1 + abs(b)) + 3 / (a * a + 1) - b / 7
+    ratio = (2 - a) / (1 + abs(b)) + 3 / (a * a + 1) - b / 7 + mix(a, b, factor) * log(a * a + 1e-3)
     return ratio * factor, Pair(
         where_less(a, b, exp(a), -sqrt(clip(b))), minimum(a, b) + maximum(a, 0.5) + smooth_rise(b, (2, -1))
     )
 
 
 compiled = pointwise(formula)
+add = pointwise(lambda a, b: a + b)
 
 
 def noise(*shape):
@@ -36,32 +51,68 @@ def assert_same(found, expected):
     np.testing.assert_allclose(found, expected, rtol=2e-5, atol=2e-5)
 
 
-@pytest.mark.parametrize("size", [(1, 1), (1, 7), (1, 8), (3, 3), (17, 23)])
+@pytest.mark.parametrize("size", [(1, 1), (1, 7), (1, 8), (1, 9), (3, 16), (17, 23)])
 def test_a_kernel_agrees_with_numpy_at_any_size_and_stride(size):
     pair = Pair(*noise(2, 1, *size)[..., ::-1])
     for factor in 0.5, 3, noise(1, 1, 1), noise(1, *size):
         assert_same(compiled(pair, factor), formula(pair, factor))
 
 
-def test_fields_are_resized_to_the_first():
-    large, small = noise(1, 12, 18), noise(1, 4, 6)
-    assert_same(
-        compiled(Pair(large, small), 1), formula(Pair(large, cv2.resize(small[0], (18, 12))[None]), 1)
-    )
+@pytest.mark.parametrize("seed", range(40))
+def test_fields_are_resized_to_the_first(seed):
+    height, width, rows, columns = np.random.default_rng(seed).integers(1, (20, 60, 12, 30))
+    large, small = noise(1, height, width), noise(1, rows, columns)
+    expected = large + cv2.resize(small[0], (width, height))
+    np.testing.assert_allclose(add(large, small), expected, atol=1e-4)
 
 
-def test_tensors_give_the_same_result():
+@pytest.mark.parametrize("size", [(1, 9), (2, 16), (7, 17), (5, 31)])
+def test_neighbours_repeat_the_border(size):
+    def derivatives(x):
+        return stack(*(derivative(x, across, down) for across in range(3) for down in range(3)))
+
+    image = noise(1, *size)
+    for found in pointwise(derivatives)(image), pointwise(derivatives)(torch.from_numpy(image)[None])[0]:
+        np.testing.assert_allclose(found, derivatives(image), atol=2e-5)
+
+
+@pytest.mark.parametrize("factor", [2.0, 1.0, -0.3])
+def test_tensors_give_the_same_result(factor):
     values = noise(2, 3, 1, 9, 9)
-    assert_same(compiled(Pair(*torch.from_numpy(values)), 2.0), formula(Pair(*values), 2.0))
+    assert_same(compiled(Pair(*torch.from_numpy(values)), factor), formula(Pair(*values), factor))
+
+
+@pytest.mark.parametrize("seed", range(60))
+def test_fusing_tensor_operations_keeps_the_value_of_a_random_formula(seed):
+    steps = [
+        lambda a, b, c: a + b,
+        lambda a, b, c: 0.5 - a * 3 - b,
+        lambda a, b, c: a * b,
+        lambda a, b, c: a / (abs(b) + 1),
+        lambda a, b, c: mix(a, b, clip(c)),
+        lambda a, b, c: minimum(a, maximum(b, c)),
+        lambda a, b, c: where_less(a, 0.123, b, c),
+    ]
+
+    def random_formula(*arguments):
+        rng, values = random.Random(seed), list(arguments)
+        for _ in range(10):
+            values.append(rng.choice(steps)(*rng.choices(values, k=3)))
+        return sum(values)
+
+    a, b = torch.from_numpy(noise(2, 1, 1, 4, 4))
+    numbers = 0.0, 1.5
+    expected = random_formula(a, b, *(torch.full_like(a, one) for one in numbers))
+    torch.testing.assert_close(pointwise(random_formula)(a, b, *numbers), expected, rtol=1e-4, atol=1e-4)
 
 
 def test_formulas_that_differ_in_a_constant_have_different_kernels():
     def scale(factor):
-        return pointwise(lambda x: factor * x)(np.ones((1, 4, 4), np.float32)).mean()
+        return pointwise(lambda x: factor * x)(np.ones((1, 4, 12), np.float32)).mean()
 
     assert (scale(2), scale(3)) == (2, 3)
 
 
 def test_a_formula_that_branches_is_refused():
     with pytest.raises(TypeError, match="branch"):
-        pointwise(lambda x, flag: x if flag else -x)(noise(1, 4, 4), 1.0)
+        pointwise(lambda x, flag: x if flag else -x)(noise(1, 4, 12), 1.0)

@@ -3,7 +3,7 @@
 It checks the bookkeeping that a real device needs: that no operation mixes devices, that no stream and no
 host code reads a buffer before waiting for the event that follows its last write, that a buffer used by a
 second stream is recorded for it, and that asynchronous copies use pinned memory. It says nothing about CUDA
-kernels, half precision, memory use or speed.
+kernels, memory use or speed. Half precision has the CPU's rounding.
 """
 
 from __future__ import annotations
@@ -94,6 +94,8 @@ class SimulatedCuda(TorchFunctionMode):
         self.device = torch.device("cuda", next(_INDICES))
         self.streams: list[Stream] = []
         self.async_uploads = self.async_downloads = 0
+        self.waits = 0
+        """How often the host has waited for the device."""
         self._default, self._host = Stream(), Stream()
         self._local, self._lock = threading.local(), threading.RLock()
         self._downloads: list[tuple[Tensor, Tensor]] = []
@@ -117,6 +119,7 @@ class SimulatedCuda(TorchFunctionMode):
     def synchronize(self, clock: dict[Stream, int]) -> None:
         """Let the host wait until the streams have reached `clock`; the downloads before it arrive."""
         with self._lock, torch._C.DisableTorchFunction(), torch.inference_mode():
+            self.waits += 1
             self._host.merge(clock)
             for target, values in self._downloads:
                 if (write := _buffer(target).write) and self._host.has_seen(write):

@@ -19,7 +19,7 @@ from scenes import pan
 from simulated_cuda import DeviceError, SimulatedCuda, Stream
 from torch import Tensor
 
-from scenivid import ModelCard, Stylizer, StylizeSettings, open_video
+from scenivid import ModelCard, Stylizer, StylizeSettings, load_style, open_video
 from scenivid.engine.build import Request, build
 from scenivid.pixels import Clip, to_pixels
 from scenivid.stages.batches import Batch
@@ -165,3 +165,30 @@ def test_flat_colours_stay_on_the_device(cuda: SimulatedCuda, settings: StylizeS
     expected = _run(settings, _clips(2), "cpu", model).astype(int)
     assert np.abs(_simulate(cuda, settings, 2, model) - expected).mean() < 0.1
     assert np.abs(_run(SETTINGS, _clips(2), "cpu") - expected).mean() > 1
+
+
+def test_the_drawing_never_waits_for_the_host(cuda: SimulatedCuda) -> None:
+    model = Flickering()
+    model.card = replace(model.card, flats=1.0)
+    clips = _clips(4)
+    with cuda.use():
+        chain = build(
+            Request(replace(SETTINGS, layers="on"), SIZE, cuda.device, stylizer=model, tensors=True)
+        )
+        for part in chain.parts(clips):
+            waiting = set()
+            for stage in chain.stages:
+                before = cuda.waits
+                part = stage(part)
+                waiting |= {stage.name} if cuda.waits > before else set()
+    assert waiting == {"analyse", "matte", "stylize"}  # for DIS, the parser, and the check for NaN
+
+
+@pytest.mark.parametrize("precision", ["fp16", "bf16"])
+def test_ink_in_half_precision_is_close_to_single_precision(cuda: SimulatedCuda, precision: str) -> None:
+    settings = replace(SETTINGS, layers="on", strength=1.0)
+    expected = _run(settings, _clips(2), "cpu", load_style("ink", "cpu", precision="fp32")).astype(int)
+    with cuda.use():
+        model = load_style("ink", cuda.device, precision=precision)
+    assert model.precision == precision
+    assert 0 < np.abs(_simulate(cuda, settings, 2, model) - expected).mean() < 1  # of 255

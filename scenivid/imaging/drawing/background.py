@@ -11,14 +11,24 @@ from scenivid.imaging.drawing.colours import Reduced
 from scenivid.imaging.drawing.layers import Layers
 from scenivid.imaging.drawing.regions import HAZE, Regions, Texture
 from scenivid.imaging.drawing.surfaces import Surfaces
-from scenivid.imaging.fields import Field, Value, coarse_blur
-from scenivid.imaging.pointwise import clip, mix, pointwise, rise, smooth_rise
+from scenivid.imaging.fields import (
+    Field,
+    Value,
+    coarse_blur,
+)
+from scenivid.imaging.pointwise import (
+    clip,
+    mix,
+    pointwise,
+    rise,
+    smooth_rise,
+)
 
 _AIRBRUSH = 0.9
 """How far the blank and the blurred parts of the background become smooth gradients."""
 _SHARP_AIRBRUSH = 0.4
 """The same for faint, sharp detail, such as the folds of a white curtain."""
-_AIRBRUSH_RANGES = (7.0, 3.0)
+_AIRBRUSH_RANGES = (7.5,)
 _AIRBRUSH_BARRIER = 0.5
 """The blur that makes them."""
 _LINE_WINDOW = 7.0

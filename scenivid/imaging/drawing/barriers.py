@@ -6,8 +6,15 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from scenivid.imaging.drawing.colours import Reduced
-from scenivid.imaging.fields import Field, Value, box_filter, next_pixels
-from scenivid.imaging.pointwise import pointwise, square
+from scenivid.imaging.fields import (
+    Field,
+    Value,
+)
+from scenivid.imaging.pointwise import (
+    convolve,
+    pointwise,
+    square,
+)
 from scenivid.imaging.recursive import recursive_blur
 
 _LINEAR = 15.0
@@ -18,6 +25,10 @@ _RIM_WEIGHT = 0.03
 """The distance at which `Barriers.interior` is halved, and its least value, which thin things need."""
 _MATTE = 30.0
 """Weight of a squared step of a matte."""
+_SAME = (1.0,)
+_NEXT = (0.0, 0.0, 1.0)
+_THIRDS = (1 / 3, 1 / 3, 1 / 3)
+"""Taps along one axis."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -38,9 +49,9 @@ class Barriers:
 
     @classmethod
     def of(cls, image: Reduced, resistance: Resistance, mattes: Sequence[Field] = ()) -> Barriers:
-        here = image.line, image.lightness, image.hue.blue, image.hue.red, *mattes
-        down, right = (tuple(next_pixels(one, axis) for one in here) for axis in (-2, -1))
-        return cls(_distance(here, down, resistance), _distance(here, right, resistance))
+        return _find_barriers(
+            (image.line, image.lightness, image.hue.blue, image.hue.red, *mattes), resistance
+        )
 
     @property
     def interior(self) -> Field:
@@ -48,17 +59,23 @@ class Barriers:
 
         The filter would spread those pixels over a whole surface.
         """
-        return 1 / (1 + box_filter(self.down + self.right, 3) / _RIM) + _RIM_WEIGHT
+        around = convolve(self.down, _SAME, _THIRDS) + convolve(self.right, _THIRDS, _SAME)
+        return 1 / (1 + around / _RIM) + _RIM_WEIGHT
 
     def blur(self, image: Field, ranges: Sequence[float], strength: float = 1.0) -> Field:
         """Blur with each range, in pixels; each removes the streaks of the one before."""
         for reach in ranges:
-            down, right = (_link(distance, reach, strength) for distance in (self.down, self.right))
-            image = recursive_blur(image, down[..., :-1, :], right[..., :-1])
+            image = recursive_blur(image, *_links(self, reach, strength), reach)
         return image
 
 
 @pointwise
+def _find_barriers(here: tuple[Field, ...], resistance: Resistance) -> Barriers:
+    below = tuple(convolve(one, _SAME, _NEXT) for one in here)
+    beside = tuple(convolve(one, _NEXT, _SAME) for one in here)
+    return Barriers(_distance(here, below, resistance), _distance(here, beside, resistance))
+
+
 def _distance(here: tuple[Field, ...], there: tuple[Field, ...], resistance: Resistance) -> Field:
     ink = square(here[0] + there[0])
     lightness, blue, red, *mattes = (square(a - b) for a, b in zip(here[1:], there[1:], strict=True))
@@ -69,5 +86,8 @@ def _distance(here: tuple[Field, ...], there: tuple[Field, ...], resistance: Res
 
 
 @pointwise
-def _link(distance: Field, reach: float, strength: float) -> Field:
-    return square(reach / (reach + (1 + strength * distance) / 2))
+def _links(barriers: Barriers, reach: float, strength: float) -> tuple[Field, Field]:
+    down, right = (
+        square(reach / (reach + (1 + strength * one) / 2)) for one in (barriers.down, barriers.right)
+    )
+    return down, right

@@ -5,8 +5,19 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from scenivid.imaging.colour import RGB_MATRIX
-from scenivid.imaging.fields import Field, join, log, mix_channels, resize_to, shrink, split
-from scenivid.imaging.pointwise import clip, exp, pointwise
+from scenivid.imaging.fields import (
+    Field,
+    join,
+    mix_channels,
+    shrink,
+    split,
+)
+from scenivid.imaging.pointwise import (
+    clip,
+    exp,
+    log,
+    pointwise,
+)
 
 _TO_BLUE = 2 - 2 * RGB_MATRIX.blue
 _TO_RED = 2 - 2 * RGB_MATRIX.red
@@ -78,9 +89,7 @@ class Reduced:
 
     @classmethod
     def of(cls, drawing: Drawing) -> Reduced:
-        luma = clip(shrink(drawing.luma))
-        hue = Hue(*split(resize_to(drawing.chroma, luma.shape[-2:]) / (luma + HUE_FLARE)))
-        return cls(luma, to_lightness(luma), hue, clip(shrink(drawing.line)))
+        return _reduce(shrink(drawing.luma), *split(drawing.chroma), drawing.line)
 
 
 def rgb_luma(image: Field) -> Field:
@@ -90,15 +99,18 @@ def rgb_luma(image: Field) -> Field:
 
 def to_lightness(luma: Field) -> Field:
     """Convert luma; the result lies between −2.7 and 2."""
-    return log(_odds(luma))
+    luma = clip(luma)
+    return log((luma + _BLACK) / (_WHITE - luma))
 
 
 def to_luma(lightness: Field) -> Field:
-    """The inverse of `to_lightness`, also for pointwise formulas."""
+    """The inverse of `to_lightness`."""
     return clip(_WHITE - (_WHITE + _BLACK) / (1 + exp(lightness)))
 
 
 @pointwise
-def _odds(luma: Field) -> Field:
+def _reduce(luma: Field, cb: Field, cr: Field, line: Field) -> Reduced:
     luma = clip(luma)
-    return (luma + _BLACK) / (_WHITE - luma)
+    return Reduced(
+        luma, to_lightness(luma), Hue(cb / (luma + HUE_FLARE), cr / (luma + HUE_FLARE)), clip(line)
+    )

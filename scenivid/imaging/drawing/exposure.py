@@ -10,11 +10,18 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from scenivid.imaging.drawing.colours import rgb_luma
-from scenivid.imaging.fields import Field, gaussian_filter, image_mean, join, log, resize_to, shrink, split
+from scenivid.imaging.fields import (
+    Field,
+    gaussian_filter,
+    image_mean,
+    resize_to,
+    shrink,
+    split,
+)
 from scenivid.imaging.pointwise import (
     clip,
     exp,
-    map_leaves,
+    log,
     maximum,
     minimum,
     mix,
@@ -22,7 +29,9 @@ from scenivid.imaging.pointwise import (
     rise,
     sqrt,
     square,
+    stack,
 )
+from scenivid.imaging.trees import map_leaves
 
 _FLARE = 0.02
 """Added to a level before its logarithm is taken, so that noise in black has no contrast and no colour."""
@@ -178,7 +187,7 @@ def meter(rgb: Field, skin: Field | None = None) -> Reading:
 def expose(rgb: Field, light: Light, amount: float) -> Field:
     """Correct RGB by an `amount` of 0..1. A shoulder keeps the hue and the detail of highlights."""
     balance = tuple(exp((share - _RED_LOSS) * amount * light.cooling) for share in (0.0, light.green, 1.0))
-    return join(*_apply_gains(tuple(split(rgb)), mix(1, light.gain, amount), balance))
+    return _apply_gains(tuple(split(rgb)), mix(1, light.gain, amount), balance)
 
 
 def _peak(rgb: tuple[Field, ...]) -> Field:
@@ -187,7 +196,7 @@ def _peak(rgb: tuple[Field, ...]) -> Field:
 
 
 @pointwise
-def _apply_gains(rgb: tuple[Field, ...], gain: Field, balance: tuple[Field, ...]) -> tuple[Field, ...]:
+def _apply_gains(rgb: tuple[Field, ...], gain: Field, balance: tuple[Field, ...]) -> Field:
     before = _peak(rgb)
     shows = rise(before, _CAST_SHOWS)
     raised = tuple(
@@ -195,7 +204,7 @@ def _apply_gains(rgb: tuple[Field, ...], gain: Field, balance: tuple[Field, ...]
     )
     after = _peak(raised)
     shoulder = 1 / (1 + (after - before) * before)
-    return tuple(channel * shoulder for channel in raised)
+    return stack(*(channel * shoulder for channel in raised))
 
 
 def _soft_maximum(values: Field, weights: Field) -> Field:

@@ -12,8 +12,22 @@ from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.drawing.layers import ByLayer, Layers
 from scenivid.imaging.drawing.lighting import relight
 from scenivid.imaging.drawing.surfaces import Surfaces
-from scenivid.imaging.fields import Field, coarse_blur, join, split, squared_gradient
-from scenivid.imaging.pointwise import clip, falloff, mix, pointwise, smooth_rise, sqrt, square
+from scenivid.imaging.fields import (
+    Field,
+    coarse_blur,
+    split,
+)
+from scenivid.imaging.pointwise import (
+    clip,
+    falloff,
+    mix,
+    pointwise,
+    smooth_rise,
+    sqrt,
+    square,
+    squared_gradient,
+    stack,
+)
 
 _SECOND_SHADOW = ByLayer(plain=1.3, background=1.3, cel=1.6, skin=1.8, hair=1.6)
 """How far beyond the first shadow's start the second one begins, in depths of a shadow."""
@@ -42,17 +56,18 @@ def fill(
     drawing: Drawing, image: Reduced, surfaces: Surfaces, layers: Layers, light: Light, amount: float
 ) -> tuple[Field, Field]:
     """Return the luma and the chroma of a drawing, flattened and lit by `amount`, 0..1."""
-    slope = squared_gradient(surfaces.shadow)
+    slope = _squared_gradient(surfaces.shadow)
     edges, tolerance = _shadow_edges(surfaces, slope, coarse_blur(slope, _SLOPE_WINDOW), layers)
-    flatness = amount * surfaces.flatness
-    lightness = to_lightness(drawing.luma)
-    luma, shadow = _flatten_luma(
-        drawing.luma, lightness, surfaces.lit, surfaces.depth, edges, tolerance, flatness
+    luma = _flatten_luma(
+        drawing.luma, surfaces.lit, surfaces.depth, edges, tolerance, surfaces.flatness, amount
     )
-    hue = _flatten_hue(image.hue, surfaces.hue, flatness, layers)
+    hue, shadow = _flatten_hue(image.hue, surfaces, edges[0], layers, amount)
     luma, hue = relight(luma, hue, shadow, layers, light, amount)
-    changes = hue.blue - image.hue.blue, hue.red - image.hue.red
-    return luma, join(*_shift_chroma(tuple(split(drawing.chroma)), changes, drawing.luma, luma))
+    before = image.luma if image.luma.shape[-2:] == drawing.chroma.shape[-2:] else drawing.luma
+    return luma, _shift_chroma(tuple(split(drawing.chroma)), image.hue, hue, before, luma)
+
+
+_squared_gradient = pointwise(squared_gradient)
 
 
 @pointwise
@@ -74,32 +89,37 @@ def _shadow_edges(
 @pointwise
 def _flatten_luma(
     luma: Field,
-    lightness: Field,
     lit: Field,
     depth: Field,
     edges: tuple[Field, ...],
     tolerance: Field,
     flatness: Field,
-) -> tuple[Field, Field]:
-    """The flat luma, and the lightness that the first shadow takes from it."""
+    amount: float,
+) -> Field:
     first, second, sheen = (depth * clip(edge + 0.5) for edge in edges)
     tone = lit - first - second + sheen
-    error = (lightness - tone) / tolerance
-    weight = flatness * (1 - smooth_rise(error, _BRIGHTER) - smooth_rise(error, _DARKER))
-    return mix(clip(luma), to_luma(tone), weight), flatness * first
+    error = (to_lightness(luma) - tone) / tolerance
+    weight = amount * flatness * (1 - smooth_rise(error, _BRIGHTER) - smooth_rise(error, _DARKER))
+    return mix(clip(luma), to_luma(tone), weight)
 
 
 @pointwise
-def _flatten_hue(own: Hue, paint: Hue, flatness: Field, layers: Layers) -> Hue:
+def _flatten_hue(
+    own: Hue, surfaces: Surfaces, edge: Field, layers: Layers, amount: float
+) -> tuple[Hue, Field]:
+    """The flat hue, and the lightness that the first shadow takes away."""
+    paint = surfaces.hue
+    flatness = amount * surfaces.flatness
     distance = square(paint.blue - own.blue) + square(paint.red - own.red)
     weight = flatness * falloff(distance / square(_OTHER_HUE.at(layers)))
-    return Hue(mix(own.blue, paint.blue, weight), mix(own.red, paint.red, weight))
+    return Hue(
+        mix(own.blue, paint.blue, weight), mix(own.red, paint.red, weight)
+    ), flatness * surfaces.depth * clip(edge + 0.5)
 
 
 @pointwise
-def _shift_chroma(
-    chroma: tuple[Field, ...], changes: tuple[Field, ...], before: Field, after: Field
-) -> tuple[Field, ...]:
+def _shift_chroma(chroma: tuple[Field, ...], old: Hue, new: Hue, before: Field, after: Field) -> Field:
     """Change the hue and the luma under the chroma, which keeps its resolution."""
+    changes = new.blue - old.blue, new.red - old.red
     hues = (one / (clip(before) + HUE_FLARE) + change for one, change in zip(chroma, changes, strict=True))
-    return tuple(hue * (after + HUE_FLARE) for hue in hues)
+    return stack(*(hue * (after + HUE_FLARE) for hue in hues))

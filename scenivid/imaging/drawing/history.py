@@ -2,11 +2,26 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from scenivid.imaging.drawing.surfaces import Surfaces
-from scenivid.imaging.fields import Field, Value, coarse_blur, gaussian_filter, image_mean
-from scenivid.imaging.pointwise import falloff, map_leaves, mix, pointwise, square, where_less
+from scenivid.imaging.fields import (
+    Field,
+    Value,
+    coarse_blur,
+    gaussian_filter,
+    image_mean,
+    split,
+)
+from scenivid.imaging.pointwise import (
+    falloff,
+    mix,
+    pointwise,
+    square,
+    stack,
+    where_less,
+)
+from scenivid.imaging.trees import map_leaves
 
 _KEEP = 0.85
 """Weight of the previous frame."""
@@ -18,33 +33,42 @@ _FADE_WINDOW = 12.0
 """Sigma of the area over which a change counts as one of the lighting."""
 
 
-def stabilize(now: Surfaces, previous: Surfaces, warped: Surfaces, confidence: Value) -> Surfaces:
-    """Blend surfaces with their history where the image matches it. A repeated frame repeats them.
+@dataclass(frozen=True, eq=False)
+class Continuity:
+    """How a frame continues the previous one. It needs no history, so a whole batch is compared at once."""
+
+    keep: Field
+    """Weight of the history."""
+    fade: Field
+    """Change of the lighting, in lightness."""
+    motion: Field
+    """Mean change of the lightness, which is 0 for a repeated frame; one pixel."""
+
+
+def compare(now: Field, previous: Field, warped: Field, confidence: Value) -> Continuity:
+    """Compare the lightness of consecutive frames.
 
     Args:
         warped: `previous`, warped onto the current frame.
         confidence: in the flow, 0..1.
     """
-    change = now.lightness - warped.lightness
-    match = falloff(gaussian_filter(square(change), 1.0) / _CHANGED**2)
+    change = now - warped
+    keep, sums = _match(gaussian_filter(square(change), 1.0), change, confidence)
     # A fade must not lag. What doesn't match, such as a new caption, is no part of it.
-    fade = coarse_blur(match * change, _FADE_WINDOW) / (coarse_blur(match, _FADE_WINDOW) + 1e-6)
-    motion = image_mean(abs(now.lightness - previous.lightness))
-    return _blend(now, previous, warped, match, confidence, fade, motion)
+    weight, fade = split(coarse_blur(sums, _FADE_WINDOW))
+    return Continuity(keep, fade / (weight + 1e-6), image_mean(abs(now - previous)))
 
 
 @pointwise
-def _blend(
-    now: Surfaces,
-    previous: Surfaces,
-    warped: Surfaces,
-    match: Field,
-    confidence: Value,
-    fade: Field,
-    motion: Field,
-) -> Surfaces:
-    keep = _KEEP * match * mix(_MIN_CONFIDENCE, 1, confidence)
-    history = replace(warped, lightness=now.lightness, lit=warped.lit + fade)
-    return map_leaves(
-        lambda new, old, same: where_less(motion, 1e-12, same, mix(new, old, keep)), now, history, previous
-    )
+def stabilize(now: Surfaces, previous: Surfaces, warped: Surfaces, continuity: Continuity) -> Surfaces:
+    """Blend surfaces with their warped history where the image matches it. A repeated frame repeats them."""
+    history = replace(warped, lit=warped.lit + continuity.fade)
+    blended = map_leaves(lambda new, old: mix(new, old, continuity.keep), now, history)
+    return map_leaves(lambda same, new: where_less(continuity.motion, 1e-12, same, new), previous, blended)
+
+
+@pointwise
+def _match(error: Field, change: Field, confidence: Value) -> tuple[Field, Field]:
+    """`Continuity.keep`; and how well the frames match, with the change weighted by that."""
+    match = falloff(error / _CHANGED**2)
+    return _KEEP * match * mix(_MIN_CONFIDENCE, 1, confidence), stack(match, match * change)

@@ -15,12 +15,19 @@ from scenivid.imaging.fields import (
     gaussian_filter,
     image_mean,
     join,
-    resize_to,
     shrink,
     split,
-    squared_gradient,
 )
-from scenivid.imaging.pointwise import maximum, minimum, pointwise, rise, smooth_rise
+from scenivid.imaging.pointwise import (
+    maximum,
+    minimum,
+    mix,
+    pointwise,
+    rise,
+    smooth_rise,
+    squared_gradient,
+    stack,
+)
 
 _LIKELY = (0.2, 0.8)
 """The range of the matte that is stretched to 0..1 before it spreads."""
@@ -30,8 +37,8 @@ _COVERED = (0.2, 0.75)
 """The range that is stretched afterwards. It favours the cel, which closes holes."""
 _GRAIN = 0.6
 """Sigma that keeps grain from counting as sharp detail, in pixels."""
-_FOCUS_WINDOW = 2.4
-"""Sigma of the window in which sharpness is measured, in half-resolution pixels."""
+_FOCUS_WINDOW = 1.1
+"""Sigma of the window in which sharpness is measured, in quarter-resolution pixels."""
 _BLANK = 1.2e-5
 """Squared slope below which an area has no edge that could be sharp."""
 _SHARP = (0.28, 0.4)
@@ -44,15 +51,20 @@ _SOFT_FOOTAGE = (0.3, -0.1)
 class Layers:
     """Each layer's share of a pixel, 0..1, at half resolution."""
 
-    background: Field
+    present: float
+    """1, or 0 for a drawing without layers."""
     cel: Field
     """With its skin and hair."""
     skin: Field
     hair: Field
 
+    @property
+    def background(self) -> Field:
+        return self.present - self.cel
+
 
 _NOTHING = cast(Field, 0.0)
-PLAIN = Layers(_NOTHING, _NOTHING, _NOTHING, _NOTHING)
+PLAIN = Layers(0.0, _NOTHING, _NOTHING, _NOTHING)
 """A drawing without layers. Its shares are numbers, which formulas accept but filters don't."""
 
 
@@ -69,39 +81,46 @@ class ByLayer:
 
     def at(self, layers: Layers) -> Field:
         """The value at each pixel."""
-        value = self.plain + (self.cel - self.plain) * layers.cel
-        for own, inherited, share in (
-            (self.background, self.plain, layers.background),
-            (self.skin, self.cel, layers.skin),
-            (self.hair, self.cel, layers.hair),
-        ):
-            if own is not None and own != inherited:
-                value = value + (own - inherited) * share
+        value = mix(self.plain, self.background, layers.present) + (self.cel - self.background) * layers.cel
+        for own, share in (self.skin, layers.skin), (self.hair, layers.hair):
+            if own is not None:
+                value = value + (own - self.cel) * share
         return value
 
 
 def find_layers(image: Reduced, matte: Field) -> Layers:
     """Fit a matte of any size, whose channels are subjects, skin and hair, to the drawing's lines."""
-    matte = resize_to(smooth_rise(matte, _LIKELY), image.luma.shape[-2:])
     barriers = Barriers.of(image, Resistance())
-    weight = barriers.interior
-    return _to_layers(*split(barriers.blur(join(weight, weight * matte), _SPREAD)))
+    weighted = _weigh(barriers, *split(smooth_rise(matte, _LIKELY)))
+    return Layers(1.0, *_to_shares(*split(barriers.blur(weighted, _SPREAD))))
 
 
 def measure_focus(source: Field, line: Field) -> Field:
-    """1 around sharp edges of the source's luma, and 0 around soft ones. `line` has half its resolution."""
-    source = gaussian_filter(source, _GRAIN)
-    fine = shrink(squared_gradient(source))
-    coarse = squared_gradient(gaussian_filter(shrink(source), 1.0))
-    focus = rise(
-        gaussian_filter(fine, _FOCUS_WINDOW) / (gaussian_filter(coarse, _FOCUS_WINDOW) + _BLANK), _SHARP
-    )
+    """1 around sharp edges of the source's luma, and 0 around soft ones, at quarter resolution.
+
+    `line` has half the source's resolution.
+    """
+    source = gaussian_filter(source, _GRAIN, tail=2.0)
+    fine = shrink(_squared_gradient(source), 2)
+    coarse = shrink(_squared_gradient(gaussian_filter(shrink(source), 1.0)))
+    fine, coarse = split(gaussian_filter(join(fine, coarse), _FOCUS_WINDOW))
+    focus = rise(fine / (coarse + _BLANK), _SHARP)
+    line = shrink(line)
     sharp_lines = image_mean(focus * line) / (image_mean(line) + 1e-6)
     return maximum(focus, rise(sharp_lines, _SOFT_FOOTAGE))
 
 
+_squared_gradient = pointwise(squared_gradient)
+
+
 @pointwise
-def _to_layers(weight: Field, *sums: Field) -> Layers:
+def _weigh(barriers: Barriers, *mattes: Field) -> Field:
+    weight = barriers.interior
+    return stack(weight, *(weight * matte for matte in mattes))
+
+
+@pointwise
+def _to_shares(weight: Field, *sums: Field) -> tuple[Field, Field, Field]:
     cel, skin, hair = (smooth_rise(one / weight, _COVERED) for one in sums)
     skin = minimum(skin, cel)
-    return Layers(1 - cel, cel, skin, minimum(hair, cel - skin))
+    return cel, skin, minimum(hair, cel - skin)

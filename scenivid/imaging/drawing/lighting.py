@@ -7,8 +7,20 @@ from dataclasses import dataclass
 from scenivid.imaging.drawing.colours import Hue, to_lightness
 from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.drawing.layers import ByLayer, Layers
-from scenivid.imaging.fields import Field, close, shrink
-from scenivid.imaging.pointwise import falloff, maximum, mix, pointwise, rise, smooth_rise, square
+from scenivid.imaging.fields import (
+    Field,
+    close,
+    shrink,
+)
+from scenivid.imaging.pointwise import (
+    falloff,
+    maximum,
+    mix,
+    pointwise,
+    rise,
+    smooth_rise,
+    square,
+)
 
 
 @dataclass(frozen=True)
@@ -102,8 +114,7 @@ def relight(
     `shadow` is the lightness that shadows have taken.
     """
     small = shrink(luma)
-    relative = to_lightness(small) - to_lightness(light.key)
-    lift, ambient, hue = _design(small, close(small, _FEATURE), relative, hue, shadow, layers, light, amount)
+    lift, ambient, hue = _design(small, close(small, _FEATURE), hue, shadow, layers, light, amount)
     return _brighten(luma, lift, ambient), hue
 
 
@@ -111,7 +122,6 @@ def relight(
 def _design(
     luma: Field,
     surroundings: Field,
-    relative: Field,
     hue: Hue,
     shadow: Field,
     layers: Layers,
@@ -123,6 +133,7 @@ def _design(
     saturation = hue.saturation
     greyness = falloff(saturation / _GREYISH)
     scenery = layers.background * rise(luma, _BELOW_WHITE) * light.daylight
+    relative = to_lightness(luma) - to_lightness(light.key)
     sun = scenery * smooth_rise(relative, _SUNLIT)
     shade = scenery * smooth_rise(relative, _SHADED)
 

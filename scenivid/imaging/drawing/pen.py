@@ -13,22 +13,31 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from scenivid.imaging.directional import average_along
 from scenivid.imaging.drawing.layers import ByLayer, Layers
 from scenivid.imaging.drawing.sketch import Sketch
 from scenivid.imaging.fields import (
     Field,
     Value,
-    average_along,
     coarse_blur,
-    derivative,
     dilate,
     gaussian_filter,
-    log,
     resize_cubic,
     shrink,
+)
+from scenivid.imaging.pointwise import (
+    clip,
+    derivative,
+    gradient,
+    log,
+    maximum,
+    mix,
+    pointwise,
+    rise,
+    sqrt,
+    square,
     squared_gradient,
 )
-from scenivid.imaging.pointwise import clip, maximum, mix, pointwise, rise, sqrt, square
 
 # Artwork. Radii are in pixels of a frame of 720 lines.
 _SILHOUETTE_RADIUS = 1.6
@@ -97,7 +106,7 @@ def press_pen(sketch: Sketch, luma: Field, focus: Value, layers: Layers, width: 
         focus: from `measure_focus`.
         width: factor from the radii above to pixels of the sketch.
     """
-    pressure = average_along(shrink(sketch.line), sketch.along, _PRESSURE_STEPS)
+    pressure = average_along(shrink(sketch.line), sketch.along, _PRESSURE_STEPS, block=2)
     return _press(pressure, coarse_blur(pressure, _SURROUND), luma, focus, sketch.silhouette, layers, width)
 
 
@@ -107,10 +116,7 @@ def draw_strokes(line: Field, pen: Pen, width: float, size: Sequence[int]) -> Fi
     if width > 1:  # a broad pen needs broad ridges
         line = width * gaussian_filter(line, _SKETCH_SIGMA * (width**2 - 1) ** 0.5)
         radius, opacity = (dilate(one, 2 * round(width - 1) + 1) for one in (radius, opacity))
-    height = log(line + _PAPER)
-    slopes = derivative(height, 1, 0), derivative(height, 0, 1)
-    curvatures = derivative(height, 2, 0), derivative(height, 1, 1), derivative(height, 0, 2)
-    inside = _inside(slopes, curvatures, radius, max(width, 1.0) ** 2)
+    inside = _inside(_height(line), radius, max(width, 1.0) ** 2)
     # Finishing sharpens an enlarged frame, so the edge narrows by less than the enlargement.
     sharpness = (int(size[0]) / int(line.shape[-2])) ** 0.5
     return _cover(resize_cubic(inside, size), opacity, sharpness)
@@ -119,12 +125,12 @@ def draw_strokes(line: Field, pen: Pen, width: float, size: Sequence[int]) -> Fi
 def outline_alpha(strokes: Field, alpha: Field, width: float) -> Field:
     """Add the silhouette of a cut-out to its strokes. `width` converts the radii above to their pixels."""
     sigma = _SILHOUETTE_RADIUS * width
-    return _outline(strokes, squared_gradient(gaussian_filter(alpha, sigma)), sigma)
+    return _outline(strokes, gaussian_filter(alpha, sigma), sigma)
 
 
 @pointwise
-def _outline(strokes: Field, slope: Field, sigma: float) -> Field:
-    return maximum(strokes, rise(sigma * sqrt(slope), _ALPHA_EDGE))
+def _outline(strokes: Field, alpha: Field, sigma: float) -> Field:
+    return maximum(strokes, rise(sigma * sqrt(squared_gradient(alpha)), _ALPHA_EDGE))
 
 
 @pointwise
@@ -151,9 +157,15 @@ def _press(
 
 
 @pointwise
-def _inside(slopes: tuple[Field, ...], curvatures: tuple[Field, ...], radius: Field, gain: float) -> Field:
+def _height(line: Field) -> Field:
+    return log(line + _PAPER)
+
+
+@pointwise
+def _inside(height: Field, radius: Field, gain: float) -> Field:
     """The distance is along the Hessian's first eigenvector; it is large on plains and in valleys."""
-    x, y, xx, xy, yy = (gain * one for one in (*slopes, *curvatures))
+    x, y = (gain * slope for slope in gradient(height))
+    xx, xy, yy = (gain * derivative(height, 2 - order, order) for order in range(3))
     skew = (xx - yy) / 2
     spread = sqrt(square(skew) + square(xy) + _ROUND**2)
     across = spread - skew

@@ -10,8 +10,18 @@ from dataclasses import dataclass
 from scenivid.imaging.drawing.barriers import Barriers, Resistance
 from scenivid.imaging.drawing.colours import Reduced
 from scenivid.imaging.drawing.layers import PLAIN, ByLayer, Layers
-from scenivid.imaging.fields import Field, coarse_blur, gaussian_filter, resize_to
-from scenivid.imaging.pointwise import clip, pointwise, rise
+from scenivid.imaging.fields import (
+    Field,
+    coarse_blur,
+    gaussian_filter,
+    split,
+)
+from scenivid.imaging.pointwise import (
+    clip,
+    pointwise,
+    rise,
+    stack,
+)
 
 _LIGHTNESS_BARRIER = ByLayer(plain=1.0, background=0.8, cel=0.35, hair=0.15)
 _HUE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.55, skin=0.45, hair=0.3)
@@ -26,7 +36,7 @@ _INK_WINDOW = 3.0
 _GRAIN = 0.03
 _GRAIN_SIGMA = 1.5
 """Contrast and size of a texture's elements."""
-_TEXTURE_WINDOW = 7.0
+_TEXTURE_WINDOW = 6.3
 _BUSY = (0.35, 0.8)
 """Density of those elements over which they become a texture."""
 _COLOURED = (0.06, 0.12)
@@ -35,7 +45,7 @@ _COLOURED = (0.06, 0.12)
 
 @dataclass(frozen=True, eq=False)
 class Texture:
-    """How far each pixel belongs to a texture, 0..1."""
+    """How far each pixel belongs to a texture, 0..1, at quarter resolution."""
 
     dense: Field
     """1 in dense detail, but not at single edges, nor in warm detail, which may be a face."""
@@ -50,32 +60,37 @@ class Regions:
     barriers: Barriers
     texture: Texture
     ink: Field
-    """Local coverage by lines."""
+    """Local coverage by lines, at quarter resolution."""
 
 
 def find_regions(image: Reduced, layers: Layers) -> Regions:
     """Analyse one frame."""
-    busy, saturation = _busy(image, gaussian_filter(image.lightness, _GRAIN_SIGMA))
-    busy = resize_to(coarse_blur(busy, _TEXTURE_WINDOW), busy.shape[-2:])
-    texture, resistance = _texture(busy, coarse_blur(saturation, _INK_WINDOW), layers)
+    traits = _find_traits(image, gaussian_filter(image.lightness, _GRAIN_SIGMA, tail=2.0))
+    busy, saturation, ink = split(coarse_blur(traits, _INK_WINDOW))
+    texture = _find_texture(saturation, coarse_blur(busy, _TEXTURE_WINDOW / 2), layers.cel)
     mattes = () if layers is PLAIN else (layers.cel, layers.skin, layers.hair)
-    ink = gaussian_filter(clip(image.line - HAZE), _INK_WINDOW)
-    return Regions(Barriers.of(image, resistance, mattes), texture, ink)
+    return Regions(_separate(image, texture, layers, mattes), texture, ink)
 
 
 @pointwise
-def _busy(image: Reduced, blurred: Field) -> tuple[Field, Field]:
-    return clip(abs(image.lightness - blurred) / _GRAIN) * (1 - image.hue.warmth), image.hue.saturation
+def _find_traits(image: Reduced, blurred: Field) -> Field:
+    """The elements of textures, the saturation and the ink."""
+    busy = clip(abs(image.lightness - blurred) / _GRAIN) * (1 - image.hue.warmth)
+    return stack(busy, image.hue.saturation, clip(image.line - HAZE))
 
 
 @pointwise
-def _texture(busy: Field, saturation: Field, layers: Layers) -> tuple[Texture, Resistance]:
-    dense = rise(busy, _BUSY) * (1 - layers.cel)
-    merging = dense * rise(saturation, _COLOURED)
-    weakening = 1 / (1 + _MERGING * merging)
+def _find_texture(saturation: Field, busy: Field, cel: Field) -> Texture:
+    dense = rise(busy, _BUSY) * (1 - cel)
+    return Texture(dense, dense * rise(saturation, _COLOURED))
+
+
+@pointwise
+def _separate(image: Reduced, texture: Texture, layers: Layers, mattes: tuple[Field, ...]) -> Barriers:
+    weakening = 1 / (1 + _MERGING * texture.merging)
     resistance = Resistance(
         lightness=Resistance.lightness * _LIGHTNESS_BARRIER.at(layers) * weakening,
         hue=Resistance.hue * _HUE_BARRIER.at(layers) * weakening,
         line=Resistance.line * _LINE_BARRIER.at(layers),
     )
-    return Texture(dense, merging), resistance
+    return Barriers.of(image, resistance, mattes)

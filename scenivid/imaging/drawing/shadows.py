@@ -5,10 +5,22 @@ Lengths are in half-resolution pixels.
 
 from __future__ import annotations
 
+from scenivid.imaging.directional import average_along
 from scenivid.imaging.drawing.layers import ByLayer, Layers
 from scenivid.imaging.drawing.sketch import Direction
-from scenivid.imaging.fields import Field, average_along, coarse_blur, derivative, gaussian_filter
-from scenivid.imaging.pointwise import clip, minimum, mix, pointwise, rise
+from scenivid.imaging.fields import (
+    Field,
+    coarse_blur,
+    gaussian_filter,
+)
+from scenivid.imaging.pointwise import (
+    clip,
+    derivative,
+    minimum,
+    mix,
+    pointwise,
+    rise,
+)
 
 _SHADOW_START = ByLayer(plain=0.05, background=0.08, cel=0.1, skin=0.08, hair=0.08)
 _START_BY_RELIEF = ByLayer(plain=0.56, background=0.56, cel=0.85, skin=0.55, hair=0.7)
@@ -51,7 +63,9 @@ def simplify_shade(
         detailed: the shade before its contours were smoothed.
         side: that of the light.
     """
-    streaks = gaussian_filter(average_along(clip(detailed, *_CEL_SHADE), grain, _CEL_STEPS), _CEL_SIGMA)
+    streaks = gaussian_filter(
+        average_along(clip(detailed, *_CEL_SHADE), grain, _CEL_STEPS, block=2), _CEL_SIGMA
+    )
     form = side * derivative(coarse_blur(layers.cel, _FORM_WIDTH), 1, 0)
     return _simplify(shade, streaks, coarse_blur(streaks, _BROAD_SIGMA), form, ink, layers)
 

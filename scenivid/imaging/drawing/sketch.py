@@ -9,19 +9,30 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from scenivid.imaging.directional import average_along
 from scenivid.imaging.drawing.colours import Reduced
 from scenivid.imaging.drawing.layers import PLAIN, ByLayer, Layers
 from scenivid.imaging.fields import (
     Field,
     Value,
-    average_along,
     coarse_blur,
-    derivative,
     dilate,
     gaussian_filter,
-    resize_to,
+    shrink,
+    split,
 )
-from scenivid.imaging.pointwise import clip, mix, pointwise, rise, sqrt, square, where_less
+from scenivid.imaging.pointwise import (
+    clip,
+    convolve,
+    gradient,
+    mix,
+    pointwise,
+    rise,
+    sqrt,
+    square,
+    stack,
+    where_less,
+)
 
 Direction = tuple[Field, Field]
 """The x and y of the lines' direction. Its length falls from 1 to 0 at corners."""
@@ -31,7 +42,9 @@ _STRAIGHTENING = ByLayer(plain=0.75, background=1.5, cel=1.0, skin=0.7, hair=1.5
 _STEPS = (3.2, 1.6)
 """Steps of successive averages along the lines, in full-resolution pixels."""
 _ACROSS = 0.9
-"""Sigma of the blur in all directions, in full-resolution pixels. A silhouette gets it twice."""
+"""Sigma of the blur in all directions, in full-resolution pixels."""
+_BROADER = (1 / 3, 1 / 3, 1 / 3)
+"""Taps of a further blur on silhouettes, since a broad pen needs a broad ridge."""
 _LINE_SIGMA = 0.7
 _DIRECTION_WINDOW = 1.4
 """Sigmas of the structure tensor: before the derivatives, and after their products."""
@@ -40,7 +53,7 @@ _FAINT_GAIN = 30.0
 """The window for `Sketch.grain`, and the gain with which even faint and distant lines give a direction."""
 _SKIN_OUTLINE = 0.6
 """Weight of the border of skin, relative to that of a cel. It keeps hands from melting into clothes."""
-_BORDER_SIGMA = 2.0
+_BORDER_SIGMA = 1.7
 """Blur of the matte, within which its border meets the line that belongs to it."""
 _BORDER = (0.04, 0.12)
 """Slope of that blurred matte over which a pixel comes to be at its border."""
@@ -68,7 +81,7 @@ _GAP = (0.5, 0.1)
 
 @dataclass(frozen=True, eq=False)
 class Sketch:
-    """A clean outline map, with fields at half resolution that describe it."""
+    """A clean outline map, with fields at quarter resolution that describe it."""
 
     line: Field
     along: Direction
@@ -80,48 +93,82 @@ class Sketch:
 
 def make_sketch(line: Field, image: Reduced, layers: Layers) -> Sketch:
     """Clean the outline map `line`, of which `image` has a reduced copy."""
-    x, y = _gradient(image.line, _LINE_SIGMA)
-    tensor = tuple(gaussian_filter(product, _DIRECTION_WINDOW) for product in (x * x, x * y, y * y))
+    products = _structure(gaussian_filter(image.line, _LINE_SIGMA, tail=2.0))
+    tensor = gaussian_filter(shrink(products), _DIRECTION_WINDOW / 2, tail=2.0)
     if layers is PLAIN:
-        along = _tangent(tensor, (0.0, 0.0))
-        return Sketch(_smooth(clip(line), along, layers), along, along, 0.0)
-    outlined = layers.cel + _SKIN_OUTLINE * layers.skin
-    normal = _gradient(outlined, _BORDER_SIGMA)
-    along = _tangent(tensor, normal)
-    border, silhouette = _find_silhouette(along, normal)
-    edge = _edge_slope(
-        normal, *(_gradient(one, _EDGE_SIGMA) for one in (image.lightness, image.hue.blue, image.hue.red))
-    )
-    filler = _close_gaps(edge, dilate(edge, _EDGE_WINDOW), dilate(image.line, _GAP_WINDOW), normal)
-    line = _smooth(_add(line, filler), along, layers)
-    grain = _tangent(
-        tuple(_FAINT_GAIN * resize_to(coarse_blur(one, _GRAIN_WINDOW), x.shape[-2:]) for one in tensor),
-        (0.0, 0.0),
-    )
-    return Sketch(_mix(line, gaussian_filter(line, _ACROSS), border), along, grain, silhouette)
+        along, steps = _follow_lines(tuple(split(tensor)))
+        return Sketch(_smooth(clip(line), steps), along, along, 0.0)
+    small = Layers(1.0, *map(shrink, (layers.cel, layers.skin, layers.hair)))
+    outlined = gaussian_filter(small.cel + _SKIN_OUTLINE * small.skin, _BORDER_SIGMA / 2)
+    wide = coarse_blur(tensor, _GRAIN_WINDOW / 2)
+    guides = _find_guides(outlined, tuple(split(tensor)), tuple(split(wide)), small)
+    colours = (gaussian_filter(one, _EDGE_SIGMA) for one in (image.lightness, image.hue.blue, image.hue.red))
+    edge = _edge_slope(tuple(colours), guides.normal)
+    filler = _close_gaps(edge, dilate(edge, _EDGE_WINDOW), dilate(image.line, _GAP_WINDOW), guides.normal)
+    line = _smooth(_add(line, filler), guides.steps)
+    return Sketch(_broaden(line, guides.border), guides.along, guides.grain, guides.silhouette)
 
 
-def _gradient(image: Field, sigma: float) -> tuple[Field, Field]:
-    blurred = gaussian_filter(image, sigma)
-    return derivative(blurred, 1, 0), derivative(blurred, 0, 1)
+@dataclass(frozen=True, eq=False)
+class _Guides:
+    """The fields of a `Sketch`, and those that guide its line, at quarter resolution."""
+
+    along: Direction
+    grain: Direction
+    silhouette: Field
+    steps: Direction
+    """`along`, times `_STRAIGHTENING`."""
+    normal: Direction
+    """The gradient of the blurred matte."""
+    border: Field
+    """1 at the border of the matte."""
 
 
-def _smooth(line: Field, along: Direction, layers: Layers) -> Field:
-    # The blur comes last, or the blocks of `along` would leave ridges.
-    return gaussian_filter(average_along(line, _lengthen(along, layers), _STEPS, scale=2), _ACROSS)
+def _smooth(line: Field, steps: Direction) -> Field:
+    # The blur comes last, or the blocks would leave ridges.
+    return gaussian_filter(average_along(line, steps, _STEPS, block=4), _ACROSS)
 
 
 @pointwise
+def _structure(line: Field) -> Field:
+    x, y = gradient(line)
+    return stack(x * x, x * y, y * y)
+
+
+@pointwise
+def _follow_lines(tensor: tuple[Field, ...]) -> tuple[Direction, Direction]:
+    along = _tangent(*tensor)
+    return along, _lengthen(along, PLAIN)
+
+
+@pointwise
+def _find_guides(
+    outlined: Field, tensor: tuple[Field, ...], wide: tuple[Field, ...], layers: Layers
+) -> _Guides:
+    """`tensor` and `wide` are the structure tensor in both windows."""
+    x, y = (slope / 2 for slope in gradient(outlined))
+    along = _tangent(
+        *(one + _BORDER_PULL * pull for one, pull in zip(tensor, (x * x, x * y, y * y), strict=True))
+    )
+    slope = sqrt(square(x) + square(y) + 1e-8)
+    border = rise(slope, _BORDER)
+    return _Guides(
+        along=along,
+        grain=_tangent(*(_FAINT_GAIN * one for one in wide)),
+        silhouette=border * rise(abs(along[0] * y - along[1] * x) / slope, _PARALLEL),
+        steps=_lengthen(along, layers),
+        normal=(x, y),
+        border=border,
+    )
+
+
 def _lengthen(along: Direction, layers: Layers) -> Direction:
     factor = _STRAIGHTENING.at(layers)
     return factor * along[0], factor * along[1]
 
 
-@pointwise
-def _tangent(tensor: tuple[Field, ...], normal: tuple[Value, Value]) -> Direction:
-    """The minor eigenvector of the structure tensor, to which the normal of the matte's border is added."""
-    x, y = normal
-    xx, xy, yy = (one + _BORDER_PULL * pull for one, pull in zip(tensor, (x * x, x * y, y * y), strict=True))
+def _tangent(xx: Field, xy: Field, yy: Field) -> Direction:
+    """The minor eigenvector of a structure tensor."""
     spread = sqrt(square(xx - yy) + 4 * square(xy) + 1e-16)
     major = spread + abs(xx - yy)
     minor = -2 * xy
@@ -130,9 +177,9 @@ def _tangent(tensor: tuple[Field, ...], normal: tuple[Value, Value]) -> Directio
 
 
 @pointwise
-def _edge_slope(normal: Direction, *gradients: Direction) -> Field:
-    """The image's slope across the matte's border, from the gradients of its lightness and hue."""
-    lightness, blue, red = (square(x * normal[0] + y * normal[1]) for x, y in gradients)
+def _edge_slope(colours: tuple[Field, ...], normal: Direction) -> Field:
+    """The image's slope across the matte's border, from its lightness and hue."""
+    lightness, blue, red = (square(x * normal[0] + y * normal[1]) for x, y in map(gradient, colours))
     return sqrt((lightness + _HUE_WEIGHT * (blue + red)) / (square(normal[0]) + square(normal[1]) + 1e-5))
 
 
@@ -145,16 +192,10 @@ def _close_gaps(edge: Field, strongest: Field, ink: Field, normal: Direction) ->
 
 
 @pointwise
-def _find_silhouette(along: Direction, normal: tuple[Field, Field]) -> tuple[Field, Field]:
-    """The border of the matte, and the part of it where lines run along it."""
-    slope = sqrt(square(normal[0]) + square(normal[1]) + 1e-8)
-    border = rise(slope, _BORDER)
-    return border, border * rise(abs(along[0] * normal[1] - along[1] * normal[0]) / slope, _PARALLEL)
-
-
-@pointwise
 def _add(line: Field, filler: Field) -> Field:
     return clip(line) + filler
 
 
-_mix = pointwise(mix)
+@pointwise
+def _broaden(line: Field, border: Field) -> Field:
+    return mix(line, convolve(line, _BROADER, _BROADER), border)

@@ -17,8 +17,21 @@ from scenivid.imaging.drawing.pen import Pen
 from scenivid.imaging.drawing.regions import Regions, Texture
 from scenivid.imaging.drawing.shadows import cast_shadow, simplify_shade
 from scenivid.imaging.drawing.sketch import Direction
-from scenivid.imaging.fields import Field, gaussian_filter, join, split
-from scenivid.imaging.pointwise import clip, exp, falloff, mix, pointwise, rise, square
+from scenivid.imaging.fields import (
+    Field,
+    gaussian_filter,
+    split,
+)
+from scenivid.imaging.pointwise import (
+    clip,
+    exp,
+    falloff,
+    mix,
+    pointwise,
+    rise,
+    square,
+    stack,
+)
 
 # Artwork.
 _LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=5.0, skin=1.2, hair=1.5)
@@ -31,7 +44,7 @@ _BRUSHWORK = 0.3
 """Share of the model's painting that a texture keeps, and twice that if it is grey."""
 
 # The blurs.
-_SURFACE = (100.0, 26.0, 6.0)
+_SURFACE = (100.0, 14.0)
 """Ranges of the blur within a surface."""
 _RELATIVE = (-0.6, 0.35)
 """Lightness, relative to the surface's mean, beyond which a pixel's weight in `lit` stops changing."""
@@ -54,8 +67,6 @@ _COARSER = 0.6
 class Surfaces:
     """The fields from which a frame is painted, at half resolution."""
 
-    lightness: Field
-    """The frame's own, against which the history is checked."""
     lit: Field
     """Lightness of the surface's paint."""
     hue: Hue
@@ -77,28 +88,35 @@ def find_surfaces(
     ranges = [scale * reach for reach in _SURFACE]
     barriers = regions.barriers
     mean = barriers.blur(image.lightness, ranges[:1])
-    weighted = _weigh(image, mean, barriers.interior, regions.ink, regions.texture, layers)
-    total, *sums = split(barriers.blur(join(*weighted), ranges))
-    lit, blue, red, coverage = (one / total for one in sums)
+    weighted = _weigh(image, mean, regions, layers)
+    contours = barriers.blur(image.lightness, _CONTOUR, _CONTOUR_BARRIER)
+    lit, hue, coverage, shade = _find_paint(contours, *split(barriers.blur(weighted, ranges)))
 
-    shade = gaussian_filter(lit - barriers.blur(image.lightness, _CONTOUR, _CONTOUR_BARRIER), _CONTOUR_SIGMA)
-    relief = barriers.blur(abs(shade), ranges[:2])
+    shade = gaussian_filter(shade, _CONTOUR_SIGMA, tail=2.0)
+    relief = barriers.blur(abs(shade), ranges)
     lost = gaussian_filter(_lost_detail(image, lit, shade), 1.0)
     if layers is not PLAIN:
         shade = simplify_shade(shade, lit - image.lightness, regions.ink, grain, side, layers)
     shadow, depth = cast_shadow(shade, lit, relief, regions.ink, layers)
     flatness = _flatness(coverage, lit, lost, regions.texture, layers)
-    return Surfaces(image.lightness, lit, Hue(blue, red), shadow, depth, flatness, pen)
+    return Surfaces(lit, hue, shadow, depth, flatness, pen)
 
 
 @pointwise
-def _weigh(
-    image: Reduced, mean: Field, interior: Field, ink: Field, texture: Texture, layers: Layers
-) -> tuple[Field, ...]:
+def _weigh(image: Reduced, mean: Field, regions: Regions, layers: Layers) -> Field:
     """A pixel's weight in its surface, and its weighted lightness, hue and coverage by ink."""
-    weight = exp(_LIT_BIAS.at(layers) * clip(image.lightness - mean, *_RELATIVE)) * interior
-    coverage = ink + 2 * _DRAWN[1] * texture.merging
-    return weight, *(weight * one for one in (image.lightness, image.hue.blue, image.hue.red, coverage))
+    weight = exp(_LIT_BIAS.at(layers) * clip(image.lightness - mean, *_RELATIVE)) * regions.barriers.interior
+    coverage = regions.ink + 2 * _DRAWN[1] * regions.texture.merging
+    return stack(
+        weight, *(weight * one for one in (image.lightness, image.hue.blue, image.hue.red, coverage))
+    )
+
+
+@pointwise
+def _find_paint(contours: Field, weight: Field, *sums: Field) -> tuple[Field, Hue, Field, Field]:
+    """The lightness, the hue, the coverage and the shade of a surface, from the blurred sums of `_weigh`."""
+    lit, blue, red, coverage = (one / weight for one in sums)
+    return lit, Hue(blue, red), coverage, lit - contours
 
 
 @pointwise

@@ -13,7 +13,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from scenivid.imaging.fields import gaussian_filter, rescale, squared_gradient, sum_channels
+from scenivid.imaging.fields import gaussian_filter, rescale, sum_channels
+from scenivid.imaging.pointwise import squared_gradient
 
 RADIUS = 128
 """Radius of the filter's receptive field, in full-resolution pixels."""

@@ -22,9 +22,9 @@ from scenivid.imaging.fields import (
     box_filter,
     mix_channels,
     rescale,
-    squared_gradient,
     zero_border,
 )
+from scenivid.imaging.pointwise import squared_gradient
 from scenivid.imaging.tensors import array_module
 
 CELL = 16

@@ -78,11 +78,14 @@ def blur_along(image: Array, tangent: Array, sigma: float) -> Array:
 
 def domain_transform(rgb: Array, guide: Array, sigma: float, tolerance: float) -> Array:
     """A blur that stops at the guide's edges: the recursive filter of Gastal and Oliveira 2011."""
-    distances = [1 + sigma / tolerance * np.abs(np.diff(guide, axis=axis)).mean(2).T[None] for axis in (1, 0)]
+    distances = [
+        1 + sigma / tolerance * np.abs(np.diff(guide, axis=axis, append=np.float32(0))).mean(2).T[None]
+        for axis in (1, 0)
+    ]
     planes = rgb.T  # so that columns are filtered before rows
     for factor in (0.873, 0.436, 0.218):  # each a half of the last; their squares add up to 1
-        links = (np.exp(-(2**0.5) / (factor * sigma) * distance, order="C") for distance in distances)
-        planes = recursive_blur(planes, *links)
+        down, right = (np.exp(-(2**0.5) / (factor * sigma) * distance, order="C") for distance in distances)
+        planes = recursive_blur(planes, down, right, sigma)
     return np.ascontiguousarray(planes.T)
 
 

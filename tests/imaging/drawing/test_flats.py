@@ -8,7 +8,7 @@ import pytest
 
 from scenivid.imaging.drawing.colours import Drawing
 from scenivid.imaging.drawing.exposure import meter
-from scenivid.imaging.drawing.history import stabilize
+from scenivid.imaging.drawing.history import compare, stabilize
 from scenivid.imaging.drawing.steps import DrawingOptions, analyse, draw
 
 SKIN = np.float32([0.85, 0.64, 0.52])[:, None, None]
@@ -31,11 +31,16 @@ def flat(image, amount=1.0):
 
 
 def still_video(images, amount=1.0):
-    options, light, history = DrawingOptions(amount), meter(images[0][:3].clip(0, 1)).light, None
+    options, light, last = DrawingOptions(amount), meter(images[0][:3].clip(0, 1)).light, None
     for image in images:
         frame = analyse(Drawing.from_rgb(image), light, options)
-        history = stabilize(frame.surfaces, history, history, 1.0) if history else frame.surfaces
-        yield draw(replace(frame, surfaces=history), light, options, image.shape[1:]).to_rgb()
+        if last:
+            continuity = compare(frame.image.lightness, last.image.lightness, last.image.lightness, 1.0)
+            frame = replace(
+                frame, surfaces=stabilize(frame.surfaces, last.surfaces, last.surfaces, continuity)
+            )
+        last = frame
+        yield draw(frame, light, options, image.shape[1:]).to_rgb()
 
 
 def test_a_gradient_becomes_a_lit_tone_and_a_crisp_cooler_shadow():

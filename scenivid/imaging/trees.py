@@ -1,0 +1,35 @@
+"""Treats nested tuples and dataclasses of images as one value."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from typing import Any, TypeVar, cast
+
+Tree = TypeVar("Tree")
+"""A value, or nested tuples and dataclasses of values."""
+
+
+def leaves(tree: object) -> list[Any]:
+    """The values of a tree, in their order."""
+    branches = _branches(tree)
+    return [tree] if branches is None else [leaf for branch in branches for leaf in leaves(branch)]
+
+
+def with_leaves(tree: Tree, values: Iterable[Any]) -> Tree:
+    """A tree of the same structure with other values."""
+    remaining = iter(values)
+    if (branches := _branches(tree)) is None:
+        return cast(Tree, next(remaining))
+    replaced = [with_leaves(branch, remaining) for branch in branches]
+    return cast(Tree, tuple(replaced)) if isinstance(tree, tuple) else type(tree)(*replaced)
+
+
+def map_leaves(function: Callable[..., Any], tree: Tree, *others: Tree) -> Tree:
+    """Apply a function to the corresponding values of several trees, keeping their structure."""
+    return with_leaves(tree, map(function, leaves(tree), *map(leaves, others)))
+
+
+def _branches(tree: object) -> Iterable[object] | None:
+    if isinstance(tree, tuple):
+        return tree
+    return vars(tree).values() if hasattr(tree, "__dataclass_fields__") else None
