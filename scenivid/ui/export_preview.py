@@ -11,8 +11,8 @@ from scenivid.machine.paths import cached_by_file
 from scenivid.pixels import Clip
 from scenivid.progress import Meter
 from scenivid.ui.choices import exact_time
+from scenivid.ui.images import encode_jpeg, small_frame
 from scenivid.ui.sources import poster_at
-from scenivid.ui.stills import encode_jpeg, small_frame
 from scenivid.ui.work.jobs import UiJob
 from scenivid.video.compare import Focus, compare_frames
 from scenivid.video.open import open_video

@@ -22,10 +22,11 @@ from scenivid.pixels import Clip
 from scenivid.progress import Meter
 from scenivid.ui.choices import Choices
 from scenivid.ui.face_models import FaceModels
+from scenivid.ui.images import encode_jpeg
 from scenivid.ui.server import ServerSettings, build_app
 from scenivid.ui.service import UiService
 from scenivid.ui.sources import SourceFile, Sources
-from scenivid.ui.stills import Still, StillRenderer, encode_jpeg
+from scenivid.ui.stills import Still, StillRenderer
 from scenivid.ui.storage import Storage
 from scenivid.ui.work import latest_frame, tasks
 from scenivid.ui.work.background import BackgroundTasks

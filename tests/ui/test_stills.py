@@ -19,8 +19,9 @@ from scenivid.engine import model_cache
 from scenivid.pixels import Clip
 from scenivid.ui import stills as stills_module
 from scenivid.ui.choices import Choices
+from scenivid.ui.images import poster
 from scenivid.ui.sources import SourceFile, Sources
-from scenivid.ui.stills import Still, StillRenderer, poster
+from scenivid.ui.stills import Still, StillRenderer
 from scenivid.ui.storage import Storage
 
 
@@ -80,7 +81,7 @@ def test_thumbnails_let_larger_stills_go_first(source: SourceFile, monkeypatch: 
     threads = [ask(0.1, True)]
     assert begun.wait(30)
     threads += [ask(0.2, True), ask(0.3, False)]
-    while not stills._waiting:
+    while not stills._lock.waiting:
         threading.Event().wait(0.001)
     go_on.set()
     for thread in threads:

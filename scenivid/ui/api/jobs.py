@@ -16,9 +16,9 @@ from scenivid.ui.archive import stream_zip, unique_names
 from scenivid.ui.choices import Choices
 from scenivid.ui.estimate import estimate, output_size
 from scenivid.ui.export_preview import preview_export
+from scenivid.ui.images import poster
 from scenivid.ui.service import UiService, split_request
 from scenivid.ui.sources import cached_probe
-from scenivid.ui.stills import poster
 from scenivid.ui.work import latest_frame
 from scenivid.ui.work.tasks import LAYOUTS, export_file
 

@@ -13,7 +13,7 @@ from scenivid.effects.canvas import Canvas
 from scenivid.engine.observer import frame_observer
 from scenivid.imaging import colour
 from scenivid.pixels import Clip, StoredClip
-from scenivid.ui.stills import encode_jpeg, resize_clip, square_pixels
+from scenivid.ui.images import encode_jpeg, resize_clip, square_pixels
 from scenivid.ui.work.views import proxy_info
 from scenivid.video.info import VideoInfo
 from scenivid.video.tonemap import as_sdr

@@ -17,7 +17,7 @@ from scenivid.engine.stream import StyledFrame, stylize_clips
 from scenivid.pixels import Clip
 from scenivid.progress import Meter
 from scenivid.ui.choices import Choices, as_paths, exact_time
-from scenivid.ui.stills import encode_jpeg, resize_clip, square_pixels
+from scenivid.ui.images import encode_jpeg, resize_clip, square_pixels
 from scenivid.ui.work.propagation import engine_settings
 from scenivid.ui.work.views import FOR_BROWSERS, proxy_info
 from scenivid.video.info import VideoInfo

@@ -13,7 +13,7 @@ from scenivid.errors import InputError
 from scenivid.machine import atomic
 from scenivid.progress import Meter
 from scenivid.ui.choices import exact_time
-from scenivid.ui.stills import image_as_jpeg, resize_clip
+from scenivid.ui.images import image_as_jpeg, resize_clip
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video, probe
 from scenivid.video.writing.writer import WriterSettings, open_writer
