@@ -44,8 +44,14 @@ _CORE = 0.75
 """Fraction of a head's radius that is eroded, which separates it from the heads and hands that it touches."""
 _BELOW_HEAD = 0.08
 """How far the crop's centre lies below the head."""
-_MARGIN = 0.05
-"""Space beside a person and an animal that share the crop. It also covers the lag of the smoothing."""
+_MARGIN = 0.03
+"""Space beside a person and an animal that share the crop."""
+_BODY_REACH = 0.1
+"""How far beside the head that person's body is kept in view."""
+_ZOOM_LEAD = 2
+"""Searches by which the crop widens ahead of need, which makes up for the smoothing."""
+_ZOOM_HOLD = 8
+"""Searches before and after a moment that must also allow a narrower crop, so that the zoom doesn't pump."""
 
 
 class _Place(NamedTuple):
@@ -127,19 +133,34 @@ def _frame_shot(shot: list[_Search]) -> Focus:
     times = [search.time_s for search in shot]
     head = _fill_gaps([search.head for search in shot], _HEAD_SEEN)
     animal = _fill_gaps([search.animal for search in shot], _OTHERS_SEEN)
-    main = head or animal or _fill_gaps([search.subject for search in shot], _OTHERS_SEEN)
-    if not main:
+    subject = _fill_gaps([search.subject for search in shot], _OTHERS_SEEN)
+    if not (main := head or animal or subject):
         return lambda _: Framing(*CENTRE)
-    x, y, _ = np.transpose(main)
-    min_width = 0.0
+    x, y, _ = map(_smooth, np.transpose(main))
+    min_width = np.zeros_like(x)
     if head and animal:
-        centres, _, half_widths = np.transpose([head, animal])
-        left = (centres - half_widths).min(1)
-        right = (centres + half_widths).max(1)
-        x = (left + right) / 2
-        min_width = float((right - left).max() + 2 * _MARGIN)  # constant, so that a shot doesn't zoom
-    x, y = _smooth(x), _smooth(y)
-    return lambda time_s: Framing(np.interp(time_s, times, x), np.interp(time_s, times, y), min_width)
+        x, min_width = _frame_pair(head, subject or head, animal)
+    return lambda time_s: Framing(*(float(np.interp(time_s, times, values)) for values in (x, y, min_width)))
+
+
+def _frame_pair(head: list[_Place], body: list[_Place], animal: list[_Place]) -> tuple[Plane, Plane]:
+    """The centre and the width, at each search, of a crop that zooms out as a person and an animal part."""
+    head_x = np.array([place.x for place in head])
+    near_body = _sides(body).clip(head_x - _BODY_REACH, head_x + _BODY_REACH)
+    sides = np.vstack([_sides(head), near_body, _sides(animal)])
+    x = _smooth((sides.min(0) + sides.max(0)) / 2)
+    needed = 2 * (abs(sides - x).max(0) + _MARGIN)
+    # Without the padding, the ends of a shot would keep the width of any moment within the hold.
+    padded = np.pad(needed, _ZOOM_HOLD, "edge")[None]
+    widest = cv.dilate(padded, np.ones((1, 2 * (_ZOOM_HOLD + _ZOOM_LEAD) + 1)))
+    held = cv.erode(widest, np.ones((1, 2 * _ZOOM_HOLD + 1)))[0, _ZOOM_HOLD:-_ZOOM_HOLD]
+    return x, _smooth(held)
+
+
+def _sides(places: list[_Place]) -> Plane:
+    """The left and the right edges, [2, n]."""
+    x, _, half_width = np.transpose(places)
+    return np.stack([x - half_width, x + half_width])
 
 
 def _fill_gaps(places: Sequence[_Place | None], min_seen: float) -> list[_Place]:

@@ -18,7 +18,7 @@ from scenivid.video.compare import Focus, compare_frames
 from scenivid.video.open import open_video
 
 _SEARCH_S = 6.0
-"""Seconds after the frame in which subjects are searched. Later ones can still widen the export's crop."""
+"""Seconds after the frame in which subjects are searched. Later ones rarely affect its crop."""
 
 
 def preview_export(job: UiJob, result: Path, export: Export) -> bytes:

@@ -261,7 +261,8 @@ def _crop_to_fill(
     extent = sides * np.minimum((ratio, 1 / ratio), 1)
     if isinstance(focus, Framing):
         width = min(focus.min_width, 1) * sides[0]
-        rows = max(round(size[1] * extent[0] / max(width, extent[0])), 1)
+        bar = int(size[1] * (1 - extent[0] / max(width, extent[0])) / 2)
+        rows = size[1] - 2 * bar  # with unequal bars, the image would jitter during a zoom
         focus = focus.x, focus.y
         if rows < size[1]:
             wide = _crop_to_fill(image, pixel_aspect, replace(layout, part_height=rows), focus)
@@ -279,7 +280,7 @@ def _crop_to_fill(
 
 
 def _with_blurred_bars(image: Pixels, height: int) -> Pixels:
-    """Centre an image before a blurred and stretched copy of that height."""
+    """Centre an image in front of a blurred and stretched copy of that height."""
     _, rows, width = image.shape
     padded = np.empty((3, height, width), image.dtype)
     for plane, out in zip(image, padded, strict=True):

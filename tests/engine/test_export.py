@@ -129,6 +129,18 @@ def test_the_crop_keeps_an_animal_whole_and_widens_only_if_it_must(tmp_path, per
     assert (share(shown, RED) > 0.01) == (person is not None)
 
 
+def test_the_crop_zooms_out_smoothly_when_an_animal_runs_off(tmp_path):
+    lefts = np.clip(4 * np.arange(54) - 50, 40, 130)
+    frames = walker([30] * len(lefts))
+    for frame, left in zip(frames, lefts, strict=True):
+        frame[50:70, left : left + 20] = BLUE
+    with open_video(video(tmp_path / "a.mp4", frames)) as reader:
+        focus = follow_person(reader, SILENT)
+    x, _, width = 160 * np.transpose([focus(frame / 12) for frame in range(len(lefts))])
+    assert (x - width / 2 < 24).all() and (x + width / 2 > lefts + 20).all()
+    assert width[0] < 90 * 9 / 16 and abs(np.diff(width)).max() < 5
+
+
 def test_the_path_ignores_swaying_jumps_at_a_cut_and_centres_an_empty_shot(tmp_path):
     frames = walker([30, 33, 29, 32] * 3) + walker([130] * 12, seed=1) + walker([None] * 6, seed=2)
     with open_video(video(tmp_path / "a.mp4", frames)) as reader:
