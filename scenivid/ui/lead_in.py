@@ -1,7 +1,7 @@
 """Analyses a shot up to the frame of a preview, so that the preview has the sky and the light of the result.
 
 A run decides both from all earlier frames of the shot. They are analysed here in the run's size and pixel
-format, a slice of time at a call, and each call leaves a checkpoint from which later ones continue.
+format, in slices of time. Each slice leaves a checkpoint from which other previews can continue.
 """
 
 from __future__ import annotations
@@ -10,7 +10,6 @@ import time
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from functools import lru_cache
 from math import ceil, floor
 
 from scenivid.engine.build import Request, plan_on_host
@@ -28,8 +27,11 @@ from scenivid.video.reading.reader import VideoReader
 
 _CHECKPOINTS = 24
 """Checkpoints that stay in memory; each has the planes of a frame."""
-_CUT_SEARCH_S = 2
-"""Seconds that are searched for a cut at a time, backwards. A shorter lead-in needs no search."""
+_CHECKPOINTS_PER_KEY = 16
+"""Those of one source and its settings. They are spread evenly, so that scrubbing back repeats little."""
+_CUT_SEARCH_S = 2.5
+"""Seconds that are searched for a cut at a time, backwards. A shorter lead-in needs no search. It divides the
+timeline's `CUT_CHUNK_S`, so that what the timeline has searched isn't decoded again."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -44,12 +46,54 @@ class _Checkpoint:
     analyser: list[object]
 
 
+class _Analysis:
+    """An open reader with its analyser. It outlasts a slice, since a seek can take longer than one."""
+
+    def __init__(
+        self, source: SourceFile, request: Request, key: Hashable, start: Fraction, last: _Checkpoint | None
+    ) -> None:
+        """Begin at `start`, which is the time of `last` if there is one."""
+        self.last = last
+        self._key = key
+        self._began_s = last.began_s if last else start
+        self._reader = open_at(source, start or None)
+        request, self._clips = _read_as_run(self._reader, request, source.still)
+        self._analyser = ShotAnalyser(request)
+        if last is not None:
+            self._analyser.restore(last.analyser)
+            next(self._clips)
+
+    def advance(self, time_s: Fraction, cut_s: Fraction, deadline: float) -> _Checkpoint:
+        """Analyse up to `time_s`. Once the frame at `cut_s` is passed, stop at the deadline."""
+        self.last = None  # after an error, it can't continue
+        shot = ShotState()
+        for clip in self._clips:
+            shot = self._analyser.step(clip)
+            reached_s = clip.pts[0] - self._reader.info.start
+            if reached_s >= time_s or (reached_s > cut_s and time.monotonic() > deadline):
+                time_s = min(time_s, reached_s)
+                break
+        self.last = _Checkpoint(self._key, self._began_s, time_s, shot, self._analyser.state())
+        return self.last
+
+    def close(self) -> None:
+        self._reader.close()
+
+
 class LeadIn:
     """Finds the `ShotState` that a run has at a frame. It is not thread-safe."""
 
     def __init__(self, models: ModelCache) -> None:
         self._models = models
         self._checkpoints: list[_Checkpoint] = []
+        """From the least to the most recently used."""
+        self._analysis: _Analysis | None = None
+
+    def close(self) -> None:
+        """Close the source of an unfinished analysis. Its checkpoints stay."""
+        if self._analysis is not None:
+            self._analysis.close()
+            self._analysis = None
 
     def follow(
         self, source: SourceFile, time_s: Fraction, settings: StylizeSettings, deadline: float | None
@@ -72,7 +116,7 @@ class LeadIn:
             last = self._advance(source, request, key, last, time_s, deadline)
         if last is None:
             return ShotState(), 0.0
-        self._checkpoints = [*(one for one in self._checkpoints if one is not last), last][-_CHECKPOINTS:]
+        self._remember(last)
         if last.time_s < time_s:
             return ShotState(), float((last.time_s - last.began_s) / (time_s - last.began_s))
         return last.shot, 1.0
@@ -93,20 +137,22 @@ class LeadIn:
         if (before_cut := cut_s - CUT_HISTORY / Fraction(source.rate_hz)) > start:
             start = before_cut
             last = None
-        with open_at(source, start or None) as reader:
-            request, clips = _read_as_run(reader, request, source.still)
-            analyser = ShotAnalyser(request)
-            shot = ShotState()
-            if last is not None:
-                analyser.restore(last.analyser)
-                next(clips)
-            for clip in clips:
-                shot = analyser.step(clip)
-                reached_s = clip.pts[0] - reader.info.start
-                if reached_s >= time_s or (reached_s > cut_s and time.monotonic() > deadline):
-                    time_s = min(time_s, reached_s)
-                    break
-        return _Checkpoint(key, last.began_s if last else start, time_s, shot, analyser.state())
+        if last is None or self._analysis is None or self._analysis.last is not last:
+            self.close()
+            self._analysis = _Analysis(source, request, key, start, last)
+        last = self._analysis.advance(time_s, cut_s, deadline)
+        if last.time_s == time_s:
+            self.close()
+        return last
+
+    def _remember(self, used: _Checkpoint) -> None:
+        """Keep a checkpoint. If its key has too many, drop the one that leaves the smallest gap."""
+        kept = [*(one for one in self._checkpoints if one is not used), used]
+        row = sorted((one for one in kept if one.key == used.key), key=lambda one: one.time_s)
+        if len(row) > _CHECKPOINTS_PER_KEY:
+            inner = (index for index in range(1, len(row) - 1) if row[index] is not used)
+            kept.remove(row[min(inner, key=lambda index: row[index + 1].time_s - row[index - 1].time_s)])
+        self._checkpoints = kept[-_CHECKPOINTS:]
 
 
 def _analysis_settings(settings: StylizeSettings, time_s: Fraction) -> StylizeSettings:
@@ -150,16 +196,10 @@ def _last_cut(source: SourceFile, start: Fraction, end: Fraction, deadline: floa
     """The time of the last cut up to `end`, or else `start`; None if the deadline passes first."""
     if end - start <= _CUT_SEARCH_S:
         return start
-    version = stat_digest(source.path)
     for index in reversed(range(floor(start / _CUT_SEARCH_S), ceil(end / _CUT_SEARCH_S))):
         if time.monotonic() > deadline:
             return None
-        if cuts := [cut for cut in _cuts(source, version, index) if start < cut <= round(float(end), 6)]:
+        found = cuts_between(source, index * _CUT_SEARCH_S, (index + 1) * _CUT_SEARCH_S)
+        if cuts := [cut for cut in found if start < cut <= round(float(end), 6)]:
             return Fraction(cuts[-1])
     return start
-
-
-@lru_cache(maxsize=2**16)
-def _cuts(source: SourceFile, version: str, index: int) -> list[float]:
-    """The cuts in one search interval. `version` only keys the cache."""
-    return cuts_between(source, index * _CUT_SEARCH_S, (index + 1) * _CUT_SEARCH_S)

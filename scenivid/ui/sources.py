@@ -182,6 +182,20 @@ def cuts_between(source: SourceFile, start: float, end: float) -> list[float]:
         raise ConfigError(f"end must be after start, by at most {MAX_CUT_SEARCH_S:g} seconds")
     if source.still or (source.duration is not None and start >= source.duration):
         return []
+    searched = _searched_ranges(source.path)
+    for (first, last), cuts in searched.copy().items():  # other threads add to it
+        if first <= start and end <= last:
+            return [time for time in cuts if start < time <= end]
+    return searched.setdefault((start, end), _search_cuts(source, start, end))
+
+
+@cached_by_file
+def _searched_ranges(path: Path) -> dict[tuple[float, float], list[float]]:
+    """The cuts in each range of a file that has been searched; the caller fills it."""
+    return {}
+
+
+def _search_cuts(source: SourceFile, start: float, end: float) -> list[float]:
     frame_s = 1 / max(source.rate_hz, 1.0)
     first = max(0.0, start - CUT_HISTORY * frame_s)
     detector, times = CutDetector(), []

@@ -92,6 +92,7 @@ class StillRenderer:
             thumbnail: ThreadPoolExecutor(count, "scenivid-stills") for thumbnail, count in _THREADS.items()
         }
         self._lock = PriorityLock()
+        self._is_closed = False
         self._models = ModelCache(_CACHED_STYLES)
         self._lead_in = LeadIn(self._models)
         self._frames: OrderedDict[Hashable, Clip] = OrderedDict()
@@ -119,8 +120,11 @@ class StillRenderer:
 
     def close(self) -> None:
         """Cancel the pending stills; the one being rendered is finished."""
+        self._is_closed = True
         for threads in self._threads.values():
             threads.shutdown(wait=False, cancel_futures=True)
+        with self._lock.hold():
+            self._lead_in.close()
 
     def still(
         self,
@@ -198,7 +202,7 @@ class StillRenderer:
                     except InputError:  # an earlier frame is damaged, so no run gets this far
                         return ShotState(), 1.0
             wait_s -= time.monotonic() - began
-            if done == 1 or wait_s <= 0:
+            if done == 1 or wait_s <= 0 or self._is_closed:
                 return shot, done
             thumbnail = True  # a long analysis has the lowest priority
 

@@ -5,6 +5,7 @@ import json
 from contextvars import copy_context
 from dataclasses import replace
 from fractions import Fraction
+from unittest.mock import Mock
 
 import av
 import cv2
@@ -22,7 +23,7 @@ from scenivid.perception.sky import Detection
 from scenivid.progress import Meter
 from scenivid.ui import lead_in
 from scenivid.ui.choices import Choices, exact_time
-from scenivid.ui.sources import SourceFile, cached_probe
+from scenivid.ui.sources import SourceFile, cached_probe, cuts_between
 from scenivid.ui.stills import StillRenderer
 from scenivid.ui.work.preview import frame_file, render_preview
 
@@ -126,7 +127,20 @@ def test_an_analysis_in_slices_gives_the_same_and_sliders_do_not_repeat_it(sourc
     assert slices[-1].after == StillRenderer("cpu").still("me", source, 0.4, CHOICES).after
 
 
-def test_earlier_shots_are_not_analysed(source, steps):
+def test_a_long_analysis_opens_its_source_once_and_scrubbing_back_repeats_little(source, steps, monkeypatch):
+    monkeypatch.setattr(lead_in, "_CHECKPOINTS_PER_KEY", 5)
+    monkeypatch.setattr(lead_in, "_CHECKPOINTS", 5)
+    monkeypatch.setattr(lead_in, "open_at", opened := Mock(wraps=lead_in.open_at))
+    stills = StillRenderer("cpu")
+    slices = [stills.follow_shot(source, 2.0, CHOICES, {}, 1e-9)[1] for _ in range(20)]
+    assert slices[-2] < slices[-1] == 1 and opened.call_count == 1
+    steps.clear()
+    assert stills.follow_shot(source, 1.4, CHOICES, {}, 1e3)[1] == 1 and len(steps) < 8
+
+
+def test_earlier_shots_are_not_analysed_and_the_cuts_of_the_timeline_are_reused(source, steps, monkeypatch):
+    assert cuts_between(source, 0, 5) == [CUT / 10]
+    monkeypatch.delattr("scenivid.ui.sources._search_cuts")
     StillRenderer("cpu").follow_shot(source, (CUT + 2) / 10, CHOICES, {}, 1e3)
     assert CUT - lead_in.CUT_HISTORY <= steps[0] < CUT and steps[-1] == CUT + 2
 
