@@ -1,6 +1,8 @@
 """`--keep-face`, with a stand-in for the tracker that takes red and green discs for faces."""
 
+from dataclasses import replace
 from fractions import Fraction
+from functools import partial
 from types import SimpleNamespace
 
 import av
@@ -8,12 +10,15 @@ import cv2
 import numpy as np
 import pytest
 
+from scenivid.cluster.pool import InlinePool
+from scenivid.cluster.split import stylize_in_parts
 from scenivid.effects.people import layer
-from scenivid.engine import StylizeSettings, kept_faces, stylize
+from scenivid.engine import StylizeSettings, kept_faces, session, stylize
 from scenivid.engine.face_point import FacePoint
 from scenivid.engine.stream import FrameStylizer
 from scenivid.errors import ConfigError
 from scenivid.stages.composite import stage
+from scenivid.stages.shots import SegmentLengths
 
 RED, GREEN = 0, 1
 CUTS = (3, 15)
@@ -46,9 +51,10 @@ def drawn(tmp_path, monkeypatch):
             one.number for one in people._select(scene, find_discs(scene.source))
         ]
 
-    def run(*points, **options):
+    def run(*points, render=stylize, **options):
+        seen.clear()
         settings = StylizeSettings("none", **{"faces": "anime", **options}, keep_face=points)
-        return seen, stylize(tmp_path / "in.mkv", tmp_path / "out.mkv", settings).notes
+        return seen, render(tmp_path / "in.mkv", tmp_path / "out.mkv", settings).notes
 
     for module in stage, kept_faces:
         monkeypatch.setattr(module, "face_models", lambda notes: object())
@@ -62,6 +68,26 @@ def drawn(tmp_path, monkeypatch):
 def test_a_face_is_kept_before_and_after_its_frame_but_not_beyond_its_shot(drawn):
     seen, _ = drawn("50%,25%@1")
     assert seen == {index: [GREEN] if index in range(*CUTS) else [RED, GREEN] for index in range(18)}
+
+
+def stop_and_resume(source, output, settings):
+    def stop(done, _):
+        if done > 6:
+            raise KeyboardInterrupt
+
+    settings = replace(settings, resume=True, serial=True)
+    with pytest.raises(KeyboardInterrupt):
+        stylize(source, output, settings, stop)
+    with pytest.raises(ConfigError, match=r"keep.face was"):
+        stylize(source, output, replace(settings, keep_face=None))
+    return stylize(source, output, settings)
+
+
+@pytest.mark.parametrize("render", [stop_and_resume, partial(stylize_in_parts, pool=InlinePool())])
+def test_a_resumed_run_and_workers_keep_the_same_faces(drawn, monkeypatch, render):
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(4, 2))
+    seen, _ = drawn("27%,25%", "50%,75%@1.6", start=Fraction(4, 10), render=render)
+    assert seen == {index: [GREEN] if index < CUTS[1] else [RED] for index in range(4, 18)}
 
 
 def test_several_faces_are_kept_and_their_time_defaults_to_the_start(drawn):

@@ -1,6 +1,7 @@
-"""Each control through preview, estimate and render, with the real engine. Faces would need a download."""
+"""Each control through preview, estimate and render, with the real engine."""
 
 import io
+from contextlib import contextmanager
 from fractions import Fraction
 from pathlib import Path
 
@@ -9,9 +10,12 @@ import numpy as np
 import pytest
 from pages import PATIENCE_MS, SCREENS, bring, needs_browser, options_sheet, paint, saved, sync_api, until
 from PIL import Image
+from servers import ROOT
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.ui import server as server_module
+from scenivid.video.open import probe
+from scenivid.weights.wheel import FACES
 
 pytestmark = [pytest.mark.slow, needs_browser]
 expect = sync_api.expect
@@ -57,22 +61,38 @@ def clip(tmp_path_factory):
 
 
 @pytest.fixture(params=SCREENS)
-def page(request, browser, server, clip, wrong):
+def empty_page(request, browser, server, wrong):
     def skip_thumbnails(route):
         is_thumbnail = route.request.post_data_json.get("thumbnail")
         route.fulfill(body=blank.getvalue()) if is_thumbnail else route.continue_()
 
     Image.new("RGB", (8, 8)).save(blank := io.BytesIO(), "JPEG")
-    with browser.new_context(viewport=SCREENS[request.param], reduced_motion="reduce") as context:
+    with browser.new_context(
+        viewport=SCREENS[request.param], reduced_motion="reduce", base_url=server.address
+    ) as context:
         page = context.new_page()
         page.set_default_timeout(PATIENCE_MS)
         page.on("response", lambda response: response.status < 400 or wrong.append(response.url))
         page.route("**/api/stills", skip_thumbnails)
-        page.route("**/api/models/faces", lambda route: route.fulfill(json={"state": "failed"}))
-        page.goto(server.address)
-        bring(page, clip)
-        page.get_by_role("button", name="Turn off anime faces").click()
         yield page
+
+
+@pytest.fixture
+def page(empty_page, clip):
+    """With the clip, in `anime` without faces, whose models would need a download."""
+    empty_page.route("**/api/models/faces", lambda route: route.fulfill(json={"state": "failed"}))
+    empty_page.goto("./")
+    bring(empty_page, clip)
+    empty_page.get_by_role("button", name="Turn off anime faces").click()
+    return empty_page
+
+
+def open_in_cel(page, clip):
+    """Open a clip as a user who last chose `cel`, which loads no model but its own."""
+    page.add_init_script("localStorage['scenivid-dials'] = JSON.stringify({ style: 'cel', dials: {} })")
+    page.goto("./")
+    bring(page, clip)
+    expect(page.get_by_role("radio", name="cel")).to_be_checked()
 
 
 def preview(page):
@@ -92,17 +112,9 @@ def test_each_control_changes_the_preview_or_says_why_not_and_reaches_the_render
     with options_sheet(page):
         page.get_by_text("Advanced").click()
         for role, name, option, value in CONTROLS:
-
-            def is_estimate(response, option=option, value=value):
-                if not response.url.endswith("/estimate"):
-                    return False
-                sent = response.request.post_data_json[option]
-                return sent is not None and value in (None, sent)
-
             before = preview(page)
-            with page.expect_response(is_estimate) as estimate:
+            with estimated(page, option, value):
                 operate(page, role, name, tmp_path / "image.png" if role == "file" else value)
-            assert estimate.value.json()["seconds"] > 0
             if option in HINTS:
                 expect(page.locator(".messages")).to_contain_text(HINTS[option])
             else:
@@ -113,6 +125,79 @@ def test_each_control_changes_the_preview_or_says_why_not_and_reaches_the_render
     assert expected.items() <= job["settings"].items()
     page.get_by_role("radio", name="cel").check()
     expect(page.get_by_label("Line width")).to_have_count(0)
+
+
+def test_size_and_hdr_say_that_they_act_on_the_file_and_do(empty_page, tmp_path):
+    page = empty_page
+    open_in_cel(page, hlg_clip(tmp_path / "hlg.mkv"))
+    with options_sheet(page):
+        with estimated(page, "size", "360p"):
+            operate(page, "combobox", "Size", "360")
+        expect(page.locator(".messages")).to_contain_text("saved file")
+        page.get_by_text("Advanced").click()
+        with estimated(page, "hdr", "keep"):
+            operate(page, "checkbox", "Keep HDR", True)
+        expect(page.locator(".messages")).to_contain_text("saved file")
+    expect(page.locator(".estimate")).to_contain_text("360 × 360")
+    assert preview(page).std() > 10
+    paint(page)
+    info = probe(saved(page, page.get_by_role("link", name="Save video"), tmp_path))
+    assert (info.width, info.height, info.color) == (360, 360, probe(tmp_path / "hlg.mkv").color)
+
+
+@pytest.mark.skipif(not FACES.is_cached, reason="needs `scenivid weights fetch faces`")
+def test_face_strength_and_a_tapped_face_change_the_preview_and_the_render(empty_page, tmp_path):
+    page = empty_page
+    with Image.open(ROOT / "tests" / "effects" / "portraits.jpg") as portraits:
+        write_clip(tmp_path / "faces.mp4", portraits.resize((480, 240)))
+    open_in_cel(page, tmp_path / "faces.mp4")
+    plain = preview(page)
+    with options_sheet(page):
+        with estimated(page, "faces", "anime"):
+            operate(page, "checkbox", "Anime faces", True)
+        strong = preview(page)
+        page.get_by_text("Advanced").click()
+        with estimated(page, "face_strength", 0.3):
+            operate(page, "slider", "Face strength", 0.3)
+        weak = preview(page)
+        page.get_by_role("button", name="Keep a face").click()
+    with estimated(page, "keep_face", None):
+        page.get_by_label("Leave face 2 undrawn").click()
+    is_right = np.arange(96) >= 48
+    for image in preview(page), result(page, tmp_path):
+        for expected, other, side in (weak, strong, ~is_right), (plain, weak, is_right):
+            changed = (abs(expected - other).max(axis=2) >= 24) & side
+            assert changed.mean() > 0.002
+            assert abs(image - expected)[changed].mean() < abs(image - other)[changed].mean()
+
+
+def write_clip(path, image, **codec):
+    with av.open(str(path), "w") as file:
+        stream = file.add_stream("libx264", 24, {"crf": "8"}, width=image.width, height=image.height, **codec)
+        for _ in range(2):
+            file.mux(stream.encode(av.VideoFrame.from_image(image)))
+        file.mux(stream.encode())
+    return path
+
+
+def hlg_clip(path):
+    tags = {"color_primaries": 9, "color_trc": 18, "colorspace": 9, "color_range": 1}
+    return write_clip(path, Image.radial_gradient("L").resize((384, 384)), pix_fmt="yuv420p10le", **tags)
+
+
+@contextmanager
+def estimated(page, option, value):
+    """Wait until the time is estimated with this value of an option; None stands for any."""
+
+    def is_estimate(response):
+        if not response.url.endswith("/estimate"):
+            return False
+        sent = response.request.post_data_json[option]
+        return sent is not None and value in (None, sent)
+
+    with page.expect_response(is_estimate) as estimate:
+        yield
+    assert estimate.value.json()["seconds"] > 0
 
 
 def operate(page, role, name, value):
