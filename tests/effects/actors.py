@@ -9,7 +9,7 @@ import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people import face as mesh
-from scenivid.effects.people import head, landmarks, layer, tracking
+from scenivid.effects.people import head, landmarks, layer, placement, tracking
 from scenivid.effects.people.detection import Detection
 from scenivid.effects.people.geometry import ellipse, rotation
 from scenivid.effects.scene import Scene
@@ -129,8 +129,8 @@ class Studio:
         monkeypatch.setattr(tracking, "search_nearby", self.detect)
         monkeypatch.setattr(head, "brighten", lambda crop: crop)  # `parser` knows exact colours
         monkeypatch.setattr(landmarks, "locate", self.locate)
-        monkeypatch.setattr(tracking, "locate", self.locate)
-        monkeypatch.setattr(tracking, "with_eyes", self.with_eyes)
+        monkeypatch.setattr(placement, "locate", self.locate)
+        monkeypatch.setattr(placement, "with_eyes", self.with_eyes)
 
     def scene(self, *actors, cut=False, grain=0, retouch=None):
         self.actors = actors

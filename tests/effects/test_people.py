@@ -11,12 +11,13 @@ from actors import HAIR, WALL, Actor, Studio
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.cel import Cel, stroke
-from scenivid.effects.people.detection import tiles_due
+from scenivid.effects.people.detection import is_worth_searching, tiles_due
 from scenivid.effects.people.geometry import View, follow
 from scenivid.effects.people.landmarks import with_eyes
 from scenivid.effects.people.layer import People
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.imaging.colour import RGB_MATRIX
+from scenivid.perception.matte import Matte
 from scenivid.perception.people_parser import ANIMAL, FACE, FACIAL_HAIR
 
 SKINS = [(0.95, 0.8, 0.72), (0.72, 0.5, 0.36), (0.33, 0.21, 0.16)]
@@ -26,6 +27,12 @@ CHEEK, NECK, CHEST = (108, 82), (160, 100), (190, 100)
 @pytest.fixture
 def studio(monkeypatch):
     return Studio(monkeypatch)
+
+
+@pytest.fixture
+def no_coasting(monkeypatch):
+    """Measure every frame, for scripts in which the models' answer changes while the image doesn't."""
+    monkeypatch.setattr("scenivid.effects.people.tracking._COASTING_FRAMES", 0)
 
 
 def people(studio):
@@ -138,6 +145,7 @@ def test_a_face_without_landmarks_gets_flat_skin_and_keeps_its_own_eyes(studio):
         assert scene.result.luma[y - 1 : y + 2, x - 3 : x + 4].max() < 0.3
 
 
+@pytest.mark.usefixtures("no_coasting")
 def test_a_track_outlasts_its_mesh_and_keeps_its_character(studio):
     layer, traits = people(studio), []
     for frame in range(50):
@@ -150,6 +158,7 @@ def test_a_track_outlasts_its_mesh_and_keeps_its_character(studio):
 
 
 @pytest.mark.parametrize("rate", [24, 60])
+@pytest.mark.usefixtures("no_coasting")
 def test_features_hand_over_in_a_quarter_of_a_second_and_never_in_one_frame(studio, rate):
     layer, amounts = people(studio), []
     for frame in range(rate // 4 + 3):
@@ -161,6 +170,7 @@ def test_features_hand_over_in_a_quarter_of_a_second_and_never_in_one_frame(stud
     assert left[rate // 8] > 0.3 and left[rate // 4] < 0.05
 
 
+@pytest.mark.usefixtures("no_coasting")
 def test_a_face_that_wavers_at_a_limit_hands_over_only_once(studio):
     layer, shown = people(studio), []
     for frame, presence in enumerate([9, 3, 9, 3, 0.5, 4, 0.5, 4]):
@@ -235,7 +245,7 @@ def test_teeth_are_white_however_little_of_them_shows(studio, teeth):
 def test_an_iris_keeps_its_hue_and_grey_stays_grey(studio, iris, strongest):
     actor = Actor(y=60, unit=75, iris=iris)
     x, y = actor.face.eyes[0, 16].astype(int)
-    colour = drawn(people(studio), studio, actor)[y + 3, x - 8]
+    colour = drawn(people(studio), studio, actor)[y + 7, x - 10]
     assert np.ptp(colour) < 0.04 if strongest is None else colour[strongest] > np.median(colour) + 0.05
 
 
@@ -289,6 +299,36 @@ def test_the_search_of_the_first_frame_is_repeated_one_tile_at_a_time(size):
     assert {tile.matrix.tobytes() for tiles in later for tile in tiles} == {
         tile.matrix.tobytes() for tile in tiles_due(size, 0, False)
     }
+
+
+def test_footage_without_skin_is_searched_at_a_cut_and_then_rarely():
+    planes = np.zeros((4, 9, 16), np.float32)
+    assert [frame for frame in range(60) if is_worth_searching(Matte(*planes), frame)] == [0, 32]
+    planes[:, 4, 4] = 0.3
+    assert is_worth_searching(Matte(*planes), 8) and is_worth_searching(None, 8)
+
+
+@pytest.mark.parametrize("skin", SKINS)
+@pytest.mark.parametrize("blink", [6, 7, 8])
+def test_a_steady_face_skips_the_models_but_not_a_blink(studio, skin, blink):
+    layer = people(studio)
+    skipped = 0
+    for frame in range(blink):
+        drawn(layer, studio, Actor(90 + frame, 70, 55, skin=skin))
+        skipped += layer.tracks[0].is_unchanged
+    drawn(layer, studio, Actor(90 + blink, 70, 55, skin=skin, opened=(0.1, 0.1)))
+    assert skipped >= blink / 2 and not character(layer).expression.eyes.any()
+
+
+def test_a_moustache_that_the_parser_hardly_sees_is_drawn(studio, monkeypatch):
+    monkeypatch.setattr("scenivid.effects.people.traits._facial_hair", lambda head: -2.0)
+    lips = []
+    for wears in ("", "moustache"):
+        scene = studio.scene(Actor(wears=wears), cut=True)
+        scene.result.luma[110:122, 85:115] = scene.result.luma[CHEEK]  # the style lost it
+        people(studio)(scene)
+        lips.append(scene.result.luma[113:119, 104:108].mean())
+    assert lips[1] < 0.9 * lips[0]
 
 
 def test_two_people_side_by_side_keep_their_own_skins(monkeypatch):

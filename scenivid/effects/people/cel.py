@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
+from functools import cached_property
 
 import cv2
 import numpy as np
@@ -15,6 +16,7 @@ from scenivid.effects.people.geometry import Array, View, compose, invert, map_p
 from scenivid.imaging.filters import gradient
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import halve, resize
+from scenivid.motion.sampler import ALONG_FLOW
 
 _LARGE = 24_000
 """Shapes get 16 samples a pixel, or 4 from this many pixels on. OpenCV's own anti-aliasing widens lines."""
@@ -28,7 +30,8 @@ _SHIFT = 4
 _FAR = 6  # the largest distance from an edge that matters, in pixels
 _INVISIBLE = 0.01  # paint of a lower opacity is skipped
 _CHROMA_POWER = 0.6  # a shadow loses less chroma than luma
-_PEN = 0.026  # the width of an ordinary line, in head units
+_PEN = 0.019  # the width of an ordinary line, in head units
+_PEN_PX = 0.6  # added to it, so that smaller faces are bolder
 _THINNEST_PX = 1.35  # its least width; a thinner line turns grey
 
 
@@ -94,6 +97,12 @@ class Cel:
         """The same, with paint confined to a mask as well."""
         return replace(self, clip=mask if self.clip is None else mask * self.clip)
 
+    def within(self, points: Array, margin: float) -> Cel:
+        """The same, confined to a rectangle around points, which saves computing masks elsewhere."""
+        corners = points[:, None] + margin * np.array([(-1, -1), (-1, 1), (1, -1), (1, 1)])
+        left, top, right, bottom = self._box(map_points(self.matrix, corners.reshape(-1, 2))) or (0, 0, 0, 0)
+        return self.clipped(Mask(left, top, np.ones((bottom - top, right - left), np.float32)))
+
     def through(self, matrix: Array) -> Cel:
         """The same with other coordinates, which `matrix` maps to the present ones."""
         return replace(self, matrix=compose(self.matrix, matrix))
@@ -119,7 +128,7 @@ class Cel:
         half = replace(self.canvas, luma=halve(self.canvas.luma))
         return Cel(half, compose(np.array([[0.5, 0, -0.25], [0, 0.5, -0.25]]), self.matrix))
 
-    @property
+    @cached_property
     def pixel(self) -> float:
         """The side of a pixel in the present coordinates."""
         return 1 / View(self.matrix, self.canvas.size).scale
@@ -127,7 +136,7 @@ class Cel:
     @property
     def pen(self) -> float:
         """The width of an ordinary line, if the present coordinates are a head's."""
-        return max(_PEN, _THINNEST_PX * self.pixel)
+        return max(_PEN + _PEN_PX * self.pixel, _THINNEST_PX * self.pixel)
 
     def read(self, view: View) -> Array:
         """The frame as RGB on a grid that is given in the present coordinates."""
@@ -152,26 +161,21 @@ class Cel:
 
     def image(self, plane: Array) -> Mask:
         """The positive part of a float32 plane whose pixels are the present coordinates, on the frame."""
-        x, y, width, height = cv.boundingRect((plane > 0).view(np.uint8))
-        corners = [(column, row) for column in (x - 1, x + width) for row in (y - 1, y + height)]
-        if not width or (box := self._box(map_points(self.matrix, corners))) is None:
-            return Mask()
-        left, top, right, bottom = box
-        to_plane = compose(invert(self.matrix), np.array([[1, 0, left], [0, 1, top]]))
-        size = bottom - top, right - left
-        return Mask(left, top, warp_affine(plane, to_plane, size, cv2.BORDER_CONSTANT))
+        box = self._box_of(plane > 0)
+        return Mask() if box is None else Mask(*box[:2], self._resample(plane, box))
 
-    def region(self, plane: Array) -> Mask:
-        """The coverage of the area in which a smooth plane is positive, with a crisp edge at any size."""
-        distance = (plane / (gradient(plane) + 1e-4)).clip(-_FAR, _FAR)
+    def region(self, distance: Array) -> Mask:
+        """The coverage of the area inside an `edge_distance`, with a crisp edge at any size."""
         mask = self.image(0.5 + distance / (_RAMP * self.pixel))
         np.clip(mask.values, 0, 1, out=mask.values)
         return mask
 
     def paint(self, mask: Mask, colour: ArrayLike, opacity: float = 1.0) -> None:
         """Lay an RGB colour over the frame."""
-        planes = self.canvas.from_rgb @ np.asarray(colour) * (1, self.saturation, self.saturation)
-        self._tint(mask, opacity, np.array([(0, 0, value) for value in planes.tolist()], np.float32))
+        luma, blue, red = self.canvas.from_rgb.dot(colour).tolist()
+        matrix = np.zeros((3, 3), np.float32)
+        matrix[:, 2] = luma, blue * self.saturation, red * self.saturation
+        self._tint(mask, opacity, matrix)
 
     def multiply(self, mask: Mask, colour: ArrayLike, opacity: float = 1.0) -> None:
         """Darken whatever paint is there, about as a filter of this RGB colour would."""
@@ -189,6 +193,29 @@ class Cel:
         if opacity >= _INVISIBLE:
             self.fill(stroke(path, widths, self.pen), colour, opacity)
 
+    def warp(self, shifts: Array) -> None:
+        """Fetch each pixel from where a field points, [2, h, w], whose pixels are the present coordinates."""
+        if (box := self._box_of(shifts.any(0))) is None:
+            return
+        left, top, right, bottom = box
+        in_pixels = np.tensordot(self.matrix[:, :2].astype(np.float32), shifts, 1)
+        flow = [self._resample(plane, box) for plane in in_pixels]
+        for planes, step in ([self.canvas.luma], 1), (self.canvas.chroma, self.canvas.step):
+            u, v = flow if step == 1 else (halve(plane) / step for plane in flow)
+            for plane in planes:
+                region = plane[top // step : bottom // step, left // step : right // step]
+                region[:] = cv.remap(region, u, v, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE)
+
+    def _resample(self, plane: Array, box: Box) -> Array:
+        left, top, right, bottom = box
+        to_plane = compose(invert(self.matrix), np.array([[1, 0, left], [0, 1, top]]))
+        return warp_affine(plane, to_plane, (bottom - top, right - left), cv2.BORDER_CONSTANT)
+
+    def _box_of(self, marked: Array) -> Box | None:
+        x, y, width, height = cv.boundingRect(marked.view(np.uint8))
+        corners = [(column, row) for column in (x - 1, x + width) for row in (y - 1, y + height)]
+        return self._box(map_points(self.matrix, corners)) if width else None
+
     def _tint(self, mask: Mask, opacity: float, matrix: Array) -> None:
         mask = mask if self.clip is None else mask * self.clip
         if mask.values.size and opacity >= _INVISIBLE:
@@ -204,6 +231,11 @@ class Cel:
         return self.canvas.aligned((left, top, right, bottom)) if left < right and top < bottom else None
 
 
+def edge_distance(plane: Array) -> Array:
+    """The signed distance from where a smooth plane crosses one half, in its pixels."""
+    return np.asarray(((plane - 0.5) / (gradient(plane) + 1e-4)).clip(-_FAR, _FAR))
+
+
 def stroke(path: Array, widths: Sequence[float], scale: float = 1.0) -> Array:
     """The outline of a brush stroke along `path`, [n, 2], whose width passes through `widths` · `scale`."""
     tangents = np.empty_like(path)
@@ -212,8 +244,8 @@ def stroke(path: Array, widths: Sequence[float], scale: float = 1.0) -> Array:
     tangents[-1] = path[-1] - path[-2]
     lengths = np.hypot(tangents[:, 0], tangents[:, 1]) + 1e-9
     travelled = lengths.cumsum() - lengths[0]
-    width = np.interp(travelled / travelled[-1] * (len(widths) - 1), range(len(widths)), widths) * scale
-    side = tangents[:, ::-1] * [1, -1] * (width / 2 / lengths)[:, None]
+    width = np.interp(travelled * ((len(widths) - 1) / travelled[-1]), np.arange(len(widths)), widths)
+    side = tangents[:, ::-1] * (scale / 2, -scale / 2) * (width / lengths)[:, None]
     return between(path + side, path - side)
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
@@ -11,6 +11,7 @@ from scenivid.effects.people.expression import Expression, measure_expression
 from scenivid.effects.people.fader import Fader
 from scenivid.effects.people.geometry import Array, mix
 from scenivid.effects.people.head import Head, parser_view, regrid
+from scenivid.effects.people.jaw import Jaw
 from scenivid.effects.people.matte import SkinMatte, measure_matte
 from scenivid.effects.people.tracking import FaceTrack
 from scenivid.effects.people.traits import FaceTraits, update_traits
@@ -18,8 +19,10 @@ from scenivid.effects.people.visibility import Visibility, check_visibility
 from scenivid.imaging.filters import ramp, ramps
 
 _BEARD = (-2.0, -1.1)  # `FaceTraits.whiskers` to lose a beard and to get one; shadows have less
-_CLOSE_UP_FROM = 160  # `Face.unit`
-_CLOSE_UP_UNTIL = 120
+_CLOSE_UP_FROM = 110  # `Face.unit`
+_CLOSE_UP_UNTIL = 90
+_MATTE_FRAMES = 4  # the age at which a matte is measured again
+_MATTE_SLACK = 0.04  # or when a landmark has moved this far on its grid, in head units
 _PARSER_CHANGE = (-0.3, 0.8)
 """Ramp of a new result's weight. A small change is the parser's noise, and a large one is motion."""
 
@@ -44,6 +47,10 @@ class Character:
     beard: Fader
     expression: Expression
     matte: SkinMatte
+    matte_age: int
+    """Frames since the matte was measured."""
+    jaw: Jaw
+    """The one that is drawn. It follows that of the matte."""
     prominence: float
     """As in `Cel`."""
     close_up: bool
@@ -78,13 +85,9 @@ def update_character(
     before: Character | None, track: FaceTrack, head: Head, visibility: Visibility, step: float
 ) -> Character:
     """The character after one more frame. While the landmarks are in doubt, it keeps its expression."""
-    if (
-        before is not None
-        and track.is_unchanged
-        and before.visibility == visibility
-        and before.beard.is_settled
-    ):
-        return before
+    settled = before if before and before.visibility == visibility and before.beard.is_settled else None
+    if settled and track.is_unchanged:
+        return settled if track.held else _keep_matte(settled)
     is_placed = any(part.on for part in visibility.features)
     known = before if before is not None and before.is_known else None
     if before is None or is_placed:
@@ -95,14 +98,33 @@ def update_character(
         expression = before.expression
     whiskers = ramp(traits.whiskers, *_BEARD)
     beard = known.beard.follow(whiskers, step) if known else Fader().follow(whiskers, 1.0)
+    if settled and settled.beard == beard and _matte_still_fits(settled, track, head):
+        return replace(_keep_matte(settled), traits=traits, expression=expression)
     previous = before.matte.moved(head.grid, track.slip) if before and before.visibility.skin.level else None
+    matte = measure_matte(head, visibility, beard.level, previous)
     return Character(
         visibility=visibility,
         traits=traits,
         is_known=is_placed or known is not None,
         beard=beard,
         expression=expression,
-        matte=measure_matte(head, visibility, beard.level, previous),
+        matte=matte,
+        matte_age=0,
+        jaw=before.jaw.approach(matte.jaw) if before and before.visibility.jaw_level else matte.jaw,
         prominence=track.precise.level,
         close_up=head.face.unit > (_CLOSE_UP_UNTIL if before and before.close_up else _CLOSE_UP_FROM),
     )
+
+
+def _keep_matte(before: Character) -> Character:
+    return replace(before, matte_age=before.matte_age + 1, jaw=before.jaw.approach(before.matte.jaw))
+
+
+def _matte_still_fits(before: Character, track: FaceTrack, head: Head) -> bool:
+    """Whether the previous matte serves for one more frame. It moves with the head."""
+    is_recent = before.matte_age + 1 < _MATTE_FRAMES and not track.needs_parsing
+    is_same_grid = (
+        track.slip is None and before.matte.grid == head.grid and before.prominence == track.precise.level
+    )
+    has_moved = abs(head.face.mesh - before.matte.mesh).max() > _MATTE_SLACK
+    return is_recent and is_same_grid and not has_moved and not head.thin_objects.any()

@@ -9,11 +9,15 @@ import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.geometry import Array, View
+from scenivid.perception.matte import Matte
 from scenivid.perception.people import FACE_SIDE, MESH_SIDE, YUNET_MULTIPLE, PeopleModels
 
-_YUNET_INTERVAL = 6  # frames between two searches of the whole frame
+_YUNET_INTERVAL = 8  # frames between two searches of the whole frame
+_IDLE_INTERVAL = 32  # the same while the subject matte shows no skin, which it can miss
+_SOME_SKIN = 0.15  # the matte's largest value from which it shows some
 _YUNET_SIDES = (640, 960)  # limits of the longer side, which is halved: YuNet needs faces of 12 pixels
 _TILE_INTERVAL = 2  # frames between two of BlazeFace's tiles, if there is no YuNet
+_SPARE_TILE_INTERVAL = 16  # the same beside YuNet, which misses only rotated and huge faces
 _SMALL_TILE = 0.42  # side of BlazeFace's tiles for small faces, as a fraction of the frame's longer side
 _TILE_OVERLAP = 1.1  # the tiles' total length divided by the frame's
 _NEARBY_UNITS = 6  # side of the square in which a lost face is looked for, in head units
@@ -46,6 +50,11 @@ class Detection:
         return View.square(self.centre, _MESH_VIEW * self.unit, MESH_SIDE, self.roll)
 
 
+def is_worth_searching(matte: Matte | None, frames: int) -> bool:
+    """Whether to call `search_frame`, `frames` into a shot. Footage without people is rarely searched."""
+    return matte is None or frames % _IDLE_INTERVAL == 0 or bool(matte.skin.max() > _SOME_SKIN)
+
+
 def search_frame(models: PeopleModels, source: Canvas, frames: int) -> list[Detection]:
     """The results of the searches that are due `frames` into a shot; best first."""
     found = search_tiles(models, source, tiles_due(source.size, frames, models.has_yunet))
@@ -75,7 +84,7 @@ def tiles_due(size: tuple[int, int], frames: int, has_yunet: bool) -> list[View]
 
     Both detectors find faces within about 45° of upright, and miss one that fills their input.
     """
-    turn, waiting = divmod(frames, _YUNET_INTERVAL if has_yunet else _TILE_INTERVAL)
+    turn, waiting = divmod(frames, _SPARE_TILE_INTERVAL if has_yunet else _TILE_INTERVAL)
     if waiting:
         return []
     middle = np.array(size[::-1]) / 2
@@ -90,6 +99,8 @@ def tiles_due(size: tuple[int, int], frames: int, has_yunet: bool) -> list[View]
         others += [View.square(np.array([x, y]), side, FACE_SIDE) for y in rows for x in columns]
     if turn == 0:
         return [whole, *others]
+    if has_yunet:
+        return [[whole, *others][turn % (len(others) + 1)]]
     return [others[(turn - turn // 3) % len(others)] if turn % 3 else whole]
 
 

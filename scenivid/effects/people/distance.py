@@ -14,13 +14,13 @@ class DistantFace:
 
     eye_scale: float = 1.16
     """The size of distant eyes, divided by that of close ones on the same head."""
-    eye_height: float = 1.18
+    eye_height: float = 1.14
     """A further factor of their height."""
     iris_radii: tuple[float, float] = (0.33, 0.48)
     """In eye widths. The iris fills most of the eye, which then reads as one dark shape."""
     lash: float = 0.22
     """The weight of the upper lid, in eye widths."""
-    units_px: tuple[float, float] = (44, 15)
+    units_px: tuple[float, float] = (110, 20)
     """The distance between the eyes at which a face begins to be distant, and at which it fully is."""
     detail_units_px: tuple[float, float] = (34, 44)
     """The same for fine strokes, such as creases and reflections, to be left out and to be drawn in full."""

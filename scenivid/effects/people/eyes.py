@@ -19,14 +19,15 @@ from scenivid.effects.people.visibility import growth_of, opacity_of
 from scenivid.imaging.filters import ramp
 
 # Proportions, as weights of 1, the filmed opening, age, lashes and glasses.
-_ANIME_WIDTH = np.array([1.25, 0.0, -0.13, 0.1, -0.12])  # in filmed eye widths
+_ANIME_WIDTH = np.array([1.33, 0.0, -0.14, 0.07, -0.16])  # in filmed eye widths
 _FILMED_HEIGHT = np.array([0.0, 1.15, 0.0, 0.0, 0.0])  # in drawn eye widths
-_ANIME_HEIGHT = np.array([0.15, 1.15, -0.15, 0.07, -0.06])
+_ANIME_HEIGHT = np.array([0.28, 0.75, -0.13, 0.11, -0.06])
 
+_WIDEST = 0.62  # in head units; eyes that are large already would crowd the nose
 _OPENINGS = (NARROWEST_EYE, 0.36)  # the range of filmed openings that is followed
 _FILMED_TILTS = (-0.04, 0.16)  # the same for `FaceTraits.eye_tilt`
 _DRAWN_TILTS = (-0.08, 0.14)
-_ANIME_SHIFT = np.array([0.015, 0.05])  # anime's eyes lie farther apart and lower, in head units
+_ANIME_SHIFT = np.array([0.03, 0.085])  # anime's eyes lie farther apart and lower, in head units
 
 # A turned head. Pairs are ramps of the yaw, in radians.
 _FAR_EYE = (0.2, 0.65)  # the far eye returns to its filmed width, and so stays inside the contour
@@ -53,9 +54,9 @@ _LAUGH = (0.2, 0.55)  # a ramp of the smile that arches closed eyes
 _LOWER_LID_SHUT = 0.45  # the share of its opening that the lower lid keeps in a blink
 
 # Lines, in eye widths.
-_LASH = (0.125, 0.17)  # for bare eyes and for heavy lashes
+_LASH = (0.145, 0.19)  # for bare eyes and for heavy lashes
 _LASH_WIDTHS = (0.15, 0.8, 1.0, 1.1, 1.25, 1.0)  # shares of that, from the inner corner outwards
-_SHUT_LASH = 0.75  # the share that a closed eye keeps
+_SHUT_LASH = 0.6  # the share that a closed eye keeps
 _LASH_FAN = 0.7  # how far the lashes lean away from the middle
 _BARE_WING = (0.06, 0.03)  # the tip of the line, from the outer corner
 _HEAVY_WING = (0.14, -0.05)
@@ -72,15 +73,15 @@ _LID_SHADOW = (0.72, 0.68, 0.76)  # a factor of RGB
 _LID_SHADOW_DEPTH = 0.26  # in eye heights
 
 _BROW_WIDTHS = (0.35, 0.95, 1, 1, 0.95, 0.85, 0.7, 0.45, 0.08)
-_BROW_WEIGHT = 0.9  # a share of the filmed thickness
+_BROW_WEIGHT = 0.75  # a share of the filmed thickness
 _THINNEST_BROW = 1.2  # in pens
-_BROW_INK = (0.5, 0.85)  # the ink that is mixed into the colour, close up and at a distance
+_BROW_INK = (0.6, 0.85)  # the ink that is mixed into the colour, close up and at a distance
 _BROW_LIFT = np.array([(0.025, 0.005, 0.015), (0.04, 0.025, 0.0), (-0.1, -0.02, 0.05), (0.07, 0.07, 0.03)])
 """How far a brow is drawn above the filmed one, in head units: at rest, smiling, frowning and surprised."""
 
 # The iris, in eye widths.
 _SMALL_IRIS = (0.22, 0.26)  # its radii
-_LARGE_IRIS = (0.31, 0.39)
+_LARGE_IRIS = (0.31, 0.42)
 _IRIS_HEIGHTS = (0.15, 0.65)  # the eyes that have those
 _GAZE_REACH = np.array([0.24, 0.09])
 _GAZE_AT_REST = (-0.02, -0.07)
@@ -91,7 +92,7 @@ _IRIS_INSIDE = ellipse((0, 0), 0.9, 0.92)
 _PUPIL = ellipse((0, 0), 0.38, 0.45)
 _IRIS_GLOW = ellipse((0, 0.72), 0.72, 0.42)
 _IRIS_SHADOW = ellipse((0, -0.62), 1.3, 0.62)
-_SPARK = ellipse((0.36, -0.24), 0.25, 0.19)
+_SPARK = ellipse((0.36, -0.24), 0.29, 0.2)
 _GLINT = ellipse((-0.45, 0.42), 0.12, 0.075)
 _GLOW_GAIN = 1.65  # of the iris's colour
 _IRIS_SHADE = 0.5  # the opacity of its shadow
@@ -145,7 +146,8 @@ def _shape_eye(face: Face, character: Character, side: int, strength: float, dis
         traits.lashes,
         character.visibility.glasses.level,
     ]
-    size = mix(1, _ANIME_WIDTH @ person * mix(1, DISTANT.eye_scale, distance), strength)
+    enlargement = min(_ANIME_WIDTH @ person, _WIDEST / face.eye_widths.mean())
+    size = mix(1, enlargement * mix(1, DISTANT.eye_scale, distance), strength)
     height = float(
         mix(_FILMED_HEIGHT @ person, _ANIME_HEIGHT @ person * mix(1, DISTANT.eye_height, distance), strength)
     )
@@ -212,8 +214,9 @@ def _draw_lids(cel: Cel, eye: _Eye, traits: FaceTraits, palette: FacePalette, de
         cel.fill(
             stroke(crease, _CREASE_WIDTHS, _FINE), palette.line, _CREASE_OPACITY * traits.crease * detail
         )
-        cel.fill(stroke(eye.bottom[7:-5], _LOWER_WIDTHS, _FINE), palette.line, detail)
-        cel.fill(stroke(eye.bottom[-7:], _CORNER_WIDTHS, eye.lash), palette.ink, detail)
+        lower = stroke(eye.bottom[7:-5], _LOWER_WIDTHS, _FINE)
+        corner = stroke(eye.bottom[-7:], _CORNER_WIDTHS, eye.lash)
+        cel.paint(cel.shape(lower, corner), palette.ink, detail)
     thickness = profile(_LASH_WIDTHS, len(top)) * eye.lash * mix(_SHUT_LASH, 1, eye.opened)
     upper = top + thickness * np.column_stack([top[:, 0] * _LASH_FAN, -np.ones(len(top))])
     wing = top[-1] + mix(_BARE_WING, _HEAVY_WING, traits.lashes)

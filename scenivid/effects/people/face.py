@@ -125,6 +125,11 @@ class Face:
         return curve(self.outline[2 : len(JAW) - 2])
 
     @cached_property
+    def contour(self) -> Array:
+        """The same with the cheeks, up to the height of the eyes."""
+        return curve(self.outline[: len(JAW)])
+
+    @cached_property
     def lids(self) -> Array:
         """`eyes` in head coordinates."""
         return map_points(invert(self.matrix), self.eyes)

@@ -3,7 +3,6 @@
 Lists of integers are mesh points, lengths are in head units, and the widths of strokes are in pens.
 """
 
-# a tuple added to an array is an offset, not a concatenation
 from __future__ import annotations
 
 import numpy as np
@@ -12,7 +11,7 @@ from scenivid.effects.people.cel import Cel
 from scenivid.effects.people.character import Character
 from scenivid.effects.people.distance import detail_of
 from scenivid.effects.people.face import OUTWARDS, Face
-from scenivid.effects.people.geometry import curve, ellipse, mix
+from scenivid.effects.people.geometry import curve, mix
 from scenivid.effects.people.palette import FacePalette
 from scenivid.effects.people.traits import FOLDS, FOREHEAD
 from scenivid.effects.people.visibility import growth_of, opacity_of
@@ -28,7 +27,7 @@ _BLUSH_CENTRES = [[118, 50, 101], [347, 280, 330]]
 _BLUSH_SPOT = smoothstep(np.hypot(*np.mgrid[-8:9, -8:9]), 8, 1)
 _BLUSH_STEP = (0.04, 0.023)  # the size of a pixel of that spot
 
-_ANIME_NOSE = 0.78  # a share of the filmed size
+_ANIME_NOSE = 0.62  # a share of the filmed size
 _RIDGE = [197, 5, 4, 1, 19]
 _RIDGE_OFFSETS = np.array([0.04, 0.05, 0.085, 0.075, 0.0])  # towards the far cheek
 _RIDGE_WIDTHS = (0.05, 0.4, 1.2, 0.3)
@@ -39,9 +38,12 @@ _DISTANT_NOSE = np.array([(-0.09, -0.01), (0, 0.02), (0.09, -0.01)])  # one stro
 _NOSTRILS = [[240, 60, 242], [460, 290, 462]]
 _NOSTRIL_ARCH = np.array([(0, -0.01), (0, -0.04), (0, -0.005)])
 _NOSE_WINGS = [[49, 129, 64, 98], [279, 358, 294, 327]]
-_WING_OPACITY = (0.22, 0.9)  # on a young face and on an old one
-_NOSE_SHINE = ellipse((0, -0.05), 0.02, 0.032)
-_NOSE_GLOSS = 0.3  # its opacity
+_WING_OPACITY = (0.3, 1.1)  # a ramp of the age; a young nose has no wings
+_NOSE_SHADOW = np.array(
+    [(0, -0.3), (0.025, -0.12), (0.085, -0.02), (0, 0.06), (-0.02, -0.04)]
+)  # from the tip
+_SHADOW_TURN = 0.15  # the yaw within which it changes sides
+_SHADOW_BIAS = 0.2  # added to the yaw for that, so that a frontal face has a shadow
 
 _AGE_LINES = (  # on the left and on the right, the ages between which they appear, and what a smile adds
     (FOLDS, (0.35, 0.7), 0.1),
@@ -72,6 +74,8 @@ def draw_nose(cel: Cel, face: Face, character: Character, palette: FacePalette, 
     detail = opacity * detail_of(cel)
     age = character.traits.age
     mesh = mix(face.mesh[19], face.mesh, mix(1, _ANIME_NOSE, strength * growth_of(confidence) * (1 - age)))
+    side = np.clip((face.yaw + _SHADOW_BIAS) / _SHADOW_TURN, -1, 1)
+    cel.fill(mesh[1] + _NOSE_SHADOW * (side, 1), palette.shade, detail)
     # As the head turns, the ridge itself becomes the nose's outline.
     ridge = mesh[_RIDGE] + _RIDGE_OFFSETS[:, None] * (np.sign(face.yaw) - face.yaw, 0)
     widths = mix(_RIDGE_WIDTHS, _TURNED_WIDTHS, ramp(abs(face.yaw), *_TURNED)).tolist()
@@ -82,8 +86,7 @@ def draw_nose(cel: Cel, face: Face, character: Character, palette: FacePalette, 
     for outwards, nostril, wing in zip(OUTWARDS, mesh[_NOSTRILS], mesh[_NOSE_WINGS], strict=True):
         facing = ramp(outwards * face.yaw, *_IN_VIEW)
         cel.line(curve(nostril + _NOSTRIL_ARCH), TAPER, palette.line, detail * facing)
-        cel.line(curve(wing), TAPER, palette.line, detail * facing * float(mix(*_WING_OPACITY, age)))
-    cel.fill(mesh[4] + _NOSE_SHINE, palette.white, detail * _NOSE_GLOSS)
+        cel.line(curve(wing), TAPER, palette.line, detail * facing * ramp(age, *_WING_OPACITY))
 
 
 def draw_creases(cel: Cel, face: Face, character: Character, palette: FacePalette) -> None:

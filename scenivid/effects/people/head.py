@@ -12,7 +12,7 @@ from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.face import LIPS, Face
 from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import fast_blur, square
+from scenivid.imaging.filters import fast_blur, square, to_uint8
 from scenivid.imaging.planes import cv
 from scenivid.perception.people_parser import FACE, FACIAL_HAIR, GLASSES, Parser
 
@@ -34,8 +34,9 @@ _LARGEST_GAIN = 3.0  # more would only amplify noise
 
 # A caption is made to be read: its strokes, or the gaps between them, are bright and stand out.
 # The structuring elements are in pixels of the fine grid.
-_LETTER_LUMA = 0.68
-_LETTER_CONTRAST = 0.22
+_LETTER_LUMA = 173  # in 8-bit levels
+_LETTER_CONTRAST = 56
+_NEUTRAL = 64  # the yellowness of grey, which leaves room for blue
 _STEM = np.ones((1, 7), np.uint8)  # wider than an upright stroke; the gloss on a crease runs across
 _LETTER_GAP = np.ones((3, 15), np.uint8)
 _SHORTEST_WORD = np.ones((2, 23), np.uint8)
@@ -127,39 +128,42 @@ class Head:
         """The parser's probability of a class at points in head coordinates."""
         return sample_at(self.parts[part], map_points(self._to_parts, points))
 
-    def plane(self, part: int) -> Array:
-        """The parser's probability of a class on the head grid."""
-        return warp_affine(
-            self.parts[part], compose(self._to_parts, self.grid.view.matrix), self.grid.view.size
-        )
+    def plane(self, *parts: int) -> Array:
+        """The parser's probability of any of these classes, on the head grid."""
+        total = self.parts[list(parts)].sum(0)
+        return warp_affine(total, compose(self._to_parts, self.grid.view.matrix), self.grid.view.size)
 
     @cached_property
     def visible(self) -> Array:
         """The probability that nothing covers the face, on the grid. Glasses and a beard belong to it."""
-        return np.asarray(
-            (self.plane(FACE) + self.plane(GLASSES) + self.plane(FACIAL_HAIR)) * (1 - self.thin_objects)
-        )
+        return np.asarray(self.plane(FACE, GLASSES, FACIAL_HAIR) * (1 - self.thin_objects))
 
     @cached_property
     def thin_objects(self) -> Array:
         """1 on a caption and on a coloured straw, which are too thin for the parser."""
         if self.grid != FINE_GRID:
             return np.zeros(self.grid.view.size, np.float32)
-        luma = cv.transform(self.source, _OPPONENTS[:1])
-        yellow = self.source[..., 1] - self.source[..., 2]
+        red, green, blue = cv.split(to_uint8(self.source))
+        luma = to_uint8(cv.transform(self.source, _OPPONENTS[:1]))
+        found = self._find_captions(luma, cv.addWeighted(green, 1, blue, -1, _NEUTRAL))
+        found |= (self.relative[..., 1] < _STRAW) & (red < luma) & (self.lip_zone > 0)
+        return np.asarray(cv.dilate(found, square(1)), np.float32)
+
+    def _find_captions(self, luma: Array, yellow: Array) -> Array:
+        """1 on lines of white or yellow text. All planes are uint8."""
         letters, stems = (
             np.maximum(*(cv.morphologyEx(one, cv2.MORPH_TOPHAT, shape) for one in (luma, yellow)))
             > _LETTER_CONTRAST
             for shape in (square(3), _STEM)
         )
         letters &= (luma > _LETTER_LUMA) & (cv.dilate(stems.view(np.uint8), square(4)) > 0)
+        if not _join_words(letters).any():
+            return np.zeros_like(luma)
         # Eyes, teeth and rims are as bright, so a line of text is followed across them from both sides.
         letters &= sum(self.eye_zones) + self.lip_zone + cv.dilate(self.plane(GLASSES), square(5)) < 0.5
-        words = cv.morphologyEx(letters.view(np.uint8), cv2.MORPH_CLOSE, _LETTER_GAP)
-        words = cv.morphologyEx(words, cv2.MORPH_OPEN, _SHORTEST_WORD)
-        lines = cv.dilate(cv.morphologyEx(words, cv2.MORPH_CLOSE, _WORD_GAP), square(3))
-        straw = (self.relative[..., 1] < _STRAW) & (self.source[..., 0] < luma) & (self.lip_zone > 0)
-        return np.asarray(cv.dilate(lines | straw, square(1)), np.float32)
+        return np.asarray(
+            cv.dilate(cv.morphologyEx(_join_words(letters), cv2.MORPH_CLOSE, _WORD_GAP), square(3))
+        )
 
     @cached_property
     def probes(self) -> Array:
@@ -184,7 +188,8 @@ class Head:
     @cached_property
     def relative(self) -> Array:
         """Log brightness, redness and yellowness minus the skin's, whatever the exposure and the lamp."""
-        return np.asarray(cv.transform(np.log((self.source + _FLOOR) / (self.skin + _FLOOR)), _OPPONENTS))
+        matrix = np.column_stack([_OPPONENTS, -_OPPONENTS @ np.log(self.skin + _FLOOR)])
+        return np.asarray(cv.transform(np.log(self.source + _FLOOR), matrix))
 
     @cached_property
     def brightness(self) -> Array:
@@ -230,3 +235,9 @@ def regrid(plane: Array, old: View, new: View, slip: Array | None) -> Array:
         return plane
     to_old_head = new.matrix if slip is None else compose(slip, new.matrix)
     return warp_affine(plane, compose(invert(old.matrix), to_old_head), new.size)
+
+
+def _join_words(letters: Array) -> Array:
+    """1 where a boolean plane has enough marks in a row to be a word, uint8."""
+    words = cv.morphologyEx(letters.view(np.uint8), cv2.MORPH_CLOSE, _LETTER_GAP)
+    return np.asarray(cv.morphologyEx(words, cv2.MORPH_OPEN, _SHORTEST_WORD))

@@ -1,40 +1,54 @@
 """The line of the jaw: where it was filmed, and where anime's proportions put it.
 
-The jaw is redrawn only in front of the neck. What the face gives up there is painted as the chin's shadow, so
-nothing is warped. Against anything else, the style's contour stays. Lengths are in head units.
+The line is redrawn only in front of the neck; elsewhere, the style's contour stays. The finished face is then
+tapered by a warp, wherever the person's own neck, hair or clothes can stretch to fill the gap. The background
+doesn't move. Lengths are in head units.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
+import cv2
 import numpy as np
 
+from scenivid.effects.people.cel import Cel
+from scenivid.effects.people.distance import detail_of, distance_of
 from scenivid.effects.people.face import Face
 from scenivid.effects.people.geometry import Array, follow, follow_share, mix, profile
-from scenivid.effects.people.head import FINE, Head
+from scenivid.effects.people.head import COARSE_GRID, FINE, Head, regrid
 from scenivid.effects.people.traits import FaceTraits
 from scenivid.effects.people.visibility import Visibility
 from scenivid.imaging.filters import fast_blur, gradient, ramp, ramps
 from scenivid.imaging.planes import cv
-from scenivid.perception.people_parser import FACE, SKIN
+from scenivid.machine.kernels import ease
+from scenivid.perception.people_parser import BACKGROUND, FACE, SKIN
 
-_TAPER = (0, 0.04, 0.11, 0.13, 0.08, 0.025, 0.08, 0.13, 0.11, 0.04, 0)
+_TAPER = (0, 0.05, 0.13, 0.18, 0.17, 0.125, 0.08, 0.125, 0.17, 0.18, 0.13, 0.05, 0)
 """How far the line moves inwards, ear to ear."""
-_MILDER = 0.6  # the share of that which an old or a square face is spared
-_FRONTAL = (0.5, 0.2)  # a ramp of the yaw; a turned chin is a part of the silhouette
+_MILDER = 0.5  # the share of that which an old or a square face is spared
+_CLOSE_UP = 0.65  # the share that a close-up gets, where the stretching of hair would show
+_FRONTAL = (0.7, 0.25)  # a ramp of the yaw; a turned chin is a part of the silhouette
+_CENTRE = [234, 454]  # mesh points between which lies the point that the jaw moves towards
+_SQUEEZED = 0.7  # how far the warp reaches inside the new line
+_STRETCHED = 0.22  # how far it reaches outside the filmed one
+_PINNED = (0.7, 0.25)  # a ramp of the distance from a thin object
+_WARP_GRID = replace(COARSE_GRID, unit=12)  # the warp is smooth
 
 _REACH = 0.09  # the usual error of the mesh's jaw
 _STEPS = np.linspace(-1, 1, 15)[:, None]  # where the edge is looked for, in that reach
 _FAINT_EDGE = 0.9  # a gradient that doesn't move the line, in log brightness per head unit
 _BEYOND = 0.14  # how far outside the jaw the neck is looked for
 _NECK = (0.4, 0.8)  # a ramp of the parser's probability of skin there
-_NECK_SIGMA = 9.0  # points of `Face.jaw` over which the taper sets in
-_ROOM = (0.2, 0.8)  # a ramp of the neck's share of those points
+_BEHIND = np.array([0.1, _STRETCHED])[:, None, None]  # where the background is looked for, outside the jaw
+_NO_BACKGROUND = (0.6, 0.3)  # a ramp of its probability there
+_ROOM_SIGMA = 9.0  # points of `Face.contour` over which the taper sets in
+_ROOM = (0.45, 1.0)  # a ramp of the share of those points that have no background
 _SMOOTHING = 3.0  # a blur along the line that removes kinks, in points
 _SLACK = 0.015  # a change of the offsets that is only noise
 _NECK_SLACK = 0.1  # the same for `Jaw.neck`
-_SLOW = 0.2  # the weight of a new frame
+_SLOW = 0.15  # the share of the way to its measurement that the line covers in a frame
+_ROOM_RATE = 0.05  # the same for `Jaw.room`, which changes the shape of the face
 
 
 @dataclass(frozen=True, eq=False)
@@ -45,6 +59,19 @@ class Jaw:
     """To the filmed edge, where the style may have a line too, [n, 2]."""
     neck: Array
     """1 where the neck lies behind the jaw, and 0 where the jaw is the silhouette, [n, 1]."""
+    room: Array
+    """1 at the points of `Face.contour` that have no background behind them, on either side, [m, 1]."""
+    pinned: Array
+    """1 around captions and straws, which must not bend, on the grid of the warp."""
+
+    def approach(self, target: Jaw) -> Jaw:
+        """The jaw one frame nearer to a measured one. It isn't measured in every frame, and must not jump."""
+        return Jaw(
+            offsets=mix(self.offsets, target.offsets, _SLOW),
+            neck=mix(self.neck, target.neck, _SLOW),
+            room=mix(self.room, target.room, _ROOM_RATE),
+            pinned=np.maximum(mix(self.pinned, target.pinned, _SLOW), target.pinned),
+        )
 
 
 def measure_jaw(head: Head, before: Jaw | None) -> Jaw:
@@ -60,25 +87,60 @@ def measure_jaw(head: Head, before: Jaw | None) -> Jaw:
     outside = jaw + offsets - _BEYOND * inwards
     neck = ramps(head.probability(SKIN, outside) + head.probability(FACE, outside), *_NECK)[:, None]
     neck = fast_blur(neck, _SMOOTHING)
+    room = _measure_room(head)
+    pinned = _find_pinned(head)
     if before is None:
-        return Jaw(offsets, neck)
-    share = _SLOW * follow_share(abs(offsets - before.offsets).max(), _SLACK)
-    return Jaw(
-        mix(before.offsets, offsets, share), mix(before.neck, follow(before.neck, neck, _NECK_SLACK), _SLOW)
-    )
+        return Jaw(offsets, neck, room, pinned)
+    share = follow_share(abs(offsets - before.offsets).max(), _SLACK)
+    return Jaw(mix(before.offsets, offsets, share), follow(before.neck, neck, _NECK_SLACK), room, pinned)
 
 
 def jaw_opacity(visibility: Visibility, beard: float) -> float:
-    """How far the drawn jaw replaces the style's. A mesh whose mouth is covered only guesses the jaw."""
-    return min(visibility.form.level, visibility.mouth.level) * (1 - beard)
+    """How far the drawn jaw replaces the style's."""
+    return visibility.jaw_level * (1 - beard)
 
 
-def taper_jaw(face: Face, jaw: Jaw, traits: FaceTraits, strength: float) -> Array:
-    """The line that is drawn, [n, 2]. `strength` goes from the filmed jaw, 0, to anime's, 1."""
+def taper_jaw(cel: Cel, face: Face, jaw: Jaw, traits: FaceTraits, strength: float) -> None:
+    """Warp a cel in head coordinates. `strength` goes from the filmed jaw, 0, to anime's, 1."""
     amount = strength * (1 - _MILDER * max(traits.age, traits.square_jaw)) * ramp(abs(face.yaw), *_FRONTAL)
-    room = ramps(fast_blur(np.minimum(jaw.neck, jaw.neck[::-1]), _NECK_SIGMA), *_ROOM)  # alike on both sides
-    depths = fast_blur(amount * room * profile(_TAPER, len(room)), _SMOOTHING)
-    return _make_convex(face.jaw + jaw.offsets + depths * _inward_normals(face.jaw))
+    if not (amount := amount * detail_of(cel) * float(mix(_CLOSE_UP, 1, distance_of(cel)))):
+        return
+    centre = face.mesh[_CENTRE].mean(0).astype(np.float32)
+    filmed = face.contour - centre
+    angles, radii = _to_polar(filmed)
+    # A chin that rose between unchanged cheeks would make the face square, so the mean counts too.
+    depths = amount * jaw.room * jaw.room.mean() * profile(_TAPER, len(filmed))
+    tapered = _make_convex(filmed * (1 - depths / radii[:, None]))
+    depths = (radii - np.interp(angles, *_to_polar(tapered))).clip(0, depths[:, 0])
+
+    outwards = _WARP_GRID.points - centre
+    angle, radius = _to_polar(outwards)
+    depth = np.interp(angle, angles, depths)
+    beyond = radius - np.interp(angle, angles, radii) + depth
+    share = np.minimum(1 + beyond / _SQUEEZED, 1 - beyond / (depth + _STRETCHED)).clip(0)
+    shifts = outwards.transpose(2, 0, 1) * (depth * ease(share) * (1 - jaw.pinned) / radius * _WARP_GRID.unit)
+    cel.through(_WARP_GRID.view.matrix).warp(shifts.astype(np.float32))
+
+
+def _measure_room(head: Head) -> Array:
+    contour = head.face.contour
+    behind = contour - _BEHIND * _inward_normals(contour)
+    rigid = head.probability(BACKGROUND, behind).max(0)
+    free = ramps(np.maximum(rigid, rigid[::-1]), *_NO_BACKGROUND)
+    return ramps(fast_blur(free[:, None], _ROOM_SIGMA), *_ROOM)
+
+
+def _find_pinned(head: Head) -> Array:
+    objects = regrid(head.thin_objects, head.grid.view, _WARP_GRID.view, None)
+    distance = cv.distanceTransform((objects == 0).view(np.uint8), cv2.DIST_L2, 3)
+    return ramps(distance / _WARP_GRID.unit, *_PINNED)
+
+
+def _to_polar(points: Array) -> tuple[Array, Array]:
+    """The angle from straight down towards the right, and a radius that is never 0."""
+    x = points[..., 0]
+    y = points[..., 1]
+    return np.arctan2(x, y), np.sqrt(x * x + y * y) + 1e-6
 
 
 def _make_convex(jaw: Array) -> Array:

@@ -55,15 +55,20 @@ def locate(models: PeopleModels, source: Canvas, view: View, precise: bool = Fal
 
 def settle(models: PeopleModels, source: Canvas, view: View) -> tuple[Array, float]:
     """`locate`, repeated while the face turns out to be off the centre of the view."""
-    corners = np.array([[0.25, 0.25], [0.75, 0.75]])
     for _ in range(_ATTEMPTS):
         points, presence = locate(models, source, view)
-        wanted = mesh_view(with_mesh_eyes(points))
-        offset = abs(wanted.to_frame(corners) - view.to_frame(corners)).max()
-        if presence < _ABSENT or offset < _OFF_CENTRE * view.scale * MESH_SIDE:
+        face = with_mesh_eyes(points)
+        if presence < _ABSENT or is_centred(face, view):
             break
-        view = wanted
+        view = mesh_view(face)
     return points, presence
+
+
+def is_centred(face: Face, view: View) -> bool:
+    """Whether a view is near enough to `mesh_view` for accurate landmarks."""
+    corners = np.array([[0.25, 0.25], [0.75, 0.75]])
+    offset = abs(mesh_view(face).to_frame(corners) - view.to_frame(corners)).max()
+    return bool(offset < _OFF_CENTRE * view.scale * MESH_SIDE)
 
 
 def with_mesh_eyes(points: Array) -> Face:
@@ -101,7 +106,9 @@ def advance(face: Face, warp: Warp) -> Face:
     rigid = basis @ np.linalg.lstsq(basis[_SKULL], shifts[_SKULL], rcond=None)[0]
     shifts[EYE_CORNERS] = rigid[EYE_CORNERS]
     spread = [np.linalg.norm(one - one.mean(0)) for one in (points[_SKULL], (points + shifts)[_SKULL])]
-    return Face(np.column_stack([points + shifts, face.points[:, 2] * spread[1] / spread[0]]), face.eyes)
+    depths = face.points[:, 2] * spread[1] / spread[0]
+    eyes = face.eyes + shifts[EYE_CORNERS].mean(1, keepdims=True)
+    return Face(np.column_stack([points + shifts, depths]), eyes)
 
 
 def advance_rigidly(face: Face, warp: Warp) -> Face:
@@ -135,8 +142,11 @@ def filter_face(before: Face, seen: Face) -> Face:
     travelled = np.sqrt((motion[_SKULL, :2] ** 2).sum(1).mean())
     near = before.mesh.astype(np.float32) / _NEIGHBOURS
     squares = (near**2).sum(1)
-    weights = np.maximum(1 - squares[:, None] - squares + 2 * near @ near.T, 0)
-    changed = np.sqrt(weights @ (expression[:, :2] ** 2).sum(1).astype(np.float32) / weights.sum(1))
+    ones = np.ones_like(squares)
+    # 1 - |p - q|² for all pairs of points, as one product.
+    weights = np.column_stack([2 * near, 1 - squares, -ones]) @ np.vstack([near.T, ones, squares])
+    np.maximum(weights, 0, out=weights)
+    changed = np.sqrt(weights @ (expression[:, :2] ** 2).sum(1).astype(np.float32) / (weights @ ones))
     points = before.points + motion * follow_share(travelled, _POSE_NOISE * before.unit + _NOISE_PX)
     shares = follow_share(changed, _POINT_NOISE * before.unit + _NOISE_PX)
     shares = np.maximum(shares, _DRIFT_RATE)

@@ -8,13 +8,14 @@ from typing import Any
 
 from scenivid.effects.people.cel import Cel
 from scenivid.effects.people.character import Character, Observation, observe, update_character
-from scenivid.effects.people.detection import search_frame
+from scenivid.effects.people.detection import is_worth_searching, search_frame
 from scenivid.effects.people.eyes import draw_eyes
 from scenivid.effects.people.face import Face
 from scenivid.effects.people.fader import HANDOVER_S
 from scenivid.effects.people.features import draw_cheeks, draw_creases, draw_nose
 from scenivid.effects.people.geometry import View, invert
 from scenivid.effects.people.head import parse_head
+from scenivid.effects.people.jaw import taper_jaw
 from scenivid.effects.people.mouth import draw_mouth
 from scenivid.effects.people.palette import measure_palette
 from scenivid.effects.people.skin import paint_skin
@@ -69,12 +70,14 @@ class People:
         source = scene.displayed
         with scene.turn.in_order("face clock"):
             frames, step = self._advance_clock(scene)
-        detections = search_frame(self._models, source, frames)
+        detections = (
+            search_frame(self._models, source, frames) if is_worth_searching(scene.matte, frames) else []
+        )
         with scene.turn.in_order("face tracking"):
             tracker = Tracker(self._models, source, scene.motion, step)
             tracks = tracker.follow(self.tracks if frames else [], detections)
             self.tracks = tracks = self._select(scene, tracks)
-        due = [track for track in tracks if not (track.is_unchanged or track.staleness)]
+        due = [track for track in tracks if track.needs_parsing]
         parts = {track.number: parse_head(self._parser, source, track.face, track.grid) for track in due}
         with scene.turn.in_order("face observation"):
             earlier = self.seen if frames else {}
@@ -118,12 +121,13 @@ class People:
         styled = cel.read(matte.grid.view)
         palette = measure_palette(styled, face, matte)
         cel = replace(cel, saturation=palette.saturation, prominence=character.prominence)
-        skin = paint_skin(cel, face, character, styled, palette, self._strength)
+        skin = paint_skin(cel, face, character, styled, palette)
         if not any(part.level for part in character.visibility.features):
             return
         draw_cheeks(skin, face, character)
         draw_creases(skin, face, character, palette)
         draw_nose(skin, face, character, palette, self._strength)
-        uncovered = cel.clipped(grid.region(matte.visible - 0.5))
+        uncovered = cel.clipped(grid.region(matte.visible_edge))
         draw_mouth(uncovered, face, character, palette, self._strength)
         draw_eyes(uncovered, face, character, palette, self._strength)
+        taper_jaw(cel, face, character.jaw, character.traits, self._strength * character.visibility.jaw_level)

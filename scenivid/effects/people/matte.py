@@ -8,11 +8,13 @@ ramp from 0 to 1.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import Any
 
 import cv2
 import numpy as np
 
+from scenivid.effects.people.cel import edge_distance
 from scenivid.effects.people.face import BROWS, CROWN, LIPS
 from scenivid.effects.people.geometry import Array, follow, follow_share, mix
 from scenivid.effects.people.head import FINE, Head, HeadGrid, regrid
@@ -34,6 +36,7 @@ _CREASE_MARGIN = 0.17  # around the lids
 _RIM_WIDTH = 0.14  # of a thick frame
 _NOSE_MARGIN = 0.03
 _BEARD_FADE = (-0.12, 0.08)  # below that border
+_STRAND = 0.05  # the width of a lock of hair
 _BORDER = 0.08  # from the silhouette inwards, the style's lines always stay
 _BORDER_PX = 2.5  # at least this far, because those lines are no thinner on a small face
 
@@ -69,7 +72,7 @@ _SCRIBBLED = (60, 42)  # the `Face.unit` below which the style's features are sc
 
 _SLACK = 0.15  # a change of a matte that is only noise
 _LIGHT_SLACK = 0.03  # the same in log brightness
-_SLOW = 0.2  # weight of a new frame in what must not flicker
+_SLOW = 0.25  # weight of a new measurement in what must not flicker
 
 
 @dataclass(frozen=True, eq=False)
@@ -77,6 +80,8 @@ class SkinMatte:
     """Where one face is painted. The planes are float32 on `grid`."""
 
     grid: HeadGrid
+    mesh: Array
+    """`Face.mesh` in the frame in which it was measured."""
     visible: Array
     """Above one half where nothing covers the face. It clips the eyes and the mouth."""
     bare: Array
@@ -100,6 +105,19 @@ class SkinMatte:
     light: Array
     """The skin's log brightness minus that of `lit`, without the features and the texture."""
     jaw: Jaw
+
+    @cached_property
+    def visible_edge(self) -> Array:
+        return edge_distance(self.visible)
+
+    @cached_property
+    def bare_edge(self) -> Array:
+        return edge_distance(self.bare)
+
+    @cached_property
+    def hair_edge(self) -> Array:
+        """Smoothed, because the shadow of hair shows no strands."""
+        return edge_distance(fast_blur(self.hair, _STRAND * self.grid.unit))
 
     def moved(self, grid: HeadGrid, slip: Array | None) -> SkinMatte:
         """The matte with its filtered planes on the next frame's grid. `slip` is that of the `FaceTrack`."""
@@ -177,6 +195,7 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
     bare = cv.erode(bare, square(_BORDER * grid.unit / 2))
     return SkinMatte(
         grid=grid,
+        mesh=head.face.mesh,
         visible=ramps(head.visible, *_SHOWS),
         bare=fast_blur(bare, FINE),
         skin=skin,
@@ -185,7 +204,7 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
         erased=np.zeros_like(skin),
         traced=np.zeros_like(skin),
         rims=_rim_zone(head, lenses) * glasses if glasses else np.zeros_like(skin),
-        hair=ramps(head.plane(HAIR) + head.plane(HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
+        hair=ramps(head.plane(HAIR, HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
         lit=sure * in_gamut * facial * ramps(abs(head.brightness - _LIT_EXCESS), *_LIT),
         light=nearby[..., 0] - _LIT_EXCESS,
         jaw=jaw,

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from scenivid.effects.people.cel import Cel, between
+from scenivid.effects.people.cel import Cel, between, stroke
 from scenivid.effects.people.character import Character
 from scenivid.effects.people.distance import detail_of, distance_of
 from scenivid.effects.people.expression import Expression
@@ -21,9 +21,9 @@ from scenivid.imaging.filters import ramp
 _EDGES = np.array([LIP_TOP, MOUTH_TOP, MOUTH_BOTTOM, LIP_BOTTOM])[:, [0, 1, 3, 4, 5, 6, 7, 9, 10]]
 _CORNERS = np.array([1, 0.65, 0.18, 0.05, 0, 0.05, 0.18, 0.65, 1])  # how far each point follows the corners
 _CORNER_LIFT = (0.01, 0.06, -0.04)  # at rest, in a smile and in a frown: a line lacks the cheeks' help
-_ANIME_WIDTH = 0.83  # a share of the filmed one
-_ANIME_POUT = 0.66  # the same for pursed lips
-_ANIME_FULLNESS = 0.83  # lips shrink as the mouth does, which keeps their proportions
+_ANIME_WIDTH = 0.76  # a share of the filmed one
+_ANIME_POUT = 0.62  # the same for pursed lips
+_ANIME_FULLNESS = 0.76  # lips shrink as the mouth does, which keeps their proportions
 _ANIME_LIFT = 0.045  # towards the nose, as the lower face is shorter
 
 # Lines.
@@ -33,9 +33,15 @@ _FULL_LIPS = (0.16, 0.36)  # a ramp of `Face.lip_thickness` to the opacity of a 
 _POUT_LINE = np.array([(0.07, -0.09), (-0.02, 0.0), (0.07, 0.09)])  # from a corner
 _POUT_FROM = (0.5, 1.0)  # a ramp of `Expression.pout` to its opacity
 
+# A moustache that is too thin for the style to draw.
+_MOUSTACHE = curve([(0.03, -0.11), (0.2, -0.11), (0.36, -0.04), (0.42, 0.08)])  # one half, from the upper lip
+_MOUSTACHE_WIDTHS = (0.08, 0.1, 0.07, 0.01)  # in head units
+_MOUSTACHE_LIP = 0.32  # the half width of the lip for which it is designed
+_MOUSTACHE_OPACITY = 0.55
+
 # Paint.
 _LIPSTICK = (1.3, 1.9)  # a ramp of the lips' red divided by their green
-_LIP_COVER = (0.55, 0.9)  # the opacity of bare lips and of lipstick
+_LIP_COVER = (0.5, 0.9)  # the opacity of bare lips and of lipstick
 _DISTANT_COVER = 0.5  # the share of their opacity that distant lips keep
 _PALEST_LIPS = (0.95, 0.78, 0.84)  # factors of the skin's RGB
 _DARKEST_LIPS = (0.72, 0.2, 0.2)  # anything darker was a moustache or a shadow
@@ -68,6 +74,8 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
             grid = character.matte.grid
             filmed = grid.zone(face.mesh[LIPS], margin=LIP_MARGIN)
             cel.paint(cel.through(grid.view.matrix).image(filmed), palette.whiskers, beard)
+        if moustache := character.traits.moustache * (1 - beard):
+            cel.paint(cel.shape(*_shape_moustache(upper)), palette.ink, _MOUSTACHE_OPACITY * moustache)
         cel.fill(between(upper, lower), palette.of(lips), cover)
         cel.line(under_lip, TAPER, palette.line, detail * ramp(face.lip_thickness, *_FULL_LIPS))
         if expression.parted:
@@ -89,6 +97,13 @@ def draw_opening(cel: Cel, top: Array, bottom: Array, teeth: float, white: Array
     inside.fill(ellipse(bottom[middle], *radii), white * _TONGUE)
     inside.fill(between(top - (0, cel.pen), top[3:-3] + (0, gap * ramp(teeth, *_TEETH))), white)
     cel.line(bottom, _LOWER_WIDTHS, line)
+
+
+def _shape_moustache(lip: Array) -> list[Array]:
+    """The outlines of both halves, above the outer edge of the upper lip."""
+    middle = lip[len(lip) // 2]
+    spans = (lip[[0, -1], 0] - middle[0]) / _MOUSTACHE_LIP
+    return [stroke(middle + _MOUSTACHE * (span, 1), _MOUSTACHE_WIDTHS) for span in spans]
 
 
 def _shape_mouth(face: Face, expression: Expression, strength: float, growth: float) -> list[Array]:

@@ -10,11 +10,14 @@ from scenivid.effects.people.face import LIPS, Face
 from scenivid.effects.people.geometry import Array, mix
 from scenivid.effects.people.matte import SkinMatte
 from scenivid.imaging.colour import LUMA
+from scenivid.imaging.drawing.lighting import WARM_SHADOW
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import cv
 
-# Factors of the lit skin's RGB. Its shadow and its lines are redder.
-_SHADE = np.array([0.86, 0.76, 0.75])
+_SHADE_LUMA = 0.79  # the shadow tone divided by the lit skin
+_SHADE_TINT = 0.85  # its change of chroma, in `WARM_SHADOW` for each unit of luma
+
+# Factors of the lit skin's RGB.
 _INK = (0.17, 0.12, 0.15)
 _LINE_ON_DARK = (0.14, 0.09, 0.09)
 _LINE_ON_LIGHT = (0.34, 0.2, 0.2)
@@ -61,11 +64,11 @@ class FacePalette:
 def measure_palette(styled: Array, face: Face, matte: SkinMatte) -> FacePalette:
     """The paints for a face, from the stylized frame on its head grid, RGB."""
     weights = matte.lit.ravel() + 1e-6
-    skin = np.einsum("i,ic", weights, styled.reshape(-1, 3)) / weights.sum()
+    skin = weights @ styled.reshape(-1, 3) / weights.sum()
     peak = float(skin.max()) + 1e-3
     chromas = np.sort(np.ptp(np.array(cv.split(styled[::4, ::4])), axis=0), axis=None)
     saturation = ramp(chromas[int(_VIVID_RANK * len(chromas))] / peak, *_COLOURED)
-    shade = skin * mix(_SHADE @ LUMA, _SHADE, saturation)
+    shade = _mix_shade(skin, saturation)
     line = skin * mix(_LINE_ON_DARK, _LINE_ON_LIGHT, ramp(skin @ LUMA, *_LIGHT_SKIN))
     white = np.interp(peak, _SKIN_PEAKS, _WHITE_LEVELS) * mix(
         1, skin / peak, np.interp(np.sort(skin)[1] / peak, _SKIN_PALLORS, _WHITE_TINTS)
@@ -75,6 +78,15 @@ def measure_palette(styled: Array, face: Face, matte: SkinMatte) -> FacePalette:
     return FacePalette(
         skin, shade, whiskers, line, skin * _INK, white, np.minimum(white * _HIGHLIGHT, 1), saturation
     )
+
+
+def _mix_shade(skin: Array, saturation: float) -> Array:
+    """The shadow tone, with the tint that the style gives to the shadows of arms and hands."""
+    red, green, blue = LUMA.tolist()
+    redder = 2 * (1 - red) * WARM_SHADOW.red
+    bluer = 2 * (1 - blue) * WARM_SHADOW.blue
+    tint = np.array([redder, -(red * redder + blue * bluer) / green, bluer])  # from Cr and Cb, at equal luma
+    return np.asarray(_SHADE_LUMA * (skin + _SHADE_TINT * saturation * (skin @ LUMA) * tint).clip(0))
 
 
 def iris_colour(filmed: Array, glasses: float) -> Array:

@@ -6,6 +6,7 @@ detector keeps it on the face.
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -14,30 +15,13 @@ from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.detection import Detection, search_nearby
 from scenivid.effects.people.face import Face
 from scenivid.effects.people.fader import Fader
-from scenivid.effects.people.geometry import (
-    Array,
-    View,
-    compose,
-    invert,
-    map_points,
-    mix,
-    rotation,
-    sample_at,
-)
+from scenivid.effects.people.geometry import Array, compose, invert, mix, rotation
 from scenivid.effects.people.grid_flow import Warp
 from scenivid.effects.people.head import COARSE_GRID, FINE_GRID, HeadGrid
-from scenivid.effects.people.landmarks import (
-    advance,
-    advance_rigidly,
-    filter_face,
-    locate,
-    mesh_view,
-    settle,
-    transform,
-    with_eyes,
-    with_mesh_eyes,
-)
-from scenivid.imaging.filters import fast_blur, ramp
+from scenivid.effects.people.landmarks import advance, advance_rigidly, filter_face, mesh_view, transform
+from scenivid.effects.people.placement import FOUND, LOST, place, place_directly
+from scenivid.effects.people.snapshot import any_change, covering_change, expression_change, snapshot_view
+from scenivid.imaging.filters import ramp
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.people import PeopleModels
 
@@ -49,13 +33,10 @@ SEARCH_FRAMES = 10
 """Frames for which an unseen face is looked for where it was. Then it waits for `search_frame`."""
 _MEMORY = 40  # frames for which an unseen track is kept, so that its face comes back as the same character
 
-_FOUND = 3.0  # the mesh model's logit at which its landmarks are first accepted
-_LOST = 0.0  # the logit below which they slip off the face
-_PRECISE_PRESENCE = (0.0, 5.0)  # a ramp of Face Landmarker's logit to the weight of its landmarks
 _PRECISE_UNITS = (40, 48)
 """The `Face.unit` below which the precise models are dropped, and above which they run."""
 _PRECISE_UNITS_LARGEST = (16, 19)  # the same for the largest face, which is worth more time
-_PRECISE_YAW = (0.88, 0.72)  # a ramp of the yaw to their weight: in profile, their eyelids flutter
+_FINE_UNITS = (26, 31)  # the same for the fine grid, which a smaller face has too few pixels for
 _SURE_DETECTION = 0.68  # the score from which a track begins without a mesh
 _PULL = 0.25  # the share of its distance to a detection that a track without a mesh covers in a frame
 
@@ -66,18 +47,14 @@ _PHANTOM_REACH = 2.5  # head units from a real face within which the models imag
 _PHANTOM_SIZE = 0.8  # the largest ratio of their sizes
 _PHANTOM_COSINE = 0.5  # of the least angle between the two
 
-_SNAPSHOT_UNITS = 3.2  # side of the square around a face in which its motion is measured
-_SNAPSHOT_PX = 96
-_NOISE_SIGMA = 1.5  # a blur that removes sensor noise, in pixels of the snapshot
-_BLACK = 0.1  # added to the face's mean luma, because noise doesn't shrink with it
-_STILL = 0.02  # the largest local change of luma, relative to that mean, that is only noise
+_STILL = 0.02  # the `any_change` that is only noise
 _SETTLING = 4  # frames that the filters need to catch up with a face that has stopped moving
-_COASTING_FRAMES = 2  # a small face is measured at least in every third frame
+_COASTING_FRAMES = 2  # a moving face is measured at least in every third frame
 _COASTING_STEP = 0.55  # and before a `Fader` could move this far, which matters at low frame rates
-_FEATURES = [159, 386, 4, 13, 61, 291, 50, 280, 151, 199]  # mesh points at which a covering is noticed
-_COVERING_SIGMA = 2.5  # a blur that removes what a slightly wrong flow leaves, in pixels of the snapshot
-_REPARSE_CHANGE = 0.16  # the parser runs when the changes there add up to this, as a root sum of squares
-_REPARSE_TURN_PX = 1.5  # or when a large head has turned this far, at one head unit from its axis
+_STEADY = 0.07  # the `expression_change` from which a lid, an iris or a lip may have moved
+_STEADY_TURN = 0.025  # radians a frame; the flow loses a faster turn on smooth skin
+_REPARSE_CHANGE = 0.16  # the parser runs when `covering_change` adds up to this, as a root sum of squares
+_REPARSE_TURN = 0.06  # or when a large head has turned by these radians: one pixel of the parser's result
 _REPARSE_FRAMES = 9  # or after this many frames
 
 
@@ -95,6 +72,10 @@ class FaceTrack:
     """Frames since either the mesh model or a detector found the face."""
     precise: Fader = Fader()
     """The weight of the models that follow eyelids and irises."""
+    large: Fader = Fader()
+    """Whether the face has enough pixels for the fine grid."""
+    is_easy: bool = False
+    """Whether the last landmarks owed nothing to the rough mesh, which is then skipped."""
     slip: Array | None = None
     """If the head coordinates were corrected in this frame, the affine map from the new to the old ones."""
     snapshot: Array | None = None
@@ -106,7 +87,11 @@ class FaceTrack:
     staleness: float = 0.0
     """0 in a frame in which the head is parsed; it reaches 1 when that is due again."""
     coasted: int = 0
-    """Consecutive frames in which the flow alone has moved a small face, which saves the models' time."""
+    """Consecutive frames in which the flow alone has moved the face, which saves the models' time."""
+    correction: Array | float = 0.0
+    """Added to the points in each such frame, so that the flow's error is removed without a jump."""
+    turn: float = 0.0
+    """How fast the head turned when it was last measured, in radians a frame."""
     held: bool = False
     """Whether the face is still or the track dormant, so that nothing about it is measured again."""
 
@@ -116,18 +101,23 @@ class FaceTrack:
         return self.held or self.coasted > 0
 
     @property
+    def needs_parsing(self) -> bool:
+        """Whether the parser must run on the head in this frame."""
+        return not (self.is_unchanged or self.staleness)
+
+    @property
     def is_dormant(self) -> bool:
         """Whether the face is no longer looked for."""
         return self.unseen >= SEARCH_FRAMES
 
     @property
     def has_mesh(self) -> bool:
-        return self.presence >= _LOST
+        return self.presence >= LOST
 
     @property
     def grid(self) -> HeadGrid:
         """The resolution at which the head is measured."""
-        return FINE_GRID if self.precise.on else COARSE_GRID
+        return FINE_GRID if self.precise.on and self.large.on else COARSE_GRID
 
 
 @dataclass(frozen=True, eq=False)
@@ -158,14 +148,15 @@ class Tracker:
 
     def _begin(self, detection: Detection, number: int, is_largest: bool) -> FaceTrack | None:
         precise = Fader().follow(_needs_precision(detection.unit, is_largest), 1.0)
-        face, presence = self._place(detection.view, 0.0)
-        if presence > _LOST:
+        large = Fader().follow(ramp(detection.unit, *_FINE_UNITS), 1.0)
+        placed = place(self.models, self.source, detection.view)
+        if placed.presence > LOST:
             # Once more, as the next frame will see it, or a still face would twitch.
-            face, presence = self._place(mesh_view(face), precise.level)
-        if presence > _FOUND:
-            return FaceTrack(number, face, presence, precise=precise)
+            placed = place(self.models, self.source, mesh_view(placed.face), precise.level)
+        if placed.presence > FOUND:
+            return FaceTrack(number, placed.face, placed.presence, precise=precise, large=large)
         if detection.score > _SURE_DETECTION:
-            return FaceTrack(number, _pull(face, detection, 1.0), precise=precise)
+            return FaceTrack(number, _pull(placed.face, detection, 1.0), precise=precise, large=large)
         return None
 
     def _move(self, track: FaceTrack, detections: list[Detection], is_largest: bool) -> FaceTrack:
@@ -174,15 +165,16 @@ class Tracker:
         detections = [one for one in detections if _is_near(one, _as_detection(track.face))]
         if track.is_dormant and not detections:
             return replace(track, held=True, slip=None, unseen=track.unseen + 1)
-        grid = _snapshot_view(track.face)
+        grid = snapshot_view(track.face)
         luma = grid.read_luma(self.source)
-        still = _change(luma, track.snapshot) < _STILL
+        still = any_change(luma, track.snapshot) < _STILL
         if still and not track.settling and not track.unseen:
             return replace(track, held=True, slip=None)
         flow = None if self.motion is None else self.motion.flow
         warp = Warp.of(grid, grid, flow, self.source.size).refine(luma, track.snapshot)
         shifted = advance_rigidly(track.face, warp)
-        change = _feature_change(track, shifted, luma)
+        change = covering_change(luma, track.snapshot, track.face, shifted)
+        is_steady = not track.precise.level or _is_steady(track, shifted, luma)
         track = _age(track, max((change / _REPARSE_CHANGE) ** 2, 1 / _REPARSE_FRAMES))
         track = replace(
             track,
@@ -190,30 +182,50 @@ class Tracker:
             slip=None,
             settling=max(track.settling - 1, 0) if still else _SETTLING,
             precise=track.precise.follow(_needs_precision(track.face.unit, is_largest), self.step),
+            large=track.large.follow(ramp(track.face.unit, *_FINE_UNITS), 1.0),
         )
-        if self._may_coast(track, detections):
+        if is_steady and self._may_coast(track, detections):
+            face = shifted
+            if track.precise.level and track.has_mesh:
+                face = advance(track.face, warp)
+                face = replace(face, points=face.points + track.correction)
             unseen = track.unseen + 1 if track.unseen else 0
-            return replace(track, face=shifted, coasted=track.coasted + 1, unseen=unseen)
-        track = replace(track, coasted=0)
-        if track.has_mesh:
-            predicted = advance(track.face, warp)
-            face, presence = self._place(mesh_view(predicted), track.precise.level)
-            if presence >= _LOST:
-                face = filter_face(predicted, face)
-                if track.staleness:  # a turn moves the silhouette and the neck in head coordinates
-                    turn_px = float(abs(face.axes - track.face.axes).max()) * face.unit
-                    track = _age(track, track.precise.level * turn_px / _REPARSE_TURN_PX)
-                return replace(
-                    track, face=face, presence=presence, surprise=_distance(face.centre, predicted)
-                )
-        return self._recover(replace(track, face=shifted), detections)
+            return replace(track, face=face, coasted=track.coasted + 1, unseen=unseen)
+        spread = track.coasted + 1 if is_steady and track.precise.level else 1
+        track = replace(track, coasted=0, correction=0.0)
+        if track.has_mesh and (measured := self._measure(track, advance(track.face, warp), spread)):
+            return measured
+        return self._recover(replace(track, face=shifted, is_easy=False), detections)
 
     def _may_coast(self, track: FaceTrack, detections: list[Detection]) -> bool:
         """Whether the flow alone may move a track in this frame."""
         if detections and not track.has_mesh:
             return False
         is_recent = track.coasted < _COASTING_FRAMES and (track.coasted + 2) * self.step < _COASTING_STEP
-        return is_recent and track.staleness > 0 and not track.precise.level
+        return is_recent and track.staleness > 0 and track.precise.is_settled
+
+    def _measure(self, track: FaceTrack, predicted: Face, spread: int) -> FaceTrack | None:
+        """The track with new landmarks near the predicted ones; None if the mesh is lost.
+
+        Args:
+            spread: the number of frames over which they move there.
+        """
+        view = mesh_view(predicted)
+        placed = (
+            place_directly(self.models, self.source, view) if track.is_easy and track.precise.on else None
+        )
+        placed = placed or place(self.models, self.source, view, track.precise.level)
+        if placed.presence < LOST:
+            return None
+        track = replace(track, presence=placed.presence, is_easy=placed.is_precise)
+        face = filter_face(predicted, placed.face)
+        if spread > 1:
+            track = replace(track, correction=(face.points - predicted.points) / spread)
+            face = replace(face, points=predicted.points + track.correction)
+        turn = float(abs(face.axes - track.face.axes).max())
+        if track.staleness:  # a turn moves the silhouette and the neck in head coordinates
+            track = _age(track, track.precise.level * turn / _REPARSE_TURN)
+        return replace(track, face=face, turn=turn, surprise=_distance(face.centre, predicted))
 
     def _recover(self, track: FaceTrack, detections: list[Detection]) -> FaceTrack:
         """Look for a face whose mesh was lost, and try the mesh again there."""
@@ -224,39 +236,21 @@ class Tracker:
         if not found:
             return replace(track, presence=-np.inf, unseen=track.unseen + 1)
         detection = min(found, key=lambda one: _distance(one.centre, before))
-        face, presence = self._place(detection.view, 0.0)
-        if presence <= _FOUND:
-            face = _pull(before, detection, _PULL)
-            presence = -np.inf
+        placed = place(self.models, self.source, detection.view)
+        is_found = placed.presence > FOUND
+        face = placed.face if is_found else _pull(before, detection, _PULL)
         return replace(
             track,
             face=face,
-            presence=presence,
+            presence=placed.presence if is_found else -np.inf,
             unseen=0,
             staleness=0.0 if track.unseen else track.staleness,
             slip=compose(invert(before.matrix), face.matrix),
             surprise=_distance(detection.centre, before),
         )
 
-    def _place(self, view: View, precision: float) -> tuple[Face, float]:
-        """The landmarks and their logit. `precision` is the weight of the precise models."""
-        points, presence = settle(self.models, self.source, view)
-        rough = with_mesh_eyes(points)
-        precision *= ramp(abs(rough.yaw), *_PRECISE_YAW)
-        if not precision:
-            return rough, presence
-        view = mesh_view(rough) if presence > _FOUND else view
-        points, precise_presence = locate(self.models, self.source, view, precise=True)
-        precise = with_eyes(self.models, self.source, points)
-        if presence < _LOST:
-            return precise, precise_presence
-        trust = ramp(precise_presence, *_PRECISE_PRESENCE)
-        if trust < 1:  # the rough eyelids would open closed eyes
-            precise = _blend(with_eyes(self.models, self.source, rough.points), precise, trust)
-        return _blend(rough, precise, precision), max(presence, precise_presence)
-
     def _take_snapshot(self, track: FaceTrack) -> FaceTrack:
-        return replace(track, snapshot=_snapshot_view(track.face).read_luma(self.source))
+        return replace(track, snapshot=snapshot_view(track.face).read_luma(self.source))
 
 
 def _age(track: FaceTrack, amount: float) -> FaceTrack:
@@ -269,10 +263,6 @@ def _needs_precision(unit: float, is_largest: bool) -> float:
     return ramp(unit, *(_PRECISE_UNITS_LARGEST if is_largest else _PRECISE_UNITS))
 
 
-def _blend(one: Face, other: Face, share: float) -> Face:
-    return Face(mix(one.points, other.points, share), mix(one.eyes, other.eyes, share))
-
-
 def _pull(face: Face, detection: Detection, share: float) -> Face:
     """The face moved, turned and scaled by a share of the way to a detection."""
     turn = (detection.roll - face.roll + np.pi) % (2 * np.pi) - np.pi
@@ -281,26 +271,11 @@ def _pull(face: Face, detection: Detection, share: float) -> Face:
     return transform(face, np.column_stack([linear, centre - linear @ face.centre]))
 
 
-def _snapshot_view(face: Face) -> View:
-    return View.square(face.centre, _SNAPSHOT_UNITS * face.unit, _SNAPSHOT_PX)
-
-
-def _change(now: Array, before: Array) -> float:
-    """The largest local difference between two snapshots, without the background at their borders."""
-    inner = slice(_SNAPSHOT_PX // 6, -_SNAPSHOT_PX // 6)
-    change = abs(fast_blur(now - before, _NOISE_SIGMA))
-    return float(change[inner, inner].max() / (now[inner, inner].mean() + _BLACK))
-
-
-def _feature_change(track: FaceTrack, shifted: Face, luma: Array) -> float:
-    """The largest change on the features of a face that has moved to `shifted`, relative to their luma."""
+def _is_steady(track: FaceTrack, shifted: Face, luma: Array) -> bool:
+    """Whether a face has only moved to `shifted`, and has kept its expression since it was last measured."""
     assert track.snapshot is not None
-    to_snapshot = invert(_snapshot_view(track.face).matrix)
-    before, now = (
-        sample_at(fast_blur(image, _COVERING_SIGMA), map_points(to_snapshot, face.points[_FEATURES, :2]))
-        for image, face in ((track.snapshot, track.face), (luma, shifted))
-    )
-    return float(abs(now - before).max() / (now.mean() + _BLACK))
+    change = expression_change(luma, track.snapshot, track.face, shifted)
+    return track.turn < _STEADY_TURN and change * math.sqrt(1 + track.coasted) < _STEADY
 
 
 def _distance(point: Array, face: Face) -> float:

@@ -39,6 +39,8 @@ _MOUSTACHE = [[92, 165, 167], [393, 391, 322]]
 _LOWER_CHEEKS = [[205, 207, 206, 36], [425, 427, 426, 266]]
 _CHIN = [199, 175, 171, 396]
 _NO_BEARD = (-2.5, -4.0)  # `FaceTraits.whiskers`
+_SOME_WHISKERS = (-3.7, -3.0)  # the same; with less, a dark upper lip is the shadow of the nose
+_THIN_MOUSTACHE = (0.05, 0.15)  # its contrast with the cheeks
 _CHIN_DOUBT = 0.7  # subtracted from the evidence on the chin, whose shadow can pass for a beard
 _BLURRED = (90, 45)  # the `Face.unit` at which single hairs can't be told from creases and shadows
 _BLUR_DOUBT = 1.0  # subtracted from the evidence then
@@ -98,6 +100,8 @@ class FaceTraits:
     brow_height: float
     whiskers: float
     """The evidence of a moustache or a beard, as the decimal logarithm of a probability."""
+    moustache: float
+    """How clearly the upper lip is darker than the cheeks because of hair, 0..1."""
     lips: Array
     age: float
     """0 for a young face and 1 for an old one."""
@@ -155,6 +159,7 @@ def _measure(head: Head) -> FaceTraits:
         brow_thickness=thickness,
         brow_height=face.brow_height,
         whiskers=whiskers,
+        moustache=_moustache(head) * ramp(whiskers, *_SOME_WHISKERS),
         lips=np.median(head.colours((mesh[LIPS] + mesh[MOUTH_TOP + MOUTH_BOTTOM])[_LIP_SAMPLES] / 2), 0),
         age=ramp(np.dot(signs, _AGE_WEIGHTS), *_AGE) * resolved,
         furrows=ramp(furrows, *_FURROWS),
@@ -168,11 +173,23 @@ def _measure(head: Head) -> FaceTraits:
 def _facial_hair(head: Head) -> float:
     """The parser gives a thin moustache a probability as low as 0.001, so a dark upper lip adds to it."""
     lip, cheeks, chin = (head.face.mesh[points] for points in (_MOUSTACHE, _LOWER_CHEEKS, _CHIN))
-    darker = (head.at(head.relative, cheeks).mean(1) - head.at(head.relative, lip).mean(1)) @ _DARK_LIP
+    darker = _lip_contrast(head) @ _DARK_LIP
     bristles = fast_blur(abs(cv.Sobel(head.brightness, -1, 2, 0, ksize=1)), 2 * FINE)
     darker += _BRISTLY * (np.median(head.at(bristles, lip), 1) - np.median(head.at(bristles, cheeks), 1))
     above, below = (np.log10(head.probability(FACIAL_HAIR, one).mean() + 1e-6) for one in (lip, chin))
     return float(max(above + max(darker.min(), 0), below - _CHIN_DOUBT))
+
+
+def _moustache(head: Head) -> float:
+    """Hair darkens both halves of the upper lip. A shadow would also make it redder."""
+    darker, greyer, _ = _lip_contrast(head).min(0)
+    return ramp(darker + min(greyer, 0), *_THIN_MOUSTACHE)
+
+
+def _lip_contrast(head: Head) -> Array:
+    """`Head.relative` of each cheek minus that of the upper lip beside it, [2, 3]."""
+    cheeks, lip = (head.at(head.relative, head.face.mesh[one]).mean(1) for one in (_LOWER_CHEEKS, _MOUSTACHE))
+    return np.asarray(cheeks - lip)
 
 
 def _eyes(head: Head) -> tuple[Array, float, float]:

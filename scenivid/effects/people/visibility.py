@@ -77,6 +77,11 @@ class Visibility:
         return self.form, *self.eyes, self.nose, self.mouth
 
     @property
+    def jaw_level(self) -> float:
+        """The confidence in the jaw, which a mesh only guesses if its mouth is covered."""
+        return min(self.form.level, self.mouth.level)
+
+    @property
     def is_settled(self) -> bool:
         return all(part.is_settled for part in (self.skin, self.glasses, *self.features))
 

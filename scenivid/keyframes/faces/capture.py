@@ -94,8 +94,7 @@ class FaceCapture:
     def _update(
         self, before: _Person | None, track: FaceTrack, source: Canvas, step: float, numbers: Iterator[int]
     ) -> tuple[_Person, Head]:
-        is_due = not (track.is_unchanged or track.staleness)
-        parts = parse_head(self.parser, source, track.face, track.grid) if is_due else None
+        parts = parse_head(self.parser, source, track.face, track.grid) if track.needs_parsing else None
         seen, head = observe(before.seen if before else None, track, parts, source, step)
         is_placed = seen.visibility.form.on
         if before and (track.is_unchanged or not is_placed):
@@ -110,7 +109,7 @@ def _to_pose(time_s: float, person: _Person, track: FaceTrack, head: Head, thumb
     visibility = person.seen.visibility
     expression = person.expression
     trust = max(eye.level for eye in visibility.eyes)  # sunglasses don't blink
-    planes = head.visible, head.plane(HAIR) + head.plane(HAT)
+    planes = head.visible, head.plane(HAIR, HAT)
     parts = np.dstack([regrid(plane, head.grid.view, GRID.view, None) for plane in planes])
     return Pose(
         time_s=time_s,

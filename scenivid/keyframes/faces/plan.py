@@ -31,7 +31,7 @@ from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.open import open_video
 from scenivid.weights.wheel import FACES, find_extras, is_intact
 
-_METHOD_VERSION = 1
+_METHOD_VERSION = 2
 """Raise this when the poses or their rendering change, so that cached results aren't reused."""
 _LEAST_UNCOVERED = 0.75  # the share of a keyframe's mesh on which the parser must see the face or hair
 _GLANCE_SIZE = (256, 256)  # pixels in which the parser looks for a face

@@ -1,0 +1,64 @@
+"""Which landmark models run on a face, and how their results are combined."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from scenivid.effects.canvas import Canvas
+from scenivid.effects.people.face import Face
+from scenivid.effects.people.geometry import View, mix
+from scenivid.effects.people.landmarks import is_centred, locate, mesh_view, settle, with_eyes, with_mesh_eyes
+from scenivid.imaging.filters import ramp
+from scenivid.perception.people import PeopleModels
+
+FOUND = 3.0
+"""The mesh model's logit at which its landmarks are first accepted."""
+LOST = 0.0
+"""The logit below which they slip off the face."""
+_PRECISE_PRESENCE = (0.0, 5.0)  # a ramp of Face Landmarker's logit to the weight of its landmarks
+_PRECISE_YAW = (0.88, 0.72)  # the same for the yaw: in profile, its eyelids flutter
+
+
+@dataclass(frozen=True, eq=False)
+class Placement:
+    """The unfiltered landmarks of a face."""
+
+    face: Face
+    presence: float
+    """The logit of there being a face."""
+    is_precise: bool = False
+    """Whether the precise models alone gave them."""
+
+
+def place(models: PeopleModels, source: Canvas, view: View, precision: float = 0.0) -> Placement:
+    """Find the face with the rough mesh, and refine it. `precision` is the weight of the precise models."""
+    points, presence = settle(models, source, view)
+    rough = with_mesh_eyes(points)
+    precision *= ramp(abs(rough.yaw), *_PRECISE_YAW)
+    if not precision:
+        return Placement(rough, presence)
+    view = mesh_view(rough) if presence > FOUND else view
+    points, precise_presence = locate(models, source, view, precise=True)
+    precise = with_eyes(models, source, points)
+    if presence < LOST:
+        return Placement(precise, precise_presence)
+    trust = ramp(precise_presence, *_PRECISE_PRESENCE)
+    if trust < 1:  # the rough eyelids would open closed eyes
+        precise = _blend(with_eyes(models, source, rough.points), precise, trust)
+    return Placement(
+        _blend(rough, precise, precision), max(presence, precise_presence), trust == precision == 1
+    )
+
+
+def place_directly(models: PeopleModels, source: Canvas, view: View) -> Placement | None:
+    """Skip the rough mesh. Returns None if `place` would give it any weight, or choose another view."""
+    points, presence = locate(models, source, view, precise=True)
+    if presence < max(_PRECISE_PRESENCE):
+        return None
+    face = with_eyes(models, source, points)
+    is_reliable = abs(face.yaw) < min(_PRECISE_YAW) and is_centred(face, view)
+    return Placement(face, presence, is_precise=True) if is_reliable else None
+
+
+def _blend(one: Face, other: Face, share: float) -> Face:
+    return Face(mix(one.points, other.points, share), mix(one.eyes, other.eyes, share))
