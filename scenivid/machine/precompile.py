@@ -39,7 +39,7 @@ KERNELS = {
     "stages.reuse.stages._blend_patch": "plane planes int int plane plane",
     "effects.sky.matte._tint": "planes planes int",
     "effects.sky.matte._alpha": "plane grey planes planes int",
-    "effects.sky.clouds._draw_discs": "plane int int",
+    "effects.sky.cumulus._draw_discs": "plane int int",
     "effects.sky.matte._unmix": "plane plane plane planes float float",
     "stages.finish.planes._render": "planes grey planes planes float float float int"
     " float float float float grey",

@@ -14,13 +14,45 @@ from scenivid.effects.sky.palettes import SkyPalette
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.pointwise import Range
 from scenivid.imaging.resampling import resize
 from scenivid.motion.consistency import working_size
 
 SIDE = 192
 """Long side at which light is computed, in pixels."""
-_SCATTER = 0.07
-"""Share of the ground's light that the air diffuses; it offsets the contrast that light and shade add."""
+
+
+@dataclass(frozen=True)
+class _Haze:
+    """The sky's colour on what lies next to it. Lengths are fractions of the long side."""
+
+    opacity: float = 0.26
+    """It is multiplied by the share of sky within `reach`."""
+    reach: float = 1 / 30
+    distant: Range = (0.85, 0.5)
+    """That share. What the sky surrounds, such as a title, is near and gets no haze."""
+    colour_reach: float = 1 / 14
+    """Radius over which the sky's colour is averaged, so that single clouds don't show."""
+    mean_weight: float = 0.02
+    """Weight of the whole sky's colour, which takes over far from the sky."""
+
+
+@dataclass(frozen=True)
+class _Sunlight:
+    """Light and shade on the ground; their colours are in `palettes`."""
+
+    lit: Range = (0.3, 0.85)
+    """The luma of full shade and of full light."""
+    scatter: float = 0.07
+    """Share of the ground's light that the air diffuses; it offsets the contrast that light and shade add."""
+    scatter_reach: float = 1 / 100
+    """Its radius, as a fraction of the long side."""
+    sunshine: float = 0.52
+    """`Skylight.sunshine` for the dullest footage."""
+
+
+_HAZE = _Haze()
+_SUNLIGHT = _Sunlight()
 
 
 @dataclass(frozen=True, eq=False)
@@ -38,15 +70,19 @@ class Skylight:
 def skylight(scene: Scene, matte: Matte, sky: Canvas, dullness: float) -> Skylight:
     """The light of `sky`, which covers the matte's rows; `dullness`, 0..1, brightens the ground."""
     height, width = size = working_size(*scene.display_size, SIDE)
-    side, rows = max(size), max(1, round(len(matte.alphas[0]) * height / scene.source.size[0]))
-    alpha, colour = np.zeros(size, np.float32), np.zeros((*size, 3), np.float32)
-    alpha[:rows], colour[:rows] = resize(matte.alphas[1], (rows, width)), sky.read(size=(rows, width))
+    rows = max(1, round(sky.size[0] * height / scene.source.size[0]))
+    alpha = np.zeros(size, np.float32)
+    alpha[:rows] = resize(matte.alphas[1], (rows, width))
+    colour = np.zeros((*size, 3), np.float32)
+    colour[:rows] = sky.read(size=(rows, width))
     colour *= alpha[..., None]
     mean = colour.sum(axis=(0, 1)) / max(float(alpha.sum()), 1e-3)
-    colour = (wide_blur(colour, side / 14) + 0.02 * mean) / (wide_blur(alpha, side / 14) + 0.02)[..., None]
-    beside = wide_blur(alpha, side / 30)
-    haze = 0.26 * beside * smoothstep(beside, 0.85, 0.5)  # what the sky surrounds, such as a title, is near
-    return Skylight(colour, haze, 0.52 * dullness)
+    reach = max(size) * _HAZE.colour_reach
+    colour = wide_blur(colour, reach) + _HAZE.mean_weight * mean
+    colour /= (wide_blur(alpha, reach) + _HAZE.mean_weight)[..., None]
+    beside = wide_blur(alpha, max(size) * _HAZE.reach)
+    haze = _HAZE.opacity * beside * smoothstep(beside, *_HAZE.distant)
+    return Skylight(colour, haze, _SUNLIGHT.sunshine * dullness)
 
 
 def relight(
@@ -58,18 +94,22 @@ def relight(
 ) -> None:
     """Tint light and shade by `amount`, 0..1, and add the sky's light. Skin is only scaled."""
     rgb = canvas.read(size=working_size(*display_size, SIDE))
-    skin, luma = cv.blur(skin_likeness(rgb), (3, 3)), luma_of(rgb)
-    lit = smoothstep(luma, 0.3, 0.85)
+    skin = cv.blur(skin_likeness(rgb), (3, 3))
+    luma = luma_of(rgb)
+    lit = smoothstep(luma, *_SUNLIGHT.lit)
     shares = cv.merge([(1 - skin) * (1 - lit), (1 - skin) * lit, skin])
     gain = cv.transform(shares, 1 + amount * (np.stack([palette.shade, palette.light, palette.skin], 1) - 1))
     if sky is None:
         regrade(canvas, rgb, gain, np.zeros_like(gain))
         return
     # Sunshine brightens regions rather than pixels, so that it doesn't amplify noise and flicker.
-    relit, ground = rgb * gain, cv.merge([1 - skin] * 3)
-    scattered = wide_blur(
-        relit * (_SCATTER + amount * sky.sunshine * (1 - luma))[..., None], max(luma.shape) / 100
-    )
-    haze = sky.haze[..., None]
-    offset = scattered * (1 - haze) + haze * sky.colour
-    regrade(canvas, rgb, gain * (1 - ground * (haze + _SCATTER * (1 - haze))), ground * offset)
+    diffused = _SUNLIGHT.scatter + amount * sky.sunshine * (1 - luma)
+    scattered = wide_blur(rgb * gain * _as_rgb(diffused), max(luma.shape) * _SUNLIGHT.scatter_reach)
+    offset = scattered * _as_rgb(1 - sky.haze) + _as_rgb(sky.haze) * sky.colour
+    lost = (1 - skin) * (sky.haze + _SUNLIGHT.scatter * (1 - sky.haze))
+    regrade(canvas, rgb, gain * _as_rgb(1 - lost), _as_rgb(1 - skin) * offset)
+
+
+def _as_rgb(plane: Plane) -> Plane:
+    """Repeat [h, w] in three channels. NumPy is slow to broadcast along so short an axis."""
+    return np.asarray(cv.merge([plane] * 3))

@@ -8,8 +8,8 @@ import cv2
 import numpy as np
 
 from scenivid.effects.canvas import Canvas
+from scenivid.effects.sky.daylight import hour_of
 from scenivid.effects.sky.layout import SkyLayout
-from scenivid.effects.sky.palettes import hour_of
 from scenivid.effects.sky.pose import FLAT
 from scenivid.effects.sky.view import DENSEST, SkyView
 from scenivid.errors import InputError
@@ -20,10 +20,26 @@ from scenivid.pixels import Bitmap
 from scenivid.video.reading.images.profiles import read_profile, to_srgb
 from scenivid.video.reading.images.stills import decode_image
 
-_SMALLEST = 256, 128
-"""Smallest width and height of a user's sky, in pixels."""
-_ASPECTS = 0.5, 12.0
-"""Range of its width divided by its height."""
+_MIN_WIDTH = 256
+"""In pixels; a smaller image would be a blur."""
+_MIN_HEIGHT = 128
+_MIN_ASPECT = 0.5
+"""Width divided by height. Little of a more extreme shape would show."""
+_MAX_ASPECT = 12.0
+_MIN_OPACITY = 0.9
+"""Mean alpha. Small transparent parts are filled with the mean colour."""
+_THUMBNAIL = (32, 64)
+"""Height and width at which the time of day is read."""
+_NEUTRAL_GROUND = 0.5
+"""Brightness of a ground that says nothing about the time of day."""
+_OVERSCAN = 1.1
+"""The image's size relative to the first frame's sky, which leaves a margin for a hand-held camera."""
+_BELOW_HORIZON = 0.02
+"""Where its bottom edge lies, in canvas units, so that the ground hides it."""
+_OVERHEAD = (-0.1, -0.5)
+"""The y, in heights of the image, over which its mirror image above fades to the colour of its top."""
+_TOP = 0.1
+"""Share of its rows that give that colour."""
 
 
 class ImageSky:
@@ -39,12 +55,12 @@ class ImageSky:
             raise InputError(f"--sky takes keep, auto, day, dusk, night or an image file; {path} is no file")
         pixels = to_srgb(decode_image(path), read_profile(path))
         height, width = pixels.shape[:2]
-        if width < _SMALLEST[0] or height < _SMALLEST[1]:
+        if width < _MIN_WIDTH or height < _MIN_HEIGHT:
             raise InputError(
                 f"the sky {path} has {width}x{height} pixels; use an image of at least "
-                f"{_SMALLEST[0]}x{_SMALLEST[1]}"
+                f"{_MIN_WIDTH}x{_MIN_HEIGHT}"
             )
-        if not _ASPECTS[0] <= width / height <= _ASPECTS[1]:
+        if not _MIN_ASPECT <= width / height <= _MAX_ASPECT:
             raise InputError(
                 f"the sky {path} has {width}x{height} pixels; crop it to a shape between 1:2 and 12:1"
             )
@@ -53,12 +69,12 @@ class ImageSky:
         image = pixels * np.float32(1 / np.iinfo(pixels.dtype).max)
         rgb = np.ascontiguousarray(image[..., :3])
         if image.shape[2] == 4:
-            if image[..., 3].mean() < 0.9:
+            if image[..., 3].mean() < _MIN_OPACITY:
                 raise InputError(f"the sky {path} is partly transparent; flatten it onto a background")
             rgb += (1 - image[..., 3:]) * (rgb.mean(axis=(0, 1)) - rgb)
         self._image: Bitmap = cv.convertScaleAbs(rgb, alpha=255)
         self._fitted = self._image
-        self.hour = hour_of(resize(rgb, (32, 64)).reshape(-1, 3), 0.5)
+        self.hour = hour_of(resize(rgb, _THUMBNAIL).reshape(-1, 3), _NEUTRAL_GROUND)
         """The time of day that the image shows, for the light on the ground."""
 
     def render(
@@ -73,23 +89,29 @@ class ImageSky:
         """The image in the view's rows, in the format of `like`. It neither drifts nor changes colour."""
         aspect = self._image.shape[1] / self._image.shape[0]
         above = layout.horizon + like.size[0] / view.unit / 2
-        width = 1.1 * max(layout.width, above * aspect)  # with a margin for a hand-held camera
+        width = _OVERSCAN * max(layout.width, above * aspect)
         texels = min(round(width * view.density), self._image.shape[1])
         size = max(1, round(texels / aspect)), texels
         if (fitted := self._fitted).shape[:2] != size:
             fitted = self._fitted = cv.resize(self._image, size[::-1], interpolation=cv2.INTER_AREA)
-        repeats = 2 * max(1, round(view.pose.turn / width / 2))  # whole pairs of mirror images in a turn
-        turns = np.round(view.across / view.pose.turn)
-        offset = view.across - turns * view.pose.turn
-        beyond = np.sign(offset) * np.maximum(np.abs(offset) - FLAT, 0) / (view.pose.turn / 2 - FLAT)
-        across = (offset + beyond * (repeats * width - view.pose.turn) / 2) / width + turns * repeats + 0.5
-        across -= 2 * np.floor(across.mean() / 2)
-        down = np.minimum(1 + (view.down - 0.02) * aspect / width, 1 - 0.5 / size[0])
+        across = _wrap(view, width)
+        down = np.minimum(1 + (view.down - _BELOW_HORIZON) * aspect / width, 1 - 0.5 / size[0])
         places = view.spread(across * size[1] - 0.5), view.spread(down * size[0] - 0.5)
         rgb = cv.remap(fitted, *places, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT).astype("f4")
-        if (overhead := smoothstep(down, -0.1, -0.5)).any():  # above the image, fade to its top colour
-            top = self._image[: len(self._image) // 10].mean(axis=(0, 1), dtype=np.float32)
+        if (overhead := smoothstep(down, *_OVERHEAD)).any():
+            top = self._image[: int(len(self._image) * _TOP)].mean(axis=(0, 1), dtype=np.float32)
             rgb += view.spread(overhead)[..., None] * (top - rgb)
         luma, *chroma = cv.split(cv.transform(rgb, like.from_rgb / 255))
         half = view.size[0] // like.step, view.size[1] // like.step
         return Canvas(luma, np.stack([resize(plane, half) for plane in chroma]), like.matrix)
+
+
+def _wrap(view: SkyView, width: float) -> Plane:
+    """The x on the view's grid in widths of the image, stretched so that a full turn has no seam."""
+    repeats = 2 * max(1, round(view.pose.turn / width / 2))  # whole pairs of mirror images in a turn
+    turns = np.round(view.across / view.pose.turn)
+    offset = view.across - turns * view.pose.turn
+    beyond = np.sign(offset) * np.maximum(np.abs(offset) - FLAT, 0) / (view.pose.turn / 2 - FLAT)
+    across = (offset + beyond * (repeats * width - view.pose.turn) / 2) / width + turns * repeats + 0.5
+    across -= 2 * np.floor(across.mean() / 2)
+    return np.asarray(across)

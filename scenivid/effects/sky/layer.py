@@ -10,21 +10,23 @@ import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.scene import Scene
+from scenivid.effects.sky.daylight import read_highlights, read_midtone, read_sky
 from scenivid.effects.sky.ground import relight, skylight
 from scenivid.effects.sky.image import ImageSky
 from scenivid.effects.sky.layout import SkyLayout, compose
 from scenivid.effects.sky.lights import add_lights
 from scenivid.effects.sky.matte import sky_matte
 from scenivid.effects.sky.painted import PaintedSky
-from scenivid.effects.sky.palettes import HOURS, SkyPalette, hour_of, match_mood, palette_at, read_mood
+from scenivid.effects.sky.palettes import HOURS, SkyPalette, match_mood, palette_at
 from scenivid.effects.sky.presence import Presence, Segmenter, eager, observe
 from scenivid.effects.sky.tracking import SIDE, Tracking, start_tracking, track
 from scenivid.effects.sky.view import SkyView
 from scenivid.effects.sky.water import reflect
-from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.pointwise import Range
 from scenivid.imaging.resampling import resize
+from scenivid.machine.kernels import clamp, lerp
 from scenivid.motion.consistency import working_size
 
 NO_SKY = "No sky was replaced: no sky was found, or it could not be identified with certainty"
@@ -32,8 +34,41 @@ _HOUR_S = 1.5
 """How long the footage must suggest another time of day before `auto` follows, and how long that takes."""
 _ADAPT_S = 3.0
 """Time constant with which the light adapts to the footage's exposure."""
-_LIT = np.array([0.5, 0.35, 0.1, 0.45, 0.45, 0.2, 0.45], np.float32)
-"""For each of `HOURS`, the brightness of the source's highlights below which the sky fades to black."""
+_ELAPSED_S = (1e-3, 0.25)
+"""Limits of the time between two frames, so that a gap in the timestamps switches nothing at once."""
+_DAYTIME = ("day", "overcast")
+"""The hours whose light footage usually has already."""
+_FADES_BELOW = {
+    "day": 0.5,
+    "dusk": 0.35,
+    "night": 0.1,
+    "dawn": 0.45,
+    "golden hour": 0.45,
+    "blue hour": 0.2,
+    "overcast": 0.45,
+}
+"""The brightness of the source's highlights below which the sky follows a fade to black."""
+_FADES_BELOW_SHARE = 0.6
+"""The same as a share of the shot's recent highlights, if that is more."""
+_TRACKING_BLUR_PX = 0.8
+"""Aliased detail would bias the tracker."""
+_TRACKING_MARGIN_PX = 8
+"""Half the tracker's window, which must lie inside the image."""
+
+
+@dataclass(frozen=True)
+class _Relighting:
+    """How much of the sky's light the ground gets."""
+
+    exposure: Range = (0.15, 0.6)
+    """Brightness of the highlights for none and for all of it; dark footage would turn black."""
+    own_hour: float = 0.3
+    """Its share in footage that was filmed at dusk or at night, and has that light already."""
+    dull: Range = (0.58, 0.25)
+    """Mean luma over which the ground is brightened to suit the sky."""
+
+
+_RELIGHTING = _Relighting()
 
 
 @dataclass(frozen=True, eq=False)
@@ -85,20 +120,23 @@ class Sky:
         self._segmenter = eager(segmenter) if is_eager else segmenter
         self._shot: SkyState | None = None
         self._presence: Presence | None = None  # of the frame at `_time_s`, which may be ahead of `_shot`
-        self._variation, self._drift, self._time_s = variation, drift, 0.0
+        self._time_s = 0.0
+        self._variation = variation
+        self._drift = drift
         self._first = first
 
     def follow(self, scene: Scene) -> tuple[SkyState, float]:
         """Advance to a frame without drawing; return the state, and the brightness of its highlights."""
-        highlights = float(np.quantile(scene.small[::4, ::4].max(axis=2), 0.98))
+        highlights = read_highlights(scene.small)
         given = _adopt(self._first, scene) if self._first and scene.number == 0 else None
         if scene.motion is not None and self._presence and self._presence.opacity:
             _ = scene.motion.camera  # fitted here, where it holds up no other frame
         with scene.turn.in_order("sky presence"):
-            elapsed_s = 0.0 if scene.cut else min(max(float(scene.time_s) - self._time_s, 1e-3), 0.25)
+            elapsed_s = 0.0 if scene.cut else clamp(float(scene.time_s) - self._time_s, *_ELAPSED_S)
             before = None if scene.cut else self._presence
             presence = given.presence if given else observe(before, scene, self._segmenter, elapsed_s)
-            self._presence, self._time_s = presence, float(scene.time_s)
+            self._presence = presence
+            self._time_s = float(scene.time_s)
         with scene.turn.in_order("sky tracking"):
             shot = self._shot = given or self._advance(scene, presence, elapsed_s, highlights)
         return shot, highlights
@@ -106,19 +144,22 @@ class Sky:
     def __call__(self, scene: Scene) -> None:
         shot, highlights = self.follow(scene)
         assert shot.hours is not None
-        palette, opacity = match_mood(palette_at(shot.hours), shot.mood), shot.presence.opacity
+        palette = match_mood(palette_at(shot.hours), shot.mood)
+        opacity = shot.presence.opacity
         if self._hour != "auto":
             scene.skipped("sky", NO_SKY)  # `_replace` overrules this
-        # Footage that was filmed at dusk or at night has its light already.
-        daylight = float(shot.hours[[0, -1]].sum()) if self._hour == "auto" else 1.0
-        relit = float(smoothstep(shot.exposure, 0.15, 0.6)) * (0.3 + 0.7 * daylight)
+        relit = float(smoothstep(shot.exposure, *_RELIGHTING.exposure))
+        if self._hour == "auto":
+            daytime = float(sum(shot.hours[HOURS.index(hour)] for hour in _DAYTIME))
+            relit *= lerp(_RELIGHTING.own_hour, 1, daytime)
         without = None
         if opacity < 1:
             without = scene.result.copy() if opacity > 0 else scene.result
-            if self._hour in HOURS[1:-1]:  # so that shots with and without sky match
+            if self._hour not in ("auto", *_DAYTIME):  # so that shots with and without sky match
                 relight(without, scene.display_size, palette, relit)
         if opacity > 0:
-            lit = max(float((shot.hours * _LIT).sum()), 0.6 * shot.exposure)
+            levels = np.array([_FADES_BELOW[hour] for hour in HOURS], np.float32)
+            lit = max(float((shot.hours * levels).sum()), _FADES_BELOW_SHARE * shot.exposure)
             self._replace(scene, shot, palette, relit, min(1.0, highlights / lit))
             if without is not None:
                 scene.result.mix(without, 1 - opacity)
@@ -128,41 +169,34 @@ class Sky:
 
     def restore(self, state: SkyState | None) -> None:
         self._shot = state
-        self._presence, self._time_s = (state.presence, state.time_s) if state else (None, 0.0)
+        self._presence = state.presence if state else None
+        self._time_s = state.time_s if state else 0.0
 
     def _advance(self, scene: Scene, presence: Presence, elapsed_s: float, highlights: float) -> SkyState:
-        time_s, before = float(scene.time_s), None if scene.cut else self._shot
-        ground = 1.001 - presence.probability[::4, ::4]
-        midtone = float((luma_of(scene.small[::4, ::4]) * ground).sum() / ground.sum())
+        time_s = float(scene.time_s)
+        before = None if scene.cut else self._shot
+        midtone = read_midtone(scene.small, presence.probability)
         hour = self._hour if self._hour in HOURS else "day"
         shot = before or SkyState(time_s, presence, highlights, midtone, hour=hour)
-        exposure = shot.exposure + elapsed_s / _ADAPT_S * (highlights - shot.exposure)
-        midtone = shot.midtone + elapsed_s / _ADAPT_S * (midtone - shot.midtone)
+        rate = elapsed_s / _ADAPT_S
+        exposure = lerp(shot.exposure, highlights, rate)
+        midtone = lerp(shot.midtone, midtone, rate)
         shot = replace(shot, time_s=time_s, presence=presence, exposure=exposure, midtone=midtone)
         if presence.opacity == 0:
             return replace(shot, layout=None, tracking=None, mood=None, hours=_only(shot.hour))
 
         grey, valid = _tracked_image(scene)
-        colours = scene.small[::4, ::4][presence.probability[::4, ::4] > 0.8]
-        seen, lit = shot.hour, scene.small[::4, ::4][presence.probability[::4, ::4] < 0.2]
-        if self._hour == "auto" and len(colours):
-            seen = hour_of(colours, float(np.quantile(luma_of(lit[None]), 0.9)) if len(lit) else highlights)
-            mood = read_mood(colours, scene.small[::4, ::4])
-            last = mood if shot.mood is None else shot.mood
-            shot = replace(shot, mood=last + elapsed_s / _ADAPT_S * (mood - last))
+        seen = shot.hour
+        if self._hour == "auto" and (reading := read_sky(scene.small, presence.probability)):
+            seen, mood = reading
+            shot = replace(shot, mood=mood if shot.mood is None else lerp(shot.mood, mood, rate))
         if shot.tracking is None or shot.hours is None:
             inside = presence.probability * _inside(scene, scene.small.shape)
             layout = compose(scene.small, inside, scene.time_s, seen, self._variation)
             tracking = start_tracking(grey, layout.horizon, valid)
             return replace(shot, layout=layout, tracking=tracking, hour=seen, hours=_only(seen))
-        if {seen, shot.hour} <= {"day", "overcast"}:
-            seen = shot.hour  # the clouds of a shot stay, and so do their colours
-        doubt_s = 0.0 if seen == shot.hour else shot.doubt_s + elapsed_s
-        hour = seen if doubt_s > _HOUR_S else shot.hour
-        gap = _only(hour) - shot.hours
-        hours = _only(hour) - gap * max(0.0, 1 - elapsed_s / _HOUR_S / max(float(gap.max()), 1e-6))
         tracking = track(shot.tracking, grey, presence.probability, valid, scene.motion)
-        return replace(shot, tracking=tracking, hour=hour, hours=hours, doubt_s=doubt_s)
+        return _follow_hour(replace(shot, tracking=tracking), seen, elapsed_s)
 
     def _replace(
         self, scene: Scene, shot: SkyState, palette: SkyPalette, relit: float, brightness: float
@@ -181,7 +215,7 @@ class Sky:
             sky = Canvas(sky.luma * np.float32(brightness), sky.chroma * np.float32(brightness), sky.matrix)
         matte.unmix(result)
         # `auto` keeps the footage's exposure: a dim street under a bright sky is an evening.
-        dullness = 0.0 if self._hour == "auto" else float(smoothstep(shot.midtone, 0.58, 0.25))
+        dullness = 0.0 if self._hour == "auto" else float(smoothstep(shot.midtone, *_RELIGHTING.dull))
         relight(result, scene.display_size, palette, relit, skylight(scene, matte, sky, dullness))
         if (water := shot.presence.water) is not None:
             reflect(result, scene.small, sky, shot.presence.probability, water)
@@ -190,6 +224,18 @@ class Sky:
             upper = plane[: len(new)]
             cv.accumulateProduct(np.subtract(new, upper, out=new), matte.alphas[resolution], upper)
         add_lights(scene, shot.presence.probability, shot.midtone)
+
+
+def _follow_hour(shot: SkyState, seen: str, elapsed_s: float) -> SkyState:
+    """Crossfade to the time of day that the footage has suggested for long enough."""
+    assert shot.hours is not None
+    if seen in _DAYTIME and shot.hour in _DAYTIME:
+        seen = shot.hour  # the clouds of a shot stay, and so do their colours
+    doubt_s = 0.0 if seen == shot.hour else shot.doubt_s + elapsed_s
+    hour = seen if doubt_s > _HOUR_S else shot.hour
+    gap = _only(hour) - shot.hours
+    remaining = max(0.0, 1 - elapsed_s / _HOUR_S / max(float(gap.max()), 1e-6))
+    return replace(shot, hour=hour, hours=_only(hour) - gap * remaining, doubt_s=doubt_s)
 
 
 def _adopt(shot: SkyState, scene: Scene) -> SkyState:
@@ -220,5 +266,5 @@ def _inside(scene: Scene, size: tuple[int, ...], margin: int = 0) -> Grey:
 
 def _tracked_image(scene: Scene) -> tuple[Grey, Grey]:
     luma = resize(scene.reduced.luma, working_size(*scene.display_size, SIDE))
-    smooth = cv.GaussianBlur(luma, (5, 5), 0.8)  # aliased detail would bias the tracker
-    return cv.convertScaleAbs(smooth, alpha=255), _inside(scene, luma.shape, 8)
+    smooth = cv.GaussianBlur(luma, (5, 5), _TRACKING_BLUR_PX)
+    return cv.convertScaleAbs(smooth, alpha=255), _inside(scene, luma.shape, _TRACKING_MARGIN_PX)

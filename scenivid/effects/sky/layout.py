@@ -14,9 +14,10 @@ import numpy as np
 from scenivid.effects.sky.arrangements import ARRANGEMENTS, Sketch, haze, overhead, wisps
 from scenivid.effects.sky.clouds import Cloud
 from scenivid.effects.sky.palettes import HOURS, PALETTES
-from scenivid.effects.sky.weather import Weather, read_weather, trace_clouds
+from scenivid.effects.sky.weather import Samples, Weather, read_weather, trace_clouds
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.planes import Plane
+from scenivid.imaging.pointwise import Range
 from scenivid.imaging.resampling import resize
 
 Bounds = tuple[float, float, float, float]
@@ -25,6 +26,78 @@ KINDS = tuple(ARRANGEMENTS)
 """Wisps, fair-weather clouds, cumulus towers, a mackerel sky, long evening bands, and a deck of clouds."""
 _ROW = 0.3
 """Height of each row of cloud groups above the first, in canvas units."""
+_SEED_GRID = (3, 4)
+"""Rows and columns of the image's hash. It is coarse, so that the frame's size doesn't change the seed."""
+_SEEDS_PER_SECOND = 4
+_WIND_BIT = 8
+"""The bit of the seed that gives the wind's direction."""
+
+
+@dataclass(frozen=True)
+class _Reading:
+    """What the source's `Weather` says about the sky to paint."""
+
+    horizon_quantile: float = 0.985
+    """Of the sky's rows; a few lower pixels are errors or gaps."""
+    blank_cover: float = 0.04
+    """With less cover, a white sky says nothing about its clouds."""
+    cloudy_cover: float = 0.25
+    traced_cover: Range = (0.06, 0.6)
+    """Real clouds are traced between these. Fewer make an empty sky, and more have no shapes."""
+    blue_from: float = 0.25
+    """Blueness below which the sky counts as white."""
+    hue_from: float = 0.2
+    """Blueness below which its hue is noise."""
+
+
+@dataclass(frozen=True)
+class _Composition:
+    """The artwork's proportions, and the random choices where the source says nothing."""
+
+    horizon_drop: float = 0.012
+    """Canvas units by which the horizon lies behind the skyline."""
+    height: Range = (0.15, 0.55)
+    """Limits of `SkyLayout.height`, so that clouds are neither specks nor walls."""
+    size_from_height: float = 0.2
+    """In a narrow frame, `Sketch.size` is this share of the sky's height plus the next of its width."""
+    size_from_width: float = 0.42
+    sun_reach: float = 0.45
+    """The sun's farthest x in frame widths, which keeps the moon in the frame."""
+    sun: float = 0.7
+    blueness: Range = (0.3, 0.7)
+    golden_blueness: float = 0.8
+    """The least at the golden hour, whose clouds need blue behind them."""
+    hue: Range = (-0.8, 0.8)
+    warmth_power: float = 1.5
+    """Above 1, most skies are cool."""
+    wisps_chance: float = 0.35
+    haze_chance: float = 0.4
+
+
+@dataclass(frozen=True)
+class _Focus:
+    """The main cloud goes where most of it shows, preferably near a third of the frame's width."""
+
+    places: Range = (0.14, 0.86)
+    """The outermost candidates, in frame widths."""
+    candidates: int = 19
+    body: Range = (0.2, 0.8)
+    """The heights that should show, in heights of the sky."""
+    radius: float = 0.45
+    """Half the width that should, in the same unit."""
+    third: float = 0.2
+    """The preferred distance from the middle, in frame widths."""
+    third_radius: float = 0.1
+    third_bonus: float = 0.5
+    chance: Range = (0.85, 1)
+    """A random factor on each score, which varies the choice in an open sky."""
+    elsewhere: Range = (-0.3, 0.3)
+    """Its x in the canvas units beyond the first frame."""
+
+
+_READING = _Reading()
+_COMPOSITION = _Composition()
+_FOCUS = _Focus()
 
 
 @dataclass(frozen=True)
@@ -58,12 +131,12 @@ class SkyLayout:
     @property
     def sun_x(self) -> float:
         """The x of the sun or the moon."""
-        return self.sun * 0.45 * self.width
+        return self.sun * _COMPOSITION.sun_reach * self.width
 
     @property
     def wind(self) -> float:
         """1 if clouds drift to the right, and -1 if to the left."""
-        return 1.0 if self.seed & 8 else -1.0
+        return 1.0 if self.seed & _WIND_BIT else -1.0
 
 
 def compose(rgb: Plane, sky: Plane, time_s: Fraction, hour: str = "day", variation: int = 0) -> SkyLayout:
@@ -77,47 +150,71 @@ def compose(rgb: Plane, sky: Plane, time_s: Fraction, hour: str = "day", variati
         hour: one of `HOURS`.
         variation: any number but 0 gives a random composition instead of the source's.
     """
-    luma, unit = luma_of(rgb), max(sky.shape)
-    coarse = resize(luma, (3, 4))
-    seed = zlib.crc32((coarse > coarse.mean()).tobytes() + str(round(time_s * 4)).encode(), variation)
+    unit = max(sky.shape)
+    coarse = resize(luma_of(rgb), _SEED_GRID)
+    moment = round(time_s * _SEEDS_PER_SECOND)
+    seed = zlib.crc32((coarse > coarse.mean()).tobytes() + str(moment).encode(), variation)
+    rng = np.random.default_rng(seed)
     rows, columns = np.nonzero(sky >= min(0.5, sky.max()))
-    top, low = rows.min() / unit, float(np.quantile(rows, 0.985)) / unit + 0.012
-    height, width = float(np.clip(low - top, 0.15, 0.55)), sky.shape[1] / unit
+    low = float(np.quantile(rows, _READING.horizon_quantile)) / unit + _COMPOSITION.horizon_drop
+    height = float(np.clip(low - rows.min() / unit, *_COMPOSITION.height))
+    width = sky.shape[1] / unit
 
-    weather, rng = read_weather(rgb, sky), np.random.default_rng(seed)
+    weather = read_weather(rgb, sky)
     kinds = _kinds_for(weather, hour, variation)
-    kind = kinds[rng.integers(len(kinds))]
-    is_traced = not variation and hour != "overcast" and 0.06 < weather.cover < 0.6
-    traced = trace_clouds(weather.cloudiness, low * unit, seed) if is_traced else ()
-    sun = weather.sun or float(rng.choice([-0.7, 0.7]))
-    blueness = weather.blueness if weather.blueness > 0.25 else round(rng.uniform(0.3, 0.7), 2)
-    if hour == "golden hour":  # Golden clouds need blue behind them.
-        blueness = max(blueness, 0.8)
-    hue = weather.hue if weather.blueness > 0.2 and not variation else rng.uniform(-0.8, 0.8)
-    tint = round(hue, 2), round(rng.uniform(0, 1) ** 1.5, 2)
-
-    # The main cloud goes where most of it shows, preferably near a third of the frame's width.
-    band = (rows / unit > low - 0.8 * height) & (rows / unit < low - 0.2 * height)
-    places = np.linspace(0.14, 0.86, 19)
-    offsets = (columns[band, None] / sky.shape[1] - places) * width / (0.45 * height)
-    shows = np.exp(-(offsets**2)).sum(axis=0)
-    thirds = 1 + 0.5 * np.exp(-(((np.abs(places - 0.5) - 0.2) / 0.1) ** 2))
-    tower = float(places[np.argmax((shows + 1) * thirds * rng.uniform(0.85, 1, len(places)))] - 0.5) * width
+    least, most = _READING.traced_cover
+    is_traced = not variation and hour != "overcast" and least < weather.cover < most
     palette = PALETTES[HOURS.index(hour)]
-    rays = None if palette.stars else float(palette.sun_height[0])
-    horizon = float(low - sky.shape[0] / unit / 2)
     return SkyLayout(
-        seed, horizon, height, width, tower, sun, kind, blueness, traced, float(time_s), tint, rays
+        seed=seed,
+        horizon=float(low - sky.shape[0] / unit / 2),
+        height=height,
+        width=width,
+        kind=kinds[rng.integers(len(kinds))],
+        sun=weather.sun or float(rng.choice([-_COMPOSITION.sun, _COMPOSITION.sun])),
+        blueness=_choose_blueness(rng, weather, hour),
+        tint=_choose_tint(rng, weather, variation),
+        tower=width
+        * _choose_focus(rng, columns / sky.shape[1], (low - rows / unit) / height, width / height),
+        traced=trace_clouds(weather.cloudiness, low * unit, seed) if is_traced else (),
+        start_s=float(time_s),
+        rays=None if palette.stars else float(palette.sun_height[0]),
     )
 
 
+def _choose_blueness(rng: np.random.Generator, weather: Weather, hour: str) -> float:
+    is_blue = weather.blueness > _READING.blue_from
+    blueness = weather.blueness if is_blue else round(rng.uniform(*_COMPOSITION.blueness), 2)
+    return max(blueness, _COMPOSITION.golden_blueness) if hour == "golden hour" else blueness
+
+
+def _choose_tint(rng: np.random.Generator, weather: Weather, variation: int) -> tuple[float, float]:
+    keeps_hue = weather.blueness > _READING.hue_from and not variation
+    hue = weather.hue if keeps_hue else rng.uniform(*_COMPOSITION.hue)
+    warmth = rng.uniform(0, 1) ** _COMPOSITION.warmth_power
+    return round(hue, 2), round(warmth, 2)
+
+
+def _choose_focus(rng: np.random.Generator, across: Samples, up: Samples, aspect: float) -> float:
+    """The main cloud's x in frame widths, given the sky's pixels in 0..1 and its width over its height."""
+    bottom, top = _FOCUS.body
+    places = np.linspace(*_FOCUS.places, _FOCUS.candidates)
+    offsets = (across[(up > bottom) & (up < top), None] - places) * aspect / _FOCUS.radius
+    shows = np.exp(-(offsets**2)).sum(axis=0)
+    from_third = (np.abs(places - 0.5) - _FOCUS.third) / _FOCUS.third_radius
+    scores = (shows + 1) * (1 + _FOCUS.third_bonus * np.exp(-(from_third**2)))
+    return float(places[np.argmax(scores * rng.uniform(*_FOCUS.chance, len(places)))] - 0.5)
+
+
 def _kinds_for(weather: Weather, hour: str, variation: int) -> tuple[str, ...]:
-    """The compositions that suit the source. A blank white sky says nothing about its clouds."""
+    """The compositions that suit the source. One that is listed twice is twice as likely."""
     if hour == "overcast":
         return ("overcast",)
-    if variation or (weather.cover < 0.04 and weather.blueness < 0.25 and hour == "day"):
-        return KINDS[: 4 + (hour != "day")]
-    if weather.cover > 0.25:
+    is_blank = weather.cover < _READING.blank_cover and weather.blueness < _READING.blue_from
+    if variation or (is_blank and hour == "day"):
+        by_day = "clear", "fair", "towering", "mackerel"
+        return by_day if hour == "day" else (*by_day, "bands")
+    if weather.cover > _READING.cloudy_cover:
         return ("towering", "fair", "mackerel") if hour == "day" else ("bands", "towering", "mackerel")
     if hour == "day":
         return "clear", "clear", "fair", "fair", "towering"
@@ -148,17 +245,19 @@ def clouds_in(layout: SkyLayout, bounds: Bounds, turn: int, high: bool) -> Itera
 def _group(layout: SkyLayout, column: int, row: int) -> list[Cloud]:
     """The clouds of one canvas unit of width, centred on x = 0, from back to front."""
     rng = np.random.default_rng([layout.seed, column % 2**32, row])
-    half, focus = (0.5, rng.uniform(-0.3, 0.3)) if column else (layout.width / 2, layout.tower)
+    half = 0.5 if column else layout.width / 2
+    focus = rng.uniform(*_FOCUS.elsewhere) if column else layout.tower
     sun = None if column or layout.rays is None else (layout.sun_x, layout.rays)
-    size = min(layout.height, 0.2 * layout.height + 0.42 * layout.width)
+    fitting = _COMPOSITION.size_from_height * layout.height + _COMPOSITION.size_from_width * layout.width
+    size = min(layout.height, fitting)
     sky = Sketch(rng, layout.height, size, half, focus, sun)
     if row > 0:
         overhead(sky, 1 + (row - 1) * _ROW / layout.height, layout.kind)
         return sky.clouds
     arrange = ARRANGEMENTS[layout.kind][layout.seed % len(ARRANGEMENTS[layout.kind])]
-    if layout.kind in ("fair", "towering", "bands") and rng.random() < 0.35:
+    if layout.kind in ("fair", "towering", "bands") and rng.random() < _COMPOSITION.wisps_chance:
         wisps(sky)
-    if layout.kind in ("clear", "fair", "mackerel") and rng.random() < 0.4:
+    if layout.kind in ("clear", "fair", "mackerel") and rng.random() < _COMPOSITION.haze_chance:
         haze(sky)
     if column == 0 and layout.traced:
         return [*sky.clouds, *layout.traced]

@@ -2,20 +2,54 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 import numpy as np
 
 from scenivid.effects.scene import Scene
+from scenivid.effects.sky.daylight import SAMPLES, value_of
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import blend, masked_mean, smoothstep, square, wide_blur
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.pointwise import Range
 from scenivid.imaging.resampling import resize
 
-_DARK_GROUND = 0.26, 0.18
-"""Mean luma of the ground from which lights are kept, and at which they are kept in full."""
-_DARK_SKY = 0.28, 0.2
-"""The same for the mean red of the sky. Sunsets are redder, and their bright spots are clouds."""
-_BRIGHT = 0.33, 0.48
-"""The same for how much brighter than the sky around it a light is."""
+
+@dataclass(frozen=True)
+class _Lights:
+    """What counts as a light. Lengths are fractions of the long side."""
+
+    dark_ground: Range = (0.26, 0.18)
+    """Mean luma of the ground from which lights are kept, and at which they are kept in full."""
+    dark_sky: Range = (0.28, 0.2)
+    """The same for the mean red of the sky. Sunsets are redder, and their bright spots are clouds."""
+    contrast: Range = (0.33, 0.48)
+    """The same for how much brighter than the sky around it a light is."""
+    sky_reach: float = 1 / 25
+    """Radius of that sky."""
+    sure: Range = (0.6, 0.9)
+    """Its probability."""
+    possible: Range = (0.1, 0.35)
+    """The probability at the light itself, which the segmenter doubts."""
+    possible_nearby: Range = (0.03, 0.15)
+    """The lowest one within `nearby`. The edge of a lit wall is bright too, but its middle is ruled out."""
+    nearby: float = 1 / 200
+
+
+@dataclass(frozen=True)
+class _Halo:
+    """How much of the source is kept around a light. Lengths are fractions of the long side."""
+
+    radius: float = 1 / 100
+    feather: float = 1 / 150
+    white: float = 1.05
+    """The source's luma that would become white. It is above 1, so that no sky reaches it."""
+    colour_gain: float = 1.5
+    """Colour comes in faster than brightness, so that sparks stay vivid on blue."""
+
+
+_LIGHTS = _Lights()
+_HALO = _Halo()
 
 
 def add_lights(scene: Scene, sky: Plane, midtone: float) -> None:
@@ -25,21 +59,27 @@ def add_lights(scene: Scene, sky: Plane, midtone: float) -> None:
         sky: the probability of sky, at the size of `Scene.small`.
         midtone: the mean luma of the source's ground.
     """
-    small, source, result, side = scene.small, scene.source, scene.result, max(sky.shape)
-    red = float(np.average(small[::4, ::4, 0], weights=sky[::4, ::4] + 1e-6))
-    amount = smoothstep(midtone, *_DARK_GROUND) * smoothstep(red, *_DARK_SKY)
+    side = max(sky.shape)
+    red = float(np.average(scene.small[SAMPLES][..., 0], weights=sky[SAMPLES] + 1e-6))
+    amount = smoothstep(midtone, *_LIGHTS.dark_ground) * smoothstep(red, *_LIGHTS.dark_sky)
     if not amount:
         return
-    behind = masked_mean(small, smoothstep(sky, 0.6, 0.9) + 1e-6, side / 25)
-    lift = np.maximum(luma_of(small - behind), small.max(axis=2) - behind.max(axis=2))
-    weight = smoothstep(sky, 0.1, 0.35)
-    # The edge of a lit face or wall is bright too, but the segmenter is sure that its middle is no sky.
-    lights = smoothstep(lift, *_BRIGHT) * weight * smoothstep(cv.erode(sky, square(side / 200)), 0.03, 0.15)
-    if not lights.any():
-        return
-    near = amount * weight * wide_blur(cv.dilate(lights, square(side / 100)), side / 150)
-    near, dark = (resize(plane, source.size) for plane in (near, luma_of(behind)))
-    glow = near * np.clip((source.luma - dark) / (1.05 - dark), 0, 1)
-    result.luma[:] += (1 - result.luma) * glow
-    for plane, filmed in zip(result.chroma, source.chroma, strict=True):
-        plane[:] = blend(plane, filmed, np.minimum(1.5 * glow, 1))
+    behind = masked_mean(scene.small, smoothstep(sky, *_LIGHTS.sure) + 1e-6, side * _LIGHTS.sky_reach)
+    contrast = np.maximum(luma_of(scene.small - behind), value_of(scene.small) - value_of(behind))
+    possible = smoothstep(sky, *_LIGHTS.possible)
+    lights = smoothstep(contrast, *_LIGHTS.contrast) * possible
+    lights *= smoothstep(cv.erode(sky, square(side * _LIGHTS.nearby)), *_LIGHTS.possible_nearby)
+    if lights.any():
+        halo = wide_blur(cv.dilate(lights, square(side * _HALO.radius)), side * _HALO.feather)
+        _screen(scene, amount * possible * halo, luma_of(behind))
+
+
+def _screen(scene: Scene, weight: Plane, sky_luma: Plane) -> None:
+    """Add what the source has beyond its sky's luma, in the screen blend mode."""
+    dark = resize(sky_luma, scene.source.size)
+    excess = np.clip((scene.source.luma - dark) / (_HALO.white - dark), 0, 1)
+    glow = resize(weight, scene.source.size) * excess
+    scene.result.luma[:] += (1 - scene.result.luma) * glow
+    colour_share = np.minimum(_HALO.colour_gain * glow, 1)
+    for plane, filmed in zip(scene.result.chroma, scene.source.chroma, strict=True):
+        plane[:] = blend(plane, filmed, colour_share)

@@ -13,12 +13,13 @@ from numpy.typing import NDArray
 from scenivid.effects.canvas import Canvas
 from scenivid.effects.sky.clouds import Cloud, paint_cloud
 from scenivid.effects.sky.layout import SkyLayout, clouds_in
-from scenivid.effects.sky.palettes import HOURS, MOON_HEIGHT, SkyPalette, match_mood, palette_at, sample_ramp
+from scenivid.effects.sky.palettes import HOURS, SkyPalette, match_mood, palette_at, sample_ramp
+from scenivid.effects.sky.stars import paint_stars, twinkle
 from scenivid.effects.sky.view import SkyView
-from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.pointwise import Range
 from scenivid.imaging.resampling import resize
-from scenivid.machine.kernels import clamp, pixelwise
+from scenivid.machine.kernels import clamp, lerp, pixelwise
 
 Texture = NDArray[np.uint8]
 Window = tuple[int, int, int, int]
@@ -31,6 +32,25 @@ _MOST_TEXELS = 2_000_000
 """Size at which a cloud is painted at most, and then enlarged. Painting takes 60 bytes for each texel."""
 _SPEEDS = {"stars": 0.0, "high": 0.0012, "low": 0.0035}
 """How far each layer drifts in a second, in canvas units. Low clouds cross the frame in five minutes."""
+_LOWEST = 0.15
+"""Canvas units below the horizon down to which plates are painted."""
+
+
+@dataclass(frozen=True)
+class _Air:
+    """The clear sky's gradient and the sun's glow. Lengths are in heights of the visible sky."""
+
+    haze_height: Range = (1.75, 0.5)
+    """The height at which 1 / e of the ramp remains, at a blueness of 0 and of 1."""
+    glow_falloff: float = 2.6
+    """The glow decays exponentially at this rate."""
+    glow_flatness: float = 0.6
+    """Its height divided by its width."""
+    glow_core: float = 0.04
+    """Radius within which its peak is rounded."""
+
+
+_AIR = _Air()
 
 
 @dataclass(frozen=True)
@@ -84,7 +104,8 @@ class PaintedSky:
             drift_s: for how long the clouds have drifted at their usual speed.
             mood: as for `match_mood`.
         """
-        palette, step = match_mood(palette_at(hours).tinted(*layout.tint), mood), like.step
+        palette = match_mood(palette_at(hours).tinted(*layout.tint), mood)
+        step = like.step
         ramp = cv.transform(palette.cloud[None], like.from_rgb)[0]
         # The air and the high clouds have no detail that needs the full resolution.
         coarse = 2 if view.size[0] % 2 == view.size[1] % 2 == 0 else 1
@@ -94,10 +115,11 @@ class PaintedSky:
         luma, *chroma = (
             _over(plane, high[0], high[1], *stops) for plane, stops in zip(planes, ramp.T, strict=True)
         )
-        luma, shape = resize(luma, view.size), (view.size[0] // step, view.size[1] // step)
+        luma = resize(luma, view.size)
+        shape = (view.size[0] // step, view.size[1] // step)
         if palette.stars > 0:
             stars, moon = self._sample(layout, "stars", view, 0.0, 1)
-            stars *= view.spread(_twinkle(view, drift_s))
+            stars *= view.spread(twinkle(view, drift_s))
             luma += (1 - luma) * np.minimum(stars * palette.stars + moon * hours[HOURS.index("night")], 1)
         low = self._sample(layout, "low", view, drift_s, 1)
         small = [resize(plane, shape) for plane in low]
@@ -116,7 +138,8 @@ class PaintedSky:
         with self._painting:
             plate = self._plate(key, window)
         # Coordinates are relative to the view's own window, so that rounding doesn't depend on the cache.
-        x, y = left - plate.window[0], top - plate.window[1]
+        x = left - plate.window[0]
+        y = top - plate.window[1]
         across = view.spread(view.across * key.density - left - 0.5, step)
         down = view.spread(view.down * key.density - top - 0.5, step)
         parts = (plane[y : y + bottom - top, x : x + right - left] for plane in plate.planes)
@@ -127,25 +150,32 @@ class PaintedSky:
 
     def _plate(self, key: _PlateKey, window: Window) -> _Plate:
         """The cached plate of a layer, painted anew unless it covers the window."""
-        plate, (left, top, right, bottom) = self._plates.get(key.layer), window
+        plate = self._plates.get(key.layer)
+        left, top, right, bottom = window
         if plate is None or plate.key != key or not plate.covers(window):
             more = round(_MARGIN * key.density / _TILE) * _TILE if plate and plate.key == key else 0
             wider = left - more, top - more, right + more, bottom + more // 2 // _TILE * _TILE
-            planes = _stars(key, wider) if key.layer == "stars" else self._clouds(key, wider)
+            if key.layer == "stars":
+                planes = paint_stars(key.layout, wider, key.density, key.turn)
+            else:
+                planes = self._clouds(key, wider)
             plate = self._plates[key.layer] = _Plate(key, wider, planes)
         return plate
 
     def _clouds(self, key: _PlateKey, window: Window) -> list[Plane]:
         left, top, right, bottom = window
-        planes, sprites = np.zeros((2, bottom - top, right - left), np.float32), {}
+        planes = np.zeros((2, bottom - top, right - left), np.float32)
+        sprites = {}
         cached = self._sprites.get(key.layer, {})
         bounds = left / key.density, top / key.density, right / key.density, bottom / key.density
         for cloud in clouds_in(key.layout, bounds, key.turn, key.layer == "high"):
             x, y = (key.grain * round(side * key.density / key.grain) for side in cloud.bounds[:2])
             name = replace(cloud, x=0.0), key.density, math.copysign(1, key.layout.sun)
             tone, opacity = sprites[name] = cached.get(name) or _sprite(*name, key.grain)
-            x0, x1 = max(x, left), min(x + tone.shape[1], right)
-            y0, y1 = max(y, top), min(y + len(tone), bottom)
+            x0 = max(x, left)
+            x1 = min(x + tone.shape[1], right)
+            y0 = max(y, top)
+            y1 = min(y + len(tone), bottom)
             if x0 < x1 and y0 < y1:
                 light, alpha = (part[y0 - y : y1 - y, x0 - x : x1 - x] * _LEVEL for part in (tone, opacity))
                 region = planes[:, y0 - top : y1 - top, x0 - left : x1 - left]
@@ -160,18 +190,13 @@ def _over(plane: Plane, tone: Plane, alpha: Plane, a: float, b: float, c: float,
     """Composite clouds, whose tone is premultiplied, in the colours of a ramp with the five stops a to e."""
     out = np.empty_like(plane)
     for i in range(len(out)):
-        position, share = 4.0 * tone[i], alpha[i]
+        position = 4.0 * tone[i]
+        share = alpha[i]
         colour = a * share + (b - a) * min(position, share) + (c - b) * clamp(position - share, 0.0, share)
         colour += (d - c) * clamp(position - 2.0 * share, 0.0, share)
         colour += (e - d) * max(position - 3.0 * share, 0.0)
         out[i] = plane[i] * (1.0 - share) + colour
     return out
-
-
-def _twinkle(view: SkyView, time_s: float) -> Plane:
-    """The factor on the stars' brightness, on the view's grid."""
-    phase = 9 * np.sin(31 * view.across + 17 * view.down) + 40 * view.down
-    return np.asarray(1 + 0.4 * np.sin(phase + 2.3 * time_s) * np.sin(1.7 * phase - 0.9 * time_s), np.float32)
 
 
 def _window(view: SkyView, density: float) -> Window:
@@ -180,7 +205,8 @@ def _window(view: SkyView, density: float) -> Window:
     if not seen.any():
         return 0, 0, _TILE, _TILE
     tiles = density / _TILE
-    across, down = view.across[seen] * tiles, np.minimum(view.down[seen], 0.15) * tiles
+    across = view.across[seen] * tiles
+    down = np.minimum(view.down[seen], _LOWEST) * tiles
     left, top = (math.floor(part.min()) * _TILE for part in (across, down))
     right, bottom = ((math.floor(part.max()) + 1) * _TILE for part in (across, down))
     return left, top, right, bottom
@@ -198,45 +224,12 @@ def _sprite(cloud: Cloud, density: float, sun: float, grain: int) -> tuple[Textu
 
 def _air(layout: SkyLayout, palette: SkyPalette, view: SkyView) -> Plane:
     """The clear sky with the glow of the sun, as RGB on the view's grid."""
-    height = layout.height * (1.75 - 1.25 * layout.blueness)
+    height = layout.height * lerp(*_AIR.haze_height, layout.blueness)
     air = sample_ramp(palette.air, 1 - np.exp(np.minimum(view.down, 0) / height))
     turn = view.pose.turn
     beside = (view.across - layout.sun_x + turn / 2) % turn - turn / 2
-    distance = np.hypot(0.6 * beside, view.down + palette.sun_height * layout.height) / layout.height
-    rgb = air + np.exp(-2.6 * np.hypot(distance, 0.04))[..., None] * palette.sun * (1 - air)
+    below = view.down + palette.sun_height * layout.height
+    distance = np.hypot(_AIR.glow_flatness * beside, below) / layout.height
+    glow = np.exp(-_AIR.glow_falloff * np.hypot(distance, _AIR.glow_core))
+    rgb = air + glow[..., None] * palette.sun * (1 - air)
     return np.asarray(palette.air[-1] + view.detail[..., None] * (rgb - palette.air[-1]), np.float32)
-
-
-def _stars(key: _PlateKey, window: Window) -> list[Plane]:
-    """The brightness of the stars, and that of the moon, in a window."""
-    (left, top, right, bottom), layout, density, turn = window, key.layout, key.density, key.turn
-    image, moon = np.zeros((2, bottom - top, right - left), np.uint8)
-    for column in range(math.floor(left / density - 1), math.ceil(right / density + 1)):
-        place = (column + turn // 2) % turn - turn // 2
-        for row in range(max(0, math.floor(-bottom / density)), math.ceil(-top / density)):
-            x, y, rank, chance = np.random.default_rng([layout.seed, place % 2**32, row]).random((4, 14000))
-            y += row
-            band = y - 0.7 * layout.height - 0.3 * np.sin((x + place) * math.tau * max(1, turn // 3) / turn)
-            shown = chance < 0.25 + 0.75 * np.exp(-((band / 0.06) ** 2))  # the Milky Way
-            radius = (0.0003 + 0.0008 * rank**40) * density
-            value = 255 * (0.16 + 0.84 * rank**5) * smoothstep(y, 0, 0.5 * layout.height)
-            value *= np.minimum(1, radius / 0.6)  # stars smaller than a texel are dimmer
-            u, v = np.floor((x + column) * density) - left, np.floor(-y * density) - top
-            shown &= (u > -8) & (u < right - left + 8) & (v > -8) & (v < bottom - top + 8)
-            for across, down, size, level in np.stack([u, v, radius, value], 1)[shown].astype(int).tolist():
-                cv.circle(image, (across, down), size, level, -1)
-        if place == 0:
-            centre = np.array([column + layout.sun_x, -MOON_HEIGHT * layout.height]) * density - (left, top)
-            _moon(moon, centre, 0.019 * density)
-    return [cv.GaussianBlur(plane, (0, 0), 0.5) * np.float32(1.3 / 255) for plane in (image, moon)]
-
-
-def _moon(image: Texture, place: Plane, radius: float) -> None:
-    """Draw a crescent, with earthshine on the rest of its disc."""
-    centre = np.round(place * 16)
-    lit = np.zeros_like(image)
-    cv.circle(lit, centre.astype(int).tolist(), int(radius * 16), 255, -1, cv2.LINE_AA, 4)
-    dark = centre + np.round(np.array([-0.36, -0.22]) * radius * 16)
-    cv.circle(image, centre.astype(int).tolist(), int(radius * 16), 14, -1, cv2.LINE_AA, 4)
-    cv.circle(lit, dark.astype(int).tolist(), int(radius * 15), 0, -1, cv2.LINE_AA, 4)
-    np.maximum(image, lit, out=image)

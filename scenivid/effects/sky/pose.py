@@ -18,8 +18,10 @@ Points = NDArray[np.float64]
 """Coordinates along the first axis, [2 or 3, ...]."""
 FLAT = 0.65
 """Distance from the first frame's centre within which the canvas is flat."""
-_POLE = math.radians(62), math.radians(80)
-"""Elevations between which detail fades out, because the cylinder is pinched at the zenith."""
+_DETAIL_UP_TO = math.radians(62)
+"""Elevation from which detail fades out, because the cylinder is pinched at the zenith."""
+_PLAIN_FROM = math.radians(80)
+"""Elevation at which it is gone."""
 
 
 @dataclass(frozen=True)
@@ -60,19 +62,22 @@ class Pose:
 
     def on_canvas(self, points: Points) -> tuple[Points, Points]:
         """Canvas coordinates of image points, [2, n], and how much detail the sky shows there, 0..1, [n]."""
-        curvature, pitch = self._curvature, math.atan(self._curvature * self.horizon)
+        curvature = self._curvature
+        pitch = math.atan(self._curvature * self.horizon)
         x, y, z = self.rays(points)
         heading = curvature * self.pan
         azimuth = heading + (np.arctan2(x, z) - heading + math.pi) % math.tau - math.pi
         turns = np.round(azimuth / math.tau)
-        azimuth, elevation = azimuth - math.tau * turns, np.arctan2(-y, np.hypot(x, z))
+        azimuth = azimuth - math.tau * turns
+        elevation = np.arctan2(-y, np.hypot(x, z))
         reach = math.atan(FLAT * curvature)
-        around, up = np.clip(azimuth, -reach, reach), np.clip(elevation, pitch - reach, pitch + reach)
+        around = np.clip(azimuth, -reach, reach)
+        up = np.clip(elevation, pitch - reach, pitch + reach)
         ray = np.stack([np.sin(around) * np.cos(up), -np.sin(up), np.cos(around) * np.cos(up)])
         across, down = Pose(wide=self.wide, horizon=self.horizon).project(ray)
         across += (np.abs(azimuth - around) / (math.pi - reach)) * (np.sign(azimuth) * self.turn / 2 - across)
         down -= (elevation - up) / curvature + self.horizon
-        detail = np.clip((_POLE[1] - np.abs(elevation)) / (_POLE[1] - _POLE[0]), 0, 1)
+        detail = np.clip((_PLAIN_FROM - np.abs(elevation)) / (_PLAIN_FROM - _DETAIL_UP_TO), 0, 1)
         return np.stack([across + self.turn * turns, down]), detail
 
     @property
@@ -87,7 +92,8 @@ class Pose:
         (cy, sy), (cp, sp), (cr, sr) = (
             (math.cos(angle), math.sin(angle)) for angle in (yaw, pitch, self.roll)
         )
-        right, down = np.array([cy, 0, -sy]), np.array([sp * sy, cp, sp * cy])
+        right = np.array([cy, 0, -sy])
+        down = np.array([sp * sy, cp, sp * cy])
         return np.array([cr * right + sr * down, cr * down - sr * right, [cp * sy, -sp, cp * cy]])
 
 

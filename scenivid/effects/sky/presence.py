@@ -9,35 +9,121 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.effects.scene import Scene
-from scenivid.effects.sky.water import whole_water
-from scenivid.imaging.filters import masked_mean, smoothstep, square
+from scenivid.effects.sky.water import above_water, whole_water
+from scenivid.imaging.filters import masked_mean, ramps, smoothstep, square
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.pointwise import Range
 from scenivid.imaging.regions import region_mean
 from scenivid.imaging.resampling import resize
+from scenivid.machine.kernels import clamp, lerp
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.sky import Detection
 
 Segmenter = Callable[[Plane], Detection]
 """Takes RGB, [h, w, 3]."""
-_EVERY = 8
-"""Frames between runs of the segmenter; optical flow carries its result in between."""
-_SURPRISE = 0.002
-"""Share of the frame in which the sky changes unexpectedly before the segmenter runs early."""
-_FOLLOW = 0.15
-"""Share of the segmenter's latest result in each frame's probability."""
-_FOLLOW_SLOWLY = 0.06
-"""The same for water and for new patches of sky. One wrong result is then too brief to show as sky."""
-_SETTLE = 0.88
-"""Share of `Presence.stirred` that is left after a frame."""
-_CONFIRM_S, _LOSE_S = 0.25, 1.5
-"""How long the segmenter must disagree before a sky appears in the middle of a shot, or is given up."""
-_RULED_OUT = 0.1, 0.3
-"""Probabilities below which a sure result removes sky that is being shown, in full and in part."""
-_LEAST_EAGER = 0.1
-"""Probability from which `eager` may accept a sky."""
-_FADE_S = 0.5
-"""Duration of the crossfade when it does."""
+
+
+@dataclass(frozen=True)
+class _Schedule:
+    """When the segmenter runs. Optical flow carries its result in between."""
+
+    interval: int = 8
+    """Frames between two runs in a calm shot."""
+    busy_interval: int = 2
+    """The same while things move before the sky, or a new sky awaits confirmation."""
+    changed_area: float = 0.002
+    """Share of the frame in which the sky must change unexpectedly for an early run."""
+    busy_area: float = 0.004
+    """The same for things that move by themselves near the sky."""
+    near_px: int = 15
+    """Side of the square that counts as near."""
+
+
+@dataclass(frozen=True)
+class _Disturbance:
+    """Where the flow can't be trusted to carry the sky."""
+
+    confidence: Range = (0.2, 0.02)
+    """The flow's confidence over which a pixel comes to count as changed."""
+    speed_px: Range = (1.44, 3.84)
+    """Motion per frame relative to the camera's. Slower motion may be parallax."""
+    cell_px: int = 4
+    """Side of the cells in which that motion is measured."""
+    decay: float = 0.88
+    """Share of `Presence.stirred` that is left after a frame."""
+
+
+@dataclass(frozen=True)
+class _Smoothing:
+    """How the shown sky follows the segmenter."""
+
+    rate: float = 0.15
+    """Share of the latest result in each frame's probability."""
+    slow_rate: float = 0.06
+    """The same for water and for new patches of sky. One wrong result is then too brief to show."""
+    shown_from: float = 0.6
+    """Probability from which a patch is no longer new."""
+    faintest_water: float = 0.01
+    """A weaker reflection is invisible, and is dropped."""
+
+
+@dataclass(frozen=True)
+class _Decision:
+    """When a sky appears or is given up in the middle of a shot."""
+
+    confirm_s: float = 0.25
+    """How long the segmenter must be sure of a new sky."""
+    lose_s: float = 1.5
+    """How long it must doubt a shown one."""
+    fade_s: float = 0.5
+    """Duration of the crossfade."""
+    sliver: float = 0.04
+    """Share of the frame below which doubt is ignored: the sky is only leaving the frame."""
+
+
+@dataclass(frozen=True)
+class _Holding:
+    """How a shown sky outlasts a patchy result. Keeping a sky takes less evidence than accepting one."""
+
+    found_again: float = 0.8
+    """Share of the carried sky that a result must be certain of to replace it."""
+    possible: Range = (0.1, 0.3)
+    """Probabilities below which a sure result removes carried sky, in full and in part."""
+    growth_px: int = 6
+    """How far an unsure result may extend the sky."""
+    colour_reach: float = 1 / 20
+    """Radius of the carried sky's mean colour, as a fraction of the long side."""
+    alike: Range = (0.4, 0.2)
+    """Difference from that colour, summed over RGB. More is an object onto which the flow dragged the sky."""
+    shape_reach: float = 1 / 10
+    """The reach of `region_mean`, as a fraction of the long side."""
+    shape_edge: float = 0.04
+    """Its step of colour between two shapes."""
+    shape_cover: Range = (0.25, 0.65)
+    """Share of a shape that the carried sky must cover."""
+
+
+@dataclass(frozen=True)
+class _Eagerness:
+    """`--sky-detect eager` stretches a doubtful result, so that its highest probability becomes 1."""
+
+    lowest_peak: float = 0.1
+    """A lower peak is noise, and isn't stretched in full."""
+    highest_peak: float = 0.6
+    """Any higher probability becomes 1."""
+    area: float = 0.002
+    """Share of the frame that must then be certain."""
+
+
+_SCHEDULE = _Schedule()
+_DISTURBANCE = _Disturbance()
+_SMOOTHING = _Smoothing()
+_DECISION = _Decision()
+_HOLDING = _Holding()
+_EAGERNESS = _Eagerness()
+_CERTAIN = 0.9
+"""Probability from which the segmenter is certain of a pixel."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -68,57 +154,19 @@ class Presence:
 
 def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s: float) -> Presence:
     """Update with the next frame; `before` is None at a cut."""
-    size = scene.small.shape[:2]
     if before is None:
-        found, sure, water = _segment_within_bars(scene, segment)
-        return Presence(found, found, np.zeros_like(found), 0, sure, sure, 0.0, float(sure), water, water)
+        return _start(_segment_within_bars(scene, segment))
     if not (before.sure or before.opacity):  # without a sky, there is nothing to carry along the flow
-        if before.age + 1 < _EVERY:
+        if before.age + 1 < _SCHEDULE.interval:
             return replace(before, age=before.age + 1)
-        return replace(observe(None, scene, segment, elapsed_s), accepted=False, opacity=0.0)
+        return replace(_start(_segment_within_bars(scene, segment)), accepted=False, opacity=0.0)
+    size = scene.small.shape[:2]
     motion = scene.motion or PlaneMotion(np.zeros((*size, 2), np.float32), np.ones(size, np.float32))
-    sampler = FlowSampler(cv.split(motion.flow), size)
-    probability, latest = sampler.linear(before.probability), sampler.linear(before.latest)
-    age, sure = before.age + 1, before.sure
-    water, latest_water = (
-        None if plane is None else sampler.linear(plane) for plane in (before.water, before.latest_water)
-    )
-    changed, moving = _disturbances(motion, size)
-    stirred = np.maximum(_SETTLE * before.stirred, np.maximum(changed, moving))
-    surprised = (changed * probability).mean() > _SURPRISE
-    busy = age > 1 and (stirred * cv.blur(probability, (15, 15))).mean() > 2 * _SURPRISE
-    confirming = sure and not before.accepted and age > 1
-    if age >= _EVERY or confirming or (before.opacity > 0 and (surprised or busy)):
-        found, sure, latest_water = _segment_within_bars(scene, segment)
-        is_kept = bool(np.sum((found > 0.9) & (latest > 0.5)) > 0.8 * np.sum(latest > 0.5))
-        if before.opacity > 0 and not (sure and is_kept):
-            # Keeping a sky takes less evidence than accepting one. A sure result must rule a part of it out.
-            held = _hold(latest, scene.small) * (smoothstep(found, *_RULED_OUT) if sure else 1)
-            found = np.maximum(found if sure else found * cv.dilate(latest, square(6)), held)
-            sure = sure or (before.accepted and is_kept)
-        latest, age = found, 0
-    rate = np.maximum(stirred, _FOLLOW)
-    if before.opacity > 0:
-        rate[_new_patches(latest, probability)] = _FOLLOW_SLOWLY
-    probability += rate * (latest - probability)
-    if water is not None or latest_water is not None:
-        now, then = (
-            np.zeros_like(probability) if plane is None else plane for plane in (latest_water, water)
-        )
-        # What moves before the water displaces it at once, but the reflection fades in and out as a whole.
-        level = float(then.max() + _FOLLOW_SLOWLY * (now.max() - then.max()))
-        now, then = (plane / max(float(plane.max()), 1e-6) for plane in (now if now.any() else then, then))
-        water = then + np.maximum(stirred * (now < then), _FOLLOW) * (now - then)
-        water = water * (level / float(water.max())) if level > 0.01 else None
-
-    accepted = before.accepted
-    # A sky that shrinks to a sliver or leaves the frame is no reason for doubt.
-    agrees = sure == accepted or (accepted and (latest > 0.5).mean() < 0.04)
-    doubt_s = 0.0 if agrees else before.doubt_s + elapsed_s
-    if doubt_s > (_LOSE_S if accepted else _CONFIRM_S):
-        accepted, doubt_s = not accepted, 0.0
-    opacity = min(1.0, max(0.0, before.opacity + (1 if accepted else -1) * elapsed_s / _FADE_S))
-    return Presence(probability, latest, stirred, age, sure, accepted, doubt_s, opacity, water, latest_water)
+    changed = smoothstep(resize(motion.confidence, size), *_DISTURBANCE.confidence)
+    now = _carry(before, motion, changed)
+    if _is_due(now, changed):
+        now = _merge(now, _segment_within_bars(scene, segment), scene.small)
+    return _decide(replace(now, probability=_smooth_sky(now), water=_smooth_water(now)), elapsed_s)
 
 
 def eager(segment: Segmenter) -> Segmenter:
@@ -127,24 +175,122 @@ def eager(segment: Segmenter) -> Segmenter:
     def accept(rgb: Plane) -> Detection:
         probability, sure, water = segment(rgb)
         if not sure:
-            probability = smoothstep(probability, 0.0, min(max(float(probability.max()), _LEAST_EAGER), 0.6))
-        return Detection(probability, sure or bool((probability > 0.9).mean() > 0.002), water)
+            peak = clamp(float(probability.max()), _EAGERNESS.lowest_peak, _EAGERNESS.highest_peak)
+            probability = smoothstep(probability, 0.0, peak)
+            sure = bool((probability > _CERTAIN).mean() > _EAGERNESS.area)
+        return Detection(probability, sure, water)
 
     return accept
 
 
+def _start(found: Detection) -> Presence:
+    return Presence(
+        probability=found.sky,
+        latest=found.sky,
+        stirred=np.zeros_like(found.sky),
+        age=0,
+        sure=found.sure,
+        accepted=found.sure,
+        doubt_s=0.0,
+        opacity=float(found.sure),
+        water=found.water,
+        latest_water=found.water,
+    )
+
+
+def _carry(before: Presence, motion: PlaneMotion, changed: Plane) -> Presence:
+    """Warp onto the next frame. `changed` is 1 where the flow doesn't explain that frame."""
+    warp = FlowSampler(cv.split(motion.flow), changed.shape).linear
+    disturbed = np.maximum(changed, _own_motion(motion, changed.shape))
+    return replace(
+        before,
+        probability=warp(before.probability),
+        latest=warp(before.latest),
+        stirred=np.maximum(_DISTURBANCE.decay * before.stirred, disturbed),
+        age=before.age + 1,
+        water=None if before.water is None else warp(before.water),
+        latest_water=None if before.latest_water is None else warp(before.latest_water),
+    )
+
+
+def _is_due(now: Presence, changed: Plane) -> bool:
+    """Whether the segmenter must run on this frame."""
+    if now.opacity > 0 and (changed * now.probability).mean() > _SCHEDULE.changed_area:
+        return True
+    if now.age < _SCHEDULE.busy_interval:
+        return False
+    if now.age >= _SCHEDULE.interval or (now.sure and not now.accepted):
+        return True
+    near_sky = cv.blur(now.probability, (_SCHEDULE.near_px, _SCHEDULE.near_px))
+    return now.opacity > 0 and bool((now.stirred * near_sky).mean() > _SCHEDULE.busy_area)
+
+
+def _merge(now: Presence, found: Detection, rgb: Plane) -> Presence:
+    """Take in a result of the segmenter."""
+    sky, sure, water = found
+    carried = now.latest > 0.5
+    is_found_again = bool(np.sum((sky > _CERTAIN) & carried) > _HOLDING.found_again * np.sum(carried))
+    if now.opacity > 0 and not (sure and is_found_again):
+        held = _hold(now.latest, rgb)
+        if sure:
+            sky = np.maximum(sky, held * smoothstep(sky, *_HOLDING.possible))
+        else:
+            sky = np.maximum(sky * cv.dilate(now.latest, square(_HOLDING.growth_px)), held)
+            sure = now.accepted and is_found_again
+    return replace(now, latest=sky, latest_water=water, sure=sure, age=0)
+
+
+def _smooth_sky(now: Presence) -> Plane:
+    rate = np.maximum(now.stirred, _SMOOTHING.rate)
+    if now.opacity > 0:
+        rate[_new_patches(now.latest, now.probability)] = _SMOOTHING.slow_rate
+    return np.asarray(lerp(now.probability, now.latest, rate))
+
+
+def _smooth_water(now: Presence) -> Plane | None:
+    """What moves before the water displaces it at once, but the reflection fades in and out as a whole."""
+    if now.water is None and now.latest_water is None:
+        return None
+    shown = np.zeros_like(now.latest) if now.water is None else now.water
+    latest = np.zeros_like(now.latest) if now.latest_water is None else now.latest_water
+    level = float(lerp(shown.max(), latest.max(), _SMOOTHING.slow_rate))
+    if level <= _SMOOTHING.faintest_water:
+        return None
+    shape = shown / max(float(shown.max()), 1e-6)
+    if latest.any():
+        target = latest / max(float(latest.max()), 1e-6)
+        shape = lerp(shape, target, np.maximum(now.stirred * (target < shape), _SMOOTHING.rate))
+    return shape * (level / float(shape.max()))
+
+
+def _decide(now: Presence, elapsed_s: float) -> Presence:
+    """Accept or give up the sky once the segmenter has disagreed for long enough, and fade accordingly."""
+    accepted = now.accepted
+    agrees = now.sure == accepted or (accepted and (now.latest > 0.5).mean() < _DECISION.sliver)
+    doubt_s = 0.0 if agrees else now.doubt_s + elapsed_s
+    if doubt_s > (_DECISION.lose_s if accepted else _DECISION.confirm_s):
+        accepted = not accepted
+        doubt_s = 0.0
+    step = elapsed_s / _DECISION.fade_s
+    opacity = clamp(now.opacity + (step if accepted else -step), 0.0, 1.0)
+    return replace(now, accepted=accepted, doubt_s=doubt_s, opacity=opacity)
+
+
 def _hold(sky: Plane, rgb: Plane) -> Plane:
-    """Fit a sky that the flow has carried to the shapes that have its colour. An unsure result is patchy."""
+    """Fit a sky that the flow has carried to the shapes that have its colour."""
     side = max(sky.shape)
-    alike = smoothstep(cv.absdiff(rgb, masked_mean(rgb, sky * sky, side / 20)).sum(axis=2), 0.4, 0.2)
-    return alike * smoothstep(region_mean(sky * alike, rgb, side / 10, 0.04), 0.25, 0.65)
+    colour = masked_mean(rgb, sky * sky, side * _HOLDING.colour_reach)
+    alike = smoothstep(cv.absdiff(rgb, colour).sum(axis=2), *_HOLDING.alike)
+    cover = region_mean(sky * alike, rgb, side * _HOLDING.shape_reach, _HOLDING.shape_edge)
+    return alike * smoothstep(cover, *_HOLDING.shape_cover)
 
 
 def _new_patches(latest: Plane, shown: Plane) -> NDArray[np.bool_]:
     """The regions of sky in `latest` that touch neither the top edge nor the sky that is shown."""
     count, regions = cv.connectedComponents((latest > 0.5).view(np.uint8))
     is_new = np.arange(count) > 0
-    is_new[regions[shown > 0.6]] = is_new[regions[0]] = False
+    is_new[regions[shown > _SMOOTHING.shown_from]] = False
+    is_new[regions[0]] = False
     return np.asarray(is_new.take(regions))
 
 
@@ -160,16 +306,14 @@ def _segment_within_bars(scene: Scene, segment: Segmenter) -> Detection:
         return np.asarray(cv.copyMakeBorder(resize(plane, image.shape[:2]), *margins, cv.BORDER_REFLECT))
 
     if water is not None:
-        # What lies below open water is surf or a reflection.
-        sky = sky * smoothstep(np.cumsum(water > 0.8, axis=0) / len(water), 0.08, 0.03)
+        sky = sky * above_water(water)
         water = whole_water(resize(water, image.shape[:2]), image)
     return Detection(framed(sky), sure, None if water is None else framed(water))
 
 
-def _disturbances(motion: PlaneMotion, size: tuple[int, ...]) -> tuple[Plane, Plane]:
-    """From 0 to 1: where the flow doesn't explain the frame, and where it departs from the camera's."""
-    coarse = max(size[0] // 4, 1), max(size[1] // 4, 1)
+def _own_motion(motion: PlaneMotion, size: tuple[int, ...]) -> Plane:
+    """1 where the flow departs from the camera's."""
+    coarse = tuple(max(side // _DISTURBANCE.cell_px, 1) for side in size)
     own = np.abs(resize(motion.flow, coarse) / motion.flow.shape[1::-1] - motion.camera_flow(coarse))
     speed = cv.dilate(np.asarray(own @ size[1::-1], np.float32), None)
-    changed = smoothstep(resize(motion.confidence, size), 0.2, 0.02)
-    return changed, resize(np.clip(speed / 2.4 - 0.6, 0, 1), size)
+    return resize(ramps(speed, *_DISTURBANCE.speed_px), size)

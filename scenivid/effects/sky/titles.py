@@ -30,7 +30,9 @@ _CELLS = 48
 
 def keep_titles(alpha: Plane, source: Canvas, levels: Grey) -> None:
     """Make titles opaque in `alpha`, the matte of the upper rows of `source`, whose luma is `levels`."""
-    side, (rows, columns), cell = max(source.size), alpha.shape, max(4, max(source.size) // _CELLS)
+    side = max(source.size)
+    rows, columns = alpha.shape
+    cell = max(4, max(source.size) // _CELLS)
     reach, wider = square(side / 1300), square(2 * max(side / 1300, 1) / source.step)  # codecs blur chroma
     chroma = (to_uint8(plane[: rows // source.step], 255, 128) for plane in source.chroma)
     colour = cv.resize(cv.add(*(_edges(plane, wider) for plane in chroma)), (columns, rows))
@@ -48,7 +50,8 @@ def keep_titles(alpha: Plane, source: Canvas, levels: Grey) -> None:
     cells = (losses > 5) & (below > 245)
     areas = cv.connectedComponentsWithStats(cv.dilate(cells.view(np.uint8), square(2)))[2][1:, :4] * cell
     for left, top, width, height in areas:
-        right, bottom = min(left + width, columns), min(top + height, rows)
+        right = min(left + width, columns)
+        bottom = min(top + height, rows)
         box = np.s_[top:bottom, left:right]
         image = cv.transform(source.read((left, top, right, bottom)), source.from_rgb)
         edges = cv.add(_edges(levels[box], reach), colour[box])
@@ -64,7 +67,8 @@ def _opacity(image: Plane, edges: Grey, sky: Plane, side: int) -> Plane:
     inside = cv.drawContours(strong, outlines, -1, 1, cv2.FILLED)
     enclosed = cv.dilate(inside, reach, iterations=2)
     around = (sky + 1e-3) * (1 - enclosed)
-    luma, behind = image[..., 0], masked_mean(image, around, side / 120)
+    luma = image[..., 0]
+    behind = masked_mean(image, around, side / 120)
     distance = cv.transform(cv.absdiff(image, behind), np.full((1, 3), 255, np.float32))
     contrast = np.maximum(cv.dilate(distance, reach, iterations=2), _EDGE)
     fill = _white_fill(luma, behind[..., 0], inside)
@@ -92,7 +96,8 @@ def _support(scores: NDArray[Any], boxes: Labels) -> Plane:
     """What each shape gains from likely letters beside it, so that a word is kept as a whole."""
     letters = 1 + np.argsort(-scores[1:], kind="stable")[:_MOST_LETTERS]
     left, top, width, height = boxes[:, :4].T
-    x, y = left + width / 2, top + height / 2
+    x = left + width / 2
+    y = top + height / 2
     beside = np.abs(x[:, None] - x[letters]) < (width[:, None] + width[letters]) / 2 + 3 * height[letters]
     beside &= np.abs(y[:, None] - y[letters]) < 0.7 * height[letters]
     beside &= height[:, None] < 1.8 * height[letters]
@@ -107,9 +112,11 @@ def _features(shapes: Labels, boxes: Labels, planes: tuple[NDArray[Any], ...], s
         planes: the luma, the edges, their mean in the sky nearby, and the local contrast to that sky.
     """
     luma, edges, texture, contrast = planes
-    count, mask = len(boxes), (shapes > 0).view(np.uint8)
+    count = len(boxes)
+    mask = (shapes > 0).view(np.uint8)
     border = np.divmod(np.flatnonzero(mask > cv.erode(mask, None)), mask.shape[1])
-    owners, strength = shapes[border], edges[border]
+    owners = shapes[border]
+    strength = edges[border]
     evenness = _means(owners, strength / (cv.dilate(edges, square(side / 160))[border] + 1e-3), count)
     prominence = np.log(_means(owners, strength / (texture[border] + 1), count) + 0.01).clip(max=3)
     length = np.log(np.bincount(owners, minlength=count) / side + 1e-4).clip(max=-1.0)

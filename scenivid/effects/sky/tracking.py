@@ -17,31 +17,124 @@ from numpy.typing import NDArray
 from scenivid.effects.sky.pose import FLAT, Points, Pose, image_points
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.pointwise import Range
+from scenivid.machine.kernels import clamp
 from scenivid.motion.frame_motion import PlaneMotion
 
 Misfit = Callable[[Points], Points]
 """A change of pan, tilt, roll, zoom and `Pose.wide` to the corners' unexplained motion in pixels, [2, n]."""
 SIDE = 640
 """Long side of the image in which corners are tracked, in pixels."""
-_CELL = 32
-"""Side of the grid cells, in pixels. Each holds one corner, so that a person can't outvote the scenery."""
-_CORNER = 2e-4
-"""Smallest eigenvalue of a usable corner; sensor noise and compression in a plain sky stay below it."""
-_REFILL = 6
-"""Frames between searches for new corners."""
-_FEWEST = 5
-"""Corners needed for a fit; with fewer, the camera coasts to a stop."""
-_TOLERANCE_PX = 0.3
-"""Distance from the camera's motion at which a corner counts a quarter."""
-_STILL_PX = 0.015
-"""Motion below which the camera is taken to stand still, so that noise doesn't add up on a tripod."""
-_PARALLAX_PX = 0.035
-"""Unexplained motion of the ground, per frame, from which the camera counts as travelling."""
+
+
+@dataclass(frozen=True)
+class _Corners:
+    """Which corners are tracked."""
+
+    cell_px: int = 32
+    """Side of the grid cells. Each holds one corner, so that a person can't outvote the scenery."""
+    block_px: int = 7
+    """Side of the neighbourhood that makes a corner."""
+    weakest: float = 2e-4
+    """Its smallest eigenvalue; sensor noise and compression in a plain sky stay below this."""
+    round_trip_px: float = 0.5
+    """How far from its start a corner may end when it is tracked forwards and back."""
+    refill_interval: int = 6
+    """Frames between searches for new corners."""
+    refill_below: float = 0.8
+    """Share of surviving corners below which the search comes at once."""
+    fewest: int = 5
+    """Corners needed for a fit; with fewer, the camera coasts to a stop."""
+
+
+@dataclass(frozen=True)
+class _Votes:
+    """The weight of a corner, which grows with its likely distance. A corner in the sky gets 1 more."""
+
+    anywhere: float = 0.02
+    at_horizon: float = 0.1
+    horizon_band: float = 0.1
+    """Distance from the horizon, in canvas units, that halves that weight."""
+    beside_sky: float = 0.2
+    beside_reach: float = 1 / 50
+    """As a fraction of the long side."""
+    beside_share: Range = (0.0, 0.3)
+    """Share of sky within that reach."""
+    within_reach: float = 1 / 120
+    within_share: Range = (0.9, 0.99)
+    """The same for a corner in the sky."""
+    middle: float = 0.5
+    """A factor for the middle column, where people stand. It grows by 1 towards the edges."""
+    skyline_px: float = 0.6
+    """Difference from the skyline's median motion that quarters the weight."""
+    skyline_deviations: float = 3
+    """Multiple of the skyline's own median deviation that is added to it."""
+    total: int = 60
+    """The sum of all weights at most, since the errors of many corners aren't independent."""
+
+
+@dataclass(frozen=True)
+class _Fit:
+    """The robust fit of a step. Motion is in pixels per frame."""
+
+    tolerance_px: float = 0.3
+    """Distance from the camera's motion at which a corner counts a quarter."""
+    rounds: tuple[float, ...] = (4, 1.5, 1)
+    """Multiples of that tolerance in the rounds of reweighting."""
+    prior: tuple[float, ...] = (1e-3, 1e-3, 1e3, 1e3)
+    """Weights that pull pan, tilt, roll and zoom towards no change. Cameras seldom roll or zoom."""
+    pairs: int = 32
+    """Hypotheses of RANSAC."""
+    pair_prior: tuple[float, ...] = (1e-3, 1e-3, 1e2, 1e2)
+    """The prior of a hypothesis, which has only two corners against it."""
+    lens_error: float = 0.05
+    """Share of the motion that RANSAC also tolerates, as the focal length may still be wrong."""
+    still_px: float = 0.015
+    """Motion below which the camera stands still, so that noise doesn't add up on a tripod."""
+    coasting: float = 0.8
+    """Share of the velocity that is left after a frame without corners."""
+    stray_rate: float = 0.2
+    """Share of each frame in `Tracking.strays`."""
+
+
+@dataclass(frozen=True)
+class _Travel:
+    """When the camera counts as travelling. A zoom, unlike travel, magnifies near and far things alike."""
+
+    parallax_px: float = 0.035
+    """Unexplained motion of the near ground, per frame."""
+    motion_share: float = 0.01
+    """Share of the camera's own motion that is added to it, for the errors of a fast pan."""
+    ground_from: float = 0.04
+    """Canvas units below the horizon at which the near ground begins."""
+    ground_quantile: float = 0.3
+    """The quantile of its corners that is measured. It is low, so that passers-by don't count."""
+    fewest: int = 10
+    """With fewer corners on the ground, all corners are measured, at `overall_quantile`."""
+    overall_quantile: float = 0.4
+
+
+_CORNERS = _Corners()
+_VOTES = _Votes()
+_FIT = _Fit()
+_TRAVEL = _Travel()
+_ZOOM = 3
+"""The index of zoom in a step, after pan, tilt and roll."""
+_LENS = 4
+"""The index of the change of `Pose.wide`, which is the last."""
+_LEVERS = (1, 1, 0.5, 0.5)
+"""How far a unit of pan, tilt, roll and zoom moves the frame's edge, in long sides."""
 _FIXED = 1e14
 """Weight of a prior that holds a parameter in place."""
-_WIDE = 4e-4, 5.0
-"""Range of `Pose.wide`: from a practically flat view to a 96 degree lens."""
-_WINDOW = {"winSize": (16, 16), "flags": cv2.OPTFLOW_USE_INITIAL_FLOW, "criteria": (3, 15, 0.01)}
+_WIDE_LIMITS = (4e-4, 5.0)
+"""Of `Pose.wide`: from a practically flat view to a 96 degree lens."""
+_ZOOM_LIMITS = (-2.0, 3.0)
+"""Of `Pose.zoom`: from a seventh to 20 times."""
+_LUCAS_KANADE = {
+    "winSize": (16, 16),
+    "flags": cv2.OPTFLOW_USE_INITIAL_FLOW,
+    "criteria": (cv2.TERM_CRITERIA_COUNT | cv2.TERM_CRITERIA_EPS, 15, 0.01),
+}
 
 
 @dataclass(frozen=True, eq=False)
@@ -76,15 +169,16 @@ def track(before: Tracking, grey: Grey, sky: Plane, valid: Grey, motion: PlaneMo
     """
     moved, found = _track_corners(before, grey, valid, motion)
     now = replace(before, grey=grey, corners=moved[found], strays=before.strays[found], age=before.age + 1)
-    if found.sum() < _FEWEST:
-        velocity = 0.8 * before.velocity
+    if found.sum() < _CORNERS.fewest:
+        velocity = _FIT.coasting * before.velocity
         return _refill(replace(now, pose=_apply_step(before.pose, velocity), velocity=velocity), valid)
     was, are = (image_points(pixels[found].T.astype(float), grey.shape) for pixels in (before.corners, moved))
     weights = _distance_weights(now, sky)
     if motion is not None:
         weights *= _skyline_weights(before.corners[found] - now.corners, sky, motion, grey.shape)
     now = _fit_pose(now, was, are, weights)
-    return _refill(now, valid) if now.age % _REFILL == 0 or found.mean() < 0.8 else now
+    is_due = now.age % _CORNERS.refill_interval == 0 or found.mean() < _CORNERS.refill_below
+    return _refill(now, valid) if is_due else now
 
 
 def _track_corners(
@@ -93,7 +187,8 @@ def _track_corners(
     """Pyramidal Lucas-Kanade with a forward-backward check."""
     if not len(before.corners):
         return before.corners, np.zeros(0, bool)
-    (height, width), pose = grey.shape, before.pose
+    height, width = grey.shape
+    pose = before.pose
     frame = np.array([[0, width, width, 0, width / 2], [0, 0, height, height, height / 2]])
     points = image_points(frame, grey.shape)
     ahead = (_apply_step(pose, before.velocity).project(pose.rays(points)) - points) * max(grey.shape)
@@ -107,21 +202,29 @@ def _track_corners(
     if motion is not None:
         scale = np.divide(grey.shape[::-1], motion.flow.shape[1::-1], dtype=np.float32)
         guess = before.corners - _sample(motion.flow, guess, grey.shape) * scale
-    moved, there, _ = cv.calcOpticalFlowPyrLK(expected, grey, start, guess, maxLevel=3, **_WINDOW)
-    back, here, _ = cv.calcOpticalFlowPyrLK(grey, expected, moved, start.copy(), maxLevel=1, **_WINDOW)
+    moved, there, _ = cv.calcOpticalFlowPyrLK(expected, grey, start, guess, maxLevel=3, **_LUCAS_KANADE)
+    back, here, _ = cv.calcOpticalFlowPyrLK(grey, expected, moved, start.copy(), maxLevel=1, **_LUCAS_KANADE)
     inside = _sample(valid, moved, grey.shape) > 0
-    return moved, (there & here).ravel().astype(bool) & inside & (np.hypot(*(back - start).T) < 0.5)
+    returns = np.hypot(*(back - start).T) < _CORNERS.round_trip_px
+    return moved, (there & here).ravel().astype(bool) & inside & returns
 
 
 def _distance_weights(now: Tracking, sky: Plane) -> Points:
     """How likely each corner is to be far away: it lies in the sky, or next to it and near the horizon."""
-    size, pose = now.grey.shape, now.pose
-    beside = smoothstep(_sample(wide_blur(sky, max(sky.shape) / 50), now.corners, size), 0.0, 0.3)
-    within = smoothstep(_sample(wide_blur(sky, max(sky.shape) / 120), now.corners, size), 0.9, 0.99)
+    size = now.grey.shape
+    pose = now.pose
+
+    def sky_within(reach: float) -> Plane:
+        return _sample(wide_blur(sky, max(sky.shape) * reach), now.corners, size)
+
+    beside = smoothstep(sky_within(_VOTES.beside_reach), *_VOTES.beside_share)
+    within = smoothstep(sky_within(_VOTES.within_reach), *_VOTES.within_share)
     points = image_points(now.corners.T.astype(float), size)
-    low = 1 / (1 + (pose.on_canvas(points)[0][1] / 0.1) ** 2)
-    outer = 0.5 + np.abs(2 * now.corners[:, 0] / size[1] - 1)  # people stand in the middle
-    return np.asarray((0.02 + 0.1 * low + beside * (0.2 + low) + within) * outer)
+    (_, below_horizon), _ = pose.on_canvas(points)
+    low = 1 / (1 + (below_horizon / _VOTES.horizon_band) ** 2)
+    outer = _VOTES.middle + np.abs(2 * now.corners[:, 0] / size[1] - 1)
+    weights = _VOTES.anywhere + _VOTES.at_horizon * low + beside * (_VOTES.beside_sky + low) + within
+    return np.asarray(weights * outer)
 
 
 def _skyline_weights(flows: Plane, sky: Plane, motion: PlaneMotion, size: tuple[int, ...]) -> Points:
@@ -133,43 +236,53 @@ def _skyline_weights(flows: Plane, sky: Plane, motion: PlaneMotion, size: tuple[
     skyline = np.stack([columns, len(sky) - is_sky[::-1, columns].argmax(axis=0)], axis=1)
     along = _sample(motion.flow, skyline, sky.shape) * np.divide(size[::-1], motion.flow.shape[1::-1])
     typical = np.median(along, axis=0)
-    tolerance = 2 * _TOLERANCE_PX + 3 * np.median(np.hypot(*(along - typical).T))
+    tolerance = _VOTES.skyline_px + _VOTES.skyline_deviations * np.median(np.hypot(*(along - typical).T))
     return np.asarray(1e-3 + (1 + ((flows - typical) ** 2).sum(axis=1) / tolerance**2) ** -2)
 
 
 def _fit_pose(now: Tracking, was: Points, are: Points, weights: Points) -> Tracking:
     """Fit the change of pose by consensus, then by iteratively reweighted least squares."""
-    pose, unit = now.pose, max(now.grey.shape)
+    pose = now.pose
+    unit = max(now.grey.shape)
 
     def misfit(step: Points) -> Points:
-        start = replace(pose, wide=max(pose.wide + float(step[4]), _WIDE[0]))
+        start = replace(pose, wide=max(pose.wide + float(step[_LENS]), min(_WIDE_LIMITS)))
         return np.asarray((are - _apply_step(start, step).project(start.rays(was))) * unit)
 
-    weights = weights / (1 + (now.strays**2).sum(axis=1) / _TOLERANCE_PX**2)
-    weights *= min(len(weights), 60) / weights.sum()
+    weights = weights / (1 + (now.strays**2).sum(axis=1) / _FIT.tolerance_px**2)
+    weights *= min(len(weights), _VOTES.total) / weights.sum()
     slopes = _jacobian(misfit)
     step = np.append(_consensus(misfit(np.zeros(5)), slopes, weights), 0.0)
-    prior = np.array([1e-3, 1e-3, 1e3, 1e3, now.evidence if now.evidence > 0 else _FIXED])
+    prior = np.array([*_FIT.prior, now.evidence if now.evidence > 0 else _FIXED])
     step, evidence = _refine(misfit, step, weights, prior, slopes)
-    strays = (0.8 * now.strays + 0.2 * misfit(step).T).astype(np.float32)
-    # A zoom magnifies near and far things alike. If the near ground disagrees, the camera is travelling,
-    # which changes neither the size of the sky nor what is known of the lens.
-    ground = pose.on_canvas(was)[0][1] > 0.04
-    speeds = np.hypot(*strays.T)
-    parallax = np.quantile(speeds[ground], 0.3) if ground.sum() >= 2 * _FEWEST else np.quantile(speeds, 0.4)
-    if parallax > _PARALLAX_PX + 0.01 * np.abs(step[:4]).max() * unit:
-        prior[3:] = _FIXED
-        step, evidence = _refine(misfit, step * (1, 1, 1, 0, 0), weights, prior, slopes)[0], now.evidence
-    if np.abs(step[:4] * (1, 1, 0.5, 0.5)).max() * unit < _STILL_PX:
+    strays = ((1 - _FIT.stray_rate) * now.strays + _FIT.stray_rate * misfit(step).T).astype(np.float32)
+    if _is_travelling(pose, was, strays, np.abs(step[:_LENS]).max() * unit):
+        # That changes neither the size of the sky nor what is known of the lens.
+        prior[_ZOOM:] = _FIXED
+        step[_ZOOM:] = 0
+        step, _ = _refine(misfit, step, weights, prior, slopes)
+        evidence = now.evidence
+    if np.abs(step[:_LENS] * _LEVERS).max() * unit < _FIT.still_px:
         return replace(now, strays=strays, velocity=np.zeros(4))
     pose = _apply_step(pose, step)
     if now.evidence > 0:
-        pose = replace(pose, wide=float(np.clip(pose.wide + step[4], *_WIDE)))
+        pose = replace(pose, wide=float(np.clip(pose.wide + step[_LENS], *_WIDE_LIMITS)))
     else:
         evidence = now.evidence
     if max(abs(pose.pan), abs(pose.tilt)) + np.exp(-pose.zoom) / 2 > FLAT:
         evidence = -1.0  # beyond the flat part of the canvas, another focal length would move the clouds
-    return replace(now, pose=pose, strays=strays, velocity=step[:4], evidence=evidence)
+    return replace(now, pose=pose, strays=strays, velocity=step[:_LENS], evidence=evidence)
+
+
+def _is_travelling(pose: Pose, points: Points, strays: Plane, motion_px: float) -> bool:
+    (_, below_horizon), _ = pose.on_canvas(points)
+    speeds = np.hypot(*strays.T)
+    on_ground = speeds[below_horizon > _TRAVEL.ground_from]
+    if len(on_ground) >= _TRAVEL.fewest:
+        parallax = np.quantile(on_ground, _TRAVEL.ground_quantile)
+    else:
+        parallax = np.quantile(speeds, _TRAVEL.overall_quantile)
+    return bool(parallax > _TRAVEL.parallax_px + _TRAVEL.motion_share * motion_px)
 
 
 def _refine(
@@ -181,52 +294,55 @@ def _refine(
         The step, [5], and the precision of its last parameter.
     """
     nudge = np.array([0, 0, 0, 0, 1e-2])  # the lens matters only once there is a step
-    slopes = np.concatenate([slopes, [(misfit(step) - misfit(step + nudge)) / nudge[4]]])
-    for tolerance in (4 * _TOLERANCE_PX, 1.5 * _TOLERANCE_PX, _TOLERANCE_PX):
+    slopes = np.concatenate([slopes, [(misfit(step) - misfit(step + nudge)) / nudge[_LENS]]])
+    for tolerance in np.multiply(_FIT.rounds, _FIT.tolerance_px):
         residual = misfit(step)
         weighted = slopes * weights / (1 + (residual**2).sum(axis=0) / tolerance**2) ** 2
         system = np.einsum("ikn,jkn->ij", weighted, slopes) + np.diag(prior)
         step = step + np.linalg.solve(system, np.einsum("ikn,kn->i", weighted, residual) - prior * step)
-    return step, float(1 / np.linalg.inv(system)[4, 4])
+    return step, float(1 / np.linalg.inv(system)[_LENS, _LENS])
 
 
 def _jacobian(misfit: Misfit) -> Points:
     """How each corner's predicted position changes with pan, tilt, roll and zoom, [4, 2, n]."""
     here = misfit(np.zeros(5))
-    return np.stack([(here - misfit(nudge)) / 1e-5 for nudge in 1e-5 * np.eye(5)[:4]])
+    return np.stack([(here - misfit(nudge)) / 1e-5 for nudge in 1e-5 * np.eye(5)[:_LENS]])
 
 
 def _consensus(motion: Points, slopes: Points, weights: Points) -> Points:
     """The step, [4], that most weight agrees with, among those that pairs of corners suggest (RANSAC)."""
-    pairs = np.random.default_rng(0).choice(len(weights), (32, 2), p=weights / weights.sum())
+    pairs = np.random.default_rng(0).choice(len(weights), (_FIT.pairs, 2), p=weights / weights.sum())
     terms = slopes[:, :, pairs].transpose(2, 1, 3, 0).reshape(-1, 4, 4)
     wanted = motion[:, pairs].transpose(1, 0, 2).reshape(-1, 4)
-    normal = np.einsum("pki,pkj->pij", terms, terms) + np.diag([1e-3, 1e-3, 1e2, 1e2])
+    normal = np.einsum("pki,pkj->pij", terms, terms) + np.diag(_FIT.pair_prior)
     steps = np.linalg.solve(normal, np.einsum("pki,pk->pi", terms, wanted)[..., None])[..., 0]
     errors = ((motion - np.einsum("pi,ikn->pkn", steps, slopes)) ** 2).sum(axis=1)
-    tolerance = _TOLERANCE_PX + 0.05 * np.median(np.hypot(*motion))  # the focal length may still be wrong
+    tolerance = _FIT.tolerance_px + _FIT.lens_error * np.median(np.hypot(*motion))
     return np.asarray(steps[np.argmax((weights / (1 + errors / tolerance**2)).sum(axis=1))])
 
 
 def _apply_step(pose: Pose, step: Points) -> Pose:
-    pan, tilt, roll, zoom = (np.array([pose.pan, pose.tilt, pose.roll, pose.zoom]) + step[:4]).tolist()
-    return replace(pose, pan=pan, tilt=tilt, roll=roll, zoom=min(max(zoom, -2.0), 3.0))
+    pan, tilt, roll, zoom = (np.array([pose.pan, pose.tilt, pose.roll, pose.zoom]) + step[:_LENS]).tolist()
+    return replace(pose, pan=pan, tilt=tilt, roll=roll, zoom=clamp(zoom, *_ZOOM_LIMITS))
 
 
 def _refill(now: Tracking, valid: Grey) -> Tracking:
     """Keep the oldest corner of each grid cell, and add the strongest one to each empty cell."""
     height, width = now.grey.shape
-    rows, columns = -(-height // _CELL), -(-width // _CELL)
-    strength = np.zeros((rows * _CELL, columns * _CELL), np.float32)
-    strength[:height, :width] = cv.cornerMinEigenVal(now.grey, 7) * (valid > 0)
-    cells = strength.reshape(rows, _CELL, columns, _CELL).transpose(0, 2, 1, 3).reshape(rows * columns, -1)
-    cell_x, cell_y = (now.corners // _CELL).astype(int).T
+    cell = _CORNERS.cell_px
+    rows = -(-height // cell)
+    columns = -(-width // cell)
+    strength = np.zeros((rows * cell, columns * cell), np.float32)
+    strength[:height, :width] = cv.cornerMinEigenVal(now.grey, _CORNERS.block_px) * (valid > 0)
+    cells = strength.reshape(rows, cell, columns, cell).transpose(0, 2, 1, 3).reshape(rows * columns, -1)
+    cell_x, cell_y = (now.corners // cell).astype(int).T
     taken, kept = np.unique(cell_y * columns + cell_x, return_index=True)
-    empty = np.setdiff1d(np.flatnonzero(cells.max(axis=1) > _CORNER), taken)
-    y, x = np.divmod(cells[empty].argmax(axis=1), _CELL)
-    new = np.stack([empty % columns * _CELL + x, empty // columns * _CELL + y], axis=1).astype(np.float32)
+    empty = np.setdiff1d(np.flatnonzero(cells.max(axis=1) > _CORNERS.weakest), taken)
+    y, x = np.divmod(cells[empty].argmax(axis=1), cell)
+    new = np.stack([empty % columns * cell + x, empty // columns * cell + y], axis=1).astype(np.float32)
     kept.sort()
-    corners, strays = np.vstack([now.corners[kept], new]), np.vstack([now.strays[kept], np.zeros_like(new)])
+    corners = np.vstack([now.corners[kept], new])
+    strays = np.vstack([now.strays[kept], np.zeros_like(new)])
     return replace(now, corners=corners, strays=strays)
 
 

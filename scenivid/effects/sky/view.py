@@ -17,6 +17,16 @@ DENSEST = 4096
 """Texels per canvas unit at most; a deeper zoom enlarges the painting."""
 _GRID = 32
 """Pixels between the points at which canvas coordinates are computed; the rest is interpolated."""
+_SPARSEST = 64.0
+"""Texels per canvas unit at least, below which clouds have no shape."""
+_ENLARGED_OCTAVES = 0.35
+"""How far a zoom enlarges the painting before it is painted at twice the density."""
+_WIDEST_VIEW = 3
+"""Texels across a view at most, in long sides of the frame. Near the zenith, a view spans the whole turn."""
+_SMALL_FRAME_PX = 256
+"""A smaller frame gets the limit of one with this long side."""
+_FEWEST_CELLS = 4
+"""Grid cells per canvas unit at least, so that the margin of a tiny frame stays near it."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -42,18 +52,17 @@ class SkyView:
         y, x = np.mgrid[-1 : -(-rows // _GRID) + 1, -1 : -(-frame[1] // _GRID) + 1]
         centred = np.stack([(x + 0.5) * _GRID - frame[1] / 2, (y + 0.5) * _GRID - frame[0] / 2])
         centred[0] *= pixel_aspect
-        places, detail = pose.on_canvas(centred.reshape(2, -1) / max(unit, 4 * _GRID))
+        places, detail = pose.on_canvas(centred.reshape(2, -1) / max(unit, _FEWEST_CELLS * _GRID))
         across, down, fading = (part.reshape(x.shape).astype(np.float32) for part in (*places, detail))
         return cls(pose, (rows, frame[1]), unit, across, down, fading)
 
     @property
     def density(self) -> float:
         """Texels per canvas unit at which to paint; it follows the zoom in octaves."""
-        octave = math.ceil(self.pose.zoom / math.log(2) - 0.35)
-        # Near the zenith a view spans the whole turn, which must not be painted at full resolution.
+        octave = math.ceil(self.pose.zoom / math.log(2) - _ENLARGED_OCTAVES)
         span = float(np.ptp(self.across[self.detail > 0])) if self.detail.any() else 0.0
-        most = min(DENSEST, 3 * max(self.unit, 256) / max(span, 0.01))
-        return max(self.unit * 2.0 ** min(octave, math.floor(math.log2(most / self.unit))), 64.0)
+        most = min(DENSEST, _WIDEST_VIEW * max(self.unit, _SMALL_FRAME_PX) / max(span, 0.01))
+        return max(self.unit * 2.0 ** min(octave, math.floor(math.log2(most / self.unit))), _SPARSEST)
 
     def spread(self, grid: NDArray[Any], step: int = 1) -> Plane:
         """Interpolate values on the grid at every `step`-th pixel."""

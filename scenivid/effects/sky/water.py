@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
+
 import cv2
 import numpy as np
 
@@ -9,28 +11,87 @@ from scenivid.effects.canvas import Canvas
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import masked_mean, smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.pointwise import Range
 from scenivid.imaging.regions import region_mean
 from scenivid.imaging.resampling import add_resized, resize
+from scenivid.machine.kernels import lerp
 
-_AREA = 0.02
-"""Fraction of the frame below which water is left alone."""
-_CERTAINTY = 0.72, 0.8
-"""Share of all possible water that must be certain before it mirrors at all, and before it does in full."""
-_REFLECTANCE = 0.35, 0.52
-"""The same for its brightness relative to the sky. Darker water mirrors little, and shade can pass for it."""
-_DEPTHS = np.array([0.0, 0.08, 0.01], np.float32)
-"""The water's own colour as Y, Cb and Cr, which shows where it doesn't mirror."""
-_RIPPLE = 0.3
-"""How far a difference of 1 in luma from its surroundings displaces a reflection, in heights of the frame."""
+
+@dataclass(frozen=True)
+class _Water:
+    """What counts as water. A border in open water would show, so all of it mirrors or none."""
+
+    open_from: float = 0.8
+    """The segmenter's probability of open water."""
+    least_area: float = 0.02
+    """Share of the frame below which open water is left alone."""
+    sky_below: Range = (0.08, 0.03)
+    """Height of the open water above a pixel, in frame heights. Below more, sky is surf or a reflection."""
+    reach: float = 1 / 8
+    """Distance over which the probability is averaged, as a fraction of the long side."""
+    shore: float = 0.12
+    """Step of colour, summed over RGB, that stops the averaging. Waves have smaller ones."""
+    possible: float = 0.2
+    """The averaged probability from which a pixel may be water."""
+    certain: float = 0.7
+    certain_share: Range = (0.72, 0.8)
+    """Share of the possible water that must be certain."""
+    edge: Range = (0.3, 0.75)
+    """Averaged probabilities over which the reflection fades in."""
+    far_shore: Range = (0.02, 0.2)
+    """Share of water in the row at which the mirror lies, which is close to the horizon."""
+    bright_quantile: float = 0.85
+    """The quantile of the water's luma that mirrors open sky, without glints."""
+    reflectance: Range = (0.35, 0.52)
+    """That luma relative to the sky's. Darker water mirrors little, and shade can pass for it."""
+
+
+@dataclass(frozen=True)
+class _Reflection:
+    """The look of the reflection."""
+
+    opacity: float = 0.8
+    shows: Range = (0.2, 0.65)
+    """Luma relative to the bright water's, so that a dark bank or a boat keeps its own reflection."""
+    gain: Range = (0.35, 0.85)
+    """Its brightness relative to the sky, at a reflectance of 0 and of 1."""
+    depths: tuple[float, float, float] = (0.0, 0.08, 0.01)
+    """The water's own colour as Y, Cb and Cr, which makes up the rest."""
+    kept_detail: float = 1 / 100
+    """Radius of the drawing's details that stay, as a fraction of the long side."""
+    ripple_size: float = 1 / 80
+    """Radius of the source's details that count as ripples, in frame heights."""
+    ripple_length_px: int = 5
+    """Ripples are smoothed horizontally over this length."""
+    ripple_shift: float = 0.3
+    """How far a ripple with a contrast of 1 would displace the reflection, in frame heights."""
+    ripple_limit: float = 0.06
+    """Contrast beyond this is an object's, and displaces no more."""
+    smear_px: int = 3
+    """Height over which the reflection is blurred."""
+
+
+_WATER = _Water()
+_REFLECTION = _Reflection()
+_FLARE = 0.01
+"""Added to a luma before a division, for black frames."""
+
+
+def above_water(probability: Plane) -> Plane:
+    """1 where there can be sky, given the probability of water, [h, w]."""
+    height = np.cumsum(probability > _WATER.open_from, axis=0) / len(probability)
+    return smoothstep(height, *_WATER.sky_below)
 
 
 def whole_water(probability: Plane, rgb: Plane) -> Plane | None:
-    """All the water of an image, 0..1, or None. A border in open water makes both of its sides doubtful."""
-    if np.mean(probability > 0.8) < _AREA:
+    """All the water of an image, 0..1; None if there is little, or a part of it is in doubt."""
+    if np.mean(probability > _WATER.open_from) < _WATER.least_area:
         return None
-    spread = region_mean(probability, cv.medianBlur(rgb, 5), max(probability.shape) / 8, 0.12)
-    certainty = smoothstep(np.sum(spread > 0.7) / (np.sum(spread > 0.2) + 1), *_CERTAINTY)
-    return certainty * smoothstep(spread, 0.3, 0.75) if certainty else None
+    without_glints = cv.medianBlur(rgb, 5)
+    spread = region_mean(probability, without_glints, max(probability.shape) * _WATER.reach, _WATER.shore)
+    share = np.sum(spread > _WATER.certain) / (np.sum(spread > _WATER.possible) + 1)
+    certainty = smoothstep(share, *_WATER.certain_share)
+    return certainty * smoothstep(spread, *_WATER.edge) if certainty else None
 
 
 def reflect(result: Canvas, small: Plane, sky: Canvas, above: Plane, water: Plane) -> None:
@@ -40,26 +101,48 @@ def reflect(result: Canvas, small: Plane, sky: Canvas, above: Plane, water: Plan
         small: the source as RGB, [h, w, 3].
         above, water: the probability of sky and the result of `whole_water`, [h, w].
     """
-    (height, width), light, shape = water.shape, luma_of(small), water / water.max()
-    # The mirror lies at the far shore, which is close to the horizon.
-    axis = height * (1 - float(np.maximum.accumulate(smoothstep(shape.mean(1), 0.02, 0.2)).mean()))
-    brightest = float(np.quantile(light[shape > 0.7], 0.85)) + 0.01
-    reflectance = brightest / (float(light[above >= above.max() / 2].mean()) + 0.01)
-    # Water mirrors less at the viewer's feet, and nothing where it shows a dark bank or a boat.
-    cover = water * smoothstep(light / brightest, 0.2, 0.65) * smoothstep(reflectance, *_REFLECTANCE)
-    ripples = _RIPPLE * height * cv.blur(light - wide_blur(light, height / 80), (5, 1)).clip(-0.06, 0.06)
+    height, width = water.shape
+    luma = luma_of(small)
+    shape = water / water.max()
+    bright = float(np.quantile(luma[shape > _WATER.certain], _WATER.bright_quantile)) + _FLARE
+    reflectance = bright / (float(luma[above >= above.max() / 2].mean()) + _FLARE)
+    cover = water * smoothstep(luma / bright, *_REFLECTION.shows)
+    cover *= smoothstep(reflectance, *_WATER.reflectance)
+
+    painted = _planes(sky, (max(1, round(height * sky.size[0] / result.size[0])), width))
+    mirrored = _dim(_mirror(painted, shape, _ripples(luma)), reflectance)
+    own = masked_mean(_planes(result, water.shape), cover * cover, max(water.shape) * _REFLECTION.kept_detail)
+    for plane, change in zip((result.luma, *result.chroma), cv.split(mirrored - own), strict=True):
+        add_resized(plane, _REFLECTION.opacity * cover * change, out=plane)
+
+
+def _ripples(luma: Plane) -> Plane:
+    """The displacement of the reflection, in pixels."""
+    detail = luma - wide_blur(luma, len(luma) * _REFLECTION.ripple_size)
+    ripples: Plane = cv.blur(detail, (_REFLECTION.ripple_length_px, 1))
+    limit = _REFLECTION.ripple_limit
+    return _REFLECTION.ripple_shift * len(luma) * ripples.clip(-limit, limit)
+
+
+def _mirror(sky: Plane, water: Plane, ripples: Plane) -> Plane:
+    """Flip the sky about the water's far shore."""
+    height, width = water.shape
+    below_shore = np.maximum.accumulate(smoothstep(water.mean(1), *_WATER.far_shore))
+    axis = height * (1 - float(below_shore.mean()))
     # Below a high horizon, the reflection is stretched, because nothing is painted above the frame.
     depth = (np.arange(height, dtype=np.float32) + 1 - axis) * min(1.0, axis / (height - axis + 1))
-    places = np.arange(width, dtype=np.float32) + ripples, (axis - depth)[:, None] + ripples
-    painted = _planes(sky, (max(1, round(height * sky.size[0] / result.size[0])), width))
-    mirrored = cv.remap(cv.blur(painted, (1, 3)), *places, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
-    # Only luma is dimmed in full, or a sunset would turn khaki.
-    gain = 0.35 + 0.5 * min(reflectance, 1)
-    dimming = np.column_stack([np.diag([gain, 0.5 + gain / 2, 0.5 + gain / 2]), (1 - gain) * _DEPTHS])
-    own = masked_mean(_planes(result, water.shape), cover * cover, max(water.shape) / 100)
-    changes = cv.split(cv.transform(mirrored, dimming) - own)
-    for plane, change in zip((result.luma, *result.chroma), changes, strict=True):
-        add_resized(plane, 0.8 * cover * change, out=plane)
+    across = np.arange(width, dtype=np.float32) + ripples
+    down = (axis - depth)[:, None] + ripples
+    smeared = cv.blur(sky, (1, _REFLECTION.smear_px))
+    return np.asarray(cv.remap(smeared, across, down, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT))
+
+
+def _dim(mirrored: Plane, reflectance: float) -> Plane:
+    gain = lerp(*_REFLECTION.gain, min(reflectance, 1))
+    chroma_gain = (1 + gain) / 2  # with the full dimming, a sunset would turn khaki
+    depths = (1 - gain) * np.array(_REFLECTION.depths, np.float32)
+    matrix = np.column_stack([np.diag([gain, chroma_gain, chroma_gain]), depths])
+    return np.asarray(cv.transform(mirrored, matrix))
 
 
 def _planes(canvas: Canvas, size: tuple[int, ...]) -> Plane:
