@@ -11,10 +11,10 @@ Entry = tuple[str, str, str]
 """PyInstaller's description of a file: its name in the build, its source path, and its kind."""
 
 _UNUSED = re.compile(
-    r"openvino_(intel_[gn]pu_\w+|(?!tensorflow_lite|onnx)\w+_frontend|auto\w*_plugin|hetero_plugin)"
+    r"openvino_(intel_[gn]pu_\w+|(?!tensorflow_lite|onnx|ir_)\w+_frontend|auto\w*_plugin|hetero_plugin)"
     r"|openvino[\\/]libs[\\/](cache\.json|\w+\.lib)$"
 )
-"""OpenVINO's parts for GPUs, NPUs and formats other than TFLite and ONNX, and import libraries."""
+"""OpenVINO's parts for GPUs, NPUs and formats other than TFLite, ONNX and its own, and import libraries."""
 _VENDORED = ".dylibs"
 """The folder in which a macOS wheel keeps its own copies of libraries."""
 

@@ -60,7 +60,7 @@ def render_video(
         resume_hint(lambda: _resume_hint(output, settings.resume)),
         open_pool(workers, ray, settings.device, [source], output.absolute().parent) as pool,
         show_progress(source.name) as display,
-        Precompiler(),
+        Precompiler() as precompiler,
     ):
         draft_helps = (
             settings.paints
@@ -68,7 +68,13 @@ def render_video(
             and not (settings.keyframe_cache or settings.prestylized)
         )
         advice = _DRAFT_ADVICE if draft_helps and is_cpu(settings.device) else None
-        progress = display if as_json else with_forecast(display, source, settings.reading, advice=advice)
+        show = display if as_json else with_forecast(display, source, settings.reading, advice=advice)
+
+        def progress(done: int, expected: int | None) -> None:
+            if done:
+                precompiler.stop()
+            show(done, expected)
+
         report = stylize_video(source, output, settings, progress, pool=pool)
     for note in report.notes:
         terminal.say(note)

@@ -1,4 +1,4 @@
-"""Keeps compiled models and machine code in the user's cache folder.
+"""Keeps compiled models and kernels on disk.
 
 An entry that is damaged, unreadable or can't be written counts as missing, which costs only time.
 """
@@ -7,19 +7,73 @@ from __future__ import annotations
 
 import hashlib
 import os
+import sys
 import zlib
 from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
 
 from scenivid.errors import ScenividError
-from scenivid.machine.atomic import write_file
+from scenivid.machine import atomic
 from scenivid.machine.paths import cache_dir
 
 _MAX_BYTES = 256 << 20
-"""Room for the models of `anime` at about ten aspect ratios. The least recently used entries are deleted."""
+"""Limit of a folder: the models of `anime` at about ten aspect ratios. The least recently used entries go."""
 _CHECKSUM_BYTES = 4
 _NAME_LENGTH = 32
 """Hexadecimal digits of an entry's name."""
+
+
+@dataclass(frozen=True)
+class CompiledCache:
+    """Entries are read from any of its folders, and written to the first writable one."""
+
+    folders: tuple[Path, ...]
+
+    def read(self, name: str) -> bytes | None:
+        """The content of an entry; None unless it is intact, because damaged code would crash the process."""
+        for folder in self.folders:
+            with suppress(OSError), (folder / name).open("rb", buffering=0) as file:
+                checksum = file.read(_CHECKSUM_BYTES)
+                content = file.read()
+                if checksum == _checksum(name, content):
+                    with suppress(OSError):
+                        os.utime(folder / name)
+                    return content
+        return None
+
+    def write(self, name: str, content: bytes) -> None:
+        """Store an entry if that is possible. Several processes may do so at once."""
+        if (folder := self.find_writable_folder()) is None:
+            return
+        with suppress(OSError, ScenividError):
+            part = atomic.create_temp_file(folder / name)
+            try:
+                part.write_bytes(_checksum(name, content) + content)  # the checksum makes fsync needless
+                part.replace(folder / name)
+            finally:
+                atomic.discard(part)
+            _trim(folder)
+
+    def find_writable_folder(self) -> Path | None:
+        """Create and return the folder for new entries; None if there is none."""
+        for folder in self.folders:
+            with suppress(OSError, ScenividError):
+                folder.mkdir(parents=True, exist_ok=True)
+                atomic.discard(atomic.create_temp_file(folder / "probe"))  # `os.access` ignores Windows' ACLs
+                return folder
+        return None
+
+
+def model_cache() -> CompiledCache:
+    """The cache of models, in the user's cache folder."""
+    return CompiledCache(_user_folders("models"))
+
+
+def kernel_cache() -> CompiledCache:
+    """The cache of kernels: in `$NUMBA_CACHE_DIR` or else the installation, and then in the user's cache."""
+    first = os.environ.get("NUMBA_CACHE_DIR") or Path(__file__).with_name("__pycache__")
+    return CompiledCache((Path(first, "scenivid-kernels"), *_user_folders("kernels")))
 
 
 def entry_name(*inputs: object) -> str:
@@ -27,38 +81,26 @@ def entry_name(*inputs: object) -> str:
     return hashlib.sha256(repr(inputs).encode()).hexdigest()[:_NAME_LENGTH]
 
 
-def read_entry(name: str) -> bytes | None:
-    """The content of an entry; None unless it is intact. OpenVINO and LLVM would crash on a damaged one."""
+def file_checksum(file: Path | str) -> int:
+    """Identify weights or a module's source. A portable build has its modules inside the program."""
+    path = Path(file)
+    return zlib.crc32(path.read_bytes()) if path.is_file() else Path(sys.executable).stat().st_mtime_ns
+
+
+def _user_folders(kind: str) -> tuple[Path, ...]:
     try:
-        path = _folder() / name
-        with path.open("rb", buffering=0) as file:
-            checksum = file.read(_CHECKSUM_BYTES)
-            content = file.read()
-    except (OSError, ScenividError):
-        return None
-    with suppress(OSError):
-        os.utime(path)
-    return content if checksum == _checksum(name, content) else None
-
-
-def write_entry(name: str, content: bytes) -> None:
-    """Store an entry if that is possible. Several processes may do so at once."""
-    with suppress(OSError, ScenividError):
-        write_file(_folder() / name, _checksum(name, content) + content)
-        _trim()
-
-
-def _folder() -> Path:
-    return cache_dir() / "compiled"
+        return (cache_dir() / "compiled" / kind,)
+    except ScenividError:  # there is no home folder
+        return ()
 
 
 def _checksum(name: str, content: bytes) -> bytes:
     return zlib.crc32(content, zlib.crc32(name.encode())).to_bytes(_CHECKSUM_BYTES)
 
 
-def _trim() -> None:
+def _trim(folder: Path) -> None:
     total = 0
-    for entry in sorted(os.scandir(_folder()), key=lambda entry: -entry.stat().st_mtime_ns):
+    for entry in sorted(os.scandir(folder), key=lambda entry: -entry.stat().st_mtime_ns):
         total += entry.stat().st_size
         if total > _MAX_BYTES:
             Path(entry).unlink()

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import io
 import os
-import zlib
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import cache
@@ -16,7 +15,7 @@ from typing import Any
 
 import cv2
 
-from scenivid.machine.compiled_cache import entry_name, read_entry, write_entry
+from scenivid.machine.compiled_cache import entry_name, file_checksum, model_cache
 from scenivid.machine.openvino_import import core, import_openvino
 
 _FEATURES = range(512)
@@ -33,18 +32,15 @@ def compile_cached(
         files: the weights and the source files that determine it.
         parameters: all else that does, such as the size of its input.
     """
-    try:
-        checksums = [zlib.crc32(file.read_bytes()) for file in files]
-    except OSError:  # an installation without source files
-        return core().compile_model(build(), "CPU", settings)
-    name = entry_name(_describe_target(), settings, checksums, parameters)
-    if content := read_entry(name):
+    stored = model_cache()
+    name = entry_name(_describe_target(), settings, [file_checksum(file) for file in files], parameters)
+    if content := stored.read(name):
         with suppress(RuntimeError):
             return core().import_model(io.BytesIO(content), "CPU", settings)
     compiled = core().compile_model(build(), "CPU", settings)
     with suppress(RuntimeError), io.BytesIO() as stream:
         compiled.export_model(stream)
-        write_entry(name, stream.getvalue())
+        stored.write(name, stream.getvalue())
     return compiled
 
 

@@ -1,7 +1,7 @@
 """Compiles the common kernels on spare cores during a first run, and reports the progress.
 
 Numba compiles one function at a time in a process. Workers (`python -m scenivid.machine.precompile NAME…`)
-therefore fill its cache from the end of the pipeline, while the run itself begins at the start.
+therefore fill the cache from the end of the pipeline, while the run itself begins at the start.
 """
 
 from __future__ import annotations
@@ -16,11 +16,15 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
+import numpy as np
+
 from scenivid.aliases import load
 from scenivid.machine.cores import available_cores
+from scenivid.machine.kernel_calls import Kind, kind_of
 from scenivid.machine.kernels import compile_listeners
 
 KERNELS = {
+<<<<<<< Updated upstream
     "imaging.colour._to_rgb": "plane planes int int float float float float",
     "imaging.colour._to_planes": "planes float float",
     "motion.changes._compare_cells": "plane plane int",
@@ -41,17 +45,45 @@ KERNELS = {
     "effects.sky.matte._alpha": "plane grey planes planes int",
     "effects.sky.cumulus._draw_discs": "plane int int",
     "effects.sky.matte._unmix": "plane plane plane planes float float",
+=======
+    # Nearly every run needs these, but late.
+>>>>>>> Stashed changes
     "stages.finish.planes._render": "planes grey planes planes float float float int"
     " float float float float grey",
+    "motion.sampler._warp_cubic": "planes planes planes int int",
+    "motion.changes._compare_cells": "plane plane int",
+    "stages.deflicker.weights._history_weight": "plane plane plane float float",
+    "imaging.resampling._add_resized": "plane planes plane",
+    "imaging.filters._blend": "plane plane planes float",
+    # Whether a run needs these depends on its size, its style and its footage.
+    "stages.finish.planes._fit": "plane plane planes float float",
+    "stages.finish.planes._gains": "plane plane",
+    "effects.sky.matte._unmix": "plane plane plane planes float float",
+    "effects.sky.clouds._draw_discs": "plane int int",
+    "effects.sky.matte._alpha": "plane grey planes planes int",
+    "effects.sky.matte._tint": "planes planes int",
+    "stages.reuse.stages._blend_patch": "plane planes int int plane plane",
+    "stages.reuse.selection._absorb": "planes planes planes planes",
+    "stages.reuse.selection._inference_weights": "plane plane plane",
+    "stages.deflicker.planes._amplify": "plane plane planes",
+    "stages.deflicker.planes._regression_sums": "plane plane int",
+    # A run begins with these itself.
+    "styles.pyramid.compiled._render": "planes row planes row plane planes plane",
+    "styles.pyramid.compiled._activate": "plane float",
+    "styles.pyramid.compiled._mix": "planes planes planes",
+    "styles.pyramid.compiled._interleave": "planes plane",
+    "imaging.colour._to_planes": "planes float float",
+    "imaging.colour._to_rgb": "plane planes int int float float float float",
 }
-"""Kernels and their argument types for an 8-bit video. Any other is compiled at its first call."""
-_TYPES = {
-    "int": "intp",
-    "float": "f4",
-    "row": "f4[::1]",
-    "plane": "f4[:, ::1]",
-    "planes": "f4[:, :, ::1]",
-    "grey": "u1[:, ::1]",
+"""Kernels and their argument types for an 8-bit video, in the order in which workers take them. The run
+compiles any other at its first call, such as those of the drawing, which is its share of the work."""
+_EXAMPLES = {
+    "int": 0,
+    "float": 0.0,
+    "row": np.empty(1, np.float32),
+    "plane": np.empty((1, 1), np.float32),
+    "planes": np.empty((1, 1, 1), np.float32),
+    "grey": np.empty((1, 1), np.uint8),
 }
 _MAX_WORKERS = 3
 """Each needs its own memory, and seconds to start the compiler."""
@@ -72,6 +104,7 @@ class Precompiler:
         self._done: set[str] = set()
         self._workers: list[tuple[subprocess.Popen[str], threading.Thread]] = []
         self._due = 0.0
+        self._is_stopped = False
 
     def __enter__(self) -> Precompiler:
         compile_listeners.append(self._on_compile)
@@ -79,8 +112,13 @@ class Precompiler:
 
     def __exit__(self, *_: object) -> None:
         compile_listeners.remove(self._on_compile)
+        self.stop()
+
+    def stop(self) -> None:
+        """End the workers. Once frames come out, the run has what it needs, and wants the cores."""
+        self._is_stopped = True
         for process, reader in self._workers:
-            process.kill()  # Numba renames its files into place
+            process.kill()  # entries are renamed into place
             reader.join()
 
     @property
@@ -90,7 +128,7 @@ class Precompiler:
         return len(self._done) / len(self._names) if busy else None
 
     def _on_compile(self, name: str) -> None:
-        if not self._names:
+        if not (self._names or self._is_stopped):
             self._start()
         self._count(name.removeprefix("scenivid."))
 
@@ -103,7 +141,7 @@ class Precompiler:
         with suppress(OSError):  # the run compiles whatever no worker does
             for index in range(count):
                 process = subprocess.Popen(
-                    [sys.executable, "-P", "-m", __name__, *self._names[::-1][index::count]],
+                    [sys.executable, "-P", "-m", __name__, *self._names[index::count]],
                     stdin=subprocess.DEVNULL,
                     stdout=subprocess.PIPE,
                     stderr=subprocess.DEVNULL,
@@ -130,14 +168,14 @@ class Precompiler:
             )
 
 
-def compile_kernel(name: str) -> object:
-    """Compile one of `KERNELS` or load it from the cache, and return its code."""
-    return load(f"scenivid.{name}").load("".join(f"{_TYPES[word]}," for word in KERNELS[name].split()))
+def signature_of(name: str) -> tuple[Kind, ...]:
+    """The argument types of one of `KERNELS`."""
+    return tuple(kind_of(_EXAMPLES[word]) for word in KERNELS[name].split())
 
 
 if __name__ == "__main__":
     gc.set_threshold(100_000)  # the compiler's objects live long, so collecting finds little
     for argument in sys.argv[1:]:
         with suppress(Exception):  # a run that needs this kernel reports the error
-            compile_kernel(argument)
+            load(f"scenivid.{argument}").load(signature_of(argument))
         os.write(1, f"{argument}\n".encode())  # this fails, and so ends the worker, once its parent is gone

@@ -7,11 +7,9 @@ over many arrays. It enlarges smaller images as it reads them, so that they neve
 from __future__ import annotations
 
 import math
-import zlib
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import cache
-from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -45,7 +43,7 @@ class VectorLoop:
         shapes = {results[0].shape: _FULL, (1, 1, 1): _NUMBER}
         sizes = tuple(shapes.setdefault(one.shape, len(shapes)) for one in arguments)
         if sizes not in self._kernels:
-            self._kernels[sizes] = generated_kernel(_emit, *self._program, sizes, _own_digest())
+            self._kernels[sizes] = generated_kernel(_emit, *self._program, sizes)
         arrays = [*map(_make_readable, arguments), *results]
         sides = [side for _, *size in shapes for side in size]
         self._kernels[sizes](np.array([*(one.ctypes.data for one in arrays), *sides], np.uintp), len(arrays))
@@ -54,13 +52,6 @@ class VectorLoop:
 def _make_readable(image: _Array) -> _Array:
     """Pad a narrow image, so that a whole vector can be loaded from its last row."""
     return np.pad(image.ravel(), (0, LANES)) if image.shape[2] < LANES and image.size > 1 else image
-
-
-@cache
-def _own_digest() -> int:
-    """Keeps kernels that another version of this file compiled from being loaded."""
-    source = Path(__file__)
-    return zlib.crc32(source.read_bytes()) if source.is_file() else 0
 
 
 def _emit(
@@ -72,7 +63,6 @@ def _emit(
     instructions: Sequence[Instruction],
     results: Sequence[int],
     sizes: Sequence[int],
-    _digest: int,
 ) -> None:
     """`table` holds the addresses of the arguments and results, and then each height and width."""
     integer = first_side.type

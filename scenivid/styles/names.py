@@ -22,7 +22,7 @@ def canonical_name(name_or_path: str) -> str:
 
     An unknown name is returned unchanged.
     """
-    if name_or_path == "none" or (name_or_path.islower() and name_or_path in style_files()):
+    if name_or_path == "none" or (name_or_path.islower() and style_files(name_or_path)):
         return name_or_path
     if (path := resolve_unicode_form(Path(name_or_path))).is_file():
         return name_or_path if name_or_path.islower() and path == Path(name_or_path) else str(path)

@@ -87,10 +87,10 @@ def resolve_style_file(style: str) -> StyleFile:
     return read_style(files[0], _files_named)
 
 
-def style_files() -> dict[str, Path]:
-    """The style file of every built-in or installed style that has one, by name."""
+def style_files(only: str | None = None) -> dict[str, Path]:
+    """The style file of every built-in or installed style that has one, or `only` of one, by name."""
     names = [*built_in(), *(file.stem for file in installed_files(".toml"))]
-    return {name: files[0] for name in names if (files := _files_named(name))}
+    return {name: files[0] for name in names if only in (None, name) and (files := _files_named(name))}
 
 
 def _files_named(name: str) -> list[Path]:

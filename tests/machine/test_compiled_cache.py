@@ -2,13 +2,14 @@
 
 import errno
 import os
+from pathlib import Path
 
 import numpy as np
 import pytest
 
 import scenivid
-from scenivid.machine import atomic, compiled_cache, compiled_models
-from scenivid.machine.compiled_cache import read_entry, write_entry
+from scenivid.machine import compiled_cache, compiled_models
+from scenivid.machine.compiled_cache import model_cache
 from scenivid.machine.compiled_models import compile_cached
 from scenivid.machine.openvino_import import cpu_settings, import_openvino
 from scenivid.perception import people_parser, segmenter, sky
@@ -24,7 +25,7 @@ DAMAGE = {
 
 @pytest.fixture(autouse=True)
 def folder(own_home, tmp_path):
-    return tmp_path / "home" / "compiled"
+    return tmp_path / "home" / "compiled" / "models"
 
 
 @pytest.fixture
@@ -77,21 +78,21 @@ def test_a_read_only_or_full_cache_is_still_read(run, folder, monkeypatch, error
 
     run()
     monkeypatch.setattr(os, "utime", refuse)
-    monkeypatch.setattr(atomic, "sync", refuse)
+    monkeypatch.setattr(Path, "write_bytes", refuse)
     assert [run(), run(gain=3), run(gain=3)] == [(2, False), (3, True), (3, True)]
     assert len(list(folder.iterdir())) == 1
 
 
 def test_a_file_in_place_of_the_folder_does_no_harm(run, folder):
-    folder.parent.touch()
+    folder.parents[1].touch()
     assert [run(), run()] == [(2, True)] * 2
 
 
 def test_the_least_recently_used_entries_are_deleted(folder, monkeypatch):
     monkeypatch.setattr(compiled_cache, "_MAX_BYTES", 250)
     for age, name in enumerate("ab"):
-        write_entry(name, bytes(100))
+        model_cache().write(name, bytes(100))
         os.utime(folder / name, (age, age))
-    assert read_entry("a") == bytes(100)
-    write_entry("c", bytes(100))
+    assert model_cache().read("a") == bytes(100)
+    model_cache().write("c", bytes(100))
     assert sorted(entry.name for entry in folder.iterdir()) == ["a", "c"]

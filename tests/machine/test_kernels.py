@@ -3,12 +3,13 @@
 import os
 import subprocess
 import sys
+import tracemalloc
 
 import numpy as np
 import pytest
 
-from scenivid.errors import ConfigError
-from scenivid.machine import atomic, kernels, locks
+from scenivid.errors import ConfigError, DependencyError
+from scenivid.machine import atomic, kernels, locks, machine_code
 from scenivid.machine.kernels import exp, kernel, lerp4, pixelwise, subroutine
 
 PROGRAM = """
@@ -27,7 +28,7 @@ def scale(values):
 compile_listeners.append(logging.info)
 logging.basicConfig(level=logging.INFO)
 print(scale(np.ones(1, np.float32)))
-logging.info("whole library: %s", "numba.np.linalg" in sys.modules)
+logging.info("compiler: %s", ("numba" if sys.platform == "linux" else "numba.np.linalg") in sys.modules)
 """
 
 
@@ -72,6 +73,35 @@ def test_a_subroutine_returns_arrays_and_errors_without_a_leak(step):
         _call_tail(values, -1)
 
 
+@kernel
+def _mixed_results(image, is_set, length):
+    out = np.empty((2, length), np.uint8)
+    out[1, 3] = image[1, 2]
+    return not is_set, out, 0.5, (out[1, 3:], length)
+
+
+def test_results_of_any_type_are_returned_and_own_their_memory():
+    image = np.arange(12, dtype=np.uint8).reshape(3, 4).T
+    image.flags.writeable = False
+    length = 10_000_000
+    _mixed_results(image, True, 4)
+    tracemalloc.start()
+    try:
+        flag, whole, half, (view, count) = _mixed_results(image, np.False_, np.intp(length))
+        assert (flag, whole.shape, half, count) == (True, (2, length), 0.5, length)
+        del whole
+        assert view[0] == image[1, 2] and view.flags.writeable
+        assert tracemalloc.get_traced_memory()[0] > length
+        del view
+        assert tracemalloc.get_traced_memory()[0] < length
+    finally:
+        tracemalloc.stop()
+    with pytest.raises(ValueError, match="negative dimensions"):
+        _mixed_results(image, True, -1)
+    with pytest.raises(TypeError, match="not list"):
+        _mixed_results([], True, 4)
+
+
 def test_literals_and_arguments_are_float32():
     assert _tenth(3.0) == np.float32(0.1) * np.float32(3)
 
@@ -95,7 +125,7 @@ def start(tmp_path):
         (tmp_path / "constants.py").write_text(f"GAIN = {gain}")
         if prelude or not (tmp_path / "program.py").exists():
             (tmp_path / "program.py").write_text(prelude + PROGRAM)
-        environment = {name: value for name, value in os.environ.items() if name != "NUMBA_CACHE_DIR"}
+        environment = os.environ | {"NUMBA_CACHE_DIR": str(tmp_path), "SCENIVID_HOME": str(tmp_path)}
         pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
         return subprocess.Popen([sys.executable, "-B", tmp_path / "program.py"], env=environment, **pipes)
 
@@ -108,48 +138,73 @@ def test_one_worker_compiles_and_says_so_and_a_changed_constant_is_noticed(start
     compiled = [line for _, messages in outputs for line in messages.splitlines() if "__main__." in line]
     assert sorted(compiled) == ["INFO:root:__main__.first", "INFO:root:__main__.scale"]
     assert any("Compiling" in messages for _, messages in outputs)
-    assert start(2.0).communicate() == ("2.0\n", "INFO:root:whole library: False\n")
-    for file in tmp_path.glob("__pycache__/*first*"):  # a cached kernel finds a recompiled subroutine
-        file.unlink()
-    assert start(2.0).communicate()[0] == "2.0\n"
+    assert start(2.0).communicate() == ("2.0\n", "INFO:root:compiler: False\n")
+    (first,) = (file for file in tmp_path.glob("*-kernels/*") if b"first" in file.read_bytes())
+    first.write_bytes(first.read_bytes()[:-100] + bytes(100))
+    out, messages = start(2.0).communicate()  # a cached kernel finds a recompiled subroutine
+    assert out == "2.0\n" and "__main__.first" in messages and "__main__.scale" not in messages
     assert start(3.0).communicate()[0] == "3.0\n"
-    for file in tmp_path.glob("__pycache__/*.nbc"):
-        file.write_bytes(file.read_bytes()[:100])
-    assert start(3.0).communicate()[0] == "3.0\n"
+    other_systems = "from scenivid.machine import machine_code\nmachine_code._LINKS_WITHOUT_NUMBA = False"
+    out, messages = start(3.0, other_systems).communicate()
+    assert out == "3.0\n" and "Compiling" not in messages
 
 
-def test_kernels_run_where_no_folder_is_writable(start):
-    prelude = """
-import tempfile
-def refuse(*arguments, **keywords):
-    raise PermissionError
-tempfile.TemporaryFile = refuse
-"""
-    out, messages = start(2.0, prelude).communicate()
+@pytest.fixture
+def compiled(tmp_path, monkeypatch, own_home):
+    """Begin with an empty cache, and list whether each kernel that is compiled can be kept."""
+    monkeypatch.setenv("NUMBA_CACHE_DIR", str(tmp_path / "installation"))
+    monkeypatch.setattr(kernels, "_announce", (compiled := []).append)
+    return compiled
+
+
+def load_and_call():
+    assert kernel(_tenth.__wrapped__)(10.0) == 1
+
+
+def test_the_users_cache_replaces_a_folder_that_is_not_writable(compiled, tmp_path):
+    (tmp_path / "installation").touch()
+    load_and_call()
+    load_and_call()
+    assert compiled == [True] and list(tmp_path.glob("home/compiled/kernels/*"))
+
+
+def test_kernels_run_where_no_folder_is_writable(start, tmp_path):
+    for name in "scenivid-kernels", "compiled":
+        (tmp_path / name).touch()
+    out, messages = start(2.0).communicate()
     assert out == "2.0\n" and "NUMBA_CACHE_DIR" in messages
 
 
-def test_a_read_only_installation_uses_the_kernels_that_it_has(monkeypatch):
+def test_a_read_only_installation_uses_the_kernels_that_it_has(compiled, monkeypatch):
     def refuse(*arguments, **keywords):
         raise PermissionError
 
-    monkeypatch.setattr("numba.core.config.CACHE_DIR", "")
-    expected = kernel(_tenth.__wrapped__)(3.0)
-    monkeypatch.setattr("tempfile.TemporaryFile", refuse)
-    monkeypatch.setattr(os, "access", lambda *_: False)
-    monkeypatch.setattr(kernels, "_announce", lambda _: pytest.fail("it is compiled again"))
-    assert kernel(_tenth.__wrapped__)(3.0) == expected
+    load_and_call()
+    monkeypatch.setattr(atomic, "create_temp_file", refuse)
+    monkeypatch.setattr(os, "utime", refuse)
+    load_and_call()
+    assert compiled == [True]
 
 
-def test_a_change_to_the_compiler_module_invalidates_the_cache(monkeypatch):
-    before = _tenth.digest
-    monkeypatch.setattr(kernels, "_own_digest", kernels._own_digest.__wrapped__)
-    assert kernel(_tenth.__wrapped__).digest == before
-    monkeypatch.setattr(kernels, "__file__", __file__)
-    assert kernel(_tenth.__wrapped__).digest != before
+def test_a_change_to_the_compiler_its_options_or_the_processor_invalidates_the_cache(compiled, monkeypatch):
+    load_and_call()
+    monkeypatch.setattr(kernels, "_own_digest", lambda: [0])
+    load_and_call()
+    monkeypatch.setenv("NUMBA_OPT", "3")
+    load_and_call()
+    triple, _, features = machine_code._describe_host()
+    monkeypatch.setattr(machine_code, "_describe_host", lambda: (triple, "generic", features))
+    load_and_call()
+    assert len(compiled) == 4
 
 
-def test_a_disabled_compiler_is_named(monkeypatch):
+def test_another_calling_convention_is_refused(compiled, monkeypatch):
+    monkeypatch.setattr("scenivid.machine.kernel_compiler.c_parameters", lambda _: [])
+    with pytest.raises(DependencyError, match="pip install"):
+        load_and_call()
+
+
+def test_a_disabled_compiler_is_named(compiled, monkeypatch):
     monkeypatch.setattr("numba.core.config.DISABLE_JIT", 1)
     with pytest.raises(ConfigError, match="NUMBA_DISABLE_JIT"):
         kernel(_tenth.__wrapped__)(3.0)

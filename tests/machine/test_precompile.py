@@ -4,12 +4,11 @@ import subprocess
 from fractions import Fraction
 from pathlib import Path
 
-import numba
 import pytest
 
 import scenivid
 from scenivid.machine import kernels, precompile
-from scenivid.machine.precompile import KERNELS, Precompiler, compile_kernel
+from scenivid.machine.precompile import KERNELS, Precompiler, signature_of
 
 SMALL = "imaging.colour._to_planes"
 
@@ -24,18 +23,15 @@ def test_the_table_lists_only_what_runs_call(tmp_path, monkeypatch):
     called, call = set(), kernels._Kernel.__call__
 
     def record(kernel, *arguments):
-        types = (numba.float32 if isinstance(one, float) else numba.typeof(one) for one in arguments)
-        called.add((kernel, tuple(types)))
+        called.add((kernel, tuple(map(kernels.kind_of, arguments))))
         return call(kernel, *arguments)
 
     monkeypatch.setattr(kernels._Kernel, "__call__", record)
-    for options in {"sky": "day"}, {"paint": 180}:
+    for options in {"sky": "day"}, {"paint": 180, "quality": "best"}:
         settings = scenivid.StylizeSettings(duration=Fraction(1, 4), overwrite=True, device="cpu", **options)
         scenivid.stylize(Path(__file__).parents[2] / "examples/clip.mp4", tmp_path / "out.mp4", settings)
     for name in KERNELS:
-        assert (scenivid.aliases.load(f"scenivid.{name}"), compile_kernel(name).signature.args) in called, (
-            name
-        )
+        assert (scenivid.aliases.load(f"scenivid.{name}"), signature_of(name)) in called, name
 
 
 @pytest.mark.slow
@@ -51,7 +47,9 @@ def test_a_worker_fills_the_cache_once_a_kernel_is_missing(tmp_path, monkeypatch
         ((_, reader),) = compiler._workers
         reader.join()
         assert compiler.progress is None
-    assert list(tmp_path.rglob("*_to_planes*.nbc")) and "1 of 1" in caplog.text
+    assert "1 of 1" in caplog.text
+    monkeypatch.setattr(kernels, "_announce", lambda _: pytest.fail("it is compiled again"))
+    kernels.kernel(scenivid.aliases.load(f"scenivid.{SMALL}").__wrapped__).load(signature_of(SMALL))
 
 
 @pytest.mark.parametrize("cores", [1, 2])

@@ -45,13 +45,10 @@ def _succeed(words: list[str], folder: Path = ROOT) -> str:
 
 
 def _reuse_kernels(packages: Path) -> None:
-    """Copy the compiled kernels, which saves a minute. Numba checks the modification time of their source."""
-    for index in (ROOT / "scenivid").rglob("*.nb[ic]"):
-        source = index.parents[1] / f"{index.name.partition('.')[0]}.py"
-        if (installed := packages / source.relative_to(ROOT)).exists():
-            shutil.copystat(source, installed)
-            (installed.parent / "__pycache__").mkdir(exist_ok=True)
-            shutil.copy(index, installed.parent / "__pycache__")
+    """Copy the compiled kernels, which saves a minute."""
+    if (kernels := ROOT / "scenivid/machine/__pycache__/scenivid-kernels").is_dir():
+        unfinished = shutil.ignore_patterns("*.*")  # other tests may be compiling
+        shutil.copytree(kernels, packages / kernels.relative_to(ROOT), ignore=unfinished, dirs_exist_ok=True)
 
 
 def _needed(requirements: list[str]) -> set[str]:

@@ -41,6 +41,7 @@ def test_only_the_cpu_parts_of_openvino_are_shipped():
         "tbb12.dll",
         "openvino_tensorflow_lite_frontend.dll",
         "openvino_onnx_frontend.dll",
+        "openvino_ir_frontend.dll",  # reads cached models
     ]
     unused = [
         "openvino_intel_npu_compiler.dll",
