@@ -24,30 +24,7 @@ from scenivid.machine.kernel_calls import Kind, kind_of
 from scenivid.machine.kernels import compile_listeners
 
 KERNELS = {
-<<<<<<< Updated upstream
-    "imaging.colour._to_rgb": "plane planes int int float float float float",
-    "imaging.colour._to_planes": "planes float float",
-    "motion.changes._compare_cells": "plane plane int",
-    "stages.deflicker.weights._history_weight": "plane plane plane float float",
-    "styles.pyramid.compiled._interleave": "planes plane",
-    "stages.finish.planes._gains": "plane plane",
-    "stages.finish.planes._fit": "plane plane planes float float",
-    "motion.sampler._warp_cubic": "planes planes planes int int",
-    "styles.pyramid.compiled._mix": "planes planes planes",
-    "imaging.filters._blend": "plane plane planes float",
-    "styles.pyramid.compiled._activate": "plane float",
-    "stages.reuse.selection._inference_weights": "plane plane plane",
-    "styles.pyramid.compiled._render": "planes row planes row plane planes plane",
-    "stages.reuse.selection._absorb": "planes planes planes planes",
-    "imaging.resampling._add_resized": "plane planes plane",
-    "stages.reuse.stages._blend_patch": "plane planes int int plane plane",
-    "effects.sky.matte._tint": "planes planes int",
-    "effects.sky.matte._alpha": "plane grey planes planes int",
-    "effects.sky.cumulus._draw_discs": "plane int int",
-    "effects.sky.matte._unmix": "plane plane plane planes float float",
-=======
     # Nearly every run needs these, but late.
->>>>>>> Stashed changes
     "stages.finish.planes._render": "planes grey planes planes float float float int"
     " float float float float grey",
     "motion.sampler._warp_cubic": "planes planes planes int int",
@@ -59,7 +36,7 @@ KERNELS = {
     "stages.finish.planes._fit": "plane plane planes float float",
     "stages.finish.planes._gains": "plane plane",
     "effects.sky.matte._unmix": "plane plane plane planes float float",
-    "effects.sky.clouds._draw_discs": "plane int int",
+    "effects.sky.cumulus._draw_discs": "plane int int",
     "effects.sky.matte._alpha": "plane grey planes planes int",
     "effects.sky.matte._tint": "planes planes int",
     "stages.reuse.stages._blend_patch": "plane planes int int plane plane",
