@@ -100,6 +100,9 @@ def _card(path: Path) -> ModelCard:
     text = markdown.read_text(encoding="utf-8").replace("`", "")
     items = dict(re.findall(r"^- \*\*(\w+)\*\*: (.*)", text, re.MULTILINE))
     recipe, limits = items.get("Training", card.recipe), items.get("Limitations", card.limits)
+    unlinked = re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", text)
+    if rows := re.findall(r"^\| (.*) \| (.*) \|$", unlinked, re.MULTILINE)[1:]:
+        card = replace(card, figures=dict.fromkeys(card.figures) | dict(rows))  # `--json` keeps its keys
     return replace(card, name=path.stem, description=text.split("\n\n")[1], recipe=recipe, limits=limits)
 
 

@@ -141,4 +141,6 @@ def test_a_built_in_model_keeps_its_digest_and_its_card_states_its_lineage(style
     stored, current = (Fingerprint("", "", {"network": one}) for one in (digest, weights_digest(style)))
     assert not upgrade_fingerprint(stored, current).differences(current)
     assert card.recipe in text and f"{count:,} parameters" in card.notes
-    assert all(f"| {name} | {value} |" in text for name, value in card.figures.items())
+    figures = {name: value for name, value in card.figures.items() if value is not None}
+    assert figures.pop("E_warp method").endswith(" docs/benchmarks.md")
+    assert figures and all(f"| {name} | {value} |" in text for name, value in figures.items())
