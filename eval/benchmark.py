@@ -1,10 +1,10 @@
 """Measure every table of docs/benchmarks.md, store the figures as JSON, and render the manual from them.
 
-    python eval/benchmark.py --data FOLDER… [--only SECTION…] [--redo]
+    python eval/benchmark.py --data FOLDER… [--before CHECKOUT] [--keep FOLDER] [--only SECTION…] [--redo]
     python eval/benchmark.py --render
 
-Run it on an idle machine. docs/benchmarks.md lists the clips that the folders must hold. Each round of a
-section is stored when it ends, and only missing rounds are measured, so the same command resumes a run.
+Run it on an idle machine. docs/benchmarks.md lists the clips that the folders must hold. Figures are stored
+as they are measured, and only missing ones are measured, so the same command resumes a run.
 """
 
 from __future__ import annotations
@@ -18,11 +18,12 @@ import tempfile
 import time
 import traceback
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from importlib.metadata import version
 from pathlib import Path
 
 import psutil
-from benchmarks import flicker, results, speed
+from benchmarks import anime, flicker, results, speed
 from benchmarks.clips import Clips
 from benchmarks.results import RESULTS, ROOT, SECTIONS, Round, Row
 
@@ -33,7 +34,7 @@ from scenivid.weights.wheel import FACES, fetch_wheel, find_extras
 
 MEASURES: dict[str, Callable[[Clips, int], Iterator[tuple[str, Row]]]] = {
     "speed": speed.style_rows,
-    "effects": speed.effect_rows,
+    "memory": anime.memory_rows,
     "resolutions": speed.resolution_rows,
     "quality": flicker.quality_rows,
     "flicker": flicker.style_rows,
@@ -43,13 +44,18 @@ MEASURES: dict[str, Callable[[Clips, int], Iterator[tuple[str, Row]]]] = {
     "sizes": speed.size_rows,
 }
 """For each section, a function of the clips and their number of frames."""
-_TOY_FRAMES, _TOY_SCALE = 10, 0.15
+COMPARISONS = {"anime": anime.clip_rows, "start": anime.start_rows}
+"""Sections that also take the checkout of `--before`, and the rows that a stopped round already has."""
+_TOY_FRAMES = 10
+_TOY_SCALE = 0.15
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
     """Parse the command line and run the benchmark."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--data", type=Path, nargs="+", default=[], help="folders with the clips")
+    parser.add_argument("--before", type=Path, help="another checkout, with which `anime` is compared")
+    parser.add_argument("--keep", type=Path, help="a folder for every clip's excerpt and renders in `anime`")
     parser.add_argument("--only", nargs="+", choices=SECTIONS, default=list(SECTIONS))
     parser.add_argument("--redo", action="store_true", help="first discard the figures of those sections")
     parser.add_argument("--render", action="store_true", help="only rewrite the pages from the JSON file")
@@ -61,6 +67,8 @@ def main(arguments: Sequence[str] | None = None) -> None:
         parser.error("the figures of --toy mean nothing: pass --results with another file")
     if args.render and not is_published:
         parser.error(f"--render reads only {RESULTS}")
+    if args.before and not (args.before / "scenivid" / "__main__.py").is_file():
+        parser.error(f"{args.before} is not a checkout of scenivid: make one with `git worktree add`")
     try:
         stored = results.load(args.results)
     except (OSError, ValueError, TypeError, AttributeError) as exc:
@@ -94,10 +102,15 @@ def describe_machine(clips: Clips) -> str:
 def _measure_missing(stored: results.Results, args: argparse.Namespace) -> list[str]:
     """Measure and store the missing rounds, and return the sections that failed."""
     stored = {name: rounds for name, rounds in stored.items() if not (args.redo and name in args.only)}
+    before = _commit(args.before) if args.before else ""
+    for name in COMPARISONS.keys() & args.only:
+        if any(one.before != before for one in stored.get(name, ())):
+            raise scenivid.ConfigError(f"`{name}` was measured with another --before: pass that, or --redo")
+    complete = results.completed(stored)
     missing = [
         (number, name)
         for name in dict.fromkeys(args.only)
-        for number in range(len(stored.get(name, ())), 1 if args.toy else SECTIONS[name].rounds)
+        for number in range(len(complete.get(name, ())), 1 if args.toy else SECTIONS[name].rounds)
     ]
     missing.sort(key=lambda one: one[0])  # sections take turns, so a disturbance spoils one round of each
     if not missing:
@@ -105,7 +118,7 @@ def _measure_missing(stored: results.Results, args: argparse.Namespace) -> list[
         return []
     failed = []
     with tempfile.TemporaryDirectory(prefix="scenivid-") as work:
-        clips = Clips(args.data, Path(work), _TOY_SCALE if args.toy else 1)
+        clips = Clips(args.data, Path(work), _TOY_SCALE if args.toy else 1, args.keep)
         machine = describe_machine(clips)
         _show(machine)
         results.save(stored, args.results)
@@ -113,27 +126,46 @@ def _measure_missing(stored: results.Results, args: argparse.Namespace) -> list[
             if name in failed:
                 continue
             _show(f"[{step}/{len(missing)}] {name}, round {number + 1}")
+            rounds = stored.get(name, [])
+            frames = _TOY_FRAMES if args.toy else SECTIONS[name].frames
+            compared = before if name in COMPARISONS else ""
+            empty = Round(_commit(ROOT), machine, time.strftime("%Y-%m-%d"), frames, 0, 0, {}, compared)
             try:
-                one = _measure(name, clips, _TOY_FRAMES if args.toy else SECTIONS[name].frames, machine)
+                for one in _measure(name, clips, args.before, [*rounds, empty][number]):
+                    stored[name] = [*rounds[:number], one]
+                    results.save(stored, args.results)
             except Exception:  # an unattended run should still measure the other sections
                 traceback.print_exc()
                 failed.append(name)
                 continue
-            stored.setdefault(name, []).append(one)
-            results.save(stored, args.results)
-            print(results.table(one.figures, SECTIONS[name].formats), flush=True)
+            print(results.section_table(name, one.figures), flush=True)
             _show(f"{name} took {one.seconds:.0f} s; other processes used {one.load:.2f} cores")
     return failed
 
 
-def _measure(name: str, clips: Clips, frames: int, machine: str) -> Round:
-    commit, began, others, figures = _commit(), time.perf_counter(), _other_cpu_s(), {}
-    for label, row in MEASURES[name](clips, frames):
+def _measure(name: str, clips: Clips, before: Path | None, begun: Round) -> Iterator[Round]:
+    """Continue a round. Yield it whenever it could be resumed, and when it is complete."""
+    commits = ", ".join(dict.fromkeys([*begun.commit.split(", "), _commit(ROOT)]))
+    began = time.perf_counter() - begun.seconds
+    others = _other_cpu_s() - begun.load * begun.seconds
+    figures = dict(begun.figures)
+
+    def current(is_complete: bool) -> Round:
+        seconds = time.perf_counter() - began
+        load = round(max(0.0, _other_cpu_s() - others) / seconds, 2)
+        timed = replace(begun, commit=commits, seconds=round(seconds, 1), load=load)
+        return replace(timed, figures=dict(figures), is_complete=is_complete)
+
+    if name in COMPARISONS:
+        rows = COMPARISONS[name](clips, begun.frames, before, begun.figures)
+    else:
+        rows = MEASURES[name](clips, begun.frames)
+    for label, row in rows:
         figures[label] = {column: [float(f"{one:.5g}") for one in cell] for column, cell in row.items()}
-        _show(f"  {label}")
-    seconds = time.perf_counter() - began
-    load = round(max(0.0, _other_cpu_s() - others) / seconds, 2)
-    return Round(commit, machine, time.strftime("%Y-%m-%d"), frames, round(seconds, 1), load, figures)
+        _show(f"  {label}: {figures[label]}")
+        if name in COMPARISONS:
+            yield current(is_complete=False)
+    yield current(is_complete=True)
 
 
 def _other_cpu_s() -> float:
@@ -143,9 +175,11 @@ def _other_cpu_s() -> float:
     return float(busy) - sum(os.times()[:4])
 
 
-def _commit() -> str:
+def _commit(checkout: Path) -> str:
     def git(*words: str) -> str:
-        return subprocess.run(["git", *words], cwd=ROOT, capture_output=True, text=True, check=False).stdout
+        return subprocess.run(
+            ["git", *words], cwd=checkout, capture_output=True, text=True, check=False
+        ).stdout
 
     modified = " (modified)" if git("status", "--porcelain", "scenivid", "eval") else ""
     return (git("rev-parse", "--short=8", "HEAD").strip() or "unknown") + modified

@@ -15,7 +15,7 @@ import os
 import sys
 import tempfile
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
 from itertools import chain, product
 from pathlib import Path
 from statistics import fmean
@@ -44,11 +44,13 @@ class Program:
     words: tuple[str, ...]
     """{source} and {result} are replaced."""
     tree: Path = HERE
+    variables: tuple[tuple[str, str], ...] = ()
+    """Additions to the environment."""
 
     def used(self, source: Path, result: Path | str = "out.mp4") -> ResourceUsage:
         """Run it on a clip, and write the result next to that, or to an absolute path."""
         words = [word.format(source=source, result=source.parent / result) for word in self.words]
-        return measure_command(words, os.environ | {"PYTHONPATH": str(self.tree)}, self.tree)
+        return measure_command(words, os.environ | dict(self.variables, PYTHONPATH=str(self.tree)), self.tree)
 
 
 @dataclass(frozen=True)
@@ -57,6 +59,13 @@ class Cost(ResourceUsage):
 
     start_s: float
     """Wall time for a clip of `START_FRAMES`."""
+
+    @classmethod
+    def between(cls, start: ResourceUsage, whole: ResourceUsage, frames: int) -> Cost:
+        """Subtract a run of `START_FRAMES` from one of `frames`."""
+        more = frames - START_FRAMES
+        cpu_s = (whole.cpu_s - start.cpu_s) / more
+        return cls(cpu_s, (whole.wall_s - start.wall_s) / more, whole.peak_mb, start.wall_s)
 
 
 def ffmpeg() -> Program:
@@ -82,19 +91,11 @@ def costs(
         for (program, path), used in runs.items():
             used.append(program.used(path))
 
-    def per_frame(program: Program, field: str) -> float:
-        whole, start = (min(getattr(used, field) for used in runs[program, path]) for path in (clip, short))
-        return float(whole - start) / (frames - START_FRAMES)
+    def best(used: list[ResourceUsage]) -> ResourceUsage:
+        cpu_s, wall_s, peak_mb = zip(*map(astuple, used), strict=True)
+        return ResourceUsage(min(cpu_s), min(wall_s), max(peak_mb))
 
-    return {
-        program: Cost(
-            per_frame(program, "cpu_s"),
-            per_frame(program, "wall_s"),
-            max(u.peak_mb for u in runs[program, clip]),
-            min(u.wall_s for u in runs[program, short]),
-        )
-        for program in programs
-    }
+    return {one: Cost.between(best(runs[one, short]), best(runs[one, clip]), frames) for one in programs}
 
 
 def fidelity(clip: Path, reference: Program, program: Program) -> tuple[float, float]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from fractions import Fraction
-from itertools import islice
+from itertools import cycle, islice
 from pathlib import Path
 
 import av
@@ -15,27 +15,41 @@ SAMPLE = Path(__file__).resolve().parents[2] / "examples" / "clip.mp4"
 SCENES = "crowd", "magician", "highway"
 HEADS = {"d0": 512, "d3": 512, "d9": 480, "s13": 720, "s20": 720}
 """The talking heads, and the height at which each is measured. docs/benchmarks.md gives all sources."""
-_RATE_HZ = 25
+CAMERA_CRF = 18
+"""The quality of the clips that are timed; decoding lossless ones would cost more than usual."""
+RATE_HZ = 25
 _BT709 = 1
 """FFmpeg's number for the matrix, the primaries and the transfer curve; also that of limited range."""
 
 
-def excerpt(source: Path, output: Path, size: tuple[int, int], frames: int, crf: int = 18) -> Path:
+def excerpt(
+    source: Path,
+    output: Path,
+    size: tuple[int, int],
+    frames: int,
+    crf: int = CAMERA_CRF,
+    bounce: bool = False,
+) -> Path:
     """Write the first `frames` frames of `source` as 8-bit 4:2:0 H.264.
 
     Args:
         size: width and height, both even.
         crf: 0 is lossless.
+        bounce: extend a shorter source by playing it backwards and forwards, which adds no cuts.
     """
     with av.open(str(source)) as read, av.open(str(output), "w") as written:
-        stream = written.add_stream("libx264", _RATE_HZ, options={"preset": "veryfast", "crf": str(crf)})
+        stream = written.add_stream("libx264", RATE_HZ, options={"preset": "veryfast", "crf": str(crf)})
         context = stream.codec_context
         (context.width, context.height), context.pix_fmt = size, "yuv420p"
         context.colorspace = context.color_primaries = context.color_trc = context.color_range = _BT709
         count = 0
-        for frame in islice(read.decode(video=0), frames):
+        decoded = islice(read.decode(video=0), frames)
+        if bounce:
+            forwards = list(decoded)
+            decoded = islice(cycle(forwards + forwards[-2:0:-1]), frames)
+        for frame in decoded:
             scaled = frame.reformat(*size, "yuv420p", interpolation="LANCZOS")
-            scaled.pts, scaled.time_base = count, Fraction(1, _RATE_HZ)
+            scaled.pts, scaled.time_base = count, Fraction(1, RATE_HZ)
             scaled.pict_type = av.video.frame.PictureType.NONE
             written.mux(stream.encode(scaled))
             count += 1
@@ -48,14 +62,24 @@ def excerpt(source: Path, output: Path, size: tuple[int, int], frames: int, crf:
 class Clips:
     """Finds the sources, and writes excerpts of them into the folder `work`."""
 
-    def __init__(self, folders: Sequence[Path], work: Path, scale: float = 1) -> None:
+    def __init__(
+        self, folders: Sequence[Path], work: Path, scale: float = 1, kept: Path | None = None
+    ) -> None:
         """`scale` shrinks every excerpt, for tests.
 
         Raises:
             OSError: a clip is missing from the folders, or several files have its name.
         """
-        self.work, self._scale, self._sources = work, scale, {"sample": SAMPLE}
+        self.work = work
+        self.kept = (kept or work).resolve()
+        """The folder for the excerpts and renders of every clip."""
+        self._scale = scale
+        self._sources = {"sample": SAMPLE}
         files = {path.resolve(): path.stem.split("-") for one in folders for path in one.glob("*.mp4")}
+        self.everything = {"-".join(words): path for path, words in sorted(files.items())}
+        """Every clip in the folders, by the stem of its file."""
+        if len(self.everything) < len(files):
+            raise OSError("two clips in --data have the same name: rename one")
         for name in (*SCENES, *HEADS):
             found = [path for path, words in files.items() if name in words]
             if len(found) != 1:
@@ -70,3 +94,11 @@ class Clips:
             size = 2 * round(half * info.width / info.height), 2 * round(half)
             excerpt(self._sources[name], self.work / "part.mp4", size, frames, crf).rename(path)
         return path
+
+    def extended(self, stem: str, side: int, frames: int, folder: Path) -> Path:
+        """Write one of `everything` into a folder, with this shorter side and exactly this length."""
+        info = probe(self.everything[stem])
+        half = side * self._scale / min(info.width, info.height) / 2
+        size = 2 * round(half * info.width), 2 * round(half * info.height)
+        folder.mkdir(parents=True, exist_ok=True)
+        return excerpt(self.everything[stem], folder / f"{stem}.mp4", size, frames, bounce=True)

@@ -16,6 +16,8 @@ ROOT = Path(__file__).resolve().parents[2]
 RESULTS = ROOT / "docs" / "benchmarks.json"
 UNMEASURED = "not measured yet"
 DEFAULT = "default (`aozora`)"
+EFFECTS = ("sky", "faces")
+"""Columns of the section `anime`: 1 if the effect was drawn in a clip, and otherwise 0."""
 _MARKED = re.compile(r"(<!-- generated: ([\w-]+) -->\s*).*?(\s*<!-- end -->)", re.DOTALL)
 
 Row = dict[str, list[float]]
@@ -31,15 +33,25 @@ class Section:
     frames: int
     """Frames of each clip."""
     rounds: int
-    """3 for timings, and 1 for figures that are the same in every run."""
+    """3 for timings, and 1 for medians of many clips, and for figures that hardly vary between runs."""
     formats: Mapping[str, str] = field(default_factory=dict)
     """Format strings of cells, by column; that of "" is for all other columns."""
 
 
 _TIMED = {"": "{:.0f}", "fps": "{:.1f}", "× FFmpeg": "{:.1f}", "Start-up, s": "{:.1f}"}
+_GROUPS = {"neither": [0, 0], "a sky": [1, 0], "faces": [0, 1], "both": [1, 1]}
+"""Groups of clips, by their `EFFECTS`."""
+_RANGES = {
+    "": "{:.2f} ({:.2f}-{:.2f})",
+    "Clips": "{:.0f}",
+    **dict.fromkeys(("fps", "× FFmpeg"), "{:.1f} ({:.1f}-{:.1f})"),
+    **dict.fromkeys(("CPU, ms", "Memory, MB"), "{:.0f} ({:.0f}-{:.0f})"),
+}
 SECTIONS = {
-    "speed": Section(33, 3, _TIMED),
-    "effects": Section(43, 3, _TIMED),
+    "speed": Section(63, 3, _TIMED),
+    "anime": Section(93, 1),
+    "start": Section(3, 3, {"CPU, s": "{:.1f}", "Time, s": "{:.1f}"}),
+    "memory": Section(93, 1, {"MB": "{:.0f}"}),
     "resolutions": Section(63, 3, {"": "{:.1f}", "540p, MB": "{:.0f}", "2160p, MB": "{:.0f}"}),
     "quality": Section(24, 1, {"PSNR, dB": "{:.1f}"}),
     "flicker": Section(
@@ -70,10 +82,14 @@ class Round:
     load: float
     """Mean number of cores that other processes kept busy."""
     figures: Figures
+    before: str = ""
+    """The commit of the checkout to which its ratios refer, if it has any."""
+    is_complete: bool = True
+    """False if it was stopped after some of its rows."""
 
 
 Results = dict[str, list[Round]]
-"""The finished rounds, by section."""
+"""The rounds, by section."""
 
 
 def load(path: Path) -> Results:
@@ -112,6 +128,17 @@ def table(figures: Figures, formats: Mapping[str, str]) -> str:
     return _markdown(["", *columns], rows)
 
 
+def section_table(name: str, figures: Figures) -> str:
+    """Format a section's figures as the manual shows them."""
+    return table(_group(figures), _RANGES) if name == "anime" else table(figures, SECTIONS[name].formats)
+
+
+def completed(results: Results) -> Results:
+    """The complete rounds of the sections that have any."""
+    rounds = {name: [one for one in results.get(name, ()) if one.is_complete] for name in SECTIONS}
+    return {name: some for name, some in rounds.items() if some}
+
+
 def pages() -> list[Path]:
     """The pages that have generated text."""
     found = ROOT / "README.md", *sorted(ROOT.glob("docs/*.md"))
@@ -120,13 +147,14 @@ def pages() -> list[Path]:
 
 def render(page: str, results: Results) -> str:
     """Replace the text between each <!-- generated: NAME --> and the next <!-- end -->."""
+    results = completed(results)
     figures = {name: medians(rounds) for name, rounds in results.items()}
     texts = dict.fromkeys([*SECTIONS, "conditions", "headline", "face-flicker"], UNMEASURED)
-    texts |= {name: table(one, SECTIONS[name].formats) for name, one in figures.items()}
+    texts |= {name: section_table(name, one) for name, one in figures.items()}
     if results:
         texts["conditions"] = _conditions(results)
-    if {"speed", "flicker"} <= figures.keys():
-        texts["headline"] = _headline(figures["speed"], figures["flicker"])
+    if {"speed", "anime", "flicker"} <= figures.keys():
+        texts["headline"] = _headline(figures["speed"], _group(figures["anime"])["all"], figures["flicker"])
     if "people" in figures:
         ratios = [row["`anime`"][0] for row in figures["people"].values()]
         texts["face-flicker"] = f"{min(ratios):.1f} to {max(ratios):.1f} times the source's"
@@ -138,15 +166,34 @@ def _markdown(heading: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     return "\n".join([first, "|---|" + "--:|" * (len(heading) - 1), *body])
 
 
-def _headline(speed: Figures, flicker: Figures) -> str:
+def _group(clips: Figures) -> Figures:
+    """The median, the least and the greatest of each figure, for all clips and for each of `_GROUPS`."""
+    groups = {"all": list(clips.values())}
+    for label, effects in _GROUPS.items():
+        groups[label] = [row for row in clips.values() if [row[one][0] for one in EFFECTS] == effects]
+
+    def summarize(rows: Sequence[Row]) -> Row:
+        columns = {name: [row[name][0] for row in rows] for name in rows[0] if name not in EFFECTS}
+        return {
+            "Clips": [len(rows)],
+            **{name: [median(one), min(one), max(one)] for name, one in columns.items()},
+        }
+
+    return {label: summarize(rows) for label, rows in groups.items() if rows}
+
+
+def _headline(speed: Figures, anime: Row, flicker: Figures) -> str:
     shown = {
         label: {column: speed[label][column] for column in ("fps", "× FFmpeg", "MB")}
-        for label in (DEFAULT, "`--quality draft`", "`--style anime`")
+        for label in (DEFAULT, "`--quality draft`")
     }
+    middle, slowest, fastest = anime["fps"]
     errors = [flicker["`aozora`"][scene] for scene in SCENES]
     gains = [100 * (1 - deflickered / per_frame) for deflickered, per_frame in errors]
     return (
-        f"{table(shown, _TIMED)}\n\nOn {len(gains)} clips, deflickering reduces the default style's warping "
+        f"{table(shown, _TIMED)}\n\nOn {anime['Clips'][0]} clips, `--style anime` runs at {slowest:.1f} to "
+        f"{fastest:.1f} fps, with a median of {middle:.1f}, and needs up to {max(anime['Memory, MB']):.0f} "
+        f"MB.\n\nOn {len(gains)} clips, deflickering reduces the default style's warping "
         f"error by {min(gains):.0f} to {max(gains):.0f} % compared with frame-by-frame inference."
     )
 
@@ -156,6 +203,7 @@ def _conditions(results: Results) -> str:
         [
             f"`{name}`",
             ", ".join(dict.fromkeys(one.commit for one in rounds)),
+            rounds[0].before or "–",
             str(rounds[0].frames),
             str(len(rounds)),
             f"{100 * _spread(rounds):.0f} %" if len(rounds) > 1 else "–",
@@ -166,16 +214,16 @@ def _conditions(results: Results) -> str:
         if (rounds := results.get(name))
     ]
     machines = sorted({f"Machine: {one.machine}." for rounds in results.values() for one in rounds})
-    heading = "Section", "Commit", "Frames", "Rounds", "Spread", "Load", "Minutes"
+    heading = "Section", "Commit", "Compared with", "Frames", "Rounds", "Spread", "Load", "Minutes"
     return "\n\n".join([*machines, _markdown(heading, rows)])
 
 
 def _spread(rounds: Sequence[Round]) -> float:
-    """The range of a frame rate over the rounds, divided by its median; the median of all frame rates."""
+    """The range of a frame rate or a time over the rounds, divided by its median; the median of all."""
     rates = [
         [one.figures[label][column][0] for one in rounds if label in one.figures]
         for label, row in rounds[0].figures.items()
         for column in row
-        if column.endswith("fps")
+        if column.endswith(("fps", "Time, s"))
     ]
     return median((max(same) - min(same)) / abs(median(same)) for same in rates)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache
 from importlib.util import find_spec
@@ -13,27 +13,31 @@ from typing import Any
 from quality_levels import START_FRAMES, Cost, Program, costs, ffmpeg, stylize
 
 import scenivid
-from benchmarks.clips import Clips
+from benchmarks.clips import CAMERA_CRF, Clips
 from benchmarks.results import DEFAULT, Row
 
 _FFMPEG = "FFmpeg alone"
 _QUALITIES = "", "--quality best", "--quality draft"
-_STYLES = "ink", "anime", "manga", "watercolor", "retro"
+_STYLES = "ink", "manga", "watercolor", "retro"
 _PEER_FRAMES = START_FRAMES + 8
 
 
 def style_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
     """The quality levels and the styles, on the clip that was filmed at 1080p."""
-    return _rows(clips, "crowd", frames, [*_QUALITIES, *(f"--style {name}" for name in _STYLES)])
+    baseline = _cost(ffmpeg(), clips, "crowd", 1080, frames)
 
+    def cells(cost: Cost) -> Row:
+        return {
+            "fps": [1 / cost.wall_s],
+            "CPU, ms": [1000 * cost.cpu_s],
+            "× FFmpeg": [cost.cpu_s / baseline.cpu_s],
+            "Start-up, s": [cost.start_s],
+            "MB": [cost.peak_mb],
+        }
 
-def effect_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
-    """`ink` without and with an effect, on a clip that has a face and on one that has a sky."""
-    for name, options in ("magician", "--style anime"), ("highway", "--style ink --sky auto"):
-        rows = dict(_rows(clips, name, frames, ["--style ink", options]))
-        _, plain, full = rows.values()
-        rows["added to `ink`"] = {key: [full[key][0] - plain[key][0]] for key in full if key != "fps"}
-        yield from ((f"{name}: {label}", row) for label, row in rows.items())
+    yield _FFMPEG, cells(baseline)
+    for options in *_QUALITIES, *(f"--style {name}" for name in _STYLES):
+        yield f"`{options}`" if options else DEFAULT, cells(_cost(options, clips, "crowd", 1080, frames))
 
 
 def resolution_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
@@ -69,27 +73,9 @@ def size_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
     yield "Relative size", {label: [size / sizes[0]] for label, size in zip(variants, sizes, strict=True)}
 
 
-def _rows(clips: Clips, name: str, frames: int, variants: Sequence[str]) -> Iterator[tuple[str, Row]]:
-    """FFmpeg, and `stylize` with each variant's options, at 1080p."""
-    baseline = _cost(ffmpeg(), clips, name, 1080, frames)
-
-    def cells(cost: Cost) -> Row:
-        return {
-            "fps": [1 / cost.wall_s],
-            "CPU, ms": [1000 * cost.cpu_s],
-            "× FFmpeg": [cost.cpu_s / baseline.cpu_s],
-            "Start-up, s": [cost.start_s],
-            "MB": [cost.peak_mb],
-        }
-
-    yield _FFMPEG, cells(baseline)
-    for options in variants:
-        yield f"`{options}`" if options else DEFAULT, cells(_cost(options, clips, name, 1080, frames))
-
-
 def _cost(program: Program | str, clips: Clips, name: str, height: int, frames: int) -> Cost:
     """Measure a program, or `stylize` with these options."""
-    whole, short = (clips.scaled(name, height, count, crf=18) for count in (frames, START_FRAMES))
+    whole, short = (clips.scaled(name, height, count, CAMERA_CRF) for count in (frames, START_FRAMES))
     if isinstance(program, str):
         _compile_kernels(program, short)
         program = stylize("aozora", "standard", options=program.split())  # the last of an option counts

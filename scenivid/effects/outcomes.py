@@ -38,6 +38,11 @@ class Outcomes:
         return dict(self._effects) if self._complete else None
 
     @property
+    def applied(self) -> list[str]:
+        """The effects that changed some frame."""
+        return sorted(effect for effect, reason in dict(self._effects).items() if reason is None)
+
+    @property
     def notes(self) -> list[str]:
         """One note for each effect that is known to have done nothing."""
         return [reason[1] for _, reason in sorted((self.stored() or {}).items()) if reason]

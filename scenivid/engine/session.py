@@ -5,6 +5,7 @@ The segments are the same whether a video takes one pass or several, and one pro
 
 from __future__ import annotations
 
+import logging
 from bisect import bisect_right
 from collections.abc import Callable, Generator, Iterator
 from contextlib import ExitStack, closing, contextmanager
@@ -47,6 +48,7 @@ from scenivid.video.writing.writer import WriterSettings, is_standard_output, op
 AnyClip = Clip | StoredClip
 Progress = Callable[[int, int | None], None]
 """Called with the number of finished frames and the expected total, which is None if it is unknown."""
+_log = logging.getLogger(__name__)
 
 
 class Session:
@@ -183,6 +185,7 @@ class Session:
                     progress(done, self.expected)
         if not self._journal.finalize:
             self._end_segment(done, ())
+        _log.debug("effects applied: %s", ", ".join(self._outcomes.applied) or "none")
         return done
 
     def scan(self, on_split: Callable[[Boundary, States], None]) -> Boundary:

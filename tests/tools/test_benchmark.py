@@ -33,16 +33,58 @@ def test_only_missing_rounds_are_measured(data, tmp_path, monkeypatch):
         benchmark.main(["--data", str(data), "--results", str(path), "--only", *words])
         return [[one.figures["row"]["fps"][0] for one in results.load(path)[name]] for name in both]
 
-    both = "speed", "effects"
+    both = "speed", "resolutions"
     monkeypatch.setattr(benchmark, "MEASURES", dict.fromkeys(both, measure))
     monkeypatch.setattr(benchmark, "describe_machine", lambda _: "a machine")
     with pytest.raises(SystemExit, match="1"):
         run(*both)
     assert run(*both) == run(*both) == [[1, 6, 7], [2, 4, 5]]
-    assert run("effects", "--redo") == [[1, 6, 7], [8, 9, 10]]
+    assert run("resolutions", "--redo") == [[1, 6, 7], [8, 9, 10]]
     with pytest.raises(SystemExit, match="1"):  # without clips, nothing is discarded
         run(*both, "--redo", "--data", str(tmp_path))
     assert run(*both) == [[1, 6, 7], [8, 9, 10]]
+
+
+def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_path, monkeypatch, capsys):
+    other = tmp_path / "other"
+    (other / "scenivid").mkdir(parents=True)
+    (other / "scenivid" / "__main__.py").touch()
+    rendered = []
+
+    def used(program, source, result=tmp_path / "out.mp4"):
+        frames = probe(source).frames
+        log = f"effects applied: {'sky' if 'highway' in source.name else 'none'}"
+        frame_s = 0.125 if program == quality_levels.ffmpeg() else 0.5
+        if program.tree == other:
+            frame_s = 1
+            rendered.extend([source.stem] if frames > quality_levels.START_FRAMES else [])
+            if len(rendered) == 1 and frames > quality_levels.START_FRAMES:
+                log, frame_s = "Compiling kernels", 9
+            if len(rendered) == 4 and frames > quality_levels.START_FRAMES:
+                raise KeyboardInterrupt
+        result.write_text(str(frames))
+        result.with_suffix(".mp4.log").write_text(log)
+        return ResourceUsage(3 + frames * frame_s, 3 + frames * frame_s, 100)
+
+    def run(*words):
+        paths = "--data", data, "--results", tmp_path / "results.json", "--keep", tmp_path / "kept"
+        benchmark.main([*map(str, (*paths, *words)), "--toy", "--only", "anime"])
+
+    monkeypatch.setattr(quality_levels.Program, "used", used)
+    monkeypatch.setattr(benchmark, "describe_machine", lambda _: "a machine")
+    with pytest.raises(SystemExit, match="130"):
+        run("--before", other)
+    assert not results.completed(results.load(tmp_path / "results.json"))
+    with pytest.raises(SystemExit, match="1"):
+        run()
+    run("--before", other)
+    assert rendered[:6] == ["clip", "clip", "my-crowd", "my-d0", "my-d0", "my-d3"]
+    out, messages = capsys.readouterr()
+    assert "another --before" in messages
+    for group in "all | 9", "neither | 8", "a sky | 1":
+        assert f"| {group} | 2.0 (2.0-2.0) | 4.0 (4.0-4.0) | 500 (500-500) | 0.50 (0.50-0.50) |" in out
+    for folder in "now", "before":  # the sources have only eight frames
+        assert [file.read_text() for file in tmp_path.glob(f"kept/{folder}/*.mp4")] == ["10"] * 9
 
 
 def test_start_up_is_subtracted(data, tmp_path, monkeypatch):

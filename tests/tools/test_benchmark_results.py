@@ -23,6 +23,23 @@ def test_the_page_shows_every_section_and_stored_sections_are_complete():
         assert [one.frames for one in stored] == [section.frames] * section.rounds
 
 
+def test_the_headline_quotes_the_range_of_anime():
+    row = {"fps": [9], "× FFmpeg": [3], "MB": [600]}
+    clips = {
+        str(fps): {"sky": [0], "faces": [1], "fps": [fps], "Memory, MB": [100 * fps]} for fps in (9, 4, 5)
+    }
+    stored = {
+        "speed": rounds({results.DEFAULT: row, "`--quality draft`": row}),
+        "anime": rounds(clips),
+        "flicker": rounds({"`aozora`": {scene: [1, 2] for scene in results.SCENES}}),
+    }
+    text = results.render("<!-- generated: headline -->old<!-- end -->", stored)
+    assert (
+        "On 3 clips, `--style anime` runs at 4.0 to 9.0 fps, with a median of 5.0" in text
+        and "900 MB" in text
+    )
+
+
 def test_tables_have_medians_and_the_prose_is_kept(tmp_path):
     stored = {"speed": rounds(*({"a": {"fps": [fps]}, "b": {"MB": [7]}} for fps in (9, 1, 2)))}
     results.save(stored, tmp_path / "results.json")
@@ -31,4 +48,4 @@ def test_tables_have_medians_and_the_prose_is_kept(tmp_path):
     table = "|  | fps | MB |\n|---|--:|--:|\n| a | 2.0 | – |\n| b | – | 7 |"
     assert results.render(page, stored) == page.replace("old", table)
     conditions = results.render(page.replace("speed", "conditions"), stored)
-    assert "| `speed` | abc | 10 | 3 | 400 % | 0.10 | 3.0 |" in conditions
+    assert "| `speed` | abc | – | 10 | 3 | 400 % | 0.10 | 3.0 |" in conditions
