@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from scenivid.imaging.drawing.colours import rgb_luma
 from scenivid.imaging.fields import (
     Field,
+    dilate,
     gaussian_filter,
     image_mean,
     resize_to,
@@ -47,6 +48,14 @@ _WHITES_WITHOUT_MATTE = 0.5
 """The same for a frame that may be either."""
 _PORTRAIT = (0.04, 0.1)
 """Share of skin over which a frame becomes a portrait."""
+_SURELY_SKIN = (0.7, 0.95)
+_ENOUGH_SKIN = (0.003, 0.008)
+"""The matte's level over which skin is metered, and the share of the frame over which the result counts."""
+_DIM_SHEEN = (0.5, 0.41)
+"""Corrected level of the skin's highlights over which it comes to be in the shade."""
+_NO_SHEEN = (1.24, 1.13)
+"""Those highlights divided by the skin's mean, likewise. Reflections don't depend on pigment, so dark skin in
+good light has far higher ratios."""
 _MAX_GAIN = 1.6
 """1.5 stops. More would amplify noise, and undo low-key lighting."""
 _MAX_MEAN = 0.62
@@ -94,6 +103,8 @@ class Light:
     """Logarithm of blue's gain divided by red's."""
     green: Field
     """Green's share of that. It follows the cast, so that skin that is mistaken for one keeps its hue."""
+    fill: Field
+    """1 if the people are in the shade even after the correction, as against a bright sky."""
     key: Field
     """Mean luma after the correction, with extra weight on details."""
     daylight: Field
@@ -135,7 +146,8 @@ class Adaptation:
         renewal = rise(changed, _CHANGED_SHARE)
         target = map_leaves(lambda old, new: mix(old, new, renewal), self.target, reading)
         rate = is_new * (elapsed_s / (elapsed_s + _ADAPTATION_S))
-        smoothed = map_leaves(lambda old, new: mix(old, new, rate), self.smoothed, target.light)
+        goal = replace(target.light, fill=reading.light.fill)  # people come and go in a still frame too
+        smoothed = map_leaves(lambda old, new: mix(old, new, rate), self.smoothed, goal)
         return Adaptation(smoothed, target, reading.thumbnail)
 
     @property
@@ -176,6 +188,7 @@ def meter(rgb: Field, skin: Field | None = None) -> Reading:
         gain=gain,
         cooling=_MAX_COOLING * correction * rise(cast, _CAST),
         green=clip(redness / maximum(cast, _CAST[0]), *_GREEN),
+        fill=0 * gain if skin is None else _meter_skin(luma, detail, skin, gain),
         key=clip(gain * (mean + image_mean(luma * detail) / image_mean(detail)) / 2),
         daylight=rise(gain * mean, _DAYLIGHT),
         colour=rise(spread, _MONOCHROME),
@@ -188,6 +201,15 @@ def expose(rgb: Field, light: Light, amount: float) -> Field:
     """Correct RGB by an `amount` of 0..1. A shoulder keeps the hue and the detail of highlights."""
     balance = tuple(exp((share - _RED_LOSS) * amount * light.cooling) for share in (0.0, light.green, 1.0))
     return _apply_gains(tuple(split(rgb)), mix(1, light.gain, amount), balance)
+
+
+def _meter_skin(luma: Field, detail: Field, skin: Field, gain: Field) -> Field:
+    """`Light.fill`. The matte is eroded, since a bright background would pass for highlights."""
+    inside = -dilate(-rise(resize_to(skin, luma.shape[-2:]), _SURELY_SKIN), 3) + 1e-9
+    area = image_mean(inside)
+    highlights = _soft_maximum(luma, inside * detail)
+    sheen = highlights / maximum(image_mean(luma * inside) / area, _FLARE)
+    return rise(area, _ENOUGH_SKIN) * rise(gain * highlights, _DIM_SHEEN) * rise(sheen, _NO_SHEEN)
 
 
 def _peak(rgb: tuple[Field, ...]) -> Field:

@@ -31,7 +31,7 @@ from scenivid.imaging.pointwise import (
 
 _SECOND_SHADOW = ByLayer(plain=1.3, background=1.3, cel=1.6, skin=1.8, hair=1.6)
 """How far beyond the first shadow's start the second one begins, in depths of a shadow."""
-_SHEEN = ByLayer(plain=3.0, background=3.0, cel=1.0, skin=0.85, hair=0.45)
+_SHEEN = ByLayer(plain=3.0, background=3.0, cel=1.0, skin=0.85, hair=0.36)
 """How far above the shadow's start a lighter tone begins, in lightness. Hardly anything but hair has one."""
 _TOLERANCE = ByLayer(plain=0.36, background=0.36, cel=0.7, skin=0.7, hair=0.8)
 """The unit of the next two ranges, in lightness."""

@@ -46,27 +46,29 @@ _SKYLIGHT = Tint(blue=0.032, red=-0.026)
 """Greys of the background, since anime has few neutral ones."""
 _BLACK = Tint(blue=0.45, red=-0.09)
 """Black, for each unit of luma that it gains."""
-_COMPLEXION = Tint(blue=-0.036, red=0.016)
+_COMPLEXION = Tint(blue=-0.038, red=0.014)
 """Skin that dull light has made grey."""
 
 # Tone and saturation.
-_LIFT = ByLayer(plain=0.0, background=0.06, cel=0.2, skin=0.03, hair=0.1)
+_LIFT = ByLayer(plain=0.0, background=0.06, cel=0.2, skin=0.02, hair=0.1)
 """Lift of the midtones in daylight, so that cels stand out."""
 _DULL_LIFT = ByLayer(plain=0.6, background=0.6, cel=0.4, skin=0.0, hair=0.1)
 """Further lift in a dull scene."""
-_SUN_LIFT = 0.28
+_SUN_LIFT = 0.4
 """Further lift of the brighter parts of the background."""
-_WHITES_LIFT = 0.5
-"""Further lift of pale clothes and fur, which are filmed grey and painted white."""
-_PALE_SKIN = 0.45
-"""The share of it that pale skin gets, whose highlights the flat paint removes."""
-_FILL_LIGHT = 0.48
-"""Lift of skin in a shot that is known to be badly lit: about as much as its surroundings get."""
+_WHITES_LIFT = ByLayer(plain=0.0, background=0.2, cel=0.45, skin=0.0)
+"""Further lift of snow, pale clothes and fur, which are filmed grey and painted white."""
+_SKIN_LIFT = 0.42
+"""Lift of light skin. The eye judges it by its highlights, which the flat paint removes."""
+_FILL_LIGHT = 0.7
+"""Lift of skin that is in the shade; see `Light.fill`."""
 _SPARED = ByLayer(plain=0.85, background=0.3, cel=0.3)
 """Share of `_DULL_LIFT` that warm colours lose, since they may be skin that no matte has found."""
-_SATURATION = ByLayer(plain=0.15, background=0.3, cel=0.3, skin=0.04)
+_SATURATION = ByLayer(plain=0.15, background=0.3, cel=0.3, skin=0.04, hair=0.4)
 """Relative gain of saturation. Warm and vivid colours gain less."""
 _WARM_SATURATION = 0.2
+_PALER_SKIN = 0.33
+"""Relative loss of saturation for each unit of the lift of skin, which would otherwise look tanned."""
 _RICHER_SHADOW = 0.35
 """Relative gain of saturation for each unit of lightness that a shadow takes away."""
 _AMBIENT = ByLayer(plain=0.08, background=0.075, cel=0.085, skin=0.08, hair=0.075)
@@ -79,10 +81,6 @@ _TOE = 0.09
 # What counts as what.
 _DULL = (0.66, 0.26)
 """`Light.key` at which a scene is not dull, and fully so."""
-_BAD_LIGHT = (1.15, 1.4)
-"""`Light.gain` over which `_FILL_LIGHT` begins."""
-_DIM_LAMPS = 2.0
-"""The gain that `Light.cooling` counts for in that, since warm lamps make skin look darker."""
 _SUNLIT = (-0.45, 0.35)
 _SHADED = (0.15, -0.8)
 """Lightness, relative to the key's, over which the background becomes light, and shade."""
@@ -90,10 +88,18 @@ _BELOW_WHITE = (0.92, 0.45)
 """Luma over which light and shade begin to act, so that whites stay white and keep their detail."""
 _PALE = (0.48, 0.72)
 """Luma over which a grey becomes a white in shade."""
+_LIGHT_SKIN = (0.46, 0.62)
+"""Luma over which `_SKIN_LIFT` begins. Dark skin has narrow highlights, and needs none."""
+_FILLED = (0.18, 0.3)
+"""The same for `_FILL_LIGHT`, so that a wrong metering can't lighten the darkest skin."""
+_SHADOW_TO_LUMA = 0.6
+"""Relative change of a midtone's luma with its lightness. It gives a shadow the lift of its paint."""
 _DARK = (0.36, 0.0)
 """Luma over which a colour becomes black."""
-_FEATURE = 21
-"""Half-resolution pixels. Narrower things, such as eyes and letters, are only as black as what is around."""
+_FEATURE = 11
+_FEATURE_CONTRAST = (0.05, 0.3)
+"""The greatest width of an eye or a letter, in quarter-resolution pixels, and how much darker than its
+surroundings it is. Such features stay black."""
 _BROWN = (0.8, 0.2)
 """Warmth at which a black is brown, and may be skin, and at which it is neutral."""
 _REDDISH = (0.0, 0.02)
@@ -114,7 +120,7 @@ def relight(
     `shadow` is the lightness that shadows have taken.
     """
     small = shrink(luma)
-    lift, ambient, hue = _design(small, close(small, _FEATURE), hue, shadow, layers, light, amount)
+    lift, ambient, hue = _design(small, close(shrink(small), _FEATURE), hue, shadow, layers, light, amount)
     return _brighten(luma, lift, ambient), hue
 
 
@@ -138,15 +144,14 @@ def _design(
     shade = scenery * smooth_rise(relative, _SHADED)
 
     dullness = rise(light.key, _DULL) * (1 - _SPARED.at(layers) * warmth)
-    whites = mix(layers.cel * greyness, _PALE_SKIN, layers.skin) * rise(luma, _PALE)
-    lift = (
-        light.daylight * (_LIFT.at(layers) + _WHITES_LIFT * whites + _DULL_LIFT.at(layers) * dullness)
-        + _SUN_LIFT * sun
-    )
-    lift = lift + _FILL_LIGHT * layers.skin * rise(light.gain + _DIM_LAMPS * light.cooling, _BAD_LIGHT) * (
-        1 - rise(luma, _PALE)
-    )
-    ambient = light.daylight * _AMBIENT.at(layers) * square(rise(surroundings, _DARK))
+    whites = greyness * rise(luma, _PALE)
+    by_day = _LIFT.at(layers) + _WHITES_LIFT.at(layers) * whites + _DULL_LIFT.at(layers) * dullness
+    paint = luma * (1 + _SHADOW_TO_LUMA * shadow)
+    fill_light = _FILL_LIGHT * light.fill * rise(paint, _FILLED)
+    on_skin = layers.skin * maximum(_SKIN_LIFT * rise(paint, _LIGHT_SKIN), fill_light)
+    lift = light.daylight * (by_day + on_skin) + _SUN_LIFT * sun
+    feature = rise(surroundings - luma, _FEATURE_CONTRAST) * (1 - layers.hair)
+    ambient = light.daylight * _AMBIENT.at(layers) * square(rise(luma, _DARK)) * (1 - feature)
 
     warm_cel = maximum(warmth * layers.cel, layers.skin)
     tints = (
@@ -157,10 +162,10 @@ def _design(
         (_SUNLIGHT, sun * rise(hue.blue, _YELLOWISH)),
         (_SKYLIGHT, (scenery - shade) * falloff(saturation / _NEUTRAL)),
         (_BLACK, ambient * greyness * (1 - layers.skin) * rise(warmth, _BROWN)),
-        (_COMPLEXION, layers.skin * greyness * rise(hue.red, _REDDISH)),
+        (_COMPLEXION, layers.skin * (1 + fill_light) * greyness * rise(hue.red, _REDDISH)),
     )
     clearer = _SATURATION.at(layers) * mix(1, _WARM_SATURATION, warmth) * falloff(saturation / _VIVID)
-    gain = 1 + amount * (clearer + _RICHER_SHADOW * shadow)
+    gain = 1 + amount * (clearer + _RICHER_SHADOW * shadow - _PALER_SKIN * on_skin * (1 - greyness))
     blue = gain * hue.blue + amount * light.colour * sum(tint.blue * weight for tint, weight in tints)
     red = gain * hue.red + amount * light.colour * sum(tint.red * weight for tint, weight in tints)
     return amount * lift, amount * ambient, Hue(blue, red)

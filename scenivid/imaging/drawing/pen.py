@@ -48,10 +48,10 @@ _OPACITY = ByLayer(plain=0.95, background=0.9, cel=1.15, skin=1.0, hair=0.95)
 """As `imaging.ink` applies it: below 1, a line is a darker tone of the colour beneath it."""
 _TAPER = ByLayer(plain=0.1, background=0.4, cel=0.5)
 """1 makes the width proportional to the pressure, and 0 to its square root, which is more even."""
-_THINNING = ByLayer(plain=0.45, background=0.5, cel=0.75, skin=0.4, hair=1.0)
+_THINNING = ByLayer(plain=0.45, background=0.5, cel=0.75, skin=0.4, hair=0.8)
 """Share of the surrounding pressure that a stroke loses, so that hair and clutter keep their strongest
 lines."""
-_OMITTED = ByLayer(plain=0.0, background=0.04, cel=0.05, skin=0.03, hair=0.02)
+_OMITTED = ByLayer(plain=0.0, background=0.04, cel=0.05, skin=0.03, hair=0.0)
 """Pressure that light strokes lose, which leaves out cracks, creases and wrinkles."""
 _ON_BLUR = 0.28
 """Share of its pressure that a line of the background keeps on blur and around soft shadows."""
@@ -117,9 +117,8 @@ def draw_strokes(line: Field, pen: Pen, width: float, size: Sequence[int]) -> Fi
         line = width * gaussian_filter(line, _SKETCH_SIGMA * (width**2 - 1) ** 0.5)
         radius, opacity = (dilate(one, 2 * round(width - 1) + 1) for one in (radius, opacity))
     inside = _inside(_height(line), radius, max(width, 1.0) ** 2)
-    # Finishing sharpens an enlarged frame, so the edge narrows by less than the enlargement.
-    sharpness = (int(size[0]) / int(line.shape[-2])) ** 0.5
-    return _cover(resize_cubic(inside, size), opacity, sharpness)
+    # Finishing sharpens an enlarged frame, so a narrower edge would alias.
+    return _cover(resize_cubic(inside, size), opacity)
 
 
 def outline_alpha(strokes: Field, alpha: Field, width: float) -> Field:
@@ -176,5 +175,5 @@ def _inside(height: Field, radius: Field, gain: float) -> Field:
 
 
 @pointwise
-def _cover(inside: Field, opacity: Field, sharpness: float) -> Field:
-    return opacity * rise(inside * sharpness, _EDGE)
+def _cover(inside: Field, opacity: Field) -> Field:
+    return opacity * rise(inside, _EDGE)

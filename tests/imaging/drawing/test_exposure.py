@@ -90,3 +90,15 @@ def test_exposure_follows_a_change_of_light_smoothly():
 def test_a_fade_to_black_ends_the_daylight_at_once():
     first, *_, last = lights([scene() * level for level in (1, 0.6, 0.3, 0)])
     assert first.daylight.item() == 1 and last.daylight.item() < 1e-4
+
+
+@pytest.mark.parametrize(
+    ("level", "sheen", "fill"),
+    [(0.33, 0.36, 1), (0.27, 0.5, 0), (0.65, 0.7, 0)],
+    ids=["backlit", "dark", "pale"],
+)
+def test_only_skin_without_highlights_gets_fill_light(level, sheen, fill):
+    image, skin = np.full((3, 160, 240), 0.9, np.float32), np.zeros((1, 160, 240), np.float32)
+    image[:, 20:140, 60:180], skin[:, 20:140, 60:180] = level, 1
+    image[:, 60:68, 90:150] = image[:, 100:108, 90:150] = sheen
+    assert meter(image, skin).light.fill.item() == fill
