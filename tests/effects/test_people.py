@@ -320,6 +320,16 @@ def test_a_steady_face_skips_the_models_but_not_a_blink(studio, skin, blink):
     assert skipped >= blink / 2 and not character(layer).expression.eyes.any()
 
 
+def test_doubtful_eyelids_dont_flutter(studio):
+    layer = people(studio)
+    openings = []
+    for frame in range(8):
+        opened = 0.1 if frame % 2 else 1
+        drawn(layer, studio, Actor(y=70, unit=55, opened=(opened, opened), presence=3 if frame else 20))
+        openings.append(character(layer).expression.eyes[0])
+    assert 0 < abs(np.diff(openings)).max() < 0.2
+
+
 def test_a_moustache_that_the_parser_hardly_sees_is_drawn(studio, monkeypatch):
     monkeypatch.setattr("scenivid.effects.people.traits._facial_hair", lambda head: -2.0)
     lips = []

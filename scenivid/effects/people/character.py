@@ -92,7 +92,7 @@ def update_character(
     known = before if before is not None and before.is_known else None
     if before is None or is_placed:
         traits = update_traits(known.traits if known else None, head)
-        expression = measure_expression(head, traits, known.expression if known else None)
+        expression = measure_expression(head, traits, known.expression if known else None, track.is_precise)
     else:
         traits = before.traits
         expression = before.expression

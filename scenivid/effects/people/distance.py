@@ -12,18 +12,22 @@ from scenivid.imaging.filters import ramp
 class DistantFace:
     """The artwork of the smallest faces. Larger ones blend from it to that of a close-up."""
 
-    eye_scale: float = 1.16
-    """The size of distant eyes, divided by that of close ones on the same head."""
-    eye_height: float = 1.14
-    """A further factor of their height."""
-    iris_radii: tuple[float, float] = (0.33, 0.48)
+    eye_width: float = 0.73
+    """The size of distant eyes, in head units. The filmed ones are too small to be measured."""
+    eye_height: float = 0.68
+    """In eye widths."""
+    likeness: float = 0.35
+    """The share of the person's own proportions that remains in those two."""
+    iris_radii: tuple[float, float] = (0.3, 0.48)
     """In eye widths. The iris fills most of the eye, which then reads as one dark shape."""
     lash: float = 0.22
     """The weight of the upper lid, in eye widths."""
     units_px: tuple[float, float] = (110, 20)
     """The distance between the eyes at which a face begins to be distant, and at which it fully is."""
     detail_units_px: tuple[float, float] = (34, 44)
-    """The same for fine strokes, such as creases and reflections, to be left out and to be drawn in full."""
+    """The same for fine strokes, such as creases and pupils, to be left out and to be drawn in full."""
+    finish_units_px: tuple[float, float] = (55, 70)
+    """The same for the finest: the fold and the shadow of a lid, a second reflection and the nose's wings."""
     prominent_gain: float = 1.55
     """A prominent face gets the fine strokes of one that is this much larger."""
 
@@ -34,6 +38,11 @@ DISTANT = DistantFace()
 def distance_of(cel: Cel) -> float:
     """0 for a close-up and 1 for a distant face, given a cel in its head coordinates."""
     return ramp(1 / cel.pixel, *DISTANT.units_px)
+
+
+def finish_of(cel: Cel) -> float:
+    """The opacity of the finest strokes on a cel in head coordinates."""
+    return ramp(1 / cel.pixel, *DISTANT.finish_units_px)
 
 
 def detail_of(cel: Cel) -> float:

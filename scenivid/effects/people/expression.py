@@ -47,6 +47,8 @@ _WINK = (0.15, 0.3)  # the difference of the openings
 _WINK_UNIT_PX = (35, 45)  # smaller faces have false winks
 _FILMED_OPENINGS = (0.345, 0.47, 0.85, 1.1, 1.4)  # as shares of the usual; closed lashes pass for a gap
 _DRAWN_OPENINGS = (0, 0.5, 1, 1, 1.25)  # for each of those; the plateau keeps an open eye still
+_DOUBTFUL_RATE = 0.15  # the weight of a new frame whose eyelids are in doubt
+_LID_NOISE = 5.0  # a change of the drawn opening that is only noise, times `Face.unit`
 _IRIS_AT_REST = (0, -0.075)  # from the middle of the eye's corners, in eye widths
 _IRIS_SHOWS = (0.3, 0.7)  # lids that are less open pull its landmark down
 _GAZE_SLACK = 0.035  # a change that is only noise, in eye widths
@@ -71,8 +73,14 @@ class Expression:
     surprise: float
 
 
-def measure_expression(head: Head, traits: FaceTraits, before: Expression | None) -> Expression:
-    """The expression in one frame, filtered against that of the previous one."""
+def measure_expression(
+    head: Head, traits: FaceTraits, before: Expression | None, has_lids: bool
+) -> Expression:
+    """The expression in one frame, filtered against that of the previous one.
+
+    Args:
+        has_lids: whether the eyelids come from the precise models. Others flutter, and are followed slowly.
+    """
     face = head.face
     teeth, dark = _mouth_contents(head)
     gap = face.gap * max(ramp(teeth + dark, *_NOT_LIPS), ramp(face.gap, *_SURE_GAP))
@@ -87,6 +95,8 @@ def measure_expression(head: Head, traits: FaceTraits, before: Expression | None
         last = before.smile, before.pout, before.frown, before.surprise
         amounts = follow(last, amounts, _SLACK)
     eyes = _openness(face, traits, before)
+    if before is not None and not has_lids:
+        eyes = mix(before.eyes, eyes, _DOUBTFUL_RATE)
     return Expression(eyes, _gaze(face, eyes.max(), before), parted, teeth, *amounts.tolist())
 
 
@@ -105,7 +115,8 @@ def _openness(face: Face, traits: FaceTraits, before: Expression | None) -> Arra
     wink = ramp(np.ptp(ratios), *_WINK) * ramp(face.unit, *_WINK_UNIT_PX)
     opened = np.interp(mix(ratios.mean(), ratios, wink), _FILMED_OPENINGS, _DRAWN_OPENINGS)
     opened[opened <= SHUT] = 0  # or the dead band would hold a slowly closing eye ajar
-    return opened if before is None else np.where(opened % 1, follow(before.eyes, opened, _SLACK), opened)
+    slack = max(_SLACK, _LID_NOISE / face.unit)
+    return opened if before is None else np.where(opened % 1, follow(before.eyes, opened, slack), opened)
 
 
 def _gaze(face: Face, opened: float, before: Expression | None) -> Array:

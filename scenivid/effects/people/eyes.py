@@ -9,7 +9,7 @@ import numpy as np
 
 from scenivid.effects.people.cel import Cel, between, stroke
 from scenivid.effects.people.character import Character
-from scenivid.effects.people.distance import DISTANT, detail_of, distance_of
+from scenivid.effects.people.distance import DISTANT, detail_of, distance_of, finish_of
 from scenivid.effects.people.expression import SHUT
 from scenivid.effects.people.face import EYE_CORNERS, OUTWARDS, Face
 from scenivid.effects.people.geometry import Array, curve, ellipse, mix, profile
@@ -23,6 +23,7 @@ _ANIME_WIDTH = np.array([1.33, 0.0, -0.14, 0.07, -0.16])  # in filmed eye widths
 _FILMED_HEIGHT = np.array([0.0, 1.15, 0.0, 0.0, 0.0])  # in drawn eye widths
 _ANIME_HEIGHT = np.array([0.28, 0.75, -0.13, 0.11, -0.06])
 
+_OLD_LIKENESS = 0.5  # the share of their growth with distance that old eyes are spared
 _WIDEST = 0.62  # in head units; eyes that are large already would crowd the nose
 _OPENINGS = (NARROWEST_EYE, 0.36)  # the range of filmed openings that is followed
 _FILMED_TILTS = (-0.04, 0.16)  # the same for `FaceTraits.eye_tilt`
@@ -118,6 +119,7 @@ def draw_eyes(cel: Cel, face: Face, character: Character, palette: FacePalette, 
     """Draw the eyes and the brows. `strength` goes from the filmed proportions, 0, to anime's, 1."""
     colour = palette.white.mean() * iris_colour(character.traits.iris, character.visibility.glasses.level)
     detail = detail_of(cel)
+    finish = finish_of(cel)
     for side, confidence in enumerate(character.visibility.eyes):
         if not confidence.level:
             continue
@@ -130,8 +132,8 @@ def draw_eyes(cel: Cel, face: Face, character: Character, palette: FacePalette, 
         with cel.group(opacity_of(confidence)):
             _draw_brow(cel, face.brows[side], character, palette, growth_of(confidence))
             if eye.opened > SHUT:
-                _draw_eyeball(half, eye, colour, palette, detail)
-            _draw_lids(half, eye, character.traits, palette, detail)
+                _draw_eyeball(half, eye, colour, palette, detail, finish)
+            _draw_lids(half, eye, character.traits, palette, detail, finish)
 
 
 def _shape_eye(face: Face, character: Character, side: int, strength: float, distance: float) -> _Eye:
@@ -139,18 +141,7 @@ def _shape_eye(face: Face, character: Character, side: int, strength: float, dis
     outwards = OUTWARDS[side]
     far = ramp(outwards * face.yaw, *_FAR_EYE)
     sideways = ramp(-outwards * face.yaw, *_SIDE_VIEW)
-    person = [
-        1,
-        np.clip(traits.eye_opening, *_OPENINGS),
-        traits.age,
-        traits.lashes,
-        character.visibility.glasses.level,
-    ]
-    enlargement = min(_ANIME_WIDTH @ person, _WIDEST / face.eye_widths.mean())
-    size = mix(1, enlargement * mix(1, DISTANT.eye_scale, distance), strength)
-    height = float(
-        mix(_FILMED_HEIGHT @ person, _ANIME_HEIGHT @ person * mix(1, DISTANT.eye_height, distance), strength)
-    )
+    size, height = _proportion_eyes(face, character, strength, distance)
 
     outer, inner = face.mesh[EYE_CORNERS[side]]
     down = np.array([0, face.eye_widths.mean() * size * mix(1, _FAR_HEIGHT, far)])
@@ -175,6 +166,18 @@ def _shape_eye(face: Face, character: Character, side: int, strength: float, dis
     )
 
 
+def _proportion_eyes(face: Face, character: Character, strength: float, distance: float) -> Array:
+    """The drawn width divided by the filmed one, and the drawn height divided by the drawn width."""
+    traits = character.traits
+    glasses = character.visibility.glasses.level
+    person = [1, np.clip(traits.eye_opening, *_OPENINGS), traits.age, traits.lashes, glasses]
+    filmed_width = face.eye_widths.mean()
+    close = min(_ANIME_WIDTH @ person, _WIDEST / filmed_width), _ANIME_HEIGHT @ person
+    distant = DISTANT.eye_width / filmed_width, DISTANT.eye_height
+    anime = mix(close, distant, distance * (1 - DISTANT.likeness) * (1 - _OLD_LIKENESS * traits.age))
+    return mix((1, _FILMED_HEIGHT @ person), anime, strength)
+
+
 def _shape_lids(character: Character, height: float, opened: float, sideways: float) -> tuple[Array, Array]:
     """The upper and the lower lid. A smile raises the lower one, and a laugh arches a closed eye."""
     expression = character.expression
@@ -188,7 +191,9 @@ def _shape_lids(character: Character, height: float, opened: float, sideways: fl
     return curve(np.column_stack([across, upper])), curve(np.column_stack([_LOWER_X, lower]))
 
 
-def _draw_eyeball(cel: Cel, eye: _Eye, colour: Array, palette: FacePalette, detail: float) -> None:
+def _draw_eyeball(
+    cel: Cel, eye: _Eye, colour: Array, palette: FacePalette, detail: float, finish: float
+) -> None:
     white = cel.shape(between(eye.top, eye.bottom))
     cel.paint(white, palette.white)
     ball = cel.clipped(white)
@@ -201,19 +206,23 @@ def _draw_eyeball(cel: Cel, eye: _Eye, colour: Array, palette: FacePalette, deta
         inner.fill(_IRIS_GLOW, np.minimum(colour * _GLOW_GAIN, 1), detail)
         inner.fill(_IRIS_SHADOW, palette.ink, _IRIS_SHADE * detail)
         inner.fill(_PUPIL, palette.ink, detail)
+    if finish:
         shadow = between(eye.top - (0, _FINE), eye.top + (0, _LID_SHADOW_DEPTH * eye.height))
-        ball.multiply(ball.shape(shadow), _LID_SHADOW, detail)
-        iris.fill(_GLINT, palette.highlight, detail)
+        ball.multiply(ball.shape(shadow), _LID_SHADOW, finish)
+        iris.fill(_GLINT, palette.highlight, finish)
     iris.fill(_SPARK, palette.highlight)
 
 
-def _draw_lids(cel: Cel, eye: _Eye, traits: FaceTraits, palette: FacePalette, detail: float) -> None:
+def _draw_lids(
+    cel: Cel, eye: _Eye, traits: FaceTraits, palette: FacePalette, detail: float, finish: float
+) -> None:
     top = eye.top
-    if eye.opened > SHUT and detail:
+    if eye.opened > SHUT and finish:
         crease = top[5:-9] - (0, eye.lash + _CREASE_ABOVE)
         cel.fill(
-            stroke(crease, _CREASE_WIDTHS, _FINE), palette.line, _CREASE_OPACITY * traits.crease * detail
+            stroke(crease, _CREASE_WIDTHS, _FINE), palette.line, _CREASE_OPACITY * traits.crease * finish
         )
+    if eye.opened > SHUT and detail:
         lower = stroke(eye.bottom[7:-5], _LOWER_WIDTHS, _FINE)
         corner = stroke(eye.bottom[-7:], _CORNER_WIDTHS, eye.lash)
         cel.paint(cel.shape(lower, corner), palette.ink, detail)

@@ -9,7 +9,7 @@ import numpy as np
 
 from scenivid.effects.people.cel import Cel
 from scenivid.effects.people.character import Character
-from scenivid.effects.people.distance import detail_of
+from scenivid.effects.people.distance import detail_of, finish_of
 from scenivid.effects.people.face import OUTWARDS, Face
 from scenivid.effects.people.geometry import curve, mix
 from scenivid.effects.people.palette import FacePalette
@@ -86,7 +86,9 @@ def draw_nose(cel: Cel, face: Face, character: Character, palette: FacePalette, 
     for outwards, nostril, wing in zip(OUTWARDS, mesh[_NOSTRILS], mesh[_NOSE_WINGS], strict=True):
         facing = ramp(outwards * face.yaw, *_IN_VIEW)
         cel.line(curve(nostril + _NOSTRIL_ARCH), TAPER, palette.line, detail * facing)
-        cel.line(curve(wing), TAPER, palette.line, detail * facing * ramp(age, *_WING_OPACITY))
+        cel.line(
+            curve(wing), TAPER, palette.line, opacity * finish_of(cel) * facing * ramp(age, *_WING_OPACITY)
+        )
 
 
 def draw_creases(cel: Cel, face: Face, character: Character, palette: FacePalette) -> None:

@@ -24,10 +24,10 @@ from scenivid.imaging.planes import cv
 from scenivid.machine.kernels import ease
 from scenivid.perception.people_parser import BACKGROUND, FACE, SKIN
 
-_TAPER = (0, 0.05, 0.13, 0.18, 0.17, 0.125, 0.08, 0.125, 0.17, 0.18, 0.13, 0.05, 0)
+_TAPER = (0, 0.05, 0.13, 0.2, 0.21, 0.16, 0.09, 0.16, 0.21, 0.2, 0.13, 0.05, 0)
 """How far the line moves inwards, ear to ear."""
 _MILDER = 0.5  # the share of that which an old or a square face is spared
-_CLOSE_UP = 0.65  # the share that a close-up gets, where the stretching of hair would show
+_CLOSE_UP = 0.6  # the share that a close-up gets, where the stretching of hair would show
 _FRONTAL = (0.7, 0.25)  # a ramp of the yaw; a turned chin is a part of the silhouette
 _CENTRE = [234, 454]  # mesh points between which lies the point that the jaw moves towards
 _SQUEEZED = 0.7  # how far the warp reaches inside the new line
@@ -109,7 +109,7 @@ def taper_jaw(cel: Cel, face: Face, jaw: Jaw, traits: FaceTraits, strength: floa
     filmed = face.contour - centre
     angles, radii = _to_polar(filmed)
     # A chin that rose between unchanged cheeks would make the face square, so the mean counts too.
-    depths = amount * jaw.room * jaw.room.mean() * profile(_TAPER, len(filmed))
+    depths = amount * jaw.room * np.sqrt(jaw.room.mean()) * profile(_TAPER, len(filmed))
     tapered = _make_convex(filmed * (1 - depths / radii[:, None]))
     depths = (radii - np.interp(angles, *_to_polar(tapered))).clip(0, depths[:, 0])
 

@@ -67,7 +67,7 @@ _LIT_EXCESS = 0.06  # of lit skin over `Head.skin`; with more, the gloss of dark
 _TRACE_REACH = (1.3, 1.3)  # radii of the ellipse in which features are traced
 _TRACE_SIGMA = 0.02  # a blur that removes noise
 _TRACE_RADII = (0.12, 0.07)  # of the widest valley: a whole eye on a small face, its lashes on a large one
-_TRACE_DEPTH = (0.08, 0.42)  # in log brightness
+_TRACE_DEPTH = (0.08, 0.34)  # in log brightness
 _SCRIBBLED = (60, 42)  # the `Face.unit` below which the style's features are scribbles
 
 _SLACK = 0.15  # a change of a matte that is only noise

@@ -24,7 +24,7 @@ _CORNER_LIFT = (0.01, 0.06, -0.04)  # at rest, in a smile and in a frown: a line
 _ANIME_WIDTH = 0.76  # a share of the filmed one
 _ANIME_POUT = 0.62  # the same for pursed lips
 _ANIME_FULLNESS = 0.76  # lips shrink as the mouth does, which keeps their proportions
-_ANIME_LIFT = 0.045  # towards the nose, as the lower face is shorter
+_ANIME_LIFT = 0.025  # towards the nose, as the lower face is shorter
 
 # Lines.
 _UPPER_WIDTHS = (0.7, 1.5, 1.0, 1.1, 0.8, 1.1, 1.0, 1.5, 0.7)

@@ -42,12 +42,8 @@ def place(models: PeopleModels, source: Canvas, view: View, precision: float = 0
     precise = with_eyes(models, source, points)
     if presence < LOST:
         return Placement(precise, precise_presence)
-    trust = ramp(precise_presence, *_PRECISE_PRESENCE)
-    if trust < 1:  # the rough eyelids would open closed eyes
-        precise = _blend(with_eyes(models, source, rough.points), precise, trust)
-    return Placement(
-        _blend(rough, precise, precision), max(presence, precise_presence), trust == precision == 1
-    )
+    precision *= ramp(precise_presence, *_PRECISE_PRESENCE)
+    return Placement(_blend(rough, precise, precision), max(presence, precise_presence), precision == 1)
 
 
 def place_directly(models: PeopleModels, source: Canvas, view: View) -> Placement | None:

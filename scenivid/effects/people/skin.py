@@ -95,7 +95,8 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
     cel.paint(shadow.scale(factor), palette.shade)
     grid = cel.through(matte.grid.view.matrix)
     cover = cover.scale(factor)
-    cel.multiply(grid.image(ramps(matte.light, *_UNLIT)) * cover, _UNLIT_SHADE)
+    if matte.light.min() < _UNLIT[0]:
+        cel.multiply(grid.image(ramps(matte.light, *_UNLIT)) * cover, _UNLIT_SHADE)
     cel.paint(grid.image(matte.traced), palette.line)
     _draw_jaw(cel, face, character, palette, tone)
     return cel.clipped(cover)

@@ -51,11 +51,12 @@ _STILL = 0.02  # the `any_change` that is only noise
 _SETTLING = 4  # frames that the filters need to catch up with a face that has stopped moving
 _COASTING_FRAMES = 2  # a moving face is measured at least in every third frame
 _COASTING_STEP = 0.55  # and before a `Fader` could move this far, which matters at low frame rates
-_STEADY = 0.07  # the `expression_change` from which a lid, an iris or a lip may have moved
+_STEADY = 0.085  # the `expression_change` from which a lid, an iris or a lip may have moved
+_CLOSING = (0.06, 0.16)  # the `Face.openings` at which a slight change shuts or opens a drawn eye
 _STEADY_TURN = 0.025  # radians a frame; the flow loses a faster turn on smooth skin
 _REPARSE_CHANGE = 0.16  # the parser runs when `covering_change` adds up to this, as a root sum of squares
-_REPARSE_TURN = 0.06  # or when a large head has turned by these radians: one pixel of the parser's result
-_REPARSE_FRAMES = 9  # or after this many frames
+_REPARSE_TURN = 0.08  # or when a large head has turned by these radians: about a pixel of the parser's result
+_REPARSE_FRAMES = 12  # or after this many frames
 
 
 @dataclass(frozen=True, eq=False)
@@ -74,8 +75,8 @@ class FaceTrack:
     """The weight of the models that follow eyelids and irises."""
     large: Fader = Fader()
     """Whether the face has enough pixels for the fine grid."""
-    is_easy: bool = False
-    """Whether the last landmarks owed nothing to the rough mesh, which is then skipped."""
+    is_precise: bool = False
+    """As in the last `Placement`. The rough mesh is then skipped."""
     slip: Array | None = None
     """If the head coordinates were corrected in this frame, the affine map from the new to the old ones."""
     snapshot: Array | None = None
@@ -174,7 +175,8 @@ class Tracker:
         warp = Warp.of(grid, grid, flow, self.source.size).refine(luma, track.snapshot)
         shifted = advance_rigidly(track.face, warp)
         change = covering_change(luma, track.snapshot, track.face, shifted)
-        is_steady = not track.precise.level or _is_steady(track, shifted, luma)
+        is_detailed = track.has_mesh and track.precise.level > 0
+        is_steady = not is_detailed or _is_steady(track, shifted, luma)
         track = _age(track, max((change / _REPARSE_CHANGE) ** 2, 1 / _REPARSE_FRAMES))
         track = replace(
             track,
@@ -186,16 +188,16 @@ class Tracker:
         )
         if is_steady and self._may_coast(track, detections):
             face = shifted
-            if track.precise.level and track.has_mesh:
+            if is_detailed:
                 face = advance(track.face, warp)
                 face = replace(face, points=face.points + track.correction)
             unseen = track.unseen + 1 if track.unseen else 0
             return replace(track, face=face, coasted=track.coasted + 1, unseen=unseen)
-        spread = track.coasted + 1 if is_steady and track.precise.level else 1
+        spread = track.coasted + 1 if is_steady and is_detailed else 1
         track = replace(track, coasted=0, correction=0.0)
         if track.has_mesh and (measured := self._measure(track, advance(track.face, warp), spread)):
             return measured
-        return self._recover(replace(track, face=shifted, is_easy=False), detections)
+        return self._recover(replace(track, face=shifted, is_precise=False, turn=0.0), detections)
 
     def _may_coast(self, track: FaceTrack, detections: list[Detection]) -> bool:
         """Whether the flow alone may move a track in this frame."""
@@ -212,12 +214,12 @@ class Tracker:
         """
         view = mesh_view(predicted)
         placed = (
-            place_directly(self.models, self.source, view) if track.is_easy and track.precise.on else None
+            place_directly(self.models, self.source, view) if track.is_precise and track.precise.on else None
         )
         placed = placed or place(self.models, self.source, view, track.precise.level)
         if placed.presence < LOST:
             return None
-        track = replace(track, presence=placed.presence, is_easy=placed.is_precise)
+        track = replace(track, presence=placed.presence, is_precise=placed.is_precise)
         face = filter_face(predicted, placed.face)
         if spread > 1:
             track = replace(track, correction=(face.points - predicted.points) / spread)
@@ -274,6 +276,8 @@ def _pull(face: Face, detection: Detection, share: float) -> Face:
 def _is_steady(track: FaceTrack, shifted: Face, luma: Array) -> bool:
     """Whether a face has only moved to `shifted`, and has kept its expression since it was last measured."""
     assert track.snapshot is not None
+    if any(_CLOSING[0] < opening < _CLOSING[1] for opening in track.face.openings):
+        return False
     change = expression_change(luma, track.snapshot, track.face, shifted)
     return track.turn < _STEADY_TURN and change * math.sqrt(1 + track.coasted) < _STEADY
 

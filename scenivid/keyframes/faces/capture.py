@@ -101,7 +101,7 @@ class FaceCapture:
             return _Person(before.number, seen, before.traits, before.expression, before.is_known), head
         known = before if before and before.is_known else None
         traits = update_traits(known.traits if known else None, head)
-        expression = measure_expression(head, traits, known.expression if known else None)
+        expression = measure_expression(head, traits, known.expression if known else None, track.is_precise)
         return _Person(before.number if before else next(numbers), seen, traits, expression, is_placed), head
 
 
