@@ -160,6 +160,7 @@ def test_face_strength_and_a_tapped_face_change_the_preview_and_the_render(empty
         with estimated(page, "face_strength", 0.3):
             operate(page, "slider", "Face strength", 0.3)
         weak = preview(page)
+        expect(page.locator(".messages")).to_contain_text("open eyes")
         page.get_by_role("button", name="Keep a face").click()
     with estimated(page, "keep_face", None):
         page.get_by_label("Leave face 2 undrawn").click()

@@ -25,10 +25,10 @@ const GLOW = 0.5;
 /** Presets that get a tile; the panel lists all. */
 const PRESET_TILES = 8;
 
-/** Options that a still at screen size doesn't show, each with the text that says so. */
+/** Options that a still at screen size may not show, each with the text that says so. */
 const HINTS: Record<string, Key> = {
   consistency: "hint_motion", twos: "hint_motion", quality: "hint_quality", paint: "hint_detail",
-  size: "hint_file", format: "hint_file", picture: "hint_file", hdr: "hint_file",
+  size: "hint_file", format: "hint_file", picture: "hint_file", hdr: "hint_file", face_strength: "hint_face",
 };
 export const optionHint = (name = lastChanged.value ?? "") => HINTS[name] && t(HINTS[name]);
 
