@@ -51,7 +51,8 @@ def test_a_script_writes_a_video_with_sound(script: str, short: Path, tmp_path: 
 
 
 @pytest.mark.slow
-def test_measuring_prints_a_table(short: Path, tmp_path: Path, run: Run) -> None:
+def test_measuring_prints_a_table(short: Path, tmp_path: Path, run: Run, monkeypatch) -> None:
+    monkeypatch.setattr("scenivid.evaluation.flicker.find_spec", lambda _: None)  # DINO would be downloaded
     assert "E_warp" in run("measure_flicker.py", short, tmp_path / "results")
 
 

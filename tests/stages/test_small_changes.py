@@ -16,6 +16,8 @@ from scenivid.stages.pipeline import Stopwatch
 
 SIZE = 361, 643
 """Odd, and just large enough for tile reuse."""
+STRIP = 121
+"""A height that is enough for the runs that reuse no tiles."""
 FRAMES = 9
 EVENT = 6
 """The frame in which everything changes. By then the history outweighs a new frame."""
@@ -58,29 +60,29 @@ def panels(kind, random):
     return random.permutation(pair if random.random() < 0.5 else 255 - pair)
 
 
-def shot(seed, shares=None):
+def shot(seed, shares=None, height=SIZE[0]):
     """A grainy scene, panning for odd seeds, with a panel of each kind. Returns frames and the panels' boxes.
 
     `shares` is how far the change has come in each frame.
     """
     random = np.random.default_rng(seed)
     scene = cv2.resize(random.uniform(60, 190, (20, 36, 3)), (700, SIZE[0]), interpolation=cv2.INTER_CUBIC)
-    frames = np.stack([scene[:, 2 * t * (seed % 2) :][:, : SIZE[1]] for t in range(FRAMES)])
+    frames = np.stack([scene[:, 2 * t * (seed % 2) :][:height, : SIZE[1]] for t in range(FRAMES)])
     shares = np.reshape(np.arange(FRAMES) >= EVENT if shares is None else shares, (-1, 1, 1, 1))
     boxes = {}
     for column, kind in enumerate(KINDS):
-        top = random.integers(SIZE[0] - PANEL[0])
+        top = random.integers(height - PANEL[0])
         left = 160 * column + random.integers(90)
         before, after = panels(kind, random).astype(float)
         frames[:, top : top + PANEL[0], left : left + PANEL[1]] = before + shares * (after - before)
         boxes[kind] = np.s_[..., top + 4 : top + PANEL[0] - 4, left + 4 : left + PANEL[1] - 4, :]
-    frames += random.normal(0, random.uniform(0.5, 3), (FRAMES, *SIZE, 1))
+    frames += random.normal(0, random.uniform(0.5, 3), (FRAMES, height, SIZE[1], 1))
     return frames.clip(0, 255).astype(np.uint8), boxes
 
 
 def run(frames, tensors=False, **options):
     settings = scenivid.StylizeSettings(serial=True, **options)
-    chain = build(Request(settings, SIZE, "cpu", stylizer=Copy(), tensors=tensors))
+    chain = build(Request(settings, frames.shape[1:3], "cpu", stylizer=Copy(), tensors=tensors))
     clips = [
         Clip(frame.transpose(2, 0, 1)[None].copy(), (Fraction(t, 25),)) for t, frame in enumerate(frames)
     ]
@@ -106,7 +108,7 @@ def assert_follows(source, result, boxes, tolerance):
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("way", WAYS)
 def test_a_small_change_shows_in_its_own_frame(way, seed):
-    source, boxes = shot(seed)
+    source, boxes = shot(seed, height=SIZE[0] if way in ("standard", "draft") else STRIP)
     # The flow of a pan softens a fixed hairline by up to a sixth, also in frames without a change.
     assert_follows(source, run(source, way == "tensors", **WAYS[way]), boxes, 0.2)
 
@@ -117,12 +119,12 @@ def test_a_change_that_fades_in_is_followed():
 
 
 def test_interpolation_shows_a_change_that_no_key_frame_has():
-    source, boxes = shot(0, [0, 0, 1, 0, 0, 0, 0, 0, 1])
+    source, boxes = shot(0, [0, 0, 1, 0, 0, 0, 0, 0, 1], STRIP)
     assert_follows(source, run(source, key_frames=4), boxes, 0.4)  # the residual has subsampled chroma
 
 
 def test_twos_show_a_change_with_the_next_drawing():
-    source, boxes = shot(0, np.arange(FRAMES) >= 4)
+    source, boxes = shot(0, np.arange(FRAMES) >= 4, STRIP)
     settled = [0, 1, 2, 3, 6, 7, 8]  # a drawing is held for three frames at most
     assert_follows(source[settled], run(source, twos=True)[settled], boxes, 0.15)
 
