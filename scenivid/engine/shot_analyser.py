@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 from scenivid.effects.canvas import Canvas
@@ -24,6 +25,8 @@ class ShotAnalyser:
     def __init__(self, request: Request) -> None:
         """The argument and the errors are those of `build`."""
         plan = plan_on_host(request)
+        if drawing := plan.drawing:  # the light is metered, but no image is corrected
+            plan = replace(plan, drawing=replace(drawing, options=replace(drawing.options, amount=0.0)))
         shots = ShotTracker()
         effort = plan.reuse.effort if plan.reuse else plan.effort
         self._stages = analysis_stages(request, plan, PlaneBackend(plan.format, shots), Dis(), effort)
