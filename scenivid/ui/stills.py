@@ -162,11 +162,8 @@ class StillRenderer:
             clip = self._frame(source, at, long_side)
             if is_small:
                 clip = downscale_clip(clip, THUMBNAIL_SHORT_SIDE / min(clip.array.shape[2:]))
-            known = (
-                settings
-                if self._reach_faces(source, _time_of(clip, source), settings, 0.0)
-                else replace(settings, keep_face=None)
-            )
+            is_tracked = self._reach_faces(source, _time_of(clip, source), settings, 0.0)
+            known = settings if is_tracked else replace(settings, keep_face=None)
             with _open_origin(source, known) as reader:
                 aspect = cached_probe(source.path).sample_aspect
                 return self._render(clip, known, long_side if whole else LONG_SIDE, aspect, reader, shot)

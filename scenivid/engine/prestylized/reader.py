@@ -46,10 +46,8 @@ class PrestylizedReader:
             reader = self._video.reader
             self.notes = [f"{path.name}: {note}" for note in reader.notes]
             self.notes += _check_aspect_ratio(path, reader.info, source.info)
-            source_times, times = (
-                frame_times(source),
-                frame_times(reader, settings.prestylized_fps, _MAX_STEP),
-            )
+            source_times = frame_times(source)
+            times = frame_times(reader, settings.prestylized_fps, _MAX_STEP)
             self._match = None
             if source_times is not None and times is not None:
                 first, stop = source_times.frame_range(settings.start, settings.duration)

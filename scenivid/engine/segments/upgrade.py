@@ -89,12 +89,8 @@ def adopt_settings(previous: Fingerprint, settings: StylizeSettings) -> StylizeS
     if settings.quality == "standard" and previous.settings.get("quality", "best") == "best":
         settings = replace(settings, quality="best")  # it reused no tiles
     file, usable = _keyframe_cache(previous)
-    if (
-        file
-        and usable
-        and settings.keyframe_cache
-        and file.stem == settings.keyframe_cache.name.partition(".")[0]
-    ):
+    index = settings.keyframe_cache
+    if file and usable and index and file.stem == index.name.partition(".")[0]:
         return replace(settings, style=str(file), keyframe_cache=file)  # it was made from the same keyframes
     settings = _adopt_face_tracking(previous, settings)
     return replace(settings, style=model_version_of(settings.style, previous))
@@ -140,12 +136,8 @@ def is_earlier_drawing(done: Fingerprint, current: Fingerprint, settings: Styliz
     """Whether a finished output differs from `current` only in how its release defined the style."""
     if "flats" not in _changed_features(done) or done.settings.get("style") != settings.style:
         return False
-    of_style = {
-        "network",
-        "grade",
-        "textures",
-        *settings.look.options.keys() & settings.look.inherited.keys(),
-    }
+    inherited = settings.look.options.keys() & settings.look.inherited.keys()
+    of_style = {"network", "grade", "textures", *inherited}
     updated = {name: value for name, value in current.settings.items() if name in of_style}
     done = upgrade_fingerprint(replace(done, settings={**done.settings, **updated}), current)
     return _has_flats(current) and not done.differences(current)

@@ -9,13 +9,14 @@ from numpy.typing import NDArray
 from PIL import Image
 
 from scenivid.errors import CheckpointError
+from scenivid.imaging.colour import LUMA_601
 from scenivid.styles.onnx.options import RANGES, OnnxOptions
 
 Images = NDArray[Any]
 """float32, [N, C, H, W]."""
 _OUTPUT_CHANNELS = (1, 3, 4)
 """Grey, colour, or colour followed by an outline map."""
-_LUMA = np.array([0.299, 0.587, 0.114], np.float32)
+_LUMA = np.array(LUMA_601, np.float32)
 """BT.601, with which Pillow and OpenCV make the grey images that networks are trained on."""
 
 

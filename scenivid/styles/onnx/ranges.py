@@ -1,7 +1,7 @@
 """Finds the value ranges of an ONNX network's input and output, which may differ.
 
 For each input range, the extremes of the output for a black-to-white chart rule out some output ranges. Of
-the remaining pairs, the one wins with which a landscape stays most similar to itself.
+the remaining pairs, the best is the one that changes a landscape least.
 """
 
 from __future__ import annotations

@@ -94,14 +94,16 @@ def _flicker(values: Mapping[str, Any], meter: Meter) -> None:
 
 def _export(values: Mapping[str, Any], meter: Meter) -> None:
     """Write a video for sharing into the job's folder."""
-    export, start, duration = Export(**values["export"]), values["start"] or 0, values["duration"]
-    files = (
+    export = Export(**values["export"])
+    write_export(
         Path(values["source"]),
         Path(values["result"]),
         Path(values["folder"]) / export_file(export, values["still"]),
-    )
-    write_export(
-        *files, export, meter, start=exact_time(start), duration=exact_time(duration), overwrite=True
+        export,
+        meter,
+        start=exact_time(values["start"] or 0),
+        duration=exact_time(values["duration"]),
+        overwrite=True,
     )
 
 
