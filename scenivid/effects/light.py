@@ -86,18 +86,20 @@ class Glow:
         if scene.light is not None and scene.matte is not None:
             spared = 1 - (1 - _ON_SUBJECTS) * resize(scene.matte.subjects, rgb.shape[:2])
         light = wide_blur(bloom + spill, side / 240) * (self._strength * spared)[..., None]
-        added = cv.transform(light * (1 - rgb), scene.result.from_rgb)  # the screen blend mode
+        screened = light * (1 - rgb)
+        added = cv.transform(screened, scene.result.from_rgb)
         change = added[..., 0].max()
-        if scene.light is not None:
+        if scene.light is None:
+            for plane, part in zip((scene.result.luma, *scene.result.chroma), cv.split(added), strict=True):
+                add_resized(plane, part, out=plane)
+        else:
             gain, offset = _gradients(scene.light, rgb, self._strength * wide_blur(spared, side / 26))
-            regrade(scene.result, rgb, gain, offset)
+            regrade(scene.result, rgb, gain, offset + screened)
             change = max(change, offset.max())
         if change < 0.5 / 255:
             scene.skipped("glow", NO_GLOW)
         else:
             scene.applied("glow")
-        for plane, part in zip((scene.result.luma, *scene.result.chroma), cv.split(added), strict=True):
-            add_resized(plane, part, out=plane)
         cv.threshold(scene.result.luma, 1, 1, cv2.THRESH_TRUNC, dst=scene.result.luma)
 
 
@@ -109,7 +111,10 @@ def _gradients(light: Light, rgb: Plane, strength: Plane) -> tuple[Plane, Plane]
     headroom = 1 - wide_blur(cv.dilate(rgb, None), 1.5)  # so that whites don't clip
     gain, offset = np.ones_like(rgb), np.zeros_like(rgb)
     for gradient in _GRADIENTS:
-        weight = (amount * strength * smoothstep(towards, *gradient.reach))[..., None]
-        gain += weight * (headroom * gradient.gain - gradient.screen)
-        offset += weight * gradient.screen
+        weight = amount * strength * smoothstep(towards, *gradient.reach)
+        tint, screen = (
+            cv.merge([weight * one for one in colour]) for colour in (gradient.gain, gradient.screen)
+        )
+        gain += headroom * tint - screen
+        offset += screen
     return gain, offset

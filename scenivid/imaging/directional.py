@@ -16,6 +16,8 @@ from scenivid.machine.lazy import torch
 
 _RUN = 4
 """Adjacent pixels that `lerp4` samples at once, which is the largest block."""
+_NEGLIGIBLE = 0.01
+"""Offset, in pixels, below which a block is skipped, as in blank areas."""
 
 
 @keeps_type
@@ -55,11 +57,16 @@ def _average_blocks(plane: Plane, offsets: Plane, step: float, block: int) -> Pl
     out = np.empty((height, width), np.float32)
     pixels = plane.ravel()
     for row in range(offsets.shape[1]):
+        top = row * block
+        for i in range(top, min(top + block, height)):
+            for j in range(width):
+                out[i, j] = plane[i, j]
         for column in range(offsets.shape[2]):
-            top = row * block
             left = column * block
             x = step * offsets[0, row, column]
             y = step * offsets[1, row, column]
+            if abs(x) + abs(y) < _NEGLIGIBLE:
+                continue
             columns = np.int32(np.floor(x))
             rows = np.int32(np.floor(y))
             reach = max(abs(np.intp(columns)), abs(np.intp(rows))) + 1
@@ -78,8 +85,9 @@ def _average_blocks(plane: Plane, offsets: Plane, step: float, block: int) -> Pl
                 here = lerp4(pixels, start, ())
                 ahead = lerp4(pixels, start + offset, ((1, right), (width, down)))
                 behind = lerp4(pixels, start - offset, ((-1, right), (-width, down)))
-                for lane in range(_RUN):  # the next block overwrites any excess
-                    out[line, np.uintp(left + lane)] = (here[lane] + ahead[lane] + behind[lane]) * (1 / 3)
+                for lane in range(_RUN):
+                    if lane < block:
+                        out[line, np.uintp(left + lane)] = (here[lane] + ahead[lane] + behind[lane]) * (1 / 3)
     return out
 
 

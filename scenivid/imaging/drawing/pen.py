@@ -85,6 +85,8 @@ _OUTSIDE = -1.2
 """The least value of `inside`, in pixels. Lower ones would ring when they are enlarged."""
 _EDGE = (-1.05, 0.6)
 """Range of `inside`, in pixels of the sketch, over which a stroke's edge is antialiased."""
+_SHARPENED = 1.4
+"""The enlargement beyond which that edge narrows. Finishing sharpens it too, and more would alias."""
 _ALPHA_EDGE = (0.04, 0.12)
 """Change of the blurred alpha channel within one sigma over which the outline of a cut-out appears."""
 
@@ -117,8 +119,8 @@ def draw_strokes(line: Field, pen: Pen, width: float, size: Sequence[int]) -> Fi
         line = width * gaussian_filter(line, _SKETCH_SIGMA * (width**2 - 1) ** 0.5)
         radius, opacity = (dilate(one, 2 * round(width - 1) + 1) for one in (radius, opacity))
     inside = _inside(_height(line), radius, max(width, 1.0) ** 2)
-    # Finishing sharpens an enlarged frame, so a narrower edge would alias.
-    return _cover(resize_cubic(inside, size), opacity)
+    sharpness = max(int(size[0]) / int(line.shape[-2]) / _SHARPENED, 1.0) ** 0.5
+    return _cover(resize_cubic(inside, size), opacity, sharpness)
 
 
 def outline_alpha(strokes: Field, alpha: Field, width: float) -> Field:
@@ -175,5 +177,5 @@ def _inside(height: Field, radius: Field, gain: float) -> Field:
 
 
 @pointwise
-def _cover(inside: Field, opacity: Field) -> Field:
-    return opacity * rise(inside, _EDGE)
+def _cover(inside: Field, opacity: Field, sharpness: float) -> Field:
+    return opacity * rise(inside * sharpness, _EDGE)

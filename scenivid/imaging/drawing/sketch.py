@@ -86,7 +86,7 @@ class Sketch:
     line: Field
     along: Direction
     grain: Direction
-    """The direction of the nearest lines, also between them: that of folds, limbs and locks of hair."""
+    """On cels, the direction of the nearest lines, also between them: that of folds, limbs and hair."""
     silhouette: Value
     """1 on the lines that outline a cel."""
 
@@ -154,7 +154,7 @@ def _find_guides(
     border = rise(slope, _BORDER)
     return _Guides(
         along=along,
-        grain=_tangent(*(_FAINT_GAIN * one for one in wide)),
+        grain=_tangent(*(_FAINT_GAIN * clip(outlined) * one for one in wide)),
         silhouette=border * rise(abs(along[0] * y - along[1] * x) / slope, _PARALLEL),
         steps=_lengthen(along, layers),
         normal=(x, y),

@@ -183,9 +183,9 @@ def pyramid_graph(model: OpenVinoStylizer, size: tuple[int, int]) -> Any:
             return convolve(x, weight, bias, stride, pad, span=spans.get(name))
 
         def enlarge(self, x: Any) -> Any:
-            if not cv2.checkHardwareSupport(_AVX2):
+            if model.precision == "bf16" or not cv2.checkHardwareSupport(_AVX2):
                 return upsample(x)
-            # With AVX2, a transposed convolution gives the same result in half the time.
+            # With AVX2, a transposed convolution gives the same result faster. In bf16 it is far slower.
             taps, border = np.array([0.25, 0.75, 0.75, 0.25], np.float32), np.array([0, 0, 1, 1])
             kernel = op.constant(np.tile(np.outer(taps, taps), (x.shape[1], 1, 1, 1, 1)))
             return op.group_convolution_backprop_data(
