@@ -26,6 +26,22 @@ PATIENCE_MS = int(os.environ.get("SCENIVID_PATIENCE_MS", 240_000))
 
 SCREENS = {"desktop": {"width": 1440, "height": 900}, "phone": {"width": 390, "height": 844}}
 
+DISABLED_FEATURES = (
+    "WebUIOmniboxPopup,WebUIOmniboxAimPopup",  # hidden pages, which take a second for each window
+    "RenderDocument",  # a new frame for each navigation
+    # This list replaces Playwright's, which keeps the browser off the network and its input reliable.
+    "AimEnabled,LensOverlay,MediaRouter,NetworkTimeServiceQuerying,OptimizationHints,PreconnectToSearch",
+    "HttpsUpgrades,HttpsFirstBalancedModeAutoEnable,AvoidCorsURLLoaderRestartOnRedirect",
+    "AvoidUnnecessaryBeforeUnloadCheckSync,DestroyProfileOnBrowserClose,PaintHolding",
+    "SuppressFullscreenFromUnfocusedView",
+)
+FLAGS = (
+    "--disable-gpu",
+    "--process-per-site",
+    "--renderer-process-limit=1",  # so that no spare process is started for each page
+    f"--disable-features={','.join(DISABLED_FEATURES)}",
+)
+
 Visit = Callable[[], sync_api.Page]
 
 needs_browser = pytest.mark.skipif(
@@ -38,7 +54,7 @@ def launched() -> Iterator[sync_api.Browser]:
     """The browser, without a window."""
     with sync_api.sync_playwright() as play:
         sync_api.expect.set_options(timeout=PATIENCE_MS)
-        browser = play.chromium.launch(executable_path=BROWSER, args=["--disable-gpu"])
+        browser = play.chromium.launch(executable_path=BROWSER, args=FLAGS)
         yield browser
         browser.close()
 
