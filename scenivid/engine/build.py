@@ -200,7 +200,8 @@ def analysis_stages(
         stages.append(EstimateFlow(workers))
     if plan.matte:
         precise = request.settings.effects.only is not None
-        stages.append(EstimateMatte(plan.format.size, request.pixel_aspect, precise))
+        allow_bf16 = request.settings.precision != "fp32"
+        stages.append(EstimateMatte(plan.format.size, request.pixel_aspect, precise, allow_bf16))
     if plan.drawing:
         stages.append(Expose(backend, plan.drawing.options.amount, plan.drawing.layered, request.shot.light))
     return stages

@@ -152,18 +152,29 @@ def blur_within(image: NDArray[Any], weight: NDArray[Any], sigma: float) -> NDAr
     return np.asarray(fast_blur(image * weight, sigma) / (fast_blur(weight, sigma) + 1e-5))
 
 
+_MEAN_SCALES = (12, 1e-4), (4, 3e-3), (1, 2e-2)
+"""Multiples of sigma, each with the weight that the previous, wider mean has against it."""
+
+
 def masked_mean(values: Plane, weight: Plane, sigma: float) -> Plane:
     """Normalized convolution: weighted local means, from farther away where there is no weight nearby."""
+    if values.ndim == 2:
+        return masked_means([values], weight, sigma)[0]
+    return np.asarray(cv.merge(masked_means(cv.split(values), weight, sigma))).reshape(values.shape)
+
+
+def masked_means(planes: Sequence[Plane], weight: Plane, sigma: float) -> list[Plane]:
+    """`masked_mean` of up to three separate planes."""
     factor = 2 ** max(0, round(math.log2(sigma / 1.5)))
     size = tuple(-(-side // factor) for side in weight.shape)
-    channels = cv.split(values)
-    sums = cv.merge([resize(plane, size) for plane in (*(part * weight for part in channels), weight)])
-    totals = np.array(cv.sumElems(sums)[: len(channels) + 1], np.float32)
-    mean = totals[:-1] / (totals[-1] + 1e-9)
-    for reach, trust in ((12, 1e-4), (4, 3e-3), (1, 2e-2)):
-        near = wide_blur(sums, sigma / factor * reach)
-        mean = (near[..., :-1] + trust * mean) / (near[..., -1:] + trust)
-    return resize(mean, weight.shape).reshape(values.shape)
+    sums = cv.merge([*(resize(plane * weight, size) for plane in planes), resize(weight, size)])
+    *totals, mass = cv.sumElems(sums)[: len(planes) + 1]
+    means = [total / (mass + 1e-9) for total in totals]
+    for reach, trust in _MEAN_SCALES:
+        *totals, mass = cv.split(wide_blur(sums, sigma / factor * reach))
+        mass += trust
+        means = [(total + trust * mean) / mass for total, mean in zip(totals, means, strict=True)]
+    return [resize(mean, weight.shape) for mean in means]
 
 
 def square(radius: float) -> Grey:

@@ -24,8 +24,7 @@ def block_means(plane: Plane) -> Plane:
 def resize(plane: Plane, size: tuple[int, ...]) -> Plane:
     """Resize [h, w] or [h, w, c] to `size` (height, width), by area averaging or linear interpolation."""
     while all(now % 2 == 0 and now >= 2 * then for now, then in zip(plane.shape[:2], size, strict=True)):
-        half = (plane.shape[1] // 2, plane.shape[0] // 2)  # step by step is far faster than at once
-        plane = cv.resize(plane, half, interpolation=cv2.INTER_AREA)
+        plane = halve(plane)  # step by step is far faster than at once
     if plane.shape[:2] == tuple(size):
         return plane
     smaller = AREA_FACTOR * size[0] <= plane.shape[0] and AREA_FACTOR * size[1] <= plane.shape[1]
@@ -67,7 +66,9 @@ def _add_resized(plane: Plane, fields: Plane, out: Plane) -> None:
 def halve(plane: NDArray[Any]) -> NDArray[Any]:
     """Average blocks of 2×2 pixels. An odd side is rounded up by repeating the border."""
     plane = pad_to_even(plane)
-    return cv2.resize(plane, (plane.shape[1] // 2, plane.shape[0] // 2), interpolation=cv2.INTER_AREA)
+    # At this factor both methods take the same means, and for floats the linear one is faster.
+    how = cv2.INTER_LINEAR if plane.dtype == np.float32 else cv2.INTER_AREA
+    return cv2.resize(plane, (plane.shape[1] // 2, plane.shape[0] // 2), interpolation=how)
 
 
 def pad_to_even(plane: NDArray[Any]) -> NDArray[Any]:

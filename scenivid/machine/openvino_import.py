@@ -76,6 +76,11 @@ def _hide_module(name: str) -> Iterator[None]:
         del modules[name]
 
 
+def has_bf16() -> bool:
+    """Whether the processor computes in bf16 natively."""
+    return "BF16" in core().get_property("CPU", "OPTIMIZATION_CAPABILITIES")
+
+
 def cpu_settings(bf16: bool, threads: Threads) -> dict[str, Any]:
     """The configuration for compiling a model with OpenVINO's CPU plugin."""
     return {

@@ -35,7 +35,8 @@ KERNELS = {
     # Whether a run needs these depends on its size, its style and its footage.
     "stages.finish.planes._fit": "plane plane planes float float",
     "stages.finish.planes._gains": "plane plane",
-    "effects.sky.matte._unmix": "plane plane plane planes float float",
+    "effects.sky.matte._unmix": "plane plane planes float float",
+    "effects.sky.plates._draw_clouds": "plane planes planes int int int int planes grey int plane",
     "effects.sky.cumulus._draw_discs": "plane int int",
     "effects.sky.matte._alpha": "plane grey planes planes int",
     "effects.sky.matte._tint": "planes planes int",

@@ -56,13 +56,14 @@ def fit_camera(flow: Plane, likeness: Plane) -> Camera:
     terms = np.stack(
         [np.vstack([point, zeros, -there[0] * here]), np.vstack([zeros, point, -there[1] * here])]
     )
+    # Each sample's share of the normal equations, with their right-hand side as a last column, [8, 9, n]
+    shares = np.einsum("kin,kjn->ijn", terms * size[:, None] ** 2, np.hstack([terms, there[:, None]]))
     for reach in _REACHES_PX:
-        residuals = _residuals(view, here, there, size)
-        weight = trust / (1 + (residuals / reach) ** 2) * size**2
+        weight = trust / (1 + (_residuals(view, here, there, size) / reach) ** 2)
         # Not BLAS, whose last bits depend on how many threads it has.
-        weighted = terms * weight[:, None]
-        system = np.einsum("kin,kjn->ij", weighted, terms)
-        target = np.einsum("kin,kn->i", weighted, there)
+        equations = np.einsum("ijn,n->ij", shares, weight)
+        system = equations[:, :-1]
+        target = equations[:, -1]
         damping = _LEAST * (1 + np.trace(system))  # where nothing is known, stay
         found = np.linalg.solve(system + damping * np.eye(8), target + damping * view.reshape(-1)[:8])
         view = np.append(found, 1).reshape(3, 3)

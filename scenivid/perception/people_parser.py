@@ -31,6 +31,6 @@ Parser = Callable[[Image], Image]
 
 
 @cache
-def people_parser() -> Segmenter:
-    """The parser, loaded once for all runs of a process."""
-    return Segmenter(WEIGHTS, "Finding people")
+def people_parser(allow_bf16: bool = False) -> Segmenter:
+    """The parser, loaded once for all runs of a process. `allow_bf16` is as in `Segmenter`."""
+    return Segmenter(WEIGHTS, "Finding people", allow_bf16)

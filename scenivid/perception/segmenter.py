@@ -16,7 +16,7 @@ from safetensors.numpy import load_file
 from scenivid.errors import CheckpointError, DependencyError
 from scenivid.machine.compiled_models import compile_cached
 from scenivid.machine.cores import Threads
-from scenivid.machine.openvino_import import core, cpu_settings, import_openvino
+from scenivid.machine.openvino_import import core, cpu_settings, has_bf16, import_openvino
 from scenivid.perception import segmenter_network
 from scenivid.perception.segmenter_network import encode, locate, refine
 
@@ -24,22 +24,24 @@ Image = NDArray[np.float32]
 
 
 class Segmenter:
-    """A segmentation network. Deterministic, float32, one thread per call; calls may be concurrent.
+    """A segmentation network. Deterministic, one thread per call; calls may be concurrent.
 
     Args:
         purpose: what the user asked for, as the subject of an error message.
+        allow_bf16: compute in bf16 instead of float32 if the processor has it, which halves the time.
 
     Raises:
         DependencyError: OpenVINO isn't installed or doesn't load.
         CheckpointError: the weights are missing or damaged.
     """
 
-    def __init__(self, weights: Path, purpose: str) -> None:
+    def __init__(self, weights: Path, purpose: str, allow_bf16: bool = False) -> None:
         try:
             core()
         except (ImportError, OSError, RuntimeError) as exc:
             raise DependencyError(f"{purpose} needs OpenVINO ({exc}): pip install openvino") from exc
         self._stored = _read_stored(weights)
+        self._allow_bf16 = allow_bf16
         self._networks: dict[tuple[int, int], Any] = {}
         self._lock = threading.Lock()
 
@@ -61,7 +63,7 @@ class Segmenter:
         return outputs[0][0], outputs[1].item()
 
     def _compile(self, size: tuple[int, int]) -> Any:
-        settings = cpu_settings(bf16=False, threads=Threads(1, 1, 1))
+        settings = cpu_settings(bf16=self._allow_bf16 and has_bf16(), threads=Threads(1, 1, 1))
         sources = [Path(__file__), Path(segmenter_network.__file__)]
         checksums = [zlib.crc32(self._stored[name].data) for name in sorted(self._stored)]
         return compile_cached(

@@ -16,7 +16,7 @@ from scenivid.errors import ConfigError
 from scenivid.imaging.ink import DEFAULT_INK
 from scenivid.machine.cores import Threads, allocate_threads
 from scenivid.machine.lazy import torch
-from scenivid.machine.openvino_import import Inference, core, cpu_settings
+from scenivid.machine.openvino_import import Inference, core, cpu_settings, has_bf16
 from scenivid.pixels import PlanarImage
 from scenivid.styles.card import (
     DEFAULT_INFERENCE_SIZE,
@@ -83,7 +83,7 @@ class OpenVinoStylizer(Stylizer):
             )
         if precision == "auto":
             faster = calibrated and cls.faster_in_int8 and _has_vnni()
-            precision = "bf16" if _has_bf16() else "int8" if faster else "fp32"
+            precision = "bf16" if has_bf16() else "int8" if faster else "fp32"
         model = cls(card, params, arrays, precision)
         if params.dial:
             model.strength = max(strength, MIN_MODEL_STRENGTH)
@@ -185,10 +185,6 @@ def _openvino_available() -> bool:
         _log.warning("OpenVINO can't be used, so the style runs in torch: %s", exc)
         return False
     return True
-
-
-def _has_bf16() -> bool:
-    return "BF16" in core().get_property("CPU", "OPTIMIZATION_CAPABILITIES")
 
 
 def _has_vnni() -> bool:

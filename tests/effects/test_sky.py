@@ -20,7 +20,7 @@ from scenivid.effects.sky.clouds import Cloud, paint_cloud
 from scenivid.effects.sky.daylight import hour_of
 from scenivid.effects.sky.layer import NO_SKY, Sky
 from scenivid.effects.sky.layout import KINDS, SkyLayout, clouds_in, compose
-from scenivid.effects.sky.painted import PaintedSky
+from scenivid.effects.sky.painted import PaintedSky, _drift
 from scenivid.effects.sky.palettes import HOURS, PALETTES
 from scenivid.effects.sky.pose import Pose
 from scenivid.effects.sky.view import SkyView
@@ -104,7 +104,8 @@ def test_low_clouds_drift_faster_than_high_ones_and_a_drift_of_zero_stops_them(s
     clouds = tuple(Cloud(kind, 1, 0, -0.1, 0.3, 0.1) for kind in ("cumulus", "cirrus"))
     layout, shifts = SkyLayout(8, 0.1, 0.3, 1.0, 0.2, 1.0, "clear", traced=clouds), []
     for layer in ("high", "low"):
-        start, later = (sky._sample(layout, layer, view, seconds, 1)[1] for seconds in (0.0, 10.0))
+        views = view, _drift(view, layer, 10.0 * layout.wind)
+        start, later = (sky._plate(layout, layer, one).sample(one)[1] for one in views)
         shifts.append(cv2.phaseCorrelate(start, later)[0][0])
     assert shifts == pytest.approx([3.8, 11.2], abs=1)
     moving, still = (played([HILLS] * 3, sky="night", sky_drift=drift) for drift in (20, 0))

@@ -90,11 +90,12 @@ def test_masks_are_combined_where_they_overlap(corner):
 
 def test_unmixing_recovers_the_foreground_of_partly_transparent_pixels():
     foreground, behind, alpha = noise(12, 20), noise(1, 3, 5), np.clip(2 * noise(8, 20) - 0.5, 0, 1)
-    filmed, styled = foreground.copy(), np.zeros_like(foreground)
-    filmed[:8] += alpha * (resize_linear(behind[0], (12, 20)) - foreground)[:8]
-    matte._unmix(styled, filmed, alpha, behind, 0.0, 1.0)
-    close(styled[:8], foreground[:8] * np.minimum(5 * alpha, 1) * (alpha < 0.998), 1e-4)
-    assert not styled[8:].any()
+    mixed = foreground.copy()
+    mixed[:8] += alpha * (resize_linear(behind[0], (12, 20)) - foreground)[:8]
+    unmixed = mixed.copy()
+    matte._unmix(unmixed, alpha, behind, 0.0, 1.0)
+    close((unmixed - mixed)[:8], (foreground - mixed)[:8] * np.minimum(5 * alpha, 1) * (alpha < 0.998), 1e-4)
+    assert np.array_equal(unmixed[8:], foreground[8:])
 
 
 def test_noise_is_advected_as_by_a_periodic_remap():

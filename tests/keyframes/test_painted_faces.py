@@ -75,7 +75,7 @@ class Shoot:
         monkeypatch.setattr(capture, "search_frame", search)
         monkeypatch.setattr(capture, "locate", lambda *_, precise: (REST.face.points, -20))
         monkeypatch.setattr(plan, "open_capture", lambda: capture.FaceCapture(None, studio.parser))
-        monkeypatch.setattr(people_parser, "people_parser", lambda: studio.parser)
+        monkeypatch.setattr(people_parser, "people_parser", lambda *_: studio.parser)
         monkeypatch.setattr(prepare, "identify_face_models", lambda: self.models)
 
     def __call__(self, actors, keyframes):

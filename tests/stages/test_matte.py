@@ -46,7 +46,7 @@ class ColourParser:
 @pytest.fixture(autouse=True)
 def parser(monkeypatch):
     parser = ColourParser()
-    monkeypatch.setattr(parts, "people_parser", lambda: parser)
+    monkeypatch.setattr(parts, "people_parser", lambda *_: parser)
     return parser
 
 
@@ -86,6 +86,14 @@ def test_the_matte_follows_a_person_between_observations(parser, options):
     scores = [iou(part.mattes[0], 20 + 2 * part.number) for part in finished_parts(**options)]
     assert len(scores) == 10 and min(scores) > 0.92
     assert len(parser.inputs) == 6  # twice at the cut, then in every second frame
+
+
+@pytest.mark.parametrize(("precision", "allowed"), [("auto", True), ("fp32", False)])
+def test_the_parser_follows_the_precision_option(monkeypatch, parser, precision, allowed):
+    asked = []
+    monkeypatch.setattr(parts, "people_parser", lambda allow_bf16: asked.append(allow_bf16) or parser)
+    build(Request(StylizeSettings(style="none", glow=0.5, only="people", precision=precision), SIZE, "cpu"))
+    assert asked == [allowed]
 
 
 def test_a_held_frame_has_the_matte_of_its_drawing():

@@ -80,7 +80,7 @@ def test_int8_is_close_to_fp32(name, decibels, monkeypatch):
         load_style(name, None, one).paint(frame, False, None)[0][:3] for one in ("fp32", "int8")
     )
     assert 0 < np.square(exact - rounded).mean() < 10 ** (-decibels / 10)
-    monkeypatch.setattr(engine, "_has_bf16", lambda: False)
+    monkeypatch.setattr(engine, "has_bf16", lambda: False)
     for has, precision in ((True, "int8"), (False, "fp32")):
         monkeypatch.setattr(engine, "_has_vnni", lambda has=has: has)
         assert load_style(name).precision == precision

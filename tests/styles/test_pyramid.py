@@ -199,7 +199,7 @@ def test_invalid_sizes_are_refused(wrong):
 
 
 def test_int8_is_not_chosen_automatically(built_in, monkeypatch):
-    monkeypatch.setattr("scenivid.styles.openvino_stylizer._has_bf16", lambda: False)
+    monkeypatch.setattr("scenivid.styles.openvino_stylizer.has_bf16", lambda: False)
     monkeypatch.setattr("scenivid.styles.openvino_stylizer._has_vnni", lambda: True)
     assert [load_without_torch(built_in, asked, 1.0).precision for asked in ("auto", "int8")] == [
         "fp32",

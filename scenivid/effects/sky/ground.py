@@ -15,7 +15,7 @@ from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
-from scenivid.imaging.resampling import resize
+from scenivid.imaging.resampling import halve, resize, resize_linear
 from scenivid.motion.consistency import working_size
 
 SIDE = 192
@@ -69,17 +69,19 @@ class Skylight:
 
 def skylight(scene: Scene, matte: Matte, sky: Canvas, dullness: float) -> Skylight:
     """The light of `sky`, which covers the matte's rows; `dullness`, 0..1, brightens the ground."""
-    height, width = size = working_size(*scene.display_size, SIDE)
+    height, width = size = working_size(*scene.small.shape[:2], SIDE)
     rows = max(1, round(sky.size[0] * height / scene.source.size[0]))
+    # The wide blurs below remove the aliasing of linear sampling.
     alpha = np.zeros(size, np.float32)
-    alpha[:rows] = resize(matte.alphas[1], (rows, width))
+    alpha[:rows] = resize_linear(halve(matte.alphas[1]), (rows, width))
+    luma, *chroma = (resize_linear(plane, (rows, width)) for plane in (sky.luma, *sky.chroma))
     colour = np.zeros((*size, 3), np.float32)
-    colour[:rows] = sky.read(size=(rows, width))
-    colour *= alpha[..., None]
-    mean = colour.sum(axis=(0, 1)) / max(float(alpha.sum()), 1e-3)
+    colour[:rows] = Canvas(luma, np.stack(chroma), sky.matrix).read()
+    colour *= _as_rgb(alpha)
+    mean = np.array(cv.sumElems(colour)[:3], np.float32) / max(float(alpha.sum()), 1e-3)
     reach = max(size) * _HAZE.colour_reach
     colour = wide_blur(colour, reach) + _HAZE.mean_weight * mean
-    colour /= (wide_blur(alpha, reach) + _HAZE.mean_weight)[..., None]
+    colour /= _as_rgb(wide_blur(alpha, reach) + _HAZE.mean_weight)
     beside = wide_blur(alpha, max(size) * _HAZE.reach)
     haze = _HAZE.opacity * beside * smoothstep(beside, *_HAZE.distant)
     return Skylight(colour, haze, _SUNLIGHT.sunshine * dullness)
@@ -87,13 +89,17 @@ def skylight(scene: Scene, matte: Matte, sky: Canvas, dullness: float) -> Skylig
 
 def relight(
     canvas: Canvas,
-    display_size: tuple[int, int],
+    reduced: Plane,
     palette: SkyPalette,
     amount: float,
     sky: Skylight | None = None,
 ) -> None:
-    """Tint light and shade by `amount`, 0..1, and add the sky's light. Skin is only scaled."""
-    rgb = canvas.read(size=working_size(*display_size, SIDE))
+    """Tint light and shade by `amount`, 0..1, and add the sky's light. Skin is only scaled.
+
+    Args:
+        reduced: the canvas as RGB, at the size of `Scene.small`.
+    """
+    rgb = resize(reduced, working_size(*reduced.shape[:2], SIDE))
     skin = cv.blur(skin_likeness(rgb), (3, 3))
     luma = luma_of(rgb)
     lit = smoothstep(luma, *_SUNLIGHT.lit)

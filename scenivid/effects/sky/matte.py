@@ -54,29 +54,51 @@ class Matte:
     """1 for sky, at the resolution of luma and of chroma: [rows, W] and [rows / step, W / step]."""
     colour: Plane
     """The stylized sky as Y, Cb and Cr, continued over the whole frame, [3, h, w]."""
+    drawn: Plane
+    """The stylized frame as RGB, [h, w, 3]."""
 
     def unmix(self, result: Canvas) -> None:
         """Give partly transparent pixels the foreground's own colour, so that the old sky leaves no fringe.
 
         It is solved from: result = alpha * sky + (1 - alpha) * foreground.
         """
-        fine, coarse = self.alphas  # The kernel reads copies, because aliased arrays aren't vectorized.
-        _unmix(result.luma, result.luma[: len(fine)].copy(), fine, self.colour[:1], 0.0, 1.0)
-        for styled, sky in zip(result.chroma, self.colour[1:], strict=True):
-            _unmix(styled, styled[: len(coarse)].copy(), coarse, sky[None], -_MAX_CHROMA, _MAX_CHROMA)
+        fine, coarse = self.alphas
+        _unmix(result.luma, fine, self.colour[:1], 0.0, 1.0)
+        for plane, sky in zip(result.chroma, self.colour[1:], strict=True):
+            _unmix(plane, coarse, sky[None], -_MAX_CHROMA, _MAX_CHROMA)
+
+    def insert(self, result: Canvas, sky: Canvas) -> None:
+        """Blend in a sky that covers the matte's rows."""
+        fine, coarse = self.alphas
+        assert sky.size == fine.shape and sky.step == result.step
+        _insert(result.luma, sky.luma, fine)
+        for plane, new in zip(result.chroma, sky.chroma, strict=True):
+            _insert(plane, new, coarse)
 
 
 @kernel
-def _unmix(styled: Plane, mixed: Plane, alpha: Plane, behind: Plane, low: float, high: float) -> None:
-    skies = resizer(behind, len(styled), styled.shape[1])
+def _unmix(plane: Plane, alpha: Plane, behind: Plane, low: float, high: float) -> None:
+    skies = resizer(behind, len(plane), plane.shape[1])
     for y in range(len(alpha)):
-        sky = resized_row(skies, y)
+        mixed = 0
+        for x in range(alpha.shape[1]):
+            mixed |= (alpha[y, x] > 0.0) & (alpha[y, x] < 1.0 - _INVISIBLE)
+        if not mixed:
+            continue
+        sky = resized_row(skies, y)[0]
+        row = plane[y]
         for x in range(alpha.shape[1]):
             share = alpha[y, x]
-            own = clamp((mixed[y, x] - share * sky[0, x]) / max(1.0 - share, _INVISIBLE), low, high)
-            styled[y, x] = lerp(
-                styled[y, x], own, min(_UNMIX_GAIN * share, 1.0) if share < 1.0 - _INVISIBLE else 0.0
-            )
+            own = clamp((row[x] - share * sky[x]) / max(1.0 - share, _INVISIBLE), low, high)
+            row[x] = lerp(row[x], own, min(_UNMIX_GAIN * share, 1.0) if share < 1.0 - _INVISIBLE else 0.0)
+
+
+@kernel
+def _insert(plane: Plane, sky: Plane, alpha: Plane) -> None:
+    for y in range(len(alpha)):
+        row = plane[y]
+        for x in range(alpha.shape[1]):
+            row[x] = lerp(row[x], sky[y, x], alpha[y, x])
 
 
 def sky_matte(scene: Scene, probability: Plane) -> Matte | None:
@@ -117,8 +139,8 @@ def sky_matte(scene: Scene, probability: Plane) -> Matte | None:
     tint = cv.erode(_tint(result.chroma, colour[1:], chroma_rows), _CROSS)
     fields = _extend(_pack(key), small_height)
     alpha = _alpha(result.luma[:rows], without_lines, tint[None], fields, height)
-    keep_titles(alpha, scene.source, to_uint8(scene.source.luma[:rows]))
-    return Matte((alpha, resize(alpha, tint.shape)), colour)
+    keep_titles(alpha, scene.source)
+    return Matte((alpha, resize(alpha, tint.shape)), colour, drawn)
 
 
 def _analysed_rows(probability: Plane) -> int:
@@ -136,9 +158,14 @@ def _darkest_lines(levels: Grey, without_lines: Grey, cell: int, size: tuple[int
     return np.asarray(cv.resize(darkest, size[::-1]) / np.float32(255))
 
 
-def _extend(planes: Plane, height: int) -> Plane:
-    """Repeat the last row of [c, h, w] down to this height."""
-    return np.pad(planes, ((0, 0), (0, height - planes.shape[1]), (0, 0)), "edge")
+def _extend(planes: Plane | list[Plane], height: int) -> Plane:
+    """Stack planes, and repeat their last rows down to this height."""
+    rows, width = planes[0].shape
+    extended = np.empty((len(planes), height, width), np.float32)
+    for plane, out in zip(planes, extended, strict=True):
+        out[:rows] = plane
+        out[rows:] = plane[-1]
+    return extended
 
 
 @kernel
@@ -156,9 +183,9 @@ def _tint(chroma: Plane, sky: Plane, rows: int) -> Plane:
     return out
 
 
-def _pack(key: SkyKey) -> Plane:
-    """Stack the planes that `_alpha` resizes together."""
-    return np.stack([key.colour[0], key.opaque_from, key.slope, key.least, key.most, key.line_threshold])
+def _pack(key: SkyKey) -> list[Plane]:
+    """The planes that `_alpha` resizes together."""
+    return [key.colour[0], key.opaque_from, key.slope, key.least, key.most, key.line_threshold]
 
 
 @kernel
@@ -169,7 +196,13 @@ def _alpha(luma: Plane, without_lines: Grey, tint: Plane, key: Plane, height: in
     tints = resizer(tint, rows, width)
     keys = resizer(key, height, width)
     for y in range(rows):
-        sky_luma, opaque_from, slope, least, most, line_threshold = resized_row(keys, y)
+        row = resized_row(keys, y)  # unpacking it would hide from Numba that its parts are contiguous
+        sky_luma = row[0]
+        opaque_from = row[1]
+        slope = row[2]
+        least = row[3]
+        most = row[4]
+        line_threshold = row[5]
         chroma_distance = resized_row(tints, y)[0]
         for x in range(width):
             level = np.float32(without_lines[y, x])

@@ -6,7 +6,6 @@ import math
 import threading
 from dataclasses import dataclass, replace
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
@@ -14,26 +13,22 @@ from scenivid.effects.canvas import Canvas
 from scenivid.effects.sky.clouds import Cloud, paint_cloud
 from scenivid.effects.sky.layout import SkyLayout, clouds_in
 from scenivid.effects.sky.palettes import HOURS, SkyPalette, match_mood, palette_at, sample_ramp
+from scenivid.effects.sky.plates import TILE, Plate, Window, window_of
 from scenivid.effects.sky.stars import paint_stars, twinkle
 from scenivid.effects.sky.view import SkyView
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.resampling import resize
-from scenivid.machine.kernels import clamp, lerp, pixelwise
+from scenivid.machine.kernels import lerp
 
 Texture = NDArray[np.uint8]
-Window = tuple[int, int, int, int]
-"""Left, top, right and bottom on the canvas, in texels; multiples of `_TILE`."""
-_TILE = 32
 _LEVEL = np.float32(1 / 255)
 _MARGIN = 0.1
 """Canvas units painted beyond each side of the view once the camera has moved."""
 _MOST_TEXELS = 2_000_000
 """Size at which a cloud is painted at most, and then enlarged. Painting takes 60 bytes for each texel."""
-_SPEEDS = {"stars": 0.0, "high": 0.0012, "low": 0.0035}
+_SPEEDS = {"high": 0.0012, "low": 0.0035}
 """How far each layer drifts in a second, in canvas units. Low clouds cross the frame in five minutes."""
-_LOWEST = 0.15
-"""Canvas units below the horizon down to which plates are painted."""
 
 
 @dataclass(frozen=True)
@@ -66,26 +61,12 @@ class _PlateKey:
     """Texels to which clouds are aligned: two pixels of the first frame, so that they stay put in a zoom."""
 
 
-@dataclass(frozen=True, eq=False)
-class _Plate:
-    """A painted part of the canvas. A texel's value doesn't depend on which part it is."""
-
-    key: _PlateKey
-    window: Window
-    planes: list[Plane]
-    """Of clouds, the tone times the opacity, and the opacity. Of stars, their brightness and the moon's."""
-
-    def covers(self, window: Window) -> bool:
-        left, top, right, bottom = self.window
-        return left <= window[0] and top <= window[1] and window[2] <= right and window[3] <= bottom
-
-
 class PaintedSky:
     """Renders the procedural sky. It caches plates, but its result depends only on its arguments."""
 
     def __init__(self) -> None:
         self._sprites: dict[str, dict[tuple[Cloud, float, float], tuple[Texture, Texture]]] = {}
-        self._plates: dict[str, _Plate] = {}
+        self._plates: dict[str, tuple[_PlateKey, Plate]] = {}
         self._painting = threading.Lock()
 
     def render(
@@ -105,62 +86,43 @@ class PaintedSky:
             mood: as for `match_mood`.
         """
         palette = match_mood(palette_at(hours).tinted(*layout.tint), mood)
-        step = like.step
-        ramp = cv.transform(palette.cloud[None], like.from_rgb)[0]
+        ramp = np.ascontiguousarray(cv.transform(palette.cloud[None], like.from_rgb)[0].T)
         # The air and the high clouds have no detail that needs the full resolution.
-        coarse = 2 if view.size[0] % 2 == view.size[1] % 2 == 0 else 1
+        step = 2 if view.size[0] % 2 == view.size[1] % 2 == 0 else 1
         air = cv.split(cv.transform(_air(layout, palette, view), like.from_rgb))
-        planes = [np.ascontiguousarray(view.spread(plane, coarse)) for plane in air]
-        high = self._sample(layout, "high", view, drift_s, coarse)
-        luma, *chroma = (
-            _over(plane, high[0], high[1], *stops) for plane, stops in zip(planes, ramp.T, strict=True)
-        )
-        luma = resize(luma, view.size)
-        shape = (view.size[0] // step, view.size[1] // step)
+        planes = np.stack([view.spread(plane, step) for plane in air])
+        far = Canvas(planes[0], planes[1:], like.matrix)
+        high = _drift(view, "high", layout.wind * drift_s)
+        self._plate(layout, "high", high, step).draw_clouds(far, high, ramp)
+
+        chroma = far.chroma if step == like.step else np.stack([resize(one, view.size) for one in far.chroma])
+        sky = Canvas(resize(far.luma, view.size), chroma, like.matrix)
         if palette.stars > 0:
-            stars, moon = self._sample(layout, "stars", view, 0.0, 1)
-            stars *= view.spread(twinkle(view, drift_s))
-            luma += (1 - luma) * np.minimum(stars * palette.stars + moon * hours[HOURS.index("night")], 1)
-        low = self._sample(layout, "low", view, drift_s, 1)
-        small = [resize(plane, shape) for plane in low]
-        chroma = [
-            _over(resize(plane, shape), small[0], small[1], *stops)
-            for plane, stops in zip(chroma, ramp.T[1:], strict=True)
-        ]
-        return Canvas(_over(luma, low[0], low[1], *ramp[:, 0]), np.stack(chroma), like.matrix)
+            stars, moon = self._plate(layout, "stars", view).sample(view)
+            stars *= view.spread(twinkle(view, drift_s) * palette.stars)
+            sky.luma[:] += (1 - sky.luma) * np.minimum(stars + moon * hours[HOURS.index("night")], 1)
+        low = _drift(view, "low", layout.wind * drift_s)
+        self._plate(layout, "low", low).draw_clouds(sky, low, ramp)
+        return sky
 
-    def _sample(self, layout: SkyLayout, layer: str, view: SkyView, drift_s: float, step: int) -> list[Plane]:
-        """A layer's planes at every `step`-th pixel of the view."""
-        view = replace(view, across=view.across - np.float32(layout.wind * _SPEEDS[layer] * drift_s))
-        grain = 2 * max(1, round(view.density / view.unit))
-        key = _PlateKey(layout, layer, view.density / step, view.pose.turn, grain)
-        left, top, right, bottom = window = _window(view, key.density)
+    def _plate(self, layout: SkyLayout, layer: str, view: SkyView, step: int = 1) -> Plate:
+        """A layer's plate for every `step`-th pixel of the view. It is painted unless the last one serves."""
+        density = view.density
+        key = _PlateKey(layout, layer, density / step, view.pose.turn, 2 * max(1, round(density / view.unit)))
+        window = window_of(view, key.density)
         with self._painting:
-            plate = self._plate(key, window)
-        # Coordinates are relative to the view's own window, so that rounding doesn't depend on the cache.
-        x = left - plate.window[0]
-        y = top - plate.window[1]
-        across = view.spread(view.across * key.density - left - 0.5, step)
-        down = view.spread(view.down * key.density - top - 0.5, step)
-        parts = (plane[y : y + bottom - top, x : x + right - left] for plane in plate.planes)
-        planes = [
-            cv.remap(one, across, down, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE) for one in parts
-        ]
-        return planes if view.detail.min() == 1 else [one * view.spread(view.detail, step) for one in planes]
-
-    def _plate(self, key: _PlateKey, window: Window) -> _Plate:
-        """The cached plate of a layer, painted anew unless it covers the window."""
-        plate = self._plates.get(key.layer)
-        left, top, right, bottom = window
-        if plate is None or plate.key != key or not plate.covers(window):
-            more = round(_MARGIN * key.density / _TILE) * _TILE if plate and plate.key == key else 0
-            wider = left - more, top - more, right + more, bottom + more // 2 // _TILE * _TILE
-            if key.layer == "stars":
-                planes = paint_stars(key.layout, wider, key.density, key.turn)
+            last_key, plate = self._plates.get(layer, (None, None))
+            if plate is not None and last_key == key:
+                if plate.covers(window):
+                    return plate
+                window = _with_margin(window, key.density)
+            if layer == "stars":
+                planes = paint_stars(layout, window, key.density, key.turn)
             else:
-                planes = self._clouds(key, wider)
-            plate = self._plates[key.layer] = _Plate(key, wider, planes)
-        return plate
+                planes = self._clouds(key, window)
+            plate = Plate(window, key.density, cv.merge(planes))
+            self._plates[layer] = key, plate
+            return plate
 
     def _clouds(self, key: _PlateKey, window: Window) -> list[Plane]:
         left, top, right, bottom = window
@@ -185,31 +147,14 @@ class PaintedSky:
         return list(planes)
 
 
-@pixelwise
-def _over(plane: Plane, tone: Plane, alpha: Plane, a: float, b: float, c: float, d: float, e: float) -> Plane:
-    """Composite clouds, whose tone is premultiplied, in the colours of a ramp with the five stops a to e."""
-    out = np.empty_like(plane)
-    for i in range(len(out)):
-        position = 4.0 * tone[i]
-        share = alpha[i]
-        colour = a * share + (b - a) * min(position, share) + (c - b) * clamp(position - share, 0.0, share)
-        colour += (d - c) * clamp(position - 2.0 * share, 0.0, share)
-        colour += (e - d) * max(position - 3.0 * share, 0.0)
-        out[i] = plane[i] * (1.0 - share) + colour
-    return out
+def _drift(view: SkyView, layer: str, seconds: float) -> SkyView:
+    return replace(view, across=view.across - np.float32(_SPEEDS[layer] * seconds))
 
 
-def _window(view: SkyView, density: float) -> Window:
-    """Whole tiles around the part of the canvas in which the view shows detail."""
-    seen = cv.dilate(view.detail, np.ones((3, 3), np.uint8)) > 0
-    if not seen.any():
-        return 0, 0, _TILE, _TILE
-    tiles = density / _TILE
-    across = view.across[seen] * tiles
-    down = np.minimum(view.down[seen], _LOWEST) * tiles
-    left, top = (math.floor(part.min()) * _TILE for part in (across, down))
-    right, bottom = ((math.floor(part.max()) + 1) * _TILE for part in (across, down))
-    return left, top, right, bottom
+def _with_margin(window: Window, density: float) -> Window:
+    left, top, right, bottom = window
+    tiles = round(_MARGIN * density / TILE)
+    return left - tiles * TILE, top - tiles * TILE, right + tiles * TILE, bottom + tiles // 2 * TILE
 
 
 def _sprite(cloud: Cloud, density: float, sun: float, grain: int) -> tuple[Texture, Texture]:

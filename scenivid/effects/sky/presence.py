@@ -32,6 +32,12 @@ class _Schedule:
     """Frames between two runs in a calm shot."""
     busy_interval: int = 2
     """The same while things move before the sky, or a new sky awaits confirmation."""
+    unchanged_interval: int = 4
+    """The same while only the flow suggests that. It is unreliable in a plain sky."""
+    recoloured: float = 0.25
+    """Change since the last run, summed over RGB, that confirms the flow. A cloud's edge makes less."""
+    thin_px: int = 15
+    """Side of that change's blur, in which a passing pole cancels out. The matte finds poles by itself."""
     changed_area: float = 0.002
     """Share of the frame in which the sky must change unexpectedly for an early run."""
     busy_area: float = 0.004
@@ -150,21 +156,23 @@ class Presence:
     """Where water mirrors the sky, 0..1, filtered over time; None if nowhere."""
     latest_water: Plane | None = None
     """As `latest`, for water."""
+    seen: Plane | None = None
+    """The image of the segmenter's last run, as RGB."""
 
 
 def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s: float) -> Presence:
     """Update with the next frame; `before` is None at a cut."""
     if before is None:
-        return _start(_segment_within_bars(scene, segment))
+        return _start(scene, segment)
     if not (before.sure or before.opacity):  # without a sky, there is nothing to carry along the flow
         if before.age + 1 < _SCHEDULE.interval:
             return replace(before, age=before.age + 1)
-        return replace(_start(_segment_within_bars(scene, segment)), accepted=False, opacity=0.0)
+        return replace(_start(scene, segment), accepted=False, opacity=0.0)
     size = scene.small.shape[:2]
     motion = scene.motion or PlaneMotion(np.zeros((*size, 2), np.float32), np.ones(size, np.float32))
     changed = smoothstep(resize(motion.confidence, size), *_DISTURBANCE.confidence)
     now = _carry(before, motion, changed)
-    if _is_due(now, changed):
+    if _is_due(now, changed, scene.small):
         now = _merge(now, _segment_within_bars(scene, segment), scene.small)
     return _decide(replace(now, probability=_smooth_sky(now), water=_smooth_water(now)), elapsed_s)
 
@@ -183,7 +191,8 @@ def eager(segment: Segmenter) -> Segmenter:
     return accept
 
 
-def _start(found: Detection) -> Presence:
+def _start(scene: Scene, segment: Segmenter) -> Presence:
+    found = _segment_within_bars(scene, segment)
     return Presence(
         probability=found.sky,
         latest=found.sky,
@@ -195,6 +204,7 @@ def _start(found: Detection) -> Presence:
         opacity=float(found.sure),
         water=found.water,
         latest_water=found.water,
+        seen=scene.small,
     )
 
 
@@ -213,16 +223,22 @@ def _carry(before: Presence, motion: PlaneMotion, changed: Plane) -> Presence:
     )
 
 
-def _is_due(now: Presence, changed: Plane) -> bool:
+def _is_due(now: Presence, changed: Plane, rgb: Plane) -> bool:
     """Whether the segmenter must run on this frame."""
-    if now.opacity > 0 and (changed * now.probability).mean() > _SCHEDULE.changed_area:
+    is_confirming = now.sure and not now.accepted
+    if now.age >= (_SCHEDULE.busy_interval if is_confirming else _SCHEDULE.interval):
         return True
-    if now.age < _SCHEDULE.busy_interval:
+    if not now.opacity:
         return False
-    if now.age >= _SCHEDULE.interval or (now.sure and not now.accepted):
-        return True
-    near_sky = cv.blur(now.probability, (_SCHEDULE.near_px, _SCHEDULE.near_px))
-    return now.opacity > 0 and bool((now.stirred * near_sky).mean() > _SCHEDULE.busy_area)
+    changed = changed * now.probability
+    busy = now.stirred * cv.blur(now.probability, (_SCHEDULE.near_px, _SCHEDULE.near_px))
+    if now.seen is not None and now.age < _SCHEDULE.unchanged_interval:
+        change = cv.blur(rgb - now.seen, (_SCHEDULE.thin_px, _SCHEDULE.thin_px))
+        recoloured = _magnitude(change) > _SCHEDULE.recoloured
+        changed *= recoloured
+        busy *= recoloured
+    is_busy = now.age >= _SCHEDULE.busy_interval and busy.mean() > _SCHEDULE.busy_area
+    return bool(is_busy or changed.mean() > _SCHEDULE.changed_area)
 
 
 def _merge(now: Presence, found: Detection, rgb: Plane) -> Presence:
@@ -237,7 +253,7 @@ def _merge(now: Presence, found: Detection, rgb: Plane) -> Presence:
         else:
             sky = np.maximum(sky * cv.dilate(now.latest, square(_HOLDING.growth_px)), held)
             sure = now.accepted and is_found_again
-    return replace(now, latest=sky, latest_water=water, sure=sure, age=0)
+    return replace(now, latest=sky, latest_water=water, sure=sure, age=0, seen=rgb)
 
 
 def _smooth_sky(now: Presence) -> Plane:
@@ -280,9 +296,14 @@ def _hold(sky: Plane, rgb: Plane) -> Plane:
     """Fit a sky that the flow has carried to the shapes that have its colour."""
     side = max(sky.shape)
     colour = masked_mean(rgb, sky * sky, side * _HOLDING.colour_reach)
-    alike = smoothstep(cv.absdiff(rgb, colour).sum(axis=2), *_HOLDING.alike)
+    alike = smoothstep(_magnitude(rgb - colour), *_HOLDING.alike)
     cover = region_mean(sky * alike, rgb, side * _HOLDING.shape_reach, _HOLDING.shape_edge)
     return alike * smoothstep(cover, *_HOLDING.shape_cover)
+
+
+def _magnitude(change: Plane) -> Plane:
+    """The absolute change summed over RGB."""
+    return np.asarray(cv.transform(np.abs(change), np.ones((1, 3), np.float32)))
 
 
 def _new_patches(latest: Plane, shown: Plane) -> NDArray[np.bool_]:

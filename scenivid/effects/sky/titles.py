@@ -1,136 +1,189 @@
-"""Finds titles and logos that a sky's matte would erase.
+"""Cuts out the sharp shapes that a sky's matte would erase, and keeps those that `letters` accepts.
 
-Their outline is equally sharp all round, whereas a cloud's varies, and letters are upright and form rows.
-Birds, kites and signs often pass the same test, and are kept likewise.
+Lengths are fractions of the frame's long side, and differences of colour are in 8-bit levels.
 """
 
 from __future__ import annotations
 
-from typing import Any
+import math
+from dataclasses import dataclass
 
 import cv2
 import numpy as np
-from numpy.typing import NDArray
 
-from scenivid.effects.canvas import Canvas
-from scenivid.imaging.filters import masked_mean, smoothstep, square, to_uint8, wide_blur
+from scenivid.effects.canvas import Box, Canvas
+from scenivid.effects.sky.letters import Evidence, Pixels, find_letters
+from scenivid.imaging.filters import masked_mean, masked_means, smoothstep, square, to_uint8, wide_blur
 from scenivid.imaging.planes import Grey, Plane, cv
-
-Labels = NDArray[np.int32]
-_HARD = 7
-"""Difference from the mean of its neighbours, in 8-bit levels, that a lens rarely gives a cloud's pixels."""
-_EDGE = 14
-"""Difference of colour across an edge, in 8-bit levels, from which it may belong to a title."""
-_SCORE = np.array([11.8, 1.7, 1.0, 2.4, 10.8, -6.0, 3.0, -17.2])
-"""Log-odds of a title from `_features`. The first five were fitted to titles drawn over 60 skies."""
-_MOST_LETTERS = 200
-_CELLS = 48
-"""Cells along the frame's long side. Only the cells around erased edges are searched."""
+from scenivid.imaging.pointwise import Range
+from scenivid.imaging.resampling import resize
+from scenivid.machine.kernels import lerp
 
 
-def keep_titles(alpha: Plane, source: Canvas, levels: Grey) -> None:
-    """Make titles opaque in `alpha`, the matte of the upper rows of `source`, whose luma is `levels`."""
+@dataclass(frozen=True)
+class _Search:
+    """Only the cells around erased, hard edges are searched."""
+
+    hard: int = 7
+    """Difference in luma from the mean of its neighbours that a lens rarely gives a cloud's pixels."""
+    hard_colour: int = 47
+    """The same for the range of Cb plus that of Cr."""
+    erased_from: float = 0.2
+    """The share of sky that visibly fades a pixel."""
+    white: float = 0.8
+    """Share of the way from the sky's mean luma to white at which a pixel may be an outlined letter."""
+    cells: int = 48
+    """Along the long side."""
+    least_cell_px: int = 4
+    erased_share: float = 0.0216
+    """Of a cell. Specks have less."""
+    open_share: float = 0.963
+    """Share of sky that some cell below must have. Twigs on the skyline lose edges too."""
+    margin_cells: int = 2
+    """Takes in the rest of the letters, and the sky around them."""
+
+
+@dataclass(frozen=True)
+class _Cutting:
+    """How shapes are separated from the sky."""
+
+    edge_radius: float = 1 / 1300
+    """Half the width of a sharp edge."""
+    faintest: int = 14
+    """The least difference across the edge of a title."""
+    clutter_gain: float = 3.5
+    """Multiple of the surrounding mean that an edge must exceed too."""
+    clutter_reach: float = 1 / 15
+    sky_reach: float = 1 / 120
+    """Radius of the sky's colour behind a shape."""
+    texture_reach: float = 1 / 60
+    """Radius of `Evidence.texture`."""
+    opaque: Range = (0.3, 0.75)
+    """A pixel's difference from the sky relative to the largest nearby, which keeps the antialiasing."""
+
+
+@dataclass(frozen=True)
+class _WhiteFill:
+    """White letters in a dark outline, in luma. Before a white sky, only their mean is lighter than it."""
+
+    outline: float = 0.06
+    """How much darker than the sky the outline is."""
+    white: float = 0.93
+    lift: Range = (0.01, 0.016)
+    """How much lighter than the sky the fill is. The inside of an O is not."""
+    clipped: float = 0.988
+    clipped_lift: float = 0.01
+    """Credited to a fill that is at `clipped`, and can't be lighter."""
+
+
+_SEARCH = _Search()
+_CUTTING = _Cutting()
+_FILL = _WhiteFill()
+_SAMPLES = np.s_[::8, ::8]
+"""The pixels that suffice for the sky's mean."""
+_ROW_STEP = 4
+"""The rows that suffice for a cell's share of sky."""
+
+
+def keep_titles(alpha: Plane, source: Canvas) -> None:
+    """Make titles opaque in `alpha`, the matte of the upper rows of `source`."""
     side = max(source.size)
     rows, columns = alpha.shape
-    cell = max(4, max(source.size) // _CELLS)
-    reach, wider = square(side / 1300), square(2 * max(side / 1300, 1) / source.step)  # codecs blur chroma
-    chroma = (to_uint8(plane[: rows // source.step], 255, 128) for plane in source.chroma)
-    colour = cv.resize(cv.add(*(_edges(plane, wider) for plane in chroma)), (columns, rows))
-    hardness = cv.max(cv.absdiff(levels, cv.blur(levels, reach.shape)), colour // 6)
-    sky = cv.compare(alpha, 0.2, cv2.CMP_GT)
+    radius = max(side * _CUTTING.edge_radius, 1)
+    levels = to_uint8(source.luma[:rows])
+    wider = square(2 * radius / source.step)  # codecs blur chroma
+    blue, red = (_edges(to_uint8(plane[: rows // source.step], offset=128), wider) for plane in source.chroma)
+    colour_edges = cv.resize(cv.add(blue, red), (columns, rows))
+    sky = alpha > _SEARCH.erased_from
+    erased = _erased_edges(levels, colour_edges, sky.view(np.uint8), square(radius))
+    for box in _search_boxes(erased, sky.view(np.uint8), side):
+        left, top, right, bottom = source.aligned(box)
+        part = np.s_[top:bottom, left:right]
+        step = source.step
+        chroma = source.chroma[:, top // step : bottom // step, left // step : right // step]
+        luma = source.luma[part].copy()
+        planes = [luma, *(resize(plane, luma.shape) for plane in chroma)]
+        edges = cv.add(_edges(levels[part], square(radius)), colour_edges[part])
+        alpha[part] *= 1 - _opacity(planes, edges, alpha[part], side)
+
+
+def _erased_edges(levels: Grey, colour_edges: Grey, sky: Grey, reach: Grey) -> Grey:
+    hard = cv.absdiff(levels, cv.blur(levels, reach.shape)) > _SEARCH.hard
+    hard |= colour_edges > _SEARCH.hard_colour
     # Edges at the matte's border are no loss, except white ones: letters in an outline that the matte keeps.
-    white = cv.compare(levels, cv.mean(levels[::8, ::8], sky[::8, ::8])[0] / 5 + 204.5, cv2.CMP_GT) & sky
-    erased = cv.compare(hardness, _HARD, cv2.CMP_GT) & (cv.erode(sky, reach, iterations=2) | white)
-    if not cv.hasNonZero(erased):
-        return
-    grid = -(-columns // cell), -(-rows // cell)
-    losses, shares = (cv.resize(mask, grid, interpolation=cv2.INTER_AREA) for mask in (erased, sky[::4]))
-    # Twigs on the skyline lose edges too, but have no open sky below them.
-    below = np.maximum.accumulate(np.vstack([shares[1:], 0 * shares[:1]])[::-1])[::-1]
-    cells = (losses > 5) & (below > 245)
-    areas = cv.connectedComponentsWithStats(cv.dilate(cells.view(np.uint8), square(2)))[2][1:, :4] * cell
-    for left, top, width, height in areas:
-        right = min(left + width, columns)
-        bottom = min(top + height, rows)
-        box = np.s_[top:bottom, left:right]
-        image = cv.transform(source.read((left, top, right, bottom)), source.from_rgb)
-        edges = cv.add(_edges(levels[box], reach), colour[box])
-        alpha[box] *= 1 - _opacity(image, edges, alpha[box], side)
+    white = levels > round(lerp(cv.mean(levels[_SAMPLES], sky[_SAMPLES])[0], 255, _SEARCH.white))
+    lost = cv.erode(sky, reach, iterations=2)
+    lost |= white.view(np.uint8) & sky
+    return np.asarray(hard.view(np.uint8) & lost)
 
 
-def _opacity(image: Plane, edges: Grey, sky: Plane, side: int) -> Plane:
-    """The opacity of the titles in a part of a frame whose long side is `side`; `image` is Y, Cb and Cr."""
-    reach = square(side / 1300)
-    least = np.maximum(3.5 * wide_blur(np.minimum(edges, _EDGE).astype(np.float32), side / 15), _EDGE)
-    strong = (edges > least).view(np.uint8)
-    outlines, _ = cv.findContours(strong, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
-    inside = cv.drawContours(strong, outlines, -1, 1, cv2.FILLED)
-    enclosed = cv.dilate(inside, reach, iterations=2)
+def _search_boxes(erased: Grey, sky: Grey, side: int) -> list[Box]:
+    rows, columns = sky.shape
+    cell = max(_SEARCH.least_cell_px, side // _SEARCH.cells)
+    grid = math.ceil(rows / cell), math.ceil(columns / cell)
+    suspects = _cell_means(erased, grid) > _SEARCH.erased_share
+    if not suspects.any():
+        return []
+    is_open = _cell_means(sky[::_ROW_STEP], suspects.shape) > _SEARCH.open_share
+    open_below = is_open.sum(axis=0) > is_open.cumsum(axis=0)
+    searched = cv.dilate((suspects & open_below).view(np.uint8), square(_SEARCH.margin_cells))
+    _, _, boxes, _ = cv.connectedComponentsWithStats(searched)
+    return [
+        (left, top, min(left + width, columns), min(top + height, rows))
+        for left, top, width, height, _ in (boxes[1:] * cell).tolist()
+    ]
+
+
+def _cell_means(mask: Grey, grid: tuple[int, ...]) -> Plane:
+    """Reduce a mask to rows and columns of cells. One call of `cv2.resize` takes several times as long."""
+    borders = np.arange(1, grid[0]) * len(mask) // grid[0]
+    bands = [band.sum(axis=0, dtype=np.uint16) / np.float32(len(band)) for band in np.split(mask, borders)]
+    return np.asarray(cv.resize(np.array(bands), grid[::-1], interpolation=cv2.INTER_AREA))
+
+
+def _opacity(planes: list[Plane], edges: Grey, sky: Plane, side: int) -> Plane:
+    """The opacity of the titles in a part of the source, given as Y, Cb and Cr."""
+    reach = square(side * _CUTTING.edge_radius)
+    strengths = edges.astype(np.float32)
+    inside = _outlined(strengths, side)
+    if not inside.any():
+        return np.zeros_like(sky)
+    enclosed = cv.dilate(inside, reach, iterations=2).astype(np.float32)
     around = (sky + 1e-3) * (1 - enclosed)
-    luma = image[..., 0]
-    behind = masked_mean(image, around, side / 120)
-    distance = cv.transform(cv.absdiff(image, behind), np.full((1, 3), 255, np.float32))
-    contrast = np.maximum(cv.dilate(distance, reach, iterations=2), _EDGE)
-    fill = _white_fill(luma, behind[..., 0], inside)
-    opacity = np.maximum(smoothstep(distance / contrast, 0.3, 0.75), fill) * enclosed
+    behind = masked_means(planes, around, side * _CUTTING.sky_reach)
+    distance = 255 * sum(map(cv.absdiff, planes, behind))
+    contrast = cv.max(cv.dilate(distance, reach, iterations=2), _CUTTING.faintest)
+    opacity = smoothstep(distance / contrast, *_CUTTING.opaque)
+    luma = planes[0]
+    _add_white_fill(opacity, luma, behind[0], inside)
+    opacity *= enclosed
 
-    _, shapes, boxes, _ = cv.connectedComponentsWithStats((opacity > 0.5).view(np.uint8))
-    texture = masked_mean(edges.astype(np.float32), around, side / 60)
-    scores = _SCORE @ _features(shapes, boxes, (luma, edges, texture, cv.dilate(contrast, reach)), side)
-    weights = smoothstep(scores + _support(scores, boxes), 2.2, 3.0)
-    return np.asarray(opacity * cv.dilate(weights.take(shapes), reach), np.float32)
-
-
-def _white_fill(luma: Plane, sky: Plane, inside: Grey) -> Plane:
-    """1 on white letters in a dark outline. Before a white sky, only their mean is lighter than it."""
-    lighter = luma - sky
-    count, regions = cv.connectedComponents((lighter > -0.06).view(np.uint8), connectivity=4)
-    within = inside > 0
-    white, lift = (_means(regions[within], part[within], count) for part in (luma, lighter))
-    fills = smoothstep(lift + 0.01 * (white > 0.988), 0.01, 0.016) * (white > 0.93)
-    fills[regions[~within]] = 0
-    return np.asarray(cv.dilate(fills.astype(np.float32).take(regions), None), np.float32)
+    texture = masked_mean(strengths, around, side * _CUTTING.texture_reach)
+    letters = find_letters(opacity > 0.5, Evidence(luma, edges, texture, cv.dilate(contrast, reach)), side)
+    return np.asarray(opacity * cv.dilate(letters, reach))
 
 
-def _support(scores: NDArray[Any], boxes: Labels) -> Plane:
-    """What each shape gains from likely letters beside it, so that a word is kept as a whole."""
-    letters = 1 + np.argsort(-scores[1:], kind="stable")[:_MOST_LETTERS]
-    left, top, width, height = boxes[:, :4].T
-    x = left + width / 2
-    y = top + height / 2
-    beside = np.abs(x[:, None] - x[letters]) < (width[:, None] + width[letters]) / 2 + 3 * height[letters]
-    beside &= np.abs(y[:, None] - y[letters]) < 0.7 * height[letters]
-    beside &= height[:, None] < 1.8 * height[letters]
-    beside[letters, np.arange(len(letters))] = False
-    return np.asarray(1.8 * np.minimum(beside @ smoothstep(scores[letters], 0.0, 2.0), 2.5), np.float32)
+def _outlined(edges: Plane, side: int) -> Grey:
+    """1 on strong edges and on all that they enclose."""
+    clutter = wide_blur(cv.min(edges, _CUTTING.faintest), side * _CUTTING.clutter_reach)
+    strong = ((edges > _CUTTING.clutter_gain * clutter) & (edges > _CUTTING.faintest)).view(np.uint8)
+    outlines, _ = cv.findContours(strong, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
+    return np.asarray(cv.drawContours(strong, outlines, -1, 1, cv2.FILLED))
 
 
-def _features(shapes: Labels, boxes: Labels, planes: tuple[NDArray[Any], ...], side: int) -> Plane:
-    """What tells titles from clouds, [8, shapes].
-
-    Args:
-        planes: the luma, the edges, their mean in the sky nearby, and the local contrast to that sky.
-    """
-    luma, edges, texture, contrast = planes
-    count = len(boxes)
-    mask = (shapes > 0).view(np.uint8)
-    border = np.divmod(np.flatnonzero(mask > cv.erode(mask, None)), mask.shape[1])
-    owners = shapes[border]
-    strength = edges[border]
-    evenness = _means(owners, strength / (cv.dilate(edges, square(side / 160))[border] + 1e-3), count)
-    prominence = np.log(_means(owners, strength / (texture[border] + 1), count) + 0.01).clip(max=3)
-    length = np.log(np.bincount(owners, minlength=count) / side + 1e-4).clip(max=-1.0)
-    tallness = np.log((boxes[:, 3] + 1) / (boxes[:, 2] + 1)).clip(-1.2, 0.7)
-    lightness = np.maximum(_means(shapes[shapes > 0], luma[shapes > 0], count), 0.6)
-    softness = smoothstep(_means(owners, strength / contrast[border], count), 0.88, 0.66)
-    plain = np.bincount(shapes[(edges < 0.1 * contrast) & (shapes > 0)], minlength=count)
-    solidity = smoothstep(plain / (boxes[:, 2] * boxes[:, 3] + 1), 0.2, 0.4) * (1 - softness)  # as of a logo
-    features = evenness, prominence, length, tallness, lightness, softness, solidity, np.ones(count)
-    return np.array(features, np.float32)
-
-
-def _means(labels: Labels, values: NDArray[Any], count: int) -> NDArray[np.float64]:
-    return np.asarray(np.bincount(labels, values, count) / np.bincount(labels, minlength=count).clip(1))
+def _add_white_fill(opacity: Plane, luma: Plane, sky_luma: Plane, inside: Grey) -> None:
+    if not np.any((luma > _FILL.white) & inside.view(bool)):
+        return
+    lift = luma - sky_luma
+    candidates = (lift > -_FILL.outline) & cv.dilate(inside, None).view(bool)
+    count, labels = cv.connectedComponents(candidates.view(np.uint8), connectivity=4)
+    regions = Pixels.of(candidates, labels, count)
+    level = regions.means(regions.read(luma))
+    is_enclosed = regions.means(regions.read(inside)) == 1
+    lifts = regions.means(regions.read(lift)) + _FILL.clipped_lift * (level > _FILL.clipped)
+    fills = smoothstep(lifts, *_FILL.lift) * (is_enclosed & (level > _FILL.white))
+    if fills.any():
+        np.maximum(opacity, cv.dilate(regions.paint(fills, luma.shape), None), out=opacity)
 
 
 def _edges(plane: Grey, reach: Grey) -> Grey:

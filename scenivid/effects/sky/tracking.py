@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import cache
 from typing import Any
 
 import cv2
@@ -245,9 +246,14 @@ def _fit_pose(now: Tracking, was: Points, are: Points, weights: Points) -> Track
     pose = now.pose
     unit = max(now.grey.shape)
 
+    @cache
+    def with_lens(change: float) -> tuple[Pose, Points]:
+        start = replace(pose, wide=max(pose.wide + change, min(_WIDE_LIMITS)))
+        return start, start.rays(was)
+
     def misfit(step: Points) -> Points:
-        start = replace(pose, wide=max(pose.wide + float(step[_LENS]), min(_WIDE_LIMITS)))
-        return np.asarray((are - _apply_step(start, step).project(start.rays(was))) * unit)
+        start, rays = with_lens(float(step[_LENS]))
+        return np.asarray((are - _apply_step(start, step).project(rays)) * unit)
 
     weights = weights / (1 + (now.strays**2).sum(axis=1) / _FIT.tolerance_px**2)
     weights *= min(len(weights), _VOTES.total) / weights.sum()

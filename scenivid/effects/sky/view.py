@@ -15,7 +15,7 @@ from scenivid.imaging.resampling import resize_linear
 
 DENSEST = 4096
 """Texels per canvas unit at most; a deeper zoom enlarges the painting."""
-_GRID = 32
+GRID = 32
 """Pixels between the points at which canvas coordinates are computed; the rest is interpolated."""
 _SPARSEST = 64.0
 """Texels per canvas unit at least, below which clouds have no shape."""
@@ -49,10 +49,10 @@ class SkyView:
     def of(cls, pose: Pose, frame: tuple[int, int], rows: int, pixel_aspect: float = 1.0) -> SkyView:
         """The view of the first `rows` rows of a frame of that height and width; see `Scene.pixel_aspect`."""
         unit = max(frame[0], round(frame[1] * pixel_aspect))
-        y, x = np.mgrid[-1 : -(-rows // _GRID) + 1, -1 : -(-frame[1] // _GRID) + 1]
-        centred = np.stack([(x + 0.5) * _GRID - frame[1] / 2, (y + 0.5) * _GRID - frame[0] / 2])
+        y, x = np.mgrid[-1 : -(-rows // GRID) + 1, -1 : -(-frame[1] // GRID) + 1]
+        centred = np.stack([(x + 0.5) * GRID - frame[1] / 2, (y + 0.5) * GRID - frame[0] / 2])
         centred[0] *= pixel_aspect
-        places, detail = pose.on_canvas(centred.reshape(2, -1) / max(unit, _FEWEST_CELLS * _GRID))
+        places, detail = pose.on_canvas(centred.reshape(2, -1) / max(unit, _FEWEST_CELLS * GRID))
         across, down, fading = (part.reshape(x.shape).astype(np.float32) for part in (*places, detail))
         return cls(pose, (rows, frame[1]), unit, across, down, fading)
 
@@ -66,6 +66,6 @@ class SkyView:
 
     def spread(self, grid: NDArray[Any], step: int = 1) -> Plane:
         """Interpolate values on the grid at every `step`-th pixel."""
-        cell = _GRID // step
+        cell = GRID // step
         dense = resize_linear(grid, (grid.shape[0] * cell, grid.shape[1] * cell))
         return dense[cell : cell + self.size[0] // step, cell : cell + self.size[1] // step]

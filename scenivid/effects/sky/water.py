@@ -9,7 +9,7 @@ import numpy as np
 
 from scenivid.effects.canvas import Canvas
 from scenivid.imaging.colour import luma_of
-from scenivid.imaging.filters import masked_mean, smoothstep, wide_blur
+from scenivid.imaging.filters import masked_means, smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.regions import region_mean
@@ -79,7 +79,7 @@ _FLARE = 0.01
 
 def above_water(probability: Plane) -> Plane:
     """1 where there can be sky, given the probability of water, [h, w]."""
-    height = np.cumsum(probability > _WATER.open_from, axis=0) / len(probability)
+    height = np.cumsum(probability > _WATER.open_from, axis=0, dtype=np.float32) / len(probability)
     return smoothstep(height, *_WATER.sky_below)
 
 
@@ -110,10 +110,12 @@ def reflect(result: Canvas, small: Plane, sky: Canvas, above: Plane, water: Plan
     cover *= smoothstep(reflectance, *_WATER.reflectance)
 
     painted = _planes(sky, (max(1, round(height * sky.size[0] / result.size[0])), width))
-    mirrored = _dim(_mirror(painted, shape, _ripples(luma)), reflectance)
-    own = masked_mean(_planes(result, water.shape), cover * cover, max(water.shape) * _REFLECTION.kept_detail)
-    for plane, change in zip((result.luma, *result.chroma), cv.split(mirrored - own), strict=True):
-        add_resized(plane, _REFLECTION.opacity * cover * change, out=plane)
+    mirrored = _dim(_mirror(cv.merge(painted), shape, _ripples(luma)), reflectance)
+    own = masked_means(
+        _planes(result, water.shape), cover * cover, max(water.shape) * _REFLECTION.kept_detail
+    )
+    for plane, new, old in zip((result.luma, *result.chroma), cv.split(mirrored), own, strict=True):
+        add_resized(plane, _REFLECTION.opacity * cover * (new - old), out=plane)
 
 
 def _ripples(luma: Plane) -> Plane:
@@ -145,5 +147,5 @@ def _dim(mirrored: Plane, reflectance: float) -> Plane:
     return np.asarray(cv.transform(mirrored, matrix))
 
 
-def _planes(canvas: Canvas, size: tuple[int, ...]) -> Plane:
-    return np.asarray(cv.merge([resize(plane, size) for plane in (canvas.luma, *canvas.chroma)]))
+def _planes(canvas: Canvas, size: tuple[int, ...]) -> list[Plane]:
+    return [resize(plane, size) for plane in (canvas.luma, *canvas.chroma)]

@@ -24,15 +24,22 @@ class EstimateMatte(Stage):
     name = "matte"
     _state: MatteTrack | None = None
 
-    def __init__(self, size: tuple[int, int], pixel_aspect: float = 1.0, precise: bool = False) -> None:
+    def __init__(
+        self,
+        size: tuple[int, int],
+        pixel_aspect: float = 1.0,
+        precise: bool = False,
+        allow_bf16: bool = False,
+    ) -> None:
         """`size` is the frames' height and width, and `pixel_aspect` is as in `Scene`.
 
         With `precise`, the parser runs twice as often, so the matte lags less behind fast limbs.
+        `allow_bf16` is as in `Segmenter`.
 
         Raises:
             CheckpointError, DependencyError: the parser can't be loaded.
         """
-        self._parser = people_parser.people_parser()
+        self._parser = people_parser.people_parser(allow_bf16)
         self._interval = PRECISE_INTERVAL if precise else INTERVAL
         self._input_size = parser_input_size(size[0], size[1] * pixel_aspect)
         self._matte_size = self._input_size[0] // 2, self._input_size[1] // 2

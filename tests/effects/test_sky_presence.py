@@ -1,0 +1,29 @@
+"""When the sky's segmenter runs."""
+
+import numpy as np
+from landscapes import by_colour, canvas, landscape
+
+from scenivid.effects.scene import Scene
+from scenivid.effects.sky.presence import observe
+from scenivid.motion.frame_motion import PlaneMotion
+
+SIZE = 216, 384
+LOST = PlaneMotion(np.zeros((*SIZE, 2), np.float32), np.zeros(SIZE, np.float32))
+
+
+def follow(images):
+    presence = None
+    for rgb in images:
+        presence = observe(presence, Scene(canvas(rgb), canvas(rgb), motion=LOST), by_colour, 1 / 24)
+        yield presence
+
+
+def test_an_unreliable_flow_alone_doesnt_run_the_segmenter_in_every_frame():
+    assert [presence.age for presence in follow([landscape(*SIZE)] * 6)] == [0, 1, 2, 3, 0, 1]
+
+
+def test_an_object_that_appears_in_the_sky_is_seen_in_that_frame():
+    entered = landscape(*SIZE).copy()
+    entered[20:50, 100:130] = 0.6, 0.45, 0.35
+    before, after = follow([landscape(*SIZE), entered])
+    assert before.probability[35, 115] > 0.9 and after.probability[35, 115] < 0.1
