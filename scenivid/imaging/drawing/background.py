@@ -48,7 +48,10 @@ def paint_background(
     smooth = regions.barriers.blur(image.lightness, _AIRBRUSH_RANGES, _AIRBRUSH_BARRIER)
     apart = rise(coarse_blur(layers.cel, _CEL_WINDOW), _BESIDE_CEL)
     drawn = coarse_blur(_background_ink(image.line, focus, apart), _LINE_WINDOW)
-    return _airbrush(surfaces, smooth, drawn, apart, focus, regions.texture, layers)
+    lit, depth, flatness, opacity = _airbrush(surfaces, smooth, drawn, apart, focus, regions.texture, layers)
+    return replace(
+        surfaces, lit=lit, depth=depth, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity)
+    )
 
 
 @pointwise
@@ -66,14 +69,10 @@ def _airbrush(
     focus: Value,
     texture: Texture,
     layers: Layers,
-) -> Surfaces:
+) -> tuple[Field, Field, Field, Field]:
     share = _AIRBRUSH * layers.background * smooth_rise(drawn, _UNDRAWN) * (1 - texture.dense)
-    return replace(
-        surfaces,
-        lit=mix(surfaces.lit, smooth, share),
-        depth=surfaces.depth * (1 - share),
-        flatness=mix(surfaces.flatness, mix(_AIRBRUSH, _SHARP_AIRBRUSH, focus), share),
-        pen=replace(
-            surfaces.pen, opacity=surfaces.pen.opacity * mix(1, _INK_ON_FOLIAGE, apart * texture.merging)
-        ),
-    )
+    lit = mix(surfaces.lit, smooth, share)
+    depth = surfaces.depth * (1 - share)
+    flatness = mix(surfaces.flatness, mix(_AIRBRUSH, _SHARP_AIRBRUSH, focus), share)
+    opacity = surfaces.pen.opacity * mix(1, _INK_ON_FOLIAGE, apart * texture.merging)
+    return lit, depth, flatness, opacity

@@ -42,7 +42,7 @@ _OTHER_HUE = ByLayer(plain=0.026, background=0.022, cel=0.055, skin=0.06, hair=0
 """Distance from the surface's hue at which flattening is halved."""
 _STEP_WIDTH = 0.7
 """Width of a shadow's edge, in half-resolution pixels."""
-_FAINT_SLOPE = ByLayer(plain=0.022, background=0.018, cel=0.004)
+_FAINT_SLOPE = ByLayer(plain=0.022, background=0.018, cel=0.006)
 """Slope, in depths per half-resolution pixel, below which that edge softens, as noise would move it far."""
 _SOFT_STEP = 0.6
 """The range of shade that the softest edge spans, in depths."""
@@ -53,9 +53,10 @@ _REACH = 3.0
 
 
 def fill(
-    drawing: Drawing, image: Reduced, surfaces: Surfaces, layers: Layers, light: Light, amount: float
+    drawing: Drawing, image: Reduced, surfaces: Surfaces, light: Light, amount: float
 ) -> tuple[Field, Field]:
     """Return the luma and the chroma of a drawing, flattened and lit by `amount`, 0..1."""
+    layers = Layers.of(surfaces.mattes)
     slope = _squared_gradient(surfaces.shadow)
     edges, tolerance = _shadow_edges(surfaces, slope, coarse_blur(slope, _SLOPE_WINDOW), layers)
     luma = _flatten_luma(

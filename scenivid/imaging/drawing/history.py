@@ -15,6 +15,7 @@ from scenivid.imaging.fields import (
 )
 from scenivid.imaging.pointwise import (
     falloff,
+    maximum,
     mix,
     pointwise,
     square,
@@ -23,11 +24,13 @@ from scenivid.imaging.pointwise import (
 )
 from scenivid.imaging.trees import map_leaves
 
-_KEEP = 0.85
+_KEEP = 0.9
 """Weight of the previous frame."""
+_KEEP_STROKES = 0.72
+"""Factor on it where a stroke grows. Warping dilutes thin strokes, so moving figures would lose theirs."""
 _CHANGED = 0.22
 """Change of lightness at which that weight is halved."""
-_MIN_CONFIDENCE = 0.5
+_MIN_CONFIDENCE = 0.65
 """The least confidence in the flow that counts: where the lightness matches, a flat tone still fits."""
 _FADE_WINDOW = 12.0
 """Sigma of the area over which a change counts as one of the lighting."""
@@ -64,6 +67,8 @@ def stabilize(now: Surfaces, previous: Surfaces, warped: Surfaces, continuity: C
     """Blend surfaces with their warped history where the image matches it. A repeated frame repeats them."""
     history = replace(warped, lit=warped.lit + continuity.fade)
     blended = map_leaves(lambda new, old: mix(new, old, continuity.keep), now, history)
+    pen = map_leaves(lambda new, old: mix(new, old, _KEEP_STROKES * continuity.keep), now.pen, warped.pen)
+    blended = replace(blended, pen=map_leaves(maximum, blended.pen, pen))
     return map_leaves(lambda same, new: where_less(continuity.motion, 1e-12, same, new), previous, blended)
 
 

@@ -5,6 +5,7 @@ Layers only blend the parameters of one method, so a wrong matte changes emphasi
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import cast
 
@@ -62,6 +63,16 @@ class Layers:
     def background(self) -> Field:
         return self.present - self.cel
 
+    @property
+    def mattes(self) -> tuple[Field, ...]:
+        """The shares that are images."""
+        return (self.cel, self.skin, self.hair) if self.present else ()
+
+    @staticmethod
+    def of(mattes: Sequence[Field]) -> Layers:
+        """The inverse of `mattes`."""
+        return Layers(1.0, *mattes) if mattes else PLAIN
+
 
 _NOTHING = cast(Field, 0.0)
 PLAIN = Layers(0.0, _NOTHING, _NOTHING, _NOTHING)
@@ -92,7 +103,7 @@ def find_layers(image: Reduced, matte: Field) -> Layers:
     """Fit a matte of any size, whose channels are subjects, skin and hair, to the drawing's lines."""
     barriers = Barriers.of(image, Resistance())
     weighted = _weigh(barriers, *split(smooth_rise(matte, _LIKELY)))
-    return Layers(1.0, *_to_shares(*split(barriers.blur(weighted, _SPREAD))))
+    return Layers.of(_to_shares(*split(barriers.blur(weighted, _SPREAD))))
 
 
 def measure_focus(source: Field, line: Field) -> Field:

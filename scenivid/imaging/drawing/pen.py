@@ -71,7 +71,7 @@ _UNCROWDED = 0.06
 _SKETCH_SIGMA = 1.3
 """Sigma of a line's profile in the sketch, in pixels. Distances are accurate to about one and a half times
 that."""
-_THINNEST = 0.7
+_THINNEST = 0.82
 """The least radius, in pixels of the sketch. A thinner stroke would alias, and is drawn paler instead."""
 _PAPER = 0.03
 """Added before the logarithm, so that ripples in blank areas aren't ridges."""

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from scenivid.imaging.drawing.barriers import Barriers, Resistance
 from scenivid.imaging.drawing.colours import Reduced
-from scenivid.imaging.drawing.layers import PLAIN, ByLayer, Layers
+from scenivid.imaging.drawing.layers import ByLayer, Layers
 from scenivid.imaging.fields import (
     Field,
     coarse_blur,
@@ -68,8 +68,7 @@ def find_regions(image: Reduced, layers: Layers) -> Regions:
     traits = _find_traits(image, gaussian_filter(image.lightness, _GRAIN_SIGMA, tail=2.0))
     busy, saturation, ink = split(coarse_blur(traits, _INK_WINDOW))
     texture = _find_texture(saturation, coarse_blur(busy, _TEXTURE_WINDOW / 2), layers.cel)
-    mattes = () if layers is PLAIN else (layers.cel, layers.skin, layers.hair)
-    return Regions(_separate(image, texture, layers, mattes), texture, ink)
+    return Regions(_separate(image, texture, layers, layers.mattes), texture, ink)
 
 
 @pointwise

@@ -28,7 +28,7 @@ _START_BY_RELIEF = ByLayer(plain=0.56, background=0.56, cel=0.85, skin=0.55, hai
 _START_ON_BLACK = 0.1
 _NEAR_BLACK = (-1.5, -2.1)
 """A later start on black cels, whose shade is mostly noise, and the lightness over which it applies."""
-_SHADOW_DEPTH = ByLayer(plain=0.08, background=0.11, cel=0.38, skin=0.26, hair=0.42)
+_SHADOW_DEPTH = ByLayer(plain=0.08, background=0.11, cel=0.34, skin=0.26, hair=0.42)
 _DEPTH_BY_RELIEF = ByLayer(plain=1.1, background=1.2, cel=0.75, skin=0.5)
 """The lightness that the shadow takes away, likewise."""
 _BOLDER = ByLayer(plain=8.0, background=3.0, cel=0.0)

@@ -98,7 +98,7 @@ def make_sketch(line: Field, image: Reduced, layers: Layers) -> Sketch:
     if layers is PLAIN:
         along, steps = _follow_lines(tuple(split(tensor)))
         return Sketch(_smooth(clip(line), steps), along, along, 0.0)
-    small = Layers(1.0, *map(shrink, (layers.cel, layers.skin, layers.hair)))
+    small = Layers.of([shrink(one) for one in layers.mattes])
     outlined = gaussian_filter(small.cel + _SKIN_OUTLINE * small.skin, _BORDER_SIGMA / 2)
     wide = coarse_blur(tensor, _GRAIN_WINDOW / 2)
     guides = _find_guides(outlined, tuple(split(tensor)), tuple(split(wide)), small)

@@ -10,7 +10,7 @@ from scenivid.imaging.drawing.background import paint_background
 from scenivid.imaging.drawing.colours import Drawing, Reduced
 from scenivid.imaging.drawing.exposure import Light, expose, meter
 from scenivid.imaging.drawing.flats import fill
-from scenivid.imaging.drawing.layers import PLAIN, Layers, find_layers, measure_focus
+from scenivid.imaging.drawing.layers import PLAIN, find_layers, measure_focus
 from scenivid.imaging.drawing.pen import draw_strokes, outline_alpha, press_pen
 from scenivid.imaging.drawing.regions import find_regions
 from scenivid.imaging.drawing.sketch import make_sketch
@@ -50,7 +50,6 @@ class Analysis:
     drawing: Drawing
     """The model's colours, with the sketch as their outline map."""
     image: Reduced
-    layers: Layers
     surfaces: Surfaces
 
 
@@ -81,16 +80,14 @@ def analyse(
     surfaces = find_surfaces(image, regions, layers, sketch.grain, pen, light.side, options.scale)
     if layers is not PLAIN:
         surfaces = paint_background(surfaces, image, regions, focus, layers)
-    return Analysis(replace(drawing, line=sketch.line), image, layers, surfaces)
+    return Analysis(replace(drawing, line=sketch.line), image, surfaces)
 
 
 def draw(
     analysis: Analysis, light: Light, options: DrawingOptions, size: Sequence[int], alpha: Field | None = None
 ) -> Drawing:
     """Fill the colours, and draw the strokes at the height and width `size`. `alpha` has that size too."""
-    luma, chroma = fill(
-        analysis.drawing, analysis.image, analysis.surfaces, analysis.layers, light, options.amount
-    )
+    luma, chroma = fill(analysis.drawing, analysis.image, analysis.surfaces, light, options.amount)
     strokes = draw_strokes(analysis.drawing.line, analysis.surfaces.pen, options.pen_width, size)
     if alpha is not None:
         strokes = outline_alpha(strokes, alpha, options.pen_width * size[0] / luma.shape[-2])

@@ -79,6 +79,8 @@ class Surfaces:
     """How far each pixel takes its flat tone, 0..1."""
     pen: Pen
     """It is filtered over time with the other fields, so that strokes grow and fade gradually."""
+    mattes: tuple[Field, ...]
+    """`Layers.mattes`, likewise, so that the light doesn't pulse where the parser is unsure."""
 
 
 def find_surfaces(
@@ -99,7 +101,7 @@ def find_surfaces(
         shade = simplify_shade(shade, lit - image.lightness, regions.ink, grain, side, layers)
     shadow, depth = cast_shadow(shade, lit, relief, regions.ink, layers)
     flatness = _flatness(coverage, lit, lost, regions.texture, layers)
-    return Surfaces(lit, hue, shadow, depth, flatness, pen)
+    return Surfaces(lit, hue, shadow, depth, flatness, pen, layers.mattes)
 
 
 @pointwise
