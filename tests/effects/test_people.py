@@ -320,6 +320,14 @@ def test_a_steady_face_skips_the_models_but_not_a_blink(studio, skin, blink):
     assert skipped >= blink / 2 and not character(layer).expression.eyes.any()
 
 
+def test_highlights_lie_on_the_hair_and_not_beside_it(studio):
+    people(studio)(scene := studio.scene(Actor()))
+    source = scene.source.read()
+    lighter = scene.result.luma - scene.source.luma > 0.1
+    on_hair, on_wall = (lighter[abs(source - colour).max(2) < 0.01].sum() for colour in (HAIR, WALL))
+    assert on_hair > 20 and not on_wall
+
+
 def test_doubtful_eyelids_dont_flutter(studio):
     layer = people(studio)
     openings = []

@@ -195,7 +195,7 @@ class Cel:
 
     def warp(self, shifts: Array) -> None:
         """Fetch each pixel from where a field points, [2, h, w], whose pixels are the present coordinates."""
-        if (box := self._box_of(shifts.any(0))) is None:
+        if (box := self._box_of(abs(shifts).sum(0) > 0)) is None:
             return
         left, top, right, bottom = box
         in_pixels = np.tensordot(self.matrix[:, :2].astype(np.float32), shifts, 1)

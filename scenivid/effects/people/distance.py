@@ -12,10 +12,10 @@ from scenivid.imaging.filters import ramp
 class DistantFace:
     """The artwork of the smallest faces. Larger ones blend from it to that of a close-up."""
 
-    eye_width: float = 0.73
+    eye_width: float = 0.71
     """The size of distant eyes, in head units. The filmed ones are too small to be measured."""
-    eye_height: float = 0.68
-    """In eye widths."""
+    eye_heights: tuple[float, float] = (0.55, 0.66)
+    """In eye widths, for bare eyes and for heavy lashes."""
     likeness: float = 0.35
     """The share of the person's own proportions that remains in those two."""
     iris_radii: tuple[float, float] = (0.3, 0.48)

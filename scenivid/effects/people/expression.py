@@ -16,7 +16,7 @@ from scenivid.effects.people.traits import NARROWEST_EYE, FaceTraits
 from scenivid.imaging.filters import ramp, ramps
 from scenivid.perception.people_parser import FACE
 
-SHUT = 0.12
+SHUT = 0.18
 """An eye that is less open than this fraction is drawn as a line."""
 
 # The mouth. Colours are divided by the skin's.

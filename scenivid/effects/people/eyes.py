@@ -21,9 +21,11 @@ from scenivid.imaging.filters import ramp
 # Proportions, as weights of 1, the filmed opening, age, lashes and glasses.
 _ANIME_WIDTH = np.array([1.33, 0.0, -0.14, 0.07, -0.16])  # in filmed eye widths
 _FILMED_HEIGHT = np.array([0.0, 1.15, 0.0, 0.0, 0.0])  # in drawn eye widths
-_ANIME_HEIGHT = np.array([0.28, 0.75, -0.13, 0.11, -0.06])
+_ANIME_HEIGHT = np.array([0.25, 0.75, -0.11, 0.13, -0.06])
 
 _OLD_LIKENESS = 0.5  # the share of their growth with distance that old eyes are spared
+_DOWNCAST = 0.75  # the share of their height that the eyes of a bowed head keep, or they would stare
+_BOWED = (0.1, 0.45)  # a ramp of the pitch, in radians
 _WIDEST = 0.62  # in head units; eyes that are large already would crowd the nose
 _OPENINGS = (NARROWEST_EYE, 0.36)  # the range of filmed openings that is followed
 _FILMED_TILTS = (-0.04, 0.16)  # the same for `FaceTraits.eye_tilt`
@@ -173,8 +175,9 @@ def _proportion_eyes(face: Face, character: Character, strength: float, distance
     person = [1, np.clip(traits.eye_opening, *_OPENINGS), traits.age, traits.lashes, glasses]
     filmed_width = face.eye_widths.mean()
     close = min(_ANIME_WIDTH @ person, _WIDEST / filmed_width), _ANIME_HEIGHT @ person
-    distant = DISTANT.eye_width / filmed_width, DISTANT.eye_height
+    distant = DISTANT.eye_width / filmed_width, float(mix(*DISTANT.eye_heights, traits.lashes))
     anime = mix(close, distant, distance * (1 - DISTANT.likeness) * (1 - _OLD_LIKENESS * traits.age))
+    anime[1] *= mix(1, _DOWNCAST, ramp(face.pitch, *_BOWED))
     return mix((1, _FILMED_HEIGHT @ person), anime, strength)
 
 

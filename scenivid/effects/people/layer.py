@@ -14,6 +14,7 @@ from scenivid.effects.people.face import Face
 from scenivid.effects.people.fader import HANDOVER_S
 from scenivid.effects.people.features import draw_cheeks, draw_creases, draw_nose
 from scenivid.effects.people.geometry import View, invert
+from scenivid.effects.people.hair import draw_hair_shine
 from scenivid.effects.people.head import parse_head
 from scenivid.effects.people.jaw import taper_jaw
 from scenivid.effects.people.mouth import draw_mouth
@@ -124,6 +125,7 @@ class People:
         skin = paint_skin(cel, face, character, styled, palette)
         if not any(part.level for part in character.visibility.features):
             return
+        draw_hair_shine(cel, face, character, palette)
         draw_cheeks(skin, face, character)
         draw_creases(skin, face, character, palette)
         draw_nose(skin, face, character, palette, self._strength)

@@ -50,6 +50,7 @@ _POSSIBLE = (0.08, 0.3)
 _SHOWS = (0.2, 0.6)  # a little below one half, because a hole in an eye is worse than a late edge
 _LIKELY = (0.45, 0.8)
 _SURE = (0.6, 0.9)
+_FULL_HAIR = (0.035, 0.06)  # of hair, over the whole grid; a lone patch may be an error
 _TRUST = (0.25, 1.0)  # to the share of `_TOLERANCE` that a pixel is allowed
 
 # Colours, as differences of `Head.relative`.
@@ -100,6 +101,8 @@ class SkinMatte:
     """1 around glasses, where even faint lines stay."""
     hair: Array
     """Above one half on hair and hats, which cast a shadow."""
+    glossy: Array
+    """1 well inside the hair, where it may get highlights."""
     lit: Array
     """1 on the pixels from which the paint is mixed: those in the light, without the highlights."""
     light: Array
@@ -121,7 +124,7 @@ class SkinMatte:
 
     def moved(self, grid: HeadGrid, slip: Array | None) -> SkinMatte:
         """The matte with its filtered planes on the next frame's grid. `slip` is that of the `FaceTrack`."""
-        names = "visible", "bare", "skin", "opacity", "interior", "rims", "hair", "lit", "light"
+        names = "visible", "bare", "skin", "opacity", "interior", "rims", "hair", "glossy", "lit", "light"
         planes: dict[str, Any] = {
             name: regrid(getattr(self, name), self.grid.view, grid.view, slip) for name in names
         }
@@ -193,6 +196,7 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
     interior *= np.maximum(plausible * ramps(facial, *_LIKELY), zones.replaced)
     bare *= np.maximum.reduce([plausible, in_gamut, ramps(head.brightness, *_HUELESS)])
     bare = cv.erode(bare, square(_BORDER * grid.unit / 2))
+    hair = head.plane(HAIR)
     return SkinMatte(
         grid=grid,
         mesh=head.face.mesh,
@@ -205,6 +209,7 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
         traced=np.zeros_like(skin),
         rims=_rim_zone(head, lenses) * glasses if glasses else np.zeros_like(skin),
         hair=ramps(head.plane(HAIR, HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
+        glossy=ramps(cv.erode(hair, border), *_SURE) * ramp(hair.mean(), *_FULL_HAIR),
         lit=sure * in_gamut * facial * ramps(abs(head.brightness - _LIT_EXCESS), *_LIT),
         light=nearby[..., 0] - _LIT_EXCESS,
         jaw=jaw,
@@ -222,6 +227,7 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
         interior=_filter(before.interior, seen.interior),
         rims=mix(before.rims, seen.rims, _SLOW),
         hair=_filter(before.hair, seen.hair),
+        glossy=mix(before.glossy, seen.glossy, _SLOW),
         lit=mix(before.lit * seen.skin, seen.lit, _SLOW),  # what covers the skin must not tint the paint
         light=mix(before.light, follow(before.light, seen.light, _LIGHT_SLACK), _SLOW),
     )

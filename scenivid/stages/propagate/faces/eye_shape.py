@@ -52,12 +52,10 @@ _IRIS_ASPECTS = (1.0, 1.1, 1.2)  # its height divided by its width
 _WHITE_FROM = np.array([0.3, 0.6])  # a ramp from the pallor of the iris, 0, to that of the whites, 1
 _WHITE_VOTE = 1.5  # against an ellipse, for a white pixel in it; a dark one counts 1 in its favour
 _HIDDEN_VOTE = 0.1  # the same for a pixel under the lids
-_MISSED_IRIS = (
-    0.03  # with more dark paint beside the ellipse, as a share of it, moving it would tear the iris
-)
-_WHITE_CONTRAST = (
-    48.0  # pallor (lightness minus chroma) by which whites must exceed the iris for it to move on its own
-)
+_MISSED_IRIS = 0.03
+"""With more dark paint beside the ellipse, as a share of it, moving it would tear the iris."""
+_WHITE_CONTRAST = 48.0
+"""The pallor (lightness minus chroma) by which whites must exceed the iris for it to move on its own."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -192,9 +190,8 @@ def _fit_iris(pallor: Array, inner: Array, central: Array) -> Array:
     sums = (np.minimum(votes, central) - _HIDDEN_VOTE * ~inner).cumsum(1).astype(np.float32)
     across = left + width * np.linspace(0.25, 0.75, 25)
     down = top + height * np.linspace(0.3, 0.55, 5)
-    x, y, radius, aspect = np.array(list(product(across, down, width * _IRIS_RADII, _IRIS_ASPECTS))).T[
-        ..., None
-    ]
+    candidates = np.array(list(product(across, down, width * _IRIS_RADII, _IRIS_ASPECTS)))
+    x, y, radius, aspect = candidates.T[..., None]
     levels = np.linspace(-0.95, 0.95, 20)
     chords = radius * np.sqrt(1 - levels**2)
     starts, ends = (

@@ -114,9 +114,8 @@ class FaceRenderer:
 
     def _read_images(self, keyframe: int) -> tuple[Bitmap, Bitmap]:
         with open_archive(self._path) as entries:
-            return entries[index.PAINTING_ENTRY.format(keyframe)], entries[
-                index.SOURCE_ENTRY.format(keyframe)
-            ]
+            painting = entries[index.PAINTING_ENTRY.format(keyframe)]
+            return painting, entries[index.SOURCE_ENTRY.format(keyframe)]
 
 
 def redraw_with_faces(

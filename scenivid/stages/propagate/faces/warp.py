@@ -31,9 +31,8 @@ from scenivid.stages.propagate.faces.pose import GRID, Pose
 _SKIN = [151, 9, 168, 195, 4, 2, 98, 327, 50, 280, 69, 299, 199, 214, 434]
 _OUTER_LIPS = np.array([LIP_TOP, LIP_BOTTOM])[:, 3:8:2]
 _UNDER_EYE = (0, 0.2)  # from its middle: a point that keeps a rising cheek from denting a large eye
-_FROWN = np.array(
-    [0.07, 0.0, -0.035]
-)  # lowers a brow from the nose outwards: paint has no furrows to show it
+_FROWN = np.array([0.07, 0.0, -0.035])
+"""How far a frown lowers a brow, from the nose outwards. Paint has no furrows to show it."""
 
 # The regularization of a landmark: how far the spline may miss it in order to stay smooth.
 _TIGHT = 0.002
