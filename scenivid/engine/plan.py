@@ -205,12 +205,15 @@ def make_plan(
     threads = allocate_threads(parallel, device.cores)
     # On two cores, the other stages fill one of them, and a second worker would only cost memory.
     reuse_threads = Threads(1, threads.each, threads.filters) if device.cores == 2 else threads
+    if drawing:
+        threads = reuse_threads
     workers = (reuse_threads if reuse else threads).workers
     reasons["workers"] = f"{workers}, for {device.cores} cores" if parallel else "1, as the model has a state"
     batch, reasons["batch"] = _choose_batch(settings.batch, small, tensors)
     is_large = size[0] * size[1] > (_LARGE_TENSORS if tensors else _LARGE_PLANES)
+    is_large = is_large or drawing is not None  # its frames carry many fields through many stages
     reasons["queue depth"] = (
-        "1, to save memory on large frames" if is_large else f"{QUEUE_DEPTH}, the default"
+        "1, to save memory on large frames and drawings" if is_large else f"{QUEUE_DEPTH}, the default"
     )
 
     reported: dict[str, Any] = {} if requested == 1 else {"key_frames": interval}

@@ -56,8 +56,8 @@ _DULL_LIFT = ByLayer(plain=0.6, background=0.6, cel=0.4, skin=0.0, hair=0.1)
 """Further lift in a dull scene."""
 _SUN_LIFT = 0.4
 """Further lift of the brighter parts of the background."""
-_WHITES_LIFT = ByLayer(plain=0.0, background=0.2, cel=0.45, skin=0.0)
-"""Further lift of snow, pale clothes and fur, which are filmed grey and painted white."""
+_WHITES_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.5, skin=0.0)
+"""Further lift of pale clothes and fur, which are filmed grey and painted white."""
 _SKIN_LIFT = 0.42
 """Lift of light skin. The eye judges it by its highlights, which the flat paint removes."""
 _FILL_LIGHT = 0.7
