@@ -49,7 +49,7 @@ ONLY_IN = {
     "fastapi": ("ui/api/", "ui/server.py"),
     "jinja2": ("reports.py",),
     "uvicorn": ("machine/serving.py",),
-    "numba": ("machine/kernels.py", "machine/kernel_compiler.py", "machine/machine_code.py"),
+    "numba": ("machine/kernels.py", "machine/kernel_compiler.py", "machine/kernel_dispatchers.py"),
     "rich": ("cli/terminal.py", "cli/progress.py"),  # where everything foreign is escaped
     "ray": ("cluster/ray_workers.py",),
     "torchvision": ("motion/raft.py", "perception/", "training/"),

@@ -18,6 +18,8 @@ import numpy as np
 Kind = tuple[Any, ...]
 """The type of a value: ("array", dtype, dimensions, layout, is writable), ("number", dtype), ("tuple", kind…)
 or ("none",). The dtype is NumPy's code, and the layout is "C" if the array is contiguous, or else "A"."""
+Signature = str | tuple[Kind, ...]
+"""The types of a function's arguments. A string has Numba's notation."""
 _SUCCESS = (0, -2)
 """The statuses of a function that has returned a value, and of one that has returned None."""
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import ctypes
 from collections.abc import Callable, Sequence
+from functools import cache
 from types import FunctionType
 from typing import Any
 
@@ -17,27 +18,26 @@ from numba.core.compiler_lock import global_compiler_lock
 from numba.extending import intrinsic
 from numba.np import numpy_support
 
-from scenivid.errors import DependencyError
-from scenivid.machine.kernel_calls import Kind, NativeFunction, ObjectCode, c_parameters, c_type
+from scenivid.machine.kernel_calls import Kind, ObjectCode, Signature, c_parameters, c_type
 from scenivid.machine.machine_code import compile_ir
 
-_OPTIONS: dict[str, Any] = {
+OPTIONS: dict[str, Any] = {
     "error_model": "numpy",  # a check for division by zero would prevent vectorization
     # Approximate reciprocals are left out: they differ between vector and scalar code.
     "fastmath": {"nnan", "nsz", "contract", "reassoc"},
     "no_cfunc_wrapper": True,
-    "no_cpython_wrapper": True,
 }
 
 
 def jit(function: FunctionType, inline: bool) -> Any:
     """Return Numba's dispatcher for a function, which Python can't call."""
-    return numba.njit(function, forceinline=inline, **_OPTIONS)
+    options: dict[str, Any] = OPTIONS | {"no_cpython_wrapper": True}
+    return numba.njit(function, forceinline=inline, **options)
 
 
-def compile_function(function: FunctionType, signature: str | Sequence[Kind]) -> ObjectCode:
-    """Compile a function for these types of arguments; a string has Numba's notation."""
-    parameters = _parse(signature) if isinstance(signature, str) else tuple(map(_to_numba, signature))
+def compile_function(function: FunctionType, signature: Signature) -> ObjectCode:
+    """Compile a function for these types of arguments."""
+    parameters = parameter_types(signature)
     dispatcher = jit(function, inline=False)
     with global_compiler_lock:
         dispatcher.compile(parameters)
@@ -50,8 +50,8 @@ def compile_function(function: FunctionType, signature: str | Sequence[Kind]) ->
         content,
         compiled.fndesc.llvm_func_name,
         imports=tuple(name for name in declared if not name.startswith("llvm.")),
-        parameters=tuple(map(_to_kind, parameters)),
-        result=_to_kind(compiled.signature.return_type),
+        parameters=tuple(map(to_kind, parameters)),
+        result=to_kind(compiled.signature.return_type),
     )
     _check_convention(compiled, code)
     return code
@@ -72,10 +72,10 @@ def compile_emitted(
     return ObjectCode(compile_ir(str(module)), function.name, (), tuple(kinds), ("none",))
 
 
-def call_by_symbol(symbol: str, signature: str, callee: NativeFunction, inlined: Any) -> Any:
+def call_by_symbol(symbol: str, signature: str, returns: Kind, inlined: Any) -> Any:
     """What Numba calls in place of a subroutine: its code, or `inlined` for other types of arguments."""
-    parameters = _parse(signature)
-    result = _to_numba(callee.result)
+    parameters = parameter_types(signature)
+    result = _to_numba(returns)
 
     def generate(context: Any, builder: Any, call: Any, values: Any) -> Any:
         convention = context.call_conv
@@ -97,6 +97,29 @@ def call_by_symbol(symbol: str, signature: str, callee: NativeFunction, inlined:
             inlined.compile(given)
             returned = inlined.overloads[given].signature.return_type
         return returned(types.StarArgTuple.from_types(given)), generate
+
+    return intrinsic(declare)
+
+
+@cache
+def extremum(comparison: str) -> Any:
+    """What Numba calls in place of `min` ("<") or `max` (">"). Its own compile a function for each type."""
+
+    def generate(context: Any, builder: Any, signature: Any, values: Any) -> Any:
+        common = signature.return_type
+        given = zip(cgutils.unpack_tuple(builder, values[0]), signature.args[0], strict=True)
+        best, *others = (context.cast(builder, value, kind, common) for value, kind in given)
+        compare = builder.fcmp_ordered
+        if not isinstance(common, types.Float):
+            compare = builder.icmp_signed if common.signed else builder.icmp_unsigned
+        for other in others:
+            best = builder.select(compare(comparison, other, best), other, best)
+        return best
+
+    def declare(context: Any, *given: Any) -> Any:
+        if all(isinstance(one, types.Integer | types.Float) for one in given):
+            return context.unify_types(*given)(types.StarArgTuple.from_types(given)), generate
+        return None
 
     return intrinsic(declare)
 
@@ -132,6 +155,23 @@ def vector_lerp4() -> Any:
     return intrinsic(declare)
 
 
+def parameter_types(signature: Signature) -> Any:
+    """Convert a signature to a tuple of Numba's types."""
+    if isinstance(signature, str):
+        return sigutils.normalize_signature(signature)[0]
+    return tuple(map(_to_numba, signature))
+
+
+def to_kind(numba_type: Any) -> Kind:
+    """Convert one of Numba's types."""
+    if isinstance(numba_type, types.Array):
+        dtype = numpy_support.as_dtype(numba_type.dtype).str
+        return "array", dtype, numba_type.ndim, numba_type.layout, numba_type.mutable
+    if isinstance(numba_type, types.Tuple | types.UniTuple):
+        return "tuple", *map(to_kind, numba_type.types)
+    return ("none",) if numba_type == types.none else ("number", numpy_support.as_dtype(numba_type).str)
+
+
 def _check_convention(compiled: Any, code: ObjectCode) -> None:
     """Refuse a version of Numba that passes values in another way than `kernel_calls` does."""
     context = compiled.target_context
@@ -140,11 +180,7 @@ def _check_convention(compiled: Any, code: ObjectCode) -> None:
     theirs = [context.call_conv.get_return_type(signature.return_type).pointee, *parameters]
     ours = [c_type(code.result), *c_parameters(code.parameters)]
     if list(map(context.get_abi_sizeof, theirs)) != list(map(ctypes.sizeof, ours)):
-        raise DependencyError(f'Numba {numba.__version__} is not supported: pip install "numba<0.69"')
-
-
-def _parse(signature: str) -> Any:
-    return sigutils.normalize_signature(signature)[0]
+        raise NotImplementedError(f"Numba {numba.__version__} has another calling convention")
 
 
 def _to_numba(kind: Kind) -> Any:
@@ -156,12 +192,3 @@ def _to_numba(kind: Kind) -> Any:
         case "tuple", *items:
             return types.BaseTuple.from_types([_to_numba(item) for item in items])
     return types.none
-
-
-def _to_kind(numba_type: Any) -> Kind:
-    if isinstance(numba_type, types.Array):
-        dtype = numpy_support.as_dtype(numba_type.dtype).str
-        return "array", dtype, numba_type.ndim, numba_type.layout, numba_type.mutable
-    if isinstance(numba_type, types.Tuple | types.UniTuple):
-        return "tuple", *map(_to_kind, numba_type.types)
-    return ("none",) if numba_type == types.none else ("number", numpy_support.as_dtype(numba_type).str)

@@ -4,7 +4,8 @@ A kernel releases the GIL, and checks no bounds. In it, float literals, constant
 which doubles the width of vectors; Numba would make them float64. Kernels may call `helper` functions.
 
 Its arguments are arrays and numbers. `kernel_compiler` turns it into object code, `compiled_cache` keeps
-that, `machine_code` loads it, and `kernel_calls` calls it.
+that, `machine_code` loads it, and `kernel_calls` calls it. Where that isn't supported or fails,
+`kernel_dispatchers` does all four.
 """
 
 from __future__ import annotations
@@ -12,24 +13,33 @@ from __future__ import annotations
 import contextlib
 import logging
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from functools import cache, cached_property, update_wrapper
 from pathlib import Path
 from types import CodeType, FunctionType
-from typing import Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 import numpy as np
 
-from scenivid.errors import ConfigError
+from scenivid.errors import ConfigError, ScenividError
 from scenivid.machine.compiled_cache import entry_name, file_checksum, kernel_cache
-from scenivid.machine.kernel_calls import Kind, NativeFunction, ObjectCode, kind_of
+from scenivid.machine.kernel_calls import NativeFunction, ObjectCode, Signature, kind_of
+
+if TYPE_CHECKING:
+    from scenivid.machine.kernel_dispatchers import DispatchedFunction
 
 _Function = TypeVar("_Function", bound=Callable[..., Any])
 _Values = TypeVar("_Values", bound=Any)
-_Signature = str | tuple[Kind, ...]
-"""The types of a function's arguments. A string has Numba's notation."""
-_COMPILER_FILES = ("kernels.py", "kernel_calls.py", "kernel_compiler.py", "machine_code.py")
+_COMPILER_FILES = (
+    "kernels.py",
+    "kernel_calls.py",
+    "kernel_compiler.py",
+    "kernel_dispatchers.py",
+    "machine_code.py",
+)
 """They determine how every kernel is compiled and stored."""
+_NAME_DIGITS = 10
+"""Of the hash in the names of Numba's cache files, whose paths Windows limits."""
 compile_listeners: list[Callable[[str], None]] = []
 """Each is called with the full name of a kernel before that is compiled into the cache."""
 _LOADING = threading.RLock()
@@ -73,8 +83,12 @@ class _Helper:
 
     def _translate(self) -> FunctionType:
         """The function with float32 constants, and with what Numba calls in place of its helpers."""
-        code = self._function.__code__
-        names = {name: _for_numba(value) for name, value in self._globals().items()}
+        from scenivid.machine.kernel_compiler import extremum
+
+        # The portable build has relative file names, which would tie Numba's cache to the current folder.
+        code = self._function.__code__.replace(co_filename=self._function.__globals__["__file__"])
+        names = {"min": extremum("<"), "max": extremum(">")}
+        names |= {name: _for_numba(value) for name, value in self._globals().items()}
         names["__name__"] = self._function.__module__
         return FunctionType(code.replace(co_consts=_for_numba(code.co_consts)), names)
 
@@ -84,48 +98,55 @@ class _Kernel(_Helper):
 
     def __init__(self, function: Callable[..., Any]) -> None:
         super().__init__(function)
-        self._loaded: dict[_Signature, NativeFunction] = {}
+        self._loaded: dict[Signature, NativeFunction | DispatchedFunction] = {}
 
     def __call__(self, *arguments: Any) -> Any:
         kinds = tuple(map(kind_of, arguments))
         return (self._loaded.get(kinds) or self.load(kinds))(*arguments)
 
-    def load(self, signature: _Signature) -> NativeFunction:
+    def load(self, signature: Signature) -> NativeFunction | DispatchedFunction:
         """Load or compile the code for these argument types."""
-        from scenivid.machine.machine_code import describe_compiler
+        from scenivid.machine import machine_code
 
         with _LOADING:
             if signature not in self._loaded:
                 self.link()
-                name = entry_name(describe_compiler(), _own_digest(), self.digest, signature)
-                entry = kernel_cache().read(name) or self._fill_cache(name, signature)
-                self._loaded[signature] = NativeFunction(ObjectCode.from_bytes(entry))
+                name = entry_name(machine_code.describe_compiler(), _own_digest(), self.digest, signature)
+                native = self._load_native(name, signature) if machine_code.is_supported() else None
+                self._loaded[signature] = native or self._load_dispatched(name, signature)
             return self._loaded[signature]
 
-    def _fill_cache(self, name: str, signature: _Signature) -> bytes:
-        """Compile and store an entry, or wait for the process that is doing so."""
-        from scenivid.machine.locks import hold
-
+    def _load_native(self, name: str, signature: Signature) -> NativeFunction | None:
         stored = kernel_cache()
-        folder = stored.find_writable_folder()
-        with contextlib.ExitStack() as stack:
-            if folder is not None:
-                with contextlib.suppress(OSError):
-                    stack.enter_context(hold(folder / f"{name}.lock", wait=True))
+        try:
             if (entry := stored.read(name)) is None:
-                entry = self._compile(signature, is_kept=folder is not None).to_bytes()
-                stored.write(name, entry)
-            return entry
+                with _compiling(name) as is_kept:
+                    if (entry := stored.read(name)) is None:
+                        entry = self._compile(signature, is_kept).to_bytes()
+                        stored.write(name, entry)
+            return NativeFunction(ObjectCode.from_bytes(entry))
+        except ScenividError:
+            raise
+        except Exception as error:  # if the kernel itself is at fault, Numba reports that again
+            _log.debug("%s runs through Numba's dispatcher: %r", self._function.__name__, error)
+            return None
 
-    def _compile(self, signature: _Signature, is_kept: bool) -> ObjectCode:
+    def _load_dispatched(self, name: str, signature: Signature) -> DispatchedFunction:
+        from scenivid.machine.kernel_dispatchers import DispatchedFunction
+
+        with _compiling(name):
+            return DispatchedFunction(self._translate(), signature, name[:_NAME_DIGITS], self._report)
+
+    def _compile(self, signature: Signature, is_kept: bool) -> ObjectCode:
         from scenivid.machine.kernel_compiler import compile_function
 
-        if problem := compiler_problem():
-            raise ConfigError(problem)
+        self._report(is_kept)
+        return compile_function(self._translate(), signature)
+
+    def _report(self, is_kept: bool) -> None:
         _announce(is_kept)
         for listener in compile_listeners if is_kept else ():
             listener(f"{self.__module__}.{self._function.__name__}")
-        return compile_function(self._translate(), signature)
 
 
 class _Subroutine(_Helper):
@@ -145,7 +166,7 @@ class _Subroutine(_Helper):
         from scenivid.machine.kernel_compiler import call_by_symbol
 
         callee = self._kernel.load(self._signature)
-        return call_by_symbol(self._symbol, self._signature, callee, self._kernel.compiled)
+        return call_by_symbol(self._symbol, self._signature, callee.result, self._kernel.compiled)
 
     def link(self) -> None:
         from llvmlite import binding
@@ -171,13 +192,18 @@ class _Generated(_Kernel):
             file_checksum(self._function.__code__.co_filename), self._function.__name__, self._parameters
         )
 
-    def _compile(self, signature: _Signature, is_kept: bool) -> ObjectCode:
+    def _compile(self, signature: Signature, is_kept: bool) -> ObjectCode:
         """This is too quick for a message or for workers."""
         from scenivid.machine.kernel_compiler import compile_emitted
 
         kinds = kind_of(np.empty(1, np.uintp)), kind_of(0)
         assert signature == kinds
         return compile_emitted(self._function, self._parameters, kinds)
+
+    def _translate(self) -> FunctionType:
+        from scenivid.machine.kernel_dispatchers import wrap_emitter
+
+        return wrap_emitter(self._function, self._parameters)
 
 
 def compiler_problem() -> str | None:
@@ -284,6 +310,20 @@ def lerp4(pixels: Any, start: int, axes: tuple[tuple[int, Any], ...]) -> Any:
         return pixels[start : start + 4]
     step, share = axes[-1]
     return lerp(lerp4(pixels, start, axes[:-1]), lerp4(pixels, start + step, axes[:-1]), share)
+
+
+@contextlib.contextmanager
+def _compiling(name: str) -> Iterator[bool]:
+    """Wait for any other process that compiles this entry, and yield whether the cache is writable."""
+    from scenivid.machine.locks import hold
+
+    if problem := compiler_problem():
+        raise ConfigError(problem)
+    with contextlib.ExitStack() as stack:
+        if (folder := kernel_cache().find_writable_folder()) is not None:
+            with contextlib.suppress(OSError):
+                stack.enter_context(hold(folder / f"{name}.lock", wait=True))
+        yield folder is not None
 
 
 def _for_numba(value: Any) -> Any:

@@ -1,11 +1,14 @@
 """Loads object code into this process with LLVM, and links it with Numba's C runtime.
 
-On Linux, that doesn't import Numba's Python package, which would be a large part of a short run.
+That doesn't import Numba's Python package, which would be a large part of a short run. It relies on Numba's
+internals, so it is used only where it has been tested.
 """
 
 from __future__ import annotations
 
 import os
+import platform
+import re
 import sys
 from collections.abc import Collection
 from functools import cache
@@ -21,12 +24,22 @@ from scenivid.machine.compiled_cache import file_checksum
 
 _OPTIMIZATION = 2
 """LLVM's level for `compile_ir`, as in -O2."""
-_LINKS_WITHOUT_NUMBA = sys.platform == "linux" and not getattr(sys, "frozen", False)
-"""Elsewhere, Numba must choose the C library's functions, or its files aren't laid out as in its wheel."""
+_TESTED_NUMBA = range(62, 69)
+"""Minor versions, 0.62 to 0.68. Extend it once tests/machine and tests/imaging pass with a newer one."""
 _RUNTIME_OPTIONS = ("NUMBA_CACHE_DIR", "NUMBA_NUM_THREADS")
 """They don't affect the code."""
 _engines: list[Any] = []
 """Each holds the code of one function, for the life of the process."""
+
+
+@cache
+def is_supported() -> bool:
+    """Whether this is Linux on x86-64, with a tested version of Numba that is laid out as in its wheel."""
+    if (sys.platform, platform.machine()) != ("linux", "x86_64") or getattr(sys, "frozen", False):
+        return False
+    file = _find_numba() / "_version.py"
+    found = re.search(r'"version": "0\.(\d+)\.', file.read_text("utf-8")) if file.is_file() else None
+    return found is not None and int(found[1]) in _TESTED_NUMBA
 
 
 def describe_compiler() -> object:
@@ -56,8 +69,8 @@ def load_object(code: bytes, symbol: str, imports: Collection[str]) -> int:
     memory_runtime()
     machine = _create_target_machine()
     engine = binding.create_mcjit_compiler(_parse("", machine), machine)
-    if not (_LINKS_WITHOUT_NUMBA and all(map(binding.address_of_symbol, imports))):
-        _let_numba_define_symbols()
+    if missing := [name for name in imports if not binding.address_of_symbol(name)]:
+        raise ImportError(f"{symbol} needs {', '.join(missing)}")  # LLVM would abort the process
     engine.set_object_cache(getbuffer_func=lambda _: code)
     engine.finalize_object()
     _engines.append(engine)
@@ -75,18 +88,10 @@ def memory_runtime() -> Any:
     return runtime
 
 
-@cache
-def _let_numba_define_symbols() -> None:
-    from numba.core.registry import cpu_target
-    from numba.core.runtime.nrt import rtsys
-
-    rtsys.initialize(cpu_target.target_context)
-
-
 def _import_extension(name: str) -> Any:
     """Import a C module of Numba, if possible without its parent packages."""
     spec = PathFinder.find_spec(name, [str(_find_numba().joinpath(*name.split(".")[1:-1]))])
-    if "numba" in sys.modules or not _LINKS_WITHOUT_NUMBA or spec is None or spec.loader is None:
+    if "numba" in sys.modules or spec is None or spec.loader is None:
         return import_module(name)
     module = sys.modules[name] = module_from_spec(spec)
     spec.loader.exec_module(module)
@@ -124,8 +129,7 @@ def _create_target_machine() -> Any:
     binding.initialize_native_asmprinter()
     triple, processor, features = _describe_host()
     target = binding.Target.from_triple(triple)
-    relocation = "static" if target.name.startswith("x86") else "default"  # as in Numba's engine
-    return target.create_target_machine(processor, features, _OPTIMIZATION, relocation, jit=True)
+    return target.create_target_machine(processor, features, _OPTIMIZATION, "static", jit=True)
 
 
 def _parse(source: str, machine: Any) -> Any:

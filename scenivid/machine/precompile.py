@@ -24,14 +24,15 @@ from scenivid.machine.kernel_calls import Kind, kind_of
 from scenivid.machine.kernels import compile_listeners
 
 KERNELS = {
-    # Nearly every run needs these, but late.
+    # Most runs need these late, and in the opposite order, so that neither process waits for the other.
     "stages.finish.planes._render": "planes grey planes planes float float float int"
     " float float float float grey",
-    "motion.sampler._warp_cubic": "planes planes planes int int",
-    "motion.changes._compare_cells": "plane plane int",
-    "stages.deflicker.weights._history_weight": "plane plane plane float float",
+    "stages.deflicker.planes._amplify": "plane plane planes",
+    "stages.deflicker.planes._regression_sums": "plane plane int",
     "imaging.resampling._add_resized": "plane planes plane",
     "imaging.filters._blend": "plane plane planes float",
+    "stages.deflicker.weights._history_weight": "plane plane plane float float",
+    "motion.changes._compare_cells": "plane plane int",
     # Whether a run needs these depends on its size, its style and its footage.
     "stages.finish.planes._fit": "plane plane planes float float",
     "stages.finish.planes._gains": "plane plane",
@@ -43,14 +44,13 @@ KERNELS = {
     "stages.reuse.stages._blend_patch": "plane planes int int plane plane",
     "stages.reuse.selection._absorb": "planes planes planes planes",
     "stages.reuse.selection._inference_weights": "plane plane plane",
-    "stages.deflicker.planes._amplify": "plane plane planes",
-    "stages.deflicker.planes._regression_sums": "plane plane int",
     # A run begins with these itself.
     "styles.pyramid.compiled._render": "planes row planes row plane planes plane",
     "styles.pyramid.compiled._activate": "plane float",
     "styles.pyramid.compiled._mix": "planes planes planes",
     "styles.pyramid.compiled._interleave": "planes plane",
     "imaging.colour._to_planes": "planes float float",
+    "motion.sampler._warp_cubic": "planes planes planes int int",
     "imaging.colour._to_rgb": "plane planes int int float float float float",
 }
 """Kernels and their argument types for an 8-bit video, in the order in which workers take them. The run

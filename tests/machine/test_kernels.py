@@ -8,10 +8,11 @@ import tracemalloc
 import numpy as np
 import pytest
 
-from scenivid.errors import ConfigError, DependencyError
+from scenivid.errors import ConfigError
 from scenivid.machine import atomic, kernels, locks, machine_code
 from scenivid.machine.kernels import exp, kernel, lerp4, pixelwise, subroutine
 
+object_code = pytest.mark.skipif(not machine_code.is_supported(), reason="Numba's own cache is used")
 PROGRAM = """
 import logging, sys, numpy as np
 from constants import GAIN
@@ -28,7 +29,7 @@ def scale(values):
 compile_listeners.append(logging.info)
 logging.basicConfig(level=logging.INFO)
 print(scale(np.ones(1, np.float32)))
-logging.info("compiler: %s", ("numba" if sys.platform == "linux" else "numba.np.linalg") in sys.modules)
+logging.info("compiler: %s", "numba" in sys.modules)
 """
 
 
@@ -132,6 +133,7 @@ def start(tmp_path):
     return start
 
 
+@object_code
 def test_one_worker_compiles_and_says_so_and_a_changed_constant_is_noticed(start, tmp_path):
     outputs = [process.communicate() for process in [start(2.0), start(2.0)]]
     assert [out for out, _ in outputs] == ["2.0\n"] * 2
@@ -144,9 +146,18 @@ def test_one_worker_compiles_and_says_so_and_a_changed_constant_is_noticed(start
     out, messages = start(2.0).communicate()  # a cached kernel finds a recompiled subroutine
     assert out == "2.0\n" and "__main__.first" in messages and "__main__.scale" not in messages
     assert start(3.0).communicate()[0] == "3.0\n"
-    other_systems = "from scenivid.machine import machine_code\nmachine_code._LINKS_WITHOUT_NUMBA = False"
-    out, messages = start(3.0, other_systems).communicate()
-    assert out == "3.0\n" and "Compiling" not in messages
+
+
+def test_an_untested_numba_uses_its_own_cache_even_if_that_is_damaged(start, tmp_path):
+    untested = "from scenivid.machine import machine_code\nmachine_code._TESTED_NUMBA = ()"
+    assert start(2.0, untested).communicate()[0] == "2.0\n"
+    assert start(2.0).communicate() == ("2.0\n", "INFO:root:compiler: True\n")
+    files = list(tmp_path.rglob("*.nbc"))
+    assert len(files) == 2
+    for file in files:
+        file.write_bytes(file.read_bytes()[:100])
+    assert start(2.0).communicate()[0] == "2.0\n"
+    assert start(3.0).communicate()[0] == "3.0\n"
 
 
 @pytest.fixture
@@ -161,6 +172,7 @@ def load_and_call():
     assert kernel(_tenth.__wrapped__)(10.0) == 1
 
 
+@object_code
 def test_the_users_cache_replaces_a_folder_that_is_not_writable(compiled, tmp_path):
     (tmp_path / "installation").touch()
     load_and_call()
@@ -168,6 +180,7 @@ def test_the_users_cache_replaces_a_folder_that_is_not_writable(compiled, tmp_pa
     assert compiled == [True] and list(tmp_path.glob("home/compiled/kernels/*"))
 
 
+@object_code
 def test_kernels_run_where_no_folder_is_writable(start, tmp_path):
     for name in "scenivid-kernels", "compiled":
         (tmp_path / name).touch()
@@ -175,6 +188,7 @@ def test_kernels_run_where_no_folder_is_writable(start, tmp_path):
     assert out == "2.0\n" and "NUMBA_CACHE_DIR" in messages
 
 
+@object_code
 def test_a_read_only_installation_uses_the_kernels_that_it_has(compiled, monkeypatch):
     def refuse(*arguments, **keywords):
         raise PermissionError
@@ -186,6 +200,7 @@ def test_a_read_only_installation_uses_the_kernels_that_it_has(compiled, monkeyp
     assert compiled == [True]
 
 
+@object_code
 def test_a_change_to_the_compiler_its_options_or_the_processor_invalidates_the_cache(compiled, monkeypatch):
     load_and_call()
     monkeypatch.setattr(kernels, "_own_digest", lambda: [0])
@@ -198,10 +213,29 @@ def test_a_change_to_the_compiler_its_options_or_the_processor_invalidates_the_c
     assert len(compiled) == 4
 
 
-def test_another_calling_convention_is_refused(compiled, monkeypatch):
-    monkeypatch.setattr("scenivid.machine.kernel_compiler.c_parameters", lambda _: [])
-    with pytest.raises(DependencyError, match="pip install"):
-        load_and_call()
+@pytest.mark.parametrize(
+    "broken", ["kernel_compiler.c_parameters", "machine_code.load_object", "machine_code.is_supported"]
+)
+def test_numbas_dispatcher_takes_over_from_object_code(compiled, monkeypatch, broken):
+    def emit(ir, cgutils, builder, data, number):
+        builder.store(number, data)
+
+    monkeypatch.setattr(f"scenivid.machine.{broken}", lambda _=None: [])
+    tail = kernel(_call_tail.__wrapped__)
+    np.testing.assert_array_equal(tail(np.arange(3, dtype=np.float32), 1), [1, 2])
+    assert [type(one).__name__ for one in tail._loaded.values()] == ["DispatchedFunction"]
+    kernels.generated_kernel(emit)(table := np.zeros(1, np.uintp), 7)
+    assert table == 7
+
+
+@kernel
+def _extremes(a, b, c):
+    return min(a, b, c), max(a, b)
+
+
+@pytest.mark.parametrize("values", [(2.5, -1, 0.5), (np.int32(-3), 2, 1), np.uint8([200, 3, 9])])
+def test_min_and_max_agree_with_python(values):
+    assert _extremes(*values) == _extremes.__wrapped__(*values)
 
 
 def test_a_disabled_compiler_is_named(compiled, monkeypatch):
