@@ -50,8 +50,9 @@ class Expose(Stage):
             lights.append(adaptation.light)
         self._state = adaptation, time_s
         light = self.backend.stack(lights)
-        exposed: Any = expose(part.rgb, light, self.amount) if self.amount else None
-        return with_state(replace(part, light=light, stylized=exposed), self)
+        if self.amount:
+            part = self.backend.with_stylized(part, [expose(part.rgb, light, self.amount)])
+        return with_state(replace(part, light=light), self)
 
     def _adopt(self, first: Adaptation, reading: Reading) -> Adaptation:
         """Convert an adaptation to this backend, and to the size of the frame that gave `reading`."""

@@ -46,7 +46,8 @@ class _FindSurfaces(Stage):
         if self.plan.layered:
             matte = self.backend.upload([np.stack([one.subjects, one.skin, one.hair]) for one in part.mattes])
             source = self.backend.source_luma(part)
-        return replace(part, analysis=analyse(drawing, part.light, self.plan.options, matte, source))
+        analysis = analyse(drawing, part.light, self.plan.options, matte, source)
+        return replace(part, stylized=None, analysis=analysis)
 
 
 @dataclass(eq=False)
