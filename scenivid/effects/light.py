@@ -94,8 +94,9 @@ class Glow:
                 add_resized(plane, part, out=plane)
         else:
             gain, offset = _gradients(scene.light, rgb, self._strength * wide_blur(spared, side / 26))
-            regrade(scene.result, rgb, gain, offset + screened)
             change = max(change, offset.max())
+            offset += screened
+            regrade(scene.result, rgb, gain, offset)
         if change < 0.5 / 255:
             scene.skipped("glow", NO_GLOW)
         else:

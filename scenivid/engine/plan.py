@@ -341,7 +341,10 @@ def _choose_backend(device: DeviceFacts, planes_only: bool) -> tuple[bool, str]:
         return False, "planes, which are faster on a CPU"
     if planes_only:
         return False, f"planes, for skipped frames or painted keyframes; only networks run on {device.name}"
-    return True, f"tensors, on {device.name}; the matte, DIS and effects run on the CPU"
+    return True, (
+        f"tensors: the model, RAFT, deflickering, the drawing and finishing run on {device.name}; "
+        "cut detection, DIS, the matte and effects run on the CPU"
+    )
 
 
 def _choose_batch(requested: int | str, size: tuple[int, int], tensors: bool) -> tuple[int, str]:

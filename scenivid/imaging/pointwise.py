@@ -179,7 +179,7 @@ class _Trace:
 def _runs_as_written(first: Any) -> bool:
     if isinstance(first, np.ndarray):
         return bool(first.shape[-1] <= LANES)
-    return torch.onnx.is_in_onnx_export() or torch.jit.is_tracing()
+    return torch.onnx.is_in_onnx_export()
 
 
 def _for_loop(value: Any, size: tuple[int, ...]) -> Any:

@@ -89,7 +89,7 @@ class Reduced:
 
     @classmethod
     def of(cls, drawing: Drawing) -> Reduced:
-        return _reduce(shrink(drawing.luma), *split(drawing.chroma), drawing.line)
+        return _reduce(shrink(drawing.luma), drawing.line, *split(drawing.chroma))
 
 
 def rgb_luma(image: Field) -> Field:
@@ -109,7 +109,7 @@ def to_luma(lightness: Field) -> Field:
 
 
 @pointwise
-def _reduce(luma: Field, cb: Field, cr: Field, line: Field) -> Reduced:
+def _reduce(luma: Field, line: Field, cb: Field, cr: Field) -> Reduced:
     luma = clip(luma)
     return Reduced(
         luma, to_lightness(luma), Hue(cb / (luma + HUE_FLARE), cr / (luma + HUE_FLARE)), clip(line)
