@@ -15,7 +15,7 @@ from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
-from scenivid.imaging.resampling import halve, resize, resize_linear
+from scenivid.imaging.resampling import halve, resize_linear
 from scenivid.motion.consistency import working_size
 
 SIDE = 192
@@ -69,7 +69,7 @@ class Skylight:
 
 def skylight(scene: Scene, matte: Matte, sky: Canvas, dullness: float) -> Skylight:
     """The light of `sky`, which covers the matte's rows; `dullness`, 0..1, brightens the ground."""
-    height, width = size = working_size(*scene.small.shape[:2], SIDE)
+    height, width = size = working_size(*scene.display_size, SIDE)
     rows = max(1, round(sky.size[0] * height / scene.source.size[0]))
     # The wide blurs below remove the aliasing of linear sampling.
     alpha = np.zeros(size, np.float32)
@@ -89,17 +89,13 @@ def skylight(scene: Scene, matte: Matte, sky: Canvas, dullness: float) -> Skylig
 
 def relight(
     canvas: Canvas,
-    reduced: Plane,
+    display_size: tuple[int, int],
     palette: SkyPalette,
     amount: float,
     sky: Skylight | None = None,
 ) -> None:
-    """Tint light and shade by `amount`, 0..1, and add the sky's light. Skin is only scaled.
-
-    Args:
-        reduced: the canvas as RGB, at the size of `Scene.small`.
-    """
-    rgb = resize(reduced, working_size(*reduced.shape[:2], SIDE))
+    """Tint light and shade by `amount`, 0..1, and add the sky's light. Skin is only scaled."""
+    rgb = canvas.read(size=working_size(*display_size, SIDE))
     skin = cv.blur(skin_likeness(rgb), (3, 3))
     luma = luma_of(rgb)
     lit = smoothstep(luma, *_SUNLIGHT.lit)

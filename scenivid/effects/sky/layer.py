@@ -156,7 +156,7 @@ class Sky:
         if opacity < 1:
             without = scene.result.copy() if opacity > 0 else scene.result
             if self._hour not in ("auto", *_DAYTIME):  # so that shots with and without sky match
-                relight(without, without.read(size=scene.small.shape[:2]), palette, relit)
+                relight(without, scene.display_size, palette, relit)
         if opacity > 0:
             levels = np.array([_FADES_BELOW[hour] for hour in HOURS], np.float32)
             lit = max(float((shot.hours * levels).sum()), _FADES_BELOW_SHARE * shot.exposure)
@@ -205,7 +205,7 @@ class Sky:
         result = scene.result
         matte = sky_matte(scene, shot.presence.probability)
         if matte is None:
-            relight(result, result.read(size=scene.small.shape[:2]), palette, relit)
+            relight(result, scene.display_size, palette, relit)
             return
         scene.applied("sky")
         view = SkyView.of(shot.tracking.pose, result.size, len(matte.alphas[0]), scene.pixel_aspect)
@@ -216,7 +216,7 @@ class Sky:
         matte.unmix(result)
         # `auto` keeps the footage's exposure: a dim street under a bright sky is an evening.
         dullness = 0.0 if self._hour == "auto" else float(smoothstep(shot.midtone, *_RELIGHTING.dull))
-        relight(result, matte.drawn, palette, relit, skylight(scene, matte, sky, dullness))
+        relight(result, scene.display_size, palette, relit, skylight(scene, matte, sky, dullness))
         if (water := shot.presence.water) is not None:
             reflect(result, scene.small, sky, shot.presence.probability, water)
         matte.insert(result, sky)
