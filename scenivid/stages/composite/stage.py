@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import accumulate
 from typing import TYPE_CHECKING, Any
 
@@ -38,12 +38,28 @@ _FULL_FROM = 0.5
 """`--strength` from which skies, faces and glow are opaque. Textures fade over the whole range."""
 
 
+@dataclass(frozen=True, eq=False)
+class _HostFrame:
+    """One finished frame of either backend, with what the earlier stages found in it."""
+
+    source: Clip | StoredClip
+    styled: Clip | StoredClip
+    cut: bool
+    number: int
+    motion: PlaneMotion | None
+    matte: Matte | None
+    light: Light | None
+    letterboxed: Letterboxed | None
+
+
 class Overlay:
     """Lay tracked keyframes with transparency over the result, or replace the result with them."""
 
     def __init__(self, keyframes: KeyframeRenderer, opacity: float, alone: bool) -> None:
         """If `alone` is true, the output consists of the paint with its alpha channel."""
-        self._keyframes, self._opacity, self.alone = keyframes, opacity, alone
+        self._keyframes = keyframes
+        self._opacity = opacity
+        self.alone = alone
 
     def __call__(self, scene: Scene, /) -> None:
         height, width = size = scene.source.size
@@ -111,9 +127,11 @@ class Composite(PooledStage):
         self._tracks = effects.follow_motion
         self._reads_source = self._tracks or mask is not None or overlay is not None
         self._overlay = overlay
-        self._pixel_aspect, self._outcomes = pixel_aspect, outcomes or Outcomes()
+        self._pixel_aspect = pixel_aspect
+        self._outcomes = outcomes or Outcomes()
         self._started = False
-        self.workers, self._batch_workers = workers, batch_workers
+        self.workers = workers
+        self._batch_workers = batch_workers
         self._last_turn: Turn | None = None
         self._turns: dict[int, tuple[Turn, bool]] = {}
         self._follows_segment = False
@@ -136,20 +154,17 @@ class Composite(PooledStage):
         try:
             if waits:
                 turn.wait_for_earlier_frames()
-            motion = part.step_motion or part.motion
-            matte = part.mattes[0] if part.mattes else None
-            done = self._frame(
-                turn,
-                part.source,
-                part.result,
-                part.cut,
-                part.number,
-                motion,
-                matte,
-                part.light,
-                *part.letterboxed,
+            frame = _HostFrame(
+                source=part.source,
+                styled=part.result,
+                cut=part.cut,
+                number=part.number,
+                motion=part.step_motion or part.motion,
+                matte=part.mattes[0] if part.mattes else None,
+                light=part.light,
+                letterboxed=part.letterboxed[0] if part.letterboxed else None,
             )
-            return with_state(replace(part, result=done), self)
+            return with_state(replace(part, result=self._frame(turn, frame)), self)
         finally:
             turn.end()
 
@@ -166,7 +181,8 @@ class Composite(PooledStage):
 
     def close(self) -> None:
         """Close the files that layers have open, and forget the frames that were never composited."""
-        self._last_turn, self._turns = None, {}
+        self._last_turn = None
+        self._turns = {}
         for layer in self._masking:
             if isinstance(layer, Closeable):
                 layer.close()
@@ -183,9 +199,17 @@ class Composite(PooledStage):
 
         def composite(index: int, turn: Turn) -> Any:
             try:
-                source, styled = (clip.part(index, index + 1) for clip in (batch.source, result))
-                about = batch.cuts[index], batch.number + index, motions[index], mattes[index]
-                return self._frame(turn, source, styled, *about, lights[index], batch.letterboxed[index])
+                frame = _HostFrame(
+                    source=batch.source.part(index, index + 1),
+                    styled=result.part(index, index + 1),
+                    cut=batch.cuts[index],
+                    number=batch.number + index,
+                    motion=motions[index],
+                    matte=mattes[index],
+                    light=lights[index],
+                    letterboxed=batch.letterboxed[index],
+                )
+                return self._frame(turn, frame)
             finally:
                 turn.end()
 
@@ -193,36 +217,28 @@ class Composite(PooledStage):
         with ThreadPoolExecutor(self._batch_workers, "scenivid-worker") as pool:
             return concatenate_clips(list(pool.map(composite, range(count), turns)))
 
-    def _frame(
-        self,
-        turn: Turn,
-        source: Clip | StoredClip,
-        styled: Clip | StoredClip,
-        cut: bool,
-        number: int,
-        motion: PlaneMotion | None,
-        matte: Matte | None,
-        light: Light | None,
-        letterboxed: Letterboxed | None = None,
-    ) -> Clip | StoredClip:
+    def _frame(self, turn: Turn, frame: _HostFrame) -> Clip | StoredClip:
+        source = frame.source
+        styled = frame.styled
         if self._masking and isinstance(styled, StoredClip):  # mixing needs one colour matrix
             source = convert_format(source, None, styled.layout)
         with turn.in_order("start"):
-            cut, self._started = cut or not self._started, True
+            cut = frame.cut or not self._started
+            self._started = True
         result = Canvas.of(styled)
         scene = Scene(
             Canvas.of(source) if self._reads_source else result,
             result,
             cut=cut,
             time_s=source.pts[0],
-            number=number,
-            bars=letterboxed.bars if letterboxed else Bars(),
-            motion=None if cut else motion,
+            number=frame.number,
+            bars=frame.letterboxed.bars if frame.letterboxed else Bars(),
+            motion=None if cut else frame.motion,
             pixel_aspect=self._pixel_aspect,
             outcomes=self._outcomes,
             turn=turn,
-            matte=matte,
-            light=light,
+            matte=frame.matte,
+            light=frame.light,
         )
         _draw(scene, self._drawing, min(1.0, self._strength / _FULL_FROM))
         _draw(scene, self._textures, self._strength)
