@@ -72,7 +72,8 @@ class Plate:
         left, top, right, bottom = window_of(view, self.density)
         assert self.covers((left, top, right, bottom))
         x, y, _, _ = self.window
-        places = [view.across * self.density - left - 0.5, view.down * self.density - top - 0.5]
+        density = np.float32(self.density)
+        places = [view.across * density - np.float32(left + 0.5), view.down * density - np.float32(top + 0.5)]
         return (left - x, top - y, right - x, bottom - y), places
 
     def _cloudy_cells(self, box: Window, places: list[Plane]) -> NDArray[np.bool_]:

@@ -123,7 +123,7 @@ def _ripples(luma: Plane) -> Plane:
     detail = luma - wide_blur(luma, len(luma) * _REFLECTION.ripple_size)
     ripples: Plane = cv.blur(detail, (_REFLECTION.ripple_length_px, 1))
     limit = _REFLECTION.ripple_limit
-    return _REFLECTION.ripple_shift * len(luma) * ripples.clip(-limit, limit)
+    return np.asarray(_REFLECTION.ripple_shift * len(luma) * ripples.clip(-limit, limit))
 
 
 def _mirror(sky: Plane, water: Plane, ripples: Plane) -> Plane:

@@ -28,8 +28,10 @@ from scenivid.stages.deflicker.tensors import BLOCK, MOVING_PX
 from scenivid.stages.deflicker.weights import HistoryWeights, Mix
 from scenivid.stages.reuse.tiles import TILE_WIDTH, TileGrid, TileRegion
 
-_TILE_TOLERANCE, _BLOCK_TOLERANCE = 2.5, 8.0
-"""Tolerances for a tile and for one block of 8×8 pixels, as multiples of that for the frame."""
+_TILE_TOLERANCE = 2.5
+"""Tolerance for a tile, as a multiple of that for the frame."""
+_BLOCK_TOLERANCE = 8.0
+"""The same for one block of 8×8 pixels."""
 _RESAMPLING_ERROR = 2.7e-4
 """Squared error that one resampling causes at a gradient of 1 per pixel of c; fitted on five clips."""
 _SKIN_FACTOR = 2.6

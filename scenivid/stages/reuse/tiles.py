@@ -28,9 +28,10 @@ _SPARE_TILES = _WINDOW_WIDTH // TILE_WIDTH
 """Number of further tiles that are tried for the space that is left in the last window."""
 _MAX_COVERAGE = 0.85
 """Area of the windows, as a fraction of the frame, from which stylizing the whole frame is faster."""
-_BAND_PIXELS, _OVERLAP = 1280 * 240, 0.1
-"""Size of a band, and the fraction of the frame that bands may cover twice. At 720p, three bands are as fast
-as one call and need 70 MB less."""
+_OVERLAP = 0.1
+"""The fraction of the frame that bands may cover twice."""
+_BAND_PIXELS = 1280 * 240
+"""Size of a band. At 720p, three bands are as fast as one call and need 70 MB less."""
 _FADE = 16
 """Rows over which one band fades into the next. A hard seam would show, as it stays in place during a pan."""
 

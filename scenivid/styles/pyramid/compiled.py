@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from typing import Any
+from typing import TYPE_CHECKING
 
 import cv2
 import numpy as np
@@ -21,6 +21,9 @@ from scenivid.styles.pyramid.patches import flatten_patches
 from scenivid.styles.pyramid.shading import cel_shade
 from scenivid.styles.tiling import round_up
 
+if TYPE_CHECKING:
+    from openvino import CompiledModel, Model, Node
+
 _AVX2 = 11
 """OpenCV's CPU_AVX2, which has no name in Python."""
 
@@ -28,7 +31,7 @@ _AVX2 = 11
 class CompiledPyramid(CompiledNetwork):
     """Runs `pyramid_graph`, and renders the frame from its outputs."""
 
-    def __init__(self, model: OpenVinoStylizer, size: tuple[int, int], network: Any) -> None:
+    def __init__(self, model: OpenVinoStylizer, size: tuple[int, int], network: CompiledModel) -> None:
         super().__init__(model, size, network)
         self._lut = pack_lut(bake_lut(model.params.look))
         self._plane_luts: dict[Matrix, Array] = {}
@@ -166,7 +169,7 @@ def _render(
                 others[c, y // 2, x] += weight * (rgb[c + 1, 2 * x] + rgb[c + 1, 2 * x + 1])
 
 
-def pyramid_graph(model: OpenVinoStylizer, size: tuple[int, int]) -> Any:
+def pyramid_graph(model: OpenVinoStylizer, size: tuple[int, int]) -> Model:
     """Build `unet` as an openvino.Model for frames of `size`."""
     import openvino
     from openvino import opset13 as op
@@ -177,12 +180,12 @@ def pyramid_graph(model: OpenVinoStylizer, size: tuple[int, int]) -> Any:
     class Graph:
         relu, softsign = staticmethod(op.relu), staticmethod(op.softsign)
 
-        def convolve(self, name: str, x: Any) -> Any:
+        def convolve(self, name: str, x: Node) -> Node:
             weight, bias = (model.arrays[f"convolutions.{name}.{kind}"] for kind in ("weight", "bias"))
             stride, pad = 2 - weight.shape[2] % 2, int(name in blocks)
             return convolve(x, weight, bias, stride, pad, span=spans.get(name))
 
-        def enlarge(self, x: Any) -> Any:
+        def enlarge(self, x: Node) -> Node:
             if model.precision == "bf16" or not cv2.checkHardwareSupport(_AVX2):
                 return upsample(x)
             # With AVX2, a transposed convolution gives the same result faster. In bf16 it is far slower.

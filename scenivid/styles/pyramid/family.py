@@ -1,6 +1,9 @@
 """The network of the built-in styles, from model version 5 on."""
 
+from __future__ import annotations
+
 import copy
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -16,7 +19,7 @@ class _Graph(OpenVinoStylizer):
     params_type, graph, compiled_type = PyramidParams, pyramid_graph, CompiledPyramid
 
 
-def _network(params: Any) -> Any:
+def _network(params: Mapping[str, Any]) -> torch.nn.Module:
     from scenivid.styles.pyramid.network import Pyramid
 
     return Pyramid(PyramidParams(**params))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from importlib import import_module
-from typing import Any, ClassVar, Protocol
+from typing import ClassVar, Protocol, TypeVar
 
 from scenivid.errors import ConfigError
 from scenivid.styles.colour_lut import Array
@@ -53,7 +53,7 @@ class PyramidParams:
     line: ClassVar[bool] = True
 
     def __post_init__(self) -> None:
-        look: Any = self.look
+        look: object = self.look
         if isinstance(look, Mapping) and "lut" in look:  # as a card holds it
             object.__setattr__(self, "look", LutModule(**look))
         elif isinstance(look, Mapping):  # those of model version 5 have no `lift_light`
@@ -103,16 +103,24 @@ class PyramidParams:
         return parameter_shapes(self.layers().items())
 
 
-class Operations(Protocol):
+Features = TypeVar("Features", bound="_Summable")
+"""Feature maps: a PyTorch tensor, or a node of an OpenVINO graph."""
+
+
+class _Summable(Protocol):
+    def __add__(self: Features, other: Features, /) -> Features: ...
+
+
+class Operations(Protocol[Features]):
     """The operations that `unet` needs from an inference engine, in addition to `+` on its tensors."""
 
-    def convolve(self, name: str, x: Any) -> Any: ...
-    def enlarge(self, x: Any) -> Any: ...
-    def relu(self, x: Any) -> Any: ...
-    def softsign(self, x: Any) -> Any: ...
+    def convolve(self, name: str, x: Features) -> Features: ...
+    def enlarge(self, x: Features) -> Features: ...
+    def relu(self, x: Features) -> Features: ...
+    def softsign(self, x: Features) -> Features: ...
 
 
-def unet(ops: Operations, images: Sequence[Any]) -> tuple[Any, Any]:
+def unet(ops: Operations[Features], images: Sequence[Features]) -> tuple[Features, Features]:
     """Run the U-Net, and return its heads' outputs at half and quarter resolution; see `pyramid.network`.
 
     Args:
@@ -120,7 +128,7 @@ def unet(ops: Operations, images: Sequence[Any]) -> tuple[Any, Any]:
             one replicated pixel.
     """
 
-    def block(name: str, x: Any) -> Any:
+    def block(name: str, x: Features) -> Features:
         return x + ops.relu(ops.convolve(name, x))
 
     # Softsign makes a faint edge count nearly as much as a strong one.

@@ -11,35 +11,49 @@ much, such as eyes, wires and outlines, keep their colour.
 
 from __future__ import annotations
 
-from typing import Any
+from dataclasses import dataclass
 
-from scenivid.imaging.fields import gaussian_filter, rescale, sum_channels
+from scenivid.imaging.fields import Field, gaussian_filter, keeps_type, rescale, sum_channels
 from scenivid.imaging.pointwise import squared_gradient
 
 RADIUS = 128
 """Radius of the filter's receptive field, in full-resolution pixels."""
 _PRE_BLUR = 1.3
 """Sigma of the initial blur, in quarter-resolution pixels."""
-_BROAD, _CRISP = (1.6, 1.6, 1e-5), (0.8, 1.0, 3e-6)
-"""The parameters of `_smooth` for the quarter-resolution passes and for the half-resolution pass."""
 _TAIL = 4.4
 """Length of the colour blur's kernel, in sigmas. With such steep weights, a shorter one would look square."""
 _HALF_DISTANCE = 0.105
 """RGB distance at which a pixel moves halfway to its patch's colour; more distant ones hardly change."""
 
 
-def flatten_patches(half: Any, amount: float) -> Any:
+@dataclass(frozen=True)
+class _Pass:
+    """One pass of the filter. Sigmas are in its own pixels."""
+
+    gradient_sigma: float
+    colour_sigma: float
+    flat_threshold: float
+    """The squared gradient below which all areas count as equally smooth."""
+
+
+_BROAD = _Pass(gradient_sigma=1.6, colour_sigma=1.6, flat_threshold=1e-5)
+_CRISP = _Pass(gradient_sigma=0.8, colour_sigma=1.0, flat_threshold=3e-6)
+
+
+@keeps_type
+def flatten_patches(half: Field, amount: float) -> Field:
     """Filter the flat image at half resolution: an array or a tensor with even sides. `amount` is 0..1."""
     broad = gaussian_filter(rescale(half, 0.5), _PRE_BLUR)
     for _ in range(2):
-        broad = _smooth(broad, *_BROAD)
-    change = _smooth(rescale(broad, 2), *_CRISP) - half
+        broad = _smooth(broad, _BROAD)
+    change = _smooth(rescale(broad, 2), _CRISP) - half
     squared_distance = sum_channels(change * change) * _HALF_DISTANCE**-2
     return half + change * (amount / (1 + squared_distance * squared_distance))
 
 
-def _smooth(rgb: Any, gradient_sigma: float, colour_sigma: float, flat_threshold: float) -> Any:
-    roughness = gaussian_filter(sum_channels(squared_gradient(rgb)), gradient_sigma)
-    weight = flat_threshold / (flat_threshold + roughness)
+def _smooth(rgb: Field, how: _Pass) -> Field:
+    roughness = gaussian_filter(sum_channels(squared_gradient(rgb)), how.gradient_sigma)
+    weight = how.flat_threshold / (how.flat_threshold + roughness)
     weight = weight * weight * weight
-    return gaussian_filter(weight * rgb, colour_sigma, _TAIL) / gaussian_filter(weight, colour_sigma, _TAIL)
+    total = gaussian_filter(weight * rgb, how.colour_sigma, _TAIL)
+    return total / gaussian_filter(weight, how.colour_sigma, _TAIL)

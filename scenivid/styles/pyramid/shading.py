@@ -14,17 +14,17 @@ That last curve preserves black and white, and makes shadows more saturated rath
 
 from __future__ import annotations
 
-from typing import Any
-
 from scenivid.imaging.colour import LUMA_601
 from scenivid.imaging.fields import (
+    Field,
     average_pool,
     box_filter,
+    keeps_type,
     mix_channels,
     rescale,
     zero_border,
 )
-from scenivid.imaging.pointwise import squared_gradient
+from scenivid.imaging.pointwise import sqrt, squared_gradient
 from scenivid.imaging.tensors import array_module
 
 CELL = 16
@@ -34,8 +34,10 @@ RADIUS = 10 * CELL
 _TONES = 6
 _FLARE = 0.01
 """Offset added to luma before its square root gives lightness; it keeps noise in the blacks small."""
-_DARKEST, _BAND = 0.225, 0.15
-"""Lightness in the middle of the first band, and the width of each."""
+_DARKEST = 0.225
+"""Lightness in the middle of the first band."""
+_BAND = 0.15
+"""The range of lightness in each band."""
 _EDGE = 0.025
 """Gradient, in bands per pixel, above which the guide isn't smoothed."""
 _STEP_WIDTH = 1.7
@@ -44,27 +46,35 @@ _STEP_SOFTNESS = 0.012
 """Additional width of a step, in bands: on gentle gradients, a crisp step would move with the noise."""
 _BORDER = 0.08
 """Gradient, in bands per pixel, of an edge between objects, which would flicker if it were steepened."""
-_MAX_CHANGE, _MAX_TOWARDS_WHITE = 0.05, 0.35
-"""Limits on the change of lightness, absolute and as a fraction of the distance to white. They keep objects
-within one band distinguishable."""
-_ACCENT, _FAINT = 2.5, 0.004
-"""Thin features move less towards their surroundings, by `_ACCENT` times their contrast above `_FAINT`."""
-_LOSS_THRESHOLD, _LOSS_RANGE = 5e-4, 3.3e-4
-"""Mean loss of contrast around an edge that is tolerated, and the further loss at which shading stops."""
+_MAX_CHANGE = 0.05
+"""Limit on the change of lightness, which keeps objects within one band distinguishable."""
+_MAX_TOWARDS_WHITE = 0.35
+"""The same as a fraction of the distance to white."""
+_ACCENT = 2.5
+"""Thin features move less towards their surroundings, by this multiple of their contrast."""
+_FAINT = 0.004
+"""The part of that contrast which is taken for noise."""
+_LOSS_THRESHOLD = 5e-4
+"""Mean loss of contrast around an edge that is tolerated."""
+_LOSS_RANGE = 3.3e-4
+"""The further loss at which shading stops."""
 _FULL_INK = 0.02
 """Local outline coverage at which shading reaches its full amount."""
-_FINE, _WIDE = 3, 5
-"""Sides of box filters, in the pixels or cells that they blur."""
+_FINE = 3
+"""Side of the box filter that removes noise, in the pixels or cells that it blurs."""
+_WIDE = 5
+"""Side of the one that takes a local mean."""
 _PRIOR_WEIGHT = 1e-4
 """Weight of a band's central lightness, which becomes its tone where the band has no pixels."""
 
 
-def cel_shade(half: Any, line: Any, amount: float) -> Any:
+@keeps_type
+def cel_shade(half: Field, line: Field, amount: float) -> Field:
     """Shade the flat image at half resolution: an array or a tensor whose sides are multiples of 8.
 
     `line` is the line field at the same resolution, with one channel, and `amount` is 0..1.
     """
-    light = array_module(half).sqrt(_luma_with_flare(half).clip(_FLARE))
+    light = sqrt(_luma_with_flare(half).clip(_FLARE, None))
     smooth = _tent_filter(light, _FINE)
     contrast = smooth - light
     guide = light + _smoothing_weight(smooth) * contrast
@@ -82,7 +92,7 @@ def cel_shade(half: Any, line: Any, amount: float) -> Any:
     return half + headroom * (change * (2 * light + change) * rescale(weight, 4) / _luma_with_flare(headroom))
 
 
-def _edge_loss(light: Any, change: Any) -> Any:
+def _edge_loss(light: Field, change: Field) -> Field:
     """How much a change of lightness erases nearby edges, 0..1. Quarter resolution in, eighth out.
 
     Edges, unlike smooth gradients, differ from their local mean; one is lost if under half of that remains.
@@ -93,9 +103,10 @@ def _edge_loss(light: Any, change: Any) -> Any:
     return (_tent_filter(average_pool(lost, 2), _FINE) / _LOSS_RANGE).clip(0, 1)
 
 
-def _tones(light: Any, steepness: Any) -> list[Any]:
+def _tones(light: Field, steepness: Field) -> list[Field]:
     """Build the bilateral grid, a map per band, at quarter resolution. Edge pixels have little weight."""
-    position, tones = _soft_quantise(_band_position(light), steepness), []
+    position = _soft_quantise(_band_position(light), steepness)
+    tones = []
     for tone in range(_TONES):
         weight = (1 - abs(position - tone)).clip(0, 1) * steepness
         total, mass = (
@@ -105,46 +116,47 @@ def _tones(light: Any, steepness: Any) -> list[Any]:
     return tones
 
 
-def _steepness(gradient: Any) -> Any:
+def _steepness(gradient: Field) -> Field:
     """The factor by which a step between tones is steeper than the gradient that it replaces."""
     border = gradient * (1 / _BORDER)
     return 1 / (_STEP_SOFTNESS + _STEP_WIDTH * gradient + border * border * border).clip(0, 1)
 
 
-def _smoothing_weight(smooth: Any) -> Any:
+def _smoothing_weight(smooth: Field) -> Field:
     """Weight of the smoothed lightness in the guide; low near edges, where it would add a second contour."""
     edge = (2 * _BAND * _EDGE) ** 2  # in lightness per half-resolution pixel
     return edge / (edge + squared_gradient(smooth))
 
 
-def _band_position(light: Any) -> Any:
+def _band_position(light: Field) -> Field:
     """Convert lightness to a fractional band index."""
     return ((light - _DARKEST) * (1 / _BAND)).clip(0, _TONES - 1)
 
 
-def _soft_quantise(position: Any, steepness: Any) -> Any:
-    middle = array_module(position).floor(position) + 0.5
+def _soft_quantise(position: Field, steepness: Field) -> Field:
+    middle: Field = array_module(position).floor(position) + 0.5
     return middle + ((position - middle) * steepness).clip(-0.5, 0.5)
 
 
-def _limited_change(light: Any, contrast: Any, tone: Any) -> Any:
+def _limited_change(light: Field, contrast: Field, tone: Field) -> Field:
     """The change from `light` towards `tone`, within limits. `contrast` is the local mean minus `light`."""
     xp = array_module(light)  # NumPy's `clip` is slow with array bounds
     limit = (_MAX_TOWARDS_WHITE * (1 - light)).clip(0, _MAX_CHANGE)
     accent = _ACCENT * contrast
     allowance = limit + _ACCENT * _FAINT
     up, down = (xp.minimum(limit, value.clip(0, 1)) for value in (allowance - accent, allowance + accent))
-    return xp.maximum(xp.minimum(tone - light, up), -down)
+    change: Field = xp.maximum(xp.minimum(tone - light, up), -down)
+    return change
 
 
-def _luma_with_flare(rgb: Any) -> Any:
+def _luma_with_flare(rgb: Field) -> Field:
     return mix_channels(rgb, LUMA_601, _FLARE)
 
 
-def _gradient(light: Any) -> Any:
+def _gradient(light: Field) -> Field:
     """Gradient magnitude of half-resolution lightness, in bands per full-resolution pixel."""
-    return array_module(light).sqrt(squared_gradient(light)) * (0.5 / _BAND)
+    return sqrt(squared_gradient(light)) * (0.5 / _BAND)
 
 
-def _tent_filter(x: Any, side: int) -> Any:
+def _tent_filter(x: Field, side: int) -> Field:
     return box_filter(box_filter(x, side), side)
