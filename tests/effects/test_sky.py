@@ -16,13 +16,14 @@ from scenivid.effects import layers
 from scenivid.effects.light import Glow
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.arrangements import ARRANGEMENTS
-from scenivid.effects.sky.clouds import Cloud, paint_cloud
+from scenivid.effects.sky.clouds import Cloud
 from scenivid.effects.sky.daylight import hour_of
 from scenivid.effects.sky.layer import NO_SKY, Sky
 from scenivid.effects.sky.layout import KINDS, SkyLayout, clouds_in, compose
 from scenivid.effects.sky.painted import PaintedSky, _drift
 from scenivid.effects.sky.palettes import HOURS, PALETTES
 from scenivid.effects.sky.pose import Pose
+from scenivid.effects.sky.sprites import paint_cloud
 from scenivid.effects.sky.view import SkyView
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.errors import InputError

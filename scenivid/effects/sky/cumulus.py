@@ -6,20 +6,17 @@ All values are artwork. Lengths are in cloud widths, and a `Range` holds the end
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 import cv2
 import numpy as np
 
+from scenivid.effects.sky.clouds import Cloud
 from scenivid.effects.sky.noise import Noise, NoiseField
 from scenivid.effects.sky.puffs import grow_lobes, grow_puffs, place_lobes
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.machine.kernels import kernel, lerp
-
-if TYPE_CHECKING:
-    from scenivid.effects.sky.clouds import Cloud
 
 
 @dataclass(frozen=True)

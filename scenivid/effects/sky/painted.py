@@ -10,10 +10,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.effects.canvas import Canvas
-from scenivid.effects.sky.clouds import Cloud, paint_cloud
+from scenivid.effects.sky.clouds import Cloud
 from scenivid.effects.sky.layout import SkyLayout, clouds_in
 from scenivid.effects.sky.palettes import HOURS, SkyPalette, match_mood, palette_at, sample_ramp
 from scenivid.effects.sky.plates import TILE, Plate, Window, window_of
+from scenivid.effects.sky.sprites import paint_cloud
 from scenivid.effects.sky.stars import paint_stars, twinkle
 from scenivid.effects.sky.view import SkyView
 from scenivid.imaging.planes import Plane, cv

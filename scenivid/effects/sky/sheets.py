@@ -7,21 +7,18 @@ lies where its density is above 0, and a `Range` holds the ends of a smoothstep 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING
 
 import cv2
 import numpy as np
 from numpy.random import Generator
 
+from scenivid.effects.sky.clouds import Cloud
 from scenivid.effects.sky.noise import Noise, NoiseField
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.resampling import resize
 from scenivid.machine.kernels import lerp
-
-if TYPE_CHECKING:
-    from scenivid.effects.sky.clouds import Cloud
 
 Size = tuple[int, int]
 
