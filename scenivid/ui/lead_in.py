@@ -31,7 +31,7 @@ _CHECKPOINTS_PER_KEY = 16
 """Those of one source and its settings. They are spread evenly, so that scrubbing back repeats little."""
 _CUT_SEARCH_S = 2.5
 """Seconds that are searched for a cut at a time, backwards. A shorter lead-in needs no search. It divides the
-timeline's `CUT_CHUNK_S`, so that what the timeline has searched isn't decoded again."""
+five seconds that the timeline searches at a time, so that those frames aren't decoded again."""
 
 
 @dataclass(frozen=True, eq=False)
