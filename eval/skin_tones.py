@@ -49,12 +49,15 @@ class Portrait:
     cheeks: NDArray[np.bool_]
     eyes: NDArray[np.bool_]
     """The darkest quarter of the pixels around the centres of the eyes."""
+    face: NDArray[np.bool_]
+    """A disc around the nose. Flat paint removes the cheeks' own shading, but should keep this median."""
 
     def measure(self, pixels: Pixels) -> Values:
-        """L*, chroma and hue in degrees of the cheeks, and L* of the eyes, in a version of the image."""
+        """L*, chroma and hue in degrees of the cheeks, and L* of the eyes and of the face, in `pixels`."""
         lab = _lab(pixels)
         light, a, b = lab[self.cheeks].mean(0)
-        return np.array([light, np.hypot(a, b), np.degrees(np.arctan2(b, a)), lab[self.eyes, 0].mean()])
+        cheeks = light, np.hypot(a, b), np.degrees(np.arctan2(b, a))
+        return np.array([*cheeks, lab[self.eyes, 0].mean(), np.median(lab[self.face, 0])])
 
 
 def find_portrait(detector: cv2.dnn.Net, pixels: Pixels) -> Portrait | None:
@@ -78,19 +81,22 @@ def find_portrait(detector: cv2.dnn.Net, pixels: Pixels) -> Portrait | None:
     down = 0.55 * (mouth - (left + right) / 2)
     eyes, light = discs(0.09, right, left), _lab(pixels)[..., 0]
     eyes &= light <= np.quantile(light[eyes], 0.25)
-    return Portrait(pixels, discs(0.13, right + down, left + down), eyes)
+    return Portrait(
+        pixels, discs(0.13, right + down, left + down), eyes, discs(0.7, (left + right) / 2 + down)
+    )
 
 
 def report(style: str, before: Values, after: Values) -> bool:
-    """Print a row for each group of `Portrait.measure` results, [N, 4]; return whether all are acceptable."""
+    """Print a row for each group of `Portrait.measure` results, [N, 5]; return whether all are acceptable."""
     acceptable = True
     for number, group in enumerate(np.array_split(np.argsort(before[:, 0]), GROUPS), 1):
         old, new = before[group], after[group]
         coloured = old[:, 1] >= _GREY
         light = np.abs(new[:, 0] - old[:, 0])
         hue = np.abs((new[:, 2] - old[:, 2] + 180) % 360 - 180)[coloured] if coloured.any() else np.zeros(1)
+        face = np.abs(new[:, 4] - old[:, 4])
         means = [f"{a:.0f} → {b:.0f}" for a, b in zip(old.mean(0), new.mean(0), strict=True)]
-        changes = [f"{change.mean():.1f} ({change.max():.1f})" for change in (light, hue)]
+        changes = [f"{change.mean():.1f} ({change.max():.1f})" for change in (light, hue, face)]
         print("|", " | ".join([style, str(number), means[0], *changes, means[1], means[3]]), "|", flush=True)
         acceptable &= bool(max(light.mean(), hue.mean()) <= TOLERANCE)
     return acceptable
@@ -140,8 +146,8 @@ def main() -> int:
         parser.error(f"found {len(portraits)} faces in {args.portraits}; at least {GROUPS} are needed")
     print(f"Faces found in {len(portraits)} of {len(images)} images. Group 1 is the darkest.\n")
     print(
-        "| style | group | L* | ΔL*: mean (max) | Δhue: mean (max) | chroma | L* of eyes |\n"
-        + "|---" * 7
+        "| style | group | L* | ΔL*: mean (max) | Δhue: mean (max) | ΔL* of face | chroma | L* of eyes |\n"
+        + "|---" * 8
         + "|"
     )
     before, results = np.array([one.measure(one.pixels) for one in portraits]), []

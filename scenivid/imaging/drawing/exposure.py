@@ -51,8 +51,10 @@ _PORTRAIT = (0.04, 0.1)
 _SURELY_SKIN = (0.7, 0.95)
 _ENOUGH_SKIN = (0.003, 0.008)
 """The matte's level over which skin is metered, and the share of the frame over which the result counts."""
-_DIM_SHEEN = (0.5, 0.41)
-"""Corrected level of the skin's highlights over which it comes to be in the shade."""
+_BRIGHTEST_SKIN = 0.72
+"""The level to which the gain may raise the red of the skin's highlights. Warm light has no whites."""
+_DIM_SHEEN = (0.52, 0.41)
+"""Level of the skin's highlights, with half of the gain in stops, over which it comes to be in the shade."""
 _NO_SHEEN = (1.24, 1.13)
 """Those highlights divided by the skin's mean, likewise. Reflections don't depend on pigment, so dark skin in
 good light has far higher ratios."""
@@ -175,6 +177,9 @@ def meter(rgb: Field, skin: Field | None = None) -> Reading:
         gain = _WHITES_WITHOUT_MATTE / whites
     else:
         gain = mix(_WHITES_OF_SCENE, _WHITES_OF_PORTRAIT, rise(image_mean(skin), _PORTRAIT)) / whites
+        skin = _sure_skin(skin, luma.shape[-2:])
+        limited = minimum(gain, _BRIGHTEST_SKIN / _soft_maximum(red, skin))
+        gain = mix(gain, limited, rise(image_mean(skin), _PORTRAIT))
     gain = mix(1, clip(minimum(gain, _MAX_MEAN / mean), 1, _MAX_GAIN), correction)
 
     coolness = minimum((blue + _FLARE) / (red + _FLARE), _COOLEST)
@@ -188,7 +193,7 @@ def meter(rgb: Field, skin: Field | None = None) -> Reading:
         gain=gain,
         cooling=_MAX_COOLING * correction * rise(cast, _CAST),
         green=clip(redness / maximum(cast, _CAST[0]), *_GREEN),
-        fill=0 * gain if skin is None else _meter_skin(luma, detail, skin, gain),
+        fill=0 * gain if skin is None else _meter_fill(luma, detail, skin, gain),
         key=clip(gain * (mean + image_mean(luma * detail) / image_mean(detail)) / 2),
         daylight=rise(gain * mean, _DAYLIGHT),
         colour=rise(spread, _MONOCHROME),
@@ -203,13 +208,16 @@ def expose(rgb: Field, light: Light, amount: float) -> Field:
     return _apply_gains(tuple(split(rgb)), mix(1, light.gain, amount), balance)
 
 
-def _meter_skin(luma: Field, detail: Field, skin: Field, gain: Field) -> Field:
-    """`Light.fill`. The matte is eroded, since a bright background would pass for highlights."""
-    inside = -dilate(-rise(resize_to(skin, luma.shape[-2:]), _SURELY_SKIN), 3) + 1e-9
-    area = image_mean(inside)
-    highlights = _soft_maximum(luma, inside * detail)
-    sheen = highlights / maximum(image_mean(luma * inside) / area, _FLARE)
-    return rise(area, _ENOUGH_SKIN) * rise(gain * highlights, _DIM_SHEEN) * rise(sheen, _NO_SHEEN)
+def _sure_skin(matte: Field, size: tuple[int, ...]) -> Field:
+    """Positive weights. The matte is eroded, since a bright background would pass for highlights."""
+    return 1e-9 - dilate(-rise(resize_to(matte, size), _SURELY_SKIN), 3)
+
+
+def _meter_fill(luma: Field, detail: Field, skin: Field, gain: Field) -> Field:
+    area = image_mean(skin)
+    highlights = _soft_maximum(luma, skin * detail)
+    sheen = highlights / maximum(image_mean(luma * skin) / area, _FLARE)
+    return rise(area, _ENOUGH_SKIN) * rise(sqrt(gain) * highlights, _DIM_SHEEN) * rise(sheen, _NO_SHEEN)
 
 
 def _peak(rgb: tuple[Field, ...]) -> Field:

@@ -46,7 +46,7 @@ _SKYLIGHT = Tint(blue=0.032, red=-0.026)
 """Greys of the background, since anime has few neutral ones."""
 _BLACK = Tint(blue=0.45, red=-0.09)
 """Black, for each unit of luma that it gains."""
-_COMPLEXION = Tint(blue=-0.038, red=0.014)
+_COMPLEXION = Tint(blue=-0.034, red=0.014)
 """Skin that dull light has made grey."""
 
 # Tone and saturation.
@@ -58,9 +58,9 @@ _SUN_LIFT = 0.4
 """Further lift of the brighter parts of the background."""
 _WHITES_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.5, skin=0.0)
 """Further lift of pale clothes and fur, which are filmed grey and painted white."""
-_SKIN_LIFT = 0.42
+_SKIN_LIFT = 0.2
 """Lift of light skin. The eye judges it by its highlights, which the flat paint removes."""
-_FILL_LIGHT = 0.7
+_FILL_LIGHT = 0.8
 """Lift of skin that is in the shade; see `Light.fill`."""
 _SPARED = ByLayer(plain=0.85, background=0.3, cel=0.3)
 """Share of `_DULL_LIFT` that warm colours lose, since they may be skin that no matte has found."""
@@ -88,7 +88,7 @@ _BELOW_WHITE = (0.92, 0.45)
 """Luma over which light and shade begin to act, so that whites stay white and keep their detail."""
 _PALE = (0.48, 0.72)
 """Luma over which a grey becomes a white in shade."""
-_LIGHT_SKIN = (0.46, 0.62)
+_LIGHT_SKIN = (0.4, 0.62)
 """Luma over which `_SKIN_LIFT` begins. Dark skin has narrow highlights, and needs none."""
 _FILLED = (0.18, 0.3)
 """The same for `_FILL_LIGHT`, so that a wrong metering can't lighten the darkest skin."""

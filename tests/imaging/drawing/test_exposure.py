@@ -102,3 +102,11 @@ def test_only_skin_without_highlights_gets_fill_light(level, sheen, fill):
     image[:, 20:140, 60:180], skin[:, 20:140, 60:180] = level, 1
     image[:, 60:68, 90:150] = image[:, 100:108, 90:150] = sheen
     assert meter(image, skin).light.fill.item() == fill
+
+
+def test_a_portrait_in_bright_warm_light_is_not_brightened():
+    image = np.float32([0.8, 0.5, 0.25])[:, None, None] * np.ones((160, 240), np.float32)
+    gains = [
+        meter(level * image + 0.05, np.ones((1, 4, 4), np.float32)).light.gain.item() for level in (1, 0.5)
+    ]
+    assert gains[0] == 1 and gains[1] > 1.2
