@@ -152,7 +152,7 @@ def make_plan(
     upscaled = upscaled_size(model.card, size) if settings.paint == "auto" and small == size else None
     if upscaled is not None:
         reasons["upscaling"] = f"to {upscaled[1]}x{upscaled[0]} for the model, which works best at that size"
-    context = None if model.card.flats else model.context  # a change of exposure would outdate every tile
+    context = model.context if gains_from_tiles(model.card) else None
     obstacle = _reuse_obstacle(settings, context, small)
     requested, interval, reasons["interpolation"] = _choose_interval(
         settings, source, model, on_cpu, obstacle
@@ -267,6 +267,14 @@ def inference_size(settings: StylizeSettings, size: tuple[int, int], auto: int |
     return size_for_inference(*size, paint if isinstance(paint, int) else None if paint == "full" else auto)
 
 
+def gains_from_tiles(card: ModelCard) -> bool:
+    """Whether a model that can stylize tiles should; `eval/tile_reuse.py` measures the saving."""
+    if card.flats:  # a change of exposure would outdate every tile
+        return False
+    has_wide_margins = bool(card.params.get("shading") or card.params.get("patches"))
+    return not has_wide_margins
+
+
 def plan_reuse(
     settings: StylizeSettings, context: int | None, size: tuple[int, int], small: tuple[int, int]
 ) -> ReusePlan | None:
@@ -284,7 +292,7 @@ def _reuse_obstacle(settings: StylizeSettings, context: int | None, small: tuple
     if settings.quality not in _REUSE:
         return f"--quality is {settings.quality}"
     if context is None:
-        return "the style needs whole frames"
+        return "the style needs whole frames, or gains little from tiles"
     if settings.consistency == 0 or settings.flow not in _DIS:
         return "it needs deflickering with DIS"
     if settings.like is not None or settings.guard == "on":

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.engine.output_size import output_shape
-from scenivid.engine.plan import inference_side, inference_size, plan_reuse
+from scenivid.engine.plan import gains_from_tiles, inference_side, inference_size, plan_reuse
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ScenividError
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
@@ -85,7 +85,8 @@ def inference_pixels(size: tuple[int, int], choices: Choices, reused: bool = Fal
     side = inference_side(settings, (card and card.paint) or DEFAULT_INFERENCE_SIZE, flats)
     small = inference_size(settings, size, side)
     larger = upscaled_size(card, size) if card and choices.paint == "auto" and small == size else None
-    context = MULTIPLE if reused and card and card.architecture == "pyramid" and not flats else None
+    has_tiles = card and card.architecture == "pyramid" and gains_from_tiles(card)
+    context = MULTIPLE if reused and has_tiles else None
     return round(prod(larger or small) * (_REUSE_COST if plan_reuse(settings, context, size, small) else 1))
 
 

@@ -5,13 +5,15 @@ from dataclasses import replace
 import cv2
 import numpy as np
 import pytest
-from shots_clip import check_ways, make_film
+from shots_clip import Stop, check_ways, make_film
 
-from scenivid.engine import StylizeSettings, session
+from scenivid import stylize
+from scenivid.engine import StylizeSettings, plan, session
 from scenivid.engine.build import Request, build
 from scenivid.engine.stream import frames
 from scenivid.errors import InputError
 from scenivid.imaging.planes import Planes
+from scenivid.stages.reuse.stages import DeflickerTiles
 from scenivid.stages.reuse.tiles import TILE_WIDTH, TileGrid
 from scenivid.stages.shots import SegmentLengths
 from scenivid.styles.card import ModelCard
@@ -119,7 +121,8 @@ def test_a_still_shot_is_stylized_once_and_a_small_change_at_once():
 
 
 @pytest.mark.parametrize("style", ["aozora", "cel"])
-def test_a_pan_stays_within_40_db_of_the_best_quality(style):
+def test_a_pan_stays_within_40_db_of_the_best_quality(style, monkeypatch):
+    monkeypatch.setattr(plan, "gains_from_tiles", lambda *_: True)
     source = shot(8, pan_px=2.4)
     made, best = (stylized(source, replace(one, style=style)) for one in (STANDARD, BEST))
     assert np.array_equal(made[0], best[0]) and 40 < psnr(made[4:], best[4:]) < 70
@@ -145,7 +148,32 @@ def test_a_failed_call_stops_the_run_or_leaves_no_trace(call):
 
 def test_resumed_runs_and_workers_give_the_same_bytes(tmp_path, monkeypatch):
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
-    check_ways(make_film(tmp_path / "in.mp4", size=(640, 360), shots=4), StylizeSettings("ink", device="cpu"))
+    check_ways(make_film(tmp_path / "in.mp4", size=(640, 360), shots=4), StylizeSettings(device="cpu"))
+
+
+@pytest.mark.slow
+def test_a_run_that_an_earlier_release_began_with_tiles_continues_on_whole_frames(tmp_path, monkeypatch):
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(4, 2))
+    source = make_film(tmp_path / "in.mp4", size=(512, 480), shots=1)
+    settings = replace(STANDARD, style="cel", resume=True)
+    current_state = DeflickerTiles.state
+
+    def stop(done, expected):
+        if done == 6:
+            raise Stop
+
+    with monkeypatch.context() as earlier, pytest.raises(Stop):
+        earlier.setattr(plan, "gains_from_tiles", lambda *_: True)
+        earlier.setattr(DeflickerTiles, "state", lambda self: current_state(self)[1])
+        stylize(source, tmp_path / "resumed.mp4", settings, stop)
+    counts = []
+    report = stylize(source, tmp_path / "resumed.mp4", settings, lambda done, _: counts.append(done))
+    assert min(filter(None, counts)) >= 4 and "select" not in report.stages
+    stylize(source, tmp_path / "whole.mp4", settings)
+    resumed, whole = (
+        stylized(tmp_path / name, StylizeSettings("none")) for name in ("resumed.mp4", "whole.mp4")
+    )
+    assert psnr(resumed, whole) > 35  # both are lossy
 
 
 @pytest.mark.parametrize(
@@ -159,6 +187,9 @@ def test_resumed_runs_and_workers_give_the_same_bytes(tmp_path, monkeypatch):
         ({"key_frames": 2}, False),
         ({"guard": "on"}, False),
         ({"paint": 180}, False),
+        ({"style": "cel"}, False),
+        ({"style": "gouache"}, False),
+        ({"style": "ink", "quality": "draft"}, False),
         ({"style": "cel-4"}, False),
     ],
 )

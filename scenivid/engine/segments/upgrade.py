@@ -65,7 +65,11 @@ def upgrade_journal(values: Mapping[str, Any]) -> dict[str, Any]:
 
 def upgrade_states(states: States) -> States:
     """Convert the saved state of the stages."""
-    return tuple((CURRENT_NAMES.get(name, name), _upgrade_palette(state)) for name, state in states)
+    upgraded = {CURRENT_NAMES.get(name, name): _upgrade_palette(state) for name, state in states}
+    if "select" in upgraded and isinstance(history := upgraded.get("deflicker"), Mapping):
+        # With the selector's weights, a run that reused tiles can also continue on whole frames.
+        upgraded["deflicker"] = not history, {**upgraded["select"], **history} if history else {}
+    return tuple(upgraded.items())
 
 
 def read_recorded_fingerprint(values: Mapping[str, Any]) -> Fingerprint:

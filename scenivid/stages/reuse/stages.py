@@ -130,12 +130,15 @@ class DeflickerTiles(Stage):
         return with_state(replace(frame, planes=None, update=None, patches=(), stylized=self._output), self)
 
     def state(self) -> object:
+        """As that of `Deflicker`: whether there is no history, and its arrays."""
         if self._history is None or self._output is None:
-            return {}
-        return planes_to_state(self._history) | planes_to_state(self._output, "output ")
+            return True, {}
+        return False, planes_to_state(self._history) | planes_to_state(self._output, "output ")
 
-    def restore(self, state: State) -> None:
-        self._history, self._output = planes_from_state(state), planes_from_state(state, "output ")
+    def restore(self, state: tuple[bool, State]) -> None:
+        _, arrays = state
+        self._history = planes_from_state(arrays)
+        self._output = planes_from_state(arrays, "output ")
 
     def _blend(self, history: Planes, update: TileUpdate, patches: tuple[Planes, ...]) -> Planes:
         """Blend the patches into the warped history, in place. Returns the frame's output."""
