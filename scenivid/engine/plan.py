@@ -152,7 +152,7 @@ def make_plan(
     upscaled = upscaled_size(model.card, size) if settings.paint == "auto" and small == size else None
     if upscaled is not None:
         reasons["upscaling"] = f"to {upscaled[1]}x{upscaled[0]} for the model, which works best at that size"
-    context = model.context if gains_from_tiles(model.card) else None
+    context = model.context if gains_from_tiles(model.card, settings.quality) else None
     obstacle = _reuse_obstacle(settings, context, small)
     requested, interval, reasons["interpolation"] = _choose_interval(
         settings, source, model, on_cpu, obstacle
@@ -267,12 +267,12 @@ def inference_size(settings: StylizeSettings, size: tuple[int, int], auto: int |
     return size_for_inference(*size, paint if isinstance(paint, int) else None if paint == "full" else auto)
 
 
-def gains_from_tiles(card: ModelCard) -> bool:
+def gains_from_tiles(card: ModelCard, quality: str) -> bool:
     """Whether a model that can stylize tiles should; `eval/tile_reuse.py` measures the saving."""
     if card.flats:  # a change of exposure would outdate every tile
         return False
     has_wide_margins = bool(card.params.get("shading") or card.params.get("patches"))
-    return not has_wide_margins
+    return quality == "draft" or not has_wide_margins  # a draft tolerates more, and so needs fewer tiles
 
 
 def plan_reuse(

@@ -157,7 +157,7 @@ class Presence:
     latest_water: Plane | None = None
     """As `latest`, for water."""
     seen: Plane | None = None
-    """The image of the segmenter's last run, as RGB."""
+    """The image of the segmenter's last run, as RGB; None if a saved state lacks it."""
 
 
 def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s: float) -> Presence:

@@ -30,7 +30,7 @@ _UNCHANGED_SINCE = {
     "faces": 5,
     "only": 5,
     "onnx": 5,
-    "sky": 5,
+    "sky": 4,
     "textures": 3,
 }
 """The `DRAWING_VERSION` since which each feature has been drawn, and its state stored, as it is now."""

@@ -85,7 +85,7 @@ def _stop_in_release(folder, settings, drawing, **stored):
         ({"style": "anime"}, 5),
         ({"faces": "anime"}, 5),
         ({"only": "people"}, 5),
-        ({"sky": "day"}, 5),
+        ({"sky": "day"}, 4),
         ({"glow": 0.5}, 1),
         ({"style": "none"}, 1),
     ],
