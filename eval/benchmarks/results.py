@@ -149,15 +149,12 @@ def render(page: str, results: Results) -> str:
     """Replace the text between each <!-- generated: NAME --> and the next <!-- end -->."""
     results = completed(results)
     figures = {name: medians(rounds) for name, rounds in results.items()}
-    texts = dict.fromkeys([*SECTIONS, "conditions", "headline", "face-flicker"], UNMEASURED)
+    texts = dict.fromkeys([*SECTIONS, "conditions", "headline"], UNMEASURED)
     texts |= {name: section_table(name, one) for name, one in figures.items()}
     if results:
         texts["conditions"] = _conditions(results)
     if {"speed", "anime", "flicker"} <= figures.keys():
         texts["headline"] = _headline(figures["speed"], _group(figures["anime"])["all"], figures["flicker"])
-    if "people" in figures:
-        ratios = [row["`anime`"][0] for row in figures["people"].values()]
-        texts["face-flicker"] = f"{min(ratios):.1f} to {max(ratios):.1f} times the source's"
     return _MARKED.sub(lambda found: found[1] + texts[found[2]] + found[3], page)
 
 
