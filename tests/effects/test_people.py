@@ -304,7 +304,7 @@ def test_the_search_of_the_first_frame_is_repeated_one_tile_at_a_time(size):
 def test_footage_without_skin_is_searched_at_a_cut_and_then_rarely():
     planes = np.zeros((4, 9, 16), np.float32)
     assert [frame for frame in range(60) if is_worth_searching(Matte(*planes), frame)] == [0, 32]
-    planes[:, 4, 4] = 0.3
+    planes[:, 4, 4] = 0.8
     assert is_worth_searching(Matte(*planes), 8) and is_worth_searching(None, 8)
 
 

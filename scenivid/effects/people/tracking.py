@@ -36,7 +36,6 @@ _MEMORY = 40  # frames for which an unseen track is kept, so that its face comes
 _PRECISE_UNITS = (40, 48)
 """The `Face.unit` below which the precise models are dropped, and above which they run."""
 _PRECISE_UNITS_LARGEST = (16, 19)  # the same for the largest face, which is worth more time
-_FINE_UNITS = (26, 31)  # the same for the fine grid, which a smaller face has too few pixels for
 _SURE_DETECTION = 0.68  # the score from which a track begins without a mesh
 _PULL = 0.25  # the share of its distance to a detection that a track without a mesh covers in a frame
 
@@ -73,8 +72,6 @@ class FaceTrack:
     """Frames since either the mesh model or a detector found the face."""
     precise: Fader = Fader()
     """The weight of the models that follow eyelids and irises."""
-    large: Fader = Fader()
-    """Whether the face has enough pixels for the fine grid."""
     is_precise: bool = False
     """As in the last `Placement`. The rough mesh is then skipped."""
     slip: Array | None = None
@@ -118,7 +115,7 @@ class FaceTrack:
     @property
     def grid(self) -> HeadGrid:
         """The resolution at which the head is measured."""
-        return FINE_GRID if self.precise.on and self.large.on else COARSE_GRID
+        return FINE_GRID if self.precise.on else COARSE_GRID
 
 
 @dataclass(frozen=True, eq=False)
@@ -149,15 +146,14 @@ class Tracker:
 
     def _begin(self, detection: Detection, number: int, is_largest: bool) -> FaceTrack | None:
         precise = Fader().follow(_needs_precision(detection.unit, is_largest), 1.0)
-        large = Fader().follow(ramp(detection.unit, *_FINE_UNITS), 1.0)
         placed = place(self.models, self.source, detection.view)
         if placed.presence > LOST:
             # Once more, as the next frame will see it, or a still face would twitch.
             placed = place(self.models, self.source, mesh_view(placed.face), precise.level)
         if placed.presence > FOUND:
-            return FaceTrack(number, placed.face, placed.presence, precise=precise, large=large)
+            return FaceTrack(number, placed.face, placed.presence, precise=precise)
         if detection.score > _SURE_DETECTION:
-            return FaceTrack(number, _pull(placed.face, detection, 1.0), precise=precise, large=large)
+            return FaceTrack(number, _pull(placed.face, detection, 1.0), precise=precise)
         return None
 
     def _move(self, track: FaceTrack, detections: list[Detection], is_largest: bool) -> FaceTrack:
@@ -184,7 +180,6 @@ class Tracker:
             slip=None,
             settling=max(track.settling - 1, 0) if still else _SETTLING,
             precise=track.precise.follow(_needs_precision(track.face.unit, is_largest), self.step),
-            large=track.large.follow(ramp(track.face.unit, *_FINE_UNITS), 1.0),
         )
         if is_steady and self._may_coast(track, detections):
             face = shifted
