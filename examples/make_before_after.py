@@ -7,26 +7,49 @@ from __future__ import annotations
 
 import math
 import sys
+from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
-from make_demo_clip import DEMO, SHOT_FRAMES, read_frames
-from PIL import Image, ImageDraw, ImageOps
-
-SIDE, GAP, SHOTS = 330, 8, 3
-"""Side and spacing of the square tiles in pixels, and their number."""
-MAX_BYTES = 1_500_000
+from make_demo_clip import ASTRONAUT, DEMO, DOG, LAKE, SHOT_FRAMES, read_frames
+from PIL import Image, ImageDraw
 
 
-def wipe(source: np.ndarray, result: np.ndarray, progress: float) -> Image.Image:
-    """A tile that shows the source at a `progress` of 0, and the result from 1 on."""
+@dataclass(frozen=True)
+class Panel:
+    """Where the animation shows a shot, in pixels."""
+
+    shot: int
+    crop: tuple[int, int, int, int]
+    position: tuple[int, int]
+    size: tuple[int, int]
+
+
+CANVAS = 1006, 438
+PANELS = (
+    Panel(LAKE, crop=(40, 0, 928, 540), position=(0, 0), size=(720, 438)),
+    Panel(ASTRONAUT, crop=(125, 10, 720, 470), position=(728, 0), size=(278, 215)),
+    Panel(DOG, crop=(120, 10, 740, 490), position=(728, 223), size=(278, 215)),
+)
+FRAME_STEP = 2
+FRAME_MS = 83
+RESULT_HOLD_MS = 1600
+SOURCE_HOLD_MS = 700
+WIPE_FRAMES = 18
+"""The rest of each shot shows the whole result in motion."""
+MAX_BYTES = 1_300_000
+
+
+def wipe(panel: Panel, pair: tuple[np.ndarray, np.ndarray], progress: float) -> Image.Image:
+    """A panel that shows the pair's source at a `progress` of 0, and its result from 1 on."""
     before, after = (
-        ImageOps.fit(Image.fromarray(one), (SIDE, SIDE), centering=(0.45, 0)) for one in (source, result)
+        Image.fromarray(one).resize(panel.size, Image.Resampling.LANCZOS, panel.crop) for one in pair
     )
-    x = round(SIDE * (1 + math.cos(math.pi * min(1, progress))) / 2)
-    after.paste(before.crop((0, 0, x, SIDE)))
-    if 0 < x < SIDE:
-        ImageDraw.Draw(after).line([(x, 0), (x, SIDE)], "white", 2)
+    width, height = panel.size
+    x = round(width * (1 + math.cos(math.pi * min(1, progress))) / 2)
+    after.paste(before.crop((0, 0, x, height)))
+    if 0 < x < width:
+        ImageDraw.Draw(after).line([(x, 0), (x, height)], "white", 2)
     return after
 
 
@@ -34,15 +57,18 @@ def main(folder: Path) -> None:
     """Write before-after.webp, a loop at the best quality that fits `MAX_BYTES`."""
     pairs = list(zip(read_frames(DEMO, "none"), read_frames(DEMO, "anime"), strict=True))
     animation = []
-    for index in range(0, SHOT_FRAMES, 2):
-        animation.append(row := Image.new("RGB", (SHOTS * (SIDE + GAP) - GAP, SIDE), "white"))
-        for shot, pair in enumerate(pairs[index::SHOT_FRAMES]):
-            row.paste(wipe(*pair, 1.25 * index / SHOT_FRAMES), (shot * (SIDE + GAP), 0))
+    for index in range(0, SHOT_FRAMES, FRAME_STEP):
+        canvas = Image.new("RGB", CANVAS, "white")
+        for panel in PANELS:
+            pair = pairs[panel.shot * SHOT_FRAMES + index]
+            canvas.paste(wipe(panel, pair, index / WIPE_FRAMES), panel.position)
+        animation.append(canvas)
     animation.reverse()  # viewers without animation show the first frame
-    times = [1600, *[83] * (len(animation) - 2), 700, *[83] * (len(animation) - 2)]
+    moving = [FRAME_MS] * (len(animation) - 2)
+    times = [RESULT_HOLD_MS, *moving, SOURCE_HOLD_MS, *moving]
     first, *rest = animation + animation[-2:0:-1]
     output = folder / "before-after.webp"
-    for quality in range(80, 0, -10):
+    for quality in range(85, 0, -5):
         first.save(output, save_all=True, append_images=rest, duration=times, loop=0, quality=quality)
         if output.stat().st_size <= MAX_BYTES:
             return

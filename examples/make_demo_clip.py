@@ -1,13 +1,18 @@
-"""Make examples/demo.mp4, with a person, an object and a scene: python examples/make_demo_clip.py FOLDER
+"""Make examples/demo.mp4: python examples/make_demo_clip.py LAKE ASTRONAUT DOG
 
-FOLDER is `skimage/data` of scikit-image. A virtual camera films two of its photographs, and the third shot is
-from examples/clip.mp4.
+LAKE       images/land/myrabella8@2x.jpg of the Debian package endless-sky-high-dpi
+ASTRONAUT  skimage/data/astronaut.png of scikit-image
+DOG        original-files/movie1/VID_20191220_170832.mp4 of the Debian package forensics-samples-files
+
+A virtual camera zooms into the two photographs. The dog is hand-held footage.
 """
 
 from __future__ import annotations
 
 import sys
 from collections.abc import Iterable, Iterator
+from dataclasses import replace
+from fractions import Fraction
 from itertools import islice
 from pathlib import Path
 
@@ -19,9 +24,13 @@ from PIL import Image, ImageOps
 from scenivid import StylizeSettings, frames
 
 DEMO = Path(__file__).resolve().with_name("demo.mp4")
-SIZE, RATE, SHOT_FRAMES = (960, 540), 24, 30
+SIZE = 960, 540
+RATE = 24
+SHOT_FRAMES = 24
+LAKE, ASTRONAUT, DOG = SHOTS = range(3)
 CREDIT = (
-    "Adapted from photographs by NASA (public domain), Rachel Michetti (CC0) and Chris Pickel (sfiera.net). "
+    "Adapted from photographs by Myrabella (Wikimedia Commons, CC-BY-SA-3.0) and NASA (public domain), "
+    "and a video by Joao Eriberto Mota Filho (CC-BY-SA-4.0). "
     "Licence: CC-BY-SA-4.0, https://creativecommons.org/licenses/by-sa/4.0/"
 )
 
@@ -40,6 +49,13 @@ def read_frames(clip: Path, style: str) -> Iterator[np.ndarray]:
         yield cv2.resize(frame.pixels, SIZE, interpolation=cv2.INTER_AREA)
 
 
+def first_frame(shot: int, settings: StylizeSettings) -> Image.Image:
+    """The first frame of one of the demo clip's `SHOTS` under `settings`."""
+    excerpt = replace(settings, start=Fraction(shot * SHOT_FRAMES, RATE), duration=Fraction(1, RATE))
+    (frame,) = frames(DEMO, excerpt)
+    return Image.fromarray(frame.pixels)
+
+
 def write_video(images: Iterable[np.ndarray], path: Path, size: tuple[int, int], crf: int) -> None:
     """Encode RGB frames as H.264 with the credit."""
     with av.open(str(path), "w", options={"movflags": "+faststart"}) as file:
@@ -54,11 +70,11 @@ def write_video(images: Iterable[np.ndarray], path: Path, size: tuple[int, int],
         file.mux(stream.encode())
 
 
-def main(folder: Path) -> None:
+def main(lake: Path, astronaut: Path, dog: Path) -> None:
     """Write the three shots."""
-    scene = islice(read_frames(DEMO.with_name("clip.mp4"), "none"), SHOT_FRAMES)
-    write_video([*push_in(folder / "astronaut.png"), *push_in(folder / "coffee.png"), *scene], DEMO, SIZE, 21)
+    footage = islice(read_frames(dog, "none"), SHOT_FRAMES)
+    write_video([*push_in(lake), *push_in(astronaut), *footage], DEMO, SIZE, 21)
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]))
+    main(*map(Path, sys.argv[1:]))

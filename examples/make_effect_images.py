@@ -1,9 +1,11 @@
 """Make the manual's images of faces, water, `--only` and people in motion.
 
-    python examples/make_effect_images.py docs --lake LAKE.jpg --walkers vtest.avi --portraits A.jpg B.jpg
+    python examples/make_effect_images.py docs --lake LAKE.jpg --portraits A.jpg B.jpg
+    python examples/make_effect_images.py docs --walkers vtest.avi --talker movie-hello.mp4
 
-The manual's lake is summer_1am of KDE's plasma-workspace-wallpapers, and vtest.avi is one of OpenCV's
-samples. An image whose input is not given stays as it is.
+The manual's lake is summer_1am of KDE's plasma-workspace-wallpapers, vtest.avi is one of OpenCV's
+samples, and movie-hello.mp4 is in the Debian package forensics-samples-files.
+An image whose input is not given stays as it is.
 """
 
 from __future__ import annotations
@@ -13,8 +15,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
-from make_demo_clip import DEMO
+import numpy as np
+from make_demo_clip import ASTRONAUT, first_frame, write_video
 from make_images import save
 from PIL import Image
 
@@ -22,9 +26,18 @@ from scenivid import StylizeSettings, frames
 from scenivid.engine.sheet import contact_sheet
 
 SOURCE, ANIME = StylizeSettings(style="none"), StylizeSettings(style="anime")
-WALK_START, WALK_SECONDS, WALK_FRAME_MS = Fraction(53), Fraction(2), 100
-"""The excerpt of vtest.avi in which people come closest, and that file's frame duration."""
+WALK_START = Fraction(53)
+"""The second of vtest.avi at which people come closest."""
 WALK_CROP = (200, 136, 768, 576)
+TALK_START = Fraction(1, 2)
+TALK_CROP = (122, 88, 300, 266)
+"""The speaker in the webcam inset of movie-hello.mp4."""
+TALK_SIZE = 540, 540
+TALK_STEP = 3
+"""Reduces its 30 fps to the rate of the animations."""
+FRAME_MS = 100
+EXCERPT_SECONDS = Fraction(2)
+ANIMATION_QUALITY = 65
 
 
 def render(source: Path, settings: StylizeSettings) -> list[Image.Image]:
@@ -47,21 +60,41 @@ def water(lake: Path, pictures: Path) -> None:
 
 
 def only(pictures: Path) -> None:
-    """The demo clip's first frame with either part stylized."""
-    first = replace(ANIME, duration=Fraction(1, 100))
+    """The demo clip's astronaut with either part stylized."""
     parts = ("people", "background")
-    shown = [(f"--only {part}", render(DEMO, replace(first, only=part))[0]) for part in parts]
+    shown = [(f"--only {part}", first_frame(ASTRONAUT, replace(ANIME, only=part))) for part in parts]
     save(contact_sheet(shown, 720, len(shown)), pictures / "only.jpg")
 
 
-def motion(walkers: Path, pictures: Path) -> None:
-    """An animation of the source beside `anime`."""
-    excerpts = [replace(one, start=WALK_START, duration=WALK_SECONDS) for one in (SOURCE, ANIME)]
+def walking(walkers: Path, pictures: Path) -> None:
+    """Distant people in motion."""
+    excerpts = [replace(one, start=WALK_START, duration=EXCERPT_SECONDS) for one in (SOURCE, ANIME)]
+    source, result = ([frame.crop(WALK_CROP) for frame in render(walkers, one)] for one in excerpts)
+    save_comparison(source, result, 480, pictures / "walking.webp")
+
+
+def talking(talker: Path, pictures: Path) -> None:
+    """A talking head, which is cut out and enlarged before it is stylized."""
+    excerpt = render(talker, replace(SOURCE, start=TALK_START, duration=EXCERPT_SECONDS))
+    source = [frame.resize(TALK_SIZE, Image.Resampling.LANCZOS, TALK_CROP) for frame in excerpt]
+    with TemporaryDirectory() as scratch:
+        inset = Path(scratch) / "inset.mp4"
+        write_video(map(np.asarray, source), inset, TALK_SIZE, crf=14)
+        result = render(inset, ANIME)
+    save_comparison(source[::TALK_STEP], result[::TALK_STEP], 300, pictures / "talking.webp")
+
+
+def save_comparison(
+    source: Sequence[Image.Image], result: Sequence[Image.Image], width: int, output: Path
+) -> None:
+    """Write an animation of the source beside `anime`, each `width` pixels wide."""
     first, *rest = (
-        contact_sheet([("source", before.crop(WALK_CROP)), ("--style anime", after.crop(WALK_CROP))], 480, 2)
-        for before, after in zip(*(render(walkers, one) for one in excerpts), strict=True)
+        contact_sheet([("source", before), ("--style anime", after)], width, 2)
+        for before, after in zip(source, result, strict=True)
     )
-    first.save(pictures / "walking.webp", save_all=True, append_images=rest, duration=WALK_FRAME_MS, loop=0)
+    first.save(
+        output, save_all=True, append_images=rest, duration=FRAME_MS, loop=0, quality=ANIMATION_QUALITY
+    )
 
 
 def main() -> None:
@@ -71,11 +104,13 @@ def main() -> None:
     parser.add_argument("--portraits", type=Path, nargs="+", help="square portraits")
     parser.add_argument("--lake", type=Path, help="a photograph of calm water under a sky")
     parser.add_argument("--walkers", type=Path, help="OpenCV's vtest.avi")
+    parser.add_argument("--talker", type=Path, help="movie-hello.mp4 of forensics-samples")
     args = parser.parse_args()
     pictures = args.docs / "pictures"
     pictures.mkdir(parents=True, exist_ok=True)
     only(pictures)
-    for make, source in ((faces, args.portraits), (water, args.lake), (motion, args.walkers)):
+    inputs = {faces: args.portraits, water: args.lake, walking: args.walkers, talking: args.talker}
+    for make, source in inputs.items():
         if source:
             make(source, pictures)
 

@@ -16,7 +16,7 @@ from typing import Any
 
 import numpy as np
 from deflicker_any_model import FlickeringModel
-from make_demo_clip import DEMO, RATE, SHOT_FRAMES
+from make_demo_clip import SHOTS, first_frame
 from PIL import Image, ImageDraw
 
 from scenivid import StylizeSettings, stylize
@@ -29,7 +29,7 @@ TEXTURED = ("manga", "watercolor", "retro")
 MOVING = StylizeSettings(style="aozora", duration=Fraction(3, 2))
 DETAIL = 400, 300
 """Width and height of the part of an image that is shown, at 100 %."""
-STRIP_CROPS = (200, 0, 640, 540), (250, 0, 690, 540), (380, 0, 820, 540)
+STRIP_CROPS = (340, 0, 780, 540), (200, 0, 640, 540), (195, 0, 635, 540)
 """The box that the strip shows of each shot of the demo clip."""
 
 
@@ -40,20 +40,19 @@ def main() -> None:
     pictures.mkdir(parents=True, exist_ok=True)
     with TemporaryDirectory() as scratch:
         work_dir = Path(scratch)
-        strip(work_dir, pictures)
+        strip(pictures)
         stills(clip, more, work_dir, pictures)
         skies(clip, work_dir, pictures)
         keyframe(clip, work_dir, pictures)
         flicker(clip, work_dir, pictures)
 
 
-def strip(work_dir: Path, pictures: Path) -> None:
+def strip(pictures: Path) -> None:
     """The first frame of each shot of the demo clip, in each style without textures."""
     shown = []
-    for shot, box in enumerate(STRIP_CROPS):
-        first = StylizeSettings(start=Fraction(shot * SHOT_FRAMES, RATE), duration=Fraction(1, 100))
+    for shot, box in zip(SHOTS, STRIP_CROPS, strict=True):
         for style in SHOWN:
-            image = frames(DEMO, work_dir / f"{style}-{shot}", replace(first, style=style))[0]
+            image = first_frame(shot, StylizeSettings(style=style))
             shown.append(("source" if style == "none" else style, image.crop(box)))
     save(contact_sheet(shown, 330, len(SHOWN)), pictures / "strip.jpg")
 
@@ -150,7 +149,7 @@ def time_slice(pictures: list[Image.Image], row: float = 0.75, stretch: int = 10
 
 def save(picture: Image.Image, output: Path) -> None:
     """Write a JPEG of moderate size."""
-    picture.save(output, quality=85, optimize=True)
+    picture.save(output, quality=80, optimize=True)
 
 
 if __name__ == "__main__":

@@ -19,11 +19,13 @@ from servers import serving
 
 LAPTOP = 1366, 820
 TIMEOUT_MS = 600_000
+SETTLE_MS = 15_000
+"""Time for the preview and the estimate to be refined."""
 
 
 def screenshot(page: Page) -> Image.Image:
     """Capture the page once it has settled."""
-    page.wait_for_timeout(1000)
+    page.wait_for_timeout(SETTLE_MS)
     return Image.open(io.BytesIO(page.screenshot())).convert("RGB")
 
 
@@ -40,9 +42,9 @@ def main(clip: Path, out: Path) -> None:
         expect(page.locator("canvas.thumbnail:not([data-ready])")).to_have_count(0)
         expect(page.locator(".estimate")).not_to_be_empty()
         expect(page.locator(".stage .status")).to_have_count(0)
-        page.get_by_role("slider", name="Before and after").fill("35")
+        page.get_by_role("slider", name="Before and after").fill("22")
         page.locator("h1").click()  # removes the focus ring
-        screenshot(page).save(out / "window.webp", quality=85, method=6)
+        screenshot(page).save(out / "window.webp", quality=80, method=6)
 
 
 if __name__ == "__main__":
