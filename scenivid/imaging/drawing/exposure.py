@@ -53,7 +53,7 @@ _ENOUGH_SKIN = (0.003, 0.008)
 """The matte's level over which skin is metered, and the share of the frame over which the result counts."""
 _BRIGHTEST_SKIN = 0.72
 """The level to which the gain may raise the red of the skin's highlights. Warm light has no whites."""
-_DIM_SHEEN = (0.52, 0.41)
+_DIM_SHEEN = (0.5, 0.41)
 """Level of the skin's highlights, with half of the gain in stops, over which it comes to be in the shade."""
 _NO_SHEEN = (1.24, 1.13)
 """Those highlights divided by the skin's mean, likewise. Reflections don't depend on pigment, so dark skin in

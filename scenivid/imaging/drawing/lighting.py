@@ -50,7 +50,7 @@ _COMPLEXION = Tint(blue=-0.034, red=0.014)
 """Skin that dull light has made grey."""
 
 # Tone and saturation.
-_LIFT = ByLayer(plain=0.0, background=0.06, cel=0.2, skin=0.02, hair=0.1)
+_LIFT = ByLayer(plain=0.0, background=0.06, cel=0.2, skin=0.0, hair=0.1)
 """Lift of the midtones in daylight, so that cels stand out."""
 _DULL_LIFT = ByLayer(plain=0.6, background=0.6, cel=0.4, skin=0.0, hair=0.1)
 """Further lift in a dull scene."""
@@ -58,9 +58,9 @@ _SUN_LIFT = 0.4
 """Further lift of the brighter parts of the background."""
 _WHITES_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.5, skin=0.0)
 """Further lift of pale clothes and fur, which are filmed grey and painted white."""
-_SKIN_LIFT = 0.2
+_SKIN_LIFT = 0.22
 """Lift of light skin. The eye judges it by its highlights, which the flat paint removes."""
-_FILL_LIGHT = 0.8
+_FILL_LIGHT = 0.82
 """Lift of skin that is in the shade; see `Light.fill`."""
 _SPARED = ByLayer(plain=0.85, background=0.3, cel=0.3)
 """Share of `_DULL_LIFT` that warm colours lose, since they may be skin that no matte has found."""
@@ -71,7 +71,7 @@ _PALER_SKIN = 0.33
 """Relative loss of saturation for each unit of the lift of skin, which would otherwise look tanned."""
 _RICHER_SHADOW = 0.35
 """Relative gain of saturation for each unit of lightness that a shadow takes away."""
-_AMBIENT = ByLayer(plain=0.08, background=0.075, cel=0.085, skin=0.08, hair=0.075)
+_AMBIENT = ByLayer(plain=0.08, background=0.075, cel=0.085, skin=0.1, hair=0.075)
 """Luma that black gains in daylight, so that lines show on it."""
 _CURVE = 1.4
 """Gain of a lift at black. It falls towards white, where it would bleach pale patterns."""
@@ -88,7 +88,7 @@ _BELOW_WHITE = (0.92, 0.45)
 """Luma over which light and shade begin to act, so that whites stay white and keep their detail."""
 _PALE = (0.48, 0.72)
 """Luma over which a grey becomes a white in shade."""
-_LIGHT_SKIN = (0.4, 0.62)
+_LIGHT_SKIN = (0.42, 0.66)
 """Luma over which `_SKIN_LIFT` begins. Dark skin has narrow highlights, and needs none."""
 _FILLED = (0.18, 0.3)
 """The same for `_FILL_LIGHT`, so that a wrong metering can't lighten the darkest skin."""

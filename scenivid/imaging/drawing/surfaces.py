@@ -34,7 +34,7 @@ from scenivid.imaging.pointwise import (
 )
 
 # Artwork.
-_LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=5.0, skin=1.9, hair=1.5)
+_LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=5.0, skin=1.7, hair=1.5)
 """Growth of a pixel's log weight in `lit` with its lightness."""
 _FLATNESS = ByLayer(plain=1.0, background=0.9, cel=1.0)
 """The greatest `Surfaces.flatness`."""
