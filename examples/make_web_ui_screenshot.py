@@ -19,13 +19,11 @@ from servers import serving
 
 LAPTOP = 1366, 820
 TIMEOUT_MS = 600_000
-SETTLE_MS = 15_000
-"""Time for the preview and the estimate to be refined."""
 
 
 def screenshot(page: Page) -> Image.Image:
     """Capture the page once it has settled."""
-    page.wait_for_timeout(SETTLE_MS)
+    page.wait_for_timeout(1000)
     return Image.open(io.BytesIO(page.screenshot())).convert("RGB")
 
 
