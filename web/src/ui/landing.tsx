@@ -34,7 +34,7 @@ export function Landing() {
           {t("or_drop")} <FileButton class="link" {...{ webkitdirectory: true }} onFiles={files => addFiles(files.filter(isMedia))}>{t("choose_folder")}</FileButton>
         </p>
         {Slot && <Slot />}
-        <small class="quiet">{t("example_credit")} Chris Pickel (sfiera.net), <a href="https://creativecommons.org/licenses/by-sa/4.0/" rel="noreferrer">CC BY-SA 4.0</a></small>
+        <small class="quiet">{t("example_credit")} Chris Pickel (sfiera.net), Myrabella, Joao Eriberto Mota Filho, NASA, <a href="https://creativecommons.org/licenses/by-sa/4.0/" rel="noreferrer">CC BY-SA 4.0</a></small>
       </div>
     </section>
   );
