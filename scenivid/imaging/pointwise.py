@@ -21,7 +21,7 @@ from scenivid.machine.expressions import Program, Term
 from scenivid.machine.kernels import ease
 from scenivid.machine.lazy import torch
 from scenivid.machine.tensor_program import run_on_tensors
-from scenivid.machine.vector_loop import LANES, MIN_ENLARGEMENT, VectorLoop
+from scenivid.machine.vector_loop import LANES, MIN_ENLARGEMENT, VectorLoop, allocate
 
 _Formula = TypeVar("_Formula", bound=Callable[..., Any])
 Range = tuple[float, float]
@@ -165,7 +165,7 @@ class _Trace:
 
     def on_arrays(self, values: list[Any]) -> Any:
         size = values[0].shape[1:]
-        results = [np.empty((channels, *size), np.float32) for channels in self._channels]
+        results = [allocate((channels, *size)) for channels in self._channels]
         planes = [plane[None] for result in results for plane in result]
         self._loop([_for_loop(one, size) for one in values], planes)
         return with_leaves(self._tree, results)

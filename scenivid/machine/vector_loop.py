@@ -12,12 +12,15 @@ from dataclasses import dataclass
 from functools import cache
 from typing import Any
 
+import cv2
 import numpy as np
 
 from scenivid.machine.expressions import Instruction
 from scenivid.machine.kernels import generated_kernel
 
-LANES = 8
+_AVX512 = 256
+"""OpenCV's CPU_AVX512_SKX, which has no name in Python."""
+LANES = 16 if cv2.checkHardwareSupport(_AVX512) else 8
 """Values in a vector. A loop's images must be wider than that."""
 MIN_ENLARGEMENT = 1.25
 """The least factor by which a loop enlarges, so that the samples of one vector lie within one vector."""
@@ -25,6 +28,10 @@ _Array = np.ndarray[Any, np.dtype[np.float32]]
 _FULL = 0
 _NUMBER = 1
 """Indices of two sizes that every loop has: that of its results, and a single pixel."""
+_PREFETCH = 128
+"""Pixels ahead that are fetched early, since a processor follows only a few of a loop's many arrays."""
+_CACHE_LINE = 64
+"""In bytes."""
 _FAST_MATH = ("contract", "nsz")
 _MANTISSA_BITS = 23
 _SQRT_HALF_BITS = 0x3F3504F3
@@ -43,10 +50,18 @@ class VectorLoop:
         shapes = {results[0].shape: _FULL, (1, 1, 1): _NUMBER}
         sizes = tuple(shapes.setdefault(one.shape, len(shapes)) for one in arguments)
         if sizes not in self._kernels:
-            self._kernels[sizes] = generated_kernel(_emit, *self._program, sizes)
+            self._kernels[sizes] = generated_kernel(_emit, *self._program, sizes, LANES)
         arrays = [*map(_make_readable, arguments), *results]
         sides = [side for _, *size in shapes for side in size]
         self._kernels[sizes](np.array([*(one.ctypes.data for one in arrays), *sides], np.uintp), len(arrays))
+
+
+def allocate(shape: tuple[int, ...]) -> _Array:
+    """An empty array that begins at a cache line, so that vectors don't straddle two."""
+    size = math.prod(shape)
+    spare = np.empty(size + _CACHE_LINE, np.float32)
+    start = -spare.ctypes.data % _CACHE_LINE // spare.itemsize
+    return spare[start : start + size].reshape(shape)
 
 
 def _make_readable(image: _Array) -> _Array:
@@ -63,6 +78,7 @@ def _emit(
     instructions: Sequence[Instruction],
     results: Sequence[int],
     sizes: Sequence[int],
+    _lanes: int,  # part of the name in the cache
 ) -> None:
     """`table` holds the addresses of the arguments and results, and then each height and width."""
     integer = first_side.type
@@ -110,6 +126,7 @@ class _Vectors:
         self.floats = ir.VectorType(ir.FloatType(), LANES)
         self.integers = ir.VectorType(ir.IntType(32), LANES)
         self._unary = ir.FunctionType(self.floats, [self.floats])
+        self._prefetch = ir.FunctionType(ir.VoidType(), [ir.FloatType().as_pointer(), *[ir.IntType(32)] * 3])
         self._declare = cgutils.get_or_insert_function
 
     def constant(self, value: float) -> Any:
@@ -121,6 +138,11 @@ class _Vectors:
             number = self.builder.sitofp(number, self.floats.element)
         first = self.builder.insert_element(self.floats(None), number, self.integers.element(0))
         return self.builder.shuffle_vector(first, first, self.integers(None))
+
+    def prefetch(self, pointer: Any) -> None:
+        """Ask for data in all levels of the cache. The address may be invalid."""
+        function = self._declare(self.builder.module, self._prefetch, "llvm.prefetch.p0")
+        self.builder.call(function, [pointer, *map(self.integers.element, (0, 3, 1))])
 
     def permute(self, vector: Any, lanes: Any) -> Any:
         """vector[lanes]. LLVM recognizes this pattern, which is one instruction with AVX2."""
@@ -267,7 +289,9 @@ class _Pixels:
         return self._builder.add(self._builder.mul(y, width), x)
 
     def _address(self, pointer: Any, offset: Any) -> Any:
-        return self._builder.bitcast(self._builder.gep(pointer, [offset]), self._code.floats.as_pointer())
+        address = self._builder.gep(pointer, [offset])
+        self._code.prefetch(self._builder.gep(address, [offset.type(_PREFETCH)]))
+        return self._builder.bitcast(address, self._code.floats.as_pointer())
 
     def _load(self, pointer: Any, offset: Any) -> Any:
         return self._builder.load(self._address(pointer, offset), align=4)

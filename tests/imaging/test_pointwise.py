@@ -51,7 +51,7 @@ def assert_same(found, expected):
     np.testing.assert_allclose(found, expected, rtol=2e-5, atol=2e-5)
 
 
-@pytest.mark.parametrize("size", [(1, 1), (1, 7), (1, 8), (1, 9), (3, 16), (17, 23)])
+@pytest.mark.parametrize("size", [(1, 1), (1, 7), (1, 8), (1, 9), (1, 17), (3, 32), (17, 23)])
 def test_a_kernel_agrees_with_numpy_at_any_size_and_stride(size):
     pair = Pair(*noise(2, 1, *size)[..., ::-1])
     for factor in 0.5, 3, noise(1, 1, 1), noise(1, *size):
@@ -66,7 +66,7 @@ def test_fields_are_resized_to_the_first(seed):
     np.testing.assert_allclose(add(large, small), expected, atol=1e-4)
 
 
-@pytest.mark.parametrize("size", [(1, 9), (2, 16), (7, 17), (5, 31)])
+@pytest.mark.parametrize("size", [(1, 9), (2, 32), (7, 17), (5, 31)])
 def test_neighbours_repeat_the_border(size):
     def derivatives(x):
         return stack(*(derivative(x, across, down) for across in range(3) for down in range(3)))
@@ -108,11 +108,11 @@ def test_fusing_tensor_operations_keeps_the_value_of_a_random_formula(seed):
 
 def test_formulas_that_differ_in_a_constant_have_different_kernels():
     def scale(factor):
-        return pointwise(lambda x: factor * x)(np.ones((1, 4, 12), np.float32)).mean()
+        return pointwise(lambda x: factor * x)(np.ones((1, 4, 20), np.float32)).mean()
 
     assert (scale(2), scale(3)) == (2, 3)
 
 
 def test_a_formula_that_branches_is_refused():
     with pytest.raises(TypeError, match="branch"):
-        pointwise(lambda x, flag: x if flag else -x)(noise(1, 4, 12), 1.0)
+        pointwise(lambda x, flag: x if flag else -x)(noise(1, 4, 20), 1.0)
