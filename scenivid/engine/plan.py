@@ -205,8 +205,10 @@ def make_plan(
     threads = allocate_threads(parallel, device.cores)
     # On two cores, the other stages fill one of them, and a second worker would only cost memory.
     reuse_threads = Threads(1, threads.each, threads.filters) if device.cores == 2 else threads
-    if drawing:
+    compositors = min(device.cores, _MAX_COMPOSITORS)
+    if drawing and device.cores == 2 and not tensors:
         threads = reuse_threads
+        compositors = 1
     workers = (reuse_threads if reuse else threads).workers
     reasons["workers"] = f"{workers}, for {device.cores} cores" if parallel else "1, as the model has a state"
     batch, reasons["batch"] = _choose_batch(settings.batch, small, tensors)
@@ -235,7 +237,7 @@ def make_plan(
         upscaled_size=upscaled,
         reuse=reuse,
         reuse_threads=reuse_threads,
-        compositors=min(device.cores, _MAX_COMPOSITORS),
+        compositors=compositors,
         guard=settings.guard == "on",
         consistency=consistency,
         drawing=drawing,
