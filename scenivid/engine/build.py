@@ -200,7 +200,8 @@ def analysis_stages(
         stages.append(EstimateFlow(workers))
     if plan.matte:
         precise = request.settings.effects.only is not None
-        allow_bf16 = request.settings.precision != "fp32"
+        # A resumed run pins `auto` to the style's precision, which for other styles may be fp32 on any CPU.
+        allow_bf16 = plan.drawing is not None and request.settings.precision != "fp32"
         stages.append(EstimateMatte(plan.format.size, request.pixel_aspect, precise, allow_bf16))
     if plan.drawing:
         stages.append(Expose(backend, plan.drawing.options.amount, plan.drawing.layered, request.shot.light))

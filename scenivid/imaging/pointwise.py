@@ -86,6 +86,12 @@ def squared_gradient(x: Field) -> Field:
     return square(across) + square(down)
 
 
+@pointwise
+def squared_slope(x: Field) -> Field:
+    """`squared_gradient` of one channel, as a kernel of its own."""
+    return squared_gradient(x)
+
+
 def where_less(left: Field, right: Value, then: Value, otherwise: Value) -> Field:
     """`then` where `left` is less than `right`, and `otherwise` elsewhere."""
     x: Any = left

@@ -1,6 +1,6 @@
 """Compiles OpenVINO models for the CPU, and caches the results on disk.
 
-OpenVINO's own `CACHE_DIR` finds a reshaped or generated model only after it has been read or built again.
+OpenVINO's own model cache finds a reshaped or generated model only after it has been read or built again.
 """
 
 from __future__ import annotations

@@ -32,5 +32,5 @@ Parser = Callable[[Image], Image]
 
 @cache
 def people_parser(allow_bf16: bool = False) -> Segmenter:
-    """The parser, loaded once for all runs of a process. `allow_bf16` is as in `Segmenter`."""
+    """The parser, which is kept for later runs with the same argument; see `Segmenter` for that."""
     return Segmenter(WEIGHTS, "Finding people", allow_bf16)

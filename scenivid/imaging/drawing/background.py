@@ -11,18 +11,8 @@ from scenivid.imaging.drawing.colours import Reduced
 from scenivid.imaging.drawing.layers import Layers
 from scenivid.imaging.drawing.regions import HAZE, Regions, Texture
 from scenivid.imaging.drawing.surfaces import Surfaces
-from scenivid.imaging.fields import (
-    Field,
-    Value,
-    coarse_blur,
-)
-from scenivid.imaging.pointwise import (
-    clip,
-    mix,
-    pointwise,
-    rise,
-    smooth_rise,
-)
+from scenivid.imaging.fields import Field, Value, coarse_blur
+from scenivid.imaging.pointwise import clip, mix, pointwise, rise, smooth_rise
 
 _AIRBRUSH = 0.9
 """How far the blank and the blurred parts of the background become smooth gradients."""

@@ -6,15 +6,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from scenivid.imaging.drawing.colours import Reduced
-from scenivid.imaging.fields import (
-    Field,
-    Value,
-)
-from scenivid.imaging.pointwise import (
-    convolve,
-    pointwise,
-    square,
-)
+from scenivid.imaging.fields import Field, Value
+from scenivid.imaging.pointwise import convolve, pointwise, square
 from scenivid.imaging.recursive import recursive_blur
 
 _LINEAR = 15.0

@@ -5,19 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from scenivid.imaging.colour import RGB_MATRIX
-from scenivid.imaging.fields import (
-    Field,
-    join,
-    mix_channels,
-    shrink,
-    split,
-)
-from scenivid.imaging.pointwise import (
-    clip,
-    exp,
-    log,
-    pointwise,
-)
+from scenivid.imaging.fields import Field, join, mix_channels, shrink, split
+from scenivid.imaging.pointwise import clip, exp, log, pointwise
 
 _TO_BLUE = 2 - 2 * RGB_MATRIX.blue
 _TO_RED = 2 - 2 * RGB_MATRIX.red

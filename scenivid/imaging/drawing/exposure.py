@@ -10,15 +10,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from scenivid.imaging.drawing.colours import rgb_luma
-from scenivid.imaging.fields import (
-    Field,
-    dilate,
-    gaussian_filter,
-    image_mean,
-    resize_to,
-    shrink,
-    split,
-)
+from scenivid.imaging.fields import Field, dilate, gaussian_filter, image_mean, resize_to, shrink, split
 from scenivid.imaging.pointwise import (
     clip,
     exp,

@@ -12,11 +12,7 @@ from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.drawing.layers import ByLayer, Layers
 from scenivid.imaging.drawing.lighting import relight
 from scenivid.imaging.drawing.surfaces import Surfaces
-from scenivid.imaging.fields import (
-    Field,
-    coarse_blur,
-    split,
-)
+from scenivid.imaging.fields import Field, coarse_blur, split
 from scenivid.imaging.pointwise import (
     clip,
     falloff,
@@ -25,7 +21,7 @@ from scenivid.imaging.pointwise import (
     smooth_rise,
     sqrt,
     square,
-    squared_gradient,
+    squared_slope,
     stack,
 )
 
@@ -57,7 +53,7 @@ def fill(
 ) -> tuple[Field, Field]:
     """Return the luma and the chroma of a drawing, flattened and lit by `amount`, 0..1."""
     layers = Layers.of(surfaces.mattes)
-    slope = _squared_gradient(surfaces.shadow)
+    slope = squared_slope(surfaces.shadow)
     edges, tolerance = _shadow_edges(surfaces, slope, coarse_blur(slope, _SLOPE_WINDOW), layers)
     luma = _flatten_luma(
         drawing.luma, surfaces.lit, surfaces.depth, edges, tolerance, surfaces.flatness, amount
@@ -66,9 +62,6 @@ def fill(
     luma, hue = relight(luma, hue, shadow, layers, light, amount)
     before = image.luma if image.luma.shape[-2:] == drawing.chroma.shape[-2:] else drawing.luma
     return luma, _shift_chroma(tuple(split(drawing.chroma)), image.hue, hue, before, luma)
-
-
-_squared_gradient = pointwise(squared_gradient)
 
 
 @pointwise
@@ -113,9 +106,8 @@ def _flatten_hue(
     flatness = amount * surfaces.flatness
     distance = square(paint.blue - own.blue) + square(paint.red - own.red)
     weight = flatness * falloff(distance / square(_OTHER_HUE.at(layers)))
-    return Hue(
-        mix(own.blue, paint.blue, weight), mix(own.red, paint.red, weight)
-    ), flatness * surfaces.depth * clip(edge + 0.5)
+    flat = Hue(mix(own.blue, paint.blue, weight), mix(own.red, paint.red, weight))
+    return flat, flatness * surfaces.depth * clip(edge + 0.5)
 
 
 @pointwise

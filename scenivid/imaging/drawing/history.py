@@ -5,23 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from scenivid.imaging.drawing.surfaces import Surfaces
-from scenivid.imaging.fields import (
-    Field,
-    Value,
-    coarse_blur,
-    gaussian_filter,
-    image_mean,
-    split,
-)
-from scenivid.imaging.pointwise import (
-    falloff,
-    maximum,
-    mix,
-    pointwise,
-    square,
-    stack,
-    where_less,
-)
+from scenivid.imaging.fields import Field, Value, coarse_blur, gaussian_filter, image_mean, split
+from scenivid.imaging.pointwise import falloff, maximum, mix, pointwise, square, stack, where_less
 from scenivid.imaging.trees import map_leaves
 
 _KEEP = 0.9

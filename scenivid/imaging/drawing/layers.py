@@ -11,14 +11,7 @@ from typing import cast
 
 from scenivid.imaging.drawing.barriers import Barriers, Resistance
 from scenivid.imaging.drawing.colours import Reduced
-from scenivid.imaging.fields import (
-    Field,
-    gaussian_filter,
-    image_mean,
-    join,
-    shrink,
-    split,
-)
+from scenivid.imaging.fields import Field, gaussian_filter, image_mean, join, shrink, split
 from scenivid.imaging.pointwise import (
     maximum,
     minimum,
@@ -26,7 +19,7 @@ from scenivid.imaging.pointwise import (
     pointwise,
     rise,
     smooth_rise,
-    squared_gradient,
+    squared_slope,
     stack,
 )
 
@@ -112,16 +105,13 @@ def measure_focus(source: Field, line: Field) -> Field:
     `line` has half the source's resolution.
     """
     source = gaussian_filter(source, _GRAIN, tail=2.0)
-    fine = shrink(_squared_gradient(source), 2)
-    coarse = shrink(_squared_gradient(gaussian_filter(shrink(source), 1.0)))
+    fine = shrink(squared_slope(source), 2)
+    coarse = shrink(squared_slope(gaussian_filter(shrink(source), 1.0)))
     fine, coarse = split(gaussian_filter(join(fine, coarse), _FOCUS_WINDOW))
     focus = rise(fine / (coarse + _BLANK), _SHARP)
     line = shrink(line)
     sharp_lines = image_mean(focus * line) / (image_mean(line) + 1e-6)
     return maximum(focus, rise(sharp_lines, _SOFT_FOOTAGE))
-
-
-_squared_gradient = pointwise(squared_gradient)
 
 
 @pointwise

@@ -7,20 +7,8 @@ from dataclasses import dataclass
 from scenivid.imaging.drawing.colours import Hue, to_lightness
 from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.drawing.layers import ByLayer, Layers
-from scenivid.imaging.fields import (
-    Field,
-    close,
-    shrink,
-)
-from scenivid.imaging.pointwise import (
-    falloff,
-    maximum,
-    mix,
-    pointwise,
-    rise,
-    smooth_rise,
-    square,
-)
+from scenivid.imaging.fields import Field, close, shrink
+from scenivid.imaging.pointwise import falloff, maximum, mix, pointwise, rise, smooth_rise, square
 
 
 @dataclass(frozen=True)
@@ -126,13 +114,7 @@ def relight(
 
 @pointwise
 def _design(
-    luma: Field,
-    surroundings: Field,
-    hue: Hue,
-    shadow: Field,
-    layers: Layers,
-    light: Light,
-    amount: float,
+    luma: Field, surroundings: Field, hue: Hue, shadow: Field, layers: Layers, light: Light, amount: float
 ) -> tuple[Field, Field, Hue]:
     """The lift of the midtones, the luma that is added, and the new hue."""
     warmth = hue.warmth

@@ -16,15 +16,7 @@ from dataclasses import dataclass
 from scenivid.imaging.directional import average_along
 from scenivid.imaging.drawing.layers import ByLayer, Layers
 from scenivid.imaging.drawing.sketch import Sketch
-from scenivid.imaging.fields import (
-    Field,
-    Value,
-    coarse_blur,
-    dilate,
-    gaussian_filter,
-    resize_cubic,
-    shrink,
-)
+from scenivid.imaging.fields import Field, Value, coarse_blur, dilate, gaussian_filter, resize_cubic, shrink
 from scenivid.imaging.pointwise import (
     clip,
     derivative,

@@ -10,18 +10,8 @@ from dataclasses import dataclass
 from scenivid.imaging.drawing.barriers import Barriers, Resistance
 from scenivid.imaging.drawing.colours import Reduced
 from scenivid.imaging.drawing.layers import ByLayer, Layers
-from scenivid.imaging.fields import (
-    Field,
-    coarse_blur,
-    gaussian_filter,
-    split,
-)
-from scenivid.imaging.pointwise import (
-    clip,
-    pointwise,
-    rise,
-    stack,
-)
+from scenivid.imaging.fields import Field, coarse_blur, gaussian_filter, split
+from scenivid.imaging.pointwise import clip, pointwise, rise, stack
 
 _LIGHTNESS_BARRIER = ByLayer(plain=1.0, background=0.8, cel=0.35, hair=0.15)
 _HUE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.55, skin=0.45, hair=0.3)

@@ -8,19 +8,8 @@ from __future__ import annotations
 from scenivid.imaging.directional import average_along
 from scenivid.imaging.drawing.layers import ByLayer, Layers
 from scenivid.imaging.drawing.sketch import Direction
-from scenivid.imaging.fields import (
-    Field,
-    coarse_blur,
-    gaussian_filter,
-)
-from scenivid.imaging.pointwise import (
-    clip,
-    derivative,
-    minimum,
-    mix,
-    pointwise,
-    rise,
-)
+from scenivid.imaging.fields import Field, coarse_blur, gaussian_filter
+from scenivid.imaging.pointwise import clip, derivative, minimum, mix, pointwise, rise
 
 _SHADOW_START = ByLayer(plain=0.05, background=0.08, cel=0.1, skin=0.08, hair=0.08)
 _START_BY_RELIEF = ByLayer(plain=0.56, background=0.56, cel=0.85, skin=0.55, hair=0.7)

@@ -12,15 +12,7 @@ from dataclasses import dataclass
 from scenivid.imaging.directional import average_along
 from scenivid.imaging.drawing.colours import Reduced
 from scenivid.imaging.drawing.layers import PLAIN, ByLayer, Layers
-from scenivid.imaging.fields import (
-    Field,
-    Value,
-    coarse_blur,
-    dilate,
-    gaussian_filter,
-    shrink,
-    split,
-)
+from scenivid.imaging.fields import Field, Value, coarse_blur, dilate, gaussian_filter, shrink, split
 from scenivid.imaging.pointwise import (
     clip,
     convolve,

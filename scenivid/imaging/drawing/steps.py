@@ -15,9 +15,7 @@ from scenivid.imaging.drawing.pen import draw_strokes, outline_alpha, press_pen
 from scenivid.imaging.drawing.regions import find_regions
 from scenivid.imaging.drawing.sketch import make_sketch
 from scenivid.imaging.drawing.surfaces import Surfaces, find_surfaces
-from scenivid.imaging.fields import (
-    Field,
-)
+from scenivid.imaging.fields import Field
 
 REFERENCE_SIDE = 720
 """The shorter side, in pixels, for which the lengths of a drawing are given."""

@@ -17,21 +17,8 @@ from scenivid.imaging.drawing.pen import Pen
 from scenivid.imaging.drawing.regions import Regions, Texture
 from scenivid.imaging.drawing.shadows import cast_shadow, simplify_shade
 from scenivid.imaging.drawing.sketch import Direction
-from scenivid.imaging.fields import (
-    Field,
-    gaussian_filter,
-    split,
-)
-from scenivid.imaging.pointwise import (
-    clip,
-    exp,
-    falloff,
-    mix,
-    pointwise,
-    rise,
-    square,
-    stack,
-)
+from scenivid.imaging.fields import Field, gaussian_filter, split
+from scenivid.imaging.pointwise import clip, exp, falloff, mix, pointwise, rise, square, stack
 
 # Artwork.
 _LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=5.0, skin=1.7, hair=1.5)
