@@ -88,11 +88,14 @@ def test_the_matte_follows_a_person_between_observations(parser, options):
     assert len(parser.inputs) == 6  # twice at the cut, then in every second frame
 
 
-@pytest.mark.parametrize(("precision", "allowed"), [("auto", True), ("fp32", False)])
-def test_the_parser_follows_the_precision_option(monkeypatch, parser, precision, allowed):
+@pytest.mark.parametrize(
+    ("style", "precision", "allowed"),
+    [("ink", "auto", True), ("ink", "fp32", False), ("none", "auto", False)],
+)
+def test_the_parser_may_use_bf16_only_for_a_drawing(monkeypatch, parser, style, precision, allowed):
     asked = []
     monkeypatch.setattr(parts, "people_parser", lambda allow_bf16: asked.append(allow_bf16) or parser)
-    build(Request(StylizeSettings(style="none", glow=0.5, only="people", precision=precision), SIZE, "cpu"))
+    build(Request(StylizeSettings(style=style, glow=0.5, only="people", precision=precision), SIZE, "cpu"))
     assert asked == [allowed]
 
 
