@@ -166,7 +166,15 @@ def build(request: Request) -> Chain:
     stages = _list_stages(request, plan, backend, models, keyframes, composite)
     scan = [] if plan.tensors else [Analyse(backend)]  # batches get their cuts while they are grouped
     return Chain(
-        stages, backend, scan, models.threads, resolved, settings.serial, plan.batch, plan.queue_depth
+        stages,
+        backend,
+        scan,
+        models.threads,
+        resolved,
+        settings.serial,
+        plan.batch,
+        plan.queue_depth,
+        plan.stages_per_thread,
     )
 
 

@@ -47,6 +47,7 @@ class Chain:
     batch: int = 1
     """Frames in a part."""
     queue_depth: int = QUEUE_DEPTH
+    stages_per_thread: int = 1
 
     @property
     def stored(self) -> bool:
@@ -83,6 +84,7 @@ class Chain:
             wrap=self.backend.wrap,
             max_active=self.backend.max_active,
             serial_parts=serial_parts.get(),
+            stages_per_thread=self.stages_per_thread,
         ) as results:
             yield map(self._collect, results)
 

@@ -42,6 +42,8 @@ _BATCH_PIXELS, _MAX_BATCH = 2**24, 32
 """Limits of `--batch auto`, in pixels and in frames. A larger batch costs memory and gains no speed."""
 _LARGE_PLANES, _LARGE_TENSORS = 2**20, 2**22
 """Pixels in a frame above which only one frame or batch waits between two stages, to save memory."""
+_DRAWING_STAGES_PER_THREAD = 3
+"""On two cores. Each thread holds a frame, and a few are enough to keep both busy."""
 _MAX_COMPOSITORS = 6
 """More would wait for the steps that run in order, and each needs the memory of a frame in floats."""
 _DIS = ("auto", "dis")
@@ -98,6 +100,8 @@ class Plan:
     """Whether the stages use the tensor backend instead of the plane backend."""
     batch: int = 1
     queue_depth: int = QUEUE_DEPTH
+    stages_per_thread: int = 1
+    """As in `run_stages`."""
     flow: str = "none"
     """As `--flow`. Loading resolves 'auto', since it depends on the downloaded weights."""
     motion: MotionPlan | None = None
@@ -206,9 +210,11 @@ def make_plan(
     # On two cores, the other stages fill one of them, and a second worker would only cost memory.
     reuse_threads = Threads(1, threads.each, threads.filters) if device.cores == 2 else threads
     compositors = min(device.cores, _MAX_COMPOSITORS)
-    if drawing and device.cores == 2 and not tensors:
+    stages_per_thread = 1
+    if drawing and device.cores <= 2 and not tensors:
         threads = reuse_threads
         compositors = 1
+        stages_per_thread = _DRAWING_STAGES_PER_THREAD
     workers = (reuse_threads if reuse else threads).workers
     reasons["workers"] = f"{workers}, for {device.cores} cores" if parallel else "1, as the model has a state"
     batch, reasons["batch"] = _choose_batch(settings.batch, small, tensors)
@@ -229,6 +235,7 @@ def make_plan(
         tensors=tensors,
         batch=batch,
         queue_depth=1 if is_large else QUEUE_DEPTH,
+        stages_per_thread=stages_per_thread,
         flow=flow,
         motion=MotionPlan(interval, twos) if consistency > 0 else None,
         effort=effort,

@@ -1,4 +1,4 @@
-"""Runs stages in sequence, each in its own thread with bounded queues in between, and times them.
+"""Runs stages in sequence, in threads with bounded queues in between, and times them.
 
 A stage transforms one part of the video (a frame or a batch) after another, and may keep state between parts.
 The results are the same with and without threads.
@@ -111,6 +111,7 @@ def run_stages(
     wrap: Callable[[_Step], _Step] | None = None,
     max_active: int | None = None,
     serial_parts: int = 0,
+    stages_per_thread: int = 1,
 ) -> Iterator[Iterator[Any]]:
     """Send `parts` through all stages, and provide an iterator of the results, in order.
 
@@ -125,6 +126,8 @@ def run_stages(
             a core evict each other's planes from its cache.
         serial_parts: parts that are finished before any thread starts. Their results come much sooner,
             because later parts don't fill the queues first.
+        stages_per_thread: consecutive stages that share a thread and a queue, so that fewer parts are in
+            memory. The last stage always has its own.
     """
     slots = contextlib.nullcontext() if serial or max_active is None else threading.Semaphore(max_active)
 
@@ -138,14 +141,15 @@ def run_stages(
 
     def connect() -> Iterator[Any]:
         nonlocal results
-        for stage, step in steps:
+        for number, (stage, step) in enumerate(steps, 1):
             workers = 1 if serial else stage.workers
             if workers > 1 and isinstance(stage, PooledStage):
                 results = _map(stage.admit, results, 1)
             results = outputs = _map(step, results, workers)
             if isinstance(stage, BufferingStage):
                 results = outputs = _flatten(outputs, partial(timed, stage.name, stage.flush))
-            if not serial:
+            ends_thread = number % stages_per_thread == 0 or number >= len(steps) - 1
+            if ends_thread and not serial:
                 threads.append(ReadAhead(outputs, queue_depth, stage.name))
                 results = threads[-1]
         return results

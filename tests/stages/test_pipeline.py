@@ -43,6 +43,23 @@ def test_a_fast_source_waits_for_a_slow_consumer() -> None:
         assert taken < 20
 
 
+def test_stages_share_threads_except_for_the_last():
+    def sign(part):
+        return [*part, threading.current_thread()]
+
+    with run_stages([[]], [_Step(sign) for _ in range(6)], Stopwatch(), stages_per_thread=3) as results:
+        (threads,) = results
+    assert [threads.index(one) for one in threads] == [0, 0, 0, 3, 3, 5]
+
+
+def test_an_error_in_a_shared_thread_follows_the_earlier_results():
+    stages = [_Step(), _Step(lambda part: 6 // (3 - part)), _Step(), _Step()]
+    with run_stages(range(9), stages, Stopwatch(), stages_per_thread=3) as results:
+        assert [next(results), next(results)] == [5, 8]
+        with pytest.raises(ZeroDivisionError):
+            next(results)
+
+
 def test_max_active_limits_the_parts_in_progress() -> None:
     begun: list[int] = []
     most = 0
