@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -47,10 +48,11 @@ class _Linear:
     def without_offset(self) -> _Linear:
         """The same value as scale · tensor."""
         if self.offset or not _SCALES[0] < abs(self.scale) < _SCALES[1]:
-            return _Linear(self.evaluate())
+            return _Linear(self.value)
         return self.without_factor()
 
-    def evaluate(self) -> Any:
+    @cached_property
+    def value(self) -> Any:
         if self.is_constant:
             return self.offset
         tensor = self.without_factor().tensor
@@ -64,7 +66,7 @@ def run_on_tensors(
 ) -> list[Tensor | float]:
     """Return the values of the instructions `results`. Tensors are [N, C, h, w], and are broadcast."""
     run = _Run(instructions, results, arguments)
-    return [run.take(number).evaluate() for number in results]
+    return [run.take(number).value for number in results]
 
 
 class _Run:
@@ -78,6 +80,7 @@ class _Run:
         self._uses = Counter([*results, *(number for one in instructions for number in one.operands)])
         self._values: dict[int, _Linear] = {}
         self._padded: dict[int, Tensor] = {}
+        self._conditions: dict[tuple[int, ...], Tensor] = {}
 
     def take(self, number: int) -> _Linear:
         value = self._values.pop(number, None) or self._compute(self._instructions[number])
@@ -95,10 +98,12 @@ class _Run:
         if step.operation in _FUSED:
             return _FUSED[step.operation](*operands)
         if step.operation == "select":
-            left, right, then, otherwise = (one.evaluate() for one in operands)
-            return _Linear(torch.where(torch.as_tensor(left < right), then, otherwise))
+            left, right, then, otherwise = (one.value for one in operands)
+            if (compared := step.operands[:2]) not in self._conditions:
+                self._conditions[compared] = torch.as_tensor(left < right)
+            return _Linear(torch.where(self._conditions[compared], then, otherwise))
         (operand,) = operands
-        result = getattr(torch, step.operation.removeprefix("f"))(torch.as_tensor(operand.evaluate()))
+        result = getattr(torch, step.operation.removeprefix("f"))(torch.as_tensor(operand.value))
         return _Linear(offset=float(result)) if operand.is_constant else _Linear(result)
 
     def _read(self, step: Instruction) -> _Linear:
@@ -159,13 +164,13 @@ def _mix(start: _Linear, end: _Linear, share: _Linear) -> _Linear:
     if start.is_constant or end.is_constant or share.is_constant:
         start = start.without_factor()
         return _add(start, _multiply(share, _subtract(end, start)))
-    return _Linear(torch.lerp(start.evaluate(), end.evaluate(), share.evaluate()))
+    return _Linear(torch.lerp(start.value, end.value, share.value))
 
 
 def _clip(x: _Linear, low: _Linear | None = None, high: _Linear | None = None) -> _Linear:
-    limits = [None if one is None else one.evaluate() for one in (low, high)]
+    limits = [None if one is None else one.value for one in (low, high)]
     if not x.is_constant:
-        return _Linear(x.evaluate().clamp(*limits))
+        return _Linear(x.value.clamp(*limits))
     if low is not None and not low.is_constant:
         return _clip(low, low=x)
     if high is not None and not high.is_constant:

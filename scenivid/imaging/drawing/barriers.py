@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from scenivid.imaging.drawing.colours import Reduced
@@ -58,8 +58,13 @@ class Barriers:
     def blur(self, image: Field, ranges: Sequence[float], strength: float = 1.0) -> Field:
         """Blur with each range, in pixels; each removes the streaks of the one before."""
         for reach in ranges:
-            image = recursive_blur(image, *_links(self, reach, strength), reach)
+            image = self.filter(reach, strength)(image)
         return image
+
+    def filter(self, reach: float, strength: float = 1.0) -> Callable[[Field], Field]:
+        """One pass of `blur`, for use on several images."""
+        down, right = _links(self, reach, strength)
+        return lambda image: recursive_blur(image, down, right, reach)
 
 
 @pointwise

@@ -18,6 +18,7 @@ from scenivid.imaging.pointwise import (
     falloff,
     mix,
     pointwise,
+    rise,
     smooth_rise,
     sqrt,
     square,
@@ -25,11 +26,14 @@ from scenivid.imaging.pointwise import (
     stack,
 )
 
-_SECOND_SHADOW = ByLayer(plain=1.3, background=1.3, cel=1.6, skin=1.8, hair=1.6)
+_SECOND_SHADOW = ByLayer(plain=1.3, background=1.3, cel=1.6, skin=1.8, hair=3.0)
 """How far beyond the first shadow's start the second one begins, in depths of a shadow."""
-_SHEEN = ByLayer(plain=3.0, background=3.0, cel=1.0, skin=0.85, hair=0.36)
+_SHEEN = ByLayer(plain=3.0, background=3.0, cel=1.0, skin=0.85, hair=0.6)
 """How far above the shadow's start a lighter tone begins, in lightness. Hardly anything but hair has one."""
-_TOLERANCE = ByLayer(plain=0.36, background=0.36, cel=0.7, skin=0.7, hair=0.8)
+_EARLIER_SHEEN = 0.52
+_DARK_SKIN = (-0.8, -1.2)
+"""How much earlier it begins on dark skin, whose form shows in its lights, and the lightness of such skin."""
+_TOLERANCE = ByLayer(plain=0.36, background=0.36, cel=0.7, skin=0.7, hair=1.1)
 """The unit of the next two ranges, in lightness."""
 _BRIGHTER = (0.6, 1.3)
 _DARKER = (-0.9, -1.7)
@@ -74,7 +78,7 @@ def _shadow_edges(
     shadows = (
         surfaces.shadow,
         surfaces.shadow - _SECOND_SHADOW.at(layers) * surfaces.depth,
-        -surfaces.shadow - _SHEEN.at(layers),
+        -surfaces.shadow - _SHEEN.at(layers) + _EARLIER_SHEEN * layers.skin * rise(surfaces.lit, _DARK_SKIN),
     )
     edges = tuple(clip(shadow / width, -_REACH, _REACH) for shadow in shadows)
     return edges, _TOLERANCE.at(layers) + 0 * slope

@@ -9,13 +9,13 @@ from scenivid.imaging.fields import Field, Value, coarse_blur, gaussian_filter, 
 from scenivid.imaging.pointwise import falloff, maximum, mix, pointwise, square, stack, where_less
 from scenivid.imaging.trees import map_leaves
 
-_KEEP = 0.9
+_KEEP = 0.94
 """Weight of the previous frame."""
-_KEEP_STROKES = 0.72
+_KEEP_STROKES = 0.69
 """Factor on it where a stroke grows. Warping dilutes thin strokes, so moving figures would lose theirs."""
 _CHANGED = 0.22
 """Change of lightness at which that weight is halved."""
-_MIN_CONFIDENCE = 0.65
+_MIN_CONFIDENCE = 0.6
 """The least confidence in the flow that counts: where the lightness matches, a flat tone still fits."""
 _FADE_WINDOW = 12.0
 """Sigma of the area over which a change counts as one of the lighting."""

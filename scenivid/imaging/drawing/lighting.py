@@ -36,9 +36,11 @@ _BLACK = Tint(blue=0.45, red=-0.09)
 """Black, for each unit of luma that it gains."""
 _COMPLEXION = Tint(blue=-0.034, red=0.014)
 """Skin that dull light has made grey."""
+_BLACK_HAIR = Tint(blue=0.018, red=0.007)
+"""Black hair, whose lit tone would otherwise be a muddy grey."""
 
 # Tone and saturation.
-_LIFT = ByLayer(plain=0.0, background=0.06, cel=0.2, skin=0.0, hair=0.1)
+_LIFT = ByLayer(plain=0.0, background=0.06, cel=0.2, skin=0.0, hair=0.3)
 """Lift of the midtones in daylight, so that cels stand out."""
 _DULL_LIFT = ByLayer(plain=0.6, background=0.6, cel=0.4, skin=0.0, hair=0.1)
 """Further lift in a dull scene."""
@@ -52,7 +54,7 @@ _FILL_LIGHT = 0.82
 """Lift of skin that is in the shade; see `Light.fill`."""
 _SPARED = ByLayer(plain=0.85, background=0.3, cel=0.3)
 """Share of `_DULL_LIFT` that warm colours lose, since they may be skin that no matte has found."""
-_SATURATION = ByLayer(plain=0.15, background=0.3, cel=0.3, skin=0.04, hair=0.4)
+_SATURATION = ByLayer(plain=0.15, background=0.3, cel=0.3, skin=0.0, hair=0.4)
 """Relative gain of saturation. Warm and vivid colours gain less."""
 _WARM_SATURATION = 0.2
 _PALER_SKIN = 0.33
@@ -84,6 +86,8 @@ _SHADOW_TO_LUMA = 0.6
 """Relative change of a midtone's luma with its lightness. It gives a shadow the lift of its paint."""
 _DARK = (0.36, 0.0)
 """Luma over which a colour becomes black."""
+_DARK_HAIR = (0.5, 0.3)
+"""Luma over which `_BLACK_HAIR` begins. Grey and blond hair keep their hue."""
 _FEATURE = 11
 _FEATURE_CONTRAST = (0.05, 0.3)
 """The greatest width of an eye or a letter, in quarter-resolution pixels, and how much darker than its
@@ -144,6 +148,7 @@ def _design(
         (_SUNLIGHT, sun * rise(hue.blue, _YELLOWISH)),
         (_SKYLIGHT, (scenery - shade) * falloff(saturation / _NEUTRAL)),
         (_BLACK, ambient * greyness * (1 - layers.skin) * rise(warmth, _BROWN)),
+        (_BLACK_HAIR, layers.hair * greyness * (1 - warmth) * rise(luma, _DARK_HAIR)),
         (_COMPLEXION, layers.skin * (1 + fill_light) * greyness * rise(hue.red, _REDDISH)),
     )
     clearer = _SATURATION.at(layers) * mix(1, _WARM_SATURATION, warmth) * falloff(saturation / _VIVID)

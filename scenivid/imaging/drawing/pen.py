@@ -32,15 +32,15 @@ from scenivid.imaging.pointwise import (
 )
 
 # Artwork. Radii are in pixels of a frame of 720 lines.
-_SILHOUETTE_RADIUS = 1.6
+_SILHOUETTE_RADIUS = 1.8
 _SILHOUETTE_OPACITY = 1.2
 _RADIUS = ByLayer(plain=1.45, background=0.95, cel=1.15, hair=0.95)
 """Half the width of the other strokes, at full pressure."""
-_OPACITY = ByLayer(plain=0.95, background=0.9, cel=1.15, skin=1.0, hair=0.95)
+_OPACITY = ByLayer(plain=0.95, background=0.92, cel=1.15, skin=1.05)
 """As `imaging.ink` applies it: below 1, a line is a darker tone of the colour beneath it."""
 _TAPER = ByLayer(plain=0.1, background=0.4, cel=0.5)
 """1 makes the width proportional to the pressure, and 0 to its square root, which is more even."""
-_THINNING = ByLayer(plain=0.45, background=0.5, cel=0.75, skin=0.4, hair=0.8)
+_THINNING = ByLayer(plain=0.45, background=0.5, cel=0.75, skin=0.4, hair=0.75)
 """Share of the surrounding pressure that a stroke loses, so that hair and clutter keep their strongest
 lines."""
 _OMITTED = ByLayer(plain=0.0, background=0.04, cel=0.05, skin=0.03, hair=0.0)
@@ -49,6 +49,9 @@ _ON_BLUR = 0.28
 """Share of its pressure that a line of the background keeps on blur and around soft shadows."""
 _ON_WHITE = 1.2
 """Gain of light strokes on white, where they are all that separates a pale object from a pale ground."""
+_ON_DARK_SKIN = 1.5
+_DARK = (0.42, 0.15)
+"""The same on dark skin, where the model sees little contrast, and the luma of such skin."""
 _ON_SILHOUETTE = 2.0
 """Gain of light strokes on a silhouette."""
 
@@ -63,10 +66,12 @@ _UNCROWDED = 0.06
 _SKETCH_SIGMA = 1.3
 """Sigma of a line's profile in the sketch, in pixels. Distances are accurate to about one and a half times
 that."""
-_THINNEST = 0.82
+_THINNEST = 0.9
 """The least radius, in pixels of the sketch. A thinner stroke would alias, and is drawn paler instead."""
 _PAPER = 0.03
 """Added before the logarithm, so that ripples in blank areas aren't ridges."""
+_RIDGE = (-2.6, -1.8)
+"""Logarithm over which a ridge is drawn. A pen that lingers from earlier frames would scratch lower ones."""
 _ROUND = 0.01
 """Difference between the two curvatures below which a ridge has no direction, as at a junction."""
 _FLAT = 1e-3
@@ -75,7 +80,7 @@ _VALLEY = 0.4
 """Share of an upward curvature that is subtracted, or bumps between two lines would be dots."""
 _OUTSIDE = -1.2
 """The least value of `inside`, in pixels. Lower ones would ring when they are enlarged."""
-_EDGE = (-1.05, 0.6)
+_EDGE = (-1.15, 0.6)
 """Range of `inside`, in pixels of the sketch, over which a stroke's edge is antialiased."""
 _SHARPENED = 1.4
 """The enlargement beyond which that edge narrows. Finishing sharpens it too, and more would alias."""
@@ -139,7 +144,8 @@ def _press(
     inner = 1 - silhouette
     pressure = pressure - inner * _THINNING.at(layers) * clip(surround - _UNCROWDED)
     pressure = pressure - inner * _OMITTED.at(layers) * clip(1 - pressure / _PRESSURE[1])
-    gain = _ON_WHITE * square(luma) + _ON_SILHOUETTE * silhouette
+    dark_skin = layers.skin * rise(luma, _DARK)
+    gain = _ON_WHITE * square(luma) + _ON_DARK_SKIN * dark_skin + _ON_SILHOUETTE * silhouette
     pressure = pressure * (1 + gain * clip(1 - pressure / _PRESSURE[1]))
     weight = rise(pressure * mix(1, _ON_BLUR, inner * layers.background * (1 - focus)), _PRESSURE)
     # Close to the square root, but with a finite slope at 0, so that no stroke appears suddenly.
@@ -165,7 +171,8 @@ def _inside(height: Field, radius: Field, gain: float) -> Field:
     curvature = maximum(across - yy - _VALLEY * maximum(spread + skew + yy, 0) - _ROUND, _FLAT)
     slope = (across * x - 2 * xy * y) * x + (spread + skew) * y * y  # squared, and times 2 · spread
     squared_distance = (slope + 2e-5) / (2 * spread * square(curvature))
-    return maximum((square(radius) - squared_distance) / (2 * radius), _OUTSIDE)
+    inside = maximum((square(radius) - squared_distance) / (2 * radius), _OUTSIDE)
+    return mix(_OUTSIDE, inside, rise(height, _RIDGE))
 
 
 @pointwise

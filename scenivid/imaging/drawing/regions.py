@@ -13,9 +13,9 @@ from scenivid.imaging.drawing.layers import ByLayer, Layers
 from scenivid.imaging.fields import Field, coarse_blur, gaussian_filter, split
 from scenivid.imaging.pointwise import clip, pointwise, rise, stack
 
-_LIGHTNESS_BARRIER = ByLayer(plain=1.0, background=0.8, cel=0.35, hair=0.15)
-_HUE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.55, skin=0.45, hair=0.3)
-_LINE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.35, skin=0.2, hair=0.08)
+_LIGHTNESS_BARRIER = ByLayer(plain=1.0, background=0.8, cel=0.35, hair=0.03)
+_HUE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.55, skin=0.45, hair=0.1)
+_LINE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.35, skin=0.2, hair=0.01)
 """Factors on `Resistance`. The paint of a cel runs across folds, fingers and strands."""
 _MERGING = 6.0
 """How much a texture weakens the barriers within it."""

@@ -6,19 +6,19 @@ Lengths are in half-resolution pixels.
 from __future__ import annotations
 
 from scenivid.imaging.directional import average_along
+from scenivid.imaging.drawing.directions import Direction
 from scenivid.imaging.drawing.layers import ByLayer, Layers
-from scenivid.imaging.drawing.sketch import Direction
 from scenivid.imaging.fields import Field, coarse_blur, gaussian_filter
 from scenivid.imaging.pointwise import clip, derivative, minimum, mix, pointwise, rise
 
-_SHADOW_START = ByLayer(plain=0.05, background=0.08, cel=0.1, skin=0.08, hair=0.08)
+_SHADOW_START = ByLayer(plain=0.05, background=0.08, cel=0.1, skin=0.08, hair=0.05)
 _START_BY_RELIEF = ByLayer(plain=0.56, background=0.56, cel=0.85, skin=0.55, hair=0.7)
 """The shade at which the shadow begins on an even surface, and its growth with the surface's mean shade."""
 _START_ON_BLACK = 0.1
 _NEAR_BLACK = (-1.5, -2.1)
 """A later start on black cels, whose shade is mostly noise, and the lightness over which it applies."""
-_SHADOW_DEPTH = ByLayer(plain=0.08, background=0.11, cel=0.34, skin=0.26, hair=0.42)
-_DEPTH_BY_RELIEF = ByLayer(plain=1.1, background=1.2, cel=0.75, skin=0.5)
+_SHADOW_DEPTH = ByLayer(plain=0.08, background=0.11, cel=0.34, skin=0.26, hair=0.36)
+_DEPTH_BY_RELIEF = ByLayer(plain=1.1, background=1.2, cel=0.75, skin=0.5, hair=0.5)
 """The lightness that the shadow takes away, likewise."""
 _BOLDER = ByLayer(plain=8.0, background=3.0, cel=0.0)
 """Shade that nearby ink counts for in that mean, so that figures without a matte have few, bold tones too."""
@@ -37,8 +37,10 @@ _CEL_SIGMA = 0.9
 """Steps in which a cel's shade is averaged along its grain, and the blur across. Blots become pointed
 shapes."""
 _BROAD_SIGMA = 7.0
-_STREAKS = ByLayer(plain=0.0, background=0.0, cel=0.2, skin=0.1, hair=0.7)
+_STREAKS = ByLayer(plain=0.0, background=0.0, cel=0.2, skin=0.1)
 """Away from lines, that shade is blurred by this sigma, except for this share."""
+_STREAKS_NEAR_LINES = ByLayer(plain=1.0, background=1.0, cel=1.0, hair=0.3)
+"""The same beside lines. The shadows of hair take their shapes from its locks."""
 _NEAR_LINE = (0.0, 0.05)
 """Coverage by ink over which a pixel comes to be beside a line."""
 
@@ -71,5 +73,6 @@ def cast_shadow(shade: Field, lit: Field, relief: Field, ink: Field, layers: Lay
 @pointwise
 def _simplify(shade: Field, streaks: Field, broad: Field, form: Field, ink: Field, layers: Layers) -> Field:
     near_line = rise(ink, _NEAR_LINE)
-    simple = mix(broad, streaks + _FOLD_SHADOW, mix(_STREAKS.at(layers), 1, near_line)) + _FORM_SHADOW * form
+    share = mix(_STREAKS.at(layers), _STREAKS_NEAR_LINES.at(layers), near_line)
+    simple = mix(broad, streaks + _FOLD_SHADOW, share) + _FORM_SHADOW * form
     return shade + layers.cel * (simple - clip(shade, *_CEL_SHADE))

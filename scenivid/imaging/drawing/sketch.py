@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 from scenivid.imaging.directional import average_along
 from scenivid.imaging.drawing.colours import Reduced
+from scenivid.imaging.drawing.directions import Direction, structure, tangent
 from scenivid.imaging.drawing.layers import PLAIN, ByLayer, Layers
 from scenivid.imaging.fields import Field, Value, coarse_blur, dilate, gaussian_filter, shrink, split
 from scenivid.imaging.pointwise import (
@@ -22,18 +23,13 @@ from scenivid.imaging.pointwise import (
     rise,
     sqrt,
     square,
-    stack,
-    where_less,
 )
 
-Direction = tuple[Field, Field]
-"""The x and y of the lines' direction. Its length falls from 1 to 0 at corners."""
-
-_STRAIGHTENING = ByLayer(plain=0.75, background=1.5, cel=1.0, skin=0.7, hair=1.5)
+_STRAIGHTENING = ByLayer(plain=0.6, background=1.3, cel=1.0, skin=0.65, hair=1.4)
 """Factor on `_STEPS`: architecture is straight and strands are long, while fingers curve."""
-_STEPS = (3.2, 1.6)
+_STEPS = (4.2, 2.1)
 """Steps of successive averages along the lines, in full-resolution pixels."""
-_ACROSS = 0.9
+_ACROSS = 1.0
 """Sigma of the blur in all directions, in full-resolution pixels."""
 _BROADER = (1 / 3, 1 / 3, 1 / 3)
 """Taps of a further blur on silhouettes, since a broad pen needs a broad ridge."""
@@ -53,18 +49,18 @@ _BORDER_PULL = 0.5
 """Weight of that border in the lines' direction, so that lines behind a figure don't fray its silhouette."""
 _PARALLEL = (0.2, 0.7)
 """Cosine between a line and the border over which the line becomes the silhouette."""
-_FILLER = 0.5
+_FILLER = 0.55
 """Level of the line that closes a gap."""
 _NEAR_BORDER = (0.025, 0.07)
 """As `_BORDER`, for that line. The matte is softer in a gap, where no line stops it."""
-_EDGE_SIGMA = 0.8
+_EDGE_SIGMA = 1.0
 """Blur of the image before its edges are found, so that texture has none."""
 _HUE_WEIGHT = 100.0
 """Weight of the hue's squared slope in an edge, relative to that of the lightness."""
-_EDGE = (0.015, 0.05)
+_EDGE = (0.014, 0.045)
 """Slope over which an edge closes a gap."""
 _EDGE_WINDOW = 7
-_STRONGEST = (0.6, 1.0)
+_STRONGEST = (0.65, 1.0)
 """Only the crest of the strongest edge does: the side of the window, and the range of the relative slope."""
 _GAP_WINDOW = 3
 _GAP = (0.5, 0.1)
@@ -83,9 +79,9 @@ class Sketch:
     """1 on the lines that outline a cel."""
 
 
-def make_sketch(line: Field, image: Reduced, layers: Layers) -> Sketch:
-    """Clean the outline map `line`, of which `image` has a reduced copy."""
-    products = _structure(gaussian_filter(image.line, _LINE_SIGMA, tail=2.0))
+def make_sketch(line: Field, image: Reduced, layers: Layers, strands: Value = 0.0) -> Sketch:
+    """Clean the outline map `line`, of which `image` has a reduced copy, and add the strands of hair."""
+    products = structure(gaussian_filter(image.line + strands, _LINE_SIGMA, tail=2.0))
     tensor = gaussian_filter(shrink(products), _DIRECTION_WINDOW / 2, tail=2.0)
     if layers is PLAIN:
         along, steps = _follow_lines(tuple(split(tensor)))
@@ -97,7 +93,7 @@ def make_sketch(line: Field, image: Reduced, layers: Layers) -> Sketch:
     colours = (gaussian_filter(one, _EDGE_SIGMA) for one in (image.lightness, image.hue.blue, image.hue.red))
     edge = _edge_slope(tuple(colours), guides.normal)
     filler = _close_gaps(edge, dilate(edge, _EDGE_WINDOW), dilate(image.line, _GAP_WINDOW), guides.normal)
-    line = _smooth(_add(line, filler), guides.steps)
+    line = _smooth(_add(line, filler + strands), guides.steps)
     return Sketch(_broaden(line, guides.border), guides.along, guides.grain, guides.silhouette)
 
 
@@ -122,14 +118,8 @@ def _smooth(line: Field, steps: Direction) -> Field:
 
 
 @pointwise
-def _structure(line: Field) -> Field:
-    x, y = gradient(line)
-    return stack(x * x, x * y, y * y)
-
-
-@pointwise
 def _follow_lines(tensor: tuple[Field, ...]) -> tuple[Direction, Direction]:
-    along = _tangent(*tensor)
+    along = tangent(*tensor)
     return along, _lengthen(along, PLAIN)
 
 
@@ -139,14 +129,14 @@ def _find_guides(
 ) -> _Guides:
     """`tensor` and `wide` are the structure tensor in both windows."""
     x, y = (slope / 2 for slope in gradient(outlined))
-    along = _tangent(
+    along = tangent(
         *(one + _BORDER_PULL * pull for one, pull in zip(tensor, (x * x, x * y, y * y), strict=True))
     )
     slope = sqrt(square(x) + square(y) + 1e-8)
     border = rise(slope, _BORDER)
     return _Guides(
         along=along,
-        grain=_tangent(*(_FAINT_GAIN * clip(outlined) * one for one in wide)),
+        grain=tangent(*(_FAINT_GAIN * clip(outlined) * one for one in wide)),
         silhouette=border * rise(abs(along[0] * y - along[1] * x) / slope, _PARALLEL),
         steps=_lengthen(along, layers),
         normal=(x, y),
@@ -157,15 +147,6 @@ def _find_guides(
 def _lengthen(along: Direction, layers: Layers) -> Direction:
     factor = _STRAIGHTENING.at(layers)
     return factor * along[0], factor * along[1]
-
-
-def _tangent(xx: Field, xy: Field, yy: Field) -> Direction:
-    """The minor eigenvector of a structure tensor."""
-    spread = sqrt(square(xx - yy) + 4 * square(xy) + 1e-16)
-    major = spread + abs(xx - yy)
-    minor = -2 * xy
-    scale = spread / ((xx + yy + 1e-5) * sqrt(square(major) + square(minor)))
-    return scale * where_less(xx, yy, major, minor), scale * where_less(xx, yy, minor, major)
 
 
 @pointwise

@@ -10,6 +10,7 @@ from scenivid.imaging.drawing.background import paint_background
 from scenivid.imaging.drawing.colours import Drawing, Reduced
 from scenivid.imaging.drawing.exposure import Light, expose, meter
 from scenivid.imaging.drawing.flats import fill
+from scenivid.imaging.drawing.hair import find_locks
 from scenivid.imaging.drawing.layers import PLAIN, find_layers, measure_focus
 from scenivid.imaging.drawing.pen import draw_strokes, outline_alpha, press_pen
 from scenivid.imaging.drawing.regions import find_regions
@@ -72,12 +73,14 @@ def analyse(
     image = Reduced.of(drawing)
     layers = PLAIN if matte is None else find_layers(image, matte)
     focus = 1.0 if source is None else measure_focus(source, image.line)
-    sketch = make_sketch(drawing.line, image, layers)
+    locks = None if matte is None else find_locks(image, layers.hair)
+    sketch = make_sketch(drawing.line, image, layers, locks.strands if locks else 0.0)
     pen = press_pen(sketch, image.luma, focus, layers, options.pen_width)
     regions = find_regions(image, layers)
     surfaces = find_surfaces(image, regions, layers, sketch.grain, pen, light.side, options.scale)
-    if layers is not PLAIN:
-        surfaces = paint_background(surfaces, image, regions, focus, layers)
+    if locks is not None:
+        surfaces = replace(surfaces, shadow=surfaces.shadow + locks.shade)
+        surfaces = paint_background(surfaces, image, regions, sketch.along, focus, layers)
     return Analysis(replace(drawing, line=sketch.line), image, surfaces)
 
 

@@ -12,20 +12,20 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from scenivid.imaging.drawing.colours import Hue, Reduced
+from scenivid.imaging.drawing.directions import Direction
 from scenivid.imaging.drawing.layers import PLAIN, ByLayer, Layers
 from scenivid.imaging.drawing.pen import Pen
 from scenivid.imaging.drawing.regions import Regions, Texture
 from scenivid.imaging.drawing.shadows import cast_shadow, simplify_shade
-from scenivid.imaging.drawing.sketch import Direction
 from scenivid.imaging.fields import Field, gaussian_filter, split
 from scenivid.imaging.pointwise import clip, exp, falloff, mix, pointwise, rise, square, stack
 
 # Artwork.
-_LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=5.0, skin=1.7, hair=1.5)
+_LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=5.0, skin=1.7, hair=-0.5)
 """Growth of a pixel's log weight in `lit` with its lightness."""
 _FLATNESS = ByLayer(plain=1.0, background=0.9, cel=1.0)
 """The greatest `Surfaces.flatness`."""
-_DETAIL = ByLayer(plain=0.09, background=0.11, cel=0.17, skin=0.11, hair=0.4)
+_DETAIL = ByLayer(plain=0.09, background=0.11, cel=0.17, skin=0.11, hair=0.55)
 """Contrast of small details at which flattening is halved."""
 _BRUSHWORK = 0.3
 """Share of the model's painting that a texture keeps, and twice that if it is grey."""
@@ -74,15 +74,15 @@ def find_surfaces(
     image: Reduced, regions: Regions, layers: Layers, grain: Direction, pen: Pen, side: Field, scale: float
 ) -> Surfaces:
     """Find the surfaces of a frame on its own. `side` is the light's, and `scale` multiplies their ranges."""
-    ranges = [scale * reach for reach in _SURFACE]
     barriers = regions.barriers
-    mean = barriers.blur(image.lightness, ranges[:1])
+    wide, narrow = (barriers.filter(scale * reach) for reach in _SURFACE)
+    mean = wide(image.lightness)
     weighted = _weigh(image, mean, regions, layers)
     contours = barriers.blur(image.lightness, _CONTOUR, _CONTOUR_BARRIER)
-    lit, hue, coverage, shade = _find_paint(contours, *split(barriers.blur(weighted, ranges)))
+    lit, hue, coverage, shade = _find_paint(contours, *split(narrow(wide(weighted))))
 
     shade = gaussian_filter(shade, _CONTOUR_SIGMA, tail=2.0)
-    relief = barriers.blur(abs(shade), ranges)
+    relief = narrow(wide(abs(shade)))
     lost = gaussian_filter(_lost_detail(image, lit, shade), 1.0)
     if layers is not PLAIN:
         shade = simplify_shade(shade, lit - image.lightness, regions.ink, grain, side, layers)

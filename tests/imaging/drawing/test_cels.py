@@ -80,9 +80,42 @@ def test_a_random_matte_erases_nothing(seed):
     assert np.abs(result - image)[:3].mean() < 0.08
 
 
+def test_the_background_drops_a_line_that_cuts_a_corner():
+    square = np.maximum(abs(X - 64), abs(Y - 64)) < 30
+    rounded = np.hypot((abs(X - 64) - 22).clip(0), (abs(Y - 64) - 22).clip(0)) - 8
+    image = np.float32([np.where(square, 0.3, 0.7)] * 3 + [stroke(rounded)])
+    line = layered(image, matte_of(X < 0))[3]
+    assert line[64, 90:98].max() > 0.6 and line[90:94, 90:94].max() < 0.4
+
+
+def test_faint_stripes_become_strands_only_in_hair():
+    image = np.float32([0.25 + 0.012 * np.cos(X * np.pi / 10)] * 3 + [0 * X])
+    matte = matte_of(X >= 0)
+    matte[2, :, :32] = 1
+    line = layered(image, matte)[3]
+    assert line[:, 30:91:20].min() > 0.4
+    assert line[:, 40:81:20].max() == line[:, 140:].max() == 0
+
+
+def test_even_hair_has_no_strands():
+    grain = np.random.default_rng(0).normal(0.25, 0.002, X.shape)
+    matte = matte_of(X >= 0)
+    matte[2] = 1
+    assert layered(np.float32([grain] * 3 + [0 * X]), matte)[3].max() < 0.05
+
+
+def test_dark_skin_keeps_its_lit_side():
+    image = np.float32([0.14 + 0.12 * np.exp(-(((X - 200) / 25) ** 2))] * 3 + [0 * X])
+    matte = matte_of(X >= 0)
+    matte[1] = 1
+    row = layered(image, matte)[0, 64]
+    assert row[200] - row[150] > 0.04
+
+
 def test_a_batch_of_tensors_is_drawn_like_its_arrays():
     images = np.stack([two_discs(), two_discs() * (0.5 + X / 512)])
     mattes = np.stack([matte_of(FROM_LEFT < RADIUS), matte_of(FROM_RIGHT < RADIUS)])
+    mattes[:, 2, :16] = mattes[:, 0, :16]
     arguments = images, mattes, images[:, 1:2]
     difference = np.abs(layered(*map(torch.from_numpy, arguments)).numpy() - list(map(layered, *arguments)))
     assert difference.mean() < 1e-4 and np.quantile(difference, 0.999) < 0.01
