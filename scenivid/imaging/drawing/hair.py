@@ -21,7 +21,7 @@ _STRAND = (0.3, 1.6)
 _POINTS = 0.2
 _CURLS = 0.11
 """Shade that a groove adds for each unit of its depth, in straight and in curly hair."""
-_STEPS = (13.0, 7.0, 3.5, 1.6)
+_STEPS = (13.0, 5.5, 2.0)
 """Steps of successive averages along the hair, which set the length of a lock."""
 _STRIPE_SIGMAS = (1.1, 3.5)
 """The band of detail that counts as stripes, which sets its width."""
@@ -45,7 +45,7 @@ _ROOM = (0.82, 0.94)
 
 @dataclass(frozen=True, eq=False)
 class Locks:
-    """What hair adds to the outline map and to the shade, at half resolution. Both are 0 elsewhere."""
+    """What hair adds to the outline map and to the shade, at half resolution. Both vanish elsewhere."""
 
     strands: Field
     shade: Field

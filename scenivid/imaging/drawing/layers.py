@@ -23,6 +23,9 @@ from scenivid.imaging.pointwise import (
     stack,
 )
 
+FLOOR = 1e-7
+"""The least value of a share that has a history. Towards 0, it would decay into subnormal numbers, with which
+some processors compute very slowly."""
 _LIKELY = (0.2, 0.8)
 """The range of the matte that is stretched to 0..1 before it spreads."""
 _SPREAD = (5.0, 2.0)
@@ -124,4 +127,4 @@ def _weigh(barriers: Barriers, *mattes: Field) -> Field:
 def _to_shares(weight: Field, *sums: Field) -> tuple[Field, Field, Field]:
     cel, skin, hair = (smooth_rise(one / weight, _COVERED) for one in sums)
     skin = minimum(skin, cel)
-    return cel, skin, minimum(hair, cel - skin)
+    return cel + 2 * FLOOR, skin + FLOOR, minimum(hair, cel - skin) + FLOOR

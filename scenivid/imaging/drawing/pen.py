@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from scenivid.imaging.directional import average_along
-from scenivid.imaging.drawing.layers import ByLayer, Layers
+from scenivid.imaging.drawing.layers import FLOOR, ByLayer, Layers
 from scenivid.imaging.drawing.sketch import Sketch
 from scenivid.imaging.fields import Field, Value, coarse_blur, dilate, gaussian_filter, resize_cubic, shrink
 from scenivid.imaging.pointwise import (
@@ -152,7 +152,7 @@ def _press(
     weight = mix(3 * weight / (1 + 2 * weight), weight, _TAPER.at(layers))
     radius = width * weight * mix(_RADIUS.at(layers), _SILHOUETTE_RADIUS, silhouette)
     opacity = mix(_OPACITY.at(layers), _SILHOUETTE_OPACITY, silhouette)
-    return Pen(maximum(radius, _THINNEST), opacity * clip(radius / _THINNEST))
+    return Pen(maximum(radius, _THINNEST), opacity * clip(radius / _THINNEST, FLOOR))
 
 
 @pointwise
