@@ -145,6 +145,94 @@ def test_a_face_without_landmarks_gets_flat_skin_and_keeps_its_own_eyes(studio):
         assert scene.result.luma[y - 1 : y + 2, x - 3 : x + 4].max() < 0.3
 
 
+def rehearsed(studio, actor):
+    """A layer whose parser always sees this actor, so that a retouched colour doesn't mislead it."""
+    (layer := people(studio))(studio.scene(actor))
+    return People(lambda rgb: observed(layer).parts, studio)
+
+
+@pytest.mark.parametrize("flattened", [False, True])
+def test_a_side_lit_face_without_landmarks_has_a_lit_tone_and_a_shadow(studio, flattened):
+    actor = Actor(y=70, unit=55, skin=SKINS[2], presence=-10)
+
+    def relight(image):
+        side = image[:, 130:]
+        side[abs(side / 255 - actor.skin).max(2) < 0.01] = np.multiply(actor.skin, 255 * 1.6)
+        return image
+
+    layer = rehearsed(studio, actor)
+    scene = studio.scene(actor, retouch=relight)
+    if flattened:
+        scene = replace(scene, result=studio.scene(actor).result)
+    layer(scene)
+    assert scene.result.luma[100, 140] > 0.9 * scene.source.luma[100, 140]
+    assert scene.result.luma[100, 140] > 1.4 * scene.result.luma[100, 70]
+
+
+def test_skin_between_two_highlights_is_not_traced_as_a_line(studio):
+    def gloss(image):
+        image[90:110, [*range(64, 68), *range(73, 77)]] = np.multiply(SKINS[2], 255 * 1.6)
+        return image
+
+    actor = Actor(y=70, unit=55, skin=SKINS[2], presence=-10)
+    layer = rehearsed(studio, actor)
+    layer(scene := studio.scene(actor, retouch=gloss))
+    assert scene.result.luma[100, 70] > 0.7 * scene.source.luma[100, 70]
+    assert character(layer).matte.traced.max() > 0.9
+
+
+def test_a_small_face_without_landmarks_keeps_the_line_art(studio):
+    scene = studio.scene(Actor(unit=24, presence=-10))
+    scene.result.luma[95:98, 84:116] = 0.1
+    (layer := people(studio))(scene)
+    assert observed(layer).visibility.skin.on and scene.result.luma[96, 86:114].max() < 0.2
+
+
+def test_the_back_of_a_head_is_not_painted_even_if_the_detector_and_the_parser_see_a_face(studio):
+    def blank(image):
+        return cv2.circle(image, (100, 100), 60, np.multiply(Actor.skin, 255).tolist(), -1)
+
+    (layer := people(studio))(scene := studio.scene(Actor(presence=-10), retouch=blank, grain=2))
+    assert layer.tracks and np.array_equal(scene.result.luma, scene.source.luma)
+
+
+@pytest.mark.usefixtures("no_coasting")
+def test_a_wavering_confidence_leaves_no_ghosts_of_wrinkles(studio):
+    layer = people(studio)
+    for frame, presence in enumerate([20, -10, -10, 20, -10, 20]):
+        scene = studio.scene(Actor(100 + frame % 2, 70, 55, presence=presence))
+        scene.result.luma[100, 68:78] = 0.1
+        layer(scene)
+        assert np.ptp(scene.result.luma[99:102, 73]) < 0.02
+
+
+def test_a_punch_that_takes_the_mesh_away_hides_the_eyes_at_once_and_only_while_it_lasts(studio):
+    def glove(image):
+        return cv2.circle(image, (100, 135), 32, np.multiply(HAIR, 255).tolist(), -1)
+
+    drawn(layer := people(studio), studio, actor := Actor())
+    layer(scene := studio.scene(Actor(presence=-10), retouch=glove))
+    assert not any(len(xs) for xs in whites(scene.result.read(), actor))
+    assert has_eyes(drawn(layer, studio, actor), actor)
+
+
+def test_the_paint_is_steadier_than_the_style_beneath_it(studio):
+    layer = people(studio)
+    paints = []
+    for gain in (1, 0.94, 1, 0.94):
+        scene = studio.scene(Actor())
+        scene.result.luma[:] *= gain
+        layer(scene)
+        paints.append(scene.result.luma[85, 100])
+    assert 0 < abs(np.diff(paints)).max() < 0.02 * paints[0]
+
+
+def test_a_dark_mouth_in_haze_has_no_teeth(studio):
+    actor = Actor(y=40, unit=75, jaw=0.3, skin=SKINS[2])
+    drawn(layer := people(studio), studio, actor, retouch=lambda image: np.maximum(image, 26))
+    assert character(layer).expression.parted and character(layer).expression.teeth < 0.05
+
+
 @pytest.mark.usefixtures("no_coasting")
 def test_a_track_outlasts_its_mesh_and_keeps_its_character(studio):
     layer, traits = people(studio), []

@@ -32,7 +32,7 @@ _INVISIBLE = 0.01  # paint of a lower opacity is skipped
 _CHROMA_POWER = 0.6  # a shadow loses less chroma than luma
 _PEN = 0.019  # the width of an ordinary line, in head units
 _PEN_PX = 0.6  # added to it, so that smaller faces are bolder
-_THINNEST_PX = 1.35  # its least width; a thinner line turns grey
+_THINNEST_PX = 1.7  # its least width; a thinner line never reaches its colour within `_RAMP`
 
 
 @dataclass(frozen=True, eq=False)

@@ -30,6 +30,7 @@ _TEETH_PALLOR = (0.82, 0.97)  # green divided by red
 _THROAT_RED = (0.6, 0.4)
 _PALER_THAN_LIPS = (1.04, 1.15)  # the ratio of their pallors
 _BRIGHTER_THAN_LIPS = (1.1, 1.4)  # the ratio of their greens
+_ABOVE_DARKEST = (1.8, 2.5)  # the same against the gap's darkest point: haze makes a throat pale too
 _TEETH_RATE = 0.35  # the weight of a new frame: the lips' shadow comes and goes with each syllable
 _POUT = (0.39, 0.29)  # the mouth's width minus the lips' thickness; a mouth at rest has about 0.54
 
@@ -137,6 +138,8 @@ def _mouth_contents(head: Head) -> tuple[float, float]:
     red, green, _ = np.median(head.colours(mix(top, bottom, _GAP_ROWS)), axis=1).T
     lip_red, lip_green, _ = head.colours((bottom + lip) / 2).mean(0)
     paler = ramps(green / red * lip_red / lip_green, *_PALER_THAN_LIPS)
+    darkest = head.colours(mix(*head.face.mesh[[MOUTH_TOP, MOUTH_BOTTOM]], _GAP_ROWS))[..., 1].min()
+    paler *= ramps(green / darkest, *_ABOVE_DARKEST)
     teeth = np.maximum(paler, ramps(green / lip_green, *_BRIGHTER_THAN_LIPS))
     teeth *= ramps(green, *_TEETH_GREEN) * ramps(green / red, *_TEETH_PALLOR)
     return float(teeth.mean()), float(ramps(red, *_THROAT_RED).mean())

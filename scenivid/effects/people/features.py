@@ -71,6 +71,8 @@ def draw_nose(cel: Cel, face: Face, character: Character, palette: FacePalette, 
     """Nostrils and wings in proportion to the person's, and the ridge of a turned nose."""
     confidence = character.visibility.nose
     opacity = opacity_of(confidence)
+    if not opacity:
+        return
     detail = opacity * detail_of(cel)
     age = character.traits.age
     mesh = mix(face.mesh[19], face.mesh, mix(1, _ANIME_NOSE, strength * growth_of(confidence) * (1 - age)))

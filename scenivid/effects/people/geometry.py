@@ -103,14 +103,19 @@ def warp_affine(
 
 def map_points(matrix: Array, points: ArrayLike) -> Array:
     """Points [..., 2] under an affine map [2, 3]."""
-    return np.asarray(np.asarray(points) @ matrix[:, :2].T + matrix[:, 2])
+    array = np.asarray(points)
+    if array.ndim == 2 and array.size and array.dtype == np.float64:  # NumPy is slow along an axis of two
+        return np.asarray(cv.transform(array[None], matrix)[0])
+    return np.asarray(array @ matrix[:, :2].T + matrix[:, 2])
 
 
 def compose(outer: Array, inner: Array) -> Array:
     """The affine map that applies `inner` first."""
-    matrix: Array = outer[:, :2] @ inner
-    matrix[:, 2] += outer[:, 2]
-    return matrix
+    (a, b, x), (c, d, y) = outer.tolist()  # faster than NumPy at this size
+    (e, f, u), (g, h, v) = inner.tolist()
+    top = a * e + b * g, a * f + b * h, a * u + b * v + x
+    bottom = c * e + d * g, c * f + d * h, c * u + d * v + y
+    return np.array((top, bottom), float)
 
 
 def invert(matrix: Array) -> Array:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, reduce
 
 import cv2
 import numpy as np
@@ -12,7 +12,7 @@ from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.face import LIPS, Face
 from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import fast_blur, square, to_uint8
+from scenivid.imaging.filters import blur_within, fast_blur, ramps, square, to_uint8
 from scenivid.imaging.planes import cv
 from scenivid.perception.people_parser import FACE, FACIAL_HAIR, GLASSES, Parser
 
@@ -28,6 +28,11 @@ LIP_MARGIN = 0.05  # the same for the lips
 _PROBES = np.mgrid[-0.8:0.8:13j, -0.7:0.8:13j].reshape(2, -1).T  # around the centre of a face
 _SKIN_RANK = 0.62  # the quantile of brightness that is lit skin: above features and shadows, below highlights
 _RANK_SPREAD = 0.25  # the quantiles on either side that are averaged with it
+_VALLEY_SIGMA = 0.02  # a blur that removes noise
+_VALLEY_RADIUS = 0.07  # of the widest valley, such as a line of lashes
+_VALLEY_RADIUS_PX = 2.3  # at least this, because a small face's whole eye is one valley
+_CERTAIN = (0.5, 0.9)  # a ramp of the parser's probability
+_SKIN_SIGMA = 0.2  # a blur that removes the features
 
 _WELL_EXPOSED = 0.4  # the mean level to which a darker face is raised for the models
 _LARGEST_GAIN = 3.0  # more would only amplify noise
@@ -130,13 +135,18 @@ class Head:
 
     def plane(self, *parts: int) -> Array:
         """The parser's probability of any of these classes, on the head grid."""
-        total = self.parts[list(parts)].sum(0)
+        total = reduce(np.add, (self.parts[part] for part in parts))
         return warp_affine(total, compose(self._to_parts, self.grid.view.matrix), self.grid.view.size)
 
     @cached_property
     def visible(self) -> Array:
         """The probability that nothing covers the face, on the grid. Glasses and a beard belong to it."""
         return np.asarray(self.plane(FACE, GLASSES, FACIAL_HAIR) * (1 - self.thin_objects))
+
+    @cached_property
+    def core(self) -> Array:
+        """`visible` without its uncertain border."""
+        return ramps(self.visible, *_CERTAIN)
 
     @cached_property
     def thin_objects(self) -> Array:
@@ -195,6 +205,16 @@ class Head:
     def brightness(self) -> Array:
         """The first channel of `relative`."""
         return np.ascontiguousarray(self.relative[..., 0])
+
+    @cached_property
+    def valleys(self) -> Array:
+        """The depth of the face's dark lines, such as lashes, nostrils and lips, in log brightness."""
+        smooth = fast_blur(self.brightness, _VALLEY_SIGMA * self.grid.unit)
+        # Skin between two highlights, or between a highlight and a bright background, is no valley.
+        skin = blur_within(smooth, self.core, _SKIN_SIGMA * self.grid.unit)
+        radius = max(_VALLEY_RADIUS, _VALLEY_RADIUS_PX / self.face.unit)
+        banks = cv.morphologyEx(smooth, cv2.MORPH_CLOSE, square(radius * self.grid.unit))
+        return np.asarray((np.minimum(banks, skin) - smooth).clip(0))
 
     @cached_property
     def eye_zones(self) -> list[Array]:

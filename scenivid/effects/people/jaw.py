@@ -18,7 +18,7 @@ from scenivid.effects.people.face import Face
 from scenivid.effects.people.geometry import Array, follow, follow_share, mix, profile
 from scenivid.effects.people.head import COARSE_GRID, FINE, Head, regrid
 from scenivid.effects.people.traits import FaceTraits
-from scenivid.effects.people.visibility import Visibility
+from scenivid.effects.people.visibility import Visibility, erasure_of
 from scenivid.imaging.filters import fast_blur, gradient, ramp, ramps
 from scenivid.imaging.planes import cv
 from scenivid.machine.kernels import ease
@@ -97,7 +97,7 @@ def measure_jaw(head: Head, before: Jaw | None) -> Jaw:
 
 def jaw_opacity(visibility: Visibility, beard: float) -> float:
     """How far the drawn jaw replaces the style's."""
-    return visibility.jaw_level * (1 - beard)
+    return min(erasure_of(visibility.form), erasure_of(visibility.mouth)) * (1 - beard)
 
 
 def taper_jaw(cel: Cel, face: Face, jaw: Jaw, traits: FaceTraits, strength: float) -> None:

@@ -13,12 +13,12 @@ from scenivid.effects.people.eyes import draw_eyes
 from scenivid.effects.people.face import Face
 from scenivid.effects.people.fader import HANDOVER_S
 from scenivid.effects.people.features import draw_cheeks, draw_creases, draw_nose
-from scenivid.effects.people.geometry import View, invert
+from scenivid.effects.people.geometry import Array, View, invert
 from scenivid.effects.people.hair import draw_hair_shine
 from scenivid.effects.people.head import parse_head
 from scenivid.effects.people.jaw import taper_jaw
 from scenivid.effects.people.mouth import draw_mouth
-from scenivid.effects.people.palette import measure_palette
+from scenivid.effects.people.palette import filter_skin, measure_skin, mix_palette
 from scenivid.effects.people.skin import paint_skin
 from scenivid.effects.people.tracking import SMALLEST_UNIT, FaceTrack, Tracker
 from scenivid.effects.scene import Scene
@@ -49,25 +49,38 @@ class People:
         self.tracks: list[FaceTrack] = []
         self.seen: dict[int, Observation] = {}
         self.characters: dict[int, Character] = {}
+        self._skins: dict[int, Array] = {}
         self._frames = 0
         self._time_s = 0.0
 
     def __call__(self, scene: Scene, /) -> None:
         to_source = View.over((0, 0, *scene.displayed.size[::-1]), scene.result.size).matrix
         frame = Cel(scene.result, invert(to_source), line_width=self._line_width)
-        for face, character in reversed(self._analyse(scene)):  # smaller faces are farther away
-            if character.visibility.skin.level:
-                self._draw(frame.through(face.matrix), face, character)
-                scene.applied("faces")
+        faces = self._analyse(scene)
+        styled = {}
+        skins = {}
+        for number, (face, character) in faces.items():
+            styled[number] = frame.through(face.matrix).read(character.matte.grid.view)
+            skins[number] = measure_skin(styled[number], character.matte)
+        with scene.turn.in_order("face paint"):
+            before = {} if scene.cut else self._skins
+            skins = {number: filter_skin(before.get(number), skin) for number, skin in skins.items()}
+            self._skins = skins
+        for number, (face, character) in reversed(faces.items()):  # smaller faces are farther away
+            self._draw(frame.through(face.matrix), face, character, styled[number], skins[number])
+            scene.applied("faces")
 
     def state(self) -> object:
-        return self.tracks, self.seen, self.characters, self._frames, self._time_s
+        return self.tracks, self.seen, self.characters, self._skins, self._frames, self._time_s
 
     def restore(self, state: Any, /) -> None:
-        self.tracks, self.seen, self.characters, self._frames, self._time_s = state
+        self.tracks, self.seen, self.characters, self._skins, self._frames, self._time_s = state
 
-    def _analyse(self, scene: Scene) -> list[tuple[Face, Character]]:
-        """Each step has its own state, so consecutive frames pass through them as through a pipeline."""
+    def _analyse(self, scene: Scene) -> dict[int, tuple[Face, Character]]:
+        """The faces to draw by the number of their track, largest first.
+
+        Each step has its own state, so consecutive frames pass through them as through a pipeline.
+        """
         source = scene.displayed
         with scene.turn.in_order("face clock"):
             frames, step = self._advance_clock(scene)
@@ -91,10 +104,11 @@ class People:
             characters = {}
             for track, (seen, head) in observed.items():
                 before = self.characters.get(track.number) if frames else None
-                if seen.visibility.skin.level:
-                    characters[track.number] = update_character(before, track, head, seen.visibility, step)
+                shown = seen.visibility.shown
+                if shown.skin.level:
+                    characters[track.number] = update_character(before, track, head, shown, step)
                 elif before is not None:
-                    characters[track.number] = replace(before, visibility=seen.visibility)
+                    characters[track.number] = replace(before, visibility=shown)
             self.characters = characters
 
         # A note is shown only if no face is drawn in any frame.
@@ -104,7 +118,8 @@ class People:
             scene.skipped("faces", "No face was drawn: the faces are too small.", 1)
         else:
             scene.skipped("faces", "No face was drawn: no person was found who faces the camera.")
-        return [(track.face, characters[track.number]) for track in tracks if track.number in characters]
+        visible = [track for track, (seen, _) in observed.items() if seen.visibility.skin.level]
+        return {track.number: (track.face, characters[track.number]) for track in visible}
 
     def _advance_clock(self, scene: Scene) -> tuple[int, float]:
         """The frame's number in its shot, and how far a `Fader` moves in it: all the way at a cut."""
@@ -115,12 +130,11 @@ class People:
         step = (elapsed_s if elapsed_s > 0 else _USUAL_INTERVAL_S) / HANDOVER_S
         return frames, min(step, _LARGEST_STEP) if frames else 1.0
 
-    def _draw(self, cel: Cel, face: Face, character: Character) -> None:
-        """Draw one face on a cel in its head coordinates."""
+    def _draw(self, cel: Cel, face: Face, character: Character, styled: Array, paint: Array) -> None:
+        """Draw one face on a cel in its head coordinates, given that cel on its grid and its skin's RGB."""
         matte = character.matte
         grid = cel.through(matte.grid.view.matrix)
-        styled = cel.read(matte.grid.view)
-        palette = measure_palette(styled, face, matte)
+        palette = mix_palette(paint, styled, face, matte)
         cel = replace(cel, saturation=palette.saturation, prominence=character.prominence)
         skin = paint_skin(cel, face, character, styled, palette)
         if not any(part.level for part in character.visibility.features):

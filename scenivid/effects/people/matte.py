@@ -8,10 +8,9 @@ ramp from 0 to 1.
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, reduce
 from typing import Any
 
-import cv2
 import numpy as np
 
 from scenivid.effects.people.cel import edge_distance
@@ -19,7 +18,7 @@ from scenivid.effects.people.face import BROWS, CROWN, LIPS
 from scenivid.effects.people.geometry import Array, follow, follow_share, mix
 from scenivid.effects.people.head import FINE, Head, HeadGrid, regrid
 from scenivid.effects.people.jaw import Jaw, jaw_opacity, measure_jaw
-from scenivid.effects.people.visibility import Visibility, opacity_of
+from scenivid.effects.people.visibility import Visibility, erasure_of
 from scenivid.imaging.filters import blur_within, fast_blur, masked_mean, ramp, ramps, square
 from scenivid.imaging.planes import cv
 from scenivid.perception.people_parser import FACE, GLASSES, HAIR, HAT, SKIN
@@ -62,16 +61,18 @@ _TOLERATED = (-0.2, 0.2)  # what is left of that tolerance
 _BLEMISH = (3, 2)  # inside the face, a spot may differ by this many tolerances
 _HUELESS = (-1.3, -1.6)  # the log brightness of a shadow under the chin whose colour says nothing
 _NEAR = 0.13  # wider than a strand or a letter, narrower than a cheek's shadow
-_LIT = (0.25, 0.05)  # the difference in log brightness from lit skin
-_LIT_EXCESS = 0.06  # of lit skin over `Head.skin`; with more, the gloss of dark skin would lighten it
+_LIT_EXCESS = 0.16  # of a face's lit side over `Head.skin`; with more, hard light would lighten dark skin
+_LIT = (0.24, 0.0)  # the difference in log brightness from that; it includes evenly lit skin
+_KEY_SIGMA = 0.12  # a blur that joins the highlights on a lit edge
+_PLAIN = (0.3, 0.1)  # the difference in log brightness from nearby skin; more is a feature or a reflection
 
 _TRACE_REACH = (1.3, 1.3)  # radii of the ellipse in which features are traced
-_TRACE_SIGMA = 0.02  # a blur that removes noise
-_TRACE_RADII = (0.12, 0.07)  # of the widest valley: a whole eye on a small face, its lashes on a large one
-_TRACE_DEPTH = (0.08, 0.34)  # in log brightness
-_SCRIBBLED = (60, 42)  # the `Face.unit` below which the style's features are scribbles
+_TRACE_DEPTHS = (0.26, 0.5)  # of `Head.valleys` that are traced in full, on a small face and on a large one
+_TRACE_UNITS = (30, 100)  # the `Face.unit` of those; blur makes the features of a small one shallow
+_TRACE_FROM = 0.25  # the share of that depth at which a line appears
 
 _SLACK = 0.15  # a change of a matte that is only noise
+_SATURATED = (_SLACK, 1 - 2 * _SLACK)  # a filtered matte stops short of 1, which would leave ghosts of lines
 _LIGHT_SLACK = 0.03  # the same in log brightness
 _SLOW = 0.25  # weight of a new measurement in what must not flicker
 
@@ -104,9 +105,11 @@ class SkinMatte:
     glossy: Array
     """1 well inside the hair, where it may get highlights."""
     lit: Array
-    """1 on the pixels from which the paint is mixed: those in the light, without the highlights."""
+    """The share of each pixel in the paint, which is mixed from the lit side without its highlights."""
     light: Array
     """The skin's log brightness minus that of `lit`, without the features and the texture."""
+    key: Array
+    """The same out to the silhouette. It is 0 while the shadows are designed."""
     jaw: Jaw
 
     @cached_property
@@ -124,7 +127,19 @@ class SkinMatte:
 
     def moved(self, grid: HeadGrid, slip: Array | None) -> SkinMatte:
         """The matte with its filtered planes on the next frame's grid. `slip` is that of the `FaceTrack`."""
-        names = "visible", "bare", "skin", "opacity", "interior", "rims", "hair", "glossy", "lit", "light"
+        names = (
+            "visible",
+            "bare",
+            "skin",
+            "opacity",
+            "interior",
+            "rims",
+            "hair",
+            "glossy",
+            "lit",
+            "light",
+            "key",
+        )
         planes: dict[str, Any] = {
             name: regrid(getattr(self, name), self.grid.view, grid.view, slip) for name in names
         }
@@ -140,7 +155,7 @@ class _Zones:
     features: Array
     """On the filmed eyes, brows, nose and lips."""
     replaced: Array
-    """The same, times the opacity of the drawn ones."""
+    """The same, as far as the drawn ones replace them."""
     shaven: Array
     """Outside a beard."""
 
@@ -156,17 +171,13 @@ def measure_matte(head: Head, visibility: Visibility, beard: float, before: Skin
         matte = _filter_matte(before, matte)
     # What is erased is not filtered, or a filmed feature would show beside a drawn one.
     erased = _erase(head, visibility, beard, zones, matte)
-    undrawn = (1 - visibility.form.level) * (1 - zones.features) + zones.features - zones.replaced
+    undrawn = (1 - erasure_of(visibility.form)) * (1 - zones.features) + zones.features - zones.replaced
     undrawn *= matte.opacity * (1 - matte.rims) * (1 - erased)
     if not undrawn.any():
         return replace(matte, erased=erased)
-    # On a small face, the style's inner lines are scribbles, and the traced features take their place.
-    core = fast_blur(cv.erode(matte.interior, square(_BORDER * head.grid.unit)), FINE)
-    core *= ramp(head.face.unit, *_SCRIBBLED)
-    undrawn *= visibility.skin.level * _extent(head, _TRACE_REACH)
-    return replace(
-        matte, erased=erased + undrawn * core, traced=undrawn * ramps(matte.visible, *_LIKELY) * _trace(head)
-    )
+    undrawn *= visibility.skin.level * _extent(head, _TRACE_REACH) * ramps(matte.visible, *_LIKELY)
+    depth = float(np.interp(head.face.unit, _TRACE_UNITS, _TRACE_DEPTHS))
+    return replace(matte, erased=erased, traced=undrawn * ramps(head.valleys, _TRACE_FROM * depth, depth))
 
 
 def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> SkinMatte:
@@ -187,16 +198,26 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
     # Below the eyes, a lamp may give half of the face any colour.
     cheeks = zones.inside * facial * (grid.points[..., 1] > 0)
     sure = ramps(bare, *_SURE) * np.maximum(in_gamut, cheeks) * extent
-    sure *= 1 - visibility.form.level * np.maximum.reduce([*head.eye_zones, head.lip_zone])
+    if visibility.form.level:
+        sure *= 1 - visibility.form.level * reduce(np.maximum, [*head.eye_zones, head.lip_zone])
     nearby = masked_mean(head.relative, sure, _NEAR * grid.unit)
     unlike = _length(head.relative - nearby, _TOLERANCE)
     skin = ramps(fast_blur(ramps(bare, *_TRUST) - unlike, FINE), *_TOLERATED) * ramps(bare, *_POSSIBLE)
     plausible = ramps(unlike, *_BLEMISH)
     interior = ramps(cv.erode(head.visible, border), *_LIKELY)
     interior *= np.maximum(plausible * ramps(facial, *_LIKELY), zones.replaced)
-    bare *= np.maximum.reduce([plausible, in_gamut, ramps(head.brightness, *_HUELESS)])
+    bare *= reduce(np.maximum, [plausible, in_gamut, ramps(head.brightness, *_HUELESS)])
     bare = cv.erode(bare, square(_BORDER * grid.unit / 2))
     hair = head.plane(HAIR)
+    light = nearby[..., 0]
+    lit = sure * in_gamut * facial * ramps(abs(head.brightness - light), *_PLAIN)
+    lit *= ramps(abs(light - _LIT_EXCESS), *_LIT) + 1e-3
+    lit *= cv.erode(interior, border) + 1e-3  # at the silhouette, a slip would mix the background in
+    lit /= lit.sum() + 1e-6
+    paint = (lit * light).sum()
+    key = np.zeros_like(skin)
+    if erasure_of(visibility.form) < 1:
+        key = blur_within(head.brightness - paint + head.valleys, skin * in_gamut, _KEY_SIGMA * grid.unit)
     return SkinMatte(
         grid=grid,
         mesh=head.face.mesh,
@@ -210,8 +231,9 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
         rims=_rim_zone(head, lenses) * glasses if glasses else np.zeros_like(skin),
         hair=ramps(head.plane(HAIR, HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
         glossy=ramps(cv.erode(hair, border), *_SURE) * ramp(hair.mean(), *_FULL_HAIR),
-        lit=sure * in_gamut * facial * ramps(abs(head.brightness - _LIT_EXCESS), *_LIT),
-        light=nearby[..., 0] - _LIT_EXCESS,
+        lit=lit,
+        light=light - paint,
+        key=key,
         jaw=jaw,
     )
 
@@ -230,6 +252,7 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
         glossy=mix(before.glossy, seen.glossy, _SLOW),
         lit=mix(before.lit * seen.skin, seen.lit, _SLOW),  # what covers the skin must not tint the paint
         light=mix(before.light, follow(before.light, seen.light, _LIGHT_SLACK), _SLOW),
+        key=mix(before.key, seen.key, _SLOW),
     )
 
 
@@ -237,17 +260,18 @@ def _erase(head: Head, visibility: Visibility, beard: float, zones: _Zones, matt
     """How far the style's drawing gives way to the parts that are drawn from landmarks."""
     if not any(part.level for part in visibility.features):
         return matte.erased
-    plain = visibility.form.level * zones.shaven * (1 - zones.features)
-    erased = (zones.replaced + plain) * matte.interior * (1 - matte.rims)
+    interior = ramps(matte.interior, *_SATURATED)
+    plain = erasure_of(visibility.form) * zones.shaven * (1 - zones.features)
+    erased = (zones.replaced + plain) * interior * (1 - matte.rims)
     eye_zones = head.eye_zones
     if glasses := visibility.glasses.level:  # the middle of a lens has no rim, only the eye's creases
         clear = glasses * ramps(cv.erode(head.plane(GLASSES), square(_RIM_WIDTH * head.grid.unit)), *_SURE)
         creases = [clear * head.grid.zone(lids, margin=_CREASE_MARGIN) for lids in head.face.lids]
         tip = glasses * head.grid.zone(head.face.mesh[_NOSE_TIP], margin=_NOSE_MARGIN)
-        erased = np.maximum(erased, tip * matte.interior * opacity_of(visibility.nose))
+        erased = np.maximum(erased, tip * interior * erasure_of(visibility.nose))
         eye_zones = list(np.maximum(eye_zones, creases))
     for zone, eye in zip(eye_zones, visibility.eyes, strict=True):
-        erased = np.maximum(erased, zone * matte.visible * opacity_of(eye))
+        erased = np.maximum(erased, zone * ramps(matte.visible, *_SATURATED) * erasure_of(eye))
     # The style's line along the jaw would double the drawn one.
     face = head.face
     chin = head.grid.zone(mix(face.mesh[LIPS].mean(0), face.jaw + matte.jaw.offsets, matte.jaw.neck))
@@ -258,30 +282,26 @@ def _erase(head: Head, visibility: Visibility, beard: float, zones: _Zones, matt
 def _find_zones(head: Head, visibility: Visibility, beard: float) -> _Zones:
     grid = head.grid
     mesh = head.face.mesh
+    outline = np.vstack([head.face.outline, mesh[CROWN[3:-3]] + _FOREHEAD])
+    inside = grid.zone(outline, margin=-max(_BORDER, _BORDER_PX / head.face.unit))
+    nowhere = np.zeros_like(inside)
+    if not any(part.level for part in visibility.features):
+        return _Zones(inside, features=nowhere, replaced=nowhere, shaven=1 - nowhere)
     zones = [
-        (grid.zone(mesh[_NOSE], margin=_NOSE_MARGIN), opacity_of(visibility.nose)),
-        (head.lip_zone, opacity_of(visibility.mouth) * (1 - beard)),  # paint would be a hole in a beard
+        (grid.zone(mesh[_NOSE], margin=_NOSE_MARGIN), erasure_of(visibility.nose)),
+        (head.lip_zone, erasure_of(visibility.mouth) * (1 - beard)),  # paint would be a hole in a beard
     ]
     for brow, socket, eye in zip(mesh[BROWS], mesh[_SOCKETS], visibility.eyes, strict=True):
         # With glasses, the style's brows stay, because they can't be told from the rims.
         zones.append(
-            (grid.zone(brow, socket, margin=_BROW_MARGIN), opacity_of(eye) * (1 - visibility.glasses.level))
+            (grid.zone(brow, socket, margin=_BROW_MARGIN), erasure_of(eye) * (1 - visibility.glasses.level))
         )
-    outline = np.vstack([head.face.outline, mesh[CROWN[3:-3]] + _FOREHEAD])
     return _Zones(
-        inside=grid.zone(outline, margin=-max(_BORDER, _BORDER_PX / head.face.unit)),
-        features=np.maximum.reduce([zone for zone, _ in zones]),
-        replaced=np.maximum.reduce([zone * opacity for zone, opacity in zones]),
-        shaven=1 - beard * visibility.form.level * _beard_zone(head),
+        inside=inside,
+        features=reduce(np.maximum, [zone for zone, _ in zones]),
+        replaced=reduce(np.maximum, [zone * opacity for zone, opacity in zones]),
+        shaven=1 - (beard * erasure_of(visibility.form) * _beard_zone(head) if beard else nowhere),
     )
-
-
-def _trace(head: Head) -> Array:
-    """1 in the dark valleys of a face: its eyes, brows, nostrils and lips."""
-    smooth = fast_blur(head.brightness, _TRACE_SIGMA * head.grid.unit)
-    radius = np.interp(head.face.unit, _SCRIBBLED[::-1], _TRACE_RADII)
-    depth = cv.morphologyEx(smooth, cv2.MORPH_BLACKHAT, square(radius * head.grid.unit))
-    return ramps(depth, *_TRACE_DEPTH)
 
 
 def _extent(head: Head, radii: tuple[float, float]) -> Array:
@@ -306,7 +326,9 @@ def _beard_zone(head: Head) -> Array:
 
 
 def _filter(old: Array, new: Array) -> Array:
-    return mix(old, new, follow_share(fast_blur(abs(new - old), FINE), _SLACK))
+    change = new - old
+    change *= follow_share(fast_blur(abs(change), FINE), _SLACK)
+    return np.asarray(old + change)
 
 
 def _length(vectors: Array, units: Array) -> Array:

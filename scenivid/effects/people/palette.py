@@ -7,12 +7,15 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.effects.people.face import LIPS, Face
-from scenivid.effects.people.geometry import Array, mix
+from scenivid.effects.people.geometry import Array, follow_share, mix
 from scenivid.effects.people.matte import SkinMatte
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.drawing.lighting import WARM_SHADOW
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import cv
+
+_WAVERING = 0.12  # a relative change of the skin's colour that is smoothed
+_SKIN_RATE = 0.25  # the weight of a new frame in such a change
 
 _SHADE_LUMA = 0.79  # the shadow tone divided by the lit skin
 _SHADE_TINT = 0.85  # its change of chroma, in `WARM_SHADOW` for each unit of luma
@@ -61,10 +64,22 @@ class FacePalette:
         return np.asarray((self.skin * relative).clip(0, 1))
 
 
-def measure_palette(styled: Array, face: Face, matte: SkinMatte) -> FacePalette:
-    """The paints for a face, from the stylized frame on its head grid, RGB."""
-    weights = matte.lit.ravel() + 1e-6
-    skin = weights @ styled.reshape(-1, 3) / weights.sum()
+def measure_skin(styled: Array, matte: SkinMatte) -> Array:
+    """The colour of lit skin, from the stylized frame on a head grid, RGB."""
+    weights = matte.lit.ravel() + 1e-9
+    return np.asarray(weights @ styled.reshape(-1, 3) / weights.sum())
+
+
+def filter_skin(before: Array | None, seen: Array) -> Array:
+    """Steady that colour, which wavers as a head moves, but follow a change of light at once."""
+    if before is None:
+        return seen
+    change = abs(seen - before).max() / (seen.max() + 1e-3)
+    return mix(before, seen, max(float(follow_share(change, _WAVERING)), _SKIN_RATE))
+
+
+def mix_palette(skin: Array, styled: Array, face: Face, matte: SkinMatte) -> FacePalette:
+    """The paints that go with a skin colour and with the stylized frame on the head grid, RGB."""
     peak = float(skin.max()) + 1e-3
     chromas = np.sort(np.ptp(np.array(cv.split(styled[::4, ::4])), axis=0), axis=None)
     saturation = ramp(chromas[int(_VIVID_RANK * len(chromas))] / peak, *_COLOURED)

@@ -19,6 +19,7 @@ from scenivid.effects.people.head import FINE
 from scenivid.effects.people.jaw import jaw_opacity
 from scenivid.effects.people.matte import SkinMatte
 from scenivid.effects.people.palette import FacePalette
+from scenivid.effects.people.visibility import erasure_of
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import blur_within, fast_blur, ramp, ramps, square
 from scenivid.imaging.planes import cv
@@ -47,10 +48,16 @@ _UNLIT_SHADE = (0.5, 0.48, 0.52)  # a factor of RGB
 _SHADED = (-0.05, -0.45)  # to the width of a cheek's shadow
 _UNLIT = (-1.0, -1.7)  # to a second shadow, for the dark side of a face in hard light
 
+# The lit edge of a face without landmarks.
+_KEY_WHITENESS = 0.5  # the neutral share of its light; without it, brown skin turns orange
+_HARD_LIGHT = (0.17, 0.26)  # a ramp of the mean `SkinMatte.key` of a lit edge; soft light would leave stains
+_KEY_CONTRAST = 1.45  # restores what the blur takes from a narrow edge
+_KEY_FROM = 0.02  # the `SkinMatte.key` at which the lighter tone begins
+
 # The style's own shading: its luma divided by the paint's.
 _TONE_SIGMA = 0.04  # a blur that removes its texture
-_STYLE_SHADE = (0.96, 0.76)  # what becomes the shadow tone
-_DEEP_SHADOW = (0.45, 0.68)
+_STYLE_SHADE = (0.92, 0.76)  # what becomes the shadow tone
+_DEEP_SHADOW = (0.5, 0.72)
 """Darker skin around the face is left to the style, because paint would glow there."""
 _GLARING = (2.0, 1.5)  # anything brighter is an earring or an earphone
 
@@ -58,6 +65,7 @@ _SPILL = 0.1  # how far the style's skin may reach into the filmed hair
 _SAME_PAINT = (0.25, 0.1)  # the sum of its differences from the paint, in RGB
 
 _DETAIL = 0.2  # side of a median filter; what it removes is a line, a rim, a letter or a jewel
+_DETAIL_PX = 9.0  # at least this, because the style's lines are no thinner on a small face
 _FAST_MEDIAN = 5  # in pixels
 _DARK_LINE = (-0.28, -0.12)  # the contrast at which such a detail stays, and at which it is painted over
 _BRIGHT_LINE = (0.45, 0.25)
@@ -76,7 +84,8 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
     may_halve = character.close_up and not visibility.glasses.level  # rims would be jagged
     factor = cel.canvas.step if may_halve else 1
     small = cel.halve() if factor > 1 else cel
-    around = _remove_details(cv.transform(styled, LUMA[None]), _DETAIL * matte.grid.unit) + _BLACK
+    side = max(_DETAIL, _DETAIL_PX * cel.pixel)
+    around = _remove_details(cv.transform(styled, LUMA[None]), side * matte.grid.unit) + _BLACK
     tone = blur_within(around, matte.skin, _TONE_SIGMA * matte.grid.unit) / float(
         palette.skin @ LUMA + _BLACK
     )
@@ -95,18 +104,36 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
     cel.paint(shadow.scale(factor), palette.shade)
     grid = cel.through(matte.grid.view.matrix)
     cover = cover.scale(factor)
-    if matte.light.min() < _UNLIT[0]:
-        cel.multiply(grid.image(ramps(matte.light, *_UNLIT)) * cover, _UNLIT_SHADE)
+    _paint_key_light(grid.clipped(cover), character, palette)
+    form = erasure_of(visibility.form)
+    if form and matte.light.min() < _UNLIT[0]:
+        cel.multiply(grid.image(ramps(matte.light, *_UNLIT)) * cover, _UNLIT_SHADE, form)
     cel.paint(grid.image(matte.traced), palette.line)
     _draw_jaw(cel, face, character, palette, tone)
     return cel.clipped(cover)
 
 
+def _paint_key_light(grid: Cel, character: Character, palette: FacePalette) -> None:
+    """A lighter tone on the lit edge of a face whose shadows are not designed."""
+    matte = character.matte
+    opacity = 1 - erasure_of(character.visibility.form)
+    if not opacity or matte.key.max() <= _KEY_FROM:
+        return
+    excess = np.average(
+        matte.key, weights=(matte.key - _KEY_FROM).clip(0) * matte.skin * matte.visible + 1e-6
+    )
+    if not (opacity := opacity * ramp(excess, *_HARD_LIGHT)):
+        return
+    gain = min(np.exp(_KEY_CONTRAST * excess), 1 / (palette.skin.max() + 1e-6))
+    colour = palette.skin + (gain - 1) * mix(palette.skin, palette.skin @ LUMA, _KEY_WHITENESS)
+    grid.paint(grid.region(edge_distance(matte.key + (0.5 - _KEY_FROM))), colour, opacity)
+
+
 def _remove_details(luma: Array, side: float) -> Array:
     """A median filter of about this side, in pixels. OpenCV's is slow above `_FAST_MEDIAN`."""
-    factor = 2 if side > _FAST_MEDIAN else 1
+    factor = 1 + (side > _FAST_MEDIAN) + 2 * (side > 2 * _FAST_MEDIAN)
     small = resize(luma, tuple(length // factor for length in luma.shape))
-    return resize(cv.medianBlur(small, round(side / factor) | 1), luma.shape)
+    return resize(cv.medianBlur(small, min(round(side / factor) | 1, _FAST_MEDIAN)), luma.shape)
 
 
 def _draw_jaw(cel: Cel, face: Face, character: Character, palette: FacePalette, tone: Array) -> None:
@@ -140,7 +167,9 @@ def _cover(cel: Cel, character: Character, skin: Array, around: Array, tone: Arr
         detail = replace(
             median, values=(cel.canvas.luma[median.window] + _BLACK) / (median.values + 1e-6) - 1
         )
-        delicate = np.maximum(matte.rims, matte.visible * (1 - character.visibility.form.level))
+        delicate = matte.rims
+        if undrawn := 1 - erasure_of(character.visibility.form):  # on a lit edge, faint details are gloss
+            delicate = np.maximum(delicate, undrawn * matte.visible * (1 - ramps(matte.key, *_HARD_LIGHT)))
         detail.erase(grid.image(delicate), -_RIM_GAIN)  # a negative opacity amplifies
         plain = ramps(detail.values, *_DARK_LINE) * ramps(detail.values, *_BRIGHT_LINE)
         cover.add(bare * replace(detail, values=plain))
@@ -154,7 +183,7 @@ def _shadow(cel: Cel, face: Face, character: Character, tone: Array) -> Mask:
     """
     assert cel.clip is not None
     matte = character.matte
-    form = character.visibility.form.level
+    form = erasure_of(character.visibility.form)
     grid = cel.through(matte.grid.view.matrix)
     designed = np.maximum(form * matte.visible * matte.opacity, matte.erased)
     shadow = replace(cel.clip, values=np.zeros_like(cel.clip.values))

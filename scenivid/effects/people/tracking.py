@@ -82,6 +82,8 @@ class FaceTrack:
     """Still frames that must pass before the track is held."""
     surprise: float = 0.0
     """How far the face was from where the flow predicted it, in head units."""
+    change: float = 0.0
+    """The `covering_change` since the previous frame."""
     staleness: float = 0.0
     """0 in a frame in which the head is parsed; it reaches 1 when that is due again."""
     coasted: int = 0
@@ -177,6 +179,7 @@ class Tracker:
         track = replace(
             track,
             held=False,
+            change=change,
             slip=None,
             settling=max(track.settling - 1, 0) if still else _SETTLING,
             precise=track.precise.follow(_needs_precision(track.face.unit, is_largest), self.step),

@@ -19,8 +19,10 @@ from scenivid.effects.people.tracking import SEARCH_FRAMES, SMALLEST_UNIT, FaceT
 from scenivid.imaging.filters import ramp
 from scenivid.perception.people_parser import ANIMAL
 
-_OPAQUE_FROM = 0.6  # the level up to which a feature dissolves
-_GROWS_FROM = 0.35  # the level from which it grows to anime's proportions
+# Ramps of a part's level. They are staggered, so that the two drawings of a feature are never both faint.
+_APPEARS = (0.0, 0.4)
+_ERASES = (0.15, 0.55)
+_GROWS = (0.4, 1.0)
 
 # The parser's probability of a visible face.
 _HUMAN = (0.1, 0.3)  # over the whole face, minus an animal's; a profile fills only half of the probes
@@ -30,6 +32,8 @@ _GLIMPSED = (0.15, 0.35)  # on the second eye, which must match the first even i
 _PRESENCE = (0.5, 4.5)  # the mesh model's logit
 _ADRIFT = 0.4  # the `FaceTrack.surprise` from which a lost mesh no longer lies on the face
 _HURRY = 1.6  # its features then leave this much faster
+_SUDDEN = 0.45  # the `FaceTrack.change` of a punch or a whip of hair; a turn has about 0.15
+_FEATURED = 0.015  # the least RMS of `Head.valleys` in a face; a profile has about 0.04
 _UNSEEN = (SEARCH_FRAMES, 0)  # frames; the rest of the track's life is left for the handover
 _SIZE = (0.85 * SMALLEST_UNIT, SMALLEST_UNIT)
 _PITCH = (0.8, 0.65)  # radians
@@ -70,6 +74,13 @@ class Visibility:
     mouth: Fader = Fader()
     glasses: Fader = Fader()
     """Whether there are rims to be spared."""
+    is_interrupted: bool = False
+    """Whether a sudden change took the mesh away. Fading features would lie beside the filmed ones."""
+
+    @property
+    def shown(self) -> Visibility:
+        """What is drawn. An interruption hides the features at once, and they resume if it is brief."""
+        return Visibility(skin=self.skin, glasses=self.glasses) if self.is_interrupted else self
 
     @property
     def features(self) -> tuple[Fader, ...]:
@@ -87,13 +98,18 @@ class Visibility:
 
 
 def opacity_of(part: Fader) -> float:
-    """How much of the style's drawing a feature replaces, 0..1."""
-    return ramp(part.level, 0, _OPAQUE_FROM)
+    """The opacity of a drawn feature."""
+    return ramp(part.level, *_APPEARS)
+
+
+def erasure_of(part: Fader) -> float:
+    """How much of the style's drawing under a feature is painted over, 0..1."""
+    return ramp(part.level, *_ERASES)
 
 
 def growth_of(part: Fader) -> float:
     """How far a feature may depart from the filmed one's size and place, 0..1."""
-    return ramp(part.level, _GROWS_FROM, 1)
+    return ramp(part.level, *_GROWS)
 
 
 def check_visibility(head: Head, track: FaceTrack, before: Visibility, step: float) -> Visibility:
@@ -102,6 +118,8 @@ def check_visibility(head: Head, track: FaceTrack, before: Visibility, step: flo
     turn = abs(face.yaw)
     human = (head.at(head.visible, head.probes) - head.probability(ANIMAL, head.probes)).mean()
     found = min(ramp(human, *_HUMAN), ramp(track.unseen, *_UNSEEN), ramp(face.unit, *_SIZE))
+    if found and not before.skin.on and track.presence < _PRESENCE[1] and _is_blank(head):
+        found = 0.0
     skin = before.skin.follow(found, step)
     glasses = before.glasses.follow(ramp(head.glasses, *_GLASSES), step) if track.has_mesh else before.glasses
 
@@ -124,6 +142,7 @@ def check_visibility(head: Head, track: FaceTrack, before: Visibility, step: flo
     form = min(placed, ramp(turn, *_MOUTH_YAW))
     nose, mouth = (ramp(head.at(head.visible, face.mesh[one]).mean(), *_UNCOVERED) for one in (_NOSE, LIPS))
     is_hidden = not placed and not mouth  # what is left of the mouth would lie on what covers it
+    is_sudden = not track.has_mesh and track.change > _SUDDEN
     return Visibility(
         skin=skin,
         form=before.form.follow(form, step),
@@ -131,7 +150,13 @@ def check_visibility(head: Head, track: FaceTrack, before: Visibility, step: flo
         nose=before.nose.follow(min(placed, nose, ramp(turn, *_NOSE_YAW)), step),
         mouth=Fader() if is_hidden else before.mouth.follow(min(form, mouth), step),
         glasses=glasses,
+        is_interrupted=is_sudden or (before.is_interrupted and placed < 1),
     )
+
+
+def _is_blank(head: Head) -> bool:
+    """Whether there are no features. Both the detector and the parser can take backlit hair for a face."""
+    return bool(np.average(head.valleys**2, weights=head.core + 1e-6) < _FEATURED**2)
 
 
 def _eyes_match(head: Head) -> float:
