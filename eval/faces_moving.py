@@ -53,7 +53,7 @@ def coverage(clips: list[Path]) -> None:
         counts: Counter[str] = Counter()
         for scene in read_scenes(clip):
             layer(scene)
-            faces = {track.face: layer.seen[track.number].visibility for track in layer.tracks}
+            faces = {track.face: layer.seen[track.number].visibility.shown for track in layer.tracks}
             counts["frames with features"] += any(
                 part.level for one in faces.values() for part in one.features
             )

@@ -7,7 +7,7 @@ ramp from 0 to 1.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, fields, replace
 from functools import cached_property, reduce
 from typing import Any
 
@@ -61,7 +61,9 @@ _TOLERATED = (-0.2, 0.2)  # what is left of that tolerance
 _BLEMISH = (3, 2)  # inside the face, a spot may differ by this many tolerances
 _HUELESS = (-1.3, -1.6)  # the log brightness of a shadow under the chin whose colour says nothing
 _NEAR = 0.13  # wider than a strand or a letter, narrower than a cheek's shadow
-_LIT_EXCESS = 0.16  # of a face's lit side over `Head.skin`; with more, hard light would lighten dark skin
+_LIT_EXCESS = (0.16, 0.07)
+"""Of the paint over `Head.skin`, with the style's shadows and with designed ones. Those are narrower, so the
+same paint would lighten dark skin."""
 _LIT = (0.24, 0.0)  # the difference in log brightness from that; it includes evenly lit skin
 _KEY_SIGMA = 0.12  # a blur that joins the highlights on a lit edge
 _PLAIN = (0.3, 0.1)  # the difference in log brightness from nearby skin; more is a feature or a reflection
@@ -75,6 +77,7 @@ _SLACK = 0.15  # a change of a matte that is only noise
 _SATURATED = (_SLACK, 1 - 2 * _SLACK)  # a filtered matte stops short of 1, which would leave ghosts of lines
 _LIGHT_SLACK = 0.03  # the same in log brightness
 _SLOW = 0.25  # weight of a new measurement in what must not flicker
+_UNFILTERED = ("grid", "mesh", "erased", "traced", "jaw")  # fields of `SkinMatte`
 
 
 @dataclass(frozen=True, eq=False)
@@ -127,19 +130,7 @@ class SkinMatte:
 
     def moved(self, grid: HeadGrid, slip: Array | None) -> SkinMatte:
         """The matte with its filtered planes on the next frame's grid. `slip` is that of the `FaceTrack`."""
-        names = (
-            "visible",
-            "bare",
-            "skin",
-            "opacity",
-            "interior",
-            "rims",
-            "hair",
-            "glossy",
-            "lit",
-            "light",
-            "key",
-        )
+        names = [field.name for field in fields(self) if field.name not in _UNFILTERED]
         planes: dict[str, Any] = {
             name: regrid(getattr(self, name), self.grid.view, grid.view, slip) for name in names
         }
@@ -211,7 +202,8 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
     hair = head.plane(HAIR)
     light = nearby[..., 0]
     lit = sure * in_gamut * facial * ramps(abs(head.brightness - light), *_PLAIN)
-    lit *= ramps(abs(light - _LIT_EXCESS), *_LIT) + 1e-3
+    excess = float(mix(*_LIT_EXCESS, visibility.form.level))
+    lit *= ramps(abs(light - excess), *_LIT) + 1e-3
     lit *= cv.erode(interior, border) + 1e-3  # at the silhouette, a slip would mix the background in
     lit /= lit.sum() + 1e-6
     paint = (lit * light).sum()

@@ -119,9 +119,8 @@ def _paint_key_light(grid: Cel, character: Character, palette: FacePalette) -> N
     opacity = 1 - erasure_of(character.visibility.form)
     if not opacity or matte.key.max() <= _KEY_FROM:
         return
-    excess = np.average(
-        matte.key, weights=(matte.key - _KEY_FROM).clip(0) * matte.skin * matte.visible + 1e-6
-    )
+    weights = (matte.key - _KEY_FROM).clip(0) * matte.skin * matte.visible
+    excess = np.average(matte.key, weights=weights + 1e-6)
     if not (opacity := opacity * ramp(excess, *_HARD_LIGHT)):
         return
     gain = min(np.exp(_KEY_CONTRAST * excess), 1 / (palette.skin.max() + 1e-6))
@@ -131,7 +130,7 @@ def _paint_key_light(grid: Cel, character: Character, palette: FacePalette) -> N
 
 def _remove_details(luma: Array, side: float) -> Array:
     """A median filter of about this side, in pixels. OpenCV's is slow above `_FAST_MEDIAN`."""
-    factor = 1 + (side > _FAST_MEDIAN) + 2 * (side > 2 * _FAST_MEDIAN)
+    factor = 4 if side > 2 * _FAST_MEDIAN else 2 if side > _FAST_MEDIAN else 1
     small = resize(luma, tuple(length // factor for length in luma.shape))
     return resize(cv.medianBlur(small, min(round(side / factor) | 1, _FAST_MEDIAN)), luma.shape)
 
