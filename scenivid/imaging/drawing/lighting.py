@@ -54,7 +54,7 @@ _FILL_LIGHT = 0.82
 """Lift of skin that is in the shade; see `Light.fill`."""
 _SPARED = ByLayer(plain=0.85, background=0.3, cel=0.3)
 """Share of `_DULL_LIFT` that warm colours lose, since they may be skin that no matte has found."""
-_SATURATION = ByLayer(plain=0.15, background=0.3, cel=0.3, skin=0.0, hair=0.4)
+_SATURATION = ByLayer(plain=0.15, background=0.3, cel=0.3, skin=0.0, hair=0.0)
 """Relative gain of saturation. Warm and vivid colours gain less."""
 _WARM_SATURATION = 0.2
 _PALER_SKIN = 0.33
