@@ -181,11 +181,14 @@ def test_skin_between_two_highlights_is_not_traced_as_a_line(studio):
     assert character(layer).matte.traced.max() > 0.9
 
 
-def test_a_small_face_without_landmarks_keeps_the_line_art(studio):
-    scene = studio.scene(Actor(unit=24, presence=-10))
+def test_a_small_face_without_landmarks_keeps_the_lines_of_its_features_but_none_across_a_cheek(studio):
+    scene = studio.scene(actor := Actor(unit=24, presence=-10))
+    mouth = round(actor.face.points[13, 1])
+    scene.result.luma[mouth - 1 : mouth + 2, 92:108] = 0.1
     scene.result.luma[95:98, 84:116] = 0.1
-    (layer := people(studio))(scene)
-    assert observed(layer).visibility.skin.on and scene.result.luma[96, 86:114].max() < 0.2
+    people(studio)(scene)
+    assert scene.result.luma[mouth - 1 : mouth + 2, 95:105].max() < 0.2
+    assert scene.result.luma[96, 86:92].min() > 0.5
 
 
 def test_the_back_of_a_head_is_not_painted_even_if_the_detector_and_the_parser_see_a_face(studio):

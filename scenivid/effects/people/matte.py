@@ -73,6 +73,10 @@ _TRACE_DEPTHS = (0.26, 0.5)  # of `Head.valleys` that are traced in full, on a s
 _TRACE_UNITS = (30, 100)  # the `Face.unit` of those; blur makes the features of a small one shallow
 _TRACE_FROM = 0.25  # the share of that depth at which a line appears
 
+_BLANK_DEPTHS = (0.18, 0.1)  # of `Head.valleys`, over which skin has no feature
+_BLANK_MARGIN = 0.1  # around a feature
+_BLANK_UNITS = (60, 40)  # a ramp of `Face.unit`; the style draws a larger face well
+
 _SLACK = 0.15  # a change of a matte that is only noise
 _SATURATED = (_SLACK, 1 - 2 * _SLACK)  # a filtered matte stops short of 1, which would leave ghosts of lines
 _LIGHT_SLACK = 0.03  # the same in log brightness
@@ -101,6 +105,8 @@ class SkinMatte:
     """1 where the style's lines and features are painted over."""
     traced: Array
     """The darkness of the filmed features, 0..1, where no drawn ones replace them."""
+    blank: Array
+    """1 on plain skin inside a small face without landmarks. A line of the style there follows a shadow."""
     rims: Array
     """1 around glasses, where even faint lines stay."""
     hair: Array
@@ -208,7 +214,9 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
     lit /= lit.sum() + 1e-6
     paint = (lit * light).sum()
     key = np.zeros_like(skin)
+    blank = np.zeros_like(skin)
     if erasure_of(visibility.form) < 1:
+        blank = _find_blank_skin(head, facial * in_gamut * skin)
         key = blur_within(head.brightness - paint + head.valleys, skin * in_gamut, _KEY_SIGMA * grid.unit)
     return SkinMatte(
         grid=grid,
@@ -220,6 +228,7 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
         interior=interior,
         erased=np.zeros_like(skin),
         traced=np.zeros_like(skin),
+        blank=blank,
         rims=_rim_zone(head, lenses) * glasses if glasses else np.zeros_like(skin),
         hair=ramps(head.plane(HAIR, HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
         glossy=ramps(cv.erode(hair, border), *_SURE) * ramp(hair.mean(), *_FULL_HAIR),
@@ -239,6 +248,7 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
         skin=_filter(before.skin, seen.skin),
         opacity=mix(before.opacity, seen.opacity, _SLOW),
         interior=_filter(before.interior, seen.interior),
+        blank=_filter(before.blank, seen.blank),
         rims=mix(before.rims, seen.rims, _SLOW),
         hair=_filter(before.hair, seen.hair),
         glossy=mix(before.glossy, seen.glossy, _SLOW),
@@ -275,7 +285,7 @@ def _find_zones(head: Head, visibility: Visibility, beard: float) -> _Zones:
     grid = head.grid
     mesh = head.face.mesh
     outline = np.vstack([head.face.outline, mesh[CROWN[3:-3]] + _FOREHEAD])
-    inside = grid.zone(outline, margin=-max(_BORDER, _BORDER_PX / head.face.unit))
+    inside = grid.zone(outline, margin=-_border_of(head))
     nowhere = np.zeros_like(inside)
     if not any(part.level for part in visibility.features):
         return _Zones(inside, features=nowhere, replaced=nowhere, shaven=1 - nowhere)
@@ -294,6 +304,16 @@ def _find_zones(head: Head, visibility: Visibility, beard: float) -> _Zones:
         replaced=reduce(np.maximum, [zone * opacity for zone, opacity in zones]),
         shaven=1 - (beard * erasure_of(visibility.form) * _beard_zone(head) if beard else nowhere),
     )
+
+
+def _find_blank_skin(head: Head, facial: Array) -> Array:
+    inside = ramps(cv.erode(facial, square(_border_of(head) * head.grid.unit)), *_SURE)
+    valleys = cv.dilate(head.valleys, square(_BLANK_MARGIN * head.grid.unit))
+    return inside * ramps(valleys, *_BLANK_DEPTHS) * ramp(head.face.unit, *_BLANK_UNITS)
+
+
+def _border_of(head: Head) -> float:
+    return max(_BORDER, _BORDER_PX / head.face.unit)
 
 
 def _extent(head: Head, radii: tuple[float, float]) -> Array:

@@ -158,8 +158,9 @@ def _cover(cel: Cel, character: Character, skin: Array, around: Array, tone: Arr
     matte = character.matte
     grid = cel.through(matte.grid.view.matrix)
     opacity = matte.opacity * character.visibility.skin.level
+    erased = np.maximum(matte.erased, opacity * matte.blank * (1 - matte.rims))
     opacity *= ramps(tone, *_DEEP_SHADOW) * ramps(tone, *_GLARING)
-    cover = grid.image(matte.erased + np.float32(1e-6) * (opacity * skin > 0))
+    cover = grid.image(erased + np.float32(1e-6) * (opacity * skin > 0))
     bare = grid.region(edge_distance(fast_blur(skin, FINE))) * grid.image(opacity)
     if bare.values.size:
         median = grid.clipped(bare).image(around)

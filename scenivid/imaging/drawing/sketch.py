@@ -40,7 +40,8 @@ _GRAIN_WINDOW = 5.0
 _FAINT_GAIN = 30.0
 """The window for `Sketch.grain`, and the gain with which even faint and distant lines give a direction."""
 _SKIN_OUTLINE = 0.6
-"""Weight of the border of skin, relative to that of a cel. It keeps hands from melting into clothes."""
+"""Weight of the border of skin and hair, relative to that of a cel. It keeps hands from melting into clothes.
+The border between the two is left to the model, as the parser can see a face on the back of a head."""
 _BORDER_SIGMA = 1.7
 """Blur of the matte, within which its border meets the line that belongs to it."""
 _BORDER = (0.04, 0.12)
@@ -87,7 +88,7 @@ def make_sketch(line: Field, image: Reduced, layers: Layers, strands: Value = 0.
         along, steps = _follow_lines(tuple(split(tensor)))
         return Sketch(_smooth(clip(line), steps), along, along, 0.0)
     small = Layers.of([shrink(one) for one in layers.mattes])
-    outlined = gaussian_filter(small.cel + _SKIN_OUTLINE * small.skin, _BORDER_SIGMA / 2)
+    outlined = gaussian_filter(small.cel + _SKIN_OUTLINE * (small.skin + small.hair), _BORDER_SIGMA / 2)
     wide = coarse_blur(tensor, _GRAIN_WINDOW / 2)
     guides = _find_guides(outlined, tuple(split(tensor)), tuple(split(wide)), small)
     colours = (gaussian_filter(one, _EDGE_SIGMA) for one in (image.lightness, image.hue.blue, image.hue.red))

@@ -56,6 +56,15 @@ def test_the_border_of_a_wrong_matte_draws_no_line():
     assert layered(image, matte_of(FROM_LEFT < RADIUS))[3].max() == 0
 
 
+def test_a_face_that_the_parser_imagines_in_hair_gets_no_outline():
+    image = np.float32([np.where(FROM_LEFT < RADIUS, 0.3, 0.4)] * 3 + [0 * X])
+    matte = matte_of(X >= 0)
+    matte[1] = matte_of(FROM_LEFT < RADIUS)[0]
+    on_clothes = layered(image, matte)[3].sum()
+    matte[2] = 1 - matte[1]
+    assert layered(image, matte)[3].sum() < 0.1 * on_clothes
+
+
 def test_a_matte_that_is_too_large_leaves_no_halo():
     exact, large = (layered(two_discs(), matte_of(RADIUS + excess > FROM_LEFT)) for excess in (0, 4))
     assert np.abs(large - exact)[:3, FROM_LEFT > RADIUS + 3].max() < 0.03
