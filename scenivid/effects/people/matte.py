@@ -61,7 +61,7 @@ _TOLERATED = (-0.2, 0.2)  # what is left of that tolerance
 _BLEMISH = (3, 2)  # inside the face, a spot may differ by this many tolerances
 _HUELESS = (-1.3, -1.6)  # the log brightness of a shadow under the chin whose colour says nothing
 _NEAR = 0.13  # wider than a strand or a letter, narrower than a cheek's shadow
-_LIT_EXCESS = (0.16, 0.07)
+_LIT_EXCESS = (0.16, 0.03)
 """Of the paint over `Head.skin`, with the style's shadows and with designed ones. Those are narrower, so the
 same paint would lighten dark skin."""
 _LIT = (0.24, 0.0)  # the difference in log brightness from that; it includes evenly lit skin
@@ -309,7 +309,7 @@ def _find_zones(head: Head, visibility: Visibility, beard: float) -> _Zones:
 def _find_blank_skin(head: Head, facial: Array) -> Array:
     inside = ramps(cv.erode(facial, square(_border_of(head) * head.grid.unit)), *_SURE)
     valleys = cv.dilate(head.valleys, square(_BLANK_MARGIN * head.grid.unit))
-    return inside * ramps(valleys, *_BLANK_DEPTHS) * ramp(head.face.unit, *_BLANK_UNITS)
+    return np.asarray(inside * ramps(valleys, *_BLANK_DEPTHS) * ramp(head.face.unit, *_BLANK_UNITS))
 
 
 def _border_of(head: Head) -> float:
