@@ -138,9 +138,8 @@ def _mouth_contents(head: Head) -> tuple[float, float]:
     red, green, _ = np.median(head.colours(mix(top, bottom, _GAP_ROWS)), axis=1).T
     lip_red, lip_green, _ = head.colours((bottom + lip) / 2).mean(0)
     paler = ramps(green / red * lip_red / lip_green, *_PALER_THAN_LIPS)
-    darkest = head.colours(mix(head.face.mesh[MOUTH_TOP], head.face.mesh[MOUTH_BOTTOM], _GAP_ROWS))[
-        ..., 1
-    ].min()
+    whole_gap = mix(head.face.mesh[MOUTH_TOP], head.face.mesh[MOUTH_BOTTOM], _GAP_ROWS)
+    darkest = head.colours(whole_gap)[..., 1].min()
     paler *= ramps(green / darkest, *_ABOVE_DARKEST)
     teeth = np.maximum(paler, ramps(green / lip_green, *_BRIGHTER_THAN_LIPS))
     teeth *= ramps(green, *_TEETH_GREEN) * ramps(green / red, *_TEETH_PALLOR)

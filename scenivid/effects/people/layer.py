@@ -137,7 +137,7 @@ class People:
         palette = mix_palette(paint, styled, face, matte)
         cel = replace(cel, saturation=palette.saturation, prominence=character.prominence)
         skin = paint_skin(cel, face, character, styled, palette)
-        if not any(part.level for part in character.visibility.features):
+        if not character.visibility.has_features:
             return
         draw_hair_shine(cel, face, character, palette)
         draw_cheeks(skin, face, character)

@@ -260,7 +260,7 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
 
 def _erase(head: Head, visibility: Visibility, beard: float, zones: _Zones, matte: SkinMatte) -> Array:
     """How far the style's drawing gives way to the parts that are drawn from landmarks."""
-    if not any(part.level for part in visibility.features):
+    if not visibility.has_features:
         return matte.erased
     interior = ramps(matte.interior, *_SATURATED)
     plain = erasure_of(visibility.form) * zones.shaven * (1 - zones.features)
@@ -287,7 +287,7 @@ def _find_zones(head: Head, visibility: Visibility, beard: float) -> _Zones:
     outline = np.vstack([head.face.outline, mesh[CROWN[3:-3]] + _FOREHEAD])
     inside = grid.zone(outline, margin=-_border_of(head))
     nowhere = np.zeros_like(inside)
-    if not any(part.level for part in visibility.features):
+    if not visibility.has_features:
         return _Zones(inside, features=nowhere, replaced=nowhere, shaven=1 - nowhere)
     zones = [
         (grid.zone(mesh[_NOSE], margin=_NOSE_MARGIN), erasure_of(visibility.nose)),

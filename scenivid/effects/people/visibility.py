@@ -88,6 +88,11 @@ class Visibility:
         return self.form, *self.eyes, self.nose, self.mouth
 
     @property
+    def has_features(self) -> bool:
+        """Whether any of those is drawn."""
+        return any(part.level for part in self.features)
+
+    @property
     def jaw_level(self) -> float:
         """The confidence in the jaw, which a mesh only guesses if its mouth is covered."""
         return min(self.form.level, self.mouth.level)
