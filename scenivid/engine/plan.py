@@ -227,7 +227,7 @@ def make_plan(
     reported: dict[str, Any] = {} if requested == 1 else {"key_frames": interval}
     if settings.twos:
         reported["twos"] = twos
-    if not (on_cpu or tensors):  # earlier versions used tensors here, and their runs can't be resumed
+    if not (on_cpu or tensors):  # a GPU run can't change between tensors and planes when it resumes
         reported["planes"] = True
     return Plan(
         FrameFormat(size, small, source.depth, None if tensors else source.layout),

@@ -130,10 +130,13 @@ class MotionAnalyser:
         arrays = {} if self._last is None else {"last": self._last.rgb, "fine": self._last.fine}
         return {name: array for name, array in arrays.items() if array is not None}
 
-    def restore(self, state: State) -> None:
-        """Continue from what `state` returned."""
+    def restore(self, state: State | None) -> None:
+        """Continue from what `state` returned, or begin anew."""
+        if not state:
+            self._last = None
+            return
         fine = np.array(state["fine"], np.uint8) if "fine" in state else None
-        self._last = MotionFrame(np.array(state["last"], np.float32), fine) if state else None
+        self._last = MotionFrame(np.array(state["last"], np.float32), fine)
 
 
 def _parts(flow: Plane) -> Plane:

@@ -283,7 +283,7 @@ class _NeuralMotion:
     def state(self) -> State:
         return {} if self._last is None else {"last": self._last}
 
-    def restore(self, state: State) -> None:
+    def restore(self, state: State | None) -> None:
         self._last = np.asarray(state["last"], np.float32) if state else None
 
 

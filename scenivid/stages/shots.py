@@ -94,7 +94,7 @@ class ShotTracker:
         """Begin a segment with what `state` returned."""
         self._cuts.restore(state)
         self._bars, self._count = BarDetector(), 0
-        if state:  # a run that an earlier version began without bar detection stays without it
+        if state:  # a run without bar detection stays without it
             self._bars = BarDetector.of_array(state["bars"]) if "bars" in state else None
 
     def _advance(

@@ -40,8 +40,8 @@ def _squeezed(rgb, aspect):
     return cv2.resize(rgb, (round(rgb.shape[1] / aspect), len(rgb)), interpolation=cv2.INTER_AREA)
 
 
-def _drawn(layer, rgb, aspect, cut=True):
-    scene = Scene(canvas(rgb), canvas(rgb), cut=cut, pixel_aspect=aspect)
+def _drawn(layer, rgb, aspect):
+    scene = Scene(canvas(rgb), canvas(rgb), cut=True, pixel_aspect=aspect)
     layer(scene)
     return scene.result.read()
 
@@ -55,13 +55,6 @@ def test_an_effect_looks_as_it_does_with_square_pixels(tmp_path, name, aspect):
         for told in (aspect, 1.0)
     )
     assert right < 0.6 * stretched  # what remains is the error of resampling
-
-
-@pytest.mark.parametrize("name", ["wash", "screentone"])
-def test_a_state_that_an_earlier_release_stored_in_squeezed_pixels_starts_a_new_shot(name):
-    rgb, resumed = _squeezed(HILLS, 2), LAYERS[name](None)
-    _drawn(resumed, rgb, 1.0)
-    assert np.array_equal(_drawn(resumed, rgb, 2.0, cut=False), _drawn(LAYERS[name](None), rgb, 2.0))
 
 
 @pytest.mark.parametrize(("size", "aspect"), [(None, 2.0), ("50%", 2.0), ("108p", 1.0)])

@@ -94,7 +94,7 @@ class History:
         speed = np.abs(self._flow).sum(0)
         limit = resize_linear(weight * (1 - 0.12 * np.minimum(speed / 2, 1)), luma.shape)
         self._weight = limit * np.maximum(1 - worst * worst, 0)
-        if "source luma" in past:  # earlier releases didn't save it
+        if "source luma" in past:  # optional in a restored state
             previous = Planes(self._warp(past["source luma"]), self._warp(past["source chroma"]))
             self._weight *= 1 - resize(find_plane_changes(source, previous), luma.shape)
         self.kept["luma"] = blend(luma, before, self._weight)

@@ -103,9 +103,7 @@ class TextureLayer:
         hues, luma = skin_likeness(scene.small, cast), resize(image.luma, image.chroma.shape[1:])
         with scene.turn.in_order("textures"):
             past, motion, anchor = self._state, None, Anchor()
-            # Earlier releases stored the state of a stopped run in pixels that weren't square.
-            fits = past and (past.grey.shape, past.planes["luma"].shape) == (grey.shape, luma.shape)
-            if past is not None and fits and not scene.cut:
+            if past is not None and not scene.cut:
                 motion = TextureMotion.of(scene.motion, grey, past.grey)
                 anchor = past.anchor.moved(motion)
                 # All fall quickly, so that a shot that fades in from black soon looks right.

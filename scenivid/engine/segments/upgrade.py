@@ -2,6 +2,9 @@
 
 A stopped run continues with the look in which it began. Old drawing code isn't kept, so if a feature of that
 run is drawn differently now, `find_outdated_feature` names it, and the run begins again.
+
+What a release never measured can't be converted, so it is optional in the current format: the black bars of
+`ShotTracker`, the previous source frame of textures and of interpolation, and `Boundary.outcomes`.
 """
 
 from __future__ import annotations
@@ -65,7 +68,8 @@ def upgrade_journal(values: Mapping[str, Any]) -> dict[str, Any]:
 
 def upgrade_states(states: States) -> States:
     """Convert the saved state of the stages."""
-    upgraded = {CURRENT_NAMES.get(name, name): _upgrade_palette(state) for name, state in states}
+    renamed = {CURRENT_NAMES.get(name, name): state for name, state in states}
+    upgraded = {name: _upgrade_stage(name, state) for name, state in renamed.items()}
     if "select" in upgraded and isinstance(history := upgraded.get("deflicker"), Mapping):
         # With the selector's weights, a run that reused tiles can also continue on whole frames.
         upgraded["deflicker"] = not history, {**upgraded["select"], **history} if history else {}
@@ -203,6 +207,19 @@ def _adopt_face_tracking(previous: Fingerprint, settings: StylizeSettings) -> St
             style = str(file) if settings.style == str(index) else settings.style
             return replace(settings, style=style, keyframe_cache=file)
     return settings
+
+
+def _upgrade_stage(name: str, state: Any) -> Any:
+    """Convert the state of one stage; a current one is returned as it is."""
+    match name, state:
+        case "analyse", motion if not isinstance(motion, tuple):  # effects had no flow of their own
+            return motion, None
+        case "interpolate", (rgb, stylized):  # without the key frame's source
+            return rgb, stylized, None
+        case "composite", (previous_frame, layers) if not isinstance(previous_frame, bool):
+            return previous_frame is not None, layers
+        case _:
+            return _upgrade_palette(state)
 
 
 def _upgrade_palette(state: Any) -> Any:

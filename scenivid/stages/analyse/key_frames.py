@@ -113,7 +113,7 @@ class TwosSelector(MotionAnalyser):
         self._luma = source.luma.copy()
         return choice
 
-    def restore(self, state: State) -> None:
+    def restore(self, state: State | None) -> None:
         super().restore(state)
         self._begins_segment = True
 

@@ -75,14 +75,12 @@ class Analyse(Stage):
         return with_state(part, self)
 
     def state(self) -> object:
-        return _state(self._motion) if self._steps is None else (_state(self._motion), _state(self._steps))
+        return _state(self._motion), _state(self._steps)
 
-    def restore(self, state: Any) -> None:
-        if isinstance(state, tuple) and self._steps is not None:  # earlier releases saved only the first
-            state, steps = state
-            self._steps.restore(steps)
-        if self._motion is not None:
-            self._motion.restore(state)
+    def restore(self, state: tuple[Any, Any]) -> None:
+        for analyser, saved in zip((self._motion, self._steps), state, strict=True):
+            if analyser is not None:
+                analyser.restore(saved)
 
 
 @dataclass(eq=False)

@@ -171,11 +171,11 @@ class Composite(PooledStage):
     def state(self) -> object:
         layers = *self._drawing, *self._textures, *self._masking
         states = [layer.state() if isinstance(layer, StatefulLayer) else None for layer in layers]
-        return self._started or None, states
+        return self._started, states
 
-    def restore(self, state: tuple[object, list[Any]]) -> None:
-        self._started = state[0] is not None  # earlier releases saved the previous frame here
-        for layer, saved in zip((*self._drawing, *self._textures, *self._masking), state[1], strict=True):
+    def restore(self, state: tuple[bool, list[Any]]) -> None:
+        self._started, states = state
+        for layer, saved in zip((*self._drawing, *self._textures, *self._masking), states, strict=True):
             if isinstance(layer, StatefulLayer):
                 layer.restore(saved)
 

@@ -51,8 +51,8 @@ class Interpolate(BufferingStage):
         self._buffer = []
         self._previous = None
         if state is not None:
-            rgb, stylized, *source = state  # earlier releases saved no source
-            self._previous = MotionFrame(rgb, None, *source), stylized
+            rgb, stylized, source = state
+            self._previous = MotionFrame(rgb, None, source), stylized
 
     def _draw(self, frame: Frame, following: _KeyFrame | None, position: float) -> Frame:
         """`position` runs from 0 at the previous key frame to 1 at the following one."""

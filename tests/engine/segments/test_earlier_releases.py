@@ -2,6 +2,7 @@
 
 import json
 from dataclasses import fields, replace
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -106,6 +107,15 @@ def test_anime_from_before_it_was_based_on_ink_begins_again(tmp_path, caplog, th
     assert "rendering again from the start" in caplog.text
 
 
+@pytest.mark.parametrize(("aspect", "drawing", "continues"), [(1, 2, True), (2, 2, False), (2, 3, True)])
+def test_textures_begin_again_only_if_they_were_squeezed(tmp_path, monkeypatch, aspect, drawing, continues):
+    video = SimpleNamespace(sample_aspect=aspect)
+    monkeypatch.setattr("scenivid.engine.segments.upgrade.probe", lambda _: video)
+    settings = StylizeSettings("watercolor", resume=True)
+    _stop_in_release(tmp_path, settings, drawing)
+    assert _continues(tmp_path, settings) == continues
+
+
 def test_asking_for_ink_by_mistake_costs_no_work(tmp_path):
     settings = StylizeSettings("cel", resume=True)
     _stop_in_release(tmp_path, settings, 4)
@@ -163,3 +173,19 @@ def test_states_get_current_stage_names_and_a_palette_gets_arrays():
     ((name, state),) = upgrade_states((("translate", PaletteState(ones, tones, ones, tones, None)),))
     assert name == "stylize" and state.inner is ones
     assert all(isinstance(value, np.ndarray) for value in (state.cube, *vars(state.goal).values()))
+
+
+@pytest.mark.parametrize(
+    ("stored", "current"),
+    [
+        (("flow", {"last": 1}), ("analyse", ({"last": 1}, None))),
+        (("flow", None), ("analyse", (None, None))),
+        (("between", ("rgb", "stylized")), ("interpolate", ("rgb", "stylized", None))),
+        (("between", None), ("interpolate", None)),
+        (("composite", (np.zeros((2, 2)), ["sky"])), ("composite", (True, ["sky"]))),
+        (("composite", (None, [None])), ("composite", (False, [None]))),
+    ],
+)
+def test_a_state_gets_the_current_layout_and_then_keeps_it(stored, current):
+    assert upgrade_states((stored,)) == (current,)
+    assert upgrade_states((current,)) == (current,)
