@@ -24,7 +24,8 @@ from scenivid.pixels import Bitmap
 Affine = NDArray[np.float32]
 """Transform, [2, 3], from positions in the frame to the painting, both as fractions of width and height."""
 MIN_CORRELATION = 0.25
-"""Correlation from which a painting shows a frame: 0.4 to 0.95 in the same shot, at most 0.15 in others."""
+"""Correlation from which a painting shows a frame. It is 0.4 to 0.95 in the same shot, about 0.3 under a busy
+new sky, and usually below 0.15 in other shots."""
 COARSE_SIDE, _FINE_SIDE = 96, 256
 """Longer sides, in pixels, of the edge maps in the first and the second pass of the alignment."""
 _MAX_STRETCH = 1.02
@@ -91,11 +92,14 @@ def aspect_ratios_match(frame: Bitmap, painting: Bitmap) -> bool:
 def align(frame: Bitmap, painting: Bitmap) -> Alignment:
     """Register a painting to a frame, both RGB."""
     coarse, fine = ((edge_map(frame, side), edge_map(painting, side)) for side in (COARSE_SIDE, _FINE_SIDE))
-    guesses = centred_guesses(frame, painting)
+    centred = centred_guesses(frame, painting)
+    guesses = list(centred)
     for scale, dx, dy in product((0.92, 1.08), (-0.04, 0.04), (-0.04, 0.04)):
         guesses.append(_centred(scale, scale, dx, dy))
     best = max((_refine(*coarse, guess) for guess in guesses), key=lambda result: result.correlation)
-    return _refine(*fine, best.transform)
+    # Large added shapes, such as clouds, can mislead the coarse pass, so its result competes with no shift.
+    start = max((best.transform, *centred), key=lambda guess: edge_correlation(*fine, guess))
+    return _refine(*fine, start)
 
 
 def edge_correlation(frame: Plane, painting: Plane, transform: Affine) -> float:

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+from fractions import Fraction
+from pathlib import Path
+
 import cv2
 import numpy as np
 import pytest
 from paintings import repainted, scene
 
+import scenivid
 from scenivid.keyframes.align import MIN_CORRELATION, align, aspect_ratios_match, crop_to_overlap
 from scenivid.pixels import Bitmap
 
 FRAME = scene(1, 320, 180)
+CITY = Path(__file__).parents[2] / "examples" / "clip.mp4"
 
 
 def psnr(image: Bitmap, second: Bitmap) -> float:
@@ -41,6 +46,18 @@ def test_a_shifted_or_cropped_painting_is_aligned(change) -> None:  # type: igno
     assert box and before.shape == after.shape and before.size > 0.6 * FRAME.size
     naive = cv2.resize(painted, (320, 180))
     assert psnr(repainted(before), after) > 24 > psnr(repainted(FRAME), naive) + 4
+
+
+@pytest.mark.slow
+def test_clouds_in_a_blank_sky_do_not_displace_a_painting():
+    def first_frame(**options):
+        settings = scenivid.StylizeSettings(size="540p", duration=Fraction(1, 100), **options)
+        (frame,) = scenivid.frames(CITY, settings)
+        return frame.pixels
+
+    alignment = align(first_frame(style="none"), first_frame(style="watercolor", sky="dusk"))
+    assert alignment.correlation > MIN_CORRELATION
+    assert np.allclose(alignment.transform, np.eye(2, 3), atol=0.01)
 
 
 def test_another_image_does_not_match() -> None:
