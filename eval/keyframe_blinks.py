@@ -32,11 +32,15 @@ from scenivid.machine.openvino_import import core
 
 PARTS = {"right eye": (33, 133, 159, 145), "left eye": (362, 263, 386, 374), "mouth": (61, 291, 13, 14)}
 """Landmarks of each part: its two corners, and the middle of its upper and lower lid or lip."""
-EYE_SHUT, EYE_OPEN = 0.72, 0.88
-"""Opening of an eye during an event and at rest, as a fraction of its opening in the clip's widest fifth.
-The landmarks of a shut eye stay about 0.6 apart."""
-MOUTH_OPEN, MOUTH_SHUT = 0.12, 0.05
-"""Distance between the lips during an event and at rest, as a fraction of the width of the mouth."""
+EYE_SHUT = 0.72
+"""Opening of an eye during an event, as a fraction of its opening in the clip's widest fifth. The landmarks
+of a shut eye stay about 0.6 apart."""
+EYE_OPEN = 0.88
+"""The same at rest."""
+MOUTH_OPEN = 0.12
+"""Distance between the lips during an event, as a fraction of the width of the mouth."""
+MOUTH_SHUT = 0.05
+"""The same at rest."""
 RESTING = 3
 """Frames that are compared on each side of an event."""
 CROP = 64, 40

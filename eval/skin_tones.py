@@ -37,8 +37,10 @@ _BAD_LIGHT = {"−1.5 stops": (2**-1.5,) * 3, "tungsten": (1.0, 0.72, 0.42)}
 _GAMMA = 2.2
 _GREY = 5.0
 """Chroma below which hue is meaningless: such portraits count for lightness only."""
-_DETECTOR_SIDE, _ANCHORS = 192, 48
-"""Side of the detector's input in pixels, and of its grid of anchors."""
+_DETECTOR_SIDE = 192
+"""Side of the detector's input, in pixels."""
+_ANCHORS = 48
+"""Side of the detector's grid of anchors."""
 
 
 @dataclass(frozen=True, eq=False)

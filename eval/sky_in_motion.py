@@ -32,7 +32,9 @@ from scenivid.motion.dis import Dis
 from scenivid.motion.sampler import ALONG_FLOW
 
 Array = NDArray[Any]
-WIDTH, HEIGHT, FRAMES = 960, 540, 49
+WIDTH = 960
+HEIGHT = 540
+FRAMES = 49
 KEEP = scenivid.StylizeSettings()
 DAY = replace(KEEP, sky="day", glow=0.5)
 

@@ -19,7 +19,11 @@ import cv2
 import numpy as np
 
 ROOT = Path(__file__).resolve().parents[1]
-WIDTH, HEIGHT, RATE, SECONDS, AUDIO_HZ = 1280, 720, 24, 3, 44100
+WIDTH = 1280
+HEIGHT = 720
+RATE = 24
+SECONDS = 3
+AUDIO_HZ = 44100
 FOCAL_PX = 1500
 """The photograph's assumed focal length: a horizontal field of view of 51°."""
 CREDIT = (

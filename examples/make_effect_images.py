@@ -25,7 +25,8 @@ from PIL import Image
 from scenivid import StylizeSettings, frames
 from scenivid.engine.sheet import contact_sheet
 
-SOURCE, ANIME = StylizeSettings(style="none"), StylizeSettings(style="anime")
+SOURCE = StylizeSettings(style="none")
+ANIME = StylizeSettings(style="anime")
 WALK_START = Fraction(53)
 """The second of vtest.avi at which people come closest."""
 WALK_CROP = (200, 136, 768, 576)

@@ -18,10 +18,13 @@ from PIL import Image
 from scenivid import StylizeSettings, frames
 
 ROOT = Path(__file__).resolve().parents[1]
-CLIP, STATIC = ROOT / "examples" / "clip.mp4", ROOT / "scenivid" / "ui" / "static"
+CLIP = ROOT / "examples" / "clip.mp4"
+STATIC = ROOT / "scenivid" / "ui" / "static"
 STYLES = ("none", "anime", "watercolor", "gouache")
-SKY_CROP, SKY_TILE = np.s_[20:470, 560:1235], (180, 120)
-"""The part of the example that shows a sky, and the width and height of its thumbnail."""
+SKY_CROP = np.s_[20:470, 560:1235]
+"""The part of the example that shows a sky."""
+SKY_TILE = (180, 120)
+"""Width and height of its thumbnail."""
 
 
 def write_skies() -> None:

@@ -13,9 +13,17 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image, ImageDraw
 
-INK, TEAL, PINK, PEACH, CREAM = "#1d1638", "#14616b", "#e8476f", "#ff9f80", "#ffe6c4"
-COUNT, WIDTH, HEIGHT, SUPERSAMPLE = 10, 960, 640, 2
-"""Posters, their size in pixels, and the supersampling factor."""
+INK = "#1d1638"
+TEAL = "#14616b"
+PINK = "#e8476f"
+PEACH = "#ff9f80"
+CREAM = "#ffe6c4"
+COUNT = 10
+"""Number of posters."""
+WIDTH = 960
+HEIGHT = 640
+SUPERSAMPLE = 2
+"""Factor by which a poster is drawn larger, for antialiasing."""
 Random = np.random.Generator
 
 

@@ -12,10 +12,17 @@ from typing import Any
 
 Point = tuple[float, float]
 _COLOURS = ("#2b7de0", "#e08a2e", "#3a9d5d", "#a04fc0", "#c0504d", "#8a8f98", "#6a7f10", "#4d9db0")
-_LEFT, _RIGHT, _TOP, _BOTTOM = 64, 32, 12, 40
-"""The margins of the plot area."""
-_KEY_WIDTH, _KEY_HEIGHT = 148, 16
-"""The size of an entry in the legend."""
+
+# The margins of the plot area.
+_LEFT = 64
+_RIGHT = 32
+_TOP = 12
+_BOTTOM = 40
+
+# The size of an entry in the legend.
+_KEY_WIDTH = 148
+_KEY_HEIGHT = 16
+
 _MAX_MARKERS = 8
 """The points of a curve with at most this many are marked, since a single one draws no line."""
 

@@ -42,18 +42,25 @@ Curve = dict[int, dict[str, dict[str, float]]]
 """The figures of `score` by training step and by kind of weights (`WEIGHTS`)."""
 SIDE = 64
 """Side of all images, in px."""
-HELD_OUT, PAIRS = 128, 100
+HELD_OUT = 128
+PAIRS = 100
 SAMPLES = 48
 """Latents on which the StyleGANs are measured."""
 STYLE = 'base = "retro"\n[textures.film]\ngrain = 0.0\n'
 """Grain is random, so no network could predict it."""
-BLUR_PX, SHIFT_PX, MISMATCH_EVERY = 0.8, 1.5, 10
-"""Flaws of the pseudo pairs at `SIDE`: σ of the blur, σ of the displacement, and pairs per wrong target."""
+BLUR_PX = 0.8
+"""σ of the pseudo pairs' blur at `SIDE`."""
+SHIFT_PX = 1.5
+"""σ of their displacement."""
+MISMATCH_EVERY = 10
+"""Pairs for each wrong target."""
 ARMS = ("paper", "unpaired", "l1")
 WEIGHTS = {"last": "last weights, as in the paper", "averaged": "moving average of the weights"}
 FINETUNES = ("unconstrained", "constrained", "strong")
 _CPU = torch.device("cpu")
-_SHEET_COLUMNS, _SHEET_CELL_PX, _SHEET_LABEL_PX = 8, 2 * SIDE, 150
+_SHEET_COLUMNS = 8
+_SHEET_CELL_PX = 2 * SIDE
+_SHEET_LABEL_PX = 150
 
 
 def prepare(photos: Path, out: Path) -> None:

@@ -37,8 +37,10 @@ from scenivid.pixels import luma, to_float, to_pixels
 
 FACES = 24, 32, 48, 64
 """Widths of the shrunk portraits' faces, in pixels."""
-FEATURED, IN_PLACE = 40, 0.1
-"""Face width, in pixels, from which eyes and mouth must stay in place, to within this fraction of it."""
+FEATURED = 40
+"""Face width, in pixels, from which eyes and mouth must stay in place."""
+IN_PLACE = 0.1
+"""The fraction of that width by which they may move."""
 LETTERS = 12
 """Height of capitals, in pixels."""
 

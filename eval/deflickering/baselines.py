@@ -20,8 +20,10 @@ Method = Callable[[Frames, Frames, Sequence[PairFlow]], Iterator[Image]]
 """`method(source, stylized, backward)`; `backward` has the flow from each frame to the previous one."""
 _FALLOFF = 50.0
 """How fast the weight of the history falls with the squared warping error of the source."""
-_MAX_ITERATIONS, _TOLERANCE = 60, 5e-4
-"""The solver's iteration limit, and the relative residual at which it stops."""
+_MAX_ITERATIONS = 60
+"""The solver's iteration limit."""
+_TOLERANCE = 5e-4
+"""The relative residual at which the solver stops."""
 
 
 def flow_blend(

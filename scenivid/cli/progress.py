@@ -14,8 +14,10 @@ from scenivid.cli.terminal import escape_controls
 from scenivid.progress import Meter, ProgressDisplay, ProgressState
 
 ProgressCallback = Callable[[int, int | None], None]
-_PLAIN_S, _JSON_S = 10.0, 1.0
-"""Minimum seconds between two progress lines, as text and as JSON."""
+_PLAIN_S = 10.0
+"""Minimum seconds between two progress lines of text."""
+_JSON_S = 1.0
+"""Minimum seconds between two progress lines of JSON."""
 
 
 @contextmanager

@@ -25,8 +25,10 @@ if TYPE_CHECKING:
     from scenivid.engine.run import Report
 
 _DRAFT_ADVICE = "--quality draft can make this faster, at a lower resolution"
-_MIN_S, _MIN_FRAMES = 5.0, 4
-"""Seconds and frames after the first progress report that make the rate reliable enough for a forecast."""
+_MIN_S = 5.0
+"""Seconds after the first progress report that make the rate reliable enough for a forecast."""
+_MIN_FRAMES = 4
+"""The same in frames."""
 _LONG_S = 180.0
 """A forecast is printed only if at least this many seconds remain."""
 

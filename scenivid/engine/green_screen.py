@@ -16,12 +16,16 @@ INTERVAL = 24
 """Number of frames between two checks."""
 _SAMPLES = 24
 """Number of pixels that are sampled along each side of the frame."""
-_GREEN_MARGIN, _BLUE_MARGIN = 0.3, 0.55
-"""How far green or blue must exceed the other channels in a key colour; a deep blue sky reaches 0.45."""
+_GREEN_MARGIN = 0.3
+"""How far green must exceed the other channels in a key colour."""
+_BLUE_MARGIN = 0.55
+"""The same for blue; a deep blue sky reaches 0.45."""
 _TOLERANCE = 0.06
 """Largest distance from the key colour, in each channel, of a pixel of the screen; lawns vary more."""
-_MIN_COVERAGE, _MAX_COVERAGE = 0.25, 0.99
-"""Fraction of the frame that a screen covers; a frame of a single colour has nothing to key."""
+_MIN_COVERAGE = 0.25
+"""Smallest fraction of the frame that a screen covers."""
+_MAX_COVERAGE = 0.99
+"""Largest such fraction; a frame of a single colour has nothing to key."""
 
 
 def shows_key_colour(clip: Clip | StoredClip) -> bool:

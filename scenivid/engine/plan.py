@@ -38,10 +38,14 @@ _REUSE = {"standard": (2.1 / 255, Effort.BRISK), "draft": (4.0 / 255, Effort.ROU
 """The tolerance and the effort of `ReusePlan`; `eval/quality_levels.py` measures their effect."""
 _NOT_SHARPENED = 1.3
 """Factor on the tolerance for frames that aren't upscaled, since upscaling sharpens errors with the edges."""
-_BATCH_PIXELS, _MAX_BATCH = 2**24, 32
-"""Limits of `--batch auto`, in pixels and in frames. A larger batch costs memory and gains no speed."""
-_LARGE_PLANES, _LARGE_TENSORS = 2**20, 2**22
-"""Pixels in a frame above which only one frame or batch waits between two stages, to save memory."""
+_BATCH_PIXELS = 2**24
+"""Limit of `--batch auto` in pixels. A larger batch costs memory and gains no speed."""
+_MAX_BATCH = 32
+"""The same in frames."""
+_LARGE_PLANES = 2**20
+"""Pixels in a frame above which only one frame waits between two stages, to save memory."""
+_LARGE_TENSORS = 2**22
+"""The same for batches of tensors."""
 _DRAWING_STAGES_PER_THREAD = 3
 """On two cores. Each thread holds a frame, and a few are enough to keep both busy."""
 _MAX_COMPOSITORS = 6

@@ -24,7 +24,8 @@ from scenivid.video.rgb import over_black
 from scenivid.weights.wheel import FACES
 
 SUFFIXES = (".jpg", ".jpeg", ".png", ".webp")
-_BACKGROUND_RGB, _LABEL_RGB = (250, 250, 248), (40, 40, 44)
+_BACKGROUND_RGB = (250, 250, 248)
+_LABEL_RGB = (40, 40, 44)
 _QUALITY = 88
 """JPEG and WebP quality, from 1 to 100: a higher one makes large files, a lower one blurs the labels."""
 _log = logging.getLogger(__name__)

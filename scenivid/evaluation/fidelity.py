@@ -17,10 +17,14 @@ Values = NDArray[np.float64]
 """One value for each image, [N]."""
 PSNR_CAP_DB = 100.0
 """PSNR of identical frames, since infinity can't be averaged or written as JSON."""
-_WINDOW, _SIGMA = 11, 1.5
-"""Width and standard deviation, in pixels, of SSIM's Gaussian window."""
-_C1, _C2 = 0.01**2, 0.03**2
-"""SSIM's constants (K·L)², for K of 0.01 and 0.03 and values in [0, 1]."""
+_WINDOW = 11
+"""Width of SSIM's Gaussian window, in pixels."""
+_SIGMA = 1.5
+"""Standard deviation of SSIM's Gaussian window, in pixels."""
+
+# SSIM's constants (K·L)², for K of 0.01 and 0.03 and values in [0, 1].
+_C1 = 0.01**2
+_C2 = 0.03**2
 
 
 def gradient_products(images: NDArray[Any]) -> Values:

@@ -24,7 +24,8 @@ from scenivid.evaluation.warping import Frames
 from scenivid.pixels import Bitmap, interleave
 from scenivid.reports import Axis, render_page, svg_chart
 
-_HTML_FILE, _JSON_FILE = "flicker.html", "flicker.json"
+_HTML_FILE = "flicker.html"
+_JSON_FILE = "flicker.json"
 _COLOURS = {"source": "#8a8f98", "per_frame": "#e08a2e", "output": "#2b7de0"}
 _CHARTS = (
     ("e_warp", "Warping error of each pair of frames", "E_warp × 1000", 1000.0),
@@ -44,8 +45,11 @@ _HEADLINES = (
     ("lag", "of the source's changes are not followed", "{:.1%}"),
     ("sharpness_ratio", "of the sharpness is kept", "{:.0%}"),
 )
-_STRIP_FRAMES, _SLICE_FRAMES = 8, 320
-_CROP_WIDTH, _SLICE_WIDTH, _POSTER_WIDTH = 220, 420, 480
+_STRIP_FRAMES = 8
+_SLICE_FRAMES = 320
+_CROP_WIDTH = 220
+_SLICE_WIDTH = 420
+_POSTER_WIDTH = 480
 _LOG_AXIS_RATIO = 30.0
 """Ratio between the medians of a chart's curves above which its axis is logarithmic."""
 

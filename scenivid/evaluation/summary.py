@@ -16,8 +16,10 @@ _MIN_EXCESS = 0.1
 """Fraction of the per-frame result's flicker that must exceed the source's; with less, the ratio is noise."""
 _TRIM = 2
 """Frames that tOF and tLP leave out at both ends (Chu et al. 2020)."""
-_AS_STABLE, _NEARLY_STABLE = 1.1, 2.0
-"""Warping errors, relative to the source's, up to which a result is as stable, or nearly as stable."""
+_AS_STABLE = 1.1
+"""Warping error, relative to the source's, up to which a result is as stable."""
+_NEARLY_STABLE = 2.0
+"""Warping error, relative to the source's, up to which a result is nearly as stable."""
 _INVISIBLE = 1 / 255**2
 """The square of one 8-bit level. A smaller warping error is invisible, whatever the source's is."""
 _NEEDS_PER_FRAME = "n/a (needs the per-frame result)"

@@ -36,8 +36,10 @@ class Matrix:
         return 1 - self.red - self.blue
 
 
-LUMA_709, LUMA_601 = (0.2126, 0.7152, 0.0722), (0.299, 0.587, 0.114)
-"""The weights of R, G and B in luma, by ITU-R BT.709 and BT.601."""
+LUMA_709 = (0.2126, 0.7152, 0.0722)
+"""The weights of R, G and B in luma, by ITU-R BT.709."""
+LUMA_601 = (0.299, 0.587, 0.114)
+"""The weights of R, G and B in luma, by ITU-R BT.601."""
 MATRICES = {
     "bt709": Matrix(*LUMA_709[::2]),
     "smpte170m": Matrix(*LUMA_601[::2]),
@@ -59,10 +61,14 @@ class Levels:
 
 FLOATS = Levels(1.0, 0.0)
 """Unquantized floats."""
-LIMITED_LUMA, LIMITED_CHROMA = Levels(219.0, 16.0), Levels(224.0, 128.0)
-"""8-bit video in limited (TV) range."""
-FULL_LUMA, FULL_CHROMA = Levels(255.0, 0.0), Levels(255.0, 128.0)
-"""8-bit video in full (PC) range."""
+
+# 8-bit video in limited (TV) range.
+LIMITED_LUMA = Levels(219.0, 16.0)
+LIMITED_CHROMA = Levels(224.0, 128.0)
+
+# 8-bit video in full (PC) range.
+FULL_LUMA = Levels(255.0, 0.0)
+FULL_CHROMA = Levels(255.0, 128.0)
 
 
 def levels(full_range: bool) -> tuple[Levels, Levels]:

@@ -27,7 +27,8 @@ _TO_LAB = (
     (1.9779984951, -2.4285922050, 0.4505937099),
     (0.0259040371, 0.7827717662, -0.8086757660),
 )
-_FROM_LAB, _FROM_LMS = (np.linalg.inv(rows).tolist() for rows in (_TO_LAB, _TO_LMS))
+_FROM_LAB = np.linalg.inv(_TO_LAB).tolist()
+_FROM_LMS = np.linalg.inv(_TO_LMS).tolist()
 
 
 def rgb_to_oklab(rgb: Image) -> Image:

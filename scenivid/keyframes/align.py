@@ -26,16 +26,22 @@ Affine = NDArray[np.float32]
 MIN_CORRELATION = 0.25
 """Correlation from which a painting shows a frame. It is 0.4 to 0.95 in the same shot, about 0.3 under a busy
 new sky, and usually below 0.15 in other shots."""
-COARSE_SIDE, _FINE_SIDE = 96, 256
-"""Longer sides, in pixels, of the edge maps in the first and the second pass of the alignment."""
+COARSE_SIDE = 96
+"""Longer side, in pixels, of the edge maps in the first pass of the alignment."""
+_FINE_SIDE = 256
+"""Longer side, in pixels, of the edge maps in the second pass of the alignment."""
 _MAX_STRETCH = 1.02
 """Ratio of the two aspect ratios up to which a painting counts as stretched rather than cropped."""
 _MAX_CROP = 1.35
 """Largest ratio of the two aspect ratios that cropping may explain."""
 _ALIGNED_PX = 0.6
 """Displacement, in pixels of the frame, below which a painting counts as already aligned."""
-_MAX_SCALE, _MAX_SHEAR, _MAX_SHIFT = 1.3, 0.06, 0.2
-"""Largest plausible scale, shear or rotation, and shift (as a fraction of the side) of a painting."""
+_MAX_SCALE = 1.3
+"""Largest plausible scale of a painting."""
+_MAX_SHEAR = 0.06
+"""Largest plausible shear or rotation."""
+_MAX_SHIFT = 0.2
+"""Largest plausible shift, as a fraction of the side."""
 _MIN_SIDE = 64
 """Minimum shorter side of an aligned pair, in pixels."""
 _IDENTITY: Affine = np.eye(2, 3, dtype=np.float32)

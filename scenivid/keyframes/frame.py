@@ -26,8 +26,10 @@ from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.open import open_video
 from scenivid.video.rgb import over_black
 
-TIME_KEY, SOURCE_KEY = "scenivid time", "scenivid source"
-"""Keys of the PNG text chunks that hold the seconds after the video's first frame, and the video's name."""
+TIME_KEY = "scenivid time"
+"""Key of the PNG text chunk that holds the seconds after the video's first frame."""
+SOURCE_KEY = "scenivid source"
+"""Key of the PNG text chunk that holds the video's name."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -27,8 +27,10 @@ ASPECT_TOLERANCE = 0.02
 """Relative difference up to which two aspect ratios count as equal."""
 _ROUNDING_S = Fraction(1, 1000)
 """A time in a file name is rounded, so it may be this much later than its frame."""
-_MIN_RADIUS_S, _MAX_RADIUS_S = Fraction(1, 4), Fraction(10)
-"""Time on each side of the best thumbnail within which every frame is compared."""
+_MIN_RADIUS_S = Fraction(1, 4)
+"""Shortest time on each side of the best thumbnail within which every frame is compared."""
+_MAX_RADIUS_S = Fraction(10)
+"""Longest such time."""
 _NEAR_BEST = 0.75
 """Fraction of the best correlation from which another match counts as comparable."""
 _OVERRULE_MARGIN = 0.1

@@ -32,11 +32,16 @@ THUMBNAIL_SIDE = 128
 """Longer side of a thumbnail, in pixels."""
 _MAX_THUMBNAILS = 160
 """Whenever there are more, every second one is dropped."""
-_FAST_GAP_S, _NORMAL_GAP_S, _STATIC_GAP_S = Fraction(1, 15), Fraction(1, 5), Fraction(4, 5)
-"""Time between sampled frames for fast motion, normal motion and a static scene."""
-_FAST_CHANGE, _STATIC_CHANGE = 14.0, 3.0
-"""Difference from the last sampled frame, in 8-bit levels: the mean over all cells above which motion is
-fast, and the maximum below which the scene is static."""
+
+# Time between sampled frames for fast motion, normal motion and a static scene.
+_FAST_GAP_S = Fraction(1, 15)
+_NORMAL_GAP_S = Fraction(1, 5)
+_STATIC_GAP_S = Fraction(4, 5)
+
+_FAST_CHANGE = 14.0
+"""Mean difference of the cells from the last sampled frame, in 8-bit levels, above which motion is fast."""
+_STATIC_CHANGE = 3.0
+"""Their largest difference below which the scene is static."""
 _GRID = (32, 18)
 """Columns and rows of those cells."""
 _JPEG = cv2.IMWRITE_JPEG_QUALITY, 98, cv2.IMWRITE_JPEG_SAMPLING_FACTOR, cv2.IMWRITE_JPEG_SAMPLING_FACTOR_444

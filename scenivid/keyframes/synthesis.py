@@ -45,8 +45,10 @@ _SHARPENING = 0.2
 _STROKE_RESIDUAL = 50
 """Residual in any channel, in 8-bit levels, from which paint counts as a stroke that the user added."""
 _MIN_STROKE_PIXELS = 24
-_OPAQUE_DISTANCE, _OPAQUE_FRACTION = 30, 0.7
-"""A stroke is opaque if this fraction of it is within this distance of its median colour."""
+_OPAQUE_DISTANCE = 30
+"""Distance from a stroke's median colour within which a pixel has that colour."""
+_OPAQUE_FRACTION = 0.7
+"""Fraction of such pixels from which the stroke is opaque."""
 _LEVELS = ((48, 0.0), (24, 1.5), (12, 3.0))
 """For each level, the side of the cells in pixels, and the penalty that makes larger patches preferred."""
 _GUIDE_SIGMAS = 1.0, 5.0

@@ -45,8 +45,10 @@ _SYNTHESIZED_LIMITS = 26.0, 0.16
 """The limits for a synthesized exemplar, which is cheap to replace."""
 _REACQUIRE_LIMITS = 16.0, 0.18
 """The limits for a keyframe to return where it was lost, or to be recognised in another shot."""
-_STRUCTURE_SIGMA, _STRUCTURE_FLOOR = 4.0, 4.0
-"""Standard deviation, in pixels, of the structure error's blur, and the contrast that is hardly visible."""
+_STRUCTURE_SIGMA = 4.0
+"""Standard deviation, in pixels, of the structure error's blur."""
+_STRUCTURE_FLOOR = 4.0
+"""The contrast that is hardly visible."""
 _MAX_AREA_CHANGE = 5.0
 """Largest factor by which the area of paint may grow or shrink."""
 _MIN_SYNTHESIS_PX = 19
@@ -55,8 +57,10 @@ _MIN_REGISTERED_FRACTION = 0.03
 """Up to this fraction of a frame, synthesized areas only follow the flow, which saves a third of the time."""
 _CORRECTION_SIGMA = 1.5
 """Standard deviation, in pixels, of the blur of the corrections from registration."""
-_RIPPLE_SIGMA, _MAX_RIPPLE_PX = 4.0, 3.0
-"""Standard deviation, in pixels, of the blur that removes ripples from the anchor, and their largest size."""
+_RIPPLE_SIGMA = 4.0
+"""Standard deviation, in pixels, of the blur that removes ripples from the anchor."""
+_MAX_RIPPLE_PX = 3.0
+"""The largest size of those ripples."""
 _MISMATCH_ERROR = 14.0
 """Error at which a correspondence has lost most of its weight."""
 _SMOOTHING_TOLERANCE = 1.0
@@ -78,8 +82,10 @@ _STRIDE_PX = 6
 _MIN_SAMPLES = 50
 _INLIER_PX = 1.0
 """Reprojection error up to which a sample moves with the camera."""
-_MIN_HOMOGRAPHY_INLIERS, _MIN_SIMILARITY_INLIERS = 0.45, 0.2
-"""Fraction of inliers that a homography needs, and that the fallback, a similarity transform, needs."""
+_MIN_HOMOGRAPHY_INLIERS = 0.45
+"""Fraction of inliers that a homography needs."""
+_MIN_SIMILARITY_INLIERS = 0.2
+"""Fraction of inliers that the fallback, a similarity transform, needs."""
 
 
 @dataclass(frozen=True, eq=False)

@@ -16,8 +16,14 @@ import cv2
 
 from scenivid.machine.lazy import torch
 
-_TRIM, _PAD, _MMAP, _ARENAS = -1, -2, -3, -8
-"""glibc's M_TRIM_THRESHOLD, M_TOP_PAD, M_MMAP_THRESHOLD and M_ARENA_MAX."""
+_TRIM = -1
+"""glibc's M_TRIM_THRESHOLD."""
+_PAD = -2
+"""glibc's M_TOP_PAD."""
+_MMAP = -3
+"""glibc's M_MMAP_THRESHOLD."""
+_ARENAS = -8
+"""glibc's M_ARENA_MAX."""
 _FRAME_MEMORY = ((_MMAP, 32 << 20), (_TRIM, 64 << 20), (_PAD, 16 << 20), (_ARENAS, 1))
 """Keep freed memory for the next frame: returning it to the system costs a tenth of the run time. Use one
 arena, since frames are allocated and freed in different threads, and each arena would hoard its own."""

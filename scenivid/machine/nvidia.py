@@ -8,8 +8,11 @@ from dataclasses import dataclass
 from functools import cache
 
 _DRIVERS = ("libcuda.so.1", "nvcuda.dll")
-_MAJOR, _MINOR = 75, 76
-"""The CUDA driver API's attribute IDs for the major and minor compute capability."""
+
+# The CUDA driver API's attribute IDs for the major and minor compute capability.
+_MAJOR = 75
+_MINOR = 76
+
 TURING = (7, 5)
 """Compute capability of the oldest GPUs that CUDA 13 supports."""
 _BLACKWELL = (10, 0)

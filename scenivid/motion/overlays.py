@@ -17,9 +17,12 @@ _EDGE = 0.25
 """Sobel response of an edge that counts, for luma in [0, 1]: a step of 16 of 255."""
 _SAME = 0.5
 """Share of its strength by which a fixed edge may change: the background behind it moves."""
-_WINDOW, _MAJORITY, _FEWEST = (19, 19), 0.5, 0.04
-"""Window in which fixed edges must have this share of the strength of all edges that the camera doesn't
-explain, and this mean strength. Around things that move, single edges coincide by chance."""
+_WINDOW = (19, 19)
+"""Window in which fixed edges are counted. Around things that move, single edges coincide by chance."""
+_MAJORITY = 0.5
+"""The share that they must have of the strength of all edges that the camera doesn't explain."""
+_FEWEST = 0.04
+"""The mean strength that they must have."""
 _UNEXPLAINED = 0.03
 """Difference of luma from which a pixel isn't what the camera's motion brings there."""
 _MARGIN_PX = 2

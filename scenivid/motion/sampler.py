@@ -18,8 +18,10 @@ ALONG_FLOW = cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP
 """OpenCV's flags for sampling along a flow."""
 _LANES = 8
 """Pixels in a vector register with AVX2."""
-_AT_BORDER, _STILL = -(2**31), 1 - 2**31
-"""In place of an offset: the pixel's samples are not all inside the source, or its flow is exactly 0."""
+_AT_BORDER = -(2**31)
+"""In place of an offset: the pixel's samples are not all inside the source."""
+_STILL = 1 - 2**31
+"""In place of an offset: the pixel's flow is exactly 0."""
 
 
 class FlowSampler:

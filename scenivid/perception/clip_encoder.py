@@ -17,8 +17,11 @@ from scenivid.weights.download import load_published
 from scenivid.weights.torch_file import open_script, read_state
 
 MODEL = "ViT-B-32-quickgelu"
-MEAN, STD = (0.48145466, 0.4578275, 0.40821073), (0.26862954, 0.26130258, 0.27577711)
-"""Mean and deviation of R, G and B by which CLIP's input is normalised, as OpenAI published them."""
+
+# Mean and deviation of R, G and B by which CLIP's input is normalised, as OpenAI published them.
+MEAN = (0.48145466, 0.4578275, 0.40821073)
+STD = (0.26862954, 0.26130258, 0.27577711)
+
 _TEMPLATES = ("a {}.", "a picture of a {}.", "a scene in the style of a {}.", "the {} of a landscape.")
 _NOT_WEIGHTS = ("input_resolution", "context_length", "vocab_size")
 

@@ -20,7 +20,8 @@ from scenivid.weights.torch_file import read_state
 
 PATCH = 14
 """Side of a patch, in pixels."""
-_TRAINED_SIDE, _BLOCKS = 518, 12
+_TRAINED_SIDE = 518
+_BLOCKS = 12
 _QKV = ("query", "key", "value")
 _TIMM_NAMES = {
     "embeddings.cls_token": "cls_token",

@@ -20,8 +20,10 @@ _LONGEST = 512
 """Longest side of the network's input; more extreme aspect ratios are squeezed."""
 _OPEN_SKY = 0.95
 """Probability from which an image shows open sky. Most false skies in validation stay below 0.9."""
-_CONFIDENT, _MIN_AREA = 0.9, 0.01
-"""Probability from which a pixel is certain sky, and the fraction of such pixels that is worth painting."""
+_CONFIDENT = 0.9
+"""Probability from which a pixel is certain sky."""
+_MIN_AREA = 0.01
+"""The fraction of such pixels that is worth painting."""
 _MIN_CERTAINTY = 0.6
 """Fraction of the predicted sky that must be certain, or it would be painted in patches."""
 

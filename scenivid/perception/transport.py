@@ -34,8 +34,11 @@ _STEPS = 12
 """Sinkhorn iterations at each scale of the blur."""
 _HUE_PENALTY = 0.09
 """Squared distance added between sky blue or skin on one side and leaf green on the other."""
-_SKY, _SKIN, _LEAF = (-1.95, 0.9), (0.85, 0.5), (2.45, 0.8)
-"""Hue in Oklab and half the width of its range, in radians."""
+
+# Hue in Oklab and half the width of its range, in radians.
+_SKY = (-1.95, 0.9)
+_SKIN = (0.85, 0.5)
+_LEAF = (2.45, 0.8)
 
 
 def fit_transport_lut(source: Sequence[Tensor], target: Sequence[Tensor], seed: int = 0) -> Tensor:

@@ -14,8 +14,10 @@ from scenivid.weights.torch_file import read_state
 
 TAPS = {"conv1_2": 2, "conv2_2": 7, "conv3_4": 16, "conv4_4": 25}
 """Position in torchvision's `features`; the maps are taken before the ReLU."""
-IMAGENET_MEAN, IMAGENET_STD = (0.485, 0.456, 0.406), (0.229, 0.224, 0.225)
-"""Mean and deviation of R, G and B over ImageNet: torchvision's networks take input normalised by them."""
+
+# Mean and deviation of R, G and B over ImageNet: torchvision's networks take input normalised by them.
+IMAGENET_MEAN = (0.485, 0.456, 0.406)
+IMAGENET_STD = (0.229, 0.224, 0.225)
 
 
 class Vgg19(nn.Module):

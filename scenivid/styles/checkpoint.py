@@ -21,8 +21,11 @@ from scenivid.styles.card import read_card as read_card
 from scenivid.styles.families import families, family_of
 from scenivid.styles.translator.discriminators import PatchDiscriminator, PatchParams
 
-_MAX_CHANNELS, _MAX_LAYERS, _MAX_LIST_LENGTH = 4096, 256, 64
-"""Largest numbers of channels and layers, and longest list, in a card's parameters."""
+# Largest numbers of channels and layers, and longest list, in a card's parameters.
+_MAX_CHANNELS = 4096
+_MAX_LAYERS = 256
+_MAX_LIST_LENGTH = 64
+
 _MAX_SIZE_RATIO = 20
 """If a card implies this many times more weights than its file has, check the shapes before allocating."""
 _FIXED_LAYERS = 20

@@ -26,10 +26,10 @@ from scenivid.video.size import FrameShape
 
 _STARTUP_S = 2.0
 """Approximate seconds until a job's process stylizes its first frame."""
-_SOURCE_COST, _OUTPUT_COST = 0.07, 0.18
-"""Cost of a source pixel (decoding) and of an output pixel (upscaling, encoding), relative to a pixel of
-inference; fitted to the speeds of `aozora` at 540p, 1080p and 2160p.
-"""
+_SOURCE_COST = 0.07
+"""Cost of decoding a pixel, relative to inference; fitted to `aozora` at 540p, 1080p and 2160p."""
+_OUTPUT_COST = 0.18
+"""The same for upscaling and encoding a pixel of the output."""
 _REUSE_COST = 0.8
 """Cost of inference on typical footage with tile reuse, relative to that without."""
 _EFFECT_COST = 0.25

@@ -76,8 +76,10 @@ SWSCALE_MATRICES = {
 }
 """Matrices that swscale can apply, by FFmpeg's name of the tag."""
 
-LIMITED, FULL = 1, 2
-"""AVColorRange: luma in 16..235, or in 0..255."""
+LIMITED = 1
+"""AVColorRange for luma in 16..235."""
+FULL = 2
+"""AVColorRange for luma in 0..255."""
 RGB = 0
 """The identity matrix: the samples are RGB."""
 _BT709 = 1

@@ -43,8 +43,10 @@ SHAPES = {"9:16": (9, 16), "4:5": (4, 5), "1:1": (1, 1), "source": None}
 """Width to height. With 'source', nothing is cropped."""
 _WIPE_PERIOD_S = 4.0
 """Approximate time in which the wipe moves from one video to the other and back."""
-_REST, _SWEEP = 0.15, 0.3
-"""Fractions of a period for which the wipe rests at the start, and which it takes to cross the frame."""
+_REST = 0.15
+"""Fraction of a period for which the wipe rests at the start."""
+_SWEEP = 0.3
+"""Fraction of a period that the wipe takes to cross the frame."""
 _MAX_WIDTH = 1080
 """In pixels; the usual width of phone videos."""
 _BAR_PIXELS = 24

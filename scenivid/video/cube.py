@@ -20,10 +20,15 @@ Colours = npt.NDArray[np.float64]
 """[N, 3]: red, green, blue; 0 is black and 1 white."""
 Limits = tuple[Colours, Colours]
 """Minimum and maximum of a LUT's input range, [3] each."""
-_MAX_CURVE_SIZE, _MAX_CUBE_SIZE = 65536, 256
-"""Entries of a curve, and along each side of a cube (Adobe's specification)."""
-_BLACK, _WHITE = 64 / 1023, 940 / 1023
-"""Black and white levels of LUTs for video range (Resolve's specification)."""
+_MAX_CURVE_SIZE = 65536
+"""Entries of a curve (Adobe's specification)."""
+_MAX_CUBE_SIZE = 256
+"""Entries along each side of a cube (Adobe's specification)."""
+
+# Black and white levels of LUTs for video range (Resolve's specification).
+_BLACK = 64 / 1023
+_WHITE = 940 / 1023
+
 _COMMENT = re.compile(r"#.*")
 _KEYWORD = re.compile(r"^[ \t]*([A-Za-z]\w*)(.*)$", re.MULTILINE)
 _MAX_FILE_BYTES = 2**29

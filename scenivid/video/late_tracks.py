@@ -21,7 +21,10 @@ from scenivid.machine.paths import cached_by_file
 _MAX_TRACKS = 64
 """Broadcasts have fewer tracks than this."""
 _CHUNK_BYTES = 2**22
-_START_CODE, _PACK, _PRIVATE, _SYNC_BYTE = b"\0\0\1", 0xBA, 0xBD, 0x47
+_START_CODE = b"\0\0\1"
+_PACK = 0xBA
+_PRIVATE = 0xBD
+_SYNC_BYTE = 0x47
 _MAX_HEADER_BYTES = 16
 _MEDIA_STREAM_IDS = frozenset((_PRIVATE, 0xFD, *range(0xC0, 0xF0)))
 """Audio, video and private streams of a program stream (ISO/IEC 13818-1, table 2-22)."""

@@ -17,10 +17,12 @@ from PIL import Image
 from open_data.licences import OPEN_LICENCES, Kept, licence_of
 from open_data.sources import Source
 
-MIN_SIDE, MAX_SIDE = 300, 1920
+MIN_SIDE = 300
+MAX_SIDE = 1920
 HELDOUT_PERCENT = 7
 DUPLICATE_BITS = 6
-PICTURES, VIDEOS = (".jpg", ".jpeg", ".png"), (".avi", ".mp4")
+PICTURES = (".jpg", ".jpeg", ".png")
+VIDEOS = (".avi", ".mp4")
 
 
 def find_archive(source: Source, debs: Path) -> Path:

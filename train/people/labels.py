@@ -10,8 +10,12 @@ import cv2
 import numpy as np
 
 BACKGROUND, SKIN, HAIR, FACIAL_HAIR, CLOTHES, HAT, GLASSES = range(7)
-PERSON, SKIN_OR_FACIAL_HAIR, SKIN_OR_GLASSES = 7, 8, 9
-"""The `unions` of train/recipes/people.toml."""
+
+# The `unions` of train/recipes/people.toml.
+PERSON = 7
+SKIN_OR_FACIAL_HAIR = 8
+SKIN_OR_GLASSES = 9
+
 UNKNOWN = 255
 
 

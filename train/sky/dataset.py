@@ -12,8 +12,10 @@ import numpy as np
 
 from sky.corrections import EVERYDAY, is_held_out
 
-WATER, MAYBE_WATER, GROUND = 235, 245, 255
-"""Alpha values outside the sky. They are nearly opaque, so that the label survives OpenCV's compositing."""
+# Alpha values outside the sky. They are nearly opaque, so that the label survives OpenCV's compositing.
+WATER = 235
+MAYBE_WATER = 245
+GROUND = 255
 
 
 @dataclass(frozen=True, eq=False)

@@ -28,8 +28,11 @@ from sky.dataset import read_marks
 from sky.probe import Probe, features
 
 _GROUND, _SKY, _WATER, _NOT_SKY = range(4)
-_NO_SKY, _SOME_SKY = 0.15, 0.6
-"""Between these probabilities of open sky, an unmarked image is left out."""
+
+# Between these probabilities of open sky, an unmarked image is left out.
+_NO_SKY = 0.15
+_SOME_SKY = 0.6
+
 _segmenter = cache(SkySegmenter)
 
 

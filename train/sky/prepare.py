@@ -33,7 +33,8 @@ from sky.sources import CUTOUTS, NPM_PANORAMAS, PANORAMAS, PHOTOS
 
 MAX_SIDE = 640
 """Pixels. Twice the network's input leaves room for crops."""
-MIN_PHOTO_SIDE, MIN_CUTOUT_SIDE = 200, 100
+MIN_PHOTO_SIDE = 200
+MIN_CUTOUT_SIDE = 100
 VIEWS = 5
 """Perspective views taken from each panorama."""
 

@@ -26,8 +26,10 @@ from scenivid.video.writing.writer import is_standard_output
 
 _MAX_STEP = 16
 """In a numbered image sequence with gaps, at least one frame in this many must be stylized."""
-_MAX_STRETCH, _NOTED_STRETCH = 0.08, 0.01
-"""Relative differences in aspect ratio above which a video is refused, and above which a note is given."""
+_MAX_STRETCH = 0.08
+"""Relative difference in aspect ratio above which a video is refused."""
+_NOTED_STRETCH = 0.01
+"""Relative difference in aspect ratio above which a note is given."""
 
 
 class PrestylizedReader:

@@ -26,8 +26,10 @@ _MIN_LIKENESS = 0.5
 """Likeness below which a pixel has no match in the last key frame."""
 _MAX_UNMATCHED = 0.06
 """Fraction of unmatched pixels from which a frame becomes a key frame."""
-_WINDOW, _MAX_UNMATCHED_IN_WINDOW = (32, 32), 0.25
-"""The same within any window of that size, in pixels of the flow, since a turning head is small."""
+_WINDOW = (32, 32)
+"""A window of about the size of a turning head, in pixels of the flow."""
+_MAX_UNMATCHED_IN_WINDOW = 0.25
+"""The limit of unmatched pixels within any such window."""
 _SLOW_PX = 0.5
 """Motion relative to the camera, in pixels of the flow, below which a drawing is held for a third frame."""
 _MAX_RATE_HZ = 31

@@ -57,10 +57,15 @@ GAIN_BLURS = 4
 """Number of further 3×3 box blurs for the gains, since lighting changes smoothly."""
 MIN_DETAIL = 1e-6
 """Mean square of detail in a block below which the block counts as flat."""
-_STILL_FLOOR, _STILL_POWER = 0.0025, 1.615
-"""The rate of still pixels is floor ** (consistency ** power). A lower floor keeps the history longer."""
-_MOVING_FLOOR, _MOVING_POWER = 0.12, 0.64
-"""The same for moving pixels. It is higher, since resampling blurs their history in every frame."""
+
+# The rate of still pixels is floor ** (consistency ** power). A lower floor keeps the history longer.
+_STILL_FLOOR = 0.0025
+_STILL_POWER = 1.615
+
+# The same for moving pixels. It is higher, since resampling blurs their history in every frame.
+_MOVING_FLOOR = 0.12
+_MOVING_POWER = 0.64
+
 MOVING_PX = 0.3
 """Speed, in pixels per frame, from which a pixel counts as fully moving."""
 

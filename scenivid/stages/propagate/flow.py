@@ -24,12 +24,16 @@ _TEXTURE_SIGMA = 4.0
 """Standard deviation, in pixels, of the blur of the squared gradients."""
 _BORDER_FRACTION = 0.03
 """Width of the left and right strips in which camera motion is detected, as a fraction of the frame."""
-_MOVING_PX, _MOVING_FRACTION = 0.5, 0.05
-"""The camera moves if this fraction of both strips is textured and moves by this distance."""
+_MOVING_PX = 0.5
+"""Distance from which a textured pixel counts as moving."""
+_MOVING_FRACTION = 0.05
+"""Fraction of such pixels in both strips from which the camera moves."""
 _MIN_FIGURE_FRACTION = 0.02
 """Fraction of the frame from which connected paint is a figure rather than a stroke."""
-_OUTLINE_PX, _ERROR_WINDOW_PX = 15, 41
-"""Widths of the band of unreliable flow around a figure's outline, and of the window that compares flows."""
+_OUTLINE_PX = 15
+"""Width of the band of unreliable flow around a figure's outline."""
+_ERROR_WINDOW_PX = 41
+"""Width of the window that compares flows."""
 _MIN_FIGURE_PIXELS = 100
 """Textured pixels inside a figure that are needed to estimate its motion."""
 _FIGURE_TOLERANCE = 1.0

@@ -42,8 +42,10 @@ _GROW_PX = 11
 """Diameter by which changes are grown, to include the lines that were painted around them."""
 _MAX_STRETCH = 0.5
 """Gradient of the offsets, in pixels per pixel, from which paint near a change is redrawn too."""
-_FEATURE_CHANGED, _STROKE_CHANGED = 0.2, 0.6
-"""Fraction of a painted feature (an eye) and of an opaque stroke that must change to redraw all of it."""
+_FEATURE_CHANGED = 0.2
+"""Fraction of a painted feature, such as an eye, that must change to redraw all of it."""
+_STROKE_CHANGED = 0.6
+"""The same for an opaque stroke."""
 _LAYER_MARGIN = 0.08
 """Distance from a transparent keyframe's paint, as a fraction of the frame, in which paint may be added."""
 _RING_PX = 7

@@ -24,7 +24,9 @@ EDGE_FEATURE = 16
 _LINE_CONTRASTS = 1.0, 4.0
 """Contrasts, in 8-bit levels, at which line features saturate: people draw faint lines as dark as strong."""
 _HIDDEN_WIDTHS = 48, 32
-_MAX_STEPS, _BATCH, _LEARNING_RATE = 500, 384, 0.02
+_MAX_STEPS = 500
+_BATCH = 384
+_LEARNING_RATE = 0.02
 _SAMPLES_PER_STEP = 56
 """Sets the number of steps, since small images need fewer."""
 _CHARBONNIER_EPSILON = 0.03

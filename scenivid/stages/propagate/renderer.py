@@ -44,9 +44,11 @@ from scenivid.stages.propagate.flow import (
 )
 from scenivid.stages.propagate.redraw import redraw, square
 
-_CONTENT_FACTOR, _CONTENT_MARGIN = 1.5, 2.0
-"""Factor and margin, in 8-bit levels, by which a tracked frame from another time must match a frame better
-than those around its timestamp, to be used instead."""
+_CONTENT_FACTOR = 1.5
+"""Factor by which a tracked frame from another time must match a frame better than those around its
+timestamp, to be used instead."""
+_CONTENT_MARGIN = 2.0
+"""The margin that it needs as well, in 8-bit levels."""
 _AGREEMENT_PX = 1.5
 """Distance, at the tracking size, up to which two tracked frames give the same correspondence."""
 _DECISIVE_ERROR = 8.0

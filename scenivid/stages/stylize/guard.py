@@ -30,8 +30,10 @@ _WINDOW = 9
 """Side of the neighbourhood whose texture is measured, in pixels of a thumbnail."""
 _ERROR_RANGE = 0.35, 0.6
 """Mean disagreement of a neighbourhood at which the mask starts to rise, and at which it is full."""
-_RISE, _FALL = 0.3, 0.1
-"""Fraction of its distance to the last comparison that the mask covers in a frame, rising and falling."""
+_RISE = 0.3
+"""Fraction of its distance to the last comparison that a rising mask covers in a frame."""
+_FALL = 0.1
+"""The same for a falling mask."""
 _MAX_SOURCE = 0.9
 """Weight of the source where the mask is full, so that a little of the style always remains."""
 _EMPTY = 0.02

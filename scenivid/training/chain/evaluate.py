@@ -55,8 +55,10 @@ _SEED = 20261122
 """Seed of the crops, the same for every chain, so that their metrics can be compared."""
 _MIN_SIDE = 64
 """Minimum side, in pixels, at which crops are measured. Smaller ones give EfficientNet too little detail."""
-_SHEET_PHOTOS, _SHEET_COLUMNS = 8, 4
-"""Photographs on the comparison sheet, in total and per row."""
+_SHEET_PHOTOS = 8
+"""Photographs on the comparison sheet."""
+_SHEET_COLUMNS = 4
+"""Photographs in each row of the comparison sheet."""
 _BASELINE = "other crops of the style"
 _CHUNK = 8
 """Images stylized at once, which bounds memory."""

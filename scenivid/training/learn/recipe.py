@@ -19,8 +19,12 @@ from scenivid.training.style.filters import Array
 from scenivid.training.style.recipe import ANCHOR, Recipe, StyleLossWeights
 
 _log = logging.getLogger(__name__)
-PHOTOS, EXAMPLES, PAIRS = "training-data/photos", "training-data/examples", "training-data/pairs"
-"""Folders in a run, which hold its inputs at the inference size."""
+
+# Folders in a run, which hold its inputs at the inference size.
+PHOTOS = "training-data/photos"
+EXAMPLES = "training-data/examples"
+PAIRS = "training-data/pairs"
+
 _STARTS = "aozora", "cel", "gouache"
 _SIDE = 288
 """Side of the squares on which the built-in styles are compared with the examples, in pixels."""

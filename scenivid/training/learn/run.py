@@ -47,8 +47,10 @@ _log = logging.getLogger(__name__)
 
 _GAP = 2
 """White pixels between the rows of a contact sheet."""
-_FLICKER_COST, _MAX_FLICKER_FRACTION = 1.0, 0.1
-"""Time for measuring flicker, relative to measuring images; and its largest fraction of the time limit."""
+_FLICKER_COST = 1.0
+"""Time for measuring flicker, relative to measuring images."""
+_MAX_FLICKER_FRACTION = 0.1
+"""Its largest fraction of the time limit."""
 _SHEET_EVERY_S = 60.0
 _MAX_TRAINING_PHOTOS = 64
 """Photographs that are trained on. The frozen starting model prevents overfitting, so more add little."""

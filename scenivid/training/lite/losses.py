@@ -39,8 +39,11 @@ MARGIN = 8
 """Pixels ignored at a crop's edge, where the painter had context that the network lacks."""
 _LINE_WEIGHT = 4.0
 """Extra weight of a pixel on a full line, because lines are rare."""
-_LEARNING_RATE, _BETAS = 2e-4, (0.5, 0.999)
-"""The paper's values for the heads, which start from random weights even if the network doesn't."""
+
+# The paper's values for the heads, which start from random weights even if the network doesn't.
+_LEARNING_RATE = 2e-4
+_BETAS = (0.5, 0.999)
+
 _FEATURE_MARGIN = 16
 """Pixels at a crop's edge whose features are ignored: the stride of the coarsest layer."""
 

@@ -29,7 +29,8 @@ from scenivid.training.run.random_state import generator
 _log = logging.getLogger(__name__)
 _SHEET_PAIRS = 32
 """Pairs on a contact sheet."""
-_MANIFEST, _PART = "manifest.jsonl", ".manifest-{}.jsonl"
+_MANIFEST = "manifest.jsonl"
+_PART = ".manifest-{}.jsonl"
 
 
 class _ProcessCount:

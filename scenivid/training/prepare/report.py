@@ -16,7 +16,8 @@ from scenivid.reports import render_page
 from scenivid.training.prepare.filtering import REASONS
 from scenivid.training.prepare.store import DatasetStore, ImageRecord, SourceRecord
 
-JSON_REPORT, HTML_REPORT = "report.json", "report.html"
+JSON_REPORT = "report.json"
+HTML_REPORT = "report.html"
 _MAX_THUMBNAILS = 96
 """Maximum number of thumbnails for the kept images, and for each reason for dropping images."""
 

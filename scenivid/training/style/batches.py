@@ -26,17 +26,23 @@ _HEAD_PROBABILITY = {"photo": 0.25, "head": 0.5, "clutter": 0.0}
 """Fraction of those crops into which heads are pasted: among skin and hair, faces are hardest to find."""
 _FACE_WIDTHS = 18, 90
 """Widths of the pasted faces, in pixels."""
-_JPEG, _NOISE, _BLOTCHES = (50, 97), 4.0, 5.0
-"""Range of JPEG quality; largest standard deviations of noise and of chroma blotches, in 8-bit levels."""
+_JPEG = (50, 97)
+"""Range of JPEG quality."""
+_NOISE = 4.0
+"""Largest standard deviation of noise, in 8-bit levels."""
+_BLOTCHES = 5.0
+"""The same for chroma blotches."""
 _SOURCE_SCALES = 0.5, 0.8
 """Range of the ratio of a small frame's size to the size that it is enlarged to for inference."""
 _MOTION_BLUR = 1.6
 """Standard deviation of half a streak's extent along each axis, in pixels."""
 _CAPTION_SIZES = 11, 44
 _RUNNING_TEXT = 4 * string.ascii_lowercase + string.ascii_uppercase + string.digits
-_TILES_EVERY, _TILES_MARGIN = 5, 64
-"""One step in five is on tiles alone, in a crop that is larger by this many pixels: periodic textures alias
-against the network's coarsest stride, which a small crop hardly shows."""
+_TILES_EVERY = 5
+"""One step in this many is on tiles alone."""
+_TILES_MARGIN = 64
+"""Pixels by which its crop is larger: periodic textures alias against the network's coarsest stride, which a
+small crop hardly shows."""
 
 
 class StyleBatches:

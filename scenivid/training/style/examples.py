@@ -23,8 +23,10 @@ MAX_EXAMPLES = 48
 """Example images that are used; more of them hardly change the statistics."""
 _FLAT = 0.02
 """Gradient at half the size, above the grain, below which a surface counts as flat: five 8-bit levels."""
-_CELL, _CONTRAST = 16, 0.06
-"""Side of a cell in pixels, and the standard deviation of brightness from which it counts fully."""
+_CELL = 16
+"""Side of a cell, in pixels."""
+_CONTRAST = 0.06
+"""The standard deviation of brightness from which a cell counts fully."""
 _OUTLINED = 0.06
 """`line_amount` of images with strong outlines."""
 _CHANGE_LIMITS = (0.4, 0.85), (1.2, 1.1)

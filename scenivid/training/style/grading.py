@@ -25,15 +25,23 @@ _RADII = 4.0, 2.0, 1.0, 0.7, 0.7
 """Smoothing of each pass of the fit, in nodes. The wide ones extend it to colours that the data lacks."""
 _SMOOTH = 1.1
 """Smoothing of a transfer, in nodes: a steep LUT turns compression noise into flickering blotches."""
-_TONE_STRENGTH, _MIN_SLOPE = 0.55, 0.6
-"""Fraction of the way to the examples' lightness, and the minimum slope of the tone curve. Much of their
-lightness is subject rather than style: night scenes shouldn't turn all footage black."""
-_SKIN_HUES, _SKIN_CHROMA = (22.0, 75.0), (0.022, 0.13)
-"""Skin of every tone in Oklab: degrees of hue, and chroma."""
+_TONE_STRENGTH = 0.55
+"""Fraction of the way to the examples' lightness. Much of that is subject rather than style: night scenes
+shouldn't turn all footage black."""
+_MIN_SLOPE = 0.6
+"""The minimum slope of the tone curve."""
+_SKIN_HUES = (22.0, 75.0)
+"""Hue, in degrees, of skin of every tone in Oklab."""
+_SKIN_CHROMA = (0.022, 0.13)
+"""Chroma of skin of every tone in Oklab."""
 _SKIN_FALLOFF = 0.045
 """Distance from those colours, in Oklab, at which their protection ends."""
-_SKIN_LIGHT, _SKIN_ROTATION, _SKIN_GAIN = 0.025, 1.5, (0.85, 1.25)
-"""How much skin may change: in lightness, in degrees of hue, and as a factor of chroma."""
+_SKIN_LIGHT = 0.025
+"""How much skin may change in lightness."""
+_SKIN_ROTATION = 1.5
+"""How much skin may change in hue, in degrees."""
+_SKIN_GAIN = (0.85, 1.25)
+"""How much skin may change in chroma, as a factor."""
 _MONOCHROME = 0.006, 0.012
 """Distance of the examples' colours from one hue, in Oklab, below which they count as monochrome or sepia."""
 

@@ -16,10 +16,14 @@ DETAIL_TARGET = 0.9
 """Weight that the source frame should have in the output where the detail mask is 1."""
 _DETAIL_WEIGHT = 3.0
 """Extra weight of faces, letters and wires."""
-_CELL, _MARGIN = 12, 8
-"""Pixels: the side of a cell, and the border of a crop in which a shifted crop sees other content."""
-_GAIN, _NOISE = 40.0, 0.002
-"""The discriminator's gain on gradients, and the noise that hides the targets' 8-bit quantisation."""
+_CELL = 12
+"""Side of a cell, in pixels."""
+_MARGIN = 8
+"""The border of a crop, in pixels, in which a shifted crop sees other content."""
+_GAIN = 40.0
+"""The discriminator's gain on gradients."""
+_NOISE = 0.002
+"""The noise that hides the targets' 8-bit quantisation."""
 
 
 class Reconstruction(nn.Module):

@@ -26,8 +26,10 @@ _SKIN = 0.92, 0.68, 0.54
 """RGB of light skin."""
 _TILE_LENGTHS = 5, 40
 """Range of a tile's length, in pixels."""
-_NO_CONTRAST, _FULL_CONTRAST = 2, 15
-"""Tile lengths between which the fraction of contrast that the target keeps rises from 0 to 1."""
+
+# Tile lengths between which the fraction of contrast that the target keeps rises from 0 to 1.
+_NO_CONTRAST = 2
+_FULL_CONTRAST = 15
 
 
 def known_faces(folder: str) -> dict[str, tuple[int, int, int]]:

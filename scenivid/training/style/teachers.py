@@ -18,9 +18,12 @@ from scenivid.training.style.filters import Array, Pixels, from_pixels
 from scenivid.training.style.line_art.teacher import LineArtTeacher
 from scenivid.training.style.recipe import Recipe
 
-PHOTO, TARGET, LINE, DETAIL = slice(0, 3), slice(3, 6), 6, 7
-"""Channels of a training pair. The last marks where the photograph's own detail must be kept; in
-distillation, where the frozen starting model supplies the target."""
+# Channels of a training pair. The last marks where the photograph's own detail must be kept; in distillation,
+# where the frozen starting model supplies the target.
+PHOTO = slice(0, 3)
+TARGET = slice(3, 6)
+LINE = 6
+DETAIL = 7
 
 
 @dataclass(frozen=True)

@@ -19,7 +19,8 @@ from scenivid.video.info import VideoInfo
 from scenivid.video.tonemap import as_sdr
 
 IMAGE = "latest.jpg"
-_TIME, _PART = "latest.txt", "latest.part"
+_TIME = "latest.txt"
+_PART = "latest.part"
 _INTERVAL_S = 1.0
 """Seconds between two written frames, so that they barely slow the job down."""
 _SHORT_SIDE = 540

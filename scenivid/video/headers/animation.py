@@ -9,8 +9,9 @@ from typing import BinaryIO
 
 from scenivid.machine.paths import cached_by_file
 
-FAST_DELAY_MS, BROWSER_DELAY_MS = 10, 100
-"""Browsers show frames with a delay of 10 ms or less for 100 ms."""
+# Browsers show frames with a delay of 10 ms or less for 100 ms.
+FAST_DELAY_MS = 10
+BROWSER_DELAY_MS = 100
 
 
 def read_header(path: Path, size: int) -> bytes:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import BinaryIO
 
-_MAX_ID_BYTES, _MAX_SIZE_BYTES = 4, 8
-"""The defaults of RFC 8794."""
+# The defaults of RFC 8794.
+_MAX_ID_BYTES = 4
+_MAX_SIZE_BYTES = 8
 
 
 def read_element_header(file: BinaryIO) -> tuple[int, int | None] | None:

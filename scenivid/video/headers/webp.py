@@ -6,8 +6,13 @@ from collections.abc import Iterator
 
 MAX_SIDE = 16383
 """In pixels; width and height are stored in 14 bits."""
-_ICC, _ALPHA, _EXIF, _ANIMATED = 0x20, 0x10, 0x08, 0x02
-"""Feature flags of the VP8X chunk."""
+
+# Feature flags of the VP8X chunk.
+_ICC = 0x20
+_ALPHA = 0x10
+_EXIF = 0x08
+_ANIMATED = 0x02
+
 _REPLACE = 0x02
 """Flag of a frame that replaces the one before instead of being blended with it."""
 _MAX_DURATION_MS = 2**24 - 1

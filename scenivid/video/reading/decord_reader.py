@@ -40,9 +40,11 @@ TIMEOUT_S = 120.0
 """Seconds after which decord counts as hung."""
 
 
-_BLOCK_SIDE, _MAX_DIFFERENCE = 32, 1.0
-"""Side of the blocks whose mean colours are compared with PyAV's, and the mean difference allowed, in 8-bit
-levels. Within blocks, chroma interpolation differs; a wrong matrix gives 1.3 or more."""
+_BLOCK_SIDE = 32
+"""Side of the blocks whose mean colours are compared with PyAV's. Within them, chroma interpolation
+differs."""
+_MAX_DIFFERENCE = 1.0
+"""The mean difference allowed, in 8-bit levels; a wrong matrix gives 1.3 or more."""
 
 
 def decord_reader(source: PyavSource, window: range, initial: ReadDiagnostics) -> VideoReader:

@@ -41,15 +41,28 @@ _MAX_PLAYS = 2**16 - 1
 """The limit of FFmpeg's GIF and APNG muxers."""
 
 _PNG = b"\x89PNG"
-_JPEG_KIND, _PNG_KIND = 13, 14
-"""Well-known types of metadata values (QuickTime File Format Specification)."""
+
+# Well-known types of metadata values (QuickTime File Format Specification).
+_JPEG_KIND = 13
+_PNG_KIND = 14
 
 _VEXU = re.compile(rb"vexu(?=\0\0\0.(?:proj|eyes))", re.DOTALL)
 
-_SEGMENT, _CLUSTER, _TRACKS, _TRACK_ENTRY, _VIDEO = 0x18538067, 0x1F43B675, 0x1654AE6B, 0xAE, 0xE0
-_PIXEL_WIDTH, _PIXEL_HEIGHT = 0xB0, 0xBA
-_DISPLAY_WIDTH, _DISPLAY_HEIGHT, _DISPLAY_UNIT = 0x54B0, 0x54BA, 0x54B2
-_NAME, _VOID, _CRC = 0x536E, 0xEC, 0xBF
+# IDs of Matroska elements (RFC 9559).
+_SEGMENT = 0x18538067
+_CLUSTER = 0x1F43B675
+_TRACKS = 0x1654AE6B
+_TRACK_ENTRY = 0xAE
+_VIDEO = 0xE0
+_PIXEL_WIDTH = 0xB0
+_PIXEL_HEIGHT = 0xBA
+_DISPLAY_WIDTH = 0x54B0
+_DISPLAY_HEIGHT = 0x54BA
+_DISPLAY_UNIT = 0x54B2
+_NAME = 0x536E
+_VOID = 0xEC
+_CRC = 0xBF
+
 _NAME_PADDING = " " * 12
 """Appended to the video track's name, to make room for the display size."""
 _HEADER_BYTES = 1 << 20

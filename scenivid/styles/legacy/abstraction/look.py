@@ -20,16 +20,21 @@ from scenivid.imaging.oklab import (
 from scenivid.styles.colour_lut import Array, bake_lut
 from scenivid.styles.legacy.redraw.look import quantize_tones
 
-_GREEN, _AZURE, _SKIN = (128, 30), (248, 34), (50, 44)
-"""Hue in Oklab and half-width, in degrees."""
-_GREY, _COLOURED = 0.010, 0.100
-"""Chroma up to which a pixel is grey, and from which on it has a colour. The closer they are, the more a look
-makes of a codec's colour noise: a surface turns blotchy."""
+# Hue in Oklab and half-width, in degrees.
+_GREEN = (128, 30)
+_AZURE = (248, 34)
+_SKIN = (50, 44)
+
+_GREY = 0.010
+"""Chroma up to which a pixel is grey."""
+_COLOURED = 0.100
+"""Chroma from which it has a colour. A value near `_GREY` amplifies a codec's colour noise into blotches."""
 _GENTLE = 2.2
 """Exponent with which lightness that a look adds rises from black."""
-_SATURATED, _MOST = 0.8, 1.8
-"""How far colours that are made lighter keep their saturation, 0..1; and the most by which their chroma grows
-for that."""
+_SATURATED = 0.8
+"""How far lightened colours keep their saturation, 0..1."""
+_MOST = 1.8
+"""The largest factor by which their chroma grows for that."""
 _VIVID = 0.10, 0.20
 """Chroma of strong colours: made lighter they would turn pale, tinted they would change their hue."""
 

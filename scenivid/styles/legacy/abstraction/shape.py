@@ -10,8 +10,10 @@ from scenivid.errors import ConfigError
 from scenivid.styles.int8 import CalibrationRanges, check_ranges, parameter_shapes
 from scenivid.styles.legacy.abstraction.look import ColourLook
 
-FINE, COARSE = 2, 4
-"""Pixels of the frame, each way, for one of the network: where it draws, and where it sees far."""
+FINE = 2
+"""Pixels of the frame, each way, for one pixel of the network's drawing layers."""
+COARSE = 4
+"""Pixels of the frame, each way, for one pixel of the network's context layers."""
 DRAWN = 4 * FINE**2
 """Values that the network draws for each of its pixels: red, green, blue and the line field."""
 Shape = tuple[int, ...]

@@ -45,7 +45,8 @@ _ENLARGED = np.array([[0.25, 0.75, 0], [0, 0.75, 0.25]])
 """How each of two pixels comes from three of a line that is half as long."""
 _TILE = 16
 """Channels that a matrix multiplication takes at once: fewer cost as much."""
-_CHANNELS_FIRST, _CHANNELS_LAST = np.array([0, 3, 1, 2]), np.array([0, 2, 3, 1])
+_CHANNELS_FIRST = np.array([0, 3, 1, 2])
+_CHANNELS_LAST = np.array([0, 2, 3, 1])
 
 
 class _Graph(OpenVinoStylizer):

@@ -29,9 +29,13 @@ Array = Any
 """A NumPy array or a torch tensor."""
 _GLOW = 0.35
 """Of the bright sides of edges: with as much as the dark sides, they shine."""
-_REACH, _MOST_MELTED = 3, 20
-_STRAIGHT, _SLANTED = ((0, 1), (1, 0)), ((1, 1), (1, -1))
-"""Lines along which colours melt, in turns: along two alone, patches would become rectangles."""
+_REACH = 3
+_MOST_MELTED = 20
+
+# Lines along which colours melt, in turns: along two alone, patches would become rectangles.
+_STRAIGHT = ((0, 1), (1, 0))
+_SLANTED = ((1, 1), (1, -1))
+
 _NEAR = (0.78, 0.36), (0.61,)
 """How much the pixels of a straight and of a slanted line count, by their distance."""
 

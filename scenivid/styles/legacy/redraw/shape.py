@@ -14,14 +14,21 @@ SHRUNK = 4
 """Pixels each way of which the network sees the mean."""
 EDGE = 4
 """Pixels of the small picture by which it is extended on every side."""
-WIDE, NARROW = (3.0, 7), (0.7, 2)
-"""Standard deviation and reach, in pixels, of the two blurs that find ink lines."""
-FAINT, FULL = 0.04, 0.16
-"""Difference between the two, in luma, where a line begins and where it is full."""
+
+# Standard deviation and reach, in pixels, of the two blurs that find ink lines.
+WIDE = (3.0, 7)
+NARROW = (0.7, 2)
+
+FAINT = 0.04
+"""Difference between the two blurs, in luma, at which a line begins."""
+FULL = 0.16
+"""Difference between the two blurs, in luma, at which a line is full."""
 AROUND = (1.5, 4)
 """Standard deviation and reach, in pixels, of the blur that tells where fine strokes of the frame are."""
-WEAK, STRONG = 0.07, 0.15
-"""What a drawing lacks of them there, in luma: where they stay away, and where they come back whole."""
+
+# Luma that a drawing lacks in those strokes, from which they are restored in part and in full.
+WEAK = 0.07
+STRONG = 0.15
 
 
 @dataclass(frozen=True)

@@ -13,18 +13,25 @@ from numpy.typing import NDArray
 from scenivid.machine.kernels import helper, kernel, lerp
 from scenivid.training.style.filters import Array, blur
 
-_START, _CONTINUE = 0.04, 0.012
-"""Height of a ridge at which a stroke may start, and at which it continues. Hysteresis closes contours."""
+_START = 0.04
+"""Height of a ridge at which a stroke may start."""
+_CONTINUE = 0.012
+"""Height at which it continues. This hysteresis closes contours."""
 _MAX_GAP = 5
 _LOOK_AHEAD = 4
-_TURN, _TURNS, _TURN_COST = 0.1, 7, 0.35
-"""Step between the candidate directions in radians, their number on each side, and the fraction of its score
-that a turn loses per squared radian."""
-_MIN_LENGTH, _MAX_LENGTH = 6, 1500
+_TURN = 0.1
+"""Step between the candidate directions, in radians."""
+_TURNS = 7
+"""Their number on each side."""
+_TURN_COST = 0.35
+"""The fraction of its score that a turn loses per squared radian."""
+_MIN_LENGTH = 6
+_MAX_LENGTH = 1500
 _CLAIMED_WIDTH = 3
 """Width of the band around a stroke in which others end, so that no contour is drawn twice."""
 _SMOOTHING = 2.4
-_SUPERSAMPLING, _FRACTION_BITS = 4, 4
+_SUPERSAMPLING = 4
+_FRACTION_BITS = 4
 
 
 def trace_strokes(ridges: Array) -> list[Array]:

@@ -54,7 +54,8 @@ _BORDER = 0.035, 0.2
 """Difference between those colours over which a fold comes to count as the border of an object."""
 _BORDER_GAIN = 0.45, 1.9
 """Factors on the salience of a fold and of a border."""
-_INNER_WIDTH, _BORDER_WIDTH = 1.6, 2.6
+_INNER_WIDTH = 1.6
+_BORDER_WIDTH = 2.6
 _TAPER = 7
 _BRUSH_RADIUS = 8
 _LEGIBLE = 0.06, 0.13

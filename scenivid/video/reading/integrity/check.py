@@ -19,13 +19,24 @@ from scenivid.video.reading.integrity.result import ContainerIntegrity
 _SYNC_BYTE = 0x47
 """First byte of every packet (ISO/IEC 13818-1)."""
 _PACKETS_PER_READ = 40_000
-_UNIT_START, _SCRAMBLED, _ADAPTED, _PAYLOAD = 0x40, 0xC0, 0x20, 0x10
-"""Packet flags: payload unit start, scrambling, adaptation field, payload."""
+
+# Packet flags: payload unit start, scrambling, adaptation field, payload.
+_UNIT_START = 0x40
+_SCRAMBLED = 0xC0
+_ADAPTED = 0x20
+_PAYLOAD = 0x10
+
 # IDs of elements (RFC 9559).
-_SEGMENT, _CLUSTER, _TRACKS = 0x18538067, 0x1F43B675, 0x1654AE6B
-_GROUP, _BLOCK, _SIMPLE_BLOCK = 0xA0, 0xA1, 0xA3
+_SEGMENT = 0x18538067
+_CLUSTER = 0x1F43B675
+_TRACKS = 0x1654AE6B
+_GROUP = 0xA0
+_BLOCK = 0xA1
+_SIMPLE_BLOCK = 0xA3
 _BLOCKS = {_GROUP, _SIMPLE_BLOCK}
-_TRACK_ENTRY, _TRACK_NUMBER, _TRACK_TYPE = 0xAE, 0xD7, 0x83
+_TRACK_ENTRY = 0xAE
+_TRACK_NUMBER = 0xD7
+_TRACK_TYPE = 0x83
 _VIDEO_TRACK = 1
 """Value of TrackType for video."""
 _TOP = {0x114D9B74, 0x1549A966, _TRACKS, _CLUSTER, 0x1C53BB6B, 0x1941A469, 0x1043A770, 0x1254C367}

@@ -17,8 +17,11 @@ from scenivid.video.container import packets_of
 
 _RESTARTING = {"mpegts", "mpeg"}
 """Containers whose clock may restart: those for broadcasts and discs."""
-_MAX_BACKWARD_S, _MAX_FORWARD_S = Fraction(1, 10), Fraction(10)
-"""A larger jump of the decoding time is a discontinuity (FFmpeg's values)."""
+
+# A larger jump of the decoding time is a discontinuity (FFmpeg's values).
+_MAX_BACKWARD_S = Fraction(1, 10)
+_MAX_FORWARD_S = Fraction(10)
+
 _MAX_TRACK_SKEW_S = Fraction(2)
 """Tracks that jump to times this close together belong to the same discontinuity."""
 

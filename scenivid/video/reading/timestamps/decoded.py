@@ -22,8 +22,10 @@ from scenivid.video.reading.timestamps.clock import StreamClock
 from scenivid.video.reading.timestamps.presentation import FrameTimestamps, count_outliers, presentation_times
 from scenivid.video.reading.timestamps.timeline import Timeline
 
-_PARSED, _MPEG_STREAMS = {"mpeg1video", "mpeg2video"}, {"mpegts", "mpeg", "mpegvideo"}
-"""In these containers FFmpeg's parser splits these codecs, so that each packet is one frame."""
+# In these containers FFmpeg's parser splits these codecs, so that each packet is one frame.
+_PARSED = {"mpeg1video", "mpeg2video"}
+_MPEG_STREAMS = {"mpegts", "mpeg", "mpegvideo"}
+
 _SEQUENCE_HEADER = b"\0\0\1\xb3"
 """The MPEG-1/2 start code that precedes an independently decodable frame."""
 _MIN_MPEG4_FRAME_BYTES = 20

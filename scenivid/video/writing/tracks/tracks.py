@@ -63,9 +63,10 @@ def advance_timecode(timecode: str, seconds: Fraction, rate_hz: Fraction) -> str
 
 _SEEK_MARGIN_S = 15
 """Reading starts this long before a trimmed start, to find subtitles that are still displayed."""
-_PAST_END_S, _PAST_END_PACKETS = 10, 1000
-"""Reading stops after this many consecutive packets this far past the end, so that a single corrupt timestamp
-doesn't end it."""
+_PAST_END_S = 10
+"""Time after the end from which a packet counts as past it."""
+_PAST_END_PACKETS = 1000
+"""Consecutive such packets after which reading stops, so that a single corrupt timestamp doesn't end it."""
 _MAX_ERRORS = 20
 """Demuxing errors that are skipped before the source counts as ended."""
 

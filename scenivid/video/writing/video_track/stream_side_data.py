@@ -26,8 +26,11 @@ _STEREO = {
     ("columns", True): 8, ("columns", False): 9, ("side by side", True): 11,
 }  # fmt: skip
 """Matroska's StereoMode for each layout and for whether the right eye comes first."""
-_EQUIRECTANGULAR, _CUBEMAP = 1, 2
-"""Matroska's ProjectionType values."""
+
+# Matroska's ProjectionType values.
+_EQUIRECTANGULAR = 1
+_CUBEMAP = 2
+
 _COPIED = (
     "width", "height", "pix_fmt", "sample_aspect_ratio", "colorspace", "color_range", "color_primaries",
     "color_trc", "extradata", "codec_tag", "profile", "framerate",
