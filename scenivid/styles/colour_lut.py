@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -18,6 +19,8 @@ if TYPE_CHECKING:
 Array = NDArray[np.float32]
 NODES = 33
 """Number of nodes on each axis of a LUT; enough for 8-bit images."""
+_CACHED_LUTS = 16
+"""Enough for all style tiles of the web UI; each takes 0.4 MB."""
 
 
 def bake_lut(grade: Callable[[Array], Array]) -> Array:
@@ -26,6 +29,12 @@ def bake_lut(grade: Callable[[Array], Array]) -> Array:
     blue, green, red = np.meshgrid(nodes, nodes, nodes, indexing="ij")
     rgb = np.stack([red, green, blue]).reshape(3, NODES, NODES * NODES)
     return np.ascontiguousarray(grade(rgb).reshape(3, NODES, NODES, NODES).transpose(1, 2, 3, 0))
+
+
+@lru_cache(_CACHED_LUTS)
+def bake_lut_cached(grade: Callable[[Array], Array]) -> Array:
+    """`bake_lut` for an immutable grade. The result is shared, and must not be modified."""
+    return bake_lut(grade)
 
 
 def trilinear(cube: Any, rgb: Array) -> Array:

@@ -14,7 +14,7 @@ from scenivid.imaging.planes import half_size, is_finite
 from scenivid.imaging.rows import resized_row, resizer, sample_position
 from scenivid.machine.kernels import clamp, exp, kernel, lerp, lerp4
 from scenivid.pixels import PlanarImage, pad_planes
-from scenivid.styles.colour_lut import Array, bake_lut, look_up, pack_lut
+from scenivid.styles.colour_lut import Array, bake_lut_cached, look_up, pack_lut
 from scenivid.styles.openvino_stylizer import CompiledNetwork, OpenVinoStylizer, convolve, upsample
 from scenivid.styles.pyramid.params import LEVELS, MAX_OFFSET, MID_GREY, MULTIPLE, unet
 from scenivid.styles.pyramid.patches import flatten_patches
@@ -33,7 +33,7 @@ class CompiledPyramid(CompiledNetwork):
 
     def __init__(self, model: OpenVinoStylizer, size: tuple[int, int], network: CompiledModel) -> None:
         super().__init__(model, size, network)
-        self._lut = pack_lut(bake_lut(model.params.look))
+        self._lut = pack_lut(bake_lut_cached(model.params.look))
         self._plane_luts: dict[Matrix, Array] = {}
         self._local = threading.local()
 

@@ -22,7 +22,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from scenivid.imaging.fields import sample_at_offsets
-from scenivid.styles.colour_lut import apply_to_tensor, bake_lut, lut_to_tensor
+from scenivid.styles.colour_lut import apply_to_tensor, bake_lut_cached, lut_to_tensor
 from scenivid.styles.pyramid.params import LEVELS, MAX_OFFSET, MID_GREY, MULTIPLE, PyramidParams, unet
 from scenivid.styles.pyramid.patches import flatten_patches
 from scenivid.styles.pyramid.shading import cel_shade
@@ -89,7 +89,7 @@ class Pyramid(UngradedPyramid, ParametricNetwork):
     def __init__(self, params: PyramidParams | None = None) -> None:
         super().__init__(params)
         self.table: Tensor
-        self.register_buffer("table", lut_to_tensor(bake_lut(self.params.look)), persistent=False)
+        self.register_buffer("table", lut_to_tensor(bake_lut_cached(self.params.look)), persistent=False)
 
     def forward(self, x: Tensor) -> Tensor:
         ungraded = super().forward(x)

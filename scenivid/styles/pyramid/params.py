@@ -27,6 +27,9 @@ Shape = tuple[int, ...]
 class GradeFunction(Protocol):
     """A colour grade: a function of sRGB images in [0, 1], [3, h, w], that can be weakened."""
 
+    def __hash__(self) -> int:
+        """A grade is immutable, so its LUT can be cached."""
+
     def __call__(self, rgb: Array) -> Array: ...
     def attenuate(self, strength: float) -> GradeFunction:
         """Return a weaker grade: 1 is the grade itself, and 0 leaves an image unchanged."""
