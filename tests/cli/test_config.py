@@ -214,7 +214,8 @@ def test_a_user_without_a_home_gets_one(tmp_path: Path, monkeypatch: pytest.Monk
     def nobody() -> None:
         raise RuntimeError("Could not determine home directory.")
 
-    monkeypatch.delenv("SCENIVID_HOME", raising=False)
+    for name in "SCENIVID_HOME", "XDG_CACHE_HOME", "XDG_CONFIG_HOME":
+        monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("HOME", "")
     monkeypatch.setattr(Path, "home", nobody)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
