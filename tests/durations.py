@@ -17,7 +17,7 @@ ROOT = Path(__file__).resolve().parents[1]
 RECORDS = ROOT / "build" / "tests"
 """The folder with the records and logs of the last run."""
 SLOW_TESTS = ROOT / "tests" / "slow_tests.txt"
-SLOW_SECONDS = 1.0
+SLOW_SECONDS = 0.3
 """A test function is slow if its cases average more processor time. This sets the length of `make check`."""
 
 

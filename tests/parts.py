@@ -2,7 +2,7 @@
 
     python tests/parts.py [--quick] [PATH ...]
 
-Unlike the workers of pytest-xdist, these processes share one import of torch, since they are forked after it,
+Unlike the workers of pytest-xdist, these processes share their imports, since they are forked after them,
 and what native libraries leave behind doesn't reach the next folder.
 """
 
@@ -18,6 +18,7 @@ import tempfile
 import time
 from collections import Counter, defaultdict
 from concurrent.futures import ThreadPoolExecutor
+from importlib import import_module
 from pathlib import Path
 
 import pytest
@@ -34,6 +35,10 @@ WARM_UP = [
     ("full.mp4", "--style", "ink", "--quality", "best", "--guard", "on"),
 ]
 """An output and options for each of some runs that use most kernels."""
+PRELOADED = ["scenivid.engine.run", "scenivid.stages.composite.stage", "scenivid.cli.commands.stylize"]
+"""Modules that nearly every part needs, and that start no threads."""
+CAN_PRELOAD = sys.platform == "linux"
+"""Elsewhere a fork may fail after native libraries were loaded."""
 
 
 def split(paths: list[Path]) -> dict[str, list[str]]:
@@ -58,7 +63,7 @@ def warm_up() -> None:
             )
             for output, *options in WARM_UP
         ]
-        if sys.platform == "linux":  # elsewhere a fork may fail after such libraries were loaded
+        if CAN_PRELOAD:
             import torchvision  # noqa: F401
         for run in runs:
             run.result()
@@ -113,6 +118,9 @@ def main() -> int:
     arguments, start = parser.parse_args(), time.monotonic()
     if not (arguments.quick or arguments.paths):
         warm_up()
+    if CAN_PRELOAD and not arguments.paths:
+        for module in PRELOADED:
+            import_module(module)
     failed = run_parts(split(arguments.paths or [TESTS]), ["--quick"] if arguments.quick else [])
     return summarize(failed, time.monotonic() - start)
 
