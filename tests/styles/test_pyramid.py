@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import asdict, replace
-from functools import lru_cache
 
 import cv2
 import numpy as np
@@ -30,16 +29,10 @@ def built_in(request):
     return built_in_dir() / f"{request.param}.safetensors"
 
 
-@lru_cache(1)
-def compile_model(path, _content, size, precision, strength):
-    """The file's content is a part of the key, because a test may overwrite its model."""
-    return load_without_torch(path, precision, strength).compile(size, Threads(1, 1, 1))
-
-
 def stylize(path, frame, precision="fp32", strength=1.0):
     """Of [3, H, W], or of a grey [H, W]."""
     frame = np.broadcast_to(frame, (3, *frame.shape[-2:])).astype(np.float32, order="C")
-    compiled = compile_model(path, path.read_bytes(), frame.shape[1:], precision, strength)
+    compiled = load_without_torch(path, precision, strength).compile(frame.shape[1:], Threads(1, 1, 1))
     return compiled.paint(frame, False, None)[0]
 
 
