@@ -26,20 +26,20 @@ import cv2
 import numpy as np
 
 from scenivid import stylize
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.layers import face_models
 from scenivid.effects.people.character import Character
-from scenivid.effects.people.expression import SHUT
-from scenivid.effects.people.geometry import Array
-from scenivid.effects.people.head import Head
 from scenivid.effects.people.layer import People
 from scenivid.effects.scene import Scene
 from scenivid.effects.turns import Turn
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
+from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.geometry import Array
 from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import MotionAnalyser
+from scenivid.perception.faces.expression import SHUT
+from scenivid.perception.faces.head import Head
 from scenivid.perception.people_parser import FACE, people_parser
 from scenivid.pixels import Clip
 from scenivid.stages.reuse.stages import DeflickerTiles, Select

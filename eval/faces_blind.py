@@ -27,9 +27,9 @@ from gallery import label, render, save_grid
 from PIL import Image
 from quality_levels import HERE
 
-from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.geometry import Array, View, compose
 from scenivid.effects.scene import Scene
+from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.geometry import Array, View, compose
 
 PORTRAITS = 60
 FRAMES = 40

@@ -25,8 +25,8 @@ import av
 import numpy as np
 from faces import new_layer, read_frames, scenes_of
 
-from scenivid.effects.people import tracking
 from scenivid.effects.scene import Scene
+from scenivid.perception.faces import tracking
 
 LABELS = Path(__file__).with_name("faces_visible.csv")
 _FRAMES = 61  # up to the last labelled one

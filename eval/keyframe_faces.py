@@ -28,10 +28,10 @@ import numpy as np
 from painted_faces import MANNERS, STROKE_BGR, STROKES, find_face, follow_face, paint
 
 import scenivid
-from scenivid.effects.people.face import Face
-from scenivid.effects.people.geometry import Array, View, warp_affine
+from scenivid.imaging.geometry import Array, View, warp_affine
 from scenivid.keyframes.faces.plan import open_capture
 from scenivid.keyframes.frame import keyframe_size, resize_image
+from scenivid.perception.faces.face import Face
 from scenivid.perception.people import PeopleModels
 from scenivid.stages.propagate.renderer import KeyframeRenderer
 from scenivid.video.open import open_video

@@ -8,12 +8,12 @@ import cv2
 import numpy as np
 
 import scenivid
-from scenivid.effects.people.detection import search_frame
-from scenivid.effects.people.face import Face
-from scenivid.effects.people.geometry import Array, map_points
-from scenivid.effects.people.landmarks import locate, mesh_view, with_eyes
-from scenivid.effects.people.tracking import Tracker
+from scenivid.imaging.geometry import Array, map_points
 from scenivid.keyframes.faces.capture import to_canvas
+from scenivid.perception.faces.detection import search_frame
+from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.landmarks import locate, mesh_view, with_eyes
+from scenivid.perception.faces.tracking import FaceTracker
 from scenivid.perception.people import PeopleModels
 
 MANNERS = ("strokes", "watercolor", "proportions")
@@ -33,7 +33,7 @@ _STROKE_WIDTH = 0.06  # in head units
 def find_face(models: PeopleModels, bgr: Array) -> Face:
     """The largest face in one image, without any filtering over time."""
     canvas = to_canvas(bgr[..., ::-1])
-    tracks = Tracker(models, canvas, None, 1.0).follow([], search_frame(models, canvas, 0))
+    tracks = FaceTracker(models, canvas, None, 1.0).follow([], search_frame(models, canvas, 0))
     if not tracks:
         raise SystemExit("the first frame of each clip must show a face")
     return tracks[0].face

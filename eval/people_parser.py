@@ -22,8 +22,8 @@ import numpy as np
 from people.labels import read_label, read_rgb
 from subjects.labels import PERSON_LABELS, Label
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.masks.only import refine_mask
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.resampling import resize
 from scenivid.perception import people_parser
 from scenivid.pixels import Clip

@@ -39,7 +39,7 @@ ALIASES = {
     "video.writing.video_track.segments:WorkPlace": "WorkDirectory",
     # A former module, and those that have its contents. A package includes its modules.
     "colour": "imaging.colour",
-    "effects.people.history": "effects.people.grid_flow",
+    "effects.people.history": "perception.faces.grid_flow",
     "effects.people.only": "effects.masks.only",
     "effects.people.parsing": "perception.people_parser",
     "engine.painted_film": "engine.prestylized",

@@ -8,9 +8,9 @@ import cv2
 import numpy as np
 
 import scenivid
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.scene import Scene
-from scenivid.perception.sky import Detection
+from scenivid.imaging.canvas import Canvas
+from scenivid.perception.sky import SkyDetection
 from scenivid.pixels import Clip
 
 OVERCAST = np.array([0.9, 0.91, 0.94], np.float32)
@@ -34,7 +34,7 @@ def by_colour(rgb):
         (small[..., 2] > 0.55 * small[..., 2].max() + 0.01).astype("f4"), (0, 0), 0.7
     )
     probability *= small[..., 2].max() > small[..., 1].max()
-    return Detection(probability, bool(probability.mean() > 0.05))
+    return SkyDetection(probability, bool(probability.mean() > 0.05))
 
 
 def as_bytes(rgb):

@@ -15,6 +15,7 @@ LEVEL = {
     "progress": 1,
     "reports": 1,
     "imaging": 1,
+    "jit": 1,
     "machine": 1,
     "pixels": 1,
     "video": 2,
@@ -49,7 +50,7 @@ ONLY_IN = {
     "fastapi": ("ui/api/", "ui/server.py"),
     "jinja2": ("reports.py",),
     "uvicorn": ("machine/serving.py",),
-    "numba": ("machine/kernels.py", "machine/kernel_compiler.py", "machine/kernel_dispatchers.py"),
+    "numba": ("jit/kernels.py", "jit/kernel_compiler.py", "jit/kernel_dispatchers.py"),
     "rich": ("cli/terminal.py", "cli/progress.py"),  # where everything foreign is escaped
     "ray": ("cluster/ray_workers.py",),
     "torchvision": ("motion/raft.py", "perception/", "training/"),

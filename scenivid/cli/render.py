@@ -48,8 +48,8 @@ def render_video(
         click.UsageError: an option can't be combined with a pipe.
     """
     from scenivid.dispatch import stylize_video
+    from scenivid.jit.precompile import Precompiler
     from scenivid.machine.devices import is_cpu
-    from scenivid.machine.precompile import Precompiler
 
     if as_json and str(output) == "-":
         raise click.UsageError(

@@ -13,9 +13,9 @@ from scenivid.imaging import colour
 from scenivid.styles.colour_lut import Array, apply_to_planes, bake_lut, pack_lut
 
 if TYPE_CHECKING:
-    from scenivid.effects.people.tracking import FaceTrack
     from scenivid.effects.sky.layer import Sky, SkyState
     from scenivid.effects.sky.presence import Segmenter
+    from scenivid.perception.faces.tracking import FaceTrack
     from scenivid.perception.people import PeopleModels
 
 FaceSelection = Callable[[Scene, list["FaceTrack"]], list["FaceTrack"]]

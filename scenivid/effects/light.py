@@ -7,8 +7,8 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.scene import Scene
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.filters import smoothstep, wide_blur

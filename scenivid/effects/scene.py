@@ -17,9 +17,9 @@ from typing import Any, Protocol, runtime_checkable
 
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.turns import Turn
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.letterbox import Bars
 from scenivid.imaging.planes import Plane

@@ -16,19 +16,19 @@ from itertools import count
 from math import hypot, inf
 from pathlib import Path
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.layers import face_models
-from scenivid.effects.people.detection import search_frame
-from scenivid.effects.people.tracking import FaceTrack, Tracker
 from scenivid.effects.scene import Scene
 from scenivid.engine.face_point import FacePoint
 from scenivid.errors import CheckpointError, ConfigError, InputError
 from scenivid.imaging import colour
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.planes import Planes
 from scenivid.machine.paths import cached_by_file
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Effort
 from scenivid.motion.planes import MotionAnalyser
+from scenivid.perception.faces.detection import search_frame
+from scenivid.perception.faces.tracking import FaceTrack, FaceTracker
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.cuts import CutDetector
 from scenivid.video.open import open_scanned, open_video, scan_video
@@ -96,7 +96,7 @@ class FaceSearch:
             self._frame = next(reader.sdr_clips(1))
         self.time_s = self._frame.pts[0] - self._info.start
         canvas = Canvas.of(self._frame)
-        self._tracks = Tracker(models, canvas, None, 1.0).follow([], search_frame(models, canvas, 0))
+        self._tracks = FaceTracker(models, canvas, None, 1.0).follow([], search_frame(models, canvas, 0))
         self.places = {track.number: FacePlace.of(track, canvas.size) for track in self._tracks}
 
     def follow(self, number: int, direction: int) -> Iterator[tuple[Fraction, FacePlace]]:
@@ -111,7 +111,7 @@ class FaceSearch:
             if cuts.cuts(clip)[0]:
                 return
             canvas = Canvas.of(clip)
-            tracker = Tracker(self._models, canvas, flow.step(_flow_planes(canvas), False), 1.0)
+            tracker = FaceTracker(self._models, canvas, flow.step(_flow_planes(canvas), False), 1.0)
             tracks = tracker.follow(tracks, search_frame(self._models, canvas, frames))
             if (track := next((one for one in tracks if one.number == number), None)) is None:
                 return

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.layers import sky_layer
 from scenivid.effects.scene import Scene
 from scenivid.engine.build import Request, analysis_stages, plan_on_host
 from scenivid.engine.shot_state import ShotState
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.letterbox import Bars
 from scenivid.motion.dis import Dis
 from scenivid.pixels import Clip, StoredClip

@@ -17,7 +17,7 @@ import numpy.typing as npt
 from scenivid.imaging.planes import cv, half_size
 from scenivid.imaging.resampling import halve
 from scenivid.imaging.rows import resized_row, resizer
-from scenivid.machine.kernels import clamp, kernel
+from scenivid.jit.kernels import clamp, kernel
 
 Plane = npt.NDArray[Any]
 """One channel of an image, [H, W], or a stack of them."""

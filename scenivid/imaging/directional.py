@@ -11,7 +11,7 @@ from scenivid.imaging.fields import Field, join, keeps_type
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.rows import sample_position
 from scenivid.imaging.tensors import sample_border
-from scenivid.machine.kernels import helper, kernel, lerp, lerp4
+from scenivid.jit.kernels import helper, kernel, lerp, lerp4
 from scenivid.machine.lazy import torch
 
 _RUN = 4

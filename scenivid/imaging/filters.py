@@ -14,7 +14,7 @@ from scenivid.imaging.oklab import smooth_step
 from scenivid.imaging.planes import Grey, Plane, Planes, cv
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.rows import resized_row, resizer
-from scenivid.machine.kernels import clamp, ease, kernel, lerp, pixelwise
+from scenivid.jit.kernels import clamp, ease, kernel, lerp, pixelwise
 
 
 def smoothstep(values: Any, low: Any, high: Any) -> Plane:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from scenivid.imaging.planes import Plane
-from scenivid.machine.kernels import kernel
+from scenivid.jit.kernels import kernel
 
 _RADIUS = 2
 """Samples to each side of a pixel."""

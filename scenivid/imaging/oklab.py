@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.tensors import array_module
-from scenivid.machine.kernels import ease
+from scenivid.jit.kernels import ease
 
 Image = Any
 Rows = tuple[tuple[float, ...], ...]

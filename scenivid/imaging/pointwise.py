@@ -17,13 +17,14 @@ import numpy as np
 from scenivid.imaging.fields import Field, Value, join, resize_to, separable_filter
 from scenivid.imaging.tensors import array_module
 from scenivid.imaging.trees import leaves, with_leaves
-from scenivid.machine.expressions import Program, Term
-from scenivid.machine.kernels import ease
+from scenivid.jit.expressions import Recording, Term
+from scenivid.jit.kernels import ease
+from scenivid.jit.tensor_program import run_on_tensors
+from scenivid.jit.vector_loop import LANES, MIN_ENLARGEMENT, VectorLoop, allocate
 from scenivid.machine.lazy import torch
-from scenivid.machine.tensor_program import run_on_tensors
-from scenivid.machine.vector_loop import LANES, MIN_ENLARGEMENT, VectorLoop, allocate
 
 _Formula = TypeVar("_Formula", bound=Callable[..., Any])
+_Field = TypeVar("_Field", bound=Field)
 Range = tuple[float, float]
 _DERIVATIVES = (1.0,), (-0.5, 0.0, 0.5), (1.0, -2.0, 1.0)
 
@@ -135,17 +136,17 @@ def square(x: Field) -> Field:
     return x * x
 
 
-def mix(start: Value, end: Value, share: Value) -> Field:
+def lerp(start: Value, end: Value, share: Value) -> Field:
     """Interpolate linearly: `start` at a share of 0, and `end` at 1."""
     if _is_traced(start, end, share):
-        return _record("mix", start, end, share)
+        return _record("lerp", start, end, share)
     return cast(Field, start + share * (end - start))
 
 
-def rise(x: Field, between: Range) -> Field:
+def rise(x: _Field, between: Range) -> _Field:
     """A linear ramp from 0 at the first value to 1 at the second, which may be the smaller one."""
     start, end = between
-    return clip((x - start) / (end - start))
+    return cast(_Field, clip((x - start) / (end - start)))
 
 
 def smooth_rise(x: Field, between: Range) -> Field:
@@ -162,7 +163,7 @@ class _Trace:
     """A formula as a program."""
 
     def __init__(self, formula: Callable[..., Any], arguments: tuple[Any, ...]) -> None:
-        program = Program()
+        program = Recording()
         self._tree = formula(*with_leaves(arguments, map(program.argument, count())))
         stacks = [one if isinstance(one, list) else [one] for one in leaves(self._tree)]
         self._channels = [len(terms) for terms in stacks]

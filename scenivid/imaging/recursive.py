@@ -12,7 +12,7 @@ import numpy as np
 
 from scenivid.imaging.fields import keeps_type
 from scenivid.imaging.planes import Plane
-from scenivid.machine.kernels import helper, kernel, lerp
+from scenivid.jit.kernels import helper, kernel, lerp
 from scenivid.machine.lazy import torch
 
 _TAIL = 8

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 
 from scenivid.imaging.planes import Plane, cv
-from scenivid.machine.kernels import kernel
+from scenivid.jit.kernels import kernel
 
 _GRADIENT = 0.008
 """Difference between neighbouring pixels, summed over RGB, that still counts as flat."""

@@ -10,7 +10,7 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.rows import resized_row, resizer
-from scenivid.machine.kernels import kernel
+from scenivid.jit.kernels import kernel
 
 AREA_FACTOR = 2.0
 """Downscaling factor from which area averaging is used. Below it, linear sampling is alike and far faster."""

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from scenivid.imaging.planes import Plane
-from scenivid.machine.kernels import clamp, helper, lerp, subroutine
+from scenivid.jit.kernels import clamp, helper, lerp, subroutine
 
 Resizer = tuple[Any, ...]
 """The planes, the sampling positions and the buffers of `resized_row`."""

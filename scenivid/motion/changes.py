@@ -21,12 +21,13 @@ import numpy as np
 
 from scenivid.imaging.filters import box_blur
 from scenivid.imaging.planes import Plane, Planes, cv, half_size
+from scenivid.imaging.pointwise import rise
 from scenivid.imaging.resampling import resize_linear
 from scenivid.imaging.tensors import enlarge, range3
-from scenivid.machine.kernels import helper, kernel
+from scenivid.jit.kernels import helper, kernel
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
-from scenivid.motion.grain import MOST_NOISE, ramp, window_mean
+from scenivid.motion.grain import MOST_NOISE, window_mean
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -57,7 +58,7 @@ def find_changes(now: Sequence[Tensor], reference: Sequence[Tensor]) -> Tensor:
         peaks = F.max_pool2d(difference - _MISALIGNMENT * _slack(one, other), cell, ceil_mode=True)
         means = F.avg_pool2d(difference, cell, ceil_mode=True)
         excesses.append(peaks - _NOISE_FACTOR * window_mean(means.clamp(max=_MAX_NOISE), _NOISE_WINDOW))
-    cells = F.max_pool2d(ramp(torch.cat(excesses, 1).amax(1, keepdim=True), _EXCESS), 3, 1, 1)
+    cells = F.max_pool2d(rise(torch.cat(excesses, 1).amax(1, keepdim=True), _EXCESS), 3, 1, 1)
     height, width = now[1].shape[-2:]
     return enlarge(cells, (2 * cells.shape[-2], 2 * cells.shape[-1]))[..., :height, :width]
 
@@ -70,7 +71,7 @@ def find_plane_changes(now: Planes, reference: Planes) -> Plane:
         cell = _CELL if one.shape == now.luma.shape else _CELL // 2
         peaks, means = _compare_cells(np.ascontiguousarray(one), np.ascontiguousarray(other), cell)
         excesses.append(peaks - _NOISE_FACTOR * box_blur(means, (_NOISE_WINDOW, _NOISE_WINDOW)))
-    cells = cv.dilate(ramp(np.max(excesses, 0), _EXCESS), None)
+    cells = cv.dilate(rise(np.max(excesses, 0), _EXCESS), None)
     height, width = half_size(*now.luma.shape)
     return resize_linear(cells, (2 * cells.shape[0], 2 * cells.shape[1]))[:height, :width]
 

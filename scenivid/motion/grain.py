@@ -13,8 +13,9 @@ These are the reference formulas; `motion/grain_planes.py` has the same for plan
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
+from scenivid.imaging.pointwise import rise
 from scenivid.imaging.tensors import downsample, enlarge, mean3
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
@@ -63,7 +64,7 @@ def assume_motion(now: Tensor, before: Tensor, flow: Tensor, round_trip: Tensor)
         The flow, and the share of it that is assumed, 0..1, [N, 1, H, W].
     """
     passed = downsample(round_trip, CELL)
-    lost = 1 - ramp(torch.minimum(window_mean(passed), mean3(passed)), RELIABLE)
+    lost = 1 - rise(torch.minimum(window_mean(passed), mean3(passed)), RELIABLE)
     cells = downsample(now, CELL)
 
     def difference(other: Tensor) -> Tensor:
@@ -78,7 +79,7 @@ def assume_motion(now: Tensor, before: Tensor, flow: Tensor, round_trip: Tensor)
     pans = _sum(panned.clamp(max=FIT_LIMIT) * even) < PAN_GAIN * _sum(still.clamp(max=FIT_LIMIT) * even)
     fits = (FIT_LIMIT + 1 - torch.where(pans, panned, still)).clamp(0, 1)
     fits = lost * torch.minimum(fits, mean3(fits))
-    assumed = enlarge(fits * ramp(window_mean(fits), EXTENT), (now.shape[-2], now.shape[-1]))
+    assumed = enlarge(fits * rise(window_mean(fits), EXTENT), (now.shape[-2], now.shape[-1]))
     guess = (pan * pans).expand_as(flow)
     assumed = assumed * inside(guess)
     return flow + assumed * (guess - flow), assumed
@@ -103,11 +104,6 @@ def drift_check(drift: Tensor, assumed: Tensor) -> Tensor:
         )
         worst = torch.maximum(enlarge(worst, size), error * enlarge(1 / noise, size) - DRIFT_LIMITS[level])
     return 1 - assumed * (worst / DRIFT_RAMP).clamp(max=1)
-
-
-def ramp(values: Any, ends: tuple[float, float]) -> Any:
-    """0 at the first end, 1 at the second, and linear between them; for arrays and tensors."""
-    return ((values - ends[0]) / (ends[1] - ends[0])).clip(0, 1)
 
 
 def window_mean(cells: Tensor, side: int = WINDOW) -> Tensor:

@@ -7,6 +7,7 @@ import numpy as np
 
 from scenivid.imaging.filters import box_blur, mean3
 from scenivid.imaging.planes import Plane, cv, half_size
+from scenivid.imaging.pointwise import rise
 from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.motion import grain
 
@@ -23,7 +24,7 @@ def assume_motion(
         round_trip: [h, w].
     """
     passed = _cells(round_trip)
-    lost = 1 - grain.ramp(np.minimum(_wide(passed), mean3(passed)), grain.RELIABLE)
+    lost = 1 - rise(np.minimum(_wide(passed), mean3(passed)), grain.RELIABLE)
     if _wide(lost).max() <= grain.EXTENT[0]:
         return flow, None
     cells = [_cells(plane) for plane in now]
@@ -47,7 +48,7 @@ def assume_motion(
             pan = [0, 0]
     fits = np.clip(limit + 1 - change, 0, 1, dtype=np.float32)
     fits = lost * np.minimum(fits, mean3(fits))
-    fits *= grain.ramp(_wide(fits), grain.EXTENT)
+    fits *= rise(_wide(fits), grain.EXTENT)
     if not fits.any():
         return flow, None
     assumed = resize_linear(fits, round_trip.shape)

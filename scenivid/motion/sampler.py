@@ -11,7 +11,7 @@ from scenivid.imaging.filters import fast_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.imaging.rows import resized_row, resizer
-from scenivid.machine.kernels import clamp, ease, helper, kernel
+from scenivid.jit.kernels import clamp, ease, helper, kernel
 from scenivid.motion.warp import CUBIC
 
 ALONG_FLOW = cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP

@@ -28,7 +28,7 @@ _MIN_CERTAINTY = 0.6
 """Fraction of the predicted sky that must be certain, or it would be painted in patches."""
 
 
-class Detection(NamedTuple):
+class SkyDetection(NamedTuple):
     """The sky and the water of an image. The maps are float32 probabilities of any size, [h, w]."""
 
     sky: Image
@@ -51,7 +51,7 @@ class SkySegmenter:
     def __init__(self, weights: Path = WEIGHTS) -> None:
         self._network = Segmenter(weights, "Sky detection")
 
-    def __call__(self, rgb: Image) -> Detection:
+    def __call__(self, rgb: Image) -> SkyDetection:
         """Segment the whole image; the maps have the size `network_size(h, w)`.
 
         Args:
@@ -66,7 +66,7 @@ class SkySegmenter:
         coarse = classes[1:].clip(1e-6, 1 - 1e-6)
         sky, water = (1 / (1 + np.exp(cv.resize(np.log(1 / one - 1), (width, height)))) for one in coarse)
         is_whole = np.mean(sky > _CONFIDENT) >= max(_MIN_AREA, _MIN_CERTAINTY * float(np.mean(sky > 0.5)))
-        return Detection(sky, bool(open_sky > _OPEN_SKY and is_whole), water)
+        return SkyDetection(sky, bool(open_sky > _OPEN_SKY and is_whole), water)
 
 
 def network_size(height: int, width: int) -> tuple[int, int]:

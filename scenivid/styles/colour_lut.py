@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.rows import sample_position
-from scenivid.machine.kernels import helper, kernel, lerp4
+from scenivid.jit.kernels import helper, kernel, lerp4
 from scenivid.machine.lazy import torch
 
 if TYPE_CHECKING:

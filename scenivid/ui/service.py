@@ -18,8 +18,8 @@ from scenivid.engine.segments.states import save_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
 from scenivid.imaging.ink import DEFAULT_INK
+from scenivid.jit.precompile import Precompiler
 from scenivid.machine import locks
-from scenivid.machine.precompile import Precompiler
 from scenivid.styles.paths import resolve_style_file
 from scenivid.styles.zoo import entries
 from scenivid.ui.choices import STYLE_OPTIONS, Choices, Files

@@ -14,8 +14,8 @@ import numpy as np
 from scenivid.errors import ConfigError
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import cv
+from scenivid.jit.kernels import ease
 from scenivid.machine import atomic
-from scenivid.machine.kernels import ease
 from scenivid.pixels import Clip, Pixels
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.frame_pairs import open_pair, synchronize

@@ -48,7 +48,7 @@ _ROUNDING_S = 0.011
 
 
 @dataclass(frozen=True, eq=False)
-class Alignment:
+class Overlap:
     """The frames of the second input that overlap the first, in seconds after each input's first frame."""
 
     first: Edges
@@ -186,7 +186,7 @@ def synchronize(
         time = following
 
 
-def align(first: VideoReader, second: VideoReader, start: Fraction | None, has_rate: bool) -> Alignment:
+def align(first: VideoReader, second: VideoReader, start: Fraction | None, has_rate: bool) -> Overlap:
     """Align two untrimmed files. The readers can't be used afterwards.
 
     Args:
@@ -230,7 +230,7 @@ def align(first: VideoReader, second: VideoReader, start: Fraction | None, has_r
             f"{name_b} from {own[0]:.2f} to {own[-1]:.2f} s (of {b[-1]:.2f} s)"
         )
     own[0] = b[np.searchsorted(b, own[0] + 1e-6) - 1]  # the frame that is on screen then
-    return Alignment(shown, own, tuple(notes))
+    return Overlap(shown, own, tuple(notes))
 
 
 def _edges(reader: VideoReader) -> Edges:
@@ -258,7 +258,7 @@ def _place(
     return matcher.choose(at_start, found) if found else at_start
 
 
-def _retime(frames: Iterator[DisplayFrame], alignment: Alignment | None) -> Iterator[DisplayFrame]:
+def _retime(frames: Iterator[DisplayFrame], alignment: Overlap | None) -> Iterator[DisplayFrame]:
     """Give the frames of the second input the pace of the first, from time 0."""
     origin = None
     for frame in frames:

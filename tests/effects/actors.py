@@ -7,15 +7,16 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
-from scenivid.effects.people import face as mesh
-from scenivid.effects.people import head, landmarks, layer, placement, tracking
-from scenivid.effects.people.detection import Detection
-from scenivid.effects.people.geometry import ellipse, rotation
+from scenivid.effects.people import layer
 from scenivid.effects.scene import Scene
+from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.geometry import ellipse, rotation
 from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import MotionAnalyser
 from scenivid.perception import people_parser as parts
+from scenivid.perception.faces import face as mesh
+from scenivid.perception.faces import head, landmarks, placement, tracking
+from scenivid.perception.faces.detection import FaceDetection
 from scenivid.pixels import Clip
 
 MEAN = np.loadtxt(Path(__file__).with_name("mean_face.txt")).reshape(468, 3) / 100
@@ -148,7 +149,9 @@ class Studio:
         )
 
     def detect(self, models, source, _):
-        return [Detection(one.face.centre, one.unit, 0.0, 0.9) for one in self.actors if one.wears != "back"]
+        return [
+            FaceDetection(one.face.centre, one.unit, 0.0, 0.9) for one in self.actors if one.wears != "back"
+        ]
 
     def locate(self, models, source, view, precise=False):
         actor = self.nearest(view.to_frame(np.array([0.5, 0.4])))

@@ -15,7 +15,6 @@ from small_runs import FRAMES, Stop, random_settings, read, run
 
 from scenivid.cluster.pool import InlinePool
 from scenivid.cluster.split import stylize_in_parts
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.settings import Effects
 from scenivid.effects.sky.layer import NO_SKY
@@ -24,6 +23,7 @@ from scenivid.engine import StylizeSettings, session, stylize
 from scenivid.engine.build import Request, build
 from scenivid.engine.run import fingerprint_of
 from scenivid.errors import InputError
+from scenivid.imaging.canvas import Canvas
 from scenivid.pixels import Clip, Layout, StoredClip
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import SegmentLengths

@@ -6,10 +6,10 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.detection import search_frame
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.perception import people
+from scenivid.perception.faces.detection import search_frame
 
 
 def blazeface(image):

@@ -9,14 +9,14 @@ import pytest
 import reference_faces
 from actors import HAIR, WALL, Actor, Studio
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.cel import Cel, stroke
-from scenivid.effects.people.detection import is_worth_searching, tiles_due
-from scenivid.effects.people.geometry import View, follow
-from scenivid.effects.people.landmarks import with_eyes
 from scenivid.effects.people.layer import People
 from scenivid.engine.segments.states import load_states, save_states
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import RGB_MATRIX
+from scenivid.imaging.geometry import View, follow
+from scenivid.perception.faces.detection import is_worth_searching, tiles_due
+from scenivid.perception.faces.landmarks import with_eyes
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_parser import ANIMAL, FACE, FACIAL_HAIR
 
@@ -32,7 +32,7 @@ def studio(monkeypatch):
 @pytest.fixture
 def no_coasting(monkeypatch):
     """Measure every frame, for scripts in which the models' answer changes while the image doesn't."""
-    monkeypatch.setattr("scenivid.effects.people.tracking._COASTING_FRAMES", 0)
+    monkeypatch.setattr("scenivid.perception.faces.tracking._COASTING_FRAMES", 0)
 
 
 def people(studio):
@@ -430,7 +430,7 @@ def test_doubtful_eyelids_dont_flutter(studio):
 
 
 def test_a_moustache_that_the_parser_hardly_sees_is_drawn(studio, monkeypatch):
-    monkeypatch.setattr("scenivid.effects.people.traits._facial_hair", lambda head: -2.0)
+    monkeypatch.setattr("scenivid.perception.faces.traits._facial_hair", lambda head: -2.0)
     lips = []
     for wears in ("", "moustache"):
         scene = studio.scene(Actor(wears=wears), cut=True)

@@ -22,12 +22,12 @@ from scenivid.effects.sky.layer import NO_SKY, Sky
 from scenivid.effects.sky.layout import KINDS, SkyLayout, clouds_in, compose
 from scenivid.effects.sky.painted import PaintedSky, _drift
 from scenivid.effects.sky.palettes import HOURS, PALETTES
-from scenivid.effects.sky.pose import Pose
+from scenivid.effects.sky.pose import CameraPose
 from scenivid.effects.sky.sprites import paint_cloud
 from scenivid.effects.sky.view import SkyView
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.errors import InputError
-from scenivid.perception.sky import Detection
+from scenivid.perception.sky import SkyDetection
 
 HILLS = landscape(180, 320)
 SKINS = [(0.3, 0.19, 0.13), (0.55, 0.37, 0.26), (0.93, 0.76, 0.66)]
@@ -101,7 +101,7 @@ def test_seeds_give_other_compositions(segmenter):
 
 
 def test_low_clouds_drift_faster_than_high_ones_and_a_drift_of_zero_stops_them(segmenter):
-    sky, view = PaintedSky(), SkyView.of(Pose(horizon=0.1), (180, 320), 180)
+    sky, view = PaintedSky(), SkyView.of(CameraPose(horizon=0.1), (180, 320), 180)
     clouds = tuple(Cloud(kind, 1, 0, -0.1, 0.3, 0.1) for kind in ("cumulus", "cirrus"))
     layout, shifts = SkyLayout(8, 0.1, 0.3, 1.0, 0.2, 1.0, "clear", traced=clouds), []
     for layer in ("high", "low"):
@@ -114,7 +114,11 @@ def test_low_clouds_drift_faster_than_high_ones_and_a_drift_of_zero_stops_them(s
 
 
 def test_no_two_arrangements_look_alike():
-    view, like, day = SkyView.of(Pose(horizon=0.1), (90, 160), 60), canvas(HILLS[::2, ::2]), np.eye(7)[0]
+    view, like, day = (
+        SkyView.of(CameraPose(horizon=0.1), (90, 160), 60),
+        canvas(HILLS[::2, ::2]),
+        np.eye(7)[0],
+    )
     layouts = [
         SkyLayout(seed, 0.1, 0.35, 1.0, 0.2, 0.5, kind, rays=1.2)
         for kind, ways in ARRANGEMENTS.items()
@@ -142,10 +146,14 @@ def test_the_painted_sky_has_the_hue_of_the_source():
 def test_eager_detection_accepts_a_doubtful_sky_but_not_a_frame_without_any():
     for probability, is_replaced in ((0.45, True), (0.01, False)):
         layer = Sky(
-            "night", lambda rgb, most=probability: Detection(most * by_colour(rgb).sky, False), is_eager=True
+            "night",
+            lambda rgb, most=probability: SkyDetection(most * by_colour(rgb).sky, False),
+            is_eager=True,
         )
         assert drawn(layer, HILLS)[1] == ([] if is_replaced else [NO_SKY])
-    assert drawn(Sky("night", lambda rgb: Detection(0.45 * by_colour(rgb).sky, False)), HILLS)[1] == [NO_SKY]
+    assert drawn(Sky("night", lambda rgb: SkyDetection(0.45 * by_colour(rgb).sky, False)), HILLS)[1] == [
+        NO_SKY
+    ]
 
 
 def test_the_sky_is_looked_for_inside_black_bars(monkeypatch):
@@ -274,7 +282,7 @@ def test_the_example_clips_grey_sky_turns_blue_with_the_built_in_segmenter():
 def test_frames_of_any_shape_get_a_sky(monkeypatch, size, share):
     def upper(rgb):
         sky = (np.linspace(0, 1, 16)[:, None] <= share) * np.ones((16, 16), np.float32)
-        return Detection(sky, True, 1 - sky)
+        return SkyDetection(sky, True, 1 - sky)
 
     monkeypatch.setattr(layers, "sky_segmenter", lambda: upper)
     frames = played([np.full((*size, 3), 0.9)] * 2, sky="night", glow=1.0)
@@ -283,7 +291,13 @@ def test_frames_of_any_shape_get_a_sky(monkeypatch, size, share):
 
 
 @pytest.mark.parametrize(
-    "pose", [Pose(tilt=1.57), Pose(pan=40, roll=2), Pose(zoom=1.5), Pose(zoom=-0.7, tilt=-0.4)]
+    "pose",
+    [
+        CameraPose(tilt=1.57),
+        CameraPose(pan=40, roll=2),
+        CameraPose(zoom=1.5),
+        CameraPose(zoom=-0.7, tilt=-0.4),
+    ],
 )
 def test_the_sky_is_the_same_whatever_was_painted_before(pose):
     layout, hours, like = (
@@ -324,7 +338,7 @@ def test_a_sky_stays_whole_while_the_segmenter_doubts_a_part(monkeypatch, sure, 
         calls.append(rgb)
         if len(calls) > 1:
             probability[:, :20] *= doubted
-        return Detection(probability, sure or len(calls) == 1)
+        return SkyDetection(probability, sure or len(calls) == 1)
 
     monkeypatch.setattr(layers, "sky_segmenter", lambda: wavering)
     frames = played([HILLS[::2, ::2]] * 24, sky="night", sky_drift=0)
@@ -340,7 +354,7 @@ def test_one_wrong_detection_shows_no_sky(monkeypatch, has_sky):
     def segment(_):
         if next(calls) == 1:
             return by_colour(rgb)
-        return Detection(by_colour(HILLS).sky * has_sky, has_sky)
+        return SkyDetection(by_colour(HILLS).sky * has_sky, has_sky)
 
     monkeypatch.setattr(layers, "sky_segmenter", lambda: segment)
     patch = played([rgb] * 20, sky="night", sky_drift=0)[:, 132:164, 104:176]
@@ -366,7 +380,7 @@ def test_auto_adds_no_colour_to_black_and_white_footage():
 
 
 def test_a_sky_that_is_held_through_doubt_does_not_cover_what_enters_it(monkeypatch):
-    results = itertools.chain([by_colour(HILLS)], itertools.repeat(Detection(0 * HILLS[..., 0], False)))
+    results = itertools.chain([by_colour(HILLS)], itertools.repeat(SkyDetection(0 * HILLS[..., 0], False)))
     monkeypatch.setattr(layers, "sky_segmenter", lambda: lambda _: next(results))
     frames = np.array([HILLS] * 16)
     for index, rgb in enumerate(frames):

@@ -3,15 +3,18 @@
 import numpy as np
 import pytest
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.sky.plates import TILE, Plate, window_of
-from scenivid.effects.sky.pose import Pose
+from scenivid.effects.sky.pose import CameraPose
 from scenivid.effects.sky.view import SkyView
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.resampling import resize
 
 
-@pytest.mark.parametrize("pose", [Pose(), Pose(pan=0.3, roll=0.4, zoom=0.2), Pose(tilt=1.1), Pose(tilt=-0.3)])
+@pytest.mark.parametrize(
+    "pose",
+    [CameraPose(), CameraPose(pan=0.3, roll=0.4, zoom=0.2), CameraPose(tilt=1.1), CameraPose(tilt=-0.3)],
+)
 @pytest.mark.parametrize(("size", "step"), [((150, 270), 2), ((151, 257), 1), ((2, 2), 2)])
 def test_skipping_clear_cells_loses_no_cloud(pose, size, step):
     rng = np.random.default_rng(0)

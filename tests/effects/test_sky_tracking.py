@@ -6,7 +6,7 @@ import pytest
 from landscapes import as_bytes, landscape
 
 from scenivid.effects.sky.layout import SkyLayout, clouds_in
-from scenivid.effects.sky.pose import Pose, image_points
+from scenivid.effects.sky.pose import CameraPose, image_points
 from scenivid.effects.sky.tracking import start_tracking, track
 from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import MotionAnalyser
@@ -120,7 +120,7 @@ def test_a_full_turn_is_tracked_as_one():
 @pytest.mark.parametrize("horizon", [0.0, 0.25])
 def test_the_canvas_has_no_seam_and_repeats_after_a_full_turn(horizon):
     points = np.array([[-0.4, 0.0, 0.4], [-0.2, -0.1, 0.0]])
-    poses = [Pose(pan=pan, horizon=horizon) for pan in np.linspace(0, 2 * np.pi, 400)]
+    poses = [CameraPose(pan=pan, horizon=horizon) for pan in np.linspace(0, 2 * np.pi, 400)]
     path = np.array([pose.on_canvas(points)[0] for pose in poses])
     assert np.abs(np.diff(path, axis=0)).max() < 0.04
     turn = poses[0].turn

@@ -11,7 +11,7 @@ from scenivid.effects.scene import Scene
 from scenivid.effects.sky.layer import Sky
 from scenivid.effects.sky.presence import observe
 from scenivid.effects.sky.water import whole_water
-from scenivid.perception.sky import Detection
+from scenivid.perception.sky import SkyDetection
 
 
 def lake(certainty):
@@ -21,7 +21,7 @@ def lake(certainty):
 
     def segment(image):
         sky = np.vstack([by_colour(image[: len(image) // 2]).sky, np.zeros((30, 80), np.float32)])
-        return Detection(sky, True, water)
+        return SkyDetection(sky, True, water)
 
     return np.vstack([upper, upper[::-1] * np.float32(0.6)]), segment
 
@@ -62,7 +62,7 @@ def test_surf_that_passes_for_sky_is_not_painted_as_sky():
     rgb, segment = lake(0.97)
     sky, _, water = segment(rgb)
     sky[45:55, 20:50], water[45:55, 20:50] = 1, 0
-    presence = observe(None, Scene(canvas(rgb), canvas(rgb)), lambda _: Detection(sky, True, water), 0)
+    presence = observe(None, Scene(canvas(rgb), canvas(rgb)), lambda _: SkyDetection(sky, True, water), 0)
     assert presence.probability[130:].max() < 0.1 and presence.probability[:30].min() > 0.9
 
 

@@ -9,7 +9,6 @@ import pytest
 from landscapes import as_bytes, canvas, landscape
 
 from scenivid import Effects, StylizeSettings
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.textures import patterns
 from scenivid.effects.textures.anchors import Anchor
 from scenivid.effects.textures.history import TextureMotion
@@ -23,6 +22,7 @@ from scenivid.effects.textures.parameters import (
     Wash,
 )
 from scenivid.errors import ConfigError
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.planes import Planes
 from scenivid.motion.dis import Effort

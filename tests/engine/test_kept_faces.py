@@ -59,7 +59,7 @@ def drawn(tmp_path, monkeypatch):
     for module in stage, kept_faces:
         monkeypatch.setattr(module, "face_models", lambda notes: object())
     monkeypatch.setattr(kept_faces, "search_frame", lambda models, canvas, frames: find_discs(canvas))
-    monkeypatch.setattr(kept_faces.Tracker, "follow", lambda tracker, before, found: found)
+    monkeypatch.setattr(kept_faces.FaceTracker, "follow", lambda tracker, before, found: found)
     monkeypatch.setattr(kept_faces, "_CHUNK_FRAMES", 4)
     monkeypatch.setattr(layer.People, "__call__", draw)
     return run

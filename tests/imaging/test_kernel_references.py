@@ -4,11 +4,11 @@ import cv2
 import numpy as np
 import pytest
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.cel import Mask
 from scenivid.effects.sky import matte
 from scenivid.effects.textures.anchors import Anchor
 from scenivid.imaging import colour
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import blend, ramps, smoothstep
 from scenivid.imaging.resampling import add_resized, halve, resize_linear
 from scenivid.styles.colour_lut import NODES, apply_to_planes, pack_lut, trilinear

@@ -11,10 +11,10 @@ from scenivid.imaging.pointwise import (
     clip,
     derivative,
     exp,
+    lerp,
     log,
     maximum,
     minimum,
-    mix,
     pointwise,
     smooth_rise,
     sqrt,
@@ -32,7 +32,7 @@ class Pair:
 
 def formula(pair, factor):
     a, b = pair.one, pair.other
-    ratio = (2 - a) / (1 + abs(b)) + 3 / (a * a + 1) - b / 7 + mix(a, b, factor) * log(a * a + 1e-3)
+    ratio = (2 - a) / (1 + abs(b)) + 3 / (a * a + 1) - b / 7 + lerp(a, b, factor) * log(a * a + 1e-3)
     return ratio * factor, Pair(
         where_less(a, b, exp(a), -sqrt(clip(b))), minimum(a, b) + maximum(a, 0.5) + smooth_rise(b, (2, -1))
     )
@@ -89,7 +89,7 @@ def test_fusing_tensor_operations_keeps_the_value_of_a_random_formula(seed):
         lambda a, b, c: 0.5 - a * 3 - b,
         lambda a, b, c: a * b,
         lambda a, b, c: a / (abs(b) + 1),
-        lambda a, b, c: mix(a, b, clip(c)),
+        lambda a, b, c: lerp(a, b, clip(c)),
         lambda a, b, c: minimum(a, maximum(b, c)),
         lambda a, b, c: where_less(a, 0.123, b, c),
     ]

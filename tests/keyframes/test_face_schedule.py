@@ -2,8 +2,8 @@
 
 import numpy as np
 
-from scenivid.effects.people.fader import HANDOVER_S
 from scenivid.keyframes.faces.schedule import find_unpainted_turn, schedule_keyframes
+from scenivid.perception.faces.fader import HANDOVER_S
 from scenivid.stages.propagate.faces.pose import SUMMARY
 
 RATE_HZ = 25

@@ -11,12 +11,12 @@ from paintings import sequence
 from PIL import Image
 
 from scenivid import StylizeSettings
-from scenivid.effects.people.face import EYE_CORNERS
 from scenivid.engine.run import fingerprint_of
 from scenivid.engine.segments.upgrade import adopt_settings
 from scenivid.keyframes import prepare
 from scenivid.keyframes.faces import capture, plan
 from scenivid.perception import people_parser
+from scenivid.perception.faces.face import EYE_CORNERS
 from scenivid.stages.propagate.coverage import read_keyframes
 from scenivid.stages.propagate.renderer import KeyframeRenderer
 from scenivid.video.open import probe

@@ -19,7 +19,7 @@ from scenivid.engine import stylize
 from scenivid.engine.observer import serial_parts
 from scenivid.engine.shot_analyser import ShotAnalyser
 from scenivid.engine.stream import frames
-from scenivid.perception.sky import Detection
+from scenivid.perception.sky import SkyDetection
 from scenivid.progress import Meter
 from scenivid.ui import lead_in
 from scenivid.ui.choices import Choices, exact_time
@@ -38,7 +38,7 @@ def source(tmp_path, monkeypatch):
     """Two pans at 10 fps, over ground that grows brighter."""
 
     def segment(rgb):
-        return Detection(np.float32(rgb[..., 2] - rgb[..., 0] > 0.25), True, None)
+        return SkyDetection(np.float32(rgb[..., 2] - rgb[..., 0] > 0.25), True, None)
 
     monkeypatch.setattr(layers, "sky_segmenter", lambda: segment)
     with av.open(str(path := tmp_path / "in.mp4"), "w") as file:

@@ -17,7 +17,7 @@ from numpy.random import Generator
 
 from people import labels
 from people.labels import CLOTHES, HAIR, HAT, read_label, read_rgb, target_of, write
-from scenivid.effects.people.face import Face
+from scenivid.perception.faces.face import Face
 
 _FINE = 3
 """Supersampling of drawn glasses."""

@@ -74,7 +74,7 @@ def command(
     """
     from scenivid.batch.jobs import find_jobs, prepare_output_folder, run_jobs
     from scenivid.batch.shards import Claims, Shard, run_shard
-    from scenivid.machine.precompile import Precompiler
+    from scenivid.jit.precompile import Precompiler
 
     settings = settings_from(options)
     skipped: list[SkippedPath] = []

@@ -7,7 +7,7 @@ from enum import IntEnum
 
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane
 from scenivid.pixels import Clip, Pixels

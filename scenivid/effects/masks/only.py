@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.scene import Scene
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Plane

@@ -11,9 +11,9 @@ import cv2
 import numpy as np
 from numpy.typing import ArrayLike
 
-from scenivid.effects.canvas import Box, Canvas
-from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, warp_affine
+from scenivid.imaging.canvas import Box, Canvas
 from scenivid.imaging.filters import gradient
+from scenivid.imaging.geometry import Array, View, compose, invert, map_points, warp_affine
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import halve, resize
 from scenivid.motion.sampler import ALONG_FLOW

@@ -6,17 +6,17 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.expression import Expression, measure_expression
-from scenivid.effects.people.fader import Fader
-from scenivid.effects.people.geometry import Array, mix
-from scenivid.effects.people.head import Head, parser_view, regrid
 from scenivid.effects.people.jaw import Jaw
 from scenivid.effects.people.matte import SkinMatte, measure_matte
-from scenivid.effects.people.tracking import FaceTrack
-from scenivid.effects.people.traits import FaceTraits, update_traits
-from scenivid.effects.people.visibility import Visibility, check_visibility
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import ramp, ramps
+from scenivid.imaging.geometry import Array, lerp
+from scenivid.perception.faces.expression import Expression, measure_expression
+from scenivid.perception.faces.fader import Fader
+from scenivid.perception.faces.head import Head, parser_view, regrid
+from scenivid.perception.faces.tracking import FaceTrack
+from scenivid.perception.faces.traits import FaceTraits, update_traits
+from scenivid.perception.faces.visibility import Visibility, check_visibility
 
 _BEARD = (-2.0, -1.1)  # `FaceTraits.whiskers` to lose a beard and to get one; shadows have less
 _CLOSE_UP_FROM = 110  # `Face.unit`
@@ -71,7 +71,7 @@ def observe(
         if track.slip is not None or old.shape[1] != track.grid.parser_side // 2:
             views = parser_view(old.shape[1]), parser_view(track.grid.parser_side // 2)
             old = np.array([regrid(plane, *views, track.slip) for plane in old])
-        parts = old if parts is None else mix(old, parts, ramps(abs(parts - old).max(0), *_PARSER_CHANGE))
+        parts = old if parts is None else lerp(old, parts, ramps(abs(parts - old).max(0), *_PARSER_CHANGE))
     assert parts is not None
     head = Head(track.face, source, parts, track.grid)
     is_leaving = before is not None and before.visibility.skin.on and track.is_dormant

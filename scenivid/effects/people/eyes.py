@@ -10,13 +10,13 @@ import numpy as np
 from scenivid.effects.people.cel import Cel, between, stroke
 from scenivid.effects.people.character import Character
 from scenivid.effects.people.distance import DISTANT, detail_of, distance_of, finish_of
-from scenivid.effects.people.expression import SHUT
-from scenivid.effects.people.face import EYE_CORNERS, OUTWARDS, Face
-from scenivid.effects.people.geometry import Array, curve, ellipse, mix, profile
 from scenivid.effects.people.palette import FacePalette, iris_colour
-from scenivid.effects.people.traits import NARROWEST_EYE, FaceTraits
-from scenivid.effects.people.visibility import growth_of, opacity_of
 from scenivid.imaging.filters import ramp
+from scenivid.imaging.geometry import Array, curve, ellipse, lerp, profile
+from scenivid.perception.faces.expression import SHUT
+from scenivid.perception.faces.face import EYE_CORNERS, OUTWARDS, Face
+from scenivid.perception.faces.traits import NARROWEST_EYE, FaceTraits
+from scenivid.perception.faces.visibility import growth_of, opacity_of
 
 # Proportions, as weights of 1, the filmed opening, age, lashes and glasses.
 _ANIME_WIDTH = np.array([1.33, 0.0, -0.14, 0.07, -0.16])  # in filmed eye widths
@@ -146,25 +146,25 @@ def _shape_eye(face: Face, character: Character, side: int, strength: float, dis
     size, height = _proportion_eyes(face, character, strength, distance)
 
     outer, inner = face.mesh[EYE_CORNERS[side]]
-    down = np.array([0, face.eye_widths.mean() * size * mix(1, _FAR_HEIGHT, far)])
-    width = max(abs(outer - inner)[0] * float(mix(size, 1, far)), _FINE)
+    down = np.array([0, face.eye_widths.mean() * size * lerp(1, _FAR_HEIGHT, far)])
+    width = max(abs(outer - inner)[0] * float(lerp(size, 1, far)), _FINE)
     across = (outwards * width, 0) - down * np.interp(traits.eye_tilt, _FILMED_TILTS, _DRAWN_TILTS)
     centre = (outer + inner) / 2 + strength * _ANIME_SHIFT * (outwards * (1 - far), 1)
 
-    radii = mix(mix(_SMALL_IRIS, _LARGE_IRIS, ramp(height, *_IRIS_HEIGHTS)), DISTANT.iris_radii, distance)
+    radii = lerp(lerp(_SMALL_IRIS, _LARGE_IRIS, ramp(height, *_IRIS_HEIGHTS)), DISTANT.iris_radii, distance)
     gaze = (character.expression.gaze * (outwards, 1)).clip(-_GAZE_REACH, _GAZE_REACH)
     opened = float(character.expression.eyes[side])
     top, bottom = _shape_lids(character, height, opened, sideways)
     return _Eye(
         matrix=np.column_stack([across, down, centre]),
         iris=np.column_stack(
-            [np.diag(radii * (-outwards, 1)), mix(gaze, _SIDE_GAZE, sideways) + _GAZE_AT_REST]
+            [np.diag(radii * (-outwards, 1)), lerp(gaze, _SIDE_GAZE, sideways) + _GAZE_AT_REST]
         ),
         top=top,
         bottom=bottom,
         height=height,
         opened=opened,
-        lash=float(mix(mix(*_LASH, traits.lashes), DISTANT.lash, distance)),
+        lash=float(lerp(lerp(*_LASH, traits.lashes), DISTANT.lash, distance)),
     )
 
 
@@ -175,20 +175,20 @@ def _proportion_eyes(face: Face, character: Character, strength: float, distance
     person = [1, np.clip(traits.eye_opening, *_OPENINGS), traits.age, traits.lashes, glasses]
     filmed_width = face.eye_widths.mean()
     close = min(_ANIME_WIDTH @ person, _WIDEST / filmed_width), _ANIME_HEIGHT @ person
-    distant = DISTANT.eye_width / filmed_width, float(mix(*DISTANT.eye_heights, traits.lashes))
-    anime = mix(close, distant, distance * (1 - DISTANT.likeness) * (1 - _OLD_LIKENESS * traits.age))
-    anime[1] *= mix(1, _DOWNCAST, ramp(face.pitch, *_BOWED))
-    return mix((1, _FILMED_HEIGHT @ person), anime, strength)
+    distant = DISTANT.eye_width / filmed_width, float(lerp(*DISTANT.eye_heights, traits.lashes))
+    anime = lerp(close, distant, distance * (1 - DISTANT.likeness) * (1 - _OLD_LIKENESS * traits.age))
+    anime[1] *= lerp(1, _DOWNCAST, ramp(face.pitch, *_BOWED))
+    return lerp((1, _FILMED_HEIGHT @ person), anime, strength)
 
 
 def _shape_lids(character: Character, height: float, opened: float, sideways: float) -> tuple[Array, Array]:
     """The upper and the lower lid. A smile raises the lower one, and a laugh arches a closed eye."""
     expression = character.expression
-    shut = mix(_RESTING, _LAUGHING, ramp(expression.smile, *_LAUGH) if expression.parted else 0)
-    upper = mix(mix(_UPPER_Y, _FROWNING_Y, expression.frown), _SIDE_UPPER_Y, sideways)
-    lower = mix(mix(_LOWER_Y, _SMILING_Y, expression.smile), _SIDE_LOWER_Y, sideways)
-    upper = mix(shut, upper * height, opened)
-    lower = mix(shut, lower * height, mix(_LOWER_LID_SHUT, 1, opened))
+    shut = lerp(_RESTING, _LAUGHING, ramp(expression.smile, *_LAUGH) if expression.parted else 0)
+    upper = lerp(lerp(_UPPER_Y, _FROWNING_Y, expression.frown), _SIDE_UPPER_Y, sideways)
+    lower = lerp(lerp(_LOWER_Y, _SMILING_Y, expression.smile), _SIDE_LOWER_Y, sideways)
+    upper = lerp(shut, upper * height, opened)
+    lower = lerp(shut, lower * height, lerp(_LOWER_LID_SHUT, 1, opened))
     lower[[0, -1]] = upper[[0, -1]]
     across = _UPPER_X + _APEX * np.clip(character.traits.eye_apex, -_APEX_REACH, _APEX_REACH)
     return curve(np.column_stack([across, upper])), curve(np.column_stack([_LOWER_X, lower]))
@@ -201,7 +201,7 @@ def _draw_eyeball(
     cel.paint(white, palette.white)
     ball = cel.clipped(white)
     iris = ball.through(eye.iris)
-    iris.fill(_IRIS, mix(colour * _IRIS_SHADE, palette.ink, detail))
+    iris.fill(_IRIS, lerp(colour * _IRIS_SHADE, palette.ink, detail))
     if detail:
         inside = iris.shape(_IRIS_INSIDE)
         iris.paint(inside, colour, detail)
@@ -229,11 +229,11 @@ def _draw_lids(
         lower = stroke(eye.bottom[7:-5], _LOWER_WIDTHS, _FINE)
         corner = stroke(eye.bottom[-7:], _CORNER_WIDTHS, eye.lash)
         cel.paint(cel.shape(lower, corner), palette.ink, detail)
-    thickness = profile(_LASH_WIDTHS, len(top)) * eye.lash * mix(_SHUT_LASH, 1, eye.opened)
+    thickness = profile(_LASH_WIDTHS, len(top)) * eye.lash * lerp(_SHUT_LASH, 1, eye.opened)
     upper = top + thickness * np.column_stack([top[:, 0] * _LASH_FAN, -np.ones(len(top))])
-    wing = top[-1] + mix(_BARE_WING, _HEAVY_WING, traits.lashes)
+    wing = top[-1] + lerp(_BARE_WING, _HEAVY_WING, traits.lashes)
     line = np.vstack([upper[:-3], wing, top[::-1] + (0, _FINE / 2)])
-    tip = upper[-9] + mix(_SHUT_FLICK, _OPEN_FLICK, eye.opened) * ramp(traits.lashes, *_FLICK_FROM)
+    tip = upper[-9] + lerp(_SHUT_FLICK, _OPEN_FLICK, eye.opened) * ramp(traits.lashes, *_FLICK_FROM)
     cel.paint(cel.shape(line, [upper[-13], tip, top[-7]]), palette.ink)
 
 
@@ -244,5 +244,5 @@ def _draw_brow(cel: Cel, filmed: Array, character: Character, palette: FacePalet
     lift = growth * ((1, expression.smile, expression.frown, expression.surprise) @ _BROW_LIFT)
     path = filmed - profile(lift.tolist(), len(filmed)) * (0, 1)
     outline = stroke(path, _BROW_WIDTHS, max(_BROW_WEIGHT * traits.brow_thickness, _THINNEST_BROW * cel.pen))
-    colour = mix(palette.of(traits.brow), palette.ink, mix(*_BROW_INK, distance_of(cel)))
+    colour = lerp(palette.of(traits.brow), palette.ink, lerp(*_BROW_INK, distance_of(cel)))
     cel.fill(outline, colour, 1 - character.visibility.glasses.level)

@@ -10,12 +10,12 @@ import numpy as np
 from scenivid.effects.people.cel import Cel
 from scenivid.effects.people.character import Character
 from scenivid.effects.people.distance import detail_of, finish_of
-from scenivid.effects.people.face import OUTWARDS, Face
-from scenivid.effects.people.geometry import curve, mix
 from scenivid.effects.people.palette import FacePalette
-from scenivid.effects.people.traits import FOLDS, FOREHEAD
-from scenivid.effects.people.visibility import growth_of, opacity_of
 from scenivid.imaging.filters import ramp, smoothstep
+from scenivid.imaging.geometry import curve, lerp
+from scenivid.perception.faces.face import OUTWARDS, Face
+from scenivid.perception.faces.traits import FOLDS, FOREHEAD
+from scenivid.perception.faces.visibility import growth_of, opacity_of
 
 TAPER = (0.1, 1.1, 0.9, 0.1)
 """The widths of a short stroke."""
@@ -57,7 +57,7 @@ _FROWN_LINE = np.array([(0.07, -0.16), (0.04, -0.06), (0.08, 0.03)])
 
 def draw_cheeks(cel: Cel, face: Face, character: Character) -> None:
     """A soft blush, on young faces more than on old ones."""
-    amount = float(mix(*_BLUSH_AMOUNT, character.traits.lashes)) * (1 - character.traits.age)
+    amount = float(lerp(*_BLUSH_AMOUNT, character.traits.lashes)) * (1 - character.traits.age)
     amount *= character.visibility.form.level * detail_of(cel)
     if not amount:
         return
@@ -75,12 +75,12 @@ def draw_nose(cel: Cel, face: Face, character: Character, palette: FacePalette, 
         return
     detail = opacity * detail_of(cel)
     age = character.traits.age
-    mesh = mix(face.mesh[19], face.mesh, mix(1, _ANIME_NOSE, strength * growth_of(confidence) * (1 - age)))
+    mesh = lerp(face.mesh[19], face.mesh, lerp(1, _ANIME_NOSE, strength * growth_of(confidence) * (1 - age)))
     side = np.clip((face.yaw + _SHADOW_BIAS) / _SHADOW_TURN, -1, 1)
     cel.fill(mesh[1] + _NOSE_SHADOW * (side, 1), palette.shade, detail)
     # As the head turns, the ridge itself becomes the nose's outline.
     ridge = mesh[_RIDGE] + _RIDGE_OFFSETS[:, None] * (np.sign(face.yaw) - face.yaw, 0)
-    widths = mix(_RIDGE_WIDTHS, _TURNED_WIDTHS, ramp(abs(face.yaw), *_TURNED)).tolist()
+    widths = lerp(_RIDGE_WIDTHS, _TURNED_WIDTHS, ramp(abs(face.yaw), *_TURNED)).tolist()
     cel.line(curve(ridge), widths, palette.line, opacity * ramp(abs(face.yaw), *_RIDGE_TURN))
     cel.line(curve(mesh[19] + _DISTANT_NOSE), TAPER, palette.line, opacity - detail)
     if not detail:

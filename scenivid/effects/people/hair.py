@@ -7,9 +7,9 @@ import numpy as np
 from scenivid.effects.people.cel import Cel
 from scenivid.effects.people.character import Character
 from scenivid.effects.people.distance import detail_of
-from scenivid.effects.people.face import Face
-from scenivid.effects.people.geometry import Array, mix
 from scenivid.effects.people.palette import FacePalette
+from scenivid.imaging.geometry import Array, lerp
+from scenivid.perception.faces.face import Face
 
 _BAND_CENTRE = (0, -0.6)
 _BAND_RADII = (1.22, 0.78)
@@ -43,7 +43,7 @@ def draw_hair_shine(cel: Cel, face: Face, character: Character, palette: FacePal
     marks = cel.shape(*_OUTLINES - _DEPTH * np.sin([face.yaw, face.pitch]))
     matte = character.matte
     hair = cel.clipped(marks).through(matte.grid.view.matrix).image(matte.glossy)
-    cel.paint(marks * hair, mix(palette.white, palette.skin, _WARMTH), opacity)
+    cel.paint(marks * hair, lerp(palette.white, palette.skin, _WARMTH), opacity)
 
 
 def _shape_mark(angle: float, length: float) -> Array:

@@ -14,14 +14,14 @@ import numpy as np
 
 from scenivid.effects.people.cel import Cel
 from scenivid.effects.people.distance import detail_of, distance_of
-from scenivid.effects.people.face import Face
-from scenivid.effects.people.geometry import Array, follow, follow_share, mix, profile
-from scenivid.effects.people.head import COARSE_GRID, FINE, Head, regrid
-from scenivid.effects.people.traits import FaceTraits
-from scenivid.effects.people.visibility import Visibility, erasure_of
 from scenivid.imaging.filters import fast_blur, gradient, ramp, ramps
+from scenivid.imaging.geometry import Array, follow, follow_share, lerp, profile
 from scenivid.imaging.planes import cv
-from scenivid.machine.kernels import ease
+from scenivid.jit.kernels import ease
+from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.head import COARSE_GRID, FINE, Head, regrid
+from scenivid.perception.faces.traits import FaceTraits
+from scenivid.perception.faces.visibility import Visibility, erasure_of
 from scenivid.perception.people_parser import BACKGROUND, FACE, SKIN
 
 _TAPER = (0, 0.05, 0.13, 0.2, 0.21, 0.16, 0.09, 0.16, 0.21, 0.2, 0.13, 0.05, 0)
@@ -67,10 +67,10 @@ class Jaw:
     def approach(self, target: Jaw) -> Jaw:
         """The jaw one frame nearer to a measured one. It isn't measured in every frame, and must not jump."""
         return Jaw(
-            offsets=mix(self.offsets, target.offsets, _SLOW),
-            neck=mix(self.neck, target.neck, _SLOW),
-            room=mix(self.room, target.room, _ROOM_RATE),
-            pinned=np.maximum(mix(self.pinned, target.pinned, _SLOW), target.pinned),
+            offsets=lerp(self.offsets, target.offsets, _SLOW),
+            neck=lerp(self.neck, target.neck, _SLOW),
+            room=lerp(self.room, target.room, _ROOM_RATE),
+            pinned=np.maximum(lerp(self.pinned, target.pinned, _SLOW), target.pinned),
         )
 
 
@@ -92,7 +92,7 @@ def measure_jaw(head: Head, before: Jaw | None) -> Jaw:
     if before is None:
         return Jaw(offsets, neck, room, pinned)
     share = follow_share(abs(offsets - before.offsets).max(), _SLACK)
-    return Jaw(mix(before.offsets, offsets, share), follow(before.neck, neck, _NECK_SLACK), room, pinned)
+    return Jaw(lerp(before.offsets, offsets, share), follow(before.neck, neck, _NECK_SLACK), room, pinned)
 
 
 def jaw_opacity(visibility: Visibility, beard: float) -> float:
@@ -103,7 +103,7 @@ def jaw_opacity(visibility: Visibility, beard: float) -> float:
 def taper_jaw(cel: Cel, face: Face, jaw: Jaw, traits: FaceTraits, strength: float) -> None:
     """Warp a cel in head coordinates. `strength` goes from the filmed jaw, 0, to anime's, 1."""
     amount = strength * (1 - _MILDER * max(traits.age, traits.square_jaw)) * ramp(abs(face.yaw), *_FRONTAL)
-    if not (amount := amount * detail_of(cel) * float(mix(_CLOSE_UP, 1, distance_of(cel)))):
+    if not (amount := amount * detail_of(cel) * float(lerp(_CLOSE_UP, 1, distance_of(cel)))):
         return
     centre = face.mesh[_CENTRE].mean(0).astype(np.float32)
     filmed = face.contour - centre

@@ -8,20 +8,20 @@ from typing import Any
 
 from scenivid.effects.people.cel import Cel
 from scenivid.effects.people.character import Character, Observation, observe, update_character
-from scenivid.effects.people.detection import is_worth_searching, search_frame
 from scenivid.effects.people.eyes import draw_eyes
-from scenivid.effects.people.face import Face
-from scenivid.effects.people.fader import HANDOVER_S
 from scenivid.effects.people.features import draw_cheeks, draw_creases, draw_nose
-from scenivid.effects.people.geometry import Array, View, invert
 from scenivid.effects.people.hair import draw_hair_shine
-from scenivid.effects.people.head import parse_head
 from scenivid.effects.people.jaw import taper_jaw
 from scenivid.effects.people.mouth import draw_mouth
 from scenivid.effects.people.palette import filter_skin, measure_skin, mix_palette
 from scenivid.effects.people.skin import paint_skin
-from scenivid.effects.people.tracking import SMALLEST_UNIT, FaceTrack, Tracker
 from scenivid.effects.scene import Scene
+from scenivid.imaging.geometry import Array, View, invert
+from scenivid.perception.faces.detection import is_worth_searching, search_frame
+from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.fader import HANDOVER_S
+from scenivid.perception.faces.head import parse_head
+from scenivid.perception.faces.tracking import SMALLEST_UNIT, FaceTrack, FaceTracker
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
 
@@ -88,7 +88,7 @@ class People:
             search_frame(self._models, source, frames) if is_worth_searching(scene.matte, frames) else []
         )
         with scene.turn.in_order("face tracking"):
-            tracker = Tracker(self._models, source, scene.motion, step)
+            tracker = FaceTracker(self._models, source, scene.motion, step)
             tracks = tracker.follow(self.tracks if frames else [], detections)
             self.tracks = tracks = self._select(scene, tracks)
         due = [track for track in tracks if track.needs_parsing]

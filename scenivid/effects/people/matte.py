@@ -14,13 +14,13 @@ from typing import Any
 import numpy as np
 
 from scenivid.effects.people.cel import edge_distance
-from scenivid.effects.people.face import BROWS, CROWN, LIPS
-from scenivid.effects.people.geometry import Array, follow, follow_share, mix
-from scenivid.effects.people.head import FINE, Head, HeadGrid, regrid
 from scenivid.effects.people.jaw import Jaw, jaw_opacity, measure_jaw
-from scenivid.effects.people.visibility import Visibility, erasure_of
 from scenivid.imaging.filters import blur_within, fast_blur, masked_mean, ramp, ramps, square
+from scenivid.imaging.geometry import Array, follow, follow_share, lerp
 from scenivid.imaging.planes import cv
+from scenivid.perception.faces.face import BROWS, CROWN, LIPS
+from scenivid.perception.faces.head import FINE, Head, HeadGrid, regrid
+from scenivid.perception.faces.visibility import Visibility, erasure_of
 from scenivid.perception.people_parser import FACE, GLASSES, HAIR, HAT, SKIN
 
 # The zones of the filmed features. Lists are mesh points, and a margin is how far a zone reaches beyond them.
@@ -208,7 +208,7 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
     hair = head.plane(HAIR)
     light = nearby[..., 0]
     lit = sure * in_gamut * facial * ramps(abs(head.brightness - light), *_PLAIN)
-    excess = float(mix(*_LIT_EXCESS, visibility.form.level))
+    excess = float(lerp(*_LIT_EXCESS, visibility.form.level))
     lit *= ramps(abs(light - excess), *_LIT) + 1e-3
     lit *= cv.erode(interior, border) + 1e-3  # at the silhouette, a slip would mix the background in
     lit /= lit.sum() + 1e-6
@@ -246,15 +246,15 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
         visible=_filter(before.visible, seen.visible),
         bare=_filter(before.bare, seen.bare),
         skin=_filter(before.skin, seen.skin),
-        opacity=mix(before.opacity, seen.opacity, _SLOW),
+        opacity=lerp(before.opacity, seen.opacity, _SLOW),
         interior=_filter(before.interior, seen.interior),
         blank=_filter(before.blank, seen.blank),
-        rims=mix(before.rims, seen.rims, _SLOW),
+        rims=lerp(before.rims, seen.rims, _SLOW),
         hair=_filter(before.hair, seen.hair),
-        glossy=mix(before.glossy, seen.glossy, _SLOW),
-        lit=mix(before.lit * seen.skin, seen.lit, _SLOW),  # what covers the skin must not tint the paint
-        light=mix(before.light, follow(before.light, seen.light, _LIGHT_SLACK), _SLOW),
-        key=mix(before.key, seen.key, _SLOW),
+        glossy=lerp(before.glossy, seen.glossy, _SLOW),
+        lit=lerp(before.lit * seen.skin, seen.lit, _SLOW),  # what covers the skin must not tint the paint
+        light=lerp(before.light, follow(before.light, seen.light, _LIGHT_SLACK), _SLOW),
+        key=lerp(before.key, seen.key, _SLOW),
     )
 
 
@@ -276,7 +276,7 @@ def _erase(head: Head, visibility: Visibility, beard: float, zones: _Zones, matt
         erased = np.maximum(erased, zone * ramps(matte.visible, *_SATURATED) * erasure_of(eye))
     # The style's line along the jaw would double the drawn one.
     face = head.face
-    chin = head.grid.zone(mix(face.mesh[LIPS].mean(0), face.jaw + matte.jaw.offsets, matte.jaw.neck))
+    chin = head.grid.zone(lerp(face.mesh[LIPS].mean(0), face.jaw + matte.jaw.offsets, matte.jaw.neck))
     chin *= (1 - zones.features) * (1 - zones.inside * (1 - matte.visible)) * ramps(matte.bare, *_LIKELY)
     return np.asarray(np.maximum(erased * zones.inside, chin * jaw_opacity(visibility, beard)))
 

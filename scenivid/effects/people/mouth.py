@@ -8,14 +8,14 @@ import numpy as np
 from scenivid.effects.people.cel import Cel, between, stroke
 from scenivid.effects.people.character import Character
 from scenivid.effects.people.distance import detail_of, distance_of
-from scenivid.effects.people.expression import Expression
-from scenivid.effects.people.face import LIP_BOTTOM, LIP_TOP, LIPS, MOUTH_BOTTOM, MOUTH_TOP, OUTWARDS, Face
 from scenivid.effects.people.features import TAPER
-from scenivid.effects.people.geometry import Array, curve, ellipse, mix
-from scenivid.effects.people.head import LIP_MARGIN
 from scenivid.effects.people.palette import FacePalette
-from scenivid.effects.people.visibility import growth_of, opacity_of
 from scenivid.imaging.filters import ramp
+from scenivid.imaging.geometry import Array, curve, ellipse, lerp
+from scenivid.perception.faces.expression import Expression
+from scenivid.perception.faces.face import LIP_BOTTOM, LIP_TOP, LIPS, MOUTH_BOTTOM, MOUTH_TOP, OUTWARDS, Face
+from scenivid.perception.faces.head import LIP_MARGIN
+from scenivid.perception.faces.visibility import growth_of, opacity_of
 
 # Shape.
 _EDGES = np.array([LIP_TOP, MOUTH_TOP, MOUTH_BOTTOM, LIP_BOTTOM])[:, [0, 1, 3, 4, 5, 6, 7, 9, 10]]
@@ -64,9 +64,9 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
     beard = character.beard.level
     detail = detail_of(cel)
     upper, top, bottom, lower = _shape_mouth(face, expression, strength, growth_of(confidence))
-    lips = character.traits.lips.clip(_DARKEST_LIPS, _PALEST_LIPS) * mix(1, _IN_BEARD, beard)
+    lips = character.traits.lips.clip(_DARKEST_LIPS, _PALEST_LIPS) * lerp(1, _IN_BEARD, beard)
     lipstick = max(ramp(lips[0] / lips[1], *_LIPSTICK), expression.pout)
-    cover = float(mix(*_LIP_COVER, lipstick) * mix(1, _DISTANT_COVER, distance_of(cel)))
+    cover = float(lerp(*_LIP_COVER, lipstick) * lerp(1, _DISTANT_COVER, distance_of(cel)))
     cover = max(cover, beard)
     under_lip = lower[len(lower) // 3 : -(len(lower) // 3)]
     with cel.group(opacity_of(confidence)):
@@ -116,10 +116,10 @@ def _shape_mouth(face: Face, expression: Expression, strength: float, growth: fl
     x = filmed[..., 0]
     y = face.frontal[_EDGES, 1] - np.dot(_CORNER_LIFT, (1, expression.smile, expression.frown)) * _CORNERS
     y += (filmed[..., 1] - y)[1:3, 1:-1].mean() - _ANIME_LIFT * strength
-    width = mix(1, mix(_ANIME_WIDTH, _ANIME_POUT, expression.pout), strength)
-    upper, top, bottom, lower = mix(filmed, np.dstack([mix(x.mean(), x, width), y]), growth)
+    width = lerp(1, lerp(_ANIME_WIDTH, _ANIME_POUT, expression.pout), strength)
+    upper, top, bottom, lower = lerp(filmed, np.dstack([lerp(x.mean(), x, width), y]), growth)
     top[[0, -1]] = bottom[[0, -1]] = upper[[0, -1]]
     if not expression.parted:
         top = bottom = (top + bottom) / 2
-    fullness = mix(1, _ANIME_FULLNESS, strength * growth)
-    return [curve(edge) for edge in (mix(top, upper, fullness), top, bottom, mix(bottom, lower, fullness))]
+    fullness = lerp(1, _ANIME_FULLNESS, strength * growth)
+    return [curve(edge) for edge in (lerp(top, upper, fullness), top, bottom, lerp(bottom, lower, fullness))]

@@ -6,13 +6,13 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid.effects.people.face import LIPS, Face
-from scenivid.effects.people.geometry import Array, follow_share, mix
 from scenivid.effects.people.matte import SkinMatte
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.drawing.lighting import WARM_SHADOW
 from scenivid.imaging.filters import ramp
+from scenivid.imaging.geometry import Array, follow_share, lerp
 from scenivid.imaging.planes import cv
+from scenivid.perception.faces.face import LIPS, Face
 
 _WAVERING = 0.12  # a relative change of the skin's colour that is smoothed
 _SKIN_RATE = 0.25  # the weight of a new frame in such a change
@@ -75,7 +75,7 @@ def filter_skin(before: Array | None, seen: Array) -> Array:
     if before is None:
         return seen
     change = abs(seen - before).max() / (seen.max() + 1e-3)
-    return mix(before, seen, max(float(follow_share(change, _WAVERING)), _SKIN_RATE))
+    return lerp(before, seen, max(float(follow_share(change, _WAVERING)), _SKIN_RATE))
 
 
 def mix_palette(skin: Array, styled: Array, face: Face, matte: SkinMatte) -> FacePalette:
@@ -84,12 +84,12 @@ def mix_palette(skin: Array, styled: Array, face: Face, matte: SkinMatte) -> Fac
     chromas = np.sort(np.ptp(np.array(cv.split(styled[::4, ::4])), axis=0), axis=None)
     saturation = ramp(chromas[int(_VIVID_RANK * len(chromas))] / peak, *_COLOURED)
     shade = _mix_shade(skin, saturation)
-    line = skin * mix(_LINE_ON_DARK, _LINE_ON_LIGHT, ramp(skin @ LUMA, *_LIGHT_SKIN))
-    white = np.interp(peak, _SKIN_PEAKS, _WHITE_LEVELS) * mix(
+    line = skin * lerp(_LINE_ON_DARK, _LINE_ON_LIGHT, ramp(skin @ LUMA, *_LIGHT_SKIN))
+    white = np.interp(peak, _SKIN_PEAKS, _WHITE_LEVELS) * lerp(
         1, skin / peak, np.interp(np.sort(skin)[1] / peak, _SKIN_PALLORS, _WHITE_TINTS)
     )
     lips = face.mesh[LIPS]
-    whiskers = matte.grid.at(styled, mix(lips.mean(0), lips, _AROUND_LIPS)).mean(0)
+    whiskers = matte.grid.at(styled, lerp(lips.mean(0), lips, _AROUND_LIPS)).mean(0)
     return FacePalette(
         skin, shade, whiskers, line, skin * _INK, white, np.minimum(white * _HIGHLIGHT, 1), saturation
     )
@@ -107,5 +107,5 @@ def _mix_shade(skin: Array, saturation: float) -> Array:
 def iris_colour(filmed: Array, glasses: float) -> Array:
     """A vivid paint for an iris. The hue of a dark one is only what it mirrors, so that is brown."""
     luma = float(filmed @ LUMA)
-    pale = mix(1, filmed / (luma + 1e-3), _IRIS_CHROMA) * np.clip(luma, *_IRIS_LUMAS)
-    return mix(_DARK_IRIS, pale.clip(0, 1), ramp(luma * float(mix(1, _GLARE, glasses)), *_PALE_IRIS))
+    pale = lerp(1, filmed / (luma + 1e-3), _IRIS_CHROMA) * np.clip(luma, *_IRIS_LUMAS)
+    return lerp(_DARK_IRIS, pale.clip(0, 1), ramp(luma * float(lerp(1, _GLARE, glasses)), *_PALE_IRIS))

@@ -13,17 +13,17 @@ import numpy as np
 from scenivid.effects.people.cel import Cel, Mask, between, edge_distance
 from scenivid.effects.people.character import Character
 from scenivid.effects.people.distance import detail_of
-from scenivid.effects.people.face import OUTWARDS, Face
-from scenivid.effects.people.geometry import Array, curve, mix, profile
-from scenivid.effects.people.head import FINE
 from scenivid.effects.people.jaw import jaw_opacity
 from scenivid.effects.people.matte import SkinMatte
 from scenivid.effects.people.palette import FacePalette
-from scenivid.effects.people.visibility import erasure_of
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import blur_within, fast_blur, ramp, ramps, square
+from scenivid.imaging.geometry import Array, curve, lerp, profile
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
+from scenivid.perception.faces.face import OUTWARDS, Face
+from scenivid.perception.faces.head import FINE
+from scenivid.perception.faces.visibility import erasure_of
 
 # The jaw and the chin, from left to right.
 _JAW_WIDTHS = (0.1, 1.2, 1.2, 1.1, 1.2, 1.2, 0.1)  # in pens
@@ -124,7 +124,7 @@ def _paint_key_light(grid: Cel, character: Character, palette: FacePalette) -> N
     if not (opacity := opacity * ramp(excess, *_HARD_LIGHT)):
         return
     gain = min(np.exp(_KEY_CONTRAST * excess), 1 / (palette.skin.max() + 1e-6))
-    colour = palette.skin + (gain - 1) * mix(palette.skin, palette.skin @ LUMA, _KEY_WHITENESS)
+    colour = palette.skin + (gain - 1) * lerp(palette.skin, palette.skin @ LUMA, _KEY_WHITENESS)
     grid.paint(grid.region(edge_distance(matte.key + (0.5 - _KEY_FROM))), colour, opacity)
 
 
@@ -203,7 +203,7 @@ def _side_shadows(face: Face, matte: SkinMatte) -> Iterator[tuple[Array, float]]
     mesh = face.mesh
     sides = matte.grid.at(matte.light, np.linspace(mesh[_RIMS], mesh[_TERMINATORS], 8))
     widths = ramps(sides - _AMBIENT * sides.max(1, keepdims=True), *_SHADED).mean(0)
-    widths = mix(widths, widths.mean(1, keepdims=True), _EVEN)[..., None]
+    widths = lerp(widths, widths.mean(1, keepdims=True), _EVEN)[..., None]
     for side, outwards in enumerate(OUTWARDS):
-        edge = curve(mix(mesh[_RIMS[side]], mesh[_TERMINATORS[side]], widths[side]))
+        edge = curve(lerp(mesh[_RIMS[side]], mesh[_TERMINATORS[side]], widths[side]))
         yield np.vstack([edge, _OUTSIDE * (outwards, 1)]), ramp(outwards * face.yaw, *_IN_VIEW)

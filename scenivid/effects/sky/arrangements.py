@@ -1,6 +1,6 @@
 """The arrangements of clouds for each kind of sky. Clouds grow with their height, as they are nearer.
 
-Each function is a drawing, and its numbers are coordinates in the units that `Sketch.add` describes.
+Each function is a drawing, and its numbers are coordinates in the units that `CloudCollector.add` describes.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from scenivid.effects.sky.clouds import Cloud
 
 
 @dataclass(frozen=True, eq=False)
-class Sketch:
+class CloudCollector:
     """Collects the clouds of one canvas unit of width, centred on x = 0, from back to front."""
 
     rng: np.random.Generator
@@ -73,14 +73,14 @@ class Sketch:
             self.add("rays", x=x, up=up - 1.5, width=4.4 * scale, height=3 * scale, opacity=opacity)
 
 
-def haze(sky: Sketch) -> None:
+def haze(sky: CloudCollector) -> None:
     """A faint bank of cumulus on the horizon."""
     for x in sky.spread(gap=1.1):
         width = sky.vary(0.8, 1.3)
         sky.add("cumulus", x=x, up=sky.vary(-0.03, 0.03), width=width, height=0.17 * width, opacity=0.5)
 
 
-def wisps(sky: Sketch) -> None:
+def wisps(sky: CloudCollector) -> None:
     """One patch of cirrus, opposite the focus."""
     width = max(0.65 / sky.size, 1.7)
     sky.add(
@@ -93,7 +93,7 @@ def wisps(sky: Sketch) -> None:
     )
 
 
-def overhead(sky: Sketch, up: float, kind: str) -> None:
+def overhead(sky: CloudCollector, up: float, kind: str) -> None:
     """What a camera sees when it tilts up from a sky of this kind."""
     width = sky.vary(0.6, 0.9) / sky.size
     high = "mackerel" if kind == "mackerel" else "cirrus"
@@ -106,7 +106,7 @@ def overhead(sky: Sketch, up: float, kind: str) -> None:
         sky.add("stratus", x=x, up=up + sky.vary(0, 0.6), width=width, height=width * sky.vary(0.25, 0.36))
 
 
-def _mares_tails(sky: Sketch) -> None:
+def _mares_tails(sky: CloudCollector) -> None:
     """Long cirrus that fans out from a point on the horizon."""
     for rise in (0.15, 0.45, 0.85):
         width = sky.half * sky.vary(1.5, 2) / sky.size * (1.15 - 0.3 * rise)
@@ -122,7 +122,7 @@ def _mares_tails(sky: Sketch) -> None:
         )
 
 
-def _sunburst(sky: Sketch) -> None:
+def _sunburst(sky: CloudCollector) -> None:
     """Shafts of light above a few distant clouds."""
     sky.add_rays(opacity=0.4)
     for x in sky.spread(gap=0.9):
@@ -136,7 +136,7 @@ def _sunburst(sky: Sketch) -> None:
         )
 
 
-def _range(sky: Sketch) -> None:
+def _range(sky: CloudCollector) -> None:
     """An unbroken chain of distant cumulus under an empty sky."""
     for x in sky.spread(gap=0.55):
         sky.add(
@@ -149,7 +149,7 @@ def _range(sky: Sketch) -> None:
         )
 
 
-def _scattered(sky: Sketch) -> None:
+def _scattered(sky: CloudCollector) -> None:
     scale = sky.vary(0.8, 1.3)
     tall = sky.vary(0.2, 0.42)
     for up, gap in ((0.14, 0.7), (0.3, 1.0), (0.52, 1.6), (0.78, 2.7)):
@@ -160,7 +160,7 @@ def _scattered(sky: Sketch) -> None:
             sky.add("cumulus", x=x, up=base, width=width, height=height, opacity=min(1.0, 0.7 + up))
 
 
-def _procession(sky: Sketch) -> None:
+def _procession(sky: CloudCollector) -> None:
     """A line of cumulus from the far horizon to an upper corner."""
     for near in np.linspace(0, 1, 8) ** 1.6:
         x = sky.side * sky.half * (1.7 * near - 0.8)
@@ -182,7 +182,7 @@ def _procession(sky: Sketch) -> None:
             )
 
 
-def _shoals(sky: Sketch) -> None:
+def _shoals(sky: CloudCollector) -> None:
     """Flat, torn clouds on the wind."""
     rise = sky.side * sky.vary(0, 0.2)
     for up in (0.12, 0.27, 0.45, 0.68):
@@ -198,7 +198,7 @@ def _shoals(sky: Sketch) -> None:
             )
 
 
-def _islands(sky: Sketch) -> None:
+def _islands(sky: CloudCollector) -> None:
     """One large, near cloud and two companions."""
     for x, up, width in ((-0.3, 0.12, 0.6), (-1.5, 0.36, 0.85), (1.15, 0.42, 1.7)):
         width *= sky.vary(0.8, 1.15)
@@ -211,7 +211,7 @@ def _islands(sky: Sketch) -> None:
         )
 
 
-def _tower(sky: Sketch) -> None:
+def _tower(sky: CloudCollector) -> None:
     haze(sky)
     sky.add(
         "cumulus",
@@ -232,14 +232,14 @@ def _tower(sky: Sketch) -> None:
     )
 
 
-def _massif(sky: Sketch) -> None:
+def _massif(sky: CloudCollector) -> None:
     """A wall of cumulus that climbs out of the frame on one side."""
     for x, height in ((0.95, 1.15), (0.4, 0.68), (-0.15, 0.4), (-0.7, 0.22)):
         height *= sky.vary(0.85, 1.1)
         sky.add("cumulus", x=sky.side * sky.half * x, up=-0.04, width=0.8 + 0.9 * height, height=height)
 
 
-def _gateway(sky: Sketch) -> None:
+def _gateway(sky: CloudCollector) -> None:
     """Two towers with open sky between them."""
     haze(sky)
     for x, height in ((-0.68, sky.vary(0.45, 0.65)), (0.62, sky.vary(0.8, 1.05))):
@@ -248,7 +248,7 @@ def _gateway(sky: Sketch) -> None:
         )
 
 
-def _sheet(sky: Sketch) -> None:
+def _sheet(sky: CloudCollector) -> None:
     sky.add(
         "mackerel",
         x=0.6 * sky.focus,
@@ -258,7 +258,7 @@ def _sheet(sky: Sketch) -> None:
     )
 
 
-def _stream(sky: Sketch) -> None:
+def _stream(sky: CloudCollector) -> None:
     """A river of cloudlets that widens as it comes overhead."""
     width = 2.5 * sky.half / sky.size
     rise = sky.side * sky.vary(0.4, 0.8)
@@ -266,7 +266,7 @@ def _stream(sky: Sketch) -> None:
     sky.add("cirrus", x=sky.focus, up=0.05, width=0.7 * width, height=0.4, rise=0.4 * rise, opacity=0.8)
 
 
-def _bands(sky: Sketch, fan: float = 0.0) -> None:
+def _bands(sky: CloudCollector, fan: float = 0.0) -> None:
     for up in (0.05, 0.11, 0.19, 0.29, 0.41, 0.56, 0.75):
         for x in sky.spread(gap=sky.vary(0.45, 1) / sky.size):
             width = sky.vary(0.5, 1) / sky.size
@@ -281,13 +281,13 @@ def _bands(sky: Sketch, fan: float = 0.0) -> None:
             )
 
 
-def _fan(sky: Sketch) -> None:
+def _fan(sky: CloudCollector) -> None:
     """Bands that converge on the sun, among its rays."""
     sky.add_rays(opacity=0.3)
     _bands(sky, fan=1.3)
 
 
-def _deck(sky: Sketch) -> None:
+def _deck(sky: CloudCollector) -> None:
     haze(sky)
     for up in (0.05, 0.22, 0.42, 0.66, 0.92):
         for x in sky.spread(gap=0.9 * (1 + up)):
@@ -296,7 +296,7 @@ def _deck(sky: Sketch) -> None:
             sky.add(kind, x=x, up=up - sky.vary(0, 0.1), width=width, height=width * (0.2 + 0.1 * up))
 
 
-def _rolls(sky: Sketch) -> None:
+def _rolls(sky: CloudCollector) -> None:
     """Long, low rolls of cloud, one behind the other."""
     tall = sky.vary(0.11, 0.16)
     for up in (0.02, 0.12, 0.25, 0.42, 0.62, 0.85):
@@ -312,7 +312,7 @@ def _rolls(sky: Sketch) -> None:
             )
 
 
-def _breaking(sky: Sketch) -> None:
+def _breaking(sky: CloudCollector) -> None:
     """A deck that ends in a slanting edge, with light beyond it."""
     sky.add_rays(opacity=0.55)
     for up in (0.05, 0.25, 0.48, 0.75):
@@ -324,7 +324,7 @@ def _breaking(sky: Sketch) -> None:
                 )
 
 
-def _veils(sky: Sketch) -> None:
+def _veils(sky: CloudCollector) -> None:
     """Smooth sheets of stratus on the slant."""
     rise = sky.side * sky.vary(0.1, 0.4)
     for up in (0.0, 0.12, 0.26, 0.42, 0.6, 0.8):
@@ -342,7 +342,7 @@ def _veils(sky: Sketch) -> None:
             )
 
 
-def _squall(sky: Sketch) -> None:
+def _squall(sky: CloudCollector) -> None:
     """A few huge masses, with ragged clouds below them."""
     for up, tall in ((0.5, 1.0), (0.12, 0.75)):
         for x in sky.spread(gap=1.7):
@@ -352,7 +352,7 @@ def _squall(sky: Sketch) -> None:
         sky.add("stratus", x=x, up=sky.vary(0.02, 0.2), width=sky.vary(1, 1.8), height=sky.vary(0.12, 0.2))
 
 
-ARRANGEMENTS: dict[str, tuple[Callable[[Sketch], None], ...]] = {
+ARRANGEMENTS: dict[str, tuple[Callable[[CloudCollector], None], ...]] = {
     "clear": (wisps, _mares_tails, _sunburst, _range),
     "fair": (_scattered, _procession, _shoals, _islands),
     "towering": (_tower, _massif, _gateway),

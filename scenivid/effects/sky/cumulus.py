@@ -16,7 +16,7 @@ from scenivid.effects.sky.puffs import grow_lobes, grow_puffs, place_lobes
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
-from scenivid.machine.kernels import kernel, lerp
+from scenivid.jit.kernels import kernel, lerp
 
 
 @dataclass(frozen=True)

@@ -6,11 +6,11 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.light import regrade, skin_likeness
 from scenivid.effects.scene import Scene
-from scenivid.effects.sky.matte import Matte
+from scenivid.effects.sky.matte import SkyMatte
 from scenivid.effects.sky.palettes import SkyPalette
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
@@ -67,7 +67,7 @@ class Skylight:
     """Gain added to the midtones of dull footage, so that it suits a clear sky."""
 
 
-def skylight(scene: Scene, matte: Matte, sky: Canvas, dullness: float) -> Skylight:
+def skylight(scene: Scene, matte: SkyMatte, sky: Canvas, dullness: float) -> Skylight:
     """The light of `sky`, which covers the matte's rows; `dullness`, 0..1, brightens the ground."""
     height, width = size = working_size(*scene.display_size, SIDE)
     rows = max(1, round(sky.size[0] * height / scene.source.size[0]))

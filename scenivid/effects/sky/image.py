@@ -7,12 +7,12 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.sky.daylight import hour_of
 from scenivid.effects.sky.layout import SkyLayout
 from scenivid.effects.sky.pose import FLAT
 from scenivid.effects.sky.view import DENSEST, SkyView
 from scenivid.errors import InputError
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize

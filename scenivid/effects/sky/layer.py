@@ -8,7 +8,6 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.daylight import read_highlights, read_midtone, read_sky
 from scenivid.effects.sky.ground import relight, skylight
@@ -22,11 +21,12 @@ from scenivid.effects.sky.presence import Presence, Segmenter, eager, observe
 from scenivid.effects.sky.tracking import SIDE, Tracking, start_tracking, track
 from scenivid.effects.sky.view import SkyView
 from scenivid.effects.sky.water import reflect
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.resampling import resize
-from scenivid.machine.kernels import clamp, lerp
+from scenivid.jit.kernels import clamp, lerp
 from scenivid.motion.consistency import working_size
 
 NO_SKY = "No sky was replaced: no sky was found, or it could not be identified with certainty"

@@ -11,7 +11,7 @@ from functools import lru_cache
 
 import numpy as np
 
-from scenivid.effects.sky.arrangements import ARRANGEMENTS, Sketch, haze, overhead, wisps
+from scenivid.effects.sky.arrangements import ARRANGEMENTS, CloudCollector, haze, overhead, wisps
 from scenivid.effects.sky.clouds import Cloud
 from scenivid.effects.sky.palettes import HOURS, PALETTES
 from scenivid.effects.sky.weather import Samples, Weather, read_weather, trace_clouds
@@ -59,7 +59,7 @@ class _Composition:
     height: Range = (0.15, 0.55)
     """Limits of `SkyLayout.height`, so that clouds are neither specks nor walls."""
     size_from_height: float = 0.2
-    """In a narrow frame, `Sketch.size` is this share of the sky's height plus the next of its width."""
+    """In a narrow frame, the clouds' size is this share of the sky's height plus the next of its width."""
     size_from_width: float = 0.42
     sun_reach: float = 0.45
     """The sun's farthest x in frame widths, which keeps the moon in the frame."""
@@ -250,7 +250,7 @@ def _group(layout: SkyLayout, column: int, row: int) -> list[Cloud]:
     sun = None if column or layout.rays is None else (layout.sun_x, layout.rays)
     fitting = _COMPOSITION.size_from_height * layout.height + _COMPOSITION.size_from_width * layout.width
     size = min(layout.height, fitting)
-    sky = Sketch(rng, layout.height, size, half, focus, sun)
+    sky = CloudCollector(rng, layout.height, size, half, focus, sun)
     if row > 0:
         overhead(sky, 1 + (row - 1) * _ROW / layout.height, layout.kind)
         return sky.clouds

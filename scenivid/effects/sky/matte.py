@@ -13,15 +13,15 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.key import CHROMA_WEIGHT, SkyKey, find_key
 from scenivid.effects.sky.titles import keep_titles
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import square, to_uint8
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.rows import resized_row, resizer
-from scenivid.machine.kernels import clamp, kernel, lerp
+from scenivid.jit.kernels import clamp, kernel, lerp
 
 _POSSIBLE = 0.35
 """Probability up to which the rows at the bottom of a frame aren't analysed."""
@@ -47,7 +47,7 @@ _CROSS = cv.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
 
 
 @dataclass(frozen=True, eq=False)
-class Matte:
+class SkyMatte:
     """The sky in the upper rows of a frame; the rows below have none."""
 
     alphas: tuple[Plane, Plane]
@@ -99,7 +99,7 @@ def _insert(plane: Plane, sky: Plane, alpha: Plane) -> None:
             row[x] = lerp(row[x], sky[y, x], alpha[y, x])
 
 
-def sky_matte(scene: Scene, probability: Plane) -> Matte | None:
+def sky_matte(scene: Scene, probability: Plane) -> SkyMatte | None:
     """Refine a probability of sky that has the size of `Scene.small`.
 
     Returns:
@@ -138,7 +138,7 @@ def sky_matte(scene: Scene, probability: Plane) -> Matte | None:
     fields = _extend(_pack(key), small_height)
     alpha = _alpha(result.luma[:rows], without_lines, tint[None], fields, height)
     keep_titles(alpha, scene.source)
-    return Matte((alpha, resize(alpha, tint.shape)), colour)
+    return SkyMatte((alpha, resize(alpha, tint.shape)), colour)
 
 
 def _analysed_rows(probability: Plane) -> int:

@@ -9,7 +9,6 @@ from dataclasses import dataclass, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.sky.clouds import Cloud
 from scenivid.effects.sky.layout import SkyLayout, clouds_in
 from scenivid.effects.sky.palettes import HOURS, SkyPalette, match_mood, palette_at, sample_ramp
@@ -17,10 +16,11 @@ from scenivid.effects.sky.plates import TILE, Plate, Window, window_of
 from scenivid.effects.sky.sprites import paint_cloud
 from scenivid.effects.sky.stars import paint_stars, twinkle
 from scenivid.effects.sky.view import SkyView
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.resampling import resize
-from scenivid.machine.kernels import lerp
+from scenivid.jit.kernels import lerp
 
 Texture = NDArray[np.uint8]
 _LEVEL = np.float32(1 / 255)

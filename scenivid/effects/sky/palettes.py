@@ -10,7 +10,7 @@ from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.pointwise import Range
-from scenivid.machine.kernels import lerp
+from scenivid.jit.kernels import lerp
 
 MOON_HEIGHT = 0.72
 """Height of the moon and its glow, in heights of the visible sky."""

@@ -10,11 +10,11 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.sky.view import GRID, SkyView
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.rows import resized_row, resizer, sample_position
-from scenivid.machine.kernels import clamp, helper, kernel, lerp, lerp4
+from scenivid.jit.kernels import clamp, helper, kernel, lerp, lerp4
 
 Window = tuple[int, int, int, int]
 """Left, top, right and bottom on the canvas, in texels; multiples of `TILE`."""

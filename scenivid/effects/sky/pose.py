@@ -25,7 +25,7 @@ _PLAIN_FROM = math.radians(80)
 
 
 @dataclass(frozen=True)
-class Pose:
+class CameraPose:
     """The camera relative to the first frame of the shot.
 
     Pan and tilt are arc lengths rather than angles. They stay meaningful as the focal length goes to
@@ -74,7 +74,7 @@ class Pose:
         around = np.clip(azimuth, -reach, reach)
         up = np.clip(elevation, pitch - reach, pitch + reach)
         ray = np.stack([np.sin(around) * np.cos(up), -np.sin(up), np.cos(around) * np.cos(up)])
-        across, down = Pose(wide=self.wide, horizon=self.horizon).project(ray)
+        across, down = CameraPose(wide=self.wide, horizon=self.horizon).project(ray)
         across += (np.abs(azimuth - around) / (math.pi - reach)) * (np.sign(azimuth) * self.turn / 2 - across)
         down -= (elevation - up) / curvature + self.horizon
         detail = np.clip((_PLAIN_FROM - np.abs(elevation)) / (_PLAIN_FROM - _DETAIL_UP_TO), 0, 1)

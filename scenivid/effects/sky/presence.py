@@ -15,12 +15,12 @@ from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.regions import region_mean
 from scenivid.imaging.resampling import resize
-from scenivid.machine.kernels import clamp, lerp
+from scenivid.jit.kernels import clamp, lerp
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.sampler import FlowSampler
-from scenivid.perception.sky import Detection
+from scenivid.perception.sky import SkyDetection
 
-Segmenter = Callable[[Plane], Detection]
+Segmenter = Callable[[Plane], SkyDetection]
 """Takes RGB, [h, w, 3]."""
 
 
@@ -180,13 +180,13 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
 def eager(segment: Segmenter) -> Segmenter:
     """A segmenter that takes a doubtful sky for certain, for `--sky-detect eager`."""
 
-    def accept(rgb: Plane) -> Detection:
+    def accept(rgb: Plane) -> SkyDetection:
         probability, sure, water = segment(rgb)
         if not sure:
             peak = clamp(float(probability.max()), _EAGERNESS.lowest_peak, _EAGERNESS.highest_peak)
             probability = smoothstep(probability, 0.0, peak)
             sure = bool((probability > _CERTAIN).mean() > _EAGERNESS.area)
-        return Detection(probability, sure, water)
+        return SkyDetection(probability, sure, water)
 
     return accept
 
@@ -241,7 +241,7 @@ def _is_due(now: Presence, changed: Plane, rgb: Plane) -> bool:
     return bool(is_busy or changed.mean() > _SCHEDULE.changed_area)
 
 
-def _merge(now: Presence, found: Detection, rgb: Plane) -> Presence:
+def _merge(now: Presence, found: SkyDetection, rgb: Plane) -> Presence:
     """Take in a result of the segmenter."""
     sky, sure, water = found
     carried = now.latest > 0.5
@@ -315,7 +315,7 @@ def _new_patches(latest: Plane, shown: Plane) -> NDArray[np.bool_]:
     return np.asarray(is_new.take(regions))
 
 
-def _segment_within_bars(scene: Scene, segment: Segmenter) -> Detection:
+def _segment_within_bars(scene: Scene, segment: Segmenter) -> SkyDetection:
     """Segment the image alone. The frame has it mirrored into its bars, which looks like no landscape."""
     height, width = scene.small.shape[:2]
     rows, columns = scene.bars.content(scene.source.size, (height, width))
@@ -329,7 +329,7 @@ def _segment_within_bars(scene: Scene, segment: Segmenter) -> Detection:
     if water is not None:
         sky = sky * above_water(water)
         water = whole_water(resize(water, image.shape[:2]), image)
-    return Detection(framed(sky), sure, None if water is None else framed(water))
+    return SkyDetection(framed(sky), sure, None if water is None else framed(water))
 
 
 def _own_motion(motion: PlaneMotion, size: tuple[int, ...]) -> Plane:

@@ -18,7 +18,7 @@ from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.resampling import resize
-from scenivid.machine.kernels import lerp
+from scenivid.jit.kernels import lerp
 
 Size = tuple[int, int]
 

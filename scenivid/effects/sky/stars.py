@@ -14,7 +14,7 @@ from scenivid.effects.sky.view import SkyView
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range
-from scenivid.machine.kernels import lerp
+from scenivid.jit.kernels import lerp
 
 
 @dataclass(frozen=True)
@@ -97,7 +97,7 @@ def paint_stars(
 
     Args:
         window: left, top, right and bottom in texels, of which a canvas unit has `density`.
-        turn: as in `Pose`.
+        turn: as in `CameraPose`.
     """
     left, top, right, bottom = window
     stars, moon = np.zeros((2, bottom - top, right - left), np.uint8)

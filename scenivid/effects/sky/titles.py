@@ -11,13 +11,13 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Box, Canvas
 from scenivid.effects.sky.letters import Evidence, Pixels, find_letters
+from scenivid.imaging.canvas import Box, Canvas
 from scenivid.imaging.filters import masked_mean, masked_means, smoothstep, square, to_uint8, wide_blur
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.resampling import resize
-from scenivid.machine.kernels import lerp
+from scenivid.jit.kernels import lerp
 
 
 @dataclass(frozen=True)

@@ -15,15 +15,15 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.effects.sky.pose import FLAT, Points, Pose, image_points
+from scenivid.effects.sky.pose import FLAT, CameraPose, Points, image_points
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range
-from scenivid.machine.kernels import clamp
+from scenivid.jit.kernels import clamp
 from scenivid.motion.frame_motion import PlaneMotion
 
 Misfit = Callable[[Points], Points]
-"""A change of pan, tilt, roll, zoom and `Pose.wide` to the corners' unexplained motion in pixels, [2, n]."""
+"""A change of pan, tilt, roll, zoom and `wide` to the corners' unexplained motion in pixels, [2, n]."""
 SIDE = 640
 """Long side of the image in which corners are tracked, in pixels."""
 
@@ -122,15 +122,15 @@ _TRAVEL = _Travel()
 _ZOOM = 3
 """The index of zoom in a step, after pan, tilt and roll."""
 _LENS = 4
-"""The index of the change of `Pose.wide`, which is the last."""
+"""The index of the change of `CameraPose.wide`, which is the last."""
 _LEVERS = (1, 1, 0.5, 0.5)
 """How far a unit of pan, tilt, roll and zoom moves the frame's edge, in long sides."""
 _FIXED = 1e14
 """Weight of a prior that holds a parameter in place."""
 _WIDE_LIMITS = (4e-4, 5.0)
-"""Of `Pose.wide`: from a practically flat view to a 96 degree lens."""
+"""Of `CameraPose.wide`: from a practically flat view to a 96 degree lens."""
 _ZOOM_LIMITS = (-2.0, 3.0)
-"""Of `Pose.zoom`: from a seventh to 20 times."""
+"""Of `CameraPose.zoom`: from a seventh to 20 times."""
 _LUCAS_KANADE = {
     "winSize": (16, 16),
     "flags": cv2.OPTFLOW_USE_INITIAL_FLOW,
@@ -142,7 +142,7 @@ _LUCAS_KANADE = {
 class Tracking:
     """What the tracker remembers from one frame to the next."""
 
-    pose: Pose
+    pose: CameraPose
     grey: Grey
     corners: Plane
     """Pixel coordinates (x, y), [n, 2]."""
@@ -151,7 +151,7 @@ class Tracking:
     velocity: Points
     """The last change of pan, tilt, roll and zoom, [4]."""
     evidence: float = 0.02
-    """Weight of the present estimate of `Pose.wide`; negative once it is final."""
+    """Weight of the present estimate of `CameraPose.wide`; negative once it is final."""
     age: int = 0
     """Frames since the shot began."""
 
@@ -159,7 +159,7 @@ class Tracking:
 def start_tracking(grey: Grey, horizon: float, valid: Grey) -> Tracking:
     """Begin at a frame whose horizon is at that y; `valid` has the size of `grey`, and 0 in bars."""
     none = np.zeros((0, 2), np.float32)
-    return _refill(Tracking(Pose(horizon=horizon), grey, none, none, np.zeros(4)), valid)
+    return _refill(Tracking(CameraPose(horizon=horizon), grey, none, none, np.zeros(4)), valid)
 
 
 def track(before: Tracking, grey: Grey, sky: Plane, valid: Grey, motion: PlaneMotion | None) -> Tracking:
@@ -247,7 +247,7 @@ def _fit_pose(now: Tracking, was: Points, are: Points, weights: Points) -> Track
     unit = max(now.grey.shape)
 
     @cache
-    def with_lens(change: float) -> tuple[Pose, Points]:
+    def with_lens(change: float) -> tuple[CameraPose, Points]:
         start = replace(pose, wide=max(pose.wide + change, min(_WIDE_LIMITS)))
         return start, start.rays(was)
 
@@ -280,7 +280,7 @@ def _fit_pose(now: Tracking, was: Points, are: Points, weights: Points) -> Track
     return replace(now, pose=pose, strays=strays, velocity=step[:_LENS], evidence=evidence)
 
 
-def _is_travelling(pose: Pose, points: Points, strays: Plane, motion_px: float) -> bool:
+def _is_travelling(pose: CameraPose, points: Points, strays: Plane, motion_px: float) -> bool:
     (_, below_horizon), _ = pose.on_canvas(points)
     speeds = np.hypot(*strays.T)
     on_ground = speeds[below_horizon > _TRAVEL.ground_from]
@@ -327,7 +327,7 @@ def _consensus(motion: Points, slopes: Points, weights: Points) -> Points:
     return np.asarray(steps[np.argmax((weights / (1 + errors / tolerance**2)).sum(axis=1))])
 
 
-def _apply_step(pose: Pose, step: Points) -> Pose:
+def _apply_step(pose: CameraPose, step: Points) -> CameraPose:
     pan, tilt, roll, zoom = (np.array([pose.pan, pose.tilt, pose.roll, pose.zoom]) + step[:_LENS]).tolist()
     return replace(pose, pan=pan, tilt=tilt, roll=roll, zoom=clamp(zoom, *_ZOOM_LIMITS))
 

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.effects.sky.pose import Pose
+from scenivid.effects.sky.pose import CameraPose
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.resampling import resize_linear
 
@@ -33,7 +33,7 @@ _FEWEST_CELLS = 4
 class SkyView:
     """Where the upper rows of a frame lie on the sky's canvas."""
 
-    pose: Pose
+    pose: CameraPose
     size: tuple[int, int]
     """Height and width of those rows, in pixels."""
     unit: int
@@ -46,7 +46,7 @@ class SkyView:
     """0 near the zenith, where clouds and stars fade out, else 1."""
 
     @classmethod
-    def of(cls, pose: Pose, frame: tuple[int, int], rows: int, pixel_aspect: float = 1.0) -> SkyView:
+    def of(cls, pose: CameraPose, frame: tuple[int, int], rows: int, pixel_aspect: float = 1.0) -> SkyView:
         """The view of the first `rows` rows of a frame of that height and width; see `Scene.pixel_aspect`."""
         unit = max(frame[0], round(frame[1] * pixel_aspect))
         y, x = np.mgrid[-1 : -(-rows // GRID) + 1, -1 : -(-frame[1] // GRID) + 1]

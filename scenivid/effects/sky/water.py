@@ -7,14 +7,14 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import masked_means, smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.regions import region_mean
 from scenivid.imaging.resampling import add_resized, resize
-from scenivid.machine.kernels import lerp
+from scenivid.jit.kernels import lerp
 
 
 @dataclass(frozen=True)

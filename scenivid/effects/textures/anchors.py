@@ -17,7 +17,7 @@ from scenivid.imaging.filters import gaussian_blur, smoothstep
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.rows import resized_row, resizer, sample_position
-from scenivid.machine.kernels import kernel, lerp, lerp4
+from scenivid.jit.kernels import kernel, lerp, lerp4
 from scenivid.motion.sampler import ALONG_FLOW
 
 _SLIP = 0.3, 0.7

@@ -8,10 +8,10 @@ from functools import cached_property
 
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.textures import patterns
 from scenivid.effects.textures.anchors import Anchor
 from scenivid.effects.textures.history import History
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize, resize_linear

@@ -8,7 +8,6 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.light import skin_likeness
 from scenivid.effects.scene import Scene
 from scenivid.effects.textures.anchors import Anchor
@@ -20,6 +19,7 @@ from scenivid.effects.textures.pen import draw_pen
 from scenivid.effects.textures.posterize import draw_flat_tones
 from scenivid.effects.textures.screentone import draw_screentone
 from scenivid.effects.textures.wash import draw_paper, draw_wash
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import smoothstep, to_uint8
 from scenivid.imaging.planes import Grey, Plane, Planes, cv, half_size
 from scenivid.imaging.resampling import add_resized, resize, resize_linear

@@ -5,9 +5,9 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.textures.inputs import TextureInput
 from scenivid.effects.textures.parameters import Pen
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import gaussian_blur, ramps, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize, resize_linear

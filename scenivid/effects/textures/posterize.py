@@ -7,9 +7,9 @@ import math
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.textures.inputs import TextureInput
 from scenivid.effects.textures.parameters import Posterize
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import (
     blend,
     gaussian_blur,

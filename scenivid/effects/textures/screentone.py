@@ -7,11 +7,11 @@ import math
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.textures import patterns
 from scenivid.effects.textures.anchors import tile_over
 from scenivid.effects.textures.inputs import TextureInput
 from scenivid.effects.textures.parameters import Screentone
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import gaussian_blur, smoothstep, to_uint8, wide_blur
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.resampling import resize, resize_linear

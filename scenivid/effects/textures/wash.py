@@ -5,14 +5,14 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.textures import patterns
 from scenivid.effects.textures.inputs import TextureInput
 from scenivid.effects.textures.parameters import Paper, Wash
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import gaussian_blur, smoothstep, sobel_magnitude, stairs, to_uint8, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize, resize_linear
-from scenivid.machine.kernels import clamp, pixelwise
+from scenivid.jit.kernels import clamp, pixelwise
 from scenivid.motion.sampler import ALONG_FLOW
 
 _GLAZES = stairs([0.06, 0.19, 0.37, 0.57, 0.76, 0.92], [0, 0.12, 0.28, 0.47, 0.67, 0.85, 1.02], 0.025)

@@ -30,7 +30,7 @@ _CLASSES = {
     "Watched": "scenivid.stages.stylize.guard.GuardState",
     "Cloud": "scenivid.effects.sky.clouds.Cloud",
     "Layout": "scenivid.effects.sky.layout.SkyLayout",
-    "Pose": "scenivid.effects.sky.pose.Pose",
+    "Pose": "scenivid.effects.sky.pose.CameraPose",
     "Presence": "scenivid.effects.sky.presence.Presence",
     "Shot": "scenivid.effects.sky.layer.SkyState",
     "Tracking": "scenivid.effects.sky.tracking.Tracking",
@@ -38,6 +38,14 @@ _CLASSES = {
     "Carry": "scenivid.effects.textures.layer.TextureState",
     "_Shot": "scenivid.stages.stylize.palette_transfer.PaletteState",
     "_Smoothed": "scenivid.styles.translator.stylizer._SmoothedMoments",
+    "scenivid.effects.people.geometry.View": "scenivid.imaging.geometry.View",
+    "scenivid.effects.people.expression.Expression": "scenivid.perception.faces.expression.Expression",
+    "scenivid.effects.people.face.Face": "scenivid.perception.faces.face.Face",
+    "scenivid.effects.people.fader.Fader": "scenivid.perception.faces.fader.Fader",
+    "scenivid.effects.people.head.HeadGrid": "scenivid.perception.faces.head.HeadGrid",
+    "scenivid.effects.people.tracking.FaceTrack": "scenivid.perception.faces.tracking.FaceTrack",
+    "scenivid.effects.people.traits.FaceTraits": "scenivid.perception.faces.traits.FaceTraits",
+    "scenivid.effects.people.visibility.Visibility": "scenivid.perception.faces.visibility.Visibility",
 }
 """Dataclasses that are stored under a fixed name, so that they can move; any other is stored by its path.
 Their fields are stored keys too."""

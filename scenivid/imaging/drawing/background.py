@@ -10,10 +10,10 @@ from dataclasses import replace
 from scenivid.imaging.drawing.colours import Reduced
 from scenivid.imaging.drawing.directions import Direction, structure
 from scenivid.imaging.drawing.layers import Layers
-from scenivid.imaging.drawing.regions import HAZE, Regions, Texture
+from scenivid.imaging.drawing.regions import HAZE, Regions, TextureMask
 from scenivid.imaging.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, Value, coarse_blur, gaussian_filter, shrink, split
-from scenivid.imaging.pointwise import clip, mix, pointwise, rise, smooth_rise
+from scenivid.imaging.pointwise import clip, lerp, pointwise, rise, smooth_rise
 
 _AIRBRUSH = 0.9
 """How far the blank and the blurred parts of the background become smooth gradients."""
@@ -66,13 +66,13 @@ def _airbrush(
     smooth: Field,
     drawn: Field,
     focus: Value,
-    texture: Texture,
+    texture: TextureMask,
     layers: Layers,
 ) -> tuple[Field, Field, Field]:
     share = _AIRBRUSH * layers.background * smooth_rise(drawn, _UNDRAWN) * (1 - texture.dense)
-    lit = mix(surfaces.lit, smooth, share)
+    lit = lerp(surfaces.lit, smooth, share)
     depth = surfaces.depth * (1 - share)
-    flatness = mix(surfaces.flatness, mix(_AIRBRUSH, _SHARP_AIRBRUSH, focus), share)
+    flatness = lerp(surfaces.flatness, lerp(_AIRBRUSH, _SHARP_AIRBRUSH, focus), share)
     return lit, depth, flatness
 
 
@@ -85,6 +85,6 @@ def _alignment(along: Direction, xx: Field, xy: Field, yy: Field) -> Field:
 
 
 @pointwise
-def _thin_ink(opacity: Field, alignment: Field, apart: Field, texture: Texture) -> Field:
-    kept = mix(1, _INK_ON_FOLIAGE, texture.merging) * mix(_INK_OFF_EDGES, 1, alignment)
-    return opacity * mix(1, kept, apart)
+def _thin_ink(opacity: Field, alignment: Field, apart: Field, texture: TextureMask) -> Field:
+    kept = lerp(1, _INK_ON_FOLIAGE, texture.merging) * lerp(_INK_OFF_EDGES, 1, alignment)
+    return opacity * lerp(1, kept, apart)

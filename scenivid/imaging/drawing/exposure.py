@@ -14,10 +14,10 @@ from scenivid.imaging.fields import Field, dilate, gaussian_filter, image_mean, 
 from scenivid.imaging.pointwise import (
     clip,
     exp,
+    lerp,
     log,
     maximum,
     minimum,
-    mix,
     pointwise,
     rise,
     sqrt,
@@ -138,10 +138,10 @@ class Adaptation:
         is_new = clip(1e9 * image_mean(abs(reading.thumbnail - self.thumbnail)))
         changed = image_mean(rise(abs(reading.thumbnail - self.target.thumbnail), _CHANGED_LEVEL))
         renewal = rise(changed, _CHANGED_SHARE)
-        target = map_leaves(lambda old, new: mix(old, new, renewal), self.target, reading)
+        target = map_leaves(lambda old, new: lerp(old, new, renewal), self.target, reading)
         rate = is_new * (elapsed_s / (elapsed_s + _ADAPTATION_S))
         goal = replace(target.light, fill=reading.light.fill)  # people come and go in a still frame too
-        smoothed = map_leaves(lambda old, new: mix(old, new, rate), self.smoothed, goal)
+        smoothed = map_leaves(lambda old, new: lerp(old, new, rate), self.smoothed, goal)
         return Adaptation(smoothed, target, reading.thumbnail)
 
     @property
@@ -168,11 +168,11 @@ def meter(rgb: Field, skin: Field | None = None) -> Reading:
     if skin is None:
         gain = _WHITES_WITHOUT_MATTE / whites
     else:
-        gain = mix(_WHITES_OF_SCENE, _WHITES_OF_PORTRAIT, rise(image_mean(skin), _PORTRAIT)) / whites
+        gain = lerp(_WHITES_OF_SCENE, _WHITES_OF_PORTRAIT, rise(image_mean(skin), _PORTRAIT)) / whites
         skin = _sure_skin(skin, luma.shape[-2:])
         limited = minimum(gain, _BRIGHTEST_SKIN / _soft_maximum(red, skin))
-        gain = mix(gain, limited, rise(image_mean(skin), _PORTRAIT))
-    gain = mix(1, clip(minimum(gain, _MAX_MEAN / mean), 1, _MAX_GAIN), correction)
+        gain = lerp(gain, limited, rise(image_mean(skin), _PORTRAIT))
+    gain = lerp(1, clip(minimum(gain, _MAX_MEAN / mean), 1, _MAX_GAIN), correction)
 
     coolness = minimum((blue + _FLARE) / (red + _FLARE), _COOLEST)
     cast = -log(_soft_maximum(coolness, square(luma) + 1e-6))
@@ -197,7 +197,7 @@ def meter(rgb: Field, skin: Field | None = None) -> Reading:
 def expose(rgb: Field, light: Light, amount: float) -> Field:
     """Correct RGB by an `amount` of 0..1. A shoulder keeps the hue and the detail of highlights."""
     balance = tuple(exp((share - _RED_LOSS) * amount * light.cooling) for share in (0.0, light.green, 1.0))
-    return _apply_gains(tuple(split(rgb)), mix(1, light.gain, amount), balance)
+    return _apply_gains(tuple(split(rgb)), lerp(1, light.gain, amount), balance)
 
 
 def _sure_skin(matte: Field, size: tuple[int, ...]) -> Field:
@@ -222,7 +222,7 @@ def _apply_gains(rgb: tuple[Field, ...], gain: Field, balance: tuple[Field, ...]
     before = _peak(rgb)
     shows = rise(before, _CAST_SHOWS)
     raised = tuple(
-        channel * gain * mix(1, factor, shows) for channel, factor in zip(rgb, balance, strict=True)
+        channel * gain * lerp(1, factor, shows) for channel, factor in zip(rgb, balance, strict=True)
     )
     after = _peak(raised)
     shoulder = 1 / (1 + (after - before) * before)

@@ -16,7 +16,7 @@ from scenivid.imaging.fields import Field, coarse_blur, split
 from scenivid.imaging.pointwise import (
     clip,
     falloff,
-    mix,
+    lerp,
     pointwise,
     rise,
     smooth_rise,
@@ -98,7 +98,7 @@ def _flatten_luma(
     tone = lit - first - second + sheen
     error = (to_lightness(luma) - tone) / tolerance
     weight = amount * flatness * (1 - smooth_rise(error, _BRIGHTER) - smooth_rise(error, _DARKER))
-    return mix(clip(luma), to_luma(tone), weight)
+    return lerp(clip(luma), to_luma(tone), weight)
 
 
 @pointwise
@@ -110,7 +110,7 @@ def _flatten_hue(
     flatness = amount * surfaces.flatness
     distance = square(paint.blue - own.blue) + square(paint.red - own.red)
     weight = flatness * falloff(distance / square(_OTHER_HUE.at(layers)))
-    flat = Hue(mix(own.blue, paint.blue, weight), mix(own.red, paint.red, weight))
+    flat = Hue(lerp(own.blue, paint.blue, weight), lerp(own.red, paint.red, weight))
     return flat, flatness * surfaces.depth * clip(edge + 0.5)
 
 

@@ -13,7 +13,7 @@ from scenivid.imaging.directional import average_along
 from scenivid.imaging.drawing.colours import Reduced
 from scenivid.imaging.drawing.directions import Direction, structure, tangent
 from scenivid.imaging.fields import Field, coarse_blur, gaussian_filter, shrink, split
-from scenivid.imaging.pointwise import clip, mix, pointwise, rise, sqrt, square
+from scenivid.imaging.pointwise import clip, lerp, pointwise, rise, sqrt, square
 
 # Artwork.
 _STRAND = (0.3, 1.6)
@@ -86,4 +86,4 @@ def _comb(hair: Field, *tensor: Field) -> tuple[Direction, Field]:
 @pointwise
 def _to_locks(depth: Field, straight: Field, blank_hair: Field) -> Locks:
     strands = straight * rise(blank_hair, _ROOM) * rise(depth, _STRAND)
-    return Locks(strands, mix(_CURLS, _POINTS, straight) * depth)
+    return Locks(strands, lerp(_CURLS, _POINTS, straight) * depth)

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 from scenivid.imaging.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, Value, coarse_blur, gaussian_filter, image_mean, split
-from scenivid.imaging.pointwise import falloff, maximum, mix, pointwise, square, stack, where_less
+from scenivid.imaging.pointwise import falloff, lerp, maximum, pointwise, square, stack, where_less
 from scenivid.imaging.trees import map_leaves
 
 _KEEP = 0.94
@@ -51,8 +51,8 @@ def compare(now: Field, previous: Field, warped: Field, confidence: Value) -> Co
 def stabilize(now: Surfaces, previous: Surfaces, warped: Surfaces, continuity: Continuity) -> Surfaces:
     """Blend surfaces with their warped history where the image matches it. A repeated frame repeats them."""
     history = replace(warped, lit=warped.lit + continuity.fade)
-    blended = map_leaves(lambda new, old: mix(new, old, continuity.keep), now, history)
-    pen = map_leaves(lambda new, old: mix(new, old, _KEEP_STROKES * continuity.keep), now.pen, warped.pen)
+    blended = map_leaves(lambda new, old: lerp(new, old, continuity.keep), now, history)
+    pen = map_leaves(lambda new, old: lerp(new, old, _KEEP_STROKES * continuity.keep), now.pen, warped.pen)
     blended = replace(blended, pen=map_leaves(maximum, blended.pen, pen))
     return map_leaves(lambda same, new: where_less(continuity.motion, 1e-12, same, new), previous, blended)
 
@@ -61,4 +61,4 @@ def stabilize(now: Surfaces, previous: Surfaces, warped: Surfaces, continuity: C
 def _match(error: Field, change: Field, confidence: Value) -> tuple[Field, Field]:
     """`Continuity.keep`; and how well the frames match, with the change weighted by that."""
     match = falloff(error / _CHANGED**2)
-    return _KEEP * match * mix(_MIN_CONFIDENCE, 1, confidence), stack(match, match * change)
+    return _KEEP * match * lerp(_MIN_CONFIDENCE, 1, confidence), stack(match, match * change)

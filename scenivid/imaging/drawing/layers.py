@@ -13,9 +13,9 @@ from scenivid.imaging.drawing.barriers import Barriers, Resistance
 from scenivid.imaging.drawing.colours import Reduced
 from scenivid.imaging.fields import Field, gaussian_filter, image_mean, join, shrink, split
 from scenivid.imaging.pointwise import (
+    lerp,
     maximum,
     minimum,
-    mix,
     pointwise,
     rise,
     smooth_rise,
@@ -88,7 +88,7 @@ class ByLayer:
 
     def at(self, layers: Layers) -> Field:
         """The value at each pixel."""
-        value = mix(self.plain, self.background, layers.present) + (self.cel - self.background) * layers.cel
+        value = lerp(self.plain, self.background, layers.present) + (self.cel - self.background) * layers.cel
         for own, share in (self.skin, layers.skin), (self.hair, layers.hair):
             if own is not None:
                 value = value + (own - self.cel) * share

@@ -8,7 +8,7 @@ from scenivid.imaging.drawing.colours import Hue, to_lightness
 from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.drawing.layers import ByLayer, Layers
 from scenivid.imaging.fields import Field, close, shrink
-from scenivid.imaging.pointwise import falloff, maximum, mix, pointwise, rise, smooth_rise, square
+from scenivid.imaging.pointwise import falloff, lerp, maximum, pointwise, rise, smooth_rise, square
 
 
 @dataclass(frozen=True)
@@ -151,7 +151,7 @@ def _design(
         (_BLACK_HAIR, layers.hair * greyness * (1 - warmth) * rise(luma, _DARK_HAIR)),
         (_COMPLEXION, layers.skin * (1 + fill_light) * greyness * rise(hue.red, _REDDISH)),
     )
-    clearer = _SATURATION.at(layers) * mix(1, _WARM_SATURATION, warmth) * falloff(saturation / _VIVID)
+    clearer = _SATURATION.at(layers) * lerp(1, _WARM_SATURATION, warmth) * falloff(saturation / _VIVID)
     gain = 1 + amount * (clearer + _RICHER_SHADOW * shadow - _PALER_SKIN * on_skin * (1 - greyness))
     blue = gain * hue.blue + amount * light.colour * sum(tint.blue * weight for tint, weight in tints)
     red = gain * hue.red + amount * light.colour * sum(tint.red * weight for tint, weight in tints)

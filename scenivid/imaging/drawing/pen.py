@@ -21,9 +21,9 @@ from scenivid.imaging.pointwise import (
     clip,
     derivative,
     gradient,
+    lerp,
     log,
     maximum,
-    mix,
     pointwise,
     rise,
     sqrt,
@@ -89,7 +89,7 @@ _ALPHA_EDGE = (0.04, 0.12)
 
 
 @dataclass(frozen=True, eq=False)
-class Pen:
+class StrokeField:
     """The stroke that a ridge would get at each pixel, at half resolution."""
 
     radius: Field
@@ -97,7 +97,7 @@ class Pen:
     opacity: Field
 
 
-def press_pen(sketch: Sketch, luma: Field, focus: Value, layers: Layers, width: float) -> Pen:
+def press_pen(sketch: Sketch, luma: Field, focus: Value, layers: Layers, width: float) -> StrokeField:
     """Choose the weight of the strokes.
 
     Args:
@@ -109,7 +109,7 @@ def press_pen(sketch: Sketch, luma: Field, focus: Value, layers: Layers, width: 
     return _press(pressure, coarse_blur(pressure, _SURROUND), luma, focus, sketch.silhouette, layers, width)
 
 
-def draw_strokes(line: Field, pen: Pen, width: float, size: Sequence[int]) -> Field:
+def draw_strokes(line: Field, pen: StrokeField, width: float, size: Sequence[int]) -> Field:
     """Return the outline map of the strokes along `Sketch.line`, at the height and width `size`."""
     radius, opacity = pen.radius, pen.opacity
     if width > 1:  # a broad pen needs broad ridges
@@ -140,19 +140,19 @@ def _press(
     silhouette: Value,
     layers: Layers,
     width: float,
-) -> Pen:
+) -> StrokeField:
     inner = 1 - silhouette
     pressure = pressure - inner * _THINNING.at(layers) * clip(surround - _UNCROWDED)
     pressure = pressure - inner * _OMITTED.at(layers) * clip(1 - pressure / _PRESSURE[1])
     dark_skin = layers.skin * rise(luma, _DARK)
     gain = _ON_WHITE * square(luma) + _ON_DARK_SKIN * dark_skin + _ON_SILHOUETTE * silhouette
     pressure = pressure * (1 + gain * clip(1 - pressure / _PRESSURE[1]))
-    weight = rise(pressure * mix(1, _ON_BLUR, inner * layers.background * (1 - focus)), _PRESSURE)
+    weight = rise(pressure * lerp(1, _ON_BLUR, inner * layers.background * (1 - focus)), _PRESSURE)
     # Close to the square root, but with a finite slope at 0, so that no stroke appears suddenly.
-    weight = mix(3 * weight / (1 + 2 * weight), weight, _TAPER.at(layers))
-    radius = width * weight * mix(_RADIUS.at(layers), _SILHOUETTE_RADIUS, silhouette)
-    opacity = mix(_OPACITY.at(layers), _SILHOUETTE_OPACITY, silhouette)
-    return Pen(maximum(radius, _THINNEST), opacity * clip(radius / _THINNEST, FLOOR))
+    weight = lerp(3 * weight / (1 + 2 * weight), weight, _TAPER.at(layers))
+    radius = width * weight * lerp(_RADIUS.at(layers), _SILHOUETTE_RADIUS, silhouette)
+    opacity = lerp(_OPACITY.at(layers), _SILHOUETTE_OPACITY, silhouette)
+    return StrokeField(maximum(radius, _THINNEST), opacity * clip(radius / _THINNEST, FLOOR))
 
 
 @pointwise
@@ -172,7 +172,7 @@ def _inside(height: Field, radius: Field, gain: float) -> Field:
     slope = (across * x - 2 * xy * y) * x + (spread + skew) * y * y  # squared, and times 2 · spread
     squared_distance = (slope + 2e-5) / (2 * spread * square(curvature))
     inside = maximum((square(radius) - squared_distance) / (2 * radius), _OUTSIDE)
-    return mix(_OUTSIDE, inside, rise(height, _RIDGE))
+    return lerp(_OUTSIDE, inside, rise(height, _RIDGE))
 
 
 @pointwise

@@ -34,7 +34,7 @@ _COLOURED = (0.06, 0.12)
 
 
 @dataclass(frozen=True, eq=False)
-class Texture:
+class TextureMask:
     """How far each pixel belongs to a texture, 0..1, at quarter resolution."""
 
     dense: Field
@@ -48,7 +48,7 @@ class Regions:
     """The extent and the kind of a drawing's surfaces."""
 
     barriers: Barriers
-    texture: Texture
+    texture: TextureMask
     ink: Field
     """Local coverage by lines, at quarter resolution."""
 
@@ -69,13 +69,13 @@ def _find_traits(image: Reduced, blurred: Field) -> Field:
 
 
 @pointwise
-def _find_texture(saturation: Field, busy: Field, cel: Field) -> Texture:
+def _find_texture(saturation: Field, busy: Field, cel: Field) -> TextureMask:
     dense = rise(busy, _BUSY) * (1 - cel)
-    return Texture(dense, dense * rise(saturation, _COLOURED))
+    return TextureMask(dense, dense * rise(saturation, _COLOURED))
 
 
 @pointwise
-def _separate(image: Reduced, texture: Texture, layers: Layers, mattes: tuple[Field, ...]) -> Barriers:
+def _separate(image: Reduced, texture: TextureMask, layers: Layers, mattes: tuple[Field, ...]) -> Barriers:
     weakening = 1 / (1 + _MERGING * texture.merging)
     resistance = Resistance(
         lightness=Resistance.lightness * _LIGHTNESS_BARRIER.at(layers) * weakening,

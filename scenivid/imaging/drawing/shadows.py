@@ -9,7 +9,7 @@ from scenivid.imaging.directional import average_along
 from scenivid.imaging.drawing.directions import Direction
 from scenivid.imaging.drawing.layers import ByLayer, Layers
 from scenivid.imaging.fields import Field, coarse_blur, gaussian_filter
-from scenivid.imaging.pointwise import clip, derivative, minimum, mix, pointwise, rise
+from scenivid.imaging.pointwise import clip, derivative, lerp, minimum, pointwise, rise
 
 _SHADOW_START = ByLayer(plain=0.05, background=0.08, cel=0.1, skin=0.08, hair=0.05)
 _START_BY_RELIEF = ByLayer(plain=0.56, background=0.56, cel=0.85, skin=0.55, hair=0.7)
@@ -73,6 +73,6 @@ def cast_shadow(shade: Field, lit: Field, relief: Field, ink: Field, layers: Lay
 @pointwise
 def _simplify(shade: Field, streaks: Field, broad: Field, form: Field, ink: Field, layers: Layers) -> Field:
     near_line = rise(ink, _NEAR_LINE)
-    share = mix(_STREAKS.at(layers), _STREAKS_NEAR_LINES.at(layers), near_line)
-    simple = mix(broad, streaks + _FOLD_SHADOW, share) + _FORM_SHADOW * form
+    share = lerp(_STREAKS.at(layers), _STREAKS_NEAR_LINES.at(layers), near_line)
+    simple = lerp(broad, streaks + _FOLD_SHADOW, share) + _FORM_SHADOW * form
     return shade + layers.cel * (simple - clip(shade, *_CEL_SHADE))

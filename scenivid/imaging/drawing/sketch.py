@@ -18,7 +18,7 @@ from scenivid.imaging.pointwise import (
     clip,
     convolve,
     gradient,
-    mix,
+    lerp,
     pointwise,
     rise,
     sqrt,
@@ -172,4 +172,4 @@ def _add(line: Field, filler: Field) -> Field:
 
 @pointwise
 def _broaden(line: Field, border: Field) -> Field:
-    return mix(line, convolve(line, _BROADER, _BROADER), border)
+    return lerp(line, convolve(line, _BROADER, _BROADER), border)

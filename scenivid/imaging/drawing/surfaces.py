@@ -14,11 +14,11 @@ from dataclasses import dataclass
 from scenivid.imaging.drawing.colours import Hue, Reduced
 from scenivid.imaging.drawing.directions import Direction
 from scenivid.imaging.drawing.layers import PLAIN, ByLayer, Layers
-from scenivid.imaging.drawing.pen import Pen
-from scenivid.imaging.drawing.regions import Regions, Texture
+from scenivid.imaging.drawing.pen import StrokeField
+from scenivid.imaging.drawing.regions import Regions, TextureMask
 from scenivid.imaging.drawing.shadows import cast_shadow, simplify_shade
 from scenivid.imaging.fields import Field, gaussian_filter, split
-from scenivid.imaging.pointwise import clip, exp, falloff, mix, pointwise, rise, square, stack
+from scenivid.imaging.pointwise import clip, exp, falloff, lerp, pointwise, rise, square, stack
 
 # Artwork.
 _LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=5.0, skin=1.7, hair=-0.5)
@@ -64,14 +64,20 @@ class Surfaces:
     """The lightness that a shadow tone takes away."""
     flatness: Field
     """How far each pixel takes its flat tone, 0..1."""
-    pen: Pen
+    pen: StrokeField
     """It is filtered over time with the other fields, so that strokes grow and fade gradually."""
     mattes: tuple[Field, ...]
     """`Layers.mattes`, likewise, so that the light doesn't pulse where the parser is unsure."""
 
 
 def find_surfaces(
-    image: Reduced, regions: Regions, layers: Layers, grain: Direction, pen: Pen, side: Field, scale: float
+    image: Reduced,
+    regions: Regions,
+    layers: Layers,
+    grain: Direction,
+    pen: StrokeField,
+    side: Field,
+    scale: float,
 ) -> Surfaces:
     """Find the surfaces of a frame on its own. `side` is the light's, and `scale` multiplies their ranges."""
     barriers = regions.barriers
@@ -115,8 +121,8 @@ def _lost_detail(image: Reduced, lit: Field, shade: Field) -> Field:
 
 
 @pointwise
-def _flatness(coverage: Field, lit: Field, lost: Field, texture: Texture, layers: Layers) -> Field:
-    outlined = rise(coverage, _DRAWN) * mix(_PALE_FLATNESS, 1, rise(lit, _PALE))
+def _flatness(coverage: Field, lit: Field, lost: Field, texture: TextureMask, layers: Layers) -> Field:
+    outlined = rise(coverage, _DRAWN) * lerp(_PALE_FLATNESS, 1, rise(lit, _PALE))
     brushwork = _BRUSHWORK * (2 * texture.dense - texture.merging)
     detail = lost / square(_DETAIL.at(layers) * (1 + _COARSER * texture.merging))
-    return _FLATNESS.at(layers) * mix(outlined, 1, layers.cel) * (1 - brushwork) * falloff(detail)
+    return _FLATNESS.at(layers) * lerp(outlined, 1, layers.cel) * (1 - brushwork) * falloff(detail)

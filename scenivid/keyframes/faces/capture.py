@@ -10,20 +10,20 @@ from itertools import count
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.character import Observation, observe
-from scenivid.effects.people.detection import search_frame
-from scenivid.effects.people.expression import Expression, measure_expression
-from scenivid.effects.people.face import Face
-from scenivid.effects.people.fader import HANDOVER_S
-from scenivid.effects.people.geometry import Array
-from scenivid.effects.people.head import Head, parse_head, regrid
-from scenivid.effects.people.landmarks import locate, mesh_view
-from scenivid.effects.people.tracking import FaceTrack, Tracker
-from scenivid.effects.people.traits import FaceTraits, update_traits
+from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.geometry import Array
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.perception.faces.detection import search_frame
+from scenivid.perception.faces.expression import Expression, measure_expression
+from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.fader import HANDOVER_S
+from scenivid.perception.faces.head import Head, parse_head, regrid
+from scenivid.perception.faces.landmarks import locate, mesh_view
+from scenivid.perception.faces.tracking import FaceTrack, FaceTracker
+from scenivid.perception.faces.traits import FaceTraits, update_traits
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import HAIR, HAT, Parser
 from scenivid.pixels import Bitmap, Clip
@@ -81,7 +81,7 @@ class FaceCapture:
                 motion = PlaneMotion(dis.between(grey, last_grey), np.ones(grey.shape, np.float32))
             step = min((time_s - last_s) / HANDOVER_S, 1.0)
             detections = search_frame(self.models, source, index)
-            tracks = Tracker(self.models, source, motion, step).follow(tracks, detections)
+            tracks = FaceTracker(self.models, source, motion, step).follow(tracks, detections)
             earlier = people
             people = {}
             for track in reversed(tracks):

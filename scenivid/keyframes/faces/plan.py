@@ -12,9 +12,9 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from scenivid.effects.people.geometry import Array
 from scenivid.engine.fingerprint import file_digest
 from scenivid.engine.settings import StylizeSettings
+from scenivid.imaging.geometry import Array
 from scenivid.keyframes.faces.capture import FaceCapture
 from scenivid.keyframes.faces.schedule import find_unpainted_turn, is_steady, schedule_keyframes
 from scenivid.keyframes.frame import display_size, resize_image

@@ -9,9 +9,9 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from scenivid.effects.people.fader import HANDOVER_S, Fader
-from scenivid.effects.people.geometry import Array
 from scenivid.imaging.filters import ramp
+from scenivid.imaging.geometry import Array
+from scenivid.perception.faces.fader import HANDOVER_S, Fader
 
 _TURN = (0.75, 0.62)  # radians from the nearest keyframe at which the mesh is given up, and taken up again
 _SWITCH_COST = 0.06  # radian-seconds: a keyframe that is 7° nearer for half a second is worth a switch

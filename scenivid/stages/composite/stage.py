@@ -10,12 +10,12 @@ from typing import TYPE_CHECKING, Any
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.layers import FaceSelection, drawing_layers, face_models, masking_layers, texture_layers
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.scene import Layer, Scene, StatefulLayer
 from scenivid.effects.settings import Effects
 from scenivid.effects.turns import Turn
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.letterbox import Bars
 from scenivid.motion.frame_motion import PlaneMotion

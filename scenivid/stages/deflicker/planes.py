@@ -8,7 +8,7 @@ from scenivid.imaging.filters import blend, blend_planes, mean3
 from scenivid.imaging.planes import Plane, Planes, State, check_finite, planes_from_state, planes_to_state
 from scenivid.imaging.resampling import add_resized, block_means, resize
 from scenivid.imaging.rows import mean3_row, resized_row, resizer
-from scenivid.machine.kernels import clamp, kernel
+from scenivid.jit.kernels import clamp, kernel
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.stages.deflicker.tensors import BLOCK, MIN_DETAIL, sharpening_gain
 from scenivid.stages.deflicker.weights import HistoryWeights

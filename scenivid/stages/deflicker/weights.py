@@ -15,7 +15,7 @@ from scenivid.imaging.filters import blend, blend_planes, mean3
 from scenivid.imaging.planes import Plane, Planes, State, cv, half_size
 from scenivid.imaging.resampling import add_resized, resize, resize_linear
 from scenivid.imaging.rows import mean3_row
-from scenivid.machine.kernels import exp, kernel
+from scenivid.jit.kernels import exp, kernel
 from scenivid.motion.changes import find_plane_changes
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.grain_planes import drift_check

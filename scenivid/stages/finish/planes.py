@@ -17,7 +17,7 @@ from scenivid.imaging.colour import FLOATS, Levels, Matrix, Plane
 from scenivid.imaging.ink import LOCAL, TINT
 from scenivid.imaging.resampling import pad_to_even
 from scenivid.imaging.rows import mean3_row, repeat_ends, resized_row, resizer
-from scenivid.machine.kernels import clamp, ease, helper, kernel
+from scenivid.jit.kernels import clamp, ease, helper, kernel
 from scenivid.styles.card import RESIZE_THRESHOLD
 
 WINDOW = 3

@@ -22,7 +22,7 @@ from numpy.typing import NDArray
 from scenivid.imaging.filters import blend
 from scenivid.imaging.planes import Plane, Planes, State, cv, half_size, planes_from_state, planes_to_state
 from scenivid.imaging.resampling import resize
-from scenivid.machine.kernels import kernel
+from scenivid.jit.kernels import kernel
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.stages.deflicker.tensors import BLOCK, MOVING_PX
 from scenivid.stages.deflicker.weights import HistoryWeights, Mix

@@ -11,7 +11,7 @@ from scenivid.imaging import colour
 from scenivid.imaging.planes import Plane, Planes, State, is_finite, planes_from_state, planes_to_state
 from scenivid.imaging.resampling import add_resized
 from scenivid.imaging.rows import resized_row, resizer
-from scenivid.machine.kernels import kernel
+from scenivid.jit.kernels import kernel
 from scenivid.motion.dis import Effort
 from scenivid.pixels import PlanarImage, StoredClip
 from scenivid.stages.formats import FrameFormat

@@ -15,7 +15,7 @@ from PIL import Image
 
 from scenivid.errors import ConfigError, DataError
 from scenivid.imaging.planes import cv
-from scenivid.machine.kernels import ease
+from scenivid.jit.kernels import ease
 
 Pixels = NDArray[Any]
 Size = tuple[int, int]

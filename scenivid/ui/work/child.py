@@ -27,7 +27,7 @@ _NICENESS = 5
 """Niceness of children, so that the server stays responsive while they work."""
 
 
-class Command(Protocol):
+class ChildCommand(Protocol):
     """A job or a task that runs in another process."""
 
     error: str | None
@@ -41,7 +41,7 @@ class Command(Protocol):
 
 
 class Child:
-    """A `Command` with a process of its own. Its stdout goes to `result`; stderr is appended to `log`."""
+    """A `ChildCommand` with its own process. Its stdout goes to `result`; stderr is appended to `log`."""
 
     def __init__(self, arguments: Sequence[str], result: Path, log: Path, lock: Path) -> None:
         with result.open("wb") as output:
@@ -116,7 +116,7 @@ def start_timer(seconds: float, action: Callable[[], None]) -> threading.Timer:
     return timer
 
 
-Spawn = Callable[[Sequence[str], Path, Path, Path], Command]
+Spawn = Callable[[Sequence[str], Path, Path, Path], ChildCommand]
 """Starts a child, given its arguments, its stdout file, its log file and its lock file."""
 
 
@@ -126,7 +126,7 @@ class ChildRunner:
     def __init__(self, spawn: Spawn, threads: Sequence[threading.Thread]) -> None:
         self._spawn, self._threads = spawn, threads
         self._changed = threading.Condition()
-        self._children: dict[str, Command] = {}
+        self._children: dict[str, ChildCommand] = {}
         self._stop_requested: set[str] = set()
         self._closing = False
 

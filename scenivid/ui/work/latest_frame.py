@@ -9,9 +9,9 @@ from pathlib import Path
 
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.engine.observer import frame_observer
 from scenivid.imaging import colour
+from scenivid.imaging.canvas import Canvas
 from scenivid.pixels import Clip, StoredClip
 from scenivid.ui.images import encode_jpeg, resize_clip, square_pixels
 from scenivid.ui.work.views import proxy_info

@@ -14,7 +14,14 @@ from collections.abc import Callable, Hashable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from scenivid.ui.work.child import KILL_TIMEOUT_S, Child, Command, read_events, start_process, start_timer
+from scenivid.ui.work.child import (
+    KILL_TIMEOUT_S,
+    Child,
+    ChildCommand,
+    read_events,
+    start_process,
+    start_timer,
+)
 
 _INTERRUPTIBLE = ("moving", "warm-up")
 """Commands that stop at their next frame. Any other is stopped by ending its process."""
@@ -41,7 +48,7 @@ class WarmWorker:
         self._warmed: Hashable = None
         self._closed = False
 
-    def __call__(self, arguments: Sequence[str], result: Path, log: Path, lock: Path) -> Command:
+    def __call__(self, arguments: Sequence[str], result: Path, log: Path, lock: Path) -> ChildCommand:
         with self._lock:
             if arguments[0] not in self._kinds or self.is_busy:
                 return Child(arguments, result, log, lock)
@@ -67,7 +74,7 @@ class WarmWorker:
             self._warmed = key
 
     def run(self, command: _WarmCommand, progress: Callable[[dict[str, Any]], None]) -> int:
-        """Implements `Command.follow`."""
+        """Implements `ChildCommand.follow`."""
         with self._turn:
             status = None
             try:
@@ -92,7 +99,7 @@ class WarmWorker:
                     self._schedule_kill(_IDLE_S)
 
     def stop(self, command: _WarmCommand) -> None:
-        """Implements `Command.stop`."""
+        """Implements `ChildCommand.stop`."""
         with self._lock:
             command.is_stopped = True
             if self._running is not command:
@@ -148,7 +155,7 @@ class WarmWorker:
 
 
 class _WarmCommand:
-    """A `Command` of a `WarmWorker`. It begins when it is followed."""
+    """A `ChildCommand` of a `WarmWorker`. It begins when it is followed."""
 
     def __init__(
         self, worker: WarmWorker, arguments: Sequence[str], result: Path, log: Path, lock: Path | None

@@ -8,17 +8,17 @@ from itertools import product
 import cv2
 import numpy as np
 
-from scenivid.effects.people.geometry import (
+from scenivid.imaging.filters import fast_blur, ramps, square
+from scenivid.imaging.geometry import (
     Array,
     View,
     compose,
     invert,
+    lerp,
     map_points,
-    mix,
     sample_at,
     warp_affine,
 )
-from scenivid.imaging.filters import fast_blur, ramps, square
 from scenivid.imaging.planes import cv
 from scenivid.stages.propagate.faces.patch import signed_distance
 
@@ -183,7 +183,7 @@ def _fit_iris(pallor: Array, inner: Array, central: Array) -> Array:
     """
     left, top, width, height = cv.boundingRect(inner.view(np.uint8))
     dark, light = np.percentile(pallor[inner], (25, 95))
-    votes = (1 - (1 + _WHITE_VOTE) * ramps(pallor, *mix(dark, light + 1, _WHITE_FROM))) * inner
+    votes = (1 - (1 + _WHITE_VOTE) * ramps(pallor, *lerp(dark, light + 1, _WHITE_FROM))) * inner
     labels = cv.connectedComponents((votes <= -_WHITE_VOTE).view(np.uint8))[1]
     highlights = ~np.isin(labels, labels[central < 0.5])  # unlike the whites, they don't reach the outline
     votes[cv.dilate(highlights.view(np.uint8), square(1)) > 0] = 1

@@ -6,9 +6,9 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid.effects.people.face import OUTWARDS, Face
-from scenivid.effects.people.geometry import Array, compose, curve, invert, mix, warp_affine
 from scenivid.imaging.filters import ramp, ramps
+from scenivid.imaging.geometry import Array, compose, curve, invert, lerp, warp_affine
+from scenivid.perception.faces.face import OUTWARDS, Face
 from scenivid.stages.propagate.faces.eye_shape import EyeShape
 from scenivid.stages.propagate.faces.patch import Patch, blend, spread_paint
 
@@ -107,7 +107,7 @@ class PaintedEye:
         if gaze.any() and closure < 1:
             paint = self._look(paint, gaze * self.width)
         if closure > 0:
-            paint = mix(paint, self._close(paint, closure), ramp(closure, 0, _ONSET))
+            paint = lerp(paint, self._close(paint, closure), ramp(closure, 0, _ONSET))
         painting[self.patch.window] = np.rint(paint)
 
     def _look(self, paint: Array, shift: Array) -> Array:
@@ -131,21 +131,21 @@ class PaintedEye:
         bottom = patch.height_of(shape.bottom)
         along = 2 * (patch.x - float(shape.top[:, 0].mean())) / self.width
         arch = (1 - along**2).clip(0)
-        corners = float(mix(shape.top[:, 1].min(), shape.bottom[:, 1].max(), _CORNER_HEIGHT))
+        corners = float(lerp(shape.top[:, 1].min(), shape.bottom[:, 1].max(), _CORNER_HEIGHT))
         shut = corners + _SAG * self.width * arch
         line = max(float(np.clip(shape.lash, *_SHUT_WIDTHS)), _THINNEST_PX * patch.view.scale) * np.sqrt(arch)
-        upper = mix(top, shut - line, closure)
+        upper = lerp(top, shut - line, closure)
         rise = ramp(closure, *_LOWER_LID)
-        lower = mix(bottom, shut, rise)
+        lower = lerp(bottom, shut, rise)
         inked = ramp(closure, *_INKED)
 
         lashes = patch.shift(paint, 0, upper - top)
-        result = blend(paint, lashes, patch.cover(upper + mix(shape.lash, line / 2, inked) - patch.y))
+        result = blend(paint, lashes, patch.cover(upper + lerp(shape.lash, line / 2, inked) - patch.y))
         below = patch.cover(np.maximum(patch.y - lower, (abs(along) - 1) * self.width / 2))
         hidden = patch.cover(upper + inked * line / 2 - patch.y) + below * ramp(rise, 0, 2 * _ONSET)
         result = blend(result, self.lid, np.maximum(hidden.clip(0, 1), ramp(closure, 1 - _ONSET, 1)))
         stroke = patch.cover(patch.y - upper) - patch.cover(patch.y - upper - line)
-        return mix(result, self.ink, inked * stroke[..., None])
+        return lerp(result, self.ink, inked * stroke[..., None])
 
 
 def limit_gaze(gaze: Array) -> Array:

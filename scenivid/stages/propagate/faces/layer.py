@@ -8,11 +8,11 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.effects.people.face import EYE_CORNERS
-from scenivid.effects.people.geometry import Array, View, compose, follow, invert, sample_at
-from scenivid.effects.people.head import FINE
 from scenivid.imaging.filters import fast_blur, ramps, square
+from scenivid.imaging.geometry import Array, View, compose, follow, invert, sample_at
 from scenivid.imaging.planes import cv
+from scenivid.perception.faces.face import EYE_CORNERS
+from scenivid.perception.faces.head import FINE
 from scenivid.pixels import Bitmap
 from scenivid.stages.propagate.correspondences import Correspondences
 from scenivid.stages.propagate.faces.painting import SHUT, PaintedFace, composite

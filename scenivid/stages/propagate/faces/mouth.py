@@ -11,14 +11,14 @@ from itertools import product
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.people.cel import Cel, Mask, between, stroke
-from scenivid.effects.people.face import MOUTH_BOTTOM, MOUTH_TOP
-from scenivid.effects.people.geometry import Array, View, compose, curve, invert, map_points, mix, sample_at
 from scenivid.effects.people.mouth import draw_opening
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.filters import ramp
+from scenivid.imaging.geometry import Array, View, compose, curve, invert, lerp, map_points, sample_at
 from scenivid.imaging.resampling import halve
+from scenivid.perception.faces.face import MOUTH_BOTTOM, MOUTH_TOP
 from scenivid.stages.propagate.faces.patch import Patch, blend
 from scenivid.stages.propagate.faces.pose import Pose
 
@@ -90,7 +90,7 @@ class PaintedMouth:
         """Return the painted lips in another pose. They meet whenever the filmed ones have closed."""
         now = filmed_lips(pose)
         motion = now - self.filmed
-        middle = (self.lips + mix(motion.mean((0, 1)), motion, self.scale)).mean(0)
+        middle = (self.lips + lerp(motion.mean((0, 1)), motion, self.scale)).mean(0)
         if self.white is not None:
             middle[:, 1] -= (pose.smile - pose.frown - self.mood) * _CORNER_LIFT
         painted, before, after = (lips[1] - lips[0] for lips in (self.lips, self.filmed, now))

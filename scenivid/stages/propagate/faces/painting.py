@@ -7,10 +7,10 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.effects.people.face import BROWS, CHEEKS, EYE_RINGS, LIPS, OVAL, Face
-from scenivid.effects.people.geometry import Array, compose, invert, map_points, mix, sample_at, warp_affine
 from scenivid.imaging.filters import ramp, ramps, square
+from scenivid.imaging.geometry import Array, compose, invert, lerp, map_points, sample_at, warp_affine
 from scenivid.imaging.planes import cv
+from scenivid.perception.faces.face import BROWS, CHEEKS, EYE_RINGS, LIPS, OVAL, Face
 from scenivid.pixels import Bitmap
 from scenivid.stages.propagate.faces.eye_shape import find_eye
 from scenivid.stages.propagate.faces.eyes import PaintedEye, limit_gaze, lower_lid
@@ -80,7 +80,7 @@ class PaintedFace:
             paint = paint & attached[..., None]
 
         def is_covered(points: Array, scale: float | tuple[float, float] = 1.0) -> bool:
-            probes = map_points(face.matrix, mix(points.mean(0), points, np.array(scale)))
+            probes = map_points(face.matrix, lerp(points.mean(0), points, np.array(scale)))
             return bool(sample_at(paint, probes)[:, 3].mean() > _OPAQUE)
 
         if (
@@ -165,4 +165,4 @@ def _find_attached(paint: Bitmap, inside: Array, face: Face) -> Bitmap | None:
 
 def _choose_white(skin: Array) -> Array:
     peak = skin.max() + 1e-3
-    return np.asarray(np.clip(_WHITE_GAIN * peak, *_WHITE_LEVELS) * mix(1, skin / peak, _WHITE_TINT))
+    return np.asarray(np.clip(_WHITE_GAIN * peak, *_WHITE_LEVELS) * lerp(1, skin / peak, _WHITE_TINT))

@@ -8,8 +8,8 @@ from functools import cached_property
 import cv2
 import numpy as np
 
-from scenivid.effects.people.geometry import Array, View, bounds, compose, invert, map_points, warp_affine
 from scenivid.imaging.filters import fast_blur
+from scenivid.imaging.geometry import Array, View, bounds, compose, invert, map_points, warp_affine
 from scenivid.imaging.planes import cv
 from scenivid.stages.propagate.faces.pose import GRID
 

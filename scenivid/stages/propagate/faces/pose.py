@@ -10,9 +10,9 @@ from pathlib import Path
 
 import numpy as np
 
-from scenivid.effects.people.face import Face
-from scenivid.effects.people.geometry import Array
-from scenivid.effects.people.head import COARSE_GRID, HeadGrid
+from scenivid.imaging.geometry import Array
+from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.head import COARSE_GRID, HeadGrid
 from scenivid.stages.propagate.storage import create_archive, open_archive
 
 GRID = HeadGrid(unit=14, parser_side=COARSE_GRID.parser_side)

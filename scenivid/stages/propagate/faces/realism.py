@@ -8,12 +8,12 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.effects.people.face import EYE_RINGS, LIPS, Face
-from scenivid.effects.people.geometry import Array, compose, sample_at, warp_affine
-from scenivid.effects.people.head import FINE_GRID
 from scenivid.imaging.filters import fast_blur
+from scenivid.imaging.geometry import Array, compose, sample_at, warp_affine
 from scenivid.imaging.planes import cv
 from scenivid.motion.dis import Dis, Effort
+from scenivid.perception.faces.face import EYE_RINGS, LIPS, Face
+from scenivid.perception.faces.head import FINE_GRID
 from scenivid.pixels import Bitmap
 from scenivid.stages.propagate.correspondences import warp
 from scenivid.stages.propagate.faces.patch import Patch, blend

@@ -12,8 +12,8 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from scenivid.effects.people.geometry import Array
-from scenivid.effects.people.tracking import MOST_FACES
+from scenivid.imaging.geometry import Array
+from scenivid.perception.faces.tracking import MOST_FACES
 from scenivid.pixels import Bitmap
 from scenivid.stages.propagate.correspondences import Correspondences
 from scenivid.stages.propagate.faces import index

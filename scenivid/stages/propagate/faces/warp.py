@@ -12,7 +12,9 @@ from functools import cached_property
 import cv2
 import numpy as np
 
-from scenivid.effects.people.face import (
+from scenivid.imaging.geometry import Array, curve
+from scenivid.imaging.planes import cv
+from scenivid.perception.faces.face import (
     BROW_BOTTOMS,
     BROW_TOPS,
     EYE_CORNERS,
@@ -20,8 +22,6 @@ from scenivid.effects.people.face import (
     LIP_TOP,
     OVAL,
 )
-from scenivid.effects.people.geometry import Array, curve
-from scenivid.imaging.planes import cv
 from scenivid.stages.propagate.faces.mouth import INNER_LIPS
 from scenivid.stages.propagate.faces.painting import PaintedFace
 from scenivid.stages.propagate.faces.patch import Patch, blend

@@ -1,6 +1,6 @@
 """Compiles the common kernels on spare cores during a first run, and reports the progress.
 
-Numba compiles one function at a time in a process. Workers (`python -m scenivid.machine.precompile NAME…`)
+Numba compiles one function at a time in a process. Workers (`python -m scenivid.jit.precompile NAME…`)
 therefore fill the cache from the end of the pipeline, while the run itself begins at the start.
 """
 
@@ -19,9 +19,9 @@ from pathlib import Path
 import numpy as np
 
 from scenivid.aliases import load
+from scenivid.jit.kernel_calls import Kind, kind_of
+from scenivid.jit.kernels import compile_listeners
 from scenivid.machine.cores import available_cores
-from scenivid.machine.kernel_calls import Kind, kind_of
-from scenivid.machine.kernels import compile_listeners
 
 KERNELS = {
     # Most runs need these late, and in the opposite order, so that neither process waits for the other.

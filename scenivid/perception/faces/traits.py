@@ -9,12 +9,12 @@ from dataclasses import astuple, dataclass, replace
 
 import numpy as np
 
-from scenivid.effects.people.face import LIPS, MOUTH_BOTTOM, MOUTH_TOP
-from scenivid.effects.people.geometry import Array, View, compose, curve
-from scenivid.effects.people.head import FINE, FINE_GRID, Head
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import fast_blur, ramp
+from scenivid.imaging.geometry import Array, View, compose, curve
 from scenivid.imaging.planes import cv
+from scenivid.perception.faces.face import LIPS, MOUTH_BOTTOM, MOUTH_TOP
+from scenivid.perception.faces.head import FINE, FINE_GRID, Head
 from scenivid.perception.people_parser import FACE, FACIAL_HAIR
 
 FOLDS = [[203, 206, 216, 212], [423, 426, 436, 432]]

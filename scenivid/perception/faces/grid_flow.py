@@ -7,8 +7,8 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
 from scenivid.imaging.filters import ramps
+from scenivid.imaging.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
 from scenivid.imaging.planes import cv
 from scenivid.motion.sampler import ALONG_FLOW, refine_flow
 
@@ -18,7 +18,7 @@ _STILL_PX = 0.04
 
 
 @dataclass(frozen=True, eq=False)
-class Warp:
+class GridFlow:
     """Backward optical flow between two grids: pixel p of `grid` was at p + (u, v) of `previous`."""
 
     grid: View
@@ -27,7 +27,7 @@ class Warp:
     v: Array
 
     @classmethod
-    def of(cls, grid: View, previous: View, flow: Array | None, frame: tuple[int, int]) -> Warp:
+    def of(cls, grid: View, previous: View, flow: Array | None, frame: tuple[int, int]) -> GridFlow:
         """Resample a flow that covers a frame of this height and width; None stands for no motion."""
         to_previous = invert(previous.matrix)
         rows, columns = grid.size
@@ -44,7 +44,7 @@ class Warp:
                 out += sampled[..., axis] * float(to_frame[axis, axis] * to_previous[axis, axis])
         return cls(grid, previous, u, v)
 
-    def refine(self, now: Array, before: Array) -> Warp:
+    def refine(self, now: Array, before: Array) -> GridFlow:
         """Add one Lucas-Kanade step that aligns `before`, on the previous grid, with `now`.
 
         The flow was estimated at a lower resolution and from frame to frame. Aligning with the filtered image
@@ -52,7 +52,7 @@ class Warp:
         """
         u, v = refine_flow(self.u, self.v, now, before, _DAMPING)
         moving = ramps(abs(u) + abs(v), _STILL_PX, 2 * _STILL_PX)
-        return Warp(self.grid, self.previous, u * moving, v * moving)
+        return GridFlow(self.grid, self.previous, u * moving, v * moving)
 
     def fetch(self, plane: Array) -> Array:
         """A plane of the previous grid on this one."""

@@ -55,7 +55,7 @@ class NativeFunction:
     """A compiled function. A call releases the GIL, and doesn't check the types of its arguments."""
 
     def __init__(self, code: ObjectCode) -> None:
-        from scenivid.machine import machine_code
+        from scenivid.jit import machine_code
 
         self.address = machine_code.load_object(code.content, code.symbol, code.imports)
         self.result = code.result

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from scenivid.machine.expressions import Instruction
+from scenivid.jit.expressions import Instruction
 from scenivid.machine.lazy import torch
 
 if TYPE_CHECKING:
@@ -183,7 +183,7 @@ _FUSED: dict[str, Callable[..., _Linear]] = {
     "fsub": _subtract,
     "fmul": _multiply,
     "fdiv": _divide,
-    "mix": _mix,
+    "lerp": _mix,
     "clip": _clip,
     "minimum": lambda x, limit: _clip(x, high=limit),
     "maximum": _clip,

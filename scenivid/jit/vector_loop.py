@@ -15,8 +15,8 @@ from typing import Any
 import cv2
 import numpy as np
 
-from scenivid.machine.expressions import Instruction
-from scenivid.machine.kernels import generated_kernel
+from scenivid.jit.expressions import Instruction
+from scenivid.jit.kernels import generated_kernel
 
 _AVX512 = 256
 """OpenCV's CPU_AVX512_SKX, which has no name in Python."""
@@ -164,8 +164,8 @@ class _Vectors:
                 return self.apply("select", *values, *reversed(values))
             case "clip":
                 return self.apply("minimum", self.apply("maximum", *values[:2]), values[2])
-            case "mix":
-                return self.mix(*values)
+            case "lerp":
+                return self.lerp(*values)
             case "log":
                 return self._log(*values)
             case "exp":
@@ -178,7 +178,7 @@ class _Vectors:
     def multiply_add(self, x: Any, factor: Any, offset: Any) -> Any:
         return self.apply("fadd", self.apply("fmul", x, factor), offset)
 
-    def mix(self, start: Any, end: Any, share: Any) -> Any:
+    def lerp(self, start: Any, end: Any, share: Any) -> Any:
         return self.multiply_add(self.apply("fsub", end, start), share, start)
 
     def _polynomial(self, x: Any, coefficients: Sequence[float]) -> Any:
@@ -259,9 +259,9 @@ class _Pixels:
     def interpolate(self, pointer: Any, samples: _Samples) -> Any:
         """The pixels of a smaller image, enlarged bilinearly."""
         above, below = (self._load(pointer, offset) for offset in samples.offsets)
-        row = self._code.mix(above, below, samples.down)
+        row = self._code.lerp(above, below, samples.down)
         left, right = (self._code.permute(row, lanes) for lanes in samples.lanes)
-        return self._code.mix(left, right, samples.right)
+        return self._code.lerp(left, right, samples.right)
 
     def _between(self, indices: Any, length: Any, source_length: Any) -> tuple[list[Any], Any]:
         """The two samples between which each index lies, and the weight of the second."""

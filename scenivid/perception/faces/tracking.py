@@ -11,18 +11,18 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.detection import Detection, search_nearby
-from scenivid.effects.people.face import Face
-from scenivid.effects.people.fader import Fader
-from scenivid.effects.people.geometry import Array, compose, invert, mix, rotation
-from scenivid.effects.people.grid_flow import Warp
-from scenivid.effects.people.head import COARSE_GRID, FINE_GRID, HeadGrid
-from scenivid.effects.people.landmarks import advance, advance_rigidly, filter_face, mesh_view, transform
-from scenivid.effects.people.placement import FOUND, LOST, place, place_directly
-from scenivid.effects.people.snapshot import any_change, covering_change, expression_change, snapshot_view
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import ramp
+from scenivid.imaging.geometry import Array, compose, invert, lerp, rotation
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.perception.faces.detection import FaceDetection, search_nearby
+from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.fader import Fader
+from scenivid.perception.faces.grid_flow import GridFlow
+from scenivid.perception.faces.head import COARSE_GRID, FINE_GRID, HeadGrid
+from scenivid.perception.faces.landmarks import advance, advance_rigidly, filter_face, mesh_view, transform
+from scenivid.perception.faces.placement import FOUND, LOST, place, place_directly
+from scenivid.perception.faces.snapshot import any_change, covering_change, expression_change, snapshot_view
 from scenivid.perception.people import PeopleModels
 
 MOST_FACES = 24
@@ -73,7 +73,7 @@ class FaceTrack:
     precise: Fader = Fader()
     """The weight of the models that follow eyelids and irises."""
     is_precise: bool = False
-    """As in the last `Placement`. The rough mesh is then skipped."""
+    """As in the last `FacePlacement`. The rough mesh is then skipped."""
     slip: Array | None = None
     """If the head coordinates were corrected in this frame, the affine map from the new to the old ones."""
     snapshot: Array | None = None
@@ -121,7 +121,7 @@ class FaceTrack:
 
 
 @dataclass(frozen=True, eq=False)
-class Tracker:
+class FaceTracker:
     """Updates the tracks with one frame."""
 
     models: PeopleModels
@@ -131,7 +131,7 @@ class Tracker:
     step: float
     """How far a `Fader` moves in this frame."""
 
-    def follow(self, before: list[FaceTrack], detections: list[Detection]) -> list[FaceTrack]:
+    def follow(self, before: list[FaceTrack], detections: list[FaceDetection]) -> list[FaceTrack]:
         """The next tracks, largest first and dormant last, given the result of `search_frame`."""
         tracks = [self._move(track, detections, track is before[0]) for track in before]
         tracks = [track for track in tracks if track.unseen <= _MEMORY]
@@ -146,7 +146,7 @@ class Tracker:
                 tracks.append(track)
         return [track if track.held else self._take_snapshot(track) for track in _distinct(tracks)]
 
-    def _begin(self, detection: Detection, number: int, is_largest: bool) -> FaceTrack | None:
+    def _begin(self, detection: FaceDetection, number: int, is_largest: bool) -> FaceTrack | None:
         precise = Fader().follow(_needs_precision(detection.unit, is_largest), 1.0)
         placed = place(self.models, self.source, detection.view)
         if placed.presence > LOST:
@@ -158,7 +158,7 @@ class Tracker:
             return FaceTrack(number, _pull(placed.face, detection, 1.0), precise=precise)
         return None
 
-    def _move(self, track: FaceTrack, detections: list[Detection], is_largest: bool) -> FaceTrack:
+    def _move(self, track: FaceTrack, detections: list[FaceDetection], is_largest: bool) -> FaceTrack:
         """The track in this frame."""
         assert track.snapshot is not None
         detections = [one for one in detections if _is_near(one, _as_detection(track.face))]
@@ -170,7 +170,7 @@ class Tracker:
         if still and not track.settling and not track.unseen:
             return replace(track, held=True, slip=None)
         flow = None if self.motion is None else self.motion.flow
-        warp = Warp.of(grid, grid, flow, self.source.size).refine(luma, track.snapshot)
+        warp = GridFlow.of(grid, grid, flow, self.source.size).refine(luma, track.snapshot)
         shifted = advance_rigidly(track.face, warp)
         change = covering_change(luma, track.snapshot, track.face, shifted)
         is_detailed = track.has_mesh and track.precise.level > 0
@@ -197,7 +197,7 @@ class Tracker:
             return measured
         return self._recover(replace(track, face=shifted, is_precise=False, turn=0.0), detections)
 
-    def _may_coast(self, track: FaceTrack, detections: list[Detection]) -> bool:
+    def _may_coast(self, track: FaceTrack, detections: list[FaceDetection]) -> bool:
         """Whether the flow alone may move a track in this frame."""
         if detections and not track.has_mesh:
             return False
@@ -227,7 +227,7 @@ class Tracker:
             track = _age(track, track.precise.level * turn / _REPARSE_TURN)
         return replace(track, face=face, turn=turn, surprise=_distance(face.centre, predicted))
 
-    def _recover(self, track: FaceTrack, detections: list[Detection]) -> FaceTrack:
+    def _recover(self, track: FaceTrack, detections: list[FaceDetection]) -> FaceTrack:
         """Look for a face whose mesh was lost, and try the mesh again there."""
         before = track.face
         expected = _as_detection(before)
@@ -263,11 +263,11 @@ def _needs_precision(unit: float, is_largest: bool) -> float:
     return ramp(unit, *(_PRECISE_UNITS_LARGEST if is_largest else _PRECISE_UNITS))
 
 
-def _pull(face: Face, detection: Detection, share: float) -> Face:
+def _pull(face: Face, detection: FaceDetection, share: float) -> Face:
     """The face moved, turned and scaled by a share of the way to a detection."""
     turn = (detection.roll - face.roll + np.pi) % (2 * np.pi) - np.pi
     linear = rotation(share * turn) * (detection.unit / face.unit) ** share
-    centre = mix(face.centre, detection.centre, share)
+    centre = lerp(face.centre, detection.centre, share)
     return transform(face, np.column_stack([linear, centre - linear @ face.centre]))
 
 
@@ -285,11 +285,11 @@ def _distance(point: Array, face: Face) -> float:
     return float(np.linalg.norm(point - face.centre) / face.unit)
 
 
-def _as_detection(face: Face) -> Detection:
-    return Detection(face.centre, face.unit, face.roll, 0.0)
+def _as_detection(face: Face) -> FaceDetection:
+    return FaceDetection(face.centre, face.unit, face.roll, 0.0)
 
 
-def _is_near(one: Detection, expected: Detection) -> bool:
+def _is_near(one: FaceDetection, expected: FaceDetection) -> bool:
     is_same_size = 1 / _SAME_SIZE < one.unit / expected.unit < _SAME_SIZE
     return bool(is_same_size and np.linalg.norm(one.centre - expected.centre) < _REACH * expected.unit)
 

@@ -11,12 +11,12 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid.effects.people.face import LIPS, OUTWARDS
-from scenivid.effects.people.fader import Fader
-from scenivid.effects.people.geometry import Array
-from scenivid.effects.people.head import Head
-from scenivid.effects.people.tracking import SEARCH_FRAMES, SMALLEST_UNIT, FaceTrack
 from scenivid.imaging.filters import ramp
+from scenivid.imaging.geometry import Array
+from scenivid.perception.faces.face import LIPS, OUTWARDS
+from scenivid.perception.faces.fader import Fader
+from scenivid.perception.faces.head import Head
+from scenivid.perception.faces.tracking import SEARCH_FRAMES, SMALLEST_UNIT, FaceTrack
 from scenivid.perception.people_parser import ANIMAL
 
 # Ramps of a part's level. They are staggered, so that the two drawings of a feature are never both faint.

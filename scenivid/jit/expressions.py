@@ -1,6 +1,6 @@
 """Records the float32 arithmetic of a formula; `imaging.pointwise` is the front end.
 
-A `Program` lists what is computed from its `Term`s. `vector_loop` runs it on arrays, and `tensor_program` on
+A `Recording` lists what is computed from `Term`s. `vector_loop` runs it on arrays, and `tensor_program` on
 tensors.
 """
 
@@ -14,7 +14,7 @@ class Instruction(NamedTuple):
     """One step of a program."""
 
     operation: str
-    """literal, argument, fadd, fsub, fmul, fdiv, fabs, sqrt, log, exp, minimum, maximum, clip, mix, or
+    """literal, argument, fadd, fsub, fmul, fdiv, fabs, sqrt, log, exp, minimum, maximum, clip, lerp, or
     select: c if a < b else d, for the operands a to d."""
     operands: tuple[int, ...] = ()
     """The numbers of the instructions that compute them."""
@@ -36,9 +36,9 @@ def _operator(operation: str, reflected: bool = False) -> Callable[[Term, Term |
 
 
 class Term:
-    """A value of a `Program`."""
+    """A value of a `Recording`."""
 
-    def __init__(self, program: Program, number: int) -> None:
+    def __init__(self, program: Recording, number: int) -> None:
         self.program = program
         self.number = number
 
@@ -68,7 +68,7 @@ class Term:
         return self.program.record(instruction._replace(right=right, down=down))
 
 
-class Program:
+class Recording:
     """A sequence of instructions without branches. Equal instructions are recorded once."""
 
     def __init__(self) -> None:

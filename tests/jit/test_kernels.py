@@ -9,14 +9,15 @@ import numpy as np
 import pytest
 
 from scenivid.errors import ConfigError
-from scenivid.machine import atomic, kernels, locks, machine_code
-from scenivid.machine.kernels import exp, kernel, lerp4, pixelwise, subroutine
+from scenivid.jit import kernels, machine_code
+from scenivid.jit.kernels import exp, kernel, lerp4, pixelwise, subroutine
+from scenivid.machine import atomic, locks
 
 object_code = pytest.mark.skipif(not machine_code.is_supported(), reason="Numba's own cache is used")
 PROGRAM = """
 import logging, sys, numpy as np
 from constants import GAIN
-from scenivid.machine.kernels import compile_listeners, kernel, subroutine
+from scenivid.jit.kernels import compile_listeners, kernel, subroutine
 
 @subroutine("f4[::1],")
 def first(values):
@@ -149,7 +150,7 @@ def test_one_worker_compiles_and_says_so_and_a_changed_constant_is_noticed(start
 
 
 def test_an_untested_numba_uses_its_own_cache_even_if_that_is_damaged(start, tmp_path):
-    untested = "from scenivid.machine import machine_code\nmachine_code._TESTED_NUMBA = ()"
+    untested = "from scenivid.jit import machine_code\nmachine_code._TESTED_NUMBA = ()"
     assert start(2.0, untested).communicate()[0] == "2.0\n"
     assert start(2.0).communicate() == ("2.0\n", "INFO:root:compiler: True\n")
     files = list(tmp_path.rglob("*.nbc"))

@@ -9,11 +9,11 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid.effects.people.face import LIP_BOTTOM, MOUTH_BOTTOM, MOUTH_TOP, Face
-from scenivid.effects.people.geometry import Array, follow, mix
-from scenivid.effects.people.head import Head
-from scenivid.effects.people.traits import NARROWEST_EYE, FaceTraits
 from scenivid.imaging.filters import ramp, ramps
+from scenivid.imaging.geometry import Array, follow, lerp
+from scenivid.perception.faces.face import LIP_BOTTOM, MOUTH_BOTTOM, MOUTH_TOP, Face
+from scenivid.perception.faces.head import Head
+from scenivid.perception.faces.traits import NARROWEST_EYE, FaceTraits
 from scenivid.perception.people_parser import FACE
 
 SHUT = 0.18
@@ -92,12 +92,12 @@ def measure_expression(
     surprise = ramp(face.brow_height - max(traits.brow_height, _LOW_BROWS[1]), *_RAISED_BROWS)
     amounts = np.array([face.smile, pout, frown, surprise])
     if before is not None:
-        teeth = float(mix(before.teeth, teeth, _TEETH_RATE)) if parted else before.teeth
+        teeth = float(lerp(before.teeth, teeth, _TEETH_RATE)) if parted else before.teeth
         last = before.smile, before.pout, before.frown, before.surprise
         amounts = follow(last, amounts, _SLACK)
     eyes = _openness(face, traits, before)
     if before is not None and not has_lids:
-        eyes = mix(before.eyes, eyes, _DOUBTFUL_RATE)
+        eyes = lerp(before.eyes, eyes, _DOUBTFUL_RATE)
     return Expression(eyes, _gaze(face, eyes.max(), before), parted, teeth, *amounts.tolist())
 
 
@@ -112,9 +112,9 @@ def _furrow(head: Head) -> float:
 def _openness(face: Face, traits: FaceTraits, before: Expression | None) -> Array:
     """Both eyes move together unless they clearly differ. Shut and open, 0 and 1, are reached exactly."""
     ratios = face.openings / max(traits.eye_opening, NARROWEST_EYE)
-    ratios = mix(ratios, ratios[face.near_side], ramp(abs(face.yaw), *_FAR_EYE))
+    ratios = lerp(ratios, ratios[face.near_side], ramp(abs(face.yaw), *_FAR_EYE))
     wink = ramp(np.ptp(ratios), *_WINK) * ramp(face.unit, *_WINK_UNIT_PX)
-    opened = np.interp(mix(ratios.mean(), ratios, wink), _FILMED_OPENINGS, _DRAWN_OPENINGS)
+    opened = np.interp(lerp(ratios.mean(), ratios, wink), _FILMED_OPENINGS, _DRAWN_OPENINGS)
     opened[opened <= SHUT] = 0  # or the dead band would hold a slowly closing eye ajar
     slack = max(_SLACK, _LID_NOISE / face.unit)
     return opened if before is None else np.where(opened % 1, follow(before.eyes, opened, slack), opened)
@@ -128,17 +128,17 @@ def _gaze(face: Face, opened: float, before: Expression | None) -> Array:
     seen: Array = np.average(offsets, 0, face.openings**3 * spans + 1e-6) - _IRIS_AT_REST
     if before is None:
         return seen
-    return mix(before.gaze, follow(before.gaze, seen, _GAZE_SLACK), ramp(opened, *_IRIS_SHOWS))
+    return lerp(before.gaze, follow(before.gaze, seen, _GAZE_SLACK), ramp(opened, *_IRIS_SHOWS))
 
 
 def _mouth_contents(head: Head) -> tuple[float, float]:
     """The fractions of the gap between the lips that are teeth, and that are dark, in the source."""
     top, bottom, lip = (head.face.mesh[edge[3:8]] for edge in (MOUTH_TOP, MOUTH_BOTTOM, LIP_BOTTOM))
     # Teeth are brighter than the throat, and less red than the lips and the tongue.
-    red, green, _ = np.median(head.colours(mix(top, bottom, _GAP_ROWS)), axis=1).T
+    red, green, _ = np.median(head.colours(lerp(top, bottom, _GAP_ROWS)), axis=1).T
     lip_red, lip_green, _ = head.colours((bottom + lip) / 2).mean(0)
     paler = ramps(green / red * lip_red / lip_green, *_PALER_THAN_LIPS)
-    whole_gap = mix(head.face.mesh[MOUTH_TOP], head.face.mesh[MOUTH_BOTTOM], _GAP_ROWS)
+    whole_gap = lerp(head.face.mesh[MOUTH_TOP], head.face.mesh[MOUTH_BOTTOM], _GAP_ROWS)
     darkest = head.colours(whole_gap)[..., 1].min()
     paler *= ramps(green / darkest, *_ABOVE_DARKEST)
     teeth = np.maximum(paler, ramps(green / lip_green, *_BRIGHTER_THAN_LIPS))

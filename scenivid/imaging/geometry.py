@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-from scenivid.effects.canvas import Box, Canvas
+from scenivid.imaging.canvas import Box, Canvas
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
 
@@ -172,14 +172,14 @@ def sample_at(image: Array, points: Array) -> Array:
     return np.asarray(values).reshape(*points.shape[:-1], *image.shape[2:])
 
 
-def mix(one: ArrayLike, other: ArrayLike, share: Array | float) -> Array:
-    """Linear interpolation from `one` to `other`."""
-    return np.asarray(np.add(one, share * np.subtract(other, one)))
+def lerp(start: ArrayLike, end: ArrayLike, share: Array | float) -> Array:
+    """As `jit.kernels.lerp`, but it also takes tuples of coordinates or colours, and returns an array."""
+    return np.asarray(np.add(start, share * np.subtract(end, start)))
 
 
 def follow(old: ArrayLike, new: ArrayLike, slack: float) -> Array:
     """A dead band: changes within `slack` are ignored, and much larger ones are followed without lag."""
-    return mix(old, new, follow_share(abs(np.subtract(new, old)), slack))
+    return lerp(old, new, follow_share(abs(np.subtract(new, old)), slack))
 
 
 def follow_share(change: Array, slack: float) -> Array:

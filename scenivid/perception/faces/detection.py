@@ -7,8 +7,8 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.geometry import Array, View
+from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.geometry import Array, View
 from scenivid.perception.matte import Matte
 from scenivid.perception.people import FACE_SIDE, MESH_SIDE, YUNET_MULTIPLE, PeopleModels
 
@@ -32,7 +32,7 @@ _SAME_PLACE = 1.25  # head units within which two detections are of the same fac
 
 
 @dataclass(frozen=True, eq=False)
-class Detection:
+class FaceDetection:
     """The rough place of a face."""
 
     centre: Array
@@ -55,7 +55,7 @@ def is_worth_searching(matte: Matte | None, frames: int) -> bool:
     return matte is None or frames % _IDLE_INTERVAL == 0 or bool(matte.skin.max() > _SOME_SKIN)
 
 
-def search_frame(models: PeopleModels, source: Canvas, frames: int) -> list[Detection]:
+def search_frame(models: PeopleModels, source: Canvas, frames: int) -> list[FaceDetection]:
     """The results of the searches that are due `frames` into a shot; best first."""
     found = search_tiles(models, source, tiles_due(source.size, frames, models.has_yunet))
     if models.has_yunet and frames % _YUNET_INTERVAL == 0:
@@ -66,7 +66,7 @@ def search_frame(models: PeopleModels, source: Canvas, frames: int) -> list[Dete
     return _suppress_duplicates(found)
 
 
-def search_nearby(models: PeopleModels, source: Canvas, expected: Detection) -> list[Detection]:
+def search_nearby(models: PeopleModels, source: Canvas, expected: FaceDetection) -> list[FaceDetection]:
     """The faces around the place where one is expected; best first."""
     pixels = _NEARBY_PX if models.has_yunet else FACE_SIDE
     view = View.square(expected.centre, _NEARBY_UNITS * expected.unit, pixels, expected.roll)
@@ -74,7 +74,7 @@ def search_nearby(models: PeopleModels, source: Canvas, expected: Detection) -> 
     return _suppress_duplicates(run(models, source, view))
 
 
-def search_tiles(models: PeopleModels, source: Canvas, tiles: list[View]) -> list[Detection]:
+def search_tiles(models: PeopleModels, source: Canvas, tiles: list[View]) -> list[FaceDetection]:
     """BlazeFace's results, best first. A face that is seen in several orientations is listed in each."""
     return _suppress_duplicates([one for tile in tiles for one in _run_blazeface(models, source, tile)])
 
@@ -104,10 +104,10 @@ def tiles_due(size: tuple[int, int], frames: int, has_yunet: bool) -> list[View]
     return [others[(turn - turn // 3) % len(others)] if turn % 3 else whole]
 
 
-def _run_blazeface(models: PeopleModels, source: Canvas, tile: View) -> list[Detection]:
+def _run_blazeface(models: PeopleModels, source: Canvas, tile: View) -> list[FaceDetection]:
     turned = float(np.arctan2(tile.matrix[1, 0], tile.matrix[0, 0]))
     return [
-        Detection(
+        FaceDetection(
             centre=tile.to_frame(np.array([x, y])),
             unit=width * tile.scale * FACE_SIDE / _BLAZEFACE_BOX,
             roll=roll + turned,
@@ -117,25 +117,25 @@ def _run_blazeface(models: PeopleModels, source: Canvas, tile: View) -> list[Det
     ]
 
 
-def _run_yunet(models: PeopleModels, source: Canvas, view: View) -> list[Detection]:
+def _run_yunet(models: PeopleModels, source: Canvas, view: View) -> list[FaceDetection]:
     found = []
     for points, score in zip(*models.yunet(view.read(source, cv2.BORDER_CONSTANT)), strict=True):
         eyes, _, mouth, box = np.split(points, [2, 3, 5])
         # In profile the eyes coincide, so the roll is taken from the line between them and the mouth.
         right, down = view.to_frame(mouth.mean(0)) - view.to_frame(eyes.mean(0))
         unit = np.ptp(box[:, 1]) * view.size[0] * view.scale / _YUNET_BOX
-        found.append(Detection(view.to_frame(box.mean(0)), unit, np.arctan2(-right, down), score))
+        found.append(FaceDetection(view.to_frame(box.mean(0)), unit, np.arctan2(-right, down), score))
     return found
 
 
-def _suppress_duplicates(found: list[Detection]) -> list[Detection]:
-    kept: list[Detection] = []
+def _suppress_duplicates(found: list[FaceDetection]) -> list[FaceDetection]:
+    kept: list[FaceDetection] = []
     for one in sorted(found, key=lambda one: -one.score):
         if not any(_is_same(one, other) for other in kept):
             kept.append(one)
     return kept
 
 
-def _is_same(one: Detection, other: Detection) -> bool:
+def _is_same(one: FaceDetection, other: FaceDetection) -> bool:
     is_near = np.linalg.norm(one.centre - other.centre) < _SAME_PLACE * max(one.unit, other.unit)
     return bool(is_near and np.cos(one.roll - other.roll) > _SAME_ROLL)

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.face import EYE_CORNERS, EYE_RINGS, Face
-from scenivid.effects.people.geometry import Array, View, compose, follow_share, map_points
-from scenivid.effects.people.grid_flow import Warp
-from scenivid.effects.people.head import brighten
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import ramps
+from scenivid.imaging.geometry import Array, View, compose, follow_share, map_points
+from scenivid.perception.faces.face import EYE_CORNERS, EYE_RINGS, Face
+from scenivid.perception.faces.grid_flow import GridFlow
+from scenivid.perception.faces.head import brighten
 from scenivid.perception.people import EYE_SIDE, MESH_SIDE, PeopleModels
 
 _VIEW_SIDE = 1.5  # the mesh model's crop, in sizes of the face
@@ -94,7 +94,7 @@ def with_eyes(models: PeopleModels, source: Canvas, points: Array) -> Face:
     return Face(points, lids)
 
 
-def advance(face: Face, warp: Warp) -> Face:
+def advance(face: Face, warp: GridFlow) -> Face:
     """The face of the previous frame, moved along the optical flow."""
     points = face.points[:, :2]
     centre = face.points[_SKULL, :2].mean(0)
@@ -111,7 +111,7 @@ def advance(face: Face, warp: Warp) -> Face:
     return Face(np.column_stack([points + shifts, depths]), eyes)
 
 
-def advance_rigidly(face: Face, warp: Warp) -> Face:
+def advance_rigidly(face: Face, warp: GridFlow) -> Face:
     """`advance` without a change of shape, which would add up while no landmarks correct it."""
     inner = (face.points[_SKULL, :2] + face.centre) / 2
     shift = np.median(warp.advance(inner) - inner, axis=0)

@@ -8,12 +8,12 @@ from functools import cached_property, reduce
 import cv2
 import numpy as np
 
-from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.face import LIPS, Face
-from scenivid.effects.people.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import blur_within, fast_blur, ramps, square, to_uint8
+from scenivid.imaging.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
 from scenivid.imaging.planes import cv
+from scenivid.perception.faces.face import LIPS, Face
 from scenivid.perception.people_parser import FACE, FACIAL_HAIR, GLASSES, Parser
 
 FINE = 0.8

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import numpy as np
 
-from scenivid.effects.people.face import Face
-from scenivid.effects.people.geometry import Array, View, invert, map_points, sample_at, warp_affine
 from scenivid.imaging.filters import fast_blur
+from scenivid.imaging.geometry import Array, View, invert, map_points, sample_at, warp_affine
+from scenivid.perception.faces.face import Face
 
 _UNITS = 3.2  # the side of a snapshot, in head units
 _BLACK = 0.1  # added to the mean luma, because noise doesn't shrink with it

@@ -4,11 +4,18 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from scenivid.effects.canvas import Canvas
-from scenivid.effects.people.face import Face
-from scenivid.effects.people.geometry import View, mix
-from scenivid.effects.people.landmarks import is_centred, locate, mesh_view, settle, with_eyes, with_mesh_eyes
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import ramp
+from scenivid.imaging.geometry import View, lerp
+from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.landmarks import (
+    is_centred,
+    locate,
+    mesh_view,
+    settle,
+    with_eyes,
+    with_mesh_eyes,
+)
 from scenivid.perception.people import PeopleModels
 
 FOUND = 3.0
@@ -20,7 +27,7 @@ _PRECISE_YAW = (0.88, 0.72)  # the same for the yaw: in profile, its eyelids flu
 
 
 @dataclass(frozen=True, eq=False)
-class Placement:
+class FacePlacement:
     """The unfiltered landmarks of a face."""
 
     face: Face
@@ -30,31 +37,31 @@ class Placement:
     """Whether the precise models alone gave them."""
 
 
-def place(models: PeopleModels, source: Canvas, view: View, precision: float = 0.0) -> Placement:
+def place(models: PeopleModels, source: Canvas, view: View, precision: float = 0.0) -> FacePlacement:
     """Find the face with the rough mesh, and refine it. `precision` is the weight of the precise models."""
     points, presence = settle(models, source, view)
     rough = with_mesh_eyes(points)
     precision *= ramp(abs(rough.yaw), *_PRECISE_YAW)
     if not precision:
-        return Placement(rough, presence)
+        return FacePlacement(rough, presence)
     view = mesh_view(rough) if presence > FOUND else view
     points, precise_presence = locate(models, source, view, precise=True)
     precise = with_eyes(models, source, points)
     if presence < LOST:
-        return Placement(precise, precise_presence)
+        return FacePlacement(precise, precise_presence)
     precision *= ramp(precise_presence, *_PRECISE_PRESENCE)
-    return Placement(_blend(rough, precise, precision), max(presence, precise_presence), precision == 1)
+    return FacePlacement(_blend(rough, precise, precision), max(presence, precise_presence), precision == 1)
 
 
-def place_directly(models: PeopleModels, source: Canvas, view: View) -> Placement | None:
+def place_directly(models: PeopleModels, source: Canvas, view: View) -> FacePlacement | None:
     """Skip the rough mesh. Returns None if `place` would give it any weight, or choose another view."""
     points, presence = locate(models, source, view, precise=True)
     if presence < max(_PRECISE_PRESENCE):
         return None
     face = with_eyes(models, source, points)
     is_reliable = abs(face.yaw) < min(_PRECISE_YAW) and is_centred(face, view)
-    return Placement(face, presence, is_precise=True) if is_reliable else None
+    return FacePlacement(face, presence, is_precise=True) if is_reliable else None
 
 
 def _blend(one: Face, other: Face, share: float) -> Face:
-    return Face(mix(one.points, other.points, share), mix(one.eyes, other.eyes, share))
+    return Face(lerp(one.points, other.points, share), lerp(one.eyes, other.eyes, share))

@@ -15,8 +15,8 @@ from llvmlite import ir
 from numba.core import cgutils
 from numba.extending import intrinsic
 
-from scenivid.machine.kernel_calls import Signature
-from scenivid.machine.kernel_compiler import OPTIONS, parameter_types, to_kind
+from scenivid.jit.kernel_calls import Signature
+from scenivid.jit.kernel_compiler import OPTIONS, parameter_types, to_kind
 
 
 class DispatchedFunction:

@@ -18,8 +18,8 @@ from numba.core.compiler_lock import global_compiler_lock
 from numba.extending import intrinsic
 from numba.np import numpy_support
 
-from scenivid.machine.kernel_calls import Kind, ObjectCode, Signature, c_parameters, c_type
-from scenivid.machine.machine_code import compile_ir
+from scenivid.jit.kernel_calls import Kind, ObjectCode, Signature, c_parameters, c_type
+from scenivid.jit.machine_code import compile_ir
 
 OPTIONS: dict[str, Any] = {
     "error_model": "numpy",  # a check for division by zero would prevent vectorization

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 import scenivid
-from scenivid.machine import kernels, precompile
-from scenivid.machine.precompile import KERNELS, Precompiler, signature_of
+from scenivid.jit import kernels, precompile
+from scenivid.jit.precompile import KERNELS, Precompiler, signature_of
 
 SMALL = "imaging.colour._to_planes"
 

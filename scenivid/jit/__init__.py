@@ -1,0 +1,1 @@
+"""Compiles kernels and traced formulas to machine code, with Numba."""

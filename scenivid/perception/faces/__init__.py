@@ -1,0 +1,1 @@
+"""Face detection, tracking and measurement. docs/design.md lists the steps."""
