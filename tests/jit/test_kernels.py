@@ -221,7 +221,7 @@ def test_numbas_dispatcher_takes_over_from_object_code(compiled, monkeypatch, br
     def emit(ir, cgutils, builder, data, number):
         builder.store(number, data)
 
-    monkeypatch.setattr(f"scenivid.machine.{broken}", lambda _=None: [])
+    monkeypatch.setattr(f"scenivid.jit.{broken}", lambda _=None: [])
     tail = kernel(_call_tail.__wrapped__)
     np.testing.assert_array_equal(tail(np.arange(3, dtype=np.float32), 1), [1, 2])
     assert [type(one).__name__ for one in tail._loaded.values()] == ["DispatchedFunction"]
