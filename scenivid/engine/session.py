@@ -75,8 +75,10 @@ class Session:
         self._journal, self._source = journal, source
         self._read_settings = replace(settings.reading, keep_profiles=keeps_profiles(source, output))
         self._outcomes = Outcomes()
+        self._earlier_notes: tuple[str, ...] = ()
         if (boundary := journal.boundary) is not None:
             self._outcomes.merge(boundary.outcomes)
+            self._earlier_notes = boundary.notes
         self._last_pts, self._last_checksum = Fraction(0), 0
         self._size: tuple[int, int] | None = None
         self._device = device = _choose_device(settings.device, settings.shared_choices)
@@ -214,7 +216,7 @@ class Session:
 
     def _boundary(self, done: int) -> Boundary:
         last, seeks, ticks = str(self._last_pts), self._reader.seeks, self.writer.ticks
-        notes = tuple(dict.fromkeys([*self._reader.notes, *self._notes]))
+        notes = tuple(dict.fromkeys([*self._earlier_notes, *self._reader.notes, *self._notes]))
         return Boundary(done, last, self._last_checksum, seeks, ticks, notes, self._outcomes.stored())
 
     def _end_segment(self, done: int, states: States) -> None:
