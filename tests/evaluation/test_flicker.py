@@ -15,6 +15,7 @@ from torch import Tensor
 
 from scenivid.cli import main
 from scenivid.errors import ConfigError, DataError
+from scenivid.evaluation.accumulator import MetricNetworks
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
 from scenivid.evaluation.summary import describe_flicker
 from scenivid.motion.dis import Dis
@@ -143,6 +144,47 @@ def test_a_part_is_measured_from_the_command_line(tmp_path: Path, capsys: pytest
     with pytest.raises(SystemExit, match="1"):
         main([*words, "--start", "0.08"])
     assert "give --start and --duration" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("words", "environment"),
+    [
+        ("a b", {}),
+        ("--source a --styled b", {}),
+        ("--source a b", {}),
+        ("a --styled b", {}),
+        ("b", {"SCENIVID_FLICKER_SOURCE": "a"}),
+        ("a b", {"SCENIVID_FLICKER_SOURCE": "other", "SCENIVID_FLICKER_STYLED": "other"}),
+    ],
+)
+def test_the_videos_are_arguments_or_options(
+    words: str,
+    environment: dict[str, str],
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    source = save(tmp_path / "a", panning(3))
+    styled = save(tmp_path / "b", panning(3) / 2)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("scenivid.evaluation.flicker._load_networks", lambda *_: MetricNetworks())
+    for name, value in environment.items():
+        monkeypatch.setenv(name, value)
+    with pytest.raises(SystemExit, match="0"):
+        main(["eval", "flicker", *words.split(), "--json", "--device", "cpu"])
+    expected = json.loads(evaluate_flicker(source, styled, None, QUICK).to_json())
+    assert json.loads(capsys.readouterr().out)["metrics"] == expected["metrics"]
+
+
+@pytest.mark.parametrize(
+    ("words", "count"), [("", 0), ("a", 1), ("--styled b", 1), ("a b c", 3), ("a b --source c", 3)]
+)
+def test_any_other_number_of_videos_is_a_usage_error(
+    words: str, count: int, capsys: pytest.CaptureFixture[str]
+) -> None:
+    with pytest.raises(SystemExit, match="2"):
+        main(["eval", "flicker", *words.split()])
+    assert f"SOURCE and STYLIZED, but got {count}" in capsys.readouterr().err
 
 
 def test_videos_that_do_not_fit_are_refused_in_one_line(tmp_path: Path) -> None:

@@ -7,11 +7,12 @@ from pathlib import Path
 from typing import Any
 
 import click
+from click.core import ParameterSource
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command
 from scenivid.cli.options import LOGGING_HEADINGS, json_option, setting_option
-from scenivid.cli.parameters import Seconds
+from scenivid.cli.parameters import NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
 
 
@@ -21,7 +22,7 @@ def command() -> None:
 
     \b
     Example:
-      scenivid eval flicker --source in.mp4 --styled out.mp4
+      scenivid eval flicker in.mp4 out.mp4
     """
 
 
@@ -37,13 +38,12 @@ _HEADINGS = {
 @command.command(
     "flicker",
     cls=Command,
-    examples=(
-        "scenivid eval flicker --source examples/clip.mp4 --styled examples/clip.mp4 --report report/",
-    ),
+    examples=("scenivid eval flicker examples/clip.mp4 examples/clip.mp4 --report report/",),
     headings=_HEADINGS,
 )
-@click.option("--source", required=True, type=_PATH, help="The original video.")
-@click.option("--styled", required=True, type=_PATH, help="The stylized video.")
+@click.argument("videos", metavar="SOURCE STYLIZED", nargs=-1, type=NonEmptyPath())
+@click.option("--source", type=_PATH, help="The original video, in place of SOURCE.")
+@click.option("--styled", type=_PATH, help="The stylized video, in place of STYLIZED.")
 @click.option("--per-frame", type=_PATH, help="The same style rendered with --consistency 0.")
 @click.option(
     "--flow",
@@ -60,9 +60,19 @@ _HEADINGS = {
 @click.option("--report", type=_PATH, help="Write an HTML report with plots into this folder.")
 @json_option
 def flicker(
-    source: Path, styled: Path, per_frame: Path | None, report: Path | None, as_json: bool, **options: Any
+    videos: tuple[Path, ...],
+    source: Path | None,
+    styled: Path | None,
+    per_frame: Path | None,
+    report: Path | None,
+    as_json: bool,
+    **options: Any,
 ) -> None:
-    """Measure the flicker of a stylized video, with fidelity metrics that expose blur or frozen frames."""
+    """Measure the flicker of a stylized video, with fidelity metrics that expose blur or frozen frames.
+
+    SOURCE is the original, and STYLIZED was made from it. Each is a video or an image sequence.
+    """
+    source, styled = _resolve_videos(videos, {"source": source, "styled": styled})
     from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
     from scenivid.evaluation.report import write_report
     from scenivid.evaluation.summary import describe_flicker
@@ -81,6 +91,22 @@ def flicker(
         terminal.say(str(write_report(result, report)), "done")
     if as_json:
         click.echo(result.to_json())
+
+
+def _resolve_videos(arguments: tuple[Path, ...], options: dict[str, Path | None]) -> list[Path]:
+    """Fill the unset `options` with `arguments`, in order."""
+    if len(arguments) == len(options):  # they take precedence over config.toml and the environment
+        origin = click.get_current_context().get_parameter_source
+        options = {
+            name: path if origin(name) is ParameterSource.COMMANDLINE else None
+            for name, path in options.items()
+        }
+    given = len(arguments) + sum(path is not None for path in options.values())
+    if given != len(options):
+        advice = "; pass a third with --per-frame" if given > len(options) else ""
+        raise click.UsageError(f"expected two videos, SOURCE and STYLIZED, but got {given}{advice}")
+    remaining = iter(arguments)
+    return [path or next(remaining) for path in options.values()]
 
 
 @command.command(
