@@ -234,8 +234,8 @@ def _raft() -> tuple[bool, str]:
     cached = [weights.name for weights in (RAFT_LARGE, RAFT_SMALL) if weights.is_cached]
     if cached:
         return True, f"published weights: {', '.join(cached)}"
-    advice = "scenivid weights fetch raft-large downloads them"
-    return True, f"no published weights: optical flow uses DIS; {advice}"
+    advice = "scenivid weights fetch raft-large downloads them now"
+    return True, f"no published weights yet: the first run on CUDA downloads them; {advice}"
 
 
 def _models_folder() -> tuple[bool, str]:

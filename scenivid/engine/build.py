@@ -15,14 +15,14 @@ from scenivid.engine.model_cache import ModelCache, default_cache
 from scenivid.engine.model_files import identify_models
 from scenivid.engine.plan import DeviceFacts, ModelFacts, Plan, SourceFacts, make_plan
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.shared_choices import share_choice
+from scenivid.engine.shared_choices import read_choice, share_choice
 from scenivid.engine.shot_state import ShotState
-from scenivid.errors import ConfigError
+from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.cores import Threads, available_cores
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
 from scenivid.motion.dis import Effort
-from scenivid.motion.estimators import FlowEstimator, open_estimator
+from scenivid.motion.estimators import FlowEstimator, defaults_to_raft, open_default_estimator, open_estimator
 from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.stage import Analyse, EstimateFlow
 from scenivid.stages.backend import Backend
@@ -302,7 +302,7 @@ def _load_models(request: Request, plan: Plan, style: Stylizer) -> _Models:
     That is the flow estimator and the engine for 'auto', and the tile size, which depends on the free memory.
     """
     settings, device, cache = request.settings, request.device, request.model_cache
-    estimator = None if plan.motion is None else _open_estimator(plan.flow, settings, device)
+    estimator = None if plan.motion is None else _open_estimator(plan.flow, request)
     size, tile = plan.format.inference_size, settings.tile if isinstance(settings.tile, int) else None
     if settings.tile == "auto":
         gpu = None if str(device) == "cpu" else torch.device(device)
@@ -318,13 +318,24 @@ def _load_models(request: Request, plan: Plan, style: Stylizer) -> _Models:
     return _Models(estimator, tile, plan.threads, stylizer)
 
 
-def _open_estimator(flow: str, settings: StylizeSettings, device: torch.device | str) -> FlowEstimator | None:
+def _open_estimator(flow: str, request: Request) -> FlowEstimator | None:
     """Open the flow estimator; with 'auto', all jobs of a batch use the same one."""
-    estimator = open_estimator(flow, device, settings.flow_weights)
-    name = estimator.name if estimator else "none"
-    if flow == "auto" and (shared := share_choice(settings.shared_choices, "flow", name)) != name:
-        return open_estimator(shared, device, settings.flow_weights)
-    return estimator
+    settings, device = request.settings, request.device
+    if flow != "auto" or settings.flow_weights is not None:
+        return open_estimator(flow, device, settings.flow_weights)
+    shared = read_choice(settings.shared_choices, "flow")  # so that later jobs repeat no failed download
+    if shared is None:
+        estimator, note = open_default_estimator(device)
+        shared = share_choice(settings.shared_choices, "flow", estimator.name)
+        if shared == estimator.name:
+            request.notes.extend([note] if note else [])
+            return estimator
+    if shared == "dis" and defaults_to_raft(device):
+        request.notes.append("optical flow uses DIS on the CPU, as it did in the first job of this batch")
+    try:
+        return open_estimator(shared, device)
+    except CheckpointError as error:
+        raise CheckpointError(f"the other jobs of this batch use {shared}: {error}") from error
 
 
 def _backend(device: torch.device | str, plan: Plan, models: _Models, shots: ShotTracker) -> Backend[Any]:

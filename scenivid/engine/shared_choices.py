@@ -22,14 +22,31 @@ def share_choice(folder: Path | None, name: str, proposal: str) -> str:
     """
     if folder is None:
         return proposal
-    path = folder / f"{hashlib.sha256(name.encode(errors='replace')).hexdigest()[:20]}.auto.json"
+    path = _choice_file(folder, name)
     try:
         if not path.exists():
             _write_unless_exists(path, json.dumps({"what": name, "is": proposal}))
-        return str(json.loads(path.read_text(encoding="utf-8"))["is"])
-    except (OSError, ValueError, KeyError, TypeError) as exc:
+    except OSError as exc:
         _log.debug("%s: can't share settings with other processes: %s", path, exc)
-        return proposal
+    return read_choice(folder, name) or proposal
+
+
+def read_choice(folder: Path | None, name: str) -> str | None:
+    """Return the value of the choice `name`; None if no job has proposed one, or if it can't be read."""
+    if folder is None:
+        return None
+    path = _choice_file(folder, name)
+    try:
+        return str(json.loads(path.read_text(encoding="utf-8"))["is"])
+    except FileNotFoundError:
+        return None
+    except (OSError, ValueError, KeyError, TypeError) as exc:
+        _log.debug("%s: can't read the setting of other processes: %s", path, exc)
+        return None
+
+
+def _choice_file(folder: Path, name: str) -> Path:
+    return folder / f"{hashlib.sha256(name.encode(errors='replace')).hexdigest()[:20]}.auto.json"
 
 
 def _write_unless_exists(path: Path, text: str) -> None:

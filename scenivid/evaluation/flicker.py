@@ -119,7 +119,7 @@ def _open_flow(
     """Return the name of the flow estimator for the report, and the function that runs it."""
     if exact:
         return "exact", lambda first, second: to_flow(exact(first.index, second.index))
-    estimator = open_estimator(settings.flow, device, settings.flow_weights)
+    estimator = open_estimator(settings.flow, device, settings.flow_weights, download=settings.download)
     if estimator is None:
         raise ConfigError("measuring flicker needs optical flow: choose dis, raft-small, raft-large or auto")
     if isinstance(estimator, Dis):

@@ -6,7 +6,7 @@ import logging
 from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
-from scenivid.errors import ConfigError
+from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.lazy import torch
 from scenivid.motion.dis import Dis
 
@@ -43,16 +43,16 @@ class FlowEstimator(Protocol):
 
 
 def open_estimator(
-    name: str, device: torch.device | str, weights: Path | None = None
+    name: str, device: torch.device | str, weights: Path | None = None, *, download: bool = True
 ) -> FlowEstimator | None:
     """The estimator called `name`; None for 'none'.
 
-    'auto' never downloads: on CUDA raft-large or raft-small if its published weights are in torch's cache,
-    else DIS; on the CPU always DIS. The built-in raft-small is never chosen: it is slower than DIS and no
-    better. The choice is logged.
+    'auto' is RAFT on CUDA, with torchvision's weights, and DIS elsewhere. If RAFT is unavailable, 'auto' is
+    DIS too, and a warning is logged.
 
     Args:
         weights: file for raft-large or raft-small in place of the published weights.
+        download: whether published weights that aren't cached may be downloaded.
 
     Raises:
         ConfigError: unknown name, or weights for an estimator that takes none.
@@ -63,8 +63,10 @@ def open_estimator(
     if weights is not None and not name.startswith("raft"):
         raise ConfigError(f"flow weights apply only to raft-large or raft-small, not to {name!r}")
     if name == "auto":
-        name = _choose(str(device))
-        _log.info("flow: %s on %s", name, device)
+        estimator, note = open_default_estimator(device, download)
+        if note is not None:
+            _log.warning("%s", note)
+        return estimator
     if name == "none":
         return None
     if name == "dis":
@@ -72,12 +74,26 @@ def open_estimator(
     place = torch.device(device)
     from scenivid.motion.raft import load_raft
 
-    return load_raft(name, place, weights)
+    return load_raft(name, place, weights, download)
 
 
-def _choose(device: str) -> str:
-    if not device.startswith("cuda"):
-        return "dis"
-    from scenivid.motion.raft import cached_weights
+def open_default_estimator(
+    device: torch.device | str, download: bool = True
+) -> tuple[FlowEstimator, str | None]:
+    """Resolve 'auto'. Return the estimator and, if DIS has to replace RAFT, a note that says why."""
+    estimator: FlowEstimator = Dis()
+    note = None
+    if defaults_to_raft(device):
+        from scenivid.motion.raft import load_default_raft
 
-    return next((name for name in ("raft-large", "raft-small") if cached_weights(name)), "dis")
+        try:
+            estimator = load_default_raft(torch.device(device), download)
+        except CheckpointError as error:
+            note = f"optical flow uses DIS on the CPU, because RAFT is unavailable: {error}"
+    _log.info("flow: %s on %s", estimator.name, device)
+    return estimator, note
+
+
+def defaults_to_raft(device: torch.device | str) -> bool:
+    """Whether 'auto' prefers RAFT on this device. On a CPU, RAFT is many times slower than DIS."""
+    return str(device).startswith("cuda")

@@ -8,7 +8,7 @@ which the host waits. The encoders and the updates run in half precision on CUDA
 from __future__ import annotations
 
 from functools import cache
-from importlib import resources
+from importlib import import_module, resources
 from pathlib import Path
 from typing import Any
 
@@ -16,13 +16,14 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from scenivid.errors import CheckpointError
+from scenivid.errors import CheckpointError, first_line
 from scenivid.pixels import to_signed
 from scenivid.weights.catalogue import RAFT_LARGE, RAFT_SMALL
 from scenivid.weights.download import load_published
 from scenivid.weights.torch_file import read_state
 
 _PUBLISHED = {weights.name: weights for weights in (RAFT_LARGE, RAFT_SMALL)}
+"""In order of preference."""
 _MULTIPLE = 8
 """Frames are padded to multiples of this side, in pixels: RAFT works at an eighth of the size."""
 _SMALLEST = 128
@@ -60,7 +61,25 @@ class Raft:
         return backward.contiguous(), forward.contiguous()
 
 
-def load_raft(name: str, device: torch.device, weights: Path | None = None) -> Raft:
+def load_default_raft(device: torch.device, download: bool = True) -> Raft:
+    """Build the largest RAFT whose published weights are cached; if none are, download raft-large.
+
+    The built-in raft-small is never chosen: it is slower than DIS and no more accurate.
+
+    Raises:
+        CheckpointError: the weights are unavailable, or torchvision is missing or doesn't match torch.
+    """
+    try:
+        import_module("torchvision.models.optical_flow")
+    except (ImportError, OSError, RuntimeError) as exc:  # the last two come from a build for another torch
+        raise CheckpointError(
+            f'torchvision can\'t be imported ({first_line(exc)}); pip install "scenivid[torch]"'
+        ) from exc
+    name = next(filter(cached_weights, _PUBLISHED), RAFT_LARGE.name)
+    return load_raft(name, device, download=download)
+
+
+def load_raft(name: str, device: torch.device, weights: Path | None = None, download: bool = True) -> Raft:
     """Build 'raft-large' or 'raft-small'.
 
     Without a file: the published weights if torch's cache has them, else those inside this package (only
@@ -68,12 +87,13 @@ def load_raft(name: str, device: torch.device, weights: Path | None = None) -> R
 
     Args:
         weights: a torchvision state dict, `.safetensors` or `.pth`/`.pt` (read with weights_only=True).
+        download: whether the network may be used.
 
     Raises:
         CheckpointError: no weights are available, or they are damaged or of another network.
     """
     instead = weights or (None if cached_weights(name) else built_in_weights(name))
-    path, state = load_published(_PUBLISHED[name], read_state, weights=instead)
+    path, state = load_published(_PUBLISHED[name], read_state, download, instead)
     network = _build(name)
     wanted = network.state_dict()
     wrong = [key for key, value in wanted.items() if key not in state or state[key].shape != value.shape]

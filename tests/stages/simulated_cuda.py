@@ -137,7 +137,7 @@ class SimulatedCuda(TorchFunctionMode):
         inputs = [value for value in tree_leaves((args, kwargs)) if isinstance(value, Tensor)]
         on_device = any(_buffer(tensor).on_device for tensor in inputs)
         if name in _HOST_READS and on_device:
-            self._read(inputs)
+            self._read(inputs, blocking=True)
             self.synchronize(self._local.stream.clock)
             return args[0].clone() if name == "cpu" else func(*args, **kwargs)
         if kwargs.get("device") is not None and name != "_parse_to":
@@ -210,7 +210,8 @@ class SimulatedCuda(TorchFunctionMode):
         self.streams.append(Stream())
         return self.streams[-1]
 
-    def _read(self, tensors: list[Tensor]) -> None:
+    def _read(self, tensors: list[Tensor], blocking: bool = False) -> None:
+        """Check a read. A `blocking` one needs no record_stream: it ends before the buffer can be freed."""
         stream = self._local.stream
         for buffer in map(_buffer, tensors):
             if buffer.write is None:
@@ -219,7 +220,8 @@ class SimulatedCuda(TorchFunctionMode):
                 raise DeviceError("the host reads a download before its event")
             if not (stream.has_seen(buffer.write) or self._host.has_seen(buffer.write)):
                 raise DeviceError("a stream reads a buffer before its event")
-            if stream not in buffer.users and self._default not in buffer.users:  # weights are never freed
+            is_recorded = stream in buffer.users or self._default in buffer.users  # weights are never freed
+            if not (is_recorded or blocking):
                 raise DeviceError("a stream uses a buffer without record_stream")
 
     def _write(self, tensor: Tensor) -> None:
