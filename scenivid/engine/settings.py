@@ -146,7 +146,7 @@ class StylizeSettings:
     consistency: float = option(0.7, "Deflickering", "number", 0, 1,
         help="Amount of deflickering; 0 turns it off, 1 is the most stable.")
     flow: str = option("auto", "Deflickering", choices=("auto", "raft-large", "raft-small", "dis", "none"),
-        help="Optical flow method; auto is DIS, or RAFT on CUDA if its weights have been downloaded.")
+        help="Optical flow method; auto is RAFT on CUDA, downloaded at first use, and otherwise DIS.")
     flow_weights: Path | None = option(None, "Deflickering", "file",
         help="Load the RAFT weights from this file.")
     device: str = option("auto", "Performance", metavar="auto|cpu|cuda[:N]|mps|xpu[:N]",

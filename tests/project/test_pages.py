@@ -118,8 +118,8 @@ def test_what_newcomers_type_works(name: str, tmp_path: Path, monkeypatch: pytes
 
 def test_the_changelog_begins_with_this_version() -> None:
     version = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]["version"]
-    sections = re.findall(r"^## (\d\S*)", (ROOT / "CHANGELOG.md").read_text(encoding="utf-8"), re.MULTILINE)
-    assert sections[0] == version
+    sections = re.findall(r"^## (\d\S*)$", (ROOT / "CHANGELOG.md").read_text(encoding="utf-8"), re.MULTILINE)
+    assert sections[0] == version  # a heading such as "2.0.0 (unreleased)" may precede it
 
 
 def test_the_python_reference_names_what_there_is() -> None:
