@@ -17,12 +17,14 @@ import pytest
 
 os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")  # as the command line does; read when torch loads
 
+from durations import KERNELS
 from small_runs import make_clip, random_style
 
 from scenivid.machine import cores
 from scenivid.machine.lazy import torch
 
 pytest_plugins = ["tiers"]
+os.environ.setdefault("NUMBA_CACHE_DIR", str(KERNELS))
 
 # Ignored in the background and under nohup, but tested all the same.
 if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:

@@ -16,6 +16,8 @@ import pytest
 ROOT = Path(__file__).resolve().parents[1]
 RECORDS = ROOT / "build" / "tests"
 """The folder with the records and logs of the last run."""
+KERNELS = ROOT / "build" / "kernels"
+"""The tests' cache of kernels. Without it, each test that sets SCENIVID_HOME would compile them again."""
 SLOW_TESTS = ROOT / "tests" / "slow_tests.txt"
 SLOW_SECONDS = 0.3
 """A test function is slow if its cases average more processor time. This sets the length of `make check`."""

@@ -22,7 +22,7 @@ from importlib import import_module
 from pathlib import Path
 
 import pytest
-from durations import RECORDS, ROOT, Recorder, read_records
+from durations import KERNELS, RECORDS, ROOT, Recorder, read_records
 
 TESTS = ROOT / "tests"
 FIRST = ["training", "ui", "project", "web", "video", "training/run", "engine", "stages", "effects", "styles"]
@@ -54,6 +54,7 @@ def split(paths: list[Path]) -> dict[str, list[str]]:
 
 def warm_up() -> None:
     """Import torch, and fill the cache of kernels so that no test times out or sees the message about it."""
+    os.environ.setdefault("NUMBA_CACHE_DIR", str(KERNELS))
     command = [sys.executable, "-m", "scenivid", "stylize", str(ROOT / "examples" / "clip.mp4")]
     with tempfile.TemporaryDirectory() as scratch, ThreadPoolExecutor(2) as pool:
         runs = [

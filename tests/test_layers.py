@@ -50,7 +50,7 @@ ONLY_IN = {
     "fastapi": ("ui/api/", "ui/server.py"),
     "jinja2": ("reports.py",),
     "uvicorn": ("machine/serving.py",),
-    "numba": ("jit/kernels.py", "jit/kernel_compiler.py", "jit/kernel_dispatchers.py"),
+    "numba": ("jit/kernels.py", "jit/compiler.py", "jit/dispatcher.py"),
     "rich": ("cli/terminal.py", "cli/progress.py"),  # where everything foreign is escaped
     "ray": ("cluster/ray_workers.py",),
     "torchvision": ("motion/raft.py", "perception/", "training/"),

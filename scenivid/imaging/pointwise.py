@@ -1,14 +1,14 @@
-"""Per-pixel formulas that are written once, and run as one kernel on arrays and as fused tensor operations.
+"""Per-pixel formulas that are written once, and run as one kernel on arrays.
 
 A formula uses +, -, *, /, `abs` and the functions of this module. It can't branch on its arguments. The
-formula as it is written is the reference: it serves ONNX export, tiny images and the parity tests.
+formula as it is written is the reference: it serves tensors, tiny images and the parity tests.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import wraps
-from itertools import count, islice
+from itertools import count
 from math import prod
 from typing import Any, TypeVar, cast
 
@@ -19,9 +19,7 @@ from scenivid.imaging.tensors import array_module
 from scenivid.imaging.trees import leaves, with_leaves
 from scenivid.jit.expressions import Recording, Term
 from scenivid.jit.kernels import ease
-from scenivid.jit.tensor_program import run_on_tensors
 from scenivid.jit.vector_loop import LANES, MIN_ENLARGEMENT, VectorLoop, allocate
-from scenivid.machine.lazy import torch
 
 _Formula = TypeVar("_Formula", bound=Callable[..., Any])
 _Field = TypeVar("_Field", bound=Field)
@@ -46,8 +44,7 @@ def pointwise(formula: _Formula) -> _Formula:
             return formula(*with_leaves(arguments, _resize_to_first(values)))
         if len(values) not in traces:
             traces[len(values)] = _Trace(formula, arguments)
-        trace = traces[len(values)]
-        return trace.on_arrays(values) if isinstance(values[0], np.ndarray) else trace.on_tensors(values)
+        return traces[len(values)].run(values)
 
     return cast(_Formula, call)
 
@@ -167,26 +164,18 @@ class _Trace:
         self._tree = formula(*with_leaves(arguments, map(program.argument, count())))
         stacks = [one if isinstance(one, list) else [one] for one in leaves(self._tree)]
         self._channels = [len(terms) for terms in stacks]
-        self._program = program.instructions, [term.number for terms in stacks for term in terms]
-        self._loop = VectorLoop(*self._program)
+        self._loop = VectorLoop(program.instructions, [term.number for terms in stacks for term in terms])
 
-    def on_arrays(self, values: list[Any]) -> Any:
+    def run(self, values: list[Any]) -> Any:
         size = values[0].shape[1:]
         results = [allocate((channels, *size)) for channels in self._channels]
         planes = [plane[None] for result in results for plane in result]
         self._loop([_for_loop(one, size) for one in values], planes)
         return with_leaves(self._tree, results)
 
-    def on_tensors(self, values: list[Any]) -> Any:
-        planes: Any = iter(run_on_tensors(*self._program, _resize_to_first(values)))
-        results = (join(*islice(planes, n)) if n > 1 else next(planes) for n in self._channels)
-        return with_leaves(self._tree, results)
-
 
 def _runs_as_written(first: Any) -> bool:
-    if isinstance(first, np.ndarray):
-        return bool(first.shape[-1] <= LANES)
-    return torch.onnx.is_in_onnx_export()
+    return not isinstance(first, np.ndarray) or first.shape[-1] <= LANES
 
 
 def _for_loop(value: Any, size: tuple[int, ...]) -> Any:

@@ -1,7 +1,6 @@
 """Records the float32 arithmetic of a formula; `imaging.pointwise` is the front end.
 
-A `Recording` lists what is computed from `Term`s. `vector_loop` runs it on arrays, and `tensor_program` on
-tensors.
+A `Recording` lists what is computed from `Term`s. `vector_loop` compiles it.
 """
 
 from __future__ import annotations

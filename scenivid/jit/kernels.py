@@ -3,9 +3,7 @@
 A kernel releases the GIL, and checks no bounds. In it, float literals, constants and arguments are float32,
 which doubles the width of vectors; Numba would make them float64. Kernels may call `helper` functions.
 
-Its arguments are arrays and numbers. `kernel_compiler` turns it into object code, `compiled_cache` keeps
-that, `machine_code` loads it, and `kernel_calls` calls it. Where that isn't supported or fails,
-`kernel_dispatchers` does all four.
+Its arguments are arrays and numbers. Numba is imported at the first call, so `--help` doesn't wait for it.
 """
 
 from __future__ import annotations
@@ -21,25 +19,19 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 import numpy as np
 
-from scenivid.errors import ConfigError, ScenividError
-from scenivid.jit.kernel_calls import NativeFunction, ObjectCode, Signature, kind_of
+from scenivid.errors import ConfigError
+from scenivid.jit.signatures import Signature, kind_of
 from scenivid.machine.compiled_cache import entry_name, file_checksum, kernel_cache
 
 if TYPE_CHECKING:
-    from scenivid.jit.kernel_dispatchers import DispatchedFunction
+    from scenivid.jit.dispatcher import CompiledFunction
 
 _Function = TypeVar("_Function", bound=Callable[..., Any])
 _Values = TypeVar("_Values", bound=Any)
-_COMPILER_FILES = (
-    "kernels.py",
-    "kernel_calls.py",
-    "kernel_compiler.py",
-    "kernel_dispatchers.py",
-    "machine_code.py",
-)
+_COMPILER_FILES = ("kernels.py", "compiler.py", "dispatcher.py")
 """They determine how every kernel is compiled and stored."""
 _NAME_DIGITS = 10
-"""Of the hash in the names of Numba's cache files, whose paths Windows limits."""
+"""Of the hash that makes a kernel's symbol unique. It is also in file names, whose length Windows limits."""
 compile_listeners: list[Callable[[str], None]] = []
 """Each is called with the full name of a kernel before that is compiled into the cache."""
 _LOADING = threading.RLock()
@@ -63,9 +55,9 @@ class _Helper:
     @cached_property
     def compiled(self) -> Any:
         """What Numba calls in this function's place."""
-        from scenivid.jit.kernel_compiler import jit
+        from scenivid.jit.compiler import inline
 
-        return jit(self._translate(), inline=True)
+        return inline(self._translate())
 
     def link(self) -> None:
         """Load the subroutines that this function needs."""
@@ -83,10 +75,9 @@ class _Helper:
 
     def _translate(self) -> FunctionType:
         """The function with float32 constants, and with what Numba calls in place of its helpers."""
-        from scenivid.jit.kernel_compiler import extremum
+        from scenivid.jit.compiler import extremum
 
-        # The portable build has relative file names, which would tie Numba's cache to the current folder.
-        code = self._function.__code__.replace(co_filename=self._function.__globals__["__file__"])
+        code = self._function.__code__
         names = {"min": extremum("<"), "max": extremum(">")}
         names |= {name: _for_numba(value) for name, value in self._globals().items()}
         names["__name__"] = self._function.__module__
@@ -98,50 +89,39 @@ class _Kernel(_Helper):
 
     def __init__(self, function: Callable[..., Any]) -> None:
         super().__init__(function)
-        self._loaded: dict[Signature, NativeFunction | DispatchedFunction] = {}
+        self._loaded: dict[Signature, CompiledFunction] = {}
 
     def __call__(self, *arguments: Any) -> Any:
         kinds = tuple(map(kind_of, arguments))
         return (self._loaded.get(kinds) or self.load(kinds))(*arguments)
 
-    def load(self, signature: Signature) -> NativeFunction | DispatchedFunction:
+    def load(self, signature: Signature) -> CompiledFunction:
         """Load or compile the code for these argument types."""
-        from scenivid.jit import machine_code
-
         with _LOADING:
             if signature not in self._loaded:
+                if problem := compiler_problem():
+                    raise ConfigError(problem)
                 self.link()
-                name = entry_name(machine_code.describe_compiler(), _own_digest(), self.digest, signature)
-                native = self._load_native(name, signature) if machine_code.is_supported() else None
-                self._loaded[signature] = native or self._load_dispatched(name, signature)
+                self._loaded[signature] = self._load_or_compile(signature)
             return self._loaded[signature]
 
-    def _load_native(self, name: str, signature: Signature) -> NativeFunction | None:
+    def _load_or_compile(self, signature: Signature) -> CompiledFunction:
+        from scenivid.jit.dispatcher import CompiledFunction, describe_compiler
+
+        place = self.__module__, self._function.__name__  # Numba names its files so, and imports the module
+        name = entry_name(describe_compiler(), _own_digest(), place, self.digest, signature)
+        function = self._translate()
+        function.__qualname__ += f"_{name[:_NAME_DIGITS]}"
         stored = kernel_cache()
-        try:
+        with contextlib.ExitStack() as stack:
             if (entry := stored.read(name)) is None:
-                with _compiling(name) as is_kept:
-                    if (entry := stored.read(name)) is None:
-                        entry = self._compile(signature, is_kept).to_bytes()
-                        stored.write(name, entry)
-            return NativeFunction(ObjectCode.from_bytes(entry))
-        except ScenividError:
-            raise
-        except Exception as error:  # if the kernel itself is at fault, Numba reports that again
-            _log.debug("%s runs through Numba's dispatcher: %r", self._function.__name__, error)
-            return None
-
-    def _load_dispatched(self, name: str, signature: Signature) -> DispatchedFunction:
-        from scenivid.jit.kernel_dispatchers import DispatchedFunction
-
-        with _compiling(name):
-            return DispatchedFunction(self._translate(), signature, name[:_NAME_DIGITS], self._report)
-
-    def _compile(self, signature: Signature, is_kept: bool) -> ObjectCode:
-        from scenivid.jit.kernel_compiler import compile_function
-
-        self._report(is_kept)
-        return compile_function(self._translate(), signature)
+                is_kept = stack.enter_context(_compiling(name))
+                if (entry := stored.read(name)) is None:
+                    self._report(is_kept)
+            compiled = CompiledFunction(function, signature, entry)
+            if compiled.new_entry is not None:
+                stored.write(name, compiled.new_entry)
+        return compiled
 
     def _report(self, is_kept: bool) -> None:
         _announce(is_kept)
@@ -163,10 +143,10 @@ class _Subroutine(_Helper):
 
     @cached_property
     def compiled(self) -> Any:
-        from scenivid.jit.kernel_compiler import call_by_symbol
+        from scenivid.jit.compiler import call_by_symbol
 
         callee = self._kernel.load(self._signature)
-        return call_by_symbol(self._symbol, self._signature, callee.result, self._kernel.compiled)
+        return call_by_symbol(self._symbol, self._signature, callee.return_type, self._kernel.compiled)
 
     def link(self) -> None:
         from llvmlite import binding
@@ -192,16 +172,11 @@ class _Generated(_Kernel):
             file_checksum(self._function.__code__.co_filename), self._function.__name__, self._parameters
         )
 
-    def _compile(self, signature: Signature, is_kept: bool) -> ObjectCode:
+    def _report(self, is_kept: bool) -> None:
         """This is too quick for a message or for workers."""
-        from scenivid.jit.kernel_compiler import compile_emitted
-
-        kinds = kind_of(np.empty(1, np.uintp)), kind_of(0)
-        assert signature == kinds
-        return compile_emitted(self._function, self._parameters, kinds)
 
     def _translate(self) -> FunctionType:
-        from scenivid.jit.kernel_dispatchers import wrap_emitter
+        from scenivid.jit.compiler import wrap_emitter
 
         return wrap_emitter(self._function, self._parameters)
 
@@ -291,7 +266,7 @@ def exp(power: Any) -> Any:
 class _Lerp4(_Helper):
     @cached_property
     def compiled(self) -> Any:
-        from scenivid.jit.kernel_compiler import vector_lerp4
+        from scenivid.jit.compiler import vector_lerp4
 
         return vector_lerp4()
 
@@ -317,8 +292,6 @@ def _compiling(name: str) -> Iterator[bool]:
     """Wait for any other process that compiles this entry, and yield whether the cache is writable."""
     from scenivid.machine.locks import hold
 
-    if problem := compiler_problem():
-        raise ConfigError(problem)
     with contextlib.ExitStack() as stack:
         if (folder := kernel_cache().find_writable_folder()) is not None:
             with contextlib.suppress(OSError):

@@ -19,8 +19,8 @@ from pathlib import Path
 import numpy as np
 
 from scenivid.aliases import load
-from scenivid.jit.kernel_calls import Kind, kind_of
 from scenivid.jit.kernels import compile_listeners
+from scenivid.jit.signatures import Kind, kind_of
 from scenivid.machine.cores import available_cores
 
 KERNELS = {

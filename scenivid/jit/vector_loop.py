@@ -36,6 +36,8 @@ _FAST_MATH = ("contract", "nsz")
 _MANTISSA_BITS = 23
 _SQRT_HALF_BITS = 0x3F3504F3
 _EXP_SQUARINGS = 4
+_EXP_LIMIT = 32.0
+"""Arguments are clamped to this magnitude, since the series rises again below about −35."""
 
 
 class VectorLoop:
@@ -187,6 +189,7 @@ class _Vectors:
 
     def _exp(self, x: Any) -> Any:
         """The series of a fraction of x, squared repeatedly. The relative error is 1e-5 up to ±6."""
+        x = self.apply("clip", x, -_EXP_LIMIT, _EXP_LIMIT)
         power = self._polynomial(x, [0.5 ** (n * _EXP_SQUARINGS) / math.factorial(n) for n in range(7)])
         for _ in range(_EXP_SQUARINGS):
             power = self.apply("fmul", power, power)

@@ -71,9 +71,10 @@ def model_cache() -> CompiledCache:
 
 
 def kernel_cache() -> CompiledCache:
-    """The cache of kernels: in `$NUMBA_CACHE_DIR` or else the installation, and then in the user's cache."""
-    first = os.environ.get("NUMBA_CACHE_DIR") or Path(__file__).with_name("__pycache__")
-    return CompiledCache((Path(first, "scenivid-kernels"), *_user_folders("kernels")))
+    """The cache of kernels: in `$NUMBA_CACHE_DIR` if that is set, and in the user's cache folder."""
+    chosen = os.environ.get("NUMBA_CACHE_DIR")
+    first = [Path(chosen, "scenivid-kernels")] if chosen else []
+    return CompiledCache((*first, *_user_folders("kernels")))
 
 
 def entry_name(*inputs: object) -> str:

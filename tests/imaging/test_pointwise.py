@@ -1,6 +1,5 @@
 """Formulas that are compiled for arrays, against the same formulas in NumPy and PyTorch."""
 
-import random
 from dataclasses import dataclass
 
 import cv2
@@ -82,28 +81,11 @@ def test_tensors_give_the_same_result(factor):
     assert_same(compiled(Pair(*torch.from_numpy(values)), factor), formula(Pair(*values), factor))
 
 
-@pytest.mark.parametrize("seed", range(60))
-def test_fusing_tensor_operations_keeps_the_value_of_a_random_formula(seed):
-    steps = [
-        lambda a, b, c: a + b,
-        lambda a, b, c: 0.5 - a * 3 - b,
-        lambda a, b, c: a * b,
-        lambda a, b, c: a / (abs(b) + 1),
-        lambda a, b, c: lerp(a, b, clip(c)),
-        lambda a, b, c: minimum(a, maximum(b, c)),
-        lambda a, b, c: where_less(a, 0.123, b, c),
-    ]
-
-    def random_formula(*arguments):
-        rng, values = random.Random(seed), list(arguments)
-        for _ in range(10):
-            values.append(rng.choice(steps)(*rng.choices(values, k=3)))
-        return sum(values)
-
-    a, b = torch.from_numpy(noise(2, 1, 1, 4, 4))
-    numbers = 0.0, 1.5
-    expected = random_formula(a, b, *(torch.full_like(a, one) for one in numbers))
-    torch.testing.assert_close(pointwise(random_formula)(a, b, *numbers), expected, rtol=1e-4, atol=1e-4)
+def test_the_exponential_never_decreases():
+    powers = np.linspace(-100, 100, 401, dtype=np.float32)[None, None]
+    found = pointwise(lambda x: exp(x))(powers)
+    assert (np.diff(found) >= 0).all()
+    assert found[powers == -60] < 1e-12
 
 
 def test_formulas_that_differ_in_a_constant_have_different_kernels():

@@ -3,19 +3,20 @@
 import os
 import subprocess
 import sys
+import tempfile
 import tracemalloc
 
+import numba
 import numpy as np
 import pytest
 
 from scenivid.errors import ConfigError
-from scenivid.jit import kernels, machine_code
+from scenivid.jit import dispatcher, kernels
 from scenivid.jit.kernels import exp, kernel, lerp4, pixelwise, subroutine
 from scenivid.machine import atomic, locks
 
-object_code = pytest.mark.skipif(not machine_code.is_supported(), reason="Numba's own cache is used")
 PROGRAM = """
-import logging, sys, numpy as np
+import logging, numpy as np
 from constants import GAIN
 from scenivid.jit.kernels import compile_listeners, kernel, subroutine
 
@@ -30,7 +31,6 @@ def scale(values):
 compile_listeners.append(logging.info)
 logging.basicConfig(level=logging.INFO)
 print(scale(np.ones(1, np.float32)))
-logging.info("compiler: %s", "numba" in sys.modules)
 """
 
 
@@ -123,10 +123,10 @@ def test_the_vector_interpolation_equals_its_python_version():
 def start(tmp_path):
     """Start a program with one kernel, whose constant is in another file."""
 
-    def start(gain, prelude=""):
+    (tmp_path / "program.py").write_text(PROGRAM)
+
+    def start(gain):
         (tmp_path / "constants.py").write_text(f"GAIN = {gain}")
-        if prelude or not (tmp_path / "program.py").exists():
-            (tmp_path / "program.py").write_text(prelude + PROGRAM)
         environment = os.environ | {"NUMBA_CACHE_DIR": str(tmp_path), "SCENIVID_HOME": str(tmp_path)}
         pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "text": True}
         return subprocess.Popen([sys.executable, "-B", tmp_path / "program.py"], env=environment, **pipes)
@@ -134,37 +134,24 @@ def start(tmp_path):
     return start
 
 
-@object_code
 def test_one_worker_compiles_and_says_so_and_a_changed_constant_is_noticed(start, tmp_path):
     outputs = [process.communicate() for process in [start(2.0), start(2.0)]]
     assert [out for out, _ in outputs] == ["2.0\n"] * 2
     compiled = [line for _, messages in outputs for line in messages.splitlines() if "__main__." in line]
     assert sorted(compiled) == ["INFO:root:__main__.first", "INFO:root:__main__.scale"]
     assert any("Compiling" in messages for _, messages in outputs)
-    assert start(2.0).communicate() == ("2.0\n", "INFO:root:compiler: False\n")
-    (first,) = (file for file in tmp_path.glob("*-kernels/*") if b"first" in file.read_bytes())
+    assert start(2.0).communicate() == ("2.0\n", "")
+    (first,) = (file for file in tmp_path.glob("*-kernels/*") if b"first_" in file.read_bytes())
     first.write_bytes(first.read_bytes()[:-100] + bytes(100))
     out, messages = start(2.0).communicate()  # a cached kernel finds a recompiled subroutine
     assert out == "2.0\n" and "__main__.first" in messages and "__main__.scale" not in messages
     assert start(3.0).communicate()[0] == "3.0\n"
 
 
-def test_an_untested_numba_uses_its_own_cache_even_if_that_is_damaged(start, tmp_path):
-    untested = "from scenivid.jit import machine_code\nmachine_code._TESTED_NUMBA = ()"
-    assert start(2.0, untested).communicate()[0] == "2.0\n"
-    assert start(2.0).communicate() == ("2.0\n", "INFO:root:compiler: True\n")
-    files = list(tmp_path.rglob("*.nbc"))
-    assert len(files) == 2
-    for file in files:
-        file.write_bytes(file.read_bytes()[:100])
-    assert start(2.0).communicate()[0] == "2.0\n"
-    assert start(3.0).communicate()[0] == "3.0\n"
-
-
 @pytest.fixture
 def compiled(tmp_path, monkeypatch, own_home):
     """Begin with an empty cache, and list whether each kernel that is compiled can be kept."""
-    monkeypatch.setenv("NUMBA_CACHE_DIR", str(tmp_path / "installation"))
+    monkeypatch.setenv("NUMBA_CACHE_DIR", str(tmp_path / "chosen"))
     monkeypatch.setattr(kernels, "_announce", (compiled := []).append)
     return compiled
 
@@ -173,15 +160,13 @@ def load_and_call():
     assert kernel(_tenth.__wrapped__)(10.0) == 1
 
 
-@object_code
 def test_the_users_cache_replaces_a_folder_that_is_not_writable(compiled, tmp_path):
-    (tmp_path / "installation").touch()
+    (tmp_path / "chosen").touch()
     load_and_call()
     load_and_call()
     assert compiled == [True] and list(tmp_path.glob("home/compiled/kernels/*"))
 
 
-@object_code
 def test_kernels_run_where_no_folder_is_writable(start, tmp_path):
     for name in "scenivid-kernels", "compiled":
         (tmp_path / name).touch()
@@ -189,8 +174,7 @@ def test_kernels_run_where_no_folder_is_writable(start, tmp_path):
     assert out == "2.0\n" and "NUMBA_CACHE_DIR" in messages
 
 
-@object_code
-def test_a_read_only_installation_uses_the_kernels_that_it_has(compiled, monkeypatch):
+def test_a_read_only_cache_is_still_read(compiled, monkeypatch):
     def refuse(*arguments, **keywords):
         raise PermissionError
 
@@ -201,30 +185,49 @@ def test_a_read_only_installation_uses_the_kernels_that_it_has(compiled, monkeyp
     assert compiled == [True]
 
 
-@object_code
 def test_a_change_to_the_compiler_its_options_or_the_processor_invalidates_the_cache(compiled, monkeypatch):
     load_and_call()
     monkeypatch.setattr(kernels, "_own_digest", lambda: [0])
     load_and_call()
     monkeypatch.setenv("NUMBA_OPT", "3")
     load_and_call()
-    triple, _, features = machine_code._describe_host()
-    monkeypatch.setattr(machine_code, "_describe_host", lambda: (triple, "generic", features))
+    triple, _, features = dispatcher._describe_host()
+    monkeypatch.setattr(dispatcher, "_describe_host", lambda: (triple, "generic", features))
     load_and_call()
     assert len(compiled) == 4
 
 
-@pytest.mark.parametrize(
-    "broken", ["kernel_compiler.c_parameters", "machine_code.load_object", "machine_code.is_supported"]
-)
-def test_numbas_dispatcher_takes_over_from_object_code(compiled, monkeypatch, broken):
+@pytest.mark.parametrize("place", [0.0, 0.2, 0.5, 0.99])
+def test_an_entry_with_one_wrong_bit_is_compiled_again(compiled, tmp_path, place):
+    load_and_call()
+    (entry,) = tmp_path.glob("chosen/*/*")
+    content = bytearray(entry.read_bytes())
+    content[int(place * len(content))] ^= 1
+    entry.write_bytes(content)
+    load_and_call()
+    load_and_call()
+    assert compiled == [True, True]
+
+
+def test_a_kernel_is_loaded_from_the_users_cache_and_leaves_no_other_files(compiled, tmp_path, monkeypatch):
+    monkeypatch.delenv("NUMBA_CACHE_DIR")
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
+    first, second = (kernel(_tenth.__wrapped__).load("f4,") for _ in range(2))
+    assert first.new_entry and second.new_entry is None
+    assert [path.name for path in tmp_path.iterdir()] == ["home"]
+    assert len(list(tmp_path.glob("home/compiled/kernels/*"))) == 1
+    assert not numba.config.CACHE_LOCATOR_CLASSES
+
+
+def test_kernels_run_without_a_temporary_folder(compiled, tmp_path, monkeypatch):
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "missing"))
+    load_and_call()
+
+
+def test_a_generated_kernel_runs_what_is_emitted():
     def emit(ir, cgutils, builder, data, number):
         builder.store(number, data)
 
-    monkeypatch.setattr(f"scenivid.jit.{broken}", lambda _=None: [])
-    tail = kernel(_call_tail.__wrapped__)
-    np.testing.assert_array_equal(tail(np.arange(3, dtype=np.float32), 1), [1, 2])
-    assert [type(one).__name__ for one in tail._loaded.values()] == ["DispatchedFunction"]
     kernels.generated_kernel(emit)(table := np.zeros(1, np.uintp), 7)
     assert table == 7
 

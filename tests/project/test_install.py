@@ -44,13 +44,6 @@ def _succeed(words: list[str], folder: Path = ROOT) -> str:
     return done.stdout
 
 
-def _reuse_kernels(packages: Path) -> None:
-    """Copy the compiled kernels, which saves a minute."""
-    if (kernels := ROOT / "scenivid/machine/__pycache__/scenivid-kernels").is_dir():
-        unfinished = shutil.ignore_patterns("*.*")  # other tests may be compiling
-        shutil.copytree(kernels, packages / kernels.relative_to(ROOT), ignore=unfinished, dirs_exist_ok=True)
-
-
 def _needed(requirements: list[str]) -> set[str]:
     """Names of installed distributions: those required, and all that they require in turn; no extras."""
     found: set[str] = set()
@@ -104,7 +97,6 @@ def test_the_base_alone_stylizes_a_clip(wheel: Path, tmp_path: Path) -> None:
     (packages / "linked.pth").write_text(str(tmp_path / "linked"))
     python = str(home / "bin" / "python")
     _succeed([sys.executable, "-m", "pip", "--python", python, "install", "--quiet", "--no-deps", str(wheel)])
-    _reuse_kernels(packages)
 
     names = ["open_clip", "timm", "onnx", "pytest"]  # here, but not in the base
     code = f"import importlib.util as u; print([n for n in {names} if u.find_spec(n)])"
@@ -115,3 +107,7 @@ def test_the_base_alone_stylizes_a_clip(wheel: Path, tmp_path: Path) -> None:
     said = _succeed([command, *words], tmp_path)
     assert json.loads(said.splitlines()[-1])["frames"] == 5 and (tmp_path / "out.mp4").stat().st_size > 1000
     assert "extra train" in _succeed([command, "doctor"], tmp_path)
+
+    # Any file left here would make the folder a namespace package, which hides an editable installation.
+    _succeed([sys.executable, "-m", "pip", "--python", python, "uninstall", "--quiet", "--yes", "scenivid"])
+    assert not (packages / "scenivid").exists()

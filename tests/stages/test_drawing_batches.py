@@ -27,15 +27,21 @@ class Operations(TorchDispatchMode):
         return function(*args, **kwargs or {})
 
 
-@pytest.mark.parametrize("layers", ["off", "on"])
-def test_flats_and_lines_take_at_most_250_operations_a_frame(layers):
-    settings = StylizeSettings(style="ink", layers=layers, batch=BATCH, paint=64, engine="torch")
+def count_operations(layers, batch):
+    """The operations of the drawing for the second batch, which has a history."""
+    settings = StylizeSettings(style="ink", layers=layers, batch=batch, paint=64, engine="torch")
     chain = build(Request(settings, SIZE, "cpu", tensors=True))
-    clip = Clip(to_pixels(pan(2 * BATCH, *SIZE, 2)), tuple(Fraction(n, 25) for n in range(2 * BATCH)))
-    per_frame = {}
-    for part in chain.parts([clip]):  # the second batch counts, which has a history
+    clip = Clip(to_pixels(pan(2 * batch, *SIZE, 2)), tuple(Fraction(n, 25) for n in range(2 * batch)))
+    counts = {}
+    for part in chain.parts([clip]):
         for stage in chain.stages:
             with Operations() as operations:
                 part = stage(part)
-            per_frame[stage.name] = operations.counts.total() / BATCH
-    assert 0 < per_frame["surfaces"] + per_frame["flatten"] + per_frame["fill"] <= 250
+            counts[stage.name] = operations.counts.total()
+    return counts["surfaces"] + counts["flatten"] + counts["fill"]
+
+
+@pytest.mark.parametrize("layers", ["off", "on"])
+def test_flats_and_lines_are_drawn_for_a_whole_batch_at_once(layers):
+    """Only the history is blended frame by frame, so eight frames take far less than eight times as many."""
+    assert 0 < count_operations(layers, BATCH) < 2 * count_operations(layers, 1)

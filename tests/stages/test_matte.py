@@ -7,13 +7,13 @@ import cv2
 import numpy as np
 import pytest
 
-from scenivid.effects.canvas import Canvas
 from scenivid.effects.masks.only import Only
 from scenivid.effects.scene import Scene
 from scenivid.engine import StylizeSettings
 from scenivid.engine.build import Request, build
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.engine.stream import FrameStylizer
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception import people_parser as parts

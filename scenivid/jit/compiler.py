@@ -1,9 +1,8 @@
-"""Compiles kernels to object code. It imports Numba, so it is itself imported only if one isn't cached."""
+"""Numba's options, and the intrinsics that it calls in place of subroutines and some helpers."""
 
 # mypy: allow-untyped-calls
 from __future__ import annotations
 
-import ctypes
 from collections.abc import Callable, Sequence
 from functools import cache
 from types import FunctionType
@@ -11,15 +10,12 @@ from typing import Any
 
 import numba
 import numpy as np
-from llvmlite import binding, ir
+from llvmlite import ir
 from numba import types
 from numba.core import cgutils, sigutils
-from numba.core.compiler_lock import global_compiler_lock
 from numba.extending import intrinsic
-from numba.np import numpy_support
 
-from scenivid.jit.kernel_calls import Kind, ObjectCode, Signature, c_parameters, c_type
-from scenivid.jit.machine_code import compile_ir
+from scenivid.jit.signatures import Kind, Signature
 
 OPTIONS: dict[str, Any] = {
     "error_model": "numpy",  # a check for division by zero would prevent vectorization
@@ -29,53 +25,27 @@ OPTIONS: dict[str, Any] = {
 }
 
 
-def jit(function: FunctionType, inline: bool) -> Any:
-    """Return Numba's dispatcher for a function, which Python can't call."""
+def inline(function: FunctionType) -> Any:
+    """What Numba calls in place of a helper. Python can't call it."""
     options: dict[str, Any] = OPTIONS | {"no_cpython_wrapper": True}
-    return numba.njit(function, forceinline=inline, **options)
+    return numba.njit(function, forceinline=True, **options)
 
 
-def compile_function(function: FunctionType, signature: Signature) -> ObjectCode:
-    """Compile a function for these types of arguments."""
-    parameters = parameter_types(signature)
-    dispatcher = jit(function, inline=False)
-    with global_compiler_lock:
-        dispatcher.compile(parameters)
-        compiled = dispatcher.overloads[parameters]
-        assert not compiled.library.has_dynamic_globals, "cached code can't refer to a large global array"
-        _, _, (content, bitcode) = compiled.library.serialize_using_object_code()
-    module = binding.parse_bitcode(bitcode)
-    declared = [one.name for one in (*module.functions, *module.global_variables) if one.is_declaration]
-    code = ObjectCode(
-        content,
-        compiled.fndesc.llvm_func_name,
-        imports=tuple(name for name in declared if not name.startswith("llvm.")),
-        parameters=tuple(map(to_kind, parameters)),
-        result=to_kind(compiled.signature.return_type),
-    )
-    _check_convention(compiled, code)
-    return code
+def wrap_emitter(emit: Callable[..., None], parameters: Sequence[object]) -> FunctionType:
+    """Return a function that Numba compiles to a `kernels.generated_kernel`."""
+
+    def generate(context: Any, builder: Any, signature: Any, values: Any) -> Any:
+        data = context.make_array(signature.args[0])(context, builder, values[0]).data
+        emit(ir, cgutils, builder, data, values[1], *parameters)
+        return context.get_dummy_value()
+
+    body = intrinsic(lambda context, array, number: (numba.void(array, number), generate))
+    return FunctionType(_generated.__code__, {"__name__": __name__, "_body": body})
 
 
-def compile_emitted(
-    emit: Callable[..., None], parameters: Sequence[object], kinds: Sequence[Kind]
-) -> ObjectCode:
-    """Compile a `kernels.generated_kernel`. LLVM alone does that several times as fast as Numba."""
-    word = ir.IntType(8 * ctypes.sizeof(ctypes.c_void_p))
-    status = ir.IntType(32)
-    module = ir.Module()
-    function = ir.Function(module, ir.FunctionType(status, [word] * len(c_parameters(kinds))), "generated")
-    builder = ir.IRBuilder(function.append_basic_block())
-    *_, data, _length, _stride, number = function.args
-    emit(ir, cgutils, builder, builder.inttoptr(data, word.as_pointer()), number, *parameters)
-    builder.ret(status(0))
-    return ObjectCode(compile_ir(str(module)), function.name, (), tuple(kinds), ("none",))
-
-
-def call_by_symbol(symbol: str, signature: str, returns: Kind, inlined: Any) -> Any:
+def call_by_symbol(symbol: str, signature: str, result: Any, inlined: Any) -> Any:
     """What Numba calls in place of a subroutine: its code, or `inlined` for other types of arguments."""
     parameters = parameter_types(signature)
-    result = _to_numba(returns)
 
     def generate(context: Any, builder: Any, call: Any, values: Any) -> Any:
         convention = context.call_conv
@@ -162,33 +132,18 @@ def parameter_types(signature: Signature) -> Any:
     return tuple(map(_to_numba, signature))
 
 
-def to_kind(numba_type: Any) -> Kind:
-    """Convert one of Numba's types."""
-    if isinstance(numba_type, types.Array):
-        dtype = numpy_support.as_dtype(numba_type.dtype).str
-        return "array", dtype, numba_type.ndim, numba_type.layout, numba_type.mutable
-    if isinstance(numba_type, types.Tuple | types.UniTuple):
-        return "tuple", *map(to_kind, numba_type.types)
-    return ("none",) if numba_type == types.none else ("number", numpy_support.as_dtype(numba_type).str)
-
-
-def _check_convention(compiled: Any, code: ObjectCode) -> None:
-    """Refuse a version of Numba that passes values in another way than `kernel_calls` does."""
-    context = compiled.target_context
-    signature = compiled.signature
-    parameters = context.call_conv.get_function_type(signature.return_type, signature.args).args
-    theirs = [context.call_conv.get_return_type(signature.return_type).pointee, *parameters]
-    ours = [c_type(code.result), *c_parameters(code.parameters)]
-    if list(map(context.get_abi_sizeof, theirs)) != list(map(ctypes.sizeof, ours)):
-        raise NotImplementedError(f"Numba {numba.__version__} has another calling convention")
-
-
 def _to_numba(kind: Kind) -> Any:
-    match kind:
-        case "array", dtype, dimensions, layout, is_writable:
-            return types.Array(_to_numba(("number", dtype)), dimensions, layout, readonly=not is_writable)
-        case "number", dtype:
-            return numpy_support.from_dtype(np.dtype(dtype))
-        case "tuple", *items:
-            return types.BaseTuple.from_types([_to_numba(item) for item in items])
-    return types.none
+    category, dtype, *details = kind
+    number = numba.from_dtype(np.dtype(dtype))
+    if category == "number":
+        return number
+    dimensions, layout, is_writable = details
+    return types.Array(number, dimensions, layout, readonly=not is_writable)
+
+
+_body: Callable[..., None]
+"""Each generated kernel has its own."""
+
+
+def _generated(array: Any, number: int) -> None:
+    _body(array, number)  # noqa: F821
