@@ -34,6 +34,8 @@ _DRAFT_SIDE = 360
 """Largest shorter side at which a draft runs the model, in pixels."""
 _LAYERED_SIDES = {"draft": _DRAFT_SIDE, "standard": REFERENCE_SIDE, "best": 1080}
 """The shorter side at which a drawing with layers runs the model, by `--quality`."""
+_FACE_EXPONENT = 3
+"""The faces of a drawing with layers have the style's strength to this power, so they weaken first."""
 _REUSE = {"standard": (2.1 / 255, Effort.BRISK), "draft": (4.0 / 255, Effort.ROUGH)}
 """The tolerance and the effort of `ReusePlan`; `eval/quality_levels.py` measures their effect."""
 _NOT_SHARPENED = 1.3
@@ -183,25 +185,13 @@ def make_plan(
     reuse = None if obstacle else plan_reuse(settings, context, size, small)
     reasons["reuse"] = f"off, as {obstacle}" if obstacle else f"on, for --quality {settings.quality}"
 
-    effects = settings.effects
+    ink, effects = _scale_with_strength(settings, model)
     effort = Effort.FINE if effects.textures else Effort.BRISK
     if reuse and effects.textures:
         reuse = replace(reuse, effort=effort)
-    drawing = None
-    ink = settings.ink if settings.ink is not None else model.ink or 0.0
-    if model.card.flats:
-        line_width = settings.line_width
-        if settings.layers == "on":  # outlines and faces dominate a cel, so its strength must show in them
-            line_width *= sqrt(model.strength)
-            ink *= sqrt(model.strength)
-            effects = replace(
-                effects, glow=effects.glow * model.strength, faces=effects.faces * model.strength**3
-            )
-        effects = replace(effects, line_width=line_width)
-        options = DrawingOptions(model.card.flats * model.strength, line_width, scale_for(small))
-        # Interpolation warps the strokes together with the colours.
-        drawing = DrawingPlan(options, settings.layers == "on", small if interval > 1 else size)
-    elif settings.line_width != 1 or settings.layers == "on":
+    # Interpolation warps the strokes together with the colours.
+    drawing = _plan_drawing(settings, model, effects.line_width, small, small if interval > 1 else size)
+    if drawing is None and (settings.line_width != 1 or settings.layers == "on"):
         notes += (_NO_DRAWING,)
     matte = effects.only is not None or bool(drawing and drawing.layered)
     follows_motion = effects.follow_motion or matte
@@ -299,6 +289,35 @@ def plan_reuse(
         return None
     tolerance, effort = _REUSE[settings.quality]
     return ReusePlan(TileGrid(small, context), tolerance * (_NOT_SHARPENED if small == size else 1), effort)
+
+
+def _scale_with_strength(settings: StylizeSettings, model: ModelFacts) -> tuple[float, Effects]:
+    """The darkness of the outlines, and the effects, which include the width of a drawing's lines."""
+    ink = settings.ink if settings.ink is not None else model.ink or 0.0
+    effects = settings.effects
+    if not model.card.flats:
+        return ink, effects
+    # Outlines and faces dominate a cel, so its strength must show in them.
+    strength = model.strength if settings.layers == "on" else 1.0
+    return ink * sqrt(strength), replace(
+        effects,
+        line_width=settings.line_width * sqrt(strength),
+        glow=effects.glow * strength,
+        faces=effects.faces * strength**_FACE_EXPONENT,
+    )
+
+
+def _plan_drawing(
+    settings: StylizeSettings,
+    model: ModelFacts,
+    line_width: float,
+    small: tuple[int, int],
+    stroke_size: tuple[int, int],
+) -> DrawingPlan | None:
+    if not model.card.flats:
+        return None
+    options = DrawingOptions(model.card.flats * model.strength, line_width, scale_for(small))
+    return DrawingPlan(options, settings.layers == "on", stroke_size)
 
 
 def _reuse_obstacle(settings: StylizeSettings, context: int | None, small: tuple[int, int]) -> str | None:

@@ -22,6 +22,9 @@ RECURRENT = ModelFacts("model", CARD, paint_size=540, strength=0.8)
 GAPS = ModelFacts("prestylized", CARD, paint_size=480, has_gaps=True)
 KEYFRAMES = ModelFacts("keyframes", CARD, paint_size=540, stateless=True)
 IDENTITY = ModelFacts("identity", CARD)
+DRAWN = ModelFacts("model", replace(CARD, flats=1.0), paint_size=540, stateless=True, ink=0.5)
+WEAK = replace(DRAWN, strength=0.25)
+CELS = {"layers": "on", "faces": "anime", "glow": 0.5}
 CPU, GPU = DeviceFacts("cpu", 8), DeviceFacts("cuda:0", 8)
 TINY, LIVE = SourceFacts((144, 256)), replace(HD, live=True)
 
@@ -64,6 +67,16 @@ TABLE = [
     ({"paint": 200}, HD, IDENTITY, CPU, dict(small=(1080, 1920), consistency=0.0, flow="none")),
     ({"twos": True}, HD, None, CPU, dict(small=(1080, 1920), yuv=True, motion=None, notes=1)),
     ({}, HD, None, GPU, dict(tensors=False, yuv=False, batch=1)),
+    ({}, HD, DRAWN, CPU, dict(small=(540, 960), layered=False, matte=False, strokes=(1080, 1920), flats=1)),
+    (CELS, HD, DRAWN, CPU, dict(small=(720, 1280), layered=True, matte=True, faces=1, glow=0.5, ink=0.5)),
+    (CELS | {"quality": "best"}, HD, DRAWN, CPU, dict(small=(1080, 1920))),
+    (CELS | {"quality": "draft"}, HD, DRAWN, CPU, dict(small=(360, 640), interval=4, strokes=(360, 640))),
+    (CELS | {"line_width": 2}, HD, DRAWN, CPU, dict(lines=2, face_lines=2, notes=0)),
+    (CELS | {"strength": 0.25}, HD, WEAK, CPU,
+     dict(flats=0.25, lines=0.5, face_lines=0.5, ink=0.25, glow=0.125, faces=1 / 64, blend=1)),
+    (CELS | {"strength": 0.25, "layers": "off"}, HD, WEAK, CPU,
+     dict(flats=0.25, lines=1, face_lines=1, ink=0.5, glow=0.5, faces=1)),
+    (CELS | {"line_width": 2}, HD, TILED, CPU, dict(drawing=None, matte=False, face_lines=1, notes=1)),
 ]
 # fmt: on
 
@@ -77,6 +90,13 @@ def _summary(plan: Plan) -> dict[str, Any]:
         "twos": plan.motion and plan.motion.twos,
         "workers": (plan.reuse_threads if plan.reuse else plan.threads).painters,
         "notes": len(plan.notes),
+        "layered": plan.drawing and plan.drawing.layered,
+        "strokes": plan.drawing and plan.drawing.stroke_size,
+        "flats": plan.drawing and plan.drawing.options.amount,
+        "lines": plan.drawing and plan.drawing.options.line_width,
+        "face_lines": plan.effects.line_width,
+        "faces": plan.effects.faces,
+        "glow": plan.effects.glow,
     }
 
 
