@@ -22,6 +22,7 @@ LEVEL = {
     "weights": 2,
     "motion": 3,
     "perception": 3,
+    "options": 4,
     "styles": 4,
     "effects": 4,
     "stages": 5,

@@ -9,8 +9,29 @@ import numpy as np
 import torch
 from torch import Tensor
 
-CONSISTENCY = ("FLOAT", {"default": 0.7, "min": 0.0, "max": 1.0, "step": 0.05,
-                         "tooltip": "Amount of deflickering: 0 is off, 1 is the most stable"})  # fmt: skip
+from scenivid.options import OPTIONS, SettingsFields
+
+STYLE_DEFAULT = "style default"
+UNSET = -1.0
+"""The value of a slider that selects the style's default."""
+
+
+def widget(name: str) -> tuple[Any, dict[str, Any]]:
+    """ComfyUI's declaration of an input for one of scenivid's options that is a number or a choice."""
+    option, default = OPTIONS[name], getattr(SettingsFields, name)
+    tooltip = option.help.removesuffix(" [default: from the style]")
+    if not option.is_numeric:
+        return [STYLE_DEFAULT, *option.choices], {"tooltip": tooltip}
+    limits = {"default": default, "min": option.minimum, "max": option.maximum}
+    if default is None:
+        limits |= {"default": UNSET, "min": UNSET}
+        tooltip += " Below 0, the style's own."
+    if option.kind == "integer":
+        return "INT", limits | {"tooltip": tooltip}
+    return "FLOAT", limits | {"step": 0.05, "tooltip": tooltip}
+
+
+CONSISTENCY = widget("consistency")
 DEVICE = (["auto", "cpu", "cuda"],)
 """Inputs that several nodes have."""
 

@@ -10,32 +10,33 @@ from torch import Tensor
 
 import scenivid
 from scenivid.effects.settings import SKIES
+from scenivid.options import LIVE, OPTIONS, STYLE_FILES, options_used_in
 
-from .host import CONSISTENCY, DEVICE, arrays, batch_of
+from .host import CONSISTENCY, DEVICE, STYLE_DEFAULT, UNSET, arrays, batch_of, widget
 from .painted import ScenividChooseFrames, ScenividPaintLike, ScenividSteadyPainted
 
-_UNSET = -1.0
-"""A negative slider value selects the style's default."""
 _OPTIONS = {
-    "strength": ("FLOAT", {"default": 1.0, "min": 0.0, "max": 1.0, "step": 0.05}),
-    "ink": ("FLOAT", {"default": _UNSET, "min": _UNSET, "max": 1.0, "step": 0.05,
-                      "tooltip": "Darkness of lines; below 0 the style's own"}),
+    "strength": widget("strength"),
+    "ink": widget("ink"),
     "paint": ("INT", {"default": 0, "min": 0, "max": 4096, "step": 8,
                       "tooltip": "Inference size, as the shorter side; 0 is the style's default"}),
     "device": DEVICE,
 }  # fmt: skip
-_DEFAULT = "style default"
-_EFFECTS = {
-    "sky": ([_DEFAULT, *SKIES], {"tooltip": "Replace the sky; auto follows the time of day"}),
-    "glow": ("FLOAT", {"default": _UNSET, "min": _UNSET, "max": 1.0, "step": 0.05,
-                       "tooltip": "Bloom and diffusion; below 0 the style's own"}),
-    "faces": ([_DEFAULT, "keep", "anime"], {"tooltip": "Draw anime faces; downloads face models"}),
-    "face_strength": ("FLOAT", {"default": 1.0, "min": 0.0, "max": 1.0, "step": 0.05}),
-    "only": (["everything", "people", "subjects", "background"], {"tooltip": "The rest stays as filmed"}),
+_FIRST_EFFECTS = {
+    "sky": ([STYLE_DEFAULT, *SKIES], {"tooltip": "Replace the sky; auto follows the time of day"}),
+    "glow": widget("glow"),
+    "faces": widget("faces"),
+    "face_strength": widget("face_strength"),
+    "only": (["everything", *OPTIONS["only"].choices], {"tooltip": "The rest stays as filmed"}),
     "mask": ("MASK", {"tooltip": "One mask, or one for each image: 1 is stylized, 0 stays as filmed"}),
-    "line_width": ("FLOAT", {"default": 1.0, "min": 0.25, "max": 3.0, "step": 0.05,
-                             "tooltip": "Factor on the width of the lines of ink and anime"}),
-}  # fmt: skip
+    "line_width": widget("line_width"),
+}
+"""A saved workflow stores its values by position, so these keep their order."""
+_EFFECTS = _FIRST_EFFECTS | {
+    name: widget(name)
+    for name in options_used_in(STYLE_FILES | LIVE)
+    if name not in (*_OPTIONS, *_FIRST_EFFECTS, "consistency") and OPTIONS[name].kind != "file"
+}
 """Optional inputs, so that saved workflows without them still load."""
 
 
@@ -67,7 +68,7 @@ class ScenividStylizeFrames:
         style: str,
         consistency: float,
         strength: float = 1.0,
-        ink: float = _UNSET,
+        ink: float = UNSET,
         paint: int = 0,
         device: str = "auto",
         mask: Tensor | None = None,
@@ -105,7 +106,7 @@ class ScenividStylizePictures:
         images: Tensor,
         style: str,
         strength: float = 1.0,
-        ink: float = _UNSET,
+        ink: float = UNSET,
         paint: int = 0,
         device: str = "auto",
         mask: Tensor | None = None,
@@ -151,13 +152,15 @@ def _settings(
         **{
             name: value
             for name, value in options.items()
-            if not _is_unset(value) and value != getattr(defaults, name)
+            if not _is_unset(name, value) and value != getattr(defaults, name)
         },
     )
 
 
-def _is_unset(value: str | float) -> bool:
-    return value in (_DEFAULT, "everything") if isinstance(value, str) else value < 0
+def _is_unset(name: str, value: str | float) -> bool:
+    if isinstance(value, str):
+        return value in (STYLE_DEFAULT, "everything")
+    return value < 0 <= OPTIONS[name].minimum
 
 
 def _stylize(

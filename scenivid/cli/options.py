@@ -1,4 +1,4 @@
-"""Options that several commands share, and their help headings. Most are generated from `engine.settings`."""
+"""Options that several commands share, and their help headings. Most are generated from `options`."""
 
 from __future__ import annotations
 
@@ -13,8 +13,9 @@ from scenivid.cli import terminal
 from scenivid.cli.command import spellings
 from scenivid.cli.parameters import CountOrWord, FiniteRange, FrameRate, FrameSize, NonEmptyPath, Seconds
 from scenivid.engine.resolved_style import STYLE_OPTIONS
-from scenivid.engine.settings import OPTIONS, Option, StylizeSettings
+from scenivid.engine.settings import StylizeSettings
 from scenivid.machine.filenames import resolve_unicode_form
+from scenivid.options import LIVE, OPTIONS, Option, options_used_in
 
 Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 
@@ -30,7 +31,7 @@ _EXTRA_OPTIONS = {
     "Damaged files": "",
     "ONNX models": "onnx-layout onnx-range onnx-output-range onnx-channels onnx-tensorrt",
 }
-"""The headings in order, each with its options that aren't declared in `engine.settings`."""
+"""The headings in order, each with its options that aren't declared in `scenivid.options`."""
 _FLAGS = {name: spellings(name)[0].removeprefix("--") for name in OPTIONS}
 VIDEO_HEADINGS = {
     heading: " ".join([*(_FLAGS[name] for name in OPTIONS if OPTIONS[name].heading == heading), extra])
@@ -48,6 +49,12 @@ def progress_options(function: Callable[..., Any]) -> Callable[..., Any]:
 def stylize_options(function: Callable[..., Any]) -> Callable[..., Any]:
     """Add all options that `stylize` and `batch` share."""
     return _add_shared(function, _STYLIZE)
+
+
+def live_options(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Add those of the `stylize_options` that apply to `live`."""
+    names = [*(_FLAGS[name] for name in options_used_in(LIVE)), _EXTRA_OPTIONS["ONNX models"]]
+    return shared_options(" ".join(names))(function)
 
 
 def shared_options(names: str) -> Decorator:

@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.effects.textures.parameters import TEXTURES, Textures
 from scenivid.errors import ConfigError
+from scenivid.options import STYLE_FILES, options_used_in
 from scenivid.styles.style_file import OPTION_KEYS, StyleFile, check_keys
 
 if TYPE_CHECKING:
     from scenivid.styles.colour_grade import ColourGrade
 
-STYLE_OPTIONS = tuple(key.replace("-", "_") for key in OPTION_KEYS)
+STYLE_OPTIONS = options_used_in(STYLE_FILES)
 """The fields of `StylizeSettings` that a style file can set."""
 
 

@@ -9,8 +9,9 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.engine.settings import OPTIONS, Option, StylizeSettings
+from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
+from scenivid.options import OPTIONS, Option
 from scenivid.pixels import Pixels
 from scenivid.styles.zoo import entries
 

@@ -25,12 +25,9 @@ from scenivid.errors import ConfigError
 from scenivid.machine.filenames import resolve_unicode_form
 from scenivid.machine.paths import misnamed_config
 from scenivid.machine.toml import format_toml, read_toml
+from scenivid.options import STYLE_FILES, options_used_in
 
-OPTION_KEYS = (
-    "strength", "ink", "consistency", "paint", "guard", "twos", "like", "style-image", "sky", "glow", "faces",
-    "face-strength", "only", "sky-seed", "sky-drift", "sky-detect", "line-width", "layers", "exposure",
-    "saturation",
-)  # fmt: skip
+OPTION_KEYS = tuple(name.replace("_", "-") for name in options_used_in(STYLE_FILES))
 """The command-line options that describe a style, rather than a source, an output or a machine."""
 KEYS = ("description", "base", *OPTION_KEYS, "lut", "grade", "textures")
 SKIES = ("keep", "auto", "day", "dusk", "night")

@@ -16,8 +16,9 @@ from typing import TYPE_CHECKING, Any
 from scenivid.effects.settings import SKIES
 from scenivid.engine import resolved_style
 from scenivid.engine.face_point import check_face_points
-from scenivid.engine.settings import OPTIONS, StylizeSettings, check_options, with_field_names
+from scenivid.engine.settings import StylizeSettings, check_options, with_field_names
 from scenivid.errors import ConfigError
+from scenivid.options import OPTIONS
 from scenivid.styles.paths import installed_files
 from scenivid.styles.zoo import entries
 from scenivid.ui.storage import UPLOAD

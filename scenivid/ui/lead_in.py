@@ -11,6 +11,7 @@ from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, replace
 from fractions import Fraction
 from math import ceil, floor
+from typing import Any
 
 from scenivid.engine.build import Request, plan_on_host
 from scenivid.engine.fingerprint import stat_digest
@@ -19,6 +20,7 @@ from scenivid.engine.output_size import output_shape
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_analyser import ShotAnalyser
 from scenivid.engine.shot_state import ShotState
+from scenivid.options import OPTIONS
 from scenivid.pixels import Clip, Layout, StoredClip
 from scenivid.ui.sources import CUT_HISTORY, SourceFile, cuts_between, open_at
 from scenivid.video.colour_conversion import ColourConversion
@@ -157,23 +159,18 @@ class LeadIn:
 
 def _analysis_settings(settings: StylizeSettings, time_s: Fraction) -> StylizeSettings:
     """Reset the options that don't affect the analysis, so that changing them doesn't repeat it."""
+    defaults = {
+        name: getattr(StylizeSettings, name) for name in OPTIONS if not OPTIONS[name].affects_analysis
+    }
+    switched_off: dict[str, Any] = {"glow": 0.0, "faces": "keep"}  # by default, the style decides
     return replace(
         settings,
         style="none" if settings.style == str(settings.keyframe_cache) else settings.style,
         start=settings.start if settings.start and settings.start <= time_s else None,
         consistency=float(settings.consistency > 0),
         keyframe_cache=None,
-        strength=1.0,
-        ink=None,
-        line_width=1.0,
-        exposure=0.0,
-        saturation=1.0,
-        glow=0.0,
-        faces="keep",
-        face_strength=1.0,
         keep_face=None,
-        only=None,
-        mask=None,
+        **defaults | switched_off,
     )
 
 

@@ -16,7 +16,7 @@ from small_runs import read
 
 import scenivid
 from scenivid import StylizeSettings
-from scenivid.engine.settings import OPTIONS
+from scenivid.options import OPTIONS
 
 FOLDER = Path(__file__).resolve().parents[2] / "integrations" / "comfyui"
 
@@ -137,12 +137,22 @@ def test_the_hosts_button_stops_the_node(
     assert not steps
 
 
+def test_new_inputs_follow_those_of_saved_workflows(clip: Path, package: ModuleType) -> None:
+    node = package.NODE_CLASS_MAPPINGS["ScenividStylizePictures"]()
+    released = ["sky", "glow", "faces", "face_strength", "only", "mask", "line_width"]
+    added = ["sky_seed", "sky_drift", "sky_detect", "layers", "exposure", "saturation"]
+    assert list(node.INPUT_TYPES()["optional"])[: len(released + added)] == released + added
+    images = _images(clip)[:1]
+    (darker,) = node.stylize(images, "none", device="cpu", exposure=-1.0)  # not "unset", as it is for glow
+    assert darker.mean() < 0.9 * images.mean()
+
+
 def test_effects_and_masks_are_optional_inputs(clip: Path, package: ModuleType) -> None:
     node = package.NODE_CLASS_MAPPINGS["ScenividStylizePictures"]()
     inputs, images = node.INPUT_TYPES(), _images(clip)[:1]
     assert {"anime", "dusk", "night"} <= set(inputs["required"]["style"][0])
     defaults = {
-        name: options["default"] if kind == "FLOAT" else kind[0]
+        name: options["default"] if kind in ("FLOAT", "INT") else kind[0]
         for name, (kind, options) in inputs["optional"].items()
         if name != "mask"
     }

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import runpy
 import shlex
 import sys
 from fractions import Fraction
@@ -14,8 +15,8 @@ import pytest
 
 from scenivid.cli.commands.stylize import command, settings_from
 from scenivid.engine import StylizeSettings
-from scenivid.engine.settings import OPTIONS
 from scenivid.errors import ConfigError
+from scenivid.options import OPTIONS
 from scenivid.ui import server
 from scenivid.ui.choices import FORMATS, STYLE_OPTIONS, Choices, exact_time, format_value
 
@@ -39,6 +40,11 @@ def test_the_front_end_offers_every_format_and_starts_with_the_defaults() -> Non
     }
 
 
+def test_the_front_ends_ranges_are_up_to_date() -> None:
+    script = runpy.run_path(str(Path(__file__).resolve().parents[2] / "web" / "export_options.py"))
+    assert script["RANGES"].read_text("utf-8") == script["format_ranges"](), "run web/export_options.py"
+
+
 def test_sliders_have_the_ranges_of_the_options() -> None:
     text = (Path(server.__file__).parents[1] / "live" / "page.html").read_text()
     sliders = {name: ends for name, *ends in re.findall(r'name="(\w+)" min="(.*?)" max="(.*?)"', text)}
@@ -49,7 +55,9 @@ def test_sliders_have_the_ranges_of_the_options() -> None:
 
 
 def test_every_choice_is_on_the_command_line_which_understands_it() -> None:
-    choices = Choices("cel", 0.6, 0.25, 0.4, 720, start=1.5, duration=0.2, format="mov-prores")
+    choices = Choices(
+        "cel", 0.6, 0.25, consistency=0.4, paint=720, start=1.5, duration=0.2, format="mov-prores"
+    )
     words = shlex.split(choices.command("a b.mp4", "-out.mov", False))
     assert words[:4] == ["scenivid", "stylize", "a b.mp4", "./-out.mov"]
     context = command.make_context("stylize", words[2:])

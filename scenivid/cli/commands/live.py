@@ -13,7 +13,7 @@ from scenivid.cli import terminal
 from scenivid.cli.browser import has_desktop, open_browser
 from scenivid.cli.command import Command
 from scenivid.cli.commands.stylize import settings_from
-from scenivid.cli.options import VIDEO_HEADINGS, json_option, setting_option, shared_options
+from scenivid.cli.options import VIDEO_HEADINGS, json_option, live_options, setting_option
 from scenivid.cli.parameters import FiniteRange, Seconds
 from scenivid.errors import count_noun
 from scenivid.machine.filenames import resolve_unicode_form
@@ -25,13 +25,7 @@ _HEADINGS = {"Viewer": "host port open", **VIDEO_HEADINGS}
 
 @click.command("live", cls=Command, examples=EXAMPLES, headings=_HEADINGS, common=_COMMON)
 @click.argument("source", metavar="CAMERA|FILE|URL")
-@shared_options(
-    "style strength ink style-image style-predictor like consistency flow flow-weights device precision tile"
-    " engine inference-size interpolate max-pixels"
-    " onnx-layout onnx-range onnx-output-range onnx-channels onnx-tensorrt"
-    " sky sky-seed sky-drift sky-detect glow faces face-strength only mask line-width layers"
-    " exposure saturation"
-)
+@live_options
 @setting_option("quality", "draft")
 @click.option(
     "--rate",

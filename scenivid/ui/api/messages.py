@@ -17,8 +17,8 @@ from starlette.requests import Request
 from starlette.responses import FileResponse, Response
 
 from scenivid.effects.settings import SKIES
-from scenivid.engine.settings import OPTIONS, Option
 from scenivid.errors import ConfigError, InputError
+from scenivid.options import OPTIONS, Option
 from scenivid.ui.choices import FORMATS, Choices
 
 _MAX_JSON_BYTES = 2**16

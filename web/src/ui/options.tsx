@@ -12,6 +12,7 @@ import { type Key, localError, percent, styleAbout, styleName, t } from "./i18n.
 import { KeyframePanel } from "./keyframes.tsx";
 import { choosingFaces } from "./playback.ts";
 import { presetOptions, PresetPanel } from "./presets.tsx";
+import RANGES from "./ranges.json"; // written by export_options.py
 import {
   backend, cameraOpen, capabilities, clip, currentKey, inertOptions, lastChanged, options, presets, previewOptions, resolved, sameOptions, setOptions, settings, source,
   STYLE_OPTIONS, styleChanges, styleDefaults, styleOptions, supports, updateClip,
@@ -186,11 +187,7 @@ function Output() {
   );
 }
 
-/** The ends of each slider. */
-const RANGES = {
-  strength: [0, 1], ink: [0, 1], glow: [0, 1], face_strength: [0, 1], consistency: [0, 1], line_width: [0.25, 3], exposure: [-1.5, 1.5], saturation: [0, 2],
-};
-type SliderProps = { name: keyof typeof RANGES; low?: number; pictures?: boolean };
+type SliderProps = { name: Exclude<keyof typeof RANGES, "sky_drift">; low?: number; pictures?: boolean };
 
 /** With `pictures`, its two ends are shown on the current frame. */
 function Slider({ name, low = 0, pictures }: SliderProps) {
