@@ -23,7 +23,7 @@ jobs:
       matrix:
         include:
           - {os: windows-latest, name: windows}
-          - {os: macos-15, name: macos}  # Apple silicon; OpenCV's wheel needs macOS 15
+          - {os: macos-15, name: macos}  # Apple silicon
           - {os: ubuntu-22.04, name: linux}  # programs built there run on newer systems too
     runs-on: ${{ matrix.os }}
     timeout-minutes: 40

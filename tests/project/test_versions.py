@@ -66,3 +66,9 @@ def test_both_ends_of_what_is_allowed_do_a_days_work(end: str, tmp_path: Path) -
 def test_a_mac_gets_a_numba_that_has_a_wheel(machine: str, newest: str) -> None:
     wanted = [one for one in _wanted(sys_platform="darwin", platform_machine=machine) if one.name == "numba"]
     assert max(v for v in ("0.62.1", "0.63.0") if all(v in one.specifier for one in wanted)) == newest
+
+
+@pytest.mark.parametrize(("platform", "newest"), [("darwin", "5.0.0.93"), ("linux", "5.1.0.95")])
+def test_macos_14_gets_an_opencv_that_has_a_wheel(platform: str, newest: str) -> None:
+    wanted = [one for one in _wanted(sys_platform=platform) if one.name == "opencv-python-headless"]
+    assert max(v for v in ("5.0.0.93", "5.1.0.95") if all(v in one.specifier for one in wanted)) == newest
