@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import cache
-from typing import Any, Concatenate, ParamSpec, Protocol, TypeAlias, TypeVar
+from typing import Any, Concatenate, ParamSpec, Protocol, TypeAlias, TypeVar, cast
 
 import cv2
 import numpy as np
@@ -120,35 +120,30 @@ def resize_cubic(x: Any, size: Sequence[int]) -> Any:
     return torch.nn.functional.interpolate(x, tuple(size), mode="bicubic", align_corners=False)
 
 
-@keeps_type
-def shrink(x: Any, halvings: int = 1) -> Any:
+def shrink(x: _Field, halvings: int = 1) -> _Field:
     """Halve the resolution several times. Odd sides are rounded up."""
     for _ in range(halvings):
         x = resize_to(x, [(side + 1) // 2 for side in x.shape[-2:]])
     return x
 
 
-@keeps_type
-def coarse_blur(x: Any, sigma: float) -> Any:
+def coarse_blur(x: _Field, sigma: float) -> _Field:
     """Blur with a wide Gaussian. The result has a lower resolution, at which `sigma` is about two pixels."""
     halvings = max(int(np.log2(sigma / 1.4)), 0)
     return gaussian_filter(shrink(x, halvings), sigma / 2**halvings)
 
 
-@keeps_type
-def average_pool(x: Any, side: int) -> Any:
+def average_pool(x: _Field, side: int) -> _Field:
     """Average blocks of `side` pixels a side; `side` is a power of two that divides the height and width."""
     return x if side == 1 else average_pool(rescale(x, 0.5), side // 2)
 
 
-@keeps_type
-def box_filter(x: Any, side: int) -> Any:
+def box_filter(x: _Field, side: int) -> _Field:
     """Average the square around each pixel; `side` is odd."""
     return separable_filter(x, [1 / side] * side, [1 / side] * side)
 
 
-@keeps_type
-def gaussian_filter(x: Any, sigma: float, tail: float = 2.5) -> Any:
+def gaussian_filter(x: _Field, sigma: float, tail: float = 2.5) -> _Field:
     """Blur with a Gaussian that is truncated at `tail` times `sigma`."""
     kernel = cv2.getGaussianKernel(2 * round(tail * sigma) + 1, sigma).ravel().tolist()
     return separable_filter(x, kernel, kernel)
@@ -163,10 +158,9 @@ def dilate(x: Any, side: int) -> Any:
     return pool(pool(x, (side, 1), 1, (side // 2, 0)), (1, side), 1, (0, side // 2))
 
 
-@keeps_type
-def close(x: Any, side: int) -> Any:
+def close(x: _Field, side: int) -> _Field:
     """Morphological closing of one channel: fill the dips that are narrower than `side`, which is odd."""
-    return -dilate(-dilate(x, side), side)
+    return cast(_Field, -dilate(-dilate(x, side), side))
 
 
 @keeps_type
