@@ -21,6 +21,8 @@ KERNELS = ROOT / "build" / "kernels"
 SLOW_TESTS = ROOT / "tests" / "slow_tests.txt"
 SLOW_SECONDS = 0.3
 """A test function is slow if its cases average more processor time. This sets the length of `make check`."""
+ALWAYS_QUICK = ("tests/effects/test_drawing_wiring.py",)
+"""Files that `make check` runs whatever they cost, because no cheaper test notices what they do."""
 
 
 @dataclass
@@ -100,7 +102,7 @@ def select_slow(records: Iterable[Record], previous: set[str]) -> set[str]:
     """The IDs of the slow functions. One without a passed case keeps its previous mark, if it exists."""
     cases = defaultdict(list)
     for record in records:
-        if record.outcome == "passed":
+        if record.outcome == "passed" and not record.test.startswith(ALWAYS_QUICK):
             cases[function_id(record.test)].append(record.seconds)
     measured = {function for function, seconds in cases.items() if fmean(seconds) > SLOW_SECONDS}
     return measured | set(filter(_exists, previous.difference(cases)))

@@ -44,6 +44,19 @@ jobs:
           docker run --rm --network none --user "$(id -u):$(id -g)" -v "$PWD:/work" scenivid
           stylize examples/clip.mp4 out.mp4 --duration 1 --style anime
 
+  # Kernels check no array bounds, except here.
+  bounds:
+    runs-on: ubuntu-latest
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.12"
+      - run: make test TESTS="tests/imaging tests/stages"
+        env:
+          NUMBA_BOUNDSCHECK: "1"
+
   suite:
     runs-on: ubuntu-latest
     timeout-minutes: 120

@@ -11,7 +11,7 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
-from durations import Record, select_slow
+from durations import ALWAYS_QUICK, Record, select_slow
 from parts import TESTS, split
 
 needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
@@ -110,6 +110,7 @@ def test_renewed_marks_follow_measurements_and_drop_deleted_tests(request: pytes
         Record("a.py::slow[1]", seconds=0.5),
         Record("a.py::slow[2]", seconds=9),
         Record("a.py::fast", seconds=0.1),
+        Record(f"{ALWAYS_QUICK[0]}::costly", seconds=9),
         Record(skipped, "skipped"),
     ]
     assert select_slow(records, {"a.py::fast", skipped, f"{skipped}_deleted"}) == {"a.py::slow", skipped}
