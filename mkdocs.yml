@@ -49,6 +49,7 @@ nav:
       - Architecture: design.md
       - Contributing: repository/CONTRIBUTING.md
       - Evaluation tools: repository/eval/README.md
+      - Pictures and clips: repository/media/README.md
 not_in_nav: repository/
 markdown_extensions:
   - admonition

@@ -18,6 +18,7 @@ _OUTSIDE = (
     "CHANGELOG.md",
     "CONTRIBUTING.md",
     "eval/README.md",
+    "media/README.md",
     "train/**/README.md",
     "integrations/*/README.md",
     "scenivid/weights/*.md",

@@ -1,7 +1,7 @@
 """The "Before" and "After" badges of a comparison, in the languages of the web UI.
 
 Their lettering is in `labels.png`, because Pillow's font has no Japanese or Chinese, and a server often has
-no other. `examples/make_labels.py` sets it from `TEXTS`.
+no other. `media/make_labels.py` sets it from `TEXTS`.
 """
 
 from __future__ import annotations

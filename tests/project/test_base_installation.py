@@ -73,10 +73,10 @@ def _help(command: click.Command) -> Iterator[Example]:
 
 
 def _scripts() -> Iterator[Example]:
-    """Those that run on the sample clip, except the ones that make the manual's images or need a server."""
+    """Those that run on the sample clip, except the one that needs a server."""
     for script in sorted((ROOT / "examples").glob("*.py")):
         line = re.search(rf"python examples/{script.name} (examples/clip.mp4 .*)", script.read_text("utf-8"))
-        if line and not script.stem.startswith(("make_", "use_the_api", "time_the_web_ui")):
+        if line and script.stem != "use_the_api":
             yield Example(script, "script", f"{script} {line[1]}")
 
 

@@ -20,7 +20,14 @@ from scenivid.cli import cli, main
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = sorted(
     path
-    for pattern in ("*.md", "docs/*.md", "train/**/README.md", "eval/*.md", "integrations/*/*.md")
+    for pattern in (
+        "*.md",
+        "docs/*.md",
+        "train/**/README.md",
+        "eval/*.md",
+        "media/*.md",
+        "integrations/*/*.md",
+    )
     for path in ROOT.glob(pattern)
 )
 BLOCK = re.compile(r"^```(\w*)\n(.*?)^```", re.DOTALL | re.MULTILINE)

@@ -1,6 +1,6 @@
 """Make the manual's images of the styles and their options. Run it again when the weights have changed.
 
-    python examples/make_images.py examples/clip.mp4 docs [PORTRAIT]
+    python -m media.make_images examples/clip.mp4 docs [PORTRAIT]
 
 The strip shows examples/demo.mp4. The manual's portrait is grace_hopper.jpg of Matplotlib's sample data.
 """
@@ -15,10 +15,10 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import numpy as np
-from deflicker_any_model import FlickeringModel
-from make_demo_clip import SHOTS, first_frame
 from PIL import Image, ImageDraw
 
+from examples.deflicker_any_model import FlickeringModel
+from media.make_demo_clip import SHOTS, first_frame
 from scenivid import StylizeSettings, stylize
 from scenivid.engine.sheet import contact_sheet
 from scenivid.keyframes.prepare import keyframe_settings

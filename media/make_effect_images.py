@@ -1,7 +1,7 @@
 """Make the manual's images of faces, water, `--only` and people in motion.
 
-    python examples/make_effect_images.py docs --lake LAKE.jpg --portraits A.jpg B.jpg
-    python examples/make_effect_images.py docs --walkers vtest.avi --talker movie-hello.mp4
+    python -m media.make_effect_images docs --lake LAKE.jpg --portraits A.jpg B.jpg
+    python -m media.make_effect_images docs --walkers vtest.avi --talker movie-hello.mp4
 
 The manual's lake is summer_1am of KDE's plasma-workspace-wallpapers, vtest.avi is one of OpenCV's
 samples, and movie-hello.mp4 is in the Debian package forensics-samples-files.
@@ -18,10 +18,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 import numpy as np
-from make_demo_clip import ASTRONAUT, first_frame, write_video
-from make_images import save
 from PIL import Image
 
+from media.make_demo_clip import ASTRONAUT, first_frame, write_video
+from media.make_images import save
 from scenivid import StylizeSettings, frames
 from scenivid.engine.sheet import contact_sheet
 

@@ -1,4 +1,4 @@
-"""Make the README's animation: python examples/make_before_after.py docs/pictures
+"""Make the README's animation: python -m media.make_before_after docs/pictures
 
 A wipe reveals `--style anime` on each shot of examples/demo.mp4.
 """
@@ -11,8 +11,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import numpy as np
-from make_demo_clip import ASTRONAUT, DEMO, DOG, LAKE, SHOT_FRAMES, read_frames
 from PIL import Image, ImageDraw
+
+from media.make_demo_clip import ASTRONAUT, DEMO, DOG, LAKE, SHOT_FRAMES, read_frames
 
 
 @dataclass(frozen=True)

@@ -1,6 +1,6 @@
 """Sets the lettering of the "Before" and "After" badges in Noto Sans CJK (SIL Open Font License).
 
-python examples/make_labels.py NotoSansCJK-Bold.ttc
+python -m media.make_labels NotoSansCJK-Bold.ttc
 """
 
 import sys

@@ -1,4 +1,4 @@
-"""Make examples/demo.mp4: python examples/make_demo_clip.py LAKE ASTRONAUT DOG
+"""Make examples/demo.mp4: python -m media.make_demo_clip LAKE ASTRONAUT DOG
 
 LAKE       images/land/myrabella8@2x.jpg of the Debian package endless-sky-high-dpi
 ASTRONAUT  skimage/data/astronaut.png of scikit-image
@@ -23,7 +23,7 @@ from PIL import Image, ImageOps
 
 from scenivid import StylizeSettings, frames
 
-DEMO = Path(__file__).resolve().with_name("demo.mp4")
+DEMO = Path(__file__).resolve().parents[1] / "examples" / "demo.mp4"
 SIZE = 960, 540
 RATE = 24
 SHOT_FRAMES = 24

@@ -1,6 +1,6 @@
 """Make examples/clip.mp4 and its packaged copies: a camera pans across a photograph, with audio.
 
-    python examples/make_clip.py "PATH/TO/images/land/city14-sfiera@2x.jpg"
+    python -m media.make_clip "PATH/TO/images/land/city14-sfiera@2x.jpg"
 
 The photograph is by Chris Pickel (sfiera.net), CC-BY-SA-4.0, from the Debian package endless-sky-high-dpi.
 The clip is an adaptation of it under the same licence. The audio, a breeze and a few notes, is computed here.

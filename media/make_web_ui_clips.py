@@ -1,4 +1,4 @@
-"""Make the videos of the web UI's start page: python examples/make_web_ui_clips.py
+"""Make the videos of the web UI's start page: python -m media.make_web_ui_clips
 
 Writes scenivid/ui/static/looks.mp4, a 2×2 grid (examples/demo.mp4, then each style, as
 web/src/http/main.ts lists them), and sky-*.webp, the thumbnails of the skies. Run it again when a style has
@@ -12,9 +12,9 @@ from pathlib import Path
 
 import cv2
 import numpy as np
-from make_demo_clip import DEMO, SIZE, read_frames, write_video
 from PIL import Image
 
+from media.make_demo_clip import DEMO, SIZE, read_frames, write_video
 from scenivid import StylizeSettings, frames
 
 ROOT = Path(__file__).resolve().parents[1]

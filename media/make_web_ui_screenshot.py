@@ -1,4 +1,4 @@
-"""The screenshot of the web UI: python examples/make_web_ui_screenshot.py CLIP docs/pictures
+"""The screenshot of the web UI: python -m media.make_web_ui_screenshot CLIP docs/pictures
 
 Needs the extras ui and dev, and a Chromium. The manual shows examples/demo.mp4. It takes a minute or more.
 """
