@@ -173,6 +173,19 @@ def test_a_derived_style_does_not_claim_its_models_figures_or_limitations(
     assert "E_warp method" in figures and set(figures.values()) == {None}
 
 
+@pytest.mark.parametrize(
+    ("name", "size"), [("aozora", 720), ("ink", 540), ("anime", 720), ("small.toml", 300), ("bad.toml", 720)]
+)
+def test_info_shows_the_inference_size_of_a_run(
+    name: str, size: int, capsys: pytest.CaptureFixture[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("small.toml").write_text('base = "anime"\ninference-size = 300')
+    Path("bad.toml").write_text('base = "cel"\nink = 7')
+    assert re.search(rf"inference size +{size}\b", _run(capsys, "styles", "info", name)[1])
+    assert json.loads(_run(capsys, "styles", "info", name, "--json")[1])["inference_size"] == size
+
+
 @pytest.mark.parametrize("name", earlier_versions())
 def test_an_earlier_model_says_which_version_it_is(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     card = json.loads(_run(capsys, "styles", "info", name, "--json")[1])

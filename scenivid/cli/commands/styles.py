@@ -88,14 +88,30 @@ def info(name: str, as_json: bool) -> None:
 
     card = card_of(name)
     caveats = list_caveats(resolve_style_file(canonical_name(name)), card)
+    size = _default_inference_size(name, card)
     if as_json:
-        click.echo(json.dumps(_as_json(card) | {"provenance": caveats}))
+        click.echo(json.dumps(_as_json(card) | {"provenance": caveats, "inference_size": size}))
         return
-    values = vars(card) | {"provenance": caveats}
+    values = vars(card) | {"provenance": caveats, "paint": size}
     if card.commercial_use and caveats:
         values["commercial_use"] = "yes, by the licences of the models; see the provenance of their data"
     rows = [(_LABELS.get(key, key), _format_field(values[key])) for key in _CARD_FIELDS]
     terminal.table(("field", "value"), [row for row in rows if row[1]])
+
+
+def _default_inference_size(name: str, card: ModelCard) -> int | str | None:
+    """The `--inference-size` of a run without options. A style file can change that of its model."""
+    from scenivid.engine.plan import inference_side
+    from scenivid.engine.settings import StylizeSettings
+    from scenivid.errors import ConfigError
+
+    try:
+        settings = StylizeSettings(name)
+    except ConfigError:  # a run reports the invalid value
+        return card.paint
+    if settings.paint != "auto":
+        return settings.paint
+    return inference_side(settings, card.paint, card.flats > 0)
 
 
 _CARD_FIELDS = (
