@@ -163,7 +163,7 @@ def test_a_damaged_chain_state_is_named(tmp_path: Path) -> None:
         ChainState(tmp_path, ("a",))
 
 
-@pytest.mark.parametrize("name", ["tiny", "evening", "256", "paper"])
+@pytest.mark.parametrize("name", ["smoke", "tiny", "evening", "256", "paper"])
 def test_presets_are_recipes_of_the_chain(name: str) -> None:
     recipe = load_recipe(Recipe, preset(name), ["photos=p", "anime=a"])
     stages = stage_recipes(recipe, Path("out"))

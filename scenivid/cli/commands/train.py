@@ -80,8 +80,9 @@ _HEADINGS = {
 )
 @click.option(
     "--preset",
-    type=click.Choice(["tiny", "evening", "256", "paper"]),
-    help="For chain: a built-in recipe for a CPU (tiny, evening) or GPUs (256, paper). [default: tiny]",
+    type=click.Choice(["smoke", "tiny", "evening", "256", "paper"]),
+    help="For chain: a built-in recipe for a quick check (smoke), a CPU (tiny, evening) or GPUs (256, paper)."
+    " [default: tiny]",
 )
 @click.option("--out", type=click.Path(path_type=Path), help="Output folder. [default: runs/PROGRAM]")
 @click.option("--minutes", type=FiniteRange(0, min_open=True), help="Save and stop after this many minutes.")
