@@ -54,7 +54,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     """Parse the command line and run the benchmark."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--data", type=Path, nargs="+", default=[], help="folders with the clips")
-    parser.add_argument("--before", type=Path, help="another checkout, with which `anime` is compared")
+    parser.add_argument("--before", type=Path, help="another checkout; ratios to it are printed and stored")
     parser.add_argument("--keep", type=Path, help="a folder for every clip's excerpt and renders in `anime`")
     parser.add_argument("--only", nargs="+", choices=SECTIONS, default=list(SECTIONS))
     parser.add_argument("--redo", action="store_true", help="first discard the figures of those sections")

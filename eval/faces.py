@@ -1,23 +1,29 @@
-"""Checks of the drawing of `--faces anime`.
+"""Checks of the drawing of `--faces anime`. skin_tones.py measures its colours.
 
-    python eval/faces.py sheets IMAGES OUT [--step N]   contact sheets, faces drawn, shift of skin tones
-    python eval/faces.py blinks CLIPS                   drawn and filmed blinks in LivePortrait's clips
-    python eval/faces.py still IMAGES [--step N]        whether faces stay still under sensor noise
-    python eval/faces.py steps VIDEO                    processor time of each ordered step
+    python eval/faces.py sheets IMAGES [--out DIR]   contact sheets, and how many faces get drawn eyes
+    python eval/faces.py still IMAGES                whether faces stay still under sensor noise
+    python eval/faces.py blinks CLIPS                drawn and filmed blinks in LivePortrait's clips
+    python eval/faces.py coverage CLIP...            how many visible faces are painted, and how many get eyes
+    python eval/faces.py cost CLIP...                processor time of each further small face
 
-The sheets show each drawing over --style, with its source in a corner.
+IMAGES and CLIPS are folders. The sheets show each drawing over --style, with its source in a corner.
+
+faces_visible.csv lists the visible faces of 24 pixels or more in three frames of each test clip: 20, 40 and
+60, or the thirds of a shorter clip. They are model-labelled: YuNet's candidates at a low threshold, corrected
+by a model that looked at the frames.
 """
 
 from __future__ import annotations
 
 import argparse
-import tempfile
+import csv
+import io
 import time
-from collections import defaultdict
+from collections import Counter
 from collections.abc import Iterable, Iterator
-from contextlib import contextmanager
 from dataclasses import replace
 from fractions import Fraction
+from itertools import islice
 from pathlib import Path
 from unittest.mock import patch
 
@@ -25,12 +31,10 @@ import av
 import cv2
 import numpy as np
 
-from scenivid import stylize
 from scenivid.effects.layers import face_models
 from scenivid.effects.people.character import Character
 from scenivid.effects.people.layer import People
 from scenivid.effects.scene import Scene
-from scenivid.effects.turns import Turn
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
@@ -38,11 +42,10 @@ from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.geometry import Array
 from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import MotionAnalyser
+from scenivid.perception.faces import tracking
 from scenivid.perception.faces.expression import SHUT
-from scenivid.perception.faces.head import Head
-from scenivid.perception.people_parser import FACE, people_parser
+from scenivid.perception.people_parser import people_parser
 from scenivid.pixels import Clip
-from scenivid.stages.reuse.stages import DeflickerTiles, Select
 
 CLOSED = {
     "d0": [(65, 66)],
@@ -56,6 +59,10 @@ _SIDE = 512  # of a portrait, in pixels
 _TILE_HEIGHT = 300
 _NOISE_LEVELS = (2, 5)  # standard deviations, of 255
 _STILL_FRAMES = 10
+LABELS = Path(__file__).with_name("faces_visible.csv")
+_FRAMES = 61  # up to the last labelled one
+_SAME_FACE = 1.2  # head units between a label and the centre of its track
+_WARM_UP = 12  # frames in which the models are compiled
 
 
 def clip_of(rgb: Array) -> Clip:
@@ -90,20 +97,6 @@ def scenes_of(frames: Iterable[Array]) -> Iterator[Scene]:
         yield Scene(source, source.copy(), cut=motion is None, motion=motion)
 
 
-def lit_skin(scene: Scene, layer: People) -> Array:
-    """L*, chroma and hue of source and result where the skin is between its median and 90th percentile."""
-    track = layer.tracks[0]
-    parts = layer.seen[track.number].parts
-    heads = [Head(track.face, canvas, parts, track.grid) for canvas in (scene.source, scene.result)]
-    skin = heads[0].plane(FACE) * track.grid.zone(track.face.outline) > 0.5
-    labs = [cv2.cvtColor(head.source, cv2.COLOR_RGB2Lab)[skin] for head in heads]
-    low, high = np.percentile(labs[0][:, 0], (50, 90))
-    light, a, b = np.array(
-        [np.median(lab[(labs[0][:, 0] >= low) & (labs[0][:, 0] <= high)], axis=0) for lab in labs]
-    ).T
-    return np.column_stack([light, np.hypot(a, b), np.degrees(np.arctan2(b, a))])
-
-
 def tile_of(source: Array, result: Array, name: str) -> Array:
     height, width = (
         _TILE_HEIGHT,
@@ -117,7 +110,7 @@ def tile_of(source: Array, result: Array, name: str) -> Array:
 
 
 def sheets(folder: Path, out: Path, step: int, style: str) -> None:
-    layer, loaded, tiles, tones, faceless = new_layer(), ModelCache(), [], [], []
+    layer, loaded, tiles, faceless = new_layer(), ModelCache(), [], []
     for path in sorted(folder.glob("*.jpg"))[::step]:
         photo = np.asarray(cv2.imread(str(path), cv2.IMREAD_COLOR_RGB))
         if photo.shape[0] < 1.1 * photo.shape[1] < _SIDE:
@@ -126,21 +119,9 @@ def sheets(folder: Path, out: Path, step: int, style: str) -> None:
         layer(scene := Scene(Canvas.of(clip_of(photo)), Canvas.of(styled)))
         result = np.rint(scene.result.read() * 255).astype(np.uint8)
         tiles.append(tile_of(photo, result, path.stem))
-        if drawn_character(layer):
-            tones.append(lit_skin(scene, layer))
-        else:
+        if not drawn_character(layer):
             faceless.append(path.stem)
     print(f"features drawn on {len(tiles) - len(faceless)} of {len(tiles)}; not on:", *faceless)
-    ordered = np.array(sorted(tones, key=lambda pair: pair[0, 0]))
-    sixths = np.array_split(ordered, 6)
-    for name, part in (("darkest sixth", sixths[0]), ("lightest sixth", sixths[-1]), ("all", ordered)):
-        light = part[:, 1, 0] - part[:, 0, 0]
-        hue = abs((part[:, 1, 2] - part[:, 0, 2] + 180) % 360 - 180) * (part[:, 0, 1] > 5)  # grey has no hue
-        within = np.count_nonzero((abs(light) <= 8) & (hue <= 8))
-        print(
-            f"{name}: median shift {np.median(light):+.1f} L*, {np.median(hue):.1f}°; "
-            f"within 8 L* and 8°: {within} of {len(part)}"
-        )
     out.mkdir(parents=True, exist_ok=True)
     tiles += [tiles[0] * 0] * (-len(tiles) % 5)
     rows = [np.hstack(tiles[at : at + 5]) for at in range(0, len(tiles), 5)]
@@ -185,49 +166,109 @@ def still(folder: Path, step: int) -> None:
         print(f"noise of {sigma} levels: {len(names)} of {len(moved)} drawings change in any pixel", *names)
 
 
-def steps(video: Path) -> None:
-    """Time the blocks that frames must pass one at a time; they limit the gain from more cores."""
-    times: dict[str, list[float]] = defaultdict(list)
-    in_order = Turn.in_order
+def read_scenes(clip: Path) -> Iterator[Scene]:
+    """The first frames of a clip, with their timestamps."""
+    with av.open(str(clip)) as file:
+        rate = file.streams.video[0].average_rate
+    assert rate is not None
+    for number, scene in enumerate(scenes_of(islice(read_frames(clip), _FRAMES))):
+        yield replace(scene, number=number, time_s=number / rate)
 
-    @contextmanager
-    def timed(name: str) -> Iterator[None]:
-        start = time.thread_time()
-        yield
-        times[name].append(time.thread_time() - start)
 
-    @contextmanager
-    def timed_turn(turn: Turn, name: str) -> Iterator[None]:
-        with in_order(turn, name), timed(name):
-            yield
+def coverage(clips: list[Path]) -> None:
+    """A part counts as drawn if its confidence is above one half."""
+    labels = list(csv.DictReader(LABELS.read_text("utf-8").splitlines()))
+    totals: dict[str, Counter[str]] = {"all": Counter(), "dark": Counter(), "other": Counter()}
+    for clip in clips:
+        layer = new_layer()
+        own = [label for label in labels if label["clip"] == clip.stem]
+        counts: Counter[str] = Counter()
+        for scene in read_scenes(clip):
+            layer(scene)
+            faces = {track.face: layer.seen[track.number].visibility.shown for track in layer.tracks}
+            counts["frames with features"] += any(
+                part.level for one in faces.values() for part in one.features
+            )
+            for label in (label for label in own if int(label["frame"]) == scene.number):
+                place = int(label["x"]), int(label["y"])
+                near = [
+                    faces[one] for one in faces if np.linalg.norm(one.centre - place) < _SAME_FACE * one.unit
+                ]
+                result = {
+                    "visible": 1,
+                    "tracked": min(len(near), 1),
+                    "painted": int(any(one.skin.level > 0.5 for one in near)),
+                    "eyes": int(any(eye.level > 0.5 for one in near for eye in one.eyes)),
+                }
+                for counter in counts, totals["all"], totals[label["skin"]]:
+                    counter.update(result)
+        print(clip.stem, dict(counts), flush=True)
+    for skin, counts in totals.items():
+        print(f"{skin} skin:", dict(counts))
 
-    with (
-        patch.object(Turn, "in_order", timed_turn),
-        patch.object(Select, "__call__", timed("deflicker: select")(Select.__call__)),
-        patch.object(DeflickerTiles, "__call__", timed("deflicker: blend")(DeflickerTiles.__call__)),
-        tempfile.TemporaryDirectory() as scratch,
-    ):
-        stylize(video, Path(scratch, "out.mp4"), StylizeSettings(style="anime"))
-    for name, seconds in times.items():  # the first frames load the models
-        print(f"{name}: {1000 * np.mean(seconds[2:] or seconds):.1f} ms a frame")
+
+def cost(clip: Path) -> None:
+    """Time the layer with all faces and with only the largest, in turns on each frame."""
+    layers = {"all": (new_layer(), tracking.MOST_FACES), "one": (new_layer(), 1)}
+    seconds = dict.fromkeys(layers, 0.0)
+    further = 0
+    for scene in read_scenes(clip):
+        for name, (layer, most) in layers.items():
+            copy = replace(scene, result=scene.source.copy())
+            with patch.object(tracking, "MOST_FACES", most):
+                start = time.process_time()
+                layer(copy)
+            if scene.number >= _WARM_UP:
+                seconds[name] += time.process_time() - start
+        if scene.number >= _WARM_UP:
+            further += sum(seen.visibility.skin.on for seen in layers["all"][0].seen.values()) - 1
+    if further <= 0:
+        raise SystemExit(f"{clip} has no second face: choose a clip of a crowd")
+    each = (seconds["all"] - seconds["one"]) / further
+    ffmpeg = transcoding_time(clip)
+    print(f"{clip.stem}: {1000 * each:.1f} ms a further painted face, {each / ffmpeg:.2f} of FFmpeg's time")
+
+
+def transcoding_time(clip: Path) -> float:
+    """Processor seconds in which FFmpeg's libraries decode a frame and encode it (x264 veryfast, CRF 17)."""
+    start = time.process_time()
+    with av.open(str(clip)) as source, av.open(io.BytesIO(), "w", "mp4") as output:
+        video = source.streams.video[0]
+        stream = output.add_stream("libx264", video.average_rate, {"preset": "veryfast", "crf": "17"})
+        stream.width = video.width
+        stream.height = video.height
+        packets = []
+        for frame in islice(source.decode(video), _FRAMES):
+            frame.pict_type = av.video.frame.PictureType.NONE
+            packets += stream.encode(frame)
+        packets += stream.encode(None)
+    return (time.process_time() - start) / len(packets)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("check", choices=["sheets", "blinks", "still", "steps"])
-    parser.add_argument("folder", type=Path)
-    parser.add_argument("out", type=Path, nargs="?", default=Path("out"))
+    parser.add_argument("check", choices=["sheets", "still", "blinks", "coverage", "cost"])
+    parser.add_argument("paths", type=Path, nargs="+")
+    parser.add_argument("--out", type=Path, default=Path("out"), help="the folder for the sheets")
     parser.add_argument("--step", type=int, default=1, help="use only every n-th image")
     parser.add_argument("--style", default="anime", help="the style under the faces of the sheets")
     args = parser.parse_args()
-    if args.check == "sheets":
-        sheets(args.folder, args.out, args.step, args.style)
-    elif args.check == "still":
-        still(args.folder, args.step)
-    elif args.check == "steps":
-        steps(args.folder)
-    else:
-        blinks(args.folder)
+    takes_clips = args.check in ("coverage", "cost")
+    for path in args.paths:
+        if not (path.is_file() if takes_clips else path.is_dir()):
+            parser.error(f"{path} is not a {'file' if takes_clips else 'folder'}")
+    if args.check == "coverage":
+        coverage(args.paths)
+        return
+    for path in args.paths:
+        if args.check == "sheets":
+            sheets(path, args.out, args.step, args.style)
+        elif args.check == "still":
+            still(path, args.step)
+        elif args.check == "blinks":
+            blinks(path)
+        else:
+            cost(path)
 
 
 if __name__ == "__main__":

@@ -1,11 +1,12 @@
-"""Cost and fidelity of styles and `--quality` levels on your own clips, compared with FFmpeg alone.
+"""How `--quality standard` compares with `best`, and the timed programs that the other scripts run.
 
-    python eval/quality_levels.py CLIP… [--style NAME…] [--quality LEVEL…] [--before TREE] [--frames 60]
+    python eval/quality_levels.py CLIP… [--style NAME…] [--frames 16] [--precision auto]
 
-Each clip is scaled to a shorter side of --side. The programs run in turns, and the least processor time of
-each counts, because other work on the machine can only add to it. Start-up is measured with a three-frame
-clip and subtracted. PSNR (RGB) and E_warp compare lossless results with those of `best` or, with --before,
-with those of the same options in TREE, a checkout of another version: `git worktree add TREE COMMIT`.
+The command prints the processor time that tile reuse saves; benchmark.py measures what it costs in fidelity.
+Clips keep their size, and the times include decoding and encoding. All runs share one process and its
+compiled models. Start-up and the first frames are subtracted, because a shot begins with a whole frame.
+Clips that are too small for tiles are listed, and left out of the medians. Styles that otherwise reuse no
+tiles, because they gain too little, are made to.
 """
 
 from __future__ import annotations
@@ -14,27 +15,34 @@ import argparse
 import os
 import sys
 import tempfile
+import time
 from collections.abc import Sequence
-from dataclasses import astuple, dataclass
-from itertools import chain, product
+from dataclasses import astuple, dataclass, replace
 from pathlib import Path
-from statistics import fmean
+from statistics import fmean, median
+from unittest.mock import patch
 
 import imageio_ffmpeg
 import numpy as np
 from benchmarks.clips import excerpt
 from shot_flicker import measure_videos
 
+from scenivid import StylizeSettings
+from scenivid.engine import plan
 from scenivid.engine.bench.baselines import ResourceUsage, measure_command
+from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.run import stylize_cached
 from scenivid.evaluation.lockstep import Window, open_lockstep
+from scenivid.stages.reuse.stages import Select
 from scenivid.video.open import probe
 
 HERE = Path(__file__).resolve().parents[1]
-QUALITIES = ("best", "standard", "draft")
 START_FRAMES = 3
 """Frames of the clip that measures start-up. A single one would be stylized as an image, with less set-up."""
 _MEASURED_AT = 960
 """Longer side at which E_warp is measured, in pixels."""
+_MODELS_PER_STYLE = 4
+"""The loaded model, and those compiled for whole frames, bands and tiles."""
 
 
 @dataclass(frozen=True)
@@ -109,54 +117,63 @@ def fidelity(clip: Path, reference: Program, program: Program) -> tuple[float, f
     return -10 * float(np.log10(max(error, 1e-10))), after.e_warp / (before.e_warp or np.nan)
 
 
-def _line(cells: Sequence[str]) -> None:
-    print(f"| {' | '.join(cells)} |", flush=True)
+@dataclass(frozen=True)
+class Timing:
+    """The cost of one clip with one set of options."""
+
+    frame_ms: float
+    reuses_tiles: bool
 
 
+def time_frames(cache: ModelCache, start: Path, clip: Path, settings: StylizeSettings) -> Timing:
+    """Measure the frames that `clip` has beyond those of `start`."""
+    output = clip.with_name("result.mp4")
+    stylize_cached(cache, start, output, settings)  # compiles the model for this size
+    began = time.process_time()
+    stylize_cached(cache, start, output, settings)
+    between = time.process_time()
+    report = stylize_cached(cache, clip, output, settings)
+    seconds = (time.process_time() - between) - (between - began)
+    return Timing(1000 * seconds / (report.frames - START_FRAMES), Select.name in report.stages)
+
+
+def _even_size(clip: Path) -> tuple[int, int]:
+    info = probe(clip)
+    return info.width // 2 * 2, info.height // 2 * 2
+
+
+@patch.object(plan, "gains_from_tiles", lambda card, quality: not card.flats)
 def main() -> None:
-    """Parse, measure, print a table."""
+    """Print a row for each clip and style, and each style's median."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("clips", type=Path, nargs="+")
-    parser.add_argument("--before", type=Path)
-    parser.add_argument("--side", type=int, default=1080)
-    parser.add_argument("--frames", type=int, default=60)
-    parser.add_argument("--rounds", type=int, default=2)
-    parser.add_argument("--compared", type=int, default=30, help="frames for PSNR and E_warp; 0 for none")
-    parser.add_argument("--style", nargs="+", default=["aozora"])
-    parser.add_argument("--quality", nargs="+", default=QUALITIES, choices=QUALITIES)
+    parser.add_argument("--style", nargs="+", default=["aozora", "cel", "gouache"])
+    parser.add_argument("--frames", type=int, default=16)
+    parser.add_argument("--precision", default="auto")
     args = parser.parse_args()
-    _line(["Clip", "Style", "Quality", "FFmpeg, ms", "Time, fps, MB", "Before", "PSNR, dB", "E_warp"])
-    for source in args.clips:
+    if args.frames <= START_FRAMES:
+        parser.error(f"--frames must be more than {START_FRAMES}")
+    cache = ModelCache(_MODELS_PER_STYLE * len(args.style))
+    savings: dict[str, list[float]] = {}
+    print("| Clip | Style | Whole frames, ms | Tiles, ms | Saving |")
+    for source in sorted(args.clips, key=_even_size):
         with tempfile.TemporaryDirectory(prefix="scenivid-") as work:
-            _measure(source, Path(work), args)
-
-
-def _measure(source: Path, work: Path, args: argparse.Namespace) -> None:
-    info = probe(source)
-    scale = args.side / min(info.width, info.height) / 2
-    size = 2 * round(info.width * scale), 2 * round(info.height * scale)
-    clips = {
-        n: excerpt(source, work / f"{n}.mp4", size, n)
-        for n in {args.frames, START_FRAMES, args.compared}
-        if n
-    }
-    trees = [HERE] if args.before is None else [HERE, args.before]
-    runs = {run: [stylize(*run, tree) for tree in trees] for run in product(args.style, args.quality)}
-    used = costs(
-        [ffmpeg(), *chain(*runs.values())], clips[args.frames], clips[START_FRAMES], args.frames, args.rounds
-    )
-    baseline_s = used[ffmpeg()].cpu_s
-    for (style, quality), programs in runs.items():
-        cells = [
-            f"{one.cpu_s / baseline_s:.2f}, {1 / one.wall_s:.1f}, {one.peak_mb:.0f}"
-            for one in map(used.__getitem__, programs)
-        ]
-        cells += [""] * (2 - len(cells))
-        reference = stylize(style, "best") if args.before is None else programs[1]
-        if args.compared and reference != programs[0]:
-            psnr, e_warp = fidelity(clips[args.compared], reference, programs[0])
-            cells += [f"{psnr:.1f}", f"{e_warp:.2f}"]
-        _line([source.stem, style, quality, f"{1000 * baseline_s:.0f}", *cells])
+            start = excerpt(source, Path(work, "start.mp4"), _even_size(source), START_FRAMES)
+            clip = excerpt(source, Path(work, "clip.mp4"), _even_size(source), args.frames)
+            for style in args.style:
+                settings = StylizeSettings(style=style, precision=args.precision, overwrite=True)
+                tiles = time_frames(cache, start, clip, settings)
+                if not tiles.reuses_tiles:
+                    print(f"| {source.stem} | {style} | {tiles.frame_ms:.0f} | not used | |")
+                    continue
+                whole = time_frames(cache, start, clip, replace(settings, quality="best"))
+                saving = 1 - tiles.frame_ms / whole.frame_ms
+                savings.setdefault(style, []).append(saving)
+                times = f"{whole.frame_ms:.0f} | {tiles.frame_ms:.0f}"
+                print(f"| {source.stem} | {style} | {times} | {saving:.0%} |", flush=True)
+    for style, values in savings.items():
+        spread = f"from {min(values):.0%} to {max(values):.0%}"
+        print(f"{style}: median {median(values):.1%}, {spread}, on {len(values)} clips")
 
 
 if __name__ == "__main__":

@@ -1,17 +1,15 @@
-"""Measure the painted sky in motion: how far it slips, whether it adds flicker, and what it costs.
+"""Measure the painted sky in motion: how far it slips, and whether it adds flicker.
 
-    python eval/sky_in_motion.py [slip] [flicker] [cost] [--clip FILE]
+    python eval/sky_in_motion.py [slip] [flicker] [--clip FILE]
 
 slip     A virtual camera with known motion films the clip's first frame for 2 s at 540p. Corners of the
          painted clouds are compared with where that motion takes them.
 flicker  E_warp of the clip outside the sky, with `--sky keep` and with `--sky day --glow 0.5`.
-cost     Processor time that `--sky auto` adds to each frame of `ink` at 1080p, compared with FFmpeg's.
 """
 
 from __future__ import annotations
 
 import argparse
-import tempfile
 from collections.abc import Callable
 from dataclasses import replace
 from fractions import Fraction
@@ -21,9 +19,7 @@ from typing import Any
 import av
 import cv2
 import numpy as np
-from benchmarks.clips import excerpt
 from numpy.typing import NDArray
-from quality_levels import costs, ffmpeg, stylize
 
 import scenivid
 from scenivid.effects.layers import sky_segmenter
@@ -122,20 +118,11 @@ def ground_flicker(clip: Path) -> list[float]:
     return [float(error) for error in np.mean(errors, axis=0)]
 
 
-def processor_seconds(clip: Path, turns: int) -> list[float]:
-    """For a 1080p frame, without start-up: of FFmpeg alone, and of `ink` without and with a sky."""
-    programs = [ffmpeg(), *(stylize("ink", "standard", options=("--sky", sky)) for sky in ("keep", "auto"))]
-    with tempfile.TemporaryDirectory(prefix="scenivid-sky-") as folder:
-        whole, short = (excerpt(clip, Path(folder, f"{n}.mp4"), (1920, 1080), n) for n in (FRAMES, 3))
-        return [used.cpu_s for used in costs(programs, whole, short, FRAMES, turns).values()]
-
-
 def main() -> None:
     """Parse, measure, print."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("measures", nargs="*", default=["slip", "flicker", "cost"])
+    parser.add_argument("measures", nargs="*", default=["slip", "flicker"])
     parser.add_argument("--clip", type=Path, default=Path(__file__).parents[1] / "examples" / "clip.mp4")
-    parser.add_argument("--turns", type=int, default=2)
     options = parser.parse_args()
     if "slip" in options.measures:
         with av.open(options.clip) as source:
@@ -147,9 +134,6 @@ def main() -> None:
         print(
             f"E_warp outside the sky: {keep:.2e} without, {day:.2e} with; ratio {day / keep:.2f}", flush=True
         )
-    if "cost" in options.measures:
-        alone, keep, auto = processor_seconds(options.clip, options.turns)
-        print(f"the sky adds {1000 * (auto - keep):.0f} ms, {(auto - keep) / alone:.2f} times FFmpeg's time")
 
 
 if __name__ == "__main__":

@@ -7,8 +7,8 @@ from pathlib import Path
 from statistics import fmean
 from typing import Any
 
-import compare_deflickering
 import numpy as np
+from deflickering import comparison
 from quality_levels import fidelity, stylize
 from shot_flicker import measure_videos
 
@@ -70,7 +70,7 @@ def quality_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
 def method_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
     """How each deflickering method does on artificial flicker."""
     sources = [clips.scaled(name, _HEIGHT, frames) for name in ("crowd", "magician")]
-    yield from compare_deflickering.compare(sources, frames, 320, "aozora").items()
+    yield from comparison.compare(sources, frames, 320, "aozora").items()
 
 
 def interpolation_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:

@@ -1,1 +1,1 @@
-"""Baselines, artificial flicker and synthetic clips for eval/compare_deflickering.py."""
+"""The comparison of deflickering methods: baselines, artificial flicker and a synthetic clip."""

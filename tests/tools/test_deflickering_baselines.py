@@ -6,10 +6,10 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from deflickering import comparison
 from deflickering.artefacts import FLICKERS
 from deflickering.baselines import METHODS, laplacian, solve, taa
 from make_frames import panning, save, texture
-from scripts import load_script
 
 from scenivid.evaluation.warping import PairFlow
 
@@ -56,15 +56,9 @@ def test_taa_clamps_the_history_to_the_neighbourhood() -> None:
     assert (list(taa(frames, frames, [zero_flow(16, 16)]))[1] == 1).all()
 
 
-def test_the_table_has_a_row_for_each_method(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    script = load_script("eval/compare_deflickering.py")
-    monkeypatch.setattr(script, "FLICKERS", {"hue": FLICKERS["hue"]})
+def test_the_table_has_a_row_for_each_method(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(comparison, "FLICKERS", {"hue": FLICKERS["hue"]})
     clip = save(tmp_path / "clip", panning(10, 64, 96))
-    monkeypatch.setattr("sys.argv", ["compare", str(clip), "--frames", "10", "--long-side", "96"])
-    assert script.main() == 0
-    rows = capsys.readouterr().out.splitlines()[2:]
-    assert len(rows) == 2 + len(METHODS)
-    values = [[float(cell) for cell in row.split("|")[2:-1]] for row in rows]
-    assert values[0][0] == 1 and all(row[0] < 0.9 for row in values[1:])
+    untouched, *others = comparison.compare([clip], 10, 96, "aozora").values()
+    assert len(others) == 1 + len(METHODS)
+    assert untouched["Hue"] == [1] and all(row["Hue"][0] < 0.9 for row in others)

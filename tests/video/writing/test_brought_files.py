@@ -1,12 +1,7 @@
-"""Typical files are preserved: frames, times, audio, colours, upright, and no note without need.
-
-With SCENIVID_BROUGHT_TABLE=FILE the table is written there as Markdown (eval/container_table.py).
-"""
+"""Typical files are preserved: frames, times, audio, colours, upright, and no note without need."""
 
 from __future__ import annotations
 
-import os
-from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
@@ -23,19 +18,8 @@ from scenivid.video.open import open_video, probe
 SETTINGS = StylizeSettings(style="none", device="cpu")
 
 
-@pytest.fixture(scope="module")
-def table() -> Iterator[list[tuple[str, ...]]]:
-    rows: list[tuple[str, ...]] = []
-    yield rows
-    if (target := os.environ.get("SCENIVID_BROUGHT_TABLE")) and rows:
-        heads = ("file", "structure", "frames", "length", "audio", "seen as", "notes")
-        lines = [heads, ("---",) * len(heads), *rows]
-        text = "".join("| " + " | ".join(cells) + " |\n" for cells in lines)
-        Path(target).write_text(text, encoding="utf-8")
-
-
 @pytest.mark.parametrize("device_file", FILES, ids=lambda device_file: Path(device_file.name).stem)
-def test_it_comes_out_whole(tmp_path: Path, table: list[tuple[str, ...]], device_file: DeviceFile) -> None:
+def test_it_comes_out_whole(tmp_path: Path, device_file: DeviceFile) -> None:
     source, output = tmp_path / device_file.name, tmp_path / f"out{device_file.output}"
     device_file.make(source)
     report = stylize(source, output, replace(SETTINGS, **device_file.options))
@@ -59,16 +43,6 @@ def test_it_comes_out_whole(tmp_path: Path, table: list[tuple[str, ...]], device
         with av.open(str(output), **TEXT_ERRORS) as file:
             begins = float(next(file.decode(audio=0)).time or 0) - float(after.pts[0])
         assert begins == pytest.approx(device_file.late, abs=0.06)
-
-    codec = probe(source)
-    structure = f"{codec.codec} {codec.bit_depth} bits, {codec.container.partition(',')[0]}"
-    if codec.color.hdr:
-        structure += ", HDR"
-    heard = ", ".join(device_file.audio) or "none"
-    seen = f"{made.width}×{made.height}" + (f", turned by {codec.rotation}°" if codec.rotation else "")
-    length = f"{device_file.seconds:g} s" if device_file.seconds else "—"
-    row = (device_file.name, structure, f"{report.frames}", length, heard, seen, "; ".join(report.notes))
-    table.append(row)
 
 
 def _check_colours(image: np.ndarray, device_file: DeviceFile) -> None:

@@ -1,13 +1,8 @@
-"""Every awkward container, copied as it is: the table of what survives.
-
-With SCENIVID_CONTAINER_TABLE=FILE the table is written there as Markdown (eval/container_table.py).
-"""
+"""Every awkward container, copied as it is: frames, times, tracks and colours survive."""
 
 from __future__ import annotations
 
-import os
-from collections.abc import Iterator
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -63,53 +58,28 @@ REAL = [
 """In the shared data."""
 
 
-@dataclass(frozen=True)
-class Row:
-    """One line of the table."""
-
-    name: str
-    output: str
-    frames: str = ""
-    pts: str = ""
-    audio: str = ""
-    size: str = ""
-    tags: str = ""
-    lossy: str = ""
-    lossless: str = ""
-    notes: str = ""
-
-
-@pytest.fixture(scope="module")
-def table() -> Iterator[list[Row]]:
-    rows: list[Row] = []
-    yield rows
-    target = os.environ.get("SCENIVID_CONTAINER_TABLE")
-    if target and rows:
-        Path(target).write_text(_markdown(rows))
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize("name", MADE)
-def test_made_clip(tmp_path: Path, table: list[Row], name: str) -> None:
+def test_made_clip(tmp_path: Path, name: str) -> None:
     MADE[name](tmp_path / name)
-    table.append(_copied(tmp_path / name, tmp_path))
+    _copied(tmp_path / name, tmp_path)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", KINDS)
-def test_kind_of_file(tmp_path: Path, table: list[Row], name: str) -> None:
+def test_kind_of_file(tmp_path: Path, name: str) -> None:
     suffix, make = KINDS[name]
     make(tmp_path / name)
-    table.append(_carried(tmp_path / name, tmp_path / f"copy{suffix}"))
+    _carried(tmp_path / name, tmp_path / f"copy{suffix}")
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", REAL)
-def test_real_clip(tmp_path: Path, shared: Path, table: list[Row], name: str) -> None:
-    table.append(_copied(shared / "videos" / name, tmp_path))
+def test_real_clip(tmp_path: Path, shared: Path, name: str) -> None:
+    _copied(shared / "videos" / name, tmp_path)
 
 
-def _copied(source: Path, folder: Path) -> Row:
+def _copied(source: Path, folder: Path) -> None:
     suffix = source.suffix if source.suffix in {".mkv", ".mov"} else ".mp4"
     output, exact = folder / f"copy{suffix}", folder / "exact.mkv"
     if source.name in BAD:
@@ -117,8 +87,8 @@ def _copied(source: Path, folder: Path) -> Row:
             copy(source, output, crf=12)
         message = str(caught.value)
         assert "\n" not in message and not output.exists() and not list(folder.glob(".*"))
-        return Row(source.name, suffix, notes=message.replace(str(source), source.name))
-    notes = copy(source, output, crf=12)
+        return
+    copy(source, output, crf=12)
     info, made = probe(source), probe(output)
 
     before, after = _times(source, info.stream_index), _times(output, made.stream_index)
@@ -147,22 +117,9 @@ def _copied(source: Path, folder: Path) -> Row:
     lossy = _difference(source, output, A_SECOND, cv2.NORM_L1)
     # 4:2:0 costs hard edges of saturated colour a few levels, and a dithered palette more.
     assert lossy < (15 if info.codec == "gif" else 4)
-    matrix = f"{made.color.matrix} {'full' if made.color.full_range else 'limited'} {made.bit_depth}-bit"
-    return Row(
-        source.name,
-        suffix,
-        f"{len(before)} = {len(after)}",
-        "equal" if worst == 0 else f"≤ {float(worst * 1000):.2f} ms",
-        ", ".join(f"{len(track)} packets identical" for track in heard[0]) or "none",
-        f"{made.width}×{made.height}" + ("" if made.sample_aspect == 1 else f", SAR {made.sample_aspect}"),
-        f"{matrix}{'' if known else ' (source: ' + _why(info.color) + ')'}",
-        f"{lossy:.2f}",
-        "bit-exact",
-        "; ".join(notes),
-    )
 
 
-def _carried(source: Path, output: Path) -> Row:
+def _carried(source: Path, output: Path) -> None:
     """Every frame at its time, every track in some form, or a note that says why not."""
     notes = copy(source, output, crf=12)
     with open_video(source, "pyav") as reader:
@@ -179,33 +136,20 @@ def _carried(source: Path, output: Path) -> Row:
     moved = after[0] - before[0]
     assert abs(moved) <= Fraction(1, 1000) or any("all timestamps are shifted" in note for note in notes)
 
-    heard = []
     for one, other in zip(_tracks(source, "audio"), _tracks(output, "audio"), strict=True):
         (codec, data, begin, length), (kept, same, start, lasts) = one, other
         assert abs(start - begin - moved) <= Fraction(1, 40) and abs(lasts - length) <= Fraction(1, 10)
         if kept == codec:
             assert len(same) == len(data)  # AAC of a stream loses the headers that only streams need
             assert all(a.endswith(b) for a, b in zip(data, same, strict=True))
-            heard.append(f"{codec}: {len(data)} packets identical")
         else:
             assert any(f"audio track ({codec})" in note and "was re-encoded" in note for note in notes)
-            heard.append(f"{codec} → {kept}, as long")
     written = [_lines(path) for path in (source, output)]
     assert [line for line, _ in written[0]] == [line for line, _ in written[1]]
     assert all(abs(b - a - moved) <= Fraction(1, 500) for (_, a), (_, b) in zip(*written, strict=True))
     assert _covers(source) == _covers(output)
     clocks = [_timecodes(path) for path in (source, output)]
     assert clocks[0] == clocks[1]
-    extra = [f"{len(written[0])} subtitles"] * bool(written[0]) + ["cover"] * len(_covers(source)) + clocks[0]
-    return Row(
-        source.name,
-        output.suffix,
-        f"{len(before)} = {len(after)}",
-        "equal" if not any(gaps) else f"≤ {float(max(map(abs, gaps)) * 1000):.2f} ms",
-        ", ".join(heard + extra) or "none",
-        f"{made.width}×{made.height}",
-        notes="; ".join(notes),
-    )
 
 
 def _tracks(path: Path, kind: str) -> list[tuple[str, list[bytes], Fraction, Fraction]]:
@@ -245,12 +189,6 @@ def _timecodes(path: Path) -> list[str]:
         ]
 
 
-def _why(color: ColorInfo) -> str:
-    if color.hdr:
-        return "PQ" if color.transfer == "smpte2084" else "HLG"
-    return "RGB" if color.matrix == "gbr" else "untagged"
-
-
 def _times(path: Path, stream: int) -> list[Fraction]:
     """When the frames of one track are shown, by the container alone."""
     with av.open(str(path)) as container:
@@ -275,11 +213,3 @@ def _difference(source: Path, output: Path, duration: Fraction, norm: int) -> fl
             apart = cv2.norm(ours.reshape(-1), theirs.reshape(-1), norm) / unit
             actual.append(apart / (ours.size if norm == cv2.NORM_L1 else 1))
     return max(actual) if norm == cv2.NORM_INF else sum(actual) / len(actual)
-
-
-def _markdown(rows: list[Row]) -> str:
-    heads = ["source", "to", "frames in = out", "pts", "audio", "size", "tags"]
-    heads += ["mean error, crf 12 (of 255)", "ffv1", "notes, or the error"]
-    lines = [heads, ["---"] * len(heads)]
-    lines += [list(vars(row).values()) for row in rows]
-    return "".join("| " + " | ".join(cells) + " |\n" for cells in lines)

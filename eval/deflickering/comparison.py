@@ -1,6 +1,4 @@
-"""Compare scenivid's deflickering with published methods, and print a Markdown table.
-
-    python eval/compare_deflickering.py CLIP … [--frames 24] [--long-side 480] [--style aozora]
+"""Compares scenivid's deflickering with published methods, for the benchmark's section `methods`.
 
 Each clip is stylized, given four kinds of artificial flicker, and deflickered by each method. A synthetic
 clip is added, in which a disc crosses the first clip's first frame; the areas that it reveals show ghosting.
@@ -8,7 +6,6 @@ clip is added, in which a disc crosses the first clip's first frame; the areas t
 
 from __future__ import annotations
 
-import argparse
 import shutil
 import sys
 import tempfile
@@ -20,13 +17,13 @@ from statistics import fmean
 
 import numpy as np
 import torch
-from benchmarks.results import SECTIONS, Figures, table
-from deflickering.artefacts import FLICKERS
-from deflickering.baselines import METHODS
-from deflickering.synthetic import SyntheticClip, Trajectory
+from benchmarks.results import Figures
 from PIL import Image
 
 import scenivid
+from deflickering.artefacts import FLICKERS
+from deflickering.baselines import METHODS
+from deflickering.synthetic import SyntheticClip, Trajectory
 from scenivid.evaluation.lockstep import Window, open_lockstep
 from scenivid.evaluation.warping import (
     Frames,
@@ -58,18 +55,6 @@ class PreparedClip:
     """From each frame to the next, and to the eighth after it."""
     disoccluded: list[np.ndarray] | None
     """For each frame of the synthetic clip, the pixels that were disoccluded recently."""
-
-
-def main() -> int:
-    """Measure and print the table."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("clips", type=Path, nargs="+")
-    parser.add_argument("--frames", type=int, default=24)
-    parser.add_argument("--long-side", type=int, default=480)
-    parser.add_argument("--style", default="aozora")
-    args = parser.parse_args()
-    print(table(compare(args.clips, args.frames, args.long_side, args.style), SECTIONS["methods"].formats))
-    return 0
 
 
 def compare(clips: Sequence[Path], count: int, long_side: int, style: str) -> Figures:
@@ -174,7 +159,3 @@ def _measure(
 
 def _mean_gradient(frames: Frames) -> float:
     return float(np.abs(np.diff(frames, axis=3)).mean() + np.abs(np.diff(frames, axis=2)).mean())
-
-
-if __name__ == "__main__":
-    sys.exit(main())
