@@ -13,15 +13,15 @@ from pathlib import Path
 from quality_levels import HERE, START_FRAMES, Cost, Program, ffmpeg, stylize
 
 from benchmarks.clips import CAMERA_CRF, RATE_HZ, Clips
-from benchmarks.results import EFFECTS, Row
+from benchmarks.results import COMPARED, EFFECTS, Row
 from scenivid.engine.bench.baselines import ResourceUsage
 from scenivid.video.open import probe
 from scenivid.weights.wheel import FACES
 
 _SIDE = 1080
 """The shorter side of every clip, in pixels."""
-_LONGER = 10
-"""The length of the long run divided by that of the short one."""
+_REPEATS = 1, 10, 30
+"""Lengths of the runs that measure memory, in clips. The last two show whether it levels off."""
 _LOG = "{result}.log"
 _FOLDERS = ("now", "before")
 """For the renders of this checkout and of the other one."""
@@ -78,9 +78,11 @@ def memory_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
     (program,) = _programs(None)
     _warm_up(program, clips.scaled("highway", _SIDE, START_FRAMES, CAMERA_CRF))
     short = clips.scaled("highway", _SIDE, frames, CAMERA_CRF)
-    repeat = "-y", "-stream_loop", str(_LONGER - 1), "-i", "{source}", "-c", "copy", "{result}"
-    Program((ffmpeg().words[0], *repeat)).used(short, long := clips.work / "long.mp4")
-    peaks = {probe(clip).frames: program.used(clip).peak_mb for clip in (short, long)}
+    peaks = {}
+    for repeats in _REPEATS:
+        loop = "-y", "-stream_loop", str(repeats - 1), "-i", "{source}", "-c", "copy", "{result}"
+        Program((ffmpeg().words[0], *loop)).used(short, long := clips.work / "long.mp4")
+        peaks[probe(long).frames] = program.used(long).peak_mb
     for count, peak in peaks.items():
         yield f"{count} frames", {"MB": [peak], "Ratio": [peak / peaks[frames]]}
 
@@ -132,4 +134,4 @@ def _whole_runs(programs: Sequence[Program], clip: Path) -> Row:
 def _compare(quantity: str, unit: str, values: Sequence[float]) -> Row:
     """This checkout's value and, if there is another, its ratio to that."""
     now, *others = values
-    return {f"{quantity}, {unit}": [now]} | {f"{quantity} ratio": [now / before] for before in others}
+    return {f"{quantity}, {unit}": [now]} | {f"{quantity}{COMPARED}": [now / before] for before in others}

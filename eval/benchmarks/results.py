@@ -18,6 +18,8 @@ UNMEASURED = "not measured yet"
 DEFAULT = "default (`aozora`)"
 EFFECTS = ("sky", "faces")
 """Columns of the section `anime`: 1 if the effect was drawn in a clip, and otherwise 0."""
+COMPARED = " ratio"
+"""Suffix of the columns that compare a figure with that of the checkout of `--before`."""
 _MARKED = re.compile(r"(<!-- generated: ([\w-]+) -->\s*).*?(\s*<!-- end -->)", re.DOTALL)
 
 Row = dict[str, list[float]]
@@ -129,7 +131,7 @@ def table(figures: Figures, formats: Mapping[str, str]) -> str:
 
 
 def section_table(name: str, figures: Figures) -> str:
-    """Format a section's figures as the manual shows them."""
+    """Format a section's figures."""
     return table(_group(figures), _RANGES) if name == "anime" else table(figures, SECTIONS[name].formats)
 
 
@@ -150,12 +152,20 @@ def render(page: str, results: Results) -> str:
     results = completed(results)
     figures = {name: medians(rounds) for name, rounds in results.items()}
     texts = dict.fromkeys([*SECTIONS, "conditions", "headline"], UNMEASURED)
-    texts |= {name: section_table(name, one) for name, one in figures.items()}
+    texts |= {name: section_table(name, _without_comparisons(one)) for name, one in figures.items()}
     if results:
         texts["conditions"] = _conditions(results)
-    if {"speed", "anime", "flicker"} <= figures.keys():
-        texts["headline"] = _headline(figures["speed"], _group(figures["anime"])["all"], figures["flicker"])
+    if {"speed", "anime", "flicker", "people"} <= figures.keys():
+        texts["headline"] = _headline(figures)
     return _MARKED.sub(lambda found: found[1] + texts[found[2]] + found[3], page)
+
+
+def _without_comparisons(figures: Figures) -> Figures:
+    """Leave out the ratios to another checkout, since the manual describes only the current release."""
+    return {
+        label: {column: cell for column, cell in row.items() if not column.endswith(COMPARED)}
+        for label, row in figures.items()
+    }
 
 
 def _markdown(heading: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
@@ -179,20 +189,31 @@ def _group(clips: Figures) -> Figures:
     return {label: summarize(rows) for label, rows in groups.items() if rows}
 
 
-def _headline(speed: Figures, anime: Row, flicker: Figures) -> str:
-    shown = {
-        label: {column: speed[label][column] for column in ("fps", "× FFmpeg", "MB")}
-        for label in (DEFAULT, "`--quality draft`")
-    }
+def _headline(figures: Mapping[str, Figures]) -> str:
+    """The README's summary, which quotes the default style and the one that it pictures."""
+    default, draft = (figures["speed"][label] for label in (DEFAULT, "`--quality draft`"))
+    anime = _group(figures["anime"])["all"]
     middle, slowest, fastest = anime["fps"]
-    errors = [flicker["`aozora`"][scene] for scene in SCENES]
-    gains = [100 * (1 - deflickered / per_frame) for deflickered, per_frame in errors]
+    heads = [row["`anime`"][0] for row in figures["people"].values()]
+
+    def errors(style: str) -> list[str]:
+        deflickered, per_frame = zip(*(figures["flicker"][style][scene] for scene in SCENES), strict=True)
+        return [_range(deflickered), _range(per_frame)]
+
+    rows = [
+        [DEFAULT, f"{default['fps'][0]:.1f}", f"{default['MB'][0]:.0f}", *errors("`aozora`")],
+        ["`--style anime`", f"{middle:.1f}", f"{anime['Memory, MB'][0]:.0f}", *errors("`anime`")],
+    ]
+    heading = "", "fps", "Memory, MB", "Flicker", "Without deflickering"
     return (
-        f"{table(shown, _TIMED)}\n\nOn {anime['Clips'][0]} clips, `--style anime` runs at {slowest:.1f} to "
-        f"{fastest:.1f} fps, with a median of {middle:.1f}, and needs up to {max(anime['Memory, MB']):.0f} "
-        f"MB.\n\nOn {len(gains)} clips, deflickering reduces the default style's warping "
-        f"error by {min(gains):.0f} to {max(gains):.0f} % compared with frame-by-frame inference."
+        f"{_markdown(heading, rows)}\n\n`--quality draft` runs the default style at {draft['fps'][0]:.1f} "
+        f"fps, in 540p. The speed of `anime` is the median of {anime['Clips'][0]} clips ({slowest:.1f} to "
+        f"{fastest:.1f} fps).\nOn talking faces, its flicker reaches {max(heads):.0f}."
     )
+
+
+def _range(values: Sequence[float]) -> str:
+    return f"{min(values):.1f} to {max(values):.1f}"
 
 
 def _conditions(results: Results) -> str:
@@ -200,7 +221,6 @@ def _conditions(results: Results) -> str:
         [
             f"`{name}`",
             ", ".join(dict.fromkeys(one.commit for one in rounds)),
-            rounds[0].before or "–",
             str(rounds[0].frames),
             str(len(rounds)),
             f"{100 * _spread(rounds):.0f} %" if len(rounds) > 1 else "–",
@@ -211,7 +231,7 @@ def _conditions(results: Results) -> str:
         if (rounds := results.get(name))
     ]
     machines = sorted({f"Machine: {one.machine}." for rounds in results.values() for one in rounds})
-    heading = "Section", "Commit", "Compared with", "Frames", "Rounds", "Spread", "Load", "Minutes"
+    heading = "Section", "Commit", "Frames", "Rounds", "Spread", "Load", "Minutes"
     return "\n\n".join([*machines, _markdown(heading, rows)])
 
 

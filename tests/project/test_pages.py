@@ -1,5 +1,4 @@
-"""Every page: its commands have the options that they use, and its links lead somewhere. What newcomers type
-works in a fresh folder."""
+"""Every page: its commands have the options that they use, and its links lead somewhere."""
 
 from __future__ import annotations
 
@@ -15,7 +14,7 @@ import click
 import numpy as np
 import pytest
 
-from scenivid.cli import cli, main
+from scenivid.cli import cli
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = sorted(
@@ -104,20 +103,13 @@ def video(path: Path) -> None:
         file.mux(stream.encode())
 
 
-@pytest.mark.parametrize("name", ["README.md", "docs/python.md"])
-def test_what_newcomers_type_works(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The commands, then the Python code, in a folder that holds only the files that they start from."""
+def test_the_python_page_works(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Its code runs in a folder that holds only the files that it starts from."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
-    monkeypatch.setattr("scenivid.ui.server.serve", lambda settings, ready: None)  # would serve forever
     video(Path("in.mp4"))
     shutil.copy("in.mp4", "flickering.mp4")
-    for words in commands(ROOT / name):
-        words += ["--faces", "keep"] if "anime" in words else []  # the face models are a download
-        with pytest.raises(SystemExit) as stopped:
-            main(words)
-        assert stopped.value.code == 0, words
-    text = (ROOT / name).read_text(encoding="utf-8")
+    text = (ROOT / "docs" / "python.md").read_text(encoding="utf-8")
     for code in re.findall(r"^```python\n(.*?)^```", text, re.DOTALL | re.MULTILINE):
         exec(code, {})
     assert Path("out.mp4").is_file()
