@@ -37,7 +37,7 @@ _LAYERED_SIDES = {"draft": _DRAFT_SIDE, "standard": REFERENCE_SIDE, "best": 1080
 _FACE_EXPONENT = 3
 """The faces of a drawing with layers have the style's strength to this power, so they weaken first."""
 _REUSE = {"standard": (2.1 / 255, Effort.BRISK), "draft": (4.0 / 255, Effort.ROUGH)}
-"""The tolerance and the effort of `ReusePlan`; `eval/quality_levels.py` measures their effect."""
+"""The tolerance and the effort of `ReusePlan`; `eval/benchmark.py` measures their effect."""
 _NOT_SHARPENED = 1.3
 """Factor on the tolerance for frames that aren't upscaled, since upscaling sharpens errors with the edges."""
 _BATCH_PIXELS = 2**24
@@ -271,7 +271,7 @@ def inference_size(settings: StylizeSettings, size: tuple[int, int], auto: int |
 
 
 def gains_from_tiles(card: ModelCard, quality: str) -> bool:
-    """Whether a model that can stylize tiles should; `eval/tile_reuse.py` measures the saving."""
+    """Whether a model that can stylize tiles should; `eval/quality_levels.py` measures the saving."""
     if card.flats:  # a change of exposure would outdate every tile
         return False
     has_wide_margins = bool(card.params.get("shading") or card.params.get("patches"))
