@@ -172,12 +172,12 @@ def inputs(tmp_path_factory: pytest.TempPathFactory) -> Path:
         "frames/0001.png": "painted.png",
         "warm.cube": "log-to-709.cube",
         "mine.toml": "mine.toml.txt",
-        ROOT / "scenivid/weights/cel.safetensors": "my_style.safetensors",
+        ROOT / "scenivid/weights/cel.safetensors": "my_style.safetensors runs/smoke/smoke.safetensors",
         ROOT / "scenivid/weights/raft_small.safetensors": "flow.safetensors",
     }
     for source, names in copies.items():
         for name in names.split():
-            (folder / name).parent.mkdir(exist_ok=True)
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(folder / source, folder / name)
     quick = [*ffmpeg[:-1], "testsrc2=s=96x64:r=6:d=0.8", "-y", "examples/clip.mp4"]
     subprocess.run(quick, cwd=folder, stdin=subprocess.DEVNULL, check=True)
