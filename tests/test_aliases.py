@@ -52,6 +52,14 @@ DOCUMENTED = {
     "video.writing.picture.pieces": "Piece WorkPlace",
     "video.writing.writer": "WriterSettings open_writer",
 }
+STORED_BY_PATH = {
+    "effects.people": "character.Character character.Observation expression.Expression face.Face fader.Fader"
+    " head.HeadGrid jaw.Jaw matte.SkinMatte tracking.FaceTrack traits.FaceTraits visibility.Visibility",
+    "imaging.drawing": "colours.Hue exposure.Adaptation exposure.Light exposure.Reading pen.Pen"
+    " surfaces.Surfaces",
+    "stages.matte": "tracking.MatteTrack",
+}
+"""The classes that release 1.2 stored under their path."""
 former_modules = pytest.mark.filterwarnings("ignore:scenivid.* is deprecated:DeprecationWarning")
 
 
@@ -99,6 +107,12 @@ def test_a_former_module_warns_in_the_program_that_imports_it():
 
 def test_states_that_name_a_former_module_find_their_class():
     assert states._class("scenivid.temporal.planes:Planes") is states._class("Planes")
+
+
+@pytest.mark.parametrize("package", STORED_BY_PATH)
+def test_the_classes_in_stopped_runs_of_anime_are_found(package):
+    """If one of them moves or is renamed, add its former path to `states._CLASSES`."""
+    assert all(states._class(f"scenivid.{package}.{name}") for name in STORED_BY_PATH[package].split())
 
 
 def test_an_internal_module_has_no_alias():

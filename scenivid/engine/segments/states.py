@@ -38,7 +38,7 @@ _CLASSES = {
     "Carry": "scenivid.effects.textures.layer.TextureState",
     "_Shot": "scenivid.stages.stylize.palette_transfer.PaletteState",
     "_Smoothed": "scenivid.styles.translator.stylizer._SmoothedMoments",
-    "scenivid.effects.people.geometry.View": "scenivid.imaging.geometry.View",
+    "scenivid.imaging.drawing.pen.Pen": "scenivid.imaging.drawing.pen.StrokeField",
     "scenivid.effects.people.expression.Expression": "scenivid.perception.faces.expression.Expression",
     "scenivid.effects.people.face.Face": "scenivid.perception.faces.face.Face",
     "scenivid.effects.people.fader.Fader": "scenivid.perception.faces.fader.Fader",
