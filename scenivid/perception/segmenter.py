@@ -36,10 +36,7 @@ class Segmenter:
     """
 
     def __init__(self, weights: Path, purpose: str, allow_bf16: bool = False) -> None:
-        try:
-            core()
-        except (ImportError, OSError, RuntimeError) as exc:
-            raise DependencyError(f"{purpose} needs OpenVINO ({exc}): pip install openvino") from exc
+        require_openvino(purpose)
         self._stored = _read_stored(weights)
         self._allow_bf16 = allow_bf16
         self._networks: dict[tuple[int, int], Any] = {}
@@ -69,6 +66,14 @@ class Segmenter:
         return compile_cached(
             lambda: Graph(_dequantize(self._stored)).build(size), settings, sources, checksums, size
         )
+
+
+def require_openvino(purpose: str) -> None:
+    """Raise a DependencyError, with `purpose` as its subject, if OpenVINO isn't installed or doesn't load."""
+    try:
+        core()
+    except (ImportError, OSError, RuntimeError) as exc:
+        raise DependencyError(f"{purpose} needs OpenVINO ({exc}): pip install openvino") from exc
 
 
 def read_weights(path: Path) -> dict[str, Image]:
@@ -130,6 +135,9 @@ class Graph:
 
     def relu6(self, x: Any) -> Any:
         return self._op.clamp(x, 0.0, 6.0)
+
+    def sigmoid(self, x: Any) -> Any:
+        return self._op.sigmoid(x)
 
     def first_class(self, logits: Any) -> Any:
         if logits.shape[1] == 1:

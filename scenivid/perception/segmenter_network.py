@@ -16,6 +16,7 @@ STRIDE = 32
 """The input's height and width are multiples of this."""
 _STAGES = ((1, 1), (2, 2), (2, 2), (3, 2), (3, 1), (4, 2))
 """Number of blocks and stride of each encoder stage."""
+STAGE_COUNT = len(_STAGES)
 _TAPS = (1, 2, 4, 5)
 """The last stages at strides 4, 8, 16 and 32."""
 
@@ -28,6 +29,9 @@ class SegmenterOperations(Protocol):
 
     def relu6(self, x: Any) -> Any:
         """Clamp to 0..6."""
+
+    def sigmoid(self, x: Any) -> Any:
+        """The logistic function."""
 
     def first_class(self, logits: Any) -> Any:
         """The probability of class 1, [N, 1, H, W]."""
@@ -51,23 +55,26 @@ class SegmenterOperations(Protocol):
         """Each pixel's height in the image, -1 at the top to 1 at the bottom, [N, 1, H, W]."""
 
 
-def blocks() -> Iterator[tuple[int, int, int]]:
-    """The stage, the index within the stage and the stride of each encoder block."""
-    for stage, (count, stride) in enumerate(_STAGES):
+def blocks(stages: int = STAGE_COUNT) -> Iterator[tuple[int, int, int]]:
+    """The stage, the index within the stage and the stride of each block of the first encoder stages."""
+    for stage, (count, stride) in enumerate(_STAGES[:stages]):
         for index in range(count):
             yield stage, index, 1 if index else stride
 
 
-def encode(op: SegmenterOperations, image: Any) -> list[Any]:
-    """Feature maps with 24, 40, 112 and 192 channels at strides 4 to 32 of an RGB image in -1..1."""
+def encode(op: SegmenterOperations, image: Any, stages: int = STAGE_COUNT) -> list[Any]:
+    """Feature maps with 24, 40, 112 and 192 channels at strides 4 to 32 of an RGB image in -1..1.
+
+    With fewer `stages`, the last maps are left out.
+    """
     x = op.relu6(op.convolve("stem", image, 2))
     outputs = {}
-    for stage, index, stride in blocks():
+    for stage, index, stride in blocks(stages):
         name = f"block{stage}{index}"
         y = op.relu6(op.convolve(f"{name}_expand", x)) if stage else x
         y = op.convolve(f"{name}_project", op.relu6(op.convolve(f"{name}_depthwise", y, stride)))
         x = outputs[stage] = x + y if index else y
-    return [outputs[stage] for stage in _TAPS]
+    return [outputs[stage] for stage in _TAPS if stage < stages]
 
 
 def locate(op: SegmenterOperations, maps: Sequence[Any], half: Any) -> tuple[Any, Any, Any]:

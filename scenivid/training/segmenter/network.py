@@ -12,7 +12,7 @@ from torch.nn import functional
 from torch.nn.utils.fusion import fuse_conv_bn_eval
 
 from scenivid.perception.efficientnet import EfficientNetLite0
-from scenivid.perception.segmenter_network import blocks, encode, locate, refine
+from scenivid.perception.segmenter_network import STAGE_COUNT, blocks, encode, locate, refine
 from scenivid.styles.checkpoint import ModelCard, write_tensors
 
 _NORMALISED = ("lateral32", "lateral16", "lateral8", "lateral4", "mix32", "mix16", "mix8")
@@ -21,52 +21,33 @@ _INT8_FROM = 20_000
 """Pointwise encoder weights with this many values are stored as int8; that keeps the file below 4 MB."""
 
 
-class SegmenterNetwork(nn.Module):
-    """The trainable segmenter: an EfficientNet-Lite0 encoder and a small decoder, in PyTorch.
+class EncoderDecoder(nn.Module):
+    """An EfficientNet-Lite0 encoder and named convolutions after it: `SegmenterOperations` in PyTorch.
 
     Args:
         backbone: the encoder's initial weights.
-        classes: their number, the background included.
-        widths: the decoder's channels at strides 32, 16, 8, 4 and 2.
+        shapes: input channels, output channels and kernel size of each convolution of the decoder.
+        normalised: those that batch normalisation follows.
+        stages: how many stages the encoder has.
     """
 
-    def __init__(self, backbone: EfficientNetLite0, classes: int, widths: Sequence[int]) -> None:
+    def __init__(
+        self,
+        backbone: EfficientNetLite0,
+        shapes: Mapping[str, tuple[int, int, int]],
+        normalised: Sequence[str],
+        stages: int = STAGE_COUNT,
+    ) -> None:
         super().__init__()
         self.encoder = nn.ModuleDict({"stem": backbone.stem[0]})
-        for stage, index, _ in blocks():
+        for stage, index, _ in blocks(stages):
             block = backbone.stages.get_submodule(f"{stage}.{index}")
             layers = [layer for layer in block.modules() if isinstance(layer, nn.Conv2d)]
             for role, layer in zip(("project", "depthwise", "expand"), reversed(layers), strict=False):
                 self.encoder[f"block{stage}{index}_{role}"] = layer
-        shapes = _decoder_shapes(classes, widths)
         self.decoder = nn.ModuleDict({name: nn.Conv2d(*shape) for name, shape in shapes.items()})
-        self.norms = nn.ModuleDict({name: nn.BatchNorm2d(shapes[name][1]) for name in _NORMALISED})
+        self.norms = nn.ModuleDict({name: nn.BatchNorm2d(shapes[name][1]) for name in normalised})
         self.requires_grad_().to(memory_format=torch.channels_last)
-
-    def forward(self, image: Tensor) -> tuple[Tensor, Tensor, Tensor]:
-        """Map RGB in -1..1 to class logits at strides 2 and 8, and a logit that any foreground is present."""
-        maps, half = encode(self, image), self.halve(image)
-        features, coarse, presence = locate(self, maps, half)
-        return refine(self, features, coarse, maps[0], half), coarse, presence
-
-    def start_from(self, arrays: Mapping[str, Any]) -> None:
-        """Take over exported weights, whose batch normalisation is folded in. Added channels start inert.
-
-        Raises:
-            ValueError: a layer is narrower than the exported one.
-        """
-        self.norms.clear()
-        with torch.no_grad():
-            for name, layer in (*self.encoder.items(), *self.decoder.items()):
-                weight, bias = layer.get_parameter("weight"), layer.get_parameter("bias")
-                outputs, inputs = arrays[f"{name}.weight"].shape[:2]
-                if outputs > weight.shape[0] or inputs > weight.shape[1]:
-                    raise ValueError(f"its layer {name} is wider than the recipe's")
-                weight[:outputs] = 0
-                weight[:outputs, :inputs] = torch.from_numpy(arrays[f"{name}.weight"])
-                bias[:outputs] = torch.from_numpy(arrays[f"{name}.bias"])
-                if name == "coarse":
-                    bias[outputs:] = -3
 
     def export(self, path: Path, card: ModelCard) -> None:
         """Write the weights as float16, and the largest as int8 with a scale for each output channel."""
@@ -94,6 +75,9 @@ class SegmenterNetwork(nn.Module):
     def relu6(self, x: Tensor) -> Tensor:
         return functional.relu6(x, inplace=True)
 
+    def sigmoid(self, x: Tensor) -> Tensor:
+        return x.sigmoid()
+
     def first_class(self, logits: Tensor) -> Tensor:
         # The class's mean colour is a statistic; no gradient flows through it.
         return log_probabilities(logits.detach())[:, None, :, :, 1].exp()
@@ -118,6 +102,44 @@ class SegmenterNetwork(nn.Module):
     def rows(self, x: Tensor) -> Tensor:
         n, _, h, w = x.shape
         return torch.linspace(-1, 1, h, device=x.device)[:, None].expand(n, 1, h, w)
+
+
+class SegmenterNetwork(EncoderDecoder):
+    """The trainable segmenter: an EfficientNet-Lite0 encoder and a small decoder, in PyTorch.
+
+    Args:
+        backbone: the encoder's initial weights.
+        classes: their number, the background included.
+        widths: the decoder's channels at strides 32, 16, 8, 4 and 2.
+    """
+
+    def __init__(self, backbone: EfficientNetLite0, classes: int, widths: Sequence[int]) -> None:
+        super().__init__(backbone, _decoder_shapes(classes, widths), _NORMALISED)
+
+    def forward(self, image: Tensor) -> tuple[Tensor, Tensor, Tensor]:
+        """Map RGB in -1..1 to class logits at strides 2 and 8, and a logit that any foreground is present."""
+        maps, half = encode(self, image), self.halve(image)
+        features, coarse, presence = locate(self, maps, half)
+        return refine(self, features, coarse, maps[0], half), coarse, presence
+
+    def start_from(self, arrays: Mapping[str, Any]) -> None:
+        """Take over exported weights, whose batch normalisation is folded in. Added channels start inert.
+
+        Raises:
+            ValueError: a layer is narrower than the exported one.
+        """
+        self.norms.clear()
+        with torch.no_grad():
+            for name, layer in (*self.encoder.items(), *self.decoder.items()):
+                weight, bias = layer.get_parameter("weight"), layer.get_parameter("bias")
+                outputs, inputs = arrays[f"{name}.weight"].shape[:2]
+                if outputs > weight.shape[0] or inputs > weight.shape[1]:
+                    raise ValueError(f"its layer {name} is wider than the recipe's")
+                weight[:outputs] = 0
+                weight[:outputs, :inputs] = torch.from_numpy(arrays[f"{name}.weight"])
+                bias[:outputs] = torch.from_numpy(arrays[f"{name}.bias"])
+                if name == "coarse":
+                    bias[outputs:] = -3
 
 
 def _decoder_shapes(classes: int, widths: Sequence[int]) -> dict[str, tuple[int, int, int]]:
