@@ -1,4 +1,4 @@
-"""Checks of the drawing of `--faces anime`. skin_tones.py measures its colours.
+"""Checks of the drawing of `--faces anime`. skin_tones.py measures colours, faces_acting.py expressions.
 
     python eval/faces.py sheets IMAGES [--out DIR]   contact sheets, and how many faces get drawn eyes
     python eval/faces.py still IMAGES                whether faces stay still under sensor noise
