@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from fractions import Fraction
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
@@ -126,16 +127,17 @@ def film(source: Path, output: Path) -> int:
 def preview(values: dict[str, Any]) -> None:
     """Write one second of a video preview."""
     folder = Path(values["folder"])
-    for way in VARIANTS:
-        (folder / way).mkdir()
     with av.open(values["source"]) as source:
-        for number, frame in enumerate(source.decode(video=0)):
-            if number == min(PREVIEW_FRAMES, round(24 * values["seconds"])):
-                break
-            pixels = np.moveaxis(frame.to_ndarray(format="rgb24"), 2, 0)[None]
-            for way in VARIANTS:
-                shown = pixels if way == "source" else _invert(pixels)
-                frame_file(folder, way, number).write_bytes(encode_jpeg(Clip(shown, (0,))))  # type: ignore[arg-type]
+        frames = islice(source.decode(video=0), min(PREVIEW_FRAMES, round(24 * values["seconds"])))
+        images = [np.moveaxis(frame.to_ndarray(format="rgb24"), 2, 0)[None] for frame in frames]
+    for way in VARIANTS:  # as in `render_preview`, 'without' begins when the others are complete
+        (folder / way).mkdir()
+        for number, pixels in enumerate(images):
+            part = frame_file(folder, way, number).with_suffix(".part")
+            part.write_bytes(
+                encode_jpeg(Clip(pixels if way == "source" else _invert(pixels), (Fraction(0),)))
+            )
+            part.replace(frame_file(folder, way, number))
 
 
 @dataclass(frozen=True)

@@ -41,7 +41,7 @@ def frame_file(folder: Path, variant: str, number: int) -> Path:
 def count_frames(folder: Path) -> dict[str, int]:
     """Count the finished frames of a preview's videos: 'source', and 'with' and 'without' deflickering."""
     counts = dict.fromkeys(VARIANTS, 0)
-    for variant in VARIANTS:
+    for variant in reversed(VARIANTS):  # once 'without' has begun, the other counts must be final
         with suppress(OSError):
             counts[variant] = sum(path.suffix == ".jpg" for path in (folder / variant).iterdir())
     return counts
