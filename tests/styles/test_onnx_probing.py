@@ -133,7 +133,14 @@ def test_input_and_output_ranges_are_detected_separately(network, takes, returns
     tone = f"c = HardSigmoid<alpha=1.0, beta=0.0>(u) e = Constant<value_float={gamma}>() t = Pow(c, e) "
     path = network(affine(1 / scale, -offset / scale, "x", "u") + tone + affine(*RANGES[returns], "t"))
     np.testing.assert_allclose(paint(path), FRAME**gamma, atol=1e-4)
-    np.testing.assert_allclose(paint(path, value_range=takes), FRAME**gamma, atol=1e-4)
+    if (takes, returns) != ("signed", "unit"):  # those values stay within the stated range
+        np.testing.assert_allclose(paint(path, value_range=takes), FRAME**gamma, atol=1e-4)
+
+
+def test_a_stated_range_holds_for_an_output_that_stays_within_it(network, caplog):
+    pale = paint(network(affine(0.4, 0.5)), value_range="signed")
+    np.testing.assert_allclose(pale, 0.4 * FRAME + 0.55, atol=1e-5)
+    assert "--onnx-output-range unit" in caplog.text
 
 
 def test_the_output_range_can_be_set(network):

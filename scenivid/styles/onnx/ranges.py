@@ -19,7 +19,7 @@ from scenivid.styles.onnx.probing import Probe, draw_chart, draw_landscape
 
 _BYTE_FROM = 8.0
 """Highlights above this value mean 0..255; the other ranges don't overshoot that far."""
-_SIGNED_BELOW = -0.05
+SIGNED_BELOW = -0.05
 """An output in -1..1 draws something darker than this, which is mid-grey."""
 _MAX_UNDERSHOOT = 0.6
 """How much further an unclipped output in 0..1 may fall below 0 than it rises above 1."""
@@ -63,6 +63,15 @@ def detect_ranges(probe: Probe, geometry: Geometry) -> OnnxOptions:
     equal = [trial for trial in trials if not trial.mixed]
     if equal and given.value_range != "auto":
         return equal[0].options
+    if (
+        given.value_range == "signed"
+        and given.output_range == "auto"
+        and trials[0].options.output_range == "unit"
+    ):
+        # A pale style stays within the stated range, like a model that returns 0..1.
+        advice = "if the result is too pale, add --onnx-output-range unit"
+        _log.warning("%s: its output is read as -1..1, but is never negative; %s", probe.name, advice)
+        return replace(given, output_range="signed")
     eligible = [trial for trial in trials if trial.keeps_tones or not trial.mixed] if equal else trials
     best = min(eligible, key=lambda trial: trial.cost)
     found = f"input {best.options.value_range}, output {best.options.output_range}"
@@ -95,7 +104,7 @@ def _possible_ranges(output: Images) -> list[str]:
     if highlights > _BYTE_FROM:
         return ["byte"]
     undershoot = -darkest - max(highlights - 1, 0)
-    fits = {"signed": darkest < _SIGNED_BELOW, "unit": undershoot < _MAX_UNDERSHOOT}
+    fits = {"signed": darkest < SIGNED_BELOW, "unit": undershoot < _MAX_UNDERSHOOT}
     return [name for name in fits if fits[name]]
 
 
