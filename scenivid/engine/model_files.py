@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from typing import Any
 
 from scenivid.engine.fingerprint import file_digest
@@ -11,13 +11,18 @@ from scenivid.styles.interface import Stylizer
 
 
 def identify_models(
-    settings: StylizeSettings, style: Stylizer, resolved: Mapping[str, Any], has_matte: bool
+    settings: StylizeSettings,
+    style: Stylizer,
+    resolved: Mapping[str, Any],
+    has_matte: bool,
+    first_models: Container[str] | None = None,
 ) -> dict[str, str]:
     """Return a digest of each model by its name. Files that the settings name are in the `Fingerprint`.
 
     Args:
         resolved: `Chain.resolved`, after all models have been loaded.
         has_matte: as `Plan.matte`.
+        first_models: as in `Request`.
     """
     files = {path.name: path for path in style.companions}
     if (flow := resolved["flow"]).startswith("raft") and settings.flow_weights is None:
@@ -39,7 +44,7 @@ def identify_models(
         from scenivid.weights.wheel import FACES, find_extras
 
         packages[FACES.name] = FACES.package  # loading verifies the checksums of its files
-        files |= find_extras(FACES)
+        files |= find_extras(FACES, first_models)
     return packages | {name: file_digest(path) for name, path in files.items()}
 
 

@@ -90,8 +90,7 @@ def load_published(
         if weights is not None or not download or is_intact:
             raise
         _log.warning("%s is damaged (%s): downloading it again", path, error)
-    with download_lock(path):
-        _download(published)
+    _download_any([source for source in published.sources if source.path == path], replace=True)
     return path, load(path)
 
 
@@ -118,11 +117,16 @@ def _fetch_any_source(weights: PublishedWeights, download: bool) -> PublishedWei
             return source
     if not download:
         raise CheckpointError(f"{weights.name} is not cached: {_advice(weights)}")
+    return _download_any(weights.sources)
+
+
+def _download_any(sources: Sequence[PublishedWeights], replace: bool = False) -> PublishedWeights:
+    """Return the first source that can be downloaded. With `replace`, a cached file doesn't count."""
     errors = []
-    for source in weights.sources:
+    for source in sources:
         try:
             with download_lock(source.path):
-                if not source.is_cached:  # another process may have fetched it meanwhile
+                if replace or not source.is_cached:  # another process may have fetched it meanwhile
                     _download(source)
             return source
         except CheckpointError as error:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from scenivid.weights.entry import PublishedWeights
 
 FACE_LANDMARKER = PublishedWeights(
@@ -14,7 +16,7 @@ FACE_LANDMARKER = PublishedWeights(
     "more accurate expressions for --faces anime",
     commercial=True,
 )
-YUNET = PublishedWeights(
+_YUNET_ON_GITHUB = PublishedWeights(
     "yunet",
     "https://github.com/opencv/opencv_zoo/raw/main/models/face_detection_yunet/face_detection_yunet_2023mar.onnx",
     "face_detection_yunet_2023mar.onnx",
@@ -23,5 +25,11 @@ YUNET = PublishedWeights(
     licence="MIT (OpenCV Zoo); trained on WIDER FACE, which has its own terms",
     commercial=True,
     about="YuNet: small faces and profiles for --faces anime, and `train data` with rules.faces = drop",
+)
+# The GitHub repository is archived, and its Git LFS quota runs out. OpenCV publishes the same file here.
+YUNET = replace(
+    _YUNET_ON_GITHUB,
+    url=f"https://huggingface.co/opencv/face_detection_yunet/resolve/main/{_YUNET_ON_GITHUB.file}",
+    alternative=_YUNET_ON_GITHUB,
 )
 EXTRAS = {extra.name: extra for extra in (FACE_LANDMARKER, YUNET)}

@@ -1,5 +1,8 @@
 """A run records every model that it loads, and doesn't resume with others."""
 
+import hashlib
+from dataclasses import replace
+
 import pytest
 
 from scenivid.engine.build import Request, build
@@ -30,7 +33,7 @@ def test_an_optional_face_model_cannot_come_or_go_unnoticed(tmp_path, monkeypatc
     (file := tmp_path / "model").write_text(name)
 
     def resolve(installed):
-        monkeypatch.setattr(wheel, "find_extras", lambda _: {name: file} if installed else {})
+        monkeypatch.setattr(wheel, "find_extras", lambda *_: {name: file} if installed else {})
         loaded = {"flow": "dis", "face_models": "loaded"}
         return {"models": identify_models(StylizeSettings(faces="anime"), Stylizer(), loaded, True)}
 
@@ -39,3 +42,16 @@ def test_an_optional_face_model_cannot_come_or_go_unnoticed(tmp_path, monkeypatc
     read_journal(tmp_path, fingerprint).record_resolved(resolve(at_first))
     with pytest.raises(ConfigError, match=message.format(name)):
         read_journal(tmp_path, fingerprint).record_resolved(resolve(not at_first))
+
+
+def test_a_resumed_run_ignores_an_optional_model_that_has_arrived_since(tmp_path, monkeypatch):
+    monkeypatch.setenv("TORCH_HOME", str(tmp_path))
+    monkeypatch.setenv("SCENIVID_HOME", str(tmp_path))
+    extra = replace(wheel.EXTRAS["yunet"], sha256=hashlib.sha256(b"1").hexdigest())
+    monkeypatch.setitem(wheel.EXTRAS, "yunet", extra)
+    run = StylizeSettings(faces="anime"), Stylizer(), {"flow": "dis", "face_models": "loaded"}, True
+    at_first = identify_models(*run)
+    extra.path.parent.mkdir(parents=True)
+    extra.path.write_bytes(b"1")
+    assert "yunet" in identify_models(*run)
+    assert identify_models(*run, at_first) == at_first
