@@ -23,6 +23,8 @@ if TYPE_CHECKING:
     from scenivid.engine.kept_faces import FacePath
 
 T = TypeVar("T")
+_SIZES_PER_STYLE = 3
+"""Sizes for which one style stays compiled, such as a thumbnail, a preview and the whole frame."""
 resident_cache: ContextVar[ModelCache | None] = ContextVar("resident_cache", default=None)
 """Set by a process that carries out one command after another, so that they share their models."""
 
@@ -82,6 +84,10 @@ class ModelCache:
             return style.for_size(size, threads, tile, device, engine)
         # The entry keeps `style` alive, so that its id isn't reused.
         key = (id(style), size, threads, tile, str(device), engine)
+        if key not in self._entries:
+            sizes = [other for other in self._entries if other[0] == id(style)]
+            for unused in sizes[: max(len(sizes) + 1 - _SIZES_PER_STYLE, 0)]:
+                del self._entries[unused]
         return self._once(key, lambda: (style, style.for_size(size, threads, tile, device, engine)))[1]
 
     def face_path(self, source: Path, point: FacePoint, reading: ReadSettings) -> FacePath:

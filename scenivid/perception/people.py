@@ -14,7 +14,7 @@ import threading
 import zipfile
 from collections.abc import Mapping
 from contextlib import ExitStack
-from functools import cache
+from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
@@ -36,6 +36,8 @@ YUNET_MULTIPLE = 32
 _YUNET_STRIDES = (8, 16, 32)
 _LANDMARKER_MEMBER = "face_landmarks_detector.tflite"
 """Face Landmarker's mesh model in its archive."""
+_KEPT_NETWORKS = 6
+"""Compiled networks that outlast a run. These are those of one run, since each frame shape adds a YuNet."""
 _ANCHORS = (np.indices((48, 48))[::-1].reshape(2, -1).T + 0.5) / 48
 """Centres of BlazeFace's anchors."""
 
@@ -117,7 +119,7 @@ class PeopleModels:
             return list(self._requests[key].infer(image[None]).to_tuple())
 
 
-@cache
+@lru_cache(_KEPT_NETWORKS)
 def _compile(core: Any, path: Path, shape: tuple[int, ...]) -> Any:
     """Compile for one thread and float32, so that landmarks don't depend on the number of cores."""
     settings = {"INFERENCE_PRECISION_HINT": "f32", "INFERENCE_NUM_THREADS": 1, "ENABLE_CPU_PINNING": False}

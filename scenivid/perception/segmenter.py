@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import threading
 import zlib
 from collections.abc import Mapping, Sequence
@@ -21,6 +22,8 @@ from scenivid.perception import segmenter_network
 from scenivid.perception.segmenter_network import encode, locate, refine
 
 Image = NDArray[np.float32]
+_HEAD_AREA = 192 * 192
+"""Pixels up to which an input is a crop of a fixed size. Whole frames are larger, and have any shape."""
 
 
 class Segmenter:
@@ -46,7 +49,7 @@ class Segmenter:
         """Probabilities: [K, h/2, w/2] for K classes, or [1, h, w] of class 1 if there are only two.
 
         Args:
-            rgb: sRGB in 0..1, [h, w, 3] with multiples of `STRIDE`. Each size is compiled once and kept.
+            rgb: sRGB in 0..1, [h, w, 3] with multiples of `STRIDE`. Each size is compiled at its first use.
         """
         return self.predict(rgb)[0]
 
@@ -54,10 +57,18 @@ class Segmenter:
         """The result of a call, and the probability that the image shows the recipe's `presence` classes."""
         size = rgb.shape[0], rgb.shape[1]
         with self._lock:
-            if size not in self._networks:
-                self._networks[size] = self._compile(size).create_infer_request()
-            outputs = self._networks[size].infer([rgb.clip(0, 1)[None] * 2 - 1])
+            outputs = self._request_for(size).infer([rgb.clip(0, 1)[None] * 2 - 1])
         return outputs[0][0], outputs[1].item()
+
+    def _request_for(self, size: tuple[int, int]) -> Any:
+        """Keep the networks for heads, and that for the latest frame shape; each takes about 50 MB."""
+        if size not in self._networks:
+            if math.prod(size) > _HEAD_AREA:
+                self._networks = {
+                    key: one for key, one in self._networks.items() if math.prod(key) <= _HEAD_AREA
+                }
+            self._networks[size] = self._compile(size).create_infer_request()
+        return self._networks[size]
 
     def _compile(self, size: tuple[int, int]) -> Any:
         settings = cpu_settings(bf16=self._allow_bf16 and has_bf16(), threads=Threads(1, 1, 1))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import weakref
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -13,6 +14,7 @@ from sky.corrections import Corrections, is_held_out
 from sky.drawing import backdrop
 
 from scenivid.errors import CheckpointError
+from scenivid.perception.segmenter import Segmenter
 from scenivid.perception.sky import WEIGHTS, SkySegmenter, network_size
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -98,3 +100,24 @@ def test_held_out_portraits_and_things_before_walls_have_no_sky(segmenter, share
             if is_held_out(name) and corrections.has_no_sky(name) and not corrections.is_unusable(name):
                 accepted.append(segmenter(cv2.imread(str(path))[..., ::-1] / np.float32(255)).sure)
     assert len(accepted) > 50 and np.mean(accepted) <= 0.02
+
+
+def test_only_the_latest_frame_shape_and_the_sizes_of_heads_stay_compiled(monkeypatch):
+    compiled = []
+
+    class Network:
+        def __init__(self, _, size):
+            compiled.append((size, weakref.ref(self)))
+
+        def create_infer_request(self):
+            return self
+
+        def infer(self, _):
+            return np.zeros((2, 1))
+
+    monkeypatch.setattr(Segmenter, "_compile", lambda *arguments: Network(*arguments))
+    segmenter = Segmenter(WEIGHTS, "A test")
+    for size in (192, 352), (96, 96), (256, 256), (96, 96), (352, 192), (352, 192):
+        segmenter(np.zeros((*size, 3), np.float32))
+    assert len(compiled) == 4
+    assert [size for size, network in compiled if network()] == [(96, 96), (352, 192)]
