@@ -26,6 +26,7 @@ from scenivid.imaging.planes import Plane
 from scenivid.imaging.resampling import halve, resize
 from scenivid.motion.consistency import working_size
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.handover import Handover
 from scenivid.perception.matte import Matte
 
 ANALYSIS_SIDE = 384
@@ -60,6 +61,8 @@ class Scene:
     """Where the subjects are, if the plan has `matte`."""
     light: Light | None = None
     """The light of the shot, as arrays, if the style is a drawing with flat colours."""
+    handover: Handover = Handover()
+    """In a gradual transition, how fast layers must replace what they have decided for the shot."""
 
     @property
     def display_size(self) -> tuple[int, int]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Container
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any
 
@@ -93,6 +94,8 @@ class Request:
     """Where compositing layers record whether they did anything."""
     shot: ShotState = field(default_factory=ShotState)
     """For a preview, what a whole run has decided by its first frame."""
+    first_models: Container[str] | None = None
+    """For a resumed run, the names of the models with which it began. It ignores later optional downloads."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -139,7 +142,8 @@ def build(request: Request) -> Chain:
     lengths = request.segment_lengths
     if request.stylizer is not None and lengths is not None:  # a caller's model may keep state across cuts
         lengths = SegmentLengths(lengths.max_frames)
-    shots = ShotTracker(lengths)
+    decides_for_shots = plan.drawing or plan.matte or plan.effects.sky or plan.effects.faces or settings.like
+    shots = ShotTracker(lengths, transitions=bool(decides_for_shots))
     resolved = {"device": device.name, "flow": "none", "batch": plan.batch, "tile": "none", "paint": "none"}
     if model is None:
         request.notes.extend(plan.notes)
@@ -160,7 +164,7 @@ def build(request: Request) -> Chain:
     }
     if composite is not None and settings.effects.faces > 0:
         resolved["face_models"] = "loaded" if composite.has_face_models else "missing"
-    resolved["models"] = identify_models(settings, style, resolved, plan.matte)
+    resolved["models"] = identify_models(settings, style, resolved, plan.matte, request.first_models)
     _log.debug("after loading: %s", ", ".join(f"{name} {value}" for name, value in resolved.items()))
     backend = _backend(request.device, plan, models, shots)
     stages = _list_stages(request, plan, backend, models, keyframes, composite)
@@ -377,6 +381,7 @@ def _composite(request: Request, plan: Plan, keyframes: KeyframeRenderer | None)
         batch_workers=plan.compositors,
         first_sky=request.shot.sky,
         select_faces=kept_faces,
+        optional_models=request.first_models,
     )
 
 
@@ -395,4 +400,4 @@ def _kept_faces(request: Request) -> KeptFaces | None:
 
     points = (FacePoint.parse(text, settings.start) for text in settings.keep_face)
     paths = [request.model_cache.face_path(reader.info.path, point, settings.reading) for point in points]
-    return KeptFaces(paths, reader.info.start)
+    return KeptFaces(paths, reader.info.start, request.notes)

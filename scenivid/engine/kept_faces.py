@@ -10,7 +10,7 @@ import time
 from bisect import bisect_left
 from collections import deque
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass, replace
 from fractions import Fraction
 from itertools import count
 from math import hypot, inf
@@ -28,9 +28,11 @@ from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Effort
 from scenivid.motion.planes import MotionAnalyser
 from scenivid.perception.faces.detection import search_frame
+from scenivid.perception.faces.identity import ChosenFace, read_appearance
 from scenivid.perception.faces.tracking import FaceTrack, FaceTracker
 from scenivid.pixels import Clip
-from scenivid.stages.analyse.cuts import CutDetector
+from scenivid.stages.analyse.cuts import thumbnail
+from scenivid.stages.analyse.shot_end import ShotEnd
 from scenivid.video.open import open_scanned, open_video, scan_video
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
@@ -47,6 +49,10 @@ _POINT_REACH = 1.5
 """Radii from a face's centre within which a point selects it, so that its hair and its chin do too."""
 _SAME_SIZE = 1.7
 """The largest ratio between two radii of the same face."""
+_SAME_PLACE = 0.35
+"""Radii by which two trackers may disagree about a face."""
+_LONGEST_ABSENCE_S = 1.25
+"""Time for which a hidden face is looked for. The margin over a second lets the detector find it again."""
 
 
 @dataclass(frozen=True)
@@ -74,6 +80,28 @@ class FacePlace:
         return self.distance(other) < 1 and 1 / _SAME_SIZE < other.radius_y / self.radius_y < _SAME_SIZE
 
 
+@dataclass(frozen=True)
+class Sighting:
+    """A chosen face in one frame."""
+
+    time_s: Fraction
+    """Seconds after the source's first frame."""
+    place: FacePlace
+    others: tuple[FacePlace, ...] = ()
+    """The faces that are known to be other people's. One of them may be hiding it."""
+    lost_s: Fraction | None = None
+    """In the frame in which the search is given up, the time at which the face was last seen."""
+
+    def is_same_face(self, face: FacePlace) -> bool:
+        return self.place.is_same_face(face) and all(one.distance(face) > _SAME_PLACE for one in self.others)
+
+    def between(self, first: Sighting, last: Sighting) -> Sighting:
+        """Move a hidden face onto the straight path between two frames that show it."""
+        share = float((self.time_s - first.time_s) / (last.time_s - first.time_s or 1))
+        pairs = zip(astuple(first.place), astuple(last.place), strict=True)
+        return replace(self, place=FacePlace(*(start + share * (end - start) for start, end in pairs)))
+
+
 class FaceSearch:
     """The faces in one frame of a source, each of which can be followed through its shot."""
 
@@ -99,23 +127,47 @@ class FaceSearch:
         self._tracks = FaceTracker(models, canvas, None, 1.0).follow([], search_frame(models, canvas, 0))
         self.places = {track.number: FacePlace.of(track, canvas.size) for track in self._tracks}
 
-    def follow(self, number: int, direction: int) -> Iterator[tuple[Fraction, FacePlace]]:
-        """Yield a face's place in each later (1) or earlier (−1) frame, until a cut or until it is lost."""
-        first = _flow_planes(Canvas.of(self._frame))
+    def follow(self, number: int, direction: int) -> Iterator[Sighting]:
+        """Yield a face in each later (1) or earlier (−1) frame, until its shot ends or it is lost."""
+        canvas = Canvas.of(self._frame)
+        first = _flow_planes(canvas)
         flow = MotionAnalyser(first.luma.shape[0], first.luma.shape[1], "dis", Effort.BRISK)
         flow.step(first, True)
-        cuts = CutDetector()
-        cuts.cuts(self._frame)
+        shot = ShotEnd(thumbnail(self._frame.array[0]))
         tracks = self._tracks  # the others too, so that a face that crosses it isn't taken for it
+        track = next(one for one in tracks if one.number == number)
+        chosen = ChosenFace(track, read_appearance(track.face, canvas))
+        chosen.find(tracks, canvas, 0.0)
+        last = Sighting(self.time_s, self.places[number])
+        hidden: list[Sighting] = []
         for frames, clip in enumerate(self._frames(direction), 1):
-            if cuts.cuts(clip)[0]:
-                return
+            time_s = clip.pts[0] - self._info.start
+            unseen_s = float(abs(time_s - last.time_s))
+            ending = shot.check(thumbnail(clip.array[0]), float(abs(time_s - self.time_s)))
+            if ending == "cut":
+                break
             canvas = Canvas.of(clip)
             tracker = FaceTracker(self._models, canvas, flow.step(_flow_planes(canvas), False), 1.0)
-            tracks = tracker.follow(tracks, search_frame(self._models, canvas, frames))
-            if (track := next((one for one in tracks if one.number == number), None)) is None:
+            tracks = tracker.follow(tracks, search_frame(self._models, canvas, 0 if hidden else frames))
+            found, others = chosen.find(tracks, canvas, unseen_s)
+            if ending == "transition" and (found is None or chosen.has_changed(canvas)):
+                break
+            if found is not None:
+                now = Sighting(time_s, FacePlace.of(found, canvas.size), _places(others, canvas))
+                yield from (one.between(last, now) for one in hidden)
+                yield (last := now)
+                hidden = []
+            elif unseen_s > _LONGEST_ABSENCE_S:
+                yield from hidden
+                yield replace(last, time_s=time_s, others=_places(others, canvas), lost_s=last.time_s)
                 return
-            yield clip.pts[0] - self._info.start, FacePlace.of(track, canvas.size)
+            else:  # the tracker's guess, which follows the flow
+                guess = next(
+                    (one for one in tracks if one.number == chosen.track.number and one.unseen), None
+                )
+                place = last.place if guess is None else FacePlace.of(guess, canvas.size)
+                hidden.append(Sighting(time_s, place, _places(others, canvas)))
+        yield from hidden
 
     def _frames(self, direction: int) -> Iterator[Clip]:
         """No reader stays open between two frames, because the iterator may be left unfinished."""
@@ -160,27 +212,43 @@ class FacePath:
             )
             raise ConfigError(f"--keep-face {point}: there is no face at that point; {advice}")
         number = min(distances, key=distances.__getitem__)
-        self._places = deque([(search.time_s, search.places[number])])
+        self.point = point
+        self._sightings = deque([Sighting(search.time_s, search.places[number])])
         self._earlier = search.follow(number, -1)
         self._later = search.follow(number, 1)
 
     def reach(self, time_s: Fraction, deadline: float = inf) -> bool:
         """Track the face up to a frame; return False if `time.monotonic` passes `deadline` first."""
-        while not self._places[0][0] <= time_s <= self._places[-1][0]:
-            is_earlier = time_s < self._places[0][0]
+        sightings = self._sightings
+        while not sightings[0].time_s <= time_s <= sightings[-1].time_s:
+            is_earlier = time_s < sightings[0].time_s
             if (entry := next(self._earlier if is_earlier else self._later, None)) is None:
                 break
-            (self._places.appendleft if is_earlier else self._places.append)(entry)
+            (sightings.appendleft if is_earlier else sightings.append)(entry)
             if time.monotonic() > deadline:
                 return False
         return True
 
-    def at(self, time_s: Fraction) -> FacePlace | None:
-        """The place in the frame that begins `time_s` after the source's first; None outside the track."""
+    def at(self, time_s: Fraction) -> Sighting | None:
+        """The face in the frame that begins `time_s` after the source's first; None outside the track."""
         self.reach(time_s)
-        if not self._places[0][0] <= time_s <= self._places[-1][0]:
+        if not self._sightings[0].time_s <= time_s <= self._sightings[-1].time_s:
             return None
-        return self._places[bisect_left(self._places, time_s, key=lambda entry: entry[0])][1]
+        return self._sightings[bisect_left(self._sightings, time_s, key=lambda one: one.time_s)]
+
+    def describe_loss(self, time_s: Fraction) -> str | None:
+        """A note if the face was lost shortly before this frame or, tracking backwards, after it."""
+        self.reach(time_s)
+        first, last = self._sightings[0], self._sightings[-1]
+        end, side = (first, "before") if time_s <= first.time_s else (last, "after")
+        if end.lost_s is None or first.time_s < time_s < last.time_s:
+            return None
+        if abs(time_s - end.time_s) > _LONGEST_ABSENCE_S:
+            return None
+        return (
+            f"--keep-face {self.point}: the face is out of sight {side} {float(end.lost_s):.2f} s; "
+            "if it appears there after all, it is drawn, unless you add another --keep-face for that time"
+        )
 
 
 @dataclass(frozen=True)
@@ -190,17 +258,30 @@ class KeptFaces:
     paths: Sequence[FacePath]
     origin_s: Fraction
     """The `Scene.time_s` of the source's first frame."""
+    notes: list[str]
+    """Gets a note for each face that is lost within its shot."""
 
     def __call__(self, scene: Scene, tracks: list[FaceTrack]) -> list[FaceTrack]:
-        kept = [place for path in self.paths if (place := path.at(scene.time_s - self.origin_s))]
+        time_s = scene.time_s - self.origin_s
+        for path in self.paths:
+            if (note := path.describe_loss(time_s)) and note not in self.notes:
+                self.notes.append(note)
+        kept = [sighting for path in self.paths if (sighting := path.at(time_s))]
         if kept:
             scene.applied("faces")  # a note that no face was found would be wrong
+        places = (FacePlace.of(track, scene.display_size) for track in tracks)
         return [
-            one for one in tracks if not any(map(FacePlace.of(one, scene.display_size).is_same_face, kept))
+            track
+            for track, place in zip(tracks, places, strict=True)
+            if not any(one.is_same_face(place) for one in kept)
         ]
 
 
 _cached_scan = cached_by_file(scan_video, 2)
+
+
+def _places(tracks: list[FaceTrack], canvas: Canvas) -> tuple[FacePlace, ...]:
+    return tuple(FacePlace.of(track, canvas.size) for track in tracks)
 
 
 def _flow_planes(canvas: Canvas) -> Planes:

@@ -137,6 +137,7 @@ class Session:
                 layer_alone=layer_alone,
                 pixel_aspect=float(shape.sample_aspect),
                 outcomes=self._outcomes,
+                first_models=journal.resolved.get("models"),
             )
             self._chain = build(request)
             self.resolved = {

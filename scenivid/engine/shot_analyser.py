@@ -27,7 +27,7 @@ class ShotAnalyser:
         plan = plan_on_host(request)
         if drawing := plan.drawing:  # the light is metered, but no image is corrected
             plan = replace(plan, drawing=replace(drawing, options=replace(drawing.options, amount=0.0)))
-        shots = ShotTracker()
+        shots = ShotTracker(transitions=True)
         effort = plan.reuse.effort if plan.reuse else plan.effort
         self._stages = analysis_stages(request, plan, PlaneBackend(plan.format, shots), Dis(), effort)
         self._expose = next((stage for stage in self._stages if isinstance(stage, Expose)), None)
@@ -51,6 +51,7 @@ class ShotAnalyser:
                 bars=frame.letterboxed[0].bars if frame.letterboxed else Bars(),
                 motion=None if frame.cut else frame.step_motion or frame.motion,
                 pixel_aspect=self._pixel_aspect,
+                handover=frame.handover,
             )
             self._sky.follow(scene)
         return ShotState(

@@ -14,6 +14,7 @@ from scenivid.imaging.trees import leaves
 from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import Motion, working_size
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.handover import Handover
 from scenivid.motion.warp import resize_flow
 from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip, StoredClip
@@ -42,6 +43,7 @@ class Batch:
     """The source at the inference size, float, [T, 3, h, w]."""
     cuts: tuple[bool, ...] = ()
     """Whether each frame begins a shot."""
+    handovers: tuple[Handover, ...] = ()
     motion: Motion | None = None
     step_motion: Motion | None = None
     mattes: tuple[Matte, ...] = ()
@@ -93,7 +95,7 @@ def group_frames(
     for clip in map(_as_rgb, clips):
         for index in range(len(clip)):
             frame = clip.part(index, index + 1)
-            status = shots.observe(thumbnail(frame.array[0]), clip_luma(frame))
+            status = shots.observe(thumbnail(frame.array[0]), clip_luma(frame), frame.pts[0])
             if status.segment.begins and pending.cuts:
                 yield pending.take()
             pending.add(clip, index, status)
@@ -106,6 +108,7 @@ def group_frames(
 class _BatchBuilder:
     def __init__(self, number: int) -> None:
         self.cuts: list[bool] = []
+        self._handovers: list[Handover] = []
         self._number, self._edges = number, SegmentEdges()
         self._ranges: list[tuple[Clip, int, int]] = []
         self._letterboxed: list[Letterboxed | None] = []
@@ -114,6 +117,7 @@ class _BatchBuilder:
         opening = self._edges if self.cuts else status.segment
         self._edges = replace(status.segment, begins=opening.begins, before=opening.before)
         self.cuts.append(status.cut)
+        self._handovers.append(status.handover)
         frame = clip.part(index, index + 1)
         self._letterboxed.append(Letterboxed(frame, status.bars) if status.bars else None)
         last, begin, end = self._ranges[-1] if self._ranges else (None, 0, 0)
@@ -128,9 +132,11 @@ class _BatchBuilder:
         if any(letterboxed):
             frames = [boxed.filled if boxed else source.part(i, i + 1) for i, boxed in enumerate(letterboxed)]
             source = concatenate_clips([_as_rgb(frame) for frame in frames])
-        batch = Batch(source, self._number, edges, letterboxed, cuts=tuple(self.cuts))
+        batch = Batch(
+            source, self._number, edges, letterboxed, cuts=tuple(self.cuts), handovers=tuple(self._handovers)
+        )
         self._number += len(source)
-        self._ranges, self.cuts, self._letterboxed = [], [], []
+        self._ranges, self.cuts, self._handovers, self._letterboxed = [], [], [], []
         return batch
 
 

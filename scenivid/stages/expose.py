@@ -37,15 +37,19 @@ class Expose(Stage):
         assert part.rgb is not None
         skin = self.backend.upload([matte.skin[None] for matte in part.mattes]) if self.layered else None
         lights = []
-        for reading, cut, pts in zip(
-            self.backend.unstack(meter(part.rgb, skin)), part.cuts, part.source.pts, strict=True
+        readings = self.backend.unstack(meter(part.rgb, skin))
+        for reading, cut, handover, pts in zip(
+            readings, part.cuts, part.handovers, part.source.pts, strict=True
         ):
             if adaptation is None and self.first is not None:
                 adaptation = self._adopt(self.first, reading)
             elif cut or adaptation is None:
                 adaptation = Adaptation.begin(reading)
             else:
-                adaptation = adaptation.update(reading, abs(float(pts) - time_s))
+                elapsed_s = abs(float(pts) - time_s)
+                adaptation = adaptation.update(reading, elapsed_s)
+                if handover.light:
+                    adaptation = adaptation.hand_over(reading, handover.light_share(elapsed_s))
             time_s = float(pts)
             lights.append(adaptation.light)
         self._state = adaptation, time_s

@@ -14,6 +14,9 @@ from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Part, with_state
 from scenivid.stages.pipeline import Stage
 
+_HANDED_OVER = 0.5
+"""Share of the surfaces' history that each frame of a transition drops."""
+
 
 @dataclass(frozen=True)
 class DrawingPlan:
@@ -73,6 +76,9 @@ class _Stabilize(Stage):
             batch = compare(part.analysis.image.lightness, previous, warp(previous, slice(None)), confidence)
             for index, continuity in enumerate(backend.unstack(batch)):
                 if history is not None and not part.cuts[index]:
+                    handover = part.handovers[index]
+                    if pace := max(handover.light, handover.content):  # each frame changes too little to tell
+                        continuity = replace(continuity, keep=continuity.keep * (1 - _HANDED_OVER * pace))
                     warped = warp(history, slice(index, index + 1))
                     frames[index] = stabilize(frames[index], history, warped, continuity)
                 history = None if index in part.failed else frames[index]

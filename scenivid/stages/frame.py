@@ -11,6 +11,7 @@ from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.drawing.steps import Analysis
 from scenivid.imaging.planes import Planes
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.handover import Handover
 from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip, PlanarImage, StoredClip
 from scenivid.stages.analyse.key_frames import FrameChoice
@@ -39,6 +40,7 @@ class Frame:
     guide: colour.Plane | None = None
     """The luma of `rgb` with the colour matrix of the source, [h, w]; it guides the upscaling."""
     cut: bool = False
+    handover: Handover = Handover()
     motion: PlaneMotion | None = None
     """Optical flow to the last frame on which the model ran."""
     step_motion: PlaneMotion | None = None
@@ -70,6 +72,11 @@ class Frame:
     def cuts(self) -> tuple[bool]:
         """`cut` in the form that a `Batch` has."""
         return (self.cut,)
+
+    @property
+    def handovers(self) -> tuple[Handover]:
+        """`handover` in the form that a `Batch` has."""
+        return (self.handover,)
 
     @property
     def skipped(self) -> bool:

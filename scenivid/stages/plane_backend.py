@@ -65,12 +65,13 @@ class PlaneBackend:
     def prepare(self, part: Frame) -> Frame:
         rgb, planes, guide = self._downscale(part.source)
         thumbnail = _cut_thumbnail(planes, self.format.matrix)
-        status = self.shots.observe(thumbnail, clip_luma(part.source), part.segment.mark)
+        status = self.shots.observe(thumbnail, clip_luma(part.source), part.source.pts[0], part.segment.mark)
         if status.bars:
             letterboxed = Letterboxed(part.source, status.bars)
             part = replace(part, source=letterboxed.filled, letterboxed=(letterboxed,))
             rgb, planes, guide = self._downscale(part.source)
-        return replace(part, segment=status.segment, rgb=rgb, planes=planes, guide=guide, cut=status.cut)
+        part = replace(part, segment=status.segment, cut=status.cut, handover=status.handover)
+        return replace(part, rgb=rgb, planes=planes, guide=guide)
 
     def motion_analyser(
         self, estimator: FlowEstimator | None, effort: Effort

@@ -2,7 +2,8 @@
 
 The output is encoded in segments. A segment ends after a maximum number of frames or, once it is long enough,
 at a scene cut. No stage keeps state across a cut, and an encoder starts a new group of pictures there anyway.
-What follows such a cut therefore depends on nothing before it except the cut detector's few thumbnails.
+What follows such a cut therefore depends on nothing before it except the tracker's few thumbnails.
+A gradual transition ends no segment, since the stages hand their state over during it.
 """
 
 from __future__ import annotations
@@ -10,15 +11,16 @@ from __future__ import annotations
 import zlib
 from collections.abc import Mapping
 from dataclasses import dataclass
+from fractions import Fraction
 from typing import Any
 
-from numpy.typing import NDArray
-
 from scenivid.imaging.letterbox import BarDetector, Bars, LumaSampler
+from scenivid.motion.handover import Handover
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.analyse.cuts import BgrThumbnail, CutDetector
+from scenivid.stages.analyse.transitions import TransitionDetector
 
-State = Mapping[str, NDArray[Any]]
+State = Mapping[str, Any]
 States = tuple[tuple[str, object], ...]
 """Pairs of a stage's name and its state."""
 TRACKER_NAME = "shots"
@@ -59,18 +61,22 @@ class ShotStatus:
     """The frame begins a shot."""
     bars: Bars
     segment: SegmentEdges
+    handover: Handover
 
 
 class ShotTracker:
-    """Finds scene cuts, black bars and segment boundaries. It must get every frame, in order."""
+    """Finds scene cuts, transitions, black bars and segment boundaries. It must get every frame, in order."""
 
-    def __init__(self, lengths: SegmentLengths | None = None) -> None:
-        """Without `lengths`, the whole run is one segment."""
+    def __init__(self, lengths: SegmentLengths | None = None, transitions: bool = False) -> None:
+        """Without `lengths`, the whole run is one segment. Without `transitions`, there is no handover."""
         self._lengths, self._count = lengths, 0
         self._cuts = CutDetector()
         self._bars: BarDetector | None = BarDetector()
+        self._transitions = TransitionDetector() if transitions else None
 
-    def observe(self, thumbnail: BgrThumbnail, luma: LumaSampler, checksum: int = 0) -> ShotStatus:
+    def observe(
+        self, thumbnail: BgrThumbnail, luma: LumaSampler, time_s: Fraction, checksum: int = 0
+    ) -> ShotStatus:
         """Analyse the next frame. `checksum` becomes `SegmentEdges.mark`."""
         lengths = self._lengths
         may_end = lengths is not None and self._count >= (lengths.min_frames or lengths.max_frames)
@@ -79,7 +85,12 @@ class ShotTracker:
         if self._bars is not None:
             self._bars = self._bars.after(luma, cut)
         bars = Bars() if self._bars is None else self._bars.bars
-        return ShotStatus(cut, bars, self._advance(checksum, cut, before))
+        handover = Handover()
+        if self._transitions is not None:
+            content = thumbnail[bars.content(luma.size, thumbnail.shape[:2])]
+            self._transitions = self._transitions.after(content, float(time_s), cut)
+            handover = self._transitions.handover
+        return ShotStatus(cut, bars, self._advance(checksum, cut, before), handover)
 
     def skip(self, checksum: int) -> SegmentEdges:
         """Count the next frame without analysing it, in a run that has no state."""
@@ -87,8 +98,12 @@ class ShotTracker:
 
     def state(self) -> State:
         """Return the state from which the next segment can start."""
-        cuts = self._cuts.state()
-        return {**cuts, "bars": self._bars.as_array()} if cuts and self._bars is not None else cuts
+        state: dict[str, Any] = dict(self._cuts.state())
+        if state and self._bars is not None:
+            state["bars"] = self._bars.as_array()
+        if state and self._transitions is not None:
+            state["transitions"] = self._transitions
+        return state
 
     def restore(self, state: State) -> None:
         """Begin a segment with what `state` returned."""
@@ -96,6 +111,8 @@ class ShotTracker:
         self._bars, self._count = BarDetector(), 0
         if state:  # a run without bar detection stays without it
             self._bars = BarDetector.of_array(state["bars"]) if "bars" in state else None
+        if self._transitions is not None:
+            self._transitions = state.get("transitions", TransitionDetector())
 
     def _advance(
         self, checksum: int, cut: bool, previous: State | None, may_end_early: bool = True

@@ -33,7 +33,7 @@ def describe_faces(
         {
             **asdict(place),
             "point": str(FacePoint(_round_position(place.x), _round_position(place.y), rounded_s)),
-            "kept_by": [point for point, other in kept.items() if other and place.is_same_face(other)],
+            "kept_by": [point for point, other in kept.items() if other and other.is_same_face(place)],
         }
         for place in sorted(places, key=lambda place: place.x)
     ]

@@ -17,6 +17,7 @@ from scenivid.engine import StylizeSettings, kept_faces, session, stylize
 from scenivid.engine.face_point import FacePoint
 from scenivid.engine.stream import FrameStylizer
 from scenivid.errors import ConfigError
+from scenivid.perception.faces import identity
 from scenivid.stages.composite import stage
 from scenivid.stages.shots import SegmentLengths
 
@@ -24,32 +25,47 @@ RED, GREEN = 0, 1
 CUTS = (3, 15)
 
 
+class Disc:
+    """A track, whose number changes with its place, as if the tracker kept losing it."""
+
+    unseen, has_mesh = 0, True
+
+    def __init__(self, colour, centre):
+        self.colour, self.number = colour, 2 * round(centre[0] / 40) + colour
+        self.face = SimpleNamespace(centre=centre, unit=5, look=np.eye(3)[[colour]])
+
+
 def find_discs(canvas):
     rgb = canvas.read()
-    centres = (np.argwhere(rgb[..., number] - rgb[..., 2] > 0.7).mean(0)[::-1] for number in (RED, GREEN))
-    return [
-        SimpleNamespace(number=n, face=SimpleNamespace(centre=at, unit=5)) for n, at in enumerate(centres)
-    ]
+    pixels = {colour: np.argwhere(rgb[..., colour] - rgb[..., 2] > 0.7) for colour in (RED, GREEN)}
+    return [Disc(colour, found.mean(0)[::-1]) for colour, found in pixels.items() if len(found)]
+
+
+def write_clip(path, cuts=CUTS, frames=18, hidden=(), white=()):
+    with av.open(str(path), "w") as file:
+        stream = file.add_stream("ffv1", rate=10, width=160, height=96)
+        for index in range(frames):
+            noise = np.random.default_rng(np.searchsorted(cuts, index, "right")).integers(0, 255, (24, 40, 1))
+            image = cv2.resize(np.uint8(noise).repeat(3, 2), (160, 96))
+            if index not in hidden:
+                cv2.circle(image, (20 + 6 * index, 24), 6, (255, 0, 0), -1)
+            cv2.circle(image, (80, 72), 6, (0, 255, 0), -1)
+            file.mux(
+                stream.encode(av.VideoFrame.from_ndarray(image | np.uint8(255 * (index in white)), "rgb24"))
+            )
+        file.mux(stream.encode())
 
 
 @pytest.fixture
 def drawn(tmp_path, monkeypatch):
     """Runs a clip in which the red disc moves, and returns the discs that each frame would draw."""
-    with av.open(str(tmp_path / "in.mkv"), "w") as file:
-        stream = file.add_stream("ffv1", rate=10, width=160, height=96)
-        for index in range(18):
-            noise = np.random.default_rng(np.searchsorted(CUTS, index, "right")).integers(0, 255, (24, 40, 1))
-            image = cv2.resize(np.uint8(noise).repeat(3, 2), (160, 96))
-            cv2.circle(image, (20 + 6 * index, 24), 6, (255, 0, 0), -1)
-            cv2.circle(image, (80, 72), 6, (0, 255, 0), -1)
-            file.mux(stream.encode(av.VideoFrame.from_ndarray(image, "rgb24")))
-        file.mux(stream.encode())
+    write_clip(tmp_path / "in.mkv")
     seen = {}
 
     def draw(people, scene):
-        seen[round(10 * scene.time_s)] = [
-            one.number for one in people._select(scene, find_discs(scene.source))
-        ]
+        with scene.turn.in_order("face tracking"):
+            selected = people._select(scene, find_discs(scene.source))
+        seen[round(10 * scene.time_s)] = [one.colour for one in selected]
 
     def run(*points, render=stylize, **options):
         seen.clear()
@@ -57,7 +73,9 @@ def drawn(tmp_path, monkeypatch):
         return seen, render(tmp_path / "in.mkv", tmp_path / "out.mkv", settings).notes
 
     for module in stage, kept_faces:
-        monkeypatch.setattr(module, "face_models", lambda notes: object())
+        monkeypatch.setattr(module, "face_models", lambda *_: object())
+    for module in identity, kept_faces:
+        monkeypatch.setattr(module, "read_appearance", lambda face, canvas: face.look)
     monkeypatch.setattr(kept_faces, "search_frame", lambda models, canvas, frames: find_discs(canvas))
     monkeypatch.setattr(kept_faces.FaceTracker, "follow", lambda tracker, before, found: found)
     monkeypatch.setattr(kept_faces, "_CHUNK_FRAMES", 4)
@@ -68,6 +86,27 @@ def drawn(tmp_path, monkeypatch):
 def test_a_face_is_kept_before_and_after_its_frame_but_not_beyond_its_shot(drawn):
     seen, _ = drawn("50%,25%@1")
     assert seen == {index: [GREEN] if index in range(*CUTS) else [RED, GREEN] for index in range(18)}
+
+
+@pytest.mark.parametrize(
+    "absence", [{"hidden": range(5, 15)}, {"white": range(5, 11)}], ids=["hidden", "flash"]
+)
+@pytest.mark.parametrize("point", ["12%,25%", "80%,25%@1.8"])
+def test_a_face_stays_kept_after_a_second_out_of_sight(drawn, tmp_path, absence, point):
+    write_clip(tmp_path / "in.mkv", (), 20, **absence)
+    seen, notes = drawn(point)
+    assert not any(RED in colours for colours in seen.values()) and seen[19] == [GREEN]
+    assert not any("--keep-face" in note for note in notes)
+
+
+@pytest.mark.parametrize(
+    ("point", "when", "frame"), [("12%,25%", "after 0.20 s", 20), ("88%,25%@2", "before 1.90 s", 0)]
+)
+def test_a_note_says_when_a_face_was_lost(drawn, tmp_path, point, when, frame):
+    write_clip(tmp_path / "in.mkv", (), 21, hidden=range(3, 19))
+    seen, notes = drawn(point)
+    assert seen[frame] == [RED, GREEN]
+    assert [when in note for note in notes if "--keep-face" in note] == [True]
 
 
 def stop_and_resume(source, output, settings):

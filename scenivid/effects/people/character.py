@@ -11,11 +11,13 @@ from scenivid.effects.people.matte import SkinMatte, measure_matte
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array, lerp
+from scenivid.motion.handover import Handover
 from scenivid.perception.faces.expression import Expression, measure_expression
 from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import Head, parser_view, regrid
+from scenivid.perception.faces.identity import Identity, read_appearance
 from scenivid.perception.faces.tracking import FaceTrack
-from scenivid.perception.faces.traits import FaceTraits, update_traits
+from scenivid.perception.faces.traits import FaceTraits, hand_over_traits, rate_view, update_traits
 from scenivid.perception.faces.visibility import Visibility, check_visibility
 
 _BEARD = (-2.0, -1.1)  # `FaceTraits.whiskers` to lose a beard and to get one; shadows have less
@@ -23,6 +25,7 @@ _CLOSE_UP_FROM = 110  # `Face.unit`
 _CLOSE_UP_UNTIL = 90
 _MATTE_FRAMES = 4  # the age at which a matte is measured again
 _MATTE_SLACK = 0.04  # or when a landmark has moved this far on its grid, in head units
+_CLEAR_VIEW = 0.6  # the `rate_view` from which a face is compared with its earlier self
 _PARSER_CHANGE = (-0.3, 0.8)
 """Ramp of a new result's weight. A small change is the parser's noise, and a large one is motion."""
 
@@ -55,6 +58,8 @@ class Character:
     """As in `Cel`."""
     close_up: bool
     """Whether the face is so large that the masks of its skin are computed at half size."""
+    identity: Identity | None = None
+    """None until the face has been seen clearly."""
 
 
 def observe(
@@ -82,16 +87,47 @@ def observe(
 
 
 def update_character(
-    before: Character | None, track: FaceTrack, head: Head, visibility: Visibility, step: float
+    before: Character | None,
+    track: FaceTrack,
+    head: Head,
+    visibility: Visibility,
+    step: float,
+    handover: Handover,
+    elapsed_s: float,
 ) -> Character:
-    """The character after one more frame. While the landmarks are in doubt, it keeps its expression."""
-    settled = before if before and before.visibility == visibility and before.beard.is_settled else None
+    """The character after one more frame. While the landmarks are in doubt, it keeps its expression.
+
+    Args:
+        step: how far a `Fader` moves in the `elapsed_s` since the previous frame.
+    """
+    identity = before.identity if before else None
+    is_new_view = not track.is_unchanged and all(part.on for part in visibility.features)
+    seen = read_appearance(head.face, head.frame) if is_new_view and rate_view(head) > _CLEAR_VIEW else None
+    if identity is not None:
+        identity = identity.after(seen, elapsed_s)
+        if identity.changing_s is not None:
+            handover = handover.with_content_since(identity.changing_s)
+    elif seen is not None:
+        identity = Identity(seen)
+    character = _measure_character(before, track, head, visibility, step, handover.content_share(elapsed_s))
+    return replace(character, identity=identity)
+
+
+def _measure_character(
+    before: Character | None, track: FaceTrack, head: Head, visibility: Visibility, step: float, share: float
+) -> Character:
+    """`share` is that of the traits which this frame replaces, because the person is changing."""
+    is_settled = before and before.visibility == visibility and before.beard.is_settled and not share
+    settled = before if is_settled else None
     if settled and track.is_unchanged:
         return settled if track.held else _keep_matte(settled)
     is_placed = any(part.on for part in visibility.features)
     known = before if before is not None and before.is_known else None
     if before is None or is_placed:
-        traits = update_traits(known.traits if known else None, head)
+        if known and share:
+            traits = hand_over_traits(known.traits, head, share)
+        else:
+            traits = update_traits(known.traits if known else None, head)
         expression = measure_expression(head, traits, known.expression if known else None, track.is_precise)
     else:
         traits = before.traits

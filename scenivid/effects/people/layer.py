@@ -83,13 +83,15 @@ class People:
         """
         source = scene.displayed
         with scene.turn.in_order("face clock"):
-            frames, step = self._advance_clock(scene)
+            frames, elapsed_s = self._advance_clock(scene)
+        step = min(elapsed_s / HANDOVER_S, _LARGEST_STEP) if frames else 1.0  # of a `Fader`
         detections = (
             search_frame(self._models, source, frames) if is_worth_searching(scene.matte, frames) else []
         )
         with scene.turn.in_order("face tracking"):
             tracker = FaceTracker(self._models, source, scene.motion, step)
-            tracks = tracker.follow(self.tracks if frames else [], detections)
+            tracks = [track.expire() if scene.handover.content else track for track in self.tracks]
+            tracks = tracker.follow(tracks if frames else [], detections)
             self.tracks = tracks = self._select(scene, tracks)
         due = [track for track in tracks if track.needs_parsing]
         parts = {track.number: parse_head(self._parser, source, track.face, track.grid) for track in due}
@@ -106,7 +108,9 @@ class People:
                 before = self.characters.get(track.number) if frames else None
                 shown = seen.visibility.shown
                 if shown.skin.level:
-                    characters[track.number] = update_character(before, track, head, shown, step)
+                    characters[track.number] = update_character(
+                        before, track, head, shown, step, scene.handover, elapsed_s
+                    )
                 elif before is not None:
                     characters[track.number] = replace(before, visibility=shown)
             self.characters = characters
@@ -122,13 +126,12 @@ class People:
         return {track.number: (track.face, characters[track.number]) for track in visible}
 
     def _advance_clock(self, scene: Scene) -> tuple[int, float]:
-        """The frame's number in its shot, and how far a `Fader` moves in it: all the way at a cut."""
+        """The frame's number in its shot, and the seconds since the previous frame."""
         frames = 0 if scene.cut else self._frames
         elapsed_s = float(scene.time_s) - self._time_s
         self._frames = frames + 1
         self._time_s = float(scene.time_s)
-        step = (elapsed_s if elapsed_s > 0 else _USUAL_INTERVAL_S) / HANDOVER_S
-        return frames, min(step, _LARGEST_STEP) if frames else 1.0
+        return frames, elapsed_s if elapsed_s > 0 else _USUAL_INTERVAL_S
 
     def _draw(self, cel: Cel, face: Face, character: Character, styled: Array, paint: Array) -> None:
         """Draw one face on a cel in its head coordinates, given that cel on its grid and its skin's RGB."""

@@ -17,6 +17,7 @@ from scenivid.effects.sky.lights import add_lights
 from scenivid.effects.sky.matte import sky_matte
 from scenivid.effects.sky.painted import PaintedSky
 from scenivid.effects.sky.palettes import HOURS, SkyPalette, match_mood, palette_at
+from scenivid.effects.sky.pose import CameraPose
 from scenivid.effects.sky.presence import Presence, Segmenter, eager, observe
 from scenivid.effects.sky.tracking import SIDE, Tracking, start_tracking, track
 from scenivid.effects.sky.view import SkyView
@@ -34,6 +35,8 @@ _HOUR_S = 1.5
 """How long the footage must suggest another time of day before `auto` follows, and how long that takes."""
 _ADAPT_S = 3.0
 """Time constant with which the light adapts to the footage's exposure."""
+_CROSSFADE_S = 0.2
+"""How long the clouds of one shot take to become those of the next, at the end of a transition."""
 _ELAPSED_S = (1e-3, 0.25)
 """Limits of the time between two frames, so that a gap in the timestamps switches nothing at once."""
 _DAYTIME = ("day", "overcast")
@@ -72,6 +75,15 @@ _RELIGHTING = _Relighting()
 
 
 @dataclass(frozen=True, eq=False)
+class OutgoingSky:
+    """The clouds of the previous shot, while they fade."""
+
+    layout: SkyLayout
+    pose: CameraPose
+    weight: float = 1.0
+
+
+@dataclass(frozen=True, eq=False)
 class SkyState:
     """What the layer remembers within a shot."""
 
@@ -92,6 +104,7 @@ class SkyState:
     """How long the footage has suggested another time of day."""
     mood: Plane | None = None
     """With `auto`, the result of `read_mood`, filtered over time."""
+    outgoing: OutgoingSky | None = None
 
 
 class Sky:
@@ -116,6 +129,8 @@ class Sky:
             InputError: the image can't be used.
         """
         self._backdrop = ImageSky(sky) if isinstance(sky, Path) else PaintedSky()
+        # A painted sky caches the plates of one layout.
+        self._outgoing_backdrop = self._backdrop if isinstance(sky, Path) else PaintedSky()
         self._hour = self._backdrop.hour if isinstance(self._backdrop, ImageSky) else str(sky)
         self._segmenter = eager(segmenter) if is_eager else segmenter
         self._shot: SkyState | None = None
@@ -178,25 +193,40 @@ class Sky:
         midtone = read_midtone(scene.small, presence.probability)
         hour = self._hour if self._hour in HOURS else "day"
         shot = before or SkyState(time_s, presence, highlights, midtone, hour=hour)
-        rate = elapsed_s / _ADAPT_S
+        handover = scene.handover
+        rate = max(elapsed_s / _ADAPT_S, handover.light_share(elapsed_s))
         exposure = lerp(shot.exposure, highlights, rate)
         midtone = lerp(shot.midtone, midtone, rate)
         shot = replace(shot, time_s=time_s, presence=presence, exposure=exposure, midtone=midtone)
         if presence.opacity == 0:
-            return replace(shot, layout=None, tracking=None, mood=None, hours=_only(shot.hour))
+            return replace(shot, layout=None, tracking=None, mood=None, hours=_only(shot.hour), outgoing=None)
 
         grey, valid = _tracked_image(scene)
         seen = shot.hour
         if self._hour == "auto" and (reading := read_sky(scene.small, presence.probability)):
             seen, mood = reading
             shot = replace(shot, mood=mood if shot.mood is None else lerp(shot.mood, mood, rate))
-        if shot.tracking is None or shot.hours is None:
-            inside = presence.probability * _inside(scene, scene.small.shape)
-            layout = compose(scene.small, inside, scene.time_s, seen, self._variation)
-            tracking = start_tracking(grey, layout.horizon, valid)
-            return replace(shot, layout=layout, tracking=tracking, hour=seen, hours=_only(seen))
-        tracking = track(shot.tracking, grey, presence.probability, valid, scene.motion)
-        return _follow_hour(replace(shot, tracking=tracking), seen, elapsed_s)
+        if shot.layout is None or shot.tracking is None or shot.hours is None:
+            shot = replace(shot, hour=seen, hours=_only(seen))
+            return self._compose(scene, shot, presence.probability, grey, valid)
+        tracking, weights = shot.tracking, shot.hours
+        is_outdated = handover.settled_s is not None and shot.layout.start_s < handover.settled_s
+        if is_outdated and presence.accepted and shot.outgoing is None:
+            shot = replace(shot, hour=seen, outgoing=OutgoingSky(shot.layout, tracking.pose))
+            shot = self._compose(scene, shot, presence.latest, grey, valid)
+        else:
+            shot = replace(shot, tracking=track(tracking, grey, presence.probability, valid, scene.motion))
+        shot = _fade_outgoing(shot, elapsed_s)
+        if handover.content:
+            hours = lerp(weights, _only(seen), np.float32(handover.content_share(elapsed_s)))
+            return replace(shot, hour=seen, hours=hours, doubt_s=0.0)
+        return _follow_hour(shot, seen, elapsed_s)
+
+    def _compose(self, scene: Scene, shot: SkyState, sky: Plane, grey: Grey, valid: Grey) -> SkyState:
+        """Lay out new clouds for the probability of `sky`, and fix them to this frame."""
+        inside = sky * _inside(scene, scene.small.shape)
+        layout = compose(scene.small, inside, scene.time_s, shot.hour, self._variation)
+        return replace(shot, layout=layout, tracking=start_tracking(grey, layout.horizon, valid))
 
     def _replace(
         self, scene: Scene, shot: SkyState, palette: SkyPalette, relit: float, brightness: float
@@ -208,9 +238,16 @@ class Sky:
             relight(result, scene.display_size, palette, relit)
             return
         scene.applied("sky")
-        view = SkyView.of(shot.tracking.pose, result.size, len(matte.alphas[0]), scene.pixel_aspect)
-        drift_s = self._drift * (shot.time_s - shot.layout.start_s)
-        sky = self._backdrop.render(shot.layout, shot.hours, view, result, drift_s, shot.mood)
+        rows, hours = len(matte.alphas[0]), shot.hours
+
+        def render(backdrop: ImageSky | PaintedSky, layout: SkyLayout, pose: CameraPose) -> Canvas:
+            view = SkyView.of(pose, result.size, rows, scene.pixel_aspect)
+            drift_s = self._drift * (shot.time_s - layout.start_s)
+            return backdrop.render(layout, hours, view, result, drift_s, shot.mood)
+
+        sky = render(self._backdrop, shot.layout, shot.tracking.pose)
+        if old := shot.outgoing:
+            sky.mix(render(self._outgoing_backdrop, old.layout, old.pose), old.weight)
         if brightness < 1:
             sky = Canvas(sky.luma * np.float32(brightness), sky.chroma * np.float32(brightness), sky.matrix)
         matte.unmix(result)
@@ -221,6 +258,13 @@ class Sky:
             reflect(result, scene.small, sky, shot.presence.probability, water)
         matte.insert(result, sky)
         add_lights(scene, shot.presence.probability, shot.midtone)
+
+
+def _fade_outgoing(shot: SkyState, elapsed_s: float) -> SkyState:
+    if shot.outgoing is None:
+        return shot
+    weight = float(shot.outgoing.weight - elapsed_s / _CROSSFADE_S)
+    return replace(shot, outgoing=replace(shot.outgoing, weight=weight) if weight > 0 else None)
 
 
 def _follow_hour(shot: SkyState, seen: str, elapsed_s: float) -> SkyState:

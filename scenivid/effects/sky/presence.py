@@ -164,13 +164,13 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
     """Update with the next frame; `before` is None at a cut."""
     if before is None:
         return _start(scene, segment)
+    if scene.handover.content:
+        return _hand_over(before, _start(scene, segment), scene, elapsed_s)
     if not (before.sure or before.opacity):  # without a sky, there is nothing to carry along the flow
         if before.age + 1 < _SCHEDULE.interval:
             return replace(before, age=before.age + 1)
         return replace(_start(scene, segment), accepted=False, opacity=0.0)
-    size = scene.small.shape[:2]
-    motion = scene.motion or PlaneMotion(np.zeros((*size, 2), np.float32), np.ones(size, np.float32))
-    changed = smoothstep(resize(motion.confidence, size), *_DISTURBANCE.confidence)
+    motion, changed = _read_motion(scene)
     now = _carry(before, motion, changed)
     if _is_due(now, changed, scene.small):
         now = _merge(now, _segment_within_bars(scene, segment), scene.small)
@@ -206,6 +206,29 @@ def _start(scene: Scene, segment: Segmenter) -> Presence:
         latest_water=found.water,
         seen=scene.small,
     )
+
+
+def _hand_over(before: Presence, found: Presence, scene: Scene, elapsed_s: float) -> Presence:
+    """In a transition, approach what a cut at this frame would find. Nothing of the old sky is held."""
+    share = scene.handover.content_share(elapsed_s)
+    gap = found.opacity - before.opacity
+    step = max(share * abs(gap), elapsed_s / _DECISION.fade_s)
+    found = replace(found, opacity=before.opacity + clamp(gap, -step, step))
+    if not before.opacity:
+        return found
+    carried = _carry(before, *_read_motion(scene))
+    probability = lerp(carried.probability, found.latest, np.maximum(carried.stirred, np.float32(share)))
+    waters = [np.zeros_like(probability) if one.water is None else one.water for one in (carried, found)]
+    water = lerp(waters[0], waters[1], np.float32(share))
+    is_visible = water.max() > _SMOOTHING.faintest_water
+    return replace(found, probability=probability, water=water if is_visible else None)
+
+
+def _read_motion(scene: Scene) -> tuple[PlaneMotion, Plane]:
+    """The frame's motion, and where that doesn't explain it."""
+    size = scene.small.shape[:2]
+    motion = scene.motion or PlaneMotion(np.zeros((*size, 2), np.float32), np.ones(size, np.float32))
+    return motion, smoothstep(resize(motion.confidence, size), *_DISTURBANCE.confidence)
 
 
 def _carry(before: Presence, motion: PlaneMotion, changed: Plane) -> Presence:

@@ -3,8 +3,9 @@
 A stopped run continues with the look in which it began. Old drawing code isn't kept, so if a feature of that
 run is drawn differently now, `find_outdated_feature` names it, and the run begins again.
 
-What a release never measured can't be converted, so it is optional in the current format: the black bars of
-`ShotTracker`, the previous source frame of textures and of interpolation, and `Boundary.outcomes`.
+What a release never measured can't be converted, so it is optional in the current format: the black bars and
+the transitions of `ShotTracker`, the previous source frame of textures and of interpolation, and
+`Boundary.outcomes`.
 """
 
 from __future__ import annotations
@@ -29,14 +30,16 @@ from scenivid.styles.zoo import card_of
 from scenivid.video.open import probe
 
 _UNCHANGED_SINCE = {
-    "flats": 5,
-    "faces": 5,
+    "flats": 6,
+    "faces": 6,
     "only": 5,
-    "onnx": 5,
+    "onnx": 6,
     "sky": 4,
     "textures": 3,
 }
 """The `DRAWING_VERSION` since which each feature has been drawn, and its state stored, as it is now."""
+_TWO_RANGES_SINCE = 5
+"""The `DRAWING_VERSION` since which an ONNX model's output has a range of its own, and keeps its border."""
 _MODELS_RECORDED_SINCE = 5
 """The `DRAWING_VERSION` since which journals identify all models."""
 _UNVERSIONED_RECORDS = 4
@@ -135,7 +138,11 @@ def find_outdated_feature(
         return "painted skies"
     if "textures" in effects and probe(current.source).sample_aspect != 1:
         return "drew on non-square pixels"
-    if "onnx" in effects and _has_weights(previous, now.get("network")) and _was_misread(str(now["style"])):
+    if (
+        "onnx" in effects
+        and _has_weights(previous, now.get("network"))
+        and _was_misread(str(now["style"]), previous)
+    ):
         return "ran this ONNX model"
     return None
 
@@ -174,15 +181,24 @@ def _has_flats(run: Fingerprint) -> bool:
         return False
 
 
-def _was_misread(style: str) -> bool:
-    """Whether this is an ONNX model with a border, which was stretched, or with two value ranges."""
+def _was_misread(style: str, previous: Fingerprint) -> bool:
+    """Whether this is an ONNX model whose border was stretched, or whose output was read in another range."""
     if (path := find_local(style)) is None or path.suffix.lower() != ".onnx":
         return False
     from scenivid.styles.onnx.geometry import Border
     from scenivid.styles.onnx.loading import open_onnx
     from scenivid.styles.onnx.options import OnnxOptions
+    from scenivid.styles.onnx.probing import draw_chart
+    from scenivid.styles.onnx.ranges import SIGNED_BELOW
 
     try:
+        if previous.drawing >= _TWO_RANGES_SINCE:  # a stated -1..1 was overruled for a pale output
+            stated = previous.settings
+            if "value_range='signed'" not in str(stated.get("onnx")) or "onnx_output_range" in stated:
+                return False
+            model = open_onnx(path, "cpu", OnnxOptions(value_range="signed"))
+            chart = model.paint(draw_chart(*model.geometry.probe_size)[0], True, None)[0]
+            return model.options.output_range == "signed" and 2 * float(chart.min()) - 1 >= SIGNED_BELOW
         model = open_onnx(path, "cpu", OnnxOptions())
     except ScenividError:  # it needs a style image, or the run reports the error
         return False
@@ -231,6 +247,6 @@ def _upgrade_palette(state: Any) -> Any:
     arrays = {}
     for name in (item.name for item in fields(state) if item.name != "inner"):
         value = getattr(state, name)
-        is_tensor = not isinstance(value, ToneMap | np.ndarray | None)
+        is_tensor = not isinstance(value, ToneMap | np.ndarray | float | None)
         arrays[name] = value.cpu().numpy() if is_tensor else _upgrade_palette(value)
     return replace(state, **arrays)

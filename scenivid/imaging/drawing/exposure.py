@@ -1,7 +1,8 @@
 """Meters the light of a shot, and corrects exposure and white balance before a line-art model runs.
 
 The correction applies to the whole frame, skin included. Exposure is metered from the whitest details,
-because a dark subject is not underexposed, and a blank sky doesn't expose the ground. A colour cast is the
+because a dark subject is not underexposed, and a blank sky doesn't expose the ground. White titles are
+left out. A colour cast is the
 warmth that even the coolest bright colours have, so a sunset with blue shade or a white sun has none.
 """
 
@@ -10,7 +11,16 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from scenivid.imaging.drawing.colours import rgb_luma
-from scenivid.imaging.fields import Field, dilate, gaussian_filter, image_mean, resize_to, shrink, split
+from scenivid.imaging.fields import (
+    Field,
+    box_filter,
+    dilate,
+    gaussian_filter,
+    image_mean,
+    resize_to,
+    shrink,
+    split,
+)
 from scenivid.imaging.pointwise import (
     clip,
     exp,
@@ -38,6 +48,20 @@ _WHITES_OF_PORTRAIT = 0.41
 """The same for a close-up of a person, which often contains nothing white."""
 _WHITES_WITHOUT_MATTE = 0.5
 """The same for a frame that may be either."""
+_TITLE_WHITE = (0.82, 0.9)
+"""Level of the darkest channel over which a pixel may belong to a title, which says nothing of the light."""
+_PALE = (0.7, 0.8)
+"""The same over which it is pale or white."""
+_TITLE_PURITY = (0.6, 0.75)
+"""Share of white among the pale pixels nearby over which it is printed. Filmed whites have shades."""
+_TITLE_GRID = (45, 80)
+"""Height and width at which titles are found."""
+_TITLE_STROKE = 5
+"""Side of a square on that grid that no letter fills."""
+_TITLE_SOLID = (0.5, 0.8)
+"""The least share of white in that square over which it is a surface instead."""
+_TITLE_DENSITY = (0.015, 0.04)
+"""Its mean share of white over which it holds lettering, and not a glint."""
 _PORTRAIT = (0.04, 0.1)
 """Share of skin over which a frame becomes a portrait."""
 _SURELY_SKIN = (0.7, 0.95)
@@ -144,6 +168,11 @@ class Adaptation:
         smoothed = map_leaves(lambda old, new: lerp(old, new, rate), self.smoothed, goal)
         return Adaptation(smoothed, target, reading.thumbnail)
 
+    def hand_over(self, reading: Reading, share: float) -> Adaptation:
+        """Give a share of the light to the latest frame, in a transition or after a lamp was switched."""
+        smoothed = map_leaves(lambda old, new: lerp(old, new, share), self.smoothed, reading.light)
+        return Adaptation(smoothed, reading, reading.thumbnail)
+
     @property
     def light(self) -> Light:
         """The light of the latest frame. Its daylight follows a fade at once, so that black is reached."""
@@ -157,7 +186,10 @@ def meter(rgb: Field, skin: Field | None = None) -> Reading:
     red, green, blue = split(small)
     luma = rgb_luma(small)
     level = log(luma + _FLARE)
-    detail = rise(abs(level - gaussian_filter(level, 1.0)), _DETAIL) + _BLANK_WEIGHT
+    scenery = 1 - resize_to(_find_titles(rgb), luma.shape[-2:])
+    detail = (
+        rise(abs(level - gaussian_filter(level, 1.0)), _DETAIL) * scenery + _BLANK_WEIGHT * scenery + 1e-6
+    )
     whiteness = minimum(minimum(red, green), blue)
     mean = image_mean(luma) + 1e-6
     peak = image_mean(_peak((red, green, blue)))
@@ -175,8 +207,8 @@ def meter(rgb: Field, skin: Field | None = None) -> Reading:
     gain = lerp(1, clip(minimum(gain, _MAX_MEAN / mean), 1, _MAX_GAIN), correction)
 
     coolness = minimum((blue + _FLARE) / (red + _FLARE), _COOLEST)
-    cast = -log(_soft_maximum(coolness, square(luma) + 1e-6))
-    coolest = square(square(square(coolness)) * luma) + 1e-12
+    cast = -log(_soft_maximum(coolness, square(luma) * scenery + 1e-6))
+    coolest = square(square(square(coolness)) * luma) * scenery + 1e-12
     redness = image_mean(coolest * log((red + _FLARE) / (green + _FLARE))) / image_mean(coolest)
     thumbnail = shrink(luma, 2)
     top = resize_to(thumbnail, (16, 16))[..., :8, :]
@@ -198,6 +230,24 @@ def expose(rgb: Field, light: Light, amount: float) -> Field:
     """Correct RGB by an `amount` of 0..1. A shoulder keeps the hue and the detail of highlights."""
     balance = tuple(exp((share - _RED_LOSS) * amount * light.cooling) for share in (0.0, light.green, 1.0))
     return _apply_gains(tuple(split(rgb)), lerp(1, light.gain, amount), balance)
+
+
+def _find_titles(rgb: Field) -> Field:
+    """1 around white lettering, at a coarse size: dense white strokes that belong to no larger white area."""
+    levels = shrink(_grade_whites(tuple(split(rgb))), 2)
+    cover, pale = split(resize_to(gaussian_filter(levels, 1.0), _TITLE_GRID))
+    solid = rise(-dilate(-cover, _TITLE_STROKE), _TITLE_SOLID)
+    strokes = cover * (1 - dilate(solid, 3 * _TITLE_STROKE))
+    density = box_filter(strokes, _TITLE_STROKE)
+    purity = box_filter(strokes, 3 * _TITLE_STROKE) / (box_filter(pale, 3 * _TITLE_STROKE) + 1e-4)
+    return dilate(rise(density, _TITLE_DENSITY) * rise(purity, _TITLE_PURITY), _TITLE_STROKE)
+
+
+@pointwise
+def _grade_whites(rgb: tuple[Field, ...]) -> Field:
+    red, green, blue = rgb
+    whiteness = minimum(minimum(red, green), blue)
+    return stack(rise(whiteness, _TITLE_WHITE), rise(whiteness, _PALE))
 
 
 def _sure_skin(matte: Field, size: tuple[int, ...]) -> Field:

@@ -95,6 +95,10 @@ class FaceTrack:
     held: bool = False
     """Whether the face is still or the track dormant, so that nothing about it is measured again."""
 
+    def expire(self) -> FaceTrack:
+        """Have the next frame placed and parsed anew, even if it looks unchanged."""
+        return replace(self, settling=_SETTLING, staleness=1.0)
+
     @property
     def is_unchanged(self) -> bool:
         """Whether all that was measured in head coordinates still holds."""

@@ -121,16 +121,31 @@ def update_traits(before: FaceTraits | None, head: Head) -> FaceTraits:
         return replace(before, evidence=0.0) if head.face.unit > _NEARER * before.unit else before
     usual = before.eye_opening if before else head.face.openings.max()
     opened = head.face.openings.min() / max(usual, NARROWEST_EYE)
-    weight = ramp(opened, *_GOOD_OPENING) * ramp(abs(head.face.yaw), *_GOOD_YAW)
-    weight *= ramp(head.at(head.visible, head.face.mesh).mean(), *_GOOD_VIEW)
+    weight = ramp(opened, *_GOOD_OPENING) * rate_view(head)
     if before is None:
         return replace(_measure(head), evidence=weight)
     if weight < _LEAST_WEIGHT:
         return before
     total = before.evidence + weight
     share = min(weight / total, _LARGEST_SHARE)
-    pairs = zip(astuple(before), astuple(_measure(head)), strict=True)
-    return replace(FaceTraits(*(old + share * (new - old) for old, new in pairs)), evidence=total)
+    return replace(_blend(before, _measure(head), share), evidence=total)
+
+
+def hand_over_traits(before: FaceTraits, head: Head, share: float) -> FaceTraits:
+    """Give a share of the traits to a face that is becoming another. They are then learned as after a cut."""
+    fresh = update_traits(None, head)
+    return replace(_blend(before, fresh, share * fresh.evidence), evidence=0.0)
+
+
+def rate_view(head: Head) -> float:
+    """1 for a frontal, uncovered face, and 0 for one whose traits can't be measured."""
+    uncovered = ramp(head.at(head.visible, head.face.mesh).mean(), *_GOOD_VIEW)
+    return ramp(abs(head.face.yaw), *_GOOD_YAW) * uncovered
+
+
+def _blend(before: FaceTraits, after: FaceTraits, share: float) -> FaceTraits:
+    pairs = zip(astuple(before), astuple(after), strict=True)
+    return FaceTraits(*(old + share * (new - old) for old, new in pairs))
 
 
 def _measure(head: Head) -> FaceTraits:

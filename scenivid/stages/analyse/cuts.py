@@ -36,7 +36,7 @@ _SAME_SCENE = 0.4
 """Correlation above which two frames show the same scene."""
 _HISTORY = 4
 """Past frames to compare with. After a flash that is shorter, the old scene is recognised."""
-_BLANK_CONTRAST = 0.012
+BLANK_CONTRAST = 0.012
 """Contrast below which a frame is blank."""
 _CONTRAST_AFTER_BLANK = 0.1
 """Contrast from which a frame after a blank one begins a shot. A fade-in starts with less."""
@@ -54,7 +54,7 @@ class _FrameStats:
     @property
     def blank(self) -> bool:
         """True for black, for white and for the end of a fade."""
-        return self.contrast < _BLANK_CONTRAST
+        return self.contrast < BLANK_CONTRAST
 
 
 class CutDetector:
@@ -112,8 +112,7 @@ class CutDetector:
             score = _content_score(self._last, image)
         grey = cv2.cvtColor(image, cv2.COLOR_BGR2GRAY)
         thumb = cv2.resize(grey, _CORRELATION_SIZE[::-1], interpolation=cv2.INTER_AREA) / np.float32(255)
-        fine = (thumb - cv2.GaussianBlur(thumb, (0, 0), _HIGH_PASS_SIGMA)).astype(np.float32)
-        return _FrameStats(fine, score, float(thumb.std()))
+        return _FrameStats(high_pass(thumb), score, float(thumb.std()))
 
 
 def thumbnail(image: Pixels) -> BgrThumbnail:
@@ -121,6 +120,20 @@ def thumbnail(image: Pixels) -> BgrThumbnail:
     height, width = working_size(image.shape[1], image.shape[2], THUMBNAIL_SIDE)
     small = [cv2.resize(plane, (width, height), interpolation=cv2.INTER_AREA) for plane in image[::-1]]
     return np.asarray(cv2.merge([convert_depth(plane, np.uint8) for plane in small]), np.uint8)
+
+
+def high_pass(luma: Plane) -> Plane:
+    """The details of a frame that is reduced to about 96 by 54 pixels."""
+    return np.asarray(luma - cv2.GaussianBlur(luma, (0, 0), _HIGH_PASS_SIGMA), np.float32)
+
+
+def detail_similarity(first: Plane, second: Plane) -> float:
+    """Largest correlation of two results of `high_pass` over shifts of up to a quarter of their size."""
+    height, width = first.shape
+    dy, dx = height // 4, width // 4
+    first_centre = first[dy : height - dy, dx : width - dx]
+    second_centre = second[dy : height - dy, dx : width - dx]
+    return max(correlate(second, first_centre), correlate(first, second_centre))
 
 
 def _content_score(first: BgrThumbnail, second: BgrThumbnail) -> float:
@@ -133,22 +146,14 @@ def _begins_shot(current: _FrameStats, past: list[_FrameStats]) -> bool:
     recent = [stats.score for stats in past[1:]] or [0.0]
     if current.score < _MIN_SCORE or current.score < _MIN_SCORE_RATIO * float(np.median(recent)):
         return False
-    if current.contrast < (_CONTRAST_AFTER_BLANK if past[-1].blank else _BLANK_CONTRAST):
+    if current.contrast < (_CONTRAST_AFTER_BLANK if past[-1].blank else BLANK_CONTRAST):
         return False  # a flash, the end of a fade or the start of one
-    return all(stats.blank or _similarity(current.thumb, stats.thumb) < _SAME_SCENE for stats in past)
+    return all(stats.blank or detail_similarity(current.thumb, stats.thumb) < _SAME_SCENE for stats in past)
 
 
-def _similarity(first: Plane, second: Plane) -> float:
-    """Largest correlation of two thumbnails over shifts of up to a quarter of their size."""
-    height, width = first.shape
-    dy, dx = height // 4, width // 4
-    first_centre = first[dy : height - dy, dx : width - dx]
-    second_centre = second[dy : height - dy, dx : width - dx]
-    return max(_correlate(second, first_centre), _correlate(first, second_centre))
-
-
-def _correlate(image: Plane, template: Plane) -> float:
-    if template.std() < _BLANK_CONTRAST / 4:
+def correlate(image: Plane, template: Plane) -> float:
+    """Largest correlation of a template with a part of an image; 0 if the template is blank."""
+    if template.std() < BLANK_CONTRAST / 4:
         return 0.0
     return float(
         np.nan_to_num(cv2.matchTemplate(image, template, cv2.TM_CCOEFF_NORMED), posinf=0.0, neginf=0.0).max()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from itertools import accumulate
@@ -19,6 +20,7 @@ from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.letterbox import Bars
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.handover import Handover
 from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.bars import Letterboxed
@@ -45,6 +47,7 @@ class _HostFrame:
     source: Clip | StoredClip
     styled: Clip | StoredClip
     cut: bool
+    handover: Handover
     number: int
     motion: PlaneMotion | None
     matte: Matte | None
@@ -99,6 +102,7 @@ class Composite(PooledStage):
         batch_workers: int = 1,
         first_sky: SkyState | None = None,
         select_faces: FaceSelection | None = None,
+        optional_models: Container[str] | None = None,
     ) -> None:
         """Load what the layers need.
 
@@ -111,12 +115,13 @@ class Composite(PooledStage):
             batch_workers: the same for the frames of a batch.
             first_sky: as `first` in `Sky`.
             select_faces: None draws all faces.
+            optional_models: as `extras` in `face_models`.
 
         Raises:
             InputError: a sky file can't be used.
             CheckpointError: a model can't be loaded.
         """
-        faces = face_models(notes) if effects.faces > 0 else None
+        faces = face_models(notes, optional_models) if effects.faces > 0 else None
         self.has_face_models = faces is not None
         self._drawing = drawing_layers(effects, faces, first_sky, select_faces)
         self._masking = masking_layers(effects)
@@ -158,6 +163,7 @@ class Composite(PooledStage):
                 source=part.source,
                 styled=part.result,
                 cut=part.cut,
+                handover=part.handover,
                 number=part.number,
                 motion=part.step_motion or part.motion,
                 matte=part.mattes[0] if part.mattes else None,
@@ -203,6 +209,7 @@ class Composite(PooledStage):
                     source=batch.source.part(index, index + 1),
                     styled=result.part(index, index + 1),
                     cut=batch.cuts[index],
+                    handover=batch.handovers[index],
                     number=batch.number + index,
                     motion=motions[index],
                     matte=mattes[index],
@@ -239,6 +246,7 @@ class Composite(PooledStage):
             turn=turn,
             matte=frame.matte,
             light=frame.light,
+            handover=frame.handover,
         )
         _draw(scene, self._drawing, min(1.0, self._strength / _FULL_FROM))
         _draw(scene, self._textures, self._strength)

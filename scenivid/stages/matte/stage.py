@@ -10,6 +10,7 @@ from scenivid.imaging import colour
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.handover import Handover
 from scenivid.perception import people_parser
 from scenivid.perception.matte import Matte, matte_planes, parser_input_size
 from scenivid.pixels import Clip, StoredClip
@@ -47,14 +48,20 @@ class EstimateMatte(Stage):
     def __call__(self, part: Part) -> Part:
         if not isinstance(part, Frame):
             sources = (part.source.part(index, index + 1) for index in range(len(part.cuts)))
-            mattes = tuple(map(self.step, sources, part.cuts, part.download_motion()))
+            mattes = tuple(map(self.step, sources, part.cuts, part.download_motion(), part.handovers))
         elif part.skipped and part.step_motion is None:
             mattes = (self._hold(),)
         else:
-            mattes = (self.step(part.source, part.cut, part.step_motion or part.motion),)
+            mattes = (self.step(part.source, part.cut, part.step_motion or part.motion, part.handover),)
         return with_state(replace(part, mattes=mattes), self)
 
-    def step(self, source: Clip | StoredClip, cut: bool, motion: PlaneMotion | None) -> Matte:
+    def step(
+        self,
+        source: Clip | StoredClip,
+        cut: bool,
+        motion: PlaneMotion | None,
+        handover: Handover | None = None,
+    ) -> Matte:
         """Return the matte of the next frame. `motion` leads to the frame of the previous call."""
         image = _read_rgb(source, self._matte_size)
         if cut or motion is None or self._state is None:
@@ -63,6 +70,10 @@ class EstimateMatte(Stage):
             self._state = start(image, (self._observe(rgb) + self._observe(rgb[..., ::-1])[..., ::-1]) / 2)
         else:
             track = advance(self._state, image, motion)
+            if (
+                handover and handover.content
+            ):  # a dissolve changes too little in each frame for the flow to fail
+                track = replace(track, stale=np.maximum(track.stale, np.float32(handover.content)))
             is_due = track.needs_observation(self._interval)
             observed = self._observe(_read_rgb(source, self._input_size)) if is_due else None
             self._state = update(track, observed, self._interval)

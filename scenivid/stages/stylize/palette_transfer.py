@@ -26,6 +26,7 @@ from scenivid.jit.kernels import ease
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import working_size
+from scenivid.motion.handover import Handover
 from scenivid.pixels import PlanarImage
 from scenivid.styles.card import ModelCard
 from scenivid.styles.interface import StyleState, Stylizer, StylizerWrapper
@@ -54,6 +55,8 @@ _REGULARIZER = 6e-5
 """Added to the variance of colours, so that grey images can be mapped too."""
 EASE = 16
 """Time constant, in frames, of a map that changes within a shot."""
+_USUAL_INTERVAL_S = 1 / 25
+"""Time between frames in a handover, since a stylizer gets no timestamps."""
 _REFIT_CHANGE = 0.1
 """Change of the mean colour in Oklab, since the last fit, from which a new map is fitted."""
 _REFIT_CHANGE_MOVING = 0.02
@@ -116,6 +119,8 @@ class PaletteState:
     goal: ToneMap
     seen: Array | None
     """Mean Oklab colour of the frame to which `goal` was fitted, [3]; None before the first fit."""
+    handed_over: float = 0.0
+    """The share of the map that the next frame replaces with its own, in a transition."""
 
     @property
     def distance(self) -> float:
@@ -259,6 +264,13 @@ def apply_cube(image: PlanarImage, cube: Array) -> PlanarImage:
     return out
 
 
+def hand_over_palette(state: StyleState | None, handover: Handover) -> StyleState | None:
+    """The state with which to stylize a frame of a transition. That of another stylizer stays as it is."""
+    if not isinstance(state, PaletteState):
+        return state
+    return replace(state, handed_over=handover.light_share(_USUAL_INTERVAL_S))
+
+
 def _update(frame: PlanarImage, cut: bool, shot: PaletteState, palette: PaletteStats) -> PaletteState:
     """Advance the state by one stylized frame, [3, H, W], and fit a new map if the colours have changed."""
     lab = rgb_to_oklab(_limit_size(frame, 64).clip(0, 1))
@@ -269,12 +281,13 @@ def _update(frame: PlanarImage, cut: bool, shot: PaletteState, palette: PaletteS
         shot = _initial_state()
     seen = shot.seen
     threshold = _REFIT_CHANGE if shot.distance == 0 else _REFIT_CHANGE_MOVING
-    if blank or (seen is not None and float(np.linalg.norm(mean - seen)) < threshold):
+    share, shot = shot.handed_over, replace(shot, handed_over=0.0)
+    if blank or (not share and seen is not None and float(np.linalg.norm(mean - seen)) < threshold):
         return _approach_goal(shot)
     goal = _fit(frame, palette)
     if cut:
         return PaletteState(None, goal, colour_cube(goal), goal, mean)
-    return _approach_goal(replace(shot, goal=goal, seen=mean))
+    return _approach_goal(replace(shot, goal=goal, seen=mean), max(share, 1 / EASE))
 
 
 def _fit(frame: PlanarImage, palette: PaletteStats) -> ToneMap:
@@ -297,12 +310,12 @@ def _initial_state() -> PaletteState:
     return PaletteState(None, identity, colour_cube(identity), identity, None)
 
 
-def _approach_goal(shot: PaletteState) -> PaletteState:
+def _approach_goal(shot: PaletteState, share: float = 1 / EASE) -> PaletteState:
     """Move the map one frame towards its goal."""
     now, goal = shot.now, shot.goal
     if shot.distance == 0:
         return shot
-    now = goal if shot.distance < _CONVERGED else now.toward(goal, 1 / EASE)
+    now = goal if shot.distance < _CONVERGED else now.toward(goal, share)
     return replace(shot, now=now, cube=colour_cube(now))
 
 

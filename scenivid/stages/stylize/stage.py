@@ -9,6 +9,7 @@ from scenivid.errors import InputError
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Part, with_state
 from scenivid.stages.pipeline import Stage
+from scenivid.stages.stylize.palette_transfer import PaletteStylizer, hand_over_palette
 from scenivid.styles.interface import StyleState, Stylizer
 
 
@@ -44,9 +45,10 @@ class Stylize(Stage):
     def __call__(self, part: Part) -> Part:
         if part.skipped:
             return part
-        result = self._backend.stylize(part, slice(None), self._stylizer, self._state)
+        hands_over = isinstance(self._stylizer, PaletteStylizer) and any(one.light for one in part.handovers)
+        result = None if hands_over else self._backend.stylize(part, slice(None), self._stylizer, self._state)
         if result is None:
-            outputs, state = self._find_failures(part)
+            outputs, state = self._stylize_each(part, has_failed=not hands_over)
         else:
             outputs, state = [result[0]], result[1]
         if self.workers == 1:
@@ -55,12 +57,14 @@ class Stylize(Stage):
         done: Part = self._backend.with_stylized(replace(part, failed=failed), outputs)
         return with_state(done, self)
 
-    def _find_failures(self, part: Part) -> tuple[list[Any], StyleState | None]:
-        """Repeat a failed batch frame by frame. A failed frame gives None, and its state is discarded."""
+    def _stylize_each(self, part: Part, has_failed: bool) -> tuple[list[Any], StyleState | None]:
+        """Stylize frame by frame. A failed frame gives None, and its state is discarded."""
         outputs, state = [], self._state
         for index, cut in enumerate(part.cuts):
-            frame, is_batch = slice(index, index + 1), len(part.cuts) > 1
-            result = self._backend.stylize(part, frame, self._stylizer, state) if is_batch else None
+            result = None
+            if len(part.cuts) > 1 or not has_failed:
+                given = hand_over_palette(state, part.handovers[index])
+                result = self._backend.stylize(part, slice(index, index + 1), self._stylizer, given)
             if result is None:
                 self._failures.report(part, index, self._stylizer)
             output, state = result or (None, None if cut else state)

@@ -82,9 +82,9 @@ def _stop_in_release(folder, settings, drawing, **stored):
 @pytest.mark.parametrize(
     ("options", "since"),
     [
-        ({"style": "ink"}, 5),
-        ({"style": "anime"}, 5),
-        ({"faces": "anime"}, 5),
+        ({"style": "ink"}, 6),
+        ({"style": "anime"}, 6),
+        ({"faces": "anime"}, 6),
         ({"only": "people"}, 5),
         ({"sky": "day"}, 4),
         ({"glow": 0.5}, 1),

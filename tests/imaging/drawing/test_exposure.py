@@ -1,5 +1,6 @@
 """Automatic exposure and white balance, in one frame and over a shot."""
 
+import cv2
 import numpy as np
 import pytest
 
@@ -77,6 +78,16 @@ def test_a_caption_does_not_change_the_light(level):
         image[:, 96:] = level
     first, *_, last = lights(images)
     assert (first.gain, first.key, first.daylight) == (last.gain, last.key, last.daylight)
+
+
+@pytest.mark.parametrize(("scale", "thickness"), [(0.7, 2), (1.5, 5)])
+def test_a_white_title_decides_neither_exposure_nor_white_balance(scale, thickness):
+    dim = np.kron(scene() * colour((0.5, 0.44, 0.34)), np.ones((1, 2, 2), np.float32))
+    letters = cv2.putText(np.zeros(dim.shape[1:], np.uint8), "My weekend", (60, 250), 0, scale, 1, thickness)
+    plain, titled = (meter(image).light for image in (dim, np.maximum(dim, letters)))
+    assert plain.gain.item() > 1.3 and plain.cooling.item() > 0.1
+    assert titled.gain.item() == pytest.approx(plain.gain.item(), abs=0.05)
+    assert titled.cooling.item() == pytest.approx(plain.cooling.item(), abs=0.02)
 
 
 def test_exposure_follows_a_change_of_light_smoothly():
