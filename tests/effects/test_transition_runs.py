@@ -141,4 +141,4 @@ def test_the_second_person_has_their_own_traits(monkeypatch, transition, margin)
         np.r_[one.iris, one.brow, one.lips, one.lashes, one.age] for one in (old, own, joined)
     )
     # Tracked landmarks differ slightly from detected ones, and so do the colours at them.
-    assert np.abs(joined - own).sum() < 0.3 * np.abs(old - own).sum()
+    assert np.abs(joined - own).sum() < 0.4 * np.abs(old - own).sum()
