@@ -21,6 +21,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_state import ShotState
 from scenivid.engine.still import stylize_frame
 from scenivid.errors import CheckpointError, ConfigError, InputError, ScenividError
+from scenivid.machine.cores import release_memory
 from scenivid.pixels import Clip
 from scenivid.ui.choices import NO_FILES, Choices, Files, exact_time
 from scenivid.ui.face_picker import describe_faces, reach_kept_faces
@@ -166,7 +167,10 @@ class StillRenderer:
             known = settings if is_tracked else replace(settings, keep_face=None)
             with _open_origin(source, known) as reader:
                 aspect = cached_probe(source.path).sample_aspect
-                return self._render(clip, known, long_side if whole else LONG_SIDE, aspect, reader, shot)
+                still = self._render(clip, known, long_side if whole else LONG_SIDE, aspect, reader, shot)
+            if not is_small:
+                release_memory()  # that of networks which another frame shape has replaced
+            return still
 
         key = user, _frame_key(source, at, long_side), options, is_small, settings.keyframe_cache, done == 1
         with self._lock.hold(low_priority=thumbnail), _without_folders(files):
