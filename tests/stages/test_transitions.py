@@ -48,6 +48,13 @@ def test_a_whip_pan_is_a_transition():
     assert begins and 15 <= begins[-1] <= 25
 
 
+@pytest.mark.parametrize("step", [2, 5])
+def test_a_tilt_from_the_ground_to_the_sky_is_one_shot(step):
+    tall = as_bytes(landscape(400, 160, skyline=0.4))
+    tops = [190] * 8 + [*range(190, 100, -step)] + [100] * 12
+    assert set(follow([tall[top : top + 90] for top in tops])[0]) == {Handover()}
+
+
 @pytest.mark.parametrize("levels", [(0.4, 1.0), (1.0, 0.4)], ids=["on", "off"])
 def test_a_lamp_hands_over_the_light_and_nothing_else(levels):
     handovers, begins = follow(lit(pan(room(4), 36), [levels[0]] * 12 + [levels[1]] * 24))

@@ -30,6 +30,8 @@ _BINS = 16
 """Histogram bins for each channel."""
 _BIN_SIGMA = 0.6
 """Blur of the histogram, in bins, so that a plain wall doesn't jump from one bin to the next."""
+_SEAM_NOISE = 6.0
+"""Added to the usual strength of an edge, in 8-bit levels summed over the channels."""
 _USUAL_INTERVAL_S = 1 / 25
 """Time between frames whose timestamps don't advance."""
 
@@ -55,8 +57,14 @@ class _Evidence:
     """The same for the colours alone."""
     fastest_parallax: float = 0.3
     """Parallax per second that counts at most. The flow of a blurred or mixed frame is noise."""
-    whip_pan: tuple[float, float] = (0.8, 1.2)
-    """Speed of the camera per second over which parallax ceases to count, for the same reason."""
+    steady_pan: tuple[float, float] = (0.15, 0.3)
+    """Speed of the camera per second over which a pan counts as parallax: it shows more of the same shot."""
+    rigid: float = 0.35
+    """Deviation of the flow from a pan, as a share of it, above which that pan is noise."""
+    seam: float = 2.5
+    """Strength of a straight edge, relative to the usual, from which that pan is a slide instead."""
+    whip_pan: tuple[float, float] = (1.2, 1.8)
+    """The speed over which neither counts any longer."""
     faded: tuple[float, float] = (0.1, 0.35)
     """Ratio of two frames' contrasts over which the fainter one comes to show its scene."""
     still_layout: float = 0.5
@@ -109,7 +117,7 @@ class View:
     motion: float = 0.0
     """Mean length of the optical flow, summed since then."""
     parallax: float = 0.0
-    """The same for its median deviation from the camera's pan."""
+    """The same for its median deviation from the camera's pan, and for a steady pan."""
 
     @classmethod
     def of(cls, thumbnail: BgrThumbnail) -> View:
@@ -219,12 +227,24 @@ def _follow_motion(previous: View, view: View, elapsed_s: float) -> View:
     dis.setFinestScale(0)
     flow = dis.calc(view.grey, previous.grey, None)[::2, ::2].reshape(-1, 2) / _SIZE[0]
     pan = np.median(flow, 0)
-    parallax = min(float(np.median(abs(flow - pan).sum(1))), _EVIDENCE.fastest_parallax * elapsed_s)
-    parallax *= 1 - ramp(math.hypot(*pan) / elapsed_s, *_EVIDENCE.whip_pan)
+    deviation = float(np.median(abs(flow - pan).sum(1)))
+    parallax = min(deviation, _EVIDENCE.fastest_parallax * elapsed_s)
+    speed = math.hypot(*pan) / elapsed_s
+    steady = ramp(speed, *_EVIDENCE.steady_pan) * (deviation < _EVIDENCE.rigid * speed * elapsed_s)
+    if steady and not _has_seam(view, int(abs(pan[0]) > abs(pan[1]))):
+        parallax += steady * speed * elapsed_s
+    parallax *= 1 - ramp(speed, *_EVIDENCE.whip_pan)
     motion = float(abs(flow).sum(1).mean())
     return View(
         view.image, previous.clock_s + elapsed_s, previous.motion + motion, previous.parallax + parallax
     )
+
+
+def _has_seam(view: View, axis: int) -> bool:
+    """Whether a straight edge crosses an axis of the frame, as where one shot pushes another out."""
+    image = np.moveaxis(view.image.astype(np.float32), axis, 0)
+    edges = np.quantile(abs(image[2:] - image[:-2]).sum(2), 0.25, axis=1)
+    return bool(edges.max() > _EVIDENCE.seam * (np.median(edges) + _SEAM_NOISE))
 
 
 def _notice(change: _Change | None, samples: tuple[View, ...], view: View) -> _Change | None:
