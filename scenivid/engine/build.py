@@ -143,7 +143,7 @@ def build(request: Request) -> Chain:
     if request.stylizer is not None and lengths is not None:  # a caller's model may keep state across cuts
         lengths = SegmentLengths(lengths.max_frames)
     decides_for_shots = plan.drawing or plan.matte or plan.effects.sky or plan.effects.faces or settings.like
-    shots = ShotTracker(lengths, transitions=bool(decides_for_shots))
+    shots = ShotTracker(lengths, bool(decides_for_shots), request.shot.transitions)
     resolved = {"device": device.name, "flow": "none", "batch": plan.batch, "tile": "none", "paint": "none"}
     if model is None:
         request.notes.extend(plan.notes)

@@ -27,7 +27,7 @@ class ShotAnalyser:
         plan = plan_on_host(request)
         if drawing := plan.drawing:  # the light is metered, but no image is corrected
             plan = replace(plan, drawing=replace(drawing, options=replace(drawing.options, amount=0.0)))
-        shots = ShotTracker(transitions=True)
+        self._shots = shots = ShotTracker(transitions=True)
         effort = plan.reuse.effort if plan.reuse else plan.effort
         self._stages = analysis_stages(request, plan, PlaneBackend(plan.format, shots), Dis(), effort)
         self._expose = next((stage for stage in self._stages if isinstance(stage, Expose)), None)
@@ -55,7 +55,9 @@ class ShotAnalyser:
             )
             self._sky.follow(scene)
         return ShotState(
-            self._expose.adaptation if self._expose else None, self._sky.state() if self._sky else None
+            self._expose.adaptation if self._expose else None,
+            self._sky.state() if self._sky else None,
+            self._shots.transitions,
         )
 
     def state(self) -> list[object]:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from scenivid.effects.sky.layer import SkyState
     from scenivid.imaging.drawing.exposure import Adaptation
+    from scenivid.stages.analyse.transitions import TransitionDetector
 
 
 @dataclass(frozen=True, eq=False)
@@ -18,3 +19,5 @@ class ShotState:
     """Exposure, white balance and the side of the light."""
     sky: SkyState | None = None
     """Whether there is a sky, its clouds and time of day, and where the camera points."""
+    transitions: TransitionDetector | None = None
+    """Whether a transition or a change of light is under way."""

@@ -67,12 +67,26 @@ class ShotStatus:
 class ShotTracker:
     """Finds scene cuts, transitions, black bars and segment boundaries. It must get every frame, in order."""
 
-    def __init__(self, lengths: SegmentLengths | None = None, transitions: bool = False) -> None:
-        """Without `lengths`, the whole run is one segment. Without `transitions`, there is no handover."""
+    def __init__(
+        self,
+        lengths: SegmentLengths | None = None,
+        transitions: bool = False,
+        first: TransitionDetector | None = None,
+    ) -> None:
+        """Without `lengths`, the whole run is one segment. Without `transitions`, there is no handover.
+
+        In a preview, `first` is the state of the detection that a whole run has after the first frame.
+        """
+        self._first = first
         self._lengths, self._count = lengths, 0
         self._cuts = CutDetector()
         self._bars: BarDetector | None = BarDetector()
         self._transitions = TransitionDetector() if transitions else None
+
+    @property
+    def transitions(self) -> TransitionDetector | None:
+        """The state of their detection after the latest frame."""
+        return self._transitions
 
     def observe(
         self, thumbnail: BgrThumbnail, luma: LumaSampler, time_s: Fraction, checksum: int = 0
@@ -88,7 +102,8 @@ class ShotTracker:
         handover = Handover()
         if self._transitions is not None:
             content = thumbnail[bars.content(luma.size, thumbnail.shape[:2])]
-            self._transitions = self._transitions.after(content, float(time_s), cut)
+            self._transitions = self._first or self._transitions.after(content, float(time_s), cut)
+            self._first = None
             handover = self._transitions.handover
         return ShotStatus(cut, bars, self._advance(checksum, cut, before), handover)
 
