@@ -44,6 +44,13 @@ _MAX_SHIFT = 0.2
 """Largest plausible shift, as a fraction of the side."""
 _MIN_SIDE = 64
 """Minimum shorter side of an aligned pair, in pixels."""
+_MIN_GAIN = 0.35
+"""Fraction of the correlation that a centred placement lacks, which a shift or a zoom must gain."""
+_CORRELATION_PER_SHIFT = 2.0
+"""Correlation beyond `MIN_CORRELATION` that it needs, per side by which it moves a corner."""
+_MIN_END_SHARE = 0.03
+"""Share of its gain that must come from the first third of the longer side, and from the last."""
+_CORNERS = np.array([[0, 1, 0, 1], [0, 0, 1, 1], [1, 1, 1, 1]], np.float32)
 _IDENTITY: Affine = np.eye(2, 3, dtype=np.float32)
 
 
@@ -52,7 +59,7 @@ class Alignment:
     """The result of registering a painting to a frame."""
 
     correlation: float
-    """Correlation of the aligned edge maps, up to 1."""
+    """The best correlation of the edge maps that was found, up to 1."""
     transform: Affine
 
 
@@ -85,9 +92,14 @@ def align_pair(
     if alignment.correlation < MIN_CORRELATION:
         raise DataError(f"{name} doesn't match {frame_name}: paint over the frame and keep its outlines")
     before, after, area = crop_to_overlap(original, painted, alignment)
-    if min(before.shape[:2]) < _MIN_SIDE:
-        raise DataError(f"{name} is too small: its shorter side must be at least {_MIN_SIDE} pixels")
+    check_size(after, name)
     return AlignedPair(before, after), area
+
+
+def check_size(aligned: Bitmap, name: str) -> None:
+    """Raise a `DataError` if too little of a painting remains after its alignment."""
+    if min(aligned.shape[:2]) < _MIN_SIDE:
+        raise DataError(f"{name} is too small: its shorter side must be at least {_MIN_SIDE} pixels")
 
 
 def aspect_ratios_match(frame: Bitmap, painting: Bitmap) -> bool:
@@ -96,7 +108,11 @@ def aspect_ratios_match(frame: Bitmap, painting: Bitmap) -> bool:
 
 
 def align(frame: Bitmap, painting: Bitmap) -> Alignment:
-    """Register a painting to a frame, both RGB."""
+    """Register a painting to a frame, both RGB.
+
+    An image model moves outlines without moving the image, so a centred placement is kept unless the evidence
+    for another one is strong.
+    """
     coarse, fine = ((edge_map(frame, side), edge_map(painting, side)) for side in (COARSE_SIDE, _FINE_SIDE))
     centred = centred_guesses(frame, painting)
     guesses = list(centred)
@@ -105,7 +121,17 @@ def align(frame: Bitmap, painting: Bitmap) -> Alignment:
     best = max((_refine(*coarse, guess) for guess in guesses), key=lambda result: result.correlation)
     # Large added shapes, such as clouds, can mislead the coarse pass, so its result competes with no shift.
     start = max((best.transform, *centred), key=lambda guess: edge_correlation(*fine, guess))
-    return _refine(*fine, start)
+    refined = _refine(*fine, start)
+    plain = max(
+        (Alignment(edge_correlation(*fine, guess), guess) for guess in centred),
+        key=lambda one: one.correlation,
+    )
+    shift = min(float(np.abs((refined.transform - guess) @ _CORNERS).max()) for guess in centred)
+    is_better = refined.correlation - plain.correlation > _MIN_GAIN * (1 - plain.correlation)
+    is_strong = refined.correlation > MIN_CORRELATION + _CORRELATION_PER_SHIFT * shift
+    if is_better and is_strong and _gains_throughout(*fine, plain.transform, refined.transform):
+        return refined
+    return Alignment(refined.correlation, plain.transform)
 
 
 def edge_correlation(frame: Plane, painting: Plane, transform: Affine) -> float:
@@ -128,8 +154,7 @@ def crop_to_overlap(
         Both images, of one size, and the frame's rows and columns that remain; None if nothing was warped.
     """
     height, width = frame.shape[:2]
-    corners = np.array([[0, 0, 1], [1, 0, 1], [0, 1, 1], [1, 1, 1]], np.float32)
-    displacement = (alignment.transform - _IDENTITY) @ corners.T * np.array([[width], [height]], np.float32)
+    displacement = (alignment.transform - _IDENTITY) @ _CORNERS * np.array([[width], [height]], np.float32)
     if float(np.abs(displacement).max()) < _ALIGNED_PX + 0.002 * max(height, width):
         return frame, resize_image(painting, (height, width)), None
     scale = np.sqrt(abs(np.linalg.det(alignment.transform[:, :2])))
@@ -190,6 +215,14 @@ def _refine(frame: Plane, painting: Plane, guess: Affine) -> Alignment:
         return initial
     refined = Alignment(edge_correlation(frame, painting, transform), transform)
     return refined if refined.correlation > initial.correlation else initial
+
+
+def _gains_throughout(frame: Plane, painting: Plane, before: Affine, after: Affine) -> bool:
+    """Whether a transform fits both ends of the frame better, and not only a figure that was drawn larger."""
+    first, second = (_warp_affine(painting, frame.shape, transform)[0] for transform in (before, after))
+    gains = (frame * (second - first)).sum(int(np.argmin(frame.shape)))
+    start, _, end = (float(third.sum()) for third in np.array_split(gains, 3))
+    return min(start, end) > _MIN_END_SHARE * float(gains.sum())
 
 
 def _is_plausible(transform: Affine) -> bool:

@@ -34,9 +34,11 @@ _MAX_RADIUS_S = Fraction(10)
 _NEAR_BEST = 0.75
 """Fraction of the best correlation from which another match counts as comparable."""
 _OVERRULE_MARGIN = 0.1
-"""`_EdgeOrientations.advantage` by which the content must indicate another frame to overrule a number."""
+"""`EdgeOrientations.advantage` by which the content must indicate another frame to overrule a number."""
 _MIN_LAYER_CORRELATION = 0.35
 """Correlation from which a transparent image shows its frame. Figures reach 0.5 to 0.9, loose strokes 0.2."""
+_MIN_STATED_CORRELATION = 0.15
+"""Correlation that is enough for a frame whose time an image states, unless it matches another shot."""
 _MAX_VOTERS = 8
 """Images that are examined to decide whether frame numbers count from 0 or from 1."""
 _MAX_CANDIDATES = 6
@@ -99,9 +101,9 @@ def numbering_base(
                 source, scan.time_of(value - 1) - _ROUNDING_S, scan.time_of(value), settings
             )
             earlier, *_, later = 2 * [frame.image for frame in frames]
-            painting = _EdgeOrientations(read_keyframe(path), earlier)
-            if painting.correlation(candidate := _EdgeOrientations(later)) > _MIN_LAYER_CORRELATION / 2:
-                votes += painting.advantage(candidate, _EdgeOrientations(earlier))
+            painting = EdgeOrientations(read_keyframe(path), earlier)
+            if painting.correlation(candidate := EdgeOrientations(later)) > _MIN_LAYER_CORRELATION / 2:
+                votes += painting.advantage(candidate, EdgeOrientations(earlier))
     return 0 if votes > 0 else 1
 
 
@@ -119,19 +121,21 @@ def locate_frame(
     """
     _check_aspect_ratio(path, painting, source, scan)
 
-    def match_at(time: Fraction | None, method: str) -> KeyframeMatch | None:
+    def match_at(
+        time: Fraction | None, method: str, least: float = align.MIN_CORRELATION
+    ) -> KeyframeMatch | None:
         with suppress(InputError):  # the video is shorter
             if time is not None:
                 frame = read_frame(
                     source, max(Fraction(0), time - _ROUNDING_S), replace(settings, strict=False)
                 )
-                return _match(frame, painting, method)
+                return _match(frame, painting, method, least)
         return None
 
-    if match := match_at(_time_in_metadata(path), "its metadata"):
-        return match
-    if match := match_at(time_in_name(path.name), "the time in its name"):
-        return match
+    stated = {"its metadata": _time_in_metadata(path), "the time in its name": time_in_name(path.name)}
+    for method, time in stated.items():
+        if match := match_at(time, method):
+            return match
     trimmed = (settings.start, settings.duration) != (None, None)
     by_number, radius_s = None, _MAX_RADIUS_S
     if number := parse_frame_number(path.name):
@@ -144,6 +148,10 @@ def locate_frame(
     by_content = _search_by_content(painting, source, scan, settings, radius_s)
     if by_number and not (by_content and _overrules(by_content, by_number, painting)):
         return by_number
+    for method, time in stated.items():
+        match = match_at(time, method, _MIN_STATED_CORRELATION)
+        if match and not (by_content and scan.shot_at(by_content.time) != scan.shot_at(match.frame.time)):
+            return match
     if by_content and (match := _match(by_content, painting, "its content")):
         return match
     part = " between --start and --duration" if trimmed else ""
@@ -166,7 +174,7 @@ def is_unpainted(frame: Bitmap, painting: Bitmap) -> bool:
     return float(difference.mean()) < 1.5 and int(cv2.blur(difference, (5, 5)).max()) < 40
 
 
-class _EdgeOrientations:
+class EdgeOrientations:
     """The edge orientations of an image, which a painting shares with its frame whatever its colours."""
 
     def __init__(self, image: Bitmap, size_like: Bitmap | None = None) -> None:
@@ -180,7 +188,7 @@ class _EdgeOrientations:
         self.vectors: Plane = np.stack([xx - yy, 2 * xy]) / (xx + yy + np.float32(_HALF_EDGE**2))
         """Cosine and sine of twice the gradient's angle, from length 0 in flat areas to 1, [2, h, w]."""
 
-    def correlation(self, frame: _EdgeOrientations, weight: Plane | float = 1.0) -> float:
+    def correlation(self, frame: EdgeOrientations, weight: Plane | float = 1.0) -> float:
         """Correlate this painting's edges with a frame's, up to 1; transparent areas don't count."""
         if self.blurred.shape[2] == 4:
             weight = np.multiply(weight, self.blurred[..., 3] / 255, dtype=np.float32)
@@ -188,7 +196,7 @@ class _EdgeOrientations:
         power = float(np.vdot(first, self.vectors)) * float(np.vdot(second, frame.vectors))
         return float(np.vdot(first, frame.vectors)) / math.sqrt(max(power, 1e-9))
 
-    def advantage(self, first: _EdgeOrientations, second: _EdgeOrientations) -> float:
+    def advantage(self, first: EdgeOrientations, second: EdgeOrientations) -> float:
         """Return how much better this painting correlates with the first frame than the second; 0 for a tie.
 
         Only areas where the frames differ count, so a blink or a shift by one pixel can decide.
@@ -226,28 +234,32 @@ def _check_aspect_ratio(path: Path, painting: Bitmap, source: Path, scan: VideoO
         )
 
 
-def _match(frame: StillFrame, painting: Bitmap, method: str) -> KeyframeMatch | None:
+def _match(
+    frame: StillFrame, painting: Bitmap, method: str, least: float = align.MIN_CORRELATION
+) -> KeyframeMatch | None:
     """Align a painting with a frame; None if it shows another one. A transparent image always matches."""
     if painting.shape[2] == 4:
         return KeyframeMatch(frame, None, method)
-    alignment = _try_align(frame.image, painting)
+    alignment = _try_align(frame.image, painting, least)
     return KeyframeMatch(frame, alignment, method) if alignment else None
 
 
-def _try_align(image: Bitmap, painting: Bitmap) -> align.Alignment | None:
+def _try_align(
+    image: Bitmap, painting: Bitmap, least: float = align.MIN_CORRELATION
+) -> align.Alignment | None:
     if not align.aspect_ratios_match(image, painting):
         return None
     alignment = align.align(image, painting)
-    return alignment if alignment.correlation >= align.MIN_CORRELATION else None
+    return alignment if alignment.correlation >= least else None
 
 
 def _overrules(by_content: StillFrame, by_number: KeyframeMatch, painting: Bitmap) -> bool:
     """Return whether a painting clearly shows another frame than the number in its name says."""
     image = by_number.frame.image
-    named, candidate = _EdgeOrientations(image), _EdgeOrientations(by_content.image)
-    edges = aligned = _EdgeOrientations(painting, image)
+    named, candidate = EdgeOrientations(image), EdgeOrientations(by_content.image)
+    edges = aligned = EdgeOrientations(painting, image)
     if by_number.alignment:  # an image that an editor has shifted matches no frame well until it is aligned
-        aligned = _EdgeOrientations(align.warp_to_frame(image, painting, by_number.alignment.transform))
+        aligned = EdgeOrientations(align.warp_to_frame(image, painting, by_number.alignment.transform))
     is_comparable = edges.correlation(candidate) > _NEAR_BEST * aligned.correlation(named)
     return is_comparable and edges.advantage(candidate, named) > _OVERRULE_MARGIN
 
@@ -269,8 +281,8 @@ def _search_by_content(
     thumbnails = [np.ascontiguousarray(thumbnail.bgr[..., ::-1]) for thumbnail in scan.thumbnails]
     transparent, guesses = painting.shape[2] == 4, align.centred_guesses(thumbnails[0], painting)
     if transparent:
-        coarse = _EdgeOrientations(painting, thumbnails[0])
-        scores = [coarse.correlation(_EdgeOrientations(image)) for image in thumbnails]
+        coarse = EdgeOrientations(painting, thumbnails[0])
+        scores = [coarse.correlation(EdgeOrientations(image)) for image in thumbnails]
     else:
         target, *maps = (align.edge_map(image, align.COARSE_SIDE) for image in (painting, *thumbnails))
         scores = [max(align.edge_correlation(edges, target, guess) for guess in guesses) for edges in maps]
@@ -281,11 +293,11 @@ def _search_by_content(
     frames = _frames_between(source, *_search_range(scan, scores, index, radius_s), settings)
     if (best := next(frames, None)) is None:
         return None
-    best_edges, thumbnail = _EdgeOrientations(best.image), _EdgeOrientations(thumbnails[index], best.image)
-    warped = [_EdgeOrientations(align.warp_to_frame(best.image, painting, guess)) for guess in guesses]
+    best_edges, thumbnail = EdgeOrientations(best.image), EdgeOrientations(thumbnails[index], best.image)
+    warped = [EdgeOrientations(align.warp_to_frame(best.image, painting, guess)) for guess in guesses]
     query = max(warped, key=lambda edges: edges.correlation(thumbnail))
     for frame in frames:
-        if query.advantage(edges := _EdgeOrientations(frame.image), best_edges) > 0:
+        if query.advantage(edges := EdgeOrientations(frame.image), best_edges) > 0:
             best, best_edges = frame, edges
     return None if transparent and query.correlation(best_edges) < _MIN_LAYER_CORRELATION else best
 
@@ -300,7 +312,7 @@ def _search_range(
         for index, thumbnail in enumerate(scan.thumbnails)
         if thumbnail.shot == centre.shot
         and abs(thumbnail.time - centre.time) <= radius_s
-        and scores[index] > scores[best] * _NEAR_BEST
+        and (index == best or scores[index] > scores[best] * _NEAR_BEST)
     ]
     begin = min(times[max(0, near[0] - 1)], centre.time - _MIN_RADIUS_S)
     return max(times[0], begin), min(scan.end, max(times[near[-1] + 1], centre.time + _MIN_RADIUS_S))

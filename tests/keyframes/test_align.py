@@ -63,3 +63,9 @@ def test_clouds_in_a_blank_sky_do_not_displace_a_painting():
 def test_another_image_does_not_match() -> None:
     assert align(FRAME, repainted(scene(2, 320, 180))).correlation < MIN_CORRELATION
     assert not aspect_ratios_match(FRAME, FRAME[:, 60:-60])
+
+
+def test_a_displaced_figure_does_not_shift_the_whole_painting():
+    painted = repainted(FRAME)
+    painted[20:170, 90:230] = painted[24:174, 95:235]
+    assert np.array_equal(align(FRAME, painted).transform, np.eye(2, 3))

@@ -1,6 +1,7 @@
 """Transparent keyframes are tracked, and composited or written with their alpha."""
 
 import json
+from fractions import Fraction
 
 import av
 import cv2
@@ -9,7 +10,10 @@ import pytest
 from paintings import EYES, face, inked, save, scene, sequence
 from PIL import Image
 
+from scenivid import StylizeSettings
 from scenivid.cli import main
+from scenivid.keyframes import locate
+from scenivid.keyframes.scan import scan_video
 
 CYAN = (20, 200, 250)
 BACKGROUND = scene(3, 200, 120)
@@ -109,3 +113,10 @@ def test_unusable_layers_give_errors_that_say_what_to_do(tmp_path, capsys):
         (["opaque.png", "--style", "cel"], 2, "no transparency"),
     ):
         assert stylize("out", "--painted", *arguments) == status and message in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("score", [-0.2, 0.0])
+def test_a_layer_that_matches_no_thumbnail_is_searched_for_around_the_best_one(tmp_path, score):
+    scan = scan_video(sequence([face()] * 3, tmp_path / "frames"), StylizeSettings())
+    begin, end = locate._search_range(scan, [score - 0.1, score, score - 0.1], 1, Fraction(1))
+    assert begin <= scan.thumbnails[1].time <= end
