@@ -1,4 +1,4 @@
-"""Measure how a painted face survives a clip, with the face mesh and with optical flow alone.
+"""Measure how a painted face survives a clip, with each method of `--propagation`.
 
     python eval/keyframe_faces.py FOLDER CLIP...
 
@@ -8,9 +8,9 @@ Each clip shows one face. Its first frame is painted in each manner of painted_f
     blinks    closings of an eye that the landmark model also finds in the result, within one frame
     mouths    the same for openings of the mouth
 
-The model misreads some paintings, so FOLDER/CLIP/MANNER-events.png shows each event: source, flow, mesh.
+The model misreads some paintings, so FOLDER/CLIP/MANNER-events.png shows each event: source, flow, cels.
 FOLDER/pairs holds late frames for a blind comparison: keyframe, source, and both results in random order.
-FOLDER/key.json tells which of those is the mesh's. The face models must be installed.
+FOLDER/key.json gives that order. The face models must be installed.
 """
 
 from __future__ import annotations
@@ -137,12 +137,12 @@ def _onsets(active: Array, resting: Array) -> Iterator[int]:
 
 
 def open_renderers(clip: Path, keyframe: Path) -> dict[str, KeyframeRenderer]:
-    index = scenivid.keyframe_settings(clip, keyframe, scenivid.StylizeSettings()).keyframe_cache
-    assert index is not None
-    return {
-        "flow": KeyframeRenderer(index.with_suffix("").with_suffix(".npz")),
-        "mesh": KeyframeRenderer(index),
-    }
+    renderers = {}
+    for method in ("flow", "cels"):
+        settings = scenivid.keyframe_settings(clip, keyframe, scenivid.StylizeSettings(), propagation=method)
+        assert settings.keyframe_cache is not None
+        renderers[method] = KeyframeRenderer(settings.keyframe_cache)
+    return renderers
 
 
 def main() -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from contextlib import suppress
 from pathlib import Path
 
 import numpy as np
@@ -52,6 +53,13 @@ def read_rgb(path: Path) -> Bitmap:
         return np.array(decode_srgb(path.read_bytes()))
     except DECODE_ERRORS as exc:
         raise DataError(f"{path} can't be read as an image: save it as PNG or JPEG") from exc
+
+
+def read_shorter_side(path: Path) -> int:
+    """Read an image's shorter side in pixels from its header; 0 if it is damaged."""
+    with suppress(*DECODE_ERRORS), Image.open(path) as image:
+        return min(image.size)
+    return 0
 
 
 def read_keyframe(path: Path) -> Bitmap:

@@ -7,11 +7,10 @@ style and tracked like a keyframe, so that the new area doesn't flicker. Small a
 
 from __future__ import annotations
 
-import hashlib
-from collections.abc import Callable, Iterator, Sequence
+import logging
+from collections.abc import Callable, Container, Iterator, Sequence
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from functools import cached_property
 from itertools import groupby, pairwise
 from pathlib import Path
 
@@ -20,11 +19,13 @@ import numpy as np
 
 from scenivid.imaging.planes import cv
 from scenivid.keyframes.frame import resize_image
+from scenivid.keyframes.placement import SampledKeyframe
 from scenivid.keyframes.scan import FrameSampler, Progress, SampledFrame
-from scenivid.keyframes.synthesis import ExamplePair, KeyframeSynthesizer
+from scenivid.keyframes.synthesis import KeyframeSynthesizer
 from scenivid.keyframes.tracker import Tracker, TrackingState, large_areas
 from scenivid.pixels import Bitmap
 from scenivid.stages.propagate.correspondences import Mask, identity_map, in_bounds, sample_exemplars, warp
+from scenivid.stages.propagate.fades import Fades
 from scenivid.stages.propagate.flow import figure_mask, texture_confidence
 from scenivid.stages.propagate.redraw import OPAQUE_LABEL, Exemplar, detect_change, grow_mask, square
 from scenivid.stages.propagate.renderer import override_by_error, transition_order
@@ -48,20 +49,7 @@ _MIN_UNMATCHED = 0.002
 """`TrackedFrame.unmatched` below which the keyframes count as showing all of a frame."""
 _NEAR_WORST = 0.97
 """Fraction of the largest `TrackedFrame.unmatched` from which a frame counts as equally uncertain."""
-
-
-@dataclass(frozen=True, eq=False)
-class SampledKeyframe:
-    """A painted keyframe with its source frame, and that frame's time and shot."""
-
-    sample: SampledFrame
-    example: ExamplePair
-
-    @cached_property
-    def digest(self) -> bytes:
-        """A hash of its time and its paint."""
-        paint, valid = self.example.painting.tobytes(), self.example.valid.tobytes()
-        return hashlib.sha256(self.sample.name.encode() + paint + valid).digest()
+_log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
@@ -82,16 +70,22 @@ class KeyframeInterval:
 def propagate_keyframes(
     sampler: FrameSampler,
     keyframes: Sequence[SampledKeyframe],
+    skipped: Container[int],
+    fades: Fades,
     cache_path: Callable[[Sequence[object]], Path],
     progress: Progress,
-) -> tuple[list[Path], int]:
-    """Track each part of a shot between keyframes; return their cache files, and how many were reused.
+) -> dict[int, list[Path]]:
+    """Track each part of a shot between keyframes, and return the cache files of each shot.
 
     Args:
         keyframes: in order of time.
+        skipped: the shots to leave out.
+        fades: those that were undone in the sampler's frames.
         cache_path: names the cache file of such a part, given all values that it depends on.
     """
-    intervals = list(_split_intervals(sampler, keyframes))
+    intervals = [
+        part for part in _split_intervals(sampler, keyframes) if part[0].samples[0].shot not in skipped
+    ]
     done, total = 0, sum(len(interval.samples) for interval, _ in intervals)
 
     def with_progress(frames: Iterator[TrackedFrame]) -> Iterator[TrackedFrame]:
@@ -100,9 +94,12 @@ def propagate_keyframes(
             yield frame
             progress(done := done + 1, total)
 
-    files, reused, synthesizer, fitted_to = list[Path](), 0, None, list[SampledKeyframe]()
+    files: dict[int, list[Path]] = {}
+    reused, synthesizer, fitted_to = 0, None, list[SampledKeyframe]()
     for interval, used in intervals:
-        files.append(file := cache_path([interval.cache_key(), *(keyframe.digest for keyframe in used)]))
+        faded = fades.identify([float(sample.time) for sample in interval.samples])
+        file = cache_path([interval.cache_key(), *(keyframe.digest for keyframe in used), *faded])
+        files.setdefault(interval.samples[0].shot, []).append(file)
         if file.is_file():
             reused += 1
             progress(done := done + len(interval.samples), total)
@@ -113,13 +110,18 @@ def propagate_keyframes(
         save_interval(
             propagator.exemplars(), with_progress(propagator.track(interval)), file, synthesizer.model
         )
-    return files, reused
+    if reused:
+        _log.info("%d of %d intervals between keyframes are unchanged and reused", reused, len(intervals))
+    return files
 
 
-def find_least_certain(files: Sequence[Path], turn_s: float | None = None) -> tuple[Fraction, float] | None:
+def find_least_certain(
+    files: Sequence[Path], fades: Fades, turn_s: float | None = None
+) -> tuple[Fraction, float] | None:
     """Return the time of the frame that the keyframes cover least, and its uncovered fraction; or None.
 
     Args:
+        fades: their frames aren't worth painting.
         turn_s: the time at which a painted head has turned too far. The nearest tracked frame is returned.
     """
     times, unmatched = list[str](), list[float]()
@@ -127,6 +129,9 @@ def find_least_certain(files: Sequence[Path], turn_s: float | None = None) -> tu
         with open_archive(file) as entries:
             times += entries["times"].tolist()
             unmatched += entries["unmatched"].tolist()
+    unmatched = [
+        0.0 if fades.at(float(Fraction(time))) else one for time, one in zip(times, unmatched, strict=True)
+    ]
     if turn_s is not None:
         nearest = int(np.argmin([abs(Fraction(time) - turn_s) for time in times]))
         return Fraction(times[nearest]), unmatched[nearest]

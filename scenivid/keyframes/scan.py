@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from array import array
 from bisect import bisect_left
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
@@ -19,7 +20,9 @@ from scenivid.keyframes.frame import display_size, keyframe_size, resize_image
 from scenivid.motion.consistency import working_size
 from scenivid.pixels import Bitmap, Pixels, convert_depth, interleave
 from scenivid.stages.analyse.cuts import CutDetector, thumbnail
+from scenivid.stages.analyse.transitions import TransitionDetector
 from scenivid.stages.propagate.correspondences import Correspondences
+from scenivid.stages.propagate.fades import Fades, fade_cells
 from scenivid.stages.propagate.storage import tracking_size
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.container import is_pipe
@@ -66,11 +69,13 @@ class VideoOverview:
     thumbnails: tuple[ScanThumbnail, ...]
     """Evenly spaced over the frames that were read."""
     shot_starts: tuple[Fraction, ...]
+    """A shot begins at a cut, or where a dissolve or a wipe has ended."""
     end: Fraction
     """Time of the last frame that was read."""
     times: Sequence[float]
     """Time of each frame that was read."""
     info: VideoInfo
+    fades: Fades
 
     @property
     def numbers(self) -> range:
@@ -93,6 +98,14 @@ class VideoOverview:
     def shot_at(self, time: Fraction) -> int:
         """Return the number of the shot that contains a time."""
         return max(0, sum(start <= time for start in self.shot_starts) - 1)
+
+    def presentation_times(self, shot: int) -> NDArray[np.float64]:
+        """Return those of a shot's frames, in seconds."""
+        first, end = (
+            bisect_left(self.times, float(time))
+            for time in (*self.shot_starts, self.end + 1)[shot : shot + 2]
+        )
+        return np.asarray(np.add(self.times[first:end], float(self.info.start)))
 
     def shot_range(self, shot: int) -> tuple[Fraction, Fraction]:
         """Return the times at which a shot begins and ends."""
@@ -148,6 +161,12 @@ class FrameSampler:
         cv2.imencode(".jpg", image, _JPEG)[1].tofile(self._folder / f"{sample.name}.jpg")
         return sample
 
+    def undo_fades(self, fades: Fades) -> None:
+        """Restore the contrast of the stored frames that lie in a fade."""
+        for sample in list(self.samples):
+            if fade := fades.at(float(sample.time)):
+                self.add(fade.undo(self.load_full_image(sample)), sample.time, sample.shot)
+
     def load_image(self, sample: SampledFrame) -> Bitmap:
         """Load a stored frame, RGB, at the reduced size at which optical flow is estimated."""
         return np.asarray(np.load(self._folder / f"{sample.name}.npy"))
@@ -184,12 +203,16 @@ def scan_video(
     cuts, thumbnails, starts, stride = CutDetector(), list[ScanThumbnail](), list[Fraction](), 1
     with open_video(source, settings.decoder, settings.start, settings.duration, settings.reading) as reader:
         conversion, info = ColourConversion(reader.info, lut=settings.lut), reader.info
-        time, times = Fraction(0), array("d")
+        transitions = TransitionDetector()
+        time, times, cells = Fraction(0), array("d"), list[Bitmap]()
         for number, clip in enumerate(reader.clips(1)):
             pixels = conversion.before(clip).array[0]
             small, time = thumbnail(pixels), clip.pts[0] - info.start
             times.append(float(time))
-            if cuts.is_cut(small):
+            cells.append(fade_cells(small))
+            cut = cuts.is_cut(small)
+            transitions = transitions.after(small, float(time), cut)
+            if cut or transitions.handover.settled_s == float(time):
                 starts.append(time)
             if sampler is not None:
                 sampler.offer(pixels, small, clip.pts[0], len(starts) - 1)
@@ -203,4 +226,21 @@ def scan_video(
                 thumbnails, stride = thumbnails[::2], 2 * stride
             if progress is not None:
                 progress(number + 1, info.frames)
-    return VideoOverview(tuple(thumbnails), tuple(starts), time, times, info)
+    fades = Fades.detect(np.array(times) + float(info.start), np.array(cells))
+    return VideoOverview(tuple(thumbnails), tuple(starts), time, times, info, fades)
+
+
+def read_shot(
+    source: Path, settings: StylizeSettings, scan: VideoOverview, shot: int, size: tuple[int, int]
+) -> Iterator[tuple[Fraction, Bitmap]]:
+    """Yield the presentation time and the RGB image of a shot's frames, at `size` and with fades undone."""
+    start = scan.shot_starts[shot] if shot else settings.start
+    with open_video(source, settings.decoder, start, None, settings.reading) as reader:
+        conversion = ColourConversion(reader.info, lut=settings.lut)
+        for clip in reader.clips(1):
+            time = clip.pts[0] - scan.info.start
+            if time > scan.end or scan.shot_at(time) > shot:
+                return
+            image = resize_image(interleave(convert_depth(conversion.before(clip).array[0], np.uint8)), size)
+            fade = scan.fades.at(float(clip.pts[0]))
+            yield clip.pts[0], fade.undo(image) if fade else image

@@ -1,8 +1,9 @@
-"""Suggests which frames of a video to paint: those that together cover most of its content.
+"""Suggests which frames of a video to paint: the key poses that together show most of it.
 
-A frame covers another to the extent that each cell of the other has a cell with similar colour and detail
-anywhere in it. Frames are chosen one at a time, each for the coverage that it adds over the entire video
-(greedy maximisation, Nemhauser et al. 1978).
+A keyframe shows the scenery of a frame to the extent that each cell of the frame has a cell with similar
+colour and detail anywhere in it. It shows the figures to the extent that its own reproduce them when they are
+moved stiffly. Frames are added greedily for what they gain in the worst frames, and are then exchanged for
+better ones.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import cv2
 import numpy as np
@@ -18,9 +20,18 @@ import numpy as np
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.imaging.planes import Plane
-from scenivid.keyframes.frame import encode_png, frame_file_name, read_frame
-from scenivid.keyframes.scan import Progress, ScanThumbnail, VideoOverview, scan_video
+from scenivid.keyframes.frame import encode_png, frame_file_name, read_frame, resize_image
+from scenivid.keyframes.poses import Poses
+from scenivid.keyframes.scan import (
+    THUMBNAIL_SIDE,
+    FrameSampler,
+    Progress,
+    SampledFrame,
+    VideoOverview,
+    scan_video,
+)
 from scenivid.machine import atomic
+from scenivid.motion.consistency import working_size
 from scenivid.pixels import Bitmap
 
 _GRID = (12, 8)
@@ -31,6 +42,21 @@ _DETAIL_WEIGHT = 1.5
 """Weight of detail (the standard deviation of lightness within a cell) relative to colour."""
 _CUT_MARGIN_S = Fraction(1, 5)
 """No frame this close to a cut is chosen, since such frames are often blends of two shots."""
+_MAX_CANDIDATES = 120
+_FIGURE_WEIGHT = 0.75
+"""Weight of a frame's figures, if it has any, compared with its scenery."""
+_POSE_ERROR = 0.2
+"""`Poses.errors` at which figures count as half shown."""
+_EXCHANGES = 2
+"""Times that each chosen frame is put back and chosen anew."""
+_SHARP = 0.95
+"""`Poses.sharpness` from which a frame has no blur."""
+_BLUR_POWER = 2
+_BLINK_TRIES = 4
+_ENOUGH = 0.65
+"""Share of a frame that must be shown."""
+_TOLERATED = 10
+"""Per cent of the frames that may fall short of it."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -45,6 +71,8 @@ class Suggestion:
     """Number of shots in the video."""
     shown: float
     """Fraction of the video's content that these frames cover, 0 to 1."""
+    needed: int = 1
+    """Estimated number of keyframes with which nearly every frame is within reach of one."""
 
 
 def suggest(
@@ -65,20 +93,33 @@ def suggest(
     if folder.exists() and not folder.is_dir():
         raise ConfigError(f"{folder} is a file: --suggest needs a folder")
     atomic.check_output(folder, source, look.overwrite)
-    scan = scan_video(source, look, progress)
-    chosen, coverage = _choose(scan, count)
+    with TemporaryDirectory(prefix="scenivid-") as temporary:
+        sampler = FrameSampler(Path(temporary))
+        scan = scan_video(source, look, progress, sampler)
+        samples = sampler.samples[:: -(-len(sampler.samples) // _MAX_CANDIDATES)]
+        coverage = _Coverage(sampler, samples, scan)
+        chosen, needed = coverage.choose(count), coverage.count_needed()
+    times = tuple(samples[index].time - scan.info.start for index in chosen)
     files = []
-    for thumbnail in chosen:
-        frame = read_frame(source, thumbnail.time, look)
+    for time in times:
+        frame = read_frame(source, time, look)
         files.append(folder / frame_file_name(source, frame.time))
         atomic.write_file(files[-1], encode_png(frame, source))
-    times, shots = tuple(t.time for t in chosen), tuple(t.shot for t in chosen)
-    return Suggestion(tuple(files), times, shots, len(scan.shot_starts), coverage)
+    shots = tuple(samples[index].shot for index in chosen)
+    return Suggestion(
+        tuple(files),
+        times,
+        shots,
+        len(scan.shot_starts),
+        float(np.average(coverage.measure(chosen), weights=coverage.durations)),
+        needed,
+    )
 
 
-def cell_descriptors(bgr: Bitmap) -> Plane:
-    """Return the mean Lab colour and the detail of each cell of a thumbnail, [cells, 4], in units of Lab."""
-    lab = cv2.cvtColor(bgr.astype(np.float32) / 255, cv2.COLOR_BGR2Lab)
+def cell_descriptors(image: Bitmap) -> Plane:
+    """Return the mean Lab colour and the detail of each cell of an RGB image, [cells, 4], in units of Lab."""
+    small = resize_image(image, working_size(image.shape[0], image.shape[1], THUMBNAIL_SIDE))
+    lab = cv2.cvtColor(small.astype(np.float32) / 255, cv2.COLOR_RGB2Lab)
     mean = cv2.resize(lab, _GRID, interpolation=cv2.INTER_AREA)
     square = cv2.resize(lab[..., 0] ** 2, _GRID, interpolation=cv2.INTER_AREA)
     detail = np.sqrt(np.maximum(square - mean[..., 0] ** 2, 0))
@@ -86,7 +127,7 @@ def cell_descriptors(bgr: Bitmap) -> Plane:
 
 
 def cell_coverage(frames: Sequence[Plane], reference: Plane) -> Plane:
-    """Return how similar each cell of each thumbnail is to any in `reference`, 0 to 1, [frames, cells]."""
+    """Return how similar each cell of each frame is to any in `reference`, 0 to 1, [frames, cells]."""
     distances = np.empty((len(frames), len(frames[0])), np.float32)
     norms = (reference**2).sum(1)
     for row, cells in zip(distances, frames, strict=True):
@@ -94,20 +135,61 @@ def cell_coverage(frames: Sequence[Plane], reference: Plane) -> Plane:
     return np.exp(-np.maximum(distances, 0) / _SIMILARITY_SCALE**2)
 
 
-def _choose(scan: VideoOverview, count: int) -> tuple[list[ScanThumbnail], float]:
-    """Return the thumbnails that together cover most of the video, in order, and their coverage, 0 to 1."""
-    cells = [cell_descriptors(thumbnail.bgr) for thumbnail in scan.thumbnails]
-    eligible = [i for i, thumbnail in enumerate(scan.thumbnails) if not _is_near_cut(scan, thumbnail)]
-    candidates = {index: cell_coverage(cells, cells[index]) for index in eligible}
-    covered, chosen = np.zeros((len(cells), _GRID[0] * _GRID[1]), np.float32), list[int]()
-    for _ in range(min(count, len(candidates))):
-        chosen.append(max(candidates, key=lambda index: float(np.maximum(covered, candidates[index]).mean())))
-        covered = np.maximum(covered, candidates.pop(chosen[-1]))
-    return [scan.thumbnails[index] for index in sorted(chosen)], float(covered.mean())
+class _Coverage:
+    """How well any set of sampled frames, given by their indices, would show all of them."""
+
+    def __init__(self, sampler: FrameSampler, samples: Sequence[SampledFrame], scan: VideoOverview) -> None:
+        cells = [cell_descriptors(sampler.load_image(sample)) for sample in samples]
+        self._scenery = np.array([cell_coverage(cells, own) for own in cells])
+        end = scan.end + scan.info.start + 1 / scan.info.rate_hz
+        self.durations = np.diff([float(time) for time in (*(sample.time for sample in samples), end)])
+        """The time that each frame stands for, in seconds."""
+        self._poses = Poses(sampler, samples)
+        self._figures = 1 / (1 + np.square(self._poses.errors / _POSE_ERROR))
+        self._eligible = [index for index, sample in enumerate(samples) if not _is_near_cut(scan, sample)]
+        self._eligible = self._eligible or list(range(len(samples)))
+
+    def measure(self, chosen: Sequence[int]) -> Plane:
+        """Return the share of each frame that is shown, 0 to 1."""
+        return self._combine(self._scenery[chosen].max(0, initial=0), self._figures[chosen].max(0, initial=0))
+
+    def choose(self, count: int) -> list[int]:
+        """Return the best frames, in order."""
+        chosen: list[int] = []
+        for _ in range(min(count, len(self._eligible))):
+            chosen.append(self._find_best(chosen, avoids_blinks=False))
+        for _ in range(_EXCHANGES * len(chosen)):
+            chosen = [*chosen[1:], self._find_best(chosen[1:], avoids_blinks=True)]
+        return sorted(chosen)
+
+    def count_needed(self) -> int:
+        chosen = [self._find_best([], avoids_blinks=False)]
+        while len(chosen) < len(self._eligible) and np.percentile(self.measure(chosen), _TOLERATED) < _ENOUGH:
+            chosen.append(self._find_best(chosen, avoids_blinks=False))
+        return len(chosen)
+
+    def _combine(self, scenery: Plane, figures: Plane) -> Plane:
+        shown = scenery.mean(-1)
+        return np.asarray(shown + _FIGURE_WEIGHT * self._poses.has_figures * (figures - shown))
+
+    def _find_best(self, chosen: Sequence[int], avoids_blinks: bool) -> int:
+        """The frame that adds most to those chosen. Blur lowers its gain."""
+        others = [index for index in self._eligible if index not in chosen]
+        scenery, figures = (
+            np.maximum(one[others], one[chosen].max(0, initial=0)) for one in (self._scenery, self._figures)
+        )
+        removed = np.square(1 - self.measure(chosen)) - np.square(1 - self._combine(scenery, figures))
+        sharpness = np.minimum(self._poses.sharpness[others] / _SHARP, 1)
+        gains = removed @ self.durations * sharpness**_BLUR_POWER
+        ranked = [others[index] for index in np.argsort(-gains, kind="stable")]
+        usable = (
+            index for index in ranked[:_BLINK_TRIES] if not (avoids_blinks and self._poses.is_blinking(index))
+        )
+        return int(next(usable, ranked[0]))
 
 
-def _is_near_cut(scan: VideoOverview, thumbnail: ScanThumbnail) -> bool:
-    begin, end = scan.shot_range(thumbnail.shot)
-    return (
-        end - begin > 4 * _CUT_MARGIN_S and min(thumbnail.time - begin, end - thumbnail.time) < _CUT_MARGIN_S
-    )
+def _is_near_cut(scan: VideoOverview, sample: SampledFrame) -> bool:
+    begin, end = scan.shot_range(sample.shot)
+    time = sample.time - scan.info.start
+    is_faded = scan.fades.at(float(sample.time)) is not None
+    return is_faded or (end - begin > 4 * _CUT_MARGIN_S and min(time - begin, end - time) < _CUT_MARGIN_S)

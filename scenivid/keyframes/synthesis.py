@@ -82,7 +82,7 @@ class KeyframeSynthesizer:
     def __init__(self, examples: Sequence[ExamplePair]) -> None:
         samples = [_training_pixels(example, _TRAINING_PIXELS // len(examples)) for example in examples]
         self.model = ColourRegressor.fit(*map(np.concatenate, zip(*samples, strict=True)))
-        self._size = size = tracking_size(*examples[0].valid.shape)
+        size = tracking_size(*examples[0].valid.shape)
         self._patch_sources = [
             PatchSource(
                 resize_image(example.source, size), resize_image(example.valid.view(np.uint8), size) > 0
@@ -96,18 +96,19 @@ class KeyframeSynthesizer:
         """Synthesize the masked part of a frame, and leave the rest black.
 
         Args:
-            image: RGB, of the examples' size.
+            image: RGB, at the examples' scale.
             mask: at the reduced size at which optical flow is estimated.
         """
         height, width = image.shape[:2]
-        paint, guide = np.zeros_like(self.exemplars[0].paint), np.zeros((height, width, 4), np.uint8)
+        paint = np.zeros((height, width, self.exemplars[0].paint.shape[2]), np.uint8)
+        guide = np.zeros((height, width, 4), np.uint8)
         guide[..., 3] = NEUTRAL_TEXTURE  # a frame that samples beyond the masked part is redrawn there
         if not mask.any():
             return Exemplar(paint, guide)
-        patches = match_patches(resize_image(image, self._size), self._patch_sources, mask)
+        patches = match_patches(resize_image(image, mask.shape), self._patch_sources, mask)
         full_mask = cv2.resize(mask.view(np.uint8), (width, height), interpolation=cv2.INTER_NEAREST)
         y, x = np.nonzero(full_mask)
-        scale_y, scale_x = height / self._size[0], width / self._size[1]
+        scale_y, scale_x = height / mask.shape[0], width / mask.shape[1]
         small = (y / scale_y).astype(np.intp), (x / scale_x).astype(np.intp)
         from_x = x + np.rint(patches.offset[0][small] * scale_x)
         from_y = y + np.rint(patches.offset[1][small] * scale_y)

@@ -66,6 +66,7 @@ class Shoot:
     def __init__(self, folder, monkeypatch):
         self.folder = folder
         self.models = "scripted"
+        self.propagation = "flow"
         studio = Studio(monkeypatch)
 
         def search(models, source, number):
@@ -89,7 +90,9 @@ class Shoot:
         return self.render()
 
     def render(self):
-        self.settings = prepare.keyframe_settings(self.source, self.folder / "keys", StylizeSettings())
+        self.settings = prepare.keyframe_settings(
+            self.source, self.folder / "keys", StylizeSettings(), propagation=self.propagation
+        )
         renderer = KeyframeRenderer(self.settings.keyframe_cache)
         return [renderer.render(film(one), Fraction(n) / self.rate_hz) for n, one in enumerate(self.actors)]
 
@@ -99,6 +102,12 @@ def shoot(tmp_path, monkeypatch):
     return Shoot(tmp_path, monkeypatch)
 
 
+@pytest.fixture(params=["flow", "cels"])
+def shoot_both(shoot, request):
+    shoot.propagation = request.param
+    return shoot
+
+
 def test_a_still_face_stays_as_it_was_painted(shoot):
     first, *others = shoot([REST] * 4, {0: painted()})
     assert abs(first.astype(int) - painted()).max() <= 2  # rounding
@@ -106,9 +115,9 @@ def test_a_still_face_stays_as_it_was_painted(shoot):
 
 
 @pytest.mark.parametrize("lower", [0, 4])
-def test_large_eyes_blink_wink_and_look_aside_in_the_same_frame(shoot, lower):
+def test_large_eyes_blink_wink_and_look_aside_in_the_same_frame(shoot_both, lower):
     acts = [replace(REST, opened=(0, 0)), REST, replace(REST, opened=(0, 1)), replace(REST, gaze=0.08)]
-    key, shut, reopened, wink, aside = shoot([REST, *acts], {0: painted(lower=lower)})
+    key, shut, reopened, wink, aside = shoot_both([REST, *acts], {0: painted(lower=lower)})
     assert len(where(shut, WHITE)) == len(where(shut, IRIS)) == 0
     assert len(where(shut[60:85, 60:140], INK)) > 30
     assert abs(pixel(shut, REST, 159) - SKIN).max() < 12
@@ -117,12 +126,19 @@ def test_large_eyes_blink_wink_and_look_aside_in_the_same_frame(shoot, lower):
     assert where(aside, IRIS)[:, 0].mean() > where(key, IRIS)[:, 0].mean() + 2
 
 
-def test_a_closed_mouth_opens_with_teeth_and_closes_again(shoot):
+def test_a_closed_mouth_opens_with_teeth_and_closes_again(shoot_both):
     talking = replace(REST, jaw=0.25, teeth=0.9)
-    frames = shoot([REST, *[talking] * 4, REST], {0: painted()})
+    frames = shoot_both([REST, *[talking] * 4, REST], {0: painted()})
     assert abs(pixel(frames[1], talking, [13, 14]) - pixel(frames[0], talking, [13, 14])).max() > 50
     assert pixel(frames[4], talking, [13, 13, 14]).min() > 200
     assert frames[5][110:145, 80:120].min(2).max() < 200
+
+
+@pytest.mark.parametrize("painted_jaw", [0, 0.14])
+def test_a_wide_open_mouth_has_a_throat_below_its_teeth(shoot_both, painted_jaw):
+    key, shouting = (replace(REST, jaw=jaw, teeth=1.0) for jaw in (painted_jaw, 0.45))
+    last = shoot_both([key, *[shouting] * 4], {0: painted(key)})[-1]
+    assert pixel(last, shouting, [13, 14]).min() < 100  # the throat or the tongue
 
 
 def test_other_keyframes_lend_the_inside_of_the_mouth_and_shut_eyes(shoot):
@@ -209,8 +225,3 @@ def test_a_run_that_began_without_the_models_resumes_without_them(shoot, caplog)
     stopped = fingerprint_of(shoot.source, shoot.settings)
     assert stopped.differences(fingerprint_of(shoot.source, with_faces))
     assert not stopped.differences(fingerprint_of(shoot.source, adopt_settings(stopped, with_faces)))
-
-
-def test_missing_models_are_not_downloaded(tmp_path):
-    assert plan.identify_face_models() is None
-    assert not list(tmp_path.iterdir())

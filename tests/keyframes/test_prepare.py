@@ -16,7 +16,7 @@ import scenivid
 from scenivid.cli import main
 from scenivid.engine import StylizeSettings
 from scenivid.errors import DataError
-from scenivid.keyframes import prepare
+from scenivid.keyframes import cache, prepare
 from scenivid.keyframes.files import read_rgb
 from scenivid.keyframes.frame import frame_file_name, read_frame, save_frame
 from scenivid.keyframes.locate import locate_frame
@@ -96,7 +96,7 @@ def test_the_cache_keeps_the_most_recently_used_entries(
     video: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
-    monkeypatch.setattr(prepare, "_MAX_CACHE_BYTES", 0)
+    monkeypatch.setattr(cache, "_MAX_CACHE_BYTES", 0)
     files = []
     for number in (2, 3):
         image = save(repainted(frame(video, number)), tmp_path / f"{number}.png")

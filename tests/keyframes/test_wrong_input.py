@@ -26,13 +26,13 @@ def tracked(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> list[Bitmap]:
     """The paintings that would be tracked."""
     paintings = list[Bitmap]()
 
-    def keep(sampler, keyframes, cache_path, progress):
+    def keep(sampler, keyframes, *others):
         paintings.extend(keyframe.example.painting for keyframe in keyframes)
-        return [], 0
+        return {}
 
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
     monkeypatch.setattr(prepare, "propagate_keyframes", keep)
-    monkeypatch.setattr(prepare, "find_least_certain", lambda files, turn_s: None)
+    monkeypatch.setattr(prepare, "find_least_certain", lambda *arguments: None)
     monkeypatch.setattr(prepare, "save_index", lambda *arguments: None)
     return paintings
 

@@ -30,7 +30,7 @@ EXAMPLES = (
     "--suggest",
     type=click.IntRange(1, 100),
     metavar="N",
-    help="Export the N frames that best cover the video into a folder.",
+    help="Export the N key poses that best cover the video into a folder, and say how many it needs.",
 )
 @click.option(
     *spellings("paint"),
@@ -58,6 +58,7 @@ def command(
     if (at is None) == (suggest is None):
         raise click.UsageError("choose a frame with --at TIME, or use --suggest N")
     settings = StylizeSettings(**options)
+    summary = {}
     if suggest is None:
         path, frame = save_frame(source, at or Fraction(0), output, settings)
         exported = [(path, frame.time)]
@@ -71,9 +72,13 @@ def command(
         origin = f" from {used} of {shots} shots" if shots > 1 else ""
         coverage = f"covering {100 * suggestion.shown:.0f} % of the content"
         terminal.say(f"{count_noun(len(exported), 'frame')}{origin}, {coverage}")
+        terminal.say(f"this video needs about {count_noun(suggestion.needed, 'keyframe')}")
+        summary = {"needed": suggestion.needed}
     if as_json:
         click.echo(
-            json.dumps({"frames": [{"file": str(path), "time": float(time)} for path, time in exported]})
+            json.dumps(
+                {"frames": [{"file": str(path), "time": float(time)} for path, time in exported], **summary}
+            )
         )
         return
     for path, _ in exported:

@@ -49,6 +49,14 @@ _HEADINGS = VIDEO_HEADINGS | {"Accepted for existing scripts": "minutes"}
     " otherwise ProRes and PNG output holds only your paint, with alpha.",
 )
 @click.option(
+    "--propagation",
+    type=click.Choice(["auto", "cels", "flow"]),
+    default="auto",
+    show_default=True,
+    help="How --painted moves the paint: cels cuts out the figures and moves them stiffly over one"
+    " background, and flow moves each pixel by optical flow. auto chooses for each shot.",
+)
+@click.option(
     "--keep-face",
     multiple=True,
     metavar="X%,Y%[@TIME]",
@@ -66,6 +74,7 @@ def command(
     workers: int | str,
     ray: str | None,
     painted: Path | None,
+    propagation: str,
     minutes: float,
     **options: Any,
 ) -> None:
@@ -78,14 +87,16 @@ def command(
     if output is None:
         output = default_output(source, settings.style if painted is None else "painted", settings.codec)
     if painted is not None:
-        settings = _with_keyframes(source, output, painted, minutes, settings)
+        settings = _with_keyframes(source, output, painted, propagation, settings)
+    elif propagation != "auto":
+        raise click.UsageError("--propagation needs keyframes: pass --painted too")
     render_video(source, output, settings, workers=workers, ray=ray, as_json=as_json)
     is_default = click.get_current_context().get_parameter_source("style") is ParameterSource.DEFAULT
     if is_default and painted is None and not as_json and terminal.is_interactive():
         terminal.say(_STYLE_HINT)
 
 
-def _with_keyframes(source: Path, output: Path, painted: Path, minutes: float, settings: Any) -> Any:
+def _with_keyframes(source: Path, output: Path, painted: Path, propagation: str, settings: Any) -> Any:
     """Propagate the painted keyframes, and return the settings that render the video from them."""
     from scenivid.keyframes.files import list_images, read_keyframe
     from scenivid.keyframes.prepare import keyframe_settings
@@ -97,7 +108,12 @@ def _with_keyframes(source: Path, output: Path, painted: Path, minutes: float, s
     if str(output) != "-":
         check_output(output, source, settings.overwrite)  # before propagation, which can take minutes
     return keyframe_settings(
-        source, painted, settings, minutes, show_progress, over=settings.style if has_style else None
+        source,
+        painted,
+        settings,
+        shown=show_progress,
+        over=settings.style if has_style else None,
+        propagation=propagation,
     )
 
 

@@ -56,6 +56,8 @@ _RELEASED_DIGESTS = {
 _KEYFRAME_CACHE = re.compile(r"[0-9a-f]{16,}\.(?:safetensors|npz)")
 """The style in journals of earlier releases' `--painted` runs: a digest of the video and its keyframes. The
 .npz files can still be used, unlike the .safetensors networks. Current names add a version to the digest."""
+_FLOW_INDEX = re.compile(r"[0-9a-f]{24}\.v8(?:\.[0-9a-f]{8})?\.npz")
+"""The same for releases that had only optical flow, with or without face models."""
 
 
 def upgrade_journal(values: Mapping[str, Any]) -> dict[str, Any]:
@@ -103,7 +105,7 @@ def adopt_settings(previous: Fingerprint, settings: StylizeSettings) -> StylizeS
     index = settings.keyframe_cache
     if file and usable and index and file.stem == index.name.partition(".")[0]:
         return replace(settings, style=str(file), keyframe_cache=file)  # it was made from the same keyframes
-    settings = _adopt_face_tracking(previous, settings)
+    settings = _adopt_index(previous, settings)
     return replace(settings, style=model_version_of(settings.style, previous))
 
 
@@ -127,6 +129,8 @@ def find_outdated_feature(
     now = current.settings
     cache_file, usable = _keyframe_cache(previous)
     if cache_file and not usable and now.get("carried") and before.get("network") != now.get("network"):
+        return "propagated keyframes"
+    if _has_lost_its_index(before, now):
         return "propagated keyframes"
     changed = _changed_features(previous)
     if "flats" in changed and (stylizer.card.flats if stylizer else _both_have_flats(previous, current)):
@@ -214,8 +218,15 @@ def _keyframe_cache(previous: Fingerprint) -> tuple[Path | None, bool]:
     return file, exists and _has_weights(previous, weights_digest(str(file)))
 
 
-def _adopt_face_tracking(previous: Fingerprint, settings: StylizeSettings) -> StylizeSettings:
-    """Return to the index of the same keyframes that was built without face models, or with other ones."""
+def _has_lost_its_index(before: Mapping[str, Any], now: Mapping[str, Any]) -> bool:
+    """Whether a run's index from before `--propagation` has left the cache, so that it can't be rebuilt."""
+    earlier, current = (Path(str(settings.get("style"))).name for settings in (before, now))
+    is_same_input = earlier.partition(".")[0] == current.partition(".")[0]
+    return bool(_FLOW_INDEX.fullmatch(earlier)) and is_same_input and earlier != current
+
+
+def _adopt_index(previous: Fingerprint, settings: StylizeSettings) -> StylizeSettings:
+    """Return to the index of the same keyframes that was built by another method or other face models."""
     if (index := settings.keyframe_cache) is None:
         return settings
     for file in (index, *sorted(index.parent.glob(f"{index.name.partition('.')[0]}.*.npz"))):

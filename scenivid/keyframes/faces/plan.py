@@ -6,6 +6,7 @@ import hashlib
 import zlib
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
+from fractions import Fraction
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -18,20 +19,18 @@ from scenivid.imaging.geometry import Array
 from scenivid.keyframes.faces.capture import FaceCapture
 from scenivid.keyframes.faces.schedule import find_unpainted_turn, is_steady, schedule_keyframes
 from scenivid.keyframes.frame import display_size, resize_image
-from scenivid.keyframes.propagate import SampledKeyframe
-from scenivid.keyframes.scan import Progress, VideoOverview
+from scenivid.keyframes.placement import SampledKeyframe
+from scenivid.keyframes.scan import Progress, VideoOverview, read_shot
 from scenivid.machine.openvino_import import core
 from scenivid.perception import people_parser
 from scenivid.perception.people import PeopleModels
-from scenivid.pixels import Bitmap, convert_depth, interleave
+from scenivid.pixels import Bitmap
 from scenivid.stages.propagate.faces import index
 from scenivid.stages.propagate.faces.painting import composite, is_face_painted
 from scenivid.stages.propagate.faces.pose import BLOCK, GRID, Pose, read_block, read_summary, save_poses
-from scenivid.video.colour_conversion import ColourConversion
-from scenivid.video.open import open_video
 from scenivid.weights.wheel import FACES, find_extras, is_intact
 
-_METHOD_VERSION = 2
+_METHOD_VERSION = 3
 """Raise this when the poses or their rendering change, so that cached results aren't reused."""
 _LEAST_UNCOVERED = 0.75  # the share of a keyframe's mesh on which the parser must see the face or hair
 _GLANCE_SIZE = (256, 256)  # pixels in which the parser looks for a face
@@ -43,25 +42,30 @@ class FacePlan:
     """The painted faces of a video, and the frames in which each is used."""
 
     key_times: list[float]
+    read_images: Callable[[int], tuple[Bitmap, Bitmap]]
+    """Reads a keyframe's frame and painting, by its number."""
     faces: list[tuple[object, ...]] = field(default_factory=list)
     """Rows of `index.PAINTED_FACE`."""
     schedule: list[tuple[float, int, int, float]] = field(default_factory=list)
     """Rows of `index.SCHEDULE`."""
-    images: dict[str, Array] = field(default_factory=dict)
+    painted: set[int] = field(default_factory=set)
+    """The keyframes that have one of `faces`."""
     files: list[Path] = field(default_factory=list)
     """The poses of each tracked shot."""
     turns: list[tuple[float, float]] = field(default_factory=list)
     """The results of `find_unpainted_turn`."""
 
-    def as_entries(self) -> dict[str, Array]:
-        """Return the arrays to add to the tracking index; none if no face is painted."""
+    def as_entries(self) -> Iterator[tuple[str, Array]]:
+        """Yield the arrays to add to the tracking index, with their names; none if no face is painted."""
         if not self.faces:
-            return {}
-        return self.images | {
-            index.FACES_ENTRY: np.array(self.faces, index.PAINTED_FACE),
-            index.SCHEDULE_ENTRY: np.array(sorted(self.schedule), index.SCHEDULE),
-            index.KEY_TIMES_ENTRY: np.array(self.key_times),
-        }
+            return
+        yield index.FACES_ENTRY, np.array(self.faces, index.PAINTED_FACE)
+        yield index.SCHEDULE_ENTRY, np.array(sorted(self.schedule), index.SCHEDULE)
+        yield index.KEY_TIMES_ENTRY, np.array(self.key_times)
+        for number in sorted(self.painted):
+            frame, painting = self.read_images(number)
+            yield index.SOURCE_ENTRY.format(number), frame
+            yield index.PAINTING_ENTRY.format(number), painting
 
 
 def identify_face_models() -> str | None:
@@ -96,42 +100,47 @@ def plan_faces(
     settings: StylizeSettings,
     scan: VideoOverview,
     keyframes: Sequence[SampledKeyframe],
-    cache_path: Callable[[int], Path],
+    cache_path: Callable[[Sequence[object]], Path],
     progress: Progress,
 ) -> FacePlan:
     """Track the shots whose keyframes show a face.
 
     Args:
-        cache_path: names the file of a shot's poses. They don't depend on the keyframes.
+        cache_path: names the file of a shot's poses, given what they depend on, which isn't the keyframes.
     """
     capture = open_capture()
-    plan = FacePlan([float(keyframe.sample.time) for keyframe in keyframes])
-    height, width = keyframes[0].example.source.shape[:2]
-    size = display_size(height, width, scan.info.sample_aspect)
-    by_shot: dict[int, dict[int, tuple[Bitmap, Bitmap]]] = {}
+    plan = FacePlan(
+        [float(keyframe.sample.time) for keyframe in keyframes],
+        lambda number: _read_images(keyframes[number], scan),
+    )
+    by_shot: dict[int, list[int]] = {}
     for number, keyframe in enumerate(keyframes):
-        if capture.has_face(frame := resize_image(keyframe.example.source, size)):
-            painting = resize_image(keyframe.example.painting, size)
-            if painting.shape[2] == 3:
-                painting = np.asarray(cv2.cvtColor(painting, cv2.COLOR_RGB2RGBA), np.uint8)
-            by_shot.setdefault(keyframe.sample.shot, {})[number] = frame, painting
-    for shot, images in by_shot.items():
-        if not (file := cache_path(shot)).is_file():
-            save_poses(capture.record(_read_shot(source, settings, scan, shot, size, progress)), file)
+        if capture.has_face(plan.read_images(number)[0]):
+            by_shot.setdefault(keyframe.sample.shot, []).append(number)
+    for shot, numbers in by_shot.items():
+        size = display_size(*keyframes[numbers[0]].size, scan.info.sample_aspect)
+        if not (
+            file := cache_path(
+                (*scan.shot_range(shot), size, *scan.fades.identify(scan.presentation_times(shot)))
+            )
+        ).is_file():
+            frames = read_shot(source, settings, scan, shot, size)
+            save_poses(capture.record(_report(frames, scan, progress)), file)
         plan.files.append(file)
         start_s, end_s = (float(time + scan.info.start) for time in scan.shot_range(shot))
         summary = read_summary(file)
-        for painted in _add_faces(plan, capture, file, summary, images):
+        for painted in _add_faces(plan, capture, file, summary, numbers):
             _add_schedule(plan, summary, painted, start_s, end_s)
     return plan
 
 
 def _add_faces(
-    plan: FacePlan, capture: FaceCapture, file: Path, summary: Array, images: dict[int, tuple[Bitmap, Bitmap]]
+    plan: FacePlan, capture: FaceCapture, file: Path, summary: Array, numbers: Sequence[int]
 ) -> list[dict[int, int]]:
     """Add a shot's painted faces. Returns, for each person, their numbers by the rows of their poses."""
     people: dict[int, dict[int, int]] = {}
-    for number, (frame, painting) in images.items():
+    for number in numbers:
+        frame, painting = plan.read_images(number)
         is_now = abs(summary["time_s"] - plan.key_times[number]) < index.SAME_TIME_S
         for row in np.flatnonzero(is_now & summary["is_placed"]).tolist():
             pose = read_block(file, row // BLOCK)[row % BLOCK]
@@ -140,8 +149,7 @@ def _add_faces(
             mesh = capture.locate_painted(composite(painting, frame), pose.face)
             people.setdefault(pose.person, {})[row] = len(plan.faces)
             plan.faces.append((number, file.name, row, pose.person, mesh, zlib.crc32(painting.tobytes())))
-            plan.images[index.PAINTING_ENTRY.format(number)] = painting
-            plan.images[index.SOURCE_ENTRY.format(number)] = frame
+            plan.painted.add(number)
     return list(people.values())
 
 
@@ -168,22 +176,18 @@ def _add_schedule(
         plan.turns.append(turn)
 
 
-def _read_shot(
-    source: Path,
-    settings: StylizeSettings,
-    scan: VideoOverview,
-    shot: int,
-    size: tuple[int, int],
-    progress: Progress,
+def _read_images(keyframe: SampledKeyframe, scan: VideoOverview) -> tuple[Bitmap, Bitmap]:
+    """A keyframe's RGB frame and its premultiplied RGBA painting, with square pixels."""
+    example, size = keyframe.example, display_size(*keyframe.size, scan.info.sample_aspect)
+    painting = resize_image(example.painting, size)
+    if painting.shape[2] == 3:
+        painting = np.asarray(cv2.cvtColor(painting, cv2.COLOR_RGB2RGBA), np.uint8)
+    return resize_image(example.source, size), painting
+
+
+def _report(
+    frames: Iterator[tuple[Fraction, Bitmap]], scan: VideoOverview, progress: Progress
 ) -> Iterator[tuple[float, Bitmap]]:
-    """Yield the presentation time in seconds, and the RGB image, of each frame of a shot."""
-    start = scan.shot_starts[shot] if shot else settings.start
-    with open_video(source, settings.decoder, start, None, settings.reading) as reader:
-        conversion = ColourConversion(reader.info, lut=settings.lut)
-        for clip in reader.clips(1):
-            time = clip.pts[0] - scan.info.start
-            if time > scan.end or scan.shot_at(time) > shot:
-                return
-            image = interleave(convert_depth(conversion.before(clip).array[0], np.uint8))
-            yield float(clip.pts[0]), resize_image(image, size)
-            progress(scan.number_at(time) - scan.numbers[0] + 1, len(scan.numbers))
+    for time, image in frames:
+        yield float(time), image
+        progress(scan.number_at(time - scan.info.start) - scan.numbers[0] + 1, len(scan.numbers))

@@ -11,6 +11,7 @@ import numpy as np
 
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array
+from scenivid.keyframes.paths import find_cheapest_path, find_runs
 from scenivid.perception.faces.fader import HANDOVER_S, Fader
 
 _TURN = (0.75, 0.62)  # radians from the nearest keyframe at which the mesh is given up, and taken up again
@@ -32,7 +33,7 @@ def schedule_keyframes(track: Array, keys: Sequence[int]) -> Array:
     is_other = apart_s > apart_s.min(1, keepdims=True)
     costs = (turns + _TIME_COST * is_other) * np.diff(times, prepend=times[0])[:, None]
     costs[is_other & (apart_s.min(1, keepdims=True) < HANDOVER_S)] = np.inf
-    chosen = _find_cheapest_path(costs)
+    chosen = find_cheapest_path(costs, np.full(len(costs), _SWITCH_COST))
 
     # A moving average, which narrows near a keyframe so that this shows exactly as it was painted.
     reach_s = np.minimum(apart_s.min(1), HANDOVER_S / 2)
@@ -46,7 +47,7 @@ def schedule_keyframes(track: Array, keys: Sequence[int]) -> Array:
 def find_unpainted_turn(track: Array, keys: Sequence[int]) -> tuple[float, float] | None:
     """Return the duration and the middle, in seconds, of the longest turn away from all keyframes, if any."""
     turns = np.arccos((track["direction"] @ track["direction"][keys].T).clip(-1, 1)).min(1)
-    runs = [run for run in _find_runs(~_is_usable(track, turns)) if turns[run].max() > _TURN[1]]
+    runs = [run for run in find_runs(~_is_usable(track, turns)) if turns[run].max() > _TURN[1]]
     if not runs:
         return None
     rows = track[max(runs, key=len)]
@@ -73,26 +74,9 @@ def _fade_levels(track: Array, turns: Array) -> Array:
     times = track["time_s"]
     padded = np.concatenate([[-np.inf], times, [np.inf]])
     levels = np.zeros(len(track))
-    for run in _find_runs(_is_usable(track, turns)):
+    for run in find_runs(_is_usable(track, turns)):
         before_s = padded[run[0]]
         after_s = padded[run[-1] + 2]
         if after_s - before_s > _SHORTEST_S:
             levels[run] = np.minimum(times[run] - before_s, after_s - times[run]) / HANDOVER_S
     return levels.clip(0, 1)
-
-
-def _find_runs(mask: Array) -> list[Array]:
-    """The indices of each run of true values."""
-    return [run for run in np.split(np.arange(len(mask)), np.flatnonzero(np.diff(mask)) + 1) if mask[run[0]]]
-
-
-def _find_cheapest_path(costs: Array) -> Array:
-    """The column for each row that minimizes the costs plus those of switching (the Viterbi algorithm)."""
-    totals = costs.copy()
-    for row in range(1, len(costs)):
-        totals[row] += np.minimum(totals[row - 1], totals[row - 1].min() + _SWITCH_COST)
-    path: Array = totals.argmin(1)
-    for row in range(len(costs) - 2, -1, -1):
-        if totals[row, path[row + 1]] <= totals[row].min() + _SWITCH_COST:
-            path[row] = path[row + 1]
-    return path

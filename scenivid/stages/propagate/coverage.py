@@ -47,10 +47,15 @@ class Keyframes:
     """The frame where another keyframe would help most; None if the keyframes show all content."""
     transparent: bool = False
     """Whether any keyframe has transparency."""
+    cel_shots: tuple[int, ...] = ()
+    """The shots that are rendered as cel animation, counted from 0. The others follow the optical flow."""
 
     def as_json(self) -> dict[str, Any]:
         """Return the fields as `--json` prints them."""
-        return asdict(self) | {"placed": [asdict(keyframe) for keyframe in self.placed]}
+        return asdict(self) | {
+            "placed": [asdict(keyframe) for keyframe in self.placed],
+            "cel_shots": list(self.cel_shots),
+        }
 
 
 def read_keyframes(index: Path | None) -> Keyframes | None:
@@ -66,4 +71,9 @@ def read_keyframes(index: Path | None) -> Keyframes | None:
     except (OSError, ValueError, KeyError, EOFError, zipfile.BadZipFile):
         return None  # `KeyframeRenderer` reports damaged files
     placed, uncertain = tuple(Keyframe(**fields) for fields in data["placed"]), data["least_certain"]
-    return Keyframes(placed, uncertain and UncertainFrame(**uncertain), data["transparent"])
+    return Keyframes(
+        placed,
+        uncertain and UncertainFrame(**uncertain),
+        data["transparent"],
+        tuple(data.get("cel_shots", ())),
+    )

@@ -2,7 +2,8 @@
 
 Correspondences with the keyframes are stored for *tracked frames*, a few tenths of a second apart. A frame
 between two of them composes their correspondences with its optical flow to each, and samples the keyframes
-once; content that they don't show is redrawn. No frame depends on another frame's result.
+once; content that they don't show is redrawn. No frame depends on another frame's result. Shots of
+cel animation are passed on to `cels.renderer`.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from scenivid.imaging.resampling import resize
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Bitmap
 from scenivid.stages.propagate import storage
+from scenivid.stages.propagate.cels.renderer import CelRenderer
 from scenivid.stages.propagate.correspondences import (
     Correspondences,
     Mask,
@@ -33,6 +35,7 @@ from scenivid.stages.propagate.correspondences import (
 from scenivid.stages.propagate.coverage import read_keyframes
 from scenivid.stages.propagate.faces.index import FACES_ENTRY
 from scenivid.stages.propagate.faces.renderer import FaceRenderer, redraw_with_faces
+from scenivid.stages.propagate.fades import Fades
 from scenivid.stages.propagate.flow import (
     estimate_flow,
     fill_flat_areas,
@@ -81,6 +84,8 @@ class KeyframeRenderer:
             self.short_side = int(entries["short_side"]) if indexed else min(entries["painting0"].shape[:2])
             """Shorter side of the exemplars, in pixels."""
             self._faces = FaceRenderer(path) if FACES_ENTRY in entries else None
+            self._fades = Fades.read(entries)
+        self._open_cels = lru_cache(2)(lambda file: CelRenderer.open(file, self._faces))
         self._cache = storage.FrameCache() if indexed else None
         keyframes = read_keyframes(path)
         self.transparent = keyframes is not None and keyframes.transparent
@@ -102,9 +107,19 @@ class KeyframeRenderer:
         Raises:
             CheckpointError: a file of tracking results is missing or damaged.
         """
+        if fade := self._fades.at(float(time)):
+            return fade.apply(self._render_unfaded(fade.undo(image), time))
+        return self._render_unfaded(image, time)
+
+    def _render_unfaded(self, image: Bitmap, time: Fraction) -> Bitmap:
         size = image.shape[0], image.shape[1]
         neighbours = self._neighbours(storage.rescale(image, storage.tracking_size(*size)), time)
         file = self._files[neighbours[0]]
+        with self._lock:
+            cels = self._open_cels(file)
+        if cels is not None:
+            first_s, second_s = self._seconds[list(neighbours[:2])]
+            return cels.render(image, first_s + neighbours[2] * (second_s - first_s))
 
         def render_uncached() -> Bitmap:
             with self._lock:

@@ -140,13 +140,13 @@ def save_index(
     keyframes: Keyframes,
     short_side: int,
     path: Path,
-    faces: Mapping[str, NDArray[Any]] | None = None,
+    extras: Iterable[tuple[str, NDArray[Any]]] = (),
 ) -> None:
     """Write the .npz file that lists a video's keyframes, its tracked frames and the files that hold them.
 
     Args:
-        intervals: the files that `save_interval` wrote, in order of time and in the folder of `path`.
-        faces: the entries that `faces.index` describes.
+        intervals: the files of intervals and of cel shots, in order of time and in the folder of `path`.
+        extras: further entries with their names: those of `Fades`, and those that `faces.index` describes.
 
     Raises:
         CheckpointError: one of these files is damaged.
@@ -164,7 +164,7 @@ def save_index(
         put("stretches", np.array([interval.name for interval in intervals]))
         put("short_side", np.array(short_side))
         put(KEYFRAMES_ENTRY, np.array(json.dumps(keyframes.as_json())))
-        for name, array in (faces or {}).items():
+        for name, array in extras:
             put(name, array)
 
 

@@ -49,7 +49,7 @@ def propagate_keyframes(values: Mapping[str, Any], meter: Meter) -> None:
         meter.end()
 
     def propagate(part: StylizeSettings) -> None:
-        with _record_notes(logging.getLogger(prepare.__name__), folder, private_folders):
+        with _record_notes(logging.getLogger(prepare.__package__), folder, private_folders):
             try:
                 result = prepare.keyframe_settings(source, folder / PAINTED, part, shown=show_progress)
             except DataError as exc:

@@ -189,3 +189,12 @@ def test_states_get_current_stage_names_and_a_palette_gets_arrays():
 def test_a_state_gets_the_current_layout_and_then_keeps_it(stored, current):
     assert upgrade_states((stored,)) == (current,)
     assert upgrade_states((current,)) == (current,)
+
+
+@pytest.mark.parametrize("evicted", [False, True])
+def test_a_run_from_before_cels_continues_with_its_index_or_begins_again(tmp_path, caplog, evicted):
+    _stop(tmp_path, _settings(tmp_path, f"{DIGEST}.v8.0123abcd.npz"))
+    if evicted:
+        (tmp_path / f"{DIGEST}.v8.0123abcd.npz").unlink()
+    assert _continues(tmp_path, _settings(tmp_path, f"{DIGEST}.v8.method-0123abcd.npz")) != evicted
+    assert ("rendering again from the start" in caplog.text) == evicted

@@ -75,6 +75,21 @@ class FaceLayer:
     is_detached: bool
     """Whether it is added to the frame's paint, instead of replacing it."""
 
+    def crop(self, top: int, left: int, size: tuple[int, int]) -> FaceLayer | None:
+        """Return its part in a rectangle of the frame, with a window in that; None if there is none."""
+        starts = [span.start - offset for span, offset in zip(self.window, (top, left), strict=True)]
+        rows, columns = (
+            slice(max(start, 0), min(start + length, limit))
+            for start, length, limit in zip(starts, self.opacity.shape, size, strict=True)
+        )
+        if rows.start >= rows.stop or columns.start >= columns.stop:
+            return None
+        own = tuple(
+            slice(span.start - start, span.stop - start)
+            for span, start in zip((rows, columns), starts, strict=True)
+        )
+        return FaceLayer((rows, columns), self.paint[own], self.opacity[own], self.is_detached)
+
     def lay_over(self, frame: Bitmap) -> None:
         """Blend it into an RGB or RGBA frame, in place."""
         under = frame[self.window]
@@ -85,9 +100,12 @@ class FaceLayer:
 
 
 def draw_face(
-    appearance: Appearance, image: Bitmap, mapping: Correspondences, model: ColourRegressor
+    appearance: Appearance, image: Bitmap, mapping: Correspondences | None, model: ColourRegressor | None
 ) -> FaceLayer | None:
-    """Draw a face for the source frame `image`; None if it is outside the frame."""
+    """Draw a face for the source frame `image`; None if it is outside the frame.
+
+    `mapping` is needed if the appearance has exemplars, and `model` if one of its paintings is realistic.
+    """
     pose = appearance.pose
     faces = list(appearance.weights)
     shape = Shape.average([Shape.of(face, pose) for face in faces], list(appearance.weights.values()))
@@ -124,8 +142,8 @@ class _FaceDrawing:
     depth: Array
     """The signed distance from the face's outline."""
     image: Bitmap
-    mapping: Correspondences
-    model: ColourRegressor
+    mapping: Correspondences | None
+    model: ColourRegressor | None
     matrix: Array
     """From head coordinates to the frame."""
     to_painting: Array
@@ -167,6 +185,7 @@ class _FaceDrawing:
             positions = refine_positions(positions, source, image, self.patch)
         paint: Bitmap = cv.remap(painting, positions, None, cv2.INTER_CUBIC, borderMode=cv2.BORDER_REPLICATE)
         if source is not None:
+            assert self.model is not None
             expected = sample_at(source, positions)
             return transfer_expression(paint, expected, image, self.patch, pose.face, self.model)
         widest = max((one.mouth for one in self.appearance.donors), key=lambda mouth: mouth.gap)
@@ -180,7 +199,7 @@ class _FaceDrawing:
 
     def _bend_to_flow(self, face: PaintedFace, positions: Array) -> Array:
         """What to add to the mesh's positions to meet the flow's: around the face, and in a handover."""
-        if face not in self.appearance.exemplars:
+        if self.mapping is None or face not in self.appearance.exemplars:
             return np.zeros_like(positions)
         pixels = cv.transform(GRID.points, self.matrix)
         offsets = cv.merge([sample_at(plane, pixels) for plane in self.mapping.offset])

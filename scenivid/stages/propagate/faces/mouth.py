@@ -24,7 +24,7 @@ from scenivid.stages.propagate.faces.pose import Pose
 
 INNER_LIPS = np.array([MOUTH_TOP, MOUTH_BOTTOM])
 WIDE_GAP = 0.11
-"""From this gap on, a painting shows enough of the inside of the mouth for any opening."""
+"""From this gap on, a painting shows enough of the inside of the mouth to lend it to other keyframes."""
 
 _SLIT = 0.025  # a narrower gap is a line
 _SEARCH = np.linspace(-0.06, 0.06, 13)  # vertical moves of an edge's corners and middle towards a line
@@ -34,8 +34,9 @@ _EXTENSIONS = np.linspace(0, 0.12, 13)  # by which the line may continue beyond 
 _LINE_ENDS = 0.4  # the share of its contrast at which it ends
 _CORNER_LIFT = 0.04 * np.linspace(-1, 1, len(MOUTH_TOP)) ** 2  # in a smile: paint lacks the cheeks' help
 _INSIDE_SIZE = (48, 128)  # rows and columns in which the inside is stored
-_STRETCH = (1.5, 2.0)  # a ramp of a narrow painted gap's growth, over which another inside replaces it
+_STRETCH = (1.5, 2.0)  # a ramp of a painted gap's growth, over which another inside replaces it
 _OUTLINE = (0.6, 1.0, 0.9, 1.0, 0.6)  # the widths of the line around the opening, in pens
+_MAX_TEETH = 0.11  # the widest opening that teeth may fill; a wider one shows the throat below them
 _MARGIN = 0.05  # around the opening, for that line
 _COLOURED = (3.0, 30.0)  # a ramp of the chroma around the mouth, in 8-bit levels: a grey painting stays grey
 
@@ -113,17 +114,17 @@ class PaintedMouth:
         replaced = ramp(gap, 0, _SLIT)
         if self.gap:
             paint[:] = self._stretch_inside(paint, patch, lips)
-            replaced = ramp(gap / self.gap, *_STRETCH) if self.gap < WIDE_GAP else 0.0
+            replaced = ramp(gap / self.gap, *_STRETCH)
             if self.white is not None and gap < _SLIT:
                 paint[:] = self._draw(paint, patch, lips, 0.0, self.white)
         if not replaced:
             return
         if self.white is None:
             other = blend(paint, np.zeros_like(paint), _cover_opening(patch, lips)[0])
-        elif widest.gap >= WIDE_GAP:
-            other = widest._stretch_inside(paint, patch, lips)
         else:
             other = self._draw(paint, patch, lips, teeth, self.white)
+            if widest.gap >= WIDE_GAP and (kept := ramp(gap / widest.gap, *_STRETCH[::-1])):
+                other = cv2.addWeighted(other, 1 - kept, widest._stretch_inside(paint, patch, lips), kept, 0)
         paint[:] = cv2.addWeighted(paint, 1 - replaced, other, replaced, 0)
 
     def _stretch_inside(self, paint: Array, patch: Patch, lips: Array) -> Array:
@@ -144,7 +145,7 @@ class PaintedMouth:
         cel = Cel(canvas, matrix, ramp(np.ptp(colours, axis=1).mean(), *_COLOURED))
         top, bottom = (curve(edge) for edge in lips)
         cel.paint(Mask(values=np.ones(size, np.float32)), self.line)
-        draw_opening(cel, top, bottom, teeth, white, self.line)
+        draw_opening(cel, top, bottom, min(teeth, _MAX_TEETH / max(gap_of(lips), 1e-6)), white, self.line)
         outline = [stroke(edge, _OUTLINE, cel.pen) for edge in (top, bottom)]
         cel.fill(outline[0], self.line)
         coverage = Mask(values=np.zeros(size, np.float32))

@@ -17,7 +17,8 @@ from scenivid.perception.faces.tracking import MOST_FACES
 from scenivid.pixels import Bitmap
 from scenivid.stages.propagate.correspondences import Correspondences
 from scenivid.stages.propagate.faces import index
-from scenivid.stages.propagate.faces.layer import Appearance, draw_face
+from scenivid.stages.propagate.faces.acting import transfer_pose
+from scenivid.stages.propagate.faces.layer import Appearance, FaceLayer, draw_face
 from scenivid.stages.propagate.faces.painting import PaintedFace
 from scenivid.stages.propagate.faces.patch import blend
 from scenivid.stages.propagate.faces.pose import BLOCK, Pose, read_block
@@ -26,6 +27,7 @@ from scenivid.stages.propagate.redraw import Exemplar, redraw
 from scenivid.stages.propagate.regression import ColourRegressor
 from scenivid.stages.propagate.storage import index_thumbnail, open_archive, rescale
 
+_CACHED_KEYFRAMES = 10  # a frame needs two, and those that lend eyes and mouths
 _SAME_FRAME = 12.0  # the mean difference of thumbnails, in 8-bit levels, above which it is another video
 _OPAQUE = 0.99  # nothing is redrawn under a face of this opacity
 
@@ -38,8 +40,7 @@ class FaceRenderer:
         self._path = path
         self._lock = threading.Lock()
         self._block = lru_cache(4)(read_block)
-        self._painted = lru_cache(4 * MOST_FACES)(self._analyse)
-        self._images = lru_cache(4)(self._read_images)
+        self._keyframe = lru_cache(_CACHED_KEYFRAMES)(self._read_keyframe)
         self._donors = lru_cache(MOST_FACES)(self._choose_donors)
         with open_archive(path) as entries:
             self._faces = entries[index.FACES_ENTRY]
@@ -68,6 +69,29 @@ class FaceRenderer:
                 self._gather(rows[rows["row"] == row], bounding.tolist()) for row in np.unique(rows["row"])
             ]
         return [one for one in found if cv2.absdiff(one.pose.thumbnail, thumbnail).mean() < _SAME_FRAME]
+
+    def animate(self, key_s: float, time_s: float, size: tuple[int, int]) -> list[FaceLayer]:
+        """Draw the faces of the keyframe at `key_s` in their own places, with the expressions at `time_s`.
+
+        A cel then moves them with its figure. `size` is the height and width at which the keyframe is used.
+        """
+        rows = self._rows_at(time_s)
+        in_keyframe = abs(self._key_times[self._faces["keyframe"]] - key_s) < index.SAME_TIME_S
+        layers = []
+        for row in np.unique(rows["row"]):
+            own = rows[rows["row"] == row]
+            for number in filter(in_keyframe.__getitem__, self._same_person(int(own["face"][0]))):
+                with self._lock:
+                    face = self._painted(number, is_drawn=True)
+                    pose = transfer_pose(face.pose, self._pose(number, row), float(own["weight"].sum()))
+                    donors = [self._painted(donor, is_drawn=True) for donor in self._donors(number)]
+                if pose is not None:
+                    layers.append(
+                        draw_face(
+                            Appearance(pose, {face: 1.0}, donors, {}), rescale(face.source, size), None, None
+                        )
+                    )
+        return [layer for layer in layers if layer]
 
     def _rows_at(self, time_s: float) -> Array:
         first, end = np.searchsorted(self._times, (time_s - index.SAME_TIME_S, time_s + index.SAME_TIME_S))
@@ -105,17 +129,23 @@ class FaceRenderer:
         file = self._path.with_name(str(self._faces["poses"][number]))
         return self._block(file, row // BLOCK)[row % BLOCK]
 
-    def _analyse(self, number: int) -> PaintedFace:
+    def _painted(self, number: int, is_drawn: bool = False) -> PaintedFace:
+        """Analyse a face, or return it from its keyframe's cache; `is_drawn` is as in `PaintedFace.of`."""
         face = self._faces[number]
-        most_open = self._donors(number)[0]
-        is_drawn = most_open != number and not self._painted(most_open).is_realistic
-        pose = self._pose(number, face["row"])
-        return PaintedFace.of(*self._images(face["keyframe"]), pose, face["mesh"], is_drawn)
+        painting, source, analysed = self._keyframe(face["keyframe"])
+        if number not in analysed:
+            most_open = self._donors(number)[0]
+            is_drawn = is_drawn or (most_open != number and not self._painted(most_open).is_realistic)
+            analysed[number] = PaintedFace.of(
+                painting, source, self._pose(number, face["row"]), face["mesh"], is_drawn
+            )
+        return analysed[number]
 
-    def _read_images(self, keyframe: int) -> tuple[Bitmap, Bitmap]:
+    def _read_keyframe(self, keyframe: int) -> tuple[Bitmap, Bitmap, dict[int, PaintedFace]]:
+        """A keyframe's painting and source, and a cache for its faces."""
         with open_archive(self._path) as entries:
             painting = entries[index.PAINTING_ENTRY.format(keyframe)]
-            return painting, entries[index.SOURCE_ENTRY.format(keyframe)]
+            return painting, entries[index.SOURCE_ENTRY.format(keyframe)], {}
 
 
 def redraw_with_faces(

@@ -1,0 +1,210 @@
+"""The frames of one shot, with their mattes and their optical flow, in any order and in bounded memory."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from fractions import Fraction
+from functools import lru_cache
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+from scenivid.imaging.filters import fast_blur, square
+from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframes.frame import resize_image
+from scenivid.motion.consistency import working_size
+from scenivid.motion.dis import Dis, Effort
+from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.pixels import Bitmap, Clip
+from scenivid.stages.matte.stage import EstimateMatte
+from scenivid.stages.propagate.cels.mesh import Points, Size
+from scenivid.stages.propagate.correspondences import Mask
+from scenivid.stages.propagate.flow import to_grey
+
+_PLANNING_SIDE = 448
+"""Longer side at which a shot is planned, in pixels."""
+_DETAIL_SIDE = 960
+"""Longer side at which frames are kept for synthesis."""
+_JPEG = cv2.IMWRITE_JPEG_QUALITY, 96, cv2.IMWRITE_JPEG_SAMPLING_FACTOR, cv2.IMWRITE_JPEG_SAMPLING_FACTOR_444
+_CACHED_FRAMES = 48
+_FLOW_SCALE = 0.25
+"""Resolution at which `Effort.ROUGH` searches, and at which flows are kept."""
+_CACHED_FLOWS = 200
+"""About 15 MB. A longer interval computes its flow again in each pass."""
+_TARGET_LUMA = 115
+"""The mean, in 8-bit levels, to which dim footage is brightened, so that errors are comparable."""
+_MIN_GAMMA = 0.45
+_BAR_LEVEL = 20
+"""A row or column that is never brighter than this is a black bar."""
+_HALF_CONFIDENCE = 1.2
+"""Luma gradient, in 8-bit levels per pixel, at which motion counts as half observable."""
+_FLOW_SLACK_PX = 0.8
+"""Disagreement of the forward and the backward flow at which their weight is halved."""
+_FLARE = 4
+"""Levels that are added before brightness is divided, so that noise in black doesn't count."""
+_LIGHT_SIGMA = 10.0
+"""Differences of brightness that are smoother than this, in pixels, count as lighting."""
+_MAX_LIGHT = 14
+"""And only up to this many 8-bit levels."""
+
+
+class Footage:
+    """A shot at the planning size. Its images are brightened if it is dim."""
+
+    def __init__(
+        self, frames: Iterable[tuple[Fraction, Bitmap]], painting: Bitmap, folder: Path, pixel_aspect: float
+    ) -> None:
+        """Read the presentation time and the RGB image of each frame, and store them in an empty folder.
+
+        Args:
+            painting: one of the shot's keyframes, which has the frames' size. What it paints is no black bar.
+        """
+        self.size: Size = working_size(painting.shape[0], painting.shape[1], _PLANNING_SIDE)
+        self.times: list[Fraction] = []
+        self._folder = folder
+        self._flows = lru_cache(_CACHED_FLOWS)(self._estimate_step)
+        self.image = lru_cache(_CACHED_FRAMES)(self._read_image)
+        """Return a frame as RGB."""
+        self.matte = lru_cache(_CACHED_FRAMES)(self._read_matte)
+        """Return a frame's subjects, skin and hair, 0 to 255, at a low resolution, [h, w, 3]."""
+        self.confidence = lru_cache(4)(lambda number: measure_texture(self.image(number)))
+        """Return how observable motion is in a frame, 0 to 1."""
+        brightest = resize_image(to_grey(painting), self.size) // 2
+        total_luma = 0.0
+        for number, (time, image) in enumerate(frames):
+            detailed = resize_image(image, working_size(image.shape[0], image.shape[1], _DETAIL_SIDE))
+            cv2.imencode(".jpg", detailed, _JPEG)[1].tofile(folder / f"{number}.jpg")
+            self.times.append(time)
+            grey = resize_image(to_grey(detailed), self.size)
+            np.maximum(brightest, grey, out=brightest)
+            total_luma += float(grey.mean())
+        self.seconds = np.array([float(time) for time in self.times])
+        self.bars = _find_bars(brightest.max(0)) | _find_bars(brightest.max(1))[:, None]
+        """Where the frame has black bars, [h, w]."""
+        self._brighten = brightening_curve(total_luma / len(self.times))
+        self._estimator = EstimateMatte(self.size, pixel_aspect)
+        self._matted = 0
+
+    def __len__(self) -> int:
+        return len(self.times)
+
+    def number_at(self, time: Fraction) -> int:
+        """Return the frame that is nearest to a presentation time."""
+        return int(np.abs(self.seconds - float(time)).argmin())
+
+    def count_frames(self, duration_s: float) -> int:
+        """Return the number of frames, at least one, that last about this long."""
+        return max(1, round(duration_s * (len(self) - 1) / max(np.ptp(self.seconds), 1e-6)))
+
+    def detailed_image(self, number: int) -> Bitmap:
+        """Return a frame as it was filmed, at a larger size."""
+        data = np.fromfile(self._folder / f"{number}.jpg", np.uint8)
+        return np.asarray(cv2.imdecode(data, cv2.IMREAD_COLOR), np.uint8)
+
+    def brighten(self, image: Bitmap) -> Bitmap:
+        """Give filmed pixels the brightness of `image`."""
+        return np.asarray(cv.LUT(image, self._brighten))
+
+    def subjects(self, number: int) -> Plane:
+        """Return the matte of a frame's people, animals and what they hold, 0 to 1."""
+        return np.asarray(cv.resize(self.matte(number)[..., 0] / np.float32(255), self.size[::-1]))
+
+    def flow(self, number: int, neighbour: int) -> Points:
+        """Return the flow from a frame to an adjacent one, [h, w, 2]."""
+        return np.asarray(cv.resize(self._flows(number, neighbour), self.size[::-1]))
+
+    def checked_flow(self, number: int, neighbour: int) -> tuple[Points, Plane]:
+        """Return `flow`, and its weight, 0 to 1, which is low in flat and in occluded areas."""
+        there, back = self._flows(number, neighbour), self._flows(neighbour, number)
+        miss = squared_length(there + displace(back, there * np.float32(_FLOW_SCALE)))
+        slack = _FLOW_SLACK_PX**2 + 0.02 * squared_length(there)
+        return self.flow(number, neighbour), self.confidence(number) * cv.resize(
+            slack / (slack + miss), self.size[::-1]
+        )
+
+    def _read_image(self, number: int) -> Bitmap:
+        return self.brighten(resize_image(self.detailed_image(number), self.size))
+
+    def _read_matte(self, number: int) -> Bitmap:
+        while self._matted <= number:
+            self._estimate_next_matte()
+        return np.asarray(np.load(self._folder / f"{number}.npy"))
+
+    def _estimate_step(self, number: int, neighbour: int) -> np.ndarray:
+        flow = register(self.image(number), self.image(neighbour), Effort.ROUGH)
+        return np.asarray(cv.resize(flow, None, fx=_FLOW_SCALE, fy=_FLOW_SCALE, interpolation=cv2.INTER_AREA))
+
+    def _estimate_next_matte(self) -> None:
+        number = self._matted
+        clip = Clip(np.ascontiguousarray(np.moveaxis(self.image(number), 2, 0))[None], (self.times[number],))
+        motion = (
+            PlaneMotion(self.flow(number, number - 1), np.ones(self.size, np.float32)) if number else None
+        )
+        matte = self._estimator.step(clip, number == 0, motion)
+        planes = np.dstack([matte.subjects, matte.skin, matte.hair])
+        np.save(self._folder / f"{number}.npy", cv2.convertScaleAbs(planes, alpha=255))
+        self._matted += 1
+
+
+def brightening_curve(mean_luma: float) -> Bitmap:
+    """Return the LUT that brightens dim footage of this mean luma, in 8-bit levels."""
+    gamma = max(np.log(_TARGET_LUMA / 255) / np.log(np.clip(mean_luma, 1, _TARGET_LUMA) / 255), _MIN_GAMMA)
+    return np.asarray(np.rint(255 * np.linspace(0, 1, 256) ** gamma), np.uint8)
+
+
+def register(first: Bitmap, second: Bitmap, effort: Effort = Effort.BRISK) -> Points:
+    """Estimate the flow from one RGB image to another. A stiff fit averages away the errors of `ROUGH`."""
+    return Dis(effort).between(to_grey(first), to_grey(second))
+
+
+def displace(image: np.ndarray, flow: Points, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:
+    """Sample out[y, x] = image[y + v, x + u] for a flow (u, v), [h, w, 2], repeating the border."""
+    flags = interpolation | cv2.WARP_RELATIVE_MAP
+    return np.asarray(cv.remap(image, flow, None, flags, borderMode=cv2.BORDER_REPLICATE))
+
+
+def squared_length(vectors: Points) -> Plane:
+    return np.asarray(np.square(vectors[..., 0]) + np.square(vectors[..., 1]))
+
+
+def measure_texture(image: Bitmap) -> Plane:
+    """Return how observable motion is at each pixel of an RGB image, from 0 in flat areas to 1 on edges."""
+    luma = fast_blur(to_grey(image).astype(np.float32), 0.8)
+    dx, dy = (cv2.Sobel(luma, -1, *axis, scale=1 / 8) for axis in ((1, 0), (0, 1)))
+    energy = cv2.blur(dx * dx + dy * dy, (5, 5))
+    return np.asarray(energy / (energy + np.float32(_HALF_CONFIDENCE**2)), np.float32)
+
+
+def measure_difference(first: Bitmap, second: Bitmap) -> Bitmap:
+    """Return how many 8-bit levels two RGB images differ by, forgiving a shift of one pixel, [h, w]."""
+
+    def outside(image: Bitmap, other: Bitmap) -> Bitmap:
+        above = cv.subtract(image, cv.dilate(other, square(1)))
+        return np.asarray(cv.max(above, cv.subtract(cv.erode(other, square(1)), image)))
+
+    red, green, blue = cv.split(cv.max(outside(first, second), outside(second, first)))
+    return np.asarray(cv.max(cv.max(red, green), blue))
+
+
+def match_exposure(image: Bitmap, target: Bitmap, mask: Mask) -> tuple[Bitmap, float]:
+    """Scale an RGB image to another's typical brightness within a mask; also return the factor."""
+    ours, theirs = (to_grey(one)[::4, ::4][mask[::4, ::4]] + np.float32(_FLARE) for one in (image, target))
+    gain = float(np.median(theirs / ours)) if len(ours) else 1.0
+    return cv.addWeighted(image, gain, image, 0, _FLARE * (gain - 1)), gain
+
+
+def measure_mismatch(image: Bitmap, expected: Bitmap) -> Plane:
+    """Like `measure_difference`, but smoothed, and also forgiving a slight change of lighting."""
+    height, width = image.shape[:2]
+    coarse = max(1, width // 4), max(1, height // 4)
+    first, second = (cv.resize(rgb, coarse).astype(np.float32) for rgb in (image, expected))
+    light = fast_blur((first - second).clip(-_MAX_LIGHT, _MAX_LIGHT), _LIGHT_SIGMA / 4)
+    relit = cv.addWeighted(expected, 1, cv.resize((light + 128.5).astype(np.uint8), (width, height)), 1, -128)
+    return np.asarray(cv.blur(measure_difference(image, relit).astype(np.float32), (5, 5)))
+
+
+def _find_bars(brightest: Bitmap) -> Mask:
+    """The dark runs at both ends of the rows' or the columns' brightest levels."""
+    is_dark = brightest < _BAR_LEVEL
+    return np.asarray(np.logical_and.accumulate(is_dark) | np.logical_and.accumulate(is_dark[::-1])[::-1])

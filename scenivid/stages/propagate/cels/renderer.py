@@ -1,0 +1,135 @@
+"""Composites a frame from its layout: the plate, what has to be redrawn, and the cels."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Sequence
+from functools import cache, lru_cache, partial
+from pathlib import Path
+
+import cv2
+import numpy as np
+
+from scenivid.imaging.planes import cv
+from scenivid.pixels import Bitmap
+from scenivid.stages.propagate.cels.flats import Palette
+from scenivid.stages.propagate.cels.layout import (
+    BARS_ENTRY,
+    BLOCK,
+    FRAME_TIMES_ENTRY,
+    KEY_FRAMES_ENTRY,
+    MAX_FIGURES,
+    SIZES_ENTRY,
+    Layer,
+    Placement,
+    expand_share,
+    read_cel,
+    read_example,
+    read_layouts,
+    read_plate,
+    recolour,
+)
+from scenivid.stages.propagate.cels.mesh import Size, Texture, mix, sample, sample_inside, view_through
+from scenivid.stages.propagate.faces.layer import FaceLayer
+from scenivid.stages.propagate.faces.renderer import FaceRenderer
+from scenivid.stages.propagate.storage import open_archive, rescale
+
+_CACHED_CELS = 16
+
+
+class CelRenderer:
+    """Renders the frames of one shot, in any order. It is thread-safe."""
+
+    @classmethod
+    def open(cls, path: Path, faces: FaceRenderer | None) -> CelRenderer | None:
+        """Open a shot's file; None if it is that of an interval, which follows the optical flow.
+
+        Raises:
+            CheckpointError: it is missing or damaged.
+        """
+        with open_archive(path) as entries:
+            is_cels = FRAME_TIMES_ENTRY in entries
+        return cls(path, faces) if is_cels else None
+
+    def __init__(self, path: Path, faces: FaceRenderer | None = None) -> None:
+        self._faces = faces
+        self._lock = threading.Lock()  # avoids duplicate reads
+        self._layouts = lru_cache(2)(partial(read_layouts, path))
+        self._plate = lru_cache(2)(partial(read_plate, path))
+        self._cel = lru_cache(_CACHED_CELS)(partial(read_cel, path))
+        self._palette = lru_cache(4)(partial(_learn_palette, path))
+        with open_archive(path) as entries:
+            self._seconds = entries[FRAME_TIMES_ENTRY]
+            self._bars = entries[BARS_ENTRY].view(np.uint8)
+            self._key_seconds = self._seconds[entries[KEY_FRAMES_ENTRY]]
+            self._planning_size, self._size = ((int(h), int(w)) for h, w in entries[SIZES_ENTRY])
+
+    def render(self, image: Bitmap, time_s: float) -> Bitmap:
+        """Render the frame that is nearest to a presentation time, at the size of its RGB source `image`."""
+        number = int(np.abs(self._seconds - time_s).argmin())
+        with self._lock:
+            layout = self._layouts(number // BLOCK)[number % BLOCK]
+        result = _draw_layer(layout.background, self._draw_plate)
+        if layout.missing is not None and layout.matte is not None:
+            with self._lock:
+                palette, size = self._palette(layout.keyframe)
+            result = palette.redraw(rescale(image, size), result, layout.missing, layout.matte)
+        faces = cache(partial(self._animate_faces, self._seconds[number]))
+        for figure in layout.figures:
+            result = _draw_layer(figure, partial(self._draw_cels, result, faces))
+        result = rescale(result, (image.shape[0], image.shape[1]))
+        if self._bars.any():
+            result[cv.resize(self._bars, image.shape[1::-1], interpolation=cv2.INTER_NEAREST) > 0] = 0
+        return result
+
+    def _draw_plate(self, placements: Sequence[Placement]) -> Bitmap:
+        with self._lock:
+            plate = self._plate(placements[0].number)
+        pixels = view_through(placements[0].points, plate, self._size)
+        return np.asarray(sample(plate.image, pixels, cv2.INTER_CUBIC))
+
+    def _animate_faces(self, time_s: float, keyframe: int) -> list[FaceLayer]:
+        return self._faces.animate(self._key_seconds[keyframe], time_s, self._size) if self._faces else []
+
+    def _draw_cels(
+        self, under: Bitmap, faces: Callable[[int], list[FaceLayer]], placements: Sequence[Placement]
+    ) -> Bitmap:
+        result = under.copy()
+        scale = np.divide(self._size[::-1], self._planning_size[::-1])
+        for placement in placements:
+            with self._lock:
+                cel = self._cel(placement.number)
+            low = np.floor(placement.points.min(0) * scale).clip(0, self._size[::-1]).astype(int)
+            high = np.ceil(placement.points.max(0) * scale).clip(0, self._size[::-1]).astype(int)
+            if not (window := result[low[1] : high[1], low[0] : high[0]]).size:
+                continue
+            pixels = cel.map_to(
+                placement.points, Texture(window, np.array([low / scale, high / scale], np.float32))
+            )
+            texture = _with_faces(cel.paint, faces(placement.number // MAX_FIGURES), scale)
+            paint = recolour(sample_inside(texture, pixels, cv2.INTER_CUBIC), placement.colours)
+            window[:] = mix(window, paint, sample_inside(cel.alpha, pixels) / np.float32(255))
+        return result
+
+
+def _with_faces(paint: Texture, faces: Sequence[FaceLayer], scale: np.ndarray) -> Bitmap:
+    """Lay a keyframe's animated faces over one of its cels, which has `scale` pixels per planned one."""
+    image = paint.image.copy() if faces else paint.image
+    left, top = np.rint(paint.box[0] * scale).astype(int).tolist()
+    for face in faces:
+        if part := face.crop(top, left, paint.size):
+            part.lay_over(image)
+    return image
+
+
+def _learn_palette(path: Path, keyframe: int) -> tuple[Palette, Size]:
+    """A keyframe's palette, and the size at which it draws."""
+    source, painting, matte = read_example(path, keyframe)
+    return Palette.learn(source, painting, matte), (source.shape[0], source.shape[1])
+
+
+def _draw_layer(layer: Layer, draw: Callable[[Sequence[Placement]], Bitmap]) -> Bitmap:
+    image = draw(layer.outgoing)
+    if layer.share is None:
+        return image
+    return mix(image, draw(layer.incoming), expand_share(layer.share, image.shape))
