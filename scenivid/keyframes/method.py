@@ -55,7 +55,9 @@ _MAX_REACH_S = 2.0
 _WRONG_LEVELS = 10.0
 """Mismatch from which a warp doesn't reproduce a pixel."""
 _FLATNESS_WEIGHT = 1.5
-_MELTING_WEIGHT = 0.3
+_MAX_LOOSE_SCENE = 0.1
+_MELTING_WEIGHT = 0.9
+_CUT_OFF_WEIGHT = 4.6
 _TRACED = (0.6, 0.75)
 """A ramp of `_Evidence.fit`, over which a painting counts as traced from its frame."""
 _TRACED_WEIGHT = 0.3
@@ -76,12 +78,15 @@ class _Evidence:
     """Of the background, what dense flow reproduces in a distant frame, and a stiff sheet doesn't."""
     melting: float
     """Of the figures, what dense flow doesn't reproduce there."""
+    cut_off: float
+    """Of the frame's border, what the figures cover. A cel lacks what enters from there."""
 
     @property
     def favours_flow(self) -> float:
         """Positive if optical flow is expected to look better."""
         painting = self.fit - _FLATNESS_WEIGHT * self.flatness + _TRACED_WEIGHT * ramp(self.fit, *_TRACED)
-        return painting + self.loose_scene - _MELTING_WEIGHT * self.melting + _BIAS
+        figures = (_CUT_OFF_WEIGHT * self.cut_off - _MELTING_WEIGHT) * self.melting
+        return painting + min(self.loose_scene, _MAX_LOOSE_SCENE) + figures + _BIAS
 
 
 def choose_cel_shots(
@@ -147,6 +152,7 @@ def _examine(sampler: FrameSampler, keyframe: SampledKeyframe, distant: SampledF
         EdgeOrientations(painting).correlation(EdgeOrientations(source)),
         float((gradient <= _FLAT_LEVELS).mean()),
         *_compare_warps(first, second, figures),
+        float(np.concatenate([*figures[[0, -1]], *figures.T[[0, -1]]]).mean()),
     )
 
 

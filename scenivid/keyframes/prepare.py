@@ -34,7 +34,7 @@ from scenivid.keyframes.propagate import find_least_certain, propagate_keyframes
 from scenivid.keyframes.scan import FrameSampler, Progress, VideoOverview, scan_video
 from scenivid.keyframes.suggest import cell_coverage, cell_descriptors
 from scenivid.machine.atomic import write_file
-from scenivid.machine.cores import frame_memory
+from scenivid.machine.cores import frame_memory, release_memory
 from scenivid.stages.propagate.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
 from scenivid.stages.propagate.storage import save_index
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
@@ -111,6 +111,7 @@ def keyframe_settings(
     else:
         with TemporaryDirectory(prefix="scenivid-") as folder, frame_memory():
             manifest = _build_index(request, index, Path(folder), shown)
+        release_memory()
         write_file(index.with_suffix(".json"), json.dumps(asdict(manifest)))
     trim_cache(index, manifest)
     keyframes = read_keyframes(index)

@@ -111,6 +111,27 @@ def test_someone_whom_the_parser_misses_is_neither_frozen_nor_erased(animate, mo
     assert is_reddish[WALK[0].silhouette()].mean() < 0.1
 
 
+def test_someone_who_leaves_is_gone_and_a_single_frame_is_its_painting(animate, tmp_path):
+    result = animate(
+        [film(Puppet(200 + 12 * step)) for step in range(12)], {0: paint(Puppet(200)), 11: paint()}
+    )
+    assert not where(result.frames[9], COAT, 60).any()
+    (tmp_path / "single").mkdir()
+    (frame,) = Animation(tmp_path / "single", [film(WALK[0])], {0: paint(WALK[0])}).frames
+    assert np.abs(frame - paint(WALK[0]).astype(int)).mean() < 1.5
+
+
+def test_a_pan_far_beyond_the_keyframe_is_synthesized_between_black_bars(animate):
+    def view(image):
+        return np.pad(image[16:-16], ((16, 16), (0, 0), (0, 0)))
+
+    pans = range(160, -1, -16)
+    result = animate([view(film(Puppet(120), pan=pan)) for pan in pans], {10: view(paint(Puppet(120)))})
+    error = np.abs(result.frames[0] - view(paint(Puppet(120), pan=160)).astype(int))
+    assert np.median(error[16:-16, 170:]) < 12
+    assert not result.frames[0][:16].any()
+
+
 def test_water_keeps_moving(animate):
     rng = np.random.default_rng(0)
     frames = [film(Puppet(50)) for _ in range(10)]

@@ -88,9 +88,10 @@ def cast_roles(footage: Footage, keys: Keys, frames: range) -> list[Role]:
             near = np.abs(footage.seconds[frames] - footage.seconds[frame]) < _MIN_DISTANCE_S
             near &= np.abs(np.array(frames) - frame) < len(frames) / 4
             costs[np.ix_(near, np.arange(len(takes)) != column)] = np.inf
-        frame_s = np.ptp(footage.seconds) / max(len(footage) - 1, 1)
-        speeds = _measure_speeds(group, frames) / np.sqrt(areas) / max(frame_s, 1e-6)
-        chosen = find_cheapest_path(costs * frame_s, _SWITCH_COST_S * (1 + 1 / (1 + speeds / _FAST_SPEED)))
+        speeds = _measure_speeds(group, frames) / np.sqrt(areas) / footage.frame_s
+        chosen = find_cheapest_path(
+            costs * footage.frame_s, _SWITCH_COST_S * (1 + 1 / (1 + speeds / _FAST_SPEED))
+        )
         roles.append(Role(takes, chosen, costs[np.arange(len(frames)), chosen] * areas))
     return roles
 

@@ -80,6 +80,8 @@ class Footage:
             np.maximum(brightest, grey, out=brightest)
             total_luma += float(grey.mean())
         self.seconds = np.array([float(time) for time in self.times])
+        self.frame_s = float(np.ptp(self.seconds)) / max(len(self) - 1, 1) or 1.0
+        """The mean duration of a frame."""
         self.bars = _find_bars(brightest.max(0)) | _find_bars(brightest.max(1))[:, None]
         """Where the frame has black bars, [h, w]."""
         self._brighten = brightening_curve(total_luma / len(self.times))
@@ -95,7 +97,7 @@ class Footage:
 
     def count_frames(self, duration_s: float) -> int:
         """Return the number of frames, at least one, that last about this long."""
-        return max(1, round(duration_s * (len(self) - 1) / max(np.ptp(self.seconds), 1e-6)))
+        return max(1, round(duration_s / self.frame_s))
 
     def detailed_image(self, number: int) -> Bitmap:
         """Return a frame as it was filmed, at a larger size."""
