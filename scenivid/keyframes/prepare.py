@@ -6,6 +6,7 @@ The cache has a file for each shot of cel animation, and for each part of anothe
 
 from __future__ import annotations
 
+import gc
 import hashlib
 import json
 import logging
@@ -35,6 +36,8 @@ from scenivid.keyframes.scan import FrameSampler, Progress, VideoOverview, scan_
 from scenivid.keyframes.suggest import cell_coverage, cell_descriptors
 from scenivid.machine.atomic import write_file
 from scenivid.machine.cores import frame_memory, release_memory
+from scenivid.perception.people import release_networks
+from scenivid.perception.people_parser import release_parser
 from scenivid.stages.propagate.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
 from scenivid.stages.propagate.storage import save_index
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
@@ -111,7 +114,7 @@ def keyframe_settings(
     else:
         with TemporaryDirectory(prefix="scenivid-") as folder, frame_memory():
             manifest = _build_index(request, index, Path(folder), shown)
-        release_memory()
+        _release_models()
         write_file(index.with_suffix(".json"), json.dumps(asdict(manifest)))
     trim_cache(index, manifest)
     keyframes = read_keyframes(index)
@@ -123,6 +126,14 @@ def format_time(seconds: Fraction | float) -> str:
     """Format a time as `--at` accepts it: 1:05.250."""
     minutes, rest = divmod(float(seconds), 60)
     return f"{int(minutes)}:{rest:06.3f}"
+
+
+def _release_models() -> None:
+    """Free what only tracking needs, before the encoder takes its share of the memory."""
+    release_parser()
+    release_networks()
+    gc.collect()  # the caches of a shot refer to their owners
+    release_memory()
 
 
 def _choose_side(paths: Sequence[Path], settings: StylizeSettings) -> _Side:

@@ -119,6 +119,11 @@ class PeopleModels:
             return list(self._requests[key].infer(image[None]).to_tuple())
 
 
+def release_networks() -> None:
+    """Stop keeping the compiled networks, so that their memory is freed once nobody uses them."""
+    _compile.cache_clear()
+
+
 @lru_cache(_KEPT_NETWORKS)
 def _compile(core: Any, path: Path, shape: tuple[int, ...]) -> Any:
     """Compile for one thread and float32, so that landmarks don't depend on the number of cores."""

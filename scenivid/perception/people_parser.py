@@ -30,7 +30,16 @@ Parser = Callable[[Image], Image]
 """From RGB in 0..1, [h, w, 3], to the probability of each class, [K, h/2, w/2]."""
 
 
-@cache
 def people_parser(allow_bf16: bool = False) -> Segmenter:
     """The parser, which is kept for later runs with the same argument; see `Segmenter` for that."""
+    return _load(allow_bf16)
+
+
+def release_parser() -> None:
+    """Stop keeping the parser, so that its memory is freed once nobody uses it."""
+    _load.cache_clear()
+
+
+@cache
+def _load(allow_bf16: bool) -> Segmenter:
     return Segmenter(WEIGHTS, "Finding people", allow_bf16)

@@ -52,6 +52,8 @@ _PAINTERLY_INK = 0.35
 """Their opacity in a painting that isn't flat."""
 _INK = (0.25, 0.6)
 """A ramp of the model's outline map."""
+_BAND_ROWS = 16
+"""Rows that are compared with all clusters at once, which bounds the memory."""
 _SEAM_SIGMA = 12.0
 """Standard deviation, in pixels, over which a redrawn background takes on the colours of the plate."""
 
@@ -135,7 +137,13 @@ class Palette:
         window = np.s_[top : top + height, left : left + width]
         weight, layers = share[window], layers[window]
         background = layers[..., 0]
-        paint = self._paint(colours[window], layers)
+        bands = range(0, height, _BAND_ROWS)
+        paint = np.vstack(
+            [
+                self._paint(*(one[row : row + _BAND_ROWS] for one in (colours[window], layers)))
+                for row in bands
+            ]
+        )
         seam = masked_mean(under[window] - paint, background * (1 - weight) + np.float32(1e-4), _SEAM_SIGMA)
         paint += seam * background[..., None]
         ink = self.line_opacity * ramps(lines[window], *_INK)
