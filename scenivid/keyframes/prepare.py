@@ -6,7 +6,6 @@ The cache has a file for each shot of cel animation, and for each part of anothe
 
 from __future__ import annotations
 
-import gc
 import hashlib
 import json
 import logging
@@ -132,7 +131,6 @@ def _release_models() -> None:
     """Free what only tracking needs, before the encoder takes its share of the memory."""
     release_parser()
     release_networks()
-    gc.collect()  # the caches of a shot refer to their owners
     release_memory()
 
 

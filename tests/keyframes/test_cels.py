@@ -132,6 +132,20 @@ def test_a_pan_far_beyond_the_keyframe_is_synthesized_between_black_bars(animate
     assert not result.frames[0][:16].any()
 
 
+def test_a_still_object_in_the_matte_keeps_its_paint(animate, monkeypatch):
+    def with_object(rgb):
+        classes = parse(rgb)
+        height, width = classes.shape[1:]
+        window = np.s_[height // 8 : height // 3, 3 * width // 4 : 7 * width // 8]
+        classes[:, *window] = np.eye(10)[people_parser.OBJECT][:, None, None]
+        return classes
+
+    monkeypatch.setattr(people_parser, "people_parser", lambda *_: with_object)
+    keyframe = cv2.circle(paint(WALK[0]), (208, 36), 6, WHITE, -1)
+    for frame in animate([film(one) for one in WALK[:8]], {0: keyframe}).frames:
+        assert np.abs(frame - keyframe.astype(int))[20:50, 195:222].max() < 4
+
+
 def test_water_keeps_moving(animate):
     rng = np.random.default_rng(0)
     frames = [film(Puppet(50)) for _ in range(10)]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Callable, Iterator, Sequence
 from fractions import Fraction
 from functools import lru_cache, partial
@@ -92,6 +93,8 @@ def plan_shots(
             )
             frames = [footage.number_at(keyframe.sample.time) for keyframe in own]
             plan_shot(footage, frames, partial(_load_example, own), Path(folder), file, advance)
+        del footage
+        gc.collect()  # the caches of a shot refer to their owners
     return files
 
 

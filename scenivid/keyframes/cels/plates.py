@@ -14,7 +14,7 @@ from scenivid.keyframes.cels.camera import find_background, sample_grid
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.handover import fit_colours
 from scenivid.keyframes.cels.keys import Keys
-from scenivid.keyframes.cels.masks import grow
+from scenivid.keyframes.cels.masks import grow, keep_touching
 from scenivid.keyframes.cels.mosaic import Mosaic, Patch, invert_grid
 from scenivid.keyframes.cels.spans import Span
 from scenivid.keyframes.frame import resize_image
@@ -143,11 +143,13 @@ class PlatePainter:
         mosaic = Mosaic(box, to_xy(footage.detailed_image(span.anchor).shape) / to_xy(size))
         step = footage.count_frames(_SAMPLING_S)
         numbers = {number for number in span.grids if (number - span.anchor) % step == 0}
-        numbers |= {min(span.grids), max(span.grids)}
+        numbers |= {min(span.grids), max(span.grids), *(span.grids.keys() & self._keys.frames)}
         for number in sorted(numbers, key=lambda number: (abs(number - span.anchor), number)):
             valid = find_background(footage, number) > 0
-            if number in self._keys.frames:
-                valid &= ~grow(self._keys.cutout(self._keys.frames.index(number)).filmed, _HOLE_PX)
+            if number in self._keys.frames:  # what wasn't cut out is on the plate, whatever the matte says
+                cutout = self._keys.cutout(self._keys.frames.index(number))
+                valid |= ~keep_touching(~valid, cutout.filmed | footage.bars)
+                valid &= ~grow(cutout.filmed, _HOLE_PX)
             grid = self._grid_to_frame(span, number, mosaic)
             if mosaic.gains_from(mosaic.project(Texture.of_frame(valid, size), grid)):
                 mosaic.add(Patch(Texture.of_frame(footage.detailed_image(number), size), valid, grid))
