@@ -19,14 +19,14 @@ from scenivid.errors import ConfigError, DependencyError
 from scenivid.imaging.filters import ramp, square
 from scenivid.imaging.planes import cv
 from scenivid.keyframes.cels.camera import fit_flow
-from scenivid.keyframes.cels.footage import (
+from scenivid.keyframes.cels.masks import grow
+from scenivid.keyframes.cels.matching import (
     displace,
     measure_difference,
     measure_mismatch,
     measure_texture,
     register,
 )
-from scenivid.keyframes.cels.masks import grow
 from scenivid.keyframes.cels.sightings import glance_at_figures
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.locate import EdgeOrientations

@@ -12,13 +12,8 @@ import numpy as np
 from scenivid.errors import DependencyError
 from scenivid.imaging.filters import masked_mean
 from scenivid.imaging.planes import Plane, cv
-from scenivid.keyframes.cels.footage import (
-    brightening_curve,
-    displace,
-    measure_mismatch,
-    measure_texture,
-    register,
-)
+from scenivid.keyframes.cels.footage import brightening_curve
+from scenivid.keyframes.cels.matching import displace, measure_mismatch, measure_texture, register
 from scenivid.keyframes.cels.sightings import glance_at_figures
 from scenivid.keyframes.faces.plan import identify_face_models, open_capture
 from scenivid.keyframes.frame import resize_image

@@ -10,10 +10,11 @@ from pathlib import Path
 import numpy as np
 
 from scenivid.keyframes.cels.camera import find_background, fit_flow, hold_still, measure_travel, sample_grid
-from scenivid.keyframes.cels.footage import Footage, measure_texture, register
+from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.handover import ease, plan_shares
 from scenivid.keyframes.cels.keys import Keys
 from scenivid.keyframes.cels.masks import grow
+from scenivid.keyframes.cels.matching import measure_texture, register
 from scenivid.keyframes.cels.plates import Plate, PlatePainter
 from scenivid.keyframes.cels.spans import Span, follow_spans
 from scenivid.keyframes.frame import resize_image

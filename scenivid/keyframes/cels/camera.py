@@ -17,8 +17,8 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.filters import fast_blur, ramp, square
 from scenivid.imaging.planes import Plane, cv
-from scenivid.keyframes.cels.footage import (
-    Footage,
+from scenivid.keyframes.cels.footage import Footage
+from scenivid.keyframes.cels.matching import (
     displace,
     match_exposure,
     measure_mismatch,

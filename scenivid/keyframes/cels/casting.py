@@ -14,10 +14,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane
-from scenivid.keyframes.cels.figures import COARSE, Figure, Pose, coarse_size, seed_figure, track_figure
-from scenivid.keyframes.cels.footage import Footage, squared_length
+from scenivid.keyframes.cels.figures import Figure
+from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.keys import NEARBY, Keys
 from scenivid.keyframes.cels.masks import keep_touching, measure_depth
+from scenivid.keyframes.cels.matching import squared_length
+from scenivid.keyframes.cels.tracking import COARSE, Pose, coarse_size, seed_figure, track_figure
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.paths import find_cheapest_path
 
@@ -30,6 +32,7 @@ _UNSHOWN_COST = 1.0
 _REDRAWN_COST = 1.2
 """Cost of a redrawn figure, which is in the right pose but lacks the painting's design."""
 _MIN_SHOWN = 0.05
+"""The least share of a role by which a take's errors are divided."""
 _SWITCH_COST_S = 0.07
 """Cost of a change of keyframe in the fastest motion, times seconds. In a still figure, it is doubled."""
 _FAST_SPEED = 1.0
@@ -183,18 +186,16 @@ def _find_distant(
         return None
     area = COARSE**2 * filmed.sum()
     centre = COARSE * (np.tensordot(np.indices(filmed.shape)[::-1], filmed) / filmed.sum() + 0.5)
+    centre = centre.astype(np.float32)
     used = list(bounding)
     found = None
     best *= _BETTER
     for keyframe in range(max(min(used) - NEARBY, 0), min(max(used) + NEARBY + 1, len(keys.frames))):
         for figure in () if keyframe in used else keys.figures(keyframe):
             if 1 / _SIMILAR_AREA < figure.area / area < _SIMILAR_AREA:
-                seeded = Track(
-                    figure, {number: seed_figure(footage, figure, number, centre.astype(np.float32))}
-                )
-                cost = _measure_costs(footage, [*takes, [seeded]], others, range(number, number + 1))[0][
-                    0, -1
-                ]
+                seeded = Track(figure, {number: seed_figure(footage, figure, number, centre)})
+                compared, _ = _measure_costs(footage, [*takes, [seeded]], others, range(number, number + 1))
+                cost = compared[0, -1]
                 if cost < best:
                     found, best = seeded, float(cost)
     return found and _track(footage, found.figure, frames, number, found.poses[number].vertices)

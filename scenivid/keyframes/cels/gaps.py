@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
+from dataclasses import dataclass
 
 import cv2
 import numpy as np
@@ -13,16 +14,16 @@ from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.cels.background import Background
 from scenivid.keyframes.cels.camera import STILL_PX, find_background, fit_flow, measure_travel
 from scenivid.keyframes.cels.casting import Role
-from scenivid.keyframes.cels.figures import COARSE, coarse_size
-from scenivid.keyframes.cels.footage import (
-    Footage,
+from scenivid.keyframes.cels.footage import Footage
+from scenivid.keyframes.cels.masks import MIN_AREA_PX, grow, keep_touching, remove_specks, split_areas
+from scenivid.keyframes.cels.matching import (
     displace,
     match_exposure,
     measure_mismatch,
     register,
     squared_length,
 )
-from scenivid.keyframes.cels.masks import MIN_AREA_PX, grow, keep_touching, remove_specks, split_areas
+from scenivid.keyframes.cels.tracking import COARSE, coarse_size
 from scenivid.keyframes.frame import resize_image
 from scenivid.motion.dis import Effort
 from scenivid.pixels import Bitmap
@@ -32,11 +33,11 @@ from scenivid.stages.propagate.flow import to_grey
 
 _CHANGED_LEVELS = 11.0
 """Mismatch with the plate's filmed background, in 8-bit levels, from which there is something else."""
+_SUBJECT_LEVELS = 5.0
+"""The same within the matte. Below it, the matte has marked a part of the background."""
 _MAX_SHADOW = 1.8
 """Factor by which a shadow changes the brightness."""
 _SHADOW_SIGMA = 4.0
-_SUBJECT_LEVELS = 5.0
-"""The same within the matte. Below it, the matte has marked a part of the background."""
 _POSE_SLACK = 0.16
 """Distance from a cel, as a fraction of its size, within which a filmed figure counts as shown."""
 _DISPLACED = 0.4
@@ -47,36 +48,49 @@ _MIN_PART = 0.2
 it has entered at the frame's border."""
 _MIN_SPEED_PX = 1.0
 _ACTIVE_LEVELS = 5.0
-"""The motion, and the mismatch with the previous frame, from which it is something alive instead."""
+"""The motion, and the mismatch with the previous frame, from which a change under a moving camera is no
+parallax."""
 _SAMPLING_S = 0.17
 """Time between the frames that are examined, over which a gap also fades in."""
 _MAX_STEP = 4
 """Distance by which a gap may move between them, in coarse pixels."""
+_FEATHER = 0.8
 _MARGINS = (5, 2)
 """Around a gap in a figure, which the matte limits, and around one in the scene."""
+
+
+@dataclass(frozen=True, eq=False)
+class _Content:
+    """What a frame has beyond its plate, at the `coarse_size`."""
+
+    subjects: Mask
+    present: Mask
+    """The subjects that aren't part of the plate."""
+    changed: Mask
+    """Where the rest of the scene differs from the plate."""
 
 
 def find_gaps(footage: Footage, background: Background, roles: Sequence[Role], frames: range) -> list[Bitmap]:
     """Return `Layout.missing` for each frame of an interval, at the `coarse_size`."""
     step = footage.count_frames(_SAMPLING_S)
     rows = sorted({*range(0, len(frames), step), len(frames) - 1})
-    found = np.array([_find_gap(footage, background, roles, frames, row) for row in rows])
-    # A gap counts if it persists. The margin lets a moving one count as the same.
-    wide = np.array([[grow(mask, _MAX_STEP) for mask in pair] for pair in found])
-    neighbours = (
-        np.concatenate([wide[1:], wide[-2:-1]]) | np.concatenate([wide[1:2], wide[:-1]])
-        if len(rows) > 1
-        else wide
-    )
-    steady = [
-        np.dstack(
-            [
-                fast_blur(grow(keep_touching(mask, other), margin).astype(np.float32), 0.8)
-                for mask, other, margin in zip(*masks, _MARGINS, strict=True)
-            ]
-        )
-        for masks in zip(found, neighbours, strict=True)
-    ]
+    found = []
+    for row in rows:
+        shown = [
+            track.poses[frames[row]].coverage > 127
+            for role in roles
+            for track in role.takes[role.chosen[row]]
+        ]
+        found.append(_subtract_cels(_find_content(footage, background, frames[row]), shown))
+    steady = []
+    for index, masks in enumerate(found):
+        # A gap counts if it persists. The margin lets a moving one count as the same.
+        neighbours = [*found[max(index - 1, 0) : index], *found[index + 1 : index + 2]] or [masks]
+        planes = []
+        for mask, others, margin in zip(masks, np.any(neighbours, axis=0), _MARGINS, strict=True):
+            persistent = keep_touching(mask, grow(others, _MAX_STEP))
+            planes.append(fast_blur(grow(persistent, margin).astype(np.float32), _FEATHER))
+        steady.append(np.dstack(planes))
     weights = []
     for row in range(len(frames)):
         position = float(np.interp(row, rows, np.arange(len(rows))))
@@ -85,11 +99,8 @@ def find_gaps(footage: Footage, background: Background, roles: Sequence[Role], f
     return weights
 
 
-def _find_gap(
-    footage: Footage, background: Background, roles: Sequence[Role], frames: range, row: int
-) -> Mask:
-    """Where figures, and where the scene has to be redrawn, [2, h, w]."""
-    number, size = frames[row], coarse_size(footage.size)
+def _find_content(footage: Footage, background: Background, number: int) -> _Content:
+    size = coarse_size(footage.size)
     image = footage.image(number)
     clear = find_background(footage, number) > 0
     mismatch, unshaded = np.full((2, *size), np.inf, np.float32)
@@ -111,13 +122,17 @@ def _find_gap(
         active = _find_activity(footage, number, clear)
         for part in split_areas(changed):
             changed[part] = active[part].mean() > 0.5
+    return _Content(subjects, present, changed)
 
+
+def _subtract_cels(content: _Content, cels: Sequence[Mask]) -> Mask:
+    """Where figures, and where the scene has to be redrawn, [2, h, w]; `cels` are those in the frame."""
+    subjects, present, changed = content.subjects, content.present, content.changed
+    size = subjects.shape
     shown, near = np.zeros((2, *size), np.bool_)
-    for role in roles:
-        for track in role.takes[role.chosen[row]]:
-            coverage = track.poses[number].coverage > 127
-            shown |= coverage
-            near |= grow(coverage, max(_POSE_SLACK * np.sqrt(coverage.sum()), 2))
+    for coverage in cels:
+        shown |= coverage
+        near |= grow(coverage, max(_POSE_SLACK * np.sqrt(coverage.sum()), 2))
     astray = shown & ~grow(subjects | changed, 1)
     figures = np.zeros(size, np.bool_)
     for part in split_areas(present & ~near, _MIN_AREA / 2):

@@ -13,8 +13,9 @@ import numpy as np
 
 from scenivid.imaging.filters import fast_blur, ramps
 from scenivid.imaging.planes import Plane, cv
-from scenivid.keyframes.cels.footage import Footage, displace, measure_difference
+from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import grow
+from scenivid.keyframes.cels.matching import displace, measure_difference
 from scenivid.pixels import Bitmap
 from scenivid.stages.propagate.cels.layout import SAME_COLOURS
 from scenivid.stages.propagate.correspondences import Mask

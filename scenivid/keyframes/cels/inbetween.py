@@ -14,19 +14,20 @@ import numpy as np
 
 from scenivid.imaging.planes import Plane
 from scenivid.keyframes.cels.casting import Role, Take, Track
-from scenivid.keyframes.cels.figures import Figure, surround
-from scenivid.keyframes.cels.footage import (
-    Footage,
+from scenivid.keyframes.cels.figures import Figure
+from scenivid.keyframes.cels.footage import Footage
+from scenivid.keyframes.cels.handover import ease, fit_colours, plan_shares
+from scenivid.keyframes.cels.lattice import Material
+from scenivid.keyframes.cels.masks import grow
+from scenivid.keyframes.cels.matching import (
     displace,
     measure_difference,
     measure_texture,
     register,
     squared_length,
 )
-from scenivid.keyframes.cels.handover import ease, fit_colours, plan_shares
-from scenivid.keyframes.cels.lattice import Material
-from scenivid.keyframes.cels.masks import grow
 from scenivid.keyframes.cels.sightings import FACE_LEVEL
+from scenivid.keyframes.cels.tracking import surround
 from scenivid.pixels import Bitmap
 from scenivid.stages.propagate.cels.layout import SAME_COLOURS, Layer, Placement, recolour
 from scenivid.stages.propagate.cels.mesh import Points, Texture, mix, sample_inside

@@ -16,8 +16,8 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
 from scenivid.jit.kernels import kernel
-from scenivid.keyframes.cels.footage import squared_length
 from scenivid.keyframes.cels.masks import grow
+from scenivid.keyframes.cels.matching import squared_length
 from scenivid.stages.propagate.cels.mesh import Points, Texture, Triangles, sample_inside, triangulate
 
 _CELLS_ACROSS = 16

@@ -10,15 +10,15 @@ import numpy as np
 from scenivid.imaging.filters import masked_mean, ramps
 from scenivid.imaging.planes import cv
 from scenivid.keyframes.cels.camera import sample_grid
-from scenivid.keyframes.cels.footage import (
+from scenivid.keyframes.cels.handover import fit_colours
+from scenivid.keyframes.cels.masks import grow, measure_depth
+from scenivid.keyframes.cels.matching import (
     displace,
     measure_difference,
     measure_mismatch,
     measure_texture,
     register,
 )
-from scenivid.keyframes.cels.handover import fit_colours
-from scenivid.keyframes.cels.masks import grow, measure_depth
 from scenivid.keyframes.frame import resize_image
 from scenivid.pixels import Bitmap
 from scenivid.stages.propagate.cels.layout import recolour

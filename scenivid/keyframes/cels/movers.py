@@ -15,8 +15,9 @@ import numpy as np
 from scenivid.imaging.filters import fast_blur, masked_mean
 from scenivid.imaging.planes import Plane
 from scenivid.keyframes.cels.camera import find_background, fit_flow, measure_travel
-from scenivid.keyframes.cels.footage import Footage, displace, measure_mismatch, register, squared_length
+from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import grow, keep_touching, remove_specks
+from scenivid.keyframes.cels.matching import displace, measure_mismatch, register, squared_length
 from scenivid.motion.dis import Effort
 from scenivid.pixels import Bitmap
 from scenivid.stages.propagate.cels.mesh import Points, Texture, sample, view_through
@@ -43,6 +44,9 @@ _CLEARLY_NEARER = 0.4
 """Ratio of the distances from two heads' motions up to which a pixel moves with the first."""
 _MAX_CARRIED_S = 2.5
 """Longest time over which chained flow still finds the same object."""
+_RIM_PX = 2.5
+"""Half the width of the background that optical flow drags along with a figure."""
+_MIN_PART_PX = 40
 _GAP_PX = 5
 """Radius of the flat gaps that are closed between moving edges."""
 
@@ -68,9 +72,8 @@ def find_movers(footage: Footage, number: int, figures: Mask) -> Movers:
     moving = keep_touching(grow(held > still, _GAP_PX), figures) & (held > still)
     moving |= remove_specks(_close(free >= min(2, max(len(others), 1))))
     moving = _close(moving | figures) & grow(moving, _GAP_PX) & ~grow(figures, 2)
-    # Optical flow drags a thin rim of background along with each figure.
-    moving = keep_touching(moving, grow(moving, -2.5) | ~grow(figures, 2 * _GAP_PX))
-    moving = grow(remove_specks(moving, 40), 3) & _close(moving | figures)
+    moving = keep_touching(moving, grow(moving, -_RIM_PX) | ~grow(figures, 2 * _GAP_PX))
+    moving = grow(remove_specks(moving, _MIN_PART_PX), _RIM_PX + 0.5) & _close(moving | figures)
     return Movers(moving, _close(still > held + free) & ~moving & ~figures)
 
 

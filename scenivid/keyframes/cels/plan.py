@@ -17,11 +17,11 @@ from numpy.typing import NDArray
 from scenivid.engine.settings import StylizeSettings
 from scenivid.keyframes.cels.background import Background
 from scenivid.keyframes.cels.casting import Role, cast_roles
-from scenivid.keyframes.cels.figures import COARSE
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.gaps import find_gaps
 from scenivid.keyframes.cels.inbetween import draw_role
 from scenivid.keyframes.cels.keys import Keys
+from scenivid.keyframes.cels.tracking import COARSE
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.placement import SampledKeyframe
 from scenivid.keyframes.scan import Progress, VideoOverview, read_shot

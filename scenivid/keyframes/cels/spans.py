@@ -19,8 +19,9 @@ from scenivid.keyframes.cels.camera import (
     measure_magnification,
     measure_travel,
 )
-from scenivid.keyframes.cels.footage import Footage, measure_mismatch
+from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import grow, remove_specks
+from scenivid.keyframes.cels.matching import measure_mismatch
 from scenivid.stages.propagate.cels.mesh import Points, grid_nodes
 from scenivid.stages.propagate.correspondences import Mask
 

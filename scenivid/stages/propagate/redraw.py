@@ -78,7 +78,7 @@ def detect_change(image: Bitmap, expected: Bitmap) -> Bitmap:
     small = [cv2.resize(rgb, coarse).astype(np.int16) for rgb in (image, expected)]
     lighting = cv2.blur(np.clip(small[0] - small[1], -_MAX_LIGHTING, _MAX_LIGHTING), (9, 9)) + 128
     relit = cv.addWeighted(expected, 1, cv2.resize(lighting.astype(np.uint8), (width, height)), 1, -128)
-    red, green, blue = cv2.split(cv2.max(_outside_range(image, relit), _outside_range(relit, image)))
+    red, green, blue = cv2.split(cv2.max(outside_range(image, relit), outside_range(relit, image)))
     difference = cv2.blur(cv2.max(cv2.max(red, green), blue), (5, 5))
     activity = cv2.blur(cv2.resize(cv.min(difference, 16), coarse).astype(np.float32), (21, 21))
     floor = cv2.resize(_NOISE_FLOOR + _ACTIVITY_GAIN * activity, (width, height))
@@ -149,7 +149,7 @@ def context_box(left: int, top: int, width: int, height: int) -> tuple[slice, sl
     return rows, slice(max(0, left - CONTEXT_PX), left + width + CONTEXT_PX)
 
 
-def _outside_range(image: Bitmap, reference: Bitmap) -> Bitmap:
+def outside_range(image: Bitmap, reference: Bitmap) -> Bitmap:
     """Return by how much each value lies outside the range of its 3 × 3 neighbours in `reference`."""
     low, high = cv2.erode(reference, square(3)), cv2.dilate(reference, square(3))
     return np.asarray(cv2.max(cv2.subtract(image, high), cv2.subtract(low, image)), np.uint8)
