@@ -9,7 +9,7 @@ DIR/KEYFRAMES receives:
 
     NAME/PAIR.mkv   the results, which a later run reuses; delete a folder to render it again
     table.md        the patch error, the worst frame's popping, lag, processor time and memory
-    blind-PAIR.png  with --blind, random frames: the source, then the other videos in random order
+    blind-*.png     with --blind, random frames: the source, then the other videos in random order
     key.json        that order
 """
 
@@ -42,6 +42,7 @@ from scenivid.evaluation.warping import pair_flow
 from scenivid.imaging.planes import cv
 from scenivid.keyframes.frame import frame_file_name, read_frames, resize_image, time_in_name
 from scenivid.machine.paths import cache_dir
+from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis
 from scenivid.pixels import Bitmap
 from scenivid.stages.propagate.correspondences import warp
@@ -59,7 +60,8 @@ _WORST_SHARE = 0.05
 _FRAME_STEP = 3
 """Frames between those whose patch error is measured."""
 _BLIND_FRAMES = 2
-_BLIND_HEIGHT = 300
+_BLIND_SIDE = 720
+"""Longer side of each panel, in pixels."""
 _DISTURBED_GAIN = 0.07
 """Standard deviation of a disturbed keyframe's gain in each channel."""
 _DISTURBED_SHIFT = 0.007
@@ -191,18 +193,23 @@ def measure(pair: Path, result: Path, usage: ResourceUsage) -> Figures:
     return figures
 
 
-def write_blind_sheet(pair: Path, results: dict[str, Path], path: Path) -> list[str]:
-    """Draw random frames of the source and, in the random order that is returned, of the other videos."""
-    rng = random.Random(zlib.crc32(f"{path.parent.name}/{pair.name}".encode()))
-    paths = {"reference": pair / "reference.mp4", **results}
-    order = rng.sample(sorted(paths), len(paths))
-    videos = [read_video(video)[1] for video in (pair / "source.mp4", *(paths[name] for name in order))]
-    height, width = videos[0][0].shape[:2]
-    size = _BLIND_HEIGHT, round(width * _BLIND_HEIGHT / height)
-    numbers = sorted(rng.sample(range(len(videos[0])), _BLIND_FRAMES))
-    rows = [np.hstack([resize_image(video[number], size) for video in videos]) for number in numbers]
-    Image.fromarray(np.vstack(rows)).save(path)
-    return order
+def write_blind_sheets(pair: Path, results: dict[str, Path], folder: Path) -> dict[str, list[str]]:
+    """Draw random frames of the source and of the other videos; return their random order on each sheet."""
+    rng = random.Random(zlib.crc32(f"{folder.name}/{pair.name}".encode()))
+    paths = {"source": pair / "source.mp4", "reference": pair / "reference.mp4", **results}
+    videos = {name: read_video(path)[1] for name, path in paths.items()}
+    size = working_size(videos["source"][0].shape[0], videos["source"][0].shape[1], _BLIND_SIDE)
+    columns = 2 if size[1] > size[0] else len(videos)
+    orders = {}
+    for number in rng.sample(range(len(videos["source"])), _BLIND_FRAMES):
+        name = f"blind-{pair.name}-{number}.png"
+        orders[name] = rng.sample(sorted(videos.keys() - {"source"}), len(videos) - 1)
+        sheet = Image.new("RGB", (columns * size[1], -(-len(videos) // columns) * size[0]))
+        for index, video in enumerate(("source", *orders[name])):
+            panel = Image.fromarray(resize_image(videos[video][number], size))
+            sheet.paste(panel, (index % columns * size[1], index // columns * size[0]))
+        sheet.save(folder / name, compress_level=1)
+    return orders
 
 
 def format_table(figures: dict[str, dict[str, Figures]], variants: Sequence[str]) -> str:
@@ -230,7 +237,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     options = parser.parse_args(arguments)
     out = options.out.resolve() / (options.keyframes + "-disturbed" * options.disturb)
     figures: dict[str, dict[str, Figures]] = {}
-    orders = {}
+    orders: dict[str, list[str]] = {}
     for pair in (path.resolve() for path in options.pairs):
         results = {variant.name: out / variant.name / f"{pair.name}.mkv" for variant in options.variant}
         row = {}
@@ -244,7 +251,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         if len(row) == len(results):
             figures[pair.name] = row
             if options.blind:
-                orders[pair.name] = write_blind_sheet(pair, results, out / f"blind-{pair.name}.png")
+                orders |= write_blind_sheets(pair, results, out)
     if not figures:
         sys.exit("no pair could be rendered")
     if options.blind:
