@@ -1,4 +1,4 @@
-"""The types of a kernel's arguments, which are much quicker to find than with `numba.typeof`."""
+"""The types of a kernel's arguments, which are much quicker to find here than through Numba."""
 
 from __future__ import annotations
 

@@ -19,8 +19,9 @@ import pytest
 from packaging.requirements import Requirement
 
 ROOT = Path(__file__).resolve().parents[2]
-LARGEST = 20_000_000
-"""Bytes: the styles with their earlier versions, RAFT, the two segmenters (3 MB each), and the code."""
+LARGEST = 21_000_000
+"""Bytes: the styles with their earlier versions, RAFT, the two segmenters (3 MB each), the model of people's
+colours (1 MB), and the code."""
 
 
 @pytest.fixture(scope="module")
