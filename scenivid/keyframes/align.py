@@ -8,7 +8,7 @@ guesses of how the painting was cropped.
 from __future__ import annotations
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import product
 from typing import Any
 
@@ -61,6 +61,8 @@ class Alignment:
     correlation: float
     """The best correlation of the edge maps that was found, up to 1."""
     transform: Affine
+    centred: Affine | None = None
+    """A plain placement that is about as likely: an image model moves outlines without moving the image."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -108,11 +110,7 @@ def aspect_ratios_match(frame: Bitmap, painting: Bitmap) -> bool:
 
 
 def align(frame: Bitmap, painting: Bitmap) -> Alignment:
-    """Register a painting to a frame, both RGB.
-
-    An image model moves outlines without moving the image, so a centred placement is kept unless the evidence
-    for another one is strong.
-    """
+    """Register a painting to a frame, both RGB. Without a strong correlation, it stays centred."""
     coarse, fine = ((edge_map(frame, side), edge_map(painting, side)) for side in (COARSE_SIDE, _FINE_SIDE))
     centred = centred_guesses(frame, painting)
     guesses = list(centred)
@@ -128,10 +126,11 @@ def align(frame: Bitmap, painting: Bitmap) -> Alignment:
     )
     shift = min(float(np.abs((refined.transform - guess) @ _CORNERS).max()) for guess in centred)
     is_better = refined.correlation - plain.correlation > _MIN_GAIN * (1 - plain.correlation)
-    is_strong = refined.correlation > MIN_CORRELATION + _CORRELATION_PER_SHIFT * shift
-    if is_better and is_strong and _gains_throughout(*fine, plain.transform, refined.transform):
+    if refined.correlation <= MIN_CORRELATION + _CORRELATION_PER_SHIFT * shift:
+        return Alignment(refined.correlation, plain.transform)
+    if is_better and _gains_throughout(*fine, plain.transform, refined.transform):
         return refined
-    return Alignment(refined.correlation, plain.transform)
+    return replace(refined, centred=plain.transform)
 
 
 def edge_correlation(frame: Plane, painting: Plane, transform: Affine) -> float:

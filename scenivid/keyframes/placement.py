@@ -5,10 +5,11 @@ from __future__ import annotations
 import hashlib
 import logging
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from functools import cached_property
 from pathlib import Path
+from typing import Any
 
 import cv2
 import numpy as np
@@ -54,14 +55,16 @@ class SampledKeyframe:
     """Whether it is used with alpha, because it or another keyframe has some."""
     for_cels: bool = False
     """Whether it is extended to the frame's borders, so that a figure is painted whole."""
+    for_flow: bool = False
+    """Whether its outlines are fitted as closely as possible, also where it may not have been shifted."""
 
     @property
     def example(self) -> ExamplePair:
         """The frame and its painting, read from disk."""
         with np.load(self.file) as arrays:
-            source, painting, valid = (
-                resize_image(arrays[name], self.size) for name in ("source", "painting", "valid")
-            )
+            prefix = "centred_" if "centred_painting" in arrays and not self.for_flow else ""
+            names = "source", f"{prefix}painting", f"{prefix}valid"
+            source, painting, valid = (resize_image(arrays[name], self.size) for name in names)
         if self.is_layer and not self.has_alpha:
             painting = np.dstack([painting, np.full(self.size, 255, np.uint8)])
         example = ExamplePair(source, painting, valid == 255)
@@ -102,12 +105,11 @@ def place_keyframes(
         time = match.frame.time
         if older := by_time.get(time):
             _log.warning("%s is skipped: %s shows the same frame and was saved later", older.path, path)
-        np.savez(
-            file := folder / f"keyframe-{number}.npz",
-            source=match.frame.image,
-            painting=painting,
-            valid=valid,
-        )
+        arrays: dict[str, Any] = {"source": match.frame.image, "painting": painting, "valid": valid}
+        if match.alignment is not None and match.alignment.centred is not None:
+            centred = replace(match, alignment=replace(match.alignment, transform=match.alignment.centred))
+            arrays["centred_painting"], arrays["centred_valid"] = _align_keyframe(path, image, centred)
+        np.savez(file := folder / f"keyframe-{number}.npz", **arrays)
         sample = SampledFrame(time + info.start, scan.shot_at(time))
         by_time[time] = SampledKeyframe(path, match.method, sample, file, painting.shape[2] == 4)
     if not by_time:

@@ -163,9 +163,12 @@ def _build_index(
         sampler.add(keyframe.example.source, keyframe.sample.time, keyframe.sample.shot)
     cel_shots = choose_cel_shots(request.propagation, sampler, keyframes)
     in_use = [
-        replace(one, size=cel_size, for_cels=True) if one.sample.shot in cel_shots else one
+        replace(one, size=cel_size, for_cels=True)
+        if one.sample.shot in cel_shots
+        else replace(one, for_flow=True)
         for one in keyframes
     ]
+    keyframes = [replace(keyframe, for_flow=True) for keyframe in keyframes]
 
     positions = tuple(Keyframe(one.path.name, *_locate(one.sample.time, scan)) for one in keyframes)
     notes = [
