@@ -21,7 +21,7 @@ Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 
 LOGGING_HEADINGS = {"Logging": "json progress quiet log-file verbose debug help help-all"}
 _EXTRA_OPTIONS = {
-    "Style": "keep-face painted",
+    "Style": "keep-face painted propagation",
     "Deflickering": "",
     "Time and size": "rate loop size",
     "Input": "as",
