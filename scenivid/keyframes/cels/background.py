@@ -9,9 +9,10 @@ from pathlib import Path
 
 import numpy as np
 
+from scenivid.jit.kernels import ease
 from scenivid.keyframes.cels.camera import find_background, fit_flow, hold_still, measure_travel, sample_grid
 from scenivid.keyframes.cels.footage import Footage
-from scenivid.keyframes.cels.handover import ease, plan_shares
+from scenivid.keyframes.cels.handover import plan_shares
 from scenivid.keyframes.cels.keys import Keys
 from scenivid.keyframes.cels.masks import grow
 from scenivid.keyframes.cels.matching import measure_texture, register

@@ -77,12 +77,6 @@ def fit_colours(image: Bitmap, target: Bitmap, mask: Mask) -> Plane:
     return np.asarray(SAME_COLOURS + change.T, np.float32)
 
 
-def ease(progress: float) -> float:
-    """Map 0..1 to itself, with a slow start and a slow end."""
-    progress = min(max(progress, 0.0), 1.0)
-    return progress * progress * (3 - 2 * progress)
-
-
 def _assign_turns(difference: Plane, whole: Mask | None, count: int) -> Plane:
     """The index of the frame in which each pixel changes, so that each frame has the same load."""
     for threshold in _THRESHOLDS:

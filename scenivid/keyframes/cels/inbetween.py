@@ -12,11 +12,13 @@ from itertools import pairwise
 
 import numpy as np
 
+from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import Plane
+from scenivid.jit.kernels import ease
 from scenivid.keyframes.cels.casting import Role, Take, Track
 from scenivid.keyframes.cels.figures import Figure
 from scenivid.keyframes.cels.footage import Footage
-from scenivid.keyframes.cels.handover import ease, fit_colours, plan_shares
+from scenivid.keyframes.cels.handover import fit_colours, plan_shares
 from scenivid.keyframes.cels.lattice import Material
 from scenivid.keyframes.cels.masks import grow
 from scenivid.keyframes.cels.matching import (
@@ -128,7 +130,7 @@ class _Handover:
         pairs = []
         for index in range(last + 1):
             nearest = min(max(index, window[0]), window[-1])
-            bent = ease(index / window[0]), ease((last - index) / (last - window[-1]))
+            bent = ease(ramp(index, 0, window[0])), ease(ramp(index, last, window[-1]))
             tinted = index / last, 1 - index / last
             pairs.append(
                 [
