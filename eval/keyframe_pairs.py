@@ -50,6 +50,7 @@ from scenivid.stages.propagate.flow import estimate_flow, local_error
 
 _SCENIVID = sys.executable, "-m", "scenivid"
 _SUGGESTED = 4
+_COLUMNS = "Patch error", "Worst popping / reference", "Lag, %", "Reference's lag, %", "CPU, s", "MB"
 _MEASURED_SIDE = 360
 """Shorter side at which all figures are measured, in pixels."""
 _SEARCH_PX = 4
@@ -94,7 +95,8 @@ class Figures:
     worst_popping: float
     """Of the worst frame, divided by that of the reference's worst frame."""
     lag: float
-    """In per cent."""
+    reference_lag: float
+    """Both in per cent. The reference lags too, wherever it has displaced an outline."""
     cpu_s: float
     peak_mb: float
 
@@ -186,9 +188,8 @@ def measure(pair: Path, result: Path, usage: ResourceUsage) -> Figures:
         planes = (np.moveaxis(frames, 3, 1) / np.float32(255) for frames in (before, now))
         popping.append(meter.add(number, next(planes), next(planes), flow)["popping"])
     _, reference_worst, worst = np.max(popping, axis=0).tolist()
-    figures = Figures(
-        fmean(errors), worst / reference_worst, 100 * meter.lag[2].mean, usage.cpu_s, usage.peak_mb
-    )
+    _, reference_lag, lag = (100 * tally.mean for tally in meter.lag)
+    figures = Figures(fmean(errors), worst / reference_worst, lag, reference_lag, usage.cpu_s, usage.peak_mb)
     stored.write_text(json.dumps(asdict(figures)))
     return figures
 
@@ -217,8 +218,8 @@ def format_table(figures: dict[str, dict[str, Figures]], variants: Sequence[str]
     rows = {pair: [list(asdict(row[name]).values()) for name in variants] for pair, row in figures.items()}
     rows["mean"] = np.mean(list(rows.values()), axis=0).tolist()
     lines = [
-        f"| {' / '.join(variants)} | Patch error | Worst popping / reference | Lag, % | CPU, s | MB |",
-        "|---" + "|--:" * 5 + "|",
+        f"| {' / '.join(variants)} | {' | '.join(_COLUMNS)} |",
+        "|---" + "|--:" * len(_COLUMNS) + "|",
     ]
     for pair, row in rows.items():
         cells = (" / ".join(f"{value:.1f}" for value in column) for column in zip(*row, strict=True))
@@ -233,29 +234,32 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("--keyframes", choices=("one", "second", "suggested"), default="second")
     parser.add_argument("--variant", nargs="+", type=Variant.parse, default=[Variant.parse("new")])
     parser.add_argument("--disturb", action="store_true", help="change each keyframe independently")
-    parser.add_argument("--blind", action="store_true", help="also write sheets for a blind comparison")
+    parser.add_argument(
+        "--blind", action="store_true", help="write sheets for a blind comparison, and no table"
+    )
     options = parser.parse_args(arguments)
     out = options.out.resolve() / (options.keyframes + "-disturbed" * options.disturb)
     figures: dict[str, dict[str, Figures]] = {}
     orders: dict[str, list[str]] = {}
     for pair in (path.resolve() for path in options.pairs):
         results = {variant.name: out / variant.name / f"{pair.name}.mkv" for variant in options.variant}
-        row = {}
-        for variant in options.variant:
-            try:
-                usage = render(pair, options.keyframes, variant, options.disturb, results[variant.name])
-            except RuntimeError as error:
-                print(f"{pair.name} is left out, because {variant.name} failed: {error}", file=sys.stderr)
-                continue
-            row[variant.name] = measure(pair, results[variant.name], usage)
-        if len(row) == len(results):
-            figures[pair.name] = row
-            if options.blind:
-                orders |= write_blind_sheets(pair, results, out)
-    if not figures:
+        try:
+            usages = {
+                variant.name: render(pair, options.keyframes, variant, options.disturb, results[variant.name])
+                for variant in options.variant
+            }
+        except RuntimeError as error:
+            print(f"{pair.name} is left out, because a variant failed: {error}", file=sys.stderr)
+            continue
+        if options.blind:
+            orders |= write_blind_sheets(pair, results, out)
+        else:
+            figures[pair.name] = {name: measure(pair, results[name], usages[name]) for name in results}
+    if not (figures or orders):
         sys.exit("no pair could be rendered")
     if options.blind:
         (out / "key.json").write_text(json.dumps(orders, indent=1))
+        return
     table = format_table(figures, [variant.name for variant in options.variant])
     (out / "table.md").write_text(table)
     print(table)

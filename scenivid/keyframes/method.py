@@ -1,8 +1,8 @@
 """Chooses for each shot whether its keyframes are animated as cels or follow the optical flow.
 
 Optical flow moves each pixel by itself. That suits a painterly keyframe whose outlines lie on the filmed
-ones, and a scene that no stiff sheet can follow. It tears flat colours and displaced outlines as soon as a
-figure moves.
+ones, and a scene or an action that no stiff sheet can follow. It tears flat colours and displaced outlines as
+soon as a figure moves.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from scenivid.errors import ConfigError, DependencyError
 from scenivid.imaging.filters import ramp, square
 from scenivid.imaging.planes import cv
 from scenivid.keyframes.cels.camera import fit_flow
-from scenivid.keyframes.cels.masks import grow
+from scenivid.keyframes.cels.masks import find_centre, grow
 from scenivid.keyframes.cels.matching import (
     displace,
     measure_difference,
@@ -52,6 +52,8 @@ _FLAT_LEVELS = 8
 """Range of a 3 × 3 neighbourhood up to which paint is flat."""
 _MAX_REACH_S = 2.0
 """Longest time from a keyframe at which the warps are compared."""
+_SUDDEN_S = 0.2
+"""Time from a keyframe at which `_Evidence.sudden` is measured."""
 _WRONG_LEVELS = 10.0
 """Mismatch from which a warp doesn't reproduce a pixel."""
 _FLATNESS_WEIGHT = 1.5
@@ -62,7 +64,7 @@ _TRACED = (0.6, 0.75)
 """A ramp of `_Evidence.fit`, over which a painting counts as traced from its frame."""
 _TRACED_WEIGHT = 0.3
 _BIAS = 0.27
-"""The weights of `_Evidence.favours_flow`. They were set on 14 clips with keyframes from video models."""
+"""The weights of `_Evidence.favours_flow`. They were set on 15 clips with keyframes from video models."""
 _log = logging.getLogger(__name__)
 
 
@@ -78,6 +80,8 @@ class _Evidence:
     """Of the background, what dense flow reproduces in a distant frame, and a stiff sheet doesn't."""
     melting: float
     """Of the figures, what dense flow doesn't reproduce there."""
+    sudden: float
+    """The same a moment after the keyframe. A cel can't follow such action, and holds its pose."""
     cut_off: float
     """Of the frame's border, what the figures cover. A cel lacks what enters from there."""
 
@@ -85,7 +89,7 @@ class _Evidence:
     def favours_flow(self) -> float:
         """Positive if optical flow is expected to look better."""
         painting = self.fit - _FLATNESS_WEIGHT * self.flatness + _TRACED_WEIGHT * ramp(self.fit, *_TRACED)
-        figures = (_CUT_OFF_WEIGHT * self.cut_off - _MELTING_WEIGHT) * self.melting
+        figures = (_CUT_OFF_WEIGHT * self.cut_off - _MELTING_WEIGHT) * self.melting + self.sudden
         return painting + min(self.loose_scene, _MAX_LOOSE_SCENE) + figures + _BIAS
 
 
@@ -118,9 +122,11 @@ def choose_cel_shots(
 def _prefers_cels(sampler: FrameSampler, keyframes: Sequence[SampledKeyframe]) -> bool:
     samples = [one for one in sampler.samples if one.shot == keyframes[0].sample.shot]
     examined = np.unique(np.linspace(0, len(keyframes) - 1, _EXAMINED).round().astype(int))
-    found = [
-        _examine(sampler, keyframes[index], _find_farthest(samples, keyframes, index)) for index in examined
-    ]
+    found = []
+    for index in examined:
+        time = keyframes[index].sample.time
+        near = samples[int(np.argmin([abs(abs(one.time - time) - _SUDDEN_S) for one in samples]))]
+        found.append(_examine(sampler, keyframes[index], near, _find_farthest(samples, keyframes, index)))
     scores = [evidence.favours_flow for evidence in found if evidence]
     _log.debug("evidence for the method of shot %d: %s", keyframes[0].sample.shot, found)
     return bool(scores) and float(np.mean(scores)) < 0
@@ -136,7 +142,9 @@ def _find_farthest(
     return samples[int(np.argmax(np.where(is_own, distances[:, index], -1)))]
 
 
-def _examine(sampler: FrameSampler, keyframe: SampledKeyframe, distant: SampledFrame) -> _Evidence | None:
+def _examine(
+    sampler: FrameSampler, keyframe: SampledKeyframe, near: SampledFrame, distant: SampledFrame
+) -> _Evidence | None:
     """None if the keyframe has no painted figure."""
     example = keyframe.example
     size = working_size(*keyframe.size, _PAINTING_SIDE)
@@ -152,8 +160,22 @@ def _examine(sampler: FrameSampler, keyframe: SampledKeyframe, distant: SampledF
         EdgeOrientations(painting).correlation(EdgeOrientations(source)),
         float((gradient <= _FLAT_LEVELS).mean()),
         *_compare_warps(first, second, figures),
+        _measure_sudden(first, sampler.load_image(near), figures),
         float(np.concatenate([*figures[[0, -1]], *figures.T[[0, -1]]]).mean()),
     )
+
+
+def _measure_sudden(first: Bitmap, second: Bitmap, figures: Mask) -> float:
+    """`_Evidence.sudden`. A cel does follow a figure that only travels, so the flow may begin there."""
+    later = glance_at_figures(second)
+    if not (later.any() and figures.any()):
+        return 0.0
+    travel = np.full((*figures.shape, 2), find_centre(later) - find_centre(figures), np.float32)
+    mismatches = (
+        measure_mismatch(first, displace(image, register(first, image)))
+        for image in (second, displace(second, travel))
+    )
+    return min(float((mismatch[figures] > _WRONG_LEVELS).mean()) for mismatch in mismatches)
 
 
 def _compare_warps(first: Bitmap, second: Bitmap, figures: Mask) -> tuple[float, float]:

@@ -13,6 +13,7 @@ from scenivid.errors import DependencyError
 from scenivid.imaging.filters import masked_mean
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.cels.footage import brightening_curve
+from scenivid.keyframes.cels.masks import find_centre
 from scenivid.keyframes.cels.matching import displace, measure_mismatch, measure_texture, register
 from scenivid.keyframes.cels.sightings import glance_at_figures
 from scenivid.keyframes.faces.plan import identify_face_models, open_capture
@@ -44,13 +45,6 @@ class _View:
     image: Bitmap
     figures: Plane
     """0 to 1."""
-
-    @property
-    def centre(self) -> Plane:
-        """Of the figures, (x, y)."""
-        return np.asarray(
-            np.tensordot(np.indices(self.figures.shape)[::-1], self.figures) / self.figures.sum()
-        )
 
 
 class Poses:
@@ -108,7 +102,9 @@ def _find_figures(image: Bitmap) -> _View:
 
 def _compare(key: _View, frame: _View) -> float:
     """The fraction of a frame's figures that a keyframe's don't reproduce when they are moved stiffly."""
-    shift = np.full((*frame.figures.shape, 2), key.centre - frame.centre, np.float32)
+    shift = np.full(
+        (*frame.figures.shape, 2), find_centre(key.figures) - find_centre(frame.figures), np.float32
+    )
     weight = measure_texture(frame.image) * frame.figures
     flow = shift + masked_mean(
         register(frame.image, displace(key.image, shift), Effort.ROUGH), weight, _STIFFNESS_SIGMA

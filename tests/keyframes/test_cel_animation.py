@@ -72,6 +72,15 @@ def test_a_change_of_keyframe_shows_no_double_line_and_no_jump_of_colour(animate
     assert np.abs(np.diff(reds)).max() < 8
 
 
+def test_a_part_that_moves_slowly_within_a_figure_is_followed(animate):
+    puppet = Puppet(120)
+    x, y = np.meshgrid(np.arange(256, dtype=np.float32), np.arange(160, dtype=np.float32))
+    bulge = np.exp(-((x - 120) ** 2 + (y - 95) ** 2) / (2 * 14**2))
+    frames = [cv2.remap(film(puppet), x, y - step / 3 * bulge, cv2.INTER_LINEAR) for step in range(25)]
+    last = animate(frames, {0: cv2.circle(paint(puppet), (120, 87), 3, WHITE, -1)}).frames[-1]
+    assert np.argwhere(where(last, WHITE)).mean(0) == pytest.approx((95, 120), abs=2)
+
+
 def test_a_distant_keyframe_with_the_same_pose_is_used(animate):
     patterns = [0] * 4 + [1] * 12 + [0] * 8 + [1] * 2
     puppets = [Puppet(120, pattern=pattern) for pattern in patterns]

@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 
 from scenivid.keyframes.cels.camera import fit_flow, sample_grid
-from scenivid.keyframes.cels.handover import fit_colours
+from scenivid.keyframes.cels.handover import _assign_turns, fit_colours
 from scenivid.keyframes.cels.lattice import Lattice, Material
 from scenivid.keyframes.cels.mosaic import invert_grid
 from scenivid.stages.propagate.cels.layout import recolour
@@ -39,6 +39,22 @@ def test_a_transparent_part_of_a_mesh_does_not_hide_an_opaque_one():
         np.vstack([corners] * 2), values, np.int32([(0, 1, 2), (3, 4, 5)]), (8, 8), np.uint8([[255, 0]])
     )
     assert tuple(result[1, 1]) == (0, 0)
+
+
+def test_a_lattice_gives_each_of_its_pixels_a_position():
+    mesh, turn = lattice(), cv2.getRotationMatrix2D((120, 70), 15, 1.1)
+    positions = mesh.interpolate(cv2.transform(mesh.rest[None], turn)[0], Texture.of_frame(PIXELS, SIZE))
+    assert np.abs(positions - cv2.transform(PIXELS + 0.5, turn))[40:100, 100:140].max() < 0.2
+
+
+def test_connected_lines_take_turns_but_both_places_of_a_hand_change_together():
+    difference = np.zeros(SIZE, np.float32)
+    difference[100:102] = 30
+    difference[80:120, 10::30] = 90
+    difference[20:34, 100:114] = difference[20:34, 122:136] = 90
+    turns = _assign_turns(difference, None, 5)
+    assert len(np.unique(turns[20:34, 100:136])) == 1
+    assert len(np.unique(turns[100])) >= 4
 
 
 def test_a_lattice_follows_a_turn_and_ignores_wrong_targets():

@@ -9,17 +9,24 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from itertools import combinations
 
 import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane
-from scenivid.keyframes.cels.figures import Figure
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.keys import NEARBY, Keys
-from scenivid.keyframes.cels.masks import keep_touching, measure_depth
+from scenivid.keyframes.cels.masks import find_centre, keep_touching, measure_depth
 from scenivid.keyframes.cels.matching import squared_length
-from scenivid.keyframes.cels.tracking import COARSE, Pose, coarse_size, seed_figure, track_figure
+from scenivid.keyframes.cels.tracking import (
+    COARSE,
+    Track,
+    coarse_size,
+    list_examined,
+    seed_figure,
+    track_figure,
+)
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.paths import find_cheapest_path
 
@@ -47,14 +54,6 @@ _MIN_DISTANCE_S = 0.25
 """Time around a keyframe in which no change is centred."""
 
 
-@dataclass(frozen=True, eq=False)
-class Track:
-    """A figure in each frame of an interval."""
-
-    figure: Figure
-    poses: dict[int, Pose]
-
-
 Take = Sequence[Track]
 
 
@@ -73,20 +72,23 @@ def cast_roles(footage: Footage, keys: Keys, frames: range) -> list[Role]:
     """Return the roles of an interval, whose first or last frame is a keyframe, or both."""
     ends = {frame: keys.frames.index(frame) for frame in (frames[0], frames[-1]) if frame in keys.frames}
     tracks = [
-        _track(footage, figure, frames, frame, figure.lattice.rest)
+        track_figure(footage, figure, frames, frame, figure.lattice.rest)
         for frame, keyframe in ends.items()
         for figure in keys.figures(keyframe)
     ]
+    examined = list_examined(footage, frames)
     roles = []
-    for group in _group(tracks, frames):
+    for group in _group(tracks):
         takes: list[Take] = [[one for one in group if one.figure.keyframe == key] for key in ends.values()]
         others = [one for one in tracks if one not in group]
         if all(takes):
             takes.append([])
-        costs, areas = _measure_costs(footage, takes, others, frames)
+        costs, areas = _measure_costs(footage, takes, others, examined)
         if distant := _find_distant(footage, keys, takes, others, frames, costs, ends.values()):
             takes.append([distant])
-            costs, areas = _measure_costs(footage, takes, others, frames)
+            costs, areas = _measure_costs(footage, takes, others, examined)
+        costs = np.column_stack([np.interp(frames, examined, column) for column in costs.T])
+        areas = np.interp(frames, examined, areas)
         for column, frame in enumerate(ends):
             near = np.abs(footage.seconds[frames] - footage.seconds[frame]) < _MIN_DISTANCE_S
             near &= np.abs(np.array(frames) - frame) < len(frames) / 4
@@ -99,28 +101,20 @@ def cast_roles(footage: Footage, keys: Keys, frames: range) -> list[Role]:
     return roles
 
 
-def _track(footage: Footage, figure: Figure, frames: range, start: int, vertices: np.ndarray) -> Track:
-    """Track a figure from one frame of an interval to both of its ends."""
-    poses: dict[int, Pose] = {}
-    for way in (range(start, frames.stop), range(start, frames.start - 1, -1)):
-        poses.update(track_figure(footage, figure, way, vertices))
-    return Track(figure, poses)
-
-
-def _group(tracks: Sequence[Track], frames: range) -> list[list[Track]]:
+def _group(tracks: Sequence[Track]) -> list[list[Track]]:
     groups: list[list[Track]] = []
     for track in tracks:
-        joined = [group for group in groups if any(_overlap(track, other, frames) for other in group)]
+        joined = [group for group in groups if any(_overlap(track, other) for other in group)]
         groups = [group for group in groups if group not in joined]
         groups.append([*(other for group in joined for other in group), track])
     return groups
 
 
-def _overlap(first: Track, second: Track, frames: range) -> bool:
+def _overlap(first: Track, second: Track) -> bool:
     if first.figure.keyframe == second.figure.keyframe:
         return False
     common = smaller = 0.0
-    for number in frames:
+    for number in first.poses:
         masks = first.poses[number].coverage, second.poses[number].coverage
         common += float(np.minimum(*masks).sum())
         smaller += float(min(mask.sum() for mask in masks))
@@ -135,7 +129,7 @@ def _union(masks: Iterable[np.ndarray], footage: Footage) -> Plane:
 
 
 def _find_filmed(footage: Footage, takes: Sequence[Take], others: Take, number: int) -> Plane:
-    """Where a role is in a frame: by the matte that its figures touch, and wherever one of them matches."""
+    """Where a role is in a frame: in the matte that it touches, and where a take matches or two agree."""
     poses = [track.poses[number] for take in takes for track in take]
     own = _union((pose.coverage for pose in poses), footage)
     foreign = _union((track.poses[number].coverage for track in others), footage)
@@ -143,11 +137,14 @@ def _find_filmed(footage: Footage, takes: Sequence[Take], others: Take, number: 
     near = keep_touching(subjects > 0.5, own > 0.5) & (
         measure_depth(own <= 0.5) <= measure_depth(foreign <= 0.5)
     )
-    return np.asarray(np.maximum(subjects * near, _union((pose.matched for pose in poses), footage)))
+    agreed = (np.minimum(first.coverage, second.coverage) for first, second in combinations(poses, 2))
+    return np.asarray(
+        np.maximum(subjects * near, _union((*agreed, *(pose.matched for pose in poses)), footage))
+    )
 
 
 def _measure_costs(
-    footage: Footage, takes: Sequence[Take], others: Take, frames: range
+    footage: Footage, takes: Sequence[Take], others: Take, frames: Sequence[int]
 ) -> tuple[Plane, Plane]:
     """The cost of each take in each frame, [frames, takes], and the role's area in pixels, [frames]."""
     costs = np.zeros((len(frames), len(takes)), np.float32)
@@ -180,28 +177,27 @@ def _find_distant(
 ) -> Track | None:
     """Track the figure of another keyframe, if it fits the worst frame clearly better than these takes."""
     row = int(costs.min(1).argmax())
-    number, best = frames[row], float(costs[row].min())
+    number, best = list_examined(footage, frames)[row], float(costs[row].min())
     filmed = _find_filmed(footage, takes, others, number)
     if best < _SEARCH_FROM or not filmed.any():
         return None
     area = COARSE**2 * filmed.sum()
-    centre = COARSE * (np.tensordot(np.indices(filmed.shape)[::-1], filmed) / filmed.sum() + 0.5)
-    centre = centre.astype(np.float32)
+    centre = COARSE * (find_centre(filmed) + np.float32(0.5))
     used = list(bounding)
     found = None
     best *= _BETTER
     for keyframe in range(max(min(used) - NEARBY, 0), min(max(used) + NEARBY + 1, len(keys.frames))):
         for figure in () if keyframe in used else keys.figures(keyframe):
             if 1 / _SIMILAR_AREA < figure.area / area < _SIMILAR_AREA:
-                seeded = Track(figure, {number: seed_figure(footage, figure, number, centre)})
-                compared, _ = _measure_costs(footage, [*takes, [seeded]], others, range(number, number + 1))
+                seeded = Track(figure, {number: seed_figure(footage, figure, number, centre)}, {})
+                compared, _ = _measure_costs(footage, [*takes, [seeded]], others, [number])
                 cost = compared[0, -1]
                 if cost < best:
                     found, best = seeded, float(cost)
-    return found and _track(footage, found.figure, frames, number, found.poses[number].vertices)
+    return found and track_figure(footage, found.figure, frames, number, found.poses[number].vertices)
 
 
 def _measure_speeds(tracks: Take, frames: range) -> Plane:
     """The root mean square of the vertices' motion into each frame, in pixels."""
-    vertices = np.array([np.vstack([track.poses[number].vertices for track in tracks]) for number in frames])
+    vertices = np.array([np.vstack([track.vertices[number] for track in tracks]) for number in frames])
     return np.asarray(np.sqrt(squared_length(np.diff(vertices, axis=0, prepend=vertices[:1])).mean(1)))

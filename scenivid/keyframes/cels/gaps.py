@@ -23,7 +23,7 @@ from scenivid.keyframes.cels.matching import (
     register,
     squared_length,
 )
-from scenivid.keyframes.cels.tracking import COARSE, coarse_size
+from scenivid.keyframes.cels.tracking import COARSE, coarse_size, list_examined
 from scenivid.keyframes.frame import resize_image
 from scenivid.motion.dis import Effort
 from scenivid.pixels import Bitmap
@@ -50,8 +50,8 @@ _MIN_SPEED_PX = 1.0
 _ACTIVE_LEVELS = 5.0
 """The motion, and the mismatch with the previous frame, from which a change under a moving camera is no
 parallax."""
-_SAMPLING_S = 0.17
-"""Time between the frames that are examined, over which a gap also fades in."""
+_SAMPLING_STEP = 2
+"""Gaps are sought in every second examined frame, and fade in between those."""
 _MAX_STEP = 4
 """Distance by which a gap may move between them, in coarse pixels."""
 _FEATHER = 0.8
@@ -72,8 +72,8 @@ class _Content:
 
 def find_gaps(footage: Footage, background: Background, roles: Sequence[Role], frames: range) -> list[Bitmap]:
     """Return `Layout.missing` for each frame of an interval, at the `coarse_size`."""
-    step = footage.count_frames(_SAMPLING_S)
-    rows = sorted({*range(0, len(frames), step), len(frames) - 1})
+    sampled = {*list_examined(footage, frames)[::_SAMPLING_STEP], frames[-1]}
+    rows = sorted(map(frames.index, sampled))
     found = []
     for row in rows:
         shown = [

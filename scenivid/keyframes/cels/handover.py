@@ -10,8 +10,9 @@ from collections.abc import Sequence
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
-from scenivid.imaging.filters import fast_blur, ramps
+from scenivid.imaging.filters import fast_blur, ramps, square
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import grow
@@ -20,11 +21,18 @@ from scenivid.pixels import Bitmap
 from scenivid.stages.propagate.cels.layout import SAME_COLOURS
 from scenivid.stages.propagate.correspondences import Mask
 
-_THRESHOLDS = (14, 22, 34)
-"""Differences, in 8-bit levels, from which drawings disagree. The first one that splits them up is used. A
-higher one would separate the old place of a hand from its new one, and show both."""
-_MAX_AREA_SHARE = 0.25
-"""Fraction of all disagreement that one area may hold."""
+_VISIBLE_LEVELS = 14
+"""Difference, in 8-bit levels, from which drawings disagree."""
+_SHAPE_LEVELS = 34
+_SHAPE_PX = 2.5
+"""The difference, and half the width, from which they disagree about a shape, and not only about a line."""
+_LIMB_PX = 8
+"""Half the distance up to which such shapes change together, so that a hand never shows in two places."""
+_LINES_SIGMA = 4.0
+"""Standard deviation, in pixels, of the blur that joins the old place of a line with its new one."""
+_FLOOD_LEVELS = (48, 32, 22, 15, 10, 6, 3)
+_FLOOD_STEPS = 6
+"""The blurred differences down to which areas grow in turn, and the pixels by which they grow at each."""
 _GHOSTING = (16.0, 32.0)
 """A ramp of the difference, in 8-bit levels, over which a dissolve would show both drawings."""
 _SEAM_PX = 1.5
@@ -79,14 +87,8 @@ def fit_colours(image: Bitmap, target: Bitmap, mask: Mask) -> Plane:
 
 def _assign_turns(difference: Plane, whole: Mask | None, count: int) -> Plane:
     """The index of the frame in which each pixel changes, so that each frame has the same load."""
-    for threshold in _THRESHOLDS:
-        differs = grow(difference > threshold, 2)
-        if whole is not None:
-            differs |= whole
-        _, labels = cv.distanceTransformWithLabels((~differs).view(np.uint8), cv2.DIST_L2, 3)
-        loads = np.bincount(labels.ravel(), (difference > _THRESHOLDS[0]).ravel())
-        if loads.max() <= _MAX_AREA_SHARE * loads.sum():
-            break
+    labels = _divide(difference, whole)
+    loads = np.bincount(labels.ravel(), (difference > _VISIBLE_LEVELS).ravel())
     # The largest area changes in the middle frame, for which the drawings were chosen.
     totals = 1e-3 * np.abs(np.arange(count) - count // 2)
     turns = np.zeros(len(loads), np.float32)
@@ -94,3 +96,22 @@ def _assign_turns(difference: Plane, whole: Mask | None, count: int) -> Plane:
         turns[label] = turn = totals.argmin()
         totals[turn] += loads[label]
     return np.asarray(turns[labels])
+
+
+def _divide(difference: Plane, whole: Mask | None) -> NDArray[np.int32]:
+    """Number the areas that change at once: the hills of the difference, joined where they share a shape."""
+    height = fast_blur(difference, _LINES_SIGMA)
+    seeds = grow(grow(difference > _SHAPE_LEVELS, -_SHAPE_PX), _LIMB_PX)
+    seeds |= (height >= cv.dilate(height, square(2 * _LINES_SIGMA))) & (height > 1)
+    if whole is not None:
+        seeds |= whole
+    labels = cv.connectedComponents(seeds.view(np.uint8))[1].astype(np.uint16)
+    # A watershed: the areas grow downhill, so their seams lie where the drawings differ least.
+    for level in _FLOOD_LEVELS:
+        is_above = height > level
+        for _ in range(_FLOOD_STEPS):
+            np.copyto(labels, cv.dilate(labels, square(1)), where=is_above & (labels == 0))
+    _, nearest = cv.distanceTransformWithLabels(
+        (labels == 0).view(np.uint8), cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL
+    )
+    return np.append(0, labels[labels > 0])[nearest].astype(np.int32)

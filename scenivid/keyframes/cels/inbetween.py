@@ -12,10 +12,10 @@ from itertools import pairwise
 
 import numpy as np
 
-from scenivid.imaging.filters import ramp
+from scenivid.imaging.filters import fast_blur, ramp
 from scenivid.imaging.planes import Plane
 from scenivid.jit.kernels import ease
-from scenivid.keyframes.cels.casting import Role, Take, Track
+from scenivid.keyframes.cels.casting import Role, Take
 from scenivid.keyframes.cels.figures import Figure
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.handover import fit_colours, plan_shares
@@ -23,7 +23,7 @@ from scenivid.keyframes.cels.lattice import Material
 from scenivid.keyframes.cels.masks import grow
 from scenivid.keyframes.cels.matching import (
     displace,
-    measure_difference,
+    measure_match,
     measure_texture,
     register,
     squared_length,
@@ -34,19 +34,16 @@ from scenivid.pixels import Bitmap
 from scenivid.stages.propagate.cels.layout import SAME_COLOURS, Layer, Placement, recolour
 from scenivid.stages.propagate.cels.mesh import Points, Texture, mix, sample_inside
 
-_HANDOVER_S = 0.33
-_BEND_STEPS = 2
-"""Registrations of the two drawings with each material, in the middle of a handover."""
-_STIFF = Material(stiffness=0.15, head_stiffness=2.0)
-_SOFT = Material(stiffness=0.1, head_stiffness=0.15)
-"""With this one, a face that bends towards a similar drawing of itself seems to turn."""
-_UNLIKE_LEVELS = 32
-_MAX_UNLIKE = 0.06
-"""Fraction of the faces that may differ by that many levels after a soft bend. Otherwise it only distorts."""
+_HANDOVER_S = 0.4
+_BEND_STEPS = 3
+"""Registrations of the two drawings in the middle of a handover."""
+_MATERIAL = Material(stiffness=0.15, head_stiffness=2.0)
+_ALIKE_WEIGHT = 5.0
+"""Additional weight of the flow where it makes the drawings agree. Elsewhere, a close fit only distorts."""
+_ALIKE_SIGMA = 4.0
+"""Standard deviation, in pixels, over which they must agree."""
 _FLOW_SLACK_PX = 1.5
 """Disagreement of the flows between the two drawings at which their weight is halved."""
-_SMOOTHING = (0.2, 0.6, 0.2)
-"""Weights of adjacent frames in a lattice's shape, which removes the jitter of the flow."""
 
 _Vertices = list[Points]
 """The vertices of each figure of a take."""
@@ -81,23 +78,7 @@ def draw_role(footage: Footage, role: Role, frames: range, backdrop: Callable[[i
 
 def _place(take: Take, frames: range) -> list[list[Placement]]:
     """The placements of a take in each frame, from back to front."""
-    smoothed = [_smooth(track, frames) for track in take]
-    return [
-        [
-            Placement(track.figure.number, vertices[row])
-            for track, vertices in zip(take, smoothed, strict=True)
-        ]
-        for row in range(len(frames))
-    ]
-
-
-def _smooth(track: Track, frames: range) -> Points:
-    """Smooth a figure's shape over time, but not its position, which follows the camera's shake."""
-    vertices = np.array([track.poses[number].vertices for number in frames])
-    shapes = vertices - vertices.mean(1, keepdims=True)
-    before, own, after = _SMOOTHING
-    vertices[1:-1] += before * shapes[:-2] + (own - 1) * shapes[1:-1] + after * shapes[2:]
-    return vertices
+    return [[Placement(track.figure.number, track.vertices[number]) for track in take] for number in frames]
 
 
 class _Handover:
@@ -164,14 +145,8 @@ class _Handover:
         middle = window[len(window) // 2]
         bends = {middle: [[np.zeros_like(one.points) for one in side] for side in self._tracked[middle]]}
         for _ in range(_BEND_STEPS):
-            bends[middle] = self._bend(middle, bends[middle], _STIFF)
-        softer = bends[middle]
-        for _ in range(_BEND_STEPS):
-            softer = self._bend(middle, softer, _SOFT)
-        material = _STIFF
-        if self._are_alike(middle, softer):
-            material, bends[middle] = _SOFT, softer
-        ends = {end: self._bend(end, bends[middle], material) for end in {window[0], window[-1]} - {middle}}
+            bends[middle] = self._bend(middle, bends[middle])
+        ends = {end: self._bend(end, bends[middle]) for end in {window[0], window[-1]} - {middle}}
         for index in set(window) - {middle}:
             end = window[0] if index < middle else window[-1]
             share = np.float32((index - middle) / (end - middle))
@@ -181,15 +156,7 @@ class _Handover:
             ]
         return bends
 
-    def _are_alike(self, index: int, bends: list[_Vertices]) -> bool:
-        """Whether the bent drawings agree in their faces or, if they have none, as a whole."""
-        first, second = (self._draw(index, side, one) for side, one in enumerate(self._bent(index, bends)))
-        faces = np.maximum(first.heads, second.heads) > FACE_LEVEL
-        judged = faces if faces.any() else np.maximum(first.alpha, second.alpha) > 0.5
-        unlike = measure_difference(first.image, second.image) > _UNLIKE_LEVELS
-        return bool((unlike & judged).sum() <= _MAX_UNLIKE * judged.sum())
-
-    def _bend(self, index: int, bends: list[_Vertices], material: Material) -> list[_Vertices]:
+    def _bend(self, index: int, bends: list[_Vertices]) -> list[_Vertices]:
         """Bend both drawings further towards each other. The one nearer to its keyframe bends less."""
         if not all(self._figures):
             return bends
@@ -206,13 +173,15 @@ class _Handover:
             miss = squared_length(flows[side] + displace(flows[1 - side], flows[side]))
             slack = _FLOW_SLACK_PX**2 + 0.1 * squared_length(flows[side])
             weight = measure_texture(images[side]) * drawings[side].alpha[window] * slack / (slack + miss)
+            match = measure_match(displace(images[1 - side], flows[side]), images[side])
+            weight *= 1 + _ALIKE_WEIGHT * np.square(np.square(fast_blur(match, _ALIKE_SIGMA)))
             flow = Texture(flows[side] * np.float32(share), box)
             moved = []
             for figure, placement, tracked in zip(
                 self._figures[side], placements[side], self._tracked[index][side], strict=True
             ):
                 targets, weights = figure.lattice.gather(placement.points, flow, weight)
-                vertices = figure.lattice.fit(placement.points, targets, weights, material)
+                vertices = figure.lattice.fit(placement.points, targets, weights, _MATERIAL)
                 moved.append(vertices - tracked.points)
             result.append(moved)
         return result

@@ -37,15 +37,14 @@ class Keys:
         """The frame of each keyframe."""
         self.example = lru_cache(2)(load)
         """Return a keyframe with its source frame."""
+        self.cutout = lru_cache(2)(lambda keyframe: self._stored(Cutout, keyframe, self._cut_out))
+        """Return the masks of a keyframe's figures."""
         self.figures = lru_cache(2 * NEARBY + 2)(self._find_figures)
         """Return a keyframe's figures."""
         self._footage = footage
         self._folder = folder
         self._save_cel = save_cel
         self._saved: set[int] = set()
-
-    def cutout(self, keyframe: int) -> Cutout:
-        return self._stored(Cutout, keyframe, self._cut_out)
 
     def nearest(self, number: int) -> int:
         """Return the keyframe that is nearest to a frame."""

@@ -22,7 +22,7 @@ from scenivid.stages.propagate.cels.mesh import Points, Texture, Triangles, samp
 
 _CELLS_ACROSS = 16
 """Cells along the side of a square that has the figure's area."""
-_CELL_PX = (4, 20)
+_CELL_PX = (5, 12)
 """Limits of a cell's side."""
 _ROTATION_COUPLING = 0.7
 """Weight of each neighbour's rotation in a vertex's own."""
@@ -84,6 +84,19 @@ class Lattice:
         heads = sample_inside(cv.blur(head, (cell, cell)), local[None])[0]
         triangles = corners.reshape(-1, 3).astype(np.int32)
         return cls(local + figure.box[0], triangles, np.stack(neighbours, 1), heads, cell)
+
+    def interpolate(self, values: Points, target: Texture) -> Points:
+        """Interpolate positions of the vertices at each pixel of the rectangle that the lattice covers."""
+        columns, rows = np.rint((self.rest - target.box[0]) / self.cell_px).astype(int).T
+        empty = np.ones([-(-side // self.cell_px) + 1 for side in target.size], np.uint8)
+        empty[rows, columns] = 0
+        # Nodes outside the lattice move like the nearest vertex. Both are numbered row by row.
+        _, nearest = cv.distanceTransformWithLabels(empty, cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL)
+        nodes = np.dstack(np.indices(empty.shape, np.float32)[::-1]) * self.cell_px + target.box[0]
+        to_nodes = np.array([(1, 0, 0.5), (0, 1, 0.5)]) / self.cell_px
+        grid = nodes + (values - self.rest)[nearest - 1]
+        flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
+        return np.asarray(cv.warpAffine(grid, to_nodes, target.size[::-1], flags=flags))
 
     def gather(self, vertices: Points, flow: Texture, weight: Plane) -> tuple[Points, Plane]:
         """Return where a flow moves the vertices, and their weights: its weighted mean around each."""

@@ -17,6 +17,11 @@ def measure_depth(mask: Mask) -> Plane:
     return np.asarray(cv.distanceTransform(np.ascontiguousarray(mask).view(np.uint8), cv2.DIST_L2, 3))
 
 
+def find_centre(mask: Mask | Plane) -> Plane:
+    """Return the mean column and row of a mask, or of weights, which must not be empty."""
+    return np.asarray(np.tensordot(np.indices(mask.shape)[::-1], mask) / mask.sum(), np.float32)
+
+
 def grow(mask: Mask, radius: float) -> Mask:
     """Dilate a mask by a disc, or erode it if the radius is negative."""
     return measure_depth(mask) > -radius if radius < 0 else measure_depth(~mask) <= radius

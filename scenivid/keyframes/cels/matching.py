@@ -22,6 +22,8 @@ _LIGHT_SIGMA = 10.0
 """Differences of brightness that are smoother than this, in pixels, count as lighting."""
 _MAX_LIGHT = 14
 """And only up to this many 8-bit levels."""
+_MATCH_LEVELS = 14.0
+"""Mismatch, in 8-bit levels, at which a pixel counts as half wrong."""
 
 
 def register(first: Bitmap, second: Bitmap, effort: Effort = Effort.BRISK) -> Points:
@@ -68,3 +70,8 @@ def measure_mismatch(image: Bitmap, expected: Bitmap) -> Plane:
     light = fast_blur((first - second).clip(-_MAX_LIGHT, _MAX_LIGHT), _LIGHT_SIGMA / 4)
     relit = cv.addWeighted(expected, 1, cv.resize((light + 128.5).astype(np.uint8), (width, height)), 1, -128)
     return np.asarray(cv.blur(measure_difference(image, relit).astype(np.float32), (5, 5)))
+
+
+def measure_match(image: Bitmap, expected: Bitmap) -> Plane:
+    """Convert `measure_mismatch` to a weight, from 0 for different content to 1 for the same."""
+    return np.asarray(1 / (1 + np.square(measure_mismatch(image, expected) / np.float32(_MATCH_LEVELS))))

@@ -41,7 +41,7 @@ from scenivid.stages.propagate.cels.layout import (
 )
 from scenivid.stages.propagate.storage import create_archive, index_thumbnail
 
-CELS_VERSION = 1
+CELS_VERSION = 2
 """Raise this when the planning changes, so that cached shots aren't reused."""
 _PASSES = 3
 """Times that each frame is reported as progress: when it is read, and for its background and its figures."""
@@ -164,6 +164,9 @@ def _plan_frames(footage: Footage, keys: Keys, background: Background) -> Iterat
         roles = sorted(cast_roles(footage, keys, frames), key=_measure_nearness)
         layers = [draw_role(footage, role, frames, backdrop) for role in roles]
         gaps = find_gaps(footage, background, roles, frames)
+        # Someone who enters or leaves gets the paints of the keyframe that shows them.
+        ends = keys.nearest(begin), keys.nearest(end)
+        keyframe = max(ends, key=lambda key: sum(figure.area for figure in keys.figures(key)))
         for row, number in enumerate(frames):
             if number == begin and begin > 0:  # the previous interval has ended with it
                 continue
@@ -171,7 +174,6 @@ def _plan_frames(footage: Footage, keys: Keys, background: Background) -> Iterat
             missing = gaps[row] if gaps[row].any() and number not in keys.frames else None
             matte = None if missing is None else footage.matte(number)
             wrong = sum(role.errors[row] for role in roles) + COARSE**2 * gaps[row].max(2).sum() / 255
-            keyframe = keys.nearest((begin + end) // 2)
             layout = Layout(background.layers[number], figures, keyframe, missing, matte)
             yield layout, min(float(wrong / np.prod(footage.size)), 1.0)
 

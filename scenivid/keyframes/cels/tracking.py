@@ -1,13 +1,12 @@
 """Makes a keyframe's figure follow the filmed one from frame to frame.
 
-Its lattice first moves with the optical flow. Its filmed image is then warped by the lattice and registered
-with the frame, which removes the drift, and restores the drawing when its pose returns.
+Its lattice is fitted to the `Trajectories` of its pixels in the *examined* frames, and interpolated between
+them. If that loses the figure, the lattice is registered with the frame and with the matte's silhouette.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from itertools import pairwise
 
 import cv2
@@ -17,8 +16,10 @@ from scenivid.imaging.filters import fast_blur, ramp
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.cels.figures import Figure
 from scenivid.keyframes.cels.footage import Footage
-from scenivid.keyframes.cels.lattice import Material
-from scenivid.keyframes.cels.matching import displace, measure_mismatch, measure_texture, register
+from scenivid.keyframes.cels.lattice import Lattice, Material
+from scenivid.keyframes.cels.masks import find_centre
+from scenivid.keyframes.cels.matching import displace, measure_match, measure_texture, register
+from scenivid.keyframes.cels.trajectories import Trajectories
 from scenivid.keyframes.frame import resize_image
 from scenivid.motion.dis import Effort
 from scenivid.pixels import Bitmap
@@ -28,23 +29,21 @@ COARSE = 4
 """Factor by which the masks of a `Pose` are smaller than the planning size."""
 _SEARCH_PX = 24
 """Margin of the rectangle in which a figure is registered."""
-_MATERIAL = Material(stiffness=0.22, head_stiffness=2.0)
-_MATCH_LEVELS = 14.0
-"""Mismatch, in 8-bit levels, at which a pixel counts as half wrong."""
-_UNMATCHED_WEIGHT = 0.03
-"""Weight of the flow where the figure doesn't look like the frame, or isn't in the matte."""
+_MATERIAL = Material(stiffness=0.25, head_stiffness=2.0, outliers_px=(10.0, 6.0))
 _HEAD_WEIGHT = 2.0
 """Additional weight of errors in a head."""
 _CONTINUED_ERROR = 0.6
 """Error of a visible pixel that lay beyond the keyframe's border."""
-_REGISTRATION_S = 0.1
-"""Time between registrations of a figure that is trusted."""
+_EXAMINED_S = 0.09
+"""Time between the examined frames."""
 _MATCHED = (0.7, 0.45)
 """A ramp of the fraction of a figure that matches the frame, over which its silhouette begins to count."""
-_ASTRAY = (0.06, 0.18)
+_ASTRAY = (0.04, 0.12)
 """The same for the fraction that has left the matte."""
 _IN_MATTE = 0.3
 """Fraction of a figure that the matte must cover, to be that figure's."""
+_WHOLE_MATTE = (0.6, 0.9)
+"""A ramp of the matte's area, as a fraction of the figure's, over which it counts as its silhouette."""
 _SILHOUETTE_SIGMA = 5.0
 _SILHOUETTE_WEIGHT = 0.8
 _SEEDING_STEPS = 3
@@ -64,40 +63,38 @@ class Pose:
     """The area that doesn't, in pixels of the planning size."""
 
 
-def track_figure(
-    footage: Footage, figure: Figure, frames: Iterable[int], vertices: Points
-) -> Iterator[tuple[int, Pose]]:
-    """Follow a figure through adjacent frames; `vertices` are its position in the first one."""
-    numbers = list(frames)
-    placed = _Placed(footage, figure, vertices, numbers[0])
-    yield numbers[0], placed.pose()
-    step = footage.count_frames(_REGISTRATION_S)
-    pending: list[tuple[int, Pose]] = []
-    for previous, number in pairwise(numbers):
-        placed = _Placed(footage, figure, placed.follow_flow(previous, number), number)
-        if len(pending) + 1 < step and number != numbers[-1] and not placed.doubt:
-            pending.append((number, placed.pose()))
-            continue
-        correction = placed.register() - placed.vertices
-        placed = _Placed(footage, figure, placed.vertices + correction, number)
-        for index, (skipped, pose) in enumerate(pending, 1):
-            yield (
-                skipped,
-                replace(pose, vertices=pose.vertices + np.float32(index / (len(pending) + 1)) * correction),
-            )
-        pending.clear()
-        yield number, placed.pose()
+@dataclass(frozen=True, eq=False)
+class Track:
+    """A figure through an interval."""
+
+    figure: Figure
+    poses: dict[int, Pose]
+    """In each examined frame."""
+    vertices: dict[int, Points]
+    """In every frame."""
+
+
+def list_examined(footage: Footage, frames: range) -> list[int]:
+    """Return the frames of an interval in which figures are compared with the footage; both ends are."""
+    return sorted({*frames[:: footage.count_frames(_EXAMINED_S)], frames[-1]})
+
+
+def track_figure(footage: Footage, figure: Figure, frames: range, start: int, vertices: Points) -> Track:
+    """Follow a figure from its `vertices` in an examined frame to both ends of an interval."""
+    track = Track(figure, {start: _Placed(footage, figure, vertices, start).pose()}, {start: vertices})
+    examined = list_examined(footage, frames)
+    for direction in (1, -1):
+        if steps := list(pairwise(examined[examined.index(start) :: direction])):
+            trajectories = Trajectories(footage, figure)
+            for first, last in steps:
+                _extend(track, footage, trajectories, range(first, last + direction, direction))
+    return track
 
 
 def seed_figure(footage: Footage, figure: Figure, number: int, centre: Points) -> Pose:
     """Fit a figure to any frame of its shot, near a position."""
-    rows, columns = np.nonzero((figure.masks[..., 0] > 127) & (figure.masks[..., 3] == 0))
-    vertices = (
-        figure.lattice.rest
-        + centre
-        - figure.cel.paint.box[0]
-        - np.array([columns.mean(), rows.mean()], np.float32)
-    )
+    own_centre = find_centre((figure.masks[..., 0] > 127) & (figure.masks[..., 3] == 0))
+    vertices = figure.lattice.rest + centre - figure.cel.paint.box[0] - own_centre
     for _ in range(_SEEDING_STEPS):
         vertices = _Placed(footage, figure, vertices, number).register()
     return _Placed(footage, figure, vertices, number).pose()
@@ -109,6 +106,28 @@ def surround(vertices: Points, size: Size, margin: int = _SEARCH_PX) -> tuple[tu
     low = np.floor(vertices.min(0) - margin).clip(0, np.maximum(limits - margin, 0)).astype(int)
     high = np.ceil(vertices.max(0) + margin).clip(np.minimum(low + margin, limits), limits).astype(int)
     return np.s_[low[1] : high[1], low[0] : high[0]], np.array([low, high], np.float32)
+
+
+def _extend(track: Track, footage: Footage, trajectories: Trajectories, frames: range) -> None:
+    """Continue a track from one examined frame to the next."""
+    figure, before = track.figure, track.vertices[frames[0]]
+    targets = trajectories.advance(before, frames)
+    vertices = _fit(figure.lattice, before, targets.points, targets.weights, footage.size)
+    placed = _Placed(footage, figure, vertices, frames[-1])
+    if placed.doubt:
+        trajectories.forget()
+        vertices = placed.register()
+        placed = _Placed(footage, figure, vertices, frames[-1])
+    track.poses[frames[-1]] = placed.pose()
+    # The shape is interpolated, but the position follows the camera's shake.
+    deformation = vertices - before - targets.path[-1]
+    for index, shift in enumerate(targets.path, 1):
+        track.vertices[frames[index]] = before + shift + np.float32(index / len(targets.path)) * deformation
+
+
+def _fit(lattice: Lattice, vertices: Points, targets: Points, weights: Plane, size: Size) -> Points:
+    is_inside = ((targets > 0) & (targets < size[::-1])).all(1)  # the flow can't follow what leaves the frame
+    return lattice.fit(vertices, targets, weights * is_inside, _MATERIAL)
 
 
 class _Placed:
@@ -126,7 +145,7 @@ class _Placed:
         self._filmed, margin, self._head, self._beyond = masks
         self._expected = mix(self._image, sample_inside(figure.source, pixels), margin * (1 - self._beyond))
         self._inner = fast_blur(self._filmed * (1 - self._beyond), 1.0) ** 2
-        self._match = self._compare(self._image)
+        self._match = measure_match(self._image, self._expected)
         matched, in_matte = (
             float((one * self._inner).sum() / (self._inner.sum() + 1))
             for one in (self._match, self._subjects)
@@ -146,18 +165,10 @@ class _Placed:
         )
         return Pose(self.vertices, coverage, matched, float((errors * self._filmed).sum()))
 
-    def follow_flow(self, number: int, neighbour: int) -> Points:
-        """Return the vertices in an adjacent frame."""
-        flow, weight = (one[self._window] for one in self._footage.checked_flow(number, neighbour))
-        on_figure = np.maximum(
-            np.maximum(self._subjects, self._match * np.float32(1 - self.doubt)), _UNMATCHED_WEIGHT
-        )
-        return self._fit(flow, weight * self._inner * on_figure)
-
     def register(self) -> Points:
         """Return vertices that fit the frame better; if in doubt, those that fit its silhouette."""
         flow = register(self._expected, self._image)
-        match = fast_blur(self._compare(displace(self._image, flow)), 2.0)
+        match = fast_blur(measure_match(displace(self._image, flow), self._expected), 2.0)
         weight = measure_texture(self._expected) * self._inner * match * match
         if self.doubt and self._has_matte:
             ours, theirs = (
@@ -166,23 +177,17 @@ class _Placed:
                 )
                 for mask in (self._filmed, self._subjects)
             )
-            pull = np.float32(self.doubt * _SILHOUETTE_WEIGHT) * measure_texture(ours) * self._inner
+            # A matte that has missed a part of the figure would shrink it.
+            wholeness = ramp(float(self._subjects.sum() / (self._filmed.sum() + 1)), *_WHOLE_MATTE)
+            pull = (
+                np.float32(self.doubt * wholeness * _SILHOUETTE_WEIGHT) * measure_texture(ours) * self._inner
+            )
             flow += (register(ours, theirs, Effort.ROUGH) - flow) * (
                 pull / (pull + weight + np.float32(1e-6))
             )[..., None]
             weight += pull
-        return self._fit(flow, weight)
-
-    def _fit(self, flow: Points, weight: Plane) -> Points:
         targets, weights = self._lattice.gather(self.vertices, Texture(flow, self._box), weight)
-        # The flow can't follow what leaves the frame.
-        weights *= ((targets > 0) & (targets < self._footage.size[::-1])).all(1)
-        return self._lattice.fit(self.vertices, targets, weights, _MATERIAL)
-
-    def _compare(self, image: Bitmap) -> Plane:
-        return np.asarray(
-            1 / (1 + np.square(measure_mismatch(image, self._expected) / np.float32(_MATCH_LEVELS)))
-        )
+        return _fit(self._lattice, self.vertices, targets, weights, self._footage.size)
 
     def _coarsen(self, plane: Plane) -> Bitmap:
         whole = np.zeros(self._footage.size, np.uint8)
