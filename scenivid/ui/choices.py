@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import shlex
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields, make_dataclass, replace
 from fractions import Fraction
 from functools import lru_cache
@@ -39,9 +39,11 @@ STYLE_OPTIONS = ("style", *(name for name in resolved_style.STYLE_OPTIONS if nam
 """The options that make up a saved style: those of a style file, without the one that has no upload."""
 PAINTED = "painted"
 """The style name of jobs with painted keyframes, and the name of the folder that holds those."""
+PROPAGATIONS = ("auto", "cels", "flow")
+"""As in `keyframes.method`, which is too slow to import for the server."""
 _ALWAYS_SET = ("strength", "consistency", "paint")
 """The options of a style that can't be None."""
-_MAX_KEYFRAMES = 50
+_MAX_KEYFRAMES = 200
 Files = Mapping[str, Path]
 """Maps an option's name to the file of its upload; see `Choices.uploads`."""
 NO_FILES: Files = MappingProxyType({})
@@ -69,7 +71,7 @@ class Choices(_StyleOptions):
     """One of `FORMATS`; None means mp4 for a video and png for an image."""
     on_error: str = StylizeSettings.on_error
     painted: tuple[str, ...] | None = None
-    """Upload names of painted keyframes, which replace `style`."""
+    """Upload names of painted keyframes, which replace `style`. `NAME@SECONDS` binds one to a frame."""
     minutes: object = None
     """Ignored; earlier versions trained on the keyframes for this long."""
     hdr: str | None = None
@@ -88,6 +90,8 @@ class Choices(_StyleOptions):
     keep_face: tuple[str, ...] | None = None
     over: str | None = None
     """The style that shows through transparent keyframes; None shows the source."""
+    propagation: str | None = None
+    """One of `PROPAGATIONS`, for painted keyframes; None is auto."""
 
     def __post_init__(self) -> None:
         if self.painted is not None:
@@ -95,6 +99,11 @@ class Choices(_StyleOptions):
             object.__setattr__(self, "style", PAINTED)
         if self.over is not None and not (self.painted and isinstance(self.over, str)):
             raise ConfigError("over names the style below transparent keyframes, so it needs painted")
+        if self.propagation not in (None, *PROPAGATIONS):
+            known = ", ".join(PROPAGATIONS)
+            raise ConfigError(f"propagation must be one of {known}, got {self.propagation!r}")
+        if self.propagation and not self.painted:
+            raise ConfigError("propagation says how keyframes are moved, so it needs painted")
         if not (self.sky is None or self.sky in SKIES or _is_upload(self.sky)):
             raise ConfigError(f"sky must be one of {', '.join(SKIES)}, or an upload, got {self.sky!r}")
         for name in "mask", "like":
@@ -134,6 +143,16 @@ class Choices(_StyleOptions):
         """The options whose value is an upload name, with those names."""
         return {name: value for name in ("sky", "mask", "like") if _is_upload(value := getattr(self, name))}
 
+    @property
+    def keyframe_uploads(self) -> list[str]:
+        """The upload names in `painted`, without their times."""
+        return [entry.partition("@")[0] for entry in self.painted or ()]
+
+    @property
+    def keyframe_times(self) -> list[Fraction | None]:
+        """The time in seconds to which each entry of `painted` is bound, if it is."""
+        return [Fraction(entry.partition("@")[2]) if "@" in entry else None for entry in self.painted or ()]
+
     def output_format(self, still: bool) -> str:
         """Return the output format's name, such as 'mp4' or 'png'; `still` says that the source is an image.
 
@@ -151,16 +170,20 @@ class Choices(_StyleOptions):
             )
         return output_format
 
-    def arguments(self, still: bool, painted: str = PAINTED, files: Files = NO_FILES) -> list[str]:
+    def arguments(
+        self, still: bool, painted: Sequence[str] = (PAINTED,), files: Files = NO_FILES
+    ) -> list[str]:
         """Return the arguments of `scenivid stylize`, with all style options, to override config.toml.
 
         Args:
             still: the source is an image.
-            painted: the folder that holds the painted keyframes, if there are any.
+            painted: the values of `--painted`, if there are keyframes.
             files: the paths that replace `uploads`.
         """
-        arguments = ["--painted", painted] if self.painted else ["--style", self.style]
+        keyframes = [word for value in painted for word in ("--painted", value)]
+        arguments = keyframes if self.painted else ["--style", self.style]
         arguments += ["--style", self.over] if self.over else []
+        arguments += ["--propagation", self.propagation] if self.propagation else []
         for field in fields(self)[1:]:
             value = str(files[field.name]) if field.name in files else getattr(self, field.name)
             needed = field.name in STYLE_OPTIONS or value != field.default
@@ -243,4 +266,7 @@ def _check_keyframes(painted: object) -> tuple[str, ...]:
     names = tuple(painted) if isinstance(painted, list | tuple) else ()
     if not (0 < len(names) <= _MAX_KEYFRAMES and all(map(_is_upload, names))):
         raise ConfigError(f"painted must be a list of 1 to {_MAX_KEYFRAMES} uploads, got {painted!r}")
+    for name in names:
+        if not re.fullmatch(r"[^@]*(@\d{1,6}(\.\d{1,20})?)?", name, re.ASCII):
+            raise ConfigError(f"a keyframe's time must be in seconds, as in upload:…@1.5, got {name!r}")
     return names

@@ -7,7 +7,7 @@ import hashlib
 import json
 import logging
 import os
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from math import inf
 from pathlib import Path
@@ -28,12 +28,20 @@ from scenivid.ui.error_hints import explain_error
 from scenivid.ui.face_models import FaceModels
 from scenivid.ui.sources import SourceFile, Sources
 from scenivid.ui.stills import StillRenderer
-from scenivid.ui.storage import UPLOAD, Storage, strip_folders
+from scenivid.ui.storage import UPLOAD, Storage, new_id, strip_folders
 from scenivid.ui.work.background import BackgroundTask, BackgroundTasks
 from scenivid.ui.work.jobs import JobStore, UiJob, result_name
 from scenivid.ui.work.preview import PREVIEW_S, SHOT_STATE, count_frames
-from scenivid.ui.work.propagation import is_propagated, keyframe_coverage, propagation_file, read_notes
+from scenivid.ui.work.propagation import (
+    PROPAGATION_OPTIONS,
+    is_propagated,
+    keyframe_coverage,
+    propagation_file,
+    read_notes,
+    select_propagation,
+)
 from scenivid.ui.work.queue import Queue
+from scenivid.ui.work.round_trip import ROUND_TRIP_TASKS, read_result
 from scenivid.ui.work.tasks import LAYOUTS
 from scenivid.ui.work.views import VIEWS, reuse_originals
 from scenivid.ui.work.warm import WarmWorkers
@@ -131,7 +139,7 @@ class UiService:
             InputError: an upload doesn't exist.
             ConfigError: an upload is not an image.
         """
-        items = [self.sources.find(user, name) for name in choices.painted or ()]
+        items = [self.sources.find(user, name) for name in choices.keyframe_uploads]
         for upload in items:
             if not upload.still:
                 raise ConfigError(f"{upload.title} is not an image: paint over a frame and upload that")
@@ -153,7 +161,7 @@ class UiService:
     def start_propagation(
         self, user: str, source: SourceFile, at: float, choices: Choices, watched: bool = False
     ) -> BackgroundTask:
-        """Start propagating painted keyframes through their video.
+        """Start propagating painted keyframes through the trimmed range of their video.
 
         Raises:
             ConfigError: there are no keyframes, or the source is an image.
@@ -164,13 +172,32 @@ class UiService:
         values = {
             "source": source.path, "at": at, "length": source.duration, "device": self.device,
             "pictures": self.keyframe_files(user, choices),
-            "choices": {"painted": choices.painted, "paint": choices.paint},
+            "choices": {name: getattr(choices, name) for name in ("painted", *PROPAGATION_OPTIONS)},
         }  # fmt: skip
+        select_propagation(source.path, choices)
         key = propagation_file(source.path, choices).stem
         return self.tasks.submit(user, "learning", key, self.storage.previews(user), values, watched)
 
+    def start_round_trip(
+        self, user: str, kind: str, source: SourceFile, choices: Choices, likely: Sequence[float] = ()
+    ) -> BackgroundTask:
+        """Start one of `ROUND_TRIP_TASKS` on the trimmed range; `likely` are the times of exported frames.
+
+        Raises:
+            ConfigError: the source is an image.
+        """
+        if source.still:
+            raise ConfigError(f"{source.title} is an image: sheets and keyframes need a video")
+        values = {
+            "source": source.path, "start": choices.start, "duration": choices.duration, "likely": likely,
+            "images": dict(zip(choices.keyframe_uploads, self.keyframe_files(user, choices), strict=True)),
+            "device": self.device, "home": self.storage.home, "user": user,
+        }  # fmt: skip
+        key = new_id()  # an earlier result isn't reused, because its uploads may have been deleted
+        return self.tasks.submit(user, kind, key, self.storage.previews(user), values)
+
     def task_json(self, task: BackgroundTask) -> dict[str, Any]:
-        """Return a task's status for the API, plus a preview's frame counts or a propagation's keyframes."""
+        """Return a task's status for the API, plus its frame counts, keyframes or sheets."""
         values = task.as_json()
         if task.kind == "moving":
             folders = [path.parent for path in task.values["files"].values()]
@@ -184,6 +211,10 @@ class UiService:
             error = None if task.error is None else explain_error(task.error).text
             items = {"followed": is_propagated(task.key), "keyframes": keyframe_coverage(task.key)}
             return values | {"error": error, "notes": read_notes(task.folder), **items}
+        if task.kind in ROUND_TRIP_TASKS:
+            folders = [path.parent for path in (task.values["source"], *task.values["images"].values())]
+            error = task.error and explain_error(strip_folders(task.error, task.folder, *folders)).text
+            return values | {"error": error} | read_result(task.folder)
         return values
 
     def start_job_task(

@@ -106,6 +106,12 @@ class Sources:
             self.drop_upload(part)
             raise
 
+    def add_upload(self, user: str, file: Path) -> SourceFile:
+        """Copy a file that the server has made into a user's uploads."""
+        name, part = self.begin_upload(user, file.name)
+        shutil.copyfile(file, part)
+        return self.finish_upload(user, name, part)
+
     def drop_upload(self, part: Path) -> None:
         """Delete an upload, complete or not."""
         shutil.rmtree(part.parent, ignore_errors=True)

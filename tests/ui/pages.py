@@ -81,6 +81,12 @@ def options_sheet(page: sync_api.Page) -> Iterator[None]:
         page.locator(".sheet .title button").click()
 
 
+def open_keyframe_panel(page: sync_api.Page) -> None:
+    """Open the panel for a single frame. Its request for sheets stays unanswered, which saves their time."""
+    page.route("**/api/sheets", lambda route: None)
+    page.locator("#keyframe-tile").click()
+
+
 def saved(page: sync_api.Page, link: sync_api.Locator, folder: Path) -> Path:
     """What a press on `link` downloads."""
     with page.expect_download() as begun:

@@ -290,7 +290,7 @@ def test_axe_finds_nothing_in_the_light_and_in_the_dark(
     page.get_by_role("button", name="Pause").click()
     page.get_by_role("button", name="Measure flicker").click()
     page.locator(".metrics summary").click()
-    for panel in "Advanced", "Paint a keyframe", "Your styles":
+    for panel in "Advanced", "Your styles":
         page.get_by_text(panel).click()
     page.get_by_role("button", name="Save as style").click()
     page.locator(".preset").wait_for()

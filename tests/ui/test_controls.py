@@ -3,7 +3,7 @@
 import av
 import numpy as np
 import pytest
-from pages import bring, needs_browser, paint, saved, shot, sync_api, until
+from pages import bring, needs_browser, open_keyframe_panel, paint, saved, shot, sync_api, until
 from PIL import Image
 from quick_server import QuickChild
 from servers import h264_clip
@@ -136,7 +136,6 @@ def test_both_sides_show_one_frame_and_that_frame_is_saved(page, counting, tmp_p
         return [...seen.values()];
     }}""")
     assert all(result == source for result, source in pairs)
-    page.get_by_text("Paint a keyframe").click()
     for _ in range(3):
         page.evaluate("""() => {
             document.querySelector(".videos :last-child").currentTime += 0.07;
@@ -147,35 +146,21 @@ def test_both_sides_show_one_frame_and_that_frame_is_saved(page, counting, tmp_p
         until(page, f"String(({NUMBERS})('.wipe canvas')) === '{frame},{frame}'")
         page.get_by_role("button", name="Play").click()
     page.get_by_label("Frame", exact=True).fill("17")
+    open_keyframe_panel(page)
     with Image.open(saved(page, page.get_by_role("link", name="Save this frame"), tmp_path)) as image:
         assert round(np.mean(image) / STEP) == 17
+    page.get_by_role("button", name="Back to styles").click()
     page.get_by_role("radio", name="cel").check()  # the preview stays at that frame
     page.locator(".wipe[data-view=still]").wait_for()
     assert page.evaluate(NUMBERS, ".wipe canvas") == [17, 17]
 
 
-def test_the_timeline_marks_cuts_keyframes_and_where_the_next_is_needed(page, clip, tmp_path):
-    keyframes = {"placed": [{"time": 2 / 24}], "least_certain": {"time": 9 / 24}}
-    page.route(
-        "**/api/painted",
-        lambda route: route.fulfill(json={"state": "done", "notes": [], "keyframes": keyframes}),
-    )
-    page.route("**/api/previews", lambda route: route.fulfill(json={"state": "done"}))
-    page.route("**/api/estimate", lambda route: route.fulfill(json={}))
-    Image.new("RGB", (160, 96), "teal").save(tmp_path / "key.png")
-    page.route("**/api/stills", lambda route: route.fulfill(path=tmp_path / "key.png"))
+def test_the_timeline_marks_cuts(page, clip):
     page.route("**/api/cuts?*", lambda route: route.fulfill(json={"cuts": [6 / 24]}))
     bring(page, clip)
     page.get_by_role("button", name="Cut at 0:00.25").wait_for()
     page.get_by_label("Frame", exact=True).press("PageUp")
     expect(page.get_by_label("Timecode")).to_have_value("0:00.25")
-    page.get_by_text("Paint a keyframe").click()
-    page.locator("#keyframe-file").set_input_files(tmp_path / "key.png")
-    for name, frame in ("Keyframe at 0:00.08", "2"), ("Paint the next keyframe at 0:00.38", "9"):
-        page.locator(".timeline").get_by_role("button", name=name).click()
-        expect(page.get_by_label("Frame", exact=True)).to_have_value(frame)
-    assert page.get_by_role("link", name="Save this frame").get_attribute("href").endswith("at=0.375")
-    expect(page.locator(".tile", has_text="your keyframes")).to_be_in_viewport(ratio=0.9)
     shot(page, "marks")
 
 

@@ -8,7 +8,18 @@ from pathlib import Path
 import av
 import numpy as np
 import pytest
-from pages import PATIENCE_MS, SCREENS, bring, needs_browser, options_sheet, paint, saved, sync_api, until
+from pages import (
+    PATIENCE_MS,
+    SCREENS,
+    bring,
+    needs_browser,
+    open_keyframe_panel,
+    options_sheet,
+    paint,
+    saved,
+    sync_api,
+    until,
+)
 from PIL import Image
 from servers import ROOT
 
@@ -212,16 +223,17 @@ def operate(page, role, name, value):
 
 def test_a_transparent_keyframe_lies_over_the_chosen_style(page, tmp_path):
     plain = preview(page)
-    with options_sheet(page):
-        page.get_by_text("Paint a keyframe").click()
-        file = saved(page, page.get_by_role("link", name="Save it stylized"), tmp_path)
-        with Image.open(file) as frame:
-            assert abs(np.asarray(frame.resize((96, 54))) - plain).mean() < 6
-            layer = Image.new("RGBA", frame.size)
-        layer.paste("magenta", (0, frame.height * 2 // 3, frame.width // 3, frame.height))
-        layer.save(file)
-        page.locator("#keyframe-file").set_input_files(file)
-        until(page, "document.querySelector('.wipe').dataset.view === 'motion'")
+    open_keyframe_panel(page)
+    file = saved(page, page.get_by_role("link", name="Save it stylized"), tmp_path)
+    with Image.open(file) as frame:
+        assert abs(np.asarray(frame.resize((96, 54))) - plain).mean() < 6
+        layer = Image.new("RGBA", frame.size)
+    layer.paste("magenta", (0, frame.height * 2 // 3, frame.width // 3, frame.height))
+    layer.save(file)
+    page.locator("#keyframe-file").set_input_files(file)
+    until(page, "document.querySelector('.wipe').dataset.view === 'motion'")
+    expect(page.get_by_label("Show anime under the layer")).to_be_checked()
+    page.get_by_role("button", name="Back to styles").click()
     expect(page.get_by_role("radio", name="anime", exact=True)).to_be_checked()
     for image in preview(page), result(page, tmp_path):
         assert abs(image[45, 15] - (255, 0, 255)).max() < 30

@@ -93,7 +93,7 @@ def test_incompatible_options_are_reported(client: TestClient, video: str) -> No
     for values, says in (
         ({"source": video, "painted": [video]}, "in.mkv is not an image"),
         ({"source": image, "painted": [image]}, "painted keyframes need a video"),
-        ({"source": video, "painted": []}, "1 to 50 uploads"),
+        ({"source": video, "painted": []}, "1 to 200 uploads"),
     ):
         for route in ("painted", "jobs"):
             answer = client.post(f"/api/{route}", json=values)
@@ -131,6 +131,6 @@ def test_a_keyframe_reaches_other_frames_and_a_mismatch_is_one_clear_line(
     other = save(repainted(scene(7)), tmp_path / "mine" / "b.png")
     with pytest.raises(DataError) as wrong:
         propagate_keyframes(values | {"pictures": [str(other)], "length": 1000.0}, Meter(lambda state: None))
-    assert explain_error(str(wrong.value)).text == (
-        "b.png matches no frame of film: paint over a whole frame of this video and keep its outlines"
-    )
+    text = explain_error(str(wrong.value)).text
+    assert text.startswith("b.png matches no frame of film: paint over") and "@TIME" in text
+    assert str(tmp_path) not in text and "scenivid frame" not in text

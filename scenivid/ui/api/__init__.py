@@ -16,6 +16,7 @@ from scenivid.machine.addresses import lan_url
 from scenivid.ui.api.jobs import add_jobs
 from scenivid.ui.api.messages import SOURCES, JsonBody, User, job_body, json_body
 from scenivid.ui.api.previews import add_previews
+from scenivid.ui.api.round_trip import add_round_trip
 from scenivid.ui.api.saved_styles import add_saved_styles
 from scenivid.ui.api.uploads import add_uploads
 from scenivid.ui.disk import free_space, usage
@@ -87,6 +88,7 @@ def add_api(app: FastAPI, service: UiService, host: str, key: str | None) -> Non
     add_uploads(router, service)
     add_jobs(router, service)
     add_previews(router, service)
+    add_round_trip(router, service)
     add_saved_styles(router, service)
 
     @router.api_route("/{rest:path}", methods=_METHODS, include_in_schema=False)

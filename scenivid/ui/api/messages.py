@@ -19,7 +19,7 @@ from starlette.responses import FileResponse, Response
 from scenivid.effects.settings import SKIES
 from scenivid.errors import ConfigError, InputError
 from scenivid.options import OPTIONS, Option
-from scenivid.ui.choices import FORMATS, Choices
+from scenivid.ui.choices import FORMATS, PROPAGATIONS, Choices
 
 _MAX_JSON_BYTES = 2**16
 """Size limit of a JSON request; all options together need far less."""
@@ -120,8 +120,10 @@ JOB_OPTIONS: dict[str, Any] = {
     "painted": {
         "type": "array",
         "items": TEXT,
-        "description": "uploads with painted keyframes of this video, used instead of a style",
+        "description": "uploads with painted keyframes of this video, used instead of a style;"
+        " `upload:…@SECONDS` binds one to the frame at that time",
     },
+    "propagation": TEXT | {"enum": list(PROPAGATIONS), "description": "how painted keyframes are moved"},
     "over": TEXT | {"description": "the style that shows through transparent keyframes"},
     "keep_face": {"type": "array", "items": TEXT, "description": "faces to leave undrawn, as X%,Y%[@TIME]"},
     "minutes": {"description": "ignored; accepted for compatibility"},

@@ -42,6 +42,7 @@ from scenivid.ui.stills import LEAD_IN_WAIT_S
 from scenivid.ui.storage import strip_folders
 from scenivid.ui.work.background import BackgroundTask
 from scenivid.ui.work.preview import VARIANTS, frame_file
+from scenivid.ui.work.propagation import PROPAGATION_OPTIONS
 
 _SIZES = ("thumbnail", "small", "whole")
 """Flags that select another size of a still; see `StillRenderer.still`."""
@@ -184,8 +185,7 @@ def add_previews(router: APIRouter, service: UiService) -> None:
             {"source": SOURCE, "painted": JOB_OPTIONS["painted"]},
             {
                 "at": SECONDS,
-                "minutes": JOB_OPTIONS["minutes"],
-                "paint": JOB_OPTIONS["paint"],
+                **{name: JOB_OPTIONS[name] for name in ("minutes", *PROPAGATION_OPTIONS)},
                 "watched": FLAG,
             },
         ),

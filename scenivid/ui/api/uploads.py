@@ -16,7 +16,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import ClientDisconnect
 
 from scenivid.errors import ConfigError, InputError, OutputError
-from scenivid.ui.api.messages import FLAG, TEXT, JsonBody, User, file_body, json_body
+from scenivid.ui.api.messages import FLAG, TEXT, JsonBody, User, file_body, inline_file, json_body
 from scenivid.ui.disk import in_use
 from scenivid.ui.service import UiService
 from scenivid.ui.sources import PART
@@ -24,7 +24,7 @@ from scenivid.ui.storage import UPLOAD, Storage, clean_name, is_id
 
 RESERVED_BYTES = 2**28
 """Bytes of the disk that uploads must leave free."""
-_KEYFRAME_SUFFIXES = (".png", ".jpg", ".jpeg", ".webp", ".tif", ".tiff", ".bmp")
+_KEYFRAME_SUFFIXES = (".png", ".jpg", ".jpeg", ".webp", ".avif", ".tif", ".tiff", ".bmp")
 _MAX_KEYFRAME_BYTES = 10**8
 """Size limit of a painted keyframe; an 8K frame as PNG is smaller."""
 
@@ -91,6 +91,13 @@ def add_uploads(router: APIRouter, service: UiService) -> None:
             return _find_unfinished(storage, user, number).as_json()
         except InputError:
             return sources.find(user, f"{UPLOAD}{number}").as_json()
+
+    @router.get("/uploads/{number}/image", summary="Get an upload that is an image, such as a sheet")
+    def image(number: str, user: User) -> Response:
+        file = sources.find(user, f"{UPLOAD}{number}")
+        if not file.still:
+            raise ConfigError(f"{file.title} is not an image")
+        return inline_file(file.path)
 
     @router.patch(
         "/uploads/{number}",

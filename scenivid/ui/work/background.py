@@ -22,9 +22,12 @@ from scenivid.ui.work.jobs import JobState
 
 _MAX_TASKS = 100
 """Tasks whose state is kept; older finished ones are dropped, with their previews."""
-_WORKERS = {"views": 2, "moving": 2, "learning": 1, "flicker": 1, "export": 1, "wipe": 1, "upright": 1}
+_WORKERS = {
+    "views": 2, "moving": 2, "learning": 1, "sheets": 1, "locating": 1,
+    "flicker": 1, "export": 1, "wipe": 1, "upright": 1,
+}  # fmt: skip
 """Concurrent tasks of each kind. The API calls a video preview "moving", and propagation "learning"."""
-_TRANSIENT = ("moving", "learning")
+_TRANSIENT = ("moving", "learning", "sheets", "locating")
 """Kinds that only concern the current view: a new task ends the last one, and each has its own folder."""
 ABANDON_S = 30.0
 """Seconds after which a `watched` task is stopped if nobody polls its state."""
@@ -84,8 +87,8 @@ class BackgroundTasks(ChildRunner):
     ) -> BackgroundTask:
         """Start a task, unless one with the same key is queued, running or done.
 
-        A new preview or propagation stops the user's older one, which is obsolete. The arguments are the
-        fields of `BackgroundTask`; those two kinds get their own subfolder of `folder`. With `done`, the
+        A new task of a transient kind stops the user's older one, which is obsolete. The arguments are the
+        fields of `BackgroundTask`; those kinds get their own subfolder of `folder`. With `done`, the
         output exists already and the task is only recorded. `prepare` writes input files into its folder.
         """
         with self._changed:

@@ -14,7 +14,8 @@ from typing import Any, Literal
 from scenivid.errors import ConfigError, ScenividError
 from scenivid.machine import atomic
 from scenivid.notes import Note, note_code
-from scenivid.ui.choices import FORMATS, PAINTED, Choices, Files, as_paths
+from scenivid.ui.archive import unique_names
+from scenivid.ui.choices import FORMATS, PAINTED, Choices, Files, as_paths, format_value
 from scenivid.ui.error_hints import explain_error
 from scenivid.ui.sources import SourceFile
 from scenivid.ui.storage import Storage, clean_name, is_id, strip_folders
@@ -69,7 +70,7 @@ class UiJob:
         """Return the command-line arguments. Results are for sharing, so the GPS location is removed."""
         return [
             "stylize", str(self.source_path), str(folder / self.result),
-            *self.choices.arguments(self.still, str(folder / PAINTED), self.files),
+            *self.choices.arguments(self.still, self._painted_values(folder / PAINTED), self.files),
             *([] if self.still else ["--resume"]), "--strip-location", "--progress", "json", "--json",
         ]  # fmt: skip
 
@@ -78,6 +79,16 @@ class UiJob:
         """The command that gives the same result in a terminal, with the user's own file names."""
         source = self.title if self.source.startswith("upload:") else str(self.source_path)
         return self.choices.command(source, self.result, self.still, self.files)
+
+    def _painted_values(self, folder: Path) -> list[str]:
+        """Return the folder of the keyframes' copies, or each file if any is bound to a time."""
+        times = self.choices.keyframe_times
+        if all(time is None for time in times):
+            return [str(folder)]
+        return [
+            str(folder / name) + ("" if time is None else f"@{format_value(float(time))}")
+            for name, time in zip(unique_names([path.name for path in self.pictures]), times, strict=True)
+        ]
 
 
 def result_name(source: SourceFile, choices: Choices) -> str:

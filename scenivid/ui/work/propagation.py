@@ -9,6 +9,7 @@ import shutil
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
+from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
@@ -19,64 +20,89 @@ from scenivid.machine.paths import cache_dir
 from scenivid.progress import Meter
 from scenivid.stages.propagate.coverage import read_keyframes
 from scenivid.ui.archive import unique_names
-from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files, exact_time
+from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files, exact_time, format_value
 from scenivid.ui.storage import strip_folders
 
+PROPAGATION_OPTIONS = ("paint", "propagation", "start", "duration")
+"""The options that a propagation uses, besides `painted`."""
 _NOTES = "notes.json"
 _SHORT_S = 10.0
-"""In a video longer than this many seconds, the part that the user is viewing is propagated first."""
+"""In a range longer than this many seconds, the part that the user is viewing is propagated first."""
 _VIEW_S = 5.0
 """Seconds of that part, as many as a video preview has."""
 
 
 def propagate_keyframes(values: Mapping[str, Any], meter: Meter) -> None:
-    """Propagate painted keyframes through a video, and record the result in a cache file for previews.
+    """Propagate painted keyframes through the trimmed range, and record the result for previews.
 
     Raises:
         DataError: a keyframe matches no frame of the video, or none has been painted over.
     """
     from scenivid.keyframes import prepare  # only the child process needs it
+    from scenivid.keyframes.files import PaintedImage
 
     folder, source = Path(values["folder"]), Path(values["source"])
     choices = Choices(**values["choices"])
     private_folders = folder / PAINTED, source.parent
-    copy_keyframes([Path(path) for path in values["pictures"]], folder / PAINTED)
-    settings = choices.settings(values["device"])
+    copies = copy_keyframes([Path(path) for path in values["pictures"]], folder / PAINTED)
+    images = [PaintedImage(*pair) for pair in zip(copies, choices.keyframe_times, strict=True)]
+    start, duration = exact_time(choices.start), exact_time(choices.duration)
+    settings = replace(choices.settings(values["device"]), start=start, duration=duration)
 
     @contextmanager
     def show_progress(title: str, unit: str) -> Iterator[Callable[[int, int | None], None]]:
         yield meter.begin(title)
         meter.end()
 
-    def propagate(part: StylizeSettings) -> None:
+    def propagate(part: StylizeSettings, painted: Sequence[PaintedImage]) -> None:
         with _record_notes(logging.getLogger(prepare.__package__), folder, private_folders):
             try:
-                result = prepare.keyframe_settings(source, folder / PAINTED, part, shown=show_progress)
+                result = prepare.keyframe_settings(
+                    source, painted, part, shown=show_progress, propagation=choices.propagation or "auto"
+                )
             except DataError as exc:
                 raise DataError(strip_folders(str(exc), *private_folders)) from exc
-        write_file(
-            propagation_file(source, choices),
-            json.dumps({"style": result.style, "carried": str(result.keyframe_cache)}),
-        )
+        record = json.dumps({"style": result.style, "carried": str(result.keyframe_cache)})
+        for file in _preview_file(source, choices), propagation_file(source, choices):
+            write_file(file, record)
 
-    if (values["length"] or 0.0) > _SHORT_S:
+    first = choices.start or 0.0
+    length = choices.duration or (values["length"] or 0.0) - first
+    at = Fraction(format_value(max(first, min(values["at"], first + length - _VIEW_S))))
+    in_view = [image for image in images if image.time is None or 0 <= image.time - at < _VIEW_S]
+    if length > _SHORT_S and in_view:
         with suppress(DataError):  # the keyframes may belong to another part of the video
-            propagate(replace(settings, start=exact_time(values["at"]), duration=exact_time(_VIEW_S)))
-    propagate(settings)
+            propagate(replace(settings, start=at, duration=exact_time(_VIEW_S)), in_view)
+    propagate(settings, images)
 
 
-def copy_keyframes(keyframes: Sequence[Path], folder: Path) -> None:
-    """Copy keyframes into one folder, as `--painted` expects; without any, the folder is not created."""
-    for name, path in zip(unique_names([path.name for path in keyframes]), keyframes, strict=True):
+def copy_keyframes(keyframes: Sequence[Path], folder: Path) -> list[Path]:
+    """Copy keyframes into one folder, and return the copies; without any, the folder is not created."""
+    copies = [folder / name for name in unique_names([path.name for path in keyframes])]
+    for copy, path in zip(copies, keyframes, strict=True):
         folder.mkdir(exist_ok=True)
-        if not (folder / name).exists():
-            shutil.copyfile(path, folder / name)
+        if not copy.exists():
+            shutil.copyfile(path, copy)
+    return copies
 
 
 def propagation_file(source: Path, choices: Choices) -> Path:
-    """Return the cache file that points to the propagation result for this source and these keyframes."""
+    """Return the cache file that points to the propagation result for these keyframes and this range."""
+    return _file(f"{_preview_file(source, choices).stem}-{choices.start or 0}-{choices.duration or 'end'}")
+
+
+def select_propagation(source: Path, choices: Choices) -> None:
+    """Make previews use the result for this range, if there is one already."""
+    with suppress(FileNotFoundError):
+        record = propagation_file(source, choices).read_text(encoding="utf-8")
+        write_file(_preview_file(source, choices), record)
+
+
+def _preview_file(source: Path, choices: Choices) -> Path:
+    """Like `propagation_file`, for the range that was requested last, since previews needn't name one."""
     stat = source.stat()
     identity = [str(source), stat.st_mtime_ns, stat.st_size, choices.painted]
+    identity += [] if choices.propagation in (None, "auto") else [choices.propagation]
     return _file(f"window-{hashlib.sha256(json.dumps(identity).encode()).hexdigest()[:24]}")
 
 
@@ -108,7 +134,7 @@ def engine_settings(source: Path, choices: Choices, device: str, files: Files = 
     if not choices.painted:
         return settings
     try:
-        record = json.loads(propagation_file(source, choices).read_text(encoding="utf-8"))
+        record = json.loads(_preview_file(source, choices).read_text(encoding="utf-8"))
         style, cache_file = Path(record["style"]), Path(record["carried"])
     except (OSError, ValueError, KeyError, TypeError):
         style = cache_file = Path()

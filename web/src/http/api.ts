@@ -1,6 +1,6 @@
 /** Requests to the HTTP API, and the shapes of its answers. */
 import { sleep } from "../ui/async.ts";
-import type { Failure, Job, Offer, Options, Source, Track } from "../ui/backend.ts";
+import type { Failure, Job, Offer, Options, Painting, Source, Track } from "../ui/backend.ts";
 import { localError, t } from "../ui/i18n.ts";
 
 const POLL_MS = 400;
@@ -26,6 +26,7 @@ export interface ApiJob {
 export interface Task {
   id: string; state: Job["state"]; progress: ApiProgress; error: string | null; before?: number;
   frames?: Record<Track, number>; notes?: string[]; followed?: boolean; provisional?: boolean; keyframes?: ApiKeyframes;
+  sheets?: { name: string }[]; located?: (Omit<Painting, "image"> & { name: string })[];
 }
 
 export function refusal(status: number, { error, offers }: { error?: string | null; offers?: Offer[] }): Failure {

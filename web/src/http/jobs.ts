@@ -52,7 +52,7 @@ async function fetchLatest({ id, latest_frame: at }: ApiJob): Promise<void> {
 
 export function toProgress(progress: ApiProgress): Progress {
   const fraction = progress?.total ? progress.done / progress.total : null;
-  const propagating = /^(looking through|following the painting)/.test(progress?.name ?? "");
+  const propagating = /^(looking through|animating the figures|following the painting)/.test(progress?.name ?? "");
   return propagating ? { fraction: null, label: t("propagating") } : { fraction, secondsLeft: progress?.eta_seconds };
 }
 

@@ -6,7 +6,8 @@ import { language, t } from "../ui/i18n.ts";
 import { DEFAULTS } from "../ui/state.ts";
 import { type ApiSource, get, post, query, remove, request, runTask, type Task, toApi, toSource } from "./api.ts";
 import { checkModels, previewable } from "./face-models.tsx";
-import { refreshJobs, toKeyframes, toProgress, watchJobs } from "./jobs.ts";
+import { refreshJobs, toProgress, watchJobs } from "./jobs.ts";
+import { keyframes } from "./keyframes.ts";
 import { server, slots, watchKernels } from "./server.tsx";
 import { upload } from "./upload.ts";
 
@@ -102,17 +103,7 @@ const http: Backend = {
     save: (name, { id }, at, options) => post("looks", { source: id, at, name, ...options }),
     remove: ({ id }) => remove(`looks/${id}`),
   },
-  keyframes: {
-    frameUrl: ({ id }, at, options) => `/api/frames?${query({ source: id, at, ...(options && { options: JSON.stringify(toApi(previewable(options))) }) })}`,
-    propagate: ({ id }, at, { painted, paint }, signal, onUpdate) =>
-      runTask("painted", { source: id, at, painted, paint, watched: true }, ({ state, progress, notes = [], followed, keyframes }) => {
-        const done = state === "done", counted = progress && progress.name?.startsWith("following the painting") && progress.total;
-        onUpdate({
-          notes, fraction: done ? 1 : counted ? progress.done / counted : null, keyframes: done || followed ? toKeyframes(keyframes) : undefined,
-          ...(counted && progress.eta_seconds ? { secondsLeft: progress.eta_seconds } : { label: t(followed ? "propagating" : "keyframe_locating") }),
-        });
-      }, signal),
-  },
+  keyframes,
 };
 
 void mount(http);

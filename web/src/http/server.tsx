@@ -7,7 +7,7 @@ import { Button, CopyButton } from "../ui/controls.tsx";
 import { Alert } from "../ui/errors.tsx";
 import { fileSize, t } from "../ui/i18n.ts";
 import { removed } from "../ui/results.tsx";
-import { backend, clips, failure, jobs, report, settings } from "../ui/state.ts";
+import { backend, clips, failure, imagesOf, jobs, report, settings } from "../ui/state.ts";
 import { get, post } from "./api.ts";
 import { FaceModels } from "./face-models.tsx";
 import { connectionError } from "./jobs.ts";
@@ -71,7 +71,7 @@ function OpenByPath() {
 function Footer() {
   const disk = useSignal({ jobs: 0, uploads: 0, spare: 0, free: 0 }), { uploads, spare, free } = disk.value, used = disk.value.jobs + uploads;
   const { sky, like } = settings.value, { link } = server.value;
-  const keep = [sky, like, ...clips.value.flatMap(({ source, mask, painted }) => [source?.id, mask, ...(painted?.images ?? [])])].filter(Boolean);
+  const keep = [sky, like, ...clips.value.flatMap(({ source, mask, trip }) => [source?.id, mask, ...imagesOf(trip)])].filter(Boolean);
   useLatest(async () => (disk.value = await get<typeof disk.value>("disk").catch(() => disk.value)), [keep, jobs.value.map(({ state }) => state)], 300);
   async function freeSpace() {
     [disk.value, removed.value] = [await post("disk/free", { keep }), null];

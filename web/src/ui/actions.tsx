@@ -8,7 +8,9 @@ import { Alert } from "./errors.tsx";
 import { canExport, exporting, SaveExport, Share, SHAREABLE_BYTES, STORY } from "./exports.tsx";
 import { fileSize, t } from "./i18n.ts";
 import { markSaved, NotifyOption } from "./notify.tsx";
-import { choosingFaces, following, playResult, stop } from "./playback.ts";
+import { KeyframeProgress } from "./paintings.tsx";
+import { choosingFaces, following, inspected, playResult, stop } from "./playback.ts";
+import { obstacle } from "./round-trip.ts";
 import {
   backend, type Clip, clip, failure, isBusy, job, jobOf, jobs, lastChanged, options, optionsOf, report, revision, selectedClips, setOptions, settings,
   source, updateClip,
@@ -28,6 +30,7 @@ const targets = computed(() => {
 const targetJobs = computed(() => targets.value.flatMap(one => jobOf(one) ?? []));
 const state = computed(() => {
   const found = targetJobs.value;
+  if (obstacle.value && !found.some(isBusy)) return "keyframes";
   if (!found.length || found.length < targets.value.length) return targets.value.some(({ pending }) => pending) ? "pending" : "idle";
   return found.some(isBusy) ? "running" : (["failed", "stopped"] as const).find(name => found.some(one => one.state === name)) ?? "done";
 });
@@ -38,7 +41,7 @@ function watch(): void {
   stop();
   [awaited, following.value, failure.value] = [clip.value?.key, true, null];
   choosingFaces.value = false;
-  lastChanged.value = null;
+  lastChanged.value = inspected.value = null;
 }
 
 /** Clips that are still being opened follow as soon as they are, with the settings of this moment. */
@@ -91,10 +94,17 @@ export function Actions() {
     else if (job.value?.state === "done" && awaited === clip.value!.key) (awaited = undefined), playResult();
   }, [job.value?.id, job.value?.state]);
   const label = t(chosen[0]?.source?.isImage ? "stylize_image" : "stylize_video"), ticked = selectedClips.value;
-  const offersBatch = ticked.length > 1 && ticked.some(one => !chosen.includes(one) && !one.pending && !jobOf(one));
+  const offersBatch = !obstacle.value && ticked.length > 1 && ticked.some(one => !chosen.includes(one) && !one.pending && !jobOf(one));
   const batchButton = offersBatch && <Button id="start-all" class="button" onClick={() => start(ticked)}>{t("stylize_files", { n: ticked.length })}</Button>;
   return (
     <div class="actions" ref={box} data-state={now}>
+      <KeyframeProgress />
+      {now === "keyframes" && obstacle.value === "missing" && (
+        <>
+          <button id="start" class="button primary" disabled aria-describedby="start-about">{label}</button>
+          <p id="start-about" class="quiet estimate">{t("start_no_keyframes")}</p>
+        </>
+      )}
       {now === "idle" && (
         <>
           <Button id="start" class="button primary" disabled={!chosen.length} aria-describedby="start-about" onClick={() => start(chosen)}>{label}</Button>

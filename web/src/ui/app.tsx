@@ -15,6 +15,7 @@ import { watchJobs } from "./notify.tsx";
 import { optionHint, sheetOpen, Sidebar } from "./options.tsx";
 import { choosingFaces, togglePlayback } from "./playback.ts";
 import { removed, Results } from "./results.tsx";
+import { RoundTripTasks } from "./round-trip.ts";
 import { aspectRatio, notes, Stage } from "./stage.tsx";
 import { backend, cameraOpen, clip, clips, connect, failure, jobs, options, report, source } from "./state.ts";
 import { load, store } from "./storage.ts";
@@ -23,6 +24,7 @@ import "./css/base.css";
 import "./css/stage.css";
 import "./css/page.css";
 import "./css/options.css";
+import "./css/round-trip.css";
 
 const systemDark = matchMedia("(prefers-color-scheme: dark)");
 const isDark = () => (load("theme") ?? (systemDark.matches ? "dark" : "light")) === "dark";
@@ -96,6 +98,7 @@ function Editor() {
         <div class="playback">{of && of.frames > 1 && <Timeline of={of} />}<Transport /></div>
       </div>
       <div class="sidebar"><Sidebar />{cameraOpen.value ? <CameraActions /> : <Actions />}</div>
+      {backend.keyframes && <RoundTripTasks />}
     </section>
   );
 }

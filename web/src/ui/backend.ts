@@ -35,7 +35,9 @@ export interface Options {
   /** `like`, `mask` and `painted` are ids of sources. Keyframes lie over `style`, unless that is "painted". */
   like: string | null;
   mask: string | null;
+  /** `ID@SECONDS` binds an image to a frame. */
   painted: string[] | null;
+  propagation: "cels" | "flow" | null;
   quality: Quality | null;
   /** Shorter side of the result, in pixels. */
   size: number | null;
@@ -97,6 +99,19 @@ export interface Keyframes {
   /** They are a layer, through which a style can show. */
   transparent?: boolean;
 }
+
+/** A painted frame, or one panel of a sheet. `image` and `aligned` are ids of sources. */
+export interface Painting {
+  image: string;
+  /** The image, warped onto its frame. */
+  aligned?: string;
+  /** Null leaves the frame to the back end. */
+  time: number | null;
+  /** Why it is left out. */
+  problem: "mismatch" | "unpainted" | null;
+}
+
+export type Trim = Pick<Options, "start" | "duration">;
 
 /** A circle in fractions of the frame. `kept_by` lists the values of `keep_face` that mean this face. */
 export type Face = { x: number; y: number; radius_x: number; radius_y: number; point: string; kept_by: string[] };
@@ -242,8 +257,15 @@ export interface Backend {
   keyframes?: {
     /** The frame to paint over, as a download; with `options`, it is stylized. */
     frameUrl(source: Source, at: number, options?: Options): string;
-    /** Propagates `options.painted`. Previews work once `keyframes` is reported. */
+    imageUrl(id: string): string;
+    /** Prompts for an image editor, by name. */
+    prompts(): Promise<Record<string, string>>;
+    /** Puts the key poses on sheets, and returns the ids of those images. */
+    sheets(source: Source, trim: Trim, signal: AbortSignal, onProgress: (progress: Progress) => void): Promise<string[]>;
+    /** Splits sheets into panels and finds each image's frame, preferring the `likely` times. */
+    locate(source: Source, trim: Trim, images: string[], likely: number[], signal: AbortSignal, onProgress: (progress: Progress) => void): Promise<Painting[]>;
+    /** Propagates `options.painted` through the trimmed range. Previews work once `keyframes` is reported. */
     propagate(source: Source, at: number, options: Options, signal: AbortSignal,
-      onUpdate: (update: Progress & { notes: string[]; keyframes?: Keyframes }) => void): Promise<void>;
+      onUpdate: (update: Progress & { done: boolean; notes: string[]; keyframes?: Keyframes }) => void): Promise<void>;
   };
 }

@@ -1,18 +1,18 @@
 /** Opening files, remembering them across reloads, and starting their jobs. */
 import { batch, effect } from "@preact/signals";
-import type { Job, Options, Source } from "./backend.ts";
+import type { Job, Painting, Source, Trim } from "./backend.ts";
 import { localError, t } from "./i18n.ts";
 import { playResult } from "./playback.ts";
 import {
-  backend, cameraOpen, capabilities, type Clip, clip, clips, currentKey, failure, frame, jobOf, optionsOf, playing, presets, rangeOf, report, revision,
-  selectedClips, setOptions, styleChanges, trimTo, updateClip,
+  backend, cameraOpen, capabilities, type Clip, clip, clips, currentKey, failure, frame, imagesOf, jobOf, NEW_TRIP, optionsOf, playing, presets, type Propagated,
+  rangeOf, report, revision, type RoundTrip, selectedClips, setOptions, styleChanges, trimKey, trimTo, updateClip,
 } from "./state.ts";
 import { load, store } from "./storage.ts";
 
 /** A clip in `localStorage`, in the format of earlier versions. */
 type StoredClip = {
-  name: string; ticked?: boolean; seen: boolean; mask?: string | null; keep_face?: string[] | null; part?: Partial<Pick<Options, "start" | "duration">>;
-  own?: { painted: string[]; taken: boolean; keyframes?: Job["keyframes"] };
+  name: string; ticked?: boolean; seen: boolean; mask?: string | null; keep_face?: string[] | null; part?: Partial<Trim>;
+  own?: { painted: string[]; taken: boolean } & Omit<Propagated, "images" | "active">; trip?: RoundTrip;
 };
 
 let lastKey = 0;
@@ -101,33 +101,58 @@ export function removeClip({ key, source, opening }: Clip): void {
   if (source) backend.close?.(source.id);
 }
 
+/** The painting that an entry of the option `painted` stands for. */
+function toPainting(entry: string, known: Painting[] = []): Painting {
+  const [image, time] = entry.split("@");
+  return { ...known.find(one => one.image === image), image, time: time ? Number(time) : null, problem: null };
+}
+
 /** Goes back to the clip and the options of a job, and plays its result. */
-export async function openJob({ id, source: { id: name, isImage }, options: { format, painted, ...rest }, keyframes }: Job): Promise<void> {
+export async function openJob({ id, source: { id: name, isImage }, options: { format, painted, propagation, ...rest }, keyframes }: Job): Promise<void> {
   const source = clips.value.find(one => one.source?.id === name)?.source ?? (await backend.find!(name));
   batch(() => {
     addSource(source);
-    if (painted) updateClip(currentKey.value, { painted: { images: painted, keyframes: keyframes ?? { times: [], next: null }, active: true } });
+    const trip = { ...(clip.value!.trip ?? NEW_TRIP), open: false }, trim = trimKey(rest);
+    const partial = clip.value!.painted?.trim !== trim; // previews use the range that was propagated last
+    updateClip(currentKey.value, !painted ? { trip } : {
+      trip: { ...trip, propagation, paintings: painted.map(entry => toPainting(entry, trip.paintings)) },
+      painted: { images: painted, propagation, trim, partial, keyframes: keyframes ?? { times: [], next: null }, active: true },
+    });
     setOptions({ ...rest, [isImage ? "picture" : "format"]: format });
     updateClip(currentKey.value, { opened: { job: id, options: optionsOf(clip.value) } });
   });
   playResult();
 }
 
+const find = (id: string) => backend.find?.(id).catch(() => undefined);
+
+/** A stored clip's keyframes and sheets, without the images that have expired. */
+async function restoreKeyframes({ own, trip: stored }: StoredClip): Promise<Pick<Clip, "trip" | "painted">> {
+  const { painted: images = [], taken: active = false, ...rest } = own ?? {};
+  const trip = stored ?? { ...NEW_TRIP, paintings: images.map(entry => toPainting(entry)) };
+  const found = await Promise.all(imagesOf(trip).map(find)), exists = (id?: string) => found.some(one => one && one.id === id);
+  const paintings = trip.paintings.filter(({ image }) => exists(image)).map(one => (exists(one.aligned) ? one : { ...one, aligned: undefined }));
+  return {
+    trip: { ...trip, paintings, incoming: trip.incoming.filter(exists), sheets: trip.sheets?.list.every(exists) ? trip.sheets : undefined },
+    painted: own && images.every(entry => exists(toPainting(entry).image)) ? { ...rest, images, active } : undefined,
+  };
+}
+
+const toStored = ({ images, active, ...rest }: Propagated): StoredClip["own"] => ({ ...rest, painted: images, taken: active });
+
 /** Lists the clips of the last visit again, as far as the back end still has them, and keeps the list stored. */
 export async function restoreClips(): Promise<void> {
   if (!backend.persistent) return;
-  const find = (id: string) => backend.find?.(id).catch(() => undefined);
   const stored = load<StoredClip[]>("tray") ?? [];
-  const found = await Promise.all(stored.map(async ({ name, ticked = true, mask = null, keep_face = null, part, own }) => {
-    const source = await find(name), complete = own && (await Promise.all(own.painted.map(find))).every(Boolean);
-    const painted = complete ? { images: own.painted, active: own.taken, keyframes: own.keyframes ?? { times: [], next: null } } : undefined;
-    return source && newClip(source.title, { source, selected: ticked, mask, keep_face, painted, ...part });
+  const found = await Promise.all(stored.map(async one => {
+    const { name, ticked = true, mask = null, keep_face = null, part } = one, source = await find(name);
+    return source && newClip(source.title, { source, selected: ticked, mask, keep_face, ...part, ...(await restoreKeyframes(one)) });
   }));
   clips.value = found.filter(one => one !== undefined);
   showClip(found[stored.findIndex(({ seen }) => seen)] ?? clips.value[0]);
-  effect(() => void store("tray", clips.value.flatMap(({ key, source, selected, mask, keep_face, start, duration, painted }): StoredClip[] => source ? [{
+  effect(() => void store("tray", clips.value.flatMap(({ key, source, selected, mask, keep_face, start, duration, painted, trip }): StoredClip[] => source ? [{
     name: source.id, ticked: selected, seen: key === currentKey.value, mask, keep_face, part: { start, duration },
-    own: painted && { painted: painted.images, taken: painted.active, keyframes: painted.keyframes },
+    own: painted && toStored(painted), trip,
   }] : [])));
 }
 

@@ -14,7 +14,8 @@ const ICONS = {
   flip: "M4 12a8 8 0 0 1 14-5l2 2M20 4v5h-5M20 12a8 8 0 0 1-14 5l-2-2M4 20v-5h5", download: "M12 4v11m-5-4 5 5 5-5M5 20h14",
   divider: "m9 7-5 5 5 5M15 7l5 5-5 5", share: "M12 15V4M8 8l4-4 4 4M5 13v7h14v-7",
   language: "M12 4a8 8 0 1 0 0 16 8 8 0 0 0 0-16c-4.5 4-4.5 12 0 16 4.5-4 4.5-12 0-16M4 12h16", results: "M4 8h13v12H4zM8 4h13v12",
-  options: "M4 7h16M4 17h16M9 4v6M15 14v6", crop: "M7 3v14h14M3 7h14v14",
+  options: "M4 7h16M4 17h16M9 4v6M15 14v6", crop: "M7 3v14h14M3 7h14v14", copy: "M9 9h11v11H9zM5 15H4V4h11v1",
+  redraw: "M3 4h7v6H3zM14 4h7v6h-7zM3 14h7v6H3zM14 21l.7-3 5-5 2.3 2.3-5 5z",
 };
 type IconName = keyof typeof ICONS;
 
@@ -57,8 +58,14 @@ export function Group({ label, class: kind = "row", children }: { label: string;
   return <div class={`field field-${kind}`} role="group" aria-labelledby={id}><strong id={id}>{label}</strong><div class={kind}>{children}</div></div>;
 }
 
+/** A flag, and a function that sets it for a moment. */
+export function useConfirmation(): [boolean, () => void] {
+  const confirmed = useSignal(false);
+  return [confirmed.value, () => ((confirmed.value = true), setTimeout(() => (confirmed.value = false), 1200))];
+}
+
 export function CopyButton({ text, children = t("copy"), ...rest }: Omit<ButtonProps, "onClick"> & { text: string }) {
-  const copied = useSignal(false);
+  const [copied, confirm] = useConfirmation();
   async function copy() {
     await (async () => navigator.clipboard.writeText(text))().catch(() => { // pages without TLS have no clipboard API
       const field = Object.assign(document.createElement("textarea"), { value: text, className: "hidden" }), button = document.activeElement as HTMLElement;
@@ -68,10 +75,9 @@ export function CopyButton({ text, children = t("copy"), ...rest }: Omit<ButtonP
       field.remove();
       button.focus();
     });
-    copied.value = true;
-    setTimeout(() => (copied.value = false), 1200);
+    confirm();
   }
-  return <Button onClick={copy} {...rest}>{copied.value ? t("copied") : children}</Button>;
+  return <Button onClick={copy} {...rest}>{copied ? t("copied") : children}</Button>;
 }
 
 export function progressText({ fraction, secondsLeft, label }: Progress): string {

@@ -4,7 +4,7 @@ import { addFiles, removeClip, showClip } from "./clips.ts";
 import { Button, progressText } from "./controls.tsx";
 import { Explanation } from "./errors.tsx";
 import { fileSize, t, timecode } from "./i18n.ts";
-import { addKeyframes, areKeyframes } from "./keyframes.tsx";
+import { addKeyframes, areKeyframes } from "./round-trip.ts";
 import { type Clip, clips, currentKey, rangeOf, report, updateClip } from "./state.ts";
 
 export const ACCEPT = "video/*,image/*,.mkv,.mov,.avi,.mxf,.webm,.y4m,.tif,.tiff";

@@ -1,94 +1,83 @@
-/** Keyframe painting: a frame is saved, painted over and uploaded, and the painting is propagated through the clip. */
-import { signal, useSignal } from "@preact/signals";
-import { useLatest } from "./async.ts";
-import type { Options, Progress, Source } from "./backend.ts";
-import { openFile } from "./clips.ts";
-import { Button, FileButton, ProgressLine } from "./controls.tsx";
-import { t, timecode } from "./i18n.ts";
-import { seek, stop, togglePlayback } from "./playback.ts";
-import { backend, type Clip, clip, currentKey, failure, frame, optionsOf, revision, source, timeOf, updateClip } from "./state.ts";
-import { Thumbnail } from "./thumbnail.tsx";
+/** The tile for the round trip through an image editor, and the panel with its three steps. */
+import type { Options, Source } from "./backend.ts";
+import { Button, Choice, Group, Icon } from "./controls.tsx";
+import { noteText } from "./errors.tsx";
+import { styleName, t, timecode } from "./i18n.ts";
+import { PaintingsStep } from "./paintings.tsx";
+import { inspected, seek } from "./playback.ts";
+import { openTrip, removePaintings, trip, updateTrip } from "./round-trip.ts";
+import { PromptStep, SheetStep } from "./sheets.tsx";
+import { backend, clip, frame, options, optionsOf, setOptions, timeOf } from "./state.ts";
 
-const isOpen = signal(false);
-/** The propagation that runs or ran last. */
-const task = signal<{ key: number; controller: AbortController; progress?: Progress; notes: string[] } | null>(null);
+/** Saved frames whose times are remembered. */
+const REMEMBERED = 20;
 
-/** While the panel is open, images that are dropped or pasted are keyframes. */
-export const areKeyframes = (files: File[]) =>
-  isOpen.value && source.value?.isImage === false && files.every(({ name }) => /\.(png|jpe?g|webp|tiff?|bmp)$/i.test(name));
-
-export async function addKeyframes(files: File[]): Promise<void> {
-  const target = clip.value!, images = new Set(target.painted?.images);
-  for (const file of files) images.add((await openFile(file, { keyframe: true })).id);
-  await propagate(target, [...images]);
-}
-
-/** Shows the clip in motion as soon as the seconds in view are done. */
-async function propagate(target: Clip, images: string[]): Promise<void> {
-  const { key } = target, controller = new AbortController(), of = target.source!;
-  task.value?.controller.abort();
-  [task.value, failure.value] = [null, null];
-  if (!images.length) return updateClip(key, { painted: undefined });
-  task.value = { key, controller, progress: { fraction: null, label: t("keyframe_locating") }, notes: [] };
-  let started = false;
-  const options = optionsOf({ ...target, painted: { images, active: true } });
-  try {
-    await backend.keyframes!.propagate(of, timeOf(frame.value, of), options, controller.signal, ({ keyframes, notes, ...progress }) => {
-      if (controller.signal.aborted) return;
-      task.value = { key, controller, progress, notes };
-      if (!keyframes || (started && progress.fraction !== 1)) return;
-      updateClip(key, { painted: { images, keyframes, active: started ? Boolean(clip.value?.painted?.active) : !keyframes.transparent } });
-      revision.value++;
-      if (!started && key === currentKey.value) stop(), togglePlayback();
-      started = true;
-    });
-  } catch (error) {
-    if (!controller.signal.aborted) throw error;
-  } finally {
-    if (task.value?.controller === controller) task.value = { ...task.value, progress: undefined };
-  }
-}
-
-function Painting({ id, label }: { id: string; label: string }) {
-  const image = useSignal<Source | undefined>(undefined);
-  useLatest(async () => (image.value = await backend.find?.(id).catch(() => undefined)), [id]);
-  return image.value ? <Thumbnail of={image.value} frame={0} label={label} /> : null;
+export function KeyframeTile() {
+  const first = trip.value.paintings.find(({ problem }) => !problem), inUse = Boolean(options.value.painted);
+  return (
+    <Button id="keyframe-tile" class={inUse ? "tile chosen" : "tile"} aria-current={inUse} onClick={openTrip}>
+      {first ? <img class="thumbnail" src={backend.keyframes!.imageUrl(first.aligned ?? first.image)} alt="" /> : <span class="thumbnail"><Icon name="redraw" /></span>}
+      <b class="wide">{t("trip_title")}<Icon name="next" /></b><span class="narrow">{t("trip_tile")}</span>
+    </Button>
+  );
 }
 
 export function KeyframePanel({ of }: { of: Source }) {
-  const current = clip.value!, { images = [], keyframes } = current.painted ?? {}, running = task.value?.key === current.key ? task.value : null;
-  const next = keyframes?.next == null ? null : Math.round(keyframes.next * of.rate);
-  const frameUrl = (options?: Options) => backend.keyframes!.frameUrl(of, timeOf(frame.value, of), options);
+  const { paintings } = trip.value;
   return (
-    <details open={isOpen.value} onToggle={event => (isOpen.value = event.currentTarget.open)}>
-      <summary>{t("keyframe_title")}</summary>
-      <div class="panel">
-        <p>{t("keyframe_about")}</p>
-        <ol class="steps">
-          <li>
-            <div class="row">
-              <a class="chip" href={frameUrl()} download="">{t("keyframe_save")}</a>
-              <a class="chip" href={frameUrl(optionsOf({ ...current, painted: undefined }))} download="">{t("keyframe_save_stylized")}</a>
-            </div>
-          </li>
-          <li>{t("keyframe_paint")} {t("keyframe_layer")}</li>
-          <li><FileButton id="keyframe-file" accept="image/*" multiple onFiles={addKeyframes}>{t("keyframe_upload")}</FileButton></li>
-        </ol>
-        {images.length > 0 && (
-          <ul class="row paintings" aria-label={t("keyframe_list")}>
-            {images.map((id, index) => (
-              <li key={id}>
-                <Painting id={id} label={t("keyframe_n", { n: index + 1 })} />
-                <Button icon="close" label={t("keyframe_remove", { n: index + 1 })} onClick={() => propagate(current, images.filter(other => other !== id))} />
-              </li>
-            ))}
-          </ul>
-        )}
-        {running?.progress && <div class="row"><ProgressLine progress={running.progress} /><Button onClick={() => running.controller.abort()}>{t("cancel")}</Button></div>}
-        <p class="quiet" role="status">{running?.notes.join(" · ")}</p>
-        {next !== null && <div><Button onClick={() => seek(next)}>{t("mark_next", { time: timecode(next, of.rate) })}</Button></div>}
-        {keyframes && <p>{t("keyframe_more")}</p>}
+    <section class="round-trip" aria-labelledby="trip-title">
+      <div class="heading">
+        <Button icon="previous" label={t("trip_back")} onClick={() => ((inspected.value = null), updateTrip({ open: false }))} />
+        <h2 id="trip-title">{t("trip_title")}</h2>
       </div>
-    </details>
+      <ol>
+        <li><h3>{t("trip_sheet")}</h3><SheetStep of={of} /><p class="quiet">{t("trip_privacy")}</p></li>
+        <li><h3>{t("trip_prompt")}</h3><PromptStep /></li>
+        <li>
+          <h3>{t("trip_result")}</h3>
+          {paintings.length > 1 && <Button class="link quiet clear" onClick={() => removePaintings(paintings)}>{t("keyframe_clear")}</Button>}
+          <PaintingsStep of={of} />
+          <Propagation />
+        </li>
+      </ol>
+      <SingleFrame of={of} />
+      <Notes />
+    </section>
   );
+}
+
+/** A layer always follows the optical flow, so its only choice is what shows through. */
+function Propagation() {
+  const { painted } = clip.value!, { paintings, propagation } = trip.value, { style } = optionsOf(undefined);
+  if (painted?.keyframes?.transparent) {
+    return <div class="row"><Choice checked={!painted.active} onChange={on => setOptions({ style: on ? style : "painted" })}>{t("keyframe_over", { style: styleName(style) })}</Choice></div>;
+  }
+  if (!paintings.length) return null;
+  return (
+    <Group label={t("propagation")}>
+      {([null, "cels", "flow"] as const).map(name => (
+        <Choice name="propagation" title={t(`propagation_${name ?? "auto"}_about`)} checked={name === propagation} onChange={() => updateTrip({ propagation: name })}>
+          {t(`propagation_${name ?? "auto"}`)}
+        </Choice>
+      ))}
+    </Group>
+  );
+}
+
+/** The frame's time is remembered, because editors and the clipboard drop a file's name and metadata. */
+function SingleFrame({ of }: { of: Source }) {
+  const current = clip.value!, at = timeOf(frame.value, of), time = current.painted?.keyframes?.next, next = time == null ? null : Math.round(time * of.rate);
+  const remember = () => updateTrip({ exported: true, savedTimes: [at, ...trip.value.savedTimes.filter(other => other !== at)].slice(0, REMEMBERED) });
+  const link = (text: string, style?: Options) => <a class="chip" href={backend.keyframes!.frameUrl(of, at, style)} download="" onClick={remember}>{text}</a>;
+  return (
+    <div class="single-frame">
+      {next === null ? <p class="quiet">{t("keyframe_single")}</p> : <Button class="link next" onClick={() => seek(next)}>{t("mark_next", { time: timecode(next, of.rate) })}</Button>}
+      <div class="row">{link(t("keyframe_save"))}{link(t("keyframe_save_stylized"), optionsOf({ ...current, painted: undefined }))}</div>
+    </div>
+  );
+}
+
+function Notes() {
+  const notes = clip.value!.painted?.notes ?? [];
+  return notes.length ? <details class="quiet"><summary>{t("details")}</summary>{notes.map(text => <p lang="en">{noteText({ text }, options.value)}</p>)}</details> : null;
 }

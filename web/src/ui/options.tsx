@@ -9,12 +9,13 @@ import { addStyle, openFile } from "./clips.ts";
 import { Button, Choice, CopyButton, FileButton, Group, Icon } from "./controls.tsx";
 import { chooseFaces } from "./faces.tsx";
 import { type Key, localError, percent, styleAbout, styleName, t } from "./i18n.ts";
-import { KeyframePanel } from "./keyframes.tsx";
+import { KeyframePanel, KeyframeTile } from "./keyframes.tsx";
 import { choosingFaces } from "./playback.ts";
 import { presetOptions, PresetPanel } from "./presets.tsx";
 import RANGES from "./ranges.json"; // written by export_options.py
+import { trip } from "./round-trip.ts";
 import {
-  backend, cameraOpen, capabilities, clip, currentKey, inertOptions, lastChanged, options, presets, previewOptions, resolved, sameOptions, setOptions, settings, source,
+  backend, cameraOpen, capabilities, currentKey, inertOptions, lastChanged, options, presets, previewOptions, resolved, sameOptions, setOptions, settings, source,
   STYLE_OPTIONS, styleChanges, styleDefaults, styleOptions, supports, updateClip,
 } from "./state.ts";
 import { Thumbnail } from "./thumbnail.tsx";
@@ -46,6 +47,8 @@ export function Sidebar() {
   const advanced = useSignal(Boolean(options.peek().like)); // a reference image from an earlier visit shouldn't act unseen
   const hadFocus = box.current?.contains(document.activeElement);
   useLayoutEffect(() => void (hadFocus && box.current!.querySelector<HTMLElement>(open ? ".sheet button" : ".opener")!.focus({ preventScroll: true })), [open]);
+  useLayoutEffect(() => void (hadFocus && box.current!.querySelector<HTMLElement>(".round-trip button, #keyframe-tile")?.focus()), [trip.value.open]);
+  if (trip.value.open) return <div class="options" ref={box}><KeyframePanel key={of!.id} of={of!} /></div>;
   return (
     <div class="options" ref={box}>
       <Styles />
@@ -59,7 +62,6 @@ export function Sidebar() {
         <details open={advanced.value} onToggle={event => (advanced.value = event.currentTarget.open)}>
           <summary>{t("advanced")}</summary>{advanced.value && <Advanced />}
         </details>
-        {backend.keyframes && of && !of.isImage && <KeyframePanel key={of.id} of={of} />}
         {backend.presets && <PresetPanel />}
         {Slot && <Slot />}
       </div>
@@ -68,14 +70,14 @@ export function Sidebar() {
 }
 
 function Styles() {
-  const now = previewOptions.value, painted = clip.value?.painted, { sky, glow, faces, face_strength, only, mask, like } = now;
+  const now = previewOptions.value, { sky, glow, faces, face_strength, only, mask, like } = now;
   const preset = presets.value.slice(0, PRESET_TILES).find(one => sameOptions(presetOptions(one), now, { style: "", ...STYLE_OPTIONS }));
   // A tile shows its style with the effects that it would have. The sliders don't affect it, so moving them renders no tiles.
-  const base = { ...now, ...STYLE_OPTIONS, quality: null, painted: null, sky, glow, faces, face_strength, only, mask, like };
+  const base = { ...now, ...STYLE_OPTIONS, quality: null, painted: null, propagation: null, sky, glow, faces, face_strength, only, mask, like };
   useLayoutEffect(() => { // sideways only: scrollIntoView would also scroll a phone away from what was just tapped
     const tile = document.querySelector<HTMLElement>(".tiles .tile:has(:checked)"), strip = tile?.parentElement;
     if (strip) strip.scrollLeft = Math.min(Math.max(strip.scrollLeft, tile.offsetLeft + 1.5 * tile.offsetWidth - strip.clientWidth), tile.offsetLeft - tile.offsetWidth / 2);
-  }, [now.style, preset?.id]);
+  }, [now.style, preset?.id, source.value?.isImage]);
   const tile = (name: string, changes: Partial<Options>, checked: boolean, title = name, more = {}) => (
     <Choice class="tile" name="style" title={title} checked={checked} onChange={() => setOptions(changes)}>
       <Thumbnail options={{ ...base, ...changes, ...more }} /><span>{name}</span>
@@ -86,8 +88,8 @@ function Styles() {
       {capabilities.value.styles.map(({ name, nonCommercial }, index, all) =>
         tile(styleName(name), styleChanges(name), !preset && name === now.style, styleAbout(all[index]) + (nonCommercial ? ` (${t("not_commercial")})` : ""),
           { strength: styleDefaults(name).strength, consistency: 0, paint: styleDefaults(name).paint }))}
-      {painted?.keyframes && source.value && tile(t("your_keyframes"), { style: "painted" }, painted.active, undefined, { painted: painted.images })}
       {presets.value.slice(0, PRESET_TILES).map(one => tile(one.name, presetOptions(one), one === preset))}
+      {backend.keyframes && source.value?.isImage === false && <KeyframeTile />}
       {backend.styleFiles && (
         <FileButton class="tile" title={t("style_file_about")} aria-label={t("style_file_about")} accept={backend.styleFiles.suffixes.join()} onFiles={([file]) => addStyle(file)}>
           <span class="thumbnail empty"><Icon name="add" /></span><span>{t("style_file")}</span>

@@ -9,13 +9,17 @@ export const following = signal(true);
 export const zoomed = signal(false);
 export const choosingFaces = signal(false);
 export const muted = signal(true);
+/** The URL of a keyframe that the stage shows over its frame, until the playhead moves. */
+export const inspected = signal<string | null>(null);
+for (const cause of [frame, source, playing]) cause.subscribe(() => (inspected.value = null));
 
-const within = (index: number, [first, end]: number[]) => index >= first && index < end;
+export const within = (index: number, [first, end]: number[]) => index >= first && index < end;
 const inMotion = (index: number) => motion.value !== null && within(index - motion.value.first, [0, motion.value.count]);
 
 export const view = computed(() => {
   if (cameraOpen.value) return "camera";
   if (!source.value) return "opening";
+  if (inspected.value) return "keyframe";
   if (inMotion(frame.value)) return "motion";
   if (compared.value) return "still";
   if (job.value?.state === "done" && within(frame.value, rangeOf(job.value.options, source.value))) return "result";
@@ -53,6 +57,7 @@ export function playResult(): void {
 }
 
 export function togglePlayback(): void {
+  inspected.value = null;
   if (playing.value || view.value === "result" || motion.value) playing.value = !playing.value;
   else if (job.value?.state === "done") playResult();
   else if (backend.preview) batch(playPreview);

@@ -4,12 +4,12 @@ import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { sleep, useLatest } from "./async.ts";
 import type { Job, MotionPreview, Note, Options, Source, StillSize, Track } from "./backend.ts";
 import { Viewfinder } from "./camera.tsx";
-import { Button, progressText } from "./controls.tsx";
+import { Button, draw, progressText } from "./controls.tsx";
 import { FacePicker } from "./faces.tsx";
 import { percent, styleName, t } from "./i18n.ts";
-import { choosingFaces, motion, stop, view, zoomed } from "./playback.ts";
+import { choosingFaces, inspected, motion, stop, view, within, zoomed } from "./playback.ts";
 import { Player } from "./player.tsx";
-import { backend, type Clip, clip, compared, DEFAULTS, failure, frame, isBusy, job, playing, previewOptions, resolved, revision, source, stageOptions, timeOf } from "./state.ts";
+import { backend, type Clip, clip, compared, DEFAULTS, failure, frame, isBusy, job, playing, previewOptions, rangeOf, resolved, revision, source, stageOptions, timeOf } from "./state.ts";
 import { rendering, reveal, revealed, show, showBothSides, shown, Wipe } from "./wipe.tsx";
 
 /** Milliseconds without a change after which the draft of a still is replaced. */
@@ -30,19 +30,41 @@ export function Stage() {
   const now = view.value, current = source.value;
   const canChooseFaces = current && !playing.value && !zoomed.value && resolved(stageOptions.value).faces === "anime";
   const labels = now === "motion" ? [<TrackSwitch />, t("after")] : now === "still" && compared.value
-    ? [compared.value.name, styleLabel(previewOptions.value)] : [t("before"), t("after")];
+    ? [compared.value.name, styleLabel(previewOptions.value)] : [t("before"), t(now === "keyframe" ? "keyframe" : "after")];
   return (
     <div class="stage">
       {now === "result" && <Player key={job.value!.id} job={job.value!} source={current!} />}
       <Wipe labels={labels} />
       {(now === "opening" || (now === "still" && shown.value?.of !== current!.id)) && <LocalCopy key={clip.value!.key} clip={clip.value!} />}
       {now === "camera" && <Viewfinder />}
-      {now === "still" && <Still source={current!} />}
+      {now === "still" && (hasPreview(clip.value!) ? <Still source={current!} /> : <SourceFrame source={current!} />)}
+      {now === "keyframe" && <SourceFrame source={current!} overlay={inspected.value!} />}
       {now === "live" && <Live latest={job.value!.latest!} source={current!} />}
       {choosingFaces.value && canChooseFaces && <FacePicker key={current.id} source={current} />}
       {motion.value && <Motion key={motion.value.first} first={motion.value.first} source={current!} />}
     </div>
   );
+}
+
+/** Keyframes have no preview before they are propagated, or outside the trimmed range. */
+const hasPreview = (one: Clip) => (stageOptions.value.painted ? within(frame.value, rangeOf(one, one.source!)) : !one.trip?.open);
+
+/** The frame as filmed. `overlay` is the URL of a keyframe, which covers it to the right of the divider. */
+function SourceFrame({ source: of, overlay }: { source: Source; overlay?: string }) {
+  const at = timeOf(frame.value, of), mounted = useRef(true);
+  useLayoutEffect(() => () => void (mounted.current = false), []);
+  useLatest(async () => {
+    const { image } = await backend.still(of, at, null, zoomed.value ? "full" : "screen"), canvas = document.createElement("canvas");
+    draw(canvas, image);
+    if (overlay) {
+      const painting = Object.assign(new Image(), { src: overlay });
+      await painting.decode();
+      Object.assign(canvas.getContext("2d")!, { globalCompositeOperation: "source-over" }).drawImage(painting, 0, 0, image.width, image.height);
+    }
+    if (mounted.current && source.value === of) show(view.value, canvas, overlay ? image : undefined);
+    image.close();
+  }, [of.id, at, overlay, zoomed.value]);
+  return null;
 }
 
 /** Until there is a preview, the browser shows what it can of it. */
@@ -68,7 +90,7 @@ function Still({ source: of }: { source: Source }) {
   useLatest(async signal => {
     async function render(size: StillSize, patient = false) {
       const [after, before] = await Promise.all([right, left].map(options => backend.still(of, at, options, size, patient)));
-      if (view.value === "still" && source.value === of) {
+      if (view.value === "still" && source.value === of && hasPreview(clip.value!)) {
         show("still", after.image, before.image);
         if (!revealed.has(of.id)) reveal(of);
         notes.value = after.notes ?? [];

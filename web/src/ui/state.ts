@@ -1,6 +1,6 @@
 /** The state of the page: options, clips, jobs and the playhead. Everything that is shown is derived from it. */
 import { batch, computed, signal } from "@preact/signals";
-import type { Backend, Capabilities, Failure, Job, Keyframes, Options, Preset, Progress, Source } from "./backend.ts";
+import type { Backend, Capabilities, Failure, Job, Keyframes, Options, Painting, Preset, Progress, Source, Trim } from "./backend.ts";
 import { load, store } from "./storage.ts";
 
 /** The options that make up a style; a preset stores them. */
@@ -10,12 +10,44 @@ export const STYLE_OPTIONS = {
 } satisfies Partial<Options>;
 /** The options that each clip has for itself. */
 const CLIP_OPTIONS = { start: null, duration: null, mask: null, keep_face: null };
-export const DEFAULTS: Options = { style: "", ...STYLE_OPTIONS, ...CLIP_OPTIONS, painted: null, quality: null, size: null, format: null, hdr: null };
+export const DEFAULTS: Options = { style: "", ...STYLE_OPTIONS, ...CLIP_OPTIONS, painted: null, propagation: null, quality: null, size: null, format: null, hdr: null };
 /** What null stands for, unless the style says otherwise. */
 const NEUTRAL = { ...STYLE_OPTIONS, sky: "keep", glow: 0, faces: "keep", twos: false, ink: 0.3, face_strength: 1, line_width: 1, exposure: 0, saturation: 1 } as const;
 
 /** The options that all clips share. `picture` is the format of images. */
 export type Settings = Options & { picture: string | null };
+
+/** A clip's round trip through an image editor. Images are ids of sources. */
+export interface RoundTrip {
+  open: boolean;
+  /** A sheet or a frame was copied or saved. */
+  exported: boolean;
+  /** `trim` is the `trimKey` that they were made for, and `index` the one in view. */
+  sheets?: { trim: string; list: string[]; index?: number };
+  /** The times of the single frames that were saved, newest first. */
+  savedTimes: number[];
+  /** Images that have yet to be located. */
+  incoming: string[];
+  paintings: Painting[];
+  propagation: Options["propagation"];
+}
+export const NEW_TRIP: RoundTrip = { open: false, exported: false, savedTimes: [], incoming: [], paintings: [], propagation: null };
+export const imagesOf = ({ sheets, incoming, paintings } = NEW_TRIP) =>
+  [...(sheets?.list ?? []), ...incoming, ...paintings.flatMap(({ image, aligned }) => (aligned ? [image, aligned] : [image]))];
+
+/** Keyframes that have been propagated, so that previews can show them. */
+export interface Propagated {
+  images: string[];
+  /** They replace the style. Otherwise, transparent ones lie over it. */
+  active: boolean;
+  keyframes?: Keyframes;
+  propagation?: Options["propagation"];
+  /** The `trimKey` of their range; without it, they cover the whole video. */
+  trim?: string;
+  /** Previews may cover only a part of that range. */
+  partial?: boolean;
+  notes?: string[];
+}
 
 export interface Clip extends Pick<Options, keyof typeof CLIP_OPTIONS> {
   key: number;
@@ -31,8 +63,8 @@ export interface Clip extends Pick<Options, keyof typeof CLIP_OPTIONS> {
   pending?: Settings;
   /** The playhead, while another clip is shown. */
   frame?: number;
-  /** While they are `active`, keyframes replace the style. Otherwise, transparent ones lie over it. */
-  painted?: { images: string[]; keyframes?: Keyframes; active: boolean };
+  trip?: RoundTrip;
+  painted?: Propagated;
   /** A job that was opened from the results counts as the clip's job until its options change. */
   opened?: { job: string; options: Options };
 }
@@ -81,14 +113,16 @@ export const isBusy = (one?: Job) => one?.state === "queued" || one?.state === "
 /** The time from which on a frame is the first. Files may round times to milliseconds, so these are rounded down. */
 export const timeOf = (index: number, { rate }: Source) => Math.floor((index / rate) * 1000 + 1e-6) / 1000;
 
+export const trimKey = ({ start, duration }: Trim) => `${start ?? 0}+${duration ?? ""}`;
+
 /** The first frame of a range, and the one after its last. */
-export function rangeOf({ start, duration }: Pick<Options, "start" | "duration">, { rate, frames }: Source): [number, number] {
+export function rangeOf({ start, duration }: Trim, { rate, frames }: Source): [number, number] {
   const index = (time: number) => Math.min(frames, Math.max(0, Math.ceil(time * rate - 0.01)));
   return [index(start ?? 0), duration ? index((start ?? 0) + duration) : frames];
 }
 
 /** The range from frame `first` up to, but without, frame `end`. */
-export function trimTo(first: number, end: number, of: Source): Pick<Options, "start" | "duration"> {
+export function trimTo(first: number, end: number, of: Source): Trim {
   const start = timeOf(first, of);
   return { start: start || null, duration: end < of.frames ? Number((timeOf(end, of) - start).toFixed(3)) : null };
 }
@@ -99,7 +133,8 @@ export function optionsOf(one: Clip | undefined, shared = settings.value): Optio
   const chosen = one?.painted?.active ? undefined : styles.find(({ name }) => name === shared.style) ?? styles[0];
   const style = chosen?.name ?? "painted", drawsFaces = (shared.faces ?? chosen?.defaults?.faces) === "anime";
   const wanted: Options = {
-    ...shared, painted, mask: one?.mask ?? null, start: one?.start ?? null, duration: one?.duration ?? null,
+    ...shared, painted, propagation: (painted && one!.painted!.propagation) ?? null,
+    mask: one?.mask ?? null, start: one?.start ?? null, duration: one?.duration ?? null,
     paint: Number(shared.paint) || shared.paint, format: format === "mp4" || format === "png" ? null : format,
     hdr: shared.hdr && one?.source?.hdr && !isImage ? "keep" : null, ...(isImage && { twos: null, quality: null }),
     keep_face: (drawsFaces && one?.keep_face) || null, ...Object.fromEntries(inertOptions(style).map(name => [name, null])),

@@ -1,0 +1,125 @@
+"""The API of the round trip through an image editor, with the real sheets and the real search for frames."""
+
+import io
+from dataclasses import replace
+from pathlib import Path
+
+import numpy as np
+import pytest
+from fake_children import make_service, wait_until
+from fastapi.testclient import TestClient
+from paintings import panned, repainted, scene
+from PIL import Image
+from quick_server import QuickChild
+
+from scenivid.keyframes import method, prepare
+from scenivid.keyframes.sheets.prompts import SHEET_PROMPTS
+from scenivid.ui.choices import PROPAGATIONS, Choices
+from scenivid.ui.server import ServerSettings, build_app
+from scenivid.ui.work.propagation import engine_settings
+
+
+@pytest.fixture
+def service(tmp_path, own_home):
+    """Its tasks run in this process, and its jobs stay queued."""
+    service = make_service(tmp_path, QuickChild)
+    service.tasks.start()
+    yield service
+    service.tasks.close()
+
+
+@pytest.fixture
+def client(service):
+    with TestClient(build_app(service, ServerSettings()), base_url="http://127.0.0.1:7860/api") as client:
+        yield client
+
+
+@pytest.fixture
+def video(service, tmp_path):
+    """Three shots of a third of a second each."""
+    return str(panned(tmp_path / "named" / "video", 1, 2, 3).resolve())
+
+
+def upload(client, pixels):
+    Image.fromarray(pixels).save(file := io.BytesIO(), "PNG")
+    return client.put("uploads/image.png", content=file.getvalue()).json()["name"]
+
+
+def download(client, name):
+    response = client.get(f"uploads/{name.removeprefix('upload:')}/image")
+    return np.asarray(Image.open(io.BytesIO(response.content)).convert("RGB"))
+
+
+def run(client, route, **body):
+    status = f"previews/{client.post(route, json=body).json()['id']}"
+    wait_until(lambda: client.get(status).json()["state"] in ("done", "failed"))
+    task = client.get(status).json()
+    assert task["error"] is None
+    return task
+
+
+@pytest.mark.slow
+def test_a_redrawn_sheet_comes_back_as_panels_on_their_frames_within_the_trim(client, video):
+    trimmed = {"source": video, "start": 0.333}
+    (sheet,) = run(client, "sheets", **trimmed)["sheets"]
+    assert len(sheet["times"]) > 1 and min(sheet["times"]) >= 0.333
+    redrawn = upload(client, repainted(download(client, sheet["name"])))
+    unrelated = upload(client, scene(7, 192, 128))
+    located = run(client, "keyframes", painted=[redrawn, unrelated], **trimmed)["located"]
+    panels = [one for one in located if one["origin"] == redrawn]
+    assert [(one["time"], one["problem"]) for one in panels] == [(time, None) for time in sheet["times"]]
+    assert [(one["name"], one["problem"]) for one in located if not one["panel"]] == [(unrelated, "mismatch")]
+    assert download(client, panels[0]["aligned"]).shape == (128, 192, 3)
+
+    painted = [f"{panels[0]['name']}@{panels[0]['time']}", f"{unrelated}@0.833"]
+    placed = run(client, "painted", painted=painted, propagation="flow", **trimmed)["keyframes"]["placed"]
+    assert [one["frame"] for one in placed] == [round(24 * panels[0]["time"]), 20]
+
+
+def test_propagation_stays_within_the_trim_and_previews_use_the_last_one(
+    client, video, tmp_path, monkeypatch
+):
+    calls = []
+
+    def track(source, painted, settings, shown, propagation):
+        calls.append((settings.start, settings.duration, [image.time for image in painted], propagation))
+        (index := tmp_path / f"{settings.duration}.npz").touch()
+        return replace(settings, style=str(index), keyframe_cache=index)
+
+    monkeypatch.setattr(prepare, "keyframe_settings", track)
+    image = upload(client, scene(1))
+    options = {"painted": [f"{image}@3", f"{image}@10"], "propagation": "cels"}
+    for duration in 12, 9, 12:
+        run(client, "painted", source=video, at=60, start=2, duration=duration, **options)
+        assert engine_settings(Path(video), Choices(**options), "cpu").keyframe_cache.stem == str(duration)
+    assert calls == [(9, 5, [10], "cels"), (2, 12, [3, 10], "cels"), (2, 9, [3, 10], "cels")]
+
+
+def test_a_stored_job_binds_each_keyframe_to_its_time(client, service, video):
+    painted = [upload(client, scene(1)) + time for time in ("@0", "@0.541", "")]
+    client.post("jobs", json={"source": video, "painted": painted, "propagation": "flow"})
+    (job,) = service.queue.jobs.load()
+    assert " ".join(Path(word).name for word in job.arguments(Path())[3:11]) == (
+        "--painted image.png@0 --painted image-2.png@0.541 --painted image-3.png --propagation flow"
+    )
+
+
+def test_wrong_requests_say_what_is_expected(client, video):
+    image = upload(client, scene(1))
+    for route, values, says in (
+        ("sheets", {"source": image}, "need a video"),
+        ("keyframes", {}, "list of uploads"),
+        ("keyframes", {"painted": [f"{image}@1"]}, "without times"),
+        ("keyframes", {"painted": [image], "likely": 1}, "list of times"),
+        ("keyframes", {"painted": [image], "likely": [-1]}, "time in seconds"),
+        ("jobs", {"painted": [f"{image}@soon"]}, "must be in seconds"),
+        ("jobs", {"painted": [image], "propagation": "magic"}, "auto, cels, flow"),
+        ("jobs", {"propagation": "cels"}, "needs painted"),
+    ):
+        answer = client.post(route, json={"source": video} | values)
+        assert answer.status_code == 422 and says in answer.json()["error"]
+
+
+def test_the_prompts_and_methods_are_those_of_the_library(client):
+    assert client.get("sheets/prompts").json() == SHEET_PROMPTS
+    assert PROPAGATIONS == method.PROPAGATIONS

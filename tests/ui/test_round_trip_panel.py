@@ -1,0 +1,136 @@
+"""The round trip through an image editor in the browser. `test_round_trip.py` tests its tasks."""
+
+import io
+from collections import defaultdict
+
+import pytest
+from pages import SCREENS, bring, needs_browser, paint, saved, sync_api, until, violations
+from PIL import Image
+from servers import h264_clip
+
+from scenivid.keyframes.sheets.prompts import SHEET_PROMPTS
+
+pytestmark = [pytest.mark.slow, needs_browser]
+expect = sync_api.expect
+PANELS = (0.083, None), (0.5, "mismatch"), (0.833, None)
+
+
+def open_panel(page, folder):
+    """Open the panel, with two sheets that come back as `PANELS`. Return the requests by route."""
+    Image.new("RGB", (160, 96), "teal").save(png := io.BytesIO(), "PNG")
+    names = [
+        page.request.put(f"{page.url}api/uploads/a.png", data=png.getvalue()).json()["name"] for _ in PANELS
+    ]
+    located = [
+        {"name": name, "aligned": name, "time": time, "problem": problem}
+        for name, (time, problem) in zip(names, PANELS, strict=True)
+    ]
+    task = {
+        "state": "done", "sheets": [{"name": name} for name in names[:2]], "located": located,
+        "keyframes": {"placed": [{"time": 2 / 24}], "least_certain": {"time": 9 / 24}},
+    }  # fmt: skip
+    requests = defaultdict(list)
+
+    def answer(route):
+        requests[route.request.url.rpartition("/")[2]].append(route.request.post_data_json)
+        route.fulfill(json=task)
+
+    page.route("**/api/{sheets,keyframes,painted,previews,estimate}", answer)
+    page.route("**/api/stills", lambda route: route.fulfill(body=png.getvalue()))
+    bring(page, h264_clip(folder / "in.mp4", 24))
+    page.get_by_role("button", name="image editor").click()
+    page.get_by_role("img", name="Sheet 1 of 2").wait_for()
+    return requests
+
+
+def button(page, name):
+    return page.get_by_role("button", name=name, exact=True)
+
+
+def propagated_times(page, requests):
+    expect(page.locator("#start")).to_be_enabled()
+    return [float(entry.partition("@")[2]) for entry in requests["painted"][-1]["painted"]]
+
+
+def test_a_sheet_is_copied_pasted_reviewed_and_rendered_across_reloads(page, tmp_path):
+    page.set_viewport_size(SCREENS["desktop"])
+    page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    requests = open_panel(page, tmp_path)
+    expect(page.locator("#start")).to_be_disabled()
+    page.get_by_role("radio", name="manga").check()
+    expect(page.get_by_label("Prompt")).to_have_value(SHEET_PROMPTS["manga"])
+    page.get_by_label("Prompt").fill("<b>Mine</b>")
+    button(page, "Copy prompt").click()
+    until(page, "navigator.clipboard.readText().then(text => text === '<b>Mine</b>')")
+    button(page, "Copy sheet").click()
+    until(page, "navigator.clipboard.read().then(([item]) => item?.types.includes('image/png'))")
+    button(page, "Back to styles and options").click()
+    expect(button(page, "Redraw with an image editor")).to_be_focused()
+
+    page.reload()
+    page.locator(".wipe").wait_for()
+    page.keyboard.press("ControlOrMeta+V")
+    expect(page.locator(".paintings li")).to_have_count(3)
+    expect(page.locator(".files li")).to_have_count(1)
+    assert propagated_times(page, requests) == [0.083, 0.833]
+    assert page.locator(".options").evaluate("box => box.scrollHeight <= box.clientHeight")
+    assert violations(page) == []
+    button(page, "Compare keyframe 2 with its frame").click()
+    page.locator(".wipe[data-view=keyframe]").wait_for()
+    expect(page.get_by_label("Frame", exact=True)).to_have_value("12")
+    button(page, "Use anyway").click()
+    button(page, "Remove keyframe 1").click()
+    page.get_by_role("radio", name="Cels").check()
+
+    page.reload()
+    expect(page.get_by_label("Prompt")).to_have_value("<b>Mine</b>")
+    assert propagated_times(page, requests) == [0.5, 0.833]
+    assert len(requests["sheets"]) == len(requests["keyframes"]) == 1
+    paint(page)
+    settings = page.request.get(f"{page.url}api/jobs").json()[0]["settings"]
+    assert (settings["painted"], settings["propagation"]) == (requests["painted"][-1]["painted"], "cels")
+
+
+def test_the_saved_frame_and_the_trim_reach_the_search_and_the_timeline_gets_marks(page, tmp_path):
+    requests = open_panel(page, tmp_path)
+    page.get_by_label("Trim end").fill("18")
+    page.get_by_label("Frame", exact=True).fill("2")
+    frame = saved(page, page.get_by_role("link", name="Save this frame"), tmp_path)
+    page.locator("#keyframe-file").set_input_files(frame)
+    assert propagated_times(page, requests) == [0.083]
+    expect(page.locator(".paintings li").last).to_have_text("Trimmed off")
+    assert requests["keyframes"][0]["likely"] == [0.083]
+    assert requests["keyframes"][0]["duration"] == requests["painted"][0]["duration"] == 0.75
+    for name, index in ("Paint the next keyframe at 0:00.38", "9"), ("Keyframe at 0:00.08", "2"):
+        button(page.locator(".timeline"), name).click()
+        expect(page.get_by_label("Frame", exact=True)).to_have_value(index)
+    button(page, "Whole video").click()
+    assert propagated_times(page, requests) == [0.083, 0.833]
+
+    # Earlier releases stored only the uploads' names.
+    page.evaluate("""() => {
+        const [{ name, trip }] = JSON.parse(localStorage["scenivid-tray"]);
+        const own = { painted: [trip.paintings[0].image], taken: true };
+        localStorage["scenivid-tray"] = JSON.stringify([{ name, seen: true, own }]);
+    }""")
+    page.reload()
+    expect(page.locator("#start")).to_be_enabled()
+    page.locator("#keyframe-tile.chosen").click()
+    button(page, "Remove keyframe 1").click()
+    expect(page.locator("#start")).to_be_disabled()
+
+
+def test_a_phone_shares_a_sheet_or_else_downloads_it(browser, quick, tmp_path):
+    with browser.new_context(viewport=SCREENS["phone"], is_mobile=True, has_touch=True) as context:
+        page = context.new_page()
+        page.goto(quick.address)
+        page.evaluate("navigator.canShare = undefined")
+        open_panel(page, tmp_path)
+        assert saved(page, page.get_by_text("Download sheet"), tmp_path).name == "in-sheet-1.png"
+        page.evaluate("""() => {
+            navigator.canShare = () => true;
+            navigator.share = async ({ files }) => (window.shared = files[0]);
+        }""")
+        button(page, "Next sheet").click()
+        button(page, "Share sheet").click()
+        assert page.evaluate("shared.size > 0 && shared.name") == "in-sheet-2.png"
