@@ -66,7 +66,13 @@ if TYPE_CHECKING:  # `as` marks a name as exported for type checkers
     from scenivid.evaluation.results import FlickerReport as FlickerReport
     from scenivid.evaluation.results import Row as Row
     from scenivid.imaging.colour import Matrix as Matrix
+    from scenivid.keyframes.files import PaintedImage as PaintedImage
     from scenivid.keyframes.prepare import keyframe_settings as keyframe_settings
+    from scenivid.keyframes.review import LocatedKeyframe as LocatedKeyframe
+    from scenivid.keyframes.review import locate_keyframes as locate_keyframes
+    from scenivid.keyframes.sheets.export import KeyframeSheet as KeyframeSheet
+    from scenivid.keyframes.sheets.export import save_sheets as save_sheets
+    from scenivid.keyframes.sheets.prompts import SHEET_PROMPTS as SHEET_PROMPTS
     from scenivid.machine.cores import Threads as Threads
     from scenivid.motion.consistency import Motion as Motion
     from scenivid.motion.consistency import estimate_motion as estimate_motion
@@ -136,7 +142,11 @@ _PUBLIC = {
     "scenivid.evaluation.hotspots": ["Hotspot"],
     "scenivid.evaluation.results": ["FlickerReport", "Row"],
     "scenivid.imaging.colour": ["Matrix"],
+    "scenivid.keyframes.files": ["PaintedImage"],
     "scenivid.keyframes.prepare": ["keyframe_settings"],
+    "scenivid.keyframes.review": ["LocatedKeyframe", "locate_keyframes"],
+    "scenivid.keyframes.sheets.export": ["KeyframeSheet", "save_sheets"],
+    "scenivid.keyframes.sheets.prompts": ["SHEET_PROMPTS"],
     "scenivid.stages.propagate.coverage": ["Keyframe", "Keyframes", "UncertainFrame"],
     "scenivid.machine.cores": ["Threads"],
     "scenivid.motion.consistency": ["Motion", "estimate_motion"],

@@ -13,7 +13,7 @@ from scenivid.effects.settings import SKIES
 from scenivid.options import LIVE, OPTIONS, STYLE_FILES, options_used_in
 
 from .host import CONSISTENCY, DEVICE, STYLE_DEFAULT, UNSET, arrays, batch_of, widget
-from .painted import ScenividChooseFrames, ScenividPaintLike, ScenividSteadyPainted
+from .painted import ScenividChooseFrames, ScenividMakeSheet, ScenividPaintLike, ScenividSteadyPainted
 
 _OPTIONS = {
     "strength": widget("strength"),
@@ -122,6 +122,7 @@ NODE_CLASS_MAPPINGS = {
     "ScenividStylizePictures": ScenividStylizePictures,
     "ScenividSteadyPainted": ScenividSteadyPainted,
     "ScenividChooseFrames": ScenividChooseFrames,
+    "ScenividMakeSheet": ScenividMakeSheet,
     "ScenividPaintLike": ScenividPaintLike,
 }
 NODE_DISPLAY_NAME_MAPPINGS = {
@@ -129,6 +130,7 @@ NODE_DISPLAY_NAME_MAPPINGS = {
     "ScenividStylizePictures": "Stylize images (scenivid)",
     "ScenividSteadyPainted": "Deflicker stylized frames (scenivid)",
     "ScenividChooseFrames": "Choose frames to paint (scenivid)",
+    "ScenividMakeSheet": "Make a sheet of key poses (scenivid)",
     "ScenividPaintLike": "Paint a video like painted frames (scenivid)",
 }
 

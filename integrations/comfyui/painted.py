@@ -107,6 +107,37 @@ class ScenividChooseFrames:
             return (torch.stack([_read(path) for path in files]).to(images.device),)
 
 
+class ScenividMakeSheet:
+    """Puts the key poses of a video into one image, which an image model redraws in one design."""
+
+    CATEGORY = "scenivid"
+    FUNCTION = "make"
+    RETURN_TYPES = ("IMAGE", "STRING")
+    RETURN_NAMES = ("sheet", "prompt")
+    DESCRIPTION = "Puts the key poses of a video into one image, which an image model redraws in one design."
+
+    @classmethod
+    def INPUT_TYPES(cls) -> dict[str, Any]:
+        from scenivid.keyframes.sheets.layout import MAX_PANELS
+
+        count = ("INT", {"default": 4, "min": 1, "max": MAX_PANELS})
+        return {"required": {"images": ("IMAGE",), "count": count, "style": (list(scenivid.SHEET_PROMPTS),)}}
+
+    def make(self, images: Tensor, count: int, style: str = "anime") -> tuple[Tensor, str]:
+        """Make a sheet of up to `count` frames.
+
+        Args:
+            images: [T, H, W, 3 or 4], float in [0, 1].
+
+        Returns:
+            The sheet, [1, h, w, 3], and a prompt for the style.
+        """
+        with TemporaryDirectory(prefix="scenivid-") as folder:
+            source = _save(images[..., :3], Path(folder) / "frames")
+            (sheet,) = scenivid.save_sheets(source, folder, count=count)
+            return _read(sheet.file)[None].to(images.device), scenivid.SHEET_PROMPTS[style]
+
+
 class ScenividPaintLike:
     """Propagates one or a few painted keyframes through a video."""
 
@@ -142,7 +173,7 @@ class ScenividPaintLike:
 
         Args:
             images: [T, H, W, 3 or 4], float in [0, 1].
-            painted: [any, h, w, 3 or 4]: some of these frames, painted, of any size, in any order.
+            painted: [any, h, w, 3 or 4]: painted frames or sheets of them, of any size, in any order.
 
         Returns:
             [T, H, W, 3], float32 in [0, 1].

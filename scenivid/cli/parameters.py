@@ -11,6 +11,7 @@ import click
 
 from scenivid.errors import ConfigError
 from scenivid.machine.filenames import expand_home
+from scenivid.machine.text import parse_time
 from scenivid.video.size import OutputSize
 
 
@@ -34,19 +35,9 @@ class Seconds(click.ParamType):  # type: ignore[type-arg]
     def convert(self, value: Any, param: click.Parameter | None, context: click.Context | None) -> Fraction:
         if isinstance(value, Fraction):
             return value
-        parts = str(value)[:40].split(":")
-        if "e" in str(value).lower():  # 1e999999999 would take all memory
-            parts = []
-        try:
-            numbers = [Fraction(part) for part in parts]
-        except (ValueError, ZeroDivisionError):
-            numbers = []
-        if not 1 <= len(numbers) <= 3 or any(number < 0 for number in numbers) or "/" in str(value):
+        if (time := parse_time(str(value))) is None:
             self.fail(f"{value!r} is not a time: give seconds (12.5) or minutes:seconds (1:02.5)")
-        total = Fraction(0)
-        for number in numbers:
-            total = total * 60 + number
-        return total
+        return time
 
 
 class FrameRate(click.ParamType):  # type: ignore[type-arg]

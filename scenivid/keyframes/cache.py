@@ -33,6 +33,8 @@ class IndexManifest:
     """The messages about the keyframes, which are logged again when the index is reused."""
     stretches: Sequence[str]
     """Names of the files that belong to the index: intervals and face poses."""
+    warnings: Sequence[str] = ()
+    """Like `notes`, about images that were left out or fit poorly."""
 
 
 def cache_path(source: Path, settings: StylizeSettings, key: Iterable[object]) -> Path:

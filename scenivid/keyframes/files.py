@@ -3,24 +3,62 @@
 from __future__ import annotations
 
 import logging
+import math
+import os
+from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import dataclass
+from fractions import Fraction
 from pathlib import Path
 
 import numpy as np
 from PIL import Image, ImageOps
 
 from scenivid.errors import DataError, join_names
+from scenivid.machine.text import parse_time
 from scenivid.pixels import Bitmap
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.reading.images.profiles import DECODE_ERRORS, decode_srgb
 
 _IMAGE_SUFFIXES = (*STILL_SUFFIXES, ".avif")
 """Other files are skipped, such as backup copies (`frame.png~`)."""
-_OPAQUE = 240
+OPAQUE = 240
 """Alpha from which an image counts as opaque: soft brushes leave values just below 255."""
 _MAX_LISTED = 3
 """Skipped files that a warning lists by name."""
 _log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True)
+class PaintedImage:
+    """An image that is painted over a frame."""
+
+    path: Path
+    time: Fraction | None = None
+    """Seconds after the video's first frame. It binds the image to the first frame at or after that time,
+    however poorly they match. With None, the frame is searched."""
+
+    def identify(self) -> list[object]:
+        """Return the values on which its keyframes depend."""
+        return [self.path.name, self.path.read_bytes(), *([] if self.time is None else [self.time])]
+
+
+Painted = PaintedImage | Path | str | Sequence[PaintedImage | Path | str]
+"""Images, folders of images, and names of the form FILE@TIME."""
+
+
+def list_painted(painted: Painted) -> list[PaintedImage]:
+    """List the images in the order in which they were saved. A bound one is not listed again for its folder.
+
+    Raises:
+        DataError: there is none, one is missing, or a time is invalid.
+    """
+    items = [painted] if isinstance(painted, PaintedImage | os.PathLike | str) else painted
+    if not (images := dict.fromkeys(image for item in items for image in _list_item(item))):
+        raise DataError("no keyframes were given: name an image or a folder")
+    bound = {image.path.resolve() for image in images if image.time is not None}
+    kept = (image for image in images if image.time is not None or image.path.resolve() not in bound)
+    return sorted(kept, key=lambda image: _save_order(image.path))
 
 
 def list_images(path: Path) -> list[Path]:
@@ -73,6 +111,34 @@ def read_keyframe(path: Path) -> Bitmap:
         if not image.has_transparency_data:
             return over_white
         alpha = np.asarray(ImageOps.exif_transpose(image).convert("RGBA"))[..., 3:]
-    if alpha.min() >= _OPAQUE:
+    if alpha.min() >= OPAQUE:
         return over_white
     return np.dstack([np.maximum(over_white, 255 - alpha) - (255 - alpha), alpha])
+
+
+def _list_item(item: PaintedImage | Path | str) -> list[PaintedImage]:
+    if not isinstance(item, PaintedImage):
+        item = _parse_item(Path(item))
+    path = Path(item.path)
+    if item.time is None:
+        return [PaintedImage(file) for file in list_images(path)]
+    if path.is_dir():
+        raise DataError(f"{path} is a folder: give a time to each of its images, as FILE@TIME")
+    if not 0 <= item.time < math.inf:
+        raise DataError(f"the time of {path} must be 0 seconds or more, got {item.time}")
+    return [PaintedImage(file, Fraction(item.time)) for file in list_images(path)]
+
+
+def _parse_item(path: Path) -> PaintedImage:
+    """Read FILE or FILE@TIME. A file that has the whole name takes precedence."""
+    name, _, text = path.name.rpartition("@")
+    if not name or path.exists() or not (path.parent / name).exists():
+        return PaintedImage(path)
+    if (time := parse_time(text)) is None:
+        raise DataError(f"{path}: {text!r} is not a time: give seconds (@12.5) or minutes:seconds (@1:02.5)")
+    return PaintedImage(path.parent / name, time)
+
+
+def _save_order(path: Path) -> tuple[int, int]:
+    """Sort key for the order of saving; with equal times, `frame-2.png` comes after `frame.png`."""
+    return path.stat().st_mtime_ns, len(path.name)

@@ -23,6 +23,7 @@ from scenivid.pixels import Bitmap, convert_depth, interleave
 from scenivid.stages.finish.planes import size_for_inference
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
 from scenivid.video.colour_conversion import ColourConversion
+from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 from scenivid.video.rgb import over_black
 
@@ -81,6 +82,11 @@ def display_size(height: int, width: int, sample_aspect: Fraction) -> tuple[int,
     return round(height / min(sample_aspect, Fraction(1))), round(width * max(sample_aspect, Fraction(1)))
 
 
+def display_aspect(info: VideoInfo) -> float:
+    """Return the width of a video's frames divided by their height, as they are displayed."""
+    return float(info.width * info.sample_aspect / info.height)
+
+
 def resize_image(image: Any, size: tuple[int, ...]) -> Bitmap:
     """Resize an 8-bit image to a height and width; the result is contiguous."""
     return np.ascontiguousarray(resize(image, size), np.uint8)
@@ -101,19 +107,30 @@ def save_frame(
         ConfigError: the output is a file of another format.
     """
     output = output or Path()
-    is_folder = output.is_dir() or not (output.suffix or output.exists())
-    if not is_folder:
-        if output.suffix.lower() != ".png":
-            raise ConfigError(f"{output}: frames are exported as lossless PNG: end the name with .png")
-        atomic.check_output(output, source, settings.overwrite)
+    is_folder = check_destination(output, source, settings.overwrite)
     frame = read_frame(source, time, settings)
     if is_folder:
-        with atomic.output_errors(output):
-            output.mkdir(parents=True, exist_ok=True)
-        output /= frame_file_name(source, frame.time)
+        output = name_in_folder(output, frame_file_name(source, frame.time))
         atomic.check_output(output, source, settings.overwrite)
     atomic.write_file(output, encode_png(frame, source))
     return output, frame
+
+
+def check_destination(output: Path, source: Path, overwrite: bool) -> bool:
+    """Return whether `output` names a folder. Otherwise, it must be a PNG file that may be written."""
+    if output.is_dir() or not (output.suffix or output.exists()):
+        return True
+    if output.suffix.lower() != ".png":
+        raise ConfigError(f"{output}: frames are exported as lossless PNG: end the name with .png")
+    atomic.check_output(output, source, overwrite)
+    return False
+
+
+def name_in_folder(folder: Path, name: str) -> Path:
+    """Return the path of a file in a folder, which is created if necessary."""
+    with atomic.output_errors(folder):
+        folder.mkdir(parents=True, exist_ok=True)
+    return folder / name
 
 
 def encode_png(frame: StillFrame, source: Path) -> bytes:
@@ -127,11 +144,21 @@ def encode_png(frame: StillFrame, source: Path) -> bytes:
 
 def frame_file_name(source: Path, time: Fraction) -> str:
     """Return a name such as `clip-5.005s.png`, which keeps the time when an editor drops the text chunks."""
-    stem = re.sub(r"%0?\d*d|[*?\[\]]", "", source.stem).strip(".-_ ") or "frame"
-    return f"{stem}-{float(time):.3f}s.png"
+    return f"{plain_stem(source)}-{float(time):.3f}s.png"
+
+
+def plain_stem(source: Path) -> str:
+    """Return a video's name without its suffix, and without the pattern of an image sequence."""
+    return re.sub(r"%0?\d*d|[*?\[\]]", "", source.stem).strip(".-_ ") or "frame"
 
 
 def time_in_name(name: str) -> Fraction | None:
     """Parse the time in a `frame_file_name`, even if a prefix or a suffix was added; None if it has none."""
     times = re.findall(r"(\d+\.\d{3})s", name)
     return Fraction(times[-1]) if times else None
+
+
+def format_time(seconds: Fraction | float) -> str:
+    """Format a time as `--at` accepts it: 1:05.250."""
+    minutes, rest = divmod(float(seconds), 60)
+    return f"{int(minutes)}:{rest:06.3f}"

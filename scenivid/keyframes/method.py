@@ -29,8 +29,8 @@ from scenivid.keyframes.cels.matching import (
 )
 from scenivid.keyframes.cels.sightings import glance_at_figures
 from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.locate import EdgeOrientations
-from scenivid.keyframes.placement import SampledKeyframe
+from scenivid.keyframes.outlines import EdgeOrientations
+from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import FrameSampler, SampledFrame
 from scenivid.motion.consistency import working_size
 from scenivid.pixels import Bitmap

@@ -26,12 +26,14 @@ from scenivid.errors import ConfigError, join_names
 from scenivid.keyframes.cache import IndexManifest, cache_path, load_manifest, trim_cache
 from scenivid.keyframes.cels.plan import CELS_VERSION, plan_shots
 from scenivid.keyframes.faces.plan import describe_missing_models, identify_face_models, plan_faces
-from scenivid.keyframes.files import list_images, read_shorter_side
-from scenivid.keyframes.frame import keyframe_size
+from scenivid.keyframes.files import Painted, PaintedImage, list_painted, read_shorter_side
+from scenivid.keyframes.frame import format_time, keyframe_size
 from scenivid.keyframes.method import PROPAGATIONS, choose_cel_shots
-from scenivid.keyframes.placement import SampledKeyframe, place_keyframes
+from scenivid.keyframes.placement import place_keyframes
 from scenivid.keyframes.propagate import find_least_certain, propagate_keyframes
+from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import FrameSampler, Progress, VideoOverview, scan_video
+from scenivid.keyframes.search import FrameSearch
 from scenivid.keyframes.suggest import cell_coverage, cell_descriptors
 from scenivid.machine.atomic import write_file
 from scenivid.machine.cores import frame_memory, release_memory
@@ -58,7 +60,7 @@ class _Request:
     """What a video's index is built from."""
 
     source: Path
-    paths: Sequence[Path]
+    images: Sequence[PaintedImage]
     settings: StylizeSettings
     propagation: str
     cel_side: _Side
@@ -70,7 +72,7 @@ class _Request:
 
 def keyframe_settings(
     source: Path | str,
-    painted: Path | str,
+    painted: Painted,
     settings: StylizeSettings,
     minutes: float = 3.0,
     shown: ProgressFactory = lambda title, unit: nullcontext(lambda done, total: None),
@@ -84,7 +86,8 @@ def keyframe_settings(
     `Report.keyframes` gives these frames too, and the frame where another keyframe would help most.
 
     Args:
-        painted: an image, or a folder of images, painted over frames of the video.
+        painted: an image that is painted over a frame of the video, a redrawn sheet, a folder of those, or a
+            list of any of them. 'FILE@TIME' or a `PaintedImage` binds an image to a frame.
         minutes: has no effect; it is accepted for compatibility.
         shown: opens a progress display. It takes a title and a unit, and returns a context manager for a
             callback that takes the frames done and their total.
@@ -94,21 +97,22 @@ def keyframe_settings(
             flow. 'auto' chooses for each shot.
 
     Raises:
-        DataError: there is no image, or one matches no frame.
+        DataError: there is no image, or one without a time matches no frame.
         InputError: the video can't be read.
         ConfigError: it is a pipe, or `propagation` is unknown or doesn't suit the keyframes.
     """
     if propagation not in PROPAGATIONS:
         raise ConfigError(f"propagation must be one of {', '.join(PROPAGATIONS)}, got {propagation!r}")
-    source, paths = Path(source), sorted(list_images(Path(painted)), key=_save_order)
-    cel_side = _choose_side(paths, settings)
+    source, images = Path(source), list_painted(painted)
+    cel_side = _choose_side([image.path for image in images], settings)
     flow_side = cel_side if settings.quality == "best" else settings.paint
-    request = _Request(source, paths, settings, propagation, cel_side, flow_side, identify_face_models())
+    request = _Request(source, images, settings, propagation, cel_side, flow_side, identify_face_models())
     # All indices of the same images share a stem, by which a stopped run finds the one that it began with.
-    stem = cache_path(source, settings, (part for path in paths for part in (path.name, path.read_bytes())))
+    stem = cache_path(source, settings, (part for image in images for part in image.identify()))
     variant = repr((CELS_VERSION, propagation, cel_side, flow_side, request.face_models))
     index = stem.with_suffix(f".method-{hashlib.sha256(variant.encode()).hexdigest()[:8]}.npz")
     if manifest := load_manifest(index):
+        _log_notes(manifest.warnings, logging.WARNING)
         _log_notes([*manifest.notes, "these keyframes were already tracked in an earlier run"])
     else:
         with TemporaryDirectory(prefix="scenivid-") as folder, frame_memory():
@@ -119,12 +123,6 @@ def keyframe_settings(
     keyframes = read_keyframes(index)
     style = over if over is not None and keyframes and keyframes.transparent else str(index)
     return replace(settings, style=style, keyframe_cache=index)
-
-
-def format_time(seconds: Fraction | float) -> str:
-    """Format a time as `--at` accepts it: 1:05.250."""
-    minutes, rest = divmod(float(seconds), 60)
-    return f"{int(minutes)}:{rest:06.3f}"
 
 
 def _release_models() -> None:
@@ -150,7 +148,9 @@ def _build_index(
     sampler = FrameSampler(folder, request.flow_side)
     with open_progress(f"looking through {source.name}", "frames") as progress:
         scan = scan_video(source, settings, progress, sampler)
-    placed = place_keyframes(request.paths, source, scan, replace(settings, paint=request.cel_side), folder)
+    search = FrameSearch(source, scan, replace(settings, paint=request.cel_side))
+    placed, warnings = place_keyframes(request.images, search, folder)
+    _log_notes(warnings, logging.WARNING)
     transparent = any(keyframe.has_alpha for keyframe in placed)
     flow_size, cel_size = (
         keyframe_size(scan.info.height, scan.info.width, side)
@@ -161,18 +161,23 @@ def _build_index(
     sampler.undo_fades(scan.fades)
     for keyframe in keyframes:
         sampler.add(keyframe.example.source, keyframe.sample.time, keyframe.sample.shot)
-    cel_shots = choose_cel_shots(request.propagation, sampler, keyframes)
+    # A cel is tracked from its own frame, so it can't come from beyond `--start` or `--duration`.
+    in_range = [one for one in keyframes if _locate(one.sample.time, scan)[1] in scan.numbers]
+    cel_shots = choose_cel_shots(request.propagation, sampler, keyframes if transparent else in_range)
     in_use = [
         replace(one, size=cel_size, for_cels=True)
         if one.sample.shot in cel_shots
         else replace(one, for_flow=True)
         for one in keyframes
+        if one in in_range or one.sample.shot not in cel_shots
     ]
     keyframes = [replace(keyframe, for_flow=True) for keyframe in keyframes]
 
-    positions = tuple(Keyframe(one.path.name, *_locate(one.sample.time, scan)) for one in keyframes)
+    positions = tuple(
+        Keyframe(one.path.name, *_locate(one.sample.time, scan), one.panel) for one in keyframes
+    )
     notes = [
-        f"{one.path} is painted over {format_time(at.time)} (frame {at.frame}), according to {one.method}"
+        f"{one.name} is painted over {format_time(at.time)} (frame {at.frame}), according to {one.method}"
         for one, at in zip(keyframes, positions, strict=True)
     ]
     notes += _describe_unpainted_shots(scan, keyframes, transparent)
@@ -212,7 +217,7 @@ def _build_index(
             _log_notes(notes[-1:])
     summary = Keyframes(positions, uncertain, transparent, tuple(sorted(cel_shots)))
     save_index(files, summary, min(cel_size if cel_shots else flow_size), index, entries)
-    return IndexManifest(notes, [file.name for file in (*files, *poses)])
+    return IndexManifest(notes, [file.name for file in (*files, *poses)], warnings)
 
 
 def _locate(time: Fraction, scan: VideoOverview) -> tuple[float, int]:
@@ -228,14 +233,9 @@ def _find_uncertain(
     return UncertainFrame(*_locate(worst[0], scan), round(worst[1], 3))
 
 
-def _log_notes(notes: Sequence[str]) -> None:
+def _log_notes(notes: Sequence[str], level: int = logging.INFO) -> None:
     for line in notes:
-        _log.info("%s", line)
-
-
-def _save_order(path: Path) -> tuple[int, int]:
-    """Sort key for the order of saving; with equal times, `frame-2.png` comes after `frame.png`."""
-    return path.stat().st_mtime_ns, len(path.name)
+        _log.log(level, "%s", line)
 
 
 def _describe_method(scan: VideoOverview, cel_shots: set[int]) -> list[str]:

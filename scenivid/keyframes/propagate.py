@@ -19,7 +19,7 @@ import numpy as np
 
 from scenivid.imaging.planes import cv
 from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.placement import SampledKeyframe
+from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import FrameSampler, Progress, SampledFrame
 from scenivid.keyframes.synthesis import KeyframeSynthesizer
 from scenivid.keyframes.tracker import Tracker, TrackingState, large_areas

@@ -8,7 +8,8 @@ better ones.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
@@ -88,32 +89,38 @@ def suggest(
         OutputError: the folder can't be written, or holds files and `look.overwrite` is off.
         ConfigError: the source is a pipe, or `count` is below 1.
     """
-    if count < 1:
-        raise ConfigError(f"the number of frames to suggest must be at least 1, got {count}")
+    check_count(count)
     if folder.exists() and not folder.is_dir():
         raise ConfigError(f"{folder} is a file: --suggest needs a folder")
     atomic.check_output(folder, source, look.overwrite)
-    with TemporaryDirectory(prefix="scenivid-") as temporary:
-        sampler = FrameSampler(Path(temporary))
-        scan = scan_video(source, look, progress, sampler)
-        samples = sampler.samples[:: -(-len(sampler.samples) // _MAX_CANDIDATES)]
-        coverage = _Coverage(sampler, samples, scan)
-        chosen, needed = coverage.choose(count), coverage.count_needed()
-    times = tuple(samples[index].time - scan.info.start for index in chosen)
+    with open_key_poses(source, look, progress) as poses:
+        chosen, needed = poses.choose(count), poses.count_needed()
+    times = poses.list_times(chosen)
     files = []
     for time in times:
         frame = read_frame(source, time, look)
         files.append(folder / frame_file_name(source, frame.time))
         atomic.write_file(files[-1], encode_png(frame, source))
-    shots = tuple(samples[index].shot for index in chosen)
-    return Suggestion(
-        tuple(files),
-        times,
-        shots,
-        len(scan.shot_starts),
-        float(np.average(coverage.measure(chosen), weights=coverage.durations)),
-        needed,
-    )
+    shots = tuple(map(poses.scan.shot_at, times))
+    shown = float(np.average(poses.measure(chosen), weights=poses.durations))
+    return Suggestion(tuple(files), times, shots, len(poses.scan.shot_starts), shown, needed)
+
+
+def check_count(count: int) -> None:
+    """Raise a `ConfigError` unless this many frames can be suggested."""
+    if count < 1:
+        raise ConfigError(f"the number of frames to suggest must be at least 1, got {count}")
+
+
+@contextmanager
+def open_key_poses(
+    source: Path, settings: StylizeSettings, progress: Progress | None = None
+) -> Iterator[KeyPoses]:
+    """Read the selected part of a video, and compare its sampled frames."""
+    with TemporaryDirectory(prefix="scenivid-") as temporary:
+        sampler = FrameSampler(Path(temporary))
+        scan = scan_video(source, settings, progress, sampler)
+        yield KeyPoses(sampler, sampler.samples[:: -(-len(sampler.samples) // _MAX_CANDIDATES)], scan)
 
 
 def cell_descriptors(image: Bitmap) -> Plane:
@@ -135,10 +142,12 @@ def cell_coverage(frames: Sequence[Plane], reference: Plane) -> Plane:
     return np.exp(-np.maximum(distances, 0) / _SIMILARITY_SCALE**2)
 
 
-class _Coverage:
+class KeyPoses:
     """How well any set of sampled frames, given by their indices, would show all of them."""
 
     def __init__(self, sampler: FrameSampler, samples: Sequence[SampledFrame], scan: VideoOverview) -> None:
+        self.scan = scan
+        self._samples = samples
         cells = [cell_descriptors(sampler.load_image(sample)) for sample in samples]
         self._scenery = np.array([cell_coverage(cells, own) for own in cells])
         end = scan.end + scan.info.start + 1 / scan.info.rate_hz
@@ -161,6 +170,10 @@ class _Coverage:
         for _ in range(_EXCHANGES * len(chosen)):
             chosen = [*chosen[1:], self._find_best(chosen[1:], avoids_blinks=True)]
         return sorted(chosen)
+
+    def list_times(self, chosen: Sequence[int]) -> tuple[Fraction, ...]:
+        """Return the times of some frames, in seconds after the video's first."""
+        return tuple(self._samples[index].time - self.scan.info.start for index in chosen)
 
     def count_needed(self) -> int:
         chosen = [self._find_best([], avoids_blinks=False)]

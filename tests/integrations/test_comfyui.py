@@ -112,6 +112,17 @@ def test_chosen_keyframes_are_propagated_through_the_video(
     assert float((created - wanted).abs().mean()) < 0.5 * float((images - wanted).abs().mean())
 
 
+@pytest.mark.slow
+def test_a_redrawn_sheet_is_propagated_through_the_video(tmp_path, package, own_home):
+    images = _images(panned(tmp_path / "film", 1, 2))
+    sheet, prompt = package.NODE_CLASS_MAPPINGS["ScenividMakeSheet"]().make(images, 2, "manga")
+    node = package.NODE_CLASS_MAPPINGS["ScenividPaintLike"]()
+    (created,) = node.paint(images, _painted(sheet, [1.0]), 0.7, device="cpu")
+    wanted = _painted(images, [1.0] * len(images))
+    assert "manga" in prompt
+    assert float((created - wanted).abs().mean()) < 0.5 * float((images - wanted).abs().mean())
+
+
 def test_the_hosts_button_stops_the_node(
     clip: Path, style: str, package: ModuleType, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -1,5 +1,6 @@
 """Cel animation from file to frame, with puppets and a scripted parser."""
 
+from fractions import Fraction
 from functools import partial
 
 import cv2
@@ -94,6 +95,12 @@ def test_a_distant_keyframe_with_the_same_pose_is_used(animate):
         False,
         True,
     ]
+
+
+def test_a_keyframe_beyond_the_rendered_part_is_not_taken_for_its_last_frame(animate):
+    keyframes = {0: paint(WALK[0]), 14: paint(WALK[14])}
+    result = animate([film(one) for one in WALK], keyframes, duration=Fraction(6, 24))
+    assert overlap(where(result.frames[5], COAT), where(paint(WALK[5]), COAT)) > 0.88
 
 
 def test_people_who_touch_in_the_keyframe_part_without_stretching(animate):

@@ -10,15 +10,11 @@ import pytest
 from paintings import face, inked, save, scene, sequence
 
 from scenivid.engine import StylizeSettings
-from scenivid.keyframes.files import list_images, read_keyframe
-from scenivid.keyframes.locate import (
-    FrameNumber,
-    is_unpainted,
-    locate_frame,
-    numbering_base,
-    parse_frame_number,
-)
+from scenivid.keyframes.files import PaintedImage, list_images
+from scenivid.keyframes.numbering import FrameNumber, parse_frame_number
+from scenivid.keyframes.paintings import find_paintings, is_unpainted
 from scenivid.keyframes.scan import scan_video
+from scenivid.keyframes.search import FrameSearch
 
 SETTINGS = StylizeSettings(device="cpu")
 BY_NUMBER, BY_CONTENT = "the number in its name", "its content"
@@ -27,10 +23,9 @@ FRAMES = [face(shut=number == 4, talks=number == 14) for number in range(16)]
 
 def locate_all(source, folder, settings=SETTINGS):
     """Return the frame number of each image in a folder, and what identified it."""
-    scan, paths = scan_video(source, settings), list_images(folder)
-    first = numbering_base(paths, source, scan, settings)
-    matches = [locate_frame(path, read_keyframe(path), source, scan, settings, first) for path in paths]
-    return [(scan.number_at(match.frame.time), match.method) for match in matches]
+    search = FrameSearch(source, scan_video(source, settings), settings)
+    paintings = find_paintings([PaintedImage(path) for path in list_images(folder)], search)
+    return [(search.scan.number_at(one.match.frame.time), one.match.method) for one in paintings if one.fits]
 
 
 def write_video(path):
@@ -50,6 +45,16 @@ def write_video(path):
         ("frame 120-2.png", FrameNumber(120, False)),
         ("clip2-0.458s.png", None),
         ("painted.png", None),
+        ("frame12.png", FrameNumber(12, False)),
+        ("shot3f0012.png", FrameNumber(12, True)),
+        ("Gemini_Generated_Image_8f3k2.png", None),
+        ("image_8f3k2.png", None),
+        ("image (2).png", None),
+        ("ChatGPT Image Dec 30, 2026, 04_05_12 PM.png", None),
+        ("ChatGPT Image 30. Dez. 2026, 04_05_12.png", None),
+        ("Screenshot 2026-12-30 at 04.05.12.png", None),
+        ("IMG_20261230_040512.jpg", None),
+        ("3f2a9c1e-0012-4b7d-9a31-5c8e2d7f6a40.webp", None),
     ],
 )
 def test_the_frame_number_is_found_among_other_digits(name, number):

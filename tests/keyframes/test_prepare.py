@@ -18,10 +18,11 @@ from scenivid.engine import StylizeSettings
 from scenivid.errors import DataError
 from scenivid.keyframes import cache, prepare
 from scenivid.keyframes.files import read_rgb
-from scenivid.keyframes.frame import frame_file_name, read_frame, save_frame
+from scenivid.keyframes.frame import format_time, frame_file_name, read_frame, save_frame
 from scenivid.keyframes.locate import locate_frame
-from scenivid.keyframes.prepare import format_time, keyframe_settings
+from scenivid.keyframes.prepare import keyframe_settings
 from scenivid.keyframes.scan import scan_video
+from scenivid.keyframes.search import FrameSearch
 from scenivid.pixels import Bitmap
 
 SETTINGS = StylizeSettings(device="cpu", engine="torch")
@@ -49,17 +50,16 @@ def test_each_image_is_located_by_metadata_name_or_content(video: Path, tmp_path
         (bare, 13, "its content"),
         (wrong, 13, "its content"),
     ):
-        match = locate_frame(path, read_rgb(path), video, scan, SETTINGS)
+        match = locate_frame(path, read_rgb(path), FrameSearch(video, scan, SETTINGS))
         assert (match.frame.time, match.method) == (Fraction(number, 24), method)
 
 
 def test_an_image_that_matches_no_frame_is_an_error(video: Path, tmp_path: Path) -> None:
-    scan = scan_video(video, SETTINGS)
     tall = repainted(frame(video, 1))[:, 60:130]
     for message, image in (("matches no frame of", repainted(scene(7))), ("another aspect ratio", tall)):
         path = save(image, tmp_path / "painted.png")
         with pytest.raises(DataError, match=message):
-            locate_frame(path, image, video, scan, SETTINGS)
+            keyframe_settings(video, path, SETTINGS)
     path, _ = save_frame(video, Fraction(0), tmp_path / "as-it-was.png", SETTINGS)
     with pytest.raises(DataError, match="none of the images is painted"):
         keyframe_settings(video, path, SETTINGS)

@@ -169,7 +169,7 @@ def inputs(tmp_path_factory: pytest.TempPathFactory) -> Path:
     copies = {
         "in.mp4": "shots/a.mp4 flickering.mp4 stylized.mp4 matte.mp4 damaged.avi portrait.mp4",
         "photo.jpg": "picture.jpg photos/a.jpg paintings/a.jpg",
-        "frames/0001.png": "painted.png",
+        "frames/0001.png": "painted.png redrawn.png",
         "warm.cube": "log-to-709.cube",
         "mine.toml": "mine.toml.txt",
         ROOT / "scenivid/weights/cel.safetensors": "my_style.safetensors runs/smoke/smoke.safetensors",

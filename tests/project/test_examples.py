@@ -2,17 +2,24 @@
 
 from __future__ import annotations
 
+import base64
+import email
+import io
+import json
 import os
 import runpy
 import subprocess
 import sys
 from collections.abc import Callable
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from itertools import pairwise
 from pathlib import Path
+from threading import Thread
 
 import av
 import imageio_ffmpeg
 import pytest
+from PIL import Image, ImageOps
 
 EXAMPLES = Path(__file__).resolve().parents[2] / "examples"
 Run = Callable[..., str]
@@ -66,6 +73,54 @@ def test_a_network_of_ones_own_is_steadied(short: Path, tmp_path: Path, run: Run
             frames = [frame.to_ndarray(format="gray").astype(float) for frame in file.decode(video=0)]
         apart.append(sum(abs(b - a).mean() for a, b in pairwise(frames)))
     assert apart[1] < 0.8 * apart[0]
+
+
+@pytest.fixture
+def editor(monkeypatch):
+    """A local image edit endpoint that inverts images. Yields the path and the fields of each request."""
+    requests = []
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_POST(self):
+            header = f"Content-Type: {self.headers['Content-Type']}\n\n".encode()
+            form = email.message_from_bytes(header + self.rfile.read(int(self.headers["Content-Length"])))
+            fields = {
+                part.get_param("name", header="Content-Disposition"): part.get_payload(decode=True)
+                for part in form.get_payload()
+            }
+            requests.append((self.path, fields))
+            image = Image.open(io.BytesIO(fields["image"])).resize(list(map(int, fields["size"].split(b"x"))))
+            ImageOps.invert(image).save(data := io.BytesIO(), "JPEG")
+            answer = {"created": 0, "data": [{"b64_json": base64.b64encode(data.getvalue()).decode()}]}
+            self.send_response(200)
+            self.send_header("Content-Type", "application/json")
+            self.end_headers()
+            self.wfile.write(json.dumps(answer).encode())
+
+    with HTTPServer(("127.0.0.1", 0), Handler) as server:
+        monkeypatch.setenv("OPENAI_BASE_URL", f"http://127.0.0.1:{server.server_port}/v1")
+        monkeypatch.setenv("OPENAI_API_KEY", "unused")
+        monkeypatch.setenv("no_proxy", "127.0.0.1")
+        (thread := Thread(target=server.serve_forever)).start()
+        yield requests
+        server.shutdown()
+        thread.join()
+
+
+@pytest.mark.slow
+def test_a_sheet_goes_to_an_image_editor_once_and_comes_back_as_a_video(
+    short, tmp_path, run, editor, own_home
+):
+    output = tmp_path / "out.mp4"
+    run("redraw_sheets.py", short, output)
+    output.unlink()
+    run("redraw_sheets.py", short, output)
+    ((path, fields),) = editor
+    assert path == "/v1/images/edits" and b"skin tone" in fields["prompt"]
+    with av.open(str(short)) as before, av.open(str(output)) as after:
+        for frames in zip(before.decode(video=0), after.decode(video=0), strict=True):
+            filmed, drawn = (frame.to_ndarray(format="rgb24").astype(int) for frame in frames)
+            assert abs(255 - filmed - drawn).mean() < 15
 
 
 @pytest.mark.skipif(os.name == "nt", reason="a shell script")

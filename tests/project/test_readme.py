@@ -60,7 +60,7 @@ def test_its_commands_do_what_it_says(
             if words[0] == "stylize":
                 reports[words[2]] = json.loads(out)
             if words[0] == "frame":  # the reader's part
-                with Image.open(words[-1]) as frame:
+                with Image.open(words[2]) as frame:
                     ImageOps.posterize(frame.convert("RGB"), 2).save("painted.png")
         else:
             assert program in ("python3", "pip"), line

@@ -19,6 +19,7 @@ from scenivid.errors import count_noun
 EXAMPLES = (
     "scenivid frame examples/clip.mp4 --at 0:00.5 frame.png",
     "scenivid frame examples/clip.mp4 --suggest 2 to-paint/",
+    "scenivid frame examples/clip.mp4 sheet.png --sheet",
 )
 
 
@@ -33,6 +34,14 @@ EXAMPLES = (
     help="Export the N key poses that best cover the video into a folder, and say how many it needs.",
 )
 @click.option(
+    "--sheet",
+    is_flag=True,
+    help="Put the key poses into one image for an image editor, and print a prompt. Longer videos, and"
+    " --suggest above 6, get several: NAME-1.png, NAME-2.png.",
+)
+@click.option("--start", type=Seconds(), help="Choose key poses from this time on.")
+@click.option("--duration", type=Seconds(), help="Choose key poses from a part of this length.")
+@click.option(
     *spellings("paint"),
     "paint",
     type=CountOrWord("auto", "full"),
@@ -45,7 +54,13 @@ EXAMPLES = (
 @json_option
 @progress_options
 def command(
-    source: Path, output: Path | None, at: Fraction | None, suggest: int | None, as_json: bool, **options: Any
+    source: Path,
+    output: Path | None,
+    at: Fraction | None,
+    suggest: int | None,
+    sheet: bool,
+    as_json: bool,
+    **options: Any,
 ) -> None:
     """Export frames of INPUT as PNG, to paint over and use as keyframes with `stylize --painted`.
 
@@ -55,9 +70,12 @@ def command(
     from scenivid.keyframes.frame import save_frame
     from scenivid.keyframes.suggest import suggest as suggest_frames
 
-    if (at is None) == (suggest is None):
-        raise click.UsageError("choose a frame with --at TIME, or use --suggest N")
+    if (at is None) == (suggest is None and not sheet):
+        raise click.UsageError("choose a frame with --at TIME, or use --suggest N or --sheet")
     settings = StylizeSettings(**options)
+    if sheet:
+        _export_sheets(source, output or Path(), settings, suggest, as_json)
+        return
     summary = {}
     if suggest is None:
         path, frame = save_frame(source, at or Fraction(0), output, settings)
@@ -83,3 +101,31 @@ def command(
         return
     for path, _ in exported:
         terminal.out(str(path))
+
+
+def _export_sheets(source: Path, output: Path, settings: Any, count: int | None, as_json: bool) -> None:
+    from scenivid.keyframes.sheets.export import save_sheets
+    from scenivid.keyframes.sheets.prompts import SHEET_PROMPTS
+
+    with show_progress(source.name) as progress:
+        sheets = save_sheets(source, output, settings, count, progress)
+    prompt = SHEET_PROMPTS["anime"]
+    if as_json:
+        frames = [
+            {"file": str(sheet.file), "time": float(time), "box": box}
+            for sheet in sheets
+            for time, box in zip(sheet.times, sheet.boxes, strict=True)
+        ]
+        files = [str(sheet.file) for sheet in sheets]
+        click.echo(json.dumps({"frames": frames, "sheets": files, "prompt": prompt}))
+        return
+    for sheet in sheets:
+        terminal.out(str(sheet.file))
+    which = (
+        "the sheets to an image editor, in one conversation,"
+        if sheets[1:]
+        else "the sheet to an image editor"
+    )
+    terminal.say(f"Give {which} with this prompt. An online editor will see these frames.")
+    terminal.say(prompt)
+    terminal.say("Then pass the result to `scenivid stylize` with --painted.")

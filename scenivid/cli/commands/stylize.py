@@ -43,9 +43,11 @@ _HEADINGS = VIDEO_HEADINGS | {"Accepted for existing scripts": "minutes"}
 @click.option(
     "--painted",
     type=NonEmptyPath(),
-    metavar="IMAGE|DIR",
-    help="Propagate keyframes that you painted (see `scenivid frame`) through the video. A number in a file"
-    " name is read as the frame number. Transparent areas show the source, or the style if you pass --style;"
+    multiple=True,
+    metavar="IMAGE[@TIME]|DIR",
+    help="Animate keyframes or sheets that you painted (see `scenivid frame`); repeat the option for more."
+    " @TIME binds an image to that frame, and a number in a file name is read as the frame number."
+    " Transparent areas show the source, or the style if you pass --style;"
     " otherwise ProRes and PNG output holds only your paint, with alpha.",
 )
 @click.option(
@@ -73,7 +75,7 @@ def command(
     as_json: bool,
     workers: int | str,
     ray: str | None,
-    painted: Path | None,
+    painted: tuple[Path, ...],
     propagation: str,
     minutes: float,
     **options: Any,
@@ -85,25 +87,27 @@ def command(
     """
     settings = settings_from(options)
     if output is None:
-        output = default_output(source, settings.style if painted is None else "painted", settings.codec)
-    if painted is not None:
+        output = default_output(source, "painted" if painted else settings.style, settings.codec)
+    if painted:
         settings = _with_keyframes(source, output, painted, propagation, settings)
     elif propagation != "auto":
         raise click.UsageError("--propagation needs keyframes: pass --painted too")
     render_video(source, output, settings, workers=workers, ray=ray, as_json=as_json)
     is_default = click.get_current_context().get_parameter_source("style") is ParameterSource.DEFAULT
-    if is_default and painted is None and not as_json and terminal.is_interactive():
+    if is_default and not painted and not as_json and terminal.is_interactive():
         terminal.say(_STYLE_HINT)
 
 
-def _with_keyframes(source: Path, output: Path, painted: Path, propagation: str, settings: Any) -> Any:
+def _with_keyframes(
+    source: Path, output: Path, painted: tuple[Path, ...], propagation: str, settings: Any
+) -> Any:
     """Propagate the painted keyframes, and return the settings that render the video from them."""
-    from scenivid.keyframes.files import list_images, read_keyframe
+    from scenivid.keyframes.files import list_painted, read_keyframe
     from scenivid.keyframes.prepare import keyframe_settings
     from scenivid.video.patterns import check_output
 
     has_style = click.get_current_context().get_parameter_source("style") is ParameterSource.COMMANDLINE
-    if has_style and all(read_keyframe(path).shape[2] == 3 for path in list_images(painted)):
+    if has_style and all(read_keyframe(image.path).shape[2] == 3 for image in list_painted(painted)):
         raise click.UsageError("--style would be hidden by --painted, whose keyframes have no transparency")
     if str(output) != "-":
         check_output(output, source, settings.overwrite)  # before propagation, which can take minutes

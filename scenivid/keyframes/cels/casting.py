@@ -88,7 +88,7 @@ def cast_roles(footage: Footage, keys: Keys, frames: range) -> list[Role]:
             takes.append([distant])
             costs, areas = _measure_costs(footage, takes, others, examined)
         costs = np.column_stack([np.interp(frames, examined, column) for column in costs.T])
-        areas = np.interp(frames, examined, areas)
+        areas = np.interp(frames, examined, areas).astype(np.float32)
         for column, frame in enumerate(ends):
             near = np.abs(footage.seconds[frames] - footage.seconds[frame]) < _MIN_DISTANCE_S
             near &= np.abs(np.array(frames) - frame) < len(frames) / 4

@@ -114,4 +114,4 @@ def _divide(difference: Plane, whole: Mask | None) -> NDArray[np.int32]:
     _, nearest = cv.distanceTransformWithLabels(
         (labels == 0).view(np.uint8), cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL
     )
-    return np.append(0, labels[labels > 0])[nearest].astype(np.int32)
+    return np.asarray(np.append(0, labels[labels > 0])[nearest], np.int32)

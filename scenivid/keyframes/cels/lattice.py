@@ -92,7 +92,7 @@ class Lattice:
         empty[rows, columns] = 0
         # Nodes outside the lattice move like the nearest vertex. Both are numbered row by row.
         _, nearest = cv.distanceTransformWithLabels(empty, cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL)
-        nodes = np.dstack(np.indices(empty.shape, np.float32)[::-1]) * self.cell_px + target.box[0]
+        nodes = np.moveaxis(np.indices(empty.shape, np.float32)[::-1], 0, 2) * self.cell_px + target.box[0]
         to_nodes = np.array([(1, 0, 0.5), (0, 1, 0.5)]) / self.cell_px
         grid = nodes + (values - self.rest)[nearest - 1]
         flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP

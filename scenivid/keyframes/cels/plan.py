@@ -23,7 +23,7 @@ from scenivid.keyframes.cels.inbetween import draw_role
 from scenivid.keyframes.cels.keys import Keys
 from scenivid.keyframes.cels.tracking import COARSE
 from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.placement import SampledKeyframe
+from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import Progress, VideoOverview, read_shot
 from scenivid.keyframes.synthesis import ExamplePair
 from scenivid.pixels import Bitmap

@@ -19,7 +19,7 @@ from scenivid.imaging.geometry import Array
 from scenivid.keyframes.faces.capture import FaceCapture
 from scenivid.keyframes.faces.schedule import find_unpainted_turn, is_steady, schedule_keyframes
 from scenivid.keyframes.frame import display_size, resize_image
-from scenivid.keyframes.placement import SampledKeyframe
+from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import Progress, VideoOverview, read_shot
 from scenivid.machine.openvino_import import core
 from scenivid.perception import people_parser

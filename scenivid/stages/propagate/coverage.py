@@ -24,6 +24,8 @@ class Keyframe:
     """Seconds after the video's first frame."""
     frame: int
     """Frame number, counted from 0."""
+    panel: int | None = None
+    """If the image is a sheet, the panel, counted from 1."""
 
 
 @dataclass(frozen=True)
@@ -53,7 +55,10 @@ class Keyframes:
     def as_json(self) -> dict[str, Any]:
         """Return the fields as `--json` prints them."""
         return asdict(self) | {
-            "placed": [asdict(keyframe) for keyframe in self.placed],
+            "placed": [
+                {name: value for name, value in asdict(keyframe).items() if value is not None}
+                for keyframe in self.placed
+            ],
             "cel_shots": list(self.cel_shots),
         }
 

@@ -1,0 +1,157 @@
+"""Turns the user's images into paintings of single frames: it splits sheets, and finds each one's frame."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from fractions import Fraction
+
+import cv2
+import numpy as np
+
+from scenivid.errors import DataError
+from scenivid.imaging.planes import cv
+from scenivid.keyframes.align import check_size, crop_to_overlap
+from scenivid.keyframes.files import OPAQUE, PaintedImage, read_keyframe
+from scenivid.keyframes.frame import display_size, format_time, resize_image
+from scenivid.keyframes.locate import BY_CONTENT, KeyframeMatch, locate_frame, read_stated_times
+from scenivid.keyframes.numbering import numbering_base
+from scenivid.keyframes.search import FrameSearch
+from scenivid.keyframes.sheets.history import recall_sheets
+from scenivid.keyframes.sheets.locate import locate_panels
+from scenivid.keyframes.sheets.panels import find_panels
+from scenivid.pixels import Bitmap
+
+_ASPECT_TOLERANCE = 0.02
+"""Relative difference up to which two aspect ratios count as equal."""
+_PANEL_DETAIL = 4
+"""Factor by which a panel is reduced before it is compared with its frame, since it was resampled twice."""
+
+
+@dataclass(frozen=True, eq=False)
+class Painting:
+    """An image, or a panel of a sheet, with its frame."""
+
+    origin: PaintedImage
+    panel: int | None
+    """Counted from 1."""
+    image: Bitmap
+    """As `read_keyframe` returns it."""
+    match: KeyframeMatch
+    fits: bool
+    """Whether it shows that frame, which is otherwise a guess or the user's choice."""
+
+    @property
+    def name(self) -> str:
+        return f"panel {self.panel} of {self.origin.path}" if self.panel else str(self.origin.path)
+
+    def warp(self, closely: bool = False) -> tuple[Bitmap, Bitmap]:
+        """Warp it onto its frame, which fills the rest; also return 255 where it lies.
+
+        Args:
+            closely: use `Alignment.closest`.
+
+        Raises:
+            DataError: it is too small.
+        """
+        frame, alignment = self.match.frame.image, self.match.alignment
+        coverage = np.full(frame.shape[:2], 255, np.uint8)
+        if alignment is None:
+            return resize_image(self.image, coverage.shape), coverage
+        _, after, box = crop_to_overlap(
+            frame, self.image, alignment.closest if closely else alignment.transform
+        )
+        check_size(after, self.name)
+        if box is None:
+            return after, coverage
+        painting, coverage = frame.copy(), np.zeros_like(coverage)
+        painting[box], coverage[box] = after, 255
+        return painting, coverage
+
+    def is_unpainted(self, warped: Bitmap) -> bool:
+        """Return whether nothing is painted on it, given the result of `warp`."""
+        if self.panel is None:
+            return is_unpainted(self.match.frame.image, warped)
+        size = tuple(side // _PANEL_DETAIL for side in warped.shape[:2])
+        return is_unpainted(
+            *(resize_image(one, size)[2:-2, 2:-2] for one in (self.match.frame.image, warped))
+        )
+
+
+def find_paintings(
+    images: Sequence[PaintedImage], search: FrameSearch, likely: Sequence[Fraction] = ()
+) -> Iterator[Painting]:
+    """Yield each image, or each of its panels; `likely` is as in `locate_frame`.
+
+    Raises:
+        DataError: an image can't be read, its time is beyond the video, or a layer has another aspect ratio.
+    """
+    base = numbering_base([origin.path for origin in images if origin.time is None], search)
+    # A sheet of one panel is read as a padded frame.
+    likely = [*likely, *(times[0] for times in recall_sheets(search.source) if len(times) == 1)]
+    for origin in images:
+        image = _read(origin, search)
+        if origin.time is not None:
+            match = _bind(origin, origin.time, image, search)
+            yield Painting(origin, None, image, match, match.confidence >= 1)
+        elif panels := _split_sheet(origin, image, search):
+            yield from panels
+        else:
+            found = locate_frame(origin.path, image, search, base, likely)
+            yield Painting(origin, None, image, found or _guess(image, search, likely), found is not None)
+
+
+def is_unpainted(frame: Bitmap, painting: Bitmap) -> bool:
+    """Return whether nothing is painted on an image: it equals its frame, or is entirely transparent."""
+    if painting.shape[2] == 4:
+        return not painting[..., 3].any()
+    difference = cv2.absdiff(frame, painting)
+    return float(difference.mean()) < 1.5 and int(cv2.blur(difference, (5, 5)).max()) < 40
+
+
+def _read(origin: PaintedImage, search: FrameSearch) -> Bitmap:
+    """Read an image with square pixels, and without transparent padding."""
+    image, info = read_keyframe(origin.path), search.scan.info
+    height, width = image.shape[:2]
+    if info.sample_aspect != 1 and abs(width / height * info.height / info.width - 1) < _ASPECT_TOLERANCE:
+        return resize_image(image, display_size(height, width, info.sample_aspect))
+    if image.shape[2] == 3 or abs(width / height / search.aspect - 1) < _ASPECT_TOLERANCE:
+        return image
+    left, top, across, down = cv.boundingRect((image[..., 3] >= OPAQUE).view(np.uint8))
+    content = image[top : top + down, left : left + across]
+    if (
+        content.size
+        and content[..., 3].min() >= OPAQUE
+        and abs(across / down / search.aspect - 1) < _ASPECT_TOLERANCE
+    ):
+        return np.ascontiguousarray(content[..., :3])
+    raise DataError(
+        f"{origin.path} ({width}x{height}) has another aspect ratio than {search.source} "
+        f"({info.width}x{info.height}): export the transparent layer at the size of the canvas"
+    )
+
+
+def _split_sheet(origin: PaintedImage, image: Bitmap, search: FrameSearch) -> list[Painting]:
+    """The panels of an image; none unless it is a sheet on which at least one shows a frame."""
+    if image.shape[2] == 4 or read_stated_times(origin.path) or not (panels := find_panels(image, search)):
+        return []
+    paintings = [
+        Painting(
+            origin, panel.number, panel.image, match or _guess(panel.image, search, ()), match is not None
+        )
+        for panel, match in zip(panels, locate_panels(panels, search), strict=True)
+    ]
+    return paintings if any(painting.fits for painting in paintings) else []
+
+
+def _bind(origin: PaintedImage, time: Fraction, image: Bitmap, search: FrameSearch) -> KeyframeMatch:
+    if (frame := search.read_at(time)) is None:
+        raise DataError(
+            f"{search.source} has no frame at {format_time(time)}: give {origin.path} an earlier time"
+        )
+    return KeyframeMatch.compare(frame, image, "the given time")
+
+
+def _guess(image: Bitmap, search: FrameSearch, likely: Sequence[Fraction]) -> KeyframeMatch:
+    frame = search.read_at(likely[0]) if likely else None
+    return KeyframeMatch.compare(frame or search.guess(image), image, BY_CONTENT)

@@ -1,0 +1,111 @@
+"""Puts the key poses of a video on sheets."""
+
+from __future__ import annotations
+
+import io
+import logging
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from fractions import Fraction
+from pathlib import Path
+
+import numpy as np
+from PIL import Image
+
+from scenivid.engine.settings import StylizeSettings
+from scenivid.errors import count_noun
+from scenivid.keyframes.borders import Box
+from scenivid.keyframes.frame import (
+    check_destination,
+    display_aspect,
+    name_in_folder,
+    plain_stem,
+    read_frame,
+    resize_image,
+)
+from scenivid.keyframes.scan import Progress
+from scenivid.keyframes.sheets.history import Times, remember_sheets
+from scenivid.keyframes.sheets.layout import MAX_PANELS, lay_out
+from scenivid.keyframes.suggest import check_count, open_key_poses
+from scenivid.machine import atomic
+
+_PANELS = 4
+"""On a sheet by default, and on each of several."""
+_SHEET_S = 6
+"""By default, a video gets at most one sheet for each period of this many seconds."""
+_log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True)
+class KeyframeSheet:
+    """An image with several frames of a video, to be redrawn by an image editor."""
+
+    file: Path
+    times: tuple[Fraction, ...]
+    """Of each panel, row by row, in seconds after the video's first frame."""
+    boxes: tuple[Box, ...]
+    """The left, top, right and bottom of each panel, in pixels."""
+
+
+def save_sheets(
+    source: Path | str,
+    output: Path | str,
+    settings: StylizeSettings | None = None,
+    count: int | None = None,
+    progress: Progress | None = None,
+) -> tuple[KeyframeSheet, ...]:
+    """Choose the key poses of a video, and save them as sheets that `keyframe_settings` reads once redrawn.
+
+    Args:
+        output: NAME.png, or a folder. Several sheets are saved as NAME-1.png, NAME-2.png and so on.
+        settings: with which the video is read, such as `start` and `duration`; and `overwrite`.
+        count: the number of frames. Up to six share one sheet. By default, a sheet has four, and a longer
+            video gets as many sheets as it needs, up to one for every six seconds.
+        progress: receives the frames that were read, and their total.
+
+    Raises:
+        InputError: the source can't be read.
+        OutputError: a sheet can't be written, or it exists and `settings.overwrite` is off.
+        ConfigError: the source is a pipe, `output` is no PNG file, or `count` is below 1.
+    """
+    source, output, settings = Path(source), Path(output), settings or StylizeSettings()
+    if count is not None:
+        check_count(count)
+    is_folder = check_destination(output, source, settings.overwrite)
+    with open_key_poses(source, settings, progress) as poses:
+        needed = poses.count_needed()
+        default = _PANELS * math.ceil(min(needed / _PANELS, poses.durations.sum() / _SHEET_S))
+        groups = _divide(poses.list_times(poses.choose(count or default)))
+    _log.info("this video needs about %s", count_noun(needed, "keyframe"))
+    if is_folder:
+        output = name_in_folder(output, f"{plain_stem(source)}-sheet.png")
+    numbered = [output.with_stem(f"{output.stem}-{number + 1}") for number in range(len(groups))]
+    files = numbered if len(groups) > 1 else [output]
+    for file in files:
+        atomic.check_output(file, source, settings.overwrite)
+    remember_sheets(source, groups)
+    aspect = display_aspect(poses.scan.info)
+    return tuple(
+        _save_sheet(source, times, aspect, file, settings) for times, file in zip(groups, files, strict=True)
+    )
+
+
+def _divide(times: Sequence[Fraction]) -> list[Times]:
+    """Divide frames evenly among as few sheets as possible."""
+    count = 1 if len(times) <= MAX_PANELS else math.ceil(len(times) / _PANELS)
+    return [tuple(part) for part in np.array_split(np.array(times, object), count)]
+
+
+def _save_sheet(
+    source: Path, times: Times, aspect: float, file: Path, settings: StylizeSettings
+) -> KeyframeSheet:
+    layout = lay_out(len(times), aspect)
+    boxes = layout.boxes[: len(times)]
+    sheet = Image.new("RGB", layout.size[::-1], "white")
+    for time, box in zip(times, boxes, strict=True):
+        frame = read_frame(source, time, replace(settings, paint="full"))
+        sheet.paste(Image.fromarray(resize_image(frame.image, layout.panel_size)), box)
+    sheet.save(data := io.BytesIO(), "PNG")
+    atomic.write_file(file, data.getvalue())
+    return KeyframeSheet(file, times, boxes)
