@@ -144,7 +144,8 @@ const propagate: Work = async (target, signal, onProgress) => {
     onProgress(progress);
     if (!keyframes || (started && !done)) return;
     const before = clip.value!.painted, sameKind = before && Boolean(before.keyframes?.transparent) === Boolean(keyframes.transparent);
-    updateClip(key, { painted: { ...next, keyframes, notes, partial: !done, active: sameKind ? before.active : !keyframes.transparent } });
+    const result = done ? { keyframes, notes } : { keyframes: { ...keyframes, next: null }, partial: true }; // advice about a part would mislead
+    updateClip(key, { painted: { ...next, ...result, active: sameKind ? before.active : !keyframes.transparent } });
     revision.value++;
     if (!started && !inspected.value) stop(), togglePlayback();
     started = true;
