@@ -64,7 +64,7 @@ _MIN_SHIFTED = 0.24
 _MIN_END_SHARE = 0.03
 """Share of its gain that must come from the first third of the longer side, and from the last."""
 _CORNERS = np.array([[0, 1, 0, 1], [0, 0, 1, 1], [1, 1, 1, 1]], np.float32)
-_IDENTITY: Affine = np.eye(2, 3, dtype=np.float32)
+IDENTITY: Affine = np.eye(2, 3, dtype=np.float32)
 
 
 @dataclass(frozen=True, eq=False)
@@ -175,7 +175,7 @@ def crop_to_overlap(
         Both images, of one size, and the frame's rows and columns that remain; None if nothing was warped.
     """
     height, width = frame.shape[:2]
-    displacement = (transform - _IDENTITY) @ _CORNERS * np.array([[width], [height]], np.float32)
+    displacement = (transform - IDENTITY) @ _CORNERS * np.array([[width], [height]], np.float32)
     if float(np.abs(displacement).max()) < _ALIGNED_PX + 0.002 * max(height, width):
         return frame, resize_image(painting, (height, width)), None
     painting = _shrink(painting, (height, width), transform)
@@ -192,7 +192,7 @@ def warp_to_frame(frame: Bitmap, painting: Bitmap, transform: Affine) -> Bitmap:
 
 def plain_placements(frame: Bitmap, painting: Bitmap) -> list[Affine]:
     """Return the usual ways in which a painting holds its frame: whole or stretched, padded, or cropped."""
-    placements = [_IDENTITY]
+    placements = [IDENTITY]
     ratio = _aspect_quotient(frame, painting)
     if (factor := max(ratio, 1 / ratio)) > _MAX_STRETCH:
         padded, cropped = ((1 / factor, 1), (1, factor)) if ratio > 1 else ((1, 1 / factor), (factor, 1))

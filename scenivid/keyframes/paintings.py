@@ -136,9 +136,7 @@ def _split_sheet(origin: PaintedImage, image: Bitmap, search: FrameSearch) -> li
     if image.shape[2] == 4 or read_stated_times(origin.path) or not (panels := find_panels(image, search)):
         return []
     paintings = [
-        Painting(
-            origin, panel.number, panel.image, match or _guess(panel.image, search, ()), match is not None
-        )
+        Painting(origin, panel.number, panel.image, match, match.confidence >= 1)
         for panel, match in zip(panels, locate_panels(panels, search), strict=True)
     ]
     return paintings if any(painting.fits for painting in paintings) else []

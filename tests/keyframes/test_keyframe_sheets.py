@@ -128,6 +128,16 @@ def test_a_panel_that_does_not_fit_is_named_and_left_out_in_every_run(video, she
 
 
 @pytest.mark.slow
+def test_swapped_panels_find_their_frames_and_an_unrelated_one_keeps_its_place(video, sheet, tmp_path):
+    replaced = {1: UNRELATED, 3: repainted(FRAMES[int(24 * sheet.times[1])])}
+    located = locate_keyframes(video, save(redraw(sheet, replaced=replaced), tmp_path / "a.png"), tmp_path)
+    assert [(one.time, one.problem) for one in located[1::2]] == [
+        (sheet.times[1], "mismatch"),
+        (sheet.times[1], None),
+    ]
+
+
+@pytest.mark.slow
 def test_a_sheet_that_was_not_redrawn_is_refused(video, sheet):
     with pytest.raises(DataError, match="none of the images is painted"):
         keyframe_settings(video, sheet.file, StylizeSettings())

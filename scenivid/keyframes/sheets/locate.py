@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
 from fractions import Fraction
 
 import numpy as np
 
+from scenivid.keyframes.align import IDENTITY
 from scenivid.keyframes.frame import StillFrame
 from scenivid.keyframes.locate import BY_CONTENT, KeyframeMatch
 from scenivid.keyframes.search import FrameSearch
@@ -16,38 +17,51 @@ from scenivid.keyframes.sheets.panels import Panel
 from scenivid.keyframes.suggest import open_key_poses
 
 _SAME_SHEET = 1.25
-"""Factor by which the median panel may differ more from the frame that a sheet had than from the most similar
-one. A loose drawing differs from all frames, so its content says less."""
+"""The largest median `_Place.excess`. A loose drawing differs from all frames, so its content says less."""
 _SAME_POSE = 1.6
-"""The factor from which a single panel shows another frame, as it does if the editor has swapped two."""
+"""The excess from which a single panel shows another frame, as it does if the editor has swapped two."""
 _NOISE = 0.05
 """Added to both differences, for panels that equal their frames."""
 
 
-def locate_panels(panels: Sequence[Panel], search: FrameSearch) -> Iterator[KeyframeMatch | None]:
-    """Yield the frame of each panel, or None if it shows no frame of the video."""
-    frames = _identify_sheet(panels, recall_sheets(search.source), search)
-    if not frames and panels[0].is_in_place:  # on another computer, the same frames are chosen again
+@dataclass(frozen=True, eq=False)
+class _Place:
+    """The frame that was exported where a panel lies."""
+
+    frame: StillFrame
+    excess: float
+    """The panel's difference from it, divided by its difference from the most similar frame."""
+
+
+def locate_panels(panels: Sequence[Panel], search: FrameSearch) -> list[KeyframeMatch]:
+    """Return the frame of each panel. One that shows none gets the frame of its place, or else a guess."""
+    places = _identify_sheet(panels, recall_sheets(search.source), search)
+    if not places and panels[0].is_in_place:  # on another computer, the same frames are chosen again
         with open_key_poses(search.source, search.settings) as poses:
-            frames = _identify_sheet(panels, [poses.list_times(poses.choose(panels[-1].number))], search)
+            places = _identify_sheet(panels, [poses.list_times(poses.choose(panels[-1].number))], search)
+    matches = []
     for panel in panels:
-        match = None
-        if frame := frames.get(panel):
-            match = KeyframeMatch.compare(frame, panel.image, "its place on the sheet")
-        if match is None or match.confidence < 1:
-            frame = search.find(panel.image)
-            match = KeyframeMatch.compare(frame, panel.image, BY_CONTENT) if frame else None
-        if match and match.alignment and panel.is_in_place:
-            match = replace(
-                match, alignment=replace(match.alignment, transform=np.eye(2, 3, dtype=np.float32))
-            )
-        yield match
+        match = _locate_panel(panel, places.get(panel), search)
+        if match.alignment and panel.is_in_place:
+            match = replace(match, alignment=replace(match.alignment, transform=IDENTITY))
+        matches.append(match)
+    return matches
+
+
+def _locate_panel(panel: Panel, place: _Place | None, search: FrameSearch) -> KeyframeMatch:
+    if place is None:
+        frame = search.find(panel.image) or search.guess(panel.image)
+        return KeyframeMatch.compare(frame, panel.image, BY_CONTENT)
+    match = KeyframeMatch.compare(place.frame, panel.image, "its place on the sheet")
+    if (match.confidence < 1 or place.excess > _SAME_POSE) and (other := search.find(panel.image)):
+        return KeyframeMatch.compare(other, panel.image, BY_CONTENT)
+    return match
 
 
 def _identify_sheet(
     panels: Sequence[Panel], sheets: Sequence[Times], search: FrameSearch
-) -> dict[Panel, StillFrame]:
-    """The frames of the sheet that the panels resemble most, for those that show theirs; empty for none."""
+) -> dict[Panel, _Place]:
+    """The places on the sheet that the panels resemble most; empty if they are from none of these."""
     if not sheets:
         return {}
     seconds = [float(thumbnail.time) for thumbnail in search.scan.thumbnails]
@@ -59,12 +73,10 @@ def _identify_sheet(
     def estimate(times: Times) -> float:
         return sum(np.interp(float(time), seconds, scores[panel]) for panel, time in assign(times).items())
 
-    times = assign(max(sheets, key=estimate))
-    frames = {panel: frame for panel, time in times.items() if (frame := search.read_at(time))}
-    factors = {
-        panel: (1 + _NOISE - search.score_frame(panel.image, frame)) / (1 + _NOISE - scores[panel].max())
-        for panel, frame in frames.items()
-    }
-    if np.median([factors.get(panel, np.inf) for panel in panels]) > _SAME_SHEET:
-        return {}
-    return {panel: frame for panel, frame in frames.items() if factors[panel] < _SAME_POSE}
+    places = {}
+    for panel, time in assign(max(sheets, key=estimate)).items():
+        if frame := search.read_at(time):
+            difference = 1 + _NOISE - search.score_frame(panel.image, frame)
+            places[panel] = _Place(frame, difference / (1 + _NOISE - float(scores[panel].max())))
+    excesses = [places[panel].excess if panel in places else np.inf for panel in panels]
+    return places if np.median(excesses) <= _SAME_SHEET else {}
