@@ -29,7 +29,7 @@ _MIN_CORRELATION = 0.25
 """Correlation of the edge maps from which a painting shows a frame. It is 0.4 to 0.95 in the same shot, about
 0.3 under a busy new sky, and usually below 0.15 in other shots."""
 _MIN_OUTLINES = 0.14
-"""Correlation of the outline maps that it needs as well. A search finds up to 0.12 in unrelated images."""
+"""Correlation of the outline maps that it needs as well. A search finds about 0.1 in unrelated images."""
 _MIN_SIGNIFICANCE = 5.0
 """A painting with many invented details also does if its outlines agree by this many standard deviations."""
 _SEARCH_SIDE = 160

@@ -38,7 +38,6 @@ from scenivid.stages.propagate.cels.mesh import Texture, sample, view_through
 from scenivid.stages.propagate.correspondences import Mask
 from scenivid.stages.propagate.flow import to_grey
 
-PROPAGATIONS = "auto", "cels", "flow"
 _EXAMINED = 3
 """Keyframes of a shot that are examined."""
 _MIN_FIGURES = 0.004
@@ -99,7 +98,7 @@ def choose_cel_shots(
     """Return the shots to animate as cels. Only those with keyframes can be.
 
     Args:
-        propagation: one of `PROPAGATIONS`.
+        propagation: one of `options.PROPAGATIONS`.
         keyframes: in order of time.
 
     Raises:

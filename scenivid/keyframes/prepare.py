@@ -28,7 +28,7 @@ from scenivid.keyframes.cels.plan import CELS_VERSION, plan_shots
 from scenivid.keyframes.faces.plan import describe_missing_models, identify_face_models, plan_faces
 from scenivid.keyframes.files import Painted, PaintedImage, list_painted, read_shorter_side
 from scenivid.keyframes.frame import format_time, keyframe_size
-from scenivid.keyframes.method import PROPAGATIONS, choose_cel_shots
+from scenivid.keyframes.method import choose_cel_shots
 from scenivid.keyframes.placement import place_keyframes
 from scenivid.keyframes.propagate import find_least_certain, propagate_keyframes
 from scenivid.keyframes.sampled import SampledKeyframe
@@ -37,6 +37,7 @@ from scenivid.keyframes.search import FrameSearch
 from scenivid.keyframes.suggest import cell_coverage, cell_descriptors
 from scenivid.machine.atomic import write_file
 from scenivid.machine.cores import frame_memory, release_memory
+from scenivid.options import PROPAGATIONS
 from scenivid.perception.people import release_networks
 from scenivid.perception.people_parser import release_parser
 from scenivid.stages.propagate.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes

@@ -18,7 +18,7 @@ from scenivid.engine import resolved_style
 from scenivid.engine.face_point import check_face_points
 from scenivid.engine.settings import StylizeSettings, check_options, with_field_names
 from scenivid.errors import ConfigError
-from scenivid.options import OPTIONS
+from scenivid.options import OPTIONS, PROPAGATIONS
 from scenivid.styles.paths import installed_files
 from scenivid.styles.zoo import entries
 from scenivid.ui.storage import UPLOAD
@@ -39,8 +39,6 @@ STYLE_OPTIONS = ("style", *(name for name in resolved_style.STYLE_OPTIONS if nam
 """The options that make up a saved style: those of a style file, without the one that has no upload."""
 PAINTED = "painted"
 """The style name of jobs with painted keyframes, and the name of the folder that holds those."""
-PROPAGATIONS = ("auto", "cels", "flow")
-"""As in `keyframes.method`, which is too slow to import for the server."""
 _ALWAYS_SET = ("strength", "consistency", "paint")
 """The options of a style that can't be None."""
 _MAX_KEYFRAMES = 200

@@ -12,7 +12,7 @@ from paintings import panned, repainted, scene
 from PIL import Image
 from quick_server import QuickChild
 
-from scenivid.keyframes import method, prepare
+from scenivid.keyframes import prepare
 from scenivid.keyframes.sheets.prompts import SHEET_PROMPTS
 from scenivid.ui.choices import PROPAGATIONS, Choices
 from scenivid.ui.server import ServerSettings, build_app
@@ -122,4 +122,4 @@ def test_wrong_requests_say_what_is_expected(client, video):
 
 def test_the_prompts_and_methods_are_those_of_the_library(client):
     assert client.get("sheets/prompts").json() == SHEET_PROMPTS
-    assert PROPAGATIONS == method.PROPAGATIONS
+    assert PROPAGATIONS == prepare.PROPAGATIONS

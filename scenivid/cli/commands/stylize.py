@@ -21,6 +21,7 @@ from scenivid.cli.parameters import FiniteRange, NonEmptyPath
 from scenivid.cli.progress import show_progress
 from scenivid.cli.render import default_output, render_video
 from scenivid.cli.workers import worker_options
+from scenivid.options import PROPAGATIONS
 
 EXAMPLES = (
     "scenivid stylize examples/clip.mp4 --style anime",
@@ -52,7 +53,7 @@ _HEADINGS = VIDEO_HEADINGS | {"Accepted for existing scripts": "minutes"}
 )
 @click.option(
     "--propagation",
-    type=click.Choice(["auto", "cels", "flow"]),
+    type=click.Choice(PROPAGATIONS),
     default="auto",
     show_default=True,
     help="How --painted moves the paint: cels cuts out the figures and moves them stiffly over one"

@@ -92,7 +92,7 @@ def save_sheets(
 
 
 def _divide(times: Sequence[Fraction]) -> list[Times]:
-    """Divide frames evenly among as few sheets as possible."""
+    """Divide frames evenly among sheets, unless they fit on one."""
     count = 1 if len(times) <= MAX_PANELS else math.ceil(len(times) / _PANELS)
     return [tuple(part) for part in np.array_split(np.array(times, object), count)]
 

@@ -18,8 +18,8 @@ from starlette.responses import FileResponse, Response
 
 from scenivid.effects.settings import SKIES
 from scenivid.errors import ConfigError, InputError
-from scenivid.options import OPTIONS, Option
-from scenivid.ui.choices import FORMATS, PROPAGATIONS, Choices
+from scenivid.options import OPTIONS, PROPAGATIONS, Option
+from scenivid.ui.choices import FORMATS, Choices
 
 _MAX_JSON_BYTES = 2**16
 """Size limit of a JSON request; all options together need far less."""
