@@ -41,7 +41,7 @@ from scenivid.stages.propagate.cels.layout import (
 )
 from scenivid.stages.propagate.storage import create_archive, index_thumbnail
 
-CELS_VERSION = 2
+CELS_VERSION = 3
 """Raise this when the planning changes, so that cached shots aren't reused."""
 _PASSES = 3
 """Times that each frame is reported as progress: when it is read, and for its background and its figures."""

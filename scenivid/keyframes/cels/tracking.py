@@ -29,7 +29,8 @@ COARSE = 4
 """Factor by which the masks of a `Pose` are smaller than the planning size."""
 _SEARCH_PX = 24
 """Margin of the rectangle in which a figure is registered."""
-_MATERIAL = Material(stiffness=0.25, head_stiffness=2.0, outliers_px=(10.0, 6.0))
+_MATERIAL = Material(stiffness=0.25, head_stiffness=4.0, outliers_px=(10.0, 6.0))
+"""A softer face would follow the jaw, which the face mesh already moves."""
 _HEAD_WEIGHT = 2.0
 """Additional weight of errors in a head."""
 _CONTINUED_ERROR = 0.6
