@@ -83,7 +83,8 @@ def _describe_mismatch(painting: Painting, search: FrameSearch) -> str:
     if painting.image.shape[2] == 4:
         return (
             f"{painting.name} is transparent and shows too little to find its frame in "
-            f"{_describe_range(search)}: {binding}, or put the frame's number in its name, such as 00012.png"
+            f"{_describe_range(search)}: put the frame's number or time in its name, "
+            f"such as 00012.png or key-0.500s.png, or {binding}"
         )
     shape = (
         ""

@@ -12,8 +12,8 @@ from PIL import Image
 
 from scenivid import StylizeSettings
 from scenivid.cli import main
-from scenivid.keyframes import locate
 from scenivid.keyframes.scan import scan_video
+from scenivid.keyframes.search import FrameSearch
 
 CYAN = (20, 200, 250)
 BACKGROUND = scene(3, 200, 120)
@@ -118,5 +118,6 @@ def test_unusable_layers_give_errors_that_say_what_to_do(tmp_path, capsys):
 @pytest.mark.parametrize("score", [-0.2, 0.0])
 def test_a_layer_that_matches_no_thumbnail_is_searched_for_around_the_best_one(tmp_path, score):
     scan = scan_video(sequence([face()] * 3, tmp_path / "frames"), StylizeSettings())
-    begin, end = locate._search_range(scan, [score - 0.1, score, score - 0.1], 1, Fraction(1))
+    search = FrameSearch(tmp_path / "frames", scan, StylizeSettings())
+    begin, end = search._find_range([score - 0.1, score, score - 0.1], 1, Fraction(1))
     assert begin <= scan.thumbnails[1].time <= end

@@ -18,6 +18,7 @@ from threading import Thread
 
 import av
 import imageio_ffmpeg
+import openai
 import pytest
 from PIL import Image, ImageOps
 
@@ -101,6 +102,8 @@ def editor(monkeypatch):
         monkeypatch.setenv("OPENAI_BASE_URL", f"http://127.0.0.1:{server.server_port}/v1")
         monkeypatch.setenv("OPENAI_API_KEY", "unused")
         monkeypatch.setenv("no_proxy", "127.0.0.1")
+        with openai.OpenAI() as client:  # no request may reach a real provider
+            assert (client.base_url.host, client.base_url.port) == server.server_address
         (thread := Thread(target=server.serve_forever)).start()
         yield requests
         server.shutdown()

@@ -11,7 +11,7 @@ import click
 
 from scenivid.cli import terminal
 from scenivid.cli.command import Command, spellings
-from scenivid.cli.options import json_option, progress_options, setting_option
+from scenivid.cli.options import LOGGING_HEADINGS, json_option, progress_options, setting_option
 from scenivid.cli.parameters import CountOrWord, NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
 from scenivid.errors import count_noun
@@ -21,9 +21,14 @@ EXAMPLES = (
     "scenivid frame examples/clip.mp4 --suggest 2 to-paint/",
     "scenivid frame examples/clip.mp4 sheet.png --sheet",
 )
+_HEADINGS = {
+    "Frames": "at suggest sheet start duration",
+    "Output": "inference-size lut overwrite",
+    **LOGGING_HEADINGS,
+}
 
 
-@click.command("frame", cls=Command, examples=EXAMPLES)
+@click.command("frame", cls=Command, examples=EXAMPLES, headings=_HEADINGS)
 @click.argument("source", metavar="INPUT", type=NonEmptyPath())
 @click.argument("output", metavar="[FILE.png|FOLDER]", required=False, type=NonEmptyPath())
 @click.option("--at", type=Seconds(), help="Export the first frame at or after this time.")

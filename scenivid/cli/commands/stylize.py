@@ -46,8 +46,8 @@ _HEADINGS = VIDEO_HEADINGS | {"Accepted for existing scripts": "minutes"}
     type=NonEmptyPath(),
     multiple=True,
     metavar="IMAGE[@TIME]|DIR",
-    help="Animate keyframes or sheets that you painted (see `scenivid frame`); repeat the option for more."
-    " @TIME binds an image to that frame, and a number in a file name is read as the frame number."
+    help="Animate painted keyframes or sheets (see `scenivid frame`); repeatable."
+    " @TIME, or a frame number in its name, places an image."
     " Transparent areas show the source, or the style if you pass --style;"
     " otherwise ProRes and PNG output holds only your paint, with alpha.",
 )
