@@ -112,30 +112,30 @@ class ScenividMakeSheet:
 
     CATEGORY = "scenivid"
     FUNCTION = "make"
-    RETURN_TYPES = ("IMAGE", "STRING")
-    RETURN_NAMES = ("sheet", "prompt")
-    DESCRIPTION = "Puts the key poses of a video into one image, which an image model redraws in one design."
+    RETURN_TYPES = ("IMAGE",)
+    RETURN_NAMES = ("sheet",)
+    DESCRIPTION = f"Puts key poses into one image. Redraw it with: {scenivid.SHEET_PROMPTS['anime']}"
 
     @classmethod
     def INPUT_TYPES(cls) -> dict[str, Any]:
         from scenivid.keyframes.sheets.layout import MAX_PANELS
 
         count = ("INT", {"default": 4, "min": 1, "max": MAX_PANELS})
-        return {"required": {"images": ("IMAGE",), "count": count, "style": (list(scenivid.SHEET_PROMPTS),)}}
+        return {"required": {"images": ("IMAGE",), "count": count}}
 
-    def make(self, images: Tensor, count: int, style: str = "anime") -> tuple[Tensor, str]:
+    def make(self, images: Tensor, count: int) -> tuple[Tensor]:
         """Make a sheet of up to `count` frames.
 
         Args:
             images: [T, H, W, 3 or 4], float in [0, 1].
 
         Returns:
-            The sheet, [1, h, w, 3], and a prompt for the style.
+            The sheet, [1, h, w, 3].
         """
         with TemporaryDirectory(prefix="scenivid-") as folder:
             source = _save(images[..., :3], Path(folder) / "frames")
             (sheet,) = scenivid.save_sheets(source, folder, count=count)
-            return _read(sheet.file)[None].to(images.device), scenivid.SHEET_PROMPTS[style]
+            return (_read(sheet.file)[None].to(images.device),)
 
 
 class ScenividPaintLike:

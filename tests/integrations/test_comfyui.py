@@ -115,11 +115,12 @@ def test_chosen_keyframes_are_propagated_through_the_video(
 @pytest.mark.slow
 def test_a_redrawn_sheet_is_propagated_through_the_video(tmp_path, package, own_home):
     images = _images(panned(tmp_path / "film", 1, 2))
-    sheet, prompt = package.NODE_CLASS_MAPPINGS["ScenividMakeSheet"]().make(images, 2, "manga")
+    maker = package.NODE_CLASS_MAPPINGS["ScenividMakeSheet"]()
+    (sheet,) = maker.make(images, 2)
     node = package.NODE_CLASS_MAPPINGS["ScenividPaintLike"]()
     (created,) = node.paint(images, _painted(sheet, [1.0]), 0.7, device="cpu")
     wanted = _painted(images, [1.0] * len(images))
-    assert "manga" in prompt
+    assert scenivid.SHEET_PROMPTS["anime"] in maker.DESCRIPTION
     assert float((created - wanted).abs().mean()) < 0.5 * float((images - wanted).abs().mean())
 
 
