@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
+from scenivid.effects.character_choices import CharacterChoices
 from scenivid.effects.people.jaw import Jaw
 from scenivid.effects.people.matte import SkinMatte, measure_matte
 from scenivid.imaging.canvas import Canvas
@@ -60,6 +61,7 @@ class Character:
     """Whether the face is so large that the masks of its skin are computed at half size."""
     identity: Identity | None = None
     """None until the face has been seen clearly."""
+    choices: CharacterChoices = CharacterChoices()
 
 
 def observe(

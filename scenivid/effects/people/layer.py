@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
+from scenivid.effects.character_choices import CharacterChoices
 from scenivid.effects.people.cel import Cel
 from scenivid.effects.people.character import Character, Observation, observe, update_character
 from scenivid.effects.people.eyes import draw_eyes
@@ -39,8 +40,16 @@ class People:
         strength: float = 1.0,
         select: Callable[[Scene, list[FaceTrack]], list[FaceTrack]] = lambda scene, tracks: tracks,
         line_width: float = 1.0,
+        choose: Callable[[Scene, FaceTrack], CharacterChoices] = lambda scene, track: CharacterChoices(),
     ) -> None:
-        """`strength` goes from the filmed proportions, 0, to anime's, 1. `select` may drop tracks."""
+        """Begin without any face.
+
+        Args:
+            strength: from the filmed proportions, 0, to anime's, 1.
+            select: may drop tracks.
+            choose: returns the user's choices for a face. It is called in the order of the frames.
+        """
+        self._choose = choose
         self._select = select
         self._line_width = line_width
         self._parser = parser
@@ -93,6 +102,7 @@ class People:
             tracks = [track.expire() if scene.handover.content else track for track in self.tracks]
             tracks = tracker.follow(tracks if frames else [], detections)
             self.tracks = tracks = self._select(scene, tracks)
+            choices = {track.number: self._choose(scene, track) for track in tracks}
         due = [track for track in tracks if track.needs_parsing]
         parts = {track.number: parse_head(self._parser, source, track.face, track.grid) for track in due}
         with scene.turn.in_order("face observation"):
@@ -108,9 +118,8 @@ class People:
                 before = self.characters.get(track.number) if frames else None
                 shown = seen.visibility.shown
                 if shown.skin.level:
-                    characters[track.number] = update_character(
-                        before, track, head, shown, step, scene.handover, elapsed_s
-                    )
+                    character = update_character(before, track, head, shown, step, scene.handover, elapsed_s)
+                    characters[track.number] = replace(character, choices=choices[track.number])
                 elif before is not None:
                     characters[track.number] = replace(before, visibility=shown)
             self.characters = characters

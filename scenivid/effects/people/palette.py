@@ -48,6 +48,8 @@ class FacePalette:
 
     skin: Array
     shade: Array
+    hair: Array | None
+    """The lit tone; None if no hair shows."""
     whiskers: Array
     """What the style drew around the lips."""
     line: Array
@@ -91,7 +93,7 @@ def mix_palette(skin: Array, styled: Array, face: Face, matte: SkinMatte) -> Fac
     lips = face.mesh[LIPS]
     whiskers = matte.grid.at(styled, lerp(lips.mean(0), lips, _AROUND_LIPS)).mean(0)
     return FacePalette(
-        skin, shade, whiskers, line, skin * _INK, white, np.minimum(white * _HIGHLIGHT, 1), saturation
+        skin, shade, None, whiskers, line, skin * _INK, white, np.minimum(white * _HIGHLIGHT, 1), saturation
     )
 
 
