@@ -250,6 +250,11 @@ class SettingsFields:
         help="Factor on the saturation of the result; 0 is black and white.")
     keep_face: tuple[str, ...] | None = None
     """Faces that `faces="anime"` leaves undrawn, each as `X%,Y%[@TIME]`."""
+    auto_exposure: str = option("on", "Style", choices=("on", "off"), used_in=STYLE_FILES | LIVE,
+        help="Let ink and anime correct dull light and colour casts; off keeps the filmed light and people's"
+             " filmed colours, for graded footage.")
+    character: tuple[str, ...] | None = None
+    """Colours and eye designs for `faces="anime"`, each as `[X%,Y%[@TIME]:]KEY=VALUE,...`."""
 # fmt: on
 
 

@@ -11,7 +11,16 @@ from click.core import ParameterSource
 
 from scenivid.cli import terminal
 from scenivid.cli.command import spellings
-from scenivid.cli.parameters import CountOrWord, FiniteRange, FrameRate, FrameSize, NonEmptyPath, Seconds
+from scenivid.cli.parameters import (
+    CharacterText,
+    CountOrWord,
+    FiniteRange,
+    FrameRate,
+    FrameSize,
+    NonEmptyPath,
+    Seconds,
+)
+from scenivid.effects.character_choices import DESIGNS
 from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine.filenames import resolve_unicode_form
@@ -21,7 +30,7 @@ Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 
 LOGGING_HEADINGS = {"Logging": "json progress quiet log-file verbose debug help help-all"}
 _EXTRA_OPTIONS = {
-    "Style": "keep-face painted propagation",
+    "Style": "character keep-face painted propagation",
     "Deflickering": "",
     "Time and size": "rate loop size",
     "Input": "as",
@@ -149,6 +158,10 @@ _PROGRESS = {
 _SINGLE_VIDEO = ("start", "duration", "stream")
 """Settings that apply to a single video, and therefore not to `batch`."""
 _STYLIZE = {_FLAGS[name]: setting_option(name) for name in OPTIONS if name not in _SINGLE_VIDEO} | {
+    "character": click.option(
+        "--character", type=CharacterText(), multiple=True, metavar="[X%,Y%[@TIME]:]KEY=VALUE,...",
+        help="Choose how --faces anime draws the person at this point, or everyone; repeatable. The keys are"
+             f" skin, hair and eyes, each #RRGGBB, and design, one of {', '.join(DESIGNS)}."),
     "serial": click.option("--serial", is_flag=True, hidden=True, help="No threads between the stages."),
     "onnx-layout": click.option("--onnx-layout", type=click.Choice(["auto", "nchw", "nhwc"]), default="auto",
                                 help="Tensor layout of an ONNX model."),

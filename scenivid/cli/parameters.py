@@ -9,6 +9,7 @@ from typing import Any
 
 import click
 
+from scenivid.engine.face_point import parse_character
 from scenivid.errors import ConfigError
 from scenivid.machine.filenames import expand_home
 from scenivid.machine.text import parse_time
@@ -98,3 +99,16 @@ class FiniteRange(click.FloatRange):
         if not math.isfinite(number):
             self.fail(f"{value!r} is not a number")
         return number
+
+
+class CharacterText(click.ParamType):  # type: ignore[type-arg]
+    """A value of `--character`. It is checked here, so that an error names config.toml or the variable."""
+
+    name = "choices"
+
+    def convert(self, value: Any, param: click.Parameter | None, context: click.Context | None) -> str:
+        try:
+            parse_character(value)
+        except ConfigError as exc:
+            self.fail(str(exc))
+        return str(value)

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from typing import Literal
+import re
+from dataclasses import dataclass, fields, replace
+from typing import Any, Literal, get_args
+
+from scenivid.errors import ConfigError
 
 Rgb = tuple[float, float, float]
 """sRGB in 0..1."""
 Design = Literal["soft", "sharp", "round", "simple"]
 """The designs of eyes and brows."""
+DESIGNS: tuple[Design, ...] = get_args(Design)
 
 
 @dataclass(frozen=True)
@@ -19,3 +23,35 @@ class CharacterChoices:
     hair: Rgb | None = None
     eyes: Rgb | None = None
     design: Design | None = None
+
+    @classmethod
+    def parse(cls, text: str) -> CharacterChoices:
+        """Read any subset of `skin=#RRGGBB,hair=…,eyes=…,design=NAME`, or raise `ConfigError`."""
+        keys = [field.name for field in fields(cls)]
+        values: dict[str, Any] = {}
+        for pair in text.lower().split(","):
+            key, equals, value = map(str.strip, pair.partition("="))
+            if not equals:
+                raise ConfigError(
+                    "expected choices such as skin=#8D5A3C,design=soft or, for one face,"
+                    f" 40%,30%:hair=#E07AA0; got {text!r}"
+                )
+            if key not in keys:
+                raise ConfigError(f"unknown key {key!r}; known keys: {', '.join(keys)}")
+            if key in values:
+                raise ConfigError(f"{key} is given twice in {text!r}; repeat the option for each face")
+            if key == "design" and value not in DESIGNS:
+                raise ConfigError(f"design must be one of {', '.join(DESIGNS)}, got {value!r}")
+            values[key] = value if key == "design" else _parse_colour(key, value)
+        return cls(**values)
+
+    def __or__(self, other: CharacterChoices) -> CharacterChoices:
+        """Override these choices with those that `other` makes."""
+        return replace(self, **{key: value for key, value in vars(other).items() if value is not None})
+
+
+def _parse_colour(key: str, text: str) -> Rgb:
+    if not re.fullmatch("#?[0-9a-f]{6}", text):
+        raise ConfigError(f"{key} must be a colour as #RRGGBB, such as #8D5A3C, got {text!r}")
+    red, green, blue = bytes.fromhex(text.removeprefix("#"))
+    return red / 255, green / 255, blue / 255

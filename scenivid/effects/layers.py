@@ -6,6 +6,7 @@ from collections.abc import Callable, Container
 from functools import cache
 from typing import TYPE_CHECKING
 
+from scenivid.effects.character_choices import CharacterChoices
 from scenivid.effects.scene import Layer, Scene
 from scenivid.effects.settings import Effects
 from scenivid.errors import CheckpointError
@@ -20,6 +21,8 @@ if TYPE_CHECKING:
 
 FaceSelection = Callable[[Scene, list["FaceTrack"]], list["FaceTrack"]]
 """Returns those of a frame's faces that are to be drawn."""
+CharacterSelection = Callable[[Scene, "FaceTrack"], CharacterChoices]
+"""Returns the user's choices for a face."""
 
 
 def sky_layer(effects: Effects, first: SkyState | None = None) -> Sky | None:
@@ -36,6 +39,7 @@ def drawing_layers(
     faces: PeopleModels | None,
     first_sky: SkyState | None = None,
     select_faces: FaceSelection | None = None,
+    choose_character: CharacterSelection | None = None,
 ) -> list[Layer]:
     """The layers that draw, back to front. Modules are imported only when their layer is used."""
     layers: list[Layer] = []
@@ -46,7 +50,8 @@ def drawing_layers(
         from scenivid.perception.people_parser import people_parser
 
         select = select_faces or (lambda _, tracks: tracks)
-        layers.append(People(people_parser(), faces, effects.faces, select, effects.line_width))
+        choose = choose_character or (lambda _, track: CharacterChoices())
+        layers.append(People(people_parser(), faces, effects.faces, select, effects.line_width, choose))
     if effects.glow > 0:
         from scenivid.effects.light import Glow
 

@@ -11,7 +11,7 @@ import numpy as np
 
 from scenivid.effects.outcomes import Outcomes
 from scenivid.engine.chain import Chain
-from scenivid.engine.face_point import FacePoint
+from scenivid.engine.face_point import parse_character
 from scenivid.engine.model_cache import ModelCache, default_cache
 from scenivid.engine.model_files import identify_models
 from scenivid.engine.plan import DeviceFacts, ModelFacts, Plan, SourceFacts, make_plan
@@ -45,11 +45,10 @@ from scenivid.stages.stylize.stage import FailurePolicy, Stylize
 from scenivid.styles.interface import Stylizer, UpscalingStylizer, as_stylizer
 from scenivid.styles.onnx.options import OnnxOptions, unexpected_style_image
 from scenivid.styles.tiling import auto_tile
-from scenivid.video.container import is_pipe
 from scenivid.video.reading.images.stills import RATE_HZ
 
 if TYPE_CHECKING:
-    from scenivid.engine.kept_faces import KeptFaces
+    from scenivid.engine.chosen_faces import ChosenFaces
     from scenivid.engine.prestylized.reader import PrestylizedReader
     from scenivid.stages.composite.stage import Composite
     from scenivid.stages.propagate.renderer import KeyframeRenderer
@@ -151,7 +150,8 @@ def build(request: Request) -> Chain:
         scan: list[Stage] = [PassThrough(shots, name="analyse")]
         return Chain(stages, PlaneBackend(plan.format, shots), scan, plan.threads, resolved, settings.serial)
 
-    composite = _composite(request, plan, overlay)
+    faces = _chosen_faces(request, plan)
+    composite = _composite(request, plan, overlay, faces)
     request.notes.extend(plan.notes)
     models = _load_models(request, plan, style)
     resolved |= {
@@ -215,8 +215,11 @@ def analysis_stages(
         # A resumed run pins `auto` to the style's precision, which for other styles may be fp32 on any CPU.
         allow_bf16 = plan.drawing is not None and request.settings.precision != "fp32"
         stages.append(EstimateMatte(plan.format.size, request.pixel_aspect, precise, allow_bf16))
-    if plan.drawing:
-        stages.append(Expose(backend, plan.drawing.options.amount, plan.drawing.layered, request.shot.light))
+    if drawing := plan.drawing:
+        automatic = request.settings.auto_exposure == "on"
+        stages.append(
+            Expose(backend, drawing.options.amount, drawing.layered, request.shot.light, automatic=automatic)
+        )
     return stages
 
 
@@ -350,10 +353,11 @@ def _backend(device: torch.device | str, plan: Plan, models: _Models, shots: Sho
     return TensorBackend(plan.format, shots, torch.device(device), plan.batch, models.tile)
 
 
-def _composite(request: Request, plan: Plan, keyframes: KeyframeRenderer | None) -> Composite | None:
+def _composite(
+    request: Request, plan: Plan, keyframes: KeyframeRenderer | None, faces: ChosenFaces | None
+) -> Composite | None:
     """Create the compositing stage if the run has effects or transparent keyframes."""
     settings = request.settings
-    kept_faces = _kept_faces(request)
     if not (effects := plan.effects) and keyframes is None:
         return None
     from scenivid.effects.masks.layer import UserMask
@@ -380,24 +384,27 @@ def _composite(request: Request, plan: Plan, keyframes: KeyframeRenderer | None)
         workers=1 if plan.tensors else plan.compositors,
         batch_workers=plan.compositors,
         first_sky=request.shot.sky,
-        select_faces=kept_faces,
+        select_faces=None if faces is None else faces.select,
         optional_models=request.first_models,
+        choose_character=None if faces is None else faces.choose,
     )
 
 
-def _kept_faces(request: Request) -> KeptFaces | None:
-    """Find the faces of `--keep-face`, so that a wrong point is reported before the first frame."""
+def _chosen_faces(request: Request, plan: Plan) -> ChosenFaces | None:
+    """Find the faces that the user has chosen, so that a wrong point is reported before the first frame."""
     settings = request.settings
-    if not settings.keep_face:
+    values = {"--keep-face": settings.keep_face, "--character": settings.character}
+    if not (options := [option for option, value in values.items() if value]):
         return None
     if not settings.effects.faces:
-        request.notes.append("--keep-face has no effect, because no faces are redrawn")
+        request.notes.extend(f"{option} has no effect, because no faces are redrawn" for option in options)
         return None
-    reader = request.origin or request.reader
-    if reader is None or is_pipe(reader.info.path):
-        raise ConfigError("--keep-face needs a file as the source, because it reads the shot twice")
-    from scenivid.engine.kept_faces import KeptFaces
+    has_paints = any(one.skin or one.hair for _, one in map(parse_character, settings.character or ()))
+    if has_paints and not (plan.drawing and plan.drawing.layered):
+        raise ConfigError(
+            "--character sets skin and hair only where people are drawn as cels:"
+            " use --style anime with --layers on, or choose only eyes and design"
+        )
+    from scenivid.engine.chosen_faces import ChosenFaces
 
-    points = (FacePoint.parse(text, settings.start) for text in settings.keep_face)
-    paths = [request.model_cache.face_path(reader.info.path, point, settings.reading) for point in points]
-    return KeptFaces(paths, reader.info.start, request.notes)
+    return ChosenFaces.locate(settings, request.origin or request.reader, request.model_cache, request.notes)

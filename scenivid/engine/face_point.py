@@ -1,15 +1,19 @@
-"""The values of `--keep-face`. They are apart from `kept_faces`, so that settings load no models."""
+"""Parses `--keep-face` and `--character`. It is apart from `face_paths`, so that settings load no models."""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 
+from scenivid.effects.character_choices import CharacterChoices
 from scenivid.errors import ConfigError
+from scenivid.machine.text import parse_time
+from scenivid.options import OPTIONS
 
 _NUMBER = r"\d{1,8}(?:\.\d{1,20})?"
-_POINT = re.compile(rf"({_NUMBER})%, ?({_NUMBER})%(?:@((?:\d{{1,4}}:){{0,2}}{_NUMBER}))?")
+_POINT = re.compile(rf"({_NUMBER})%, ?({_NUMBER})%(?:@([\d:.]+))?")
 
 
 @dataclass(frozen=True)
@@ -24,24 +28,48 @@ class FacePoint:
     @classmethod
     def parse(cls, text: object, start: Fraction | None = None) -> FacePoint:
         """Read `X%,Y%[@TIME]`, or raise `ConfigError`. The time defaults to `start`."""
-        match = _POINT.fullmatch(str(text))
-        if match is None or max(float(match[1]), float(match[2])) > 100:
-            raise ConfigError(
-                f"--keep-face takes a point of the frame, such as 40%,30% or 40%,30%@1:05; got {text!r}"
-            )
-        parts = match[3].split(":") if match[3] else [start or 0]
-        time_s = sum(Fraction(part) * 60**power for power, part in enumerate(parts[::-1]))
-        return cls(float(match[1]) / 100, float(match[2]) / 100, Fraction(time_s))
+        if match := _POINT.fullmatch(str(text)):
+            x, y = float(match[1]) / 100, float(match[2]) / 100
+            time_s = parse_time(match[3]) if match[3] else Fraction(start or 0)
+            if max(x, y) <= 1 and time_s is not None and time_s <= OPTIONS["start"].maximum:
+                return cls(x, y, time_s)
+        raise ConfigError(f"expected a point of the frame, such as 40%,30% or 40%,30%@1:05; got {text!r}")
 
     def __str__(self) -> str:
         return f"{100 * self.x:g}%,{100 * self.y:g}%@{float(self.time_s):.10g}"
 
 
-def check_face_points(points: object) -> tuple[str, ...] | None:
-    """Validate one point or a list of them, and return them as a tuple; None if there are none."""
-    if points is None:
+def parse_character(text: str) -> tuple[str | None, CharacterChoices]:
+    """Split `[X%,Y%[@TIME]:]KEY=VALUE,...` into its point, if any, and choices, or raise `ConfigError`."""
+    point, colon, pairs = text.rpartition(":")
+    if not colon or "=" in point or "=" not in pairs:
+        return None, CharacterChoices.parse(text)
+    FacePoint.parse(point)
+    return point, CharacterChoices.parse(pairs)
+
+
+def list_points(keep_face: Sequence[str] | None, character: Sequence[str] | None) -> list[str]:
+    """The points in the values of both options, whose faces must be tracked."""
+    return [*(keep_face or ()), *(point for point, _ in map(parse_character, character or ()) if point)]
+
+
+def check_face_points(values: object) -> tuple[str, ...] | None:
+    """Validate one value of `--keep-face` or a list, and return them as a tuple; None if there are none."""
+    return _check_each("--keep-face", values, FacePoint.parse)
+
+
+def check_characters(values: object) -> tuple[str, ...] | None:
+    """The same for `--character`."""
+    return _check_each("--character", values, parse_character)
+
+
+def _check_each(option: str, values: object, parse: Callable[[str], object]) -> tuple[str, ...] | None:
+    if values is None:
         return None
-    listed = tuple(points) if isinstance(points, list | tuple) else (points,)
-    for point in listed:
-        FacePoint.parse(point)
-    return tuple(map(str, listed)) or None
+    texts = tuple(map(str, values if isinstance(values, list | tuple) else [values]))
+    try:
+        for text in texts:
+            parse(text)
+    except ConfigError as exc:
+        raise ConfigError(f"{option}: {exc}") from exc
+    return texts or None

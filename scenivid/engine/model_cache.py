@@ -20,7 +20,7 @@ from scenivid.styles.zoo import load_style
 from scenivid.video.reading.settings import ReadSettings
 
 if TYPE_CHECKING:
-    from scenivid.engine.kept_faces import FacePath
+    from scenivid.engine.face_paths import FacePath
 
 T = TypeVar("T")
 _SIZES_PER_STYLE = 3
@@ -92,7 +92,7 @@ class ModelCache:
 
     def face_path(self, source: Path, point: FacePoint, reading: ReadSettings) -> FacePath:
         """As `FacePath`, with its errors. It is cached, so that each preview continues the tracking."""
-        from scenivid.engine.kept_faces import FacePath
+        from scenivid.engine.face_paths import FacePath
 
         return self._once(
             (source, stat_digest(source), point, reading), lambda: FacePath(source, point, reading)

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar
 
 from scenivid.effects.settings import SKIES, Effects
-from scenivid.engine.face_point import check_face_points
+from scenivid.engine.face_point import check_characters, check_face_points
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
 from scenivid.errors import ConfigError
 from scenivid.options import OPTIONS, SettingsFields
@@ -111,6 +111,7 @@ class StylizeSettings(SettingsFields):
                 object.__setattr__(self, name, Path(path))
         check_options(self)
         object.__setattr__(self, "keep_face", check_face_points(self.keep_face))
+        object.__setattr__(self, "character", check_characters(self.character))
         if self.twos and self.hdr == "keep":
             raise ConfigError(
                 "--twos can't be combined with --hdr keep: each HDR frame has its own brightness"

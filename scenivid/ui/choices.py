@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.effects.settings import SKIES
 from scenivid.engine import resolved_style
-from scenivid.engine.face_point import check_face_points
+from scenivid.engine.face_point import check_characters, check_face_points, list_points
 from scenivid.engine.settings import StylizeSettings, check_options, with_field_names
 from scenivid.errors import ConfigError
 from scenivid.options import OPTIONS, PROPAGATIONS
@@ -90,6 +90,7 @@ class Choices(_StyleOptions):
     """The style that shows through transparent keyframes; None shows the source."""
     propagation: str | None = None
     """One of `PROPAGATIONS`, for painted keyframes; None is auto."""
+    character: tuple[str, ...] | None = None
 
     def __post_init__(self) -> None:
         if self.painted is not None:
@@ -110,13 +111,17 @@ class Choices(_StyleOptions):
         if not (self.twos is None or isinstance(self.twos, bool)):
             raise ConfigError(f"twos must be true or false, got {self.twos!r}")
         check_options(self)
-        if points := check_face_points(self.keep_face):  # previews have no `start` to default to
-            points = tuple(one if "@" in one else f"{one}@{format_value(self.start or 0)}" for one in points)
-        object.__setattr__(self, "keep_face", points)
+        object.__setattr__(self, "keep_face", self._add_times(check_face_points(self.keep_face)))
+        object.__setattr__(self, "character", self._add_times(check_characters(self.character)))
         if self.duration == 0:
             raise ConfigError("duration must be more than 0 seconds")
         if self.format is not None and self.format not in [*FORMATS]:
             raise ConfigError(f"format must be one of {', '.join(FORMATS)}, got {self.format!r}")
+
+    def _add_times(self, values: tuple[str, ...] | None) -> tuple[str, ...] | None:
+        """Give each point a time, because previews have no `start` to default to."""
+        time = format_value(self.start or 0)
+        return values and tuple(re.sub("%(?=:|$)", f"%@{time}", value) for value in values)
 
     @classmethod
     def from_json(cls, values: Mapping[str, Any]) -> Choices:
@@ -140,6 +145,11 @@ class Choices(_StyleOptions):
     def uploads(self) -> dict[str, str]:
         """The options whose value is an upload name, with those names."""
         return {name: value for name in ("sky", "mask", "like") if _is_upload(value := getattr(self, name))}
+
+    @property
+    def face_points(self) -> list[str]:
+        """The points in `keep_face` and `character`."""
+        return list_points(self.keep_face, self.character)
 
     @property
     def keyframe_uploads(self) -> list[str]:
@@ -193,6 +203,8 @@ class Choices(_StyleOptions):
                     arguments += [f"--{flag}", format_value(value)]
         for point in self.keep_face or ():
             arguments += ["--keep-face", point]
+        for character in self.character or ():
+            arguments += ["--character", character]
         codec = FORMATS[self.output_format(still)][1]
         return arguments + (["--codec", codec] if codec else [])
 
@@ -210,7 +222,7 @@ class Choices(_StyleOptions):
         }
         values |= {name: files[name] for name in self.uploads}
         values["style"] = self.over or self.style
-        return StylizeSettings(device=device, keep_face=self.keep_face, **values)
+        return StylizeSettings(device=device, keep_face=self.keep_face, character=self.character, **values)
 
 
 def _styles_version() -> tuple[object, ...]:

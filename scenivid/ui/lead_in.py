@@ -170,6 +170,7 @@ def _analysis_settings(settings: StylizeSettings, time_s: Fraction) -> StylizeSe
         consistency=float(settings.consistency > 0),
         keyframe_cache=None,
         keep_face=None,
+        character=None,
         **defaults | switched_off,
     )
 

@@ -110,7 +110,7 @@ class UiService:
         """Have the workers load what a job and a video preview with these options need."""
         if self.workers is None or choices.painted or self.precompiler.progress is not None:
             return
-        choices = replace(choices, keep_face=None, mask=None, format=None)
+        choices = replace(choices, keep_face=None, character=None, mask=None, format=None)
         if source.still and choices.size is None and min(source.height, source.width) > _WARM_UP_SIDE:
             choices = replace(choices, size=f"{_WARM_UP_SIDE}p")
         job = self._preview_values(source, at, choices, files)
@@ -312,7 +312,11 @@ def style_cards() -> list[dict[str, Any]]:
             _log.warning("%s", exc)
             continue
         options = style.options
-        effective = {"line_width": card.flats, "saturation": not style.textures.screentone}
+        effective = {
+            "line_width": card.flats,
+            "auto_exposure": card.flats,
+            "saturation": not style.textures.screentone,
+        }
         sky = preset.sky.name if isinstance(preset.sky, Path) else preset.sky
         names = [
             name for name, value in options.items() if name in STYLE_OPTIONS and not isinstance(value, Path)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import time
 from collections import OrderedDict
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, replace
@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 
 import numpy as np
 
+from scenivid.engine.face_point import list_points
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_state import ShotState
@@ -24,7 +25,7 @@ from scenivid.errors import CheckpointError, ConfigError, InputError, ScenividEr
 from scenivid.machine.cores import release_memory
 from scenivid.pixels import Clip
 from scenivid.ui.choices import NO_FILES, Choices, Files, exact_time
-from scenivid.ui.face_picker import describe_faces, reach_kept_faces
+from scenivid.ui.face_picker import describe_faces, reach_chosen_faces
 from scenivid.ui.images import (
     LONG_SIDE,
     decode_camera_frame,
@@ -78,7 +79,7 @@ class Still:
     notes: tuple[str, ...] = ()
     """Messages of the effects, such as that the frame has no sky."""
     lead_in: float = 1.0
-    """The analysed fraction of the shot before it. Below 1, its sky, light and kept faces are provisional."""
+    """The analysed fraction of the shot before it. Below 1, its sky, light and faces are provisional."""
 
 
 class StillRenderer:
@@ -164,7 +165,7 @@ class StillRenderer:
             if is_small:
                 clip = downscale_clip(clip, THUMBNAIL_SHORT_SIDE / min(clip.array.shape[2:]))
             is_tracked = self._reach_faces(source, _time_of(clip, source), settings, 0.0)
-            known = settings if is_tracked else replace(settings, keep_face=None)
+            known = settings if is_tracked else replace(settings, keep_face=None, character=None)
             with _open_origin(source, known) as reader:
                 aspect = cached_probe(source.path).sample_aspect
                 still = self._render(clip, known, long_side if whole else LONG_SIDE, aspect, reader, shot)
@@ -217,20 +218,20 @@ class StillRenderer:
             clip = self._frame(source, at, _render_long_side(source, choices))
             return stylize_frame(clip, settings, self._models, None, aspect, reader, shot)
 
-    def faces(self, source: SourceFile, at: float, points: Sequence[str]) -> list[dict[str, Any]]:
+    def faces(self, source: SourceFile, at: float, choices: Choices) -> list[dict[str, Any]]:
         """As `describe_faces`, for the frame at `at` seconds."""
         self._download_models(StylizeSettings(faces="anime"))
         with self._lock.hold(), _without_folders({"source": source.path}):
             time_s = _time_of(self._frame(source, at, LONG_SIDE), source)
-            return describe_faces(source.path, time_s, points, self._models)
+            return describe_faces(source.path, time_s, choices, self._models)
 
     def live(self, image: bytes, choices: Choices, files: Files = NO_FILES) -> Future[bytes]:
         """Stylize a camera frame from JPEG to JPEG. The future raises the same errors as `still`."""
 
         def stylize() -> bytes:
-            if choices.painted or choices.mask or choices.keep_face:
+            if choices.painted or choices.mask or choices.face_points:
                 raise ConfigError(
-                    "kept faces, a mask and painted keyframes belong to a video, not to the camera"
+                    "chosen faces, a mask and painted keyframes belong to a video, not to the camera"
                 )
             clip, settings = decode_camera_frame(image), choices.settings(self._device, files)
             self._download_models(settings)
@@ -288,7 +289,7 @@ class StillRenderer:
         self, source: SourceFile, time_s: Fraction, settings: StylizeSettings, deadline: float
     ) -> bool:
         with _without_folders({"source": source.path}):
-            return reach_kept_faces(source.path, time_s, settings, self._models, deadline)
+            return reach_chosen_faces(source.path, time_s, settings, self._models, deadline)
 
     def _render(
         self,
@@ -325,7 +326,8 @@ def _without_folders(files: Files) -> Iterator[None]:
 
 def _open_origin(source: SourceFile, settings: StylizeSettings) -> AbstractContextManager[VideoReader | None]:
     """Open `Request.origin` if the settings need it."""
-    return open_at(source, None) if settings.mask or settings.keep_face else nullcontext()
+    is_needed = settings.mask or list_points(settings.keep_face, settings.character)
+    return open_at(source, None) if is_needed else nullcontext()
 
 
 def _time_of(frame: Clip, source: SourceFile) -> Fraction:

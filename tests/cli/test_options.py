@@ -31,7 +31,7 @@ SILENT = {"serial", "onnx", "agreed", "painted_film", "painted_fps", "carried"}
 
 def test_every_setting_is_an_option_of_stylize_or_known_to_be_none() -> None:
     names = {field.name for field in fields(StylizeSettings)}
-    assert OPTIONS.keys() == names - SILENT - {"keep_face"}  # `stylize` declares this repeatable one itself
+    assert OPTIONS.keys() == names - SILENT - {"keep_face", "character"}  # `cli` declares the repeatable ones
     assert {param.name for param in command.params} >= OPTIONS.keys()
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +22,7 @@ from scenivid.cli.parameters import FiniteRange, NonEmptyPath
 from scenivid.cli.progress import show_progress
 from scenivid.cli.render import default_output, render_video
 from scenivid.cli.workers import worker_options
+from scenivid.errors import ConfigError
 from scenivid.options import PROPAGATIONS
 
 EXAMPLES = (
@@ -135,4 +137,9 @@ def settings_from(options: dict[str, Any]) -> Any:
         channels=values.pop("onnx_channels"),
         tensorrt=values.pop("onnx_tensorrt"),
     )
-    return StylizeSettings(**values, onnx=onnx)
+    settings = StylizeSettings(**values, onnx=onnx)
+    if settings.character and settings.faces != "anime":  # a configured default must not block other styles
+        if click.get_current_context().get_parameter_source("character") is ParameterSource.COMMANDLINE:
+            raise ConfigError("--character needs drawn faces: pass --faces anime, or use --style anime")
+        return replace(settings, character=None)
+    return settings

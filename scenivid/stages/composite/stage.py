@@ -11,7 +11,14 @@ from typing import TYPE_CHECKING, Any
 import cv2
 import numpy as np
 
-from scenivid.effects.layers import FaceSelection, drawing_layers, face_models, masking_layers, texture_layers
+from scenivid.effects.layers import (
+    CharacterSelection,
+    FaceSelection,
+    drawing_layers,
+    face_models,
+    masking_layers,
+    texture_layers,
+)
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.scene import Layer, Scene, StatefulLayer
 from scenivid.effects.settings import Effects
@@ -103,6 +110,7 @@ class Composite(PooledStage):
         first_sky: SkyState | None = None,
         select_faces: FaceSelection | None = None,
         optional_models: Container[str] | None = None,
+        choose_character: CharacterSelection | None = None,
     ) -> None:
         """Load what the layers need.
 
@@ -116,6 +124,7 @@ class Composite(PooledStage):
             first_sky: as `first` in `Sky`.
             select_faces: None draws all faces.
             optional_models: as `extras` in `face_models`.
+            choose_character: None leaves all choices to the estimates.
 
         Raises:
             InputError: a sky file can't be used.
@@ -123,7 +132,7 @@ class Composite(PooledStage):
         """
         faces = face_models(notes, optional_models) if effects.faces > 0 else None
         self.has_face_models = faces is not None
-        self._drawing = drawing_layers(effects, faces, first_sky, select_faces)
+        self._drawing = drawing_layers(effects, faces, first_sky, select_faces, choose_character)
         self._masking = masking_layers(effects)
         self._textures = texture_layers(effects, 1.0 if ink is None else ink, consistency)
         if mask is not None:

@@ -126,6 +126,11 @@ JOB_OPTIONS: dict[str, Any] = {
     "propagation": TEXT | {"enum": list(PROPAGATIONS), "description": "how painted keyframes are moved"},
     "over": TEXT | {"description": "the style that shows through transparent keyframes"},
     "keep_face": {"type": "array", "items": TEXT, "description": "faces to leave undrawn, as X%,Y%[@TIME]"},
+    "character": {
+        "type": "array",
+        "items": TEXT,
+        "description": "choices for one face or all, as [X%,Y%[@TIME]:]skin=#RRGGBB,hair=…,eyes=…,design=…",
+    },
     "minutes": {"description": "ignored; accepted for compatibility"},
 }
 

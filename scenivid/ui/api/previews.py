@@ -157,12 +157,14 @@ def add_previews(router: APIRouter, service: UiService) -> None:
         return inline_file(task.folder / f"{which}.mp4")
 
     @router.post(
-        "/faces", openapi_extra=job_body(at=SECONDS), summary="Find the faces in a frame, for `keep_face`"
+        "/faces",
+        openapi_extra=job_body(at=SECONDS),
+        summary="Find the faces in a frame, for `character` and `keep_face`",
     )
     def find_faces(user: User, body: JsonBody) -> list[dict[str, Any]]:
         fields, choices = split_request(body, ("source", "at"))
         source = service.sources.find(user, fields["source"])
-        return service.stills.faces(source, parse_time(fields.get("at", 0)), choices.keep_face or ())
+        return service.stills.faces(source, parse_time(fields.get("at", 0)), choices)
 
     @router.get(
         "/frames", summary="Download a frame to paint over (PNG); ?options=, as for /live, stylizes it"

@@ -1,4 +1,4 @@
-"""`--keep-face`, with a stand-in for the tracker that takes red and green discs for faces."""
+"""`--keep-face` and `--character`, with a stand-in tracker that takes red and green discs for faces."""
 
 from dataclasses import replace
 from fractions import Fraction
@@ -12,9 +12,10 @@ import pytest
 
 from scenivid.cluster.pool import InlinePool
 from scenivid.cluster.split import stylize_in_parts
+from scenivid.effects.character_choices import CharacterChoices
 from scenivid.effects.people import layer
-from scenivid.engine import StylizeSettings, kept_faces, session, stylize
-from scenivid.engine.face_point import FacePoint
+from scenivid.engine import StylizeSettings, face_paths, session, stylize
+from scenivid.engine.face_point import FacePoint, parse_character
 from scenivid.engine.stream import FrameStylizer
 from scenivid.errors import ConfigError
 from scenivid.perception.faces import identity
@@ -57,7 +58,13 @@ def write_clip(path, cuts=CUTS, frames=18, hidden=(), white=()):
 
 
 @pytest.fixture
-def drawn(tmp_path, monkeypatch):
+def chosen():
+    """The choices with which `drawn` would draw each disc, by frame and colour."""
+    return {}
+
+
+@pytest.fixture
+def drawn(tmp_path, monkeypatch, chosen):
     """Runs a clip in which the red disc moves, and returns the discs that each frame would draw."""
     write_clip(tmp_path / "in.mkv")
     seen = {}
@@ -66,19 +73,22 @@ def drawn(tmp_path, monkeypatch):
         with scene.turn.in_order("face tracking"):
             selected = people._select(scene, find_discs(scene.source))
         seen[round(10 * scene.time_s)] = [one.colour for one in selected]
+        chosen.update(
+            {(round(10 * scene.time_s), one.colour): people._choose(scene, one) for one in selected}
+        )
 
     def run(*points, render=stylize, **options):
         seen.clear()
         settings = StylizeSettings("none", **{"faces": "anime", **options}, keep_face=points)
         return seen, render(tmp_path / "in.mkv", tmp_path / "out.mkv", settings).notes
 
-    for module in stage, kept_faces:
+    for module in stage, face_paths:
         monkeypatch.setattr(module, "face_models", lambda *_: object())
-    for module in identity, kept_faces:
+    for module in identity, face_paths:
         monkeypatch.setattr(module, "read_appearance", lambda face, canvas: face.look)
-    monkeypatch.setattr(kept_faces, "search_frame", lambda models, canvas, frames: find_discs(canvas))
-    monkeypatch.setattr(kept_faces.FaceTracker, "follow", lambda tracker, before, found: found)
-    monkeypatch.setattr(kept_faces, "_CHUNK_FRAMES", 4)
+    monkeypatch.setattr(face_paths, "search_frame", lambda models, canvas, frames: find_discs(canvas))
+    monkeypatch.setattr(face_paths.FaceTracker, "follow", lambda tracker, before, found: found)
+    monkeypatch.setattr(face_paths, "_CHUNK_FRAMES", 4)
     monkeypatch.setattr(layer.People, "__call__", draw)
     return run
 
@@ -117,8 +127,8 @@ def stop_and_resume(source, output, settings):
     settings = replace(settings, resume=True, serial=True)
     with pytest.raises(KeyboardInterrupt):
         stylize(source, output, settings, stop)
-    with pytest.raises(ConfigError, match=r"keep.face was"):
-        stylize(source, output, replace(settings, keep_face=None))
+    with pytest.raises(ConfigError, match=r"(keep.face|character) was"):
+        stylize(source, output, replace(settings, keep_face=None, character=None))
     return stylize(source, output, settings)
 
 
@@ -158,3 +168,45 @@ def test_a_malformed_point_is_refused(text):
 def test_a_point_survives_being_printed():
     point = FacePoint.parse("40.5%,30%@1:01:05.125")
     assert point == FacePoint(0.405, 0.3, Fraction("3665.125")) == FacePoint.parse(str(point))
+
+
+@pytest.mark.parametrize("render", [stop_and_resume, partial(stylize_in_parts, pool=InlinePool())])
+def test_choices_for_a_face_override_those_for_everyone_within_its_shot(drawn, chosen, monkeypatch, render):
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(4, 2))
+    drawn(character=["50%,25%@0:01:design=sharp", "eyes=#0000FF,design=round", "design=soft"], render=render)
+    assert len(chosen) == 2 * 18
+    for (index, colour), choices in chosen.items():
+        design = "sharp" if colour == RED and index in range(*CUTS) else "soft"
+        assert choices == CharacterChoices(eyes=(0, 0, 1), design=design)
+
+
+def test_a_character_is_parsed_whatever_its_case_and_spaces():
+    choices = CharacterChoices(skin=(1, 0, 0.2), hair=(0, 0, 0), design="soft")
+    assert parse_character("4%,3%@1:05: Skin=#fF0033, hair=000000,design=Soft") == ("4%,3%@1:05", choices)
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("skin=brown", "skin must be a colour as #RRGGBB"),
+        ("lips=#000000", "unknown key 'lips'; known keys: skin, hair, eyes, design"),
+        ("design=big", "design must be one of soft"),
+        ("design=soft,design=sharp", "twice"),
+        ("40%,30%@1:05", "expected choices"),
+        ("skin:#000000", "expected choices"),
+        ("", "expected choices"),
+        ("40,30:design=soft", "expected a point"),
+        ("5%,90%:design=soft", "no face at that point"),
+        ("hair=#000000", "use --style anime"),
+    ],
+)
+def test_a_wrong_character_is_refused_before_any_output(drawn, tmp_path, text, message):
+    with pytest.raises(ConfigError, match=f"^--character.*{message}"):
+        drawn(character=text)
+    assert not (tmp_path / "out.mkv").exists()
+
+
+def test_only_a_character_with_a_point_needs_a_file(drawn):
+    FrameStylizer(StylizeSettings("none", faces="anime", character="design=soft"), 64, 64).close()
+    with pytest.raises(ConfigError, match="needs a file"):
+        FrameStylizer(StylizeSettings("none", faces="anime", character="5%,5%:design=soft"), 64, 64)

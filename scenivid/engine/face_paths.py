@@ -1,6 +1,6 @@
-"""`--keep-face`: faces that `--faces anime` leaves undrawn.
+"""Tracks the faces that `--keep-face` and `--character` point at.
 
-A face is chosen in any frame, and is kept in the frames before that one too. It is therefore tracked outwards
+A face is chosen in any frame, and the choice holds in earlier frames too. It is therefore tracked outwards
 from there, apart from the run. Previews, resumed runs and workers thus all get the same path.
 """
 
@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 from bisect import bisect_left
 from collections import deque
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import astuple, dataclass, replace
 from fractions import Fraction
 from itertools import count
@@ -17,7 +17,6 @@ from math import hypot, inf
 from pathlib import Path
 
 from scenivid.effects.layers import face_models
-from scenivid.effects.scene import Scene
 from scenivid.engine.face_point import FacePoint
 from scenivid.errors import CheckpointError, ConfigError, InputError
 from scenivid.imaging import colour
@@ -27,7 +26,8 @@ from scenivid.machine.paths import cached_by_file
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Effort
 from scenivid.motion.planes import MotionAnalyser
-from scenivid.perception.faces.detection import search_frame
+from scenivid.perception.faces.detection import FaceDetection, search_frame
+from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.identity import ChosenFace, read_appearance
 from scenivid.perception.faces.tracking import FaceTrack, FaceTracker
 from scenivid.pixels import Clip
@@ -65,11 +65,11 @@ class FacePlace:
     radius_y: float
 
     @classmethod
-    def of(cls, track: FaceTrack, size: tuple[int, int]) -> FacePlace:
+    def of(cls, face: Face | FaceDetection, size: tuple[int, int]) -> FacePlace:
         """`size` is the height and width of the frame in which the face is tracked."""
         height, width = size
-        x, y = map(float, track.face.centre)
-        radius = _RADIUS * float(track.face.unit)
+        x, y = map(float, face.centre)
+        radius = _RADIUS * float(face.unit)
         return cls(x / width, y / height, radius / width, radius / height)
 
     def distance(self, point: FacePlace | FacePoint) -> float:
@@ -125,7 +125,7 @@ class FaceSearch:
         self.time_s = self._frame.pts[0] - self._info.start
         canvas = Canvas.of(self._frame)
         self._tracks = FaceTracker(models, canvas, None, 1.0).follow([], search_frame(models, canvas, 0))
-        self.places = {track.number: FacePlace.of(track, canvas.size) for track in self._tracks}
+        self.places = {track.number: FacePlace.of(track.face, canvas.size) for track in self._tracks}
 
     def follow(self, number: int, direction: int) -> Iterator[Sighting]:
         """Yield a face in each later (1) or earlier (−1) frame, until its shot ends or it is lost."""
@@ -153,7 +153,7 @@ class FaceSearch:
             if ending == "transition" and (found is None or chosen.has_changed(canvas)):
                 break
             if found is not None:
-                now = Sighting(time_s, FacePlace.of(found, canvas.size), _places(others, canvas))
+                now = Sighting(time_s, FacePlace.of(found.face, canvas.size), _places(others, canvas))
                 yield from (one.between(last, now) for one in hidden)
                 yield (last := now)
                 hidden = []
@@ -165,7 +165,7 @@ class FaceSearch:
                 guess = next(
                     (one for one in tracks if one.number == chosen.track.number and one.unseen), None
                 )
-                place = last.place if guess is None else FacePlace.of(guess, canvas.size)
+                place = last.place if guess is None else FacePlace.of(guess.face, canvas.size)
                 hidden.append(Sighting(time_s, place, _places(others, canvas)))
         yield from hidden
 
@@ -203,14 +203,14 @@ class FacePath:
         try:
             search = FaceSearch(source, point.time_s, reading)
         except InputError as exc:
-            raise ConfigError(f"--keep-face {point}: {exc}") from exc
+            raise ConfigError(f"{point}: {exc}") from exc
         distances = {number: place.distance(point) for number, place in search.places.items()}
         if min(distances.values(), default=inf) > _POINT_REACH:
             others = "; ".join(f"{place.x:.0%},{place.y:.0%}" for place in search.places.values())
             advice = (
                 f"that frame has faces at {others}" if others else "add the @TIME of a frame that shows it"
             )
-            raise ConfigError(f"--keep-face {point}: there is no face at that point; {advice}")
+            raise ConfigError(f"{point}: there is no face at that point; {advice}")
         number = min(distances, key=distances.__getitem__)
         self.point = point
         self._sightings = deque([Sighting(search.time_s, search.places[number])])
@@ -237,7 +237,7 @@ class FacePath:
         return self._sightings[bisect_left(self._sightings, time_s, key=lambda one: one.time_s)]
 
     def describe_loss(self, time_s: Fraction) -> str | None:
-        """A note if the face was lost shortly before this frame or, tracking backwards, after it."""
+        """Say so if the face was lost shortly before this frame or, tracking backwards, after it."""
         self.reach(time_s)
         first, last = self._sightings[0], self._sightings[-1]
         end, side = (first, "before") if time_s <= first.time_s else (last, "after")
@@ -245,43 +245,14 @@ class FacePath:
             return None
         if abs(time_s - end.time_s) > _LONGEST_ABSENCE_S:
             return None
-        return (
-            f"--keep-face {self.point}: the face is out of sight {side} {float(end.lost_s):.2f} s; "
-            "if it appears there after all, it is drawn, unless you add another --keep-face for that time"
-        )
-
-
-@dataclass(frozen=True)
-class KeptFaces:
-    """Removes the chosen faces from the tracks of `People`. One whose path ends fades in like a new face."""
-
-    paths: Sequence[FacePath]
-    origin_s: Fraction
-    """The `Scene.time_s` of the source's first frame."""
-    notes: list[str]
-    """Gets a note for each face that is lost within its shot."""
-
-    def __call__(self, scene: Scene, tracks: list[FaceTrack]) -> list[FaceTrack]:
-        time_s = scene.time_s - self.origin_s
-        for path in self.paths:
-            if (note := path.describe_loss(time_s)) and note not in self.notes:
-                self.notes.append(note)
-        kept = [sighting for path in self.paths if (sighting := path.at(time_s))]
-        if kept:
-            scene.applied("faces")  # a note that no face was found would be wrong
-        places = (FacePlace.of(track, scene.display_size) for track in tracks)
-        return [
-            track
-            for track, place in zip(tracks, places, strict=True)
-            if not any(one.is_same_face(place) for one in kept)
-        ]
+        return f"the face is out of sight {side} {float(end.lost_s):.2f} s"
 
 
 _cached_scan = cached_by_file(scan_video, 2)
 
 
 def _places(tracks: list[FaceTrack], canvas: Canvas) -> tuple[FacePlace, ...]:
-    return tuple(FacePlace.of(track, canvas.size) for track in tracks)
+    return tuple(FacePlace.of(track.face, canvas.size) for track in tracks)
 
 
 def _flow_planes(canvas: Canvas) -> Planes:

@@ -1,0 +1,121 @@
+"""Applies `--keep-face` and `--character` to the faces that a run tracks, by matching them to `FacePath`s."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from fractions import Fraction
+
+from scenivid.effects.character_choices import CharacterChoices
+from scenivid.effects.scene import Scene
+from scenivid.engine.face_paths import FacePath, FacePlace, Sighting
+from scenivid.engine.face_point import FacePoint, parse_character
+from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.settings import StylizeSettings
+from scenivid.errors import ConfigError
+from scenivid.perception.faces.detection import FaceDetection
+from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.tracking import FaceTrack
+from scenivid.video.container import is_pipe
+from scenivid.video.reading.reader import VideoReader
+
+_ONCE_LOST = {"--keep-face": "it is drawn", "--character": "it loses these choices"}
+"""What becomes of each option's face if it returns after the search was given up."""
+
+
+@dataclass(frozen=True)
+class _Target:
+    """The face that one value of an option points at."""
+
+    option: str
+    path: FacePath
+    origin_s: Fraction
+    """The `Scene.time_s` of the source's first frame."""
+
+
+@dataclass(frozen=True)
+class ChosenFaces:
+    """Answers for any frame in any order, so that a run may begin anywhere. It is thread-safe."""
+
+    kept: Sequence[_Target]
+    everyone: CharacterChoices
+    characters: Sequence[tuple[_Target, CharacterChoices]]
+    notes: list[str]
+    _lock: threading.Lock = field(default_factory=threading.Lock)
+
+    @classmethod
+    def locate(
+        cls, settings: StylizeSettings, reader: VideoReader | None, cache: ModelCache, notes: list[str]
+    ) -> ChosenFaces:
+        """Find the faces that the settings point at, in the source of `reader`.
+
+        Raises:
+            CheckpointError: there are points, and the face models are missing.
+            ConfigError: a point has no face, or the source can be read only once.
+        """
+
+        def target(option: str, text: str) -> _Target:
+            if reader is None or is_pipe(reader.info.path):
+                raise ConfigError(
+                    f"{option} {text} needs a file as the source, because it reads the shot twice"
+                )
+            point = FacePoint.parse(text, settings.start)
+            try:
+                path = cache.face_path(reader.info.path, point, settings.reading)
+            except ConfigError as exc:
+                raise ConfigError(f"{option} {exc}") from exc
+            return _Target(option, path, reader.info.start)
+
+        kept = [target("--keep-face", point) for point in settings.keep_face or ()]
+        everyone = CharacterChoices()
+        characters = []
+        for point, choices in map(parse_character, settings.character or ()):
+            if point is None:
+                everyone |= choices
+            else:
+                characters.append((target("--character", point), choices))
+        return cls(kept, everyone, characters, notes)
+
+    def select(self, scene: Scene, tracks: list[FaceTrack]) -> list[FaceTrack]:
+        """Remove the kept faces. One whose path ends fades in like a new face."""
+        kept = [sighting for target in self.kept if (sighting := self._find(target, scene.time_s))]
+        if kept:
+            scene.applied("faces")  # a note that no face was found would be wrong
+        places = (FacePlace.of(track.face, scene.display_size) for track in tracks)
+        return [
+            track
+            for track, place in zip(tracks, places, strict=True)
+            if not any(one.is_same_face(place) for one in kept)
+        ]
+
+    def choose(self, scene: Scene, track: FaceTrack) -> CharacterChoices:
+        """As `choose_at`, for a face that `People` tracks."""
+        return self.choose_at(scene.time_s, track.face, scene.display_size)
+
+    def choose_at(self, pts: Fraction, face: Face | FaceDetection, size: tuple[int, int]) -> CharacterChoices:
+        """The choices for everyone, overridden field by field by those for this face, in their order.
+
+        Args:
+            pts: the frame's timestamp in the source, in seconds.
+            size: the height and width of the image in which the face was found.
+        """
+        place = FacePlace.of(face, size)
+        chosen = self.everyone
+        for target, choices in self.characters:
+            if (sighting := self._find(target, pts)) and sighting.is_same_face(place):
+                chosen |= choices
+        return chosen
+
+    def _find(self, target: _Target, pts: Fraction) -> Sighting | None:
+        """The face in this frame, with a note if it was lost within its shot."""
+        time_s = pts - target.origin_s
+        with self._lock:
+            if loss := target.path.describe_loss(time_s):
+                note = (
+                    f"{target.option} {target.path.point}: {loss}; if it appears there after all,"
+                    f" {_ONCE_LOST[target.option]}, unless you add another {target.option} for that time"
+                )
+                if note not in self.notes:
+                    self.notes.append(note)
+            return target.path.at(time_s)
