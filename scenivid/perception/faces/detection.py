@@ -59,11 +59,16 @@ def search_frame(models: PeopleModels, source: Canvas, frames: int) -> list[Face
     """The results of the searches that are due `frames` into a shot; best first."""
     found = search_tiles(models, source, tiles_due(source.size, frames, models.has_yunet))
     if models.has_yunet and frames % _YUNET_INTERVAL == 0:
-        longer = max(source.size)
-        scale = min(np.clip(longer / 2, *_YUNET_SIDES) / longer, 1)
-        height, width = (int(np.ceil(side * scale / YUNET_MULTIPLE)) * YUNET_MULTIPLE for side in source.size)
-        found += _run_yunet(models, source, View.over((0, 0, width / scale, height / scale), (height, width)))
+        found += _run_yunet(models, source, _whole_view(source.size))
     return _suppress_duplicates(found)
+
+
+def search_upright(models: PeopleModels, source: Canvas) -> list[FaceDetection]:
+    """The faces of a whole frame, best first, without the false ones that turned tiles give."""
+    if models.has_yunet and (found := _run_yunet(models, source, _whole_view(source.size))):
+        return _suppress_duplicates(found)
+    tiles = tiles_due(source.size, 0, models.has_yunet)
+    return search_tiles(models, source, [tile for tile in tiles if not _turn_of(tile)])
 
 
 def search_nearby(models: PeopleModels, source: Canvas, expected: FaceDetection) -> list[FaceDetection]:
@@ -104,8 +109,20 @@ def tiles_due(size: tuple[int, int], frames: int, has_yunet: bool) -> list[View]
     return [others[(turn - turn // 3) % len(others)] if turn % 3 else whole]
 
 
+def _whole_view(size: tuple[int, int]) -> View:
+    """YuNet's view of a frame of this height and width."""
+    longer = max(size)
+    scale = min(np.clip(longer / 2, *_YUNET_SIDES) / longer, 1)
+    height, width = (int(np.ceil(side * scale / YUNET_MULTIPLE)) * YUNET_MULTIPLE for side in size)
+    return View.over((0, 0, width / scale, height / scale), (height, width))
+
+
+def _turn_of(tile: View) -> float:
+    return float(np.arctan2(tile.matrix[1, 0], tile.matrix[0, 0]))
+
+
 def _run_blazeface(models: PeopleModels, source: Canvas, tile: View) -> list[FaceDetection]:
-    turned = float(np.arctan2(tile.matrix[1, 0], tile.matrix[0, 0]))
+    turned = _turn_of(tile)
     return [
         FaceDetection(
             centre=tile.to_frame(np.array([x, y])),

@@ -50,6 +50,7 @@ _SIDE_DOUBT = 3.0  # subtracted from the logit there
 _ACROSS_EYE = np.linspace((0, -0.2), (0, 0.2), 11)[:, None]  # from the lid to the cheek, in head units
 _EYE_RATIO = 3.0  # side light or a wink can make one eye this much fainter
 _MISMATCH = (0.36, 0.1)  # the contrast by which the other eye exceeds that ratio
+_EQUALLY_DARK = (0.25, 0.15)  # the difference between the eyes in log brightness
 _RESOLVED = (30, 45)  # a ramp of `Face.unit`; smaller eyes have no reliable contrast
 
 _NOSE = [1, 4, 5, 195, 98, 327]  # mesh points
@@ -166,22 +167,27 @@ def _is_blank(head: Head) -> bool:
 
 def _eyes_match(head: Head) -> float:
     """Evidence that no other face covers an eye, as in a kiss. To the parser, both are visible faces."""
-    fainter, darker = np.sort(_eye_contrasts(head))
-    return ramp((darker - _EYE_RATIO * fainter) * ramp(head.face.unit, *_RESOLVED), *_MISMATCH)
+    levels, contrasts = _measure_eyes(head)
+    fainter, darker = np.sort(contrasts)
+    mismatch = (darker - _EYE_RATIO * fainter) * ramp(head.face.unit, *_RESOLVED)
+    # Beside a lock of hair or in a shadow, an eye has no contrast either, but it is as dark as the other.
+    return max(ramp(mismatch, *_MISMATCH), ramp(np.ptp(levels), *_EQUALLY_DARK))
 
 
 def _lenses_are_clear(head: Head) -> float:
     """Evidence against sunglasses: the skin keeps its colour behind a lens, and the near eye shows."""
     tints = np.median(head.at(head.relative, head.face.lids[:, 1:8] + _BELOW_LIDS), axis=1)
     tint = np.linalg.norm(tints / _DARK_LENS, axis=1).min()
-    clarity = (_eye_contrasts(head) + tints[:, 0])[head.face.near_side]
+    _, contrasts = _measure_eyes(head)
+    clarity = (contrasts + tints[:, 0])[head.face.near_side]
     return min(ramp(tint, *_TINT), ramp(clarity, *_CLARITY))
 
 
-def _eye_contrasts(head: Head) -> Array:
-    """How much darker each eye is than the skin above and below it, in log brightness, [2]."""
+def _measure_eyes(head: Head) -> tuple[Array, Array]:
+    """The log brightness of each eye, [2], and how much darker it is than the skin above and below it."""
     lids = head.face.lids
     middles = ((lids[:, 1:8] + lids[:, 9:16]) / 2).reshape(-1, 2)
     profiles = head.at(head.brightness, middles + _ACROSS_EYE)
-    depths = np.minimum(profiles[:4].max(0), profiles[-4:].max(0)) - profiles[3:-3].min(0)
-    return np.asarray(np.median(depths.reshape(2, -1), axis=1))
+    levels = profiles[3:-3].min(0)
+    depths = np.minimum(profiles[:4].max(0), profiles[-4:].max(0)) - levels
+    return np.median(levels.reshape(2, -1), axis=1), np.median(depths.reshape(2, -1), axis=1)
