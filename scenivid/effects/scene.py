@@ -73,12 +73,7 @@ class Scene:
     @cached_property
     def displayed(self) -> Canvas:
         """The source with square pixels."""
-        if self.display_size == self.source.size:
-            return self.source
-        luma, *chroma = (
-            resize(plane, self.display_size) for plane in (self.source.luma, *self.source.chroma)
-        )
-        return Canvas(luma, np.stack(chroma), self.source.matrix)
+        return self.source.with_square_pixels(self.pixel_aspect)
 
     @cached_property
     def reduced(self) -> Canvas:

@@ -50,7 +50,9 @@ from scenivid.video.reading.images.stills import RATE_HZ
 if TYPE_CHECKING:
     from scenivid.engine.chosen_faces import ChosenFaces
     from scenivid.engine.prestylized.reader import PrestylizedReader
+    from scenivid.perception.people import PeopleModels
     from scenivid.stages.composite.stage import Composite
+    from scenivid.stages.persons.stage import FollowPersons
     from scenivid.stages.propagate.renderer import KeyframeRenderer
     from scenivid.video.reading.reader import VideoReader
 
@@ -163,11 +165,12 @@ def build(request: Request) -> Chain:
         **plan.reported,
     }
     if composite is not None and settings.effects.faces > 0:
-        resolved["face_models"] = "loaded" if composite.has_face_models else "missing"
+        resolved["face_models"] = "loaded" if composite.face_models else "missing"
     resolved["models"] = identify_models(settings, style, resolved, plan.matte, request.first_models)
     _log.debug("after loading: %s", ", ".join(f"{name} {value}" for name, value in resolved.items()))
     backend = _backend(request.device, plan, models, shots)
-    stages = _list_stages(request, plan, backend, models, keyframes, composite)
+    persons = persons_stage(request, plan, backend, composite.face_models if composite else None, faces)
+    stages = _list_stages(request, plan, backend, models, keyframes, persons, composite)
     scan = [] if plan.tensors else [Analyse(backend)]  # batches get their cuts while they are grouped
     return Chain(
         stages,
@@ -196,12 +199,40 @@ def plan_on_host(request: Request) -> Plan:
     )
 
 
+def persons_stage(
+    request: Request,
+    plan: Plan,
+    backend: Backend[Any],
+    models: PeopleModels | None,
+    faces: ChosenFaces | None = None,
+) -> FollowPersons | None:
+    """The stage that gives people their paints, if the drawing has layers and faces can be found."""
+    automatic = request.settings.auto_exposure == "on"
+    if not (plan.drawing and plan.drawing.layered and models and (automatic or faces)):
+        return None
+    from scenivid.perception.faces.colours import colour_estimator
+    from scenivid.perception.faces.detection import search_upright
+    from scenivid.stages.persons.stage import FollowPersons
+
+    return FollowPersons(
+        backend,
+        size=plan.format.size,
+        detect=lambda canvas: search_upright(models, canvas),
+        estimate=colour_estimator(),
+        choose=faces.choose_at if faces else None,
+        automatic=automatic,
+        pixel_aspect=request.pixel_aspect,
+        first=request.shot.persons,
+    )
+
+
 def analysis_stages(
     request: Request,
     plan: Plan,
     backend: Backend[Any],
     estimator: FlowEstimator | None,
     effort: Effort,
+    persons: FollowPersons | None,
     workers: int = 1,
 ) -> list[Stage]:
     """The first stages, which look only at the source."""
@@ -215,6 +246,8 @@ def analysis_stages(
         # A resumed run pins `auto` to the style's precision, which for other styles may be fp32 on any CPU.
         allow_bf16 = plan.drawing is not None and request.settings.precision != "fp32"
         stages.append(EstimateMatte(plan.format.size, request.pixel_aspect, precise, allow_bf16))
+    if persons:
+        stages.append(persons)
     if drawing := plan.drawing:
         automatic = request.settings.auto_exposure == "on"
         stages.append(
@@ -229,6 +262,7 @@ def _list_stages(
     backend: Backend[Any],
     models: _Models,
     keyframes: KeyframeRenderer | None,
+    persons: FollowPersons | None,
     composite: Stage | None,
 ) -> list[Stage]:
     """The stages in the order in which frames pass them, for either backend."""
@@ -237,7 +271,7 @@ def _list_stages(
     workers = 1 if plan.tensors else models.threads.workers
     reuse, window = plan.reuse, models.window_stylizer
     effort = reuse.effort if reuse and window else plan.effort
-    stages = analysis_stages(request, plan, backend, models.estimator, effort, workers)
+    stages = analysis_stages(request, plan, backend, models.estimator, effort, persons, workers)
     if keyframes is not None:
         assert not plan.tensors, "painted keyframes need the plane backend"
         stages.append(PropagateKeyframes(keyframes, plan.format.size, workers))

@@ -39,6 +39,10 @@ def identify_models(
         from scenivid.perception import people_parser
 
         files["people-parser"] = people_parser.WEIGHTS
+    if has_matte and has_faces and style.card.flats:
+        from scenivid.perception.faces import colours
+
+        files["person-colours"] = colours.WEIGHTS
     packages = {}
     if has_faces:
         from scenivid.weights.wheel import FACES, find_extras

@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from scenivid.effects.layers import sky_layer
+from scenivid.effects.layers import face_models, sky_layer
 from scenivid.effects.scene import Scene
-from scenivid.engine.build import Request, analysis_stages, plan_on_host
+from scenivid.engine.build import Request, analysis_stages, persons_stage, plan_on_host
 from scenivid.engine.shot_state import ShotState
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.letterbox import Bars
@@ -20,7 +20,7 @@ from scenivid.stages.shots import ShotTracker
 
 
 class ShotAnalyser:
-    """Follows the light and the sky through consecutive frames, exactly as a run on the CPU does."""
+    """Follows the light, the people and the sky through consecutive frames, as a run on the CPU does."""
 
     def __init__(self, request: Request) -> None:
         """The argument and the errors are those of `build`."""
@@ -29,7 +29,9 @@ class ShotAnalyser:
             plan = replace(plan, drawing=replace(drawing, options=replace(drawing.options, amount=0.0)))
         self._shots = shots = ShotTracker(transitions=True)
         effort = plan.reuse.effort if plan.reuse else plan.effort
-        self._stages = analysis_stages(request, plan, PlaneBackend(plan.format, shots), Dis(), effort)
+        backend = PlaneBackend(plan.format, shots)
+        self._persons = persons_stage(request, plan, backend, face_models([]) if plan.effects.faces else None)
+        self._stages = analysis_stages(request, plan, backend, Dis(), effort, self._persons)
         self._expose = next((stage for stage in self._stages if isinstance(stage, Expose)), None)
         self._sky = sky_layer(request.settings.effects)
         self._stateful: list[Any] = [shots, *self._stages, *filter(None, [self._sky])]
@@ -58,6 +60,7 @@ class ShotAnalyser:
             self._expose.adaptation if self._expose else None,
             self._sky.state() if self._sky else None,
             self._shots.transitions,
+            self._persons.persons if self._persons else None,
         )
 
     def state(self) -> list[object]:

@@ -83,6 +83,14 @@ class Canvas:
         """A canvas with arrays of its own."""
         return Canvas(self.luma.copy(), self.chroma.copy(), self.matrix)
 
+    def with_square_pixels(self, pixel_aspect: float) -> Canvas:
+        """The canvas at its displayed width. `pixel_aspect` is a pixel's width divided by its height."""
+        size = self.size[0], max(1, round(self.size[1] * pixel_aspect))
+        if size == self.size:
+            return self
+        luma, *chroma = (resize(plane, size) for plane in (self.luma, *self.chroma))
+        return Canvas(luma, np.stack(chroma), self.matrix)
+
     def read(self, box: Box | None = None, size: tuple[int, int] | None = None) -> Plane:
         """A region as RGB in 0..1, [h, w, 3].
 

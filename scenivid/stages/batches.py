@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from scenivid.effects.scene import ANALYSIS_SIDE
 from scenivid.imaging.drawing.exposure import Light
+from scenivid.imaging.drawing.paints import Paints
 from scenivid.imaging.drawing.steps import Analysis
 from scenivid.imaging.tensors import enlarge
 from scenivid.imaging.trees import leaves
@@ -51,6 +52,7 @@ class Batch:
     stylized: Tensor | None = None
     """Float RGB, [T, 3, h, w], with a fourth channel if there is a line field."""
     light: Light | None = None
+    paints: Paints | None = None
     analysis: Analysis | None = None
     strokes: Tensor | None = None
     failed: tuple[int, ...] = ()
@@ -63,7 +65,8 @@ class Batch:
 
     def tensors(self) -> Iterator[Tensor]:
         """All tensors on the device."""
-        values = *vars(self).values(), *leaves((self.motion, self.step_motion, self.light, self.analysis))
+        nested = self.motion, self.step_motion, self.light, self.paints, self.analysis
+        values = *vars(self).values(), *leaves(nested)
         return (value for value in values if isinstance(value, torch.Tensor))
 
     def download_light(self) -> Sequence[Light | None]:

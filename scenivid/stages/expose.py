@@ -23,6 +23,8 @@ class Expose(Stage):
     """Whether the metering uses the matte."""
     first: Adaptation | None = None
     """In a preview, the light that a whole run has at the first frame, as arrays."""
+    automatic: bool = True
+    """False keeps the filmed light."""
     name: str = "expose"
 
     @property
@@ -37,7 +39,8 @@ class Expose(Stage):
         assert part.rgb is not None
         skin = self.backend.upload([matte.skin[None] for matte in part.mattes]) if self.layered else None
         lights = []
-        readings = self.backend.unstack(meter(part.rgb, skin))
+        underexposure = part.paints.underexposure if part.paints else None
+        readings = self.backend.unstack(meter(part.rgb, skin, underexposure, self.automatic))
         for reading, cut, handover, pts in zip(
             readings, part.cuts, part.handovers, part.source.pts, strict=True
         ):

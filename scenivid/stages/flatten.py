@@ -102,6 +102,6 @@ class _Fill(Stage):
         alpha = getattr(part.source, "opacity", None)
         if alpha is not None:
             alpha = resize_to(self.backend.upload(alpha / np.float32(np.iinfo(alpha.dtype).max)), size)
-        drawing = draw(part.analysis, part.light, self.plan.options, size, alpha)
-        drawn: Part = self.backend.with_drawing(replace(part, analysis=None), drawing)
+        drawing = draw(part.analysis, part.light, self.plan.options, size, alpha, part.paints)
+        drawn: Part = self.backend.with_drawing(replace(part, analysis=None, paints=None), drawing)
         return drawn

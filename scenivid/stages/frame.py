@@ -8,6 +8,7 @@ from typing import TypeAlias, TypeVar
 
 from scenivid.imaging import colour
 from scenivid.imaging.drawing.exposure import Light
+from scenivid.imaging.drawing.paints import Paints
 from scenivid.imaging.drawing.steps import Analysis
 from scenivid.imaging.planes import Planes
 from scenivid.motion.frame_motion import PlaneMotion
@@ -59,6 +60,8 @@ class Frame:
     """The model's output for the regions of `update`, or for the whole frame."""
     light: Light | None = None
     """The light of the shot, if the run has `Expose`."""
+    paints: Paints | None = None
+    """The paints of its people, if `FollowPersons` has found any."""
     analysis: Analysis | None = None
     """The stylized frame with its surfaces, between the stages of `stages.flatten`."""
     strokes: colour.Plane | None = None

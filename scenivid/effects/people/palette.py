@@ -27,6 +27,7 @@ _LINE_ON_LIGHT = (0.34, 0.2, 0.2)
 _LIGHT_SKIN = (0.3, 0.7)  # a ramp of the skin's luma between those two
 _VIVID_RANK = 0.9  # the quantile of chroma around a face that shows whether the style has colour
 _COLOURED = (0.04, 0.16)  # a ramp of the style's chroma from monochrome to colour
+_SOME_HAIR = 0.002  # the share of the head grid that hair must cover to be measured
 _AROUND_LIPS = np.array([1.15, 1.45])  # where a beard is sampled, in their width and height
 
 _SKIN_PEAKS = (0, 0.22, 0.34, 0.62, 0.8, 1)  # the skin's brightest channel
@@ -49,7 +50,7 @@ class FacePalette:
     skin: Array
     shade: Array
     hair: Array | None
-    """The lit tone; None if no hair shows."""
+    """Its mean as the style drew it; None if no hair shows."""
     whiskers: Array
     """What the style drew around the lips."""
     line: Array
@@ -93,8 +94,23 @@ def mix_palette(skin: Array, styled: Array, face: Face, matte: SkinMatte) -> Fac
     lips = face.mesh[LIPS]
     whiskers = matte.grid.at(styled, lerp(lips.mean(0), lips, _AROUND_LIPS)).mean(0)
     return FacePalette(
-        skin, shade, None, whiskers, line, skin * _INK, white, np.minimum(white * _HIGHLIGHT, 1), saturation
+        skin,
+        shade,
+        _measure_hair(styled, matte),
+        whiskers,
+        line,
+        skin * _INK,
+        white,
+        np.minimum(white * _HIGHLIGHT, 1),
+        saturation,
     )
+
+
+def _measure_hair(styled: Array, matte: SkinMatte) -> Array | None:
+    weights = matte.glossy.ravel()
+    if weights.mean() < _SOME_HAIR:
+        return None
+    return np.asarray(weights @ styled.reshape(-1, 3) / weights.sum())
 
 
 def _mix_shade(skin: Array, saturation: float) -> Array:

@@ -64,16 +64,15 @@ _TITLE_DENSITY = (0.015, 0.04)
 """Its mean share of white over which it holds lettering, and not a glint."""
 _PORTRAIT = (0.04, 0.1)
 """Share of skin over which a frame becomes a portrait."""
-_SURELY_SKIN = (0.7, 0.95)
-_ENOUGH_SKIN = (0.003, 0.008)
-"""The matte's level over which skin is metered, and the share of the frame over which the result counts."""
-_BRIGHTEST_SKIN = 0.72
-"""The level to which the gain may raise the red of the skin's highlights. Warm light has no whites."""
-_DIM_SHEEN = (0.5, 0.41)
-"""Level of the skin's highlights, with half of the gain in stops, over which it comes to be in the shade."""
-_NO_SHEEN = (1.24, 1.13)
-"""Those highlights divided by the skin's mean, likewise. Reflections don't depend on pigment, so dark skin in
-good light has far higher ratios."""
+_BRIGHTEST_PORTRAIT = 0.72
+"""The level to which the gain may raise the reds of a portrait. Warm light has no whites."""
+_FACE_METERING = 0.9
+"""Share of the faces' underexposure, in stops, that the whole frame is taken to have."""
+_MAX_FACE_GAIN = 2.2
+_MAX_FACE_MEAN = 0.41
+"""The gain and the mean luma that faces may call for. In a brighter frame, only they are in the shade."""
+_DULL = (0.66, 0.26)
+"""`Light.key` at which a scene is not dull, and fully so."""
 _MAX_GAIN = 1.6
 """1.5 stops. More would amplify noise, and undo low-key lighting."""
 _MAX_MEAN = 0.62
@@ -121,8 +120,8 @@ class Light:
     """Logarithm of blue's gain divided by red's."""
     green: Field
     """Green's share of that. It follows the cast, so that skin that is mistaken for one keeps its hue."""
-    fill: Field
-    """1 if the people are in the shade even after the correction, as against a bright sky."""
+    dullness: Field
+    """How far the midtones need a lift even after the correction, 0..1."""
     key: Field
     """Mean luma after the correction, with extra weight on details."""
     daylight: Field
@@ -164,8 +163,7 @@ class Adaptation:
         renewal = rise(changed, _CHANGED_SHARE)
         target = map_leaves(lambda old, new: lerp(old, new, renewal), self.target, reading)
         rate = is_new * (elapsed_s / (elapsed_s + _ADAPTATION_S))
-        goal = replace(target.light, fill=reading.light.fill)  # people come and go in a still frame too
-        smoothed = map_leaves(lambda old, new: lerp(old, new, rate), self.smoothed, goal)
+        smoothed = map_leaves(lambda old, new: lerp(old, new, rate), self.smoothed, target.light)
         return Adaptation(smoothed, target, reading.thumbnail)
 
     def hand_over(self, reading: Reading, share: float) -> Adaptation:
@@ -180,8 +178,16 @@ class Adaptation:
         return replace(self.smoothed, daylight=self.smoothed.daylight * visible)
 
 
-def meter(rgb: Field, skin: Field | None = None) -> Reading:
-    """Meter RGB in 0..1 at the inference size. `skin` is a matte of any size."""
+def meter(
+    rgb: Field, skin: Field | None = None, underexposure: Field | None = None, automatic: bool = True
+) -> Reading:
+    """Meter RGB in 0..1 at the inference size.
+
+    Args:
+        skin: a matte of any size.
+        underexposure: as in `Paints`.
+        automatic: False describes the light, but corrects nothing.
+    """
     small = shrink(rgb, 2)
     red, green, blue = split(small)
     luma = rgb_luma(small)
@@ -194,17 +200,19 @@ def meter(rgb: Field, skin: Field | None = None) -> Reading:
     mean = image_mean(luma) + 1e-6
     peak = image_mean(_peak((red, green, blue)))
     spread = peak - image_mean(whiteness)
-    correction = rise(mean, _NIGHT) * rise(spread / (peak + _FLARE), _COLOURED_LIGHT)
+    correction = automatic * rise(mean, _NIGHT) * rise(spread / (peak + _FLARE), _COLOURED_LIGHT)
 
     whites = _soft_maximum(whiteness, detail)
     if skin is None:
         gain = _WHITES_WITHOUT_MATTE / whites
     else:
-        gain = lerp(_WHITES_OF_SCENE, _WHITES_OF_PORTRAIT, rise(image_mean(skin), _PORTRAIT)) / whites
-        skin = _sure_skin(skin, luma.shape[-2:])
-        limited = minimum(gain, _BRIGHTEST_SKIN / _soft_maximum(red, skin))
-        gain = lerp(gain, limited, rise(image_mean(skin), _PORTRAIT))
-    gain = lerp(1, clip(minimum(gain, _MAX_MEAN / mean), 1, _MAX_GAIN), correction)
+        portrait = minimum(_WHITES_OF_PORTRAIT / whites, _BRIGHTEST_PORTRAIT / _soft_maximum(red, detail))
+        gain = lerp(_WHITES_OF_SCENE / whites, portrait, rise(image_mean(skin), _PORTRAIT))
+    gain = clip(minimum(gain, _MAX_MEAN / mean), 1, _MAX_GAIN)
+    if underexposure is not None:
+        for_faces = minimum(exp(_FACE_METERING * underexposure), _MAX_FACE_MEAN / mean)
+        gain = maximum(gain, minimum(for_faces, _MAX_FACE_GAIN))
+    gain = lerp(1, gain, correction)
 
     coolness = minimum((blue + _FLARE) / (red + _FLARE), _COOLEST)
     cast = -log(_soft_maximum(coolness, square(luma) * scenery + 1e-6))
@@ -213,12 +221,13 @@ def meter(rgb: Field, skin: Field | None = None) -> Reading:
     thumbnail = shrink(luma, 2)
     top = resize_to(thumbnail, (16, 16))[..., :8, :]
     side = (image_mean(top[..., 8:]) - image_mean(top[..., :8])) / _SIDE_CONTRAST
+    key = clip(gain * (mean + image_mean(luma * detail) / image_mean(detail)) / 2)
     light = Light(
         gain=gain,
         cooling=_MAX_COOLING * correction * rise(cast, _CAST),
         green=clip(redness / maximum(cast, _CAST[0]), *_GREEN),
-        fill=0 * gain if skin is None else _meter_fill(luma, detail, skin, gain),
-        key=clip(gain * (mean + image_mean(luma * detail) / image_mean(detail)) / 2),
+        dullness=automatic * rise(key, _DULL),
+        key=key,
         daylight=rise(gain * mean, _DAYLIGHT),
         colour=rise(spread, _MONOCHROME),
         side=clip(side + _USUAL_SIDE, -1, 1),
@@ -248,18 +257,6 @@ def _grade_whites(rgb: tuple[Field, ...]) -> Field:
     red, green, blue = rgb
     whiteness = minimum(minimum(red, green), blue)
     return stack(rise(whiteness, _TITLE_WHITE), rise(whiteness, _PALE))
-
-
-def _sure_skin(matte: Field, size: tuple[int, ...]) -> Field:
-    """Positive weights. The matte is eroded, since a bright background would pass for highlights."""
-    return 1e-9 - dilate(-rise(resize_to(matte, size), _SURELY_SKIN), 3)
-
-
-def _meter_fill(luma: Field, detail: Field, skin: Field, gain: Field) -> Field:
-    area = image_mean(skin)
-    highlights = _soft_maximum(luma, skin * detail)
-    sheen = highlights / maximum(image_mean(luma * skin) / area, _FLARE)
-    return rise(area, _ENOUGH_SKIN) * rise(sqrt(gain) * highlights, _DIM_SHEEN) * rise(sheen, _NO_SHEEN)
 
 
 def _peak(rgb: tuple[Field, ...]) -> Field:

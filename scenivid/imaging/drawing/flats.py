@@ -11,6 +11,7 @@ from scenivid.imaging.drawing.colours import HUE_FLARE, Drawing, Hue, Reduced, t
 from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.drawing.layers import ByLayer, Layers
 from scenivid.imaging.drawing.lighting import relight
+from scenivid.imaging.drawing.paints import Paints, Tone, repaint
 from scenivid.imaging.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, coarse_blur, split
 from scenivid.imaging.pointwise import (
@@ -53,7 +54,7 @@ _REACH = 3.0
 
 
 def fill(
-    drawing: Drawing, image: Reduced, surfaces: Surfaces, light: Light, amount: float
+    drawing: Drawing, image: Reduced, surfaces: Surfaces, light: Light, amount: float, paints: Paints | None
 ) -> tuple[Field, Field]:
     """Return the luma and the chroma of a drawing, flattened and lit by `amount`, 0..1."""
     layers = Layers.of(surfaces.mattes)
@@ -63,9 +64,11 @@ def fill(
         drawing.luma, surfaces.lit, surfaces.depth, edges, tolerance, surfaces.flatness, amount
     )
     hue, shadow = _flatten_hue(image.hue, surfaces, edges[0], layers, amount)
-    luma, hue = relight(luma, hue, shadow, layers, light, amount)
+    tone = Tone(*relight(luma, hue, shadow, layers, light, amount))
+    if paints is not None:
+        tone = repaint(Tone(luma, hue), tone, surfaces, paints, light, amount)
     before = image.luma if image.luma.shape[-2:] == drawing.chroma.shape[-2:] else drawing.luma
-    return luma, _shift_chroma(tuple(split(drawing.chroma)), image.hue, hue, before, luma)
+    return tone.luma, _shift_chroma(tuple(split(drawing.chroma)), image.hue, tone.hue, before, tone.luma)
 
 
 @pointwise

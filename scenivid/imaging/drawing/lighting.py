@@ -44,14 +44,14 @@ _LIFT = ByLayer(plain=0.0, background=0.06, cel=0.2, skin=0.0, hair=0.3)
 """Lift of the midtones in daylight, so that cels stand out."""
 _DULL_LIFT = ByLayer(plain=0.6, background=0.6, cel=0.4, skin=0.0, hair=0.1)
 """Further lift in a dull scene."""
+_GLOOM_LIFT = 0.6
+"""Further lift of the darker parts of a very dull background, as under a white sky that limits the gain."""
 _SUN_LIFT = 0.4
 """Further lift of the brighter parts of the background."""
 _WHITES_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.5, skin=0.0)
 """Further lift of pale clothes and fur, which are filmed grey and painted white."""
 _SKIN_LIFT = 0.22
-"""Lift of light skin. The eye judges it by its highlights, which the flat paint removes."""
-_FILL_LIGHT = 0.82
-"""Lift of skin that is in the shade; see `Light.fill`."""
+"""Lift of light skin that has no paint of its own, since the flat colour removes its highlights."""
 _SPARED = ByLayer(plain=0.85, background=0.3, cel=0.3)
 """Share of `_DULL_LIFT` that warm colours lose, since they may be skin that no matte has found."""
 _SATURATION = ByLayer(plain=0.15, background=0.3, cel=0.3, skin=0.0, hair=0.0)
@@ -69,8 +69,6 @@ _TOE = 0.09
 """Luma below which a lift fades, so that eyes and black hair stay dark."""
 
 # What counts as what.
-_DULL = (0.66, 0.26)
-"""`Light.key` at which a scene is not dull, and fully so."""
 _SUNLIT = (-0.45, 0.35)
 _SHADED = (0.15, -0.8)
 """Lightness, relative to the key's, over which the background becomes light, and shade."""
@@ -80,8 +78,6 @@ _PALE = (0.48, 0.72)
 """Luma over which a grey becomes a white in shade."""
 _LIGHT_SKIN = (0.42, 0.66)
 """Luma over which `_SKIN_LIFT` begins. Dark skin has narrow highlights, and needs none."""
-_FILLED = (0.18, 0.3)
-"""The same for `_FILL_LIGHT`, so that a wrong metering can't lighten the darkest skin."""
 _SHADOW_TO_LUMA = 0.6
 """Relative change of a midtone's luma with its lightness. It gives a shadow the lift of its paint."""
 _DARK = (0.36, 0.0)
@@ -129,13 +125,16 @@ def _design(
     sun = scenery * smooth_rise(relative, _SUNLIT)
     shade = scenery * smooth_rise(relative, _SHADED)
 
-    dullness = rise(light.key, _DULL) * (1 - _SPARED.at(layers) * warmth)
+    dullness = light.dullness * (1 - _SPARED.at(layers) * warmth)
     whites = greyness * rise(luma, _PALE)
     by_day = _LIFT.at(layers) + _WHITES_LIFT.at(layers) * whites + _DULL_LIFT.at(layers) * dullness
     paint = luma * (1 + _SHADOW_TO_LUMA * shadow)
-    fill_light = _FILL_LIGHT * light.fill * rise(paint, _FILLED)
-    on_skin = layers.skin * maximum(_SKIN_LIFT * rise(paint, _LIGHT_SKIN), fill_light)
-    lift = light.daylight * (by_day + on_skin) + _SUN_LIFT * sun
+    on_skin = layers.skin * _SKIN_LIFT * rise(paint, _LIGHT_SKIN)
+    lift = (
+        light.daylight * (by_day + on_skin)
+        + _SUN_LIFT * sun
+        + _GLOOM_LIFT * square(dullness) * (scenery - sun)
+    )
     feature = rise(surroundings - luma, _FEATURE_CONTRAST) * (1 - layers.hair)
     ambient = light.daylight * _AMBIENT.at(layers) * square(rise(luma, _DARK)) * (1 - feature)
 
@@ -149,7 +148,7 @@ def _design(
         (_SKYLIGHT, (scenery - shade) * falloff(saturation / _NEUTRAL)),
         (_BLACK, ambient * greyness * (1 - layers.skin) * rise(warmth, _BROWN)),
         (_BLACK_HAIR, layers.hair * greyness * (1 - warmth) * rise(luma, _DARK_HAIR)),
-        (_COMPLEXION, layers.skin * (1 + fill_light) * greyness * rise(hue.red, _REDDISH)),
+        (_COMPLEXION, layers.skin * greyness * rise(hue.red, _REDDISH)),
     )
     clearer = _SATURATION.at(layers) * lerp(1, _WARM_SATURATION, warmth) * falloff(saturation / _VIVID)
     gain = 1 + amount * (clearer + _RICHER_SHADOW * shadow - _PALER_SKIN * on_skin * (1 - greyness))

@@ -12,6 +12,7 @@ from scenivid.imaging.drawing.exposure import Light, expose, meter
 from scenivid.imaging.drawing.flats import fill
 from scenivid.imaging.drawing.hair import find_locks
 from scenivid.imaging.drawing.layers import PLAIN, find_layers, measure_focus
+from scenivid.imaging.drawing.paints import Paints
 from scenivid.imaging.drawing.pen import draw_strokes, outline_alpha, press_pen
 from scenivid.imaging.drawing.regions import find_regions
 from scenivid.imaging.drawing.sketch import make_sketch
@@ -85,10 +86,15 @@ def analyse(
 
 
 def draw(
-    analysis: Analysis, light: Light, options: DrawingOptions, size: Sequence[int], alpha: Field | None = None
+    analysis: Analysis,
+    light: Light,
+    options: DrawingOptions,
+    size: Sequence[int],
+    alpha: Field | None = None,
+    paints: Paints | None = None,
 ) -> Drawing:
     """Fill the colours, and draw the strokes at the height and width `size`. `alpha` has that size too."""
-    luma, chroma = fill(analysis.drawing, analysis.image, analysis.surfaces, light, options.amount)
+    luma, chroma = fill(analysis.drawing, analysis.image, analysis.surfaces, light, options.amount, paints)
     strokes = draw_strokes(analysis.drawing.line, analysis.surfaces.pen, options.pen_width, size)
     if alpha is not None:
         strokes = outline_alpha(strokes, alpha, options.pen_width * size[0] / luma.shape[-2])

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +13,7 @@ import numpy as np
 
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.geometry import Array, View
+from scenivid.imaging.trees import map_leaves
 from scenivid.machine.compiled_models import compile_cached
 from scenivid.machine.cores import Threads
 from scenivid.machine.openvino_import import cpu_settings, import_openvino
@@ -83,14 +84,9 @@ class PersonColours:
     hair_probabilities: Array
     """For each class of `Hair`, [10]."""
 
-    @classmethod
-    def mean(cls, estimates: Sequence[PersonColours]) -> PersonColours:
-        """Combine estimates of one person. Frames share their errors, so the margin doesn't shrink."""
-        return cls(
-            float(np.mean([one.tone for one in estimates])),
-            float(np.mean([one.tone_margin for one in estimates])),
-            np.mean([one.hair_probabilities for one in estimates], axis=0),
-        )
+    def blend(self, other: PersonColours, share: float) -> PersonColours:
+        """Add another estimate of one person. Frames share their errors, so the margin doesn't shrink."""
+        return map_leaves(lambda old, new: old + share * (new - old), self, other)
 
     @property
     def skin(self) -> Array:
@@ -159,6 +155,12 @@ class ColourEstimator:
             )
         odds = np.exp(hair - hair.max())
         return PersonColours(float(skin[0].clip(*TONES[[0, -1]])), float(np.exp(skin[1])), odds / odds.sum())
+
+
+@cache
+def colour_estimator() -> ColourEstimator:
+    """The built-in model, loaded once for all runs of a process."""
+    return ColourEstimator()
 
 
 def head_view(centre: Array, unit: float, roll: float) -> View:

@@ -131,7 +131,7 @@ class Composite(PooledStage):
             CheckpointError: a model can't be loaded.
         """
         faces = face_models(notes, optional_models) if effects.faces > 0 else None
-        self.has_face_models = faces is not None
+        self.face_models = faces
         self._drawing = drawing_layers(effects, faces, first_sky, select_faces, choose_character)
         self._masking = masking_layers(effects)
         self._textures = texture_layers(effects, 1.0 if ink is None else ink, consistency)

@@ -63,10 +63,10 @@ class EstimateMatte(Stage):
         handover: Handover | None = None,
     ) -> Matte:
         """Return the matte of the next frame. `motion` leads to the frame of the previous call."""
-        image = _read_rgb(source, self._matte_size)
+        image = read_rgb(source, self._matte_size)
         if cut or motion is None or self._state is None:
             # There is no history to average with, so the parser also sees the mirror image.
-            rgb = _read_rgb(source, self._input_size)
+            rgb = read_rgb(source, self._input_size)
             self._state = start(image, (self._observe(rgb) + self._observe(rgb[..., ::-1])[..., ::-1]) / 2)
         else:
             track = advance(self._state, image, motion)
@@ -75,7 +75,7 @@ class EstimateMatte(Stage):
             ):  # a dissolve changes too little in each frame for the flow to fail
                 track = replace(track, stale=np.maximum(track.stale, np.float32(handover.content)))
             is_due = track.needs_observation(self._interval)
-            observed = self._observe(_read_rgb(source, self._input_size)) if is_due else None
+            observed = self._observe(read_rgb(source, self._input_size)) if is_due else None
             self._state = update(track, observed, self._interval)
         return self._state.matte
 
@@ -89,7 +89,7 @@ class EstimateMatte(Stage):
         return matte_planes(self._parser(cv.merge(list(rgb))))
 
 
-def _read_rgb(frame: Clip | StoredClip, size: tuple[int, int]) -> Plane:
+def read_rgb(frame: Clip | StoredClip, size: tuple[int, int]) -> Plane:
     """One frame as RGB in 0..1, [3, h, w]. It is downscaled before it is converted, which is much faster."""
     if isinstance(frame, Clip):
         planes = np.array([resize(plane, size) for plane in frame.array[0]], np.float32)

@@ -1,0 +1,69 @@
+"""Measures the colours of the heads in one frame."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.colour import LUMA
+from scenivid.imaging.filters import ramp
+from scenivid.imaging.geometry import Array, View, compose, invert, warp_affine
+from scenivid.perception.faces.colours import CROP_PX, CROP_UNITS, head_view
+from scenivid.perception.faces.detection import FaceDetection
+from scenivid.perception.matte import Matte
+
+_RADIUS = np.hypot(*(np.indices((CROP_PX, CROP_PX)) - (CROP_PX - 1) / 2)) * CROP_UNITS / CROP_PX
+"""Each pixel's distance from the middle of a crop, in head units."""
+_FACE = _RADIUS < 0.9
+_AROUND_FACE = (_RADIUS > 1.0) & (np.indices(_RADIUS.shape)[0] < 0.7 * CROP_PX)
+"""Where hair is measured. A beard lies below that."""
+_LIT_SKIN = (0.4, 0.85)
+_LIT_HAIR = (0.3, 0.8)
+"""The quantiles of luma between which colours are averaged: above the shadows and below the highlights."""
+_LEAST_SKIN = 0.2
+"""The matte's mean on a face. With less, the detection is an animal or an object."""
+_SOME_HAIR = (0.02, 0.08)
+"""The same around it, over which there comes to be enough hair to measure."""
+_PURITY = 4
+"""Power of the matte in a pixel's weight. Its soft border holds other things."""
+
+
+@dataclass(frozen=True, eq=False)
+class FilmedHead:
+    """A detected face that the matte confirms."""
+
+    face: FaceDetection
+    crop: Array
+    """Its `head_view`, RGB."""
+    filmed: Array
+    """As in `Swatches`."""
+    hair_shows: float
+    """0 if the hair's colour couldn't be measured, and 1 if it could."""
+
+
+def measure_head(source: Canvas, matte: Matte, face: FaceDetection) -> FilmedHead | None:
+    """Measure a face of `source`; None if the matte has no skin there."""
+    view = head_view(face.centre, face.unit, face.roll)
+    to_matte = invert(
+        View.over((0, 0, *source.size[::-1]), (matte.skin.shape[0], matte.skin.shape[1])).matrix
+    )
+    skin, hair = (
+        warp_affine(one, compose(to_matte, view.matrix), view.size) for one in (matte.skin, matte.hair)
+    )
+    if skin[_FACE].mean() < _LEAST_SKIN:
+        return None
+    crop = view.read(source)
+    filmed = [
+        _average_between(crop[_FACE], skin[_FACE], _LIT_SKIN),
+        _average_between(crop[_AROUND_FACE], hair[_AROUND_FACE], _LIT_HAIR),
+    ]
+    return FilmedHead(face, crop, np.array(filmed), ramp(hair[_AROUND_FACE].mean(), *_SOME_HAIR))
+
+
+def _average_between(colours: Array, matte: Array, quantiles: tuple[float, float]) -> Array:
+    order = np.argsort(colours @ LUMA, kind="stable")
+    ranks = np.cumsum(matte[order].astype(float) ** _PURITY + 1e-9)
+    weights = np.diff((ranks / ranks[-1]).clip(*quantiles), prepend=quantiles[0])
+    return np.asarray(np.average(colours[order], 0, weights))

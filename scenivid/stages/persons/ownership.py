@@ -1,0 +1,87 @@
+"""Decides whose skin and hair each part of a frame is, from its distance to each head and from its colour.
+
+Distances are measured along the matte, so an outstretched hand belongs to its arm and not to the nearest
+face. All weights are soft, so that no limb changes its paint from one frame to the next.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from scenivid.imaging.geometry import Array
+from scenivid.imaging.planes import Plane
+from scenivid.imaging.resampling import resize
+from scenivid.jit.kernels import kernel
+from scenivid.perception.matte import Matte
+from scenivid.stages.persons.person import HeadPlace, Person
+
+# Lengths are in head units, of which a standing adult has about 27.
+_GAP = 5.0
+"""What a step outside the matte counts for."""
+_DOWNWARDS = 0.4
+"""The same for a step down within it, since a body is usually below its head."""
+_REACH = (19.0, 9.0)
+"""The distance beyond which skin, and hair, belong to somebody whose face wasn't seen."""
+_FADE = 4.0
+"""The distance over which the paint ends there."""
+_SOFTNESS = 0.22
+"""The lead over another person that multiplies the odds by e."""
+_OTHER_COLOUR = 4.0
+"""The distance that is added for a unit of difference from the person's filmed colour, in log RGB."""
+_FLARE = 0.08
+"""Added to colours before their logarithm is taken."""
+_LEAST_LOG_ODDS = -30
+"""Smaller odds would be subnormal numbers, which are slow."""
+_SWEEPS = 4
+"""Alternately down and up. Four follow a bent arm."""
+
+
+def map_paints(persons: Sequence[Person], matte: Matte, image: Plane) -> Plane:
+    """The planes of `Paints` at the size of `image`, which is the source as RGB, [3, h, w]."""
+    cost = _GAP + (1 - _GAP) * resize(matte.subjects, image.shape[1:])
+    distances = np.array([_measure_distances(person.place, cost) for person in persons])
+    levels = np.log(image + np.float32(_FLARE))
+    swatches = [person.swatches for person in persons]
+    presences = np.array([one.presence for one in swatches], np.float32)[..., None]
+    planes = []
+    for part, reach in enumerate(_REACH):
+        colours = np.array([[*one.filmed[part], *one.paints[part]] for one in swatches], np.float32)
+        opacities = np.array([one.opacity[part] for one in swatches], np.float32)[:, None, None]
+        unlike = abs(levels - np.log(colours[:, :3, None, None] + _FLARE)).mean(1)
+        scores = (distances + _OTHER_COLOUR * unlike + reach * (1 - presences) ** 2) / _SOFTNESS
+        odds = np.exp((scores.min(0) - scores).clip(_LEAST_LOG_ODDS))
+        shares = odds / odds.sum(0)
+        opacity = (shares * presences * opacities * ((reach - distances) / _FADE).clip(0, 1)).sum(0)
+        planes += [opacity, *np.einsum("nc,nhw->chw", colours, shares)]
+    return np.array(planes, np.float32)
+
+
+def _measure_distances(place: HeadPlace, cost: Plane) -> Array:
+    size = np.array(cost.shape[::-1])
+    x, y = (
+        (np.arange(side) + 0.5 - middle) / unit
+        for side, middle, unit in zip(size, place.centre * size, place.unit * size, strict=True)
+    )
+    distances = (_GAP * np.maximum(np.hypot(x, y[:, None]) - 1, 0)).astype(np.float32)
+    _shorten(distances, np.ascontiguousarray(cost / (place.unit * size).mean(), np.float32))
+    return np.asarray(distances - distances.min())
+
+
+@kernel
+def _shorten(distances: Plane, cost: Plane) -> None:
+    """Replace each distance by that of the cheapest path from any other pixel, with raster scans."""
+    height, width = cost.shape
+    for sweep in range(_SWEEPS):
+        downwards = sweep % 2 == 0
+        vertical = _DOWNWARDS if downwards else 1.0
+        for index in range(1, height):
+            y = index if downwards else height - 1 - index
+            row, before = distances[y], distances[y - 1 if downwards else y + 1]
+            for x in range(width):
+                row[x] = min(row[x], before[x] + vertical * cost[y, x])
+            for x in range(1, width):
+                row[x] = min(row[x], row[x - 1] + cost[y, x])
+            for x in range(width - 2, -1, -1):
+                row[x] = min(row[x], row[x + 1] + cost[y, x])

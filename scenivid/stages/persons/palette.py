@@ -1,0 +1,141 @@
+"""Mixes a person's paints from their estimated colours, the filmed ones and the light of the scene.
+
+Colours are gamma-encoded RGB in 0..1.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from scenivid.effects.character_choices import CharacterChoices
+from scenivid.imaging.colour import LUMA
+from scenivid.imaging.drawing.exposure import Light, meter
+from scenivid.imaging.filters import ramp
+from scenivid.imaging.geometry import Array, lerp
+from scenivid.perception.faces.colours import TONES, PersonColours, apparent_tone, skin_colour
+
+# Artwork.
+_SKIN_PAINTS = np.array([
+    (246, 212, 193), (243, 205, 181), (238, 195, 167), (227, 179, 146), (206, 154, 119),
+    (177, 124, 91), (146, 97, 69), (115, 74, 53), (91, 59, 45), (72, 48, 40),
+]) / 255  # fmt: skip
+"""Lit skin for each of `TONES`. The eye judges light skin by its highlights, so its paint is lighter than in
+a photograph. Dark skin keeps its lightness, and gains saturation."""
+_HAIR_LIFT = 1.08
+_HAIR_SATURATION = 1.1
+_BLACK_HAIR = np.array([0.045, 0.045, 0.07])
+"""Added to black hair, so that its lines show and it isn't a muddy grey."""
+_DARK_HAIR = (0.3, 0.08)
+"""Luma over which that begins."""
+
+# How far the estimates are trusted.
+_LEAST_MARGIN = 0.5
+"""The share of the skin's margin that remains in a scene that is known to be underexposed."""
+_HAIR_TRUST = 0.5
+"""The largest share of the estimate in the hair's paint; the rest is the filmed colour in good light."""
+_SURE_HAIR = (0.2, 0.08)
+"""`PersonColours.hair_spread` over which that share rises."""
+_HAIR_EXPOSURE = 0.6
+"""Share of the face's underexposure, in stops, that the hair has too. It catches more light from above."""
+
+# The light.
+_FLARE = 0.04
+"""Added to colours before they are divided."""
+_COLOURED_LIGHT = (0.14, 0.45)
+"""Size of a cast on the skin, in log RGB, over which it changes from poor white balance to intended light."""
+_KEPT_CAST = (0.15, 0.8)
+"""The share of either that tints the paints. The first also keeps the person's undertone."""
+_AMBIENT = 0.3
+_NIGHT = (1.0, 0.6)
+"""The share of the frame's mean hue that tints the paints, and the `Light.daylight` over which it sets in."""
+_FILL = (1.15, 2.4)
+"""The most by which skin is brightened beyond the scene's exposure, at night and by day."""
+
+
+@dataclass(frozen=True, eq=False)
+class Swatches:
+    """One person's colours. Each array has a row for the skin and one for the hair."""
+
+    filmed: Array
+    """[2, 3]."""
+    paints: Array
+    """The lit tones in the light of the scene, [2, 3]."""
+    opacity: Array
+    """0 leaves the drawing's own colour, [2]."""
+    presence: Array
+    """Rises from 0 to 1 when the person is found, and falls when they have left, [1]."""
+    underexposure: Array
+    """The logarithm of the gain that would expose the face well, [1]."""
+
+
+@dataclass(frozen=True, eq=False)
+class SceneLight:
+    """The light of a frame without regard to its faces. `Expose` meters later, and possibly on a GPU."""
+
+    light: Light
+    ambient: Array
+    """A factor of RGB, at most 1, with which the surroundings tint people at night."""
+
+    @classmethod
+    def meter(cls, rgb: Array, skin: Array) -> SceneLight:
+        """Meter a frame, [3, h, w], with the matte of its skin, [h, w]."""
+        light = meter(rgb, skin[None]).light
+        mean = rgb.mean((1, 2)) + _FLARE
+        return cls(light, (mean / mean.max()) ** (_AMBIENT * ramp(light.daylight.item(), *_NIGHT)))
+
+
+def mix_paints(
+    filmed: Array,
+    colours: PersonColours,
+    scene: SceneLight,
+    choices: CharacterChoices,
+    automatic: bool = True,
+) -> Swatches:
+    """Mix the paints for one view of a person.
+
+    Args:
+        filmed: as in `Swatches`.
+        automatic: False paints only what the user has chosen.
+    """
+    skin, hair = filmed
+    light = scene.light
+    gain = light.gain.item()
+    # The scene's exposure may restore skin towards its estimated tone, but never beyond that.
+    tone = max(
+        colours.guarded_tone(gain * skin),
+        min(colours.tone + _LEAST_MARGIN * colours.tone_margin, apparent_tone(skin)),
+    )
+    illuminant = np.log((skin + _FLARE) / (skin_colour(tone) + _FLARE))
+    level = float(skin @ LUMA / (skin_colour(tone) @ LUMA)) + 1e-3
+    cast = illuminant - illuminant @ LUMA
+    intended = ramp(float(np.linalg.norm(cast - cast.mean())), *_COLOURED_LIGHT) * light.colour.item()
+
+    in_daylight = np.array(
+        [
+            choices.skin or [np.interp(tone, TONES, channel) for channel in _SKIN_PAINTS.T],
+            choices.hair or _mix_hair(hair * np.exp(-intended * cast), level, colours),
+        ]
+    )
+    fill = lerp(*_FILL, light.daylight.item() * (1 - intended))
+    paints = in_daylight * np.exp(lerp(*_KEPT_CAST, intended) * cast) * min(level * gain * fill, 1)
+    paints /= np.maximum(paints.max(1, keepdims=True), 1)
+    paints *= scene.ambient ** (1 - intended)
+    estimated = automatic * light.colour.item()  # the model hasn't learned black and white
+    return Swatches(
+        filmed=filmed,
+        paints=lerp((paints @ LUMA)[:, None], paints, light.colour.item()),
+        opacity=np.array([estimated if one is None else 1.0 for one in (choices.skin, choices.hair)]),
+        presence=np.ones(1),
+        underexposure=np.array([-np.log(min(level, 1)) * (1 - intended) * estimated]),
+    )
+
+
+def _mix_hair(filmed: Array, level: float, colours: PersonColours) -> Array:
+    """`level` is the face's filmed luma divided by its luma in good light."""
+    hair = filmed / np.clip(level, 1 / _FILL[1], 1) ** _HAIR_EXPOSURE
+    if (estimate := colours.hair) is not None:
+        hair = lerp(hair, estimate, _HAIR_TRUST * ramp(colours.hair_spread, *_SURE_HAIR))
+    luma = hair @ LUMA
+    return _HAIR_LIFT * lerp(luma, hair, _HAIR_SATURATION).clip(0) + _BLACK_HAIR * ramp(luma, *_DARK_HAIR)
