@@ -44,7 +44,7 @@ class Recorder:
         self._path = path
         self._records: dict[str, Record] = {}
         self._shared_seconds: Counter[tuple[str, str]] = Counter()
-        """Setup time by fixture name and by the node ID of the module or session that shares the fixture."""
+        """Setup and teardown time by fixture name and by the ID of the module or session that shares it."""
 
     def pytest_runtest_logreport(self, report: pytest.TestReport | pytest.CollectReport) -> None:
         if not report.passed:
@@ -56,10 +56,26 @@ class Recorder:
 
     @pytest.hookimpl(wrapper=True)
     def pytest_fixture_setup(self, request: pytest.FixtureRequest) -> Generator[None, object, object]:
-        start = self._unshared_seconds()
-        value = yield
-        if request.scope != "function":
-            self._shared_seconds[request.fixturename, request.node.nodeid] += self._unshared_seconds() - start
+        if request.scope == "function":
+            return (yield)
+        starts: list[float] = []
+
+        def begin() -> None:
+            starts.append(self._unshared_seconds())
+
+        def end() -> None:
+            if starts:  # a fixture whose setup has failed has no teardown
+                seconds = self._unshared_seconds() - starts.pop()
+                self._shared_seconds[request.fixturename, request.node.nodeid] += seconds
+
+        # A server's time is reported only when it ends. Finalizers run in reverse, around the teardown.
+        request.addfinalizer(end)
+        begin()
+        try:
+            value = yield
+        finally:
+            end()
+        request.addfinalizer(begin)
         return value
 
     @pytest.hookimpl(wrapper=True)

@@ -22,6 +22,9 @@ import scenivid
 def test_every_public_name_exists_and_is_documented() -> None:
     for name in scenivid.__all__:
         thing = getattr(scenivid, name)
+        if name.isupper():  # a constant can have no docstring or module of its own
+            assert f"`{name}`" in (Path(__file__).parents[1] / "docs/python.md").read_text("utf-8")
+            continue
         assert inspect.getdoc(thing), f"{name} has no docstring"
         assert thing.__module__.startswith("scenivid.")
 

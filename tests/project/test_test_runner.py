@@ -34,7 +34,10 @@ import subprocess, sys, pytest
 
 @pytest.fixture(scope="module")
 def costly():
-    subprocess.run([sys.executable, "-c", "import time\\nwhile time.process_time() < 0.3: pass"])
+    command = [sys.executable, "-c", "import time\\nwhile time.process_time() < 0.3: pass"]
+    subprocess.run(command)
+    with subprocess.Popen(command):  # like a server, it is reaped after the last test
+        yield
 
 def test_first(costly): pass
 def test_second(costly): pass
@@ -90,7 +93,7 @@ def test_a_run_without_results_fails(tmp_path: Path, text: str, problem: str):
 def test_the_users_of_a_fixture_share_the_time_of_its_child_process(tmp_path: Path):
     status, _ = _run_suite(tmp_path, {"a/test_a.py": COSTLY_FIXTURE})
     records = json.loads((tmp_path / "build" / "tests" / "a.json").read_text())
-    assert status == 0 and [record["seconds"] for record in records] == pytest.approx([0.15] * 2, abs=0.1)
+    assert status == 0 and [record["seconds"] for record in records] == pytest.approx([0.3] * 2, abs=0.1)
 
 
 def test_every_file_is_in_exactly_one_part():
