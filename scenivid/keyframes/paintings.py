@@ -90,11 +90,12 @@ def find_paintings(
     # A sheet of one panel is read as a padded frame.
     likely = [*likely, *(times[0] for times in recall_sheets(search.source) if len(times) == 1)]
     for origin in images:
-        image = _read(origin, search)
+        as_saved = read_keyframe(origin.path)
+        image = _as_frame(origin, as_saved, search)
         if origin.time is not None:
             match = _bind(origin, origin.time, image, search)
             yield Painting(origin, None, image, match, match.confidence >= 1)
-        elif panels := _split_sheet(origin, image, search):
+        elif panels := _split_sheet(origin, as_saved if as_saved.shape[2] == 3 else image, search):
             yield from panels
         else:
             found = locate_frame(origin.path, image, search, base, likely)
@@ -109,9 +110,9 @@ def is_unpainted(frame: Bitmap, painting: Bitmap) -> bool:
     return float(difference.mean()) < 1.5 and int(cv2.blur(difference, (5, 5)).max()) < 40
 
 
-def _read(origin: PaintedImage, search: FrameSearch) -> Bitmap:
-    """Read an image with square pixels, and without transparent padding."""
-    image, info = read_keyframe(origin.path), search.scan.info
+def _as_frame(origin: PaintedImage, image: Bitmap, search: FrameSearch) -> Bitmap:
+    """Give an image square pixels, which a sheet has already, and remove its transparent padding."""
+    info = search.scan.info
     height, width = image.shape[:2]
     if info.sample_aspect != 1 and abs(width / height * info.height / info.width - 1) < _ASPECT_TOLERANCE:
         return resize_image(image, display_size(height, width, info.sample_aspect))

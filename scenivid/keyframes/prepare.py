@@ -165,12 +165,13 @@ def _build_index(
     # A cel is tracked from its own frame, so it can't come from beyond `--start` or `--duration`.
     in_range = [one for one in keyframes if _locate(one.sample.time, scan)[1] in scan.numbers]
     cel_shots = choose_cel_shots(request.propagation, sampler, keyframes if transparent else in_range)
+    ignored = [one for one in keyframes if one.sample.shot in cel_shots and one not in in_range]
+    keyframes = [one for one in keyframes if one not in ignored]
     in_use = [
         replace(one, size=cel_size, for_cels=True)
         if one.sample.shot in cel_shots
         else replace(one, for_flow=True)
         for one in keyframes
-        if one in in_range or one.sample.shot not in cel_shots
     ]
     keyframes = [replace(keyframe, for_flow=True) for keyframe in keyframes]
 
@@ -180,6 +181,11 @@ def _build_index(
     notes = [
         f"{one.name} is painted over {format_time(at.time)} (frame {at.frame}), according to {one.method}"
         for one, at in zip(keyframes, positions, strict=True)
+    ]
+    notes += [
+        f"{one.name} is not used, because cels can't come from beyond the trimmed range:"
+        f" extend that to {format_time(_locate(one.sample.time, scan)[0])}, or pass --propagation flow"
+        for one in ignored
     ]
     notes += _describe_unpainted_shots(scan, keyframes, transparent)
     notes += _describe_method(scan, cel_shots) if request.propagation == "auto" else []

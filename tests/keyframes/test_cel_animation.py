@@ -97,10 +97,13 @@ def test_a_distant_keyframe_with_the_same_pose_is_used(animate):
     ]
 
 
-def test_a_keyframe_beyond_the_rendered_part_is_not_taken_for_its_last_frame(animate):
+def test_a_keyframe_beyond_the_rendered_part_is_not_taken_for_its_last_frame(animate, caplog):
+    caplog.set_level("INFO", "scenivid")
     keyframes = {0: paint(WALK[0]), 14: paint(WALK[14])}
     result = animate([film(one) for one in WALK], keyframes, duration=Fraction(6, 24))
     assert overlap(where(result.frames[5], COAT), where(paint(WALK[5]), COAT)) > 0.88
+    assert [one.frame for one in result.keyframes.placed] == [0]
+    assert caplog.text.count("is painted over") == caplog.text.count("is not used") == 1
 
 
 def test_people_who_touch_in_the_keyframe_part_without_stretching(animate):

@@ -3,6 +3,7 @@
 import json
 from fractions import Fraction
 
+import av
 import cv2
 import numpy as np
 import pytest
@@ -193,3 +194,18 @@ def test_a_name_that_contains_an_at_sign_is_a_file_first(tmp_path):
     ):
         with pytest.raises(DataError, match=message):
             list_painted(name)
+
+
+@pytest.mark.slow
+def test_a_sheet_with_the_stored_shape_of_an_anamorphic_video_is_not_stretched(tmp_path):
+    with av.open(str(video := tmp_path / "dvd.mp4"), "w") as file:
+        stream = file.add_stream("libx264", 24, {"crf": "10"}, width=162, height=108)
+        stream.sample_aspect_ratio = Fraction(32, 27)
+        for frame in FRAMES[::4]:
+            file.mux(stream.encode(av.VideoFrame.from_ndarray(cv2.resize(frame, (162, 108)), "rgb24")))
+        file.mux(stream.encode())
+    (sheet,) = save_sheets(video, tmp_path / "sheet.png", count=4)
+    located = locate_keyframes(video, save(redraw(sheet), tmp_path / "back.png"), tmp_path)
+    assert [(one.time, one.problem) for one in located] == [(time, None) for time in sheet.times]
+    height, width, _ = read_rgb(located[0].file).shape
+    assert width / height == pytest.approx(16 / 9, rel=0.02)
