@@ -158,7 +158,6 @@ class StillRenderer:
         settings = engine_settings(source.path, options, self._device, files)
         self._download_models(settings)
         is_small = thumbnail or small
-        shot, done = self.follow_shot(source, at, choices, files, 0.0 if is_small else wait_s, thumbnail)
 
         def render() -> Still:
             clip = self._frame(source, at, long_side)
@@ -173,40 +172,17 @@ class StillRenderer:
                 release_memory()  # that of networks which another frame shape has replaced
             return still
 
-        key = user, _frame_key(source, at, long_side), options, is_small, settings.keyframe_cache, done == 1
-        with self._lock.hold(low_priority=thumbnail), _without_folders(files):
+        with self._turn(source, at, choices, files, 0.0 if is_small else wait_s, thumbnail) as (shot, done):
+            frame_key = _frame_key(source, at, long_side)
+            key = user, frame_key, options, is_small, settings.keyframe_cache, done == 1
             return replace(_cached(self._stills, key, render, _CACHED_STILLS), lead_in=done)
 
     def follow_shot(
-        self,
-        source: SourceFile,
-        at: float,
-        choices: Choices,
-        files: Files,
-        wait_s: float,
-        thumbnail: bool = False,
+        self, source: SourceFile, at: float, choices: Choices, files: Files, wait_s: float
     ) -> tuple[ShotState, float]:
         """Analyse the shot up to a frame for about `wait_s` seconds; the result is as in `LeadIn.follow`."""
-        settings = engine_settings(source.path, choices, self._device, files)
-        settings = replace(settings, start=exact_time(choices.start), size=choices.size)
-        while True:
-            with self._lock.hold(low_priority=thumbnail), _without_folders(files):
-                time_s = _time_of(self._frame(source, at, _render_long_side(source, choices)), source)
-                began = time.monotonic()
-                deadline = began + min(wait_s, _LEAD_IN_SLICE_S)
-                if not self._reach_faces(source, time_s, settings, deadline):
-                    shot, done = ShotState(), 0.0
-                else:
-                    try:
-                        shot, done = self._lead_in.follow(
-                            source, time_s, settings, deadline if wait_s else None
-                        )
-                    except InputError:  # an earlier frame is damaged, so no run gets this far
-                        return ShotState(), 1.0
-            wait_s -= time.monotonic() - began
-            if done == 1 or wait_s <= 0 or self._is_closed:
-                return shot, done
-            thumbnail = True  # a long analysis has the lowest priority
+        with self._turn(source, at, choices, files, wait_s) as analysed:
+            return analysed
 
     def lossless(self, source: SourceFile, at: float, choices: Choices, files: Files) -> Clip:
         """Render a frame as `still` does, but return its pixels."""
@@ -280,6 +256,41 @@ class StillRenderer:
                 self._render(blank, Choices().settings(self._device))
         except ScenividError as exc:  # reported again when a still is requested
             _log.info("previews are unavailable: %s", exc)
+
+    @contextmanager
+    def _turn(
+        self,
+        source: SourceFile,
+        at: float,
+        choices: Choices,
+        files: Files,
+        wait_s: float,
+        low_priority: bool = False,
+    ) -> Iterator[tuple[ShotState, float]]:
+        """As `follow_shot`, but keep the lock afterwards, so that no thumbnail gets ahead of the still."""
+        settings = engine_settings(source.path, choices, self._device, files)
+        settings = replace(settings, start=exact_time(choices.start), size=choices.size)
+        while True:
+            with self._lock.hold(low_priority), _without_folders(files):
+                time_s = _time_of(self._frame(source, at, _render_long_side(source, choices)), source)
+                began = time.monotonic()
+                shot, done = self._analyse(source, time_s, settings, min(wait_s, _LEAD_IN_SLICE_S))
+                wait_s -= time.monotonic() - began
+                if done == 1 or wait_s <= 0 or self._is_closed:
+                    yield shot, done
+                    return
+            low_priority = True  # a long analysis gives way to other previews
+
+    def _analyse(
+        self, source: SourceFile, time_s: Fraction, settings: StylizeSettings, seconds: float
+    ) -> tuple[ShotState, float]:
+        deadline = time.monotonic() + seconds
+        if not self._reach_faces(source, time_s, settings, deadline):
+            return ShotState(), 0.0
+        try:
+            return self._lead_in.follow(source, time_s, settings, deadline if seconds else None)
+        except InputError:  # an earlier frame is damaged, so no run gets this far
+            return ShotState(), 1.0
 
     def _frame(self, source: SourceFile, at: float, long_side: int) -> Clip:
         read = partial(read_frame, source, at, long_side)

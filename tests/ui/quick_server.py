@@ -51,7 +51,7 @@ class QuickStills(StillRenderer):
     def _reach_faces(self, *arguments):
         return True
 
-    def follow_shot(self, *arguments):
+    def _analyse(self, *arguments):
         return ShotState(), 1.0
 
     def time_frame(self, source: SourceFile, choices: Choices, files) -> tuple[float, tuple[int, int]]:
