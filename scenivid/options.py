@@ -211,8 +211,7 @@ class SettingsFields:
     glow: float | None = option(None, "Style", "number", 0, 1,
         used_in=STYLE_FILES | LIVE, affects_analysis=False,
         help="Bloom around bright areas. [default: from the style]")
-    faces: str | None = option(None, "Style", choices=("keep", "anime"),
-        used_in=STYLE_FILES | LIVE, affects_analysis=False,
+    faces: str | None = option(None, "Style", choices=("keep", "anime"), used_in=STYLE_FILES | LIVE,
         help="Redraw faces in anime style; downloads face models at first use. [default: from the"
              " style]")
     face_strength: float = option(1.0, "Style", "number", 0, 1,

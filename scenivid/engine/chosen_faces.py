@@ -94,16 +94,23 @@ class ChosenFaces:
         return self.choose_at(scene.time_s, track.face, scene.display_size)
 
     def choose_at(self, pts: Fraction, face: Face | FaceDetection, size: tuple[int, int]) -> CharacterChoices:
-        """The choices for everyone, overridden field by field by those for this face, in their order.
+        """The choices for everyone, overridden field by field by those for this face; none if it is kept.
 
         Args:
             pts: the frame's timestamp in the source, in seconds.
             size: the height and width of the image in which the face was found.
         """
         place = FacePlace.of(face, size)
+
+        def is_meant(target: _Target) -> bool:
+            sighting = self._find(target, pts)
+            return sighting is not None and sighting.is_same_face(place)
+
+        if any(map(is_meant, self.kept)):
+            return CharacterChoices()
         chosen = self.everyone
         for target, choices in self.characters:
-            if (sighting := self._find(target, pts)) and sighting.is_same_face(place):
+            if is_meant(target):
                 chosen |= choices
         return chosen
 

@@ -162,7 +162,8 @@ def _analysis_settings(settings: StylizeSettings, time_s: Fraction) -> StylizeSe
     defaults = {
         name: getattr(StylizeSettings, name) for name in OPTIONS if not OPTIONS[name].affects_analysis
     }
-    switched_off: dict[str, Any] = {"glow": 0.0, "faces": "keep"}  # by default, the style decides
+    # Their defaults would leave them to the style. Faces affect the analysis at any strength but 0.
+    effects: dict[str, Any] = {"glow": 0.0, "faces": "anime" if settings.effects.faces else "keep"}
     return replace(
         settings,
         style="none" if settings.style == str(settings.keyframe_cache) else settings.style,
@@ -171,7 +172,7 @@ def _analysis_settings(settings: StylizeSettings, time_s: Fraction) -> StylizeSe
         keyframe_cache=None,
         keep_face=None,
         character=None,
-        **defaults | switched_off,
+        **defaults | effects,
     )
 
 

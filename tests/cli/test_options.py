@@ -129,3 +129,19 @@ def test_every_style_option_works_in_style_files_and_over_http():
     names = {name for name, option in OPTIONS.items() if option.heading == "Style"}
     assert names - set(STYLE_OPTIONS) == {"style", "mask"}
     assert names <= {field.name for field in fields(Choices)}
+
+
+def test_a_character_without_drawn_faces_is_an_error_unless_it_is_a_default() -> None:
+    def parse(*arguments: str) -> StylizeSettings:
+        with command.make_context(
+            "stylize", ["in.mp4", *arguments], default_map={"character": ["design=soft"]}
+        ) as context:
+            names = [
+                name for name in context.params if name in OPTIONS or name.startswith(("onnx", "character"))
+            ]
+            return settings_from({name: context.params[name] for name in names})
+
+    assert parse("--style=anime").character == ("design=soft",)
+    assert parse("--style=cel").character is None
+    with pytest.raises(ConfigError, match="pass --faces anime"):
+        parse("--style=cel", "--character=design=soft")

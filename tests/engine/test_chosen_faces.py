@@ -70,12 +70,11 @@ def drawn(tmp_path, monkeypatch, chosen):
     seen = {}
 
     def draw(people, scene):
+        discs = find_discs(scene.source)
         with scene.turn.in_order("face tracking"):
-            selected = people._select(scene, find_discs(scene.source))
+            selected = people._select(scene, discs)
         seen[round(10 * scene.time_s)] = [one.colour for one in selected]
-        chosen.update(
-            {(round(10 * scene.time_s), one.colour): people._choose(scene, one) for one in selected}
-        )
+        chosen.update({(round(10 * scene.time_s), one.colour): people._choose(scene, one) for one in discs})
 
     def run(*points, render=stylize, **options):
         seen.clear()
@@ -178,6 +177,11 @@ def test_choices_for_a_face_override_those_for_everyone_within_its_shot(drawn, c
     for (index, colour), choices in chosen.items():
         design = "sharp" if colour == RED and index in range(*CUTS) else "soft"
         assert choices == CharacterChoices(eyes=(0, 0, 1), design=design)
+
+
+def test_a_kept_face_gets_no_choices(drawn, chosen):
+    drawn("72%,25%", character="design=soft", start=Fraction(16, 10))
+    assert (chosen[16, RED].design, chosen[16, GREEN].design) == (None, "soft")
 
 
 def test_a_character_is_parsed_whatever_its_case_and_spaces():

@@ -1,4 +1,4 @@
-"""What the buttons act on, trimming, kept faces and exports, on a desktop and on a phone."""
+"""What the buttons act on, trimming, chosen faces and exports, on a desktop and on a phone."""
 
 import av
 import numpy as np
@@ -94,24 +94,41 @@ def test_the_preview_comes_before_the_tiles_and_says_while_it_is_provisional(pag
     page.locator(".tiles [data-ready]").first.wait_for()
 
 
-def test_a_tapped_face_is_kept_in_the_preview_and_the_job(page, clip, monkeypatch):
-    circle = {"y": 0.6, "radius_x": 0.1, "radius_y": 0.17, "kept_by": []}
+def test_choices_for_tapped_faces_reach_the_preview_and_the_job(page, clip, monkeypatch):
+    circle = {"y": 0.6, "radius_x": 0.1, "radius_y": 0.17, "chosen_by": []}
     faces = [circle | {"x": x, "point": f"{x:.0%},60%@0"} for x in (0.3, 0.7)]
     monkeypatch.setattr("quick_server.QuickStills.faces", lambda *_: faces)
     bring(page, clip)
     with options_sheet(page):
-        page.get_by_role("button", name="Keep a face").click()
+        page.get_by_text("Advanced").click()
+        page.get_by_label("Auto exposure").uncheck()
+        page.get_by_role("button", name="Edit faces").click()
     page.get_by_text("Tap a face").wait_for()
+    page.get_by_role("radio", name="Round").check()
     box = page.locator(".wipe").bounding_box()
     with page.expect_response(
-        lambda got: '"keep_face":["70%,60%@0"]' in (got.request.post_data or "") and "stills" in got.url
+        lambda got: (
+            '"keep_face":["70%,60%@0"],"character":["design=round","30%' in (got.request.post_data or "")
+            and "stills" in got.url
+        )
     ):
         for x in 0.3, 0.7, 0.3:
             page.mouse.click(box["x"] + x * box["width"], box["y"] + 0.6 * box["height"])
-    expect(page.get_by_label("Leave face 2 undrawn")).to_have_attribute("aria-pressed", "true")
+            page.get_by_label("Leave as filmed").click()
+        page.get_by_role("group", name="Skin").get_by_label("#8d5a3c").check()
+        page.get_by_role("group", name="Eyes").get_by_label("Another colour").fill("#123456")
+    expect(page.get_by_role("button", name="Face 1")).to_have_attribute("aria-pressed", "true")
+    page.get_by_role("button", name="Done").click()
+    expect(page.locator(".face")).to_have_count(0)
     page.reload()
     paint(page)
-    assert jobs(page)[0]["command"].endswith("auto --keep-face 70%,60%@0")
+    assert jobs(page)[0]["command"].endswith(
+        "--auto-exposure off --keep-face 70%,60%@0"
+        " --character design=round --character '30%,60%@0:skin=#8d5a3c,eyes=#123456'"
+    )
+    page.get_by_role("radio", name="cel").check()  # it would refuse a colour for skin
+    with options_sheet(page), page.expect_request(lambda sent: '@0:eyes=#123456"' in (sent.post_data or "")):
+        page.get_by_label("Anime faces").check()
 
 
 def test_a_photograph_is_exported_as_previewed_with_translated_labels(page, tmp_path):

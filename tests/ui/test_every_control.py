@@ -136,6 +136,7 @@ def test_each_control_changes_the_preview_or_says_why_not_and_reaches_the_render
     assert expected.items() <= job["settings"].items()
     page.get_by_role("radio", name="cel").check()
     expect(page.get_by_label("Line width")).to_have_count(0)
+    expect(page.get_by_label("Auto exposure")).to_have_count(0)
 
 
 def test_size_and_hdr_say_that_they_act_on_the_file_and_do(empty_page, tmp_path):
@@ -172,9 +173,10 @@ def test_face_strength_and_a_tapped_face_change_the_preview_and_the_render(empty
             operate(page, "slider", "Face strength", 0.3)
         weak = preview(page)
         expect(page.locator(".messages")).to_contain_text("open eyes")
-        page.get_by_role("button", name="Keep a face").click()
+        page.get_by_role("button", name="Edit faces").click()
+    page.get_by_role("button", name="Face 2").click()
     with estimated(page, "keep_face", None):
-        page.get_by_label("Leave face 2 undrawn").click()
+        page.get_by_label("Leave as filmed").click()
     is_right = np.arange(96) >= 48
     for image in preview(page), result(page, tmp_path):
         for expected, other, side in (weak, strong, ~is_right), (plain, weak, is_right):

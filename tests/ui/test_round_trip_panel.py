@@ -4,7 +4,7 @@ import io
 from collections import defaultdict
 
 import pytest
-from pages import SCREENS, bring, needs_browser, paint, saved, sync_api, until, violations
+from pages import SCREENS, bring, first, needs_browser, paint, saved, sync_api, until, violations
 from PIL import Image
 from servers import h264_clip
 
@@ -118,6 +118,37 @@ def test_the_saved_frame_and_the_trim_reach_the_search_and_the_timeline_gets_mar
     page.locator("#keyframe-tile.chosen").click()
     button(page, "Remove keyframe 1").click()
     expect(page.locator("#start")).to_be_disabled()
+
+
+def test_the_tile_stays_in_view_on_a_phone_and_takes_a_dropped_image_as_a_keyframe(page, tmp_path):
+    page.set_viewport_size(SCREENS["phone"])
+    requests = open_panel(page, tmp_path)
+    button(page, "Back to styles and options").click()
+    page.locator(".tiles input").last.check()
+    expect(tile := page.locator("#keyframe-tile")).to_be_in_viewport(ratio=1)
+    transfer = page.evaluate_handle("""async () => {
+        const transfer = new DataTransfer(), image = await (await fetch("/scenivid/icon.png")).blob();
+        transfer.items.add(new File([image], "redrawn.png"));
+        return transfer;
+    }""")
+    tile.dispatch_event("drop", {"dataTransfer": transfer})
+    expect(page.locator(".paintings li")).to_have_count(3)
+    expect(page.locator(".files li")).to_have_count(1)
+    assert propagated_times(page, requests) == [0.083, 0.833]
+
+
+def test_an_abandoned_task_that_has_already_ended_is_not_cancelled(page, tmp_path):
+    open_panel(page, tmp_path)
+    page.evaluate("() => { navigator.sendBeacon = url => (window.cancelled = url); }")
+    held = []
+    page.route("**/api/sheets", lambda route: held.append(route))
+    page.get_by_label("Trim end").fill("18")
+    obsolete = first(page, held)
+    page.get_by_label("Trim end").fill("12")
+    held.clear()
+    obsolete.fallback()
+    first(page, held).fallback()
+    assert page.evaluate("window.cancelled") is None
 
 
 def test_a_phone_shares_a_sheet_or_else_downloads_it(browser, quick, tmp_path):

@@ -48,14 +48,15 @@ export const query = (values: Record<string, string | number>) => new URLSearchP
 /** Starts a background task and waits for its end. It is cancelled if `signal` aborts or the page is left. */
 export async function runTask(path: string, body?: object, onUpdate?: (task: Task) => void, signal?: AbortSignal): Promise<void> {
   let task = await post<Task>(path, body);
-  const cancel = () => navigator.sendBeacon(`/api/previews/${task.id}/cancel`), finished = new AbortController();
+  const isActive = () => task.state === "queued" || task.state === "running";
+  const cancel = () => isActive() && navigator.sendBeacon(`/api/previews/${task.id}/cancel`), finished = new AbortController();
   if (signal?.aborted) return void cancel();
   signal?.addEventListener("abort", cancel, finished);
   if (signal) addEventListener("pagehide", cancel, finished);
   try {
     while (task.state !== "failed" && !signal?.aborted) {
       onUpdate?.(task);
-      if (task.state !== "queued" && task.state !== "running") return;
+      if (!isActive()) return;
       await sleep((task.progress?.done ?? 0) < 2 && !task.before ? FIRST_POLL_MS : POLL_MS);
       task = await get(`previews/${task.id}`);
     }

@@ -75,9 +75,9 @@ const http: Backend = {
       ...previewProgress(task), ...(task.state === "queued" && task.before && { label: t("ahead_in_queue", { n: task.before }) }),
       ready: task.frames ?? { source: 0, with: 0, without: 0 },
       provisional: task.provisional,
-      frame: async (track, index) => (await request(`previews/${task.id}/${track}/${index}`)).blob(),
+      frame: async (track, index) => (await request(`previews/${task.id}/${track}/${index}`, { signal })).blob(), // cancelling deletes the frames
     }), signal),
-  faces: ({ id }, at, keep_face) => post("faces", { source: id, at, keep_face }),
+  faces: ({ id }, at, { keep_face, character }) => post("faces", { source: id, at, keep_face, character }),
   estimate: ({ id }, options) => post("estimate", { sources: [id], ...toApi(options) }),
   command: async ({ id }, options) => (await post<{ command: string }>("command", { source: id, ...toApi(options) })).command,
   skyUrl: name => `/scenivid/sky-${name}.webp`,

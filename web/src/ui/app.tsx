@@ -24,6 +24,7 @@ import "./css/base.css";
 import "./css/stage.css";
 import "./css/page.css";
 import "./css/options.css";
+import "./css/faces.css";
 import "./css/round-trip.css";
 
 const systemDark = matchMedia("(prefers-color-scheme: dark)");

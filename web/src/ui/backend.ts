@@ -16,6 +16,7 @@ export interface Options {
   layers: "off" | "on" | null;
   /** In stops. */
   exposure: number | null;
+  auto_exposure: "on" | "off" | null;
   saturation: number | null;
   consistency: number;
   paint: number | "auto" | "full";
@@ -30,6 +31,8 @@ export interface Options {
   face_strength: number | null;
   /** Faces that stay undrawn, each as a `Face.point`. */
   keep_face: string[] | null;
+  /** Colours and designs of faces; see `characters.ts`. */
+  character: string[] | null;
   only: "people" | "subjects" | "background" | null;
   twos: boolean | null;
   /** `like`, `mask` and `painted` are ids of sources. Keyframes lie over `style`, unless that is "painted". */
@@ -113,8 +116,8 @@ export interface Painting {
 
 export type Trim = Pick<Options, "start" | "duration">;
 
-/** A circle in fractions of the frame. `kept_by` lists the values of `keep_face` that mean this face. */
-export type Face = { x: number; y: number; radius_x: number; radius_y: number; point: string; kept_by: string[] };
+/** A circle in fractions of the frame. `chosen_by` lists the points in `keep_face` and `character` that mean this face. */
+export type Face = { x: number; y: number; radius_x: number; radius_y: number; point: string; chosen_by: string[] };
 
 /** Below 1, `leadIn` is the analysed fraction of the shot before the frame; asking again continues. Until then, sky and light are provisional. */
 export type Still = { image: ImageBitmap; notes?: Note[]; leadIn?: number };
@@ -229,8 +232,8 @@ export interface Backend {
 
   /** One frame of an export. Without it, the centre of the result's poster is shown. */
   exportPreviewUrl?(job: Job, what: Export): string;
-  /** The faces in a frame; `kept` are the values of `keep_face`. */
-  faces?(source: Source, at: number, kept: string[]): Promise<Face[]>;
+  /** The faces in a frame, from left to right. */
+  faces?(source: Source, at: number, chosen: Pick<Options, "keep_face" | "character">): Promise<Face[]>;
   /** The source is no longer listed. Jobs may still need it. */
   close?(id: string): void;
   /** A source by its id: after a reload, or to reopen a job. */

@@ -11,7 +11,7 @@ import { load, store } from "./storage.ts";
 
 /** A clip in `localStorage`, in the format of earlier versions. */
 type StoredClip = {
-  name: string; ticked?: boolean; seen: boolean; mask?: string | null; keep_face?: string[] | null; part?: Partial<Trim>;
+  name: string; ticked?: boolean; seen: boolean; mask?: string | null; keep_face?: string[] | null; character?: string[] | null; part?: Partial<Trim>;
   own?: { painted: string[]; taken: boolean } & Omit<Propagated, "images" | "active">; trip?: RoundTrip;
 };
 
@@ -19,7 +19,7 @@ let lastKey = 0;
 /** Files are opened one after the other. */
 let opening = Promise.resolve();
 
-const newClip = (title: string, more: Partial<Clip>): Clip => ({ key: ++lastKey, title, selected: true, start: null, duration: null, mask: null, keep_face: null, ...more });
+const newClip = (title: string, more: Partial<Clip>): Clip => ({ key: ++lastKey, title, selected: true, start: null, duration: null, mask: null, keep_face: null, character: null, ...more });
 const byKey = (key: number) => clips.value.find(one => one.key === key);
 const identity = (file?: File) => `${file?.name}/${file?.size}/${file?.lastModified}`;
 
@@ -145,13 +145,13 @@ export async function restoreClips(): Promise<void> {
   if (!backend.persistent) return;
   const stored = load<StoredClip[]>("tray") ?? [];
   const found = await Promise.all(stored.map(async one => {
-    const { name, ticked = true, mask = null, keep_face = null, part } = one, source = await find(name);
-    return source && newClip(source.title, { source, selected: ticked, mask, keep_face, ...part, ...(await restoreKeyframes(one)) });
+    const { name, ticked = true, mask = null, keep_face = null, character = null, part } = one, source = await find(name);
+    return source && newClip(source.title, { source, selected: ticked, mask, keep_face, character, ...part, ...(await restoreKeyframes(one)) });
   }));
   clips.value = found.filter(one => one !== undefined);
   showClip(found[stored.findIndex(({ seen }) => seen)] ?? clips.value[0]);
-  effect(() => void store("tray", clips.value.flatMap(({ key, source, selected, mask, keep_face, start, duration, painted, trip }): StoredClip[] => source ? [{
-    name: source.id, ticked: selected, seen: key === currentKey.value, mask, keep_face, part: { start, duration },
+  effect(() => void store("tray", clips.value.flatMap(({ key, source, selected, mask, keep_face, character, start, duration, painted, trip }): StoredClip[] => source ? [{
+    name: source.id, ticked: selected, seen: key === currentKey.value, mask, keep_face, character, part: { start, duration },
     own: painted && toStored(painted), trip,
   }] : [])));
 }

@@ -14,20 +14,20 @@ const SUFFIXES = /\.(mkv|mov|avi|mxf|webm|y4m|tiff?|mp4|m4v|mts|m2ts|ts|mpe?g|wm
 export const isMedia = (file: File) => /^(video|image)\//.test(file.type) || SUFFIXES.test(file.name);
 
 export function acceptDrops(): void {
-  const receive = (files: File[]) => (areKeyframes(files) ? addKeyframes(files).catch(report) : addFiles(files));
+  const receive = (files: File[], onTile: boolean) => (areKeyframes(files, onTile) ? addKeyframes(files).catch(report) : addFiles(files));
   const highlight = (on: boolean) => document.body.classList.toggle("dropping", on);
-  const withFiles = (handle: (transfer: DataTransfer) => unknown) => (event: DragEvent | ClipboardEvent) => {
+  const withFiles = (handle: (transfer: DataTransfer, onTile: boolean) => unknown) => (event: DragEvent | ClipboardEvent) => {
     const transfer = "clipboardData" in event ? event.clipboardData : event.dataTransfer;
     if (!transfer?.types.includes("Files")) return;
     event.preventDefault();
-    handle(transfer);
+    handle(transfer, event.target instanceof Element && event.target.closest("#keyframe-tile") !== null);
   };
   document.ondragenter = document.ondragover = withFiles(() => highlight(true));
   document.ondragleave = event => void (event.relatedTarget || highlight(false));
-  document.ondrop = document.onpaste = withFiles(async ({ items, files }) => {
+  document.ondrop = document.onpaste = withFiles(async ({ items, files }, onTile) => {
     highlight(false);
     const entries = [...items].flatMap(item => item.webkitGetAsEntry?.() ?? []);
-    receive(entries.some(entry => entry.isDirectory) ? (await Promise.all(entries.map(filesIn))).flat().filter(isMedia) : [...files]);
+    receive(entries.some(entry => entry.isDirectory) ? (await Promise.all(entries.map(filesIn))).flat().filter(isMedia) : [...files], onTile);
   });
 }
 

@@ -7,7 +7,7 @@ import { useLatest } from "./async.ts";
 import type { Failure, Options } from "./backend.ts";
 import { addStyle, openFile } from "./clips.ts";
 import { Button, Choice, CopyButton, FileButton, Group, Icon } from "./controls.tsx";
-import { chooseFaces } from "./faces.tsx";
+import { chooseFaces, editedPoints, FacePanel } from "./faces.tsx";
 import { type Key, localError, percent, styleAbout, styleName, t } from "./i18n.ts";
 import { KeyframePanel, KeyframeTile } from "./keyframes.tsx";
 import { choosingFaces } from "./playback.ts";
@@ -35,7 +35,7 @@ const HINTS: Record<string, Key> = {
 export const optionHint = (name = lastChanged.value ?? "") => HINTS[name] && t(HINTS[name]);
 
 /** The style's own value is stored as null, so that the next style brings its own. */
-function setEffect<Name extends "sky" | "glow" | "faces" | "twos">(name: Name, value: Options[Name]): void {
+function setEffect<Name extends "sky" | "glow" | "faces" | "twos" | "auto_exposure">(name: Name, value: Options[Name]): void {
   setOptions({ [name]: value === styleDefaults(options.value.style)[name] ? null : value });
 }
 
@@ -46,9 +46,13 @@ export function Sidebar() {
   const Slot = backend.slots?.options, of = source.value, box = useRef<HTMLDivElement>(null), open = sheetOpen.value;
   const advanced = useSignal(Boolean(options.peek().like)); // a reference image from an earlier visit shouldn't act unseen
   const hadFocus = box.current?.contains(document.activeElement);
-  useLayoutEffect(() => void (hadFocus && box.current!.querySelector<HTMLElement>(open ? ".sheet button" : ".opener")!.focus({ preventScroll: true })), [open]);
+  useLayoutEffect(() => void (hadFocus && box.current!.querySelector<HTMLElement>(open ? ".sheet button" : ".opener")?.focus({ preventScroll: true })), [open]);
   useLayoutEffect(() => void (hadFocus && box.current!.querySelector<HTMLElement>(".round-trip button, #keyframe-tile")?.focus()), [trip.value.open]);
+  useLayoutEffect(() => { // each layout shows only one of these, and the others can't take the focus
+    if (hadFocus) box.current!.querySelectorAll<HTMLElement>("#faces-done, #faces-edit, .opener").forEach(button => button.focus());
+  }, [choosingFaces.value]);
   if (trip.value.open) return <div class="options" ref={box}><KeyframePanel key={of!.id} of={of!} /></div>;
+  if (choosingFaces.value) return <div class="options" ref={box}><FacePanel /></div>;
   return (
     <div class="options" ref={box}>
       <Styles />
@@ -76,7 +80,8 @@ function Styles() {
   const base = { ...now, ...STYLE_OPTIONS, quality: null, painted: null, propagation: null, sky, glow, faces, face_strength, only, mask, like };
   useLayoutEffect(() => { // sideways only: scrollIntoView would also scroll a phone away from what was just tapped
     const tile = document.querySelector<HTMLElement>(".tiles .tile:has(:checked)"), strip = tile?.parentElement;
-    if (strip) strip.scrollLeft = Math.min(Math.max(strip.scrollLeft, tile.offsetLeft + 1.5 * tile.offsetWidth - strip.clientWidth), tile.offsetLeft - tile.offsetWidth / 2);
+    const pinned = document.getElementById("keyframe-tile")?.offsetWidth ?? 0;
+    if (strip) strip.scrollLeft = Math.min(Math.max(strip.scrollLeft, tile.offsetLeft + 1.5 * tile.offsetWidth - strip.clientWidth), tile.offsetLeft - pinned - tile.offsetWidth / 2);
   }, [now.style, preset?.id, source.value?.isImage]);
   const tile = (name: string, changes: Partial<Options>, checked: boolean, title = name, more = {}) => (
     <Choice class="tile" name="style" title={title} checked={checked} onChange={() => setOptions(changes)}>
@@ -137,15 +142,15 @@ function FileOption({ name, id, tile }: { name: "sky" | "mask" | "like"; id: str
 }
 
 function Effects() {
-  const { style, glow, faces, only, mask, keep_face } = resolved(options.value);
+  const { style, glow, faces, only, mask } = resolved(options.value);
   return (
     <>
       {supports("glow") && (
         <Group label={t("effects")}>
           <Choice checked={faces === "anime"} onChange={on => setEffect("faces", on ? "anime" : "keep")}>{t("faces")}</Choice>
           {faces === "anime" && backend.faces && source.value && (
-            <Button title={t("keep_face_about")} aria-pressed={choosingFaces.value} onClick={() => ((sheetOpen.value = false), chooseFaces())}>
-              {keep_face ? t("keep_face_count", { n: keep_face.length }) : t("keep_face")}
+            <Button id="faces-edit" title={t("faces_about")} onClick={() => ((sheetOpen.value = false), chooseFaces())}>
+              {editedPoints.value.length ? t("faces_edited", { n: editedPoints.value.length }) : t("faces_edit")}
             </Button>
           )}
           <Choice checked={glow > 0} onChange={on => setEffect("glow", on ? styleDefaults(style!).glow || GLOW : 0)}>{t("glow")}</Choice>
@@ -225,6 +230,11 @@ function Advanced() {
           {([360, "auto", "full"] as const).map(paint => (
             <Choice name="paint" checked={paint === now.paint} onChange={() => setOptions({ paint })}>{t(`detail_${paint}`)}</Choice>
           ))}
+        </Group>
+      )}
+      {supports("auto_exposure") && !inertOptions(options.value.style).includes("auto_exposure") && (
+        <Group label={t("light")}>
+          <Choice title={t("auto_exposure_about")} checked={now.auto_exposure === "on"} onChange={on => setEffect("auto_exposure", on ? "on" : "off")}>{t("auto_exposure")}</Choice>
         </Group>
       )}
       {supports("like") && (

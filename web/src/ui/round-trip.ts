@@ -66,10 +66,10 @@ export function openTrip(): void {
 
 export const requestSheets = () => void (sheetRequest.value = subject.value);
 
-/** Once a sheet or a frame has left for an editor, images that are dropped or pasted are keyframes. */
-export function areKeyframes(files: File[]): boolean {
+/** On the tile, or once a sheet or a frame has left for an editor, images that are dropped or pasted are keyframes. */
+export function areKeyframes(files: File[], onTile: boolean): boolean {
   const { open, exported, paintings } = trip.value;
-  return (open || exported || paintings.length > 0) && files.length > 0 && files.every(({ name }) => /\.(png|jpe?g|webp|avif|tiff?|bmp)$/i.test(name));
+  return (onTile || open || exported || paintings.length > 0) && files.length > 0 && files.every(({ name }) => /\.(png|jpe?g|webp|avif|tiff?|bmp)$/i.test(name));
 }
 
 export async function addKeyframes(files: File[]): Promise<void> {

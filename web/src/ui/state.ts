@@ -1,18 +1,19 @@
 /** The state of the page: options, clips, jobs and the playhead. Everything that is shown is derived from it. */
 import { batch, computed, signal } from "@preact/signals";
 import type { Backend, Capabilities, Failure, Job, Keyframes, Options, Painting, Preset, Progress, Source, Trim } from "./backend.ts";
+import { withoutPaints } from "./characters.ts";
 import { load, store } from "./storage.ts";
 
 /** The options that make up a style; a preset stores them. */
 export const STYLE_OPTIONS = {
   strength: 1, ink: null, consistency: 0.7, paint: "auto", sky: null, glow: null, faces: null, face_strength: null, only: null, twos: null, like: null,
-  guard: null, sky_seed: null, sky_drift: null, sky_detect: null, line_width: null, layers: null, exposure: null, saturation: null,
+  guard: null, sky_seed: null, sky_drift: null, sky_detect: null, line_width: null, layers: null, exposure: null, saturation: null, auto_exposure: null,
 } satisfies Partial<Options>;
 /** The options that each clip has for itself. */
-const CLIP_OPTIONS = { start: null, duration: null, mask: null, keep_face: null };
+const CLIP_OPTIONS = { start: null, duration: null, mask: null, keep_face: null, character: null };
 export const DEFAULTS: Options = { style: "", ...STYLE_OPTIONS, ...CLIP_OPTIONS, painted: null, propagation: null, quality: null, size: null, format: null, hdr: null };
 /** What null stands for, unless the style says otherwise. */
-const NEUTRAL = { ...STYLE_OPTIONS, sky: "keep", glow: 0, faces: "keep", twos: false, ink: 0.3, face_strength: 1, line_width: 1, exposure: 0, saturation: 1 } as const;
+const NEUTRAL = { ...STYLE_OPTIONS, sky: "keep", glow: 0, faces: "keep", twos: false, ink: 0.3, face_strength: 1, line_width: 1, exposure: 0, saturation: 1, auto_exposure: "on" } as const;
 
 /** The options that all clips share. `picture` is the format of images. */
 export type Settings = Options & { picture: string | null };
@@ -98,7 +99,7 @@ export const options = computed(() => optionsOf(cameraOpen.value ? undefined : c
 /** The options of the stage. The range and the size count, because they affect the sky and the light. */
 export const stageOptions = computed<Options>(() => ({ ...options.value, format: null, hdr: null }));
 /** The options of thumbnails and presets. */
-export const previewOptions = computed<Options>(() => ({ ...stageOptions.value, start: null, duration: null, size: null, keep_face: null }));
+export const previewOptions = computed<Options>(() => ({ ...stageOptions.value, start: null, duration: null, size: null, keep_face: null, character: null }));
 export const job = computed(() => (source.value ? jobOf(clip.value!) : undefined));
 
 export async function connect(to: Backend): Promise<void> {
@@ -132,24 +133,29 @@ export function optionsOf(one: Clip | undefined, shared = settings.value): Optio
   const painted = one?.painted?.active || one?.painted?.keyframes?.transparent ? one.painted.images : null;
   const chosen = one?.painted?.active ? undefined : styles.find(({ name }) => name === shared.style) ?? styles[0];
   const style = chosen?.name ?? "painted", drawsFaces = (shared.faces ?? chosen?.defaults?.faces) === "anime";
+  const character = (drawsFaces && one?.character) || null;
   const wanted: Options = {
     ...shared, painted, propagation: (painted && one!.painted!.propagation) ?? null,
     mask: one?.mask ?? null, start: one?.start ?? null, duration: one?.duration ?? null,
     paint: Number(shared.paint) || shared.paint, format: format === "mp4" || format === "png" ? null : format,
     hdr: shared.hdr && one?.source?.hdr && !isImage ? "keep" : null, ...(isImage && { twos: null, quality: null }),
+    character: drawsCels({ ...shared, style }) ? character : withoutPaints(character),
     keep_face: (drawsFaces && one?.keep_face) || null, ...Object.fromEntries(inertOptions(style).map(name => [name, null])),
   };
   return { ...DEFAULTS, ...Object.fromEntries(capabilities.value.options.map(name => [name, wanted[name]])), style };
 }
 
 export const inertOptions = (style: string): (keyof Options)[] =>
-  style === "painted" ? ["line_width"] : capabilities.value.styles.find(({ name }) => name === style)?.inert ?? [];
+  style === "painted" ? ["line_width", "auto_exposure"] : capabilities.value.styles.find(({ name }) => name === style)?.inert ?? [];
 export const styleDefaults = (name: string) => ({ ...NEUTRAL, ...defined(capabilities.value.styles.find(style => style.name === name)?.defaults) });
 const defined = <Values extends object>(values?: Values) =>
   Object.fromEntries(Object.entries(values ?? {}).filter(([, value]) => value != null)) as { [Name in keyof Values]?: NonNullable<Values[Name]> };
 
 /** Options with the style's own values in place of null. */
 export const resolved = (values: Options) => ({ ...styleDefaults(values.style), ...defined(values) });
+
+/** Whether people are drawn as cels, whose skin and hair can be chosen. That needs a style with lines. */
+export const drawsCels = (values: Options) => resolved(values).layers === "on" && !inertOptions(values.style).includes("line_width");
 
 export const sameOptions = (one: Partial<Options>, other: Partial<Options>, of: object = DEFAULTS) =>
   (Object.keys(of) as (keyof Options)[]).every(name => JSON.stringify(one[name] ?? null) === JSON.stringify(other[name] ?? null));
