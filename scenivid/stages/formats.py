@@ -16,6 +16,7 @@ class FrameFormat:
 
     size: tuple[int, int]
     inference_size: tuple[int, int]
+    """Larger than `size` for a small frame that is drawn enlarged."""
     depth: Depth | None = np.uint8
     """Bit depth of an RGB result; None keeps that of the source."""
     layout: Layout | None = None
@@ -24,7 +25,7 @@ class FrameFormat:
     @property
     def upscales(self) -> bool:
         """Whether the model's output is smaller than the result."""
-        return self.inference_size != self.size
+        return min(self.inference_size) < min(self.size)
 
     @property
     def matrix(self) -> colour.Matrix:

@@ -221,7 +221,7 @@ class PlaneBackend:
             full = _luma(source.array[0])
             for plane, out, pen in zip(colours, image, pens, strict=True):
                 finish_plane(plane, frame.guide, full, out, ink=pen)
-        elif line is not None and ink > 0:
+        elif colours.shape != image.shape or (line is not None and ink > 0):
             for plane, out, pen in zip(colours, image, pens, strict=True):
                 write_plane(plane, out, colour.FLOATS, pen)
         else:

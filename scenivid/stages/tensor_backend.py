@@ -15,7 +15,7 @@ import torch
 from torch import Tensor
 
 from scenivid.imaging.drawing.colours import Drawing
-from scenivid.imaging.fields import Field, split
+from scenivid.imaging.fields import Field, resize_to, split
 from scenivid.imaging.ink import compose
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.tensors import resize_area, sample_border, sampling_grid
@@ -155,8 +155,10 @@ class TensorBackend:
         has_lines = line.shape[1] > 0 and ink > 0
         if self.format.upscales:
             image = finish(image, luma(part.rgb), luma(source), line if has_lines else None, ink)
-        elif has_lines:
-            image = compose(image, line, ink)
+        else:
+            image = resize_to(image, self.format.size)
+            if has_lines:
+                image = compose(image, resize_to(line, self.format.size), ink)
         if blend < 1:
             image = torch.lerp(source, image, blend)
         for index in part.failed:

@@ -77,7 +77,8 @@ class People:
             self._skins = skins
         for number, (face, character) in reversed(faces.items()):  # smaller faces are farther away
             self._draw(frame.through(face.matrix), face, character, styled[number], skins[number])
-            scene.applied("faces")
+            if character.visibility.has_features:
+                scene.applied("faces")
 
     def state(self) -> object:
         return self.tracks, self.seen, self.characters, self._skins, self._frames, self._time_s
@@ -126,7 +127,9 @@ class People:
 
         # A note is shown only if no face is drawn in any frame.
         if tracks:
-            scene.skipped("faces", "No face was drawn: the faces are covered, or are not a person's.", 2)
+            scene.skipped(
+                "faces", "No face was drawn: the faces are covered, turned away, or not a person's.", 2
+            )
         elif any(one.unit < SMALLEST_UNIT for one in detections):
             scene.skipped("faces", "No face was drawn: the faces are too small.", 1)
         else:

@@ -110,7 +110,7 @@ def finish_plane(
 
 
 def write_plane(stylized: Plane, out: Plane, levels: Levels, ink: Ink = Ink()) -> None:
-    """Write a plane that was stylized at full size into `out`, with its outlines."""
+    """Write a plane that was stylized at full size or larger into `out`, with its outlines."""
     _write(np.ascontiguousarray(stylized)[None], out[:0], 0, out, levels, ink)
 
 

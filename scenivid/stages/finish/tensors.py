@@ -37,11 +37,11 @@ def downscale(pixels: Tensor, size: tuple[int, int]) -> Tensor:
 
     Args:
         pixels: [N, C, H, W], uint8 or uint16, on any device.
-        size: the new height and width, at most H and W.
+        size: the new height and width. A larger size is interpolated linearly.
     """
     if tuple(pixels.shape[-2:]) == size:
         return to_float(pixels)
-    if pixels.device.type != "cpu":
+    if pixels.device.type != "cpu" or size[0] > pixels.shape[-2]:
         return F.interpolate(to_float(pixels), size, mode="bilinear", antialias=True, align_corners=False)
     planes = pixels.flatten(0, 1).numpy()
     small = np.stack([cv2.resize(plane, size[::-1], interpolation=cv2.INTER_AREA) for plane in planes])
