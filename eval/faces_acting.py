@@ -6,6 +6,8 @@ DATA holds the clips that faces_acting.csv names. The labels are model-labelled 
 an empty cell is undecided. `gaze` is where the irises lie in the eyes, as seen in the image. The first table
 counts what is drawn for each label. The second compares the measurements that drive the drawing with Face
 Landmarker's blendshapes, by the area under the ROC curve: 0.5 is chance, and 1 separates the labels.
+
+Every third clip in alphabetical order is held out: don't tune on those, which are also counted separately.
 """
 
 from __future__ import annotations
@@ -29,19 +31,20 @@ from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.geometry import Array
 from scenivid.machine.cores import Threads
 from scenivid.machine.openvino_import import core, cpu_settings
-from scenivid.perception.faces.expression import SHUT, Expression
+from scenivid.perception.faces.expression import LOWERED_GAZE, SHUT, Expression
 from scenivid.perception.faces.face import BROWS, EYE_RINGS, LIPS, MOUTH_BOTTOM, MOUTH_TOP, OVAL, Face
 from scenivid.perception.faces.landmarks import locate, mesh_view
 
 LABELS = Path(__file__).with_name("faces_acting.csv")
 COLUMNS = "eyes", "gaze", "mouth", "brows"
 _NOT_DRAWN = "not drawn"
+_HELD_OUT = slice(1, None, 3)  # of the sorted clips
 _SAME_FACE = 1.2  # head units between a label and the centre of its track
 
 # Where a drawing begins to read as the label.
 _HALF_OPEN = 0.75  # `Expression.eyes`
-_LOOKS_DOWN = 0.045  # `Expression.gaze`: half of the drawn iris's vertical reach
-_LOOKS_ASIDE = 0.06  # a quarter of its horizontal reach
+_LOOKS_DOWN = LOWERED_GAZE / 2  # `Expression.gaze`
+_LOOKS_ASIDE = 0.06  # a quarter of the drawn iris's reach
 _SHOWS = 0.3  # `Expression.smile`, `teeth` and `frown`
 
 # The blendshape model reads the contours of the mesh, the ridge of the nose and the irises, in index order.
@@ -159,12 +162,18 @@ def report_drawing(samples: Sequence[Sample]) -> None:
             )
             counts = ", ".join(f"{name} {count}" for name, count in drawn.most_common())
             print(f"| {column}: {label} | {drawn.total()} | {counts} |")
+    held_out = sorted({one.labels["clip"] for one in samples})[_HELD_OUT]
+    print(f"\nAll clips: {summarize(samples)}")
+    print(f"Held-out clips: {summarize([one for one in samples if one.labels['clip'] in held_out])}\n")
+
+
+def summarize(samples: Sequence[Sample]) -> str:
     right = sum(
         all(one.labels[column] in ("", drawn) for column, drawn in describe(one.expression).items())
         for one in samples
     )
     with_features = sum(one.expression is not None for one in samples)
-    print(f"\nEvery label is met in {right} of {len(samples)} frames; {with_features} have drawn features.\n")
+    return f"every label is met in {right} of {len(samples)} frames; {with_features} have drawn features."
 
 
 def report_scores(samples: Sequence[Sample]) -> None:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 
-from scenivid.effects.character_choices import CharacterChoices
+from scenivid.effects.character_choices import CharacterChoices, Design
+from scenivid.effects.people.casting import cast_design
 from scenivid.effects.people.jaw import Jaw
 from scenivid.effects.people.matte import SkinMatte, measure_matte
 from scenivid.imaging.canvas import Canvas
@@ -61,6 +63,8 @@ class Character:
     """Whether the face is so large that the masks of its skin are computed at half size."""
     identity: Identity | None = None
     """None until the face has been seen clearly."""
+    designs: Mapping[Design, float] = field(default_factory=dict)
+    """The result of `cast_design`."""
     choices: CharacterChoices = CharacterChoices()
 
 
@@ -111,8 +115,12 @@ def update_character(
             handover = handover.with_content_since(identity.changing_s)
     elif seen is not None:
         identity = Identity(seen)
-    character = _measure_character(before, track, head, visibility, step, handover.content_share(elapsed_s))
-    return replace(character, identity=identity)
+    share = handover.content_share(elapsed_s)
+    character = _measure_character(before, track, head, visibility, step, share)
+    designs = cast_design(
+        before.designs if before and before.is_known else {}, character.traits, share > 0, step
+    )
+    return replace(character, identity=identity, designs=designs)
 
 
 def _measure_character(

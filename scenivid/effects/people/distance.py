@@ -12,16 +12,14 @@ from scenivid.imaging.filters import ramp
 class DistantFace:
     """The artwork of the smallest faces. Larger ones blend from it to that of a close-up."""
 
-    eye_width: float = 0.71
-    """The size of distant eyes, in head units. The filmed ones are too small to be measured."""
-    eye_heights: tuple[float, float] = (0.55, 0.66)
-    """In eye widths, for bare eyes and for heavy lashes."""
-    likeness: float = 0.35
-    """The share of the person's own proportions that remains in those two."""
-    iris_radii: tuple[float, float] = (0.3, 0.48)
-    """In eye widths. The iris fills most of the eye, which then reads as one dark shape."""
-    lash: float = 0.22
-    """The weight of the upper lid, in eye widths."""
+    eye_gain: float = 1.1
+    """The width of distant eyes divided by that of their design."""
+    eye_height: float = 0.58
+    """In eye widths. A narrower eye grows halfway to it, so that its white still shows."""
+    iris_gain: float = 1.12
+    """A factor of the iris's size, which makes the eye read as one dark shape."""
+    line_gain: float = 1.4
+    """A factor of the width of the upper lid's line."""
     units_px: tuple[float, float] = (110, 20)
     """The distance between the eyes at which a face begins to be distant, and at which it fully is."""
     detail_units_px: tuple[float, float] = (34, 44)

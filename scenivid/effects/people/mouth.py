@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from scenivid.effects.people.cel import Cel, between, stroke
+from scenivid.effects.people.cel import Cel, between
 from scenivid.effects.people.character import Character
 from scenivid.effects.people.distance import detail_of, distance_of
 from scenivid.effects.people.features import TAPER
@@ -13,8 +13,7 @@ from scenivid.effects.people.palette import FacePalette
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, curve, ellipse, lerp
 from scenivid.perception.faces.expression import Expression
-from scenivid.perception.faces.face import LIP_BOTTOM, LIP_TOP, LIPS, MOUTH_BOTTOM, MOUTH_TOP, OUTWARDS, Face
-from scenivid.perception.faces.head import LIP_MARGIN
+from scenivid.perception.faces.face import LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, OUTWARDS, Face
 from scenivid.perception.faces.visibility import growth_of, opacity_of
 
 # Shape.
@@ -22,9 +21,15 @@ _EDGES = np.array([LIP_TOP, MOUTH_TOP, MOUTH_BOTTOM, LIP_BOTTOM])[:, [0, 1, 3, 4
 _CORNERS = np.array([1, 0.65, 0.18, 0.05, 0, 0.05, 0.18, 0.65, 1])  # how far each point follows the corners
 _CORNER_LIFT = (0.01, 0.06, -0.04)  # at rest, in a smile and in a frown: a line lacks the cheeks' help
 _ANIME_WIDTH = 0.76  # a share of the filmed one
+_ANIME_GRIN = 0.8  # the same for a broad smile
 _ANIME_POUT = 0.62  # the same for pursed lips
 _ANIME_FULLNESS = 0.76  # lips shrink as the mouth does, which keeps their proportions
 _ANIME_LIFT = 0.025  # towards the nose, as the lower face is shorter
+_GRIN_ROOM = np.array(
+    [-0.5, -0.5, 0.7, 0.7]
+)  # how far each edge moves, in pens, or the lines would hide teeth
+_GRIN_FROM = (0.2, 0.6)  # a ramp of the smile to that
+_GRIN_GAP = (0.04, 0.12)  # the same for `Face.gap`, so that the lips part gradually
 
 # Lines.
 _UPPER_WIDTHS = (0.7, 1.5, 1.0, 1.1, 0.8, 1.1, 1.0, 1.5, 0.7)
@@ -33,19 +38,12 @@ _FULL_LIPS = (0.16, 0.36)  # a ramp of `Face.lip_thickness` to the opacity of a 
 _POUT_LINE = np.array([(0.07, -0.09), (-0.02, 0.0), (0.07, 0.09)])  # from a corner
 _POUT_FROM = (0.5, 1.0)  # a ramp of `Expression.pout` to its opacity
 
-# A moustache that is too thin for the style to draw.
-_MOUSTACHE = curve([(0.03, -0.11), (0.2, -0.11), (0.36, -0.04), (0.42, 0.08)])  # one half, from the upper lip
-_MOUSTACHE_WIDTHS = (0.08, 0.1, 0.07, 0.01)  # in head units
-_MOUSTACHE_LIP = 0.32  # the half width of the lip for which it is designed
-_MOUSTACHE_OPACITY = 0.55
-
 # Paint.
 _LIPSTICK = (1.3, 1.9)  # a ramp of the lips' red divided by their green
-_LIP_COVER = (0.5, 0.9)  # the opacity of bare lips and of lipstick
+_LIP_COVER = (0.4, 0.9)  # the opacity of bare lips and of lipstick
 _DISTANT_COVER = 0.5  # the share of their opacity that distant lips keep
 _PALEST_LIPS = (0.95, 0.78, 0.84)  # factors of the skin's RGB
 _DARKEST_LIPS = (0.72, 0.2, 0.2)  # anything darker was a moustache or a shadow
-_IN_BEARD = 0.86  # a factor of the lips' RGB, which would otherwise glow against the hair
 _THROAT = (0.4, 0.12, 0.15)  # factors of white
 _TONGUE = (0.82, 0.42, 0.43)
 _TONGUE_RADII = (0.3, 0.45)  # shares of the opening's width and height
@@ -53,29 +51,18 @@ _TEETH = (0.05, 0.75)  # a ramp of `Expression.teeth` to their share of that hei
 
 
 def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float) -> None:
-    """The lips in the person's colour, and a line or an opening between them.
-
-    In a beard, the filmed lips are first painted out in the beard's colour.
-    """
+    """The lips in the person's colour, and a line or an opening between them."""
     confidence = character.visibility.mouth
     if not confidence.level:
         return
     expression = character.expression
-    beard = character.beard.level
     detail = detail_of(cel)
-    upper, top, bottom, lower = _shape_mouth(face, expression, strength, growth_of(confidence))
-    lips = character.traits.lips.clip(_DARKEST_LIPS, _PALEST_LIPS) * lerp(1, _IN_BEARD, beard)
+    upper, top, bottom, lower = _shape_mouth(face, expression, strength, growth_of(confidence), cel.pen)
+    lips = character.traits.lips.clip(_DARKEST_LIPS, _PALEST_LIPS)
     lipstick = max(ramp(lips[0] / lips[1], *_LIPSTICK), expression.pout)
     cover = float(lerp(*_LIP_COVER, lipstick) * lerp(1, _DISTANT_COVER, distance_of(cel)))
-    cover = max(cover, beard)
     under_lip = lower[len(lower) // 3 : -(len(lower) // 3)]
     with cel.group(opacity_of(confidence)):
-        if beard:
-            grid = character.matte.grid
-            filmed = grid.zone(face.mesh[LIPS], margin=LIP_MARGIN)
-            cel.paint(cel.through(grid.view.matrix).image(filmed), palette.whiskers, beard)
-        if moustache := character.traits.moustache * (1 - beard):
-            cel.paint(cel.shape(*_shape_moustache(upper)), palette.ink, _MOUSTACHE_OPACITY * moustache)
         cel.fill(between(upper, lower), palette.of(lips), cover)
         cel.line(under_lip, TAPER, palette.line, detail * ramp(face.lip_thickness, *_FULL_LIPS))
         if expression.parted:
@@ -99,14 +86,9 @@ def draw_opening(cel: Cel, top: Array, bottom: Array, teeth: float, white: Array
     cel.line(bottom, _LOWER_WIDTHS, line)
 
 
-def _shape_moustache(lip: Array) -> list[Array]:
-    """The outlines of both halves, above the outer edge of the upper lip."""
-    middle = lip[len(lip) // 2]
-    spans = (lip[[0, -1], 0] - middle[0]) / _MOUSTACHE_LIP
-    return [stroke(middle + _MOUSTACHE * (span, 1), _MOUSTACHE_WIDTHS) for span in spans]
-
-
-def _shape_mouth(face: Face, expression: Expression, strength: float, growth: float) -> list[Array]:
+def _shape_mouth(
+    face: Face, expression: Expression, strength: float, growth: float, pen: float
+) -> list[Array]:
     """The outer and inner edges of both lips, from the top down. With a `growth` of 0, they are as filmed.
 
     Heights are those of the face seen from the front. The lips wrap around the teeth, so from below their
@@ -116,7 +98,10 @@ def _shape_mouth(face: Face, expression: Expression, strength: float, growth: fl
     x = filmed[..., 0]
     y = face.frontal[_EDGES, 1] - np.dot(_CORNER_LIFT, (1, expression.smile, expression.frown)) * _CORNERS
     y += (filmed[..., 1] - y)[1:3, 1:-1].mean() - _ANIME_LIFT * strength
-    width = lerp(1, lerp(_ANIME_WIDTH, _ANIME_POUT, expression.pout), strength)
+    grin = expression.parted * ramp(expression.smile, *_GRIN_FROM) * ramp(face.gap, *_GRIN_GAP)
+    y += grin * pen * np.outer(_GRIN_ROOM, 1 - _CORNERS**2)
+    width = lerp(lerp(_ANIME_WIDTH, _ANIME_GRIN, expression.smile), _ANIME_POUT, expression.pout)
+    width = lerp(1, width, strength)
     upper, top, bottom, lower = lerp(filmed, np.dstack([lerp(x.mean(), x, width), y]), growth)
     top[[0, -1]] = bottom[[0, -1]] = upper[[0, -1]]
     if not expression.parted:

@@ -10,14 +10,16 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.imaging.filters import ramp, ramps
-from scenivid.imaging.geometry import Array, follow, lerp
+from scenivid.imaging.geometry import Array, follow, follow_share, lerp
 from scenivid.perception.faces.face import LIP_BOTTOM, MOUTH_BOTTOM, MOUTH_TOP, Face
 from scenivid.perception.faces.head import Head
 from scenivid.perception.faces.traits import NARROWEST_EYE, FaceTraits
-from scenivid.perception.people_parser import FACE
+from scenivid.perception.people_parser import FACE, GLASSES
 
 SHUT = 0.18
 """An eye that is less open than this fraction is drawn as a line."""
+LOWERED_GAZE = 0.09
+"""The downward `Expression.gaze` of fully lowered eyes."""
 
 # The mouth. Colours are divided by the skin's.
 _PARTED = 0.05  # the gap above which the mouth opens
@@ -31,6 +33,9 @@ _THROAT_RED = (0.6, 0.4)
 _PALER_THAN_LIPS = (1.04, 1.15)  # the ratio of their pallors
 _BRIGHTER_THAN_LIPS = (1.1, 1.4)  # the ratio of their greens
 _ABOVE_DARKEST = (1.8, 2.5)  # the same against the gap's darkest point: haze makes a throat pale too
+_GRIN = (0.3, 0.6)  # the `Face.smile` that bares the teeth, even if blur gives them the colour of the lips
+_GRIN_TEETH = (0.5, 0.9)  # the brightness that they then need, as their green
+_GRIN_SHARE = 0.7  # of the gap, at most
 _TEETH_RATE = 0.35  # the weight of a new frame: the lips' shadow comes and goes with each syllable
 _POUT = (0.39, 0.29)  # the mouth's width minus the lips' thickness; a mouth at rest has about 0.54
 
@@ -38,21 +43,29 @@ _POUT = (0.39, 0.29)  # the mouth's width minus the lips' thickness; a mouth at 
 _GLABELLA = np.dstack(np.meshgrid(np.linspace(-0.18, 0.18, 15), np.linspace(-0.12, 0.02, 6)))
 _FURROW = (0.008, 0.032)  # a frown's depth there, in log brightness
 _BARE = (0.8, 0.95)  # the parser's probability that it is no strand of hair
+_NO_GLASSES = (0.35, 0.08)  # `Head.glasses`; the parser also takes a deep furrow for their bridge
 _LOW_BROWS = (0.27, 0.23)  # `Face.brow_height`
 _RAISED_BROWS = (0.02, 0.06)  # its excess over the usual
 _LOWERED = (-0.008, 0.025)  # a furrow counts in full only once the brows have come down
 
 # The eyes.
-_FAR_EYE = (0.3, 0.5)  # the yaw at which it copies the near eye
+_WINK_YAW = (0.5, 0.3)  # the eyes of a turned head differ anyway
 _WINK = (0.15, 0.3)  # the difference of the openings
 _WINK_UNIT_PX = (35, 45)  # smaller faces have false winks
-_FILMED_OPENINGS = (0.345, 0.47, 0.85, 1.1, 1.4)  # as shares of the usual; closed lashes pass for a gap
-_DRAWN_OPENINGS = (0, 0.5, 1, 1, 1.25)  # for each of those; the plateau keeps an open eye still
+_SMILE_SQUINT = 0.3  # the share of the usual opening that a broad smile takes; the drawn smile shows that
+_FILMED_OPENINGS = (0.3, 0.5, 0.85, 1.1, 1.4)  # as shares of the usual
+_DRAWN_OPENINGS = (0.45, 0.58, 1, 1, 1.25)  # for each of those; the plateau keeps an open eye still
+_BLINK = 0.37  # the share below which an eye shuts; closed lashes pass for a gap
+_LOWERED_BLINK = 0.22  # the same for an eye that was already looking down
+_REOPENS = 0.05  # added to both for a shut eye
 _DOUBTFUL_RATE = 0.15  # the weight of a new frame whose eyelids are in doubt
 _LID_NOISE = 5.0  # a change of the drawn opening that is only noise, times `Face.unit`
 _IRIS_AT_REST = (0, -0.075)  # from the middle of the eye's corners, in eye widths
-_IRIS_SHOWS = (0.3, 0.7)  # lids that are less open pull its landmark down
-_GAZE_SLACK = 0.035  # a change that is only noise, in eye widths
+_LOWERED_LIDS = (0.16, 0.07)  # `Face.lid_height`; the landmark of a half-hidden iris hardly moves
+_LOWERING_RATE = 0.4  # the weight of a new frame, so that the start of a blink isn't a glance
+_NO_SQUINT = (0.8, 0.4)  # `Face.smile`; a laugh lowers the lids too, as a wink does
+_LIDS_YAW = (0.85, 0.65)  # the mesh flattens the lids of a profile
+_GAZE_SLACK = (0.03, 0.018)  # a change that is only noise, in eye widths
 
 _SLACK = 0.12  # the same for any amount in 0..1
 
@@ -98,7 +111,7 @@ def measure_expression(
     eyes = _openness(face, traits, before)
     if before is not None and not has_lids:
         eyes = lerp(before.eyes, eyes, _DOUBTFUL_RATE)
-    return Expression(eyes, _gaze(face, eyes.max(), before), parted, teeth, *amounts.tolist())
+    return Expression(eyes, _gaze(face, eyes, before, has_lids), parted, teeth, *amounts.tolist())
 
 
 def _furrow(head: Head) -> float:
@@ -106,29 +119,43 @@ def _furrow(head: Head) -> float:
     points = head.face.mesh[[9, 8]].mean(0) + _GLABELLA
     across = head.at(head.brightness, points).mean(0)
     depth = (np.minimum(across[:-4], across[4:]) - across[2:-2]).max()
-    return float(depth) * ramp(head.probability(FACE, points).min(), *_BARE)
+    bare = head.probability(FACE, points) + head.probability(GLASSES, points) * ramp(
+        head.glasses, *_NO_GLASSES
+    )
+    return float(depth) * ramp(bare.min(), *_BARE)
 
 
 def _openness(face: Face, traits: FaceTraits, before: Expression | None) -> Array:
     """Both eyes move together unless they clearly differ. Shut and open, 0 and 1, are reached exactly."""
-    ratios = face.openings / max(traits.eye_opening, NARROWEST_EYE)
-    ratios = lerp(ratios, ratios[face.near_side], ramp(abs(face.yaw), *_FAR_EYE))
-    wink = ramp(np.ptp(ratios), *_WINK) * ramp(face.unit, *_WINK_UNIT_PX)
-    opened = np.interp(lerp(ratios.mean(), ratios, wink), _FILMED_OPENINGS, _DRAWN_OPENINGS)
-    opened[opened <= SHUT] = 0  # or the dead band would hold a slowly closing eye ajar
+    usual = max(traits.eye_opening, NARROWEST_EYE)
+    ratios = face.openings / usual
+    ratios = np.maximum(ratios, np.minimum(ratios / (1 - _SMILE_SQUINT * face.smile), 1))
+    wink = ramp(np.ptp(ratios), *_WINK) * ramp(face.unit, *_WINK_UNIT_PX) * ramp(abs(face.yaw), *_WINK_YAW)
+    ratios = lerp(ratios.mean(), ratios, wink)
+    opened = np.interp(ratios, _FILMED_OPENINGS, _DRAWN_OPENINGS)
+    if before is None:
+        return np.where(ratios < _BLINK, 0, opened)
+    blink = lerp(_BLINK, _LOWERED_BLINK, ramp(before.gaze[1], LOWERED_GAZE / 2, LOWERED_GAZE))
+    opened[ratios < blink + _REOPENS * (before.eyes <= SHUT)] = 0
     slack = max(_SLACK, _LID_NOISE / face.unit)
-    return opened if before is None else np.where(opened % 1, follow(before.eyes, opened, slack), opened)
+    return np.where(opened % 1, follow(before.eyes, opened, slack), opened)
 
 
-def _gaze(face: Face, opened: float, before: Expression | None) -> Array:
+def _gaze(face: Face, eyes: Array, before: Expression | None, has_lids: bool) -> Array:
     """Drawn eyes hold their gaze until it has clearly changed, as an animator's do."""
+    if eyes.max() <= SHUT:
+        return before.gaze if before else np.zeros(2)
     lids = face.lids
     spans = abs(lids[:, 0, 0] - lids[:, 8, 0]) + 1e-3
     offsets = (lids[:, 16] - (lids[:, 0] + lids[:, 8]) / 2) / np.column_stack([spans, face.eye_widths])
-    seen: Array = np.average(offsets, 0, face.openings**3 * spans + 1e-6) - _IRIS_AT_REST
+    right, down = np.average(offsets, 0, face.openings**3 * spans + 1e-6) - _IRIS_AT_REST
+    lowered = ramp(face.lid_height, *_LOWERED_LIDS) * ramp(abs(face.yaw), *_LIDS_YAW)
+    lowered *= ramp(face.smile, *_NO_SQUINT) * (eyes.min() > SHUT)
+    seen = np.array([right, lerp(min(down, 0), LOWERED_GAZE, lowered)])
     if before is None:
         return seen
-    return lerp(before.gaze, follow(before.gaze, seen, _GAZE_SLACK), ramp(opened, *_IRIS_SHOWS))
+    rates = (1, _LOWERING_RATE if seen[1] > max(before.gaze[1], 0) else 1) if has_lids else _DOUBTFUL_RATE
+    return lerp(before.gaze, seen, follow_share(abs(seen - before.gaze) / _GAZE_SLACK, 1) * rates)
 
 
 def _mouth_contents(head: Head) -> tuple[float, float]:
@@ -143,4 +170,5 @@ def _mouth_contents(head: Head) -> tuple[float, float]:
     paler *= ramps(green / darkest, *_ABOVE_DARKEST)
     teeth = np.maximum(paler, ramps(green / lip_green, *_BRIGHTER_THAN_LIPS))
     teeth *= ramps(green, *_TEETH_GREEN) * ramps(green / red, *_TEETH_PALLOR)
-    return float(teeth.mean()), float(ramps(red, *_THROAT_RED).mean())
+    grin = _GRIN_SHARE * ramp(head.face.smile, *_GRIN) * ramps(green, *_GRIN_TEETH)
+    return float(max(teeth.mean(), grin.mean())), float(ramps(red, *_THROAT_RED).mean())

@@ -48,7 +48,7 @@ _CHEEK_MARGIN = 0.02  # how far the cheek bulges beyond a silhouette's points
 
 # Least-squares fits to MediaPipe's blendshapes, which therefore needn't be computed.
 _SMILE_WEIGHTS = (1.54, 1.03, 1.86, 1.15, 0.28)  # of the terms in `Face.smile`
-_SMILE = (0.64, 1.4)  # their sum at rest and in a broad smile
+_SMILE = (0.63, 1.3)  # their sum at rest and in a broad smile
 _BROW_PITCH = 0.15  # head units by which the brows seem to rise for each radian of pitch
 _GRIN = 0.2  # a wider gap between the lips is a dropped jaw, not a broader smile
 
@@ -192,3 +192,10 @@ class Face:
         """The ratio of each eye's height to its width, [2]."""
         gaps = (self.lids[:, 3:6, 1] - self.lids[:, 11:14, 1]).mean(1)
         return np.asarray(np.maximum(gaps, 0) / self.eye_widths)
+
+    @property
+    def lid_height(self) -> float:
+        """Of the upper lids above the corners of the eyes, in eye widths. It falls with the gaze."""
+        return float(
+            (self.lids[:, [0, 8], 1].mean() - self.lids[:, 11:14, 1].mean()) / self.eye_widths.mean()
+        )

@@ -62,6 +62,7 @@ _AGE_WEIGHTS = (5.54, 5.78, -2.54, 2.72, -5.19)
 """Of the depths of the folds and the forehead's lines, the lips' thickness, their distance from the nose and
 the eyes' width: a least-squares fit to the model-labelled ages of the portraits of eval/faces.py."""
 _AGE = (-2.22, -1.6)  # that sum for a young face and for an old one
+_WRINKLED = (0.015, 0.033)  # the sum of those depths without a smile's; thin lips alone don't make a face old
 _SQUARE_JAW = (0.78, 0.86)  # the jaw's width divided by the face's
 
 # An eye is sampled in eye widths around its iris, with the outer corner on the right.
@@ -163,6 +164,7 @@ def _measure(head: Head) -> FaceTraits:
     furrows = _crease(head, mesh[FOREHEAD[1:-1]], _ACROSS_FURROW)
     furrows *= ramp(head.probability(FACE, mesh[[*FOREHEAD, 10]]).min(), *_BARE)
     signs = folds, furrows, face.lip_thickness, face.drop([2], [0]), face.eye_widths.mean()
+    wrinkled = ramp(folds * (1 - face.smile) + furrows, *_WRINKLED)
     return FaceTraits(
         eye_opening=float(face.openings.max()),
         eye_tilt=face.drop([33, 263], [133, 362]) / float(face.eye_widths.mean()),
@@ -177,7 +179,7 @@ def _measure(head: Head) -> FaceTraits:
         whiskers=whiskers,
         moustache=_moustache(head) * ramp(facial_hair, *_SOME_WHISKERS) * resolved,
         lips=np.median(head.colours((mesh[LIPS] + mesh[MOUTH_TOP + MOUTH_BOTTOM])[_LIP_SAMPLES] / 2), 0),
-        age=ramp(np.dot(signs, _AGE_WEIGHTS), *_AGE) * resolved,
+        age=ramp(np.dot(signs, _AGE_WEIGHTS), *_AGE) * wrinkled * resolved,
         furrows=ramp(furrows, *_FURROWS),
         square_jaw=ramp(
             np.ptp(face.frontal[[172, 397], 0]) / np.ptp(face.frontal[[234, 454], 0]), *_SQUARE_JAW

@@ -1,0 +1,108 @@
+"""The designs of eyes and brows, and how drawn faces act, with scripted landmarks."""
+
+from dataclasses import replace
+from itertools import combinations
+from typing import get_args
+
+import cv2
+import numpy as np
+import pytest
+from actors import Actor, Studio
+
+from scenivid.effects.character_choices import CharacterChoices, Design
+from scenivid.effects.people.casting import cast_design, choose_design
+from scenivid.effects.people.eye_designs import DESIGNS, mix_designs
+from scenivid.effects.people.layer import People
+from scenivid.perception.faces.expression import LOWERED_GAZE, SHUT
+
+NEAR = Actor(y=70, unit=55)
+EYES = np.s_[45:92, 50:150]
+
+
+@pytest.fixture
+def film(monkeypatch):
+    """A function that draws one frame for each actor, and returns the last image and character."""
+    monkeypatch.setattr("scenivid.perception.faces.tracking._COASTING_FRAMES", 0)
+    studio = Studio(monkeypatch)
+
+    def draw(*actors, retouch=None, **choices):
+        layer = People(studio.parser, studio, choose=lambda scene, track: CharacterChoices(**choices))
+        for frame, actor in enumerate(actors):
+            layer(scene := studio.scene(replace(actor, x=100 + frame % 2), cut=not frame, retouch=retouch))
+        return scene.result.read(), layer.characters[0]
+
+    return draw
+
+
+def with_lids(*openings):
+    return [replace(NEAR, opened=(one, one)) for one in openings]
+
+
+def test_each_design_can_be_chosen_and_differs_from_the_others(film):
+    images = [film(NEAR, design=name)[0][EYES] for name in get_args(Design)]
+    for one, other in combinations(images, 2):
+        assert (abs(one - other).max(2) > 0.2).mean() > 0.04
+
+
+def test_a_chosen_iris_colour_replaces_the_filmed_one(film):
+    images = [film(NEAR, eyes=colour)[0][EYES] for colour in (None, (0.1, 0.8, 0.1))]
+    filmed, chosen = ((image[..., 1] > image[..., [0, 2]].max(2) + 0.15).sum() for image in images)
+    assert filmed == 0 and chosen > 30
+
+
+def test_the_design_follows_the_persons_shapes(film):
+    plain = replace(
+        film(NEAR)[1].traits,
+        eye_opening=0.3,
+        brow_height=0.27,
+        brow_thickness=0.08,
+        square_jaw=0,
+        whiskers=-5,
+        lashes=0,
+        age=0,
+    )
+    assert choose_design(plain) == choose_design(replace(plain, eye_opening=0.05)) == "soft"
+    assert choose_design(replace(plain, eye_opening=0.38)) == "round"
+    assert choose_design(replace(plain, brow_height=0.2)) == "sharp"
+    assert choose_design(replace(plain, brow_thickness=0.14)) == "simple"
+
+
+def test_a_design_changes_only_with_the_person_and_then_gradually(film):
+    old = replace(film(NEAR)[1].traits, age=1)
+    assert cast_design({"round": 1}, old, False, 0.5) == {"round": 1}
+    halfway = cast_design({"round": 1}, old, True, 0.5)
+    assert DESIGNS["simple"].height < mix_designs(halfway).height < DESIGNS["round"].height
+    assert cast_design(halfway, old, False, 0.5) == {"simple": 1}
+
+
+def test_a_mixed_design_can_be_drawn(film, monkeypatch):
+    pure = film(NEAR, design="soft")[0]
+    shares = {"soft": 0.999, "sharp": 0.001}
+    monkeypatch.setattr("scenivid.effects.people.character.cast_design", lambda *_: shares)
+    assert abs(film(NEAR)[0] - pure)[EYES].mean() < 0.002
+
+
+def test_lowered_eyes_look_down_where_a_blink_would_shut_them(film):
+    lowered = film(*with_lids(1, 0.45, 0.45, 0.45, 0.45, 0.33))[1].expression
+    assert lowered.eyes.min() > SHUT and lowered.gaze[1] > LOWERED_GAZE / 2
+    assert not film(*with_lids(1, 0.33))[1].expression.eyes.any()
+
+
+def test_lowered_eyes_still_blink(film):
+    assert not film(*with_lids(0.45, 0.1))[1].expression.eyes.any()
+
+
+def test_the_squint_of_a_laugh_is_no_downward_gaze(film):
+    assert film(replace(NEAR, opened=(0.5, 0.5), smile=1, jaw=0.15))[1].expression.gaze[1] < 0.01
+
+
+def test_a_small_soft_grin_shows_teeth(film):
+    actor = Actor(unit=18, smile=1, jaw=0.14, teeth=1)
+    image, _ = film(actor, retouch=lambda image: cv2.GaussianBlur(image, (0, 0), 0.8))
+    x, y = actor.face.points[13, :2].astype(int)
+    assert image[y - 2 : y + 4, x, 2].max() > 1.3 * actor.skin[2]
+
+
+def test_a_smooth_face_is_young_whatever_its_proportions(film, monkeypatch):
+    monkeypatch.setattr("scenivid.perception.faces.traits._AGE", (-9, -8))
+    assert film(NEAR)[1].traits.age == 0
