@@ -122,7 +122,7 @@ def test_dyed_or_hidden_hair_has_no_colour(name):
 
 
 def test_the_mean_of_estimates_keeps_their_margin():
-    mean = PersonColours.mean([colours_of(2, 1, blond=1), colours_of(4, 1, blond=0.2, red=0.8)])
+    mean = colours_of(2, 1, blond=1).blend(colours_of(4, 1, blond=0.2, red=0.8), 0.5)
     assert (mean.tone, mean.tone_margin, mean.hair_class) == (3, 1, Hair.BLOND)
 
 

@@ -82,8 +82,8 @@ _HAIR = _Material(
 )
 _FLARE = 0.04
 """Added to lumas before they are divided, so that noise in black hair isn't amplified."""
-_HUE_TOLERANCE = 0.05
-_TOLERANCE_BY_SATURATION = 0.25
+_HUE_TOLERANCE = 0.055
+_TOLERANCE_BY_SATURATION = 0.15
 """The difference from the filmed hue up to which a pixel is repainted, and its growth with the saturation."""
 _OTHER_HUE = (1.0, 1.7)
 """Multiples of that over which the paint ends."""

@@ -7,13 +7,16 @@ face. All weights are soft, so that no limb changes its paint from one frame to 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid.imaging.geometry import Array
+from scenivid.imaging.geometry import Array, follow, lerp
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.resampling import resize
 from scenivid.jit.kernels import kernel
+from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.matte import Matte
 from scenivid.stages.persons.person import HeadPlace, Person
 
@@ -32,14 +35,49 @@ _OTHER_COLOUR = 4.0
 """The distance that is added for a unit of difference from the person's filmed colour, in log RGB."""
 _FLARE = 0.08
 """Added to colours before their logarithm is taken."""
+_BLACK = 0.004
+"""Added to two frames before they are divided."""
+_STEADY_LIGHT = 0.004
+"""A relative change of the brightness that is only noise."""
 _LEAST_LOG_ODDS = -30
 """Smaller odds would be subnormal numbers, which are slow."""
 _SWEEPS = 4
 """Alternately down and up. Four follow a bent arm."""
 
 
-def map_paints(persons: Sequence[Person], matte: Matte, image: Plane) -> Plane:
-    """The planes of `Paints` at the size of `image`, which is the source as RGB, [3, h, w]."""
+@dataclass(frozen=True, eq=False)
+class PaintMap:
+    """The paints of a frame on a coarse grid."""
+
+    image: Plane
+    """The source as RGB, [3, h, w]."""
+    planes: Plane
+    """As `Paints.of` takes them."""
+
+    @classmethod
+    def of(cls, persons: Sequence[Person], matte: Matte, image: Plane) -> PaintMap:
+        """Map a frame on its own."""
+        return cls(image, _map_paints(persons, matte, image))
+
+    def carry(self, image: Plane, motion: PlaneMotion | None) -> tuple[PaintMap, float]:
+        """Warp the map onto the next frame. Also return the factor by which most of that has brightened."""
+        planes = np.array([self.image.mean(0), *self.planes])
+        if motion is not None:
+            sampler = FlowSampler(np.moveaxis(motion.flow, 2, 0), image.shape[1:])
+            planes = np.array([sampler.linear(plane) for plane in planes])
+        gain = float(follow(1.0, np.median((image.mean(0) + _BLACK) / (planes[0] + _BLACK)), _STEADY_LIGHT))
+        for part in np.split(planes[1:], len(_REACH)):
+            filmed, paint = np.split(part[1:], 2)
+            np.minimum(gain * filmed, 1, out=filmed)
+            paint *= min(gain, 1)  # a paint is never brighter than in daylight
+        return PaintMap(image, planes[1:]), gain
+
+    def update(self, persons: Sequence[Person], matte: Matte, share: float) -> PaintMap:
+        """Replace a share of a map that was carried to this frame."""
+        return PaintMap(self.image, lerp(self.planes, _map_paints(persons, matte, self.image), share))
+
+
+def _map_paints(persons: Sequence[Person], matte: Matte, image: Plane) -> Plane:
     cost = _GAP + (1 - _GAP) * resize(matte.subjects, image.shape[1:])
     distances = np.array([_measure_distances(person.place, cost) for person in persons])
     levels = np.log(image + np.float32(_FLARE))
@@ -47,7 +85,9 @@ def map_paints(persons: Sequence[Person], matte: Matte, image: Plane) -> Plane:
     presences = np.array([one.presence for one in swatches], np.float32)[..., None]
     planes = []
     for part, reach in enumerate(_REACH):
-        colours = np.array([[*one.filmed[part], *one.paints[part]] for one in swatches], np.float32)
+        colours = np.array(
+            [[*one.filmed[part], *one.brightness * one.paints[part]] for one in swatches], np.float32
+        )
         opacities = np.array([one.opacity[part] for one in swatches], np.float32)[:, None, None]
         unlike = abs(levels - np.log(colours[:, :3, None, None] + _FLARE)).mean(1)
         scores = (distances + _OTHER_COLOUR * unlike + reach * (1 - presences) ** 2) / _SOFTNESS

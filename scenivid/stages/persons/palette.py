@@ -19,13 +19,13 @@ from scenivid.perception.faces.colours import TONES, PersonColours, apparent_ton
 # Artwork.
 _SKIN_PAINTS = np.array([
     (246, 212, 193), (243, 205, 181), (238, 195, 167), (227, 179, 146), (206, 154, 119),
-    (177, 124, 91), (146, 97, 69), (115, 74, 53), (91, 59, 45), (72, 48, 40),
+    (177, 124, 91), (146, 97, 69), (120, 78, 56), (97, 64, 49), (79, 53, 44),
 ]) / 255  # fmt: skip
 """Lit skin for each of `TONES`. The eye judges light skin by its highlights, so its paint is lighter than in
 a photograph. Dark skin keeps its lightness, and gains saturation."""
 _HAIR_LIFT = 1.08
 _HAIR_SATURATION = 1.1
-_BLACK_HAIR = np.array([0.045, 0.045, 0.07])
+_BLACK_HAIR = np.array([0.05, 0.052, 0.085])
 """Added to black hair, so that its lines show and it isn't a muddy grey."""
 _DARK_HAIR = (0.3, 0.08)
 """Luma over which that begins."""
@@ -61,7 +61,9 @@ class Swatches:
     filmed: Array
     """[2, 3]."""
     paints: Array
-    """The lit tones in the light of the scene, [2, 3]."""
+    """The lit tones in the colour of the light, [2, 3]."""
+    brightness: Array
+    """A factor of those, below 1 at night and in a fade, [1]."""
     opacity: Array
     """0 leaves the drawing's own colour, [2]."""
     presence: Array
@@ -119,7 +121,7 @@ def mix_paints(
         ]
     )
     fill = lerp(*_FILL, light.daylight.item() * (1 - intended))
-    paints = in_daylight * np.exp(lerp(*_KEPT_CAST, intended) * cast) * min(level * gain * fill, 1)
+    paints = in_daylight * np.exp(lerp(*_KEPT_CAST, intended) * cast)
     paints /= np.maximum(paints.max(1, keepdims=True), 1)
     paints *= scene.ambient ** (1 - intended)
     estimated = automatic * light.colour.item()  # the model hasn't learned black and white
@@ -127,6 +129,7 @@ def mix_paints(
         filmed=filmed,
         paints=lerp((paints @ LUMA)[:, None], paints, light.colour.item()),
         opacity=np.array([estimated if one is None else 1.0 for one in (choices.skin, choices.hair)]),
+        brightness=np.array([min(level * gain * fill, 1)]),
         presence=np.ones(1),
         underexposure=np.array([-np.log(min(level, 1)) * (1 - intended) * estimated]),
     )

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 
 import numpy as np
 
@@ -27,6 +28,8 @@ _CENTRING_S = 0.15
 # Lengths are in head units.
 _HEAD_SIGMA = 2.0
 """Of the window in which that head is looked for."""
+_ASTRAY = (0.8, 0.3)
+"""Hair and skin at a position over which it is corrected. Otherwise, two heads that touch would merge."""
 _PRESENT = (0.005, 0.05)
 """The share of people in that window over which somebody is still there."""
 _REACH = 3.0
@@ -88,13 +91,15 @@ class Person:
             for axis, middle, unit in zip((x, y), centre, self.place.unit, strict=True)
         )
         window = np.outer(down / down.sum(), across / across.sum())
-        head = window * (matte.hair + matte.skin + 1e-3)
+        heads = matte.hair + matte.skin
+        astray = ramp(sample_at(heads, (centre * heads.shape[::-1] - 0.5)[None])[0], *_ASTRAY)
+        head = window * (heads + 1e-3)
         nearest = np.array([(head.sum(0) * x).sum(), (head.sum(1) * y).sum()]) / head.sum()
         absence = 1 - ramp((window * matte.people).sum(), *_PRESENT)
-        presence = self.target.presence * (1 - absence * _rate(elapsed_s, _PAINT_S))
+        presence = self.target.presence * (1 - absence * rate_of(elapsed_s, _PAINT_S))
         return replace(
             self,
-            place=replace(self.place, centre=lerp(centre, nearest, _rate(elapsed_s, _CENTRING_S))),
+            place=replace(self.place, centre=lerp(centre, nearest, astray * rate_of(elapsed_s, _CENTRING_S))),
             target=replace(self.target, presence=presence),
             unseen_s=self.unseen_s + elapsed_s,
         )
@@ -111,24 +116,25 @@ class Person:
         )
         return self.forget(float(is_taken))
 
-    def relight(self, gains: Array) -> Person:
-        """Follow a change of the whole frame's RGB at once, as in a fade. Paints stop at their own level."""
-        swatches, target = self.swatches, self.target
-        ceiling = np.maximum(swatches.paints, target.paints)
-        return replace(
-            self,
-            swatches=replace(
-                swatches, filmed=swatches.filmed * gains, paints=np.minimum(swatches.paints * gains, ceiling)
-            ),
-            target=replace(target, filmed=target.filmed * gains),
+    def relight(self, gain: float) -> Person:
+        """Follow a change of the whole frame's brightness at once, as in a fade."""
+        swatches, target = (
+            replace(
+                one, filmed=np.minimum(gain * one.filmed, 1), brightness=np.minimum(gain * one.brightness, 1)
+            )
+            for one in (self.swatches, self.target)
         )
+        return replace(self, swatches=swatches, target=target)
 
     def settle(self, elapsed_s: float, handed_over: float) -> Person:
         """Move the swatches towards their target, by at least the share `handed_over`."""
-        slow, fast = (max(_rate(elapsed_s, time_s), handed_over) for time_s in (_PAINT_S, _FILMED_S))
-        swatches = map_leaves(lambda old, new: lerp(old, new, fast), self.swatches, self.target)
-        paints = lerp(self.swatches.paints, self.target.paints, slow)
-        return replace(self, swatches=replace(swatches, paints=paints))
+        slow, fast = (
+            map_leaves(
+                partial(lerp, share=max(rate_of(elapsed_s, time_s), handed_over)), self.swatches, self.target
+            )
+            for time_s in (_PAINT_S, _FILMED_S)
+        )
+        return replace(self, swatches=replace(fast, paints=slow.paints, brightness=slow.brightness))
 
 
 def match_heads(persons: Sequence[Person], places: Sequence[HeadPlace]) -> dict[int, int]:
@@ -147,5 +153,6 @@ def match_heads(persons: Sequence[Person], places: Sequence[HeadPlace]) -> dict[
     return matches
 
 
-def _rate(elapsed_s: float, time_constant_s: float) -> float:
+def rate_of(elapsed_s: float, time_constant_s: float) -> float:
+    """The share of the way to its target that a value covers in `elapsed_s`."""
     return -math.expm1(-elapsed_s / time_constant_s)

@@ -13,11 +13,10 @@ from scenivid.effects.character_choices import CharacterChoices
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.drawing.paints import PAINT_PLANES, Paints
 from scenivid.imaging.filters import ramp
-from scenivid.imaging.geometry import Array, follow
+from scenivid.imaging.geometry import Array
 from scenivid.imaging.planes import Plane
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
-from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.faces.colours import PersonColours
 from scenivid.perception.faces.detection import FaceDetection
 from scenivid.perception.matte import Matte
@@ -26,9 +25,9 @@ from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.matte.stage import read_rgb
 from scenivid.stages.persons.heads import FilmedHead, measure_head
-from scenivid.stages.persons.ownership import map_paints
+from scenivid.stages.persons.ownership import PaintMap
 from scenivid.stages.persons.palette import SceneLight, mix_paints
-from scenivid.stages.persons.person import HeadPlace, Person, match_heads
+from scenivid.stages.persons.person import HeadPlace, Person, match_heads, rate_of
 from scenivid.stages.pipeline import Stage
 
 Chooser = Callable[[Fraction, FaceDetection, tuple[int, int]], CharacterChoices]
@@ -45,11 +44,10 @@ _MOST_VIEWS = 12
 """Estimates that are averaged. Older ones fade, so that a mistaken identity doesn't last."""
 _BLURRED = (16, 6)
 """Pixels per head unit over which the margin of a skin tone grows by one step."""
-_GRID_STEP = 2
+_GRID_STEP = 3
 """Pixels of the matte for each pixel of the paints."""
-_FLARE = 0.004
-_STEADY_LIGHT = 0.004
-"""A relative change of the frame's colour that is only noise."""
+_MAP_S = 0.15
+"""Time constant with which a part of the frame passes from one person to another."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -60,8 +58,8 @@ class PersonsState:
     time_s: float
     searched_s: float
     """When faces were last looked for."""
-    image: Plane | None
-    """The frame as RGB on the grid of the paints, if it has persons."""
+    map: PaintMap | None
+    """None if there are no persons."""
 
 
 @dataclass(eq=False)
@@ -98,7 +96,8 @@ class FollowPersons(Stage):
             motions = part.download_motion()
         states = list(map(self._step, sources, part.mattes, part.cuts, motions, part.handovers))
         if any(state.persons for state in states):
-            planes = self.backend.upload(list(map(_map_paints, states, part.mattes)))
+            blank = np.zeros((PAINT_PLANES, *_grid_size(part.mattes[0])), np.float32)
+            planes = self.backend.upload([state.map.planes if state.map else blank for state in states])
             underexposure = self.backend.upload([_meter_faces(state.persons) for state in states])
             part = replace(part, paints=Paints.of(planes, underexposure))
         return with_state(part, self)
@@ -111,32 +110,42 @@ class FollowPersons(Stage):
         motion: PlaneMotion | None,
         handover: Handover,
     ) -> PersonsState:
-        time_s = float(source.pts[0])
-        before: PersonsState | None = None if cut else self._state
-        image = None
         if self._state is None and self.first is not None:
-            persons = [self._adopt(one, source, matte) for one in self.first]
-            searched_s = time_s
-        elif before is None:
-            persons = [replace(one, swatches=one.target) for one in self._search([], source, matte, 0.0)]
-            searched_s = time_s
+            state = _begin([self._adopt(one, source, matte) for one in self.first], source, matte)
+        elif self._state is None or cut:
+            found = self._search([], source, matte, 0.0)
+            state = _begin([replace(one, swatches=one.target) for one in found], source, matte)
         else:
-            persons, searched_s = [], before.searched_s
-            elapsed_s = abs(time_s - before.time_s)
-            if before.image is not None:
-                image = read_rgb(source, _grid_size(matte))
-                gains = _measure_change(before.image, image, motion)
-                persons = [one.move(motion, matte, elapsed_s).relight(gains) for one in before.persons]
-            waited_s = abs(time_s - searched_s)
-            if waited_s >= (_TRANSITION_SEARCH_S if handover.light or handover.content else _SEARCH_S):
-                persons = self._search(persons, source, matte, handover.content_share(waited_s))
-                searched_s = time_s
-            handed_over = max(handover.light_share(elapsed_s), handover.content_share(elapsed_s))
-            persons = [one.settle(elapsed_s, handed_over) for one in persons if not one.is_gone]
-        if persons and image is None:
-            image = read_rgb(source, _grid_size(matte))
-        state = self._state = PersonsState(tuple(persons), time_s, searched_s, image if persons else None)
+            state = self._advance(self._state, source, matte, motion, handover)
+        self._state = state
         return state
+
+    def _advance(
+        self,
+        before: PersonsState,
+        source: Clip | StoredClip,
+        matte: Matte,
+        motion: PlaneMotion | None,
+        handover: Handover,
+    ) -> PersonsState:
+        time_s = float(source.pts[0])
+        elapsed_s = abs(time_s - before.time_s)
+        persons = []
+        carried = None
+        if before.map is not None:
+            carried, gain = before.map.carry(read_rgb(source, _grid_size(matte)), motion)
+            persons = [one.move(motion, matte, elapsed_s).relight(gain) for one in before.persons]
+        searched_s = before.searched_s
+        waited_s = abs(time_s - searched_s)
+        if waited_s >= (_TRANSITION_SEARCH_S if handover.light or handover.content else _SEARCH_S):
+            persons = self._search(persons, source, matte, handover.content_share(waited_s))
+            searched_s = time_s
+        handed_over = max(handover.light_share(elapsed_s), handover.content_share(elapsed_s))
+        persons = [one.settle(elapsed_s, handed_over) for one in persons if not one.is_gone]
+        if carried is None or not persons:
+            return replace(_begin(persons, source, matte), searched_s=searched_s)
+        share = max(rate_of(elapsed_s, _MAP_S), handed_over)
+        return PersonsState(tuple(persons), time_s, searched_s, carried.update(persons, matte, share))
 
     def _search(
         self, persons: list[Person], source: Clip | StoredClip, matte: Matte, forgotten: float
@@ -205,10 +214,10 @@ def _grid_size(matte: Matte) -> tuple[int, int]:
     return matte.skin.shape[0] // _GRID_STEP, matte.skin.shape[1] // _GRID_STEP
 
 
-def _map_paints(state: PersonsState, matte: Matte) -> Plane:
-    if state.image is None:
-        return np.zeros((PAINT_PLANES, *_grid_size(matte)), np.float32)
-    return map_paints(state.persons, matte, state.image)
+def _begin(persons: Sequence[Person], source: Clip | StoredClip, matte: Matte) -> PersonsState:
+    time_s = float(source.pts[0])
+    paint_map = PaintMap.of(persons, matte, read_rgb(source, _grid_size(matte))) if persons else None
+    return PersonsState(tuple(persons), time_s, time_s, paint_map)
 
 
 def _meter_faces(persons: Sequence[Person]) -> Plane:
@@ -216,12 +225,3 @@ def _meter_faces(persons: Sequence[Person]) -> Plane:
     areas = [one.place.unit.prod() for one in persons]
     values = [one.swatches.presence[0] * one.swatches.underexposure[0] for one in persons]
     return np.full((1, 1, 1), np.average(values, weights=areas) if persons else 0, np.float32)
-
-
-def _measure_change(before: Plane, now: Plane, motion: PlaneMotion | None) -> Array:
-    """The factor by which most of the frame has changed, for each channel."""
-    if motion is not None:
-        sampler = FlowSampler(np.moveaxis(motion.flow, 2, 0), now.shape[1:])
-        before = np.array([sampler.linear(plane) for plane in before])
-    ratios = ((now + _FLARE) / (before + _FLARE))[:, ::2, ::2]
-    return follow(1.0, np.median(ratios, axis=(1, 2)), _STEADY_LIGHT)

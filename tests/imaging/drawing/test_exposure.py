@@ -103,16 +103,21 @@ def test_a_fade_to_black_ends_the_daylight_at_once():
     assert first.daylight.item() == 1 and last.daylight.item() < 1e-4
 
 
-@pytest.mark.parametrize(
-    ("level", "sheen", "fill"),
-    [(0.33, 0.36, 1), (0.27, 0.5, 0), (0.65, 0.7, 0)],
-    ids=["backlit", "dark", "pale"],
-)
-def test_only_skin_without_highlights_gets_fill_light(level, sheen, fill):
-    image, skin = np.full((3, 160, 240), 0.9, np.float32), np.zeros((1, 160, 240), np.float32)
-    image[:, 20:140, 60:180], skin[:, 20:140, 60:180] = level, 1
-    image[:, 60:68, 90:150] = image[:, 100:108, 90:150] = sheen
-    assert meter(image, skin).light.fill.item() == fill
+def test_dim_faces_brighten_a_dull_frame_but_neither_a_bright_one_nor_the_night():
+    underexposure = np.full((1, 1, 1), np.log(1.8), np.float32)
+    dull = 0.5 * scene()
+    dull[:, :40, :60] = 0.95  # a window, which satisfies the metering of the whites
+    gains = [
+        meter(image, underexposure=underexposure).light.gain.item() / meter(image).light.gain.item()
+        for image in (dull, 0.3 + 0.7 * scene(), 0.12 * scene())
+    ]
+    assert gains[0] > 1.4 and gains[1:] == [1, 1]
+
+
+def test_without_automatic_exposure_nothing_is_corrected():
+    filmed = scene() * colour((0.5, 0.44, 0.34))
+    light = meter(filmed, automatic=False).light
+    assert np.allclose(expose(filmed, light, 1.0), filmed) and light.dullness.item() == 0
 
 
 def test_a_portrait_in_bright_warm_light_is_not_brightened():

@@ -1,0 +1,196 @@
+"""Each person's paints, from the stage that follows them to the drawing. The models are scripted."""
+
+from dataclasses import dataclass, replace
+from fractions import Fraction
+from types import SimpleNamespace
+
+import cv2
+import numpy as np
+import pytest
+
+from scenivid.effects.character_choices import CharacterChoices
+from scenivid.imaging.colour import LUMA
+from scenivid.imaging.drawing.colours import Drawing
+from scenivid.imaging.drawing.exposure import expose, meter
+from scenivid.imaging.drawing.steps import DrawingOptions, analyse, draw
+from scenivid.motion.handover import Handover
+from scenivid.perception.faces.colours import Hair, PersonColours, skin_colour
+from scenivid.perception.faces.detection import FaceDetection
+from scenivid.perception.matte import Matte
+from scenivid.pixels import Clip
+from scenivid.stages.frame import Frame
+from scenivid.stages.persons.stage import FollowPersons
+
+SIZE = 192, 320
+UNIT = 16
+RATE_HZ = 10
+HAIR_Y = 30
+FACE_Y = 56
+HAND_Y = 150
+LIT_X = 95
+
+
+@dataclass(frozen=True)
+class Figure:
+    """A head over a shirt, and a patch on that which the matte takes for a hand."""
+
+    x: int = 80
+    tone: float = 2
+    shade: float = 0.6
+    hand: tuple | None = None
+    faces_camera: bool = True
+
+    @property
+    def skin(self):
+        return self.shade * skin_colour(self.tone)
+
+
+class Shot:
+    def __init__(self, margin=1.0, **options):
+        self.margin, self.number = margin, 0
+        backend = SimpleNamespace(upload=lambda images: images[0])
+        self.stage = FollowPersons(backend, SIZE, self.detect, self.estimate, **options)
+
+    def detect(self, canvas):
+        self.found = [one for one in self.figures if one.faces_camera and canvas.luma.any()]
+        return [FaceDetection(np.array([one.x, FACE_Y]), UNIT, 0.0, 0.9) for one in self.found]
+
+    def estimate(self, crop):
+        return PersonColours(self.found.pop(0).tone, self.margin, np.eye(len(Hair))[0])
+
+    def film(self, *figures, light=1.0, frames=1, **fields):
+        self.figures = figures
+        image = np.full((*SIZE, 3), (0.55, 0.65, 0.7), np.float32)
+        image[:, ::40] = 0.95
+        parts = np.zeros(SIZE, np.uint8)
+        for one in figures:
+            hand = one.skin if one.hand is None else one.hand
+            shapes = (140, 64, (0.2, 0.3, 0.6), 1), (48, 32, (0.15,) * 3, 3), (60, 23, one.skin, 2)
+            for y, radius, colour, part in (*shapes, (HAND_Y, 20, hand, 2)):
+                cv2.circle(image, (one.x, y), radius, tuple(colour), -1)
+                cv2.circle(parts, (one.x, y), radius, part, -1)
+        image = light(image) if callable(light) else image * np.float32(light)
+        self.rgb = np.ascontiguousarray(image.transpose(2, 0, 1))
+        self.lines = np.float32(cv2.morphologyEx(parts, cv2.MORPH_GRADIENT, np.ones((2, 2))) > 0)
+        self.masks = np.float32([parts > 0, parts > 0, parts == 2, parts == 3])[:, ::2, ::2].copy()
+        for _ in range(frames):
+            clip = Clip(np.uint8(255 * self.rgb)[None], (Fraction(self.number, RATE_HZ),))
+            self.frame = self.stage(Frame(clip, self.number, mattes=(Matte(*self.masks),), **fields))
+            self.number += 1
+        return self
+
+    def draw(self, painted=True):
+        """The latest frame as RGB, [H, W, 3], with a model that changes no colour."""
+        light, options = meter(self.rgb).light, DrawingOptions()
+        drawing = Drawing.from_rgb(np.vstack([expose(self.rgb, light, 1.0), self.lines[None]]))
+        analysis = analyse(drawing, light, options, self.masks[1:])
+        paints = self.frame.paints if painted else None
+        return draw(analysis, light, options, SIZE, paints=paints).rgb().transpose(1, 2, 0)
+
+    def face(self, x=80):
+        return self.draw()[FACE_Y, x]
+
+
+def test_light_skin_has_one_paint_in_the_shade_in_the_sun_and_at_a_lower_exposure():
+    shaded, *others = (
+        Shot().film(Figure(shade=shade), light=light).face()
+        for shade, light in ((0.6, 1), (0.9, 1), (0.9, 0.62))
+    )
+    assert shaded @ LUMA > 0.75 and np.abs(others - shaded).max() < 0.04
+
+
+@pytest.mark.parametrize("tone", [7, 8, 9, 10])
+def test_dark_skin_keeps_its_lightness_and_gains_colour(tone):
+    shot = Shot().film(Figure(tone=tone, shade=1))
+    plain = skin_colour(tone)
+    assert abs((shot.face() - plain) @ LUMA) < 0.03 and np.ptp(shot.face()) > np.ptp(plain)
+
+
+def test_an_unsure_estimate_keeps_the_filmed_lightness():
+    shot = Shot(margin=5).film(Figure(tone=4))
+    assert abs((shot.face() - shot.draw(painted=False)[FACE_Y, 80]) @ LUMA) < 0.03
+
+
+def test_two_people_keep_their_own_paints_and_their_hands_match():
+    figures = Figure(100, 2), Figure(220, 7, 1)  # their filmed lumas are about equal, and their shirts touch
+    drawn = Shot().film(*figures).draw()
+    for one in figures:
+        assert np.abs(drawn[[FACE_Y, HAND_Y], one.x] - Shot().film(one).face(one.x)).max() < 0.03
+
+
+def test_a_stranger_who_faces_away_gets_nobody_elses_paint():
+    shot = Shot().film(Figure(64), Figure(264, 7, 1, faces_camera=False))
+    assert np.abs(shot.draw() - shot.draw(painted=False))[:, 240:].max() < 0.01
+
+
+@pytest.mark.parametrize(("tone", "colour"), [(2, (0.3, 0.5, 0.3)), (7, (0.8, 0.72, 0.65))])
+def test_a_shirt_or_a_handrail_in_the_matte_does_not_become_skin(tone, colour):
+    shot = Shot().film(Figure(tone=tone, shade=0.9, hand=colour))
+    assert np.abs(shot.draw() - shot.draw(painted=False))[HAND_Y, 80].max() < 0.01
+
+
+def test_the_paint_holds_while_a_person_walks_away_with_their_back_turned():
+    shot = Shot().film(Figure())
+    before = shot.face()
+    for x in range(80, 241, 4):
+        shot.film(Figure(x, faces_camera=False))
+    assert np.abs(shot.draw()[HAND_Y, 240] - before).max() < 0.03
+
+
+def test_a_person_who_has_left_is_forgotten():
+    assert Shot().film(Figure()).film(frames=6 * RATE_HZ).frame.paints is None
+
+
+def test_a_face_that_appears_gets_its_paint_gradually():
+    shot = Shot().film(Figure(faces_camera=False))
+    lumas = [shot.film(Figure()).face() @ LUMA for _ in range(2 * RATE_HZ)]
+    assert lumas[-1] - lumas[0] > 0.25 and np.diff(lumas).max() < 0.12
+
+
+@pytest.mark.parametrize("change", [{"cut": True}, {"handover": Handover(1, 1), "frames": 5}])
+def test_the_next_shot_does_not_inherit_a_paint(change):
+    other = Figure(tone=7, shade=1)
+    after = Shot().film(Figure(), frames=RATE_HZ).film(other, **change).face()
+    assert np.abs(after - Shot().film(other).face()).max() < 0.03
+
+
+def test_neon_night_and_black_and_white_tint_the_paint():
+    neon, night, grey = (
+        Shot().film(Figure(shade=0.9), light=light).face()
+        for light in ((0.6, 0.3, 1), 0.12, lambda image: np.dstack([image @ LUMA] * 3))
+    )
+    assert neon[2] > 1.5 * neon[1] and night.max() < 0.2 and np.ptp(grey) < 0.01
+
+
+def test_the_paint_fades_out_and_in_with_the_frame():
+    shot = Shot().film(Figure())
+    levels = np.abs(np.linspace(-1, 1, 11))
+    lumas = np.array([shot.film(Figure(), light=level).face() @ LUMA for level in levels])
+    assert np.abs(lumas / lumas[0] - levels).max() < 0.25  # a step of this fade is 0.2
+
+
+@pytest.mark.parametrize("automatic", [True, False])
+def test_the_users_colours_replace_the_estimate(automatic):
+    choices = CharacterChoices(skin=(0.5, 0.7, 0.4), hair=(0.9, 0.5, 0.6))
+    drawn = Shot(choose=lambda *_: choices, automatic=automatic).film(Figure()).draw()
+    assert np.abs(drawn[[FACE_Y, HAIR_Y], LIT_X] - [choices.skin, choices.hair]).max() < 0.05
+
+
+def test_without_automatic_exposure_only_chosen_colours_are_painted():
+    shot = Shot(choose=lambda *_: CharacterChoices(hair=(1, 0, 0)), automatic=False).film(Figure())
+    assert np.abs(shot.face() - shot.draw(painted=False)[FACE_Y, 80]).max() < 0.01
+
+
+def test_a_preview_takes_over_the_persons_of_the_run_and_adds_the_choices():
+    run = Shot().film(Figure())
+    away = replace(Figure(), faces_camera=False)
+    preview = Shot(first=run.stage.persons, choose=lambda *_: CharacterChoices(hair=(1, 0, 0))).film(away)
+    assert np.abs(preview.face() - run.face()).max() < 0.01 and preview.draw()[HAIR_Y, LIT_X, 0] > 0.9
+
+
+def test_two_heads_that_touch_keep_their_paints_between_searches():
+    figures = Figure(136, 2), Figure(184, 7, 1)
+    shot = Shot().film(*figures)
+    before = shot.draw()
+    shot.film(*(replace(one, faces_camera=False) for one in figures), frames=RATE_HZ)
+    assert np.abs(shot.draw() - before).max() < 0.01
