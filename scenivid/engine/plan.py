@@ -27,13 +27,17 @@ from scenivid.stages.formats import FrameFormat
 from scenivid.stages.pipeline import QUEUE_DEPTH
 from scenivid.stages.reuse.stages import ReusePlan
 from scenivid.stages.reuse.tiles import TileGrid
-from scenivid.styles.card import ModelCard
+from scenivid.styles.card import RESIZE_THRESHOLD, ModelCard
 from scenivid.styles.families import upscaled_size
 
 _DRAFT_SIDE = 360
 """Largest shorter side at which a draft runs the model, in pixels."""
 _LAYERED_SIDES = {"draft": _DRAFT_SIDE, "standard": REFERENCE_SIDE, "best": 1080}
 """The shorter side at which a drawing with layers runs the model, by `--quality`."""
+_ENLARGED_SIDE = 540
+"""The shorter side to which such a drawing enlarges a smaller frame, whose fingers its pen would merge."""
+_MAX_ENLARGEMENT = 1.5
+"""With a larger factor, lines would be thinner than a pixel of the result."""
 _FACE_EXPONENT = 3
 """The faces of a drawing with layers have the style's strength to this power, so they weaken first."""
 _REUSE = {"standard": (2.1 / 255, Effort.BRISK), "draft": (4.0 / 255, Effort.ROUGH)}
@@ -270,6 +274,17 @@ def inference_size(settings: StylizeSettings, size: tuple[int, int], auto: int |
     return size_for_inference(*size, paint if isinstance(paint, int) else None if paint == "full" else auto)
 
 
+def enlarged_size(settings: StylizeSettings, size: tuple[int, int], flats: bool) -> tuple[int, int] | None:
+    """The inference size of frames that are too small for a drawing with layers; None for any others."""
+    if not flats or settings.layers != "on" or settings.paint != "auto" or settings.quality == "draft":
+        return None
+    factor = min(_ENLARGED_SIDE / min(size), _MAX_ENLARGEMENT)
+    if factor <= RESIZE_THRESHOLD:
+        return None
+    height, width = (2 * round(side * factor / 2) for side in size)
+    return height, width
+
+
 def gains_from_tiles(card: ModelCard, quality: str) -> bool:
     """Whether a model that can stylize tiles should; `eval/quality_levels.py` measures the saving."""
     if card.flats:  # a change of exposure would outdate every tile
@@ -346,6 +361,8 @@ def _choose_inference_size(
         return size, "the full size, as no model runs"
     side = model.paint_size
     if model.kind == "model":
+        if enlarged := enlarged_size(settings, size, model.card.flats > 0):
+            return enlarged, f"{enlarged[1]}x{enlarged[0]}, enlarged for finer lines"
         side = inference_side(settings, side, model.card.flats > 0)
     height, width = inference_size(settings, size, side)
     origin = "the style" if side == model.paint_size else f"--quality {settings.quality}"

@@ -16,7 +16,16 @@ from dataclasses import dataclass
 from scenivid.imaging.directional import average_along
 from scenivid.imaging.drawing.layers import FLOOR, ByLayer, Layers
 from scenivid.imaging.drawing.sketch import Sketch
-from scenivid.imaging.fields import Field, Value, coarse_blur, dilate, gaussian_filter, resize_cubic, shrink
+from scenivid.imaging.fields import (
+    Field,
+    Value,
+    coarse_blur,
+    dilate,
+    gaussian_filter,
+    resize_cubic,
+    resize_to,
+    shrink,
+)
 from scenivid.imaging.pointwise import (
     clip,
     derivative,
@@ -82,6 +91,8 @@ _OUTSIDE = -1.2
 """The least value of `inside`, in pixels. Lower ones would ring when they are enlarged."""
 _EDGE = (-1.15, 0.6)
 """Range of `inside`, in pixels of the sketch, over which a stroke's edge is antialiased."""
+_ANTIALIAS = 0.55
+"""Sigma of a stroke's edge in pixels of a smaller result. With less, thin lines shimmer."""
 _SHARPENED = 1.4
 """The enlargement beyond which that edge narrows. Finishing sharpens it too, and more would alias."""
 _ALPHA_EDGE = (0.04, 0.12)
@@ -116,7 +127,11 @@ def draw_strokes(line: Field, pen: StrokeField, width: float, size: Sequence[int
         line = width * gaussian_filter(line, _SKETCH_SIGMA * (width**2 - 1) ** 0.5)
         radius, opacity = (dilate(one, 2 * round(width - 1) + 1) for one in (radius, opacity))
     inside = _inside(_height(line), radius, max(width, 1.0) ** 2)
-    sharpness = max(int(size[0]) / int(line.shape[-2]) / _SHARPENED, 1.0) ** 0.5
+    factor = int(size[0]) / int(line.shape[-2])
+    if factor < 1:
+        sigma = _ANTIALIAS * (factor**-2 - 1) ** 0.5
+        return resize_to(gaussian_filter(_cover(inside, opacity, 1.0), sigma), size)
+    sharpness = max(factor / _SHARPENED, 1.0) ** 0.5
     return _cover(resize_cubic(inside, size), opacity, sharpness)
 
 
