@@ -62,9 +62,16 @@ class Mask:
         mine, theirs = self._overlap(other)
         mine *= 1 - opacity * theirs
 
+    def beneath(self, part: Mask) -> Mask:
+        """The coverage that, with a later paint on `part` of it, adds up to this one without a halo."""
+        rest = replace(self, values=self.values.copy())
+        mine, theirs = rest._overlap(part)
+        mine[:] = (mine - theirs) / (1.0001 - theirs)
+        return rest
+
     def scale(self, factor: int) -> Mask:
         """The same coverage on a frame that is `factor` times as large."""
-        if factor == 1:
+        if factor == 1 or not self.values.size:
             return self
         values = resize(self.values, tuple(factor * side for side in self.values.shape))
         return Mask(factor * self.left, factor * self.top, values)
@@ -92,6 +99,8 @@ class Cel:
     """1 for a face that is worth more time, such as the frame's largest, and 0 for one in a crowd."""
     line_width: float = 1.0
     """Factor of the lines that continue the style's outlines."""
+    boldness: float = 1.0
+    """Factor of all lines."""
 
     def clipped(self, mask: Mask) -> Cel:
         """The same, with paint confined to a mask as well."""
@@ -136,7 +145,7 @@ class Cel:
     @property
     def pen(self) -> float:
         """The width of an ordinary line, if the present coordinates are a head's."""
-        return max(_PEN + _PEN_PX * self.pixel, _THINNEST_PX * self.pixel)
+        return self.boldness * max(_PEN + _PEN_PX * self.pixel, _THINNEST_PX * self.pixel)
 
     def read(self, view: View) -> Array:
         """The frame as RGB on a grid that is given in the present coordinates."""

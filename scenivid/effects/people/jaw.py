@@ -22,7 +22,7 @@ from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.head import COARSE_GRID, FINE, Head, regrid
 from scenivid.perception.faces.traits import FaceTraits
 from scenivid.perception.faces.visibility import Visibility, erasure_of
-from scenivid.perception.people_parser import BACKGROUND, FACE, SKIN
+from scenivid.perception.people_parser import BACKGROUND, FACE, FACIAL_HAIR, SKIN
 
 _TAPER = (0, 0.05, 0.13, 0.2, 0.21, 0.16, 0.09, 0.16, 0.21, 0.2, 0.13, 0.05, 0)
 """How far the line moves inwards, ear to ear."""
@@ -74,8 +74,12 @@ class Jaw:
         )
 
 
-def measure_jaw(head: Head, before: Jaw | None) -> Jaw:
-    """The strongest edge near the mesh's jaw. A polynomial fit keeps the line smooth."""
+def measure_jaw(head: Head, before: Jaw | None, stubble: float) -> Jaw:
+    """The strongest edge near the mesh's jaw. A polynomial fit keeps the line smooth.
+
+    Args:
+        stubble: 1 if any facial hair below the jaw lies on the neck, and 0 if it hangs in front of it.
+    """
     jaw = head.face.jaw
     inwards = _inward_normals(jaw)
     slopes = gradient(fast_blur(head.brightness, FINE)) * head.grid.unit
@@ -85,7 +89,8 @@ def measure_jaw(head: Head, before: Jaw | None) -> Jaw:
     fit = np.polyfit(along, (_STEPS * weights).sum(0) / weights.sum(0), 4, w=edges.max(0))
     offsets = _REACH * inwards * np.polyval(fit, along).clip(-1, 1)[:, None]
     outside = jaw + offsets - _BEYOND * inwards
-    neck = ramps(head.probability(SKIN, outside) + head.probability(FACE, outside), *_NECK)[:, None]
+    skin, face, hair = (head.probability(part, outside) for part in (SKIN, FACE, FACIAL_HAIR))
+    neck = ramps(skin + face + stubble * hair, *_NECK)[:, None]
     neck = fast_blur(neck, _SMOOTHING)
     room = _measure_room(head)
     pinned = _find_pinned(head)
@@ -95,9 +100,9 @@ def measure_jaw(head: Head, before: Jaw | None) -> Jaw:
     return Jaw(lerp(before.offsets, offsets, share), follow(before.neck, neck, _NECK_SLACK), room, pinned)
 
 
-def jaw_opacity(visibility: Visibility, beard: float) -> float:
+def jaw_opacity(visibility: Visibility) -> float:
     """How far the drawn jaw replaces the style's."""
-    return min(erasure_of(visibility.form), erasure_of(visibility.mouth)) * (1 - beard)
+    return min(erasure_of(visibility.form), erasure_of(visibility.mouth))
 
 
 def taper_jaw(cel: Cel, face: Face, jaw: Jaw, traits: FaceTraits, strength: float) -> None:

@@ -16,25 +16,29 @@ import numpy as np
 from scenivid.effects.people.cel import edge_distance
 from scenivid.effects.people.jaw import Jaw, jaw_opacity, measure_jaw
 from scenivid.imaging.filters import blur_within, fast_blur, masked_mean, ramp, ramps, square
-from scenivid.imaging.geometry import Array, follow, follow_share, lerp
+from scenivid.imaging.geometry import Array, ellipse, follow, follow_share, lerp, map_points
 from scenivid.imaging.planes import cv
+from scenivid.perception.faces.ears import Ear, update_ears
 from scenivid.perception.faces.face import BROWS, CROWN, LIPS
+from scenivid.perception.faces.facial_hair import FacialHair, update_facial_hair
 from scenivid.perception.faces.head import FINE, Head, HeadGrid, regrid
 from scenivid.perception.faces.visibility import Visibility, erasure_of
-from scenivid.perception.people_parser import FACE, GLASSES, HAIR, HAT, SKIN
+from scenivid.perception.people_parser import FACE, FACIAL_HAIR, GLASSES, HAIR, HAT, SKIN
 
 # The zones of the filmed features. Lists are mesh points, and a margin is how far a zone reaches beyond them.
 _SOCKETS = [[193, 55, 52, 46, 35, 228, 231, 245], [417, 285, 282, 276, 265, 448, 451, 465]]
 _NOSE = [168, 245, 47, 142, 203, 98, 2, 327, 423, 371, 277, 465, 4]
 _NOSE_TIP = [195, 49, 64, 98, 2, 327, 294, 279]  # lies in front of any glasses
 _FRAMES = [[8, 105, 162, 234, 50, 36, 197], [8, 334, 389, 454, 280, 266, 197]]  # where glasses usually lie
-_BEARD = [93, 213, 207, 203, 1, 423, 427, 433, 323]  # the upper border of where facial hair grows
 _FOREHEAD = (0, -0.3)  # how far it reaches above the mesh
 _BROW_MARGIN = 0.07
 _CREASE_MARGIN = 0.17  # around the lids
 _RIM_WIDTH = 0.14  # of a thick frame
 _NOSE_MARGIN = 0.03
-_BEARD_FADE = (-0.12, 0.08)  # below that border
+_BEARD_FROM = (0.05, 0.25)  # the y below which facial hair may grow
+_INNER_EAR = ellipse(
+    (0, -0.1), 0.85, 0.85
+)  # on the unit circle of an `Ear`, clear of its outline and an earring
 _STRAND = 0.05  # the width of a lock of hair
 _BORDER = 0.08  # from the silhouette inwards, the style's lines always stay
 _BORDER_PX = 2.5  # at least this far, because those lines are no thinner on a small face
@@ -60,6 +64,7 @@ _TOLERANCE = np.array([0.85, 0.24, 0.24], np.float32)  # between a pixel and the
 _TOLERATED = (-0.2, 0.2)  # what is left of that tolerance
 _BLEMISH = (3, 2)  # inside the face, a spot may differ by this many tolerances
 _HUELESS = (-1.3, -1.6)  # the log brightness of a shadow under the chin whose colour says nothing
+_EARPHONE = (0.6, 0.35)  # the log brightness of what is worn in an ear
 _NEAR = 0.13  # wider than a strand or a letter, narrower than a cheek's shadow
 _LIT_EXCESS = (0.16, 0.03)
 """Of the paint over `Head.skin`, with the style's shadows and with designed ones. Those are narrower, so the
@@ -81,7 +86,7 @@ _SLACK = 0.15  # a change of a matte that is only noise
 _SATURATED = (_SLACK, 1 - 2 * _SLACK)  # a filtered matte stops short of 1, which would leave ghosts of lines
 _LIGHT_SLACK = 0.03  # the same in log brightness
 _SLOW = 0.25  # weight of a new measurement in what must not flicker
-_UNFILTERED = ("grid", "mesh", "erased", "traced", "jaw")  # fields of `SkinMatte`
+_UNFILTERED = ("grid", "mesh", "erased", "traced", "jaw", "ears", "facial_hair")  # fields of `SkinMatte`
 
 
 @dataclass(frozen=True, eq=False)
@@ -98,7 +103,9 @@ class SkinMatte:
     skin: Array
     """Above one half where they also have the colour of skin."""
     opacity: Array
-    """1 on the face. The paint fades into the style's on the scalp, on the neck and towards a beard."""
+    """1 on the face. The paint fades into the style's on the scalp and on the neck."""
+    whiskers: Array
+    """1 on facial hair that is redrawn, whatever its colour."""
     interior: Array
     """1 on the face's skin, away from its silhouette and from anything in front of it."""
     erased: Array
@@ -107,6 +114,8 @@ class SkinMatte:
     """The darkness of the filmed features, 0..1, where no drawn ones replace them."""
     blank: Array
     """1 on plain skin inside a small face without landmarks. A line of the style there follows a shadow."""
+    dulled: Array
+    """1 on a small face with landmarks, where highlights would be blotches, and are painted over."""
     rims: Array
     """1 around glasses, where even faint lines stay."""
     hair: Array
@@ -120,6 +129,9 @@ class SkinMatte:
     key: Array
     """The same out to the silhouette. It is 0 while the shadows are designed."""
     jaw: Jaw
+    ears: tuple[Ear, ...] = ()
+    """Empty until there are landmarks."""
+    facial_hair: FacialHair | None = None
 
     @cached_property
     def visible_edge(self) -> Array:
@@ -153,21 +165,24 @@ class _Zones:
     """On the filmed eyes, brows, nose and lips."""
     replaced: Array
     """The same, as far as the drawn ones replace them."""
-    shaven: Array
-    """Outside a beard."""
+    bearded: Array
+    """Where facial hair may grow, as far as it is redrawn."""
 
 
 def measure_matte(head: Head, visibility: Visibility, beard: float, before: SkinMatte | None) -> SkinMatte:
     """The matte of one frame, filtered against that of the previous one. `beard` is 0..1."""
     zones = _find_zones(head, visibility, beard)
-    jaw = before.jaw if before else None
+    jaw, ears, facial_hair = (before.jaw, before.ears, before.facial_hair) if before else (None, (), None)
+    if visibility.form.on:
+        ears = update_ears(ears, head)
+        facial_hair = update_facial_hair(facial_hair, head) if beard else None
     if jaw is None or visibility.form.on:
-        jaw = measure_jaw(head, jaw)
-    matte = _classify(head, visibility, zones, jaw)
+        jaw = measure_jaw(head, jaw, 1 - facial_hair.length if facial_hair else 0.0)
+    matte = replace(_classify(head, visibility, zones, jaw), ears=ears, facial_hair=facial_hair)
     if before is not None:
         matte = _filter_matte(before, matte)
     # What is erased is not filtered, or a filmed feature would show beside a drawn one.
-    erased = _erase(head, visibility, beard, zones, matte)
+    erased = _erase(head, visibility, zones, matte)
     undrawn = (1 - erasure_of(visibility.form)) * (1 - zones.features) + zones.features - zones.replaced
     undrawn *= matte.opacity * (1 - matte.rims) * (1 - erased)
     if not undrawn.any():
@@ -202,8 +217,11 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
     skin = ramps(fast_blur(ramps(bare, *_TRUST) - unlike, FINE), *_TOLERATED) * ramps(bare, *_POSSIBLE)
     plausible = ramps(unlike, *_BLEMISH)
     interior = ramps(cv.erode(head.visible, border), *_LIKELY)
-    interior *= np.maximum(plausible * ramps(facial, *_LIKELY), zones.replaced)
+    interior *= np.maximum(plausible * ramps(facial, *_LIKELY), np.maximum(zones.replaced, zones.bearded))
+    whiskers = zones.bearded * ramps(head.visible, *_SHOWS)
     bare *= reduce(np.maximum, [plausible, in_gamut, ramps(head.brightness, *_HUELESS)])
+    if whiskers.any():
+        bare = np.maximum(bare, zones.bearded * head.plane(FACE, FACIAL_HAIR, SKIN) * (1 - head.thin_objects))
     bare = cv.erode(bare, square(_BORDER * grid.unit / 2))
     hair = head.plane(HAIR)
     light = nearby[..., 0]
@@ -224,11 +242,13 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
         visible=ramps(head.visible, *_SHOWS),
         bare=fast_blur(bare, FINE),
         skin=skin,
-        opacity=extent * zones.shaven,
+        opacity=extent,
+        whiskers=whiskers,
         interior=interior,
         erased=np.zeros_like(skin),
         traced=np.zeros_like(skin),
         blank=blank,
+        dulled=_find_dulled_skin(head, visibility, zones),
         rims=_rim_zone(head, lenses) * glasses if glasses else np.zeros_like(skin),
         hair=ramps(head.plane(HAIR, HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
         glossy=ramps(cv.erode(hair, border), *_SURE) * ramp(hair.mean(), *_FULL_HAIR),
@@ -247,8 +267,10 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
         bare=_filter(before.bare, seen.bare),
         skin=_filter(before.skin, seen.skin),
         opacity=lerp(before.opacity, seen.opacity, _SLOW),
+        whiskers=_filter(before.whiskers, seen.whiskers),
         interior=_filter(before.interior, seen.interior),
         blank=_filter(before.blank, seen.blank),
+        dulled=_filter(before.dulled, seen.dulled),
         rims=lerp(before.rims, seen.rims, _SLOW),
         hair=_filter(before.hair, seen.hair),
         glossy=lerp(before.glossy, seen.glossy, _SLOW),
@@ -258,12 +280,12 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
     )
 
 
-def _erase(head: Head, visibility: Visibility, beard: float, zones: _Zones, matte: SkinMatte) -> Array:
+def _erase(head: Head, visibility: Visibility, zones: _Zones, matte: SkinMatte) -> Array:
     """How far the style's drawing gives way to the parts that are drawn from landmarks."""
     if not visibility.has_features:
         return matte.erased
     interior = ramps(matte.interior, *_SATURATED)
-    plain = erasure_of(visibility.form) * zones.shaven * (1 - zones.features)
+    plain = erasure_of(visibility.form) * (1 - zones.features)
     erased = (zones.replaced + plain) * interior * (1 - matte.rims)
     eye_zones = head.eye_zones
     if glasses := visibility.glasses.level:  # the middle of a lens has no rim, only the eye's creases
@@ -278,7 +300,13 @@ def _erase(head: Head, visibility: Visibility, beard: float, zones: _Zones, matt
     face = head.face
     chin = head.grid.zone(lerp(face.mesh[LIPS].mean(0), face.jaw + matte.jaw.offsets, matte.jaw.neck))
     chin *= (1 - zones.features) * (1 - zones.inside * (1 - matte.visible)) * ramps(matte.bare, *_LIKELY)
-    return np.asarray(np.maximum(erased * zones.inside, chin * jaw_opacity(visibility, beard)))
+    erased = np.maximum(erased * zones.inside, chin * jaw_opacity(visibility))
+    for ear in matte.ears:
+        if opacity := ear.confidence * erasure_of(visibility.form):
+            inner = head.grid.zone(map_points(ear.matrix(face), _INNER_EAR))
+            inner *= ramps(cv.erode(head.plane(SKIN, FACE), square(_BORDER * head.grid.unit / 2)), *_LIKELY)
+            erased = np.maximum(erased, opacity * inner * ramps(head.brightness, *_EARPHONE))
+    return np.asarray(erased)
 
 
 def _find_zones(head: Head, visibility: Visibility, beard: float) -> _Zones:
@@ -288,10 +316,10 @@ def _find_zones(head: Head, visibility: Visibility, beard: float) -> _Zones:
     inside = grid.zone(outline, margin=-_border_of(head))
     nowhere = np.zeros_like(inside)
     if not visibility.has_features:
-        return _Zones(inside, features=nowhere, replaced=nowhere, shaven=1 - nowhere)
+        return _Zones(inside, features=nowhere, replaced=nowhere, bearded=nowhere)
     zones = [
         (grid.zone(mesh[_NOSE], margin=_NOSE_MARGIN), erasure_of(visibility.nose)),
-        (head.lip_zone, erasure_of(visibility.mouth) * (1 - beard)),  # paint would be a hole in a beard
+        (head.lip_zone, erasure_of(visibility.mouth)),
     ]
     for brow, socket, eye in zip(mesh[BROWS], mesh[_SOCKETS], visibility.eyes, strict=True):
         # With glasses, the style's brows stay, because they can't be told from the rims.
@@ -302,7 +330,7 @@ def _find_zones(head: Head, visibility: Visibility, beard: float) -> _Zones:
         inside=inside,
         features=reduce(np.maximum, [zone for zone, _ in zones]),
         replaced=reduce(np.maximum, [zone * opacity for zone, opacity in zones]),
-        shaven=1 - (beard * erasure_of(visibility.form) * _beard_zone(head) if beard else nowhere),
+        bearded=beard * erasure_of(visibility.form) * ramps(grid.points[..., 1], *_BEARD_FROM),
     )
 
 
@@ -310,6 +338,15 @@ def _find_blank_skin(head: Head, facial: Array) -> Array:
     inside = ramps(cv.erode(facial, square(_border_of(head) * head.grid.unit)), *_SURE)
     valleys = cv.dilate(head.valleys, square(_BLANK_MARGIN * head.grid.unit))
     return np.asarray(inside * ramps(valleys, *_BLANK_DEPTHS) * ramp(head.face.unit, *_BLANK_UNITS))
+
+
+def _find_dulled_skin(head: Head, visibility: Visibility, zones: _Zones) -> Array:
+    """It reaches the silhouette, and spares glasses, captions, and the whites of filmed eyes and teeth."""
+    if not (opacity := erasure_of(visibility.form) * ramp(head.face.unit, *_BLANK_UNITS)):
+        return np.zeros_like(zones.inside)
+    spared = reduce(np.maximum, [*head.eye_zones, head.lip_zone, head.thin_objects])
+    within = cv.dilate(zones.inside, square(_border_of(head) * head.grid.unit))
+    return np.asarray(opacity * within * ramps(head.plane(FACE), *_LIKELY) * (1 - spared))
 
 
 def _border_of(head: Head) -> float:
@@ -328,13 +365,6 @@ def _rim_zone(head: Head, lenses: Array) -> Array:
     """The parser misses parts of a wire frame, so the usual place of glasses counts too."""
     found = ramps(cv.dilate(lenses, square(_BORDER * head.grid.unit)), *_POSSIBLE)
     return np.asarray(np.maximum(found, head.grid.zone(*head.face.mesh[_FRAMES])))
-
-
-def _beard_zone(head: Head) -> Array:
-    points = head.grid.points
-    x, y = head.face.mesh[_BEARD].T
-    top = np.interp(points[0, :, 0], np.maximum.accumulate(x), y).astype(np.float32)
-    return ramps(points[..., 1] - top, *_BEARD_FADE)
 
 
 def _filter(old: Array, new: Array) -> Array:

@@ -10,9 +10,11 @@ from dataclasses import replace
 
 import numpy as np
 
+from scenivid.effects.people.beard import draw_whiskers, mix_beard, shape_beard
 from scenivid.effects.people.cel import Cel, Mask, between, edge_distance
 from scenivid.effects.people.character import Character
 from scenivid.effects.people.distance import detail_of
+from scenivid.effects.people.ears import draw_ears
 from scenivid.effects.people.jaw import jaw_opacity
 from scenivid.effects.people.matte import SkinMatte
 from scenivid.effects.people.palette import FacePalette
@@ -24,6 +26,9 @@ from scenivid.imaging.resampling import resize
 from scenivid.perception.faces.face import OUTWARDS, Face
 from scenivid.perception.faces.head import FINE
 from scenivid.perception.faces.visibility import erasure_of
+
+_BOLD_LUMAS = (0.25, 0.5)  # of the skin
+_BOLDNESS = (1.25, 1.0)  # of the lines on each
 
 # The jaw and the chin, from left to right.
 _JAW_WIDTHS = (0.1, 1.2, 1.2, 1.1, 1.2, 1.2, 0.1)  # in pens
@@ -60,6 +65,7 @@ _STYLE_SHADE = (0.92, 0.76)  # what becomes the shadow tone
 _DEEP_SHADOW = (0.5, 0.72)
 """Darker skin around the face is left to the style, because paint would glow there."""
 _GLARING = (2.0, 1.5)  # anything brighter is an earring or an earphone
+_GLOSS = (0.85, 1.1)  # a highlight on the face itself
 
 _SPILL = 0.1  # how far the style's skin may reach into the filmed hair
 _SAME_PAINT = (0.25, 0.1)  # the sum of its differences from the paint, in RGB
@@ -97,20 +103,31 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
     cover = _cover(small, character, skin, around, tone)
     if not cover.values.size:  # the skin is outside the frame
         return cel.clipped(Mask())
+    cover.add(_find_highlights(small, matte, palette))
+    beard = shape_beard(small, face, character) * cover
+    cover = cover.beneath(beard)
     shadow = _shadow(small.clipped(cover), face, character, tone) * cover
-    # The lit paint gets only the share that the shade leaves, or a soft edge of the shadow would have a halo.
-    lit = replace(cover, values=(cover.values - shadow.values) / (1.0001 - shadow.values))
-    cel.paint(lit.scale(factor), palette.skin)
+    cel.paint(cover.beneath(shadow).scale(factor), palette.skin)
     cel.paint(shadow.scale(factor), palette.shade)
     grid = cel.through(matte.grid.view.matrix)
     cover = cover.scale(factor)
+    beard = beard.scale(factor)
     _paint_key_light(grid.clipped(cover), character, palette)
     form = erasure_of(visibility.form)
     if form and matte.light.min() < _UNLIT[0]:
         cel.multiply(grid.image(ramps(matte.light, *_UNLIT)) * cover, _UNLIT_SHADE, form)
+    if matte.facial_hair:
+        cel.paint(beard, mix_beard(matte.facial_hair, matte, palette))
     cel.paint(grid.image(matte.traced), palette.line)
-    _draw_jaw(cel, face, character, palette, tone)
+    _draw_jaw(cel, face, character, palette, tone, beard)
+    draw_whiskers(cel, face, character, palette)
+    draw_ears(cel.clipped(cover), face, character, palette)
     return cel.clipped(cover)
+
+
+def choose_boldness(palette: FacePalette) -> float:
+    """`Cel.boldness` for a face. Even black has little contrast with dark skin, so its lines are wider."""
+    return float(np.interp(palette.skin @ LUMA, _BOLD_LUMAS, _BOLDNESS))
 
 
 def _paint_key_light(grid: Cel, character: Character, palette: FacePalette) -> None:
@@ -135,14 +152,18 @@ def _remove_details(luma: Array, side: float) -> Array:
     return resize(cv.medianBlur(small, min(round(side / factor) | 1, _FAST_MEDIAN)), luma.shape)
 
 
-def _draw_jaw(cel: Cel, face: Face, character: Character, palette: FacePalette, tone: Array) -> None:
+def _draw_jaw(
+    cel: Cel, face: Face, character: Character, palette: FacePalette, tone: Array, beard: Mask
+) -> None:
     """The line, and the chin's shadow, which also covers the style's line."""
     matte = character.matte
-    if not (opacity := jaw_opacity(character.visibility, character.beard.level)):
+    if not (opacity := jaw_opacity(character.visibility)):
         return
     jaw = face.jaw + character.jaw.offsets
     fall = np.hstack([profile(_CHIN_SPREAD, len(jaw)), profile(_CHIN_SHADOW, len(jaw))]) * character.jaw.neck
     cel = cel.within(np.vstack([jaw + fall, jaw]), _JAW_MARGIN)
+    if matte.facial_hair and cel.clip:
+        cel.clip.erase(beard, matte.facial_hair.length)
     grid = cel.through(matte.grid.view.matrix)
     # On a neck that is darker than the shadow tone, that tone would be a bright band.
     neck = np.average(matte.grid.at(tone, jaw + fall), weights=fall[:, 1] ** 2 + 1e-6)
@@ -160,6 +181,8 @@ def _cover(cel: Cel, character: Character, skin: Array, around: Array, tone: Arr
     opacity = matte.opacity * character.visibility.skin.level
     erased = np.maximum(matte.erased, opacity * matte.blank * (1 - matte.rims))
     opacity *= ramps(tone, *_DEEP_SHADOW) * ramps(tone, *_GLARING)
+    opacity = np.maximum(opacity, matte.whiskers)
+    skin = np.maximum(skin, matte.whiskers)
     cover = grid.image(erased + np.float32(1e-6) * (opacity * skin > 0))
     bare = grid.region(edge_distance(fast_blur(skin, FINE))) * grid.image(opacity)
     if bare.values.size:
@@ -174,6 +197,14 @@ def _cover(cel: Cel, character: Character, skin: Array, around: Array, tone: Arr
         plain = ramps(detail.values, *_DARK_LINE) * ramps(detail.values, *_BRIGHT_LINE)
         cover.add(bare * replace(detail, values=plain))
     return cover
+
+
+def _find_highlights(cel: Cel, matte: SkinMatte, palette: FacePalette) -> Mask:
+    """What is brighter than the paint within `SkinMatte.dulled`. Gloss stands out most on dark skin."""
+    dulled = cel.through(matte.grid.view.matrix).image(matte.dulled)
+    if dulled.values.size:
+        dulled.values[:] *= ramps(cel.canvas.luma[dulled.window] / float(palette.skin @ LUMA + 1e-3), *_GLOSS)
+    return dulled
 
 
 def _shadow(cel: Cel, face: Face, character: Character, tone: Array) -> Mask:

@@ -23,6 +23,7 @@ FINE = 0.8
 _GRID_BOX = (-2.0, -1.9, 2.0, 2.9)  # holds the face, the ears and the neck
 _PARSER_BOX = (-2.8, -2.4, 2.8, 3.2)  # also holds the hair and the collar
 _LENS = np.array([(-0.22, 0.05), (0, -0.07), (0.22, 0.05), (0, 0.17)])  # probes around the middle of an eye
+_LOWER_LENS = np.array([(-0.2, 0.2), (0, 0.25), (0.2, 0.2)])  # the same below it
 _EYE_MARGIN = 0.075  # how far the lashes reach beyond the lids' landmarks
 LIP_MARGIN = 0.05  # the same for the lips
 _PROBES = np.mgrid[-0.8:0.8:13j, -0.7:0.8:13j].reshape(2, -1).T  # around the centre of a face
@@ -185,6 +186,12 @@ class Head:
         """The parser's probability of glasses around the eyes."""
         eyes = self.face.lids[:, :16].mean(1, keepdims=True)
         return float(self.probability(GLASSES, eyes + _LENS).mean(1).max())
+
+    @cached_property
+    def lenses(self) -> float:
+        """The same below both eyes. Unlike `glasses`, it isn't raised by the shadows of a frown."""
+        eyes = self.face.lids[:, :16].mean(1, keepdims=True)
+        return float(self.probability(GLASSES, eyes + _LOWER_LENS).mean())
 
     @cached_property
     def skin(self) -> Array:

@@ -127,7 +127,8 @@ def check_visibility(head: Head, track: FaceTrack, before: Visibility, step: flo
     if found and not before.skin.on and track.presence < _PRESENCE[1] and _is_blank(head):
         found = 0.0
     skin = before.skin.follow(found, step)
-    glasses = before.glasses.follow(ramp(head.glasses, *_GLASSES), step) if track.has_mesh else before.glasses
+    worn = head.lenses if before.form.on and not before.glasses.on else head.glasses
+    glasses = before.glasses.follow(ramp(worn, *_GLASSES), step) if track.has_mesh else before.glasses
 
     eye_shares = head.at(head.visible, face.lids).mean(1)
     presence = track.presence - _SIDE_DOUBT * ramp(turn, *_SIDE_VIEW)
