@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.engine.output_size import output_shape
-from scenivid.engine.plan import gains_from_tiles, inference_side, inference_size, plan_reuse
+from scenivid.engine.plan import enlarged_size, gains_from_tiles, inference_side, inference_size, plan_reuse
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ScenividError
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
@@ -83,7 +83,7 @@ def inference_pixels(size: tuple[int, int], choices: Choices, reused: bool = Fal
             card = card_of(settings.style)
     flats = bool(card and card.flats)
     side = inference_side(settings, (card and card.paint) or DEFAULT_INFERENCE_SIZE, flats)
-    small = inference_size(settings, size, side)
+    small = enlarged_size(settings, size, flats) or inference_size(settings, size, side)
     larger = upscaled_size(card, size) if card and choices.paint == "auto" and small == size else None
     has_tiles = card and card.architecture == "pyramid" and gains_from_tiles(card, settings.quality)
     context = MULTIPLE if reused and has_tiles else None
