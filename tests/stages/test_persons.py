@@ -106,6 +106,11 @@ def test_dark_skin_keeps_its_lightness_and_gains_colour(tone):
     assert abs((shot.face() - plain) @ LUMA) < 0.03 and np.ptp(shot.face()) > np.ptp(plain)
 
 
+def test_overexposed_dark_skin_does_not_get_a_pale_paint():
+    figure = Figure(tone=7, shade=1.6)
+    assert Shot().film(figure).face() @ LUMA < figure.skin @ LUMA - 0.05
+
+
 def test_an_unsure_estimate_keeps_the_filmed_lightness():
     shot = Shot(margin=5).film(Figure(tone=4))
     assert abs((shot.face() - shot.draw(painted=False)[FACE_Y, 80]) @ LUMA) < 0.03

@@ -50,7 +50,7 @@ _KEPT_CAST = (0.15, 0.8)
 _AMBIENT = 0.3
 _NIGHT = (1.0, 0.6)
 """The share of the frame's mean hue that tints the paints, and the `Light.daylight` over which it sets in."""
-_FILL = (1.15, 2.4)
+_FILL = (1.15, 2.0)
 """The most by which skin is brightened beyond the scene's exposure, at night and by day."""
 
 
@@ -104,11 +104,7 @@ def mix_paints(
     skin, hair = filmed
     light = scene.light
     gain = light.gain.item()
-    # The scene's exposure may restore skin towards its estimated tone, but never beyond that.
-    tone = max(
-        colours.guarded_tone(gain * skin),
-        min(colours.tone + _LEAST_MARGIN * colours.tone_margin, apparent_tone(skin)),
-    )
+    tone = _choose_tone(skin, gain, colours)
     illuminant = np.log((skin + _FLARE) / (skin_colour(tone) + _FLARE))
     level = float(skin @ LUMA / (skin_colour(tone) @ LUMA)) + 1e-3
     cast = illuminant - illuminant @ LUMA
@@ -133,6 +129,14 @@ def mix_paints(
         presence=np.ones(1),
         underexposure=np.array([-np.log(min(level, 1)) * (1 - intended) * estimated]),
     )
+
+
+def _choose_tone(filmed: Array, gain: float, colours: PersonColours) -> float:
+    """The darkest of several limits, since lightening dark skin is the worse error. `gain` is the scene's."""
+    overexposed = colours.tone - colours.tone_margin
+    restored = min(colours.tone + _LEAST_MARGIN * colours.tone_margin, apparent_tone(filmed))
+    filled = apparent_tone(_FILL[1] * gain * filmed)
+    return max(colours.guarded_tone(gain * filmed), overexposed, restored, filled)
 
 
 def _mix_hair(filmed: Array, level: float, colours: PersonColours) -> Array:
