@@ -128,7 +128,9 @@ def test_a_stranger_who_faces_away_gets_nobody_elses_paint():
     assert np.abs(shot.draw() - shot.draw(painted=False))[:, 240:].max() < 0.01
 
 
-@pytest.mark.parametrize(("tone", "colour"), [(2, (0.3, 0.5, 0.3)), (7, (0.8, 0.72, 0.65))])
+@pytest.mark.parametrize(
+    ("tone", "colour"), [(2, (0.3, 0.5, 0.3)), (7, (0.8, 0.72, 0.65)), (5, (0.9, 0.45, 0.2))]
+)
 def test_a_shirt_or_a_handrail_in_the_matte_does_not_become_skin(tone, colour):
     shot = Shot().film(Figure(tone=tone, shade=0.9, hand=colour))
     assert np.abs(shot.draw() - shot.draw(painted=False))[HAND_Y, 80].max() < 0.01

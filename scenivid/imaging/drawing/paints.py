@@ -82,11 +82,8 @@ _HAIR = _Material(
 )
 _FLARE = 0.04
 """Added to lumas before they are divided, so that noise in black hair isn't amplified."""
-_HUE_TOLERANCE = 0.055
-_TOLERANCE_BY_SATURATION = 0.15
-"""The difference from the filmed hue up to which a pixel is repainted, and its growth with the saturation."""
-_OTHER_HUE = (1.0, 1.7)
-"""Multiples of that over which the paint ends."""
+_OTHER_HUE = (0.08, 0.14)
+"""The difference from the filmed hue over which the paint ends."""
 _COVERED = (0.1, 0.7)
 """The matte's level over which the paint becomes opaque."""
 
@@ -171,8 +168,9 @@ def _mix_coats(
         level = (flat.luma + _FLARE) / usual
         blue = lerp(flat.hue.blue, around.blue, material.glossy) - filmed.hue.blue
         red = lerp(flat.hue.red, around.red, material.glossy) - filmed.hue.red
-        tolerance = _HUE_TOLERANCE + _TOLERANCE_BY_SATURATION * filmed.hue.saturation
-        same_hue = 1 - smooth_rise(sqrt(square(blue) + square(red) + 1e-12) / tolerance, _OTHER_HUE)
+        # Skin and hair are paler where they are brighter. What gains in both is dyed, as an orange shirt is.
+        dyed = maximum(flat.hue.saturation - filmed.hue.saturation, 0) * maximum(level - 1, 0)
+        same_hue = 1 - smooth_rise(sqrt(square(blue) + square(red) + 1e-12) + dyed, _OTHER_HUE)
         same_level = 1 - rise(level, material.darker) - rise(level, material.brighter)
         same_level = same_level * (1 - rise(surface / maximum(usual, paint.luma + _FLARE), material.paler))
         cover = opacity * rise(matte, _COVERED) * same_hue * same_level

@@ -11,7 +11,7 @@ import numpy as np
 
 from scenivid.effects.character_choices import CharacterChoices
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.drawing.exposure import Light, meter
+from scenivid.imaging.drawing.exposure import meter
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.perception.faces.colours import TONES, PersonColours, apparent_tone, skin_colour
@@ -76,7 +76,10 @@ class Swatches:
 class SceneLight:
     """The light of a frame without regard to its faces. `Expose` meters later, and possibly on a GPU."""
 
-    light: Light
+    gain: float
+    daylight: float
+    colour: float
+    """These three are as in `Light`."""
     ambient: Array
     """A factor of RGB, at most 1, with which the surroundings tint people at night."""
 
@@ -84,8 +87,11 @@ class SceneLight:
     def meter(cls, rgb: Array, skin: Array) -> SceneLight:
         """Meter a frame, [3, h, w], with the matte of its skin, [h, w]."""
         light = meter(rgb, skin[None]).light
+        gain, daylight, colour = (
+            np.asarray(one).item() for one in (light.gain, light.daylight, light.colour)
+        )
         mean = rgb.mean((1, 2)) + _FLARE
-        return cls(light, (mean / mean.max()) ** (_AMBIENT * ramp(light.daylight.item(), *_NIGHT)))
+        return cls(gain, daylight, colour, (mean / mean.max()) ** (_AMBIENT * ramp(daylight, *_NIGHT)))
 
 
 def mix_paints(
@@ -102,13 +108,11 @@ def mix_paints(
         automatic: False paints only what the user has chosen.
     """
     skin, hair = filmed
-    light = scene.light
-    gain = light.gain.item()
-    tone = _choose_tone(skin, gain, colours)
+    tone = _choose_tone(skin, scene.gain, colours)
     illuminant = np.log((skin + _FLARE) / (skin_colour(tone) + _FLARE))
     level = float(skin @ LUMA / (skin_colour(tone) @ LUMA)) + 1e-3
     cast = illuminant - illuminant @ LUMA
-    intended = ramp(float(np.linalg.norm(cast - cast.mean())), *_COLOURED_LIGHT) * light.colour.item()
+    intended = ramp(float(np.linalg.norm(cast - cast.mean())), *_COLOURED_LIGHT) * scene.colour
 
     in_daylight = np.array(
         [
@@ -116,16 +120,16 @@ def mix_paints(
             choices.hair or _mix_hair(hair * np.exp(-intended * cast), level, colours),
         ]
     )
-    fill = lerp(*_FILL, light.daylight.item() * (1 - intended))
+    fill = lerp(*_FILL, scene.daylight * (1 - intended))
     paints = in_daylight * np.exp(lerp(*_KEPT_CAST, intended) * cast)
     paints /= np.maximum(paints.max(1, keepdims=True), 1)
     paints *= scene.ambient ** (1 - intended)
-    estimated = automatic * light.colour.item()  # the model hasn't learned black and white
+    estimated = automatic * scene.colour  # the model hasn't learned black and white
     return Swatches(
         filmed=filmed,
-        paints=lerp((paints @ LUMA)[:, None], paints, light.colour.item()),
+        paints=lerp((paints @ LUMA)[:, None], paints, scene.colour),
         opacity=np.array([estimated if one is None else 1.0 for one in (choices.skin, choices.hair)]),
-        brightness=np.array([min(level * gain * fill, 1)]),
+        brightness=np.array([min(level * scene.gain * fill, 1)]),
         presence=np.ones(1),
         underexposure=np.array([-np.log(min(level, 1)) * (1 - intended) * estimated]),
     )
@@ -145,4 +149,5 @@ def _mix_hair(filmed: Array, level: float, colours: PersonColours) -> Array:
     if (estimate := colours.hair) is not None:
         hair = lerp(hair, estimate, _HAIR_TRUST * ramp(colours.hair_spread, *_SURE_HAIR))
     luma = hair @ LUMA
-    return _HAIR_LIFT * lerp(luma, hair, _HAIR_SATURATION).clip(0) + _BLACK_HAIR * ramp(luma, *_DARK_HAIR)
+    paint = _HAIR_LIFT * lerp(luma, hair, _HAIR_SATURATION).clip(0)
+    return np.asarray(paint + _BLACK_HAIR * ramp(luma, *_DARK_HAIR))

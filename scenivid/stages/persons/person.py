@@ -18,10 +18,12 @@ from scenivid.perception.matte import Matte
 from scenivid.stages.persons.palette import Swatches
 
 # Time constants, in seconds.
-_PAINT_S = 1.0
+_PAINT_S = 2.0
 """With which paints follow their measurements. A face that turns from the light keeps its paint."""
 _FILMED_S = 0.3
 """The same for the other `Swatches`."""
+_LEAVING_S = 1.0
+"""With which somebody whom the matte has lost fades."""
 _CENTRING_S = 0.15
 """With which a position moves to the nearest head in the matte, which corrects the optical flow."""
 
@@ -96,7 +98,7 @@ class Person:
         head = window * (heads + 1e-3)
         nearest = np.array([(head.sum(0) * x).sum(), (head.sum(1) * y).sum()]) / head.sum()
         absence = 1 - ramp((window * matte.people).sum(), *_PRESENT)
-        presence = self.target.presence * (1 - absence * rate_of(elapsed_s, _PAINT_S))
+        presence = self.target.presence * (1 - absence * rate_of(elapsed_s, _LEAVING_S))
         return replace(
             self,
             place=replace(self.place, centre=lerp(centre, nearest, astray * rate_of(elapsed_s, _CENTRING_S))),
