@@ -75,7 +75,7 @@ _LID_SHADOW = (0.76, 0.73, 0.82)  # a factor of RGB
 _LID_SHADOW_DEPTH = 0.22  # in eye heights
 
 _BROW_LIKENESS = 0.35  # the share of the filmed arch that is added to the design's
-_THINNEST_BROW = 1.1  # in pens
+_THINNEST_BROW = 0.9  # in pens
 _BROW_INK = (0.6, 0.85)  # the ink that is mixed into the colour, close up and at a distance
 _BROW_LIFT = np.array([
     (0.035, 0.03, 0.02, 0.01, 0.0),
@@ -265,9 +265,8 @@ def _draw_lids(
     upwards = np.column_stack([top[:, 0] * _LINE_FAN, -np.ones(len(top))])
     edge = top + curve(widths[:, None]) * upwards
     raised = min(eye.opened, 1 - eye.lowered)
-    if opacity := max(
-        finish * raised * float(lerp(*design.crease, traits.crease)), detail * eye.lowered * _LOWERED_CREASE
-    ):
+    folded = finish * raised * float(lerp(*design.crease, traits.crease))
+    if opacity := max(folded, detail * eye.lowered * _LOWERED_CREASE):
         above = _CREASE_ABOVE + (1 - raised) * _LID_DOME * (1 - (2 * top[:, :1]) ** 2)
         cel.fill(stroke((edge - above * (0, 1))[_CREASE], _CREASE_WIDTHS, _FINE), palette.line, opacity)
     if eye.opened > SHUT and detail:
@@ -295,8 +294,7 @@ def _shape_brow(filmed: Array, design: EyeDesign, expression: Expression, streng
 def _draw_brow(cel: Cel, path: Array, design: EyeDesign, character: Character, palette: FacePalette) -> None:
     """With glasses, the style's brow stays."""
     traits = character.traits
-    outline = stroke(
-        path, design.brow_line, max(traits.brow_thickness, _THINNEST_BROW * cel.pen / max(design.brow_line))
-    )
+    thinnest = _THINNEST_BROW * cel.pen / max(design.brow_line)
+    outline = stroke(path, design.brow_line, max(traits.brow_thickness, thinnest))
     colour = lerp(palette.of(traits.brow), palette.ink, lerp(*_BROW_INK, distance_of(cel)))
     cel.fill(outline, colour, 1 - character.visibility.glasses.level)

@@ -25,14 +25,13 @@ _ANIME_GRIN = 0.8  # the same for a broad smile
 _ANIME_POUT = 0.62  # the same for pursed lips
 _ANIME_FULLNESS = 0.76  # lips shrink as the mouth does, which keeps their proportions
 _ANIME_LIFT = 0.025  # towards the nose, as the lower face is shorter
-_GRIN_ROOM = np.array(
-    [-0.5, -0.5, 0.7, 0.7]
-)  # how far each edge moves, in pens, or the lines would hide teeth
+_GRIN_ROOM = (-0.5, -0.5, 0.7, 0.7)  # how far each edge moves, in pens, so that no line hides the teeth
 _GRIN_FROM = (0.2, 0.6)  # a ramp of the smile to that
 _GRIN_GAP = (0.04, 0.12)  # the same for `Face.gap`, so that the lips part gradually
 
 # Lines.
 _UPPER_WIDTHS = (0.7, 1.5, 1.0, 1.1, 0.8, 1.1, 1.0, 1.5, 0.7)
+_PLAIN_WIDTH = 0.8  # in their place on a face without fine strokes, whose pen is wide
 _LOWER_WIDTHS = (1.0, 0.7, 0.4, 0.7, 1.0)
 _FULL_LIPS = (0.16, 0.36)  # a ramp of `Face.lip_thickness` to the opacity of a line under the lower lip
 _POUT_LINE = np.array([(0.07, -0.09), (-0.02, 0.0), (0.07, 0.09)])  # from a corner
@@ -44,6 +43,7 @@ _LIP_COVER = (0.4, 0.9)  # the opacity of bare lips and of lipstick
 _DISTANT_COVER = 0.5  # the share of their opacity that distant lips keep
 _PALEST_LIPS = (0.95, 0.78, 0.84)  # factors of the skin's RGB
 _DARKEST_LIPS = (0.72, 0.2, 0.2)  # anything darker was a moustache or a shadow
+_PLAIN_LIPS = (0.88, 0.72, 0.74)  # in a beard, which hides the filmed ones
 _THROAT = (0.4, 0.12, 0.15)  # factors of white
 _TONGUE = (0.82, 0.42, 0.43)
 _TONGUE_RADII = (0.3, 0.45)  # shares of the opening's width and height
@@ -58,7 +58,7 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
     expression = character.expression
     detail = detail_of(cel)
     upper, top, bottom, lower = _shape_mouth(face, expression, strength, growth_of(confidence), cel.pen)
-    lips = character.traits.lips.clip(_DARKEST_LIPS, _PALEST_LIPS)
+    lips = lerp(character.traits.lips.clip(_DARKEST_LIPS, _PALEST_LIPS), _PLAIN_LIPS, character.beard.level)
     lipstick = max(ramp(lips[0] / lips[1], *_LIPSTICK), expression.pout)
     cover = float(lerp(*_LIP_COVER, lipstick) * lerp(1, _DISTANT_COVER, distance_of(cel)))
     under_lip = lower[len(lower) // 3 : -(len(lower) // 3)]
@@ -67,7 +67,7 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
         cel.line(under_lip, TAPER, palette.line, detail * ramp(face.lip_thickness, *_FULL_LIPS))
         if expression.parted:
             draw_opening(cel, top, bottom, expression.teeth, palette.white, palette.line)
-        cel.line(top, _UPPER_WIDTHS, palette.line)
+        cel.line(top, lerp(_PLAIN_WIDTH, _UPPER_WIDTHS, detail).tolist(), palette.line)
         for corner, outwards in zip(top[[0, -1]], OUTWARDS, strict=True):
             path = curve(corner + _POUT_LINE * (outwards, 1))
             cel.line(path, TAPER, palette.line, detail * ramp(expression.pout, *_POUT_FROM))

@@ -43,7 +43,7 @@ _POUT = (0.39, 0.29)  # the mouth's width minus the lips' thickness; a mouth at 
 _GLABELLA = np.dstack(np.meshgrid(np.linspace(-0.18, 0.18, 15), np.linspace(-0.12, 0.02, 6)))
 _FURROW = (0.008, 0.032)  # a frown's depth there, in log brightness
 _BARE = (0.8, 0.95)  # the parser's probability that it is no strand of hair
-_NO_GLASSES = (0.35, 0.08)  # `Head.glasses`; the parser also takes a deep furrow for their bridge
+_NO_GLASSES = (0.5, 0.3)  # `Head.lenses`; the parser also takes a deep furrow for their bridge
 _LOW_BROWS = (0.27, 0.23)  # `Face.brow_height`
 _RAISED_BROWS = (0.02, 0.06)  # its excess over the usual
 _LOWERED = (-0.008, 0.025)  # a furrow counts in full only once the brows have come down
@@ -51,6 +51,7 @@ _LOWERED = (-0.008, 0.025)  # a furrow counts in full only once the brows have c
 # The eyes.
 _WINK_YAW = (0.5, 0.3)  # the eyes of a turned head differ anyway
 _WINK = (0.15, 0.3)  # the difference of the openings
+_WINK_OPEN = (0.55, 0.72)  # the wider of the two; in a blink, one eye may merely lead
 _WINK_UNIT_PX = (35, 45)  # smaller faces have false winks
 _SMILE_SQUINT = 0.3  # the share of the usual opening that a broad smile takes; the drawn smile shows that
 _FILMED_OPENINGS = (0.3, 0.5, 0.85, 1.1, 1.4)  # as shares of the usual
@@ -61,11 +62,11 @@ _REOPENS = 0.05  # added to both for a shut eye
 _DOUBTFUL_RATE = 0.15  # the weight of a new frame whose eyelids are in doubt
 _LID_NOISE = 5.0  # a change of the drawn opening that is only noise, times `Face.unit`
 _IRIS_AT_REST = (0, -0.075)  # from the middle of the eye's corners, in eye widths
-_LOWERED_LIDS = (0.16, 0.07)  # `Face.lid_height`; the landmark of a half-hidden iris hardly moves
+_LOWERED_LIDS = (0.15, 0.06)  # `Face.lid_height`; the landmark of a half-hidden iris hardly moves
 _LOWERING_RATE = 0.4  # the weight of a new frame, so that the start of a blink isn't a glance
 _NO_SQUINT = (0.8, 0.4)  # `Face.smile`; a laugh lowers the lids too, as a wink does
 _LIDS_YAW = (0.85, 0.65)  # the mesh flattens the lids of a profile
-_GAZE_SLACK = (0.03, 0.018)  # a change that is only noise, in eye widths
+_GAZE_SLACK = (0.03, 0.018)  # a change that is only noise, in eye widths: right and down
 
 _SLACK = 0.12  # the same for any amount in 0..1
 
@@ -119,18 +120,17 @@ def _furrow(head: Head) -> float:
     points = head.face.mesh[[9, 8]].mean(0) + _GLABELLA
     across = head.at(head.brightness, points).mean(0)
     depth = (np.minimum(across[:-4], across[4:]) - across[2:-2]).max()
-    bare = head.probability(FACE, points) + head.probability(GLASSES, points) * ramp(
-        head.glasses, *_NO_GLASSES
-    )
+    mistaken = head.probability(GLASSES, points) * ramp(head.lenses, *_NO_GLASSES)
+    bare = head.probability(FACE, points) + mistaken
     return float(depth) * ramp(bare.min(), *_BARE)
 
 
 def _openness(face: Face, traits: FaceTraits, before: Expression | None) -> Array:
     """Both eyes move together unless they clearly differ. Shut and open, 0 and 1, are reached exactly."""
-    usual = max(traits.eye_opening, NARROWEST_EYE)
-    ratios = face.openings / usual
+    ratios = face.openings / max(traits.eye_opening, NARROWEST_EYE)
     ratios = np.maximum(ratios, np.minimum(ratios / (1 - _SMILE_SQUINT * face.smile), 1))
-    wink = ramp(np.ptp(ratios), *_WINK) * ramp(face.unit, *_WINK_UNIT_PX) * ramp(abs(face.yaw), *_WINK_YAW)
+    wink = ramp(np.ptp(ratios), *_WINK) * ramp(ratios.max(), *_WINK_OPEN)
+    wink *= ramp(face.unit, *_WINK_UNIT_PX) * ramp(abs(face.yaw), *_WINK_YAW)
     ratios = lerp(ratios.mean(), ratios, wink)
     opened = np.interp(ratios, _FILMED_OPENINGS, _DRAWN_OPENINGS)
     if before is None:
