@@ -107,7 +107,7 @@ def _outline_beard(face: Face, hair: FacialHair, neck: Array, detail: float) -> 
     upper = lerp(lerp(centre, jaw, _SHORT), highest, heights)
     tufts = abs(np.arange(len(jaw)) - (len(jaw) - 1) / 2) / _TUFT_POINTS % 1 - 0.5
     upper[:, 1] += _TUFT * detail * heights[:, 0] * tufts
-    is_free = np.maximum(hair.length, 1 - profile(neck[:, 0].tolist(), len(jaw)))
+    is_free = np.maximum(hair.bulk, 1 - profile(neck[:, 0].tolist(), len(jaw)))
     return between(
         upper, lerp(centre, jaw, lerp(_SHORT, _LONG, is_free * heights * profile(_BELOW_EARS, len(jaw))))
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from scenivid.effects.people.cel import Cel
 from scenivid.effects.people.character import Character
-from scenivid.effects.people.distance import detail_of, finish_of
+from scenivid.effects.people.distance import finish_of
 from scenivid.effects.people.palette import FacePalette
 from scenivid.imaging.geometry import curve, map_points
 from scenivid.perception.faces.face import Face
@@ -18,7 +18,7 @@ _FOLD_WIDTHS = (0.3, 0.9, 0.1)
 def draw_ears(cel: Cel, face: Face, character: Character, palette: FacePalette) -> None:
     """The line under the rim, and the hollow with its fold, on a cel that is clipped to the skin."""
     for ear in character.matte.ears:
-        opacity = ear.confidence * character.visibility.form.level * detail_of(cel)
+        opacity = ear.confidence * character.visibility.form.level
         rim, fold = (map_points(ear.matrix(face), path) for path in (_RIM, _FOLD))
         cel.fill(rim, palette.shade, opacity)
         cel.line(rim, _RIM_WIDTHS, palette.line, opacity)

@@ -15,6 +15,7 @@ import numpy as np
 
 from scenivid.effects.people.cel import edge_distance
 from scenivid.effects.people.jaw import Jaw, jaw_opacity, measure_jaw
+from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import blur_within, fast_blur, masked_mean, ramp, ramps, square
 from scenivid.imaging.geometry import Array, ellipse, follow, follow_share, lerp, map_points
 from scenivid.imaging.planes import cv
@@ -36,9 +37,7 @@ _CREASE_MARGIN = 0.17  # around the lids
 _RIM_WIDTH = 0.14  # of a thick frame
 _NOSE_MARGIN = 0.03
 _BEARD_FROM = (0.05, 0.25)  # the y below which facial hair may grow
-_INNER_EAR = ellipse(
-    (0, -0.1), 0.85, 0.85
-)  # on the unit circle of an `Ear`, clear of its outline and an earring
+_INNER_EAR = ellipse((0, -0.1), 0.85, 0.85)  # on the unit circle of an `Ear`, clear of an earring
 _STRAND = 0.05  # the width of a lock of hair
 _BORDER = 0.08  # from the silhouette inwards, the style's lines always stay
 _BORDER_PX = 2.5  # at least this far, because those lines are no thinner on a small face
@@ -59,6 +58,7 @@ _TRUST = (0.25, 1.0)  # to the share of `_TOLERANCE` that a pixel is allowed
 # Colours, as differences of `Head.relative`.
 _GAMUT = np.array([1.9, 0.45, 0.45], np.float32)  # how far light and shadow move one person's skin
 _NECK_GAMUT = np.array([2.4, 0.4, 0.28], np.float32)  # the same for the ears and the neck
+_BEARD_GAMUT = np.array([2.4, 0.6, 0.5], np.float32)  # for a beard, around its mean
 _IN_GAMUT = (1.2, 0.7)  # in multiples of those
 _TOLERANCE = np.array([0.85, 0.24, 0.24], np.float32)  # between a pixel and the skin near it
 _TOLERATED = (-0.2, 0.2)  # what is left of that tolerance
@@ -130,7 +130,7 @@ class SkinMatte:
     """The same out to the silhouette. It is 0 while the shadows are designed."""
     jaw: Jaw
     ears: tuple[Ear, ...] = ()
-    """Empty until there are landmarks."""
+    """Empty until they are measured."""
     facial_hair: FacialHair | None = None
 
     @cached_property
@@ -165,20 +165,21 @@ class _Zones:
     """On the filmed eyes, brows, nose and lips."""
     replaced: Array
     """The same, as far as the drawn ones replace them."""
-    bearded: Array
-    """Where facial hair may grow, as far as it is redrawn."""
 
 
 def measure_matte(head: Head, visibility: Visibility, beard: float, before: SkinMatte | None) -> SkinMatte:
     """The matte of one frame, filtered against that of the previous one. `beard` is 0..1."""
-    zones = _find_zones(head, visibility, beard)
     jaw, ears, facial_hair = (before.jaw, before.ears, before.facial_hair) if before else (None, (), None)
     if visibility.form.on:
         ears = update_ears(ears, head)
         facial_hair = update_facial_hair(facial_hair, head) if beard else None
     if jaw is None or visibility.form.on:
-        jaw = measure_jaw(head, jaw, 1 - facial_hair.length if facial_hair else 0.0)
-    matte = replace(_classify(head, visibility, zones, jaw), ears=ears, facial_hair=facial_hair)
+        jaw = measure_jaw(head, jaw, 1 - facial_hair.bulk if facial_hair else 0.0)
+    zones = _find_zones(head, visibility)
+    whiskers = np.zeros_like(zones.inside)
+    if facial_hair:
+        whiskers = _find_whiskers(head, facial_hair) * beard * erasure_of(visibility.form)
+    matte = replace(_classify(head, visibility, zones, whiskers, jaw), ears=ears, facial_hair=facial_hair)
     if before is not None:
         matte = _filter_matte(before, matte)
     # What is erased is not filtered, or a filmed feature would show beside a drawn one.
@@ -192,7 +193,7 @@ def measure_matte(head: Head, visibility: Visibility, beard: float, before: Skin
     return replace(matte, erased=erased, traced=undrawn * ramps(head.valleys, _TRACE_FROM * depth, depth))
 
 
-def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> SkinMatte:
+def _classify(head: Head, visibility: Visibility, zones: _Zones, whiskers: Array, jaw: Jaw) -> SkinMatte:
     """The matte of one frame alone, with nothing erased or traced yet."""
     grid = head.grid
     border = square(_BORDER * grid.unit)
@@ -217,11 +218,9 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, jaw: Jaw) -> Sk
     skin = ramps(fast_blur(ramps(bare, *_TRUST) - unlike, FINE), *_TOLERATED) * ramps(bare, *_POSSIBLE)
     plausible = ramps(unlike, *_BLEMISH)
     interior = ramps(cv.erode(head.visible, border), *_LIKELY)
-    interior *= np.maximum(plausible * ramps(facial, *_LIKELY), np.maximum(zones.replaced, zones.bearded))
-    whiskers = zones.bearded * ramps(head.visible, *_SHOWS)
+    interior *= reduce(np.maximum, [plausible * ramps(facial, *_LIKELY), zones.replaced, whiskers])
     bare *= reduce(np.maximum, [plausible, in_gamut, ramps(head.brightness, *_HUELESS)])
-    if whiskers.any():
-        bare = np.maximum(bare, zones.bearded * head.plane(FACE, FACIAL_HAIR, SKIN) * (1 - head.thin_objects))
+    bare = np.minimum(bare + whiskers, 1)
     bare = cv.erode(bare, square(_BORDER * grid.unit / 2))
     hair = head.plane(HAIR)
     light = nearby[..., 0]
@@ -270,7 +269,7 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
         whiskers=_filter(before.whiskers, seen.whiskers),
         interior=_filter(before.interior, seen.interior),
         blank=_filter(before.blank, seen.blank),
-        dulled=_filter(before.dulled, seen.dulled),
+        dulled=_filter(before.dulled, seen.dulled) * seen.visible,
         rims=lerp(before.rims, seen.rims, _SLOW),
         hair=_filter(before.hair, seen.hair),
         glossy=lerp(before.glossy, seen.glossy, _SLOW),
@@ -301,22 +300,38 @@ def _erase(head: Head, visibility: Visibility, zones: _Zones, matte: SkinMatte) 
     chin = head.grid.zone(lerp(face.mesh[LIPS].mean(0), face.jaw + matte.jaw.offsets, matte.jaw.neck))
     chin *= (1 - zones.features) * (1 - zones.inside * (1 - matte.visible)) * ramps(matte.bare, *_LIKELY)
     erased = np.maximum(erased * zones.inside, chin * jaw_opacity(visibility))
-    for ear in matte.ears:
-        if opacity := ear.confidence * erasure_of(visibility.form):
-            inner = head.grid.zone(map_points(ear.matrix(face), _INNER_EAR))
-            inner *= ramps(cv.erode(head.plane(SKIN, FACE), square(_BORDER * head.grid.unit / 2)), *_LIKELY)
-            erased = np.maximum(erased, opacity * inner * ramps(head.brightness, *_EARPHONE))
+    if any(ear.confidence for ear in matte.ears):
+        erased = np.maximum(erased, _find_inner_ears(head, matte) * erasure_of(visibility.form))
     return np.asarray(erased)
 
 
-def _find_zones(head: Head, visibility: Visibility, beard: float) -> _Zones:
+def _find_inner_ears(head: Head, matte: SkinMatte) -> Array:
+    grid = head.grid
+    inner = sum(
+        ear.confidence * grid.zone(map_points(ear.matrix(head.face), _INNER_EAR)) for ear in matte.ears
+    )
+    skin = cv.erode(head.plane(SKIN, FACE), square(_BORDER * grid.unit / 2))
+    return np.asarray(inner * ramps(skin, *_LIKELY) * ramps(head.brightness, *_EARPHONE))
+
+
+def _find_whiskers(head: Head, facial_hair: FacialHair) -> Array:
+    """The lower face, and what the parser marks beyond it if that has the colour of the beard."""
+    own = head.to_relative(facial_hair.colour * (head.skin @ LUMA))
+    beyond = ramps(head.plane(FACIAL_HAIR), *_POSSIBLE) * ramps(
+        _length(head.relative - own, _BEARD_GAMUT), *_IN_GAMUT
+    )
+    whiskers = np.minimum(head.grid.zone(head.face.outline) + beyond, ramps(head.visible, *_SHOWS))
+    return np.asarray(whiskers * ramps(head.grid.points[..., 1], *_BEARD_FROM))
+
+
+def _find_zones(head: Head, visibility: Visibility) -> _Zones:
     grid = head.grid
     mesh = head.face.mesh
     outline = np.vstack([head.face.outline, mesh[CROWN[3:-3]] + _FOREHEAD])
     inside = grid.zone(outline, margin=-_border_of(head))
     nowhere = np.zeros_like(inside)
     if not visibility.has_features:
-        return _Zones(inside, features=nowhere, replaced=nowhere, bearded=nowhere)
+        return _Zones(inside, features=nowhere, replaced=nowhere)
     zones = [
         (grid.zone(mesh[_NOSE], margin=_NOSE_MARGIN), erasure_of(visibility.nose)),
         (head.lip_zone, erasure_of(visibility.mouth)),
@@ -330,7 +345,6 @@ def _find_zones(head: Head, visibility: Visibility, beard: float) -> _Zones:
         inside=inside,
         features=reduce(np.maximum, [zone for zone, _ in zones]),
         replaced=reduce(np.maximum, [zone * opacity for zone, opacity in zones]),
-        bearded=beard * erasure_of(visibility.form) * ramps(grid.points[..., 1], *_BEARD_FROM),
     )
 
 
@@ -341,12 +355,12 @@ def _find_blank_skin(head: Head, facial: Array) -> Array:
 
 
 def _find_dulled_skin(head: Head, visibility: Visibility, zones: _Zones) -> Array:
-    """It reaches the silhouette, and spares glasses, captions, and the whites of filmed eyes and teeth."""
+    """It reaches the silhouette, and spares glasses, and the whites of filmed eyes and teeth."""
     if not (opacity := erasure_of(visibility.form) * ramp(head.face.unit, *_BLANK_UNITS)):
         return np.zeros_like(zones.inside)
-    spared = reduce(np.maximum, [*head.eye_zones, head.lip_zone, head.thin_objects])
+    spared = reduce(np.maximum, [*head.eye_zones, head.lip_zone])
     within = cv.dilate(zones.inside, square(_border_of(head) * head.grid.unit))
-    return np.asarray(opacity * within * ramps(head.plane(FACE), *_LIKELY) * (1 - spared))
+    return np.asarray(opacity * head.core * within * ramps(head.plane(FACE), *_LIKELY) * (1 - spared))
 
 
 def _border_of(head: Head) -> float:

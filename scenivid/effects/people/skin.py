@@ -163,7 +163,7 @@ def _draw_jaw(
     fall = np.hstack([profile(_CHIN_SPREAD, len(jaw)), profile(_CHIN_SHADOW, len(jaw))]) * character.jaw.neck
     cel = cel.within(np.vstack([jaw + fall, jaw]), _JAW_MARGIN)
     if matte.facial_hair and cel.clip:
-        cel.clip.erase(beard, matte.facial_hair.length)
+        cel.clip.erase(beard, matte.facial_hair.bulk)
     grid = cel.through(matte.grid.view.matrix)
     # On a neck that is darker than the shadow tone, that tone would be a bright band.
     neck = np.average(matte.grid.at(tone, jaw + fall), weights=fall[:, 1] ** 2 + 1e-6)

@@ -21,6 +21,8 @@ _SKIN = (0.1, 0.4)  # the parser's probability
 _WIDE_ENOUGH = (0.07, 0.09)  # half of the width; a narrower ear has no room for a line
 _TALL_ENOUGH = (0.2, 0.27)  # half of the height; less is a lobe under hair
 _ISOLATED = (0.2, 0.05)  # the share of skin above and beyond an ear; a hand or an arm has more
+_SKIN_HUE = (0.55, 0.4)  # the difference of its mean redness and yellowness from the face's
+_RESOLVED = (24, 32)  # `Face.unit`
 _SLACK = 0.015  # a change that is only noise
 _RATE = 0.3  # the weight of a new measurement
 
@@ -44,7 +46,9 @@ class Ear:
 
 
 def update_ears(before: tuple[Ear, ...], head: Head) -> tuple[Ear, ...]:
-    """Both ears after one more frame. `before` is empty at first."""
+    """Both ears after one more frame. There are none until the face is large enough."""
+    if not before and head.face.unit <= _RESOLVED[0]:
+        return before
     seen = _measure(head, 0), _measure(head, 1)
     return tuple(map(_filter, before, seen)) if before else seen
 
@@ -67,4 +71,6 @@ def _measure(head: Head, side: int) -> Ear:
     width = 2 * np.sqrt(weights @ (x - lean / height * y) ** 2) + 1e-3
     beyond = max(skin[-1].mean(), skin[:, 0].mean())
     confidence = min(ramp(width, *_WIDE_ENOUGH), ramp(height, *_TALL_ENOUGH), ramp(beyond, *_ISOLATED))
+    hue = np.linalg.norm(weights @ head.at(head.relative, points).reshape(-1, 3)[:, 1:])
+    confidence *= ramp(hue, *_SKIN_HUE) * ramp(head.face.unit, *_RESOLVED)
     return Ear(side, np.column_stack([(width, 0), (lean, height), centre]), confidence)

@@ -29,7 +29,9 @@ _SIDES = slice(2, 6)
 _UPPER_LIP = [[167, 165, 92], [393, 391, 322]]
 _LIP_EDGE = [[37, 39, 40], [267, 269, 270]]
 _BESIDE_MOUTH = [[216, 212], [436, 432]]
-_BELOW_CHIN = np.array([(-0.15, 0.2), (0, 0.25), (0.15, 0.2)])
+_BELOW_CHIN = np.array([[(-0.15, 0.2), (0, 0.25), (0.15, 0.2)], [(-0.1, 0.55), (0, 0.6), (0.1, 0.55)]])
+_JAW_CORNERS = [136, 365]
+_BELOW_CORNERS = (0, 0.45)
 _AROUND_MOUTH = [165, 391, 210, 430, 199, 175]
 
 _WHISKERS = (-2.0, 0.8)  # `FaceTraits.whiskers` to lose facial hair and to get it
@@ -44,7 +46,7 @@ _ON_CHIN = (0.5, 0.75)  # the same share from which there is a beard on the chin
 _ON_SIDES = (0.25, 0.5)  # and along the jaw
 _ON_LIP = (0.05, 0.2)  # the contrast from which there is a moustache
 _LOWEST = 0.4  # the height of a beard that only lines the jaw
-_DENSE = (0.35, 1.25)  # the contrast from stubble to hair that hides the skin
+_DENSE = (0.25, 1.15)  # the contrast from stubble to hair that hides the skin
 _FULL = (0.3, 0.45)  # the hairy share of a chin; with less, what hangs below it is a shadow
 _HANGS = (0.3, 0.7)  # the parser's probability below the chin
 _PALER = (0.2, 0.5)  # the log brightness by which a grey beard exceeds the hair
@@ -57,7 +59,7 @@ _RATE = 0.06  # the weight of a new measurement
 
 @dataclass(frozen=True, eq=False)
 class FacialHair:
-    """One person's beard and moustache. All values are in 0..1."""
+    """One person's beard and moustache. Numbers are in 0..1."""
 
     chin: float
     sides: float
@@ -74,6 +76,11 @@ class FacialHair:
     """RGB divided by the skin's luma, which may exceed 1."""
     is_distinct: float
     """1 if that isn't the colour of the hair on the head."""
+
+    @property
+    def bulk(self) -> float:
+        """1 if the beard stands out from the jaw, and 0 if what grows below the jaw is stubble."""
+        return max(self.length, self.density * self.chin)
 
 
 def rate_facial_hair(head: Head, whiskers: float) -> float:
@@ -110,9 +117,12 @@ def _measure(head: Head) -> FacialHair:
     densest = max(on_chin, lip, _FAINTEST)
     hairy = ramps(jaw / densest, *_HAIRY)
     chin, sides = (float(hairy[:, part].mean()) for part in (_CHIN, _SIDES))
-    length = ramp(head.probability(FACIAL_HAIR, mesh[152] + _BELOW_CHIN).mean(), *_HANGS) * ramp(chin, *_FULL)
-    has_chin = ramp(on_chin / densest, *_ON_CHIN)
-    has_sides = has_chin * ramp(on_sides / densest, *_ON_SIDES)
+    # A beard of the skin's own tone has no contrast, but the parser is right about one that hangs far.
+    near, far = ramps(head.probability(FACIAL_HAIR, mesh[152] + _BELOW_CHIN).mean(1), *_HANGS).tolist()
+    wide = ramp(head.probability(FACIAL_HAIR, mesh[_JAW_CORNERS] + _BELOW_CORNERS).max(), *_HANGS)
+    length = near * max(far, ramp(chin, *_FULL))
+    has_chin = max(ramp(on_chin / densest, *_ON_CHIN), length)
+    has_sides = has_chin * max(ramp(on_sides / densest, *_ON_SIDES), far * wide)
 
     samples = np.vstack([on_jaw[:, :, _CHIN].reshape(-1, 2), on_lip.reshape(-1, 2)])
     weights = np.append(np.repeat(hairy[:, None, _CHIN] + length, 2, axis=1), np.ones(on_lip.size // 2))
@@ -123,7 +133,7 @@ def _measure(head: Head) -> FacialHair:
         chin=has_chin * float(lerp(_LOWEST, 1, max(chin, length))),
         sides=has_sides * float(lerp(_LOWEST, 1, max(sides, length))),
         length=length,
-        moustache=ramp(lip, *_ON_LIP),
+        moustache=max(ramp(lip, *_ON_LIP), far * wide),
         moustache_width=max(ramp(_contrast(head, mesh[_BESIDE_MOUTH]).max() / densest, *_HAIRY), length),
         density=max(ramp((lip + densest) / 2, *_DENSE), length),
         colour=colour / (head.skin @ LUMA + 1e-3),

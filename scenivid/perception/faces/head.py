@@ -126,6 +126,10 @@ class Head:
         """Colours as factors of the skin's, never 0."""
         return np.asarray((rgb + _BLACK) / (self.skin + _BLACK))
 
+    def to_relative(self, rgb: Array) -> Array:
+        """One colour in the units of `relative`."""
+        return np.asarray(_OPPONENTS @ np.log((rgb + _FLOOR) / (self.skin + _FLOOR)), np.float32)
+
     def colours(self, points: Array) -> Array:
         """The source at points in head coordinates, divided by the skin's colour."""
         return self.divide_by_skin(self.at(self.source, points))
