@@ -12,10 +12,11 @@ from scenivid.effects.people.casting import cast_design
 from scenivid.effects.people.jaw import Jaw
 from scenivid.effects.people.matte import SkinMatte, measure_matte
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import ramp, ramps
+from scenivid.imaging.filters import ramps
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.motion.handover import Handover
 from scenivid.perception.faces.expression import Expression, measure_expression
+from scenivid.perception.faces.facial_hair import rate_facial_hair
 from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import Head, parser_view, regrid
 from scenivid.perception.faces.identity import Identity, read_appearance
@@ -23,7 +24,6 @@ from scenivid.perception.faces.tracking import FaceTrack
 from scenivid.perception.faces.traits import FaceTraits, hand_over_traits, rate_view, update_traits
 from scenivid.perception.faces.visibility import Visibility, check_visibility
 
-_BEARD = (-2.0, -1.1)  # `FaceTraits.whiskers` to lose a beard and to get one; shadows have less
 _CLOSE_UP_FROM = 110  # `Face.unit`
 _CLOSE_UP_UNTIL = 90
 _MATTE_FRAMES = 4  # the age at which a matte is measured again
@@ -142,7 +142,7 @@ def _measure_character(
     else:
         traits = before.traits
         expression = before.expression
-    whiskers = ramp(traits.whiskers, *_BEARD)
+    whiskers = rate_facial_hair(head, traits.whiskers)
     beard = known.beard.follow(whiskers, step) if known else Fader().follow(whiskers, 1.0)
     if settled and settled.beard == beard and _matte_still_fits(settled, track, head):
         return replace(_keep_matte(settled), traits=traits, expression=expression)

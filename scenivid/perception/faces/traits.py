@@ -41,6 +41,7 @@ _CHIN = [199, 175, 171, 396]
 _NO_BEARD = (-2.5, -4.0)  # `FaceTraits.whiskers`
 _SOME_WHISKERS = (-2.7, -2.1)  # `_facial_hair`; with less, a dark upper lip is the shadow of the nose
 _THIN_MOUSTACHE = (0.085, 0.15)  # its contrast with the cheeks
+_NOT_REDDER = (-0.025, 0.0)  # the redness of the cheeks minus that of the upper lip
 _CHIN_DOUBT = 0.7  # subtracted from the evidence on the chin, whose shadow can pass for a beard
 _BLURRED = (90, 45)  # the `Face.unit` at which single hairs can't be told from creases and shadows
 _BLUR_DOUBT = 1.0  # subtracted from the evidence then
@@ -201,7 +202,7 @@ def _facial_hair(head: Head) -> float:
 def _moustache(head: Head) -> float:
     """Hair darkens both halves of the upper lip. A shadow would also make it redder."""
     darker, greyer, _ = _lip_contrast(head).min(0)
-    return ramp(darker + min(greyer, 0), *_THIN_MOUSTACHE)
+    return ramp(darker, *_THIN_MOUSTACHE) * ramp(greyer, *_NOT_REDDER)
 
 
 def _lip_contrast(head: Head) -> Array:
