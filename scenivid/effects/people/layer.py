@@ -15,7 +15,7 @@ from scenivid.effects.people.hair import draw_hair_shine
 from scenivid.effects.people.jaw import taper_jaw
 from scenivid.effects.people.mouth import draw_mouth
 from scenivid.effects.people.palette import filter_skin, measure_skin, mix_palette
-from scenivid.effects.people.skin import paint_skin
+from scenivid.effects.people.skin import choose_boldness, paint_skin
 from scenivid.effects.scene import Scene
 from scenivid.imaging.geometry import Array, View, invert
 from scenivid.perception.faces.detection import is_worth_searching, search_frame
@@ -150,7 +150,12 @@ class People:
         matte = character.matte
         grid = cel.through(matte.grid.view.matrix)
         palette = mix_palette(paint, styled, face, matte)
-        cel = replace(cel, saturation=palette.saturation, prominence=character.prominence)
+        cel = replace(
+            cel,
+            saturation=palette.saturation,
+            prominence=character.prominence,
+            boldness=choose_boldness(palette),
+        )
         skin = paint_skin(cel, face, character, styled, palette)
         if not character.visibility.has_features:
             return

@@ -11,11 +11,11 @@ from scenivid.imaging.trees import map_leaves
 
 _KEEP = 0.94
 """Weight of the previous frame."""
-_KEEP_STROKES = 0.69
+_KEEP_STROKES = 0.63
 """Factor on it where a stroke grows. Warping dilutes thin strokes, so moving figures would lose theirs."""
-_CHANGED = 0.22
+_CHANGED = 0.3
 """Change of lightness at which that weight is halved."""
-_MIN_CONFIDENCE = 0.6
+_MIN_CONFIDENCE = 0.75
 """The least confidence in the flow that counts: where the lightness matches, a flat tone still fits."""
 _FADE_WINDOW = 12.0
 """Sigma of the area over which a change counts as one of the lighting."""

@@ -45,8 +45,11 @@ _FLARE = 0.04
 """Added to colours before they are divided."""
 _COLOURED_LIGHT = (0.14, 0.45)
 """Size of a cast on the skin, in log RGB, over which it changes from poor white balance to intended light."""
+_KNOWN_LIGHT = (0.58, 0.38)
+"""The same below which skin can be told from other things. Beyond it, and in black and white, people keep
+their filmed colours."""
 _KEPT_CAST = (0.15, 0.8)
-"""The share of either that tints the paints. The first also keeps the person's undertone."""
+"""The share of a poor white balance and of intended light that tints the paints."""
 _AMBIENT = 0.3
 _NIGHT = (1.0, 0.6)
 """The share of the frame's mean hue that tints the paints, and the `Light.daylight` over which it sets in."""
@@ -112,7 +115,8 @@ def mix_paints(
     illuminant = np.log((skin + _FLARE) / (skin_colour(tone) + _FLARE))
     level = float(skin @ LUMA / (skin_colour(tone) @ LUMA)) + 1e-3
     cast = illuminant - illuminant @ LUMA
-    intended = ramp(float(np.linalg.norm(cast - cast.mean())), *_COLOURED_LIGHT) * scene.colour
+    cast_size = float(np.linalg.norm(cast - cast.mean()))
+    intended = ramp(cast_size, *_COLOURED_LIGHT) * scene.colour
 
     in_daylight = np.array(
         [
@@ -124,7 +128,7 @@ def mix_paints(
     paints = in_daylight * np.exp(lerp(*_KEPT_CAST, intended) * cast)
     paints /= np.maximum(paints.max(1, keepdims=True), 1)
     paints *= scene.ambient ** (1 - intended)
-    estimated = automatic * scene.colour  # the model hasn't learned black and white
+    estimated = automatic * scene.colour * ramp(cast_size, *_KNOWN_LIGHT)
     return Swatches(
         filmed=filmed,
         paints=lerp((paints @ LUMA)[:, None], paints, scene.colour),

@@ -136,7 +136,11 @@ class Person:
             )
             for time_s in (_PAINT_S, _FILMED_S)
         )
-        return replace(self, swatches=replace(fast, paints=slow.paints, brightness=slow.brightness))
+        # The filmed hue keeps pace with the paint, or a passing cast would make other things look like skin.
+        filmed = slow.filmed * (fast.filmed.mean(1) / (slow.filmed.mean(1) + 1e-6))[:, None]
+        return replace(
+            self, swatches=replace(fast, filmed=filmed, paints=slow.paints, brightness=slow.brightness)
+        )
 
 
 def match_heads(persons: Sequence[Person], places: Sequence[HeadPlace]) -> dict[int, int]:
