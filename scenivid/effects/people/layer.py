@@ -149,7 +149,7 @@ class People:
         """Draw one face on a cel in its head coordinates, given that cel on its grid and its skin's RGB."""
         matte = character.matte
         grid = cel.through(matte.grid.view.matrix)
-        palette = mix_palette(paint, styled, face, matte)
+        palette = mix_palette(paint, styled, matte)
         cel = replace(
             cel,
             saturation=palette.saturation,

@@ -12,7 +12,6 @@ from scenivid.imaging.drawing.lighting import WARM_SHADOW
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, follow_share, lerp
 from scenivid.imaging.planes import cv
-from scenivid.perception.faces.face import LIPS, Face
 
 _WAVERING = 0.12  # a relative change of the skin's colour that is smoothed
 _SKIN_RATE = 0.25  # the weight of a new frame in such a change
@@ -28,7 +27,6 @@ _LIGHT_SKIN = (0.3, 0.7)  # a ramp of the skin's luma between those two
 _VIVID_RANK = 0.9  # the quantile of chroma around a face that shows whether the style has colour
 _COLOURED = (0.04, 0.16)  # a ramp of the style's chroma from monochrome to colour
 _SOME_HAIR = 0.002  # the share of the head grid that hair must cover to be measured
-_AROUND_LIPS = np.array([1.15, 1.45])  # where a beard is sampled, in their width and height
 
 _SKIN_PEAKS = (0, 0.22, 0.34, 0.62, 0.8, 1)  # the skin's brightest channel
 _WHITE_LEVELS = (0.04, 0.36, 0.66, 0.84, 0.93, 1.0)  # white next to each of those
@@ -51,8 +49,6 @@ class FacePalette:
     shade: Array
     hair: Array | None
     """Its mean as the style drew it; None if no hair shows."""
-    whiskers: Array
-    """What the style drew around the lips."""
     line: Array
     ink: Array
     """Lashes and pupils."""
@@ -81,7 +77,7 @@ def filter_skin(before: Array | None, seen: Array) -> Array:
     return lerp(before, seen, max(float(follow_share(change, _WAVERING)), _SKIN_RATE))
 
 
-def mix_palette(skin: Array, styled: Array, face: Face, matte: SkinMatte) -> FacePalette:
+def mix_palette(skin: Array, styled: Array, matte: SkinMatte) -> FacePalette:
     """The paints that go with a skin colour and with the stylized frame on the head grid, RGB."""
     peak = float(skin.max()) + 1e-3
     chromas = np.sort(np.ptp(np.array(cv.split(styled[::4, ::4])), axis=0), axis=None)
@@ -91,13 +87,10 @@ def mix_palette(skin: Array, styled: Array, face: Face, matte: SkinMatte) -> Fac
     white = np.interp(peak, _SKIN_PEAKS, _WHITE_LEVELS) * lerp(
         1, skin / peak, np.interp(np.sort(skin)[1] / peak, _SKIN_PALLORS, _WHITE_TINTS)
     )
-    lips = face.mesh[LIPS]
-    whiskers = matte.grid.at(styled, lerp(lips.mean(0), lips, _AROUND_LIPS)).mean(0)
     return FacePalette(
         skin,
         shade,
         _measure_hair(styled, matte),
-        whiskers,
         line,
         skin * _INK,
         white,

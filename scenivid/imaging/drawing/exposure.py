@@ -69,12 +69,14 @@ _BRIGHTEST_PORTRAIT = 0.72
 _FACE_METERING = 0.9
 """Share of the faces' underexposure, in stops, that the whole frame is taken to have."""
 _MAX_FACE_GAIN = 2.2
-_MAX_FACE_MEAN = 0.41
+_MAX_FACE_MEAN = 0.43
 """The gain and the mean luma that faces may call for. In a brighter frame, only they are in the shade."""
 _DULL = (0.66, 0.26)
 """`Light.key` at which a scene is not dull, and fully so."""
 _MAX_GAIN = 1.6
 """1.5 stops. More would amplify noise, and undo low-key lighting."""
+_LONGER_SHOULDER = (_MAX_GAIN, 2.4)
+"""Gain over which the shoulder reaches into the midtones, or the whites would lose their detail."""
 _MAX_MEAN = 0.62
 """Mean luma that the gain may reach, since a bright frame of saturated colours has no whites either."""
 _NIGHT = (0.06, 0.17)
@@ -237,8 +239,12 @@ def meter(
 
 def expose(rgb: Field, light: Light, amount: float) -> Field:
     """Correct RGB by an `amount` of 0..1. A shoulder keeps the hue and the detail of highlights."""
-    balance = tuple(exp((share - _RED_LOSS) * amount * light.cooling) for share in (0.0, light.green, 1.0))
-    return _apply_gains(tuple(split(rgb)), lerp(1, light.gain, amount), balance)
+    return _apply_gains(tuple(split(rgb)), lerp(1, light.gain, amount), white_balance(light, amount))
+
+
+def white_balance(light: Light, amount: float) -> tuple[Field, ...]:
+    """The factors of red, green and blue that remove the cast by an `amount` of 0..1."""
+    return tuple(exp((share - _RED_LOSS) * amount * light.cooling) for share in (0.0, light.green, 1.0))
 
 
 def _find_titles(rgb: Field) -> Field:
@@ -272,7 +278,7 @@ def _apply_gains(rgb: tuple[Field, ...], gain: Field, balance: tuple[Field, ...]
         channel * gain * lerp(1, factor, shows) for channel, factor in zip(rgb, balance, strict=True)
     )
     after = _peak(raised)
-    shoulder = 1 / (1 + (after - before) * before)
+    shoulder = 1 / (1 + (after - before) * lerp(before, 1, rise(gain, _LONGER_SHOULDER)))
     return stack(*(channel * shoulder for channel in raised))
 
 

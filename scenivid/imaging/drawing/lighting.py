@@ -44,7 +44,7 @@ _LIFT = ByLayer(plain=0.0, background=0.06, cel=0.2, skin=0.0, hair=0.3)
 """Lift of the midtones in daylight, so that cels stand out."""
 _DULL_LIFT = ByLayer(plain=0.6, background=0.6, cel=0.4, skin=0.0, hair=0.1)
 """Further lift in a dull scene."""
-_GLOOM_LIFT = 0.6
+_GLOOM_LIFT = 0.75
 """Further lift of the darker parts of a very dull background, as under a white sky that limits the gain."""
 _SUN_LIFT = 0.4
 """Further lift of the brighter parts of the background."""

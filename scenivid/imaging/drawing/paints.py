@@ -57,9 +57,9 @@ class _Material:
 
 
 _SKIN = _Material(
-    same_paint=(0.72, 1.6),
+    same_paint=(0.78, 1.6),
     shadow=(0.45, 0.82),
-    merged=0.25,
+    merged=0.45,
     sheen=0.3,
     glossy=0.55,
     own_hue=0.35,

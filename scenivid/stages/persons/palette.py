@@ -11,15 +11,15 @@ import numpy as np
 
 from scenivid.effects.character_choices import CharacterChoices
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.drawing.exposure import meter
+from scenivid.imaging.drawing.exposure import meter, white_balance
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.perception.faces.colours import TONES, PersonColours, apparent_tone, skin_colour
 
 # Artwork.
 _SKIN_PAINTS = np.array([
-    (246, 212, 193), (243, 205, 181), (238, 195, 167), (227, 179, 146), (206, 154, 119),
-    (177, 124, 91), (146, 97, 69), (120, 78, 56), (97, 64, 49), (79, 53, 44),
+    (246, 212, 193), (243, 205, 181), (238, 195, 167), (227, 179, 146), (203, 151, 116),
+    (170, 118, 87), (141, 94, 69), (115, 76, 57), (93, 63, 50), (74, 52, 44),
 ]) / 255  # fmt: skip
 """Lit skin for each of `TONES`. The eye judges light skin by its highlights, so its paint is lighter than in
 a photograph. Dark skin keeps its lightness, and gains saturation."""
@@ -33,6 +33,12 @@ _DARK_HAIR = (0.3, 0.08)
 # How far the estimates are trusted.
 _LEAST_MARGIN = 0.5
 """The share of the skin's margin that remains in a scene that is known to be underexposed."""
+_OVEREXPOSED_MARGIN = 1.3
+"""The margins by which skin may be painted lighter than its estimate, if it was filmed so."""
+_MAYBE_DARK = (4.4, 6.0)
+_MOST_DOUBT = 0.7
+"""The darkest likely tone over which skin keeps more of its filmed lightness, and the largest share of that.
+The model is least accurate for medium tones."""
 _HAIR_TRUST = 0.5
 """The largest share of the estimate in the hair's paint; the rest is the filmed colour in good light."""
 _SURE_HAIR = (0.2, 0.08)
@@ -43,13 +49,14 @@ _HAIR_EXPOSURE = 0.6
 # The light.
 _FLARE = 0.04
 """Added to colours before they are divided."""
-_COLOURED_LIGHT = (0.14, 0.45)
+_COLOURED_LIGHT = (0.2, 0.5)
 """Size of a cast on the skin, in log RGB, over which it changes from poor white balance to intended light."""
 _KNOWN_LIGHT = (0.58, 0.38)
 """The same below which skin can be told from other things. Beyond it, and in black and white, people keep
 their filmed colours."""
-_KEPT_CAST = (0.15, 0.8)
-"""The share of a poor white balance and of intended light that tints the paints."""
+_KEPT_CAST = (0.45, 0.8)
+"""The share of a poor white balance and of intended light that tints the paints. The first also keeps the
+person's undertone."""
 _AMBIENT = 0.3
 _NIGHT = (1.0, 0.6)
 """The share of the frame's mean hue that tints the paints, and the `Light.daylight` over which it sets in."""
@@ -83,8 +90,10 @@ class SceneLight:
     daylight: float
     colour: float
     """These three are as in `Light`."""
+    balance: Array
+    """The factors of RGB that correct its white balance."""
     ambient: Array
-    """A factor of RGB, at most 1, with which the surroundings tint people at night."""
+    """A factor of RGB, at most 1, with which the surroundings tint pale paints at night."""
 
     @classmethod
     def meter(cls, rgb: Array, skin: Array) -> SceneLight:
@@ -94,7 +103,13 @@ class SceneLight:
             np.asarray(one).item() for one in (light.gain, light.daylight, light.colour)
         )
         mean = rgb.mean((1, 2)) + _FLARE
-        return cls(gain, daylight, colour, (mean / mean.max()) ** (_AMBIENT * ramp(daylight, *_NIGHT)))
+        return cls(
+            gain,
+            daylight,
+            colour,
+            np.ravel(np.array(white_balance(light, 1.0))),
+            (mean / mean.max()) ** (_AMBIENT * ramp(daylight, *_NIGHT)),
+        )
 
 
 def mix_paints(
@@ -110,7 +125,7 @@ def mix_paints(
         filmed: as in `Swatches`.
         automatic: False paints only what the user has chosen.
     """
-    skin, hair = filmed
+    skin, hair = filmed * scene.balance / (scene.balance @ LUMA)
     tone = _choose_tone(skin, scene.gain, colours)
     illuminant = np.log((skin + _FLARE) / (skin_colour(tone) + _FLARE))
     level = float(skin @ LUMA / (skin_colour(tone) @ LUMA)) + 1e-3
@@ -121,13 +136,13 @@ def mix_paints(
     in_daylight = np.array(
         [
             choices.skin or [np.interp(tone, TONES, channel) for channel in _SKIN_PAINTS.T],
-            choices.hair or _mix_hair(hair * np.exp(-intended * cast), level, colours),
+            choices.hair or _mix_hair(hair * np.exp(-_KEPT_CAST[1] * cast), level, colours),
         ]
     )
     fill = lerp(*_FILL, scene.daylight * (1 - intended))
     paints = in_daylight * np.exp(lerp(*_KEPT_CAST, intended) * cast)
     paints /= np.maximum(paints.max(1, keepdims=True), 1)
-    paints *= scene.ambient ** (1 - intended)
+    paints *= scene.ambient ** ((1 - intended) * (1 - ramp(tone, *_MAYBE_DARK)))
     estimated = automatic * scene.colour * ramp(cast_size, *_KNOWN_LIGHT)
     return Swatches(
         filmed=filmed,
@@ -141,10 +156,12 @@ def mix_paints(
 
 def _choose_tone(filmed: Array, gain: float, colours: PersonColours) -> float:
     """The darkest of several limits, since lightening dark skin is the worse error. `gain` is the scene's."""
-    overexposed = colours.tone - colours.tone_margin
+    overexposed = colours.tone - _OVEREXPOSED_MARGIN * colours.tone_margin
     restored = min(colours.tone + _LEAST_MARGIN * colours.tone_margin, apparent_tone(filmed))
     filled = apparent_tone(_FILL[1] * gain * filmed)
-    return max(colours.guarded_tone(gain * filmed), overexposed, restored, filled)
+    doubt = _MOST_DOUBT * ramp(colours.tone + colours.tone_margin, *_MAYBE_DARK)
+    guarded = float(lerp(colours.guarded_tone(gain * filmed), apparent_tone(gain * filmed), doubt))
+    return max(guarded, overexposed, restored, filled)
 
 
 def _mix_hair(filmed: Array, level: float, colours: PersonColours) -> Array:

@@ -59,9 +59,11 @@ def test_coloured_light_and_a_sunset_with_blue_shade_keep_their_colour():
         assert meter(image).light.cooling.item() < 0.01
 
 
-def test_whites_keep_their_detail_at_the_largest_gain():
+@pytest.mark.parametrize("underexposure", [0, 0.65, 2])
+def test_whites_keep_their_detail_at_the_largest_gain(underexposure):
+    faces = np.full((1, 1, 1), underexposure, np.float32)
     ramp = np.tile(np.linspace(0, 1, 256, dtype=np.float32), (3, 1, 1))
-    result = expose(ramp, meter(0.4 * scene(), np.zeros((1, 4, 4), np.float32)).light, 1.0)
+    result = expose(ramp, meter(0.4 * scene(), np.zeros((1, 4, 4), np.float32), faces).light, 1.0)
     assert result[0, 0, 50] > 1.5 * ramp[0, 0, 50] and result.max() <= 1 + 1e-6
     assert np.diff(result).min() > 0.2 / 255
 
