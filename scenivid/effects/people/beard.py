@@ -9,9 +9,9 @@ from dataclasses import replace
 
 import numpy as np
 
-from scenivid.effects.people.cel import Cel, Mask, between
+from scenivid.effects.people.cel import Cel, Mask, between, stroke
 from scenivid.effects.people.character import Character
-from scenivid.effects.people.distance import detail_of
+from scenivid.effects.people.distance import detail_of, finish_of
 from scenivid.effects.people.features import TAPER
 from scenivid.effects.people.matte import SkinMatte
 from scenivid.effects.people.palette import FacePalette
@@ -19,7 +19,7 @@ from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, curve, lerp, profile
 from scenivid.perception.faces.face import Face
-from scenivid.perception.faces.facial_hair import FacialHair, beard_limits
+from scenivid.perception.faces.facial_hair import WRINKLED, FacialHair, beard_limits
 from scenivid.perception.faces.visibility import erasure_of
 
 # Each half of a beard, from the ear to the middle.
@@ -44,6 +44,7 @@ _BOTTOM = np.array([(0.3, 0.05, 0.0, 0.0, 0.1), (0.15, -0.1, -0.05, 0.0, 0.1)])[
 _APPEARS = (0.0, 0.3)  # a ramp of `FacialHair.chin` to the beard's opacity
 _STUBBLE = 0.2  # the least share of the hair's paint, of which the rest is the shadow tone
 _THIN_OPACITY = 0.55  # of a moustache that the parser hardly sees
+_WHITENED = 0.35  # the share of white in the paint of a white beard
 _LINE = 0.5  # a factor of the beard's RGB
 _OUTLINED = (0.6, 0.9)  # a ramp of `FacialHair.density`
 _SOME_HAIR = (0.004, 0.02)  # a ramp of the share of the head grid from which `FacePalette.hair` is reliable
@@ -69,11 +70,11 @@ def shape_beard(cel: Cel, face: Face, character: Character) -> Mask:
 
 def mix_beard(hair: FacialHair, matte: SkinMatte, palette: FacePalette) -> Array:
     """The hair's paint, thinned with the skin's for stubble, or else the beard's own colour, RGB."""
-    own = (hair.colour * (palette.shade @ LUMA)).clip(0, palette.white)
-    if palette.hair is None:
-        return np.asarray(own)
-    paint = lerp(palette.shade, palette.hair, lerp(_STUBBLE, 1, hair.density))
-    return lerp(own, paint, (1 - hair.is_distinct) * ramp(matte.glossy.mean(), *_SOME_HAIR))
+    paint = (hair.colour * (palette.shade @ LUMA)).clip(0, palette.white)
+    if palette.hair is not None:
+        thinned = lerp(palette.shade, palette.hair, lerp(_STUBBLE, 1, hair.density))
+        paint = lerp(paint, thinned, (1 - hair.is_distinct) * ramp(matte.glossy.mean(), *_SOME_HAIR))
+    return lerp(paint, palette.white, _WHITENED * hair.whiteness)
 
 
 def draw_whiskers(cel: Cel, face: Face, character: Character, palette: FacePalette) -> None:
@@ -82,20 +83,20 @@ def draw_whiskers(cel: Cel, face: Face, character: Character, palette: FacePalet
     beard = character.beard.level
     matte = character.matte
     hair = matte.facial_hair
-    faint = opacity * character.traits.moustache * (1 - beard)
-    opacity *= beard * detail_of(cel) * ramp(hair.density, *_OUTLINED) if hair else 0.0
+    faint = opacity * character.traits.moustache * (1 - beard) * (1 - ramp(character.traits.age, *WRINKLED))
+    opacity *= beard * finish_of(cel) * ramp(hair.density, *_OUTLINED) if hair else 0.0
     if not (faint or opacity):
         return
     cel = cel.clipped(cel.through(matte.grid.view.matrix).region(matte.visible_edge))
-    for half in _shape_moustache(face, 0, 0):
-        cel.fill(between(*half), palette.ink, _THIN_OPACITY * faint)
-    if hair:
+    if faint:
+        halves = _shape_moustache(face, 0, 0)
+        cel.paint(cel.shape(*(between(*half) for half in halves)), palette.ink, _THIN_OPACITY * faint)
+    if hair and opacity:
         ink = _LINE * mix_beard(hair, matte, palette)
-        for half in _shape_moustache(face, hair.density, hair.moustache_width):
-            for edge in half:
-                cel.line(edge, TAPER, ink, opacity * hair.moustache)
-        for root, bend in face.mesh[_STRANDS]:
-            cel.line(curve([root, bend, bend + _STRAND_END]), TAPER, ink, opacity * hair.length * hair.sides)
+        edges = [edge for half in _shape_moustache(face, hair.density, hair.moustache_width) for edge in half]
+        strands = [curve([root, bend, bend + _STRAND_END]) for root, bend in face.mesh[_STRANDS]]
+        for paths, share in (edges, hair.moustache), (strands, hair.length * hair.sides):
+            cel.paint(cel.shape(*(stroke(path, TAPER, cel.pen) for path in paths)), ink, opacity * share)
 
 
 def _outline_beard(face: Face, hair: FacialHair, neck: Array, detail: float) -> Array:

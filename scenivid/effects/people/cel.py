@@ -64,6 +64,8 @@ class Mask:
 
     def beneath(self, part: Mask) -> Mask:
         """The coverage that, with a later paint on `part` of it, adds up to this one without a halo."""
+        if not part.values.size:
+            return self
         rest = replace(self, values=self.values.copy())
         mine, theirs = rest._overlap(part)
         mine[:] = (mine - theirs) / (1.0001 - theirs)

@@ -142,7 +142,7 @@ def _measure_character(
     else:
         traits = before.traits
         expression = before.expression
-    whiskers = rate_facial_hair(head, traits.whiskers)
+    whiskers = rate_facial_hair(head, traits)
     beard = known.beard.follow(whiskers, step) if known else Fader().follow(whiskers, 1.0)
     if settled and settled.beard == beard and _matte_still_fits(settled, track, head):
         return replace(_keep_matte(settled), traits=traits, expression=expression)

@@ -18,7 +18,8 @@ _FOLD_WIDTHS = (0.3, 0.9, 0.1)
 def draw_ears(cel: Cel, face: Face, character: Character, palette: FacePalette) -> None:
     """The line under the rim, and the hollow with its fold, on a cel that is clipped to the skin."""
     for ear in character.matte.ears:
-        opacity = ear.confidence * character.visibility.form.level
+        if not (opacity := ear.opacity * character.visibility.form.level):
+            continue
         rim, fold = (map_points(ear.matrix(face), path) for path in (_RIM, _FOLD))
         cel.fill(rim, palette.shade, opacity)
         cel.line(rim, _RIM_WIDTHS, palette.line, opacity)

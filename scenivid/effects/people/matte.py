@@ -300,16 +300,14 @@ def _erase(head: Head, visibility: Visibility, zones: _Zones, matte: SkinMatte) 
     chin = head.grid.zone(lerp(face.mesh[LIPS].mean(0), face.jaw + matte.jaw.offsets, matte.jaw.neck))
     chin *= (1 - zones.features) * (1 - zones.inside * (1 - matte.visible)) * ramps(matte.bare, *_LIKELY)
     erased = np.maximum(erased * zones.inside, chin * jaw_opacity(visibility))
-    if any(ear.confidence for ear in matte.ears):
+    if any(ear.erasure for ear in matte.ears):
         erased = np.maximum(erased, _find_inner_ears(head, matte) * erasure_of(visibility.form))
     return np.asarray(erased)
 
 
 def _find_inner_ears(head: Head, matte: SkinMatte) -> Array:
     grid = head.grid
-    inner = sum(
-        ear.confidence * grid.zone(map_points(ear.matrix(head.face), _INNER_EAR)) for ear in matte.ears
-    )
+    inner = sum(ear.erasure * grid.zone(map_points(ear.matrix(head.face), _INNER_EAR)) for ear in matte.ears)
     skin = cv.erode(head.plane(SKIN, FACE), square(_BORDER * grid.unit / 2))
     return np.asarray(inner * ramps(skin, *_LIKELY) * ramps(head.brightness, *_EARPHONE))
 

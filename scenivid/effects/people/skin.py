@@ -80,7 +80,7 @@ _BLACK = 0.03  # added to a luma before a division
 
 
 def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palette: FacePalette) -> Cel:
-    """Paint the skin on a cel in head coordinates, and return a cel that is clipped to it.
+    """Paint skin, beard and ears on a cel in head coordinates, and return one that is clipped to the skin.
 
     Args:
         styled: the cel on the head grid, RGB.

@@ -21,8 +21,11 @@ _SKIN = (0.1, 0.4)  # the parser's probability
 _WIDE_ENOUGH = (0.07, 0.09)  # half of the width; a narrower ear has no room for a line
 _TALL_ENOUGH = (0.2, 0.27)  # half of the height; less is a lobe under hair
 _ISOLATED = (0.2, 0.05)  # the share of skin above and beyond an ear; a hand or an arm has more
-_SKIN_HUE = (0.55, 0.4)  # the difference of its mean redness and yellowness from the face's
+_OFF_NECK = (0.35, 0.2)  # the same below it; the neck would pull the ellipse over the lobe
+_SKIN_HUE = (0.7, 0.55)  # the difference of its mean redness and yellowness from the face's
 _RESOLVED = (24, 32)  # `Face.unit`
+_APPEARS = (0.1, 0.5)  # the confidence at which the drawn lines appear
+_ERASES = (0.4, 0.8)  # and at which the style's go, later, so that an ear is never blank
 _SLACK = 0.015  # a change that is only noise
 _RATE = 0.3  # the weight of a new measurement
 
@@ -37,6 +40,16 @@ class Ear:
     """Affine map from the unit circle to its outline, outwards and downwards from its root."""
     confidence: float
     """0..1."""
+
+    @property
+    def opacity(self) -> float:
+        """Of the drawn lines."""
+        return ramp(self.confidence, *_APPEARS)
+
+    @property
+    def erasure(self) -> float:
+        """How much of the style's drawing under them is painted over."""
+        return ramp(self.confidence, *_ERASES)
 
     def matrix(self, face: Face) -> Array:
         """Affine map from the unit circle, whose x leads away from the face, to head coordinates."""
@@ -71,6 +84,7 @@ def _measure(head: Head, side: int) -> Ear:
     width = 2 * np.sqrt(weights @ (x - lean / height * y) ** 2) + 1e-3
     beyond = max(skin[-1].mean(), skin[:, 0].mean())
     confidence = min(ramp(width, *_WIDE_ENOUGH), ramp(height, *_TALL_ENOUGH), ramp(beyond, *_ISOLATED))
+    confidence *= ramp(skin[:, -1].mean(), *_OFF_NECK)
     hue = np.linalg.norm(weights @ head.at(head.relative, points).reshape(-1, 3)[:, 1:])
-    confidence *= ramp(hue, *_SKIN_HUE) * ramp(head.face.unit, *_RESOLVED)
+    confidence *= ramp(float(hue), *_SKIN_HUE) * ramp(head.face.unit, *_RESOLVED)
     return Ear(side, np.column_stack([(width, 0), (lean, height), centre]), confidence)

@@ -16,7 +16,11 @@ from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.perception.faces.face import CHEEKS, JAW, Face
 from scenivid.perception.faces.head import Head
+from scenivid.perception.faces.traits import FaceTraits
 from scenivid.perception.people_parser import FACIAL_HAIR, HAIR
+
+WRINKLED = (0.6, 0.85)
+"""The `FaceTraits.age` at which creases darken the upper lip as a moustache does."""
 
 _HIGHEST = [
     [227, 137, 147, 187, 207, 216, 57, 106, 182, 83, 18],
@@ -34,9 +38,10 @@ _JAW_CORNERS = [136, 365]
 _BELOW_CORNERS = (0, 0.45)
 _AROUND_MOUTH = [165, 391, 210, 430, 199, 175]
 
-_WHISKERS = (-2.0, 0.8)  # `FaceTraits.whiskers` to lose facial hair and to get it
+_WHISKERS = (-2.0, 0.0)  # `FaceTraits.whiskers` to lose facial hair and to get it
 _PARSED = (0.2, 0.6)  # the parser's probability around the mouth
-_PARSED_BONUS = 2.0  # what that adds to the former
+_PARSED_BONUS = 1.2  # what that adds to the former
+_WRINKLED_WHISKERS = -0.5  # the most that counts on an old face
 _GREYNESS = 2.2  # the weight of lost redness in the contrast, beside lost brightness
 _HIDDEN = (0.15, 0.45)  # the yaw at which the far half no longer counts
 _JAW_SHADE = 0.15  # the contrast of a shaven jaw
@@ -51,8 +56,10 @@ _FULL = (0.3, 0.45)  # the hairy share of a chin; with less, what hangs below it
 _HANGS = (0.3, 0.7)  # the parser's probability below the chin
 _PALER = (0.2, 0.5)  # the log brightness by which a grey beard exceeds the hair
 _GREY = (0.75, 0.5)  # its saturation divided by the skin's
+_WHITE = (0.6, 0.9)  # the luma of a white beard divided by the skin's
 _RED = (1.5, 2.0)  # the same for a red beard
-_DARKER = (0.8, 1.2)  # the log brightness by which white or dyed hair exceeds a dark beard
+_DARKER = (0.45, 0.85)  # the log brightness by which white or dyed hair exceeds a dark beard
+_COLOURED = (0.05, 0.15)  # the skin's saturation, from black and white to colour
 _BLACK = 0.05  # added to a level before a division
 _RATE = 0.06  # the weight of a new measurement
 
@@ -74,6 +81,8 @@ class FacialHair:
     """0 for stubble, and 1 if no skin shows through."""
     colour: Array
     """RGB divided by the skin's luma, which may exceed 1."""
+    whiteness: float
+    """1 for grey hair that is about as bright as the skin, in which it would vanish."""
     is_distinct: float
     """1 if that isn't the colour of the hair on the head."""
 
@@ -83,10 +92,11 @@ class FacialHair:
         return max(self.length, self.density * self.chin)
 
 
-def rate_facial_hair(head: Head, whiskers: float) -> float:
-    """The evidence for a `Fader`, given `FaceTraits.whiskers`, which wrinkles and hard shadows raise too."""
-    if whiskers <= _WHISKERS[0]:
+def rate_facial_hair(head: Head, traits: FaceTraits) -> float:
+    """The evidence for a `Fader`. Wrinkles pass for bristles, so on an old face the parser must agree."""
+    if traits.whiskers <= _WHISKERS[0]:
         return 0.0
+    whiskers = traits.whiskers - max(traits.whiskers - _WRINKLED_WHISKERS, 0) * ramp(traits.age, *WRINKLED)
     parsed = head.probability(FACIAL_HAIR, head.face.mesh[_AROUND_MOUTH]).mean()
     return ramp(whiskers + _PARSED_BONUS * ramp(parsed, *_PARSED), *_WHISKERS)
 
@@ -124,11 +134,15 @@ def _measure(head: Head) -> FacialHair:
     has_chin = max(ramp(on_chin / densest, *_ON_CHIN), length)
     has_sides = has_chin * max(ramp(on_sides / densest, *_ON_SIDES), far * wide)
 
-    samples = np.vstack([on_jaw[:, :, _CHIN].reshape(-1, 2), on_lip.reshape(-1, 2)])
-    weights = np.append(np.repeat(hairy[:, None, _CHIN] + length, 2, axis=1), np.ones(on_lip.size // 2))
+    side = head.face.near_side  # the far half may have a rim light
+    samples = np.vstack([on_jaw[:, side, _CHIN].reshape(-1, 2), on_lip[:, side].reshape(-1, 2)])
+    weights = np.append(hairy[:, _CHIN] + length, np.ones(on_lip[:, side, :, 0].size))
     colour = np.average(head.at(head.source, samples), 0, weights)
     if length:
         colour = lerp(colour, _mean_colour(head, FACIAL_HAIR), length * has_sides)
+    relative = colour / (head.skin @ LUMA + 1e-3)
+    own, skin = (np.ptp(rgb) / (rgb.max() + _BLACK) + 1e-3 for rgb in (colour, head.skin))
+    has_colour = ramp(skin, *_COLOURED)
     return FacialHair(
         chin=has_chin * float(lerp(_LOWEST, 1, max(chin, length))),
         sides=has_sides * float(lerp(_LOWEST, 1, max(sides, length))),
@@ -136,8 +150,9 @@ def _measure(head: Head) -> FacialHair:
         moustache=max(ramp(lip, *_ON_LIP), far * wide),
         moustache_width=max(ramp(_contrast(head, mesh[_BESIDE_MOUTH]).max() / densest, *_HAIRY), length),
         density=max(ramp((lip + densest) / 2, *_DENSE), length),
-        colour=colour / (head.skin @ LUMA + 1e-3),
-        is_distinct=_differs_from_hair(head, colour),
+        colour=relative,
+        whiteness=has_colour * ramp(own / skin, *_GREY) * ramp(relative @ LUMA, *_WHITE),
+        is_distinct=_differs_from_hair(head, colour, has_colour * own / skin),
     )
 
 
@@ -150,12 +165,10 @@ def _contrast(head: Head, points: Array) -> Array:
     return lerp(halves.min(-2), halves[..., head.face.near_side, :], ramp(abs(head.face.yaw), *_HIDDEN))
 
 
-def _differs_from_hair(head: Head, beard: Array) -> float:
+def _differs_from_hair(head: Head, beard: Array, saturation: float) -> float:
     """Skin that shows through also makes a beard paler than the hair, but neither grey nor red."""
     hair = _mean_colour(head, HAIR)
     paler = np.log((beard @ LUMA + _BLACK) / (hair @ LUMA + _BLACK))
-    own, skin = (np.ptp(rgb) / (rgb.max() + _BLACK) for rgb in (beard, head.skin))
-    saturation = own / (skin + 1e-3)
     has_other_hue = max(ramp(saturation, *_GREY), ramp(saturation, *_RED))
     return max(ramp(paler, *_PALER) * has_other_hue, ramp(-paler, *_DARKER))
 
