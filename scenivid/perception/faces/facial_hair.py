@@ -134,10 +134,10 @@ def _measure(head: Head) -> FacialHair:
     has_chin = max(ramp(on_chin / densest, *_ON_CHIN), length)
     has_sides = has_chin * max(ramp(on_sides / densest, *_ON_SIDES), far * wide)
 
-    side = head.face.near_side  # the far half may have a rim light
-    samples = np.vstack([on_jaw[:, side, _CHIN].reshape(-1, 2), on_lip[:, side].reshape(-1, 2)])
-    weights = np.append(hairy[:, _CHIN] + length, np.ones(on_lip[:, side, :, 0].size))
-    colour = np.average(head.at(head.source, samples), 0, weights)
+    samples = np.hstack([one.swapaxes(0, 1).reshape(2, -1, 2) for one in (on_jaw[:, :, _CHIN], on_lip)])
+    weights = np.append(hairy[:, _CHIN] + length, np.ones_like(on_lip[:, 0, :, 0]))
+    halves = np.average(head.at(head.source, samples), 1, weights)
+    colour = lerp(halves.mean(0), halves[head.face.near_side], ramp(abs(head.face.yaw), *_HIDDEN))
     if length:
         colour = lerp(colour, _mean_colour(head, FACIAL_HAIR), length * has_sides)
     relative = colour / (head.skin @ LUMA + 1e-3)
