@@ -173,7 +173,7 @@ def test_the_paint_fades_out_and_in_with_the_frame():
     shot = Shot().film(Figure())
     levels = np.abs(np.linspace(-1, 1, 11))
     lumas = np.array([shot.film(Figure(), light=level).face() @ LUMA for level in levels])
-    assert np.abs(lumas / lumas[0] - levels).max() < 0.25  # a step of this fade is 0.2
+    assert np.abs(lumas / lumas[0] - levels).max() < 0.2
 
 
 @pytest.mark.parametrize("automatic", [True, False])
@@ -201,3 +201,9 @@ def test_two_heads_that_touch_keep_their_paints_between_searches():
     before = shot.draw()
     shot.film(*(replace(one, faces_camera=False) for one in figures), frames=RATE_HZ)
     assert np.abs(shot.draw() - before).max() < 0.01
+
+
+def test_a_flash_leaves_the_paint_as_it_was():
+    shot = Shot().film(Figure(), light=0.7)
+    before = shot.face()
+    assert np.abs(shot.film(Figure()).film(Figure(), light=0.7).face() - before).max() < 0.01

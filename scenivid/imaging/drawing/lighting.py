@@ -44,8 +44,8 @@ _LIFT = ByLayer(plain=0.0, background=0.06, cel=0.2, skin=0.0, hair=0.3)
 """Lift of the midtones in daylight, so that cels stand out."""
 _DULL_LIFT = ByLayer(plain=0.6, background=0.6, cel=0.4, skin=0.0, hair=0.1)
 """Further lift in a dull scene."""
-_GLOOM_LIFT = 0.75
-"""Further lift of the darker parts of a very dull background, as under a white sky that limits the gain."""
+_GLOOM_LIFT = 0.4
+"""Further lift of a very dull background, as under a white sky that limits the gain."""
 _SUN_LIFT = 0.4
 """Further lift of the brighter parts of the background."""
 _WHITES_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.5, skin=0.0)
@@ -130,11 +130,7 @@ def _design(
     by_day = _LIFT.at(layers) + _WHITES_LIFT.at(layers) * whites + _DULL_LIFT.at(layers) * dullness
     paint = luma * (1 + _SHADOW_TO_LUMA * shadow)
     on_skin = layers.skin * _SKIN_LIFT * rise(paint, _LIGHT_SKIN)
-    lift = (
-        light.daylight * (by_day + on_skin)
-        + _SUN_LIFT * sun
-        + _GLOOM_LIFT * square(dullness) * (scenery - sun)
-    )
+    lift = light.daylight * (by_day + on_skin) + _SUN_LIFT * sun + _GLOOM_LIFT * square(dullness) * scenery
     feature = rise(surroundings - luma, _FEATURE_CONTRAST) * (1 - layers.hair)
     ambient = light.daylight * _AMBIENT.at(layers) * square(rise(luma, _DARK)) * (1 - feature)
 

@@ -140,7 +140,11 @@ _Coat = tuple[Field, Field, Field]
 def repaint(flat: Tone, relit: Tone, surfaces: Surfaces, paints: Paints, light: Light, amount: float) -> Tone:
     """Lay the paints over `relit` by `amount`. `flat` is that before `relight`."""
     skin, hair = (
-        (amount * one.opacity, Tone.from_rgb(expose(one.filmed, light, amount)), Tone.from_rgb(one.colour))
+        (
+            amount * one.opacity,
+            Tone.from_rgb(expose(clip(one.filmed), light, amount)),
+            Tone.from_rgb(one.colour),
+        )
         for one in (paints.skin, paints.hair)
     )
     small = replace(flat, luma=shrink(flat.luma))

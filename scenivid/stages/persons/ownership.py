@@ -66,11 +66,12 @@ class PaintMap:
             sampler = FlowSampler(np.moveaxis(motion.flow, 2, 0), image.shape[1:])
             planes = np.array([sampler.linear(plane) for plane in planes])
         gain = float(follow(1.0, np.median((image.mean(0) + _BLACK) / (planes[0] + _BLACK)), _STEADY_LIGHT))
-        for part in np.split(planes[1:], len(_REACH)):
-            filmed, paint = np.split(part[1:], 2)
-            np.minimum(gain * filmed, 1, out=filmed)
-            paint *= min(gain, 1)  # a paint is never brighter than in daylight
         return PaintMap(image, planes[1:]), gain
+
+    def relight(self, filmed: float, paints: float) -> PaintMap:
+        """Multiply the filmed colours and the paints by these factors."""
+        gains = np.array([1, *[filmed] * 3, *[paints] * 3] * len(_REACH), np.float32)
+        return PaintMap(self.image, gains[:, None, None] * self.planes)
 
     def update(self, persons: Sequence[Person], matte: Matte, share: float) -> PaintMap:
         """Replace a share of a map that was carried to this frame."""
@@ -85,9 +86,8 @@ def _map_paints(persons: Sequence[Person], matte: Matte, image: Plane) -> Plane:
     presences = np.array([one.presence for one in swatches], np.float32)[..., None]
     planes = []
     for part, reach in enumerate(_REACH):
-        colours = np.array(
-            [[*one.filmed[part], *one.brightness * one.paints[part]] for one in swatches], np.float32
-        )
+        colours = np.array([[*one.filmed[part], *one.paints[part]] for one in swatches], np.float32)
+        colours[:, 3:] *= np.array([[person.brightness] for person in persons])
         opacities = np.array([one.opacity[part] for one in swatches], np.float32)[:, None, None]
         unlike = abs(levels - np.log(colours[:, :3, None, None] + _FLARE)).mean(1)
         scores = (distances + _OTHER_COLOUR * unlike + reach * (1 - presences) ** 2) / _SOFTNESS

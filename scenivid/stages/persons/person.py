@@ -81,6 +81,11 @@ class Person:
     def is_gone(self) -> bool:
         return bool(max(self.target.presence[0], self.swatches.presence[0]) < _GONE)
 
+    @property
+    def brightness(self) -> float:
+        """The factor of the paints. Even in a flash, they are no brighter than in daylight."""
+        return min(float(self.swatches.brightness[0]), 1.0)
+
     def move(self, motion: PlaneMotion | None, matte: Matte, elapsed_s: float) -> Person:
         """Follow the head into the next frame. At the border, it waits for as long as the body shows."""
         centre = self.place.centre
@@ -121,9 +126,7 @@ class Person:
     def relight(self, gain: float) -> Person:
         """Follow a change of the whole frame's brightness at once, as in a fade."""
         swatches, target = (
-            replace(
-                one, filmed=np.minimum(gain * one.filmed, 1), brightness=np.minimum(gain * one.brightness, 1)
-            )
+            replace(one, filmed=gain * one.filmed, brightness=gain * one.brightness)
             for one in (self.swatches, self.target)
         )
         return replace(self, swatches=swatches, target=target)

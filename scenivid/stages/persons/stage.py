@@ -38,6 +38,9 @@ _MOST_PERSONS = 12
 _SEARCH_S = 0.4
 """Time between two searches for faces."""
 _TRANSITION_SEARCH_S = 0.1
+"""The same during a transition."""
+_USUAL_INTERVAL_S = 1 / 25
+"""Between frames whose timestamps don't advance."""
 _SOME_SKIN = 0.4
 """The matte's largest value from which a frame is searched."""
 _MOST_VIEWS = 12
@@ -56,8 +59,8 @@ class PersonsState:
 
     persons: tuple[Person, ...]
     time_s: float
-    searched_s: float
-    """When faces were last looked for."""
+    waited_s: float
+    """Since faces were last looked for."""
     map: PaintMap | None
     """None if there are no persons."""
 
@@ -90,7 +93,7 @@ class FollowPersons(Stage):
         sources: Sequence[Clip | StoredClip]
         motions: Sequence[PlaneMotion | None]
         if isinstance(part, Frame):
-            sources, motions = [part.source], [part.motion]
+            sources, motions = [part.source], [part.motion or part.step_motion]
         else:
             sources = [part.source.part(index, index + 1) for index in range(len(part.cuts))]
             motions = part.download_motion()
@@ -129,23 +132,23 @@ class FollowPersons(Stage):
         handover: Handover,
     ) -> PersonsState:
         time_s = float(source.pts[0])
-        elapsed_s = abs(time_s - before.time_s)
+        elapsed_s = abs(time_s - before.time_s) or _USUAL_INTERVAL_S
         persons = []
         carried = None
         if before.map is not None:
             carried, gain = before.map.carry(read_rgb(source, _grid_size(matte)), motion)
             persons = [one.move(motion, matte, elapsed_s).relight(gain) for one in before.persons]
-        searched_s = before.searched_s
-        waited_s = abs(time_s - searched_s)
+            carried = carried.relight(gain, persons[0].brightness / (before.persons[0].brightness + 1e-9))
+        waited_s = before.waited_s + elapsed_s
         if waited_s >= (_TRANSITION_SEARCH_S if handover.light or handover.content else _SEARCH_S):
             persons = self._search(persons, source, matte, handover.content_share(waited_s))
-            searched_s = time_s
+            waited_s = 0.0
         handed_over = max(handover.light_share(elapsed_s), handover.content_share(elapsed_s))
         persons = [one.settle(elapsed_s, handed_over) for one in persons if not one.is_gone]
         if carried is None or not persons:
-            return replace(_begin(persons, source, matte), searched_s=searched_s)
+            return replace(_begin(persons, source, matte), waited_s=waited_s)
         share = max(rate_of(elapsed_s, _MAP_S), handed_over)
-        return PersonsState(tuple(persons), time_s, searched_s, carried.update(persons, matte, share))
+        return PersonsState(tuple(persons), time_s, waited_s, carried.update(persons, matte, share))
 
     def _search(
         self, persons: list[Person], source: Clip | StoredClip, matte: Matte, forgotten: float
@@ -192,10 +195,14 @@ class FollowPersons(Stage):
 
     def _adopt(self, person: Person, source: Clip | StoredClip, matte: Matte) -> Person:
         """Apply the user's choices to one of `first`."""
-        if (choices := self._ask(source, person.place)) == CharacterChoices():
+        choices = self._ask(source, person.place)
+        is_chosen = np.array([choices.skin is not None, choices.hair is not None])
+        if not is_chosen.any():
             return person
-        mixed = mix_paints(person.swatches.filmed, person.colours, _meter_scene(source, matte), choices)
-        swatches = replace(person.swatches, paints=mixed.paints)
+        own = person.swatches
+        mixed = mix_paints(own.filmed, person.colours, _meter_scene(source, matte), choices)
+        paints = np.where(is_chosen[:, None], mixed.paints, own.paints)
+        swatches = replace(own, paints=paints, opacity=np.maximum(own.opacity, is_chosen))
         return replace(person, target=swatches, swatches=swatches)
 
     def _ask(self, source: Clip | StoredClip, place: HeadPlace) -> CharacterChoices:
@@ -217,7 +224,7 @@ def _grid_size(matte: Matte) -> tuple[int, int]:
 def _begin(persons: Sequence[Person], source: Clip | StoredClip, matte: Matte) -> PersonsState:
     time_s = float(source.pts[0])
     paint_map = PaintMap.of(persons, matte, read_rgb(source, _grid_size(matte))) if persons else None
-    return PersonsState(tuple(persons), time_s, time_s, paint_map)
+    return PersonsState(tuple(persons), time_s, 0.0, paint_map)
 
 
 def _meter_faces(persons: Sequence[Person]) -> Plane:
