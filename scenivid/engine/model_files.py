@@ -39,7 +39,7 @@ def identify_models(
         from scenivid.perception import people_parser
 
         files["people-parser"] = people_parser.WEIGHTS
-    if has_matte and has_faces and style.card.flats:
+    if has_matte and has_faces and settings.layers == "on":
         from scenivid.perception.faces import colours
 
         files["person-colours"] = colours.WEIGHTS

@@ -108,7 +108,7 @@ def test_dark_skin_keeps_its_lightness_and_gains_colour(tone):
 
 def test_overexposed_dark_skin_does_not_get_a_pale_paint():
     figure = Figure(tone=7, shade=1.6)
-    assert Shot().film(figure).face() @ LUMA < figure.skin @ LUMA - 0.05
+    assert Shot().film(figure).face() @ LUMA < figure.skin @ LUMA + 0.01
 
 
 def test_an_unsure_estimate_keeps_the_filmed_lightness():
@@ -207,3 +207,9 @@ def test_a_flash_leaves_the_paint_as_it_was():
     shot = Shot().film(Figure(), light=0.7)
     before = shot.face()
     assert np.abs(shot.film(Figure()).film(Figure(), light=0.7).face() - before).max() < 0.01
+
+
+def test_a_settled_paint_holds_when_the_light_misleads_the_model():
+    shot = Shot().film(Figure(), frames=4 * RATE_HZ)
+    before = shot.face()
+    assert abs((shot.film(Figure(tone=7, shade=1), frames=3 * RATE_HZ).face() - before) @ LUMA) < 0.05

@@ -25,16 +25,14 @@ _SKIN_PAINTS = np.array([
 a photograph. Dark skin keeps its lightness, and gains saturation."""
 _HAIR_LIFT = 1.08
 _HAIR_SATURATION = 1.1
-_BLACK_HAIR = np.array([0.05, 0.052, 0.085])
-"""Added to black hair, so that its lines show and it isn't a muddy grey."""
+_BLACK_HAIR = np.array([0.045, 0.045, 0.07])
+"""Added to black hair by day, so that its lines show and it isn't a muddy grey."""
 _DARK_HAIR = (0.3, 0.08)
 """Luma over which that begins."""
 
 # How far the estimates are trusted.
 _LEAST_MARGIN = 0.5
-"""The share of the skin's margin that remains in a scene that is known to be underexposed."""
-_OVEREXPOSED_MARGIN = 1.3
-"""The margins by which skin may be painted lighter than its estimate, if it was filmed so."""
+"""The share of the skin's margin that remains when a paint is lighter than the filmed skin."""
 _MAYBE_DARK = (4.4, 6.0)
 _MOST_DOUBT = 0.7
 """The darkest likely tone over which skin keeps more of its filmed lightness, and the largest share of that.
@@ -51,7 +49,7 @@ _FLARE = 0.04
 """Added to colours before they are divided."""
 _COLOURED_LIGHT = (0.2, 0.5)
 """Size of a cast on the skin, in log RGB, over which it changes from poor white balance to intended light."""
-_KNOWN_LIGHT = (0.58, 0.38)
+_KNOWN_LIGHT = (0.52, 0.36)
 """The same below which skin can be told from other things. Beyond it, and in black and white, people keep
 their filmed colours."""
 _KEPT_CAST = (0.45, 0.8)
@@ -136,7 +134,7 @@ def mix_paints(
     in_daylight = np.array(
         [
             choices.skin or [np.interp(tone, TONES, channel) for channel in _SKIN_PAINTS.T],
-            choices.hair or _mix_hair(hair * np.exp(-_KEPT_CAST[1] * cast), level, colours),
+            choices.hair or _mix_hair(hair * np.exp(-_KEPT_CAST[1] * cast), level, colours, scene.daylight),
         ]
     )
     fill = lerp(*_FILL, scene.daylight * (1 - intended))
@@ -156,19 +154,19 @@ def mix_paints(
 
 def _choose_tone(filmed: Array, gain: float, colours: PersonColours) -> float:
     """The darkest of several limits, since lightening dark skin is the worse error. `gain` is the scene's."""
-    overexposed = colours.tone - _OVEREXPOSED_MARGIN * colours.tone_margin
-    restored = min(colours.tone + _LEAST_MARGIN * colours.tone_margin, apparent_tone(filmed))
+    as_filmed = float(np.interp(-filmed @ LUMA, -_SKIN_PAINTS @ LUMA, TONES))
+    restored = min(colours.tone + _LEAST_MARGIN * colours.tone_margin, as_filmed)
     filled = apparent_tone(_FILL[1] * gain * filmed)
     doubt = _MOST_DOUBT * ramp(colours.tone + colours.tone_margin, *_MAYBE_DARK)
     guarded = float(lerp(colours.guarded_tone(gain * filmed), apparent_tone(gain * filmed), doubt))
-    return max(guarded, overexposed, restored, filled)
+    return max(guarded, restored, filled)
 
 
-def _mix_hair(filmed: Array, level: float, colours: PersonColours) -> Array:
+def _mix_hair(filmed: Array, level: float, colours: PersonColours, daylight: float) -> Array:
     """`level` is the face's filmed luma divided by its luma in good light."""
     hair = filmed / np.clip(level, 1 / _FILL[1], 1) ** _HAIR_EXPOSURE
     if (estimate := colours.hair) is not None:
         hair = lerp(hair, estimate, _HAIR_TRUST * ramp(colours.hair_spread, *_SURE_HAIR))
     luma = hair @ LUMA
     paint = _HAIR_LIFT * lerp(luma, hair, _HAIR_SATURATION).clip(0)
-    return np.asarray(paint + _BLACK_HAIR * ramp(luma, *_DARK_HAIR))
+    return np.asarray(paint + _BLACK_HAIR * daylight**2 * ramp(luma, *_DARK_HAIR))

@@ -43,8 +43,12 @@ _USUAL_INTERVAL_S = 1 / 25
 """Between frames whose timestamps don't advance."""
 _SOME_SKIN = 0.4
 """The matte's largest value from which a frame is searched."""
-_MOST_VIEWS = 12
-"""Estimates that are averaged. Older ones fade, so that a mistaken identity doesn't last."""
+_SETTLED_VIEWS = 8
+_LATER_SHARE = 0.015
+"""The estimates that are averaged, and the weight of each later one. The model's error changes with the
+light, and a paint must not."""
+_SAME_PERSON_S = (2.5, 0.8)
+"""Time without a face over which earlier estimates count in full. After longer, it may be somebody else."""
 _BLURRED = (16, 6)
 """Pixels per head unit over which the margin of a skin tone grows by one step."""
 _GRID_STEP = 3
@@ -186,8 +190,9 @@ class FollowPersons(Stage):
         colours = replace(colours, tone_margin=colours.tone_margin + ramp(head.face.unit, *_BLURRED))
         views = 1.0
         if known is not None:
-            views = min(known.views + 1, _MOST_VIEWS)
-            colours = known.colours.blend(colours, 1 / views)
+            most = max(_SETTLED_VIEWS * ramp(known.unseen_s, *_SAME_PERSON_S), 1)
+            views += min(known.views, most)
+            colours = known.colours.blend(colours, 1 / views if views <= _SETTLED_VIEWS else _LATER_SHARE)
         target = mix_paints(head.filmed, colours, light, choices, self.automatic)
         target = replace(target, opacity=target.opacity * (1, head.hair_shows))
         swatches = replace(target, presence=np.zeros(1)) if known is None else known.swatches
