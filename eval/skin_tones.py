@@ -6,6 +6,7 @@ PORTRAITS is a directory of images with one face each. The detector is MediaPipe
 Portraits are sorted by the lightness of their cheeks and split into six groups. The exit status is 1 if the
 mean absolute change in any group exceeds 8 in L* or 8° in hue. With --bad-light, the portraits are also
 underexposed and lit by tungsten, and their cheeks are compared with the well-lit result.
+`anime` changes the filmed colours on purpose; people_blind.py rates it.
 """
 
 from __future__ import annotations

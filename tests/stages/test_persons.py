@@ -39,6 +39,7 @@ class Figure:
     shade: float = 0.6
     hand: tuple | None = None
     faces_camera: bool = True
+    score: float = 0.9
 
     @property
     def skin(self):
@@ -53,7 +54,7 @@ class Shot:
 
     def detect(self, canvas):
         self.found = [one for one in self.figures if one.faces_camera and canvas.luma.any()]
-        return [FaceDetection(np.array([one.x, FACE_Y]), UNIT, 0.0, 0.9) for one in self.found]
+        return [FaceDetection(np.array([one.x, FACE_Y]), UNIT, 0.0, one.score) for one in self.found]
 
     def estimate(self, crop):
         return PersonColours(self.found.pop(0).tone, self.margin, np.eye(len(Hair))[0])
@@ -142,6 +143,10 @@ def test_the_paint_holds_while_a_person_walks_away_with_their_back_turned():
     for x in range(80, 241, 4):
         shot.film(Figure(x, faces_camera=False))
     assert np.abs(shot.draw()[HAND_Y, 240] - before).max() < 0.03
+
+
+def test_a_doubtful_detection_gets_no_paint():
+    assert Shot().film(Figure(score=0.64)).frame.paints is None
 
 
 def test_a_person_who_has_left_is_forgotten():

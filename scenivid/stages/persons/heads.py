@@ -22,6 +22,8 @@ _AROUND_FACE = (_RADIUS > 1.0) & (np.indices(_RADIUS.shape)[0] < 0.7 * CROP_PX)
 _LIT_SKIN = (0.4, 0.85)
 _LIT_HAIR = (0.3, 0.8)
 """The quantiles of luma between which colours are averaged: above the shadows and below the highlights."""
+_LEAST_SCORE = 0.75
+"""Of a detection. Below it are half-hidden faces, and dogs that the matte mistakes too."""
 _LEAST_SKIN = 0.2
 """The matte's mean on a face. With less, the detection is an animal or an object."""
 _SOME_HAIR = (0.02, 0.08)
@@ -44,7 +46,9 @@ class FilmedHead:
 
 
 def measure_head(source: Canvas, matte: Matte, face: FaceDetection) -> FilmedHead | None:
-    """Measure a face of `source`; None if the matte has no skin there."""
+    """Measure a face of `source`; None if it is doubtful, or the matte has no skin there."""
+    if face.score < _LEAST_SCORE:
+        return None
     view = head_view(face.centre, face.unit, face.roll)
     to_matte = invert(
         View.over((0, 0, *source.size[::-1]), (matte.skin.shape[0], matte.skin.shape[1])).matrix
