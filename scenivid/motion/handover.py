@@ -5,6 +5,8 @@ from __future__ import annotations
 import math
 from dataclasses import dataclass, replace
 
+USUAL_INTERVAL_S = 1 / 25
+"""Time between frames whose timestamps are unknown or don't advance."""
 EASE_S = 0.12
 """Time in which a handover reaches its full pace, so that it begins without a jump."""
 _TIME_CONSTANT_S = 0.07
@@ -31,8 +33,13 @@ class Handover:
 
     def light_share(self, elapsed_s: float) -> float:
         """The share of the light that a frame replaces, `elapsed_s` after the previous one."""
-        return -math.expm1(-self.light * elapsed_s / _TIME_CONSTANT_S)
+        return approach_share(self.light * elapsed_s, _TIME_CONSTANT_S)
 
     def content_share(self, elapsed_s: float) -> float:
         """The same for decisions about the content."""
-        return -math.expm1(-self.content * elapsed_s / _TIME_CONSTANT_S)
+        return approach_share(self.content * elapsed_s, _TIME_CONSTANT_S)
+
+
+def approach_share(elapsed_s: float, time_constant_s: float) -> float:
+    """The share of the way to its target that an exponentially smoothed value covers in `elapsed_s`."""
+    return -math.expm1(-elapsed_s / time_constant_s)

@@ -29,6 +29,11 @@ class Matte:
     hair: Plane
     """Facial hair included."""
 
+    @property
+    def size(self) -> tuple[int, int]:
+        """Height and width of the masks."""
+        return self.skin.shape[0], self.skin.shape[1]
+
 
 def matte_planes(classes: Plane) -> Plane:
     """Sum the parser's probabilities, [K, h, w], to the fields of `Matte` in their order, [4, h, w]."""

@@ -18,6 +18,7 @@ from scenivid.effects.people.palette import filter_skin, measure_skin, mix_palet
 from scenivid.effects.people.skin import choose_boldness, paint_skin
 from scenivid.effects.scene import Scene
 from scenivid.imaging.geometry import Array, View, invert
+from scenivid.motion.handover import USUAL_INTERVAL_S
 from scenivid.perception.faces.detection import is_worth_searching, search_frame
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.fader import HANDOVER_S
@@ -26,7 +27,6 @@ from scenivid.perception.faces.tracking import SMALLEST_UNIT, FaceTrack, FaceTra
 from scenivid.perception.people import PeopleModels
 from scenivid.perception.people_parser import Parser
 
-_USUAL_INTERVAL_S = 1 / 25  # between frames whose timestamps don't advance
 _LARGEST_STEP = 0.5  # of a `Fader` within a shot, however low the frame rate
 
 
@@ -143,7 +143,7 @@ class People:
         elapsed_s = float(scene.time_s) - self._time_s
         self._frames = frames + 1
         self._time_s = float(scene.time_s)
-        return frames, elapsed_s if elapsed_s > 0 else _USUAL_INTERVAL_S
+        return frames, elapsed_s if elapsed_s > 0 else USUAL_INTERVAL_S
 
     def _draw(self, cel: Cel, face: Face, character: Character, styled: Array, paint: Array) -> None:
         """Draw one face on a cel in its head coordinates, given that cel on its grid and its skin's RGB."""

@@ -48,7 +48,7 @@ class FacePalette:
     skin: Array
     shade: Array
     hair: Array | None
-    """Its mean as the style drew it; None if no hair shows."""
+    """Its mean as the style drew it, for the beard; None without a beard, or if no hair shows."""
     line: Array
     ink: Array
     """Lashes and pupils."""
@@ -90,7 +90,7 @@ def mix_palette(skin: Array, styled: Array, matte: SkinMatte) -> FacePalette:
     return FacePalette(
         skin,
         shade,
-        _measure_hair(styled, matte),
+        _measure_hair(styled, matte) if matte.facial_hair else None,
         line,
         skin * _INK,
         white,

@@ -5,7 +5,6 @@ This is no face recognition: it compares faces that are at most seconds apart.
 
 from __future__ import annotations
 
-import math
 from dataclasses import dataclass, field, replace
 
 import numpy as np
@@ -13,6 +12,7 @@ import numpy as np
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.geometry import Array, invert, map_points, sample_at
 from scenivid.imaging.planes import cv
+from scenivid.motion.handover import approach_share
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.snapshot import snapshot_view
 from scenivid.perception.faces.tracking import FaceTrack
@@ -130,7 +130,7 @@ class ChosenFace:
 
 
 def _remember(appearance: Array, seen: Array, elapsed_s: float) -> Array:
-    return np.asarray(appearance - math.expm1(-elapsed_s / _MEMORY_S) * (seen - appearance))
+    return np.asarray(appearance + approach_share(elapsed_s, _MEMORY_S) * (seen - appearance))
 
 
 def _is_near(track: FaceTrack, other: FaceTrack) -> bool:

@@ -17,7 +17,7 @@ import numpy as np
 
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import Plane, cv
-from scenivid.motion.handover import EASE_S, Handover
+from scenivid.motion.handover import EASE_S, USUAL_INTERVAL_S, Handover
 from scenivid.stages.analyse.cuts import BLANK_CONTRAST, BgrThumbnail, correlate, high_pass
 
 _SIZE = (96, 54)
@@ -32,8 +32,6 @@ _BIN_SIGMA = 0.6
 """Blur of the histogram, in bins, so that a plain wall doesn't jump from one bin to the next."""
 _SEAM_NOISE = 6.0
 """Added to the usual strength of an edge, in 8-bit levels summed over the channels."""
-_USUAL_INTERVAL_S = 1 / 25
-"""Time between frames whose timestamps don't advance."""
 
 
 @dataclass(frozen=True)
@@ -205,7 +203,7 @@ class TransitionDetector:
             change = self.change and _Change(view, 0.0, self.change.is_transition)
             is_midway = self.change is not None and self.change.rest is None
             return TransitionDetector(Handover(), time_s, (view,), (view,), change if is_midway else None)
-        elapsed_s = time_s - self.time_s if time_s > self.time_s else _USUAL_INTERVAL_S
+        elapsed_s = time_s - self.time_s if time_s > self.time_s else USUAL_INTERVAL_S
         view = _follow_motion(self.recent[-1], view, elapsed_s)
         samples = tuple(one for one in self.samples if view.clock_s - one.clock_s < _EVIDENCE.longest_s)
         noticed = _notice(self.change, samples, view)

@@ -50,9 +50,7 @@ def measure_head(source: Canvas, matte: Matte, face: FaceDetection) -> FilmedHea
     if face.score < _LEAST_SCORE:
         return None
     view = head_view(face.centre, face.unit, face.roll)
-    to_matte = invert(
-        View.over((0, 0, *source.size[::-1]), (matte.skin.shape[0], matte.skin.shape[1])).matrix
-    )
+    to_matte = invert(View.over((0, 0, *source.size[::-1]), matte.size).matrix)
     skin, hair = (
         warp_affine(one, compose(to_matte, view.matrix), view.size) for one in (matte.skin, matte.hair)
     )

@@ -13,6 +13,7 @@ from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, lerp, sample_at
 from scenivid.imaging.trees import map_leaves
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.handover import approach_share
 from scenivid.perception.faces.colours import PersonColours
 from scenivid.perception.matte import Matte
 from scenivid.stages.persons.palette import Swatches
@@ -103,10 +104,12 @@ class Person:
         head = window * (heads + 1e-3)
         nearest = np.array([(head.sum(0) * x).sum(), (head.sum(1) * y).sum()]) / head.sum()
         absence = 1 - ramp((window * matte.people).sum(), *_PRESENT)
-        presence = self.target.presence * (1 - absence * rate_of(elapsed_s, _LEAVING_S))
+        presence = self.target.presence * (1 - absence * approach_share(elapsed_s, _LEAVING_S))
         return replace(
             self,
-            place=replace(self.place, centre=lerp(centre, nearest, astray * rate_of(elapsed_s, _CENTRING_S))),
+            place=replace(
+                self.place, centre=lerp(centre, nearest, astray * approach_share(elapsed_s, _CENTRING_S))
+            ),
             target=replace(self.target, presence=presence),
             unseen_s=self.unseen_s + elapsed_s,
         )
@@ -135,7 +138,9 @@ class Person:
         """Move the swatches towards their target, by at least the share `handed_over`."""
         slow, fast = (
             map_leaves(
-                partial(lerp, share=max(rate_of(elapsed_s, time_s), handed_over)), self.swatches, self.target
+                partial(lerp, share=max(approach_share(elapsed_s, time_s), handed_over)),
+                self.swatches,
+                self.target,
             )
             for time_s in (_PAINT_S, _FILMED_S)
         )
@@ -160,8 +165,3 @@ def match_heads(persons: Sequence[Person], places: Sequence[HeadPlace]) -> dict[
         if found not in matches and known not in matches.values():
             matches[found] = known
     return matches
-
-
-def rate_of(elapsed_s: float, time_constant_s: float) -> float:
-    """The share of the way to its target that a value covers in `elapsed_s`."""
-    return -math.expm1(-elapsed_s / time_constant_s)

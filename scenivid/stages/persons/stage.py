@@ -16,9 +16,9 @@ from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array
 from scenivid.imaging.planes import Plane
 from scenivid.motion.frame_motion import PlaneMotion
-from scenivid.motion.handover import Handover
+from scenivid.motion.handover import USUAL_INTERVAL_S, Handover, approach_share
 from scenivid.perception.faces.colours import PersonColours
-from scenivid.perception.faces.detection import FaceDetection
+from scenivid.perception.faces.detection import SOME_SKIN, FaceDetection
 from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.backend import Backend
@@ -27,7 +27,7 @@ from scenivid.stages.matte.stage import read_rgb
 from scenivid.stages.persons.heads import FilmedHead, measure_head
 from scenivid.stages.persons.ownership import PaintMap
 from scenivid.stages.persons.palette import SceneLight, mix_paints
-from scenivid.stages.persons.person import HeadPlace, Person, match_heads, rate_of
+from scenivid.stages.persons.person import HeadPlace, Person, match_heads
 from scenivid.stages.pipeline import Stage
 
 Chooser = Callable[[Fraction, FaceDetection, tuple[int, int]], CharacterChoices]
@@ -39,10 +39,6 @@ _SEARCH_S = 0.4
 """Time between two searches for faces."""
 _TRANSITION_SEARCH_S = 0.1
 """The same during a transition."""
-_USUAL_INTERVAL_S = 1 / 25
-"""Between frames whose timestamps don't advance."""
-_SOME_SKIN = 0.4
-"""The matte's largest value from which a frame is searched."""
 _SETTLED_VIEWS = 8
 _LATER_SHARE = 0.015
 """The estimates that are averaged, and the weight of each later one. The model's error changes with the
@@ -136,7 +132,7 @@ class FollowPersons(Stage):
         handover: Handover,
     ) -> PersonsState:
         time_s = float(source.pts[0])
-        elapsed_s = abs(time_s - before.time_s) or _USUAL_INTERVAL_S
+        elapsed_s = abs(time_s - before.time_s) or USUAL_INTERVAL_S
         persons = []
         carried = None
         if before.map is not None:
@@ -151,7 +147,7 @@ class FollowPersons(Stage):
         persons = [one.settle(elapsed_s, handed_over) for one in persons if not one.is_gone]
         if carried is None or not persons:
             return replace(_begin(persons, source, matte), waited_s=waited_s)
-        share = max(rate_of(elapsed_s, _MAP_S), handed_over)
+        share = max(approach_share(elapsed_s, _MAP_S), handed_over)
         return PersonsState(tuple(persons), time_s, waited_s, carried.update(persons, matte, share))
 
     def _search(
@@ -159,7 +155,7 @@ class FollowPersons(Stage):
     ) -> list[Person]:
         """Update the persons with a frame's faces, after a transition has replaced a share of them."""
         persons = [one.forget(forgotten) for one in persons]
-        if matte.skin.max() < _SOME_SKIN:
+        if matte.skin.max() < SOME_SKIN:
             return persons
         canvas = Canvas.of(source).with_square_pixels(self.pixel_aspect)
         faces = sorted(self.detect(canvas), key=lambda face: -face.unit)[:_MOST_PERSONS]
@@ -219,7 +215,7 @@ class FollowPersons(Stage):
 
 
 def _meter_scene(source: Clip | StoredClip, matte: Matte) -> SceneLight:
-    return SceneLight.meter(read_rgb(source, (matte.skin.shape[0], matte.skin.shape[1])), matte.skin)
+    return SceneLight.meter(read_rgb(source, matte.size), matte.skin)
 
 
 def _grid_size(matte: Matte) -> tuple[int, int]:

@@ -26,7 +26,7 @@ from scenivid.jit.kernels import ease
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import working_size
-from scenivid.motion.handover import Handover
+from scenivid.motion.handover import USUAL_INTERVAL_S, Handover
 from scenivid.pixels import PlanarImage
 from scenivid.styles.card import ModelCard
 from scenivid.styles.interface import StyleState, Stylizer, StylizerWrapper
@@ -55,8 +55,6 @@ _REGULARIZER = 6e-5
 """Added to the variance of colours, so that grey images can be mapped too."""
 EASE = 16
 """Time constant, in frames, of a map that changes within a shot."""
-_USUAL_INTERVAL_S = 1 / 25
-"""Time between frames in a handover, since a stylizer gets no timestamps."""
 _REFIT_CHANGE = 0.1
 """Change of the mean colour in Oklab, since the last fit, from which a new map is fitted."""
 _REFIT_CHANGE_MOVING = 0.02
@@ -268,7 +266,7 @@ def hand_over_palette(state: StyleState | None, handover: Handover) -> StyleStat
     """The state with which to stylize a frame of a transition. That of another stylizer stays as it is."""
     if not isinstance(state, PaletteState):
         return state
-    return replace(state, handed_over=handover.light_share(_USUAL_INTERVAL_S))
+    return replace(state, handed_over=handover.light_share(USUAL_INTERVAL_S))
 
 
 def _update(frame: PlanarImage, cut: bool, shot: PaletteState, palette: PaletteStats) -> PaletteState:
