@@ -3,7 +3,8 @@
 The flow's confidence misses them, because it is computed at a low resolution. Here, each pixel of the source
 is compared with a warped reference, such as the source's recursive mean:
 
-    excess = |now − reference| − MISALIGNMENT · slack − NOISE_FACTOR · noise
+    excess = |now − reference| − MISALIGNMENT · slack − factor · noise
+    factor = NOISE_FACTOR + TURBULENCE · noise / MAX_NOISE
 
 The slack excuses an edge that is slightly displaced. Within 3×3 pixels, the brighter image must then fall and
 the darker one must rise; the slack is the smaller of these two steps. The noise is the mean difference in a
@@ -15,7 +16,7 @@ wide window, so it excuses grain, and surfaces that always differ, such as water
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -38,6 +39,10 @@ _MISALIGNMENT = 0.6
 """Fraction of the slack that an error of the flow may explain. More would hide small text."""
 _NOISE_FACTOR = 4.0
 """Multiples of the noise that are excused: 3.2 standard deviations of Gaussian grain."""
+_TURBULENCE = 14.0
+"""Further multiples where the whole window differs. Glints on water stand out far more than grain does."""
+_MOST_EXCUSED = 84 / 255
+"""Limit of both together, so that a subtitle shows at once, even on water."""
 _NOISE_WINDOW = 21
 """Side, in cells, of the window for the noise. A line of text fills little of it."""
 _MAX_NOISE = MOST_NOISE[0]
@@ -57,7 +62,7 @@ def find_changes(now: Sequence[Tensor], reference: Sequence[Tensor]) -> Tensor:
         difference = (one - other).abs()
         peaks = F.max_pool2d(difference - _MISALIGNMENT * _slack(one, other), cell, ceil_mode=True)
         means = F.avg_pool2d(difference, cell, ceil_mode=True)
-        excesses.append(peaks - _NOISE_FACTOR * window_mean(means.clamp(max=_MAX_NOISE), _NOISE_WINDOW))
+        excesses.append(peaks - _excused(window_mean(means.clamp(max=_MAX_NOISE), _NOISE_WINDOW)))
     cells = F.max_pool2d(rise(torch.cat(excesses, 1).amax(1, keepdim=True), _EXCESS), 3, 1, 1)
     height, width = now[1].shape[-2:]
     return enlarge(cells, (2 * cells.shape[-2], 2 * cells.shape[-1]))[..., :height, :width]
@@ -70,10 +75,14 @@ def find_plane_changes(now: Planes, reference: Planes) -> Plane:
     for one, other in zip((now.luma, *now.chroma), (reference.luma, *reference.chroma), strict=True):
         cell = _CELL if one.shape == now.luma.shape else _CELL // 2
         peaks, means = _compare_cells(np.ascontiguousarray(one), np.ascontiguousarray(other), cell)
-        excesses.append(peaks - _NOISE_FACTOR * box_blur(means, (_NOISE_WINDOW, _NOISE_WINDOW)))
+        excesses.append(peaks - _excused(box_blur(means, (_NOISE_WINDOW, _NOISE_WINDOW))))
     cells = cv.dilate(rise(np.max(excesses, 0), _EXCESS), None)
     height, width = half_size(*now.luma.shape)
     return resize_linear(cells, (2 * cells.shape[0], 2 * cells.shape[1]))[:height, :width]
+
+
+def _excused(noise: Any) -> Any:
+    return (noise * (_NOISE_FACTOR + _TURBULENCE / _MAX_NOISE * noise)).clip(None, _MOST_EXCUSED)
 
 
 def _slack(one: Tensor, other: Tensor) -> Tensor:

@@ -151,6 +151,16 @@ def test_grain_is_no_change(sigma):
     assert find_plane_changes(grain(random, SIZE, sigma), grain(random, SIZE, sigma)).mean() < 1e-3
 
 
+def test_glints_on_water_are_no_change_but_a_subtitle_on_it_is():
+    random = np.random.default_rng(0)
+    now, before = grain(random, SIZE, 0), grain(random, SIZE, 0)
+    for water in now, before:
+        water.luma[:] = 0.3 + random.laplace(0, 8 / 255, SIZE)
+    assert find_plane_changes(now, before).mean() < 1e-3
+    now.luma[100:112, 100:102] = 0.95
+    assert find_plane_changes(now, before)[53, 50] == 1
+
+
 @pytest.mark.parametrize("size", [(2, 2), (3, 9), (64, 96), (61, 99), (62, 97)])
 def test_planes_and_tensors_find_the_same_changes(size):
     random = np.random.default_rng(0)
