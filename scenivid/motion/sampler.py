@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import cached_property
+from typing import Any
 
 import cv2
 import numpy as np
@@ -81,23 +82,12 @@ def _warp_cubic(planes: Plane, more: Plane, flow: Plane, height: int, width: int
     offsets, ends = np.empty(width, np.int32), np.empty(width, np.intp)
     for y in range(height):
         shift = resized_row(flows, y)
-        for x in range(width):
-            u, v = shift[0, x] * scale_x, shift[1, x] * scale_y
-            shares[0, x], shares[1, x] = u - np.floor(u), v - np.floor(v)
-            left, top = np.int32(x - 1 + np.int32(np.floor(u))), np.int32(y - 1 + np.int32(np.floor(v)))
-            inside = (left >= 0) & (left < columns - 3) & (top >= 0) & (top < rows - 3)
-            inside &= np.int32(top * columns + left) < np.int32((rows - 3) * columns - 3 - _LANES)
-            offset = np.int32(_STILL) if (u == 0.0) & (v == 0.0) else np.int32(top * columns + left - x)
-            offsets[x] = offset if inside else np.int32(_AT_BORDER)
-        runs = 0
-        for x in range(1, width):
-            if offsets[x] != offsets[x - 1]:
-                ends[runs], runs = x, runs + 1
-        ends[runs] = width
+        _locate(shift[0], shift[1], scale_x, scale_y, y, rows, columns, shares[0], shares[1], offsets)
+        runs = _find_runs(offsets, ends)
         for index in range(count):
             plane, start = planes[index] if index < len(planes) else more[index - len(planes)], 0
             source = plane.ravel()
-            for end in ends[: runs + 1]:
+            for end in ends[:runs]:
                 if offsets[start] == _STILL:
                     for at in range(np.uintp(start), np.uintp(end)):
                         row[at] = plane[y, at]
@@ -112,6 +102,49 @@ def _warp_cubic(planes: Plane, more: Plane, flow: Plane, height: int, width: int
             for x in range(width):
                 out[index, y, x] = row[x]
     return out
+
+
+@helper
+def _locate(
+    across: Plane,
+    down: Plane,
+    scale_x: np.float32,
+    scale_y: np.float32,
+    y: int,
+    rows: int,
+    columns: int,
+    right_shares: Plane,
+    lower_shares: Plane,
+    offsets: Any,
+) -> None:
+    """Split a row of the flow into fractions and whole offsets. One loop for all would be slower."""
+    for x in range(len(offsets)):
+        right_shares[x] = across[x] * scale_x - np.floor(across[x] * scale_x)
+    for x in range(len(offsets)):
+        lower_shares[x] = down[x] * scale_y - np.floor(down[x] * scale_y)
+    last_left = np.int32(columns - 3)
+    last_top = np.int32(rows - 3)
+    last_start = np.int32((rows - 3) * columns - 3 - _LANES)
+    for x in range(len(offsets)):
+        u, v = across[x] * scale_x, down[x] * scale_y
+        left = np.int32(x - 1 + np.int32(np.floor(u)))
+        top = np.int32(y - 1 + np.int32(np.floor(v)))
+        start = np.int32(top * columns + left)
+        inside = (left >= 0) & (left < last_left) & (top >= 0) & (top < last_top) & (start < last_start)
+        offset = np.int32(_STILL) if (u == 0.0) & (v == 0.0) else np.int32(start - x)
+        offsets[x] = offset if inside else np.int32(_AT_BORDER)
+
+
+@helper
+def _find_runs(offsets: Any, ends: Any) -> int:
+    """Write where each run of equal offsets ends, and return their number."""
+    runs = 0
+    for x in range(len(offsets) - 1):
+        if offsets[x + 1] != offsets[x]:
+            ends[runs] = x + 1
+            runs += 1
+    ends[runs] = len(offsets)
+    return runs + 1
 
 
 @helper

@@ -57,7 +57,10 @@ class Segmenter:
         """The result of a call, and the probability that the image shows the recipe's `presence` classes."""
         size = rgb.shape[0], rgb.shape[1]
         with self._lock:
-            outputs = self._request_for(size).infer([rgb.clip(0, 1)[None] * 2 - 1])
+            request = self._request_for(size)
+            outputs = request.infer([rgb.clip(0, 1)[None] * 2 - 1])
+            if math.prod(size) > _HEAD_AREA:  # it runs on few frames, and other stages can use its buffers
+                request.get_compiled_model().release_memory()
         return outputs[0][0], outputs[1].item()
 
     def _request_for(self, size: tuple[int, int]) -> Any:

@@ -14,6 +14,7 @@ from scenivid.imaging.drawing.colours import Reduced
 from scenivid.imaging.drawing.directions import Direction, structure, tangent
 from scenivid.imaging.fields import Field, coarse_blur, gaussian_filter, shrink, split
 from scenivid.imaging.pointwise import clip, lerp, pointwise, rise, sqrt, square
+from scenivid.imaging.windows import FieldWindow
 
 # Artwork.
 _STRAND = (0.3, 1.6)
@@ -38,6 +39,8 @@ _STRAIGHT = (0.3, 0.7)
 """Its coherence over which hair is combed."""
 _ACROSS = 0.6
 """Sigma of the blur that hides the blocks of those averages."""
+_REACH = 20
+"""Distance around the hair that these filters read."""
 _MARGIN_SIGMA = 3.0
 _ROOM = (0.82, 0.94)
 """A sigma, and the share of hair without ink over which strands begin. They would double other lines."""
@@ -53,13 +56,19 @@ class Locks:
 
 def find_locks(image: Reduced, hair: Field) -> Locks:
     """Find the locks within the matte `hair`."""
-    fine = gaussian_filter(image.lightness, _STRIPE_SIGMAS[0], tail=2.0)
+    window = FieldWindow.around(hair, _REACH)
+    locks = _find_locks(*window.crop((image.lightness, image.line, hair)))
+    return Locks(window.paste(locks.strands, 0.0), window.paste(locks.shade, 0.0))
+
+
+def _find_locks(lightness: Field, line: Field, hair: Field) -> Locks:
+    fine = gaussian_filter(lightness, _STRIPE_SIGMAS[0], tail=2.0)
     stripes, contrast = _find_stripes(fine, coarse_blur(fine, _STRIPE_SIGMAS[1]))
     stripes = _amplify(stripes, coarse_blur(contrast, _CONTRAST_WINDOW), hair)
     tensor = coarse_blur(shrink(structure(stripes)), _DIRECTION_WINDOW / 2)
     direction, straight = _comb(shrink(hair), *split(tensor))
     grooves = gaussian_filter(average_along(stripes, direction, _STEPS, block=2), _ACROSS, tail=2.0)
-    return _to_locks(grooves, straight, coarse_blur(hair - image.line, _MARGIN_SIGMA))
+    return _to_locks(grooves, straight, coarse_blur(hair - line, _MARGIN_SIGMA))
 
 
 @pointwise

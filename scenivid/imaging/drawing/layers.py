@@ -11,7 +11,7 @@ from typing import cast
 
 from scenivid.imaging.drawing.barriers import Barriers, Resistance
 from scenivid.imaging.drawing.colours import Reduced
-from scenivid.imaging.fields import Field, gaussian_filter, image_mean, join, shrink, split
+from scenivid.imaging.fields import Field, gaussian_filter, image_mean, join, resize_to, shrink, split
 from scenivid.imaging.pointwise import (
     lerp,
     maximum,
@@ -22,6 +22,7 @@ from scenivid.imaging.pointwise import (
     squared_slope,
     stack,
 )
+from scenivid.imaging.windows import FieldWindow
 
 FLOOR = 1e-7
 """The least value of a share that has a history. Towards 0, it would decay into subnormal numbers, with which
@@ -30,6 +31,8 @@ _LIKELY = (0.2, 0.8)
 """The range of the matte that is stretched to 0..1 before it spreads."""
 _SPREAD = (5.0, 2.0)
 """Ranges, in half-resolution pixels, over which the matte spreads up to the lines. That leaves no halo."""
+_SPREAD_MARGIN = 20
+"""The distance beyond which nothing of it is left."""
 _COVERED = (0.2, 0.75)
 """The range that is stretched afterwards. It favours the cel, which closes holes."""
 _GRAIN = 0.6
@@ -97,9 +100,12 @@ class ByLayer:
 
 def find_layers(image: Reduced, matte: Field) -> Layers:
     """Fit a matte of any size, whose channels are subjects, skin and hair, to the drawing's lines."""
-    barriers = Barriers.of(image, Resistance())
-    weighted = _weigh(barriers, *split(smooth_rise(matte, _LIKELY)))
-    return Layers.of(_to_shares(*split(barriers.blur(weighted, _SPREAD))))
+    mattes = tuple(split(resize_to(smooth_rise(matte, _LIKELY), image.luma.shape[-2:])))
+    window = FieldWindow.around(mattes[0], _SPREAD_MARGIN)
+    barriers = Barriers.of(window.crop(image), Resistance())
+    weighted = _weigh(barriers, *window.crop(mattes))
+    cel, skin, hair = _to_shares(*split(barriers.blur(weighted, _SPREAD)))
+    return Layers.of([window.paste(cel, 2 * FLOOR), window.paste(skin, FLOOR), window.paste(hair, FLOOR)])
 
 
 def measure_focus(source: Field, line: Field) -> Field:
@@ -120,7 +126,7 @@ def measure_focus(source: Field, line: Field) -> Field:
 @pointwise
 def _weigh(barriers: Barriers, *mattes: Field) -> Field:
     weight = barriers.interior
-    return stack(weight, *(weight * matte for matte in mattes))
+    return stack(weight, *(weight * (matte + FLOOR) for matte in mattes))
 
 
 @pointwise

@@ -10,6 +10,7 @@ from scenivid.imaging.drawing.directions import Direction
 from scenivid.imaging.drawing.layers import ByLayer, Layers
 from scenivid.imaging.fields import Field, coarse_blur, gaussian_filter
 from scenivid.imaging.pointwise import clip, derivative, lerp, minimum, pointwise, rise
+from scenivid.imaging.windows import FieldWindow
 
 _SHADOW_START = ByLayer(plain=0.05, background=0.08, cel=0.1, skin=0.08, hair=0.05)
 _START_BY_RELIEF = ByLayer(plain=0.56, background=0.56, cel=0.85, skin=0.55, hair=0.7)
@@ -41,6 +42,8 @@ _STREAKS = ByLayer(plain=0.0, background=0.0, cel=0.2, skin=0.1)
 """Away from lines, that shade is blurred by this sigma, except for this share."""
 _STREAKS_NEAR_LINES = ByLayer(plain=1.0, background=1.0, cel=1.0, hair=0.3)
 """The same beside lines. The shadows of hair take their shapes from its locks."""
+_REACH = 20
+"""Distance around the cels that these filters read."""
 _NEAR_LINE = (0.0, 0.05)
 """Coverage by ink over which a pixel comes to be beside a line."""
 
@@ -54,11 +57,13 @@ def simplify_shade(
         detailed: the shade before its contours were smoothed.
         side: that of the light.
     """
+    window = FieldWindow.around(layers.cel, _REACH)
+    own, detailed, ink, grain, layers = window.crop((shade, detailed, ink, grain, layers))
     streaks = gaussian_filter(
         average_along(clip(detailed, *_CEL_SHADE), grain, _CEL_STEPS, block=2), _CEL_SIGMA
     )
     form = side * derivative(coarse_blur(layers.cel, _FORM_WIDTH), 1, 0)
-    return _simplify(shade, streaks, coarse_blur(streaks, _BROAD_SIGMA), form, ink, layers)
+    return window.paste(_simplify(own, streaks, coarse_blur(streaks, _BROAD_SIGMA), form, ink, layers), shade)
 
 
 @pointwise

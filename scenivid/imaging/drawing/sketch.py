@@ -24,6 +24,7 @@ from scenivid.imaging.pointwise import (
     sqrt,
     square,
 )
+from scenivid.imaging.windows import FieldWindow
 
 _STRAIGHTENING = ByLayer(plain=0.6, background=1.3, cel=1.0, skin=0.65, hair=1.4)
 """Factor on `_STEPS`: architecture is straight and strands are long, while fingers curve."""
@@ -52,6 +53,8 @@ _PARALLEL = (0.2, 0.7)
 """Cosine between a line and the border over which the line becomes the silhouette."""
 _FILLER = 0.55
 """Level of the line that closes a gap."""
+_FILLER_REACH = 12
+"""Distance around the cels on which that line depends."""
 _NEAR_BORDER = (0.025, 0.07)
 """As `_BORDER`, for that line. The matte is softer in a gap, where no line stops it."""
 _EDGE_SIGMA = 1.0
@@ -91,9 +94,8 @@ def make_sketch(line: Field, image: Reduced, layers: Layers, strands: Value = 0.
     outlined = gaussian_filter(small.cel + _SKIN_OUTLINE * (small.skin + small.hair), _BORDER_SIGMA / 2)
     wide = coarse_blur(tensor, _GRAIN_WINDOW / 2)
     guides = _find_guides(outlined, tuple(split(tensor)), tuple(split(wide)), small)
-    colours = (gaussian_filter(one, _EDGE_SIGMA) for one in (image.lightness, image.hue.blue, image.hue.red))
-    edge = _edge_slope(tuple(colours), guides.normal)
-    filler = _close_gaps(edge, dilate(edge, _EDGE_WINDOW), dilate(image.line, _GAP_WINDOW), guides.normal)
+    window = FieldWindow.around(layers.cel, _FILLER_REACH)
+    filler = window.paste(_find_filler(*window.crop((image, guides.normal))), 0.0)
     line = _smooth(_add(line, filler + strands), guides.steps)
     return Sketch(_broaden(line, guides.border), guides.along, guides.grain, guides.silhouette)
 
@@ -111,6 +113,13 @@ class _Guides:
     """The gradient of the blurred matte."""
     border: Field
     """1 at the border of the matte."""
+
+
+def _find_filler(image: Reduced, normal: Direction) -> Field:
+    """The lines that close the gaps in silhouettes."""
+    colours = (gaussian_filter(one, _EDGE_SIGMA) for one in (image.lightness, image.hue.blue, image.hue.red))
+    edge = _edge_slope(tuple(colours), normal)
+    return _close_gaps(edge, dilate(edge, _EDGE_WINDOW), dilate(image.line, _GAP_WINDOW), normal)
 
 
 def _smooth(line: Field, steps: Direction) -> Field:
