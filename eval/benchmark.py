@@ -57,6 +57,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser.add_argument("--before", type=Path, help="another checkout; ratios to it are printed and stored")
     parser.add_argument("--keep", type=Path, help="a folder for every clip's excerpt and renders in `anime`")
     parser.add_argument("--only", nargs="+", choices=SECTIONS, default=list(SECTIONS))
+    parser.add_argument("--frames", type=int, help="the length of the clips, in place of each section's own")
     parser.add_argument("--redo", action="store_true", help="first discard the figures of those sections")
     parser.add_argument("--render", action="store_true", help="only rewrite the pages from the JSON file")
     parser.add_argument("--results", type=Path, default=RESULTS, help="another file leaves the pages alone")
@@ -65,6 +66,8 @@ def main(arguments: Sequence[str] | None = None) -> None:
     is_published = args.results.resolve() == RESULTS
     if args.toy and is_published:
         parser.error("the figures of --toy mean nothing: pass --results with another file")
+    if args.frames is not None and args.frames < _TOY_FRAMES:
+        parser.error(f"--frames must be at least {_TOY_FRAMES}")
     if args.render and not is_published:
         parser.error(f"--render reads only {RESULTS}")
     if args.before and not (args.before / "scenivid" / "__main__.py").is_file():
@@ -127,7 +130,7 @@ def _measure_missing(stored: results.Results, args: argparse.Namespace) -> list[
                 continue
             _show(f"[{step}/{len(missing)}] {name}, round {number + 1}")
             rounds = stored.get(name, [])
-            frames = _TOY_FRAMES if args.toy else SECTIONS[name].frames
+            frames = _TOY_FRAMES if args.toy else args.frames or SECTIONS[name].frames
             compared = before if name in COMPARISONS else ""
             empty = Round(_commit(ROOT), machine, time.strftime("%Y-%m-%d"), frames, 0, 0, {}, compared)
             try:

@@ -142,7 +142,7 @@ def _even_size(clip: Path) -> tuple[int, int]:
     return info.width // 2 * 2, info.height // 2 * 2
 
 
-@patch.object(plan, "gains_from_tiles", lambda card, quality: not card.flats)
+@patch.object(plan, "gains_from_tiles", lambda card, settings: True)
 def main() -> None:
     """Print a row for each clip and style, and each style's median."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)

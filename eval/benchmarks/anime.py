@@ -33,13 +33,15 @@ def clip_rows(
 ) -> Iterator[tuple[str, Row]]:
     """The cost of a frame of each clip that isn't `done`, and which effects this checkout drew in it."""
     programs = _programs(before, ["--verbose", "--log-file", _LOG])
+    draft = stylize("anime", "draft", HERE, ["--verbose", "--log-file", _LOG])
     warm_sizes = set()
     for name in (name for name in clips.everything if name not in done):
         whole = clips.extended(name, _SIDE, frames, clips.kept / "source")
         short = clips.extended(name, _SIDE, START_FRAMES, clips.work / "short")
         info = probe(short)
         if (size := (info.width, info.height)) not in warm_sizes:
-            programs[0].used(short)  # models are compiled and cached for each size
+            for program in (*programs, draft):
+                program.used(short)  # models are compiled and cached for each size
             warm_sizes.add(size)
         baseline = _frame_cost(ffmpeg(), whole, short, frames, clips.work / "ffmpeg.mp4")
         results = [clips.kept / folder / whole.name for folder in _FOLDERS]
@@ -50,6 +52,9 @@ def clip_rows(
         row = {effect: [float(effect in applied)] for effect in EFFECTS}
         row["fps"] = [1 / used[0].wall_s]
         row["× FFmpeg"] = [used[0].cpu_s / baseline.cpu_s]
+        row["Draft"] = [
+            _frame_cost(draft, whole, short, frames, clips.work / "draft.mp4").cpu_s / used[0].cpu_s
+        ]
         row |= _compare("CPU", "ms", [1000 * one.cpu_s for one in used])
         yield name, row | _compare("Memory", "MB", [one.peak_mb for one in used])
 

@@ -29,6 +29,7 @@ def excerpt(
     frames: int,
     crf: int = CAMERA_CRF,
     bounce: bool = False,
+    keep_rate: bool = False,
 ) -> Path:
     """Write the first `frames` frames of `source` as 8-bit 4:2:0 H.264.
 
@@ -36,9 +37,11 @@ def excerpt(
         size: width and height, both even.
         crf: 0 is lossless.
         bounce: extend a shorter source by playing it backwards and forwards, which adds no cuts.
+        keep_rate: use the source's frame rate instead of `RATE_HZ`.
     """
     with av.open(str(source)) as read, av.open(str(output), "w") as written:
-        stream = written.add_stream("libx264", RATE_HZ, options={"preset": "veryfast", "crf": str(crf)})
+        rate_hz = round(read.streams.video[0].guessed_rate or RATE_HZ) if keep_rate else RATE_HZ
+        stream = written.add_stream("libx264", rate_hz, options={"preset": "veryfast", "crf": str(crf)})
         context = stream.codec_context
         (context.width, context.height), context.pix_fmt = size, "yuv420p"
         context.colorspace = context.color_primaries = context.color_trc = context.color_range = _BT709
@@ -49,7 +52,7 @@ def excerpt(
             decoded = islice(cycle(forwards + forwards[-2:0:-1]), frames)
         for frame in decoded:
             scaled = frame.reformat(*size, "yuv420p", interpolation="LANCZOS")
-            scaled.pts, scaled.time_base = count, Fraction(1, RATE_HZ)
+            scaled.pts, scaled.time_base = count, Fraction(1, rate_hz)
             scaled.pict_type = av.video.frame.PictureType.NONE
             written.mux(stream.encode(scaled))
             count += 1
@@ -101,4 +104,6 @@ class Clips:
         half = side * self._scale / min(info.width, info.height) / 2
         size = 2 * round(half * info.width), 2 * round(half * info.height)
         folder.mkdir(parents=True, exist_ok=True)
-        return excerpt(self.everything[stem], folder / f"{stem}.mp4", size, frames, bounce=True)
+        return excerpt(
+            self.everything[stem], folder / f"{stem}.mp4", size, frames, bounce=True, keep_rate=True
+        )
