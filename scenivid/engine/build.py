@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Container
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -22,7 +23,7 @@ from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.cores import Threads, available_cores
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
-from scenivid.motion.dis import Effort
+from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.estimators import FlowEstimator, defaults_to_raft, open_default_estimator, open_estimator
 from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.stage import Analyse, EstimateFlow
@@ -31,8 +32,9 @@ from scenivid.stages.deflicker.stage import Deflicker
 from scenivid.stages.expose import Expose
 from scenivid.stages.finish.stage import Finish, PassThrough
 from scenivid.stages.flatten import flatten_stages
-from scenivid.stages.interpolate.hold import Hold
-from scenivid.stages.interpolate.stage import Interpolate
+from scenivid.stages.interpolate.hold import hold_drawing
+from scenivid.stages.interpolate.inbetween import draw_inbetweens
+from scenivid.stages.interpolate.stage import FillGaps, Interpolate
 from scenivid.stages.matte.stage import EstimateMatte
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plane_backend import PlaneBackend
@@ -279,7 +281,7 @@ def _list_stages(
         stages.append(Fetch(backend, prestylized.stylized_frame))
     if reuse and window:
         tiles = StylizeTiles(plan.format, reuse.grid, stylizer, window, failures, workers)
-        stages += [Select(reuse, plan.consistency), tiles, DeflickerTiles(tiles)]
+        stages += [Select(reuse, plan.consistency, plan.format.matrix), tiles, DeflickerTiles(tiles)]
     else:
         if plan.upscaled_size is not None:
             stylizer = UpscalingStylizer(stylizer, plan.upscaled_size)
@@ -298,7 +300,9 @@ def _list_stages(
     if composite is not None:
         stages.append(composite)
     if plan.motion and plan.motion.twos:
-        stages.append(Hold())
+        stages.append(FillGaps("hold", hold_drawing))
+    if plan.motion and plan.motion.rates:
+        stages.append(FillGaps("interpolate", partial(draw_inbetweens, Dis(effort))))
     return stages
 
 
@@ -381,7 +385,8 @@ def _open_estimator(flow: str, request: Request) -> FlowEstimator | None:
 
 def _backend(device: torch.device | str, plan: Plan, models: _Models, shots: ShotTracker) -> Backend[Any]:
     if not plan.tensors:
-        return PlaneBackend(plan.format, shots, device, plan.guard, models.window_stylizer is not None)
+        defers_rgb = models.window_stylizer is not None and plan.drawing is None  # `Expose` needs all of it
+        return PlaneBackend(plan.format, shots, device, plan.guard, defers_rgb)
     from scenivid.stages.tensor_backend import TensorBackend
 
     return TensorBackend(plan.format, shots, torch.device(device), plan.batch, models.tile)

@@ -19,6 +19,7 @@ from scenivid.imaging.drawing.steps import REFERENCE_SIDE, DrawingOptions, scale
 from scenivid.machine.cores import Threads, allocate_threads
 from scenivid.motion.dis import Effort
 from scenivid.pixels import Depth, Layout
+from scenivid.stages.analyse.drawings import DrawingRates
 from scenivid.stages.analyse.key_frames import MAX_INTERVAL
 from scenivid.stages.analyse.stage import MotionPlan
 from scenivid.stages.finish.planes import size_for_inference
@@ -34,6 +35,8 @@ _DRAFT_SIDE = 360
 """Largest shorter side at which a draft runs the model, in pixels."""
 _LAYERED_SIDES = {"draft": _DRAFT_SIDE, "standard": REFERENCE_SIDE, "best": 1080}
 """The shorter side at which a drawing with layers runs the model, by `--quality`."""
+_LAYERED_EFFORTS = {"draft": Effort.SPARSE, "standard": Effort.SHARP, "best": Effort.SHARP}
+"""How thoroughly it estimates the flow."""
 _ENLARGED_SIDE = 540
 """The shorter side to which such a drawing enlarges a smaller frame, whose fingers its pen would merge."""
 _MAX_ENLARGEMENT = 1.5
@@ -42,6 +45,13 @@ _FACE_EXPONENT = 3
 """The faces of a drawing with layers have the style's strength to this power, so they weaken first."""
 _REUSE = {"standard": (2.1 / 255, Effort.BRISK), "draft": (4.0 / 255, Effort.ROUGH)}
 """The tolerance and the effort of `ReusePlan`; `eval/benchmark.py` measures their effect."""
+_FLATTENED = 2.2
+"""Factor on the tolerance for a drawing with layers, which flattens the colours and redraws the lines."""
+_DRAWING_RATES = {
+    "standard": DrawingRates(calm_hz=7.4, busy_hz=23.0),
+    "draft": DrawingRates(calm_hz=5.5, busy_hz=9.5),
+}
+"""For a drawing with layers. They lie below common frame rates, to allow for rounded timestamps."""
 _NOT_SHARPENED = 1.3
 """Factor on the tolerance for frames that aren't upscaled, since upscaling sharpens errors with the edges."""
 _BATCH_PIXELS = 2**24
@@ -54,6 +64,8 @@ _LARGE_TENSORS = 2**22
 """The same for batches of tensors."""
 _DRAWING_STAGES_PER_THREAD = 3
 """On two cores. Each thread holds a frame, and a few are enough to keep both busy."""
+_TILED_STAGES_PER_THREAD = 5
+"""The same if the drawing reuses tiles, so that the model is a small part of its thread's work."""
 _MAX_COMPOSITORS = 6
 """More would wait for the steps that run in order, and each needs the memory of a frame in floats."""
 _DIS = ("auto", "dis")
@@ -166,11 +178,15 @@ def make_plan(
     upscaled = upscaled_size(model.card, size) if settings.paint == "auto" and small == size else None
     if upscaled is not None:
         reasons["upscaling"] = f"to {upscaled[1]}x{upscaled[0]} for the model, which works best at that size"
-    context = model.context if gains_from_tiles(model.card, settings.quality) else None
+    context = model.context if gains_from_tiles(model.card, settings) else None
     obstacle = _reuse_obstacle(settings, context, small)
+    is_layered = model.card.flats > 0 and settings.layers == "on"
+    rates = _choose_rates(settings, source, model, device) if is_layered else None
     requested, interval, reasons["interpolation"] = _choose_interval(
-        settings, source, model, on_cpu, obstacle
+        settings, source, model, on_cpu, reuses=rates is not None or obstacle is None
     )
+    if rates:
+        reasons["inbetweens"] = f"on, for --quality {settings.quality}"
     planes_only = _needs_planes(settings, consistency, interval)
     tensors, reasons["backend"] = _choose_backend(device, planes_only)
     flow = "none" if consistency == 0 else "dis" if planes_only and settings.flow == "auto" else settings.flow
@@ -190,11 +206,16 @@ def make_plan(
     reasons["reuse"] = f"off, as {obstacle}" if obstacle else f"on, for --quality {settings.quality}"
 
     ink, effects = _scale_with_strength(settings, model)
-    effort = Effort.FINE if effects.textures else Effort.BRISK
-    if reuse and effects.textures:
+    effort = _LAYERED_EFFORTS[settings.quality] if is_layered else Effort.BRISK
+    if effects.textures:
+        effort = Effort.FINE
+    if reuse and (effects.textures or is_layered):
         reuse = replace(reuse, effort=effort)
+    if reuse and is_layered:
+        reuse = replace(reuse, tolerance=_FLATTENED * reuse.tolerance)
     # Interpolation warps the strokes together with the colours.
     drawing = _plan_drawing(settings, model, effects.line_width, small, small if interval > 1 else size)
+    has_strokes = is_layered and interval == 1
     if drawing is None and (settings.line_width != 1 or settings.layers == "on"):
         notes += (_NO_DRAWING,)
     matte = effects.only is not None or bool(drawing and drawing.layered)
@@ -212,7 +233,7 @@ def make_plan(
     if drawing and device.cores <= 2 and not tensors:
         threads = reuse_threads
         compositors = 1
-        stages_per_thread = _DRAWING_STAGES_PER_THREAD
+        stages_per_thread = _TILED_STAGES_PER_THREAD if reuse else _DRAWING_STAGES_PER_THREAD
     workers = (reuse_threads if reuse else threads).workers
     reasons["workers"] = f"{workers}, for {device.cores} cores" if parallel else "1, as the model has a state"
     batch, reasons["batch"] = _choose_batch(settings.batch, small, tensors)
@@ -228,14 +249,14 @@ def make_plan(
     if not (on_cpu or tensors):  # a GPU run can't change between tensors and planes when it resumes
         reported["planes"] = True
     return Plan(
-        FrameFormat(size, small, source.depth, None if tensors else source.layout),
+        FrameFormat(size, small, source.depth, None if tensors else source.layout, has_strokes),
         threads,
         tensors=tensors,
         batch=batch,
         queue_depth=1 if is_large else QUEUE_DEPTH,
         stages_per_thread=stages_per_thread,
         flow=flow,
-        motion=MotionPlan(interval, twos) if consistency > 0 else None,
+        motion=MotionPlan(interval, twos, rates) if consistency > 0 else None,
         effort=effort,
         step_motion=step_motion,
         matte=matte,
@@ -285,12 +306,13 @@ def enlarged_size(settings: StylizeSettings, size: tuple[int, int], flats: bool)
     return height, width
 
 
-def gains_from_tiles(card: ModelCard, quality: str) -> bool:
+def gains_from_tiles(card: ModelCard, settings: StylizeSettings) -> bool:
     """Whether a model that can stylize tiles should; `eval/quality_levels.py` measures the saving."""
-    if card.flats:  # a change of exposure would outdate every tile
-        return False
+    if card.flats:
+        return settings.layers == "on"
     has_wide_margins = bool(card.params.get("shading") or card.params.get("patches"))
-    return quality == "draft" or not has_wide_margins  # a draft tolerates more, and so needs fewer tiles
+    # A draft tolerates more, and so needs fewer tiles.
+    return settings.quality == "draft" or not has_wide_margins
 
 
 def plan_reuse(
@@ -374,14 +396,14 @@ def _choose_interval(
     source: SourceFacts,
     model: ModelFacts,
     on_cpu: bool,
-    reuse_obstacle: str | None,
+    reuses: bool,
 ) -> tuple[int | str, int, str]:
     """Return the effective `--interpolate`, the largest distance between key frames, and the reason."""
     requested, reason = settings.key_frames, "as requested"
     is_draft = on_cpu and settings.quality == "draft"
     if model.kind in ("keyframes", "prestylized"):
         requested, reason = "auto" if model.has_gaps else 1, "to match the frames that are already stylized"
-    elif is_draft and requested == 1 and not settings.twos and reuse_obstacle and not source.live:
+    elif is_draft and requested == 1 and not settings.twos and not reuses and not source.live:
         requested, reason = "auto", "as a draft that reuses nothing interpolates instead"
     if requested == "auto" and not on_cpu and model.stateless:
         # A large GPU runs a small, stateless network in 2 or 3 ms.
@@ -389,6 +411,24 @@ def _choose_interval(
     interval = MAX_INTERVAL if requested == "auto" else requested
     outcome = f"at intervals of up to {interval}" if interval > 1 else "off"
     return requested, interval, f"{outcome}, {reason}"
+
+
+def _choose_rates(
+    settings: StylizeSettings, source: SourceFacts, model: ModelFacts, device: DeviceFacts
+) -> DrawingRates | None:
+    """How many frames a drawing with layers draws; None if the run has no inbetweens."""
+    if device.name != "cpu" or device.tensors:
+        return None
+    if source.live or settings.consistency == 0 or settings.flow not in _DIS:
+        return None
+    if settings.twos or settings.key_frames != 1:
+        return None
+    effects = settings.effects
+    # Filmed pixels, patterns and a user's paint must not be warped.
+    shows_source = effects.only or effects.mask or settings.strength < model.strength
+    if shows_source or effects.textures or settings.keyframe_cache:
+        return None
+    return _DRAWING_RATES.get(settings.quality)
 
 
 def _choose_backend(device: DeviceFacts, planes_only: bool) -> tuple[bool, str]:

@@ -35,7 +35,7 @@ class ShotAnalyser:
         self._expose = next((stage for stage in self._stages if isinstance(stage, Expose)), None)
         self._sky = sky_layer(request.settings.effects)
         self._stateful: list[Any] = [shots, *self._stages, *filter(None, [self._sky])]
-        self._holds_frames = bool(plan.motion and plan.motion.twos)
+        self._skips_effects = bool(plan.motion and plan.motion.skips_effects)
         self._pixel_aspect = request.pixel_aspect
 
     def step(self, clip: Clip | StoredClip) -> ShotState:
@@ -43,7 +43,7 @@ class ShotAnalyser:
         frame = Frame(clip, 0)
         for stage in self._stages:
             frame = stage(frame)
-        if self._sky and not (frame.skipped and self._holds_frames):
+        if self._sky and not (frame.skipped and self._skips_effects):
             source = Canvas.of(frame.source)
             scene = Scene(
                 source,

@@ -34,10 +34,19 @@ class Effort(Enum):
     """OpenCV's preset 'medium', for measuring: end-point error 0.22 px on Middlebury RubberWhale."""
     BRISK = "brisk"
     """Half the gradient steps and stronger refinement, in 0.86 of the time: for motion compensation."""
+    SPARSE = "sparse"
+    """Fewer patches and steps: nearly as accurate as `BRISK`, in about a third of the time."""
+    SHARP = "sharp"
+    """`SPARSE` down to single pixels, for drawings. Beside moving edges, it is about as exact as `FINE`."""
     FINE = "fine"
     """`BRISK` on frames of `FINE_SIDE` pixels: for textures, whose lines show the smallest error."""
     ROUGH = "rough"
     """OpenCV's preset 'fast': error 0.44 px in a fifth of the time."""
+
+    @property
+    def check(self) -> Effort:
+        """The effort for the flow in the opposite direction, which only checks this one."""
+        return Effort.SPARSE if self is Effort.SHARP else Effort.ROUGH
 
 
 class Dis:
@@ -59,8 +68,9 @@ class Dis:
     def both(self, now: Tensor, before: Tensor) -> tuple[Tensor, Tensor]:
         """Flow from `now` to `before`, and a rough one back, which is enough to check it."""
         pairs = list(zip(_grey(now), _grey(before), strict=True))
-        there = [(Effort.BRISK, one, other) for one, other in pairs]
-        back = [(Effort.ROUGH, other, one) for one, other in pairs]
+        effort = Effort.BRISK if self._effort is Effort.MEDIUM else self._effort
+        there = [(effort, one, other) for one, other in pairs]
+        back = [(effort.check, other, one) for one, other in pairs]
         fields = _in_parallel(there + back).to(now.device)
         return fields[: len(pairs)], fields[len(pairs) :]
 
@@ -82,6 +92,13 @@ def _create(effort: Effort) -> Any:
     if effort in (Effort.BRISK, Effort.FINE):
         search.setGradientDescentIterations(12)
         search.setVariationalRefinementDelta(10.0)
+    if effort in (Effort.SPARSE, Effort.SHARP):
+        search.setPatchStride(5)
+        search.setGradientDescentIterations(6)
+        search.setVariationalRefinementIterations(2)
+        search.setVariationalRefinementDelta(10.0)
+    if effort is Effort.SHARP:
+        search.setFinestScale(0)
     return search
 
 

@@ -65,7 +65,7 @@ class Matcher:
     ) -> None:
         """`estimator` is 'dis', or 'none' for a flow of zero."""
         self._search = Dis(effort) if estimator == "dis" else None
-        self._check = Dis(Effort.ROUGH)
+        self._check = Dis(effort.check)
         side = self._search.long_side if self._search else STILL_SIDE
         self._size = working_size(height, width, side)
         self._fine_size = working_size(height, width, FINE_SIDE) if effort is Effort.FINE else None
@@ -89,7 +89,7 @@ class Matcher:
             fine = self._search.between(one.fine, other.fine)
             scales = np.divide(self._size, one.fine.shape, dtype=np.float32)[::-1, None, None]
             found = _parts(resize(fine, self._size)) * scales
-        flow = _zero_noise(found, self._still_px)
+        flow = zero_noise(found, self._still_px)
         moved = _warp(other.rgb, flow)
         return FlowMatch(flow, moved, _similarity(one.rgb, moved), found, fine)
 
@@ -139,6 +139,15 @@ class MotionAnalyser:
         self._last = MotionFrame(np.array(state["last"], np.float32), fine)
 
 
+def ends_inside(flow: Plane) -> NDArray[np.bool_]:
+    """Where a flow, [2, h, w], stays within the frame."""
+    _, height, width = flow.shape
+    across = flow[0] + np.arange(width, dtype=np.float32)
+    down = flow[1] + np.arange(height, dtype=np.float32)[:, None]
+    inside = cv.bitwise_and(cv.inRange(across, -0.5, width - 0.5), cv.inRange(down, -0.5, height - 0.5))
+    return np.asarray(inside != 0)
+
+
 def _parts(flow: Plane) -> Plane:
     """[h, w, 2] as [2, h, w]: filters take half as long on planes of their own."""
     return np.ascontiguousarray(flow.transpose(2, 0, 1))
@@ -154,7 +163,6 @@ def _warp(planes: Plane, flow: Plane) -> Plane:
 
 def _forward_backward_check(back: Plane, forth: Plane) -> Plane:
     """As `motion.consistency.forward_backward_check`, [2, h, w] to [h, w]."""
-    _, height, width = back.shape
     met = _warp(forth, back)
     square = _sum_of_squares(back)
     error = _sum_of_squares(back + met)
@@ -164,14 +172,11 @@ def _forward_backward_check(back: Plane, forth: Plane) -> Plane:
     edge *= edge
     edge += 1
     cv.divide(trust, edge, dst=trust)
-    across = back[0] + np.arange(width, dtype=np.float32)
-    down = back[1] + np.arange(height, dtype=np.float32)[:, None]
-    inside = cv.bitwise_and(cv.inRange(across, -0.5, width - 0.5), cv.inRange(down, -0.5, height - 0.5))
-    trust *= inside != 0
+    trust *= ends_inside(back)
     return np.asarray(trust, np.float32)
 
 
-def _zero_noise(flow: Plane, threshold_px: float) -> Plane:
+def zero_noise(flow: Plane, threshold_px: float) -> Plane:
     """As `motion.consistency.zero_noise`, [2, h, w]."""
     speed = np.sqrt(_sum_of_squares(flow))
     return flow * np.clip(speed * np.float32(1 / threshold_px) - 1, 0, 1)

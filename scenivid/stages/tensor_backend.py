@@ -21,7 +21,7 @@ from scenivid.imaging.planes import Plane
 from scenivid.imaging.tensors import resize_area, sample_border, sampling_grid
 from scenivid.imaging.trees import Tree, leaves, map_leaves, with_leaves
 from scenivid.motion.consistency import Motion, estimate_motion
-from scenivid.motion.dis import Effort
+from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.motion.warp import resize_flow
 from scenivid.pixels import Clip, PlanarImage, StoredClip, luma, to_float, to_pixels
@@ -62,7 +62,8 @@ class TensorBackend:
         return replace(part, pixels=pixels, rgb=downscale(pixels, self.format.inference_size))
 
     def motion_analyser(self, estimator: FlowEstimator | None, effort: Effort) -> _BatchMotion:
-        return _BatchMotion(estimator)
+        is_sharp = isinstance(estimator, Dis) and effort is Effort.SHARP
+        return _BatchMotion(Dis(effort) if is_sharp else estimator)
 
     @torch.inference_mode()
     def estimate_motion(self, part: Batch, analyser: _BatchMotion) -> Motion:
@@ -154,7 +155,9 @@ class TensorBackend:
         line = line if part.strokes is None else part.strokes
         has_lines = line.shape[1] > 0 and ink > 0
         if self.format.upscales:
-            image = finish(image, luma(part.rgb), luma(source), line if has_lines else None, ink)
+            image = finish(
+                image, luma(part.rgb), luma(source), line if has_lines else None, ink, self.format.has_strokes
+            )
         else:
             image = resize_to(image, self.format.size)
             if has_lines:

@@ -85,7 +85,7 @@ def inference_pixels(size: tuple[int, int], choices: Choices, reused: bool = Fal
     side = inference_side(settings, (card and card.paint) or DEFAULT_INFERENCE_SIZE, flats)
     small = enlarged_size(settings, size, flats) or inference_size(settings, size, side)
     larger = upscaled_size(card, size) if card and choices.paint == "auto" and small == size else None
-    has_tiles = card and card.architecture == "pyramid" and gains_from_tiles(card, settings.quality)
+    has_tiles = card and card.architecture == "pyramid" and gains_from_tiles(card, settings)
     context = MULTIPLE if reused and has_tiles else None
     return round(prod(larger or small) * (_REUSE_COST if plan_reuse(settings, context, size, small) else 1))
 

@@ -12,6 +12,7 @@ import pytest
 from scenivid.engine.build import Request, build
 from scenivid.engine.plan import DeviceFacts, ModelFacts, Plan, SourceFacts, make_plan
 from scenivid.engine.settings import StylizeSettings
+from scenivid.motion.dis import Effort
 from scenivid.pixels import Layout
 from scenivid.styles.card import ModelCard
 
@@ -70,7 +71,17 @@ TABLE = [
     ({}, HD, DRAWN, CPU, dict(small=(540, 960), layered=False, matte=False, strokes=(1080, 1920), flats=1)),
     (CELS, HD, DRAWN, CPU, dict(small=(720, 1280), layered=True, matte=True, faces=1, glow=0.5, ink=0.5)),
     (CELS | {"quality": "best"}, HD, DRAWN, CPU, dict(small=(1080, 1920))),
-    (CELS | {"quality": "draft"}, HD, DRAWN, CPU, dict(small=(360, 640), interval=4, strokes=(360, 640))),
+    (CELS | {"quality": "draft"}, HD, DRAWN, CPU, dict(small=(360, 640), interval=1, inbetweens=True)),
+    ({"quality": "draft"}, HD, DRAWN, CPU, dict(interval=4, strokes=(360, 640), inbetweens=False)),
+    (CELS, HD, replace(DRAWN, context=16), CPU,
+     dict(inbetweens=True, reuse=True, step_motion=False, effort=Effort.SHARP, has_strokes=True)),
+    (CELS | {"key_frames": 2}, HD, DRAWN, CPU, dict(inbetweens=False, has_strokes=False)),
+    (CELS | {"quality": "best"}, HD, DRAWN, CPU, dict(inbetweens=False)),
+    (CELS | {"twos": True}, HD, DRAWN, CPU, dict(inbetweens=False)),
+    (CELS | {"only": "people"}, HD, DRAWN, CPU, dict(inbetweens=False)),
+    (CELS | {"flow": "none"}, HD, DRAWN, CPU, dict(inbetweens=False)),
+    (CELS, LIVE, DRAWN, CPU, dict(inbetweens=False)),
+    (CELS, HD, DRAWN, GPU, dict(inbetweens=False)),
     (CELS, SourceFacts((400, 720)), DRAWN, CPU, dict(small=(540, 972), strokes=(400, 720))),
     (CELS, SourceFacts((512, 512)), DRAWN, CPU, dict(small=(512, 512))),
     (CELS, TINY, DRAWN, GPU, dict(small=(216, 384))),
@@ -95,6 +106,8 @@ def _summary(plan: Plan) -> dict[str, Any]:
         "reuse": plan.reuse is not None,
         "interval": plan.motion and plan.motion.interval,
         "twos": plan.motion and plan.motion.twos,
+        "inbetweens": bool(plan.motion and plan.motion.rates),
+        "has_strokes": plan.format.has_strokes,
         "workers": (plan.reuse_threads if plan.reuse else plan.threads).painters,
         "notes": len(plan.notes),
         "layered": plan.drawing and plan.drawing.layered,

@@ -128,6 +128,14 @@ def test_a_pan_stays_within_40_db_of_the_best_quality(style, monkeypatch):
     assert np.array_equal(made[0], best[0]) and 40 < psnr(made[4:], best[4:]) < 70
 
 
+def test_the_tiles_of_a_drawing_get_its_exposure():
+    source = [frame // 2 for frame in shot(3, pan_px=2.4, blink_at=2)]
+    drawn = replace(STANDARD, style="ink", layers="on", paint="full")
+    made = stylized(source, drawn)
+    assert 36 < psnr(made[-1], stylized(source, replace(drawn, quality="best"))[-1]) < 70
+    assert made[-1].mean() > 1.1 * stylized(source[-1:], replace(drawn, auto_exposure="off")).mean()
+
+
 def test_a_repeated_frame_is_repeated_without_the_model():
     source, model = shot(3, pan_px=9.0), Posterize()
     made = stylized([*source, source[-1]], STANDARD, model)

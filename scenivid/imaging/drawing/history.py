@@ -15,7 +15,7 @@ _KEEP_STROKES = 0.63
 """Factor on it where a stroke grows. Warping dilutes thin strokes, so moving figures would lose theirs."""
 _CHANGED = 0.3
 """Change of lightness at which that weight is halved."""
-_MIN_CONFIDENCE = 0.75
+_MIN_CONFIDENCE = 0.88
 """The least confidence in the flow that counts: where the lightness matches, a flat tone still fits."""
 _FADE_WINDOW = 12.0
 """Sigma of the area over which a change counts as one of the lighting."""

@@ -50,6 +50,8 @@ class FrameChoice:
     """The camera's motion since the last key frame; with `--twos` only."""
     overlays: Mask | None = None
     """What stays in place on the screen while a drawing is held; see `overlays.static_overlays`."""
+    changes: Plane | None = None
+    """After inbetweens, `find_plane_changes` since the last key frame, at the size of the flow."""
 
 
 class IntervalSelector(MotionAnalyser):
@@ -125,13 +127,17 @@ def unmatched_fraction(match: FlowMatch) -> float:
     return float(np.mean(match.likeness < _MIN_LIKENESS))
 
 
-def _can_interpolate(match: FlowMatch) -> bool:
-    """The test by windows ignores what has entered at the edges, since the next key frame shows it."""
+def worst_unmatched(match: FlowMatch, window: tuple[int, int]) -> float:
+    """The same in the worst window, without what has entered at the edges: the next key frame shows that."""
     height, width = match.likeness.shape
     x = match.flow[0] + np.arange(width, dtype=np.float32)
     y = match.flow[1] + np.arange(height, dtype=np.float32)[:, None]
     inside = (x > 0) & (x < width - 1) & (y > 0) & (y < height - 1)
     unmatched = ((match.likeness < _MIN_LIKENESS) & inside).astype(np.float32)
+    return float(np.max(box_blur(unmatched, window)))
+
+
+def _can_interpolate(match: FlowMatch) -> bool:
     if unmatched_fraction(match) >= _MAX_UNMATCHED:
         return False
-    return float(np.max(box_blur(unmatched, _WINDOW))) < _MAX_UNMATCHED_IN_WINDOW
+    return worst_unmatched(match, _WINDOW) < _MAX_UNMATCHED_IN_WINDOW

@@ -11,6 +11,7 @@ from scenivid.imaging.planes import copy_state
 from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.motion.planes import MotionAnalyser
+from scenivid.stages.analyse.drawings import DrawingRates, DrawingSelector
 from scenivid.stages.analyse.key_frames import IntervalSelector, TwosSelector
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Frame, Part, with_state
@@ -25,6 +26,13 @@ class MotionPlan:
     """Largest distance between two of them; the others are interpolated. Above 1 it needs planes."""
     twos: bool = False
     """Whether each of them is held for two or three frames instead. It needs planes."""
+    rates: DrawingRates | None = None
+    """In place of both, how many frames are drawn, with inbetweens for the others. It needs planes."""
+
+    @property
+    def skips_effects(self) -> bool:
+        """Whether skipped frames are made from finished ones, and are not composited."""
+        return self.twos or self.rates is not None
 
 
 class Analyse(Stage):
@@ -52,6 +60,8 @@ class Analyse(Stage):
             self._motion = None
         elif plan.twos:
             self._motion = TwosSelector(*size)
+        elif plan.rates:
+            self._motion = DrawingSelector(*size, plan.rates, effort)
         elif plan.interval > 1:
             self._motion = IntervalSelector(*size, plan.interval, is_prestylized)
         else:
@@ -61,9 +71,11 @@ class Analyse(Stage):
         part = self._backend.prepare(part)
         if self._steps is not None:
             part = replace(part, step_motion=self._backend.estimate_motion(part, self._steps))
-        if isinstance(self._motion, IntervalSelector | TwosSelector):
+        if isinstance(self._motion, IntervalSelector | TwosSelector | DrawingSelector):
             assert isinstance(part, Frame) and part.planes is not None
-            choice = self._motion.choose(part.planes, part.cut, part.segment.ends, part.source.pts[0])
+            has_inbetweens = isinstance(self._motion, DrawingSelector)
+            is_required = part.segment.ends or (has_inbetweens and _needs_drawing(part))
+            choice = self._motion.choose(part.planes, part.cut, is_required, part.source.pts[0])
             part = replace(part, choice=choice, motion=choice.motion)
             if part.skipped:
                 return replace(part, rgb=None, planes=None)
@@ -94,6 +106,12 @@ class EstimateFlow(Stage):
         if frame.pending_motion is None:
             return frame
         return replace(frame, motion=frame.pending_motion(), pending_motion=None)
+
+
+def _needs_drawing(frame: Frame) -> bool:
+    """An inbetween would lack its own alpha channel, and would slow down the handover in a transition."""
+    has_alpha = getattr(frame.source, "opacity", None) is not None
+    return has_alpha or bool(frame.handover.light or frame.handover.content)
 
 
 def _state(analyser: Any) -> object:

@@ -6,16 +6,13 @@ the shot's next drawing, if there is one. Subtitles and other overlays stay in p
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 import cv2
 import numpy as np
 
 from scenivid.motion.camera import Homography, in_pixels
 from scenivid.motion.overlays import Mask
 from scenivid.pixels import Clip, Pixels, StoredClip
-from scenivid.stages.frame import Frame, with_state
-from scenivid.stages.pipeline import BufferingStage
+from scenivid.stages.frame import Frame
 
 _Drawing = tuple[Clip | StoredClip, Homography]
 """A drawing, and the homography from a held frame to it."""
@@ -23,40 +20,18 @@ _STRIP_MARGIN = 1.2
 """Factor by which uncovered strips are widened, since perspective can bow an edge outwards."""
 
 
-class Hold(BufferingStage):
-    """Buffer skipped frames until the next drawing arrives, and then fill them with the previous one."""
+def hold_drawing(frames: list[Frame], previous: Frame, following: Frame | None) -> list[Clip | StoredClip]:
+    """Return the results of consecutive skipped frames. `following` is None at the end of a shot."""
+    return [_hold(frame, previous, following) for frame in frames]
 
-    name = "hold"
 
-    def __init__(self) -> None:
-        self._drawing: Clip | StoredClip | None = None
-        self._buffer: list[Frame] = []
-
-    def __call__(self, frame: Frame) -> list[Frame]:
-        if frame.skipped:
-            self._buffer.append(frame)
-            return []
-        held = self.flush(frame)
-        self._drawing = frame.result
-        return [*held, with_state(replace(frame, choice=None), self)]
-
-    def flush(self, following: Frame | None = None) -> list[Frame]:
-        """Render the buffer. `following` is the next drawing."""
-        frames, self._buffer, held = self._buffer, [], []
-        next_camera = None if following is None or following.choice is None else following.choice.camera
-        for frame in frames:
-            assert self._drawing is not None and frame.choice is not None and frame.choice.camera is not None
-            view = frame.choice.camera.view
-            drawings = [(self._drawing, view)]
-            if following is not None and following.result is not None and next_camera is not None:
-                drawings.append((following.result, np.linalg.inv(next_camera.view) @ view))
-            result = _warp_drawings(frame.source, drawings, frame.choice.overlays)
-            held.append(replace(frame, result=result, choice=None))
-        return held
-
-    def restore(self, state: None) -> None:
-        """Clear the buffer. No state is needed, since a segment begins with a drawing."""
-        self._drawing, self._buffer = None, []
+def _hold(frame: Frame, previous: Frame, following: Frame | None) -> Clip | StoredClip:
+    assert frame.choice and frame.choice.camera and previous.result is not None
+    view = frame.choice.camera.view
+    drawings = [(previous.result, view)]
+    if following and following.choice and following.choice.camera and following.result is not None:
+        drawings.append((following.result, np.linalg.inv(following.choice.camera.view) @ view))
+    return _warp_drawings(frame.source, drawings, frame.choice.overlays)
 
 
 def _warp_drawings(

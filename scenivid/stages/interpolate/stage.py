@@ -1,18 +1,22 @@
-"""The frame interpolation stage; for planes only."""
+"""The stages that render skipped frames; for planes only."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
 from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import Matcher, MotionFrame
+from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.frame import Frame, with_state
 from scenivid.stages.interpolate.interpolator import Neighbour, interpolate_frame
 from scenivid.stages.pipeline import BufferingStage
 
 _KeyFrame = tuple[MotionFrame, Planes]
 """The source of a key frame, and its stylized version."""
+GapRenderer = Callable[[list[Frame], Frame, Frame | None], list[Clip | StoredClip]]
+"""Returns the results of skipped frames, given the shot's drawing before them and any after them."""
 
 
 class Interpolate(BufferingStage):
@@ -68,3 +72,35 @@ class Interpolate(BufferingStage):
         if not neighbours:
             return replace(frame, choice=None, failed=(0,))
         return replace(frame, choice=None, stylized=interpolate_frame(choice.frame, neighbours))
+
+
+class FillGaps(BufferingStage):
+    """Buffer skipped frames until the next finished drawing arrives, and then render them from both."""
+
+    def __init__(self, name: str, render: GapRenderer) -> None:
+        self.name = name
+        self._render = render
+        self._previous: Frame | None = None
+        self._buffer: list[Frame] = []
+
+    def __call__(self, frame: Frame) -> list[Frame]:
+        if frame.skipped:
+            self._buffer.append(frame)
+            return []
+        filled = self.flush(None if frame.cut else frame)
+        self._previous = frame
+        return [*filled, with_state(replace(frame, choice=None), self)]
+
+    def flush(self, following: Frame | None = None) -> list[Frame]:
+        """Render the buffer. `following` is the shot's next drawing."""
+        frames, self._buffer = self._buffer, []
+        if not frames:
+            return []
+        assert self._previous is not None
+        results = self._render(frames, self._previous, following)
+        return [replace(frame, result=one, choice=None) for frame, one in zip(frames, results, strict=True)]
+
+    def restore(self, state: None) -> None:
+        """Clear the buffer. No state is needed, since a segment begins with a drawing."""
+        self._previous = None
+        self._buffer = []

@@ -50,7 +50,7 @@ class EstimateMatte(Stage):
             sources = (part.source.part(index, index + 1) for index in range(len(part.cuts)))
             mattes = tuple(map(self.step, sources, part.cuts, part.download_motion(), part.handovers))
         elif part.skipped and part.step_motion is None:
-            mattes = (self._hold(),)
+            mattes = (self._hold(ages=bool(part.choice and part.choice.camera)),)
         else:
             mattes = (self.step(part.source, part.cut, part.step_motion or part.motion, part.handover),)
         return with_state(replace(part, mattes=mattes), self)
@@ -79,10 +79,10 @@ class EstimateMatte(Stage):
             self._state = update(track, observed, self._interval)
         return self._state.matte
 
-    def _hold(self) -> Matte:
-        """A frame that `--twos` holds has no flow, and repeats the matte of its drawing."""
+    def _hold(self, ages: bool) -> Matte:
+        """Repeat the matte of the last drawing. It ages with `--twos`, which holds fast motion too."""
         assert self._state is not None
-        self._state = replace(self._state, age=self._state.age + 1)
+        self._state = replace(self._state, age=self._state.age + ages)
         return self._state.matte
 
     def _observe(self, rgb: Plane) -> Plane:

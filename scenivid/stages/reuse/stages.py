@@ -43,10 +43,15 @@ class Select(Stage):
 
     name = "select"
 
-    def __init__(self, plan: ReusePlan, consistency: float) -> None:
+    def __init__(self, plan: ReusePlan, consistency: float, matrix: colour.Matrix) -> None:
+        self._matrix = matrix
         self._selector = TileSelector(plan.grid, consistency, plan.tolerance)
 
     def __call__(self, frame: Frame) -> Frame:
+        if frame.skipped:
+            return frame
+        if isinstance(exposed := frame.stylized, np.ndarray):  # a change of exposure outdates tiles too
+            frame = replace(frame, rgb=exposed, planes=rgb_to_planes(exposed, self._matrix), stylized=None)
         assert frame.planes is not None
         if frame.motion is None:
             self._selector.begin(frame.planes)
@@ -118,6 +123,8 @@ class DeflickerTiles(Stage):
         self._output: Planes | None = None
 
     def __call__(self, frame: Frame) -> Frame:
+        if frame.skipped:
+            return frame
         if self._history is None and not (frame.cut or frame.failed):
             frame = replace(self._stylize(replace(frame, cut=True)), cut=False)
         if frame.failed:

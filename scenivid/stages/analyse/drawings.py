@@ -1,0 +1,92 @@
+"""Chooses which frames are drawn, and which become inbetweens; see `stages.interpolate.inbetween`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from fractions import Fraction
+
+import numpy as np
+
+from scenivid.imaging.filters import box_blur, square
+from scenivid.imaging.planes import Plane, Planes, State, cv
+from scenivid.imaging.resampling import resize
+from scenivid.motion.changes import find_plane_changes
+from scenivid.motion.dis import Effort
+from scenivid.motion.planes import FlowMatch, MotionAnalyser, ends_inside
+from scenivid.stages.analyse.key_frames import MAX_INTERVAL, FrameChoice, unmatched_fraction, worst_unmatched
+from scenivid.stages.deflicker.weights import Warper
+
+_MAX_UNMATCHED = 0.15
+"""Fraction of unmatched pixels from which a frame is drawn at any rate, as in a flash."""
+_WINDOW = (12, 12)
+"""A window of about the size of a hand, in pixels of the flow."""
+_MAX_UNMATCHED_IN_WINDOW = 0.3
+"""Share of such a window that may have no match in a calm frame."""
+_MAX_CHANGED_IN_WINDOW = 0.3
+"""The same for small changes of high contrast, such as a new digit or a blink."""
+_EDGE_MARGIN = 2
+"""Pixels of the flow by which such a change reaches beyond its cause."""
+
+
+@dataclass(frozen=True)
+class DrawingRates:
+    """The least numbers of drawings in a second."""
+
+    calm_hz: float
+    """While the optical flow explains the frames."""
+    busy_hz: float
+    """While it fails somewhere."""
+
+
+class DrawingSelector(MotionAnalyser):
+    """Skips the frames that `DrawingRates` allows. Not thread-safe."""
+
+    def __init__(self, height: int, width: int, rates: DrawingRates, effort: Effort) -> None:
+        super().__init__(height, width, effort=effort)
+        self._rates = rates
+        self._distance = 0
+        self._time_s = Fraction(0)
+        self._source: Planes | None = None
+        """That of the last drawing; None if the next frame must be drawn, so that it needn't be saved."""
+
+    def choose(self, source: Planes, cut: bool, is_required: bool, time_s: Fraction) -> FrameChoice:
+        """Decide on the next source frame. A required frame and the next one are drawn."""
+        current, previous = self._matcher.frame(source), self._last
+        self._distance += 1
+        choice = FrameChoice(current, True)
+        if previous is not None and not cut:
+            match = self._matcher.match(current, previous)
+            if not is_required and self._may_skip(source, match, time_s):
+                return FrameChoice(current, False, match)
+            motion = self._matcher.motion(current, previous, match)
+            changes = self._find_changes(source, match) if self._distance > 1 else None
+            choice = FrameChoice(current, True, match, motion, changes=changes)
+        self._last = current
+        self._distance = 0
+        self._time_s = time_s
+        self._source = None if is_required else source
+        return choice
+
+    def restore(self, state: State | None) -> None:
+        super().restore(state)
+        self._source = None
+        self._distance = 0
+
+    def _may_skip(self, source: Planes, match: FlowMatch, time_s: Fraction) -> bool:
+        gap_s = (time_s - self._time_s) * (self._distance + 1) / self._distance  # if the next frame is drawn
+        if self._distance >= MAX_INTERVAL or not 0 < gap_s * self._rates.calm_hz <= 1:
+            return False
+        if self._source is None or unmatched_fraction(match) >= _MAX_UNMATCHED:
+            return False
+        if gap_s * self._rates.busy_hz <= 1:
+            return True
+        if worst_unmatched(match, _WINDOW) >= _MAX_UNMATCHED_IN_WINDOW:
+            return False
+        return float(box_blur(self._find_changes(source, match), _WINDOW).max()) < _MAX_CHANGED_IN_WINDOW
+
+    def _find_changes(self, source: Planes, match: FlowMatch) -> Plane:
+        """`FrameChoice.changes`, without what has entered at the edges."""
+        assert self._source is not None
+        changes = find_plane_changes(source, Warper(match.flow).advance(self._source))
+        inside = cv.erode(ends_inside(match.flow).view(np.uint8), square(_EDGE_MARGIN))
+        return np.asarray(resize(changes, inside.shape) * inside)

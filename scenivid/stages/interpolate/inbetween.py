@@ -1,0 +1,141 @@
+"""Inbetweens: skipped frames that are made from the finished drawings before and after them.
+
+Unlike `interpolator`, this comes after all effects, so a skipped frame costs little more than its flow. The
+source's flow doesn't follow painted clouds or drawn eyes, so the drawings have their own flow D. The source
+only adds its deviation from a steady motion, such as camera shake. At the position p, from 0 to 1:
+
+    flow to the earlier drawing = p · D + (f − p · g)
+
+f and g lead from this frame's source and from the later drawing's to the earlier one's. The warped drawings
+are blended only where they are alike, so tones change smoothly, but no line doubles. Elsewhere the earlier
+one shows, so that what the flow loses is held and never erased.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.filters import fast_blur, gradient, masked_means, mean3, ramps, square, to_uint8
+from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.resampling import add_resized, halve, resize
+from scenivid.jit.kernels import lerp
+from scenivid.motion.consistency import STILL_PX
+from scenivid.motion.dis import Dis
+from scenivid.motion.planes import MotionFrame, ends_inside, zero_noise
+from scenivid.motion.sampler import FlowSampler
+from scenivid.pixels import Clip, StoredClip
+from scenivid.stages.frame import Frame
+
+_ALIKE = (0.3, 0.15)
+"""Difference in luma over which the drawings come to be blended."""
+_INVERSION_STEPS = 2
+"""Fixed-point iterations that invert the flow between the drawings."""
+_TEXTURED = (1.5, 3.0)
+"""Slope of the source, in 8-bit levels per pixel of the flow, over which its flow becomes more than noise."""
+_TEXTURE_REACH = 2
+"""Distance, in those pixels, over which an edge has that effect."""
+_FILL_SIGMA = 24.0
+"""Sigma of the surroundings from which a blank area takes its deviation."""
+_INTACT = (0.8, 0.4)
+"""Slope of the flow over which it changes from a tear to a deformation."""
+_TEAR_REACH = 6
+"""Distance around a tear in which the flow is replaced."""
+
+
+@dataclass(frozen=True, eq=False)
+class _Later:
+    """The drawing that ends a gap."""
+
+    canvas: Canvas
+    steady: Plane
+    """0 where its source shows something new, such as a digit or a flash, which must not appear early."""
+    filmed: Plane
+    """g in the formula, [2, h, w]."""
+    drawn: Plane
+    """D in the formula."""
+
+
+def draw_inbetweens(
+    search: Dis, frames: Sequence[Frame], previous: Frame, following: Frame | None
+) -> list[Clip | StoredClip]:
+    """Return the results of consecutive skipped frames. `following` is None at the end of a shot."""
+    assert previous.result is not None
+    earlier = Canvas.of(previous.result)
+    later = None if following is None else _follow_drawings(search, earlier, following)
+    results = []
+    for number, frame in enumerate(frames, 1):
+        result = _repeat(frame, previous) or _repeat(frame, following)
+        if result is None:
+            result = _draw(frame, earlier, later, number / (len(frames) + 1)).as_clip(previous.result)
+        results.append(replace(result, pts=frame.source.pts, durations=frame.source.durations))
+    return results
+
+
+def _repeat(frame: Frame, drawing: Frame | None) -> Clip | StoredClip | None:
+    """The result of a drawing, if the frame has the same source."""
+    if drawing is None:
+        return None
+    assert frame.choice and drawing.choice
+    return drawing.result if np.array_equal(frame.choice.frame.rgb, drawing.choice.frame.rgb) else None
+
+
+def _follow_drawings(search: Dis, earlier: Canvas, following: Frame) -> _Later:
+    assert following.choice and following.choice.match and following.result is not None
+    canvas = Canvas.of(following.result)
+    filmed = following.choice.match.found
+    drawn = search.between(*(to_uint8(resize(one.luma, filmed.shape[1:])) for one in (canvas, earlier)))
+    assert following.choice.changes is not None
+    steady = mean3(cv.erode(following.choice.match.likeness * (1 - following.choice.changes), None))
+    return _Later(canvas, steady, filmed, lerp(filmed, np.stack(cv.split(drawn)), steady))
+
+
+def _draw(frame: Frame, earlier: Canvas, later: _Later | None, position: float) -> Canvas:
+    assert frame.choice and frame.choice.match
+    source, match = frame.choice.frame, frame.choice.match
+    if later is None:
+        return _warp(earlier, _mend_tears(_fill_blanks(match.flow, source)))
+    back = _mend_tears(position * later.drawn + _fill_blanks(match.found - position * later.filmed, source))
+    onward = _subtract_flow(back, later.drawn)
+    out, other = _warp(earlier, back), _warp(later.canvas, onward)
+
+    in_earlier, in_later = (ends_inside(flow).astype(np.float32) for flow in (back, onward))
+    share = position * later.steady * in_earlier * in_later
+    alike = ramps(cv.dilate(halve(cv.absdiff(out.luma, other.luma)), None), *_ALIKE)
+    out.mix(other, add_resized(alike, offset=in_later * (1 - in_earlier), gain=share))
+    return out
+
+
+def _fill_blanks(flow: Plane, source: MotionFrame) -> Plane:
+    """Replace the flow of blank areas by that of their surroundings."""
+    slope = gradient(source.grey.astype(np.float32))
+    textured = mean3(cv.dilate(ramps(slope, *_TEXTURED), square(_TEXTURE_REACH)))
+    return _fill(flow, textured, _FILL_SIGMA)
+
+
+def _mend_tears(flow: Plane) -> Plane:
+    """Do the same where the flow tears. It would squeeze away a ball that it can't follow."""
+    intact = ramps(gradient(flow[0]) + gradient(flow[1]), *_INTACT)
+    return _fill(flow, fast_blur(cv.erode(intact, square(_TEAR_REACH)), _TEAR_REACH / 3), _TEAR_REACH)
+
+
+def _fill(flow: Plane, kept: Plane, sigma: float) -> Plane:
+    return np.asarray(lerp(np.stack(masked_means(list(flow), kept, sigma)), flow, kept))
+
+
+def _subtract_flow(own: Plane, between: Plane) -> Plane:
+    """The flow to the later drawing, from the flows of this frame and of that drawing to the earlier one."""
+    onward = own - between
+    for _ in range(_INVERSION_STEPS):
+        sampler = FlowSampler(onward, onward.shape[1:])
+        onward = own - np.stack([sampler.linear(part) for part in between])
+    return onward
+
+
+def _warp(canvas: Canvas, flow: Plane) -> Canvas:
+    flow = zero_noise(flow, STILL_PX * flow.shape[1] / canvas.size[0])
+    luma, chroma = (FlowSampler(flow, one.shape[-2:]).cubic(one) for one in (canvas.luma, canvas.chroma))
+    return Canvas(luma, chroma, canvas.matrix)

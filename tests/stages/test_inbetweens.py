@@ -1,0 +1,136 @@
+"""Which frames a drawing with layers skips, and how their inbetweens look."""
+
+from dataclasses import replace
+from fractions import Fraction
+from functools import partial
+from unittest.mock import Mock
+
+import cv2
+import numpy as np
+import pytest
+from shots_clip import check_ways, make_film
+
+from scenivid import StylizeSettings
+from scenivid.engine import session
+from scenivid.motion.dis import Dis, Effort
+from scenivid.pixels import Clip
+from scenivid.stages.analyse.drawings import DrawingRates
+from scenivid.stages.analyse.stage import Analyse, MotionPlan
+from scenivid.stages.formats import FrameFormat
+from scenivid.stages.frame import Frame
+from scenivid.stages.interpolate.inbetween import draw_inbetweens
+from scenivid.stages.interpolate.stage import FillGaps
+from scenivid.stages.plane_backend import PlaneBackend
+from scenivid.stages.shots import SegmentLengths, ShotTracker
+
+SIZE = 144, 256
+RATES = DrawingRates(calm_hz=7.4, busy_hz=23)
+
+
+def pan(offsets, seed=0):
+    cells = np.random.default_rng(seed).uniform(50, 170, (18, 40, 3))
+    scene = np.uint8(cv2.resize(cells, (320, SIZE[0]), interpolation=cv2.INTER_CUBIC))
+    return [scene[:, x : x + SIZE[1]].copy() for x in offsets]
+
+
+def with_ball(images):
+    return [cv2.circle(one, (20 + 35 * n, 70), 5, (255,) * 3, -1) for n, one in enumerate(images)]
+
+
+def run(images, drawings=None, rate_hz=24, lengths=None, alpha=None):
+    """Return D for each drawn frame and a dot for each inbetween, and the results. The style is a lookup."""
+    backend = PlaneBackend(FrameFormat(SIZE, SIZE), ShotTracker(lengths))
+    analyse = Analyse(backend, MotionPlan(rates=RATES), Dis(), Effort.SHARP)
+    fill = FillGaps("interpolate", partial(draw_inbetweens, Dis(Effort.SHARP)))
+    pattern = ""
+    done = []
+    for number, pair in enumerate(zip(images, drawings or images, strict=True)):
+        pts = (Fraction(number, rate_hz),)
+        source, drawing = (Clip(one.transpose(2, 0, 1)[None].copy(), pts, (), alpha) for one in pair)
+        frame = analyse(Frame(source, number))
+        pattern += "." if frame.skipped else "D"
+        done += fill(frame if frame.skipped else replace(frame, result=drawing))
+    done += fill.flush()
+    assert [frame.result.pts[0] * rate_hz for frame in done] == list(range(len(images)))
+    return pattern, np.float32([frame.result.array[0].transpose(1, 2, 0) for frame in done])
+
+
+@pytest.mark.parametrize(
+    ("rate_hz", "calm", "busy"),
+    [(10, "DDDDDD", "DDDDDD"), (24, "D..D..", "DDDDDD"), (30, "D...D.", "DDDDDD"), (50, "D...D.", "D.D.D.")],
+)
+def test_the_frame_rate_and_the_motion_decide_what_is_drawn(rate_hz, calm, busy):
+    assert run(pan(range(6)), rate_hz=rate_hz)[0] == calm
+    assert run(with_ball(pan(range(6))), rate_hz=rate_hz)[0] == busy
+
+
+def test_inbetweens_follow_a_shaking_camera_up_to_the_edges():
+    images = pan([0, 4, 2, 6])
+    pattern, results = run(images)
+    errors = np.abs(results - images)[1:3]
+    assert pattern == "D..D"
+    assert errors.mean() < 1 and errors[:, :, -2:].mean() < 3
+
+
+def test_a_painted_cloud_moves_steadily_over_a_blank_sky():
+    images = pan(range(4))
+    for image in images:
+        image[:90] = 150
+    drawings = [cv2.circle(one.copy(), (100 + 2 * n, 40), 14, (250,) * 3, -1) for n, one in enumerate(images)]
+    pattern, results = run(images, drawings)
+    centres = [np.nonzero(one[:80, :, 0] > 200)[1].mean() for one in results]
+    assert pattern == "D..D"
+    assert centres == pytest.approx([100, 102, 104, 106], abs=0.5)
+
+
+def test_a_tone_changes_in_even_steps():
+    images = pan(range(4))
+    _, results = run(images, [*images[:3], images[3] + 18])
+    assert (results - images).mean((1, 2, 3)) == pytest.approx([0, 6, 12, 18], abs=1)
+
+
+def test_a_ball_that_the_flow_loses_is_neither_erased_nor_doubled():
+    _, results = run(with_ball(pan(range(5))), rate_hz=60)
+    areas = (results.min(3) > 200).sum((1, 2))
+    assert areas == pytest.approx([areas[0]] * 5, rel=0.3)
+
+
+def test_a_new_digit_shows_neither_early_nor_late():
+    images = pan([0] * 4)
+    for number, (image, text) in enumerate(zip(images, ["36", "36", "50", "50"], strict=True)):
+        image[-1] += number  # or the frames would be repeats
+        image[40:90, 80:150] = 30
+        cv2.putText(image, text, (100, 70), 0, 0.5, (200,) * 3)
+    faint = [one // 4 for one in images]
+    pattern, results = run(images, faint)
+    assert pattern == "D.D."
+    assert np.abs(results - faint)[:, 50:80, 90:140].max() <= 4
+
+
+def test_a_repeated_frame_repeats_its_drawing():
+    images = pan([0, 0, 2, 2])
+    pattern, results = run(images, [one + 5 * n for n, one in enumerate(images)])
+    assert pattern == "D..D"
+    assert np.array_equal(results[::2], results[1::2])
+
+
+def test_nothing_of_the_next_shot_shows_before_a_cut():
+    first = pan(range(2))
+    pattern, results = run(first + pan(range(2), seed=1), rate_hz=60)
+    assert pattern == "D.D."
+    assert np.array_equal(results[:2], run(first, rate_hz=60)[1])
+
+
+def test_both_sides_of_a_segment_boundary_and_all_transparent_frames_are_drawn():
+    assert run(pan(range(7)), lengths=SegmentLengths(5))[0] == "D..DDD."
+    assert run(pan(range(3)), alpha=np.zeros((1, 1, *SIZE), np.uint8))[0] == "DDD"
+
+
+@pytest.mark.slow
+def test_a_run_has_inbetweens_and_the_same_bytes_after_a_resume_and_with_workers(tmp_path, monkeypatch):
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
+    draw = Mock(wraps=draw_inbetweens)
+    monkeypatch.setattr("scenivid.engine.build.draw_inbetweens", draw)
+    settings = StylizeSettings(style="ink", layers="on", quality="draft", device="cpu")
+    check_ways(make_film(tmp_path / "in.mp4", size=(640, 360), shots=3), settings)
+    assert draw.called
