@@ -215,7 +215,6 @@ def make_plan(
         reuse = replace(reuse, tolerance=_FLATTENED * reuse.tolerance)
     # Interpolation warps the strokes together with the colours.
     drawing = _plan_drawing(settings, model, effects.line_width, small, small if interval > 1 else size)
-    has_strokes = is_layered and interval == 1
     if drawing is None and (settings.line_width != 1 or settings.layers == "on"):
         notes += (_NO_DRAWING,)
     matte = effects.only is not None or bool(drawing and drawing.layered)
@@ -249,7 +248,7 @@ def make_plan(
     if not (on_cpu or tensors):  # a GPU run can't change between tensors and planes when it resumes
         reported["planes"] = True
     return Plan(
-        FrameFormat(size, small, source.depth, None if tensors else source.layout, has_strokes),
+        FrameFormat(size, small, source.depth, None if tensors else source.layout),
         threads,
         tensors=tensors,
         batch=batch,

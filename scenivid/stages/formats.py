@@ -21,8 +21,6 @@ class FrameFormat:
     """Bit depth of an RGB result; None keeps that of the source."""
     layout: Layout | None = None
     """Colour matrix and range of the result if frames are passed as YUV 4:2:0; None if they are RGB."""
-    has_strokes: bool = False
-    """Whether outlines are drawn at `size`. Finishing then sharpens less, or they would alias and shimmer."""
 
     @property
     def upscales(self) -> bool:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Sequence
 from dataclasses import dataclass, field, replace
-from functools import partial
 from typing import Any
 
 import cv2
@@ -221,7 +220,7 @@ class PlaneBackend:
         if self.format.upscales:
             full = _luma(source.array[0])
             for plane, out, pen in zip(colours, image, pens, strict=True):
-                finish_plane(plane, frame.guide, full, out, ink=pen, has_strokes=self.format.has_strokes)
+                finish_plane(plane, frame.guide, full, out, ink=pen)
         elif colours.shape != image.shape or (line is not None and ink > 0):
             for plane, out, pen in zip(colours, image, pens, strict=True):
                 write_plane(plane, out, colour.FLOATS, pen)
@@ -247,12 +246,11 @@ class PlaneBackend:
             pens = Ink.for_yuv(line, ink, matrix, chroma.shape[1:])
         if self.format.upscales:
             full, full_levels = source.luma[0], colour.levels(source.layout.full_range)[0]
-            upscale = partial(finish_plane, has_strokes=self.format.has_strokes)
-            upscale(planes.luma, frame.guide, full, luma, full_levels, luma_levels, pens[0])
+            finish_plane(planes.luma, frame.guide, full, luma, full_levels, luma_levels, pens[0])
             guide = _resize_area(frame.guide, planes.chroma.shape[1:])
             half = _resize_area(full, chroma.shape[1:])
             for plane, out, pen in zip(planes.chroma, chroma, pens[1:], strict=True):
-                upscale(plane, guide, half, out, full_levels, chroma_levels, pen)
+                finish_plane(plane, guide, half, out, full_levels, chroma_levels, pen)
         else:
             write_plane(planes.luma, luma, luma_levels, pens[0])
             for plane, out, pen in zip(planes.chroma, chroma, pens[1:], strict=True):

@@ -155,9 +155,7 @@ class TensorBackend:
         line = line if part.strokes is None else part.strokes
         has_lines = line.shape[1] > 0 and ink > 0
         if self.format.upscales:
-            image = finish(
-                image, luma(part.rgb), luma(source), line if has_lines else None, ink, self.format.has_strokes
-            )
+            image = finish(image, luma(part.rgb), luma(source), line if has_lines else None, ink)
         else:
             image = resize_to(image, self.format.size)
             if has_lines:

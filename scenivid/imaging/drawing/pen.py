@@ -94,7 +94,7 @@ _EDGE = (-1.15, 0.6)
 _ANTIALIAS = 0.55
 """Sigma of a stroke's edge in pixels of a smaller result. With less, thin lines shimmer."""
 _SHARPENED = 1.4
-"""The enlargement beyond which that edge narrows. More would alias."""
+"""The enlargement beyond which that edge narrows. Finishing sharpens it too, and more would alias."""
 _ALPHA_EDGE = (0.04, 0.12)
 """Change of the blurred alpha channel within one sigma over which the outline of a cut-out appears."""
 

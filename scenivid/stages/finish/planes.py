@@ -86,7 +86,6 @@ def finish_plane(
     full_levels: Levels = FLOATS,
     out_levels: Levels = FLOATS,
     ink: Ink = Ink(),
-    has_strokes: bool = False,
 ) -> None:
     """Upscale one stylized plane, [h, w] float32, into `out`; see `tensors.finish`.
 
@@ -95,7 +94,6 @@ def finish_plane(
         full: luma of the full-size source, [H, W], float32 or uint8.
         out: [H, W], float32 or uint8; the latter is rounded and clamped.
         full_levels, out_levels: the scale and offset of the values in `full` and `out`.
-        has_strokes: as in `FrameFormat`.
     """
     assert stylized.shape == guide.shape and full.shape == out.shape
     stylized, guide = np.ascontiguousarray(stylized), np.ascontiguousarray(guide)
@@ -104,7 +102,7 @@ def finish_plane(
     _write(
         fields,
         np.require(full, None, ["C", "W"]),
-        sharpening_radius(len(full) / len(guide), has_strokes),
+        sharpening_radius(len(full) / len(guide)),
         out,
         out_levels,
         ink,
@@ -116,9 +114,9 @@ def write_plane(stylized: Plane, out: Plane, levels: Levels, ink: Ink = Ink()) -
     _write(np.ascontiguousarray(stylized)[None], out[:0], 0, out, levels, ink)
 
 
-def sharpening_radius(factor: float, has_strokes: bool = False) -> int:
+def sharpening_radius(factor: float) -> int:
     """Radius, in pixels, of the final sharpening after upscaling by `factor`."""
-    return min(AROUND[1], max(1, round(AROUND[0] * factor))) - has_strokes
+    return min(AROUND[1], max(1, round(AROUND[0] * factor)))
 
 
 def _write(fields: Plane, full: Plane, radius: int, out: Plane, levels: Levels, ink: Ink) -> None:

@@ -49,12 +49,7 @@ def downscale(pixels: Tensor, size: tuple[int, int]) -> Tensor:
 
 
 def finish(
-    stylized: Tensor,
-    guide: Tensor,
-    full: Tensor,
-    line: Tensor | None = None,
-    ink: float = DEFAULT_INK,
-    has_strokes: bool = False,
+    stylized: Tensor, guide: Tensor, full: Tensor, line: Tensor | None = None, ink: float = DEFAULT_INK
 ) -> Tensor:
     """Upscale a stylized image to the size of the source, and draw its outlines.
 
@@ -64,7 +59,6 @@ def finish(
         full: luma of the source at the output size, [N, 1, H, W], float in [0, 1].
         line: the line field, 1 in the middle of a full line, [N, 1, h, w]; None draws no outlines.
         ink: darkness of the outlines, 0 to 1.
-        has_strokes: as in `FrameFormat`; it reduces r by one.
 
     Returns:
         [N, C, H, W], float32 in [0, 1]. On the CPU, the faster `planes.finish_plane` computes it.
@@ -75,14 +69,14 @@ def finish(
         large = enlarge(gain, size) * full + enlarge(base, size)
         if line is not None:
             large = compose(large, enlarge(line.float(), size), ink)
-        return _sharpen(large, cpu.sharpening_radius(size[0] / guide.shape[-2], has_strokes)).clamp(0, 1)
+        return _sharpen(large, cpu.sharpening_radius(size[0] / guide.shape[-2])).clamp(0, 1)
     out = np.empty((*stylized.shape[:2], *size), np.float32)
     for n, channels in enumerate(stylized.float().numpy()):
         small, luma = guide[n, 0].float().numpy(), full[n, 0].float().numpy()
         field = None if line is None else line[n, 0].float().numpy()
         for c, plane in enumerate(channels):
             pen = cpu.Ink() if field is None else cpu.Ink(ink, TINT[c], field)
-            cpu.finish_plane(plane, small, luma, out[n, c], ink=pen, has_strokes=has_strokes)
+            cpu.finish_plane(plane, small, luma, out[n, c], ink=pen)
     return torch.from_numpy(out).clamp_(0, 1)
 
 
