@@ -127,7 +127,7 @@ def run_stages(
         serial_parts: parts that are finished before any thread starts. Their results come much sooner,
             because later parts don't fill the queues first.
         stages_per_thread: consecutive stages that share a thread and a queue, so that fewer parts are in
-            memory. The last stage always has its own.
+            memory. The last stage has its own, unless it buffers parts.
     """
     slots = contextlib.nullcontext() if serial or max_active is None else threading.Semaphore(max_active)
 
@@ -139,6 +139,8 @@ def run_stages(
     results: Iterator[Any] = iter(parts)
     steps = [(stage, partial(timed, stage.name, stage if wrap is None else wrap(stage))) for stage in stages]
 
+    last_shared = len(stages) - (1 if stages and isinstance(stages[-1], BufferingStage) else 2)
+
     def connect() -> Iterator[Any]:
         nonlocal results
         for number, (stage, step) in enumerate(steps, 1):
@@ -148,7 +150,7 @@ def run_stages(
             results = outputs = _map(step, results, workers)
             if isinstance(stage, BufferingStage):
                 results = outputs = _flatten(outputs, partial(timed, stage.name, stage.flush))
-            ends_thread = number % stages_per_thread == 0 or number >= len(steps) - 1
+            ends_thread = number % stages_per_thread == 0 or number > last_shared
             if ends_thread and not serial:
                 threads.append(ReadAhead(outputs, queue_depth, stage.name))
                 results = threads[-1]

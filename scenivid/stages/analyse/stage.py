@@ -78,7 +78,7 @@ class Analyse(Stage):
             choice = self._motion.choose(part.planes, part.cut, is_required, part.source.pts[0])
             part = replace(part, choice=choice, motion=choice.motion)
             if part.skipped:
-                return replace(part, rgb=None, planes=None)
+                return replace(part, rgb=None, planes=None, guide=None if has_inbetweens else part.guide)
         elif isinstance(self._motion, MotionAnalyser):
             assert isinstance(part, Frame) and part.planes is not None
             part = replace(part, pending_motion=self._motion.defer(part.planes, part.cut))

@@ -50,7 +50,7 @@ _TEAR_REACH = 6
 class _Later:
     """The drawing that ends a gap."""
 
-    canvas: Canvas
+    image: Clip | StoredClip
     steady: Plane
     """0 where its source shows something new, such as a digit or a flash, which must not appear early."""
     filmed: Plane
@@ -64,13 +64,13 @@ def draw_inbetweens(
 ) -> list[Clip | StoredClip]:
     """Return the results of consecutive skipped frames. `following` is None at the end of a shot."""
     assert previous.result is not None
-    earlier = Canvas.of(previous.result)
+    earlier = previous.result
     later = None if following is None else _follow_drawings(search, earlier, following)
     results = []
     for number, frame in enumerate(frames, 1):
         result = _repeat(frame, previous) or _repeat(frame, following)
         if result is None:
-            result = _draw(frame, earlier, later, number / (len(frames) + 1)).as_clip(previous.result)
+            result = _draw(frame, earlier, later, number / (len(frames) + 1)).as_clip(earlier)
         results.append(replace(result, pts=frame.source.pts, durations=frame.source.durations))
     return results
 
@@ -83,24 +83,24 @@ def _repeat(frame: Frame, drawing: Frame | None) -> Clip | StoredClip | None:
     return drawing.result if np.array_equal(frame.choice.frame.rgb, drawing.choice.frame.rgb) else None
 
 
-def _follow_drawings(search: Dis, earlier: Canvas, following: Frame) -> _Later:
+def _follow_drawings(search: Dis, earlier: Clip | StoredClip, following: Frame) -> _Later:
     assert following.choice and following.choice.match and following.result is not None
-    canvas = Canvas.of(following.result)
     filmed = following.choice.match.found
-    drawn = search.between(*(to_uint8(resize(one.luma, filmed.shape[1:])) for one in (canvas, earlier)))
+    lumas = (resize(Canvas.of(one).luma, filmed.shape[1:]) for one in (following.result, earlier))
+    drawn = search.between(*map(to_uint8, lumas))
     assert following.choice.changes is not None
     steady = mean3(cv.erode(following.choice.match.likeness * (1 - following.choice.changes), None))
-    return _Later(canvas, steady, filmed, lerp(filmed, np.stack(cv.split(drawn)), steady))
+    return _Later(following.result, steady, filmed, lerp(filmed, np.stack(cv.split(drawn)), steady))
 
 
-def _draw(frame: Frame, earlier: Canvas, later: _Later | None, position: float) -> Canvas:
+def _draw(frame: Frame, earlier: Clip | StoredClip, later: _Later | None, position: float) -> Canvas:
     assert frame.choice and frame.choice.match
     source, match = frame.choice.frame, frame.choice.match
     if later is None:
         return _warp(earlier, _mend_tears(_fill_blanks(match.flow, source)))
     back = _mend_tears(position * later.drawn + _fill_blanks(match.found - position * later.filmed, source))
     onward = _subtract_flow(back, later.drawn)
-    out, other = _warp(earlier, back), _warp(later.canvas, onward)
+    out, other = _warp(earlier, back), _warp(later.image, onward)
 
     in_earlier, in_later = (ends_inside(flow).astype(np.float32) for flow in (back, onward))
     share = position * later.steady * in_earlier * in_later
@@ -135,7 +135,8 @@ def _subtract_flow(own: Plane, between: Plane) -> Plane:
     return onward
 
 
-def _warp(canvas: Canvas, flow: Plane) -> Canvas:
+def _warp(image: Clip | StoredClip, flow: Plane) -> Canvas:
+    canvas = Canvas.of(image)
     flow = zero_noise(flow, STILL_PX * flow.shape[1] / canvas.size[0])
     luma, chroma = (FlowSampler(flow, one.shape[-2:]).cubic(one) for one in (canvas.luma, canvas.chroma))
     return Canvas(luma, chroma, canvas.matrix)
