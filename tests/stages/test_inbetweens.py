@@ -72,6 +72,10 @@ def test_inbetweens_follow_a_shaking_camera_up_to_the_edges():
     assert errors.mean() < 1 and errors[:, :, -2:].mean() < 3
 
 
+def test_a_fast_pan_is_drawn():
+    assert run(pan([0, 8, 16]))[0] == "DDD"
+
+
 def test_a_painted_cloud_moves_steadily_over_a_blank_sky():
     images = pan(range(4))
     for image in images:

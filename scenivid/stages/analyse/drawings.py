@@ -24,6 +24,8 @@ _MAX_UNMATCHED_IN_WINDOW = 0.3
 """Share of such a window that may have no match in a calm frame."""
 _MAX_CHANGED_IN_WINDOW = 0.3
 """The same for small changes of high contrast, such as a new digit or a blink."""
+_MAX_ENTERED = 0.02
+"""Share of a calm frame that may have entered at the edges. At the end of a shot, no drawing shows it."""
 _EDGE_MARGIN = 2
 """Pixels of the flow by which such a change reaches beyond its cause."""
 
@@ -80,6 +82,8 @@ class DrawingSelector(MotionAnalyser):
             return False
         if gap_s * self._rates.busy_hz <= 1:
             return True
+        if 1 - ends_inside(match.flow).mean() > _MAX_ENTERED:
+            return False
         if worst_unmatched(match, _WINDOW) >= _MAX_UNMATCHED_IN_WINDOW:
             return False
         return float(box_blur(self._find_changes(source, match), _WINDOW).max()) < _MAX_CHANGED_IN_WINDOW
