@@ -46,7 +46,7 @@ class Scene:
     time_s: Fraction = Fraction(0)
     """Presentation time in the source."""
     number: int = 0
-    """Counted from the first frame of the run. With `--twos`, held frames are not composited."""
+    """From the start of the run. Inbetweens, and frames that `--twos` holds, are not composited."""
     bars: Bars = Bars()
     """Letterbox bars; both canvases have the image mirrored into them."""
     motion: PlaneMotion | None = None

@@ -422,6 +422,8 @@ def _choose_rates(
         return None
     if settings.twos or settings.key_frames != 1:
         return None
+    if settings.hdr == "keep":  # each frame's highlights are restored from its own source
+        return None
     effects = settings.effects
     # Filmed pixels, patterns and a user's paint must not be warped.
     shows_source = effects.only or effects.mask or settings.strength < model.strength

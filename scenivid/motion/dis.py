@@ -35,7 +35,7 @@ class Effort(Enum):
     BRISK = "brisk"
     """Half the gradient steps and stronger refinement, in 0.86 of the time: for motion compensation."""
     SPARSE = "sparse"
-    """Fewer patches and steps: nearly as accurate as `BRISK`, in about a third of the time."""
+    """Fewer patches and steps: nearly as accurate as `BRISK`, in less than half of the time."""
     SHARP = "sharp"
     """`SPARSE` down to single pixels, for drawings. Beside moving edges, it is about as exact as `FINE`."""
     FINE = "fine"

@@ -80,6 +80,7 @@ TABLE = [
     (CELS | {"twos": True}, HD, DRAWN, CPU, dict(inbetweens=False)),
     (CELS | {"only": "people"}, HD, DRAWN, CPU, dict(inbetweens=False)),
     (CELS | {"flow": "none"}, HD, DRAWN, CPU, dict(inbetweens=False)),
+    (CELS | {"hdr": "keep"}, HD, DRAWN, CPU, dict(inbetweens=False)),
     (CELS, LIVE, DRAWN, CPU, dict(inbetweens=False)),
     (CELS, HD, DRAWN, GPU, dict(inbetweens=False)),
     (CELS, SourceFacts((400, 720)), DRAWN, CPU, dict(small=(540, 972), strokes=(400, 720))),
