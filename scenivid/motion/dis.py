@@ -11,9 +11,11 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.imaging.planes import Grey
+from scenivid.imaging.filters import box_blur, gaussian_blur, ramps
+from scenivid.imaging.planes import Grey, cv
 from scenivid.machine import cores
 from scenivid.machine.lazy import torch
+from scenivid.motion.sampler import ALONG_FLOW
 from scenivid.pixels import luma, to_pixels
 
 if TYPE_CHECKING:
@@ -25,6 +27,13 @@ FINE_SIDE = 720
 """Long side, in pixels, at which `Effort.FINE` searches."""
 _SMALLEST = 32
 """Least side in pixels: below it DIS has no pyramid level left to search on."""
+_GRAIN_SIGMA = 1.0
+"""Blur of the frames that judge a flow. Without it, any warp would gain by averaging their grain."""
+_GAIN_WINDOW = (21, 21)
+_REAL_GAIN = (1.3, 2.0)
+"""A window, and the factor by which a flow must reduce the squared error in it to count at all, and fully."""
+_ROUNDING = 0.01
+"""The squared error that rounding to 8 bits leaves after that blur."""
 
 
 class Effort(Enum):
@@ -81,9 +90,18 @@ class Dis:
             search = self._idle.pop()
         except IndexError:
             search = _create(self._effort)
-        flow = search.calc(_pad_to_minimum(first), _pad_to_minimum(second), None)
+        flow: Field = search.calc(_pad_to_minimum(first), _pad_to_minimum(second), None)
         self._idle.append(search)
-        return np.ascontiguousarray(flow[:height, :width])
+        flow = np.ascontiguousarray(flow[:height, :width])
+        return _hold_still(flow, first, second) if self._effort is Effort.SHARP else flow
+
+
+def _hold_still(flow: Field, first: Grey, second: Grey) -> Field:
+    """Fade out a flow where it explains little more than no motion does. The finest level follows grain."""
+    now, before = (gaussian_blur(one.astype(np.float32), _GRAIN_SIGMA) for one in (first, second))
+    warped = cv.remap(before, flow, None, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE)
+    still, moved = (box_blur(np.square(now - one), _GAIN_WINDOW) + _ROUNDING for one in (before, warped))
+    return np.asarray(flow * ramps(still / moved, *_REAL_GAIN)[..., None])
 
 
 def _create(effort: Effort) -> Any:
