@@ -104,6 +104,7 @@ def test_held_out_portraits_and_things_before_walls_have_no_sky(segmenter, share
 
 def test_only_the_latest_frame_shape_and_the_sizes_of_heads_stay_compiled(monkeypatch):
     compiled = []
+    released = []
 
     class Network:
         def __init__(self, _, size):
@@ -111,6 +112,11 @@ def test_only_the_latest_frame_shape_and_the_sizes_of_heads_stay_compiled(monkey
 
         def create_infer_request(self):
             return self
+
+        get_compiled_model = create_infer_request
+
+        def release_memory(self):
+            released.append(size)
 
         def infer(self, _):
             return np.zeros((2, 1))
@@ -120,4 +126,5 @@ def test_only_the_latest_frame_shape_and_the_sizes_of_heads_stay_compiled(monkey
     for size in (192, 352), (96, 96), (256, 256), (96, 96), (352, 192), (352, 192):
         segmenter(np.zeros((*size, 3), np.float32))
     assert len(compiled) == 4
+    assert released == [(192, 352), (256, 256), (352, 192), (352, 192)]
     assert [size for size, network in compiled if network()] == [(96, 96), (352, 192)]

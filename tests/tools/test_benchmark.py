@@ -54,7 +54,7 @@ def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_p
     def used(program, source, result=tmp_path / "out.mp4"):
         frames = probe(source).frames
         log = f"effects applied: {'sky' if 'highway' in source.name else 'none'}"
-        frame_s = 0.125 if program == quality_levels.ffmpeg() else 0.5
+        frame_s = 0.125 if program == quality_levels.ffmpeg() or "draft" in program.words else 0.5
         if program.tree == other:
             frame_s = 1
             rendered.extend([source.stem] if frames > quality_levels.START_FRAMES else [])
@@ -82,7 +82,8 @@ def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_p
     out, messages = capsys.readouterr()
     assert "another --before" in messages
     for group in "all | 9", "neither | 8", "a sky | 1":
-        assert f"| {group} | 2.0 (2.0-2.0) | 4.0 (4.0-4.0) | 500 (500-500) | 0.50 (0.50-0.50) |" in out
+        figures = "2.0 (2.0-2.0) | 4.0 (4.0-4.0) | 0.25 (0.25-0.25) | 500 (500-500) | 0.50 (0.50-0.50)"
+        assert f"| {group} | {figures} |" in out
     for folder in "now", "before":  # the sources have only eight frames
         assert [file.read_text() for file in tmp_path.glob(f"kept/{folder}/*.mp4")] == ["10"] * 9
 
