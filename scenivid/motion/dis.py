@@ -32,6 +32,8 @@ _GRAIN_SIGMA = 1.0
 _GAIN_WINDOW = (21, 21)
 _REAL_GAIN = (1.3, 2.0)
 """A window, and the factor by which a flow must reduce the squared error in it to count at all, and fully."""
+_MOST_GRAIN = 9.0
+"""The largest squared error that can be grain. More is left where real motion uncovers something."""
 _ROUNDING = 0.01
 """The squared error that rounding to 8 bits leaves after that blur."""
 
@@ -101,7 +103,7 @@ def _hold_still(flow: Field, first: Grey, second: Grey) -> Field:
     now, before = (gaussian_blur(one.astype(np.float32), _GRAIN_SIGMA) for one in (first, second))
     warped = cv.remap(before, flow, None, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE)
     still, moved = (box_blur(np.square(now - one), _GAIN_WINDOW) + _ROUNDING for one in (before, warped))
-    return np.asarray(flow * ramps(still / moved, *_REAL_GAIN)[..., None])
+    return np.asarray(flow * ramps(still / np.minimum(moved, _MOST_GRAIN), *_REAL_GAIN)[..., None])
 
 
 def _create(effort: Effort) -> Any:
