@@ -99,6 +99,17 @@ def test_a_ball_that_the_flow_loses_is_neither_erased_nor_doubled():
     assert areas == pytest.approx([areas[0]] * 5, rel=0.3)
 
 
+def test_a_leg_that_the_flow_follows_is_not_held():
+    legs = (
+        cv2.line(one, (x, 40), (x, 100), (20,) * 3, 8)
+        for x, one in zip((100, 103, 106), pan([0] * 3), strict=True)
+    )
+    images = [cv2.GaussianBlur(one, (0, 0), 1) for one in legs]
+    pattern, results = run(images, rate_hz=15)
+    assert pattern == "D.D"
+    assert np.abs(results[1] - images[1])[40:100, 88:118].mean() < 5
+
+
 def test_a_new_digit_shows_neither_early_nor_late():
     images = pan([0] * 4)
     for number, (image, text) in enumerate(zip(images, ["36", "36", "50", "50"], strict=True)):

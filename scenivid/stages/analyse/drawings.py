@@ -58,8 +58,12 @@ class DrawingSelector(MotionAnalyser):
         choice = FrameChoice(current, True)
         if previous is not None and not cut:
             match = self._matcher.match(current, previous)
-            if not is_required and self._may_skip(source, match, time_s):
-                return FrameChoice(current, False, match)
+            # The time between two drawings, if the next frame is one.
+            gap_s = (time_s - self._time_s) * (self._distance + 1) / self._distance
+            if not is_required and self._may_skip(match, gap_s):
+                is_calm = self._is_calm(source, match)
+                if is_calm or gap_s * self._rates.busy_hz <= 1:
+                    return FrameChoice(current, False, match, is_calm=is_calm)
             motion = self._matcher.motion(current, previous, match)
             changes = self._find_changes(source, match) if self._distance > 1 else None
             choice = FrameChoice(current, True, match, motion, changes=changes)
@@ -74,14 +78,12 @@ class DrawingSelector(MotionAnalyser):
         self._source = None
         self._distance = 0
 
-    def _may_skip(self, source: Planes, match: FlowMatch, time_s: Fraction) -> bool:
-        gap_s = (time_s - self._time_s) * (self._distance + 1) / self._distance  # if the next frame is drawn
+    def _may_skip(self, match: FlowMatch, gap_s: Fraction) -> bool:
         if self._distance >= MAX_INTERVAL or not 0 < gap_s * self._rates.calm_hz <= 1:
             return False
-        if self._source is None or unmatched_fraction(match) >= _MAX_UNMATCHED:
-            return False
-        if gap_s * self._rates.busy_hz <= 1:
-            return True
+        return self._source is not None and unmatched_fraction(match) < _MAX_UNMATCHED
+
+    def _is_calm(self, source: Planes, match: FlowMatch) -> bool:
         if 1 - ends_inside(match.flow).mean() > _MAX_ENTERED:
             return False
         if worst_unmatched(match, _WINDOW) >= _MAX_UNMATCHED_IN_WINDOW:

@@ -52,6 +52,8 @@ class FrameChoice:
     """What stays in place on the screen while a drawing is held; see `overlays.static_overlays`."""
     changes: Plane | None = None
     """After inbetweens, `find_plane_changes` since the last key frame, at the size of the flow."""
+    is_calm: bool = False
+    """For an inbetween, whether the flow explains all of its source."""
 
 
 class IntervalSelector(MotionAnalyser):

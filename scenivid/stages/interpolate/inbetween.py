@@ -94,11 +94,9 @@ def _follow_drawings(search: Dis, earlier: Clip | StoredClip, following: Frame) 
 
 
 def _draw(frame: Frame, earlier: Clip | StoredClip, later: _Later | None, position: float) -> Canvas:
-    assert frame.choice and frame.choice.match
-    source, match = frame.choice.frame, frame.choice.match
+    back = _flow_to_earlier(frame, later, position)
     if later is None:
-        return _warp(earlier, _mend_tears(_fill_blanks(match.flow, source)))
-    back = _mend_tears(position * later.drawn + _fill_blanks(match.found - position * later.filmed, source))
+        return _warp(earlier, back)
     onward = _subtract_flow(back, later.drawn)
     out, other = _warp(earlier, back), _warp(later.image, onward)
 
@@ -107,6 +105,17 @@ def _draw(frame: Frame, earlier: Clip | StoredClip, later: _Later | None, positi
     alike = ramps(cv.dilate(halve(cv.absdiff(out.luma, other.luma)), None), *_ALIKE)
     out.mix(other, add_resized(alike, offset=in_later * (1 - in_earlier), gain=share))
     return out
+
+
+def _flow_to_earlier(frame: Frame, later: _Later | None, position: float) -> Plane:
+    assert frame.choice and frame.choice.match
+    source, match = frame.choice.frame, frame.choice.match
+    if later is None:
+        flow = _fill_blanks(match.flow, source)
+    else:
+        flow = position * later.drawn + _fill_blanks(match.found - position * later.filmed, source)
+    # In a calm frame, a tear is the edge of something that the flow does follow, such as a leg.
+    return flow if frame.choice.is_calm else _mend_tears(flow)
 
 
 def _fill_blanks(flow: Plane, source: MotionFrame) -> Plane:
