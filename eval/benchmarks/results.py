@@ -51,7 +51,7 @@ _RANGES = {
 }
 SECTIONS = {
     "speed": Section(63, 3, _TIMED),
-    "anime": Section(93, 1),
+    "anime": Section(43, 1),
     "start": Section(3, 3, {"CPU, s": "{:.1f}", "Time, s": "{:.1f}"}),
     "memory": Section(93, 1, {"MB": "{:.0f}"}),
     "resolutions": Section(63, 3, {"": "{:.1f}", "540p, MB": "{:.0f}", "2160p, MB": "{:.0f}"}),
