@@ -288,7 +288,7 @@ def _load_model(
 
     network, card = _load(name_or_path)
     if not card.commercial_use:
-        _log.warning("style %s is licensed for non-commercial use: %s", card.name, card.licence)
+        _log.warning("style %s is marked as non-commercial; its licence is %s", card.name, card.licence)
     return make_stylizer(network, card, device, precision, smoothing, strength)
 
 

@@ -73,5 +73,6 @@ def test_its_commands_do_what_it_says(
     assert len(list(Path("styled/city").iterdir())) == reports["shots/city/"]["frames"] > 1
     stages = json.loads(Path("runs/smoke/chain.json").read_text())
     assert all(stages[name]["finished"] for name in ("stylegan", "finetune", "pairs", "translator"))
+    assert "smoke.safetensors" in messages["train"].partition("the trained style is")[2]
     resolved = reports["raft.mp4"]["settings"]
     assert resolved["decoder"].startswith("decord") and resolved["flow"] == "raft-small"

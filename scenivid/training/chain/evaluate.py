@@ -192,5 +192,5 @@ def evaluate_chain(recipe: Recipe, out: Path, style: Path, seconds: dict[str, fl
     report = stylize(source, out / "styled.mp4", settings)
     compare(source, out / "styled.mp4", out / "compare.mp4", overwrite=True)
     _log.info("stylized %d frames of %s", report.frames, source)
-    report_path = write_report(recipe, out, metrics, seconds, rows=("photographs", *trained))
-    _log.info("the chain's report: %s", report_path)
+    write_report(recipe, out, metrics, seconds, rows=("photographs", *trained))
+    _log.info("the trained style is %s", style)
