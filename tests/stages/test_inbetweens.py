@@ -110,6 +110,19 @@ def test_a_leg_that_the_flow_follows_is_not_held():
     assert np.abs(results[1] - images[1])[40:100, 88:118].mean() < 5
 
 
+def test_a_drawn_eye_stays_whole_until_it_is_drawn_closed():
+    images = pan([0] * 3)
+    for number, image in enumerate(images):
+        image[-1] += number  # or the frames would be repeats
+    skin = np.full_like(images[0], 190)
+    opened = cv2.ellipse(skin.copy(), (128, 72), (20, 10), 0, 0, 360, (20,) * 3, -1)
+    closed = cv2.ellipse(skin.copy(), (128, 72), (20, 4), 0, 180, 360, (20,) * 3, 2)
+    pattern, results = run(images, [opened, opened, closed], rate_hz=15)
+    eye = opened < 100
+    assert pattern == "D.D"
+    assert ((results[1] < 100) != eye).sum() / eye.sum() < 0.1
+
+
 def test_a_new_digit_shows_neither_early_nor_late():
     images = pan([0] * 4)
     for number, (image, text) in enumerate(zip(images, ["36", "36", "50", "50"], strict=True)):

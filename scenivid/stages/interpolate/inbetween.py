@@ -1,14 +1,15 @@
 """Inbetweens: skipped frames that are made from the finished drawings before and after them.
 
 Unlike `interpolator`, this comes after all effects, so a skipped frame costs little more than its flow. The
-source's flow doesn't follow painted clouds or drawn eyes, so the drawings have their own flow D. The source
-only adds its deviation from a steady motion, such as camera shake. At the position p, from 0 to 1:
+source's flow doesn't follow painted clouds or drawn eyes, so the drawings have their own flow D. At the
+position p, from 0 to 1:
 
-    flow to the earlier drawing = p · D + (f − p · g)
+    flow to the earlier drawing = f + p · (D − g)
 
-f and g lead from this frame's source and from the later drawing's to the earlier one's. The warped drawings
-are blended only where they are alike, so tones change smoothly, but no line doubles. Elsewhere the earlier
-one shows, so that what the flow loses is held and never erased.
+f and g lead from this frame's source and from the later drawing's to the earlier one's. D − g is the drift of
+the drawing over its source. Where it tears, a shape has been replaced, such as an open eye by a closed one.
+The warped drawings are blended only where they are alike, so tones change smoothly, but no line doubles.
+Elsewhere the earlier one shows, so that what the flow loses is held and never erased.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ _TEXTURED = (1.5, 3.0)
 _TEXTURE_REACH = 2
 """Distance, in those pixels, over which an edge has that effect."""
 _FILL_SIGMA = 24.0
-"""Sigma of the surroundings from which a blank area takes its deviation."""
+"""Sigma of the surroundings from which a blank area takes its flow."""
 _INTACT = (0.8, 0.4)
 """Slope of the flow over which it changes from a tear to a deformation."""
 _TEAR_REACH = 6
@@ -53,10 +54,10 @@ class _Later:
     image: Clip | StoredClip
     steady: Plane
     """0 where its source shows something new, such as a digit or a flash, which must not appear early."""
-    filmed: Plane
-    """g in the formula, [2, h, w]."""
     drawn: Plane
-    """D in the formula."""
+    """D in the formula, [2, h, w]."""
+    drift: Plane
+    """D − g, or 0 around its tears."""
 
 
 def draw_inbetweens(
@@ -87,10 +88,12 @@ def _follow_drawings(search: Dis, earlier: Clip | StoredClip, following: Frame) 
     assert following.choice and following.choice.match and following.result is not None
     filmed = following.choice.match.found
     lumas = (resize(Canvas.of(one).luma, filmed.shape[1:]) for one in (following.result, earlier))
-    drawn = search.between(*map(to_uint8, lumas))
+    found = search.between(*map(to_uint8, lumas))
     assert following.choice.changes is not None
     steady = mean3(cv.erode(following.choice.match.likeness * (1 - following.choice.changes), None))
-    return _Later(following.result, steady, filmed, lerp(filmed, np.stack(cv.split(drawn)), steady))
+    drawn = lerp(filmed, np.stack(cv.split(found)), steady)
+    drift = drawn - _fill_blanks(filmed, following.choice.frame)
+    return _Later(following.result, steady, drawn, drift * _find_intact(drift))
 
 
 def _draw(frame: Frame, earlier: Clip | StoredClip, later: _Later | None, position: float) -> Canvas:
@@ -113,9 +116,9 @@ def _flow_to_earlier(frame: Frame, later: _Later | None, position: float) -> Pla
     if later is None:
         flow = _fill_blanks(match.flow, source)
     else:
-        flow = position * later.drawn + _fill_blanks(match.found - position * later.filmed, source)
+        flow = _fill_blanks(match.found, source) + position * later.drift
     # In a calm frame, a tear is the edge of something that the flow does follow, such as a leg.
-    return flow if frame.choice.is_calm else _mend_tears(flow)
+    return flow if frame.choice.is_calm else _fill(flow, _find_intact(flow), _TEAR_REACH)
 
 
 def _fill_blanks(flow: Plane, source: MotionFrame) -> Plane:
@@ -125,10 +128,10 @@ def _fill_blanks(flow: Plane, source: MotionFrame) -> Plane:
     return _fill(flow, textured, _FILL_SIGMA)
 
 
-def _mend_tears(flow: Plane) -> Plane:
-    """Do the same where the flow tears. It would squeeze away a ball that it can't follow."""
+def _find_intact(flow: Plane) -> Plane:
+    """0 around the tears of a flow, where it would squeeze away a ball that it can't follow."""
     intact = ramps(gradient(flow[0]) + gradient(flow[1]), *_INTACT)
-    return _fill(flow, fast_blur(cv.erode(intact, square(_TEAR_REACH)), _TEAR_REACH / 3), _TEAR_REACH)
+    return fast_blur(cv.erode(intact, square(_TEAR_REACH)), _TEAR_REACH / 3)
 
 
 def _fill(flow: Plane, kept: Plane, sigma: float) -> Plane:
