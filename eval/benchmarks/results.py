@@ -208,8 +208,8 @@ def _headline(figures: Mapping[str, Figures]) -> str:
     return (
         f"{_markdown(heading, rows)}\n\n`--quality draft` runs the default style at {draft['fps'][0]:.1f} "
         f"fps, in 540p. The speed of `anime` is the median of {anime['Clips'][0]} clips ({slowest:.1f} to "
-        f"{fastest:.1f} fps).\nOn talking faces, its flicker reaches {max(heads):.0f}, partly because "
-        "the blinks and glances of its large eyes count as error."
+        f"{fastest:.1f} fps).\nOn talking faces, its flicker reaches {max(heads):.0f}. "
+        "That includes the blinks and glances of its large eyes."
     )
 
 
