@@ -97,7 +97,7 @@ def _keyframe_hint(report: Report) -> str:
     if uncertain is None:
         return ""
     at = math.floor(uncertain.time * 1000 + 1e-6) / 1000  # rounding up would select the next frame
-    command = f"scenivid frame --at {at:.3f}"
+    command = f"scenivid frame INPUT --at {at:.3f} frame.png"
     return f"; least certain at frame {uncertain.frame}: to paint it, export it with `{command}`"
 
 

@@ -1,12 +1,15 @@
 """Blinks and open mouths show through a keyframe, and the keyframe's own pixels return afterwards."""
 
+import re
 from fractions import Fraction
 
 import cv2
 import numpy as np
 import pytest
 from paintings import EYES, MOUTH, face, inked, save, sequence
+from PIL import Image
 
+from scenivid.cli import main
 from scenivid.engine import StylizeSettings
 from scenivid.keyframes import propagate
 from scenivid.keyframes.prepare import keyframe_settings
@@ -81,3 +84,16 @@ def test_the_least_certain_frame_is_reported_and_a_new_keyframe_renders_only_its
     assert calls == ["save_interval", "save_interval", "redraw"]  # 5 to 10, 10 to the end, and frame 11
     assert np.array_equal(before[2], after[2]) and error(before[11], after[11], MOUTH) > 30
     assert keyframes.least_certain is None
+
+
+def test_the_printed_command_exports_the_least_certain_frame(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    frames = [face(right=number, talks=number >= 3) for number in range(6)]
+    sequence(frames, tmp_path / "INPUT")
+    save(inked(frames[0]), tmp_path / "000.png")
+    with pytest.raises(SystemExit, match="0"):
+        main(["stylize", "INPUT", "out/", "--painted", "000.png", "--device", "cpu"])
+    number, command = re.search(r"at frame (\d+):.*`scenivid (.*)`", capsys.readouterr().err).groups()
+    with pytest.raises(SystemExit, match="0"):
+        main(command.split())
+    assert np.array_equal(Image.open("frame.png"), frames[int(number)])
