@@ -75,7 +75,7 @@ def write_report(
     metrics: Sequence[Mapping[str, Any]],
     seconds: Mapping[str, float],
     rows: Sequence[str],
-) -> Path:
+) -> None:
     """Write `out`/chain.html, which links to the images and the video in the same folder.
 
     Args:
@@ -101,7 +101,6 @@ def write_report(
         hours=sum(seconds.values()) / 3600,
     )
     write_file(out / REPORT, html)
-    return out / REPORT
 
 
 def _stage_context(name: str, out: Path, seconds: float, steps: int) -> dict[str, Any]:
