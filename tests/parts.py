@@ -25,7 +25,23 @@ import pytest
 from durations import KERNELS, RECORDS, ROOT, Recorder, read_records
 
 TESTS = ROOT / "tests"
-FIRST = ["training", "ui", "project", "web", "video", "training/run", "engine", "stages", "effects", "styles"]
+FIRST = [
+    "ui",
+    "effects",
+    "stages",
+    "project",
+    "keyframes",
+    "training",
+    "styles",
+    "engine",
+    "video",
+    "cluster",
+    "web",
+    "training/run",
+    "cli",
+    "top-level",
+    "tools",
+]
 """The longest parts start first, so that no core is idle at the end. A subfolder listed here is a part."""
 AT_ONCE = 3
 """On two cores: each is to use one, and some wait for what they started."""
