@@ -49,7 +49,7 @@ def processor_time(server: psutil.Process) -> float:
 
 def measure(page: Page, clip: Path, clock: Callable[[], float]) -> str:
     page.locator("#file").set_input_files(clip)
-    page.locator(".tiles .tile:last-child [data-ready]").wait_for()
+    page.locator(".tiles canvas").last.and_(page.locator("[data-ready]")).wait_for()
     figures = []
     for name, arguments in _BUTTONS.items():
         if not page.locator(str(arguments[0])).count():  # an image has no Play
