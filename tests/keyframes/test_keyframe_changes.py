@@ -91,9 +91,9 @@ def test_the_printed_command_exports_the_least_certain_frame(tmp_path, monkeypat
     frames = [face(right=number, talks=number >= 3) for number in range(6)]
     sequence(frames, tmp_path / "INPUT")
     save(inked(frames[0]), tmp_path / "000.png")
-    with pytest.raises(SystemExit, match="0"):
+    with pytest.raises(SystemExit, match=r"^0$"):
         main(["stylize", "INPUT", "out/", "--painted", "000.png", "--device", "cpu"])
     number, command = re.search(r"at frame (\d+):.*`scenivid (.*)`", capsys.readouterr().err).groups()
-    with pytest.raises(SystemExit, match="0"):
+    with pytest.raises(SystemExit, match=r"^0$"):
         main(command.split())
     assert np.array_equal(Image.open("frame.png"), frames[int(number)])
