@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from fractions import Fraction
+from types import EllipsisType
 from typing import TYPE_CHECKING, Any
 
 import cv2
@@ -26,80 +27,59 @@ Depth = type[np.uint8] | type[np.uint16]
 """The dtype of integer pixels, which determines their bit depth."""
 
 
-class _TensorField:
-    """A dataclass field that stores a NumPy array and is read as a tensor that shares its memory.
+@dataclass(frozen=True, eq=False, repr=False, init=False)
+class Clip:
+    """Consecutive frames of one video. It accepts tensors or NumPy arrays, and can be read as either.
 
-    Only reading it imports torch. As a descriptor, it receives the constructor's argument in `__set__`.
+    The fields are arrays, so `dataclasses.replace` and anything else that reads all fields needs no PyTorch.
     """
 
-    def __set_name__(self, owner: type, name: str) -> None:
-        self._name = f"_{name}"
+    __match_args__ = ("pixels", "pts", "durations", "alpha")
 
-    def __get__(self, clip: Clip | None, owner: type | None = None) -> Tensor:
-        if clip is None:
-            raise AttributeError("it has no default")
-        array: Pixels = vars(clip)[self._name]
-        return torch.from_numpy(array if array.flags.writeable else array.copy())
-
-    def __set__(self, clip: Clip, value: Tensor | Pixels) -> None:
-        vars(clip)[self._name] = value if isinstance(value, np.ndarray) else value.numpy()
-
-
-class _OptionalTensorField(_TensorField):
-    """A `_TensorField` that may be None, which is its default."""
-
-    def __get__(self, clip: Clip | None, owner: type | None = None) -> Tensor | None:  # type: ignore[override]
-        return None if clip is None or vars(clip)[self._name] is None else super().__get__(clip)
-
-    def __set__(self, clip: Clip, value: Tensor | Pixels | None) -> None:
-        if value is None:
-            vars(clip)[self._name] = None
-        else:
-            super().__set__(clip, value)
-
-
-if TYPE_CHECKING:
-    _PixelsType = _TensorField
-    _AlphaType = _OptionalTensorField
-else:  # the types that help() shows
-    _PixelsType, _AlphaType = "Tensor", "Tensor | None"
-
-
-@dataclass(frozen=True, eq=False, repr=False)
-class Clip:
-    """Consecutive frames of one video. It accepts tensors or NumPy arrays, and can be read as either."""
-
-    pixels: _PixelsType = _TensorField()
-    """Full-range RGB, uint8 (0..255) or uint16 (0..65535), [T, 3, H, W], T ≥ 1, on the CPU."""
-    pts: tuple[Fraction, ...]  # type: ignore[misc]  # `pixels` has no default, though mypy takes it for one
+    array: Pixels
+    """Full-range RGB, uint8 (0..255) or uint16 (0..65535), [T, 3, H, W], T ≥ 1."""
+    pts: tuple[Fraction, ...]
     """Presentation time of each frame, in seconds, exactly as in the container (with its start offset)."""
-    durations: tuple[Fraction | None, ...] | None = None
+    durations: tuple[Fraction | None, ...] | None
     """Duration of each frame in seconds, where the container states it; same length as `pts`."""
-    alpha: _AlphaType = _OptionalTensorField()
-    """Opacity, [T, 1, H, W], in the dtype of `pixels`; None for opaque frames. `pixels` are not
-    premultiplied, but are black where it is 0, so that hidden colours never become visible."""
+    opacity: Pixels | None
+    """[T, 1, H, W], in the dtype of `array`; None for opaque frames. The colours are not premultiplied, but
+    are black where it is 0, so that hidden colours never become visible."""
 
-    def __post_init__(self) -> None:
-        if self.array.dtype not in (np.uint8, np.uint16):
-            raise TypeError(f"pixels must be uint8 or uint16, got {self.array.dtype}")
-        if self.array.ndim != 4 or self.array.shape[1] != 3 or self.array.shape[0] != len(self.pts):
-            raise ValueError(f"pixels {self.array.shape} don't fit {len(self.pts)} pts")
-        if self.opacity is not None and (
-            self.opacity.dtype != self.array.dtype or self.opacity.shape != self.array[:, :1].shape
-        ):
-            raise ValueError(f"alpha {self.opacity.shape} doesn't fit pixels {self.array.shape}")
+    def __init__(
+        self,
+        pixels: Tensor | Pixels | None = None,
+        pts: tuple[Fraction, ...] = (),
+        durations: tuple[Fraction | None, ...] | None = None,
+        alpha: Tensor | Pixels | EllipsisType | None = ...,
+        *,
+        array: Pixels | None = None,
+        opacity: Pixels | None = None,
+    ) -> None:
+        """`pixels` and `alpha` take precedence over `array` and `opacity`, which `replace` passes too."""
+        if pixels is not None:
+            array = _as_array(pixels)
+        if alpha is not ...:
+            opacity = None if alpha is None else _as_array(alpha)
+        if array is None:
+            raise TypeError("a Clip needs pixels")
+        if array.dtype not in (np.uint8, np.uint16):
+            raise TypeError(f"pixels must be uint8 or uint16, got {array.dtype}")
+        if array.ndim != 4 or array.shape[1] != 3 or array.shape[0] != len(pts):
+            raise ValueError(f"pixels {array.shape} don't fit {len(pts)} pts")
+        if opacity is not None and (opacity.dtype != array.dtype or opacity.shape != array[:, :1].shape):
+            raise ValueError(f"alpha {opacity.shape} doesn't fit pixels {array.shape}")
+        vars(self).update(array=array, pts=pts, durations=durations, opacity=opacity)
 
     @property
-    def array(self) -> Pixels:
-        """`pixels` as an array."""
-        array: Pixels = vars(self)["_pixels"]
-        return array
+    def pixels(self) -> Tensor:
+        """`array` as a tensor on the CPU that shares its memory. It needs PyTorch."""
+        return _as_tensor(self.array)
 
     @property
-    def opacity(self) -> Pixels | None:
-        """`alpha` as an array."""
-        array: Pixels | None = vars(self)["_alpha"]
-        return array
+    def alpha(self) -> Tensor | None:
+        """`opacity` as such a tensor."""
+        return None if self.opacity is None else _as_tensor(self.opacity)
 
     def __len__(self) -> int:
         return len(self.pts)
@@ -252,6 +232,14 @@ def pad_planes(planes: PlanarImage, multiple: int) -> PlanarImage:
 def unpad(image: Tensor, padding: Padding) -> Tensor:
     height, width = image.shape[-2:]
     return image[..., : height - padding.bottom, : width - padding.right]
+
+
+def _as_array(pixels: Tensor | Pixels) -> Pixels:
+    return pixels if isinstance(pixels, np.ndarray) else pixels.numpy()
+
+
+def _as_tensor(array: Pixels) -> Tensor:
+    return torch.from_numpy(array if array.flags.writeable else array.copy())
 
 
 def _max_value(dtype: torch.dtype) -> float:
