@@ -12,6 +12,7 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
+from scenivid.cli.applicability import Rules, find_inapplicable
 from scenivid.machine.filenames import resolve_unicode_form
 
 BROKEN_PIPE = 141
@@ -33,6 +34,7 @@ class Command(click.Command):
         headings: maps each help heading to the names of its options, separated by spaces.
         common: names of the options that --help explains, separated by spaces. It only names the others,
             which --help-all explains. If empty, --help explains every option.
+        rules: say when a default from config.toml or the environment applies.
     """
 
     def __init__(
@@ -41,11 +43,13 @@ class Command(click.Command):
         examples: tuple[str, ...] = (),
         headings: Mapping[str, str] | None = None,
         common: str = "",
+        rules: tuple[Rules, ...] = (),
         **kwargs: Any,
     ) -> None:
         self.examples = examples
         self.headings = headings or {}
         self.common = common.split()
+        self.rules = rules
         super().__init__(*args, **kwargs)
         self.params.append(_flag("--verbose", "-v", help="Print more details on stderr."))
         self.params.append(_flag("--debug", help="Show the traceback of an error."))
@@ -82,6 +86,8 @@ class Command(click.Command):
         return rest
 
     def invoke(self, context: click.Context) -> Any:
+        for rules in self.rules:
+            context.params |= find_inapplicable(context, rules)
         try:
             return super().invoke(context)
         except BrokenPipeError:  # exit quietly; click would report it like any other error

@@ -49,7 +49,7 @@ def probe(path: Path | str, how: ReadSettings | None = None) -> VideoInfo:
         raise InputError(f"{path}: a pipe can't be inspected without consuming it")
     if is_animated_webp(path):
         return describe_webp(path, how)[0]
-    if _is_image_source(path):
+    if is_image_source(path):
         return stills.describe_frames(path, how)
     if is_grid(path):
         return describe_grid(path, how)
@@ -72,7 +72,7 @@ def scan_video(path: Path, settings: ReadSettings | None = None) -> VideoScan | 
     Raises:
         InputError: it can't be read.
     """
-    if _is_image_source(path) or is_pipe(path) or is_animated_webp(path) or is_grid(path):
+    if is_image_source(path) or is_pipe(path) or is_animated_webp(path) or is_grid(path):
         return None
     return _scan(path, settings or ReadSettings())
 
@@ -109,7 +109,7 @@ def open_video(
         raise ConfigError(f"start must not be negative, got {float(start)} s")
     if duration is not None and duration <= 0:
         raise ConfigError(f"duration must be positive, got {float(duration)} s")
-    if _is_image_source(path):
+    if is_image_source(path):
         info = stills.describe_frames(path, how)
         frames = _image_window(info, start, duration)
         if at is not None:
@@ -184,7 +184,8 @@ def open_scanned(
     return reader
 
 
-def _is_image_source(path: Path) -> bool:
+def is_image_source(path: Path) -> bool:
+    """Whether this is a still image or an image sequence."""
     if path.is_dir() or is_pattern(path):
         return True
     still = path.suffix.lower() in STILL_SUFFIXES and path.is_file()

@@ -5,12 +5,14 @@ from __future__ import annotations
 import json
 from collections import Counter
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from scenivid.cli import terminal
+from scenivid.cli.applicability import FILE_RULES, STYLE_RULES, find_inapplicable, not_with
 from scenivid.cli.command import Command
 from scenivid.cli.commands.stylize import settings_from
 from scenivid.cli.options import VIDEO_HEADINGS, progress_options, stylize_options
@@ -27,12 +29,15 @@ if TYPE_CHECKING:
 
 EXAMPLES = ("scenivid batch examples/ stylized/ --style none",)
 _COMMON = "style strength ink sky faces consistency as quality crf workers shard overwrite"
+_RULES = {**STYLE_RULES, "overwrite": not_with("shard"), "shard": not_with("overwrite")}
 _COLOURS = {"done": "green", "skipped": "yellow", "failed": "red"}
 _MAX_SIMILAR_ROWS = 20
 """If more files than this have the same outcome, the summary shows them in one row."""
 
 
-@click.command("batch", cls=Command, examples=EXAMPLES, headings=VIDEO_HEADINGS, common=_COMMON)
+@click.command(
+    "batch", cls=Command, examples=EXAMPLES, headings=VIDEO_HEADINGS, common=_COMMON, rules=(_RULES,)
+)
 @click.argument("source", metavar="IN_DIR", type=NonEmptyPath())
 @click.argument("output", metavar="OUT_DIR", type=NonEmptyPath())
 @click.option(
@@ -80,7 +85,7 @@ def command(
     skipped: list[SkippedPath] = []
     if settings.quality == "draft" and settings.size is None:
         terminal.say("a draft video is at most 540p unless you pass --size")
-    jobs = find_jobs(source, output, settings, kind, skipped)
+    jobs = [_drop_inapplicable(context, job) for job in find_jobs(source, output, settings, kind, skipped)]
     own_shard = None if shard is None else Shard.parse(shard)
     if own_shard is not None and settings.overwrite:
         raise click.UsageError("--shard can't be combined with --overwrite: empty the output folder first")
@@ -166,6 +171,13 @@ def _error_text(result: Result) -> str:
     """Return the error message, prefixed with the source unless it already names it."""
     named = str(result.source) in result.message
     return result.message if named else f"{result.source}: {result.message}"
+
+
+def _drop_inapplicable(context: click.Context, job: Job) -> Job:
+    # An image sequence is written to a folder, even if its name looks like a file's.
+    output = job.source if job.source.is_dir() else job.output
+    defaults = find_inapplicable(context, FILE_RULES, source=job.source, output=output)
+    return replace(job, settings=replace(job.settings, **defaults)) if defaults else job
 
 
 def _display_name(path: Path, root: Path) -> str:

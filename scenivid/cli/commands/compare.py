@@ -8,6 +8,7 @@ from typing import Any
 import click
 
 from scenivid.cli import terminal
+from scenivid.cli.applicability import Rules, has_images, not_with, only_with
 from scenivid.cli.command import Command, spellings
 from scenivid.cli.options import LOGGING_HEADINGS, setting_option, shared_options
 from scenivid.cli.parameters import FrameRate, NonEmptyPath, Seconds
@@ -15,10 +16,22 @@ from scenivid.cli.progress import progress_display
 from scenivid.errors import ConfigError
 from scenivid.progress import Meter
 
+_RULES: Rules = {
+    "stacked": not_with("wipe", "alone"),
+    "wipe": not_with("stacked", "alone"),
+    "alone": not_with("stacked", "wipe"),
+    "upright": not_with("shape"),
+    "shape": not_with("upright"),
+    "crop": only_with("shape"),
+    "size": lambda arguments: arguments["shape"] not in (None, "source"),
+    "fps": has_images("first", "second"),
+}
+
 
 @click.command(
     "compare",
     cls=Command,
+    rules=(_RULES,),
     examples=(
         "scenivid compare examples/clip.mp4 examples/clip.mp4 side.mp4",
         "scenivid compare examples/clip.mp4 examples/clip.mp4 wipe.mp4 --wipe --duration 2",

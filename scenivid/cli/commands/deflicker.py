@@ -8,6 +8,7 @@ from typing import Any
 
 import click
 
+from scenivid.cli.applicability import FILE_RULES, STYLE_RULES
 from scenivid.cli.command import Command
 from scenivid.cli.options import VIDEO_HEADINGS, progress_options, setting_option, shared_options
 from scenivid.cli.parameters import FrameRate, NonEmptyPath
@@ -19,7 +20,14 @@ _COMMON = "consistency painted-fps finish unchecked start duration codec crf res
 _HEADINGS = {"Stylized input": "finish painted-fps unchecked", **VIDEO_HEADINGS}
 
 
-@click.command("deflicker", cls=Command, examples=EXAMPLES, headings=_HEADINGS, common=_COMMON)
+@click.command(
+    "deflicker",
+    cls=Command,
+    examples=EXAMPLES,
+    headings=_HEADINGS,
+    common=_COMMON,
+    rules=(FILE_RULES, STYLE_RULES),
+)
 @click.argument("source", metavar="SOURCE", type=NonEmptyPath())
 @click.argument("stylized", metavar="STYLIZED", type=NonEmptyPath())
 @click.argument("output", metavar="OUTPUT", type=NonEmptyPath())

@@ -10,6 +10,7 @@ from typing import Any
 import click
 
 from scenivid.cli import terminal
+from scenivid.cli.applicability import not_with
 from scenivid.cli.command import Command, spellings
 from scenivid.cli.options import LOGGING_HEADINGS, json_option, progress_options, setting_option
 from scenivid.cli.parameters import CountOrWord, NonEmptyPath, Seconds
@@ -26,9 +27,10 @@ _HEADINGS = {
     "Output": "inference-size lut overwrite",
     **LOGGING_HEADINGS,
 }
+_RULES = {"at": not_with("suggest", "sheet"), "suggest": not_with("at"), "sheet": not_with("at")}
 
 
-@click.command("frame", cls=Command, examples=EXAMPLES, headings=_HEADINGS)
+@click.command("frame", cls=Command, examples=EXAMPLES, headings=_HEADINGS, rules=(_RULES,))
 @click.argument("source", metavar="INPUT", type=NonEmptyPath())
 @click.argument("output", metavar="[FILE.png|FOLDER]", required=False, type=NonEmptyPath())
 @click.option("--at", type=Seconds(), help="Export the first frame at or after this time.")

@@ -10,6 +10,7 @@ from typing import Any
 import click
 
 from scenivid.cli import terminal
+from scenivid.cli.applicability import STYLE_RULES
 from scenivid.cli.browser import has_desktop, open_browser
 from scenivid.cli.command import Command
 from scenivid.cli.commands.stylize import settings_from
@@ -23,7 +24,9 @@ _COMMON = "style strength ink sky faces only consistency rate size loop duration
 _HEADINGS = {"Viewer": "host port open", **VIDEO_HEADINGS}
 
 
-@click.command("live", cls=Command, examples=EXAMPLES, headings=_HEADINGS, common=_COMMON)
+@click.command(
+    "live", cls=Command, examples=EXAMPLES, headings=_HEADINGS, common=_COMMON, rules=(STYLE_RULES,)
+)
 @click.argument("source", metavar="CAMERA|FILE|URL")
 @live_options
 @setting_option("quality", "draft")

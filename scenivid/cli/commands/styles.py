@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from scenivid.cli import terminal
+from scenivid.cli.applicability import not_with
 from scenivid.cli.command import Command
 from scenivid.cli.options import (
     LOGGING_HEADINGS,
@@ -237,7 +238,13 @@ _HEADINGS = {
 }
 
 
-@command.command("learn", cls=Command, examples=_LEARN_EXAMPLES, headings=_HEADINGS)
+@command.command(
+    "learn",
+    cls=Command,
+    rules=({"pairs": not_with("images"), "photos": not_with("pairs")},),
+    examples=_LEARN_EXAMPLES,
+    headings=_HEADINGS,
+)
 @click.argument("images", metavar="IMAGES...", nargs=-1, type=NonEmptyPath())
 @click.option("--name", required=True, help="Name of the new style, for --style.")
 @click.option(

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -10,6 +9,7 @@ import click
 from click.core import ParameterSource
 
 from scenivid.cli import terminal
+from scenivid.cli.applicability import FILE_RULES, STYLE_RULES
 from scenivid.cli.command import Command
 from scenivid.cli.options import (
     VIDEO_HEADINGS,
@@ -37,7 +37,14 @@ _COMMON = """style strength ink sky glow faces only consistency painted start du
 _HEADINGS = VIDEO_HEADINGS | {"Accepted for existing scripts": "minutes"}
 
 
-@click.command("stylize", cls=Command, examples=EXAMPLES, headings=_HEADINGS, common=_COMMON)
+@click.command(
+    "stylize",
+    cls=Command,
+    examples=EXAMPLES,
+    headings=_HEADINGS,
+    common=_COMMON,
+    rules=(FILE_RULES, STYLE_RULES),
+)
 @click.argument("source", metavar="INPUT", type=NonEmptyPath())
 @click.argument("output", metavar="[OUTPUT]", type=NonEmptyPath(), required=False)
 @stylize_options
@@ -138,8 +145,6 @@ def settings_from(options: dict[str, Any]) -> Any:
         tensorrt=values.pop("onnx_tensorrt"),
     )
     settings = StylizeSettings(**values, onnx=onnx)
-    if settings.character and settings.faces != "anime":  # a configured default must not block other styles
-        if click.get_current_context().get_parameter_source("character") is ParameterSource.COMMANDLINE:
-            raise ConfigError("--character needs drawn faces: pass --faces anime, or use --style anime")
-        return replace(settings, character=None)
+    if settings.character and settings.faces != "anime":
+        raise ConfigError("--character needs drawn faces: pass --faces anime, or use --style anime")
     return settings

@@ -10,6 +10,7 @@ from typing import Any
 import click
 
 from scenivid.cli import terminal
+from scenivid.cli.applicability import Rule, Rules, not_with
 from scenivid.cli.command import Command
 from scenivid.cli.options import LOGGING_HEADINGS, progress_options
 from scenivid.cli.parameters import FiniteRange
@@ -51,7 +52,18 @@ _HEADINGS = {
 }
 
 
-@click.command("train", cls=Command, examples=EXAMPLES, headings=_HEADINGS)
+def _for_programs_with(shorthand: str) -> Rule:
+    return lambda arguments: arguments["program"] in _SHORTHANDS[shorthand]
+
+
+_RULES: Rules = {
+    "preset": lambda arguments: arguments["program"] == "chain" and not arguments["recipe"],
+    "recipe": not_with("preset"),
+    **{name: _for_programs_with(name) for name in _SHORTHANDS},
+}
+
+
+@click.command("train", cls=Command, examples=EXAMPLES, headings=_HEADINGS, rules=(_RULES,))
 @click.argument("program", type=click.Choice(list(PROGRAMS)))
 @click.argument("inputs", nargs=-1, type=click.Path(path_type=Path))
 @click.option(

@@ -8,6 +8,7 @@ from functools import partial
 import click
 
 from scenivid.cli import terminal
+from scenivid.cli.applicability import not_with
 from scenivid.cli.command import Command
 from scenivid.cli.options import json_option
 
@@ -83,7 +84,12 @@ def list_(check: bool, as_json: bool) -> None:
         terminal.out(f"{name}: {', '.join(entry.name for entry in members)}")
 
 
-@command.command("fetch", cls=Command, examples=("scenivid weights fetch clip",))
+@command.command(
+    "fetch",
+    cls=Command,
+    examples=("scenivid weights fetch clip",),
+    rules=({"everything": not_with("names")},),
+)
 @click.argument("names", metavar="[NAME]...", nargs=-1)
 @click.option("--all", "everything", is_flag=True, help="Download everything that `weights list` shows.")
 @click.pass_context

@@ -12,6 +12,7 @@ from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES, codec_for, c
 from scenivid.video.info import VideoInfo
 from scenivid.video.patterns import check_output, is_numbered
 from scenivid.video.writing.animation import MILLISECOND, AnimationWriter, WebpWriter
+from scenivid.video.writing.encoding.codecs import CODECS
 from scenivid.video.writing.encoding.encoders import choose_encoding
 from scenivid.video.writing.file_writer import FileWriter
 from scenivid.video.writing.images.image_writer import SequenceWriter, StillWriter
@@ -85,7 +86,7 @@ def open_writer(
         raise ConfigError(f"--stream applies only to standard output (-), not to {output}: omit it")
     if is_standard_output(output) or output.suffix.lower() == ".y4m":
         return _open_stream(output, info, settings)
-    folder = output.is_dir() or not output.suffix or is_numbered(output)
+    folder = _is_sequence(output)
     suffix = output.suffix.lower()
     webp = not folder and suffix == ".webp" and info.frames != 1
     apng = not folder and suffix == ".png" and info.frames != 1 and info.codec in ANIMATED_CODECS
@@ -152,6 +153,34 @@ def open_writer(
 def is_standard_output(output: Path) -> bool:
     """Whether a result goes to the standard output rather than to a file or a folder."""
     return str(output) == "-"
+
+
+def supported_options(output: Path, codec: str | None, stream: str | None, is_moving: bool) -> set[str]:
+    """Return those of codec, crf, preset, pixel_format and hdr that `open_writer` accepts for this output.
+
+    Raises:
+        OutputError: no container has the output's suffix.
+    """
+    suffix = output.suffix.lower()
+    if is_standard_output(output) or suffix == ".y4m":
+        return {"pixel_format"} if stream in (None, "y4m") else set()
+    if _is_sequence(output):
+        return set()
+    if suffix in STILL_SUFFIXES:
+        return {"crf"} if suffix == ".webp" and is_moving else set()
+    container = container_for(output)
+    try:
+        chosen = CODECS.get(codec_for(container, codec))
+    except OutputError:
+        return set()
+    if chosen is None:  # GIF and APNG have no options
+        return set()
+    optional = {"crf": chosen.crf, "preset": chosen.preset, "hdr": codec is None or chosen.depths[-1] > 8}
+    return {"codec", "pixel_format", *(name for name, value in optional.items() if value)}
+
+
+def _is_sequence(output: Path) -> bool:
+    return output.is_dir() or not output.suffix or is_numbered(output)
 
 
 def _no_hdr_error(output: Path) -> ConfigError:

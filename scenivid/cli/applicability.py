@@ -1,0 +1,158 @@
+"""Ignores the defaults from config.toml and the environment that don't apply to a run.
+
+A default serves many runs, so `crf = 20` must not prevent writing a PNG. On the command line, the same option
+is a mistake, which the command or the engine reports.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import Any
+
+import click
+from click.core import ParameterSource
+
+from scenivid.cli import terminal
+from scenivid.engine.face_point import parse_character
+from scenivid.engine.settings import StylizeSettings
+
+_CONFIGURED = ParameterSource.DEFAULT_MAP, ParameterSource.ENVIRONMENT
+
+
+@dataclass
+class Arguments:
+    """The values of a command's parameters, by their Python names."""
+
+    context: click.Context
+    values: dict[str, Any]
+
+    def __getitem__(self, name: str) -> Any:
+        """None if the command has no such parameter."""
+        return self.values.get(name)
+
+    @cached_property
+    def style(self) -> StylizeSettings:
+        """The settings of the style alone."""
+        return StylizeSettings(self["style"] or "none")
+
+    def style_option(self, name: str) -> Any:
+        """The user's value of an option, or else the style's."""
+        is_unset = self.context.get_parameter_source(name) in (None, ParameterSource.DEFAULT)
+        return getattr(self.style, name) if is_unset else self[name]
+
+
+Rule = Callable[[Arguments], object]
+"""Returns whether an option applies."""
+Rules = Mapping[str, Rule]
+"""By parameter name. Each rule sees the values that the earlier ones have left."""
+
+
+def find_inapplicable(context: click.Context, rules: Rules, **files: Path) -> dict[str, Any]:
+    """Return the built-in default of each configured option that doesn't apply, and note it once.
+
+    `files` replace the parameters of those names, for one job of a batch.
+    """
+    arguments = Arguments(context, context.params | files)
+    options = {option.name: option for option in context.command.params}
+    noted = context.meta.setdefault("scenivid.ignored", set())
+    defaults = {}
+    for name, applies in rules.items():
+        if context.get_parameter_source(name) not in _CONFIGURED:
+            continue
+        option = options[name]
+        default = () if option.multiple else option.to_info_dict()["default"]
+        if arguments[name] == default or applies(arguments):
+            continue
+        defaults[name] = arguments.values[name] = default
+        if name not in noted:
+            noted.add(name)
+            target = files.get("source", "this run")
+            terminal.say(f"the configured {option.opts[0]} is ignored: it doesn't apply to {target}")
+    return defaults
+
+
+def only_with(name: str) -> Rule:
+    """The rule of an option that needs another parameter."""
+    return lambda arguments: arguments[name]
+
+
+def not_with(*names: str) -> Rule:
+    """The rule of an option that conflicts with other parameters."""
+    return lambda arguments: all(arguments[name] is False or arguments[name] in (None, ()) for name in names)
+
+
+def has_images(*names: str) -> Rule:
+    """The rule of `--fps`: one of these inputs is an image or an image sequence, or may be."""
+
+    def applies(arguments: Arguments) -> bool:
+        from scenivid.video.container import is_pipe
+        from scenivid.video.open import is_image_source
+
+        return any(is_pipe(arguments[name]) or is_image_source(arguments[name]) for name in names)
+
+    return applies
+
+
+def _is_onnx(arguments: Arguments) -> bool:
+    return arguments.style.model.lower().endswith(".onnx")
+
+
+def _draws_characters(arguments: Arguments) -> bool:
+    has_paints = any(one.skin or one.hair for _, one in map(parse_character, arguments["character"]))
+    has_cels = arguments.style_option("layers") == "on"
+    return bool(arguments.style_option("faces") == "anime" and (has_cels or not has_paints))
+
+
+def _has_no_pipe(arguments: Arguments) -> bool:
+    return all(str(arguments[name]) != "-" for name in ("source", "stylized", "output"))
+
+
+def _is_moving(arguments: Arguments) -> bool:
+    from scenivid.video.open import is_image_source
+
+    return not (arguments["source"].is_file() and is_image_source(arguments["source"]))
+
+
+def _output_takes(name: str) -> Rule:
+    def applies(arguments: Arguments) -> bool:
+        from scenivid.cli.render import default_output
+        from scenivid.video.writing.writer import supported_options
+
+        codec = arguments["codec"]
+        output = arguments["output"] or default_output(arguments["source"], "", codec)
+        return name in supported_options(output, codec, arguments["stream"], _is_moving(arguments))
+
+    return applies
+
+
+STYLE_RULES: Rules = {
+    "onnx_layout": _is_onnx,
+    "onnx_range": _is_onnx,
+    "onnx_output_range": _is_onnx,
+    "onnx_channels": _is_onnx,
+    "onnx_tensorrt": _is_onnx,
+    "style_image": _is_onnx,
+    "style_predictor": _is_onnx,
+    "character": _draws_characters,
+    "propagation": only_with("painted"),
+    "flow_weights": lambda arguments: arguments["flow"].startswith("raft"),
+    "hdr": lambda arguments: not (arguments["lut"] or arguments.style_option("twos")),
+    "twos": lambda arguments: arguments["hdr"] != "keep",
+    "lut": lambda arguments: arguments["hdr"] != "keep",
+}
+"""The options of the commands that stylize, as far as they depend on other options."""
+FILE_RULES: Rules = {
+    "fps": has_images("source"),
+    "start": _is_moving,
+    "decoder": lambda arguments: str(arguments["source"]) != "-",
+    "resume": _has_no_pipe,
+    "workers": _has_no_pipe,
+    "ray": _has_no_pipe,
+    "as_json": lambda arguments: str(arguments["output"]) != "-",
+    "stream": lambda arguments: str(arguments["output"]) == "-",
+    **{name: _output_takes(name) for name in ("codec", "crf", "preset", "pixel_format", "hdr")},
+}
+"""The same as far as they depend on the input and the output."""
