@@ -15,7 +15,7 @@ import click
 
 from scenivid.cli.command import BROKEN_PIPE, COMMAND_ALIASES, command_names
 from scenivid.cli.config import read_defaults
-from scenivid.cli.stopping import NOTHING_LEFT, exit_now, stop_watchdog
+from scenivid.cli.stopping import GRACE_S, NOTHING_LEFT, exit_now, stop_watchdog
 from scenivid.cli.terminal import close, configure, fail, say
 from scenivid.errors import Cancelled, one_line
 from scenivid.machine.lazy import explain_import_error
@@ -122,9 +122,9 @@ def main(arguments: Sequence[str] | None = None) -> None:
     debug = "--debug" in words or os.environ.get("SCENIVID_DEBUG") == "1"
     configure(verbose="--verbose" in words or "-v" in words, debug=debug)
     name = COMMAND_ALIASES.get(words[0], words[0]) if words else ""
-    watchdog = arguments is None and name in ("stylize", "deflicker", "batch", "live")
+    watchdog = arguments is None and name in GRACE_S
     try:
-        with cancellable(), stop_watchdog() if watchdog else nullcontext():
+        with cancellable(), stop_watchdog(GRACE_S[name]) if watchdog else nullcontext():
             status = _run(words, debug)
     except (Cancelled, KeyboardInterrupt) as stop:  # the signal arrived outside the handlers of `_run`
         status = stop.status if isinstance(stop, Cancelled) else INTERRUPTED

@@ -1,4 +1,4 @@
-"""Ends a run within two seconds of Ctrl-C or SIGTERM, even if the main thread hangs in native code."""
+"""Ends a command within seconds of Ctrl-C or SIGTERM, even if the main thread hangs in native code."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from scenivid.cli.terminal import format_stop_message
 from scenivid.errors import Cancelled
 from scenivid.machine.signals import INTERRUPTED, exit_immediately
 
-_GRACE_S = 1.7
-"""Seconds that `finally` and `with` get to close what is open."""
+GRACE_S = dict.fromkeys(("stylize", "deflicker", "batch", "live"), 1.7) | {"ui": 3.5}
+"""Seconds that a command gets to close what is open. The web UI also waits for its requests and its jobs."""
 NOTHING_LEFT = "nothing was left half-written"
 _hints: list[Callable[[], str]] = [lambda: NOTHING_LEFT]
 """A stack of `resume_hint` callbacks; the last one applies."""
@@ -40,8 +40,8 @@ def resume_hint(hint: Callable[[], str]) -> Iterator[None]:
 
 
 @contextmanager
-def stop_watchdog() -> Iterator[None]:
-    """After the first Ctrl-C, SIGTERM or SIGHUP, give the process just under two seconds to end by itself.
+def stop_watchdog(grace_s: float) -> Iterator[None]:
+    """After the first Ctrl-C, SIGTERM or SIGHUP, give the process `grace_s` seconds to end by itself.
 
     Python handles signals only between bytecode instructions, so a model that takes a minute per frame, or
     never returns, would delay them; a watchdog thread notices them at once and removes unfinished outputs.
@@ -55,7 +55,7 @@ def stop_watchdog() -> Iterator[None]:
     previous_fd = signal.set_wakeup_fd(sender.fileno(), warn_on_full_buffer=False)
     if hasattr(os, "register_at_fork"):  # a child's signals must not wake our watchdog
         os.register_at_fork(after_in_child=lambda: signal.set_wakeup_fd(-1))
-    threading.Thread(target=_watchdog, args=(receiver, sender), name="scenivid-stop", daemon=True).start()
+    threading.Thread(target=_watchdog, args=(receiver, grace_s), name="scenivid-stop", daemon=True).start()
     try:
         yield
     finally:
@@ -63,14 +63,14 @@ def stop_watchdog() -> Iterator[None]:
         sender.close()
 
 
-def _watchdog(receiver: socket.socket, _: socket.socket) -> None:
+def _watchdog(receiver: socket.socket, grace_s: float) -> None:
     number = 0
     while number not in (signal.SIGINT, signal.SIGTERM, getattr(signal, "SIGHUP", None)):  # none on Windows
         received = receiver.recv(1)
         if not received:  # the command has ended
             return
         number = received[0]
-    threading.Event().wait(_GRACE_S)
+    threading.Event().wait(grace_s)
     with suppress(OSError, ValueError):  # not through logging: the main thread may hold its locks
         sys.stderr.write(format_stop_message(f"stopped; {_hints[-1]()}"))
     exit_now(128 + number)

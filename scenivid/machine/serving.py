@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import socket
+from concurrent.futures import ThreadPoolExecutor, wait
 from typing import Any
 
 import uvicorn
 
 from scenivid.errors import ScenividError
+
+_POLL_S = 0.2
+"""On Windows, Ctrl-C doesn't interrupt a wait for a thread."""
 
 
 def listen(host: str, port: int, error: type[ScenividError]) -> socket.socket:
@@ -23,4 +27,16 @@ def listen(host: str, port: int, error: type[ScenividError]) -> socket.socket:
 
 def http_server(app: Any, **options: Any) -> uvicorn.Server:
     """Create a server for an ASGI application; its `run` takes a list of sockets."""
-    return uvicorn.Server(uvicorn.Config(app, timeout_graceful_shutdown=2, lifespan="on", **options))
+    return uvicorn.Server(uvicorn.Config(app, timeout_graceful_shutdown=1, lifespan="on", **options))
+
+
+def run_until_interrupted(server: uvicorn.Server, listener: socket.socket) -> None:
+    """Serve in another thread, where neither the server nor its event loop takes over the signals."""
+    with ThreadPoolExecutor(1, "scenivid-http") as thread:
+        try:
+            running = thread.submit(server.run, [listener])
+            while not running.done():
+                wait([running], _POLL_S)
+            running.result()
+        finally:
+            server.should_exit = True

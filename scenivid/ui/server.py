@@ -84,17 +84,17 @@ def serve(settings: ServerSettings, ready: Callable[[str], None]) -> None:
         InputError: a folder doesn't exist.
     """
     with optional_import("the web UI", "ui"):
-        from scenivid.machine.serving import http_server, listen
+        from scenivid.machine.serving import http_server, listen, run_until_interrupted
     home = settings.home or state_dir() / "ui"
     folders = resolve_folders(settings.folders)
     with (
+        ThreadPoolExecutor(1, "scenivid-warm-up") as background,  # ends last, as it may be compiling
         open_service(home, folders, settings.at_once, settings.device) as service,
         service.precompiler,
-        ThreadPoolExecutor(1, "scenivid-warm-up") as background,
     ):
         background.submit(service.stills.warm_up)
         app = build_app(service, settings)
         with listen(settings.host, settings.port, ConfigError) as socket:
             port = socket.getsockname()[1]
             ready(local_url(settings.host, port, f"{app.key}/" if app.key else ""))
-            http_server(app, log_level="warning").run([socket])
+            run_until_interrupted(http_server(app, log_level="warning"), socket)

@@ -57,7 +57,7 @@ def test_a_run_dies_of_a_signal_after_a_short_grace_and_leaves_nothing(
         run.send_signal(number)
         _, message = run.communicate(timeout=30)
     assert run.returncode == -number and "stopped" in message and len(message.splitlines()) == 1
-    assert stopping._GRACE_S < 2 and list(tmp_path.iterdir()) == []
+    assert stopping.GRACE_S["stylize"] < 2 and list(tmp_path.iterdir()) == []
 
 
 @pytest.mark.slow

@@ -4,17 +4,31 @@ from __future__ import annotations
 
 import json
 import os
+import signal
 import subprocess
 import sys
 from pathlib import Path
 from typing import Any
 from urllib.request import Request, urlopen
 
+import psutil
 import pytest
-from servers import ROOT, Server, h264_clip, serving, wait_for
+from servers import ROOT, WAIT_S, Server, h264_clip, serving, wait_for
 from small_runs import SHORT_PIECES, random_style
 
+from scenivid.cli.stopping import GRACE_S
+
 pytestmark = pytest.mark.slow
+ENDLESS_COMPILER = """
+import os, pathlib, threading
+from scenivid.jit.precompile import compile_listeners
+
+def hang(name):
+    pathlib.Path(__file__).with_name(f"{os.getpid()}.compiling").touch()
+    threading.Event().wait()
+
+compile_listeners.append(hang)
+"""
 
 
 def ask(server: Server, path: str, values: object = None) -> Any:
@@ -58,6 +72,22 @@ def test_a_job_resumes_after_its_server_was_killed_and_matches_the_command_line(
              "--device", "cpu"]  # fmt: skip
     subprocess.run(words, check=True, capture_output=True)
     assert (folder / job["result_name"]).read_bytes() == plain.read_bytes()
+
+
+@pytest.mark.skipif(os.name == "nt", reason="signals differ there")
+def test_sigterm_ends_the_server_and_its_children_while_they_compile(tmp_path, monkeypatch):
+    (tmp_path / "sitecustomize.py").write_text(ENDLESS_COMPILER)
+    monkeypatch.setenv("NUMBA_CACHE_DIR", str(tmp_path / "kernels"))
+    h264_clip(tmp_path / "walk.mp4", frames=5)
+    with serving(tmp_path / "home", "--folder", str(tmp_path), paths=[tmp_path]) as server:
+        ask(server, "/api/jobs", {"source": "walk.mp4"})
+        wait_for(lambda: len(list(tmp_path.glob("*.compiling"))) == 2)
+        children = psutil.Process(server.process.pid).children()
+        server.process.terminate()
+        assert server.process.wait(WAIT_S) == -signal.SIGTERM
+    assert children
+    wait_for(lambda: not any(child.is_running() for child in children))
+    assert GRACE_S["ui"] < 5
 
 
 def test_only_one_server_may_use_a_home_folder(server: Server) -> None:

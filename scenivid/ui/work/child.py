@@ -18,9 +18,11 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import IO, Any, Protocol
 
-from scenivid.machine import locks
-from scenivid.machine.signals import cancellable
+from scenivid.machine import atomic, locks
+from scenivid.machine.signals import cancellable, exit_immediately
 
+_EXIT_TIMEOUT_S = 2.0
+"""Seconds after which a terminated child exits without waiting for threads, which may be compiling."""
 KILL_TIMEOUT_S = 10.0
 """Seconds that a child gets to stop before it is killed."""
 _NICENESS = 5
@@ -198,11 +200,17 @@ def _terminate_at_eof(pipe: int) -> None:
 
 
 def terminate_main_thread() -> None:
-    """Raise SIGTERM in the main thread."""
+    """Raise SIGTERM in the main thread, and exit if that doesn't end the process soon."""
+    start_timer(_EXIT_TIMEOUT_S, _exit_now)
     if hasattr(signal, "pthread_kill"):
         signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGTERM)  # interrupts a blocking call
     else:  # Windows, where os.kill would end the process before it could clean up
         signal.raise_signal(signal.SIGTERM)
+
+
+def _exit_now() -> None:
+    atomic.discard_all()
+    exit_immediately(128 + signal.SIGTERM)
 
 
 def lower_priority() -> None:
