@@ -161,7 +161,8 @@ _STYLIZE = {_FLAGS[name]: setting_option(name) for name in OPTIONS if name not i
     "character": click.option(
         "--character", type=CharacterText(), multiple=True, metavar="[X%,Y%[@TIME]:]KEY=VALUE,...",
         help="Choose how --faces anime draws the person at this point, or everyone; repeatable. The keys are"
-             f" skin, hair and eyes, each #RRGGBB, and design, one of {', '.join(DESIGNS)}."),
+             " skin, hair and eyes, each #RRGGBB, #RGB or a CSS colour name,"
+             f" and design, one of {', '.join(DESIGNS)}."),
     "serial": click.option("--serial", is_flag=True, hidden=True, help="No threads between the stages."),
     "onnx-layout": click.option("--onnx-layout", type=click.Choice(["auto", "nchw", "nhwc"]), default="auto",
                                 help="Tensor layout of an ONNX model."),

@@ -51,7 +51,13 @@ class CharacterChoices:
 
 
 def _parse_colour(key: str, text: str) -> Rgb:
-    if not re.fullmatch("#?[0-9a-f]{6}", text):
-        raise ConfigError(f"{key} must be a colour as #RRGGBB, such as #8D5A3C, got {text!r}")
-    red, green, blue = bytes.fromhex(text.removeprefix("#"))
+    from PIL import ImageColor
+
+    code = re.fullmatch("#?([0-9a-f]{3}|[0-9a-f]{6})", text)
+    try:
+        # A colour with alpha has four values, and is refused too.
+        red, green, blue = list(ImageColor.getrgb(f"#{code[1]}" if code else text.replace(" ", "")))
+    except ValueError as exc:
+        forms = "#RRGGBB, #RGB or a CSS name, such as #8D5A3C or teal"
+        raise ConfigError(f"{key} must be a colour as {forms}, got {text!r}") from exc
     return red / 255, green / 255, blue / 255

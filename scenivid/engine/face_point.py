@@ -13,7 +13,7 @@ from scenivid.machine.text import parse_time
 from scenivid.options import OPTIONS
 
 _NUMBER = r"\d{1,8}(?:\.\d{1,20})?"
-_POINT = re.compile(rf"({_NUMBER})%, ?({_NUMBER})%(?:@([\d:.]+))?")
+_POINT = re.compile(rf"({_NUMBER})%, ?({_NUMBER})%(?:@([\d:.]+s?))?")
 
 
 @dataclass(frozen=True)

@@ -18,7 +18,7 @@ from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.segments.journal import Journal, interrupted_fingerprint, open_journal
 from scenivid.engine.segments.upgrade import adopt_settings
 from scenivid.engine.session import Progress, Session
-from scenivid.engine.settings import StylizeSettings, field_values
+from scenivid.engine.settings import StylizeSettings, field_values, merge_settings
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine import cloud
 from scenivid.stages.pipeline import CURRENT_NAMES, FORMER_NAMES
@@ -80,6 +80,7 @@ def stylize(
     settings: StylizeSettings | None = None,
     progress: Progress | None = None,
     stylizer: Stylizer | None = None,
+    **options: Any,
 ) -> Report:
     """Stylize a video, an image sequence or an image, and write the result.
 
@@ -87,6 +88,7 @@ def stylize(
         source: a file, a folder, a named pipe, or `-` for the standard input.
         output: a file, a folder, or `-` for the standard output.
         stylizer: used in place of `settings.style`.
+        **options: fields of `StylizeSettings`, such as `style="anime"`; they override `settings`.
 
     Raises:
         InputError: the source can't be read.
@@ -94,7 +96,7 @@ def stylize(
         CheckpointError: the style or the flow weights can't be loaded.
         ConfigError: the settings are incompatible.
     """
-    settings = settings or StylizeSettings()
+    settings = merge_settings(settings, options)
     return stylize_cached(ModelCache(), Path(source), Path(output), settings, progress, stylizer)
 
 

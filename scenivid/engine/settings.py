@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, InitVar, dataclass, fields, replace
+from difflib import get_close_matches
 from fractions import Fraction
 from functools import wraps
 from inspect import signature
@@ -185,6 +186,33 @@ class StylizeSettings(SettingsFields):
     def reading(self) -> ReadSettings:
         """The settings for reading the source."""
         return ReadSettings(self.max_pixels, self.deinterlace, self.on_error, self.strict, self.fps)
+
+
+def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any]) -> StylizeSettings:
+    """Return `settings`, or the defaults, with keyword arguments in place of their fields.
+
+    Raises:
+        TypeError: `settings` is something else, or a keyword is no field.
+        ConfigError: a value is invalid.
+    """
+    if not isinstance(settings, StylizeSettings | None):
+        raise TypeError(f'settings must be StylizeSettings, got {settings!r}; name a style as style="anime"')
+    known = [*(item.name for item in fields(settings or StylizeSettings)), *SPELLINGS]
+    for name in options:
+        if name not in known:
+            similar = get_close_matches(name, known, n=1, cutoff=0.75)
+            advice = f"did you mean {similar[0]}?" if similar else "use the fields of StylizeSettings"
+            if name in ("painted", "propagation"):
+                advice = "pass the result of scenivid.keyframe_settings as the settings"
+            raise TypeError(f"unknown setting {name!r}; {advice}")
+    if settings is None:
+        return StylizeSettings(**options)
+    if not options:
+        return settings
+    # A keyword is the caller's choice even where it equals what the former style gave.
+    passed = with_field_names(options)
+    inherited = {name: value for name, value in settings.look.inherited.items() if name not in passed}
+    return replace(settings, look=replace(settings.look, inherited=inherited), **passed)
 
 
 def field_values(settings: StylizeSettings) -> dict[str, Any]:

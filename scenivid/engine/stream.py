@@ -18,7 +18,7 @@ import numpy.typing as npt
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.prestylized.reader import PrestylizedReader, open_prestylized
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.settings import StylizeSettings, merge_settings
 from scenivid.engine.shot_state import ShotState
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.cores import Threads, available_cores, use_threads
@@ -52,10 +52,11 @@ def frames(
     settings: StylizeSettings | None = None,
     *,
     stylizer: Stylizer | None = None,
+    **options: Any,
 ) -> Generator[StyledFrame, None, None]:
     """Stylize a source and yield its deflickered frames as they are finished.
 
-        for pixels, pts in scenivid.frames("in.mp4", scenivid.StylizeSettings(style="cel")):
+        for pixels, pts in scenivid.frames("in.mp4", style="cel"):
             ...
 
     A few frames are processed in advance, and memory use doesn't grow with the length of the video. Leaving
@@ -66,13 +67,14 @@ def frames(
             [H, W, 3 or 4] in uint8 or uint16, whose frame rate is `settings.fps` (24 by default).
         settings: None for the defaults. Those of the output file are ignored.
         stylizer: used in place of `settings.style`.
+        **options: fields of `StylizeSettings`, such as `style="anime"`; they override `settings`.
 
     Raises:
         InputError: the source can't be read, or an array differs from the first.
         CheckpointError: the style or the flow weights can't be loaded.
         ConfigError: the settings are incompatible.
     """
-    settings = settings or StylizeSettings()
+    settings = merge_settings(settings, options)
     if not isinstance(source, Path | str):
         clips = _arrays_to_clips(source, settings.fps or RATE_HZ)
         yield from stylize_clips(clips, settings, stylizer=stylizer)

@@ -66,11 +66,11 @@ def _parse_json(text: str, path: Path, first_line: int, advice: str) -> Any:
 
 
 def parse_time(text: str) -> Fraction | None:
-    """Parse seconds (12.5) or [hours:]minutes:seconds (1:02:03.5); None if the text is neither."""
+    """Parse seconds (12.5 or 12.5s) or [hours:]minutes:seconds (1:02:03.5); None if the text is neither."""
     if "e" in text.lower() or "/" in text:  # 1e999999999 would take all memory
         return None
     try:
-        numbers = [Fraction(part) for part in text[:40].split(":")]
+        numbers = [Fraction(part) for part in text[:40].removesuffix("s").split(":")]
     except ValueError:
         return None
     if len(numbers) > 3 or min(numbers) < 0:

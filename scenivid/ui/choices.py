@@ -18,6 +18,7 @@ from scenivid.engine import resolved_style
 from scenivid.engine.face_point import check_characters, check_face_points, list_points
 from scenivid.engine.settings import StylizeSettings, check_options, with_field_names
 from scenivid.errors import ConfigError
+from scenivid.machine.text import parse_time
 from scenivid.options import OPTIONS, PROPAGATIONS
 from scenivid.styles.paths import installed_files
 from scenivid.styles.zoo import entries
@@ -159,7 +160,7 @@ class Choices(_StyleOptions):
     @property
     def keyframe_times(self) -> list[Fraction | None]:
         """The time in seconds to which each entry of `painted` is bound, if it is."""
-        return [Fraction(entry.partition("@")[2]) if "@" in entry else None for entry in self.painted or ()]
+        return [parse_time(entry.partition("@")[2]) for entry in self.painted or ()]
 
     def output_format(self, still: bool) -> str:
         """Return the output format's name, such as 'mp4' or 'png'; `still` says that the source is an image.
@@ -277,6 +278,6 @@ def _check_keyframes(painted: object) -> tuple[str, ...]:
     if not (0 < len(names) <= _MAX_KEYFRAMES and all(map(_is_upload, names))):
         raise ConfigError(f"painted must be a list of 1 to {_MAX_KEYFRAMES} uploads, got {painted!r}")
     for name in names:
-        if not re.fullmatch(r"[^@]*(@\d{1,6}(\.\d{1,20})?)?", name, re.ASCII):
+        if not re.fullmatch(r"[^@]*(@\d{1,6}(\.\d{1,20})?s?)?", name, re.ASCII):
             raise ConfigError(f"a keyframe's time must be in seconds, as in upload:…@1.5, got {name!r}")
     return names

@@ -192,7 +192,7 @@ def test_a_character_is_parsed_whatever_its_case_and_spaces():
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("skin=brown", "skin must be a colour as #RRGGBB"),
+        ("skin=brownish", "skin must be a colour as #RRGGBB"),
         ("lips=#000000", "unknown key 'lips'; known keys: skin, hair, eyes, design"),
         ("design=big", "design must be one of soft"),
         ("design=soft,design=sharp", "twice"),
