@@ -26,6 +26,8 @@ class Handover:
     """The same for what the image shows: its sky, its subjects and their traits."""
     settled_s: float | None = None
     """Presentation time at which the last transition since a cut came to rest in another shot."""
+    flash: bool = False
+    """Whether the frame is suddenly brighter. Nothing is learned from it, as the old light may return."""
 
     def with_content_since(self, elapsed_s: float) -> Handover:
         """The handover for a part of the image whose content began to change `elapsed_s` ago."""

@@ -48,7 +48,7 @@ class Expose(Stage):
                 adaptation = self._adopt(self.first, reading)
             elif cut or adaptation is None:
                 adaptation = Adaptation.begin(reading)
-            else:
+            elif not handover.flash:
                 elapsed_s = abs(float(pts) - time_s)
                 adaptation = adaptation.update(reading, elapsed_s)
                 if handover.light:

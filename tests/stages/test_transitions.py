@@ -74,6 +74,13 @@ def test_a_flash_begins_no_shot():
     assert follow(frames)[1] == []
 
 
+@pytest.mark.parametrize("flash", [[1.3], [2, 1.4], [50, 50, 50]])
+def test_flash_after_flash_starts_no_handover(flash):
+    levels = [1] * 4 + [*flash, 1, 1] * 4
+    handovers, _ = follow(lit(pan(room(6), len(levels)), levels))
+    assert handovers == [Handover(flash=level > 1) for level in levels]
+
+
 def test_a_caption_a_passer_by_and_a_cut_start_no_handover():
     frames = pan(room(7), 48) + pan(OUTSIDE, 12)
     for number, frame in enumerate(frames[:48]):

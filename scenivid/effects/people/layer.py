@@ -74,7 +74,8 @@ class People:
         with scene.turn.in_order("face paint"):
             before = {} if scene.cut else self._skins
             skins = {number: filter_skin(before.get(number), skin) for number, skin in skins.items()}
-            self._skins = skins
+            if not scene.handover.flash:
+                self._skins = skins
         for number, (face, character) in reversed(faces.items()):  # smaller faces are farther away
             self._draw(frame.through(face.matrix), face, character, styled[number], skins[number])
             if character.visibility.has_features:

@@ -109,9 +109,9 @@ class EstimateFlow(Stage):
 
 
 def _needs_drawing(frame: Frame) -> bool:
-    """An inbetween would lack its own alpha channel, and would slow down the handover in a transition."""
+    """An inbetween would lack its alpha channel or its flash, and would slow down a handover."""
     has_alpha = getattr(frame.source, "opacity", None) is not None
-    return has_alpha or bool(frame.handover.light or frame.handover.content)
+    return has_alpha or bool(frame.handover.light or frame.handover.content or frame.handover.flash)
 
 
 def _state(analyser: Any) -> object:

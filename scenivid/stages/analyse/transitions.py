@@ -4,6 +4,7 @@ Each frame is compared with samples from the last seconds. Colour histograms har
 large change of them is a change of light if the details have stayed, and a transition if the details and the
 layout have gone too. An object that comes close does the same, but with parallax, which edits don't have.
 Between shots of similar colours, a transition is recognized if most pixels change although nothing moves.
+A frame that is suddenly brighter is left out, until that light has lasted too long for a flash.
 """
 
 from __future__ import annotations
@@ -71,6 +72,11 @@ class _Evidence:
     """Motion that accounts for a complete change of layout."""
     changed_level: float = 6.0
     """Difference in 8-bit luma that three quarters of the pixels then exceed."""
+    flash_gain: float = 1.08
+    flash_level: float = 3.0
+    """A flash has more than this factor of the previous mean luma, plus these 8-bit levels."""
+    flash_share: float = 0.2
+    """The least share of pixels that are brighter by as much. A caption covers less."""
 
 
 @dataclass(frozen=True)
@@ -97,6 +103,8 @@ class _Timing:
     """`View.colour_change` within that time which shows that it had."""
     dimmed: float = 0.95
     """Share of its brightness below which a scene may be fading out. Its exposure must not undo that."""
+    flash_s: float = 0.09
+    """Longest time from the first frame of a flash to its last: three frames at 24 or 30 fps."""
 
 
 _EVIDENCE = _Evidence()
@@ -194,16 +202,24 @@ class TransitionDetector:
     recent: tuple[View, ...] = ()
     """The last frame, and during a change those before it."""
     change: _Change | None = None
+    brightening_s: float | None = None
+    """Time since the first of consecutive frames that are each much brighter than the last of `recent`."""
 
     def after(self, image: BgrThumbnail, time_s: float, cut: bool) -> TransitionDetector:
         """The state after one more frame, given without its black bars. `cut` says whether it is one."""
         view = View.of(image)
+        is_midway = self.change is not None and self.change.rest is None
         if cut or not self.recent:
             # The cut detector may take one frame of a quick transition for a cut.
             change = self.change and _Change(view, 0.0, self.change.is_transition)
-            is_midway = self.change is not None and self.change.rest is None
             return TransitionDetector(Handover(), time_s, (view,), (view,), change if is_midway else None)
         elapsed_s = time_s - self.time_s if time_s > self.time_s else USUAL_INTERVAL_S
+        brightening_s = None
+        if _is_much_brighter(self.recent[-1], view):
+            brightening_s = 0.0 if self.brightening_s is None else self.brightening_s + elapsed_s
+            if brightening_s < _TIMING.flash_s and not (is_midway or self.handover.content):
+                handover = Handover(settled_s=self.handover.settled_s, flash=True)
+                return replace(self, handover=handover, time_s=time_s, brightening_s=brightening_s)
         view = _follow_motion(self.recent[-1], view, elapsed_s)
         samples = tuple(one for one in self.samples if view.clock_s - one.clock_s < _EVIDENCE.longest_s)
         noticed = _notice(self.change, samples, view)
@@ -217,7 +233,7 @@ class TransitionDetector:
         handover = _pace(self.handover, change, view, elapsed_s)
         if change and change.rest is view and change.has_left_its_scene(view):
             handover = replace(handover, settled_s=time_s)
-        return TransitionDetector(handover, time_s, samples, recent, change)
+        return TransitionDetector(handover, time_s, samples, recent, change, brightening_s)
 
 
 def _follow_motion(previous: View, view: View, elapsed_s: float) -> View:
@@ -256,6 +272,11 @@ def _notice(change: _Change | None, samples: tuple[View, ...], view: View) -> _C
     if change is None and (origin := next(relit, None)):
         return _Change(origin, view.clock_s)
     return change
+
+
+def _is_much_brighter(earlier: View, view: View) -> bool:
+    excess = view.grey - (_EVIDENCE.flash_gain * earlier.grey + _EVIDENCE.flash_level)
+    return bool(excess.mean() > 0 and np.mean(excess > 0) > _EVIDENCE.flash_share)
 
 
 def _is_relit(earlier: View, view: View) -> bool:

@@ -68,7 +68,7 @@ class EstimateMatte(Stage):
             # There is no history to average with, so the parser also sees the mirror image.
             rgb = read_rgb(source, self._input_size)
             self._state = start(image, (self._observe(rgb) + self._observe(rgb[..., ::-1])[..., ::-1]) / 2)
-        else:
+        elif not (handover and handover.flash):
             track = advance(self._state, image, motion)
             if (
                 handover and handover.content

@@ -118,6 +118,8 @@ class FollowPersons(Stage):
         elif self._state is None or cut:
             found = self._search([], source, matte, 0.0)
             state = _begin([replace(one, swatches=one.target) for one in found], source, matte)
+        elif handover.flash:
+            return _carry(self._state, source, matte, None, 0.0)
         else:
             state = self._advance(self._state, source, matte, motion, handover)
         self._state = state
@@ -133,22 +135,18 @@ class FollowPersons(Stage):
     ) -> PersonsState:
         time_s = float(source.pts[0])
         elapsed_s = abs(time_s - before.time_s) or USUAL_INTERVAL_S
-        persons = []
-        carried = None
-        if before.map is not None:
-            carried, gain = before.map.carry(read_rgb(source, _grid_size(matte)), motion)
-            persons = [one.move(motion, matte, elapsed_s).relight(gain) for one in before.persons]
-            carried = carried.relight(gain, persons[0].brightness / (before.persons[0].brightness + 1e-9))
+        moved = _carry(before, source, matte, motion, elapsed_s)
+        persons = list(moved.persons)
         waited_s = before.waited_s + elapsed_s
         if waited_s >= (_TRANSITION_SEARCH_S if handover.light or handover.content else _SEARCH_S):
             persons = self._search(persons, source, matte, handover.content_share(waited_s))
             waited_s = 0.0
         handed_over = max(handover.light_share(elapsed_s), handover.content_share(elapsed_s))
         persons = [one.settle(elapsed_s, handed_over) for one in persons if not one.is_gone]
-        if carried is None or not persons:
+        if moved.map is None or not persons:
             return replace(_begin(persons, source, matte), waited_s=waited_s)
         share = max(approach_share(elapsed_s, _MAP_S), handed_over)
-        return PersonsState(tuple(persons), time_s, waited_s, carried.update(persons, matte, share))
+        return PersonsState(tuple(persons), time_s, waited_s, moved.map.update(persons, matte, share))
 
     def _search(
         self, persons: list[Person], source: Clip | StoredClip, matte: Matte, forgotten: float
@@ -212,6 +210,22 @@ class FollowPersons(Stage):
         height, width = self.size[0], round(self.size[1] * self.pixel_aspect)
         face = FaceDetection(place.centre * (width, height), place.unit[1] * height, roll=0.0, score=1.0)
         return self.choose(source.pts[0], face, (height, width))
+
+
+def _carry(
+    before: PersonsState,
+    source: Clip | StoredClip,
+    matte: Matte,
+    motion: PlaneMotion | None,
+    elapsed_s: float,
+) -> PersonsState:
+    """Move the persons and their map onto the next frame, and give them its brightness."""
+    if before.map is None:
+        return before
+    carried, gain = before.map.carry(read_rgb(source, _grid_size(matte)), motion)
+    persons = tuple(one.move(motion, matte, elapsed_s).relight(gain) for one in before.persons)
+    paint_gain = persons[0].brightness / (before.persons[0].brightness + 1e-9)
+    return replace(before, persons=persons, map=carried.relight(gain, paint_gain))
 
 
 def _meter_scene(source: Clip | StoredClip, matte: Matte) -> SceneLight:
