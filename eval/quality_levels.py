@@ -1,48 +1,26 @@
-"""How `--quality standard` compares with `best`, and the timed programs that the other scripts run.
-
-    python eval/quality_levels.py CLIP… [--style NAME…] [--frames 16] [--precision auto]
-
-The command prints the processor time that tile reuse saves; benchmark.py measures what it costs in fidelity.
-Clips keep their size, and the times include decoding and encoding. All runs share one process and its
-compiled models. Start-up and the first frames are subtracted, because a shot begins with a whole frame.
-Clips that are too small for tiles are listed, and left out of the medians. Styles that otherwise reuse no
-tiles, because they gain too little, are made to.
-"""
+"""The timed programs that the other scripts run, and the comparison of their results."""
 
 from __future__ import annotations
 
-import argparse
 import os
 import sys
-import tempfile
-import time
 from collections.abc import Sequence
-from dataclasses import astuple, dataclass, replace
+from dataclasses import astuple, dataclass
 from pathlib import Path
-from statistics import fmean, median
-from unittest.mock import patch
+from statistics import fmean
 
 import imageio_ffmpeg
 import numpy as np
-from benchmarks.clips import excerpt
 from shot_flicker import measure_videos
 
-from scenivid import StylizeSettings
-from scenivid.engine import plan
 from scenivid.engine.bench.baselines import ResourceUsage, measure_command
-from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.run import stylize_cached
 from scenivid.evaluation.lockstep import Window, open_lockstep
-from scenivid.stages.reuse.stages import Select
-from scenivid.video.open import probe
 
 HERE = Path(__file__).resolve().parents[1]
 START_FRAMES = 3
 """Frames of the clip that measures start-up. A single one would be stylized as an image, with less set-up."""
 _MEASURED_AT = 960
 """Longer side at which E_warp is measured, in pixels."""
-_MODELS_PER_STYLE = 4
-"""The loaded model, and those compiled for whole frames, bands and tiles."""
 
 
 @dataclass(frozen=True)
@@ -115,66 +93,3 @@ def fidelity(clip: Path, reference: Program, program: Program) -> tuple[float, f
         error = fmean(float(np.mean(np.square(moment.frames[0] - moment.frames[1]))) for moment in together)
     _, before, after = measure_videos([clip, *results], Window(long_side=_MEASURED_AT))
     return -10 * float(np.log10(max(error, 1e-10))), after.e_warp / (before.e_warp or np.nan)
-
-
-@dataclass(frozen=True)
-class Timing:
-    """The cost of one clip with one set of options."""
-
-    frame_ms: float
-    reuses_tiles: bool
-
-
-def time_frames(cache: ModelCache, start: Path, clip: Path, settings: StylizeSettings) -> Timing:
-    """Measure the frames that `clip` has beyond those of `start`."""
-    output = clip.with_name("result.mp4")
-    stylize_cached(cache, start, output, settings)  # compiles the model for this size
-    began = time.process_time()
-    stylize_cached(cache, start, output, settings)
-    between = time.process_time()
-    report = stylize_cached(cache, clip, output, settings)
-    seconds = (time.process_time() - between) - (between - began)
-    return Timing(1000 * seconds / (report.frames - START_FRAMES), Select.name in report.stages)
-
-
-def _even_size(clip: Path) -> tuple[int, int]:
-    info = probe(clip)
-    return info.width // 2 * 2, info.height // 2 * 2
-
-
-@patch.object(plan, "gains_from_tiles", lambda card, settings: True)
-def main() -> None:
-    """Print a row for each clip and style, and each style's median."""
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("clips", type=Path, nargs="+")
-    parser.add_argument("--style", nargs="+", default=["aozora", "cel", "gouache"])
-    parser.add_argument("--frames", type=int, default=16)
-    parser.add_argument("--precision", default="auto")
-    args = parser.parse_args()
-    if args.frames <= START_FRAMES:
-        parser.error(f"--frames must be more than {START_FRAMES}")
-    cache = ModelCache(_MODELS_PER_STYLE * len(args.style))
-    savings: dict[str, list[float]] = {}
-    print("| Clip | Style | Whole frames, ms | Tiles, ms | Saving |")
-    for source in sorted(args.clips, key=_even_size):
-        with tempfile.TemporaryDirectory(prefix="scenivid-") as work:
-            start = excerpt(source, Path(work, "start.mp4"), _even_size(source), START_FRAMES)
-            clip = excerpt(source, Path(work, "clip.mp4"), _even_size(source), args.frames)
-            for style in args.style:
-                settings = StylizeSettings(style=style, precision=args.precision, overwrite=True)
-                tiles = time_frames(cache, start, clip, settings)
-                if not tiles.reuses_tiles:
-                    print(f"| {source.stem} | {style} | {tiles.frame_ms:.0f} | not used | |")
-                    continue
-                whole = time_frames(cache, start, clip, replace(settings, quality="best"))
-                saving = 1 - tiles.frame_ms / whole.frame_ms
-                savings.setdefault(style, []).append(saving)
-                times = f"{whole.frame_ms:.0f} | {tiles.frame_ms:.0f}"
-                print(f"| {source.stem} | {style} | {times} | {saving:.0%} |", flush=True)
-    for style, values in savings.items():
-        spread = f"from {min(values):.0%} to {max(values):.0%}"
-        print(f"{style}: median {median(values):.1%}, {spread}, on {len(values)} clips")
-
-
-if __name__ == "__main__":
-    main()

@@ -225,7 +225,7 @@ class SettingsFields:
         used_in=LIVE, affects_analysis=False,
         help="Matte as an image, image sequence or video; white, opaque or any class but 0 is stylized.")
     quality: str = option("standard", "Time and size", choices=("draft", "standard", "best"),
-        help="draft is fastest and at most 540p; standard reuses what has not changed; best reuses nothing.")
+        help="draft is fastest and at most 540p; with best, anime draws every frame, at up to 1080p.")
     size: str | None = option(None, "Time and size", "size", metavar="720p|WxH|50%|source",
         help="Output size, as the shorter side, a bounding box or a percentage; the aspect ratio is kept."
              " [default: source; at most 540p for video with --quality draft]")

@@ -20,10 +20,10 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import read_choice, share_choice
 from scenivid.engine.shot_state import ShotState
 from scenivid.errors import CheckpointError, ConfigError
-from scenivid.machine.cores import Threads, available_cores
+from scenivid.machine.cores import available_cores
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
-from scenivid.motion.dis import Dis, Effort
+from scenivid.motion.dis import Dis
 from scenivid.motion.estimators import FlowEstimator, defaults_to_raft, open_default_estimator, open_estimator
 from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.stage import Analyse, EstimateFlow
@@ -38,12 +38,12 @@ from scenivid.stages.interpolate.stage import FillGaps, Interpolate
 from scenivid.stages.matte.stage import EstimateMatte
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plane_backend import PlaneBackend
-from scenivid.stages.reuse.stages import DeflickerTiles, Select, StylizeTiles
 from scenivid.stages.shots import SegmentLengths, ShotTracker
 from scenivid.stages.stylize.fetch import Fetch, PropagateKeyframes
 from scenivid.stages.stylize.guard import Guard
 from scenivid.stages.stylize.palette_transfer import IdentityStylizer, PaletteStylizer, read_palette
 from scenivid.stages.stylize.stage import FailurePolicy, Stylize
+from scenivid.styles.bands import BandedStylizer
 from scenivid.styles.interface import Stylizer, UpscalingStylizer, as_stylizer
 from scenivid.styles.onnx.options import OnnxOptions, unexpected_style_image
 from scenivid.styles.tiling import auto_tile
@@ -108,11 +108,7 @@ class _Models:
     estimator: FlowEstimator | None
     tile: int | None
     """Side of the tiles in which the model runs, in pixels; None for whole frames."""
-    threads: Threads
     stylizer: Stylizer
-    """Compiled for whole frames, or for `TileGrid.band` if there is a `window_stylizer`."""
-    window_stylizer: Stylizer | None = None
-    """Compiled for `TileGrid.window`, if results are reused."""
 
 
 def build(request: Request) -> Chain:
@@ -178,7 +174,7 @@ def build(request: Request) -> Chain:
         stages,
         backend,
         scan,
-        models.threads,
+        plan.threads,
         resolved,
         settings.serial,
         plan.batch,
@@ -233,14 +229,15 @@ def analysis_stages(
     plan: Plan,
     backend: Backend[Any],
     estimator: FlowEstimator | None,
-    effort: Effort,
     persons: FollowPersons | None,
     workers: int = 1,
 ) -> list[Stage]:
     """The first stages, which look only at the source."""
     prestylized = request.prestylized
     is_prestylized = None if prestylized is None else prestylized.has_own_frame
-    stages: list[Stage] = [Analyse(backend, plan.motion, estimator, effort, is_prestylized, plan.step_motion)]
+    stages: list[Stage] = [
+        Analyse(backend, plan.motion, estimator, plan.effort, is_prestylized, plan.step_motion)
+    ]
     if plan.motion and not plan.tensors:
         stages.append(EstimateFlow(workers))
     if plan.matte:
@@ -270,28 +267,22 @@ def _list_stages(
     """The stages in the order in which frames pass them, for either backend."""
     settings, prestylized, stylizer = request.settings, request.prestylized, models.stylizer
     failures = FailurePolicy(settings.on_error, request.notes)
-    workers = 1 if plan.tensors else models.threads.workers
-    reuse, window = plan.reuse, models.window_stylizer
-    effort = reuse.effort if reuse and window else plan.effort
-    stages = analysis_stages(request, plan, backend, models.estimator, effort, persons, workers)
+    workers = 1 if plan.tensors else plan.threads.workers
+    stages = analysis_stages(request, plan, backend, models.estimator, persons, workers)
     if keyframes is not None:
         assert not plan.tensors, "painted keyframes need the plane backend"
         stages.append(PropagateKeyframes(keyframes, plan.format.size, workers))
     if prestylized is not None:
         stages.append(Fetch(backend, prestylized.stylized_frame))
-    if reuse and window:
-        tiles = StylizeTiles(plan.format, reuse.grid, stylizer, window, failures, workers)
-        stages += [Select(reuse, plan.consistency, plan.format.matrix), tiles, DeflickerTiles(tiles)]
-    else:
-        if plan.upscaled_size is not None:
-            stylizer = UpscalingStylizer(stylizer, plan.upscaled_size)
-        if settings.like is not None:
-            stylizer = PaletteStylizer(stylizer, read_palette(settings.like))
-        stages.append(Stylize(backend, stylizer, failures, workers))
-        if plan.guard:
-            stages.append(Guard(backend))
-        if plan.consistency > 0:
-            stages.append(Deflicker(backend, plan.consistency))
+    if plan.upscaled_size is not None:
+        stylizer = UpscalingStylizer(stylizer, plan.upscaled_size)
+    if settings.like is not None:
+        stylizer = PaletteStylizer(stylizer, read_palette(settings.like))
+    stages.append(Stylize(backend, stylizer, failures, workers))
+    if plan.guard:
+        stages.append(Guard(backend))
+    if plan.consistency > 0:
+        stages.append(Deflicker(backend, plan.consistency))
     if plan.drawing:
         stages += flatten_stages(backend, plan.drawing, workers)
     if plan.motion and plan.motion.interval > 1:
@@ -302,7 +293,7 @@ def _list_stages(
     if plan.motion and plan.motion.twos:
         stages.append(FillGaps("hold", hold_drawing))
     if plan.motion and plan.motion.rates:
-        stages.append(FillGaps("interpolate", partial(draw_inbetweens, Dis(effort))))
+        stages.append(FillGaps("interpolate", partial(draw_inbetweens, Dis(plan.effort))))
     return stages
 
 
@@ -352,15 +343,9 @@ def _load_models(request: Request, plan: Plan, style: Stylizer) -> _Models:
     if settings.tile == "auto":
         gpu = None if str(device) == "cpu" else torch.device(device)
         tile = style.native_tile or auto_tile(*size, plan.batch, style.bytes_per_pixel, gpu)
-    if plan.reuse and (threads := plan.reuse_threads) and estimator and estimator.name == "dis":
-        band = cache.compile(style, settings, plan.reuse.grid.band, threads, tile, device)
-        if band.engine == style.engine:
-            window = cache.for_size(style, plan.reuse.grid.window, threads)
-            return _Models(estimator, tile, threads, band, window)
-    if plan.reuse:
-        _log.debug("reuse: off after all, as it doesn't work with the engine or the flow that was resolved")
-    stylizer = cache.compile(style, settings, plan.upscaled_size or size, plan.threads, tile, device)
-    return _Models(estimator, tile, plan.threads, stylizer)
+    size = plan.bands.size if plan.bands else plan.upscaled_size or size
+    stylizer = cache.compile(style, settings, size, plan.threads, tile, device)
+    return _Models(estimator, tile, BandedStylizer(stylizer, plan.bands) if plan.bands else stylizer)
 
 
 def _open_estimator(flow: str, request: Request) -> FlowEstimator | None:
@@ -385,8 +370,7 @@ def _open_estimator(flow: str, request: Request) -> FlowEstimator | None:
 
 def _backend(device: torch.device | str, plan: Plan, models: _Models, shots: ShotTracker) -> Backend[Any]:
     if not plan.tensors:
-        defers_rgb = models.window_stylizer is not None and plan.drawing is None  # `Expose` needs all of it
-        return PlaneBackend(plan.format, shots, device, plan.guard, defers_rgb)
+        return PlaneBackend(plan.format, shots, device, plan.guard)
     from scenivid.stages.tensor_backend import TensorBackend
 
     return TensorBackend(plan.format, shots, torch.device(device), plan.batch, models.tile)

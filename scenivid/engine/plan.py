@@ -26,8 +26,7 @@ from scenivid.stages.finish.planes import size_for_inference
 from scenivid.stages.flatten import DrawingPlan
 from scenivid.stages.formats import FrameFormat
 from scenivid.stages.pipeline import QUEUE_DEPTH
-from scenivid.stages.reuse.stages import ReusePlan
-from scenivid.stages.reuse.tiles import TileGrid
+from scenivid.styles.bands import Bands, plan_bands
 from scenivid.styles.card import RESIZE_THRESHOLD, ModelCard
 from scenivid.styles.families import upscaled_size
 
@@ -43,17 +42,13 @@ _MAX_ENLARGEMENT = 1.5
 """With a larger factor, lines would be thinner than a pixel of the result."""
 _FACE_EXPONENT = 3
 """The faces of a drawing with layers have the style's strength to this power, so they weaken first."""
-_REUSE = {"standard": (2.1 / 255, Effort.BRISK), "draft": (4.0 / 255, Effort.ROUGH)}
-"""The tolerance and the effort of `ReusePlan`; `eval/benchmark.py` measures their effect."""
-_FLATTENED = 2.2
-"""Factor on the tolerance for a drawing with layers, which flattens the colours and redraws the lines."""
 _DRAWING_RATES = {
     "standard": DrawingRates(calm_hz=7.4, busy_hz=23.0),
     "draft": DrawingRates(calm_hz=5.5, busy_hz=9.5),
 }
 """For a drawing with layers. They lie below common frame rates, to allow for rounded timestamps."""
-_NOT_SHARPENED = 1.3
-"""Factor on the tolerance for frames that aren't upscaled, since upscaling sharpens errors with the edges."""
+_MAX_BAND_CONTEXT = 16
+"""With a wider margin, as for cel shading and patches, the overlap of bands costs too much time."""
 _BATCH_PIXELS = 2**24
 """Limit of `--batch auto` in pixels. A larger batch costs memory and gains no speed."""
 _MAX_BATCH = 32
@@ -64,12 +59,12 @@ _LARGE_TENSORS = 2**22
 """The same for batches of tensors."""
 _DRAWING_STAGES_PER_THREAD = 3
 """On two cores. Each thread holds a frame, and a few are enough to keep both busy."""
-_TILED_STAGES_PER_THREAD = 5
-"""The same if the drawing reuses tiles, so that the model is a small part of its thread's work."""
+_LAYERED_STAGES_PER_THREAD = 5
+"""The same for a drawing with layers, which has more stages."""
 _MAX_COMPOSITORS = 6
 """More would wait for the steps that run in order, and each needs the memory of a frame in floats."""
 _DIS = ("auto", "dis")
-"""The values of `--flow` that mean DIS for planes. Skipping frames and reusing results need it."""
+"""The values of `--flow` that mean DIS for planes. Skipping frames needs it."""
 _NO_TWOS = "no frames are held: --twos needs a style other than none, --flow dis and --consistency above 0"
 _NO_DRAWING = "--line-width and --layers have no effect on this style: use --style ink or anime"
 _NO_INTERPOLATION = "every frame is stylized: --interpolate needs --flow dis and --consistency above 0"
@@ -129,17 +124,15 @@ class Plan:
     motion: MotionPlan | None = None
     """None estimates no optical flow for deflickering."""
     effort: Effort = Effort.BRISK
-    """How thoroughly DIS searches, unless `reuse` says otherwise."""
+    """How thoroughly DIS searches."""
     step_motion: bool = False
     """Whether effects need flow between consecutive frames that `motion` doesn't provide."""
     matte: bool = False
     """Whether each frame gets a matte of its subjects."""
     upscaled_size: tuple[int, int] | None = None
     """Height and width to which small frames are upscaled for the model."""
-    reuse: ReusePlan | None = None
+    bands: Bands | None = None
     """None runs the model on whole frames."""
-    reuse_threads: Threads | None = None
-    """Takes the place of `threads` while results are reused."""
     compositors: int = 1
     """Number of frames on which effects are drawn at once."""
     guard: bool = False
@@ -178,12 +171,10 @@ def make_plan(
     upscaled = upscaled_size(model.card, size) if settings.paint == "auto" and small == size else None
     if upscaled is not None:
         reasons["upscaling"] = f"to {upscaled[1]}x{upscaled[0]} for the model, which works best at that size"
-    context = model.context if gains_from_tiles(model.card, settings) else None
-    obstacle = _reuse_obstacle(settings, context, small)
     is_layered = model.card.flats > 0 and settings.layers == "on"
     rates = _choose_rates(settings, source, model, device) if is_layered else None
     requested, interval, reasons["interpolation"] = _choose_interval(
-        settings, source, model, on_cpu, reuses=rates is not None or obstacle is None
+        settings, source, model, on_cpu, gains_nothing=rates is not None or _is_fast(settings, model)
     )
     if rates:
         reasons["inbetweens"] = f"on, for --quality {settings.quality}"
@@ -200,19 +191,16 @@ def make_plan(
         notes += (_NO_INTERPOLATION,)
     if interval > 1 and (twos or not can_skip):
         interval, reasons["interpolation"] = 1, "off, as it needs DIS, deflickering, planes and no --twos"
-    if obstacle is None and (tensors or upscaled is not None):
-        obstacle = "the tensor backend has no tiles" if tensors else "frames are upscaled for the model"
-    reuse = None if obstacle else plan_reuse(settings, context, size, small)
-    reasons["reuse"] = f"off, as {obstacle}" if obstacle else f"on, for --quality {settings.quality}"
+    bands = _choose_bands(settings, model, upscaled or small) if on_cpu and not tensors else None
+    if bands:
+        reasons["bands"] = f"{len(bands.tops)}, to save memory"
 
     ink, effects = _scale_with_strength(settings, model)
     effort = _LAYERED_EFFORTS[settings.quality] if is_layered else Effort.BRISK
+    if settings.quality == "draft" and on_cpu and interval == 1 and _is_fast(settings, model):
+        effort = Effort.ROUGH
     if effects.textures:
         effort = Effort.FINE
-    if reuse and (effects.textures or is_layered):
-        reuse = replace(reuse, effort=effort)
-    if reuse and is_layered:
-        reuse = replace(reuse, tolerance=_FLATTENED * reuse.tolerance)
     # Interpolation warps the strokes together with the colours.
     drawing = _plan_drawing(settings, model, effects.line_width, small, small if interval > 1 else size)
     if drawing is None and (settings.line_width != 1 or settings.layers == "on"):
@@ -225,15 +213,14 @@ def make_plan(
 
     parallel = model.stateless and settings.like is None  # a palette has a state
     threads = allocate_threads(parallel, device.cores)
-    # On two cores, the other stages fill one of them, and a second worker would only cost memory.
-    reuse_threads = Threads(1, threads.each, threads.filters) if device.cores == 2 else threads
     compositors = min(device.cores, _MAX_COMPOSITORS)
     stages_per_thread = 1
     if drawing and device.cores <= 2 and not tensors:
-        threads = reuse_threads
+        # The other stages fill one core, and a second worker would only cost memory.
+        threads = replace(threads, painters=1)
         compositors = 1
-        stages_per_thread = _TILED_STAGES_PER_THREAD if reuse else _DRAWING_STAGES_PER_THREAD
-    workers = (reuse_threads if reuse else threads).workers
+        stages_per_thread = _LAYERED_STAGES_PER_THREAD if is_layered else _DRAWING_STAGES_PER_THREAD
+    workers = threads.workers
     reasons["workers"] = f"{workers}, for {device.cores} cores" if parallel else "1, as the model has a state"
     batch, reasons["batch"] = _choose_batch(settings.batch, small, tensors)
     is_large = size[0] * size[1] > (_LARGE_TENSORS if tensors else _LARGE_PLANES)
@@ -260,8 +247,7 @@ def make_plan(
         step_motion=step_motion,
         matte=matte,
         upscaled_size=upscaled,
-        reuse=reuse,
-        reuse_threads=reuse_threads,
+        bands=bands,
         compositors=compositors,
         guard=settings.guard == "on",
         consistency=consistency,
@@ -305,28 +291,6 @@ def enlarged_size(settings: StylizeSettings, size: tuple[int, int], flats: bool)
     return height, width
 
 
-def gains_from_tiles(card: ModelCard, settings: StylizeSettings) -> bool:
-    """Whether a model that can stylize tiles should; `eval/quality_levels.py` measures the saving."""
-    if card.flats:
-        return settings.layers == "on"
-    has_wide_margins = bool(card.params.get("shading") or card.params.get("patches"))
-    # A draft tolerates more, and so needs fewer tiles.
-    return settings.quality == "draft" or not has_wide_margins
-
-
-def plan_reuse(
-    settings: StylizeSettings, context: int | None, size: tuple[int, int], small: tuple[int, int]
-) -> ReusePlan | None:
-    """Plan how a run on the CPU reuses results; None if it can't, or if that wouldn't save time.
-
-    `context` is the model's, `size` is that of the frames, and `small` is from `inference_size`.
-    """
-    if context is None or _reuse_obstacle(settings, context, small):
-        return None
-    tolerance, effort = _REUSE[settings.quality]
-    return ReusePlan(TileGrid(small, context), tolerance * (_NOT_SHARPENED if small == size else 1), effort)
-
-
 def _scale_with_strength(settings: StylizeSettings, model: ModelFacts) -> tuple[float, Effects]:
     """The darkness of the outlines, and the effects, which include the width of a drawing's lines."""
     ink = settings.ink if settings.ink is not None else model.ink or 0.0
@@ -356,18 +320,16 @@ def _plan_drawing(
     return DrawingPlan(options, settings.layers == "on", stroke_size)
 
 
-def _reuse_obstacle(settings: StylizeSettings, context: int | None, small: tuple[int, int]) -> str | None:
-    if settings.quality not in _REUSE:
-        return f"--quality is {settings.quality}"
-    if context is None:
-        return "the style needs whole frames, or gains little from tiles"
-    if settings.consistency == 0 or settings.flow not in _DIS:
-        return "it needs deflickering with DIS"
-    if settings.like is not None or settings.guard == "on":
-        return "--like and --guard need whole frames"
-    if settings.twos or settings.key_frames != 1:
-        return "frames are skipped instead"
-    return None if TileGrid(small, context).saves_time else "the frames are too small for it to save time"
+def _is_fast(settings: StylizeSettings, model: ModelFacts) -> bool:
+    """Whether stylizing a frame of a draft takes less time than interpolating it."""
+    has_more_steps = model.card.flats or settings.like is not None or settings.guard == "on"
+    return model.context is not None and not has_more_steps
+
+
+def _choose_bands(settings: StylizeSettings, model: ModelFacts, size: tuple[int, int]) -> Bands | None:
+    if settings.quality == "best" or not model.stateless or model.context is None:
+        return None
+    return plan_bands(size, model.context) if model.context <= _MAX_BAND_CONTEXT else None
 
 
 def _needs_planes(settings: StylizeSettings, consistency: float, interval: int) -> bool:
@@ -395,15 +357,15 @@ def _choose_interval(
     source: SourceFacts,
     model: ModelFacts,
     on_cpu: bool,
-    reuses: bool,
+    gains_nothing: bool,
 ) -> tuple[int | str, int, str]:
     """Return the effective `--interpolate`, the largest distance between key frames, and the reason."""
     requested, reason = settings.key_frames, "as requested"
     is_draft = on_cpu and settings.quality == "draft"
     if model.kind in ("keyframes", "prestylized"):
         requested, reason = "auto" if model.has_gaps else 1, "to match the frames that are already stylized"
-    elif is_draft and requested == 1 and not settings.twos and not reuses and not source.live:
-        requested, reason = "auto", "as a draft that reuses nothing interpolates instead"
+    elif is_draft and requested == 1 and not settings.twos and not gains_nothing and not source.live:
+        requested, reason = "auto", "for a draft with a slow model"
     if requested == "auto" and not on_cpu and model.stateless:
         # A large GPU runs a small, stateless network in 2 or 3 ms.
         return requested, 1, "off, as the GPU stylizes a frame faster than the host interpolates one"

@@ -28,10 +28,9 @@ class ShotAnalyser:
         if drawing := plan.drawing:  # the light is metered, but no image is corrected
             plan = replace(plan, drawing=replace(drawing, options=replace(drawing.options, amount=0.0)))
         self._shots = shots = ShotTracker(transitions=True)
-        effort = plan.reuse.effort if plan.reuse else plan.effort
         backend = PlaneBackend(plan.format, shots)
         self._persons = persons_stage(request, plan, backend, face_models([]) if plan.effects.faces else None)
-        self._stages = analysis_stages(request, plan, backend, Dis(), effort, self._persons)
+        self._stages = analysis_stages(request, plan, backend, Dis(), self._persons)
         self._expose = next((stage for stage in self._stages if isinstance(stage, Expose)), None)
         self._sky = sky_layer(request.settings.effects)
         self._stateful: list[Any] = [shots, *self._stages, *filter(None, [self._sky])]

@@ -41,9 +41,6 @@ KERNELS = {
     "effects.sky.cumulus._draw_discs": "plane int int",
     "effects.sky.matte._alpha": "plane grey planes planes int",
     "effects.sky.matte._tint": "planes planes int",
-    "stages.reuse.stages._blend_patch": "plane planes int int plane plane",
-    "stages.reuse.selection._absorb": "planes planes planes planes",
-    "stages.reuse.selection._inference_weights": "plane plane plane",
     # A run begins with these itself.
     "styles.pyramid.compiled._render": "planes row planes row plane planes plane",
     "styles.pyramid.compiled._activate": "plane float",

@@ -19,7 +19,6 @@ from scenivid.stages.analyse.key_frames import FrameChoice
 from scenivid.stages.bars import Letterboxed
 from scenivid.stages.batches import Batch
 from scenivid.stages.pipeline import Stage
-from scenivid.stages.reuse.selection import TileUpdate
 from scenivid.stages.shots import SegmentEdges
 
 
@@ -54,10 +53,6 @@ class Frame:
     """(0,) if the model failed on this frame, so that the source is the result."""
     stylized: PlanarImage | Planes | None = None
     """RGB, [3, h, w], with a fourth channel if there is a line field; or planes, as after `Deflicker`."""
-    update: TileUpdate | None = None
-    """The tiles to stylize if results are reused; None at a cut, and for a repeat of the previous frame."""
-    patches: tuple[Planes, ...] = ()
-    """The model's output for the regions of `update`, or for the whole frame."""
     light: Light | None = None
     """The light of the shot, if the run has `Expose`."""
     paints: Paints | None = None

@@ -47,8 +47,6 @@ class PlaneBackend:
     """Where a neural flow estimator runs."""
     keeps_rgb: bool = False
     """Whether `thumbnails` and `blend_source` will be called, which need both images as RGB."""
-    defers_rgb: bool = False
-    """Whether `prepare` may leave out the RGB image, because only some tiles of it will be needed."""
     # With only one part for each core, a stage that waits would leave its core idle.
     max_active: int | None = field(default_factory=lambda: available_cores() + 1)
 
@@ -182,7 +180,7 @@ class PlaneBackend:
             result = self._finish_rgb(part, part.source, blend, ink)
         return replace(part, rgb=None, planes=None, guide=None, stylized=None, strokes=None, result=result)
 
-    def _downscale(self, source: Clip | StoredClip) -> tuple[PlanarImage | None, Planes, Plane]:
+    def _downscale(self, source: Clip | StoredClip) -> tuple[PlanarImage, Planes, Plane]:
         """Compute a frame's `rgb`, `planes` and `guide`."""
         size, matrix = self.format.inference_size, self.format.matrix
         if isinstance(source, Clip):
@@ -193,10 +191,8 @@ class PlaneBackend:
             return rgb, planes, planes.luma
         source_matrix, levels = colour.MATRICES[source.layout.matrix], colour.levels(source.layout.full_range)
         luma = colour.to_values(_resize_once(source.luma[0], size), levels[0])
-        planes = Planes(luma, chroma_at(source, (size[0] // 2, size[1] // 2)))
-        if self.defers_rgb and matrix == source_matrix:
-            return None, planes, luma
-        chroma = planes.chroma if source.luma.shape[1:] == size else chroma_at(source, size)
+        planes = Planes(luma, _chroma_at(source, (size[0] // 2, size[1] // 2)))
+        chroma = planes.chroma if source.luma.shape[1:] == size else _chroma_at(source, size)
         rgb = colour.to_rgb(luma, chroma, source_matrix, clamped=True)
         return rgb, planes if matrix == source_matrix else rgb_to_planes(rgb, matrix), luma
 
@@ -288,7 +284,7 @@ class _NeuralMotion:
         self._last = np.asarray(state["last"], np.float32) if state else None
 
 
-def chroma_at(source: StoredClip, size: tuple[int, int]) -> Plane:
+def _chroma_at(source: StoredClip, size: tuple[int, int]) -> Plane:
     """Return a frame's Cb and Cr as floats of that height and width, [2, h, w]."""
     values = np.empty((2, *size), np.float32)
     for plane, out in zip(source.chroma[0], values, strict=True):

@@ -57,7 +57,7 @@ class Stylizer:
     """Whether frames may be stylized in parallel threads and in any order."""
     context: int | None = None
     """Margin, a multiple of 16 pixels, with which a stateless model gives nearly the same result on part of
-    a frame. `--quality standard` then runs it only where the frame has changed; None always runs it whole."""
+    a frame. With 16, large frames are stylized in bands on a CPU, which saves memory; None prevents that."""
     precision: str = "own"
     engine: str = "own"
     """The values of `--precision` and `--engine` that are in effect; "own" where there is no choice."""

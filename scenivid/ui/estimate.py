@@ -11,12 +11,11 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.engine.output_size import output_shape
-from scenivid.engine.plan import enlarged_size, gains_from_tiles, inference_side, inference_size, plan_reuse
+from scenivid.engine.plan import enlarged_size, inference_side, inference_size
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ScenividError
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
 from scenivid.styles.families import upscaled_size
-from scenivid.styles.pyramid.params import MULTIPLE
 from scenivid.styles.zoo import card_of
 from scenivid.ui.choices import PAINTED, Choices
 from scenivid.ui.sources import SourceFile, cached_probe
@@ -30,8 +29,6 @@ _SOURCE_COST = 0.07
 """Cost of decoding a pixel, relative to inference; fitted to `aozora` at 540p, 1080p and 2160p."""
 _OUTPUT_COST = 0.18
 """The same for upscaling and encoding a pixel of the output."""
-_REUSE_COST = 0.8
-"""Cost of inference on typical footage with tile reuse, relative to that without."""
 _EFFECT_COST = 0.25
 """Time that a sky, or finding and drawing people, adds to a run, relative to the run without it."""
 _MIN_FRAMES = 10
@@ -72,11 +69,8 @@ def estimate(
     return {"frames": sum(counts), "seconds": round(speed.startup_s * len(sources) + cost * speed.pixel_s, 1)}
 
 
-def inference_pixels(size: tuple[int, int], choices: Choices, reused: bool = False) -> int:
-    """Return the number of pixels that the model processes for a frame of this (height, width).
-
-    With `reused`, they are discounted as for a typical video frame, if these options reuse tiles.
-    """
+def inference_pixels(size: tuple[int, int], choices: Choices) -> int:
+    """Return the number of pixels that the model processes for a frame of this (height, width)."""
     card, settings = None, _settings(choices)
     if settings.style not in (PAINTED, "none"):
         with suppress(ScenividError):  # the style of a finished job may have been removed
@@ -85,9 +79,7 @@ def inference_pixels(size: tuple[int, int], choices: Choices, reused: bool = Fal
     side = inference_side(settings, (card and card.paint) or DEFAULT_INFERENCE_SIZE, flats)
     small = enlarged_size(settings, size, flats) or inference_size(settings, size, side)
     larger = upscaled_size(card, size) if card and choices.paint == "auto" and small == size else None
-    has_tiles = card and card.architecture == "pyramid" and gains_from_tiles(card, settings)
-    context = MULTIPLE if reused and has_tiles else None
-    return round(prod(larger or small) * (_REUSE_COST if plan_reuse(settings, context, size, small) else 1))
+    return prod(larger or small)
 
 
 def output_size(size: tuple[int, int], choices: Choices, still: bool = False) -> tuple[int, int]:
@@ -103,12 +95,10 @@ def output_size(size: tuple[int, int], choices: Choices, still: bool = False) ->
 def _frame_cost(size: tuple[int, int], choices: Choices, still: bool = False) -> float:
     """Return the work for a (height, width) frame without effects; inference on one pixel counts as 1.
 
-    `still` means a still preview, which keeps its size and reuses no tiles.
+    `still` means a still preview, which keeps its size.
     """
     output = size if still else output_size(size, choices)
-    return (
-        inference_pixels(output, choices, not still) + _SOURCE_COST * prod(size) + _OUTPUT_COST * prod(output)
-    )
+    return inference_pixels(output, choices) + _SOURCE_COST * prod(size) + _OUTPUT_COST * prod(output)
 
 
 def _settings(choices: Choices) -> StylizeSettings:

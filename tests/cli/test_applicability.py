@@ -6,7 +6,7 @@ from pathlib import Path
 import click
 import pytest
 from PIL import Image
-from small_runs import make_clip
+from small_runs import FRAMES, make_clip
 
 import scenivid
 from scenivid.cli import main
@@ -90,7 +90,7 @@ def test_no_key_blocks_an_ordinary_run(run, key):
     ("key", "value", "line"),
     [
         ("propagation", "flow", "stylize in.mkv out.mp4 --style none"),
-        ("flow-weights", "raft.pt", "stylize photo.png out.png"),
+        ("flow-weights", "raft.pt", "stylize in.mkv out.mp4"),
         ("codec", "prores", "stylize in.mkv out.mp4 --style none"),
         ("crf", 20, "stylize in.mkv out.mov --style none --codec prores"),
         ("hdr", "keep", "stylize in.mkv out.mp4 --style none --twos"),
@@ -117,4 +117,4 @@ def test_each_job_of_a_batch_gets_the_defaults_that_apply_to_it(run, monkeypatch
     status, messages = run('codec = "ffv1"', "batch shots out --style none")
     assert status == 0, messages
     assert scenivid.probe("out/video.mkv").codec == "ffv1"
-    assert scenivid.probe("out/take.2").frames == scenivid.probe("in.mkv").frames
+    assert scenivid.probe("out/take.2").frames == FRAMES

@@ -18,7 +18,7 @@ from scenivid.styles.card import ModelCard
 
 CARD = ModelCard(name="any", architecture="own")
 HD = SourceFacts((1080, 1920), layout=Layout("bt709", False))
-TILED = ModelFacts("model", CARD, paint_size=720, context=16, stateless=True, ink=0.5)
+FAST = ModelFacts("model", CARD, paint_size=720, context=16, stateless=True, ink=0.5)
 RECURRENT = ModelFacts("model", CARD, paint_size=540, strength=0.8)
 GAPS = ModelFacts("prestylized", CARD, paint_size=480, has_gaps=True)
 KEYFRAMES = ModelFacts("keyframes", CARD, paint_size=540, stateless=True)
@@ -31,35 +31,35 @@ TINY, LIVE = SourceFacts((144, 256)), replace(HD, live=True)
 
 # fmt: off
 TABLE = [
-    ({}, HD, TILED, CPU,
-     dict(small=(720, 1280), tensors=False, yuv=True, reuse=True, interval=1, batch=1, workers=4, ink=0.5,
+    ({}, HD, FAST, CPU,
+     dict(small=(720, 1280), tensors=False, yuv=True, bands=3, interval=1, batch=1, workers=4, ink=0.5,
           queue_depth=1, flow="auto", reported={}, notes=0)),
-    ({}, HD, TILED, DeviceFacts("cpu", 2), dict(reuse=True, workers=1)),
-    ({"quality": "best"}, HD, TILED, DeviceFacts("cpu", 2), dict(reuse=False, workers=2)),
-    ({"quality": "draft"}, HD, TILED, CPU, dict(small=(360, 640), reuse=True, interval=1)),
-    ({"quality": "draft"}, HD, RECURRENT, CPU, dict(reuse=False, interval=4, reported={"key_frames": 4})),
+    ({}, HD, FAST, DeviceFacts("cpu", 2), dict(bands=3, workers=2)),
+    ({"quality": "best"}, HD, FAST, DeviceFacts("cpu", 2), dict(bands=None, workers=2)),
+    ({"quality": "draft"}, HD, FAST, CPU, dict(small=(360, 640), effort=Effort.ROUGH, interval=1)),
+    ({"quality": "draft"}, HD, RECURRENT, CPU, dict(interval=4, reported={"key_frames": 4})),
     ({"quality": "draft"}, LIVE, RECURRENT, CPU, dict(interval=1, reported={})),
     ({"quality": "draft"}, HD, RECURRENT, GPU, dict(tensors=True, interval=1)),
-    ({}, TINY, TILED, CPU, dict(small=(144, 256), reuse=False, queue_depth=2)),
-    ({"paint": "full", "ink": 0.0}, HD, TILED, CPU, dict(small=(1080, 1920), ink=0.0)),
-    ({"paint": 200}, HD, TILED, CPU, dict(small=(200, 356))),
-    ({"guard": "on"}, HD, TILED, CPU, dict(guard=True, reuse=False)),
-    ({"like": Path("a.png")}, HD, TILED, CPU, dict(reuse=False, workers=1)),
-    ({"consistency": 0.0}, HD, TILED, CPU, dict(flow="none", motion=None, reuse=False)),
-    ({"flow": "none"}, HD, TILED, CPU, dict(flow="none", interval=1, reuse=False)),
+    ({}, TINY, FAST, CPU, dict(small=(144, 256), queue_depth=2)),
+    ({"paint": "full", "ink": 0.0}, HD, FAST, CPU, dict(small=(1080, 1920), ink=0.0)),
+    ({"paint": 200}, HD, FAST, CPU, dict(small=(200, 356))),
+    ({"guard": "on"}, HD, FAST, CPU, dict(guard=True)),
+    ({"like": Path("a.png")}, HD, FAST, CPU, dict(workers=1)),
+    ({"consistency": 0.0}, HD, FAST, CPU, dict(flow="none", motion=None)),
+    ({"flow": "none"}, HD, FAST, CPU, dict(flow="none", interval=1)),
     ({"strength": 0.4}, HD, RECURRENT, CPU, dict(blend=0.5, workers=1)),
-    ({}, HD, TILED, GPU, dict(tensors=True, yuv=False, batch=18, reuse=False, flow="auto", queue_depth=2)),
-    ({}, TINY, TILED, GPU, dict(batch=32)),
-    ({"batch": 3}, HD, TILED, replace(CPU, tensors=True), dict(tensors=True, batch=3, reuse=False)),
-    ({"key_frames": 3}, HD, TILED, CPU,
-     dict(interval=3, flow="dis", reuse=False, reported={"key_frames": 3})),
-    ({"key_frames": "auto"}, HD, TILED, GPU, dict(tensors=True, interval=1, reported={"key_frames": 1})),
+    ({}, HD, FAST, GPU, dict(tensors=True, yuv=False, batch=18, bands=None, flow="auto", queue_depth=2)),
+    ({}, TINY, FAST, GPU, dict(batch=32)),
+    ({"batch": 3}, HD, FAST, replace(CPU, tensors=True), dict(tensors=True, batch=3)),
+    ({"key_frames": 3}, HD, FAST, CPU,
+     dict(interval=3, flow="dis", reported={"key_frames": 3})),
+    ({"key_frames": "auto"}, HD, FAST, GPU, dict(tensors=True, interval=1, reported={"key_frames": 1})),
     ({"key_frames": "auto"}, HD, RECURRENT, GPU,
      dict(tensors=False, interval=4, flow="dis", reported={"key_frames": 4, "planes": True})),
-    ({"key_frames": 2, "flow": "raft-small"}, HD, TILED, GPU, dict(tensors=True, interval=1, notes=1)),
-    ({"twos": True, "key_frames": 2}, HD, TILED, CPU,
+    ({"key_frames": 2, "flow": "raft-small"}, HD, FAST, GPU, dict(tensors=True, interval=1, notes=1)),
+    ({"twos": True, "key_frames": 2}, HD, FAST, CPU,
      dict(twos=True, interval=1, notes=0, reported={"key_frames": 1, "twos": True})),
-    ({"twos": True, "consistency": 0.0}, HD, TILED, CPU,
+    ({"twos": True, "consistency": 0.0}, HD, FAST, CPU,
      dict(motion=None, notes=1, reported={"twos": False})),
     ({"twos": True}, HD, GAPS, CPU, dict(twos=False, interval=4, notes=1)),
     ({"quality": "draft"}, HD, GAPS, CPU, dict(small=(480, 854))),
@@ -74,7 +74,7 @@ TABLE = [
     (CELS | {"quality": "draft"}, HD, DRAWN, CPU, dict(small=(360, 640), interval=1, inbetweens=True)),
     ({"quality": "draft"}, HD, DRAWN, CPU, dict(interval=4, strokes=(360, 640), inbetweens=False)),
     (CELS, HD, replace(DRAWN, context=16), CPU,
-     dict(inbetweens=True, reuse=True, step_motion=False, effort=Effort.SHARP)),
+     dict(inbetweens=True, bands=3, step_motion=False, effort=Effort.SHARP)),
     (CELS | {"key_frames": 2}, HD, DRAWN, CPU, dict(inbetweens=False)),
     (CELS | {"quality": "best"}, HD, DRAWN, CPU, dict(inbetweens=False)),
     (CELS | {"twos": True}, HD, DRAWN, CPU, dict(inbetweens=False)),
@@ -95,7 +95,7 @@ TABLE = [
      dict(flats=0.25, lines=0.5, face_lines=0.5, ink=0.25, glow=0.125, faces=1 / 64, blend=1)),
     (CELS | {"strength": 0.25, "layers": "off"}, HD, WEAK, CPU,
      dict(flats=0.25, lines=1, face_lines=1, ink=0.5, glow=0.5, faces=1)),
-    (CELS | {"line_width": 2}, HD, TILED, CPU, dict(drawing=None, matte=False, face_lines=1, notes=1)),
+    (CELS | {"line_width": 2}, HD, FAST, CPU, dict(drawing=None, matte=False, face_lines=1, notes=1)),
 ]
 # fmt: on
 
@@ -104,11 +104,11 @@ def _summary(plan: Plan) -> dict[str, Any]:
     return vars(plan) | {
         "small": plan.format.inference_size,
         "yuv": plan.format.layout is not None,
-        "reuse": plan.reuse is not None,
+        "bands": plan.bands and len(plan.bands.tops),
         "interval": plan.motion and plan.motion.interval,
         "twos": plan.motion and plan.motion.twos,
         "inbetweens": bool(plan.motion and plan.motion.rates),
-        "workers": (plan.reuse_threads if plan.reuse else plan.threads).painters,
+        "workers": plan.threads.workers,
         "notes": len(plan.notes),
         "layered": plan.drawing and plan.drawing.layered,
         "strokes": plan.drawing and plan.drawing.stroke_size,
@@ -126,14 +126,11 @@ def test_the_plan_follows_from_the_settings_and_the_facts(options, source, model
     assert {name: _summary(plan)[name] for name in expected} == expected
     assert plan == make_plan(StylizeSettings(**options), source, model, device)
     if model is not None:
-        assert {"inference size", "interpolation", "backend", "reuse", "workers", "batch"} <= set(
-            plan.reasons
-        )
+        assert {"inference size", "interpolation", "backend", "workers", "batch"} <= set(plan.reasons)
 
 
-def test_a_plan_is_frozen_and_names_what_prevents_reuse() -> None:
-    plan = make_plan(StylizeSettings(guard="on"), HD, TILED, CPU)
-    assert plan.reasons["reuse"] == "off, as --like and --guard need whole frames"
+def test_a_plan_is_frozen() -> None:
+    plan = make_plan(StylizeSettings(), HD, FAST, CPU)
     with pytest.raises(FrozenInstanceError):
         plan.batch = 2  # type: ignore[misc]
 
@@ -148,10 +145,10 @@ def test_build_logs_the_reasons_for_verbose(caplog: pytest.LogCaptureFixture) ->
 @pytest.mark.parametrize(
     ("options", "model", "expected"),
     [
-        ({}, TILED, False),
-        ({"twos": True}, TILED, False),
-        ({"key_frames": 3}, TILED, True),
-        ({"flow": "none"}, TILED, True),
+        ({}, FAST, False),
+        ({"twos": True}, FAST, False),
+        ({"key_frames": 3}, FAST, True),
+        ({"flow": "none"}, FAST, True),
         ({"style": "none"}, IDENTITY, True),
     ],
 )

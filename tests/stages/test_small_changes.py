@@ -15,9 +15,9 @@ from scenivid.pixels import Clip
 from scenivid.stages.pipeline import Stopwatch
 
 SIZE = 361, 643
-"""Odd, and just large enough for tile reuse."""
+"""Both sides are odd."""
 STRIP = 121
-"""A height that is enough for the runs that reuse no tiles."""
+"""A height that is enough for the other settings."""
 FRAMES = 9
 EVENT = 6
 """The frame in which everything changes. By then the history outweighs a new frame."""

@@ -75,9 +75,11 @@ def upgrade_states(states: States) -> States:
     """Convert the saved state of the stages."""
     renamed = {CURRENT_NAMES.get(name, name): state for name, state in states}
     upgraded = {name: _upgrade_stage(name, state) for name, state in renamed.items()}
-    if "select" in upgraded and isinstance(history := upgraded.get("deflicker"), Mapping):
-        # With the selector's weights, a run that reused tiles can also continue on whole frames.
-        upgraded["deflicker"] = not history, {**upgraded["select"], **history} if history else {}
+    if (selector := upgraded.pop("select", None)) is not None:
+        # A run that reused tiles kept the deflickering's weights in their selector.
+        stored = upgraded["deflicker"]
+        history = stored if isinstance(stored, Mapping) else stored[1]
+        upgraded["deflicker"] = not history, {**selector, **history} if history else {}
     return tuple(upgraded.items())
 
 
@@ -100,7 +102,7 @@ def upgrade_fingerprint(previous: Fingerprint, current: Fingerprint) -> Fingerpr
 def adopt_settings(previous: Fingerprint, settings: StylizeSettings) -> StylizeSettings:
     """Adopt the model version, quality and keyframe cache with which an interrupted run began."""
     if settings.quality == "standard" and previous.settings.get("quality", "best") == "best":
-        settings = replace(settings, quality="best")  # it reused no tiles
+        settings = replace(settings, quality="best")
     file, usable = _keyframe_cache(previous)
     index = settings.keyframe_cache
     if file and usable and index and file.stem == index.name.partition(".")[0]:

@@ -72,8 +72,6 @@ class Mix:
     """Weight of the history at half size, 0..1, [⌈H/2⌉, ⌈W/2⌉]."""
     keep_blocks: Plane
     """The mean of `keep` in each block."""
-    changed: Plane
-    """1 around small changes of high contrast, where `keep` is 0; of the same size."""
 
     def relight(self, history: Planes) -> Planes:
         """Multiply a warped history by `gain` in place, and return it."""
@@ -133,7 +131,7 @@ class HistoryWeights:
         state |= {"source luma": source.luma, "source chroma": source.chroma}
         mean = blend_planes(source, mean, keep)
         state |= {"mean luma": mean.luma, "mean chroma": mean.chroma}
-        return Mix(warper, gain, keep, keep_blocks, changed)
+        return Mix(warper, gain, keep, keep_blocks)
 
     def state(self) -> State:
         """The state, as named arrays that never change; empty before the first frame."""

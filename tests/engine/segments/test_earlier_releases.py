@@ -10,7 +10,7 @@ import pytest
 from scenivid.batch.jobs import RECORDS_FOLDER, Job, JobRecord, record_path, run_jobs, write_record
 from scenivid.engine.fingerprint import DRAWING_VERSION, Fingerprint, weights_digest
 from scenivid.engine.run import fingerprint_of, settings_for_resume
-from scenivid.engine.segments.journal import open_journal, work_folder
+from scenivid.engine.segments.journal import Journal, open_journal, work_folder
 from scenivid.engine.segments.upgrade import upgrade_fingerprint, upgrade_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
@@ -198,3 +198,14 @@ def test_a_run_from_before_cels_continues_with_its_index_or_begins_again(tmp_pat
         (tmp_path / f"{DIGEST}.v8.0123abcd.npz").unlink()
     assert _continues(tmp_path, _settings(tmp_path, f"{DIGEST}.v8.method-0123abcd.npz")) != evicted
     assert ("rendering again from the start" in caplog.text) == evicted
+
+
+@pytest.mark.parametrize("history", [{"luma": 2}, (False, {"luma": 2})])
+def test_a_run_that_reused_tiles_keeps_its_history_and_its_weights(history):
+    stored = ("select", {"age": 1}), ("deflicker", history)
+    assert upgrade_states(stored) == (("deflicker", (False, {"age": 1, "luma": 2})),)
+
+
+def test_a_draft_that_began_with_interpolation_continues_with_it(tmp_path):
+    journal = Journal(tmp_path, Fingerprint("a", "b", {}), resolved={"key_frames": 4})
+    assert journal.pin(StylizeSettings(quality="draft")).interpolate == "auto"
