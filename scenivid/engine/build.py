@@ -282,7 +282,7 @@ def _list_stages(
     if plan.guard:
         stages.append(Guard(backend))
     if plan.consistency > 0:
-        stages.append(Deflicker(backend, plan.consistency))
+        stages.append(Deflicker(backend, plan.consistency, sensitive=plan.drawing is not None))
     if plan.drawing:
         stages += flatten_stages(backend, plan.drawing, workers)
     if plan.motion and plan.motion.interval > 1:

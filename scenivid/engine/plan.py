@@ -43,7 +43,7 @@ _MAX_ENLARGEMENT = 1.5
 _FACE_EXPONENT = 3
 """The faces of a drawing with layers have the style's strength to this power, so they weaken first."""
 _DRAWING_RATES = {
-    "standard": DrawingRates(calm_hz=7.4, busy_hz=23.0),
+    "standard": DrawingRates(calm_hz=7.4),
     "draft": DrawingRates(calm_hz=5.5, busy_hz=9.5),
 }
 """For a drawing with layers. They lie below common frame rates, to allow for rounded timestamps."""

@@ -8,7 +8,8 @@ is compared with a warped reference, such as the source's recursive mean:
 
 The slack excuses an edge that is slightly displaced. Within 3×3 pixels, the brighter image must then fall and
 the darker one must rise; the slack is the smaller of these two steps. The noise is the mean difference in a
-wide window, so it excuses grain, and surfaces that always differ, such as water.
+wide window, so it excuses grain, and surfaces that always differ, such as water. A sensitive comparison
+leaves out the turbulence, and excuses only grain.
 
 `find_changes` is the reference, for tensors, and `find_plane_changes` is the same for planes on a CPU.
 """
@@ -51,7 +52,7 @@ _EXCESS = (16 / 255, 32 / 255)
 """Excess from which a cell begins to count as changed, and counts in full. Codec artefacts stay below it."""
 
 
-def find_changes(now: Sequence[Tensor], reference: Sequence[Tensor]) -> Tensor:
+def find_changes(now: Sequence[Tensor], reference: Sequence[Tensor], sensitive: bool = False) -> Tensor:
     """Return 1 around changes and 0 elsewhere, at half size, [N, 1, ⌈H/2⌉, ⌈W/2⌉].
 
     Args:
@@ -62,26 +63,28 @@ def find_changes(now: Sequence[Tensor], reference: Sequence[Tensor]) -> Tensor:
         difference = (one - other).abs()
         peaks = F.max_pool2d(difference - _MISALIGNMENT * _slack(one, other), cell, ceil_mode=True)
         means = F.avg_pool2d(difference, cell, ceil_mode=True)
-        excesses.append(peaks - _excused(window_mean(means.clamp(max=_MAX_NOISE), _NOISE_WINDOW)))
+        excesses.append(peaks - _excused(window_mean(means.clamp(max=_MAX_NOISE), _NOISE_WINDOW), sensitive))
     cells = F.max_pool2d(rise(torch.cat(excesses, 1).amax(1, keepdim=True), _EXCESS), 3, 1, 1)
     height, width = now[1].shape[-2:]
     return enlarge(cells, (2 * cells.shape[-2], 2 * cells.shape[-1]))[..., :height, :width]
 
 
-def find_plane_changes(now: Planes, reference: Planes) -> Plane:
+def find_plane_changes(now: Planes, reference: Planes, sensitive: bool = False) -> Plane:
     """As `find_changes`, [⌈H/2⌉, ⌈W/2⌉]. The chroma of both images may have half or full size."""
     assert now.luma.shape == reference.luma.shape and now.chroma.shape == reference.chroma.shape
     excesses = []
     for one, other in zip((now.luma, *now.chroma), (reference.luma, *reference.chroma), strict=True):
         cell = _CELL if one.shape == now.luma.shape else _CELL // 2
         peaks, means = _compare_cells(np.ascontiguousarray(one), np.ascontiguousarray(other), cell)
-        excesses.append(peaks - _excused(box_blur(means, (_NOISE_WINDOW, _NOISE_WINDOW))))
+        excesses.append(peaks - _excused(box_blur(means, (_NOISE_WINDOW, _NOISE_WINDOW)), sensitive))
     cells = cv.dilate(rise(np.max(excesses, 0), _EXCESS), None)
     height, width = half_size(*now.luma.shape)
     return resize_linear(cells, (2 * cells.shape[0], 2 * cells.shape[1]))[:height, :width]
 
 
-def _excused(noise: Any) -> Any:
+def _excused(noise: Any, sensitive: bool) -> Any:
+    if sensitive:
+        return noise * _NOISE_FACTOR
     return (noise * (_NOISE_FACTOR + _TURBULENCE / _MAX_NOISE * noise)).clip(None, _MOST_EXCUSED)
 
 

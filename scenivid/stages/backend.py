@@ -74,7 +74,9 @@ class Backend(Protocol[P]):
     def blend_source(self, part: P, masks: Sequence[Plane | None]) -> P:
         """Blend the source into each stylized frame by a mask, [h, w], and fade its lines by as much."""
 
-    def deflicker(self, part: P, index: int, history: Any, consistency: float) -> tuple[Images, Any]:
+    def deflicker(
+        self, part: P, index: int, history: Any, consistency: float, sensitive: bool
+    ) -> tuple[Images, Any]:
         """Deflicker one frame. Returns it and the new history; a history of None starts a new one."""
 
     def unstack(self, fields: Tree) -> list[Tree]:
@@ -92,8 +94,8 @@ class Backend(Protocol[P]):
     def with_drawing(self, part: P, drawing: Drawing) -> P:
         """The inverse of `drawing`. The outline map may have the output size."""
 
-    def warper(self, part: P, size: Sequence[int]) -> tuple[Warp, Field]:
-        """For a part with motion: the warp of fields of this height and width, and the flow's confidence."""
+    def warper(self, part: P, size: Sequence[int]) -> Warp:
+        """For a part with motion: the warp of fields of this height and width."""
 
     def with_deflickered(self, part: P, outputs: Sequence[Images | None]) -> P:
         """Store the outputs of `deflicker` in the part, as `with_stylized` does."""

@@ -71,9 +71,9 @@ class _Stabilize(Stage):
         frames = backend.unstack(part.analysis.surfaces)
         last_image, history = self._state or (images[0], None)
         if part.motion:
-            warp, confidence = backend.warper(part, last_image.shape[-2:])
+            warp = backend.warper(part, last_image.shape[-2:])
             previous = backend.stack([last_image, *images[:-1]])
-            batch = compare(part.analysis.image.lightness, previous, warp(previous, slice(None)), confidence)
+            batch = compare(part.analysis.image.lightness, previous, warp(previous, slice(None)))
             for index, continuity in enumerate(backend.unstack(batch)):
                 if history is not None and not part.cuts[index]:
                     handover = part.handovers[index]

@@ -122,11 +122,12 @@ class PlaneBackend:
         return replace(part, stylized=out, rgb=None)
 
     def deflicker(
-        self, part: Frame, index: int, history: PlaneDeflicker | None, consistency: float
+        self, part: Frame, index: int, history: PlaneDeflicker | None, consistency: float, sensitive: bool
     ) -> tuple[Planes, PlaneDeflicker]:
         assert part.planes is not None
         history = history or PlaneDeflicker(*self.format.inference_size, consistency)
-        return history.step(part.planes, self._stylized_planes(part), part.motion, part.cut), history
+        stylized = self._stylized_planes(part)
+        return history.step(part.planes, stylized, part.motion, part.cut, sensitive), history
 
     def unstack(self, fields: Tree) -> list[Tree]:
         return [fields]
@@ -148,14 +149,14 @@ class PlaneBackend:
             return replace(part, stylized=Planes(luma, chroma, line), planes=None)
         return replace(part, stylized=Planes(luma, chroma), strokes=line, planes=None)
 
-    def warper(self, part: Frame, size: Sequence[int]) -> tuple[Warp, Field]:
+    def warper(self, part: Frame, size: Sequence[int]) -> Warp:
         assert part.motion is not None
         warper = Warper(np.moveaxis(part.motion.flow, 2, 0))
 
         def warp(fields: Tree, frames: slice) -> Tree:
             return map_leaves(lambda field: warper.linear(field[0])[None], fields)
 
-        return warp, part.motion.confidence[None]
+        return warp
 
     def with_deflickered(self, part: Frame, outputs: Sequence[Planes | None]) -> Frame:
         return replace(part, stylized=outputs[0], planes=None)

@@ -110,11 +110,18 @@ class TensorBackend:
 
     @torch.inference_mode()
     def deflicker(
-        self, part: Batch, index: int, history: DeflickerState | None, consistency: float
+        self, part: Batch, index: int, history: DeflickerState | None, consistency: float, sensitive: bool
     ) -> tuple[Tensor, DeflickerState]:
         assert part.rgb is not None and part.stylized is not None and part.motion is not None
         frame = slice(index, index + 1)
-        return deflicker(part.rgb[frame], part.stylized[frame], history, part.motion.at(index), consistency)
+        return deflicker(
+            part.rgb[frame],
+            part.stylized[frame],
+            history,
+            part.motion.at(index),
+            consistency,
+            sensitive=sensitive,
+        )
 
     def unstack(self, fields: Tree) -> list[Tree]:
         return [map_leaves(itemgetter(slice(n, n + 1)), fields) for n in range(len(leaves(fields)[0]))]
@@ -133,14 +140,14 @@ class TensorBackend:
     def with_drawing(self, part: Batch, drawing: Drawing) -> Batch:
         return replace(part, stylized=cast(Tensor, drawing.rgb()), strokes=cast(Tensor, drawing.line))
 
-    def warper(self, part: Batch, size: Sequence[int]) -> tuple[Warp, Field]:
+    def warper(self, part: Batch, size: Sequence[int]) -> Warp:
         assert part.motion is not None
         grid = sampling_grid(resize_flow(part.motion.flow, (size[0], size[1])))
 
         def warp(fields: Tree, frames: slice) -> Tree:
             return with_leaves(fields, split(sample_border(torch.cat(leaves(fields), 1), grid[frames])))
 
-        return warp, part.motion.confidence
+        return warp
 
     def save_history(self, history: DeflickerState | None) -> object:
         return history

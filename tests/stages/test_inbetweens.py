@@ -24,7 +24,8 @@ from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.shots import SegmentLengths, ShotTracker
 
 SIZE = 144, 256
-RATES = DrawingRates(calm_hz=7.4, busy_hz=23)
+STANDARD = DrawingRates(calm_hz=7.4)
+DRAFT = DrawingRates(calm_hz=7.4, busy_hz=23)
 
 
 def pan(offsets, seed=0):
@@ -37,10 +38,10 @@ def with_ball(images):
     return [cv2.circle(one, (20 + 35 * n, 70), 5, (255,) * 3, -1) for n, one in enumerate(images)]
 
 
-def run(images, drawings=None, rate_hz=24, lengths=None, alpha=None):
+def run(images, drawings=None, rate_hz=24, lengths=None, alpha=None, rates=STANDARD):
     """Return D for each drawn frame and a dot for each inbetween, and the results. The style is a lookup."""
     backend = PlaneBackend(FrameFormat(SIZE, SIZE), ShotTracker(lengths))
-    analyse = Analyse(backend, MotionPlan(rates=RATES), Dis(), Effort.SHARP)
+    analyse = Analyse(backend, MotionPlan(rates=rates), Dis(), Effort.SHARP)
     fill = FillGaps("interpolate", partial(draw_inbetweens, Dis(Effort.SHARP)))
     pattern = ""
     done = []
@@ -61,7 +62,8 @@ def run(images, drawings=None, rate_hz=24, lengths=None, alpha=None):
 )
 def test_the_frame_rate_and_the_motion_decide_what_is_drawn(rate_hz, calm, busy):
     assert run(pan(range(6)), rate_hz=rate_hz)[0] == calm
-    assert run(with_ball(pan(range(6))), rate_hz=rate_hz)[0] == busy
+    assert run(with_ball(pan(range(6))), rate_hz=rate_hz, rates=DRAFT)[0] == busy
+    assert run(with_ball(pan(range(6))), rate_hz=rate_hz)[0] == "DDDDDD"
 
 
 def test_inbetweens_follow_a_shaking_camera_up_to_the_edges():
@@ -94,7 +96,7 @@ def test_a_tone_changes_in_even_steps():
 
 
 def test_a_ball_that_the_flow_loses_is_neither_erased_nor_doubled():
-    _, results = run(with_ball(pan(range(5))), rate_hz=60)
+    _, results = run(with_ball(pan(range(5))), rate_hz=60, rates=DRAFT)
     areas = (results.min(3) > 200).sum((1, 2))
     assert areas == pytest.approx([areas[0]] * 5, rel=0.3)
 
@@ -133,6 +135,18 @@ def test_a_new_digit_shows_neither_early_nor_late():
     pattern, results = run(images, faint)
     assert pattern == "D.D."
     assert np.abs(results - faint)[:, 50:80, 90:140].max() <= 4
+
+
+@pytest.mark.parametrize("rates", [STANDARD, DRAFT])
+@pytest.mark.parametrize(("step", "scale"), [(1, 0.4), (4, 0.4), (2, 0.9)])
+def test_a_caption_stays_still_over_a_pan(rates, step, scale):
+    images = pan(range(0, 5 * step, step))
+    for image in images:
+        cv2.putText(image, "We leave at dawn", (20, 120), 0, scale, (255,) * 3)
+    pattern, results = run(images, rate_hz=60, rates=rates)
+    letters = np.min(images, 3) > 200
+    assert "." in pattern or rates is STANDARD
+    assert ((results.min(3) > 200) != letters).sum() < 0.1 * letters.sum()
 
 
 def test_a_repeated_frame_repeats_its_drawing():

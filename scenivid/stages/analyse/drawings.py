@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
+from math import inf
 
 import numpy as np
 
@@ -23,7 +24,9 @@ _WINDOW = (12, 12)
 _MAX_UNMATCHED_IN_WINDOW = 0.3
 """Share of such a window that may have no match in a calm frame."""
 _MAX_CHANGED_IN_WINDOW = 0.3
-"""The same for small changes of high contrast, such as a new digit or a blink."""
+"""The same for small changes of high contrast, such as a new digit or a blink, in a draft."""
+_CHANGED = 0.5
+"""The value from which a single such change makes any other run draw the frame."""
 _MAX_ENTERED = 0.02
 """Share of a calm frame that may have entered at the edges. At the end of a shot, no drawing shows it."""
 _EDGE_MARGIN = 2
@@ -36,8 +39,8 @@ class DrawingRates:
 
     calm_hz: float
     """While the optical flow explains the frames."""
-    busy_hz: float
-    """While it fails somewhere."""
+    busy_hz: float | None = None
+    """While it fails somewhere, for drafts. None draws every frame that the flow doesn't reproduce."""
 
 
 class DrawingSelector(MotionAnalyser):
@@ -55,18 +58,18 @@ class DrawingSelector(MotionAnalyser):
         """Decide on the next source frame. A required frame and the next one are drawn."""
         current, previous = self._matcher.frame(source), self._last
         self._distance += 1
-        choice = FrameChoice(current, True)
+        choice = FrameChoice(current, True, luma=source.luma)
         if previous is not None and not cut:
             match = self._matcher.match(current, previous)
             # The time between two drawings, if the next frame is one.
             gap_s = (time_s - self._time_s) * (self._distance + 1) / self._distance
             if not is_required and self._may_skip(match, gap_s):
                 is_calm = self._is_calm(source, match)
-                if is_calm or gap_s * self._rates.busy_hz <= 1:
-                    return FrameChoice(current, False, match, is_calm=is_calm)
+                if is_calm or gap_s * (self._rates.busy_hz or inf) <= 1:
+                    return FrameChoice(current, False, match, is_calm=is_calm, luma=source.luma)
             motion = self._matcher.motion(current, previous, match)
             changes = self._find_changes(source, match) if self._distance > 1 else None
-            choice = FrameChoice(current, True, match, motion, changes=changes)
+            choice = replace(choice, match=match, motion=motion, changes=changes)
         self._last = current
         self._distance = 0
         self._time_s = time_s
@@ -88,11 +91,15 @@ class DrawingSelector(MotionAnalyser):
             return False
         if worst_unmatched(match, _WINDOW) >= _MAX_UNMATCHED_IN_WINDOW:
             return False
-        return float(box_blur(self._find_changes(source, match), _WINDOW).max()) < _MAX_CHANGED_IN_WINDOW
+        changes = self._find_changes(source, match)
+        if self._rates.busy_hz is None:
+            return float(changes.max()) < _CHANGED
+        return float(box_blur(changes, _WINDOW).max()) < _MAX_CHANGED_IN_WINDOW
 
     def _find_changes(self, source: Planes, match: FlowMatch) -> Plane:
         """`FrameChoice.changes`, without what has entered at the edges."""
         assert self._source is not None
-        changes = find_plane_changes(source, Warper(match.flow).advance(self._source))
+        warped = Warper(match.flow).advance(self._source)
+        changes = find_plane_changes(source, warped, sensitive=self._rates.busy_hz is None)
         inside = cv.erode(ends_inside(match.flow).view(np.uint8), square(_EDGE_MARGIN))
         return np.asarray(resize(changes, inside.shape) * inside)

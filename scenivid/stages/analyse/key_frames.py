@@ -54,6 +54,8 @@ class FrameChoice:
     """After inbetweens, `find_plane_changes` since the last key frame, at the size of the flow."""
     is_calm: bool = False
     """For an inbetween, whether the flow explains all of its source."""
+    luma: Plane | None = None
+    """In a run with inbetweens, the source at the inference size, in which they look for overlays."""
 
 
 class IntervalSelector(MotionAnalyser):

@@ -212,7 +212,9 @@ class TransitionDetector:
         if cut or not self.recent:
             # The cut detector may take one frame of a quick transition for a cut.
             change = self.change and _Change(view, 0.0, self.change.is_transition)
-            return TransitionDetector(Handover(), time_s, (view,), (view,), change if is_midway else None)
+            begun = TransitionDetector(Handover(), time_s, (view,), (view,), change if is_midway else None)
+            # If it goes on getting brighter, that is no flash.
+            return replace(begun, brightening_s=_TIMING.flash_s) if change else begun
         elapsed_s = time_s - self.time_s if time_s > self.time_s else USUAL_INTERVAL_S
         brightening_s = None
         if _is_much_brighter(self.recent[-1], view):

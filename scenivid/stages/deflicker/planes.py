@@ -29,12 +29,15 @@ class PlaneDeflicker:
         self._output: Planes | None = None
         self._contrast = np.full((*blocks, 4), MIN_DETAIL, np.float32)
 
-    def step(self, source: Planes, styled: Planes, motion: PlaneMotion | None, cut: bool) -> Planes:
+    def step(
+        self, source: Planes, styled: Planes, motion: PlaneMotion | None, cut: bool, sensitive: bool = False
+    ) -> Planes:
         """Return the deflickered frame. It and both inputs are kept, so don't modify them afterwards.
 
         Args:
             source: the frame before stylization.
             motion: flow of any size to the previous frame; None starts a new history, as a `cut` does.
+            sensitive: as in `tensors.deflicker`.
 
         Raises:
             InputError: the stylized frame isn't finite; the state is unchanged.
@@ -47,7 +50,7 @@ class PlaneDeflicker:
             self._weights.begin(source)
             self._mean, self._contrast = styled, np.full_like(self._contrast, MIN_DETAIL)
             output = styled
-        elif (mix := self._weights.step(source, motion)) is not None:
+        elif (mix := self._weights.step(source, motion, sensitive)) is not None:
             self._mean = mean = blend_planes(styled, mix.relight(mix.warper.advance(mean)), mix.keep)
             contrast = mix.warper.linear(self._contrast)
             luma, self._contrast = _sharpen(mean.luma, styled.luma, contrast, mix.keep_blocks)

@@ -14,7 +14,9 @@ class Deflicker(Stage):
 
     name = "deflicker"
 
-    def __init__(self, backend: Backend[Any], consistency: float) -> None:
+    def __init__(self, backend: Backend[Any], consistency: float, sensitive: bool = False) -> None:
+        """`consistency` and `sensitive` are as in `tensors.deflicker`."""
+        self._sensitive = sensitive
         self._backend, self._consistency = backend, consistency
         self._history: Any = None
 
@@ -27,7 +29,9 @@ class Deflicker(Stage):
                 output = self._history = None
             else:
                 history = None if cut else self._history
-                output, self._history = self._backend.deflicker(part, index, history, self._consistency)
+                output, self._history = self._backend.deflicker(
+                    part, index, history, self._consistency, self._sensitive
+                )
             outputs.append(output)
         done: Part = self._backend.with_deflickered(part, outputs)
         return with_state(done, self)

@@ -98,7 +98,13 @@ class DeflickerState:
 
 
 def deflicker(
-    source: Tensor, styled: Tensor, memory: DeflickerState | None, motion: Motion | None, consistency: float
+    source: Tensor,
+    styled: Tensor,
+    memory: DeflickerState | None,
+    motion: Motion | None,
+    consistency: float,
+    *,
+    sensitive: bool = False,
 ) -> tuple[Tensor, DeflickerState]:
     """Blend a stylized frame with its history, warped by the optical flow of the source.
 
@@ -111,6 +117,8 @@ def deflicker(
         memory: the state that the previous call returned; None at the first frame of a shot.
         motion: from `source` to the previous source frame; None if nothing moves.
         consistency: 0 returns `styled` itself, and 1 keeps the history as long as the source allows.
+        sensitive: also follow small changes on restless surfaces, such as water or patterned cloth. It suits
+            a result that is filtered again afterwards.
 
     Returns:
         The deflickered frame, in [0, 1] and of the dtype of `styled`, and the state for the next frame.
@@ -140,7 +148,7 @@ def deflicker(
     mean_luma, mean_chroma = _source_mean(memory)
     mean_luma = warp(mean_luma, motion.flow, "cubic")
     mean_chroma = warp(mean_chroma, flow, "cubic")
-    trust = trust * (1 - find_changes((luma, chroma), (mean_luma, mean_chroma)))
+    trust = trust * (1 - find_changes((luma, chroma), (mean_luma, mean_chroma), sensitive))
     trust = torch.minimum(trust, mean3(trust))
     age = (warp(memory.age, flow).clamp(min=1) * trust + 1).clamp(max=MAX_AGE)
     keep = trust * (1 - torch.maximum(1 / age, _rate(flow, consistency)))

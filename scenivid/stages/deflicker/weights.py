@@ -99,7 +99,7 @@ class HistoryWeights:
         self._state = {"reference": light, "light": light, "age": np.ones(self._half, np.float32)}
         self._state |= {"source luma": source.luma, "source chroma": source.chroma}
 
-    def step(self, source: Planes, motion: PlaneMotion) -> Mix | None:
+    def step(self, source: Planes, motion: PlaneMotion, sensitive: bool) -> Mix | None:
         """Return the mix for the next frame, which is kept too; None if it repeats the previous frame."""
         state = self._state
         if _equal(source.luma, state["source luma"]) and _equal(source.chroma, state["source chroma"]):
@@ -118,8 +118,7 @@ class HistoryWeights:
             grey = warper.linear(grey)
             trust *= drift_check(grey_now - grey, motion.assumed)
         mean = warper.advance(self._source_mean())
-        changed = find_plane_changes(source, mean)
-        trust *= 1 - changed
+        trust *= 1 - find_plane_changes(source, mean, sensitive)
         age, speed = warper.linear(state["age"]), warper.speed(self._half)
         still, moving = self._rates
         keep, state["age"] = _history_weight(trust, age, speed, still, math.log(moving / still))

@@ -9,7 +9,8 @@ position p, from 0 to 1:
 f and g lead from this frame's source and from the later drawing's to the earlier one's. D − g is the drift of
 the drawing over its source. Where it tears, a shape has been replaced, such as an open eye by a closed one.
 The warped drawings are blended only where they are alike, so tones change smoothly, but no line doubles.
-Elsewhere the earlier one shows, so that what the flow loses is held and never erased.
+Elsewhere the earlier one shows, so that what the flow loses is held and never erased. Captions and
+other overlays are taken from it without warping.
 """
 
 from __future__ import annotations
@@ -26,6 +27,7 @@ from scenivid.imaging.resampling import add_resized, halve, resize
 from scenivid.jit.kernels import lerp
 from scenivid.motion.consistency import STILL_PX
 from scenivid.motion.dis import Dis
+from scenivid.motion.overlays import static_overlays_in_flow
 from scenivid.motion.planes import MotionFrame, ends_inside, zero_noise
 from scenivid.motion.sampler import FlowSampler
 from scenivid.pixels import Clip, StoredClip
@@ -71,7 +73,7 @@ def draw_inbetweens(
     for number, frame in enumerate(frames, 1):
         result = _repeat(frame, previous) or _repeat(frame, following)
         if result is None:
-            result = _draw(frame, earlier, later, number / (len(frames) + 1)).as_clip(earlier)
+            result = _draw(frame, previous, later, number / (len(frames) + 1)).as_clip(earlier)
         results.append(replace(result, pts=frame.source.pts, durations=frame.source.durations))
     return results
 
@@ -96,18 +98,28 @@ def _follow_drawings(search: Dis, earlier: Clip | StoredClip, following: Frame) 
     return _Later(following.result, steady, drawn, drift * _find_intact(drift))
 
 
-def _draw(frame: Frame, earlier: Clip | StoredClip, later: _Later | None, position: float) -> Canvas:
+def _draw(frame: Frame, previous: Frame, later: _Later | None, position: float) -> Canvas:
+    assert frame.choice and frame.choice.luma is not None
+    assert previous.choice and previous.choice.luma is not None and previous.result is not None
     back = _flow_to_earlier(frame, later, position)
-    if later is None:
-        return _warp(earlier, back)
+    earlier = Canvas.of(previous.result)
+    out = _warp(earlier, back)
+    if later is not None:
+        _blend_later(out, later, back, position)
+    overlays = static_overlays_in_flow(frame.choice.luma, previous.choice.luma, back)
+    if overlays is not None:
+        out.mix(earlier, overlays.astype(np.float32) / 255)
+    return out
+
+
+def _blend_later(out: Canvas, later: _Later, back: Plane, position: float) -> None:
     onward = _subtract_flow(back, later.drawn)
-    out, other = _warp(earlier, back), _warp(later.image, onward)
+    other = _warp(Canvas.of(later.image), onward)
 
     in_earlier, in_later = (ends_inside(flow).astype(np.float32) for flow in (back, onward))
     share = position * later.steady * in_earlier * in_later
     alike = ramps(cv.dilate(halve(cv.absdiff(out.luma, other.luma)), None), *_ALIKE)
     out.mix(other, add_resized(alike, offset=in_later * (1 - in_earlier), gain=share))
-    return out
 
 
 def _flow_to_earlier(frame: Frame, later: _Later | None, position: float) -> Plane:
@@ -147,8 +159,7 @@ def _subtract_flow(own: Plane, between: Plane) -> Plane:
     return onward
 
 
-def _warp(image: Clip | StoredClip, flow: Plane) -> Canvas:
-    canvas = Canvas.of(image)
+def _warp(canvas: Canvas, flow: Plane) -> Canvas:
     flow = zero_noise(flow, STILL_PX * flow.shape[1] / canvas.size[0])
     luma, chroma = (FlowSampler(flow, one.shape[-2:]).cubic(one) for one in (canvas.luma, canvas.chroma))
     return Canvas(luma, chroma, canvas.matrix)

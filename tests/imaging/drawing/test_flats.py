@@ -35,7 +35,7 @@ def still_video(images, amount=1.0):
     for image in images:
         frame = analyse(Drawing.from_rgb(image), light, options)
         if last:
-            continuity = compare(frame.image.lightness, last.image.lightness, last.image.lightness, 1.0)
+            continuity = compare(frame.image.lightness, last.image.lightness, last.image.lightness)
             frame = replace(
                 frame, surfaces=stabilize(frame.surfaces, last.surfaces, last.surfaces, continuity)
             )
