@@ -21,6 +21,7 @@ from scenivid.engine.stream import frames
 from scenivid.errors import ConfigError
 from scenivid.stages.shots import SegmentLengths
 
+pytestmark = pytest.mark.torch
 TWOS = StylizeSettings(twos=True, device="cpu")
 PAN, WALK, SIDE, TOP = 3, 5, 40, 60
 
@@ -103,3 +104,11 @@ def test_subtitles_and_a_crosshair_stay_in_place_while_the_camera_pans() -> None
         shown = 255 - made.pixels.astype(float)
         assert ((shown[..., 1] > 205) != fixed).sum() < 0.03 * fixed.sum()  # neither moved nor doubled
         assert np.abs(shown - now)[far].mean() < 2.5
+
+
+def test_a_held_frame_has_no_dark_or_transparent_edge() -> None:
+    scene = cv2.resize(np.random.default_rng(0).integers(150, 220, (12, 20, 4), np.uint8), (320, 192))
+    scene[..., 3] = 255
+    shot = [cv2.resize(scene[n : n + 160, 3 * n : 3 * n + 256], (128, 80)) for n in range(4)]
+    for pixels, _ in frames(shot, TWOS, stylizer=Negative()):
+        assert pixels[..., :3].min() > 25 and pixels[..., 3].min() == 255

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.motion.camera import Homography, in_pixels
 from scenivid.motion.overlays import Mask
@@ -53,12 +54,14 @@ def _warp_drawings(
 def _warp_planes(drawings: list[tuple[Pixels, Homography]], fixed: Mask | None) -> Pixels:
     """`_warp_drawings` for planes, [c, h, w]. The mask `fixed`, of any size, selects what isn't warped."""
     (planes, view), *backdrops = drawings
-    out, (height, width) = planes.copy(), planes.shape[1:]
+    height, width = planes.shape[1:]
+    out = _warp_region(planes, view, slice(0, height), slice(0, width))
+    # OpenCV's transparent border would darken the edges, as its cubic filter reads zeros beyond them.
     for backdrop, backdrop_view in backdrops:
         for rows, columns in _uncovered_strips(view, height, width):
-            _warp_into(backdrop, backdrop_view, out, rows, columns, cv2.BORDER_REPLICATE)
-    border = cv2.BORDER_TRANSPARENT if backdrops else cv2.BORDER_REPLICATE
-    _warp_into(planes, view, out, slice(0, height), slice(0, width), border)
+            uncovered = _maps_outside(view, (height, width), rows, columns)
+            shown = _warp_region(backdrop, backdrop_view, rows, columns)
+            np.copyto(out[:, rows, columns], shown, where=uncovered)
     if fixed is not None:
         mask = cv2.resize(fixed, (width, height), interpolation=cv2.INTER_LINEAR)
         y, x = np.nonzero(mask)
@@ -86,18 +89,17 @@ def _uncovered_strips(view: Homography, height: int, width: int) -> list[tuple[s
     return [strip for strip in strips if all(axis.start < axis.stop for axis in strip)]
 
 
-def _warp_into(
-    planes: Pixels, view: Homography, out: Pixels, rows: slice, columns: slice, border: int
-) -> None:
+def _maps_outside(view: Homography, size: tuple[int, int], rows: slice, columns: slice) -> NDArray[np.bool_]:
+    y, x = ((axis + 0.5) / side for axis, side in zip(np.ogrid[rows, columns], size, strict=True))
+    across, down, scale = (row[0] * x + row[1] * y + row[2] for row in view)
+    return np.asarray((np.minimum(across, down) < 0) | (np.maximum(across, down) > scale))
+
+
+def _warp_region(planes: Pixels, view: Homography, rows: slice, columns: slice) -> Pixels:
     offset = np.array([[1, 0, columns.start], [0, 1, rows.start], [0, 0, 1]])
-    matrix = in_pixels(view, out.shape[1], out.shape[2]) @ offset
+    matrix = in_pixels(view, planes.shape[1], planes.shape[2]) @ offset
     flags = cv2.INTER_CUBIC | cv2.WARP_INVERSE_MAP
-    for plane, target in zip(planes, out[:, rows, columns], strict=True):
-        target[:] = cv2.warpPerspective(
-            plane,
-            matrix,
-            target.shape[::-1],
-            dst=np.ascontiguousarray(target),
-            flags=flags,
-            borderMode=border,
-        )
+    out = np.empty(planes[:, rows, columns].shape, planes.dtype)
+    for plane, target in zip(planes, out, strict=True):
+        cv2.warpPerspective(plane, matrix, target.shape[::-1], target, flags, cv2.BORDER_REPLICATE)
+    return out

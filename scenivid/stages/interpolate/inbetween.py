@@ -108,7 +108,7 @@ def _draw(frame: Frame, previous: Frame, later: _Later | None, position: float) 
         _blend_later(out, later, back, position)
     overlays = static_overlays_in_flow(frame.choice.luma, previous.choice.luma, back)
     if overlays is not None:
-        out.mix(earlier, overlays.astype(np.float32) / 255)
+        out.mix(earlier, np.divide(overlays, 255, dtype=np.float32))
     return out
 
 
