@@ -1,12 +1,14 @@
 # Two commands: `make demo` installs little and shows a result, `make test` installs the rest and passes the tests.
 PYTHON ?= python3
+EXTRAS ?= train,eval,onnx,ui,dev,docs
 VENV := .venv
 BIN := $(VENV)/bin
 BASE := $(VENV)/.base
 READY := $(VENV)/.installed
-INSTALL := $(BIN)/python -m pip install --quiet --constraint constraints.txt --editable
+PIP := $(BIN)/python -m pip install --quiet --constraint constraints.txt
+INSTALL := $(PIP) --editable
 
-.PHONY: demo check test quick slow-marks lint type docs web gpu clean
+.PHONY: demo check test test-slow test-all quick references slow-marks lint type docs web gpu clean
 
 demo: $(BASE)
 	mkdir -p out
@@ -14,20 +16,34 @@ demo: $(BASE)
 	$(BIN)/scenivid compare examples/demo.mp4 out/demo.mp4 out/demo-compare.mp4 --overwrite
 	@echo "Now \`scenivid\` is a command after: . $(BIN)/activate"
 
-# `check`, `quick` and `test` take folders, files or node IDs: make check TESTS="tests/engine tests/test_cli.py"
+# `check`, `quick` and the `test` targets take folders, files or node IDs: make check TESTS="tests/engine tests/test_cli.py"
 check: lint
 	$(MAKE) --no-print-directory --jobs=2 type quick
 
 # Python keeps what it compiles, also where the environment forbids it: the tests start it hundreds of times.
-test quick: export PYTHONDONTWRITEBYTECODE =
-test quick: export OMP_NUM_THREADS = 1
+TEST_TARGETS := quick test test-slow test-all references
+$(TEST_TARGETS): export PYTHONDONTWRITEBYTECODE =
+$(TEST_TARGETS): export OMP_NUM_THREADS = 1
 # The runner loads torch before conftest.py can set this.
-test: export OMP_WAIT_POLICY = PASSIVE
-test: $(READY)
-	$(BIN)/python tests/parts.py $(TESTS)
+$(TEST_TARGETS): export OMP_WAIT_POLICY = PASSIVE
+RUN_TESTS = $(BIN)/python tests/parts.py $(TESTS) $(if $(STRICT_SKIPS),--strict-skips)
 
 quick: $(READY)
-	$(BIN)/python tests/parts.py --quick $(TESTS)
+	$(RUN_TESTS) --tier quick
+
+test: $(READY)
+	$(RUN_TESTS) --tier end-to-end --tier quick --tier torch
+
+test-slow: $(READY)
+	$(RUN_TESTS) --tier slow
+
+test-all: $(READY)
+	$(RUN_TESTS)
+
+# Renders the reference videos again, after an intended change of the picture.
+references: $(READY)
+	$(BIN)/scenivid weights fetch faces
+	SCENIVID_RENEW_REFERENCES=1 $(BIN)/pytest tests/end_to_end/test_references.py
 
 # Renews tests/slow_tests.txt from the durations that the last run of the tests recorded.
 slow-marks: $(READY)
@@ -61,8 +77,12 @@ $(BASE): pyproject.toml constraints.txt
 	$(INSTALL) . --no-compile  # a third of the time; what is imported is compiled then
 	touch $(BASE)
 
+# TORCH_INDEX selects another build of PyTorch. That for CPUs, https://download.pytorch.org/whl/cpu, saves 4 GB.
 $(READY): $(BASE)
-	$(INSTALL) ".[train,eval,onnx,ui,dev,docs]" --no-compile
+ifdef TORCH_INDEX
+	-$(PIP) --no-compile --retries 1 --index-url $(TORCH_INDEX) torch torchvision
+endif
+	$(INSTALL) ".[$(EXTRAS)]" --no-compile
 	touch $(READY)
 
 clean:

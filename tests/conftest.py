@@ -8,7 +8,7 @@ import os
 import re
 import signal
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
@@ -37,7 +37,7 @@ SHARED = Path(os.environ.get("SCENIVID_TEST_DATA", Path(__file__).resolve().pare
 
 def pytest_configure(config: pytest.Config) -> None:
     gc.set_threshold(10_000)  # as the command line does
-    if not config.option.quick:
+    if config.option.tier != "quick":
         import_module("torch")  # so that `_alone` seeds it for the first test too
 
 
@@ -59,7 +59,8 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """Parametrize the `device` fixture, unless a test lists its own. With `--quick`, torch can't be asked."""
     explicit = [mark.args[0] for mark in metafunc.definition.iter_markers("parametrize")]
     if "device" in metafunc.fixturenames and "device" not in re.findall(r"\w+", str(explicit)):
-        metafunc.parametrize("device", ["cpu"] if metafunc.config.option.quick else devices(), indirect=True)
+        is_quick = metafunc.config.option.tier == "quick"
+        metafunc.parametrize("device", ["cpu"] if is_quick else devices(), indirect=True)
 
 
 @pytest.fixture
@@ -111,11 +112,15 @@ def unweighed(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def shared() -> Path:
-    """Folder of real clips and flow pairs; tests that need it skip where it is absent."""
-    if not SHARED.is_dir():
-        pytest.skip("shared test data is not here (set SCENIVID_TEST_DATA)")
-    return SHARED
+def shared() -> Callable[[str], Path]:
+    """Finds a file or a folder of the optional test data, and skips the test if that is absent."""
+
+    def find(name: str) -> Path:
+        if not (SHARED / name).exists():
+            pytest.skip(f"needs {name.partition('/')[0]}/ of the optional test data")
+        return SHARED / name
+
+    return find
 
 
 @pytest.fixture(scope="session", autouse=True)

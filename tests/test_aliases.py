@@ -65,6 +65,7 @@ former_modules = pytest.mark.filterwarnings("ignore:scenivid.* is deprecated:Dep
 
 @former_modules
 @pytest.mark.parametrize("module", DOCUMENTED)
+@pytest.mark.torch
 def test_a_documented_name_is_found_where_it_was_documented(module):
     imported = import_module(f"scenivid.{module}")
     assert [name for name in DOCUMENTED[module].split() if not hasattr(imported, name)] == []
@@ -72,6 +73,7 @@ def test_a_documented_name_is_found_where_it_was_documented(module):
 
 
 @former_modules
+@pytest.mark.torch
 def test_each_alias_is_the_current_object():
     for old, new in ALIASES.items():
         module, _, name = f"scenivid.{old}".partition(":")
@@ -121,6 +123,7 @@ def test_an_internal_module_has_no_alias():
 
 
 @former_modules
+@pytest.mark.torch
 def test_networks_return_the_features_of_the_requested_layers():
     import torch
     from scenivid.nets.lite import Lite
@@ -134,6 +137,7 @@ def test_networks_return_the_features_of_the_requested_layers():
 
 @former_modules
 @pytest.mark.usefixtures("unweighed")
+@pytest.mark.torch
 def test_functions_of_training_programs_take_their_former_arguments(tmp_path, monkeypatch, caplog):
     from scenivid.training.programs import stylegan, translator
 

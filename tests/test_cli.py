@@ -14,11 +14,11 @@ import click
 import cv2
 import numpy as np
 import pytest
+from base_installation import NEEDS_MORE
 
 from scenivid.cli import COMMANDS, main
 from scenivid.cli.command import Command
 from scenivid.cli.parameters import Seconds
-from scenivid.evaluation.accumulator import MetricNetworks
 from scenivid.styles.zoo import find
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -102,22 +102,14 @@ def _status(*words: str) -> int:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("example", EXAMPLES)
-def test_every_example_of_the_help_works(
+@pytest.mark.parametrize("example", [one for one in EXAMPLES if NEEDS_MORE.search(one.partition(" ")[2])])
+def test_the_examples_work_that_the_base_installation_cannot_run(
     example: str, home: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
 ) -> None:
     program, *words = shlex.split(example)
     assert program == "scenivid"
-    if words[0] == "ui":  # would serve until somebody stops it
-        monkeypatch.setattr("scenivid.ui.server.serve", lambda settings, ready: ready("http://127.0.0.1/"))
     if words[:2] == ["weights", "fetch"]:  # would need the network
         monkeypatch.setattr("scenivid.styles.install.obtain", lambda entry: Path(entry.name))
-    if words[:2] == ["eval", "flicker"]:  # would download and run DINO
-        monkeypatch.setattr(
-            "scenivid.evaluation.flicker._load_networks", lambda settings, device: MetricNetworks()
-        )
-    if words[0] == "stylize" and "anime" in words:  # would download the face models
-        monkeypatch.setenv("HF_HUB_OFFLINE", "1")
     if "--dry-run" in words:
         request.getfixturevalue("unweighed")
         request.getfixturevalue("unlearnt")
@@ -173,6 +165,7 @@ def test_the_last_line_of_json_is_the_contract(home: Path, capsys: pytest.Captur
     ],
     ids=lambda value: " ".join(value) if isinstance(value, tuple) else value,
 )
+@pytest.mark.torch
 def test_bad_input_is_one_clear_line_and_nothing_is_lost(
     words: tuple[str, ...], says: str, home: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:

@@ -8,6 +8,9 @@ permissions:
 concurrency:
   group: ${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: true
+env:
+  STRICT_SKIPS: "1"
+  TORCH_INDEX: https://download.pytorch.org/whl/cpu
 
 jobs:
   # What everybody does first: the small install, and a clip through it.
@@ -27,7 +30,9 @@ jobs:
       - run: python -m pip install .
       - run: scenivid doctor
       - run: scenivid weights fetch faces
-      - run: scenivid stylize examples/clip.mp4 anime.mp4 --duration 0.2 --style anime
+      - run: scenivid stylize examples/demo.mp4 anime/ --start 0.8 --duration 0.4 --style anime -v --log-file anime.log
+      - run: 'grep "effects applied:.*faces.*sky" anime.log'
+        shell: bash
       - run: scenivid stylize examples/clip.mp4 out.mp4 --duration 1
       - run: scenivid stylize examples/clip.mp4 frames/ --duration 0.2 --style cel --resume
       - run: scenivid batch frames/ pictures/ --as pictures
@@ -53,18 +58,45 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.12"
-      - run: make test TESTS="tests/imaging tests/stages"
+      - run: make test-all TESTS="tests/imaging tests/stages"
         env:
           NUMBA_BOUNDSCHECK: "1"
 
+  # The steps of .ci/run side by side, with the real clips.
   suite:
+    strategy:
+      fail-fast: false
+      matrix:
+        make:
+          - lint type test
+          - test-slow TESTS="tests/ui tests/web"
+          - test-slow TESTS="tests/project tests/tools tests/training"
+          - test-slow TESTS="$(ls -d tests/*/ tests/test_*.py | grep -vE '/(ui|web|project|tools|training)/' | xargs)"
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 40
+    env:
+      SCENIVID_TRY_VERSIONS: "1"
+      SCENIVID_TEST_DATA: ${{ github.workspace }}/build/data
+      SCENIVID_NEVER_SKIP: videos/|face models
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
           python-version: "3.12"
-      - run: bash .ci/run
+      - run: .ci/fetch-clips build/data
+      - run: make demo # which fetches the face models and compiles the kernels
         env:
-          SCENIVID_TRY_VERSIONS: "1"
+          NUMBA_CACHE_DIR: build/kernels
+      - run: make ${{ matrix.make }}
+
+  extras:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.12"
+      - run: make test-all EXTRAS=train,dev,cluster,pairs TESTS="tests/cluster tests/training/pairs"
+        env:
+          SCENIVID_NEVER_SKIP: could not import

@@ -20,6 +20,8 @@ from scenivid.cli import main
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
 
+pytestmark = pytest.mark.torch
+
 
 def _status(*words: str | Path) -> int:
     with pytest.raises(SystemExit) as stopped:

@@ -10,6 +10,7 @@ from typing import Any
 import click
 import pytest
 
+from scenivid.cli.applicability import STYLE_RULES, find_inapplicable
 from scenivid.cli.command import spellings
 from scenivid.cli.commands.stylize import command, settings_from
 from scenivid.cli.config import read_defaults
@@ -136,6 +137,7 @@ def test_a_character_without_drawn_faces_is_an_error_unless_it_is_a_default() ->
         with command.make_context(
             "stylize", ["in.mp4", *arguments], default_map={"character": ["design=soft"]}
         ) as context:
+            context.params |= find_inapplicable(context, STYLE_RULES)
             names = [
                 name for name in context.params if name in OPTIONS or name.startswith(("onnx", "character"))
             ]

@@ -91,10 +91,10 @@ def test_steady_is_deflicker(
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    config.write_text(f"crf = 30\n[{name}]\nconsistency = 0.25\n")
+    config.write_text(f"max-pixels = 30\n[{name}]\nconsistency = 0.25\n")
     monkeypatch.setenv(f"SCENIVID_{name.upper()}_UNCHECKED", "1")
     parameters = _parse("deflicker", typed_as=typed_as)
-    assert (parameters["crf"], parameters["consistency"], parameters["unchecked"]) == (30, 0.25, True)
+    assert (parameters["max_pixels"], parameters["consistency"], parameters["unchecked"]) == (30, 0.25, True)
     assert capsys.readouterr().err == ""
 
 

@@ -20,6 +20,7 @@ from scenivid.progress import Meter
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
 
+pytestmark = pytest.mark.torch
 HOSTILE = [
     "[/a]",
     "[/red]",

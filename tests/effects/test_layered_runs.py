@@ -10,6 +10,7 @@ from scenivid.engine import StylizeSettings, session
 from scenivid.perception.faces import detection
 from scenivid.stages.shots import SegmentLengths
 
+pytestmark = pytest.mark.torch
 ANIME = {"style": "anime", "faces": "keep", "sky": "keep", "precision": "fp32"}
 
 

@@ -11,6 +11,8 @@ from test_composited_runs import _assert_resume_and_workers_agree, write
 from scenivid.engine import StylizeSettings, session, stylize
 from scenivid.stages.shots import SegmentLengths
 
+pytestmark = pytest.mark.torch
+
 
 @pytest.mark.parametrize("options", [{}, {"twos": True}, {"key_frames": 3}])
 def test_only_gives_the_same_bytes_when_resumed_shared_or_serial(tmp_path, monkeypatch, options):

@@ -16,6 +16,7 @@ from scenivid.stages.composite import stage
 from scenivid.stages.shots import SegmentLengths
 from scenivid.weights import wheel
 
+pytestmark = pytest.mark.torch
 PORTRAITS = cv2.imread(str(Path(__file__).with_name("portraits.jpg")), cv2.IMREAD_COLOR_RGB)
 """Two synthetic portraits of 320 px side by side, from David Beniaguev's SFHQ and SFHQ-T2I (MIT)."""
 

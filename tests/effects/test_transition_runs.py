@@ -21,6 +21,7 @@ from scenivid.pixels import Clip
 from scenivid.stages.shots import SegmentLengths
 from scenivid.weights.wheel import FACES
 
+pytestmark = pytest.mark.torch
 SHOTS = {
     "hills": as_bytes(landscape(96, 240)),
     "blue sky": as_bytes(blue_sky(96, 240)[0]),

@@ -20,6 +20,7 @@ from scenivid.styles import paths, zoo
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.legacy.lite.network import Lite, LiteParams
 
+pytestmark = pytest.mark.torch
 CPU = StylizeSettings(device="cpu", engine="torch")
 
 

@@ -15,6 +15,7 @@ def batch(array):
 
 
 @pytest.mark.parametrize("size", SIZES)
+@pytest.mark.torch
 def test_the_recursive_blur_follows_its_definition(size):
     rng, reach = np.random.default_rng(0), 2.0
     image = rng.random((2, *size), np.float32)
@@ -32,6 +33,7 @@ def test_the_recursive_blur_follows_its_definition(size):
 
 @pytest.mark.parametrize("block", [2, 4])
 @pytest.mark.parametrize("size", SIZES)
+@pytest.mark.torch
 def test_arrays_and_tensors_are_averaged_along_the_same_directions(size, block):
     rng, steps = np.random.default_rng(0), (4.5, 1.6)
     image = rng.random((1, *size), np.float32)

@@ -66,6 +66,7 @@ def test_fields_are_resized_to_the_first(seed):
 
 
 @pytest.mark.parametrize("size", [(1, 9), (2, 32), (7, 17), (5, 31)])
+@pytest.mark.torch
 def test_neighbours_repeat_the_border(size):
     def derivatives(x):
         return stack(*(derivative(x, across, down) for across in range(3) for down in range(3)))
@@ -76,6 +77,7 @@ def test_neighbours_repeat_the_border(size):
 
 
 @pytest.mark.parametrize("factor", [2.0, 1.0, -0.3])
+@pytest.mark.torch
 def test_tensors_give_the_same_result(factor):
     values = noise(2, 3, 1, 9, 9)
     assert_same(compiled(Pair(*torch.from_numpy(values)), factor), formula(Pair(*values), factor))

@@ -181,6 +181,7 @@ def test_a_seek_logs_a_warning_and_restarts_deflickering(
     assert created.get_frame(3).props["ScenividRestart"] == 1 and len(host.log) == 2
 
 
+@pytest.mark.torch
 def test_sixteen_bits_and_other_formats_keep_their_format(
     clip: Path, settings: StylizeSettings, host: Host, plugin: ModuleType
 ) -> None:
@@ -198,6 +199,7 @@ def test_sixteen_bits_and_other_formats_keep_their_format(
 
 
 @pytest.mark.parametrize("range_of", [{"_Range": 1}, {"_ColorRange": 0}])
+@pytest.mark.torch
 def test_full_range_stays_full(
     clip: Path, settings: StylizeSettings, host: Host, plugin: ModuleType, range_of: dict[str, int]
 ) -> None:
@@ -206,6 +208,7 @@ def test_full_range_stays_full(
 
 
 @pytest.mark.parametrize("matrix", [{}, {"_Matrix": 0}, {"_Matrix": 2}])
+@pytest.mark.torch
 def test_grey_comes_back_as_grey(
     clip: Path, settings: StylizeSettings, host: Host, plugin: ModuleType, matrix: dict[str, int]
 ) -> None:
@@ -215,6 +218,7 @@ def test_grey_comes_back_as_grey(
     assert host.resized == [{"format": RGB24}, {"format": GRAY8, "matrix_s": "170m"}]
 
 
+@pytest.mark.torch
 def test_errors_are_the_hosts_own_in_one_line(clip: Path, host: Host, plugin: ModuleType) -> None:
     for options, says in (({"style": "nonsense"}, "unknown style"), ({"strenght": 1}, "strenght")):
         with pytest.raises(host.Error, match=says):
@@ -228,6 +232,7 @@ def test_errors_are_the_hosts_own_in_one_line(clip: Path, host: Host, plugin: Mo
         plugin.stylize(node, style="none").get_frame(0)
 
 
+@pytest.mark.torch
 def test_the_thread_ends_with_the_host(
     clip: Path, settings: StylizeSettings, host: Host, plugin: ModuleType
 ) -> None:

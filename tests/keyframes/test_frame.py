@@ -42,6 +42,7 @@ def scenes(folder: Path) -> Path:
     return folder
 
 
+@pytest.mark.torch
 def test_the_frame_at_a_time_is_exported_with_its_metadata(clip: Path, tmp_path: Path) -> None:
     frames, times = read(clip)
     path, frame = save_frame(clip, Fraction(1, 10), tmp_path / "frame.png", SETTINGS)

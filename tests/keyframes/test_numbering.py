@@ -117,5 +117,5 @@ def test_one_small_stroke_counts_as_painted():
 def test_the_reported_cases_are_placed(case, source, keys, frames):
     folder = Path(os.environ.get("SCENIVID_TEST_DATA", "missing")) / "cases" / case
     if not folder.is_dir():
-        pytest.skip("needs $SCENIVID_TEST_DATA")
+        pytest.skip("needs cases/ of the optional test data")
     assert [number for number, _ in locate_all(folder / source, folder / keys)] == frames

@@ -20,6 +20,7 @@ from scenivid.stages.propagate.correspondences import (
 from scenivid.stages.propagate.renderer import KeyframeRenderer
 from scenivid.stages.propagate.storage import TrackedFrame, save_interval
 
+pytestmark = pytest.mark.torch
 SIZE = (120, 200)
 CAMERA = pan(8, *SIZE, 2).numpy()
 FRAMES = [(frame.transpose(1, 2, 0) * 255).round().astype(np.uint8) for frame in CAMERA]

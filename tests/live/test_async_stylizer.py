@@ -14,6 +14,7 @@ from scenivid.engine.stream import FrameStylizer
 from scenivid.errors import InputError
 from scenivid.live.async_stylizer import AsyncStylizer
 
+pytestmark = pytest.mark.torch
 HEIGHT, WIDTH = 96, 128
 
 

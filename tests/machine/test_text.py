@@ -13,6 +13,8 @@ from scenivid.machine.text import read_text
 from scenivid.training.lite.run import Recipe
 from scenivid.training.recipe import load_recipe
 
+pytestmark = pytest.mark.torch
+
 
 def test_a_byte_order_mark_is_no_part_of_the_text(tmp_path: Path) -> None:
     path = tmp_path / "config.toml"

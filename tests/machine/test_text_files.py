@@ -34,6 +34,7 @@ def test_a_frame_list_is_read(save):
     assert read_frame_list(save("frames.json", '{"空":\n[3, 1]}')) == {"空": (1, 3)}
 
 
+@pytest.mark.torch
 def test_an_edited_manifest_keeps_its_pairs_and_its_licence(save, tmp_path):
     from scenivid.training.data.datasets import _from_manifest
     from scenivid.training.pairs.program import models_in, read_manifest

@@ -94,14 +94,12 @@ def test_raft_takes_many_pairs_at_once_and_any_size(weights: Path, device: torch
 
 
 @pytest.mark.slow
-def test_trained_raft_beats_no_flow_on_rubberwhale(shared: Path) -> None:
-    path = shared.parent / "weights" / "raft_small_init.pt"
-    if not path.is_file():
-        pytest.skip("no start weights here")
+def test_trained_raft_beats_no_flow_on_rubberwhale(shared) -> None:
+    path = shared("../weights/raft_small_init.pt")
     import cv2
     import numpy as np
 
-    folder = shared / "flow" / "rubberwhale"
+    folder = shared("flow") / "rubberwhale"
     first, second = (
         torch.from_numpy(cv2.imread(str(folder / name))[:, :, ::-1].copy()).permute(2, 0, 1)[None] / 255
         for name in ("frame10.png", "frame11.png")

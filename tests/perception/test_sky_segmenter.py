@@ -94,7 +94,7 @@ def test_damaged_weights_are_reported_in_one_line(tmp_path):
 
 def test_held_out_portraits_and_things_before_walls_have_no_sky(segmenter, shared):
     corrections, accepted = Corrections.read(), []
-    for group, folder in (("portraits", shared / "people" / "portraits"), ("things", shared / "things")):
+    for group, folder in (("portraits", shared("people") / "portraits"), ("things", shared("things"))):
         for path in sorted(folder.glob("*.jpg")):
             name = f"{group}-{path.stem}"
             if is_held_out(name) and corrections.has_no_sky(name) and not corrections.is_unusable(name):

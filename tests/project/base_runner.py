@@ -1,6 +1,7 @@
-"""Runs commands in one process of a base installation, and prints the status and stderr of each as JSON.
+"""Runs commands in one process of a base installation, and prints their results as JSON.
 
 Standard input is a JSON list of [folder, kind, text]. The kind is "scenivid", "python" or "script".
+A result is the exit status, stderr, and the names of the files that the command wrote.
 """
 
 from __future__ import annotations
@@ -47,6 +48,10 @@ def run(kind: str, text: str) -> int:
     return 0
 
 
+def list_files() -> set[tuple[str, int]]:
+    return {(str(path), path.stat().st_mtime_ns) for path in Path().rglob("*") if path.is_file()}
+
+
 if __name__ == "__main__":
     results = []
     with (
@@ -56,6 +61,8 @@ if __name__ == "__main__":
     ):
         for folder, kind, text in json.load(sys.stdin):
             os.chdir(folder)
+            before = list_files()
             with redirect_stderr(io.StringIO()) as errors, redirect_stdout(io.TextIOWrapper(io.BytesIO())):
-                results.append((run(kind, text), errors.getvalue().strip()))
+                status = run(kind, text)
+            results.append((status, errors.getvalue().strip(), [name for name, _ in list_files() - before]))
     json.dump(results, sys.stdout)

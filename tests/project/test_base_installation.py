@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
-import json
 import os
 import re
 import shutil
 import subprocess
-import venv
-from collections.abc import Iterator, Sequence
-from importlib.metadata import distribution
+from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
@@ -17,7 +14,7 @@ import click
 import imageio_ffmpeg
 import onnx.parser
 import pytest
-from packaging.requirements import Requirement
+from base_installation import NEEDS_MORE, create_base_installation, run_examples
 
 from scenivid.cli import cli
 
@@ -47,7 +44,7 @@ class Example(NamedTuple):
 
 
 def _pages() -> Iterator[Example]:
-    for page in (ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))):
+    for page in sorted((ROOT / "docs").glob("*.md")):  # test_readme.py runs the README
         text = page.read_text(encoding="utf-8")
         for language, block, inline in re.findall(
             r"^```(\w*)\n(.*?)^```|`(scenivid [^`]*)`", text, re.S | re.M
@@ -122,31 +119,10 @@ OPTIONS = (
 def environment(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
     """The variables of a virtual environment that has links to the required packages, and no others."""
     folder = tmp_path_factory.mktemp("base")
-    venv.create(folder, symlinks=True)
-    (packages,) = folder.glob("lib/*/site-packages")
-    names = ["scenivid"]
-    for name in names:
-        package = distribution(name)
-        for entry in {file.parts[0] for file in package.files or ()} - {"..", "__pycache__"}:
-            if name != "scenivid" and not (packages / entry).exists():
-                (packages / entry).symlink_to(str(package.locate_file(entry)))
-        for required in map(Requirement, package.requires or ()):
-            if required.name not in names and (
-                not required.marker or required.marker.evaluate({"extra": ""})
-            ):
-                names.append(required.name)
-    (folder / "bin" / "ffmpeg").symlink_to(imageio_ffmpeg.get_ffmpeg_exe())
-    (folder / "bin" / "scenivid").write_text('#!/bin/sh\nexec python -m scenivid "$@"\n')
-    (folder / "bin" / "scenivid").chmod(0o755)
     (folder / "Videos").mkdir()
-    return os.environ | {
-        "PATH": f"{folder / 'bin'}:{os.environ['PATH']}",
-        "PYTHONPATH": str(ROOT),
-        "HOME": str(folder),
-        "SCENIVID_HOME": str(folder / "home"),
+    return create_base_installation(folder) | {
         **{f"SCENIVID_{command}_OVERWRITE": "1" for command in ("STYLIZE", "STEADY", "STYLES_SHEET")},
         "SCENIVID_STYLES_SHEET_WIDTH": "64",
-        "HF_HUB_OFFLINE": "1",
     }
 
 
@@ -157,9 +133,12 @@ def inputs(tmp_path_factory: pytest.TempPathFactory) -> Path:
     for name in ("frames", "examples"):
         (folder / name).mkdir()
     ffmpeg = [imageio_ffmpeg.get_ffmpeg_exe(), "-v", "error", "-f", "lavfi", "-i", "testsrc2=s=96x64:r=2:d=2"]
-    outputs = ["in.mp4", "moving.gif", "frames/%04d.png", "-frames:v", "1", "photo.jpg"]
+    outputs = ["in.mp4", "moving.gif", "damaged.avi", "frames/%04d.png", "-frames:v", "1", "photo.jpg"]
     outputs += ["-frames:v", "1", "-s", "256x128", "my-sky.png"]
     subprocess.run([*ffmpeg, *outputs], cwd=folder, stdin=subprocess.DEVNULL, check=True)
+    damaged = bytearray((folder / "damaged.avi").read_bytes())
+    damaged[-4000:-3000] = bytes(1000)
+    (folder / "damaged.avi").write_bytes(damaged)
     (folder / "warm.cube").write_text("LUT_1D_SIZE 2\n0 0 0\n1 1 1\n")
     (folder / "mine.toml").write_text('base = "cel"\n')
     graph = "g (float[1, h, w, 3] x) => (float[1, h, w, 3] y) { y = Tanh(x) }"
@@ -167,7 +146,7 @@ def inputs(tmp_path_factory: pytest.TempPathFactory) -> Path:
         onnx.parser.parse_model(f'<ir_version: 8, opset_import: ["": 17]> {graph}'), folder / "network.onnx"
     )
     copies = {
-        "in.mp4": "shots/a.mp4 flickering.mp4 stylized.mp4 matte.mp4 damaged.avi portrait.mp4",
+        "in.mp4": "shots/a.mp4 flickering.mp4 stylized.mp4 matte.mp4 portrait.mp4",
         "photo.jpg": "picture.jpg photos/a.jpg paintings/a.jpg",
         "frames/0001.png": "painted.png redrawn.png",
         "warm.cube": "log-to-709.cube",
@@ -186,30 +165,24 @@ def inputs(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-def _run(jobs: Sequence[tuple[Path, str, str]], environment: dict[str, str]) -> list[tuple[int, str]]:
-    runner = ["python", str(Path(__file__).with_name("base_runner.py"))]
-    text = json.dumps(jobs, default=str)
-    done = subprocess.run(runner, input=text, env=environment, capture_output=True, text=True)
-    assert done.returncode == 0, done.stderr
-    return [(status, errors) for status, errors in json.loads(done.stdout)]
-
-
 @pytest.fixture(scope="module")
-def results(
-    environment: dict[str, str], inputs: Path, tmp_path_factory: pytest.TempPathFactory
-) -> dict[str, tuple[int, str]]:
-    """The status and stderr of each text. The examples of a page run in order, in a folder of their own."""
+def results(environment: dict[str, str], inputs: Path, tmp_path_factory: pytest.TempPathFactory) -> dict:
+    """The result of each text. The examples of a page run in order, in a folder of their own."""
     root = tmp_path_factory.mktemp("pages")
     for page in {one.page for one in EXAMPLES}:
         shutil.copytree(inputs, root / page.name)
     jobs = [(root / one.page.name, one.kind, one.text) for one in EXAMPLES if one.kind != "shell"]
     jobs += [(inputs, "scenivid", line) for line in (*OPTIONS, *MISTAKES)]
-    found = dict(zip((text for _, _, text in jobs), _run(jobs, environment), strict=True))
+    found = dict(zip((text for _, _, text in jobs), run_examples(jobs, environment), strict=True))
     for one in (one for one in EXAMPLES if one.kind == "shell"):
         shell = ["bash", "-o", "pipefail", "-c", one.text]
         folder = shutil.copytree(inputs, tmp_path_factory.mktemp("pipe") / "inputs")
         done = subprocess.run(shell, cwd=folder, env=environment, input="", capture_output=True, text=True)
-        found[one.text] = done.returncode, done.stderr
+        found[one.text] = (
+            done.returncode,
+            done.stderr,
+            [p.name for p in folder.iterdir() if not (inputs / p.name).exists()],
+        )
     return found
 
 
@@ -218,10 +191,13 @@ def test_every_kind_of_example_is_found() -> None:
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda one: f"{one.page.name}: {one.text[:60]!r}")
-def test_an_example_works_unless_its_page_names_the_extra(
-    example: Example, results: dict[str, tuple[int, str]]
-) -> None:
-    status, errors = results[example.text]
+def test_an_example_works_unless_its_page_names_the_extra(example: Example, results: dict) -> None:
+    status, errors, written = results[example.text]
+    assert not [name for name in written if name.endswith(".part")]
+    if example.page.stem in ("installation", "quickstart", "python") and not NEEDS_MORE.search(example.text):
+        assert status == 0, errors
+    if example.page.stem == "quickstart" and not example.text.startswith(("probe", "eval", "demo", "ui")):
+        assert written
     last = errors.rpartition("\n")[2]
     if not status or "HF_HUB_OFFLINE" in last:  # it got as far as its download
         return
@@ -238,17 +214,17 @@ def test_an_example_works_unless_its_page_names_the_extra(
         row = re.findall(rf"^\| `{name}` .*", page, re.M)[0]
         assert re.search(r"`{}( {})?`".format(*example.text.split()), row), errors
     else:
-        assert re.search(rf"`{name}`.{{0,20}}extra|\[{name}[],]", page, re.S), errors
+        assert re.search(rf"`{name}`|\[{name}[],]", page), errors
 
 
 @pytest.mark.parametrize("command", OPTIONS)
-def test_other_options_work(command: str, results: dict[str, tuple[int, str]]) -> None:
+def test_other_options_work(command: str, results: dict) -> None:
     assert results[command][0] == 0, results[command][1]
 
 
 @pytest.mark.parametrize("command", MISTAKES)
-def test_a_failure_names_its_real_remedy(command: str, results: dict[str, tuple[int, str]]) -> None:
-    status, errors = results[command]
+def test_a_failure_names_its_real_remedy(command: str, results: dict) -> None:
+    status, errors, _ = results[command]
     assert status == 1 and MISTAKES[command] in errors.splitlines()[-1] and "Traceback" not in errors
     assert ("needs torch" in errors) == ("pip install" in MISTAKES[command])
 

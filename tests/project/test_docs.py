@@ -1,4 +1,4 @@
-"""The documentation's commands work, its quoted messages are the program's, and its site can be built."""
+"""The documentation's quoted messages are the program's, and its site can be built."""
 
 from __future__ import annotations
 
@@ -6,8 +6,6 @@ import ast
 import importlib.util
 import re
 import runpy
-import shlex
-import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -15,28 +13,11 @@ from functools import lru_cache
 from itertools import pairwise
 from pathlib import Path
 
-import cv2
-import imageio_ffmpeg
-import numpy as np
 import pytest
 from PIL import Image
 
-from scenivid.cli import main
-from scenivid.evaluation.accumulator import MetricNetworks
-
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
-BLOCK = re.compile(r"^```\n(.*?)^```", re.DOTALL | re.MULTILINE)
-
-
-def tasks() -> list[tuple[str, list[str]]]:
-    """The quick start's sections: each title with its commands."""
-    parts = re.split(r"^## ", (DOCS / "quickstart.md").read_text(), flags=re.MULTILINE)[1:]
-    found = []
-    for part in parts:
-        title, _, rest = part.partition("\n")
-        found.append((title, [line for block in BLOCK.findall(rest) for line in block.splitlines()]))
-    return found
 
 
 def texts_of(tree: ast.AST) -> Iterator[str]:
@@ -62,87 +43,6 @@ def messages() -> list[str]:
 def quoted() -> list[str]:
     """The messages in the first column of the page of troubles."""
     return re.findall(r"^\| `(.*?)` \|", (DOCS / "troubleshooting.md").read_text(), re.MULTILINE)
-
-
-@pytest.fixture(scope="module")
-def files(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """What the quick start's commands find: small, of its names."""
-    folder = tmp_path_factory.mktemp("files")
-    run = [imageio_ffmpeg.get_ffmpeg_exe(), "-nostdin", "-y", "-v", "error"]
-    scene = ("-f", "lavfi", "-i", "testsrc2=s=96x64:r=25:d=0.4")
-    tone = ("-f", "lavfi", "-i", "sine=440:d=0.4")
-    for name in ("in.mp4", "shots/a.mp4", "shots/b.mkv", "damaged.avi"):
-        (folder / name).parent.mkdir(exist_ok=True)
-        subprocess.run([*run, *scene, *tone, str(folder / name)], check=True)
-    broken = bytearray((folder / "damaged.avi").read_bytes())
-    broken[-4000:-3000] = bytes(1000)
-    (folder / "damaged.avi").write_bytes(broken)
-    (folder / "frames").mkdir()
-    subprocess.run([*run, *scene, "-frames:v", "3", str(folder / "frames" / "%04d.png")], check=True)
-    subprocess.run([*run, *scene, str(folder / "moving.gif")], check=True)
-    (folder / "log-to-709.cube").write_text("LUT_1D_SIZE 2\n0 0 0\n1 1 1\n")
-    (folder / "photos").mkdir()
-    for name, size in (("photo.jpg", (80, 60)), ("photos/one.jpg", (64, 48)), ("photos/two.png", (48, 64))):
-        pixels = np.random.default_rng(0).integers(0, 255, (6, 8, 3), dtype=np.uint8)
-        cv2.imwrite(str(folder / name), cv2.resize(pixels, size))
-    return folder
-
-
-def piped(line: str, folder: Path) -> None:
-    """A pipeline of the quick start, without a shell; its programs run at once."""
-    own, other = [sys.executable, "-m", "scenivid"], [imageio_ffmpeg.get_ffmpeg_exe()]
-    source, started = subprocess.DEVNULL, []
-    for first, *rest in (shlex.split(part, comments=True) for part in line.split("|")):
-        command = [*(own if first == "scenivid" else other), *rest]
-        started.append(subprocess.Popen(command, cwd=folder, stdin=source, stdout=subprocess.PIPE))
-        source = started[-1].stdout
-    assert started[-1].communicate()[0] == b""
-    for program in started[:-1]:
-        program.stdout.close()
-        assert program.wait() == 0
-    assert started[-1].returncode == 0
-
-
-def test_the_quick_start_has_a_command_for_most_things() -> None:
-    assert all(commands for _, commands in tasks())
-    assert sum(len(commands) for _, commands in tasks()) >= 15
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("title", "commands"), tasks(), ids=[title for title, _ in tasks()])
-def test_the_quick_start_works(
-    title: str, commands: list[str], files: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
-    monkeypatch.setenv("PYTHONPATH", str(ROOT))
-    monkeypatch.setattr(
-        "scenivid.evaluation.flicker._load_networks", lambda *_: MetricNetworks()
-    )  # no downloads
-    shutil.copytree(files, tmp_path, dirs_exist_ok=True)
-    if any("0:01" in line for line in commands):  # needs a longer clip
-        slow = [
-            "-y",
-            "-v",
-            "error",
-            "-f",
-            "lavfi",
-            "-i",
-            "testsrc2=s=96x64:r=3:d=3",
-            str(tmp_path / "in.mp4"),
-        ]
-        subprocess.run([imageio_ffmpeg.get_ffmpeg_exe(), "-nostdin", *slow], check=True)
-    monkeypatch.chdir(tmp_path)
-    before = set(tmp_path.rglob("*"))
-    for line in commands:
-        if "|" in line:
-            piped(line, tmp_path)
-            continue
-        with pytest.raises(SystemExit) as stopped:
-            main(shlex.split(line, comments=True)[1:])
-        assert not stopped.value.code, line
-    created = {path for path in set(tmp_path.rglob("*")) - before if path.is_file()}
-    assert created or "probe" in commands[0]
-    assert not [path for path in created if path.name.endswith(".part")]
 
 
 @pytest.mark.parametrize("message", quoted())

@@ -8,12 +8,11 @@ a job of the window of December. HERE stands in them for the folder that they ar
 from __future__ import annotations
 
 import json
-import os
-import tarfile
 from pathlib import Path
 
 import pytest
 import torch
+from release_snapshot import FORMATS, unpack
 from small_runs import make_clip
 
 import scenivid
@@ -29,19 +28,13 @@ from scenivid.training.run.checkpoint import read_checkpoint
 from scenivid.ui.storage import Storage
 from scenivid.ui.work.jobs import JobStore
 
-FORMATS = Path(__file__).resolve().parents[1] / "formats"
 CPU = torch.device("cpu")
 
 
 @pytest.fixture
 def stored(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest) -> Path:
     """The files of a release, in the folder that the test then runs in."""
-    with tarfile.open(FORMATS / f"{request.param}.tar.xz") as archive:
-        archive.extractall(tmp_path, filter="data")
-    for path in [*tmp_path.rglob("*.json"), *tmp_path.rglob("*.jsonl")]:
-        path.write_text(path.read_text().replace("HERE", str(tmp_path)))
-    for path in tmp_path.rglob("in.mp4"):
-        os.utime(path, ns=(10**18, 10**18))  # the time of a source is a part of what is remembered of it
+    unpack(FORMATS / f"{request.param}.tar.xz", tmp_path)
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
     return tmp_path

@@ -16,7 +16,7 @@ from importlib import metadata
 from pathlib import Path
 
 import pytest
-from packaging.requirements import Requirement
+from base_installation import link_requirements
 
 ROOT = Path(__file__).resolve().parents[2]
 LARGEST = 21_000_000
@@ -45,31 +45,6 @@ def _succeed(words: list[str], folder: Path = ROOT) -> str:
     return done.stdout
 
 
-def _needed(requirements: list[str]) -> set[str]:
-    """Names of installed distributions: those required, and all that they require in turn; no extras."""
-    found: set[str] = set()
-    todo = list(requirements)
-    while todo:
-        requirement = Requirement(todo.pop())
-        if requirement.marker and not requirement.marker.evaluate({"extra": ""}):
-            continue
-        if requirement.name not in found:
-            found.add(requirement.name)
-            todo += metadata.requires(requirement.name) or []
-    return found
-
-
-def _link(names: set[str], folder: Path) -> None:
-    """Everything that these distributions put into site-packages, as links."""
-    folder.mkdir()
-    for name in names:
-        distribution = metadata.distribution(name)
-        for top in {file.parts[0] for file in distribution.files or []} - {"..", "__pycache__"}:
-            target = folder / top
-            if not target.exists():
-                target.symlink_to(Path(str(distribution.locate_file(top))).resolve())
-
-
 @pytest.mark.slow
 def test_the_wheel_holds_the_package_and_no_tools_of_developers(wheel: Path) -> None:
     with zipfile.ZipFile(wheel) as archive:
@@ -93,7 +68,8 @@ def test_the_base_alone_stylizes_a_clip(wheel: Path, tmp_path: Path) -> None:
         asked = metadata.PathDistribution(zipfile.Path(archive, name.removesuffix("METADATA"))).requires or []
     home = tmp_path / "environment"
     venv.create(home, symlinks=True)
-    _link(_needed(asked), tmp_path / "linked")
+    (tmp_path / "linked").mkdir()
+    link_requirements(asked, tmp_path / "linked")
     (packages,) = home.glob("lib/python*/site-packages")
     (packages / "linked.pth").write_text(str(tmp_path / "linked"))
     python = str(home / "bin" / "python")

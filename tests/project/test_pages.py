@@ -5,13 +5,10 @@ from __future__ import annotations
 import pkgutil
 import re
 import shlex
-import shutil
 import tomllib
 from pathlib import Path
 
-import av
 import click
-import numpy as np
 import pytest
 
 from scenivid.cli import cli
@@ -90,37 +87,13 @@ def test_links_lead_somewhere(page: Path) -> None:
         assert not anchor or anchor in anchors(target), address
 
 
-def video(path: Path) -> None:
-    """Nine seconds, a small frame each, in which something moves."""
-    path.parent.mkdir(exist_ok=True)
-    with av.open(str(path), "w") as file:
-        stream = file.add_stream("libx264", rate=1)
-        stream.width, stream.height, stream.pix_fmt = 96, 64, "yuv420p"
-        for index in range(9):
-            pixels = np.full((64, 96, 3), 90, np.uint8)
-            pixels[20:40, 8 * index : 8 * index + 20] = (220, 60, 40)
-            file.mux(stream.encode(av.VideoFrame.from_ndarray(pixels, "rgb24")))
-        file.mux(stream.encode())
-
-
-def test_the_python_page_works(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Its code runs in a folder that holds only the files that it starts from."""
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
-    video(Path("in.mp4"))
-    shutil.copy("in.mp4", "flickering.mp4")
-    text = (ROOT / "docs" / "python.md").read_text(encoding="utf-8")
-    for code in re.findall(r"^```python\n(.*?)^```", text, re.DOTALL | re.MULTILINE):
-        exec(code, {})
-    assert Path("out.mp4").is_file()
-
-
 def test_the_changelog_begins_with_this_version() -> None:
     version = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]["version"]
     sections = re.findall(r"^## (\d\S*)$", (ROOT / "CHANGELOG.md").read_text(encoding="utf-8"), re.MULTILINE)
     assert sections[0] == version  # a heading such as "2.0.0 (unreleased)" may precede it
 
 
+@pytest.mark.torch
 def test_the_python_reference_names_what_there_is() -> None:
     names = re.findall(r"^::: (\S+)", (ROOT / "docs" / "python.md").read_text(encoding="utf-8"), re.MULTILINE)
     assert len(names) > 10

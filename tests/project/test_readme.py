@@ -1,4 +1,4 @@
-"""The README's commands run as written, in order and offline, in a folder that holds only a small in.mp4."""
+"""The README's commands run as written, offline, and in the base installation unless they need more."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from pathlib import Path
 
 import imageio_ffmpeg
 import pytest
-from PIL import Image, ImageOps
+from base_installation import NEEDS_MORE, create_base_installation, run_examples
 
 import scenivid
 from scenivid.cli import main
@@ -24,6 +24,10 @@ LINES = [
     for line in block.splitlines()
 ]
 FRAMES = 10
+REDRAW_SHEET = """
+from PIL import Image, ImageOps
+ImageOps.posterize(Image.open("sheet.png").convert("RGB"), 2).save("painted.png")
+"""
 
 
 def test_it_installs_only_extras_that_exist() -> None:
@@ -33,46 +37,49 @@ def test_it_installs_only_extras_that_exist() -> None:
 
 
 @pytest.mark.slow
-def test_its_commands_do_what_it_says(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_its_commands_do_what_it_says(tmp_path, tmp_path_factory, monkeypatch, capsys) -> None:
     pytest.importorskip("decord")
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
     monkeypatch.setenv("SCENIVID_STYLIZE_JSON", "1")
     monkeypatch.setattr("torch.hub.get_dir", lambda: str(tmp_path / "hub"))
-    monkeypatch.setattr("scenivid.ui.server.serve", lambda settings, ready: None)  # would serve forever
     monkeypatch.setattr("scenivid.training.chain.evaluate.CLIP_FRAMES", 4)
     shrink = "-vf", "scale=192:108,fps=8", "-frames:v", str(FRAMES), "in.mp4"  # `demo` leaves it in place
     subprocess.run([imageio_ffmpeg.get_ffmpeg_exe(), "-i", ROOT / "examples/clip.mp4", *shrink], check=True)
 
-    reports, messages = {}, {}
-    for line in LINES:
-        program, *words = shlex.split(line)
-        if program == "mkdir":
-            Path(*words).mkdir()
-        elif program == "scenivid":
-            with pytest.raises(SystemExit) as stopped:
-                main(words)
-            out, messages[words[0]] = capsys.readouterr()
-            assert stopped.value.code == 0, messages[words[0]]
-            if words[0] == "stylize":
-                reports[words[2]] = json.loads(out)
-            if words[0] == "frame":  # the reader's part
-                with Image.open(words[2]) as frame:
-                    ImageOps.posterize(frame.convert("RGB"), 2).save("painted.png")
-        else:
-            assert program in ("python3", "pip"), line
     (call,) = re.findall(r"`(scenivid\.stylize\(.*?\))`", README)
-    assert eval(call, {"scenivid": scenivid}).frames == FRAMES
+    jobs = [(tmp_path, "python", f"import scenivid; {call}")]
+    later = []
+    for program, _, text in (line.partition(" ") for line in LINES):
+        if program == "mkdir":
+            Path(text).mkdir()
+        elif program != "scenivid":
+            assert program in ("python3", "pip")
+        elif NEEDS_MORE.search(text):
+            later.append(shlex.split(text))
+        else:
+            jobs.append((tmp_path, "scenivid", text))
+            if text.startswith("frame "):
+                jobs.append((tmp_path, "python", REDRAW_SHEET))
 
-    for name in "out.mp4", "mine.mp4", "trained.mp4", "fixed.mp4":
+    reports, messages = {}, {}
+    results = run_examples(jobs, create_base_installation(tmp_path_factory.mktemp("base")))
+    for (_, _, text), (status, errors, _) in zip(jobs, results, strict=True):
+        assert status == 0, errors
+        messages[text.split()[0]] = errors
+    for words in later:
+        with pytest.raises(SystemExit) as stopped:
+            main(words)
+        reports[words[2]], messages[words[0]] = capsys.readouterr()
+        assert stopped.value.code == 0, messages[words[0]]
+
+    for name in "out.mp4", "py.mp4", "mine.mp4", "trained.mp4", "fixed.mp4":
         assert scenivid.probe(Path(name)).frames == FRAMES
     assert "E_warp" in messages["eval"]
-    assert len(list(Path("styled/city").iterdir())) == reports["shots/city/"]["frames"] > 1
+    assert scenivid.probe("styled/city").frames == scenivid.probe("shots/city").frames > 1
     stages = json.loads(Path("runs/smoke/chain.json").read_text())
     assert all(stages[name]["finished"] for name in ("stylegan", "finetune", "pairs", "translator"))
     assert "smoke.safetensors" in messages["train"].partition("the trained style is")[2]
-    resolved = reports["raft.mp4"]["settings"]
+    resolved = json.loads(reports["raft.mp4"])["settings"]
     assert resolved["decoder"].startswith("decord") and resolved["flow"] == "raft-small"

@@ -1,7 +1,6 @@
 """Programs that were written against the release of December 2026 go on working.
 
-What they rely on: names, the order of settings that are given by position, options, and keys of JSON. More
-may come, nothing may go.
+They rely on attributes, and on keys of JSON and recipes. test_release_snapshots.py checks names and options.
 """
 
 from __future__ import annotations
@@ -10,7 +9,6 @@ import inspect
 import json
 import subprocess
 import sys
-from dataclasses import fields
 from importlib import import_module
 from pathlib import Path
 
@@ -21,41 +19,6 @@ import scenivid
 from scenivid.cli import main
 from scenivid.training.recipe import load_recipe
 
-PUBLIC = """
-    AudioInfo Cancelled CheckpointError Clip ColorInfo ConfigError DataError DependencyError DivergedError
-    FlickerReport FlickerSettings FlowEstimator FrameStylizer ImagesReport ImagesSettings InputError Job
-    Layout Memory ModelCard Motion OnnxOptions OutputError Piece ReadSettings Report Result Row
-    ScenividError StoredClip StyledFrame StylizeSettings Stylizer VideoInfo VideoReader VideoWriter Window
-    WorkPlace WriterSettings estimate_motion evaluate_flicker evaluate_images find_jobs frames
-    load_checkpoint load_style open_estimator open_video open_writer probe read_card run_jobs
-    save_checkpoint steady stylize
-"""
-BY_POSITION = {
-    "StylizeSettings": "style strength ink guard style_image style_predictor like consistency flow",
-    "WriterSettings": "codec crf overwrite device preset",
-    "ModelCard": "name architecture params description licence commercial_use data paint ink",
-}
-OPTIONS = {
-    "stylize": """
-        --style --strength --ink --guard --style-image --like --consistency --flow --device --precision
-        --batch --tile --engine --paint --codec --crf --preset --pixel-format --stream --start --duration
-        --decoder --max-pixels --deinterlace --on-error --strict --fps --overwrite --resume --workers
-        --json --progress --quiet --log-file --onnx-layout --onnx-range --onnx-channels
-    """,
-    "batch": "--style --strength --consistency --as --shard --ray --workers --overwrite --json",
-    "train": "--recipe --set --photos --anime --preset --out --minutes --resume --dry-run --frames --source",
-    "ui": "--host --port --folder --home --at-once --device --multi-user --open",
-    "eval flicker": "--source --styled --report --json",
-    "bench": "--style --device --precision --engine --paint --quick --plot --json --repeats --clip",
-    "styles list": "--json",
-    "models list": "--json",
-    "styles import": "--as",
-    "styles learn": "--name --photos",
-    "weights fetch": "--all",
-    "live": "--style --port",
-    "compare": "--overwrite",
-    "probe": "--json",
-}
 KEYS = {
     "probe in.mkv": "width height frames duration codec audio",
     "stylize in.mkv out.mp4 --style none": """frames seconds fps output stages settings notes frames_expected
@@ -89,26 +52,14 @@ def run(capsys: pytest.CaptureFixture[str], *words: str) -> str:
     return capsys.readouterr().out
 
 
-def test_no_public_name_has_gone() -> None:
-    assert set(PUBLIC.split()) <= set(scenivid.__all__)
-
-
-@pytest.mark.parametrize("name", BY_POSITION)
-def test_settings_by_position_mean_what_they_meant(name: str) -> None:
-    first = BY_POSITION[name].split()
-    assert [field.name for field in fields(getattr(scenivid, name))][: len(first)] == first
-
-
 @pytest.mark.parametrize("name", ATTRIBUTES)
 def test_no_attribute_of_a_result_has_gone(name: str) -> None:
     kind = getattr(scenivid, name)
     assert set(ATTRIBUTES[name].split()) <= {*dir(kind), *inspect.signature(kind).parameters}
 
 
-@pytest.mark.parametrize("command", OPTIONS)
-def test_no_option_has_gone(command: str, capsys: pytest.CaptureFixture[str]) -> None:
-    told = run(capsys, *command.split(), "--help").replace(",", " ").split()
-    assert set(OPTIONS[command].split()) <= set(told)
+def test_models_is_still_a_name_of_styles(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(capsys, "models", "list", "--json") == run(capsys, "styles", "list", "--json")
 
 
 def test_no_key_of_json_has_gone(
@@ -133,6 +84,7 @@ def test_the_module_of_frames_stands_beside_the_function() -> None:
 
 
 @pytest.mark.parametrize("program", RECIPES)
+@pytest.mark.torch
 def test_recipes_are_read_by_the_modules_of_their_programs(program: str) -> None:
     """Where the programs of training lay, each with its recipe and what runs it."""
     with pytest.deprecated_call():

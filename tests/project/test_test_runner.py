@@ -9,22 +9,19 @@ import subprocess
 import sys
 from collections import Counter
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 from durations import ALWAYS_QUICK, Record, select_slow
-from parts import TESTS, split
+from parts import TESTS, Part, run_without_fork, split
 
 needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
 MIXED = """
 import pytest
 
-@pytest.fixture(scope="module")
-def network():
-    import torch
-
-def test_first_user(network): pass
-def test_second_user(network): pass
-def test_late_import(): import torch
+@pytest.mark.torch
+def test_marked(): import torch
+def test_accidental_import(): import torch
 def test_wrong(): assert False
 def test_right(): pass
 def test_listed(): pass
@@ -47,7 +44,7 @@ def test_second(costly): pass
 def _run_suite(root: Path, files: dict[str, str], *arguments: str) -> tuple[int, str]:
     """Run a copy of the runner on `files`, and return its exit status and its last line."""
     support = {
-        "../pytest.ini": "[pytest]\nmarkers = slow",
+        "../pytest.ini": "[pytest]\nmarkers =\n slow\n torch",
         "conftest.py": "pytest_plugins = ['tiers']",
         "torch.py": "",
         "slow_tests.txt": "tests/a/test_a.py::test_listed\ntests/test_gone.py::test_gone",
@@ -55,7 +52,7 @@ def _run_suite(root: Path, files: dict[str, str], *arguments: str) -> tuple[int,
     for name, text in (support | files).items():
         (root / "tests" / name).parent.mkdir(parents=True, exist_ok=True)
         (root / "tests" / name).write_text(text)
-    for name in "parts.py", "tiers.py", "durations.py":
+    for name in "parts.py", "tiers.py", "durations.py", "skips.py":
         shutil.copy(TESTS / name, root / "tests")
     command = [sys.executable, "tests/parts.py", "tests", *arguments]
     environment = os.environ | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
@@ -67,38 +64,60 @@ def _run_suite(root: Path, files: dict[str, str], *arguments: str) -> tuple[int,
 @needs_fork
 @pytest.mark.parametrize(
     ("options", "total"),
-    [([], "6 passed, 1 failed, 0 skipped"), (["--quick"], "1 passed, 1 failed, 4 skipped")],
+    [
+        ([], "4 passed, 2 failed"),
+        (["--tier=quick"], "1 passed, 2 failed"),
+        (["--tier=torch"], "2 passed, 0 failed"),
+        (["--tier=slow"], "1 passed, 0 failed"),
+    ],
 )
-def test_only_a_quick_run_leaves_out_torch_and_slow_tests(tmp_path: Path, options: list[str], total: str):
+def test_each_test_runs_in_one_tier_and_an_accidental_import_fails(
+    tmp_path: Path, options: list[str], total: str
+):
     files = {"a/test_a.py": MIXED, "b/test_b.py": "import torch\ndef test_tensor(): pass"}
     status, line = _run_suite(tmp_path, files, *options)
-    assert status == 1 and line.startswith(f"Total: {total}")
+    assert status == ("0 failed" not in total) and line.startswith(f"Total: {total}")
+
+
+@needs_fork
+@pytest.mark.parametrize(("reason", "status"), [("needs a CUDA device", 0), ("no browser here", 1)])
+def test_ci_fails_on_an_unexpected_skip(tmp_path, reason, status):
+    text = f"import pytest\ndef test_right(): pass\ndef test_skipped(): pytest.skip({reason!r})"
+    assert _run_suite(tmp_path, {"b/test_b.py": text}, "--strict-skips")[0] == status
+
+
+@pytest.mark.parametrize(("codes", "status"), [((0, 5), 0), ((0, 1), 1), ((5, 5), 1)])
+def test_without_fork_pytest_runs_each_part(monkeypatch, codes, status):
+    monkeypatch.setattr(subprocess, "call", call := Mock(side_effect=codes))
+    assert run_without_fork({Part("quick", "a"): ["a.py"], Part("slow", "a"): ["a.py"]}) == status
+    assert call.call_args.args[0][1:] == ["-m", "pytest", "--tier=slow", "a.py"]
 
 
 @needs_fork
 @pytest.mark.parametrize(
     ("text", "problem"),
     [
-        ("import os\ndef test_crash(): os.kill(os.getpid(), 9)", "a (exit status -9)"),
-        ("import misspelled", "a (exit status 2)"),
+        ("import os\ndef test_crash(): os.kill(os.getpid(), 9)", "a (quick), exit status -9"),
+        ("import misspelled", "a (quick), exit status 2"),
         ("import torch", "no test ran"),
     ],
 )
 def test_a_run_without_results_fails(tmp_path: Path, text: str, problem: str):
-    status, line = _run_suite(tmp_path, {"a/test_a.py": text}, "--quick")
+    status, line = _run_suite(tmp_path, {"a/test_a.py": text}, "--tier=quick")
     assert status == 1 and line.endswith(problem)
 
 
 @needs_fork
 def test_the_users_of_a_fixture_share_the_time_of_its_child_process(tmp_path: Path):
     status, _ = _run_suite(tmp_path, {"a/test_a.py": COSTLY_FIXTURE})
-    records = json.loads((tmp_path / "build" / "tests" / "a.json").read_text())
+    records = json.loads((tmp_path / "build" / "tests" / "quick" / "a.json").read_text())
     assert status == 0 and [record["seconds"] for record in records] == pytest.approx([0.3] * 2, abs=0.1)
 
 
-def test_every_file_is_in_exactly_one_part():
-    files = [Path(file) for part in split([TESTS]).values() for file in part]
-    assert sorted(files) == sorted(TESTS.rglob("test_*.py"))
+def test_every_file_is_in_a_part_and_in_no_tier_twice():
+    files = Counter((part.tier, Path(file)) for part, tests in split([TESTS]).items() for file in tests)
+    assert set(files.values()) == {1}
+    assert {file for _, file in files} == set(TESTS.rglob("test_*.py"))
 
 
 def test_file_names_are_unique():

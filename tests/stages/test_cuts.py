@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from fractions import Fraction
-from pathlib import Path
 
 import pytest
 import scenes
@@ -85,12 +84,12 @@ def test_clips_of_any_length_and_depth_give_the_same_cuts() -> None:
     assert CutDetector().cuts(deep) == whole
 
 
-def test_real_footage_has_cuts_only_where_clips_were_joined(shared: Path) -> None:
+def test_real_footage_has_cuts_only_where_clips_were_joined(shared) -> None:
     import av
 
     shots = []
     for name in ("flower.mp4", "stream-of-water.mp4", "friday.mp4"):
-        with av.open(str(shared / "videos" / name)) as container:
+        with av.open(str(shared("videos") / name)) as container:
             shot = [
                 frame.reformat(240, 136, format="rgb24").to_ndarray()
                 for frame, _ in zip(container.decode(video=0), range(12), strict=False)

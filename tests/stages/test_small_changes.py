@@ -162,6 +162,7 @@ def test_glints_on_water_are_no_change_but_a_subtitle_on_it_is():
 
 
 @pytest.mark.parametrize("size", [(2, 2), (3, 9), (64, 96), (61, 99), (62, 97)])
+@pytest.mark.torch
 def test_planes_and_tensors_find_the_same_changes(size):
     random = np.random.default_rng(0)
     pair = grain(random, size, 3), grain(random, size, 3)

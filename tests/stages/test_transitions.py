@@ -1,7 +1,5 @@
 """What counts as a gradual change of shot, and when its handover begins and ends."""
 
-from pathlib import Path
-
 import cv2
 import numpy as np
 import pytest
@@ -108,5 +106,5 @@ def test_a_shot_goes_on_after_a_long_flash_only_if_its_scene_returns():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["snowboard-follow", "street-scooter", "magician-holding-cloth"])
-def test_the_most_restless_single_shots_have_no_handover(shared: Path, name):
-    assert set(follow(*read_clip(shared / "clips" / f"{name}.mp4"))[0]) == {Handover()}
+def test_the_most_restless_single_shots_have_no_handover(shared, name):
+    assert set(follow(*read_clip(shared("clips") / f"{name}.mp4"))[0]) == {Handover()}

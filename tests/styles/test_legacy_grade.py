@@ -16,6 +16,7 @@ from scenivid.styles.legacy.abstraction.look import ColourLook, coloured
 from scenivid.styles.legacy.grade import Grade
 from scenivid.styles.paths import built_in_dir, earlier_versions_dir
 
+pytestmark = pytest.mark.torch
 LOOKS = {
     name: ColourLook(**read_card(earlier_versions_dir() / f"{name}-4.safetensors").params["look"])
     for name in ("aozora", "cel", "gouache")

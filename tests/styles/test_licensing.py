@@ -12,6 +12,8 @@ from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.styles.licensing import licence_fields, non_commercial
 from scenivid.weights.catalogue import CLIP, MASK2FORMER, VGG19
 
+pytestmark = pytest.mark.torch
+
 
 def test_non_commercial_licences_are_traced_through_the_users_files(tmp_path: Path) -> None:
     run, pairs, taught = tmp_path / "finetune", tmp_path / "pairs", tmp_path / "taught.safetensors"

@@ -10,6 +10,8 @@ import scenivid
 from scenivid.engine.bench.baselines import ResourceUsage
 from scenivid.video.open import probe
 
+pytestmark = pytest.mark.torch
+
 
 @pytest.fixture(scope="module")
 def data(tmp_path_factory):

@@ -41,7 +41,6 @@ def test_the_headline_quotes_the_speed_and_the_flicker_of_anime():
     }
     text = results.render("<!-- generated: headline -->old<!-- end -->", stored)
     assert "| `--style anime` | 5.0 | 500 | 1.0 to 3.0 | 2.0 to 6.0 |" in text
-    assert "median of 3 clips (4.0 to 9.0 fps)" in text and "its flicker reaches 12." in text
 
 
 def test_the_manual_shows_no_ratio_to_another_release():

@@ -13,6 +13,8 @@ from make_frames import panning, save, texture
 
 from scenivid.evaluation.warping import PairFlow
 
+pytestmark = pytest.mark.torch
+
 
 def still(frames: int = 10) -> np.ndarray:
     return np.repeat(texture(48, 64).numpy(), frames, axis=0)

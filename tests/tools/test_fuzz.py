@@ -22,6 +22,7 @@ def fuzz(monkeypatch: pytest.MonkeyPatch) -> ModuleType:
     return load_script("eval/fuzz.py")
 
 
+@pytest.mark.torch
 def test_cases_follow_from_the_seed_alone(fuzz: ModuleType, tmp_path: Path) -> None:
     cases = sys.modules["fuzz_cases"]
     valid = cases.valid_files(tmp_path)
@@ -44,6 +45,7 @@ def test_cases_follow_from_the_seed_alone(fuzz: ModuleType, tmp_path: Path) -> N
         ("sys.exit(1)", "no error said"),
     ],
 )
+@pytest.mark.torch
 def test_each_kind_of_failure_is_detected(
     does: str, finding: str, fuzz: ModuleType, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -70,6 +72,7 @@ def test_corrupted_files_are_read_or_refused(fuzz: ModuleType, tmp_path: Path) -
         assert never not in done.stdout, done.stdout
 
 
+@pytest.mark.torch
 def test_tags_that_are_not_utf_8_do_not_count_as_lost_frames(fuzz: ModuleType, tmp_path: Path) -> None:
     path = tmp_path / "in.mp4"
     path.write_bytes((ROOT / "examples" / "clip.mp4").read_bytes())

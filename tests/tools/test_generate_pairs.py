@@ -14,6 +14,8 @@ from scenivid.training.lite.recipe import Recipe
 from scenivid.training.lite.run import open_stores
 from scenivid.training.recipe import load_recipe
 
+pytestmark = pytest.mark.torch
+
 
 def test_all_pairs_are_written_where_the_run_reads_them(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch

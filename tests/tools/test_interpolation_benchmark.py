@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import numpy as np
+import pytest
 import scenes
 from benchmarks import interpolation
+
+pytestmark = pytest.mark.torch
 
 
 def test_the_inferred_frames_are_recorded() -> None:

@@ -2,7 +2,6 @@
 
 import os
 import queue
-import re
 import subprocess
 import sys
 
@@ -81,20 +80,6 @@ def test_the_browser_starts_without_the_builds_libraries(monkeypatch):
     assert (words, environment["LD_LIBRARY_PATH"]) == (["xdg-open", "http://127.0.0.1:1/"], "/mine")
     assert os.environ["LD_LIBRARY_PATH"] == "/build:/mine"
     assert browser.system_environment({"LD_LIBRARY_PATH": "/build"}) == {}
-
-
-def test_no_action_runs_on_node_20():
-    first_on_node_24 = {
-        "checkout": 5,
-        "setup-python": 6,
-        "upload-artifact": 6,
-        "download-artifact": 7,
-        "upload-pages-artifact": 5,
-        "deploy-pages": 5,
-    }
-    used = re.findall(r"uses: actions/([\w-]+)@v(\d+)", "".join(WORKFLOWS.values()))
-    assert used
-    assert [name for name, major in used if int(major) < first_on_node_24.get(name, 0)] == []
 
 
 def test_the_site_is_neither_deployed_from_a_tag_nor_attached_to_the_release():

@@ -27,6 +27,7 @@ from scenivid.training.recipe import load_recipe
 from scenivid.training.run.loop import Progress
 from scenivid.training.run.saved_recipe import differences, to_dict, to_toml
 
+pytestmark = pytest.mark.torch
 RECIPES = Path(__file__).resolve().parents[2] / "train" / "recipes"
 TOY = (
     "crops=8",

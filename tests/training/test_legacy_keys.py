@@ -18,6 +18,8 @@ from scenivid.training.recipe import load_recipe
 from scenivid.training.stylegan import run as stylegan
 from scenivid.training.translator import run as translator
 
+pytestmark = pytest.mark.torch
+
 
 def test_start_ema_and_precision_had_other_names() -> None:
     recipe = load_recipe(flow.Recipe, None, ["init=a.safetensors", "ema_decay=0.99", "bf16=false"])

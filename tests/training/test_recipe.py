@@ -14,6 +14,8 @@ from scenivid.training.finetune import run as finetune
 from scenivid.training.recipe import RunSettings, changeable, load_recipe
 from scenivid.training.run.saved_recipe import differences, to_dict, to_toml, with_saved_settings
 
+pytestmark = pytest.mark.torch
+
 
 @dataclass(frozen=True)
 class Inner:

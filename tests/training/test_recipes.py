@@ -13,6 +13,7 @@ from scenivid.training.data.augment import Augment
 from scenivid.training.programs import program_of
 from scenivid.training.recipe import RunSettings, load_recipe, tomllib
 
+pytestmark = pytest.mark.torch
 RECIPES = sorted((Path(__file__).resolve().parents[2] / "train" / "recipes").glob("*.toml"))
 
 

@@ -157,7 +157,7 @@ def test_size_and_hdr_say_that_they_act_on_the_file_and_do(empty_page, tmp_path)
     assert (info.width, info.height, info.color) == (360, 360, probe(tmp_path / "hlg.mkv").color)
 
 
-@pytest.mark.skipif(not FACES.is_cached, reason="needs `scenivid weights fetch faces`")
+@pytest.mark.skipif(not FACES.is_cached, reason="needs the face models")
 def test_face_strength_and_a_tapped_face_change_the_preview_and_the_render(empty_page, tmp_path):
     page = empty_page
     with Image.open(ROOT / "tests" / "effects" / "portraits.jpg") as portraits:

@@ -139,6 +139,7 @@ def test_a_video_beside_itself_keeps_its_frames_and_times(tmp_path: Path) -> Non
     assert _times(tmp_path / "out.mp4") == _times(made) == [Fraction(tick, 1000) for tick in ticks]
 
 
+@pytest.mark.torch
 def test_hdr_is_tone_mapped_as_for_styles(tmp_path: Path) -> None:
     hdr10 = {"colorspace": 9, "color_primaries": 9, "color_trc": 16}
     made = _variable(tmp_path / "a.mp4", (0, 40, 80), "libx265", **hdr10)

@@ -36,6 +36,7 @@ def _length(info: VideoInfo) -> Fraction:
 
 @pytest.mark.parametrize("maker", LOOKED_INTO)
 @pytest.mark.parametrize("suffix", [".mp4", ".mkv"])
+@pytest.mark.torch
 def test_it_is_the_frame_that_reading_gives(
     clip_cache: ClipCache, maker: Callable[..., object], suffix: str
 ) -> None:

@@ -23,7 +23,8 @@ from PIL import Image  # noqa: E402
 from scenivid import FlickerSettings, StylizeSettings, evaluate_flicker, frames, stylize  # noqa: E402
 from scenivid.styles.onnx.export import export_onnx  # noqa: E402
 
-pytestmark = [
+pytestmark = [pytest.mark.torch]
+pytestmark += [
     pytest.mark.slow,
     pytest.mark.skipif(BROWSER is None, reason="no Chromium here"),
     pytest.mark.skipif(shutil.which("npm") is None, reason="no npm here: it builds the page"),

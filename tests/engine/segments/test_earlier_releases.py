@@ -167,6 +167,7 @@ def test_results_from_before_the_quality_option_are_no_drafts(quality):
         assert bool(changes) == (quality not in satisfies)
 
 
+@pytest.mark.torch
 def test_states_get_current_stage_names_and_a_palette_gets_arrays():
     ones = torch.ones(3)
     tones = ToneMap(*[ones] * len(fields(ToneMap)))

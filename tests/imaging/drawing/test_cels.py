@@ -121,6 +121,7 @@ def test_dark_skin_keeps_its_lit_side():
     assert row[200] - row[150] > 0.04
 
 
+@pytest.mark.torch
 def test_a_batch_of_tensors_is_drawn_like_its_arrays():
     images = np.stack([two_discs(), two_discs() * (0.5 + X / 512)])
     mattes = np.stack([matte_of(FROM_LEFT < RADIUS), matte_of(FROM_RIGHT < RADIUS)])

@@ -15,6 +15,8 @@ from scenivid.styles.checkpoint import read_card
 from scenivid.training.learn.data import gather_pairs
 from scenivid.training.learn.run import LearnSettings, learn_style_from_pairs
 
+pytestmark = pytest.mark.torch
+
 
 def pairs_of(folder: Path, count: int = 2) -> tuple[Path, Path]:
     for number in range(count):

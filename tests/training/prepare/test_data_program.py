@@ -24,6 +24,8 @@ from scenivid.training.prepare.run import Recipe, run
 from scenivid.training.translator.recipe import Recipe as TranslatorRecipe
 from scenivid.training.translator.recipe import open_sets
 
+pytestmark = pytest.mark.torch
+
 
 @pytest.fixture(scope="module")
 def inputs(tmp_path_factory: pytest.TempPathFactory) -> Path:

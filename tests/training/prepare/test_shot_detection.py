@@ -11,6 +11,8 @@ from synthetic_shots import add_bars, scene, shot, title_card, write_video
 
 from scenivid.training.prepare.shots import DetectedShot, detect_shots, open_skipping_errors
 
+pytestmark = pytest.mark.torch
+
 
 @pytest.fixture(scope="module")
 def video(tmp_path_factory: pytest.TempPathFactory) -> Path:

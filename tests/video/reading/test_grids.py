@@ -37,6 +37,7 @@ def assert_near(made: Picture, expected: Picture) -> None:
     assert np.abs(made.astype(int) - expected).max() < 12
 
 
+@pytest.mark.torch
 def test_tiles_become_one_image(tmp_path: Path, image: Picture) -> None:
     path = heic_grid(tmp_path / "a.heic", image)
     assert_near(read(path), image)
@@ -45,6 +46,7 @@ def test_tiles_become_one_image(tmp_path: Path, image: Picture) -> None:
 
 
 @pytest.mark.parametrize("quarters", [1, 2, 3])
+@pytest.mark.torch
 def test_a_turned_photograph_is_upright(tmp_path: Path, image: Picture, quarters: int) -> None:
     path = heic_grid(tmp_path / "a.heic", image, turned(quarters))
     assert_near(read(path), np.rot90(image, quarters))
@@ -52,11 +54,13 @@ def test_a_turned_photograph_is_upright(tmp_path: Path, image: Picture, quarters
 
 
 @pytest.mark.parametrize("axis", [0, 1])
+@pytest.mark.torch
 def test_a_mirrored_photograph_is_mirrored(tmp_path: Path, image: Picture, axis: int) -> None:
     path = heic_grid(tmp_path / "a.heic", image, turned(1), mirrored(axis))
     assert_near(read(path), np.flip(np.rot90(image), axis))
 
 
+@pytest.mark.torch
 def test_it_can_be_stylized(tmp_path: Path, image: Picture) -> None:
     path, output = heic_grid(tmp_path / "a.heic", image), tmp_path / "out.png"
     with pytest.raises(SystemExit) as stopped:
@@ -79,6 +83,7 @@ def test_a_large_or_damaged_grid_is_refused(tmp_path: Path, image: Picture) -> N
 
 
 @pytest.mark.parametrize("seed", range(40))
+@pytest.mark.torch
 def test_no_damage_to_the_layout_is_more_than_a_refusal(tmp_path: Path, image: Picture, seed: int) -> None:
     path = heic_grid(tmp_path / "a.heic", image[:64, :100])
     data = bytearray(path.read_bytes())

@@ -83,6 +83,7 @@ def test_what_is_srgb_already_or_damaged_stays_as_it_is() -> None:
         assert (to_srgb(picture(), known) == picture()).all()
 
 
+@pytest.mark.torch
 def test_a_moving_png_with_a_profile_is_converted(tmp_path: Path) -> None:
     frames = [Image.fromarray(np.roll(picture(), 16 * number, axis=1)) for number in range(3)]
     path = tmp_path / "a.png"
@@ -94,6 +95,7 @@ def test_a_moving_png_with_a_profile_is_converted(tmp_path: Path) -> None:
     assert np.abs(clip.pixels[0, :, 32, 8::16].numpy().T - shown(path)).max() <= 1
 
 
+@pytest.mark.torch
 def test_photographs_of_phones_keep_their_colours(tmp_path: Path) -> None:
     """HEIC holds the profile in a box of its own."""
     colour = profile("display-p3")

@@ -149,6 +149,7 @@ def test_a_matrix_that_cannot_be_inverted_is_refused() -> None:
         ("libx265", "yuv422p", {"x265-params": "log-level=none:lossless=1:bframes=0"}),
     ],
 )
+@pytest.mark.torch
 def test_chroma_without_a_tag_lies_on_even_columns(
     tmp_path: Path, codec: str, pix_fmt: str, options: dict[str, str]
 ) -> None:

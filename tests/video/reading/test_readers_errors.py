@@ -188,6 +188,7 @@ def test_a_stream_without_times_is_read_at_its_rate(clip_cache: ClipCache, suffi
 
 
 @pytest.mark.parametrize("decoder", ["auto", "pyav"])
+@pytest.mark.torch
 def test_a_recording_that_begins_inside_a_group_begins_with_its_first_key_frame(
     clip_cache: ClipCache, tmp_path: Path, decoder: str
 ) -> None:
@@ -205,6 +206,7 @@ def test_a_recording_that_begins_inside_a_group_begins_with_its_first_key_frame(
 
 
 @pytest.mark.parametrize("decoder", ["auto", "pyav"])
+@pytest.mark.torch
 def test_a_change_of_size_is_fitted_into_the_first_with_a_note(tmp_path: Path, decoder: str) -> None:
     first = make_clips.write_clip(tmp_path / "first.ts", matrix=1)
     second = make_clips.write_clip(tmp_path / "second.ts", size=(128, 64), ticks=range(12, 24), matrix=1)

@@ -48,9 +48,9 @@ def packet_times(path: Path, stream_index: int) -> list[Fraction]:
 
 
 @pytest.mark.parametrize("name", FRAMES)
-def test_every_frame_comes_at_the_time_of_its_packet(shared: Path, name: str) -> None:
+def test_every_frame_comes_at_the_time_of_its_packet(shared, name: str) -> None:
     """In the first half second: `test_container_table.py` reads these files to their end."""
-    path = shared / "videos" / name
+    path = shared("videos") / name
     with open_video(path) as reader:
         assert reader.frames == FRAMES[name]
         assert reader.decoder == "pyav (auto)"
@@ -62,8 +62,8 @@ def test_every_frame_comes_at_the_time_of_its_packet(shared: Path, name: str) ->
 
 
 @pytest.mark.parametrize("name", DECORD)
-def test_decord_and_pyav_agree(shared: Path, name: str) -> None:
-    path, part = shared / "videos" / name, Fraction(1, 4)
+def test_decord_and_pyav_agree(shared, name: str) -> None:
+    path, part = shared("videos") / name, Fraction(1, 4)
     differences = []
     with open_video(path, "decord", duration=part) as one, open_video(path, "pyav", duration=part) as other:
         assert one.info == other.info
@@ -75,8 +75,8 @@ def test_decord_and_pyav_agree(shared: Path, name: str) -> None:
     assert difference.mean().abs() <= 0.5  # neither is darker
 
 
-def test_a_damaged_file_gives_one_clear_line(shared: Path, capfd: pytest.CaptureFixture[str]) -> None:
-    path = shared / "videos" / "corrupted.mp4"
+def test_a_damaged_file_gives_one_clear_line(shared, capfd: pytest.CaptureFixture[str]) -> None:
+    path = shared("videos") / "corrupted.mp4"
     with (
         pytest.raises(
             InputError, match=r"damaged: frame 31 of 50 \(at 3\.000 s\) can't be decoded"
@@ -90,15 +90,15 @@ def test_a_damaged_file_gives_one_clear_line(shared: Path, capfd: pytest.Capture
     assert capfd.readouterr() == ("", "")
 
 
-def test_the_best_video_stream_is_read_not_the_first(shared: Path) -> None:
-    info = probe(shared / "videos" / "nasa_13013.mp4")
+def test_the_best_video_stream_is_read_not_the_first(shared) -> None:
+    info = probe(shared("videos") / "nasa_13013.mp4")
     assert (info.stream_index, info.width, info.height) == (3, 480, 270)
     assert len(info.audio) == 2
     assert info.subtitles == 2
 
 
-def test_a_start_offset_is_kept(shared: Path) -> None:
-    with open_video(shared / "videos" / "test_non_zero_start.mp4") as reader:
+def test_a_start_offset_is_kept(shared) -> None:
+    with open_video(shared("videos") / "test_non_zero_start.mp4") as reader:
         assert reader.info.start == Fraction(127995, 15360)
         assert next(reader.clips(1)).pts == (Fraction(127995, 15360),)
         assert reader.info.sample_aspect == Fraction(224, 225)
@@ -112,14 +112,14 @@ def test_a_start_offset_is_kept(shared: Path) -> None:
         ("nasa_13013_rotated.mp4", 270, (270, 480)),
     ],
 )
-def test_turned_files_are_upright(shared: Path, name: str, degrees: int, size: tuple[int, int]) -> None:
-    info = probe(shared / "videos" / name)
+def test_turned_files_are_upright(shared, name: str, degrees: int, size: tuple[int, int]) -> None:
+    info = probe(shared("videos") / name)
     assert (info.rotation, (info.width, info.height)) == (degrees, size)
 
 
-def test_ten_bits_and_hdr_are_sixteen_bit_rgb(shared: Path) -> None:
+def test_ten_bits_and_hdr_are_sixteen_bit_rgb(shared) -> None:
     for name, hdr in (("h264_10bits.mp4", False), ("testsrc2_hdr.mp4", True)):
-        with open_video(shared / "videos" / name) as reader:
+        with open_video(shared("videos") / name) as reader:
             assert reader.info.bit_depth == 10
             assert reader.info.color.hdr is hdr
             pixels = next(reader.clips(2)).pixels

@@ -17,6 +17,7 @@ from scenivid.video.reading.diagnostics import ReadDiagnostics
 
 
 @pytest.mark.parametrize("stored", [False, True])
+@pytest.mark.torch
 def test_a_phone_turned_during_a_call_shows_no_squashed_faces(tmp_path: Path, stored: bool) -> None:
     """The size changes twice within one track; a square stays one, with black beside it."""
     path = tmp_path / "call.mkv"

@@ -19,6 +19,7 @@ SETTINGS = StylizeSettings(style="none", device="cpu")
 
 
 @pytest.mark.parametrize("device_file", FILES, ids=lambda device_file: Path(device_file.name).stem)
+@pytest.mark.torch
 def test_it_comes_out_whole(tmp_path: Path, device_file: DeviceFile) -> None:
     source, output = tmp_path / device_file.name, tmp_path / f"out{device_file.output}"
     device_file.make(source)

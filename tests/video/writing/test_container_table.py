@@ -75,8 +75,8 @@ def test_kind_of_file(tmp_path: Path, name: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", REAL)
-def test_real_clip(tmp_path: Path, shared: Path, name: str) -> None:
-    _copied(shared / "videos" / name, tmp_path)
+def test_real_clip(tmp_path: Path, shared, name: str) -> None:
+    _copied(shared("videos") / name, tmp_path)
 
 
 def _copied(source: Path, folder: Path) -> None:

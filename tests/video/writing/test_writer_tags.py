@@ -30,6 +30,7 @@ BT709 = ColorInfo("bt709", False, "bt709", "bt709", True)
     ("codec", "suffix"),
     [("h264", ".mp4"), ("h264", ".mkv"), ("hevc", ".mp4"), ("av1", ".mp4"), ("vp9", ".webm")],
 )
+@pytest.mark.torch
 def test_the_source_tags_are_kept(
     tmp_path: Path, codec: str, suffix: str, maker: Callable[[Path], Fingerprint]
 ) -> None:
@@ -57,6 +58,7 @@ def test_prores_is_limited_and_tagged(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("codec", ["h264", "av1"])
+@pytest.mark.torch
 def test_a_source_without_tags_becomes_tagged_bt709(tmp_path: Path, codec: str) -> None:
     made = make_clips.untagged(tmp_path / "in.mp4")
     assert not probe(made.path).color.tagged
@@ -118,6 +120,7 @@ def test_where_the_shape_of_pixels_is_lost_a_note_says_so(tmp_path: Path) -> Non
     assert any("4:3" in note for note in copy(made.path, tmp_path / "out.gif"))
 
 
+@pytest.mark.torch
 def test_marking_the_shape_changes_nothing_else_in_the_file(tmp_path: Path) -> None:
     made = make_clips.many_tracks(tmp_path / "in.mkv")
     path, before = tmp_path / "out.mkv", tmp_path / "before.mkv"

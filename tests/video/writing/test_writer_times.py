@@ -96,6 +96,7 @@ def test_gif_begins_at_zero_and_says_so(tmp_path: Path) -> None:
     assert any("starts at 0 s" in note for note in notes)
 
 
+@pytest.mark.torch
 def test_batch_size_does_not_show(tmp_path: Path) -> None:
     made = make_clips.variable_rate(tmp_path / "in.mp4")
     for batch in (1, 12):
