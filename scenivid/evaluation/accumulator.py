@@ -1,4 +1,4 @@
-"""Accumulates the flicker and fidelity metrics of two or three (V) videos, one frame at a time.
+"""Accumulates the flicker and fidelity metrics of two or three (V) videos.
 
 The first video is the source and the last is the output. With three, the second is the per-frame result.
 """
@@ -6,7 +6,7 @@ The first video is the source and the last is the output. With three, the second
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -14,10 +14,20 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.evaluation.fidelity import Values, fine_energy, gradient_products, psnr, sharpness, ssim_luma
+from scenivid.evaluation.fidelity import (
+    Values,
+    fine_energy,
+    gradient_products,
+    mean_distance,
+    psnr,
+    sharpness,
+    ssim_luma,
+)
 from scenivid.evaluation.lockstep import FrameSet
 from scenivid.evaluation.popping import PoppingMeter
 from scenivid.evaluation.warping import Flow, Frames, error_maps, pair_flow, warp_error
+from scenivid.imaging.filters import to_uint8
+from scenivid.stages.analyse.cuts import CutDetector
 
 Embeddings = NDArray[np.float32]
 """Unit vectors, [V, D]."""
@@ -59,87 +69,163 @@ class _EmbeddedFrames(FrameSet):
     """By 'clip' and 'dino', for the networks that are available."""
 
 
-class MetricAccumulator:
-    """Collects each video's flicker metrics per pair of frames, and sums its fidelity metrics over frames."""
+@dataclass(frozen=True, eq=False)
+class Moment:
+    """The frame of each video at one index, with the earlier frames of its shot that it is compared with."""
 
-    def __init__(self, videos: tuple[str, ...], flow: FlowFunction, networks: MetricNetworks) -> None:
+    current: FrameSet
+    previous: FrameSet | None
+    """None at the start of a shot."""
+    oldest: FrameSet | None
+    """`_LONG_GAP` frames earlier, if the shot is that old."""
+    first: FrameSet
+    perceptual: Mapping[str, Any]
+    """The metrics of the networks, which run in order and use all cores themselves."""
+
+
+@dataclass(frozen=True, eq=False)
+class Measurement:
+    """The metrics of one `Moment`."""
+
+    index: int
+    time_s: float
+    values: Mapping[str, Any]
+    """By the names in `_PAIR_METRICS` and in `MetricAccumulator.sums`."""
+    meter: PoppingMeter
+
+
+class MetricAccumulator:
+    """Collects each video's flicker metrics per pair of frames, and sums its fidelity metrics over frames.
+
+    Each result of `pair_up` goes through `measure`, in any thread, and then to `add`, in order.
+    """
+
+    def __init__(
+        self, videos: tuple[str, ...], flow: FlowFunction, networks: MetricNetworks, quick: bool = False
+    ) -> None:
         """`videos` are the names 'source', optionally 'per_frame', and 'output'."""
         self.videos, self.networks, self.has_per_frame = videos, networks, "per_frame" in videos
-        self.frames = 0
+        self.quick = quick
+        """Whether only E_warp, popping, lag and sharpness are measured."""
+        self.times_s: dict[int, float] = {}
+        """The time of each measured frame, by its index."""
+        self.cuts: list[int] = []
+        self.pairs = 0
         self.curves = {metric: {video: list[float | None]() for video in videos} for metric in _PAIR_METRICS}
         """Metric → video → one value for each pair of neighbouring frames; None if it wasn't measured."""
-        self.visible: list[float] = []
-        """The fraction of pixels that count in e_warp, for each pair within a shot."""
-        self.sharpness, self.energy, self.gradients, self.ssim = np.zeros((4, len(videos)))
-        """Sums of `sharpness`, `fine_energy`, `gradient_products` and SSIM to the source, each [V]."""
-        self.psnr = self.lpips = self.colour_shift = 0.0
-        """Sums of PSNR, LPIPS and the difference of mean colours, of the output to the per-frame result."""
-        self.heat = np.zeros(_HEAT_GRID)
-        """Sum of the warping error maps of the second video."""
+        self.sums: dict[str, Any] = {
+            **{name: np.zeros(len(videos)) for name in ("sharpness", "energy", "gradients", "ssim")},
+            **dict.fromkeys(("psnr", "lpips_to_per_frame", "colour_shift", "visible"), 0.0),
+            "heat": np.zeros(_HEAT_GRID),
+        }
+        """Sums of the fidelity metrics over frames. Over pairs, 'visible' sums the share of pixels that count
+        in e_warp, and 'heat' the warping error maps of the second video."""
         self.meter = PoppingMeter(len(videos))
-        self._flow, self._recent = flow, deque[_EmbeddedFrames](maxlen=_LONG_GAP)
-        self._shot_start: _EmbeddedFrames | None = None
+        self._flow = flow
 
-    def add(self, frame_set: FrameSet, cut: bool) -> None:
-        """Measure the next frame of each video. If `cut`, a shot begins and no pair spans the cut."""
-        frames, encoders = frame_set.frames, {"clip": self.networks.clip, "dino": self.networks.dino}
-        self._add_fidelity(frames)
-        embeddings = {name: encode(frames) for name, encode in encoders.items() if encode}
-        current = _EmbeddedFrames(frame_set.index, frame_set.original, frames, embeddings)
-        if self._shot_start is not None:
-            values = {} if cut else self._measure_pair(self._shot_start, self._recent[-1], current)
-            for metric, curves in self.curves.items():
-                row: Sequence[float | None] = (
-                    values[metric].tolist() if metric in values else [None] * len(curves)
-                )
-                for curve, value in zip(curves.values(), row, strict=True):
-                    curve.append(value)
-        if self._shot_start is None or cut:
-            self._shot_start = current
-            self._recent.clear()
-        self._recent.append(current)
+    @property
+    def frames(self) -> int:
+        """The number of frames that were measured."""
+        return len(self.times_s)
 
-    def _add_fidelity(self, frames: Frames) -> None:
-        self.frames += 1
-        self.sharpness += sharpness(frames)
-        self.energy += fine_energy(frames)
-        self.gradients += gradient_products(frames)
-        self.ssim[0] += 1
-        self.ssim[1:] += ssim_luma(frames[:1], frames[1:])
+    def pair_up(self, frame_sets: Iterable[FrameSet]) -> Iterator[Moment]:
+        """Join each frame with earlier ones. No pair spans a cut, or a gap between the frames' indices."""
+        encoders = {"clip": self.networks.clip, "dino": self.networks.dino}
+        recent = deque[_EmbeddedFrames](maxlen=1 if self.quick else _LONG_GAP)
+        for frame_set in frame_sets:
+            embeddings = {name: encode(frame_set.frames) for name, encode in encoders.items() if encode}
+            current = _EmbeddedFrames(**vars(frame_set), embeddings=embeddings)
+            follows = bool(recent) and recent[-1].index == current.index - 1
+            if not follows:
+                detector = CutDetector()
+            if detector.cuts(current.original)[0]:
+                if follows:
+                    self.cuts.append(current.index)
+                first = current
+                recent.clear()
+            previous = recent[-1] if recent else None
+            oldest = recent[0] if len(recent) == _LONG_GAP else None
+            yield Moment(current, previous, oldest, first, self._run_networks(current, previous, first))
+            recent.append(current)
+
+    def measure(self, moment: Moment) -> Measurement:
+        """Compute the metrics of a moment. Calls may be concurrent."""
+        meter = self.meter.branch()
+        values = {**moment.perceptual, **self._measure_fidelity(moment.current.frames)}
+        if moment.previous is not None:
+            values |= self._measure_pair(moment.previous, moment, meter)
+        return Measurement(moment.current.index, moment.current.time_s, values, meter)
+
+    def add(self, measurement: Measurement) -> None:
+        """Include the next measurement."""
+        self.times_s[measurement.index] = measurement.time_s
+        self.pairs += "e_warp" in measurement.values
+        self.meter.merge(measurement.meter)
+        self.extend_curves(measurement.index + 1)
+        for name, values in measurement.values.items():
+            if name in self.sums:
+                self.sums[name] += values
+            else:
+                for curve, value in zip(self.curves[name].values(), values.tolist(), strict=True):
+                    curve[-1] = value
+
+    def extend_curves(self, frames: int) -> None:
+        """Pad the curves to the pairs of this many frames."""
+        for curves in self.curves.values():
+            for curve in curves.values():
+                curve.extend([None] * (frames - 1 - len(curve)))
+
+    def _run_networks(
+        self, current: _EmbeddedFrames, previous: _EmbeddedFrames | None, first: _EmbeddedFrames
+    ) -> dict[str, Any]:
+        values: dict[str, Any] = {}
+        lpips = self.networks.lpips
+        if lpips and self.has_per_frame:
+            values["lpips_to_per_frame"] = float(lpips(current.frames[-1:], current.frames[1:2])[0])
+        if previous is not None:
+            if lpips:
+                values["lpips"] = lpips(previous.frames, current.frames)
+            for name, vectors in current.embeddings.items():
+                values[name] = consistency(vectors, previous.embeddings[name], first.embeddings[name])
+        return values
+
+    def _measure_fidelity(self, frames: Frames) -> dict[str, Any]:
+        values: dict[str, Any] = {"sharpness": sharpness(frames)}
+        if self.quick:
+            return values
+        values["energy"] = fine_energy(frames)
+        values["gradients"] = gradient_products(frames)
+        values["ssim"] = np.append(1, ssim_luma(frames[:1], frames[1:]))
         if self.has_per_frame:
             reference, output = frames[1:2], frames[-1:]
-            self.psnr += float(psnr(output, reference)[0])
-            self.colour_shift += float(np.abs(output.mean((2, 3)) - reference.mean((2, 3))).mean())
-            if self.networks.lpips:
-                self.lpips += float(self.networks.lpips(output, reference)[0])
+            values["psnr"] = float(psnr(output, reference)[0])
+            values["colour_shift"] = float(np.abs(output.mean((2, 3)) - reference.mean((2, 3))).mean())
+        return values
 
-    def _measure_pair(
-        self, first: _EmbeddedFrames, previous: _EmbeddedFrames, current: _EmbeddedFrames
-    ) -> dict[str, NDArray[Any]]:
-        """Return the flicker metrics of two consecutive frames, one per video; `first` begins their shot."""
-        flow, before, now = self._flow, previous.frames, current.frames
+    def _measure_pair(self, previous: FrameSet, moment: Moment, meter: PoppingMeter) -> dict[str, Any]:
+        flow, current = self._flow, moment.current
+        before, now = previous.frames, current.frames
         forward, backward = flow(previous, current), flow(current, previous)
         pair = pair_flow(forward, backward)
         maps = error_maps(before, now, pair)
-        self.visible.append(float(pair.visible.mean()))
-        self.heat += cv2.resize(maps[1], _HEAT_GRID[::-1], interpolation=cv2.INTER_AREA)
-        values: dict[str, NDArray[Any]] = {"e_warp": pair.mean_error(maps)}
-        values |= self.meter.add(current.index, before, now, pair)
-        values["change"] = np.abs(now - before).mean((1, 2, 3))
-        if len(self._recent) == _LONG_GAP:
-            oldest = self._recent[0]
+        values: dict[str, Any] = {
+            "e_warp": pair.mean_error(maps),
+            "visible": int(np.count_nonzero(pair.visible)) / pair.visible.size,
+            "heat": cv2.resize(maps[1], _HEAT_GRID[::-1], interpolation=cv2.INTER_AREA),
+            **meter.add(current.index, before, now, pair),
+        }
+        if self.quick:
+            return values
+        values["change"] = np.array(list(map(mean_distance, now, before)))
+        if oldest := moment.oldest:
             pair = pair_flow(flow(oldest, current), flow(current, oldest))
             values["e_warp_8"] = warp_error(oldest.frames, now, pair)
         values["near"] = values["far"] = warp_error(now, before, pair_flow(backward, forward), "absolute")
-        if first is not previous:
+        if (first := moment.first) is not previous:
             pair = pair_flow(flow(current, first), flow(first, current))
             values["far"] = warp_error(now, first.frames, pair, "absolute")
-        motion = np.stack([farneback(*images) for images in zip(before, now, strict=True)])
-        values["tof"] = np.sqrt(np.square(motion - motion[:1]).sum(3)).mean((1, 2))
-        if self.networks.lpips:
-            values["lpips"] = self.networks.lpips(before, now)
-        for name, vectors in current.embeddings.items():
-            values[name] = consistency(vectors, previous.embeddings[name], first.embeddings[name])
+        filmed, *stylized = map(farneback, before, now)
+        values["tof"] = np.array([0, *(_mean_length(one - filmed) for one in stylized)])
         return values
 
 
@@ -156,7 +242,11 @@ def farneback(first: Frames, second: Frames) -> Flow:
     """
     greys = []
     for image in (first, second):
-        planes = [cv2.convertScaleAbs(plane, alpha=255) for plane in image.clip(0, 1)]
+        planes = [to_uint8(plane) for plane in image]
         greys.append(cv2.cvtColor(cv2.merge(planes), cv2.COLOR_RGB2GRAY))
     flow = np.zeros((*first.shape[1:], 2), np.float32)
     return np.asarray(cv2.calcOpticalFlowFarneback(greys[0], greys[1], flow, 0.5, 3, 15, 3, 5, 1.2, 0))
+
+
+def _mean_length(flow: Flow) -> float:
+    return float(np.sqrt(np.square(flow[..., 0]) + np.square(flow[..., 1])).mean())

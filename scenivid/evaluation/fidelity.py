@@ -17,6 +17,8 @@ Values = NDArray[np.float64]
 """One value for each image, [N]."""
 PSNR_CAP_DB = 100.0
 """PSNR of identical frames, since infinity can't be averaged or written as JSON."""
+_NEIGHBOURS = (np.s_[1:, :], np.s_[:-1, :]), (np.s_[:, 1:], np.s_[:, :-1])
+"""The two operands of the forward differences down and across a plane."""
 _WINDOW = 11
 """Width of SSIM's Gaussian window, in pixels."""
 _SIGMA = 1.5
@@ -34,16 +36,22 @@ def gradient_products(images: NDArray[Any]) -> Values:
     standard deviations, it is not raised by noise that the source doesn't have.
     """
     products = np.zeros(len(images))
-    for axis in (2, 3):
-        gradients = np.diff(images, axis=axis).reshape(len(images), -1)
-        products += gradients @ gradients[0]
+    for planes in images.swapaxes(0, 1):
+        for later, earlier in _NEIGHBOURS:
+            gradients = [cv2.subtract(plane[later], plane[earlier]) for plane in planes]
+            products += [np.einsum("hw,hw->h", one, gradients[0]).sum(dtype=float) for one in gradients]
     return products
 
 
 def sharpness(images: NDArray[Any]) -> Values:
     """Return the mean absolute gradient of luma (|∂x| + |∂y|, forward differences)."""
-    luma = _luma(images)
-    return _means(np.abs(np.diff(luma, axis=2))) + _means(np.abs(np.diff(luma, axis=1)))
+    return np.array([sum(mean_distance(one[a], one[b]) for a, b in _NEIGHBOURS) for one in _luma(images)])
+
+
+def mean_distance(first: NDArray[Any], second: NDArray[Any]) -> float:
+    """Return the mean absolute difference of two arrays."""
+    width = first.shape[-1]
+    return cv2.norm(first.reshape(-1, width), second.reshape(-1, width), cv2.NORM_L1) / first.size
 
 
 def fine_energy(images: NDArray[Any]) -> Values:
@@ -91,8 +99,9 @@ def _window_mean(plane: NDArray[Any]) -> NDArray[Any]:
 
 
 def _luma(images: NDArray[Any]) -> NDArray[Any]:
-    return np.tensordot(images, np.array(LUMA_601, images.dtype), ([1], [0]))
+    # Not BLAS, whose threads would spin beside those that measure other frames.
+    return np.asarray(np.einsum("nchw,c->nhw", images, np.array(LUMA_601, images.dtype)))
 
 
 def _means(planes: NDArray[Any]) -> Values:
-    return np.asarray(planes.mean((1, 2), dtype=np.float64))
+    return np.array([cv2.mean(plane)[0] for plane in planes])

@@ -1,4 +1,4 @@
-"""Measures the flicker of a stylized video, frame by frame and in bounded memory.
+"""Measures the flicker of a stylized video, on all cores and in bounded memory.
 
 docs/metrics.md defines the metrics. The optical flow is always that of the source video.
 """
@@ -7,33 +7,42 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from contextlib import closing
 from dataclasses import dataclass
 from fractions import Fraction
 from importlib.util import find_spec
+from math import ceil, prod
 from pathlib import Path
 from typing import Any
 
-import cv2
 import numpy as np
-from numpy.typing import NDArray
 
 from scenivid.errors import ConfigError, DataError
 from scenivid.evaluation.accumulator import FlowFunction, MetricAccumulator, MetricNetworks
-from scenivid.evaluation.lockstep import FrameSet, Window, open_lockstep
+from scenivid.evaluation.lockstep import FrameSet, LockstepReader, Window, open_lockstep
 from scenivid.evaluation.results import FlickerReport
 from scenivid.evaluation.summary import summarise
 from scenivid.evaluation.warping import Flow, to_flow
-from scenivid.imaging.colour import LUMA_601
+from scenivid.machine.cores import Threads, available_cores, use_threads
 from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
 from scenivid.motion.dis import Dis
 from scenivid.motion.estimators import open_estimator
-from scenivid.stages.analyse.cuts import CutDetector
+from scenivid.stages.pipeline import parallel_map
 
 _log = logging.getLogger(__name__)
 _MIN_SIDE = 32
 """The smallest side, in pixels, that DIS and SSIM accept."""
+_PIXELS_AT_ONCE = 16 * 1920 * 1080
+"""Limits the frames that are measured at the same time, and so the memory, on a machine with many cores."""
+_QUICK_PIXELS = 32 * 1920 * 1080
+"""A quick run measures as many pairs as have this many pixels, which two cores do in about 20 seconds."""
+_QUICK_PAIRS = 24, 96
+"""The fewest and the most pairs that it measures."""
+_LONG_RUN_PIXELS = 4 * _QUICK_PIXELS
+"""From this many pixels in all frames, a full run takes minutes."""
+_GOLDEN_RATIO = (1 + 5**0.5) / 2
 
 
 @dataclass(frozen=True)
@@ -54,6 +63,8 @@ class FlickerSettings:
     """Whether to measure LPIPS, CLIP and DINO, if their weights are available."""
     download: bool = True
     """Whether to download published weights that are not cached yet."""
+    quick: bool = False
+    """Measure only E_warp, popping, lag and sharpness, on evenly spread pairs of frames."""
 
 
 def evaluate_flicker(
@@ -75,7 +86,7 @@ def evaluate_flicker(
     Raises:
         InputError: a video can't be read.
         DataError: the videos differ in size or number of frames, or are too small or short to measure.
-        ConfigError: the flow estimator or the device is unknown.
+        ConfigError: the flow estimator or the device is unknown, or `quick` is given a pipe.
         CheckpointError: the flow estimator's weights are not available.
     """
     settings, started = settings or FlickerSettings(), time.perf_counter()
@@ -91,22 +102,52 @@ def evaluate_flicker(
                 "needed"
             )
         flow_name, flow = _open_flow(settings, device, exact)
-        metrics = MetricAccumulator(tuple(paths), flow, _load_networks(settings, device))
-        detector = CutDetector()
-        for frame_set in reader:
-            metrics.add(frame_set, detector.cuts(frame_set.original)[0])
-            if progress is not None:
-                progress(frame_set.index + 1, reader.expected)
+        frame_sets, total = _choose_frames(reader, settings.quick)
+        metrics = MetricAccumulator(tuple(paths), flow, _load_networks(settings, device), settings.quick)
+        cores = available_cores()
+        # A network uses all cores by itself, and a caller's function need not be thread-safe.
+        workers = min(cores, ceil(_PIXELS_AT_ONCE / (height * width))) if flow_name == Dis.name else 1
+        with (
+            use_threads(Threads(workers, cores, cores // workers)),
+            closing(parallel_map(metrics.measure, metrics.pair_up(frame_sets), workers)) as measurements,
+        ):
+            for measurement in measurements:
+                metrics.add(measurement)
+                if progress is not None:
+                    progress(metrics.frames, total)
+        metrics.extend_curves(reader.length or 0)
     if metrics.frames < 2:
         raise DataError(f"{paths['output']} has only one frame: measuring flicker needs at least two")
     return summarise(metrics, paths, reader.size, flow_name, window, time.perf_counter() - started)
 
 
+def spread_pairs(frames: int, count: int) -> set[int]:
+    """The indices of the frames of `count` consecutive pairs, one from each of as many equal parts.
+
+    Their places within the parts vary, or they could all meet the same phase of a codec or of `--twos`.
+    """
+    if frames <= count + 1:
+        return set(range(frames))
+    parts = np.array_split(np.arange(frames - 1), count)
+    starts = [int(part[int(len(part) * (number * _GOLDEN_RATIO % 1))]) for number, part in enumerate(parts)]
+    return {*starts, *(start + 1 for start in starts)}
+
+
+def _choose_frames(reader: LockstepReader, quick: bool) -> tuple[Iterable[FrameSet], int | None]:
+    """The frames to measure, and their number if it is known."""
+    pixels = prod(reader.size)
+    if not quick:
+        if pixels * (reader.length or 0) > _LONG_RUN_PIXELS:
+            _log.info("measuring all %d frames; --quick gives the main figures much sooner", reader.length)
+        return reader, reader.length or reader.expected
+    if reader.length is None:
+        raise ConfigError("--quick needs files, whose length is known: save the pipe first, or omit --quick")
+    indices = spread_pairs(reader.length, int(np.clip(_QUICK_PIXELS // pixels, *_QUICK_PAIRS)))
+    return reader.select(indices), len(indices)
+
+
 def _load_networks(settings: FlickerSettings, device: torch.device | str) -> MetricNetworks:
-    if not settings.perceptual:
-        return MetricNetworks()
-    if find_spec("torch") is None:
-        _log.info('not measured: LPIPS, CLIP, DINO; for these, pip install "scenivid[eval]"')
+    if settings.quick or not settings.perceptual or find_spec("torch") is None:
         return MetricNetworks()
     from scenivid.evaluation.networks import load_networks
 
@@ -123,17 +164,10 @@ def _open_flow(
     if estimator is None:
         raise ConfigError("measuring flicker needs optical flow: choose dis, raft-small, raft-large or auto")
     if isinstance(estimator, Dis):
-        return estimator.name, lambda first, second: estimator.between(
-            _source_luma(first), _source_luma(second)
-        )
+        return estimator.name, lambda first, second: estimator.between(first.grey, second.grey)
 
     def estimate(first: FrameSet, second: FrameSet) -> Flow:
         pair = (torch.from_numpy(frame_set.frames[:1]).to(device) for frame_set in (first, second))
         return to_flow(estimator(*pair).cpu())
 
     return estimator.name, estimate
-
-
-def _source_luma(frame_set: FrameSet) -> NDArray[np.uint8]:
-    red, green, blue = (weight * plane for weight, plane in zip(LUMA_601, frame_set.frames[0], strict=True))
-    return np.asarray(cv2.convertScaleAbs(red + green + blue, alpha=255), np.uint8)

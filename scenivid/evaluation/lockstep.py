@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Collection, Generator, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from fractions import Fraction
+from functools import cached_property
 from itertools import islice, zip_longest
 from pathlib import Path
 
@@ -14,6 +15,8 @@ import numpy as np
 
 from scenivid.errors import DataError, count_noun
 from scenivid.evaluation.warping import Frames
+from scenivid.imaging.colour import LUMA_601
+from scenivid.imaging.planes import Grey
 from scenivid.motion.consistency import working_size
 from scenivid.pixels import Clip
 from scenivid.video.open import open_video
@@ -46,6 +49,14 @@ class FrameSet:
     """The source's frame as decoded (tone-mapped if HDR)."""
     frames: Frames
     """[V, 3, H, W], in the order in which the videos were given."""
+    time_s: float
+    """Seconds after the first frame of the last video."""
+
+    @cached_property
+    def grey(self) -> Grey:
+        """The source's 8-bit luma, for DIS."""
+        red, green, blue = (weight * plane for weight, plane in zip(LUMA_601, self.frames[0], strict=True))
+        return np.asarray(cv2.convertScaleAbs(red + green + blue, alpha=255), np.uint8)
 
 
 @contextmanager
@@ -84,6 +95,9 @@ class LockstepReader:
         counts = [*(reader.info.frames for reader in readers[1:]), window.max_frames]
         self.expected = min((count for count in counts if count is not None), default=None)
         """Number of frames that it will yield, if the containers state it."""
+        known = [reader.frames for reader in readers if reader.frames is not None]
+        self.length = min(*known, window.max_frames or known[0]) if len(known) == len(readers) else None
+        """The same, if the frames of all videos were counted when they were opened. A pipe's are not."""
 
     def __iter__(self) -> Iterator[FrameSet]:
         with ExitStack() as stack:
@@ -92,14 +106,24 @@ class LockstepReader:
                 if any(ended := [clip is None for clip in clips]):
                     shorter, longer = (self._readers[ended.index(flag)].info.path for flag in (True, False))
                     raise _length_error(shorter, index, f"{longer} is longer")
-                yield FrameSet(index, clips[0], np.stack([self._to_float(clip) for clip in clips]))
+                yield self._join(index, clips)
 
-    def _to_float(self, clip: Clip) -> Frames:
-        """Convert a clip's only frame to floats in [0, 1] and to `size`, [3, H, W]."""
-        planes = [np.float32(1 / np.iinfo(plane.dtype).max) * plane for plane in clip.array[0]]
-        if planes[0].shape != self.size:
-            planes = [cv2.resize(plane, self.size[::-1], interpolation=cv2.INTER_AREA) for plane in planes]
-        return np.stack(planes)
+    def select(self, indices: Collection[int]) -> Iterator[FrameSet]:
+        """Yield only these frames, all of which must be below `length`."""
+        streams = [reader.sdr_frames_at(indices) for reader in self._readers]
+        for index, clips in zip(sorted(indices), zip(*streams, strict=True), strict=False):
+            yield self._join(index, clips)
+
+    def _join(self, index: int, clips: Sequence[Clip]) -> FrameSet:
+        frames = np.empty((len(clips), 3, *self.size), np.float32)
+        for clip, frame in zip(clips, frames, strict=True):
+            unit = np.float32(1 / np.iinfo(clip.array.dtype).max)
+            for plane, out in zip(clip.array[0], frame, strict=True):
+                if plane.shape == self.size:
+                    np.multiply(plane, unit, out=out)
+                else:
+                    cv2.resize(plane * unit, self.size[::-1], out, interpolation=cv2.INTER_AREA)
+        return FrameSet(index, clips[0], frames, float(clips[-1].pts[0] - self._readers[-1].info.start))
 
 
 def _length_error(path: Path, count: int, contrast: str) -> DataError:

@@ -14,8 +14,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.evaluation.hotspots import FramePair, Hotspot, Mask, local_share, update_hotspot
-from scenivid.evaluation.warping import Frames, PairFlow
-from scenivid.imaging.planes import Grey
+from scenivid.evaluation.warping import Flow, Frames, PairFlow
+from scenivid.imaging.planes import Grey, cv
 from scenivid.pixels import Bitmap
 
 _POP_LEVELS = 8
@@ -30,8 +30,8 @@ _NEIGHBOURHOOD = np.ones((3, 3), np.uint8)
 class Tally:
     """One video's popping or lag so far."""
 
-    def __init__(self) -> None:
-        self.worst: Hotspot | None = None
+    def __init__(self, worst: Hotspot | None = None) -> None:
+        self.worst = worst
         """None if nothing was found, and for the source."""
         self._found = 0
         self._tested = 0
@@ -54,6 +54,13 @@ class Tally:
         self._tested += tested_count
         return found_count / max(1, tested_count)
 
+    def merge(self, later: Tally) -> None:
+        """Include the pairs that another tally has counted."""
+        self._found += later._found
+        self._tested += later._tested
+        if later.peak > self.peak:
+            self.worst = later.worst
+
 
 class PoppingMeter:
     """Measures the popping and lag of V videos, of which the first is the source."""
@@ -61,6 +68,18 @@ class PoppingMeter:
     def __init__(self, videos: int) -> None:
         self.popping = [Tally() for _ in range(videos)]
         self.lag = [Tally() for _ in range(videos)]
+
+    def branch(self) -> PoppingMeter:
+        """An empty meter for another thread. It knows the hotspots so far, and pictures only worse ones."""
+        meter = PoppingMeter(0)
+        meter.popping = [Tally(one.worst) for one in self.popping]
+        meter.lag = [Tally(one.worst) for one in self.lag]
+        return meter
+
+    def merge(self, later: PoppingMeter) -> None:
+        """Include what a `branch` has measured."""
+        for own, other in zip(self.popping + self.lag, later.popping + later.lag, strict=True):
+            own.merge(other)
 
     def add(self, frame: int, before: Frames, now: Frames, pair: PairFlow) -> dict[str, NDArray[np.float64]]:
         """Measure two consecutive frames of each video, and return their 'popping' and 'lag', each [V].
@@ -75,8 +94,8 @@ class PoppingMeter:
         source = changes[0]
         source_share = local_share(source.pops)
         changed = source.steps.max(0) > _CHANGE_LEVELS
-        shares = []
-        for change, popping, lag in zip(changes, self.popping, self.lag, strict=True):
+        shares = [(self.popping[0].add(source.pops, valid), 0.0)]
+        for change, popping, lag in zip(changes[1:], self.popping[1:], self.lag[1:], strict=True):
             lags = _find_lag(source, change)
             shares.append((popping.add(change.pops, valid), lag.add(lags, changed)))
             shown = source.frames, change.frames
@@ -101,8 +120,11 @@ class _Range:
         low = np.asarray(cv2.erode(image, _NEIGHBOURHOOD), np.uint8)
         return cls(image, low, np.asarray(cv2.dilate(image, _NEIGHBOURHOOD)))
 
-    def sample(self, targets: NDArray[np.intp]) -> _Range:
-        return _Range(*(part.reshape(-1, 3).take(targets, 0) for part in (self.image, self.low, self.high)))
+    def sample(self, targets: Flow) -> _Range:
+        parts = self.image, self.low, self.high
+        return _Range(
+            *(cv.remap(one, targets, None, cv2.INTER_NEAREST, None, cv2.BORDER_REPLICATE) for one in parts)
+        )
 
     def distance_to(self, other: _Range) -> Grey:
         """Return how many levels each pixel lies outside the other's range, in its worst channel."""
@@ -123,16 +145,16 @@ class _Change:
     """
 
 
-def _flow_targets(pair: PairFlow) -> tuple[NDArray[np.intp], Mask]:
-    """Return the flat index of the pixel that the flow points to, and whether that is inside the frame."""
+def _flow_targets(pair: PairFlow) -> tuple[Flow, Mask]:
+    """Return the column and the row that the flow points to, and whether that is inside the frame."""
     height, width = pair.visible.shape
-    x = np.rint(pair.flow[..., 0]).astype(np.intp) + np.arange(width)
-    y = np.rint(pair.flow[..., 1]).astype(np.intp) + np.arange(height)[:, None]
-    inside = (x >= 0) & (x < width) & (y >= 0) & (y < height)
-    return y.clip(0, height - 1) * width + x.clip(0, width - 1), inside
+    x, y = cv.split(np.rint(pair.flow, dtype=np.float32))
+    x += np.arange(width, dtype=np.float32)
+    y += np.arange(height, dtype=np.float32)[:, None]
+    return cv.merge([x, y]), (x >= 0) & (x < width) & (y >= 0) & (y < height)
 
 
-def _compare(before: Frames, now: Frames, targets: NDArray[np.intp], valid: Mask) -> _Change:
+def _compare(before: Frames, now: Frames, targets: Flow, valid: Mask) -> _Change:
     first = _Range.from_frame(before)
     second = _Range.from_frame(now)
     warped = second.sample(targets)

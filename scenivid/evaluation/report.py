@@ -138,15 +138,19 @@ def worst_region(report: FlickerReport) -> ReportCrop:
     return ReportCrop(top, min(column * report.width // columns, report.width - width), height, width)
 
 
-def line_chart(curves: Mapping[str, Curve], unit: str, title: str) -> str:
-    """Return an SVG element that plots each video's curve over the frame number, with gaps at None."""
+def line_chart(curves: Mapping[str, Curve], unit: str, title: str, sampled: bool = False) -> str:
+    """Plot each video's curve over the frame number as SVG, with gaps at None unless it is `sampled`."""
     present = [sorted(value for value in curve if value is not None) for curve in curves.values()]
     if not any(present):
         return ""
     medians = [values[len(values) // 2] for values in present if values and values[0] > 0]
     logarithmic = len(medians) == len(curves) and max(medians) / min(medians) > _LOG_AXIS_RATIO
     points = {
-        video.replace("_", "-"): [None if value is None else (i, value) for i, value in enumerate(curve)]
+        video.replace("_", "-"): [
+            None if value is None else (i, value)
+            for i, value in enumerate(curve)
+            if value is not None or not sampled
+        ]
         for video, curve in curves.items()
     }
     axes = Axis("frame"), Axis(unit, logarithmic)
@@ -169,7 +173,7 @@ def _render(report: FlickerReport, figures: ReportFigures) -> str:
             if (value := report.value(key)) is not None and (key != "sharpness_ratio" or report.per_frame)
         ],
         charts=[
-            {"title": title, "svg": line_chart(_scaled_curves(report, key, scale), unit, title)}
+            {"title": title, "svg": line_chart(_scaled_curves(report, key, scale), unit, title, report.quick)}
             for key, title, unit, scale in _CHARTS
             if key in report.curves
         ],

@@ -74,7 +74,7 @@ class FlickerReport:
     """Contrast of the per-frame result divided by the source's, as a least-squares fit of gradients."""
     rows: tuple[Row, ...]
     curves: dict[str, dict[str, tuple[float | None, ...]]]
-    """Metric → video → one value for each pair of neighbouring frames; None across a cut."""
+    """Metric → video → one value for each pair of neighbouring frames; None across a cut or a gap."""
     window: Window
     """The frames that were measured, so that they can be read again."""
     heat: tuple[tuple[float, ...], ...]
@@ -84,6 +84,12 @@ class FlickerReport:
     """Wall time of the measurement."""
     hotspots: dict[str, Hotspot] = field(default_factory=dict)
     """The output's worst place and moment of 'popping' and of 'lag'; a key is absent if there is none."""
+    pairs: int = 0
+    """Number of pairs of frames that were measured."""
+    quick: bool = False
+    """Whether those are a sample. `cuts` then lists only the cuts within it."""
+    hotspot_times_s: dict[str, float] = field(default_factory=dict)
+    """The time of each of `hotspots` in the output."""
 
     def value(self, key: str, column: str = "output") -> float | None:
         """Return a metric, such as 'e_warp', of the video `column`: 'source', 'per_frame' or 'output'.
@@ -119,6 +125,8 @@ class FlickerReport:
             "styled": str(self.styled),
             "per_frame": str(self.per_frame) if self.per_frame else None,
             "frames": self.frames,
+            "pairs": self.pairs,
+            "quick": self.quick,
             "width": self.width,
             "height": self.height,
             "flow": self.flow,

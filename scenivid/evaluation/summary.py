@@ -1,8 +1,9 @@
-"""Turns accumulated metrics into a report, as docs/metrics.md defines it, and a report into one sentence."""
+"""Turns accumulated metrics into a report, as docs/metrics.md defines it, and a report into sentences."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
@@ -23,6 +24,17 @@ _NEARLY_STABLE = 2.0
 _INVISIBLE = 1 / 255**2
 """The square of one 8-bit level. A smaller warping error is invisible, whatever the source's is."""
 _NEEDS_PER_FRAME = "n/a (needs the per-frame result)"
+_SKIPPED = "n/a (with --quick)"
+_QUICK_ROWS = {
+    *("e_warp", "e_warp_over_source", "e_warp_over_per_frame"),
+    *("popping", "popping_worst", "lag", "lag_worst"),
+    *("sharpness", "sharpness_ratio"),
+}
+_PLACES = (
+    ("top left", "top", "top right"),
+    ("left", "centre", "right"),
+    ("bottom left", "bottom", "bottom right"),
+)
 
 
 def summarise(
@@ -40,20 +52,24 @@ def summarise(
         *_temporal_rows(metrics),
         *_fidelity_rows(metrics),
     )
-    pairs = max(1, len(metrics.visible))
-    visible = sum(metrics.visible) / pairs
+    if metrics.quick:
+        rows = tuple(
+            row if row.key in _QUICK_ROWS else replace(row, values={}, note=_SKIPPED) for row in rows
+        )
+    pairs = max(1, metrics.pairs)
+    visible = metrics.sums["visible"] / pairs
     hotspots = {"popping": metrics.meter.popping[-1].worst, "lag": metrics.meter.lag[-1].worst}
     return FlickerReport(
         source=paths["source"],
         styled=paths["output"],
         per_frame=paths.get("per_frame"),
-        frames=metrics.frames,
+        frames=len(metrics.curves["e_warp"]["source"]) + 1,
         width=size[1],
         height=size[0],
         flow=flow,
-        cuts=tuple(t + 1 for t, value in enumerate(metrics.curves["e_warp"]["source"]) if value is None),
+        cuts=tuple(metrics.cuts),
         visible=visible,
-        gain=_contrast_gain(metrics) if metrics.has_per_frame else None,
+        gain=_contrast_gain(metrics) if metrics.has_per_frame and not metrics.quick else None,
         rows=rows,
         curves={
             metric: {video: tuple(curve) for video, curve in curves.items()}
@@ -61,34 +77,73 @@ def summarise(
             if any(value is not None for value in curves["output"])
         },
         window=window,
-        heat=tuple(map(tuple, (metrics.heat / pairs).tolist())),
+        heat=tuple(map(tuple, (metrics.sums["heat"] / pairs).tolist())),
         warnings=tuple(_warnings(rows, metrics, visible)),
         seconds=seconds,
         hotspots={name: hotspot for name, hotspot in hotspots.items() if hotspot},
+        pairs=metrics.pairs,
+        quick=metrics.quick,
+        hotspot_times_s={name: metrics.times_s[one.frame] for name, one in hotspots.items() if one},
     )
 
 
 def describe_flicker(report: FlickerReport) -> str:
     """Return one sentence that rates the output's flicker, relative to the source, and its sharpness."""
+    stable, first = _rate_stability(report)
+    if (sharpness := _rate_sharpness(report)) is None:
+        return f"The result {first}."
+    sharp, second = sharpness
+    return f"The result {first}, {'and' if stable == sharp else 'but'} {'' if stable else 'it is '}{second}."
+
+
+def list_findings(report: FlickerReport) -> list[str]:
+    """Return three lines: how stable the output is, what that has cost, and where its worst moment is."""
+    if not report.pairs:
+        return ["No flicker was measured, because every pair of frames spans a scene cut."]
+    output, source = (report.value("popping", video) for video in ("output", "source"))
+    popping = f"{output:.2%} of its pixels pop ({source:.2%} in the source)"
+    sharpness = f"is {rating[1]}, and " if (rating := _rate_sharpness(report)) else ""
+    return [
+        f"The result {_rate_stability(report)[1]}, and {popping}.",
+        f"It {sharpness}lags behind {report.value('lag'):.1%} of the source's large changes.",
+        _describe_worst_moment(report),
+    ]
+
+
+def _describe_worst_moment(report: FlickerReport) -> str:
+    moment = "measured moment" if report.quick else "moment"
+    if not report.hotspots:
+        return f"No {moment} pops more than the source, or lags behind it."
+    name, spot = max(report.hotspots.items(), key=lambda item: item[1].share)
+    place = _PLACES[3 * spot.y // report.height][3 * spot.x // report.width]
+    when = f"{report.hotspot_times_s[name]:.2f} s (frame {spot.frame})"
+    return f"The worst {moment} is at {when}, with {spot.share:.0%} {name} at the {place}."
+
+
+def _rate_stability(report: FlickerReport) -> tuple[bool, str]:
     error, source = report.value("e_warp") or 0.0, report.value("e_warp", "source") or 0.0
     stable = error <= max(_AS_STABLE * source, _INVISIBLE)
     if source >= _INVISIBLE and error < source / _AS_STABLE:
-        first = f"is more stable than the source ({error / source:.2f} times its warping error)"
+        rating = f"is more stable than the source ({error / source:.2f} times its warping error)"
     elif stable:
-        first = "is as stable as the source"
+        rating = "is as stable as the source"
     elif source < _INVISIBLE:
-        first = "flickers where the source doesn't"
+        rating = "flickers where the source doesn't"
     elif error <= _NEARLY_STABLE * source:
-        first = f"is a little less stable than the source ({error / source:.1f} times its warping error)"
+        rating = f"is a little less stable than the source ({error / source:.1f} times its warping error)"
     else:
-        first = f"flickers: {error / source:.1f} times the source's warping error"
+        rating = f"flickers: {error / source:.1f} times the source's warping error"
+    return stable, rating
+
+
+def _rate_sharpness(report: FlickerReport) -> tuple[bool, str] | None:
     if (sharpness := report.value("sharpness_ratio")) is None:
-        return f"The result {first}."
-    sharp = sharpness >= _SHARPNESS_FLOOR
+        return None
     reference = "the same style frame by frame" if report.per_frame else "the source"
     hint = "" if report.per_frame else "; --per-frame distinguishes stylization from blur"
-    second = f"as sharp as {reference}" if sharp else f"less sharp than {reference} ({sharpness:.0%}{hint})"
-    return f"The result {first}, {'and' if stable == sharp else 'but'} {'' if stable else 'it is '}{second}."
+    if sharpness >= _SHARPNESS_FLOOR:
+        return True, f"as sharp as {reference}"
+    return False, f"less sharp than {reference} ({sharpness:.0%}{hint})"
 
 
 def _warping_rows(metrics: MetricAccumulator) -> list[Row]:
@@ -135,15 +190,15 @@ def _excess_row(
 
 def _contrast_gain(metrics: MetricAccumulator) -> float:
     """Return the per-frame result's contrast gain over the source (least squares); 0 for a flat source."""
-    source, per_frame = metrics.gradients[:2].tolist()
+    source, per_frame = metrics.sums["gradients"][:2].tolist()
     return float(per_frame / source) if source > 0 else 0.0
 
 
 def _popping_rows(metrics: MetricAccumulator) -> Iterator[Row]:
-    note = "" if metrics.visible else "n/a (too short)"
+    note = "" if metrics.pairs else "n/a (too short)"
     percent = partial(Row, note=note, scale=100)
     for key, tallies in ("popping", metrics.meter.popping), ("lag", metrics.meter.lag):
-        measured = list(zip(metrics.videos, tallies, strict=True)) if metrics.visible else []
+        measured = list(zip(metrics.videos, tallies, strict=True)) if metrics.pairs else []
         yield percent(key, f"{key}, %", "lower", {video: tally.mean for video, tally in measured})
         peaks: dict[str, float | None] = {video: tally.peak for video, tally in measured[1:]}
         yield percent(f"{key}_worst", f"{key} at the worst place, %", "lower", peaks, digits=1)
@@ -177,8 +232,8 @@ def _tlp(curve: Curve, source: Curve) -> Curve:
 
 
 def _fidelity_rows(metrics: MetricAccumulator) -> list[Row]:
-    sharpness = dict(zip(metrics.videos, (metrics.sharpness / metrics.frames).tolist(), strict=True))
-    ssim = dict(zip(metrics.videos, (metrics.ssim / metrics.frames).tolist(), strict=True))
+    sharpness = dict(zip(metrics.videos, (metrics.sums["sharpness"] / metrics.frames).tolist(), strict=True))
+    ssim = dict(zip(metrics.videos, (metrics.sums["ssim"] / metrics.frames).tolist(), strict=True))
     reference, name = (1, "per-frame") if metrics.has_per_frame else (0, "source")
     guard, note = partial(Row, guard=True), "" if metrics.has_per_frame else _NEEDS_PER_FRAME
 
@@ -189,14 +244,17 @@ def _fidelity_rows(metrics: MetricAccumulator) -> list[Row]:
     def mean(total: float, measured: bool = True) -> dict[str, float | None]:
         return {"output": total / metrics.frames if metrics.has_per_frame and measured else None}
 
-    has_lpips, colour = metrics.networks.lpips is not None, mean(metrics.colour_shift)
-    lpips, lpips_note = mean(metrics.lpips, has_lpips), note if has_lpips else NOT_AVAILABLE
+    has_lpips, colour = metrics.networks.lpips is not None, mean(metrics.sums["colour_shift"])
+    lpips, lpips_note = (
+        mean(metrics.sums["lpips_to_per_frame"], has_lpips),
+        note if has_lpips else NOT_AVAILABLE,
+    )
     return [
         guard("sharpness", "sharpness (mean |gradient|) × 1000", "", sharpness, digits=2, scale=1000),
         ratio("sharpness_ratio", "sharpness", list(sharpness.values())),
-        ratio("energy_ratio", "high frequencies", metrics.energy.tolist(), 0.5),
-        ratio("detail_ratio", "detail that follows the source", metrics.gradients.tolist()),
-        guard("psnr", "PSNR to per-frame, dB", "higher", mean(metrics.psnr), note, digits=2),
+        ratio("energy_ratio", "high frequencies", metrics.sums["energy"].tolist(), 0.5),
+        ratio("detail_ratio", "detail that follows the source", metrics.sums["gradients"].tolist()),
+        guard("psnr", "PSNR to per-frame, dB", "higher", mean(metrics.sums["psnr"]), note, digits=2),
         guard("lpips", "LPIPS to per-frame", "lower", lpips, lpips_note, digits=4),
         guard("ssim", "content SSIM (luma) to source", "higher", ssim, digits=4),
         guard("colour_shift", "mean colour difference to per-frame, /255", "lower", colour, note, scale=255),
@@ -210,7 +268,7 @@ def _warnings(rows: Sequence[Row], metrics: MetricAccumulator, visible: float) -
             f"the output has {ratio:.0%} of the per-frame result's sharpness (floor {_SHARPNESS_FLOOR:.0%}): "
             "blur lowers every flicker metric"
         )
-    if metrics.visible and visible < 0.5:
+    if metrics.pairs and visible < 0.5:
         yield (
             f"only {visible:.0%} of the pixels are measured: the rest are masked as occlusions or motion "
             "boundaries"

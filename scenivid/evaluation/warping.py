@@ -14,6 +14,9 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.planes import Grey, Plane
+from scenivid.jit.kernels import clamp, helper, kernel, lerp
+
 Frames = NDArray[np.float32]
 """RGB in [0, 1], [N, 3, H, W]."""
 Flow = NDArray[np.float32]
@@ -32,20 +35,18 @@ class PairFlow:
 
     def mean_error(self, maps: NDArray[np.float32]) -> NDArray[np.float64]:
         """Average warping error maps, [N, H, W], over the visible pixels, [N]; 0 if none is visible."""
-        return np.asarray(maps.sum((1, 2), dtype=np.float64) / max(1, int(self.visible.sum())))
+        return np.array([cv2.mean(one, self.visible.view(np.uint8))[0] for one in maps])
 
 
 def warp_backward(image: NDArray[np.float32], flow: Flow) -> NDArray[np.float32]:
     """Sample out[y, x] = image[y+v, x+u] bilinearly, clamped to the frame, as Lai et al. 2018 do.
 
-    The image is [C, H, W], with C at most 4. Integer flow gives exact copies, so a static video has an error
-    of exactly zero.
+    The image is [C, H, W]. Integer flow gives exact copies, so a static video has an error of exactly zero.
     """
     _, height, width = image.shape
     x = flow[..., 0] + np.arange(width, dtype=np.float32)
     y = flow[..., 1] + np.arange(height, dtype=np.float32)[:, None]
-    warped = cv2.remap(cv2.merge([*image]), x, y, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REPLICATE)
-    return np.asarray(cv2.split(warped), np.float32)
+    return np.array([cv2.remap(one, x, y, cv2.INTER_LINEAR, None, cv2.BORDER_REPLICATE) for one in image])
 
 
 def pair_flow(forward: Flow, backward: Flow) -> PairFlow:
@@ -54,22 +55,21 @@ def pair_flow(forward: Flow, backward: Flow) -> PairFlow:
     A pixel is occluded if |w+f|² > 0.01(|w|²+|f|²)+0.5, where w is `backward` warped by f. It is at a motion
     boundary if |∇u|²+|∇v|² > 0.01|f|²+0.002 (forward differences, 0 in the last row and column).
     """
-    warped = np.moveaxis(warp_backward(np.moveaxis(backward, 2, 0), forward), 0, 2)
-    magnitude = _squared_norm(forward)
-    occluded = _squared_norm(warped + forward) > 0.01 * (_squared_norm(warped) + magnitude) + 0.5
-    gradient = np.zeros_like(magnitude)
-    gradient[:, :-1] += _squared_norm(forward[:, 1:] - forward[:, :-1])
-    gradient[:-1] += _squared_norm(forward[1:] - forward[:-1])
-    return PairFlow(forward, ~(occluded | (gradient > 0.01 * magnitude + 0.002)))
+    assert forward.shape == backward.shape
+    visible = np.empty(forward.shape[:2], np.uint8)
+    _find_visible(_floats(forward), _floats(np.moveaxis(backward, 2, 0)), visible)
+    return PairFlow(forward, visible.view(bool))
 
 
 def error_maps(first: Frames, second: Frames, pair: PairFlow, norm: Norm = "squared") -> NDArray[np.float32]:
     """Return the warping error of N pairs at each pixel, averaged over channels and masked, [N, H, W]."""
-    maps = np.empty((len(first), *pair.visible.shape), np.float32)
-    for target, moving, out in zip(first, second, maps, strict=True):
-        difference = warp_backward(moving, pair.flow) - target
-        error = np.square(difference, out=difference) if norm == "squared" else np.abs(difference)
-        np.multiply(error.mean(0), pair.visible, out=out)
+    assert first.shape == second.shape and first.shape[2:] == pair.visible.shape == pair.flow.shape[:2]
+    maps = np.zeros((len(first), *pair.visible.shape), np.float32)
+    visible = np.ascontiguousarray(pair.visible, np.uint8)
+    for fixed, moving, out in zip(first, second, maps, strict=True):
+        _measure_errors(
+            _floats(fixed), _floats(moving), _floats(pair.flow), visible, int(norm == "squared"), out
+        )
     return maps
 
 
@@ -83,5 +83,62 @@ def to_flow(flow: Any) -> Flow:
     return np.ascontiguousarray(np.moveaxis(np.asarray(flow, np.float32)[0], 0, 2))
 
 
-def _squared_norm(flow: Flow) -> NDArray[np.float32]:
-    return np.asarray(np.square(flow).sum(2))
+def _floats(array: NDArray[Any]) -> Plane:
+    return np.ascontiguousarray(array, np.float32)
+
+
+@kernel
+def _find_visible(forward: Plane, backward: Plane, visible: Grey) -> None:
+    """The mask of `pair_flow`. `forward` is [H, W, 2], and `backward` is [2, H, W]."""
+    height, width = visible.shape
+    for y in range(height):
+        below = min(y + 1, height - 1)
+        for x in range(width):
+            right = min(x + 1, width - 1)
+            row, down = _locate(y, forward[y, x, 1], height)
+            column, across = _locate(x, forward[y, x, 0], width)
+            speed = back_speed = mismatch = gradient = 0.0
+            for axis in range(2):
+                there = forward[y, x, axis]
+                back = _sample(backward, axis, row, down, column, across)
+                speed += there**2
+                back_speed += back**2
+                mismatch += (there + back) ** 2
+                gradient += (forward[y, right, axis] - there) ** 2 + (forward[below, x, axis] - there) ** 2
+            visible[y, x] = mismatch <= 0.01 * (speed + back_speed) + 0.5 and gradient <= 0.01 * speed + 0.002
+
+
+@kernel
+def _measure_errors(
+    fixed: Plane, moving: Plane, flow: Plane, visible: Grey, squared: int, out: Plane
+) -> None:
+    channels, height, width = fixed.shape
+    weight = np.float32(1 / channels)
+    for y in range(height):
+        for x in range(width):
+            if visible[y, x]:
+                row, down = _locate(y, flow[y, x, 1], height)
+                column, across = _locate(x, flow[y, x, 0], width)
+                total = 0.0
+                for channel in range(channels):
+                    error = abs(_sample(moving, channel, row, down, column, across) - fixed[channel, y, x])
+                    total += error * error if squared else error
+                out[y, x] = weight * total
+
+
+@helper
+def _locate(index: int, offset: float, length: int) -> tuple[int, Any]:
+    """The pixel at or before a position, clamped to the frame, and the weight of the next one."""
+    position = clamp(np.float32(index) + offset, 0.0, np.float32(length - 1))
+    pixel = max(0, min(int(position), length - 1))  # also for NaN
+    return pixel, position - np.float32(pixel)
+
+
+@helper
+def _sample(planes: Plane, channel: int, row: int, down: float, column: int, across: float) -> Any:
+    # Unsigned indices need no check for negative ones.
+    top, bottom = np.uintp(row), np.uintp(min(row + 1, planes.shape[1] - 1))
+    left, right = np.uintp(column), np.uintp(min(column + 1, planes.shape[2] - 1))
+    upper = lerp(planes[channel, top, left], planes[channel, top, right], across)
+    lower = lerp(planes[channel, bottom, left], planes[channel, bottom, right], across)
+    return lerp(upper, lower, down)

@@ -186,7 +186,7 @@ def _run_alone(part: Any, steps: Sequence[tuple[Stage, _Step]]) -> list[Any]:
 
 def _map(step: _Step, parts: Iterator[Any], workers: int) -> Generator[Any, None, None]:
     try:
-        yield from map(step, parts) if workers == 1 else _parallel_map(step, parts, workers)
+        yield from map(step, parts) if workers == 1 else parallel_map(step, parts, workers)
     finally:
         _close(parts)
 
@@ -200,7 +200,8 @@ def _flatten(
         yield from flush()
 
 
-def _parallel_map(step: _Step, parts: Iterator[Any], workers: int) -> Generator[Any, None, None]:
+def parallel_map(step: _Step, parts: Iterator[Any], workers: int) -> Generator[Any, None, None]:
+    """Like `map`, in threads. Unlike an executor, it reads only a few items ahead."""
     pool = ThreadPoolExecutor(workers, "scenivid-worker")
     pending: deque[Future[Any]] = deque()
     try:

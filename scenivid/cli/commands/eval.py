@@ -3,17 +3,23 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from importlib.util import find_spec
+from operator import itemgetter
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 from click.core import ParameterSource
 
 from scenivid.cli import terminal
+from scenivid.cli.applicability import STYLE_RULES
 from scenivid.cli.command import Command
 from scenivid.cli.options import LOGGING_HEADINGS, json_option, setting_option
 from scenivid.cli.parameters import NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
+
+if TYPE_CHECKING:
+    from scenivid.evaluation.results import FlickerReport
 
 
 @click.group("eval")
@@ -29,7 +35,7 @@ def command() -> None:
 _PATH = click.Path(path_type=Path)
 _HEADINGS = {
     "Videos": "source styled per-frame start duration",
-    "Measurement": "long-side flow flow-weights device",
+    "Measurement": "quick long-side flow flow-weights device",
     "Output": "report",
     **LOGGING_HEADINGS,
 }
@@ -40,6 +46,7 @@ _HEADINGS = {
     cls=Command,
     examples=("scenivid eval flicker examples/clip.mp4 examples/clip.mp4 --report report/",),
     headings=_HEADINGS,
+    rules=(STYLE_RULES,),
 )
 @click.argument("videos", metavar="SOURCE STYLIZED", nargs=-1, type=NonEmptyPath())
 @click.option("--source", type=_PATH, help="The original video, in place of SOURCE.")
@@ -55,6 +62,11 @@ _HEADINGS = {
 @setting_option("flow_weights")
 @click.option("--start", type=Seconds(), help="The --start that was given to stylize.")
 @click.option("--duration", type=Seconds(), help="The --duration that was given to stylize.")
+@click.option(
+    "--quick",
+    is_flag=True,
+    help="Measure only E_warp, popping, lag and sharpness, on a sample of the frames.",
+)
 @click.option("--long-side", type=click.IntRange(64), help="Downscale frames to this size before measuring.")
 @setting_option("device")
 @click.option("--report", type=_PATH, help="Write an HTML report with plots into this folder.")
@@ -75,22 +87,39 @@ def flicker(
     source, styled = _resolve_videos(videos, {"source": source, "styled": styled})
     from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
     from scenivid.evaluation.report import write_report
-    from scenivid.evaluation.summary import describe_flicker
 
     settings = FlickerSettings(**options)
     with show_progress("measuring") as progress:
         result = evaluate_flicker(source, styled, per_frame, settings, progress)
-    terminal.say(describe_flicker(result), "verdict")
-    available = replace(result, rows=tuple(row for row in result.rows if row.measured))
-    terminal.table(("metric", "source", "per-frame", "output", "better"), available.table(), err=True)
-    for name, hotspot in result.hotspots.items():
-        terminal.say(f"worst {name}: {hotspot.describe()}")
-    for line in (*result.omissions(), *result.warnings):
-        terminal.say(line)
+    _print_flicker(result)
     if report is not None:
         terminal.say(str(write_report(result, report)), "done")
     if as_json:
         click.echo(result.to_json())
+
+
+def _print_flicker(result: FlickerReport) -> None:
+    from scenivid.evaluation.summary import list_findings
+
+    for line in list_findings(result):
+        terminal.say(line, "verdict")
+    rows = replace(result, rows=tuple(row for row in result.rows if row.measured)).table()
+    titles = "metric", "source", "per-frame", "output", "better"
+    shown = itemgetter(*(n for n, title in enumerate(titles) if result.per_frame or title != "per-frame"))
+    terminal.table(shown(titles), list(map(shown, rows)), err=True)
+    for name, hotspot in result.hotspots.items():
+        terminal.say(f"worst {name}: {hotspot.describe()}")
+    if result.quick:
+        terminal.say(
+            f"measured {result.pairs} of {result.frames - 1} pairs of frames; omit --quick for all metrics"
+        )
+    else:
+        for line in result.omissions():
+            terminal.say(line)
+        if find_spec("torch") is None:
+            terminal.say('for LPIPS, CLIP and DINO, pip install "scenivid[eval]"')
+    for line in result.warnings:
+        terminal.say(line)
 
 
 def _resolve_videos(arguments: tuple[Path, ...], options: dict[str, Path | None]) -> list[Path]:

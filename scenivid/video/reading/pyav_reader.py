@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Container, Generator, Iterator
 from dataclasses import dataclass
 
 from av.container import InputContainer
@@ -145,14 +145,18 @@ def reader_from_frames(
 ) -> VideoReader:
     """Wrap a source of decoded frames in a `VideoReader`, which describes the other arguments."""
 
-    def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
-        return frames_to_clips(frames(diagnostics), info, batch, diagnostics, reader.size)
+    def produce(
+        batch: int, diagnostics: ReadDiagnostics, selected: Container[int] | None = None
+    ) -> Generator[Clip, None, None]:
+        wanted = (one for n, one in enumerate(frames(diagnostics)) if selected is None or n in selected)
+        return frames_to_clips(wanted, info, batch, diagnostics, reader.size)
 
     def produce_stored(batch: int, diagnostics: ReadDiagnostics) -> Generator[StoredClip, None, None]:
         return frames_to_stored_clips(frames(diagnostics), info, batch, diagnostics)
 
     stored = produce_stored if supports_stored_clips(info) else None
     reader = VideoReader(info, decoder, count, produce, initial, initial.strict, stored, seeks)
+    reader.produce_selected = produce
     return reader
 
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Container, Generator, Iterator
 from contextlib import closing
+from functools import partial
 from typing import Any, Self
 
 import numpy as np
@@ -60,6 +61,8 @@ class VideoReader:
         self._strict, self._seeks = strict, seeks
         self.ended: Callable[[ReadDiagnostics], None] | None = None
         """Checks the source for changes after the last clip; may raise InputError."""
+        self.produce_selected: Callable[..., Generator[Clip, None, None]] | None = None
+        """Like `produce`, but it converts only the frames whose indices are in its argument `selected`."""
         self.profile = b""
         """The source's ICC profile, from which clips are converted to sRGB; empty for none."""
         self.seconds: npt.NDArray[np.float64] | None = None
@@ -90,6 +93,14 @@ class VideoReader:
     def sdr_clips(self, batch: int) -> Iterator[Clip]:
         """Like `clips`, but HDR is tone-mapped to 8-bit BT.709."""
         return (as_sdr(clip, self.info) for clip in self.clips(batch))
+
+    def sdr_frames_at(self, selected: Container[int]) -> Iterator[Clip]:
+        """Like `sdr_clips(1)`, but yield only the frames with these indices. All frames are decoded."""
+        if self.produce_selected is not None:
+            clips = self._read(partial(self.produce_selected, selected=selected), 1)
+        else:
+            clips = (clip for index, clip in enumerate(self.clips(1)) if index in selected)
+        return (as_sdr(clip, self.info) for clip in clips)
 
     @property
     def stores(self) -> bool:
