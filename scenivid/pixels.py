@@ -40,9 +40,9 @@ class Clip:
     """Full-range RGB, uint8 (0..255) or uint16 (0..65535), [T, 3, H, W], T ≥ 1."""
     pts: tuple[Fraction, ...]
     """Presentation time of each frame, in seconds, exactly as in the container (with its start offset)."""
-    durations: tuple[Fraction | None, ...] | None
+    durations: tuple[Fraction | None, ...] | None = None
     """Duration of each frame in seconds, where the container states it; same length as `pts`."""
-    opacity: Pixels | None
+    opacity: Pixels | None = None
     """[T, 1, H, W], in the dtype of `array`; None for opaque frames. The colours are not premultiplied, but
     are black where it is 0, so that hidden colours never become visible."""
 
@@ -63,13 +63,18 @@ class Clip:
             opacity = None if alpha is None else _as_array(alpha)
         if array is None:
             raise TypeError("a Clip needs pixels")
-        if array.dtype not in (np.uint8, np.uint16):
-            raise TypeError(f"pixels must be uint8 or uint16, got {array.dtype}")
-        if array.ndim != 4 or array.shape[1] != 3 or array.shape[0] != len(pts):
-            raise ValueError(f"pixels {array.shape} don't fit {len(pts)} pts")
-        if opacity is not None and (opacity.dtype != array.dtype or opacity.shape != array[:, :1].shape):
-            raise ValueError(f"alpha {opacity.shape} doesn't fit pixels {array.shape}")
         vars(self).update(array=array, pts=pts, durations=durations, opacity=opacity)
+        self.__post_init__()
+
+    def __post_init__(self) -> None:
+        if self.array.dtype not in (np.uint8, np.uint16):
+            raise TypeError(f"pixels must be uint8 or uint16, got {self.array.dtype}")
+        if self.array.ndim != 4 or self.array.shape[1] != 3 or self.array.shape[0] != len(self.pts):
+            raise ValueError(f"pixels {self.array.shape} don't fit {len(self.pts)} pts")
+        if self.opacity is not None and (
+            self.opacity.dtype != self.array.dtype or self.opacity.shape != self.array[:, :1].shape
+        ):
+            raise ValueError(f"alpha {self.opacity.shape} doesn't fit pixels {self.array.shape}")
 
     @property
     def pixels(self) -> Tensor:

@@ -34,20 +34,21 @@ from tiers import TIERS, possible_tiers
 TESTS = ROOT / "tests"
 FIRST = [
     "ui",
-    "effects",
-    "stages",
     "project",
+    "effects",
+    "web",
     "keyframes",
     "training",
-    "styles",
-    "engine",
+    "stages",
     "video",
-    "cluster",
-    "web",
+    "engine",
+    "styles",
     "training/run",
-    "cli",
-    "top-level",
+    "cluster",
     "tools",
+    "cli",
+    "jit",
+    "machine",
 ]
 """The longest parts start first, so that no core is idle at the end. A subfolder listed here is a part."""
 PART_BYTES = 2 * 10**9

@@ -141,5 +141,7 @@ def test_the_second_person_has_their_own_traits(monkeypatch, transition, margin)
     old, own, joined = (
         np.r_[one.iris, one.brow, one.lips, one.lashes, one.age] for one in (old, own, joined)
     )
-    # Tracked landmarks differ slightly from detected ones, and so do the colours at them.
-    assert np.abs(joined - own).sum() < 0.4 * np.abs(old - own).sum()
+    # Tracked landmarks differ slightly from detected ones, and so do the colours at them, most of all
+    # at the lips without Face Landmarker. Only a difference towards the first person is inherited.
+    assert np.dot(joined - own, old - own) < 0.3 * np.dot(old - own, old - own)
+    assert np.median(np.abs(joined - own)) < 0.03

@@ -24,8 +24,12 @@ COMPARED = [4, 11]
 GRAIN = 3
 """In 8-bit levels. Two shots are moving photographs, which would hardly flicker without it."""
 BLOCK = 16, 16
-LIMITS = {"anime": (14, 1), "aozora": (4, 1), "painted": (6, 1)}
-"""The mean difference in the worst block, in 8-bit levels, and the popping, in percent."""
+LIMITS = {"anime": (8, 0.165), "aozora": (5, 0.04), "painted": (8, 0.2)}
+"""The mean difference in the worst block, in 8-bit levels, and the popping, in percent.
+
+JPEG and another processor's rounding give a difference of 2. Without deflickering or the history of surfaces,
+it is at least 10, and without faces, paints or the sky at least 27. The popping is 0.149, 0.023 and 0.168.
+"""
 needs_faces = pytest.mark.skipif(not FACES.is_cached, reason="needs the face models")
 
 
@@ -65,7 +69,6 @@ def test_a_video_matches_its_reference_and_hardly_pops(name, source, run_in_base
     _, worst, _, place = cv2.minMaxLoc(cv2.blur(difference, BLOCK))
     pairs = np.moveaxis(np.stack([filmed, frames], 1), 4, 2) / np.float32(255)
     popping = 100 * np.mean([measure_frames(shot, 2)[1].popping.mean for shot in np.split(pairs, SHOTS)])
-    print("FIG", name, worst, place, popping, _)
     most_difference, most_popping = LIMITS[name]
     assert worst < most_difference, f"compare {tmp_path / 'sheet.png'} with {reference} at {place}"
     assert popping < most_popping

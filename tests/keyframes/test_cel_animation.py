@@ -28,6 +28,15 @@ def animate(tmp_path, monkeypatch):
     return partial(Animation, tmp_path)
 
 
+@pytest.fixture(scope="module")
+def flow(tmp_path_factory):
+    """A short animation by optical flow, for the tests that only need its source and its settings."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("SCENIVID_HOME", str(folder := tmp_path_factory.mktemp("flow")))
+        patch.setattr(people_parser, "people_parser", lambda *_: parse)
+        return Animation(folder, [film(one) for one in WALK[:3]], {0: paint(WALK[0])}, "flow")
+
+
 def overlap(first, second):
     return (first & second).sum() / (first | second).sum()
 
@@ -210,18 +219,17 @@ def test_paintings_that_trace_the_frame_or_have_no_figure_follow_the_flow(animat
     assert animate([film()] * 4, {0: paint()}, "auto").keyframes.cel_shots == ()
 
 
-def test_cels_are_refused_for_a_transparent_keyframe(animate, tmp_path):
-    settings = animate([film(WALK[0])] * 2, {0: paint(WALK[0])}, "flow")
+def test_cels_are_refused_for_a_transparent_keyframe(animate, flow, tmp_path):
     layer = np.dstack([paint(WALK[0]), 255 * WALK[0].silhouette().view(np.uint8)])
     cv2.imwrite(str(path := tmp_path / "layer-0.000s.png"), layer)
     with pytest.raises(ConfigError, match="needs opaque keyframes"):
-        scenivid.keyframe_settings(settings.source, path, scenivid.StylizeSettings(), propagation="cels")
+        scenivid.keyframe_settings(flow.source, path, scenivid.StylizeSettings(), propagation="cels")
     with pytest.raises(ConfigError, match="must be one of auto, cels, flow"):
-        scenivid.keyframe_settings(settings.source, path, scenivid.StylizeSettings(), propagation="stiff")
+        scenivid.keyframe_settings(flow.source, path, scenivid.StylizeSettings(), propagation="stiff")
 
 
-def test_a_stopped_run_resumes_with_the_method_that_it_began_with(animate):
-    flow = animate([film(one) for one in WALK[:3]], {0: paint(WALK[0])}, "flow")
+def test_a_stopped_run_resumes_with_the_method_that_it_began_with(animate, flow, monkeypatch):
+    monkeypatch.setenv("SCENIVID_HOME", str(flow.source.parent))
     keys = flow.source.with_name("keys")
     cels = scenivid.keyframe_settings(flow.source, keys, scenivid.StylizeSettings(), propagation="cels")
     stopped = fingerprint_of(flow.source, flow.settings)
@@ -254,7 +262,7 @@ def test_suggested_frames_show_each_pose_and_are_sharp(animate, tmp_path):
         frame[:20, :20] = 8 * (step % 30)  # the sampler skips frames in which nothing changes
         if step % 30 not in range(8, 20):
             frame[:] = cv2.blur(frame, (5, 1))
-    source = animate(frames[:1], {0: paint(Puppet(120))}, "flow").source
+    (source := tmp_path / "source").mkdir()
     for step, frame in enumerate(frames):
         cv2.imwrite(str(source / f"{step:06d}.png"), frame[..., ::-1])
     suggestion = suggest(source, 2, tmp_path / "suggested", scenivid.StylizeSettings())

@@ -8,6 +8,8 @@ import tokenize
 from collections.abc import Iterator
 from pathlib import Path
 
+from scenivid.options import OPTIONS
+
 ROOT = Path(__file__).resolve().parents[2]
 PACKAGE = ROOT / "scenivid"
 OUTSIDE = {
@@ -64,6 +66,7 @@ def test_what_docstrings_name_exists() -> None:
     paths = sorted(set(PACKAGE.rglob("*.py")) - {PACKAGE / "aliases.py"})  # which lists what is gone
     sources = {path.relative_to(ROOT): _read(path) for path in paths}
     files = [words for _, words in sources.values()]
+    files.append({f"--{name.replace('_', '-')}" for name in OPTIONS})  # their flags are generated
     gone = [
         f"{path}:{line}: {name}"
         for path, (told, _) in sources.items()

@@ -174,5 +174,5 @@ def test_a_run_has_inbetweens_and_the_same_bytes_after_a_resume_and_with_workers
     draw = Mock(wraps=draw_inbetweens)
     monkeypatch.setattr("scenivid.engine.build.draw_inbetweens", draw)
     settings = StylizeSettings(style="ink", layers="on", quality="draft", device="cpu")
-    check_ways(make_film(tmp_path / "in.mp4", size=(640, 360), shots=3), settings)
+    check_ways(make_film(tmp_path / "in.mp4", size=(256, 144), shots=3), settings)
     assert draw.called

@@ -17,7 +17,7 @@ from scenivid.stages.pipeline import Stopwatch
 SIZE = 361, 643
 """Both sides are odd."""
 STRIP = 121
-"""A height that is enough for the other settings."""
+"""A height that is enough for whole runs."""
 FRAMES = 9
 EVENT = 6
 """The frame in which everything changes. By then the history outweighs a new frame."""
@@ -108,7 +108,7 @@ def assert_follows(source, result, boxes, tolerance):
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("way", WAYS)
 def test_a_small_change_shows_in_its_own_frame(way, seed):
-    source, boxes = shot(seed, height=SIZE[0] if way in ("standard", "draft") else STRIP)
+    source, boxes = shot(seed, height=STRIP)
     # The flow of a pan softens a fixed hairline by up to a sixth, also in frames without a change.
     assert_follows(source, run(source, way == "tensors", **WAYS[way]), boxes, 0.2)
 

@@ -1,8 +1,8 @@
 """The benchmark measures, resumes, and survives a section that fails."""
 
 import benchmark
+import programs
 import pytest
-import quality_levels
 from benchmarks import flicker, results, speed
 from benchmarks.clips import HEADS, SAMPLE, SCENES, Clips, excerpt
 
@@ -56,13 +56,13 @@ def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_p
     def used(program, source, result=tmp_path / "out.mp4"):
         frames = probe(source).frames
         log = f"effects applied: {'sky' if 'highway' in source.name else 'none'}"
-        frame_s = 0.125 if program == quality_levels.ffmpeg() or "draft" in program.words else 0.5
+        frame_s = 0.125 if program == programs.ffmpeg() or "draft" in program.words else 0.5
         if program.tree == other:
             frame_s = 1
-            rendered.extend([source.stem] if frames > quality_levels.START_FRAMES else [])
-            if len(rendered) == 1 and frames > quality_levels.START_FRAMES:
+            rendered.extend([source.stem] if frames > programs.START_FRAMES else [])
+            if len(rendered) == 1 and frames > programs.START_FRAMES:
                 log, frame_s = "Compiling kernels", 9
-            if len(rendered) == 4 and frames > quality_levels.START_FRAMES:
+            if len(rendered) == 4 and frames > programs.START_FRAMES:
                 raise KeyboardInterrupt
         result.write_text(str(frames))
         result.with_suffix(".mp4.log").write_text(log)
@@ -72,7 +72,7 @@ def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_p
         paths = "--data", data, "--results", tmp_path / "results.json", "--keep", tmp_path / "kept"
         benchmark.main([*map(str, (*paths, *words)), "--toy", "--only", "anime"])
 
-    monkeypatch.setattr(quality_levels.Program, "used", used)
+    monkeypatch.setattr(programs.Program, "used", used)
     monkeypatch.setattr(benchmark, "describe_machine", lambda _: "a machine")
     with pytest.raises(SystemExit, match="130"):
         run("--before", other)
@@ -92,10 +92,10 @@ def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_p
 
 def test_start_up_is_subtracted(data, tmp_path, monkeypatch):
     def used(program, source):
-        seconds = 3 + probe(source).frames * (0.125 if program == quality_levels.ffmpeg() else 0.5)
+        seconds = 3 + probe(source).frames * (0.125 if program == programs.ffmpeg() else 0.5)
         return ResourceUsage(2 * seconds, seconds, 100)
 
-    monkeypatch.setattr(quality_levels.Program, "used", used)
+    monkeypatch.setattr(programs.Program, "used", used)
     monkeypatch.setattr(speed, "_compile_kernels", lambda *_: None)
     row = dict(speed.style_rows(Clips([data], tmp_path, 0.05), 8))[results.DEFAULT]
     assert row == {"fps": [2], "CPU, ms": [1000], "× FFmpeg": [4], "Start-up, s": [4.5], "MB": [100]}

@@ -51,7 +51,7 @@ def test_the_manual_shows_no_ratio_to_another_release():
 
 
 def test_the_page_gives_the_source_of_every_clip():
-    text = results.RESULTS.with_suffix(".md").read_text(encoding="utf-8")
+    text = (results.ROOT / "eval" / "README.md").read_text(encoding="utf-8")
     names = results.medians(results.load(results.RESULTS)["anime"])
     assert [name for name in names if f"| {name} " not in text] == []
 

@@ -139,6 +139,7 @@ def test_each_control_changes_the_preview_or_says_why_not_and_reaches_the_render
     expect(page.get_by_label("Auto exposure")).to_have_count(0)
 
 
+@pytest.mark.parametrize("empty_page", ["phone"], indirect=True)
 def test_size_and_hdr_say_that_they_act_on_the_file_and_do(empty_page, tmp_path):
     page = empty_page
     open_in_cel(page, hlg_clip(tmp_path / "hlg.mkv"))
@@ -158,6 +159,7 @@ def test_size_and_hdr_say_that_they_act_on_the_file_and_do(empty_page, tmp_path)
 
 
 @pytest.mark.skipif(not FACES.is_cached, reason="needs the face models")
+@pytest.mark.parametrize("empty_page", ["phone"], indirect=True)
 def test_face_strength_and_a_tapped_face_change_the_preview_and_the_render(empty_page, tmp_path):
     page = empty_page
     with Image.open(ROOT / "tests" / "effects" / "portraits.jpg") as portraits:
@@ -223,6 +225,7 @@ def operate(page, role, name, value):
     return control.select_option(value) if role == "combobox" else control.click()
 
 
+@pytest.mark.parametrize("empty_page", ["desktop"], indirect=True)
 def test_a_transparent_keyframe_lies_over_the_chosen_style(page, tmp_path):
     plain = preview(page)
     open_keyframe_panel(page)

@@ -133,7 +133,7 @@ def test_for_a_gpu_decord_reads_what_it_reads_as_pyav_does(
 
 
 def test_interlaced_frames_are_made_whole_for_a_gpu_too(tmp_path: Path) -> None:
-    path = odd_clips.interlaced(tmp_path / "fields.mp4", odd_clips.H264)
+    path = odd_clips.interlaced(tmp_path / "fields.mp4", "libx264")
     with open_video(path) as reader:
         exact = torch.cat([clip.pixels for clip in reader.clips(4)])
     with open_video(path, batches=True) as reader:
