@@ -3,7 +3,7 @@
     python eval/benchmark.py --data FOLDER… [--before CHECKOUT] [--keep FOLDER] [--only SECTION…] [--redo]
     python eval/benchmark.py --render
 
-Run it on an idle machine. docs/benchmarks.md lists the clips that the folders must hold. Figures are stored
+Run it on an idle machine. eval/README.md lists the clips that the folders must hold. Figures are stored
 as they are measured, and only missing ones are measured, so the same command resumes a run.
 """
 
@@ -36,7 +36,6 @@ MEASURES: dict[str, Callable[[Clips, int], Iterator[tuple[str, Row]]]] = {
     "speed": speed.style_rows,
     "memory": anime.memory_rows,
     "resolutions": speed.resolution_rows,
-    "quality": flicker.quality_rows,
     "flicker": flicker.style_rows,
     "people": flicker.people_rows,
     "methods": flicker.method_rows,

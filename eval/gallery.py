@@ -31,7 +31,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 from PIL import Image, ImageDraw, ImageOps
-from quality_levels import HERE, stylize
+from programs import HERE, stylize
 from shot_flicker import Flicker, measure_videos
 
 from scenivid import ScenividError, Window

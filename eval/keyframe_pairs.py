@@ -33,7 +33,7 @@ from tempfile import TemporaryDirectory
 import cv2
 import numpy as np
 from PIL import Image
-from quality_levels import HERE, Program
+from programs import HERE, Program
 
 from scenivid import StylizeSettings
 from scenivid.engine.bench.baselines import ResourceUsage

@@ -20,7 +20,7 @@ from pathlib import Path
 
 from person_colours.heads import LabelledHead, read_heads
 from PIL import Image, ImageDraw
-from quality_levels import HERE, Program
+from programs import HERE, Program
 
 _DARK_FROM = 6
 """The first tone of the darker half."""

@@ -133,7 +133,7 @@ class SettingsFields:
         used_in=LIVE,
         help="Numeric precision of inference.")
     batch: int | Literal["auto"] = option("auto", "Performance", "integer", 1, choices=("auto",),
-        help="Frames per batch on a GPU. It does not affect the output.")
+        help="Frames per batch on a GPU. It changes a pixel by at most one level of 255.")
     tile: int | Literal["auto", "none"] = option("auto", "Performance", "integer", 1,
         choices=("auto", "none"), used_in=LIVE,
         help="Run inference in tiles of N pixels to save memory; none disables tiling.")

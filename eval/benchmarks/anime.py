@@ -10,7 +10,7 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
-from quality_levels import HERE, START_FRAMES, Cost, Program, ffmpeg, stylize
+from programs import HERE, START_FRAMES, Cost, Program, ffmpeg, stylize
 
 from benchmarks.clips import CAMERA_CRF, RATE_HZ, Clips
 from benchmarks.results import COMPARED, EFFECTS, Row

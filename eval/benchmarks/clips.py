@@ -14,7 +14,7 @@ from scenivid.video.open import probe
 SAMPLE = Path(__file__).resolve().parents[2] / "examples" / "clip.mp4"
 SCENES = "crowd", "magician", "highway"
 HEADS = {"d0": 512, "d3": 512, "d9": 480, "s13": 720, "s20": 720}
-"""The talking heads, and the height at which each is measured. docs/benchmarks.md gives all sources."""
+"""The talking heads, and the height at which each is measured. eval/README.md gives all sources."""
 CAMERA_CRF = 18
 """The quality of the clips that are timed; decoding lossless ones would cost more than usual."""
 RATE_HZ = 25
@@ -86,7 +86,7 @@ class Clips:
         for name in (*SCENES, *HEADS):
             found = [path for path, words in files.items() if name in words]
             if len(found) != 1:
-                raise OSError(f"--data needs one {name}.mp4, but has {len(found)}: see docs/benchmarks.md")
+                raise OSError(f"--data needs one {name}.mp4, but has {len(found)}: see eval/README.md")
             self._sources[name] = found[0]
 
     def scaled(self, name: str, height: int, frames: int, crf: int = 0) -> Path:

@@ -9,7 +9,6 @@ from typing import Any
 
 import numpy as np
 from deflickering import comparison
-from quality_levels import fidelity, stylize
 from shot_flicker import measure_videos
 
 import scenivid
@@ -21,7 +20,6 @@ from scenivid.evaluation.lockstep import Window, open_lockstep
 
 STYLES = "aozora", "ink", "anime", "cel", "gouache", "manga", "watercolor", "retro"
 _HEIGHT = 360
-"""The smallest frames in which `--quality standard` reuses tiles."""
 
 
 def style_rows(clips: Clips, frames: int, styles: Sequence[str] = STYLES) -> Iterator[tuple[str, Row]]:
@@ -57,14 +55,6 @@ def people_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
         row["Worst popping, %"] = [100 * one.popping.peak for one in (ink, anime)]
         row["Lag, %"] = [100 * one.lag.mean for one in (ink, anime)]
         yield name, row
-
-
-def quality_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
-    """How `--quality standard` compares with `best`."""
-    for name in "crowd", "magician":
-        best, standard = (stylize("aozora", quality) for quality in ("best", "standard"))
-        psnr, e_warp = fidelity(clips.scaled(name, 720, frames), best, standard)
-        yield name, {"PSNR, dB": [psnr], "E_warp": [e_warp]}
 
 
 def method_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:

@@ -55,7 +55,6 @@ SECTIONS = {
     "start": Section(3, 3, {"CPU, s": "{:.1f}", "Time, s": "{:.1f}"}),
     "memory": Section(93, 1, {"MB": "{:.0f}"}),
     "resolutions": Section(63, 3, {"": "{:.1f}", "540p, MB": "{:.0f}", "2160p, MB": "{:.0f}"}),
-    "quality": Section(24, 1, {"PSNR, dB": "{:.1f}"}),
     "flicker": Section(
         20, 1, {"": "{:.2f} ({:.2f})", "Worst popping, %": "{:.0f} ({:.0f})", "Sharpness": "{:.2f}"}
     ),
@@ -143,7 +142,7 @@ def completed(results: Results) -> Results:
 
 def pages() -> list[Path]:
     """The pages that have generated text."""
-    found = ROOT / "README.md", *sorted(ROOT.glob("docs/*.md"))
+    found = ROOT / "README.md", ROOT / "eval" / "README.md", *sorted(ROOT.glob("docs/*.md"))
     return [page for page in found if _MARKED.search(page.read_text(encoding="utf-8"))]
 
 

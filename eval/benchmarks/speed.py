@@ -10,7 +10,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
-from quality_levels import START_FRAMES, Cost, Program, costs, ffmpeg, stylize
+from programs import START_FRAMES, Cost, Program, costs, ffmpeg, stylize
 
 import scenivid
 from benchmarks.clips import CAMERA_CRF, Clips

@@ -1,4 +1,4 @@
-"""The timed programs that the other scripts run, and the comparison of their results."""
+"""The timed programs that the other scripts run."""
 
 from __future__ import annotations
 
@@ -7,20 +7,14 @@ import sys
 from collections.abc import Sequence
 from dataclasses import astuple, dataclass
 from pathlib import Path
-from statistics import fmean
 
 import imageio_ffmpeg
-import numpy as np
-from shot_flicker import measure_videos
 
 from scenivid.engine.bench.baselines import ResourceUsage, measure_command
-from scenivid.evaluation.lockstep import Window, open_lockstep
 
 HERE = Path(__file__).resolve().parents[1]
 START_FRAMES = 3
 """Frames of the clip that measures start-up. A single one would be stylized as an image, with less set-up."""
-_MEASURED_AT = 960
-"""Longer side at which E_warp is measured, in pixels."""
 
 
 @dataclass(frozen=True)
@@ -82,14 +76,3 @@ def costs(
         return ResourceUsage(min(cpu_s), min(wall_s), max(peak_mb))
 
     return {one: Cost.between(best(runs[one, short]), best(runs[one, clip]), frames) for one in programs}
-
-
-def fidelity(clip: Path, reference: Program, program: Program) -> tuple[float, float]:
-    """The PSNR of a program's result against the reference's, and the ratio of their E_warp."""
-    results = [clip.with_name(name) for name in ("reference.y4m", "result.y4m")]
-    for one, result in zip((reference, program), results, strict=True):
-        one.used(clip, result.name)
-    with open_lockstep(results, Window()) as together:
-        error = fmean(float(np.mean(np.square(moment.frames[0] - moment.frames[1]))) for moment in together)
-    _, before, after = measure_videos([clip, *results], Window(long_side=_MEASURED_AT))
-    return -10 * float(np.log10(max(error, 1e-10))), after.e_warp / (before.e_warp or np.nan)
