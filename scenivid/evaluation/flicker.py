@@ -108,7 +108,7 @@ def evaluate_flicker(
         # A network uses all cores by itself, and a caller's function need not be thread-safe.
         workers = min(cores, ceil(_PIXELS_AT_ONCE / (height * width))) if flow_name == Dis.name else 1
         with (
-            use_threads(Threads(workers, cores, cores // workers)),
+            use_threads(Threads(workers, cores, 1)),
             closing(parallel_map(metrics.measure, metrics.pair_up(frame_sets), workers)) as measurements,
         ):
             for measurement in measurements:
