@@ -278,7 +278,8 @@ def _notice(change: _Change | None, samples: tuple[View, ...], view: View) -> _C
 
 def _is_much_brighter(earlier: View, view: View) -> bool:
     excess = view.grey - (_EVIDENCE.flash_gain * earlier.grey + _EVIDENCE.flash_level)
-    return bool(excess.mean() > 0 and np.mean(excess > 0) > _EVIDENCE.flash_share)
+    darker = view.grey + _EVIDENCE.flash_level < earlier.grey  # by motion, which brightens as many pixels
+    return bool(excess.mean() > 0 and np.mean(excess > 0) - darker.mean() > _EVIDENCE.flash_share)
 
 
 def _is_relit(earlier: View, view: View) -> bool:
