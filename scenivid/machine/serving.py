@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import socket
 from concurrent.futures import ThreadPoolExecutor, wait
 from typing import Any
@@ -39,4 +40,6 @@ def run_until_interrupted(server: uvicorn.Server, listener: socket.socket) -> No
                 wait([running], _POLL_S)
             running.result()
         finally:
+            # Each request that the shutdown cancels would print a traceback. A new server resets the level.
+            logging.getLogger("uvicorn.error").setLevel(logging.CRITICAL)
             server.should_exit = True
