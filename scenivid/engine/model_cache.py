@@ -58,8 +58,8 @@ class ModelCache:
         tile: int | None,
         device: torch.device | str,
     ) -> Stylizer:
-        """As `for_size`. With `--engine auto`, all jobs of a batch use the same engine."""
-        compiled = self.for_size(style, size, threads, tile, device, settings.engine)
+        """As `Stylizer.for_size`. With `--engine auto`, all jobs of a batch use the same engine."""
+        compiled = self._for_size(style, size, threads, tile, device, settings.engine)
         if settings.engine != "auto" or compiled.engine == "own" or str(device) != "cpu":
             return compiled
         choice = f"engine of {settings.style} at {size[1]}x{size[0]}"
@@ -68,16 +68,16 @@ class ModelCache:
         if style.engine == "openvino" and style in self._entries.values():  # a caller's own can't be reloaded
             resolved = settings.precision == "auto" and style.precision != "own"
             style = self._load(settings, device, style.precision if resolved else settings.precision)
-        return self.for_size(style, size, threads, tile, device, shared)
+        return self._for_size(style, size, threads, tile, device, shared)
 
-    def for_size(
+    def _for_size(
         self,
         style: Stylizer,
         size: tuple[int, int],
         threads: Threads,
-        tile: int | None = None,
-        device: torch.device | str = "cpu",
-        engine: str = "auto",
+        tile: int | None,
+        device: torch.device | str,
+        engine: str,
     ) -> Stylizer:
         """`Stylizer.for_size`, with compiled networks cached."""
         if style.engine == "own":

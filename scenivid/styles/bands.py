@@ -12,6 +12,7 @@ from scenivid.imaging.colour import Matrix
 from scenivid.imaging.planes import Plane
 from scenivid.pixels import PlanarImage
 from scenivid.styles.interface import StyleState, Stylizer, StylizerWrapper
+from scenivid.styles.tiling import round_up
 
 _STRIDE = 16
 """Bands start at multiples of this, so that the model's coarsest level samples them as in a whole frame."""
@@ -40,10 +41,11 @@ def plan_bands(size: tuple[int, int], context: int) -> Bands | None:
     count = min(ceil(height * width / _BAND_PIXELS), 1 + int(_MAX_OVERLAP * height / overlap))
     if count == 1:
         return None
-    rows = _align(height)
-    band = _align(ceil((rows - overlap) / count) + overlap)
+    rows = round_up(height, _STRIDE)
+    band = round_up(ceil((rows - overlap) / count) + overlap, _STRIDE)
     count = ceil((rows - overlap) / (band - overlap))
-    return Bands((band, width), tuple(_align((rows - band) * index // (count - 1)) for index in range(count)))
+    tops = tuple(round_up((rows - band) * index // (count - 1), _STRIDE) for index in range(count))
+    return Bands((band, width), tops)
 
 
 class BandedStylizer(StylizerWrapper):
@@ -86,7 +88,3 @@ class BandedStylizer(StylizerWrapper):
             out[..., first:last, :] += ramp * (part[..., first:last, :] - out[..., first:last, :])
             out[..., last:, :] = part[..., last : out.shape[-2], :]
         return joined
-
-
-def _align(pixels: int) -> int:
-    return ceil(pixels / _STRIDE) * _STRIDE
