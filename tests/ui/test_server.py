@@ -21,6 +21,9 @@ from scenivid.cli.stopping import GRACE_S
 pytestmark = pytest.mark.slow
 ENDLESS_COMPILER = """
 import os, pathlib, threading
+# Each process gets empty caches, or it would load its first kernel, or wait for another to compile that.
+for name in ("NUMBA_CACHE_DIR", "SCENIVID_HOME"):
+    os.environ[name] = str(pathlib.Path(__file__).with_name(f"cache-{os.getpid()}"))
 from scenivid.jit.precompile import compile_listeners
 
 def hang(name):
@@ -75,13 +78,12 @@ def test_a_job_resumes_after_its_server_was_killed_and_matches_the_command_line(
 
 
 @pytest.mark.skipif(os.name == "nt", reason="signals differ there")
-def test_sigterm_ends_the_server_and_its_children_while_they_compile(tmp_path, monkeypatch):
+def test_sigterm_ends_the_server_and_its_children_while_they_compile(tmp_path):
     (tmp_path / "sitecustomize.py").write_text(ENDLESS_COMPILER)
-    monkeypatch.setenv("NUMBA_CACHE_DIR", str(tmp_path / "kernels"))
     h264_clip(tmp_path / "walk.mp4", frames=5)
     with serving(tmp_path / "home", "--folder", str(tmp_path), paths=[tmp_path]) as server:
         ask(server, "/api/jobs", {"source": "walk.mp4"})
-        wait_for(lambda: len(list(tmp_path.glob("*.compiling"))) == 2)
+        wait_for(lambda: len(list(tmp_path.glob("*.compiling"))) >= 2)
         children = psutil.Process(server.process.pid).children()
         server.process.terminate()
         assert server.process.wait(WAIT_S) == -signal.SIGTERM
