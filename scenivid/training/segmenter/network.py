@@ -68,6 +68,9 @@ class EncoderDecoder(nn.Module):
     def convolve(self, name: str, x: Tensor, stride: int = 1) -> Tensor:
         layer: Any = self.encoder[name] if name in self.encoder else self.decoder[name]
         padding = layer.kernel_size[0] // 2
+        if stride > 1 and x.requires_grad and x.dtype == torch.bfloat16 and x.is_cpu:
+            # oneDNN's gradient of a strided depthwise convolution is slower than that of the whole one.
+            return functional.avg_pool2d(self.convolve(name, x), 1, stride)
         # A dilation leaves a pointwise kernel unchanged, but makes torch choose oneDNN, which is faster.
         x = functional.conv2d(x, layer.weight, layer.bias, stride, padding, 1 if padding else 2, layer.groups)
         return self.norms[name](x) if name in self.norms else x
@@ -169,4 +172,6 @@ def _decoder_shapes(classes: int, widths: Sequence[int]) -> dict[str, tuple[int,
 
 def log_probabilities(logits: Tensor) -> Tensor:
     """Return log-probabilities of K classes, [N, H, W, K], from logits without class 0, [N, K - 1, H, W]."""
-    return functional.pad(logits.permute(0, 2, 3, 1), (1, 0)).float().log_softmax(3)
+    # With a plane for each class, the softmax is vectorized over the pixels.
+    planes = functional.pad(logits.contiguous().float(), (0, 0, 0, 0, 1, 0))
+    return planes.log_softmax(1).permute(0, 2, 3, 1)

@@ -22,7 +22,7 @@ from scenivid.perception.segmenter_network import STRIDE
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.training.data.datasets import BatchStream
 from scenivid.training.recipe import RunSettings, changeable
-from scenivid.training.run.acceleration import compile_if
+from scenivid.training.run.acceleration import MixedPrecision, Precision, compile_if
 from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid
 from scenivid.training.run.loop import Progress, train
@@ -31,6 +31,10 @@ from scenivid.training.segmenter.network import SegmenterNetwork, log_probabilit
 from scenivid.training.segmenter.samples import UNKNOWN, Augmentation, LabelledFolder, SegmentationSamples
 
 _log = logging.getLogger(__name__)
+_LEAST_LOG = -30.0
+"""Of a probability. Smaller ones would give subnormal gradients, which are slow."""
+_LARGEST_GRADIENT = 2.0
+"""The norm to which gradients are clipped."""
 
 
 @dataclass(frozen=True)
@@ -65,6 +69,7 @@ class Recipe:
     frozen: tuple[str, ...] = ("stem", "block0", "block1")
     """Encoder layers whose names contain one of these aren't trained. The default saves a third of a step."""
     warmup: int = 60
+    precision: Precision = changeable("fp32")
     compile: bool = changeable(False)
     """Whether to use torch.compile."""
     workers: int = changeable(0)
@@ -74,6 +79,7 @@ class Recipe:
     def __post_init__(self) -> None:
         named = [*self.presence, *self.augment.darken, *self.augment.recolour]
         named += chain(*self.unions, *(source.focus for source in self.sources))
+        named += chain(*(one.classes + one.like for one in self.augment.camouflage))
         if unknown := sorted(set(named) - set(self.classes)):
             raise ConfigError(
                 f"unknown class {', '.join(unknown)}; the classes are {', '.join(self.classes)}"
@@ -185,10 +191,11 @@ class SegmenterProgram:
         self.optimizer = SOAP(
             groups, betas=(0.9, 0.99), weight_decay=0, precondition_frequency=40, max_precondition_dim=128
         )
+        self._mixed = MixedPrecision(world.device, recipe.precision)
         compile_if(self.net, recipe.compile)
 
     def state(self) -> Mapping[str, Stateful]:
-        return {"net": self.net, "optimizer": self.optimizer}
+        return {"net": self.net, "optimizer": self.optimizer, **self._mixed.state()}
 
     def step(self, index: int) -> Mapping[str, Tensor | float]:
         """One optimiser step; reports the loss and the soft IoU of the batch, averaged over the classes."""
@@ -197,20 +204,19 @@ class SegmenterProgram:
         for group in self.optimizer.param_groups:
             group["lr"] = group["peak"] * factor
         rgb, label = (part.to(self.world.device) for part in self._stream.batch(index)["sample"])
-        fine, coarse, presence = self.net(_as_input(rgb))
+        with self._mixed.cast():
+            fine, coarse, presence = self.net(_as_input(rgb))
         fine_loss, iou = segmentation_loss(fine, self._allowed[label.long()], self._weights)
         # Labels 1 and 2 of every four at stride 2 lie equally far from the centre of a pixel at stride 8.
         centres = label[:, 1 + index % 2 :: 4, 1 + index // 2 % 2 :: 4]
         coarse_loss, _ = segmentation_loss(coarse, self._allowed[centres.long()], self._weights)
         present = (50 * self._counts_as_present[label.long()].mean((1, 2))).clamp(max=1)
-        presence_loss = functional.binary_cross_entropy_with_logits(presence.flatten(), present)
+        presence_loss = functional.binary_cross_entropy_with_logits(presence.flatten().float(), present)
         loss = fine_loss + 0.4 * coarse_loss + recipe.presence_weight * presence_loss
         self.optimizer.zero_grad()
-        loss.backward()  # type: ignore[no-untyped-call]
-        trained = [parameter for parameter in self.net.parameters() if parameter.requires_grad]
-        self.world.average_gradients(trained)
-        torch.nn.utils.clip_grad_norm_(trained, 2.0)
-        self.optimizer.step()
+        self._mixed.scale(loss).backward()  # type: ignore[no-untyped-call]
+        self._mixed.step(self.optimizer, _LARGEST_GRADIENT, self.world.average_gradients)
+        self._mixed.update()
         return self.world.mean_metrics({"loss": loss.detach(), "iou": iou.detach()})
 
     @torch.no_grad()
@@ -232,17 +238,18 @@ def segmentation_loss(logits: Tensor, allowed: Tensor, weights: Tensor) -> tuple
         allowed: 1 for the classes that a pixel may be, else 0, [N, H, W, K].
         weights: of each class, [K].
     """
-    probabilities = log_probabilities(logits).exp().flatten(0, 2)
-    allowed = allowed.flatten(0, 2)
-    count = allowed.sum(1, keepdim=True)
-    correct = (probabilities * allowed).sum(1) + 1e-7
-    entropy = -(correct.log() * (allowed @ weights / count[:, 0])).mean()
+    probabilities = log_probabilities(logits).clamp(min=_LEAST_LOG).exp().permute(0, 3, 1, 2)
+    weight = allowed @ weights
+    allowed = allowed.permute(0, 3, 1, 2).contiguous()
+    count = allowed.sum(1)
+    correct = probabilities * allowed
+    entropy = -((correct.sum(1) + 1e-7).log() * weight / count).mean()
     # A pixel that may be one of several classes counts for none of them, only against the others.
-    target = allowed * (count == 1)
-    probabilities = probabilities * (1 - allowed + target)
-    common = (probabilities * target).mean(0)
+    is_exact = (count == 1).float().flatten(1)[..., None]
+    common, target = ((one.flatten(2) @ is_exact).sum((0, 2)) / count.numel() for one in (correct, allowed))
+    wrong = (probabilities.sum((0, 2, 3)) - correct.sum((0, 2, 3))) / count.numel()
     # The constant keeps a class that is absent from the batch from dominating the gradient.
-    iou = ((common + 2e-3) / (probabilities.mean(0) + target.mean(0) - common + 2e-3)).mean()
+    iou = ((common + 2e-3) / (target + wrong + 2e-3)).mean()
     return entropy + 0.7 * (1 - iou), iou
 
 

@@ -21,6 +21,10 @@ Pixels = NDArray[Any]
 Size = tuple[int, int]
 UNKNOWN = 255
 """The label of pixels that don't count."""
+_DYE_FLARE = 25.0
+"""Added to 8-bit levels before their logarithm is taken, so that the noise in black cloth isn't amplified."""
+_DYED_CONTRAST = (0.07, 0.35)
+"""Range of the largest standard deviation of log brightness that a dyed region keeps."""
 
 
 @dataclass(frozen=True)
@@ -52,6 +56,23 @@ class LabelledFolder:
 
 
 @dataclass(frozen=True)
+class Camouflage:
+    """Gives some classes the colour of others, so that the network must tell them by shape and texture."""
+
+    classes: tuple[str, ...] = ()
+    like: tuple[str, ...] = ()
+    """The classes whose colour in the same sample they get."""
+    colours: tuple[tuple[int, ...], ...] = ()
+    """Colours as 8-bit RGB, of which one is chosen if the sample has none of those."""
+    share: float = 0.1
+    """Fraction of the samples."""
+
+    def __post_init__(self) -> None:
+        if not (self.like or self.colours) or any(len(colour) != 3 for colour in self.colours):
+            raise ConfigError("a camouflage needs classes in like, or colours as [red, green, blue]")
+
+
+@dataclass(frozen=True)
 class Augmentation:
     """Random changes that apply to all sources."""
 
@@ -67,6 +88,7 @@ class Augmentation:
     """Classes that sometimes get another colour."""
     poor_footage: float = 0.0
     """Fraction of the samples that get coloured light, dim light, black and white, or a low resolution."""
+    camouflage: tuple[Camouflage, ...] = ()
 
 
 class SegmentationSamples:
@@ -76,8 +98,8 @@ class SegmentationSamples:
         classes: the names of label numbers 0, 1, ...
         labels: how many label numbers there are, including those that allow several classes.
         sizes, batch: consecutive batches have these heights and widths in turns.
-        unions: the classes that each further label number allows. Where `focus`, `darken` or `recolour`
-            lists all of them, it applies to that number too.
+        unions: the classes that each further label number allows. Where a setting lists all of them,
+            it applies to that number too.
 
     Raises:
         DataError: a folder has no labelled image, or an image has no label.
@@ -109,6 +131,9 @@ class SegmentationSamples:
             rgb, label = self._composite(rng, source, size)
         else:
             rgb, label = self._crop(rng, source, size)
+        for camouflage in self._augmentation.camouflage:
+            if rng.random() < camouflage.share:
+                rgb = self._camouflage(rng, rgb, label, camouflage)
         if self._augmentation.poor_footage and rng.random() < self._augmentation.poor_footage:
             rgb = _as_poor_footage(rng, rgb)
         if rng.random() < 0.04:  # black bars
@@ -134,7 +159,7 @@ class SegmentationSamples:
         step = np.exp(rng.uniform(*np.log(source.zoom))) * np.sqrt(label.size / (size[0] * size[1]))
         reach = np.array(size[::-1]) * step / 2
         centre = rng.uniform(0, extent)
-        positions = np.argwhere(np.isin(label[::4, ::4], self._numbers(source.focus)))
+        positions = np.argwhere(self._select(label[::4, ::4], source.focus))
         if len(positions):
             centre = positions[rng.integers(len(positions)), ::-1] * 4 + rng.normal(0, 0.35, 2) * reach
         # The crop stays inside the image where it fits, and is otherwise aligned with its lower edge.
@@ -171,18 +196,44 @@ class SegmentationSamples:
 
     def _recolour_classes(self, rng: Generator, rgb: Pixels, label: Pixels) -> Pixels:
         if self._augmentation.darken and rng.random() < 0.33:
-            inside = np.isin(label, self._numbers(self._augmentation.darken))
+            inside = self._select(label, self._augmentation.darken)
             gain = rng.uniform(0.35, 0.85) if rng.random() < 0.75 else rng.uniform(1.1, 1.5)
             gains = gain ** np.array([1, 1.17, 1.22])
             rgb = _blend(rgb, cv.transform(rgb, np.diag(gains)), inside)
         if self._augmentation.recolour and rng.random() < 0.25:
-            inside = np.isin(label, self._numbers(self._augmentation.recolour))
+            inside = self._select(label, self._augmentation.recolour)
             mixing = np.eye(3)[rng.permutation(3)] * np.exp(rng.normal(0, 0.25, (3, 1)))
             rgb = _blend(rgb, cv.transform(rgb, np.column_stack([mixing, rng.uniform(0, 35, 3)])), inside)
         return rgb
 
-    def _numbers(self, names: Sequence[str]) -> list[int]:
-        return [number for number, allowed in enumerate(self._allowed) if allowed.issubset(names)]
+    def _camouflage(self, rng: Generator, rgb: Pixels, label: Pixels, camouflage: Camouflage) -> Pixels:
+        model = rgb[::4, ::4][self._select(label[::4, ::4], camouflage.like)]
+        if not len(model) and not camouflage.colours:
+            return rgb
+        colour = np.median(model, 0) if len(model) else rng.choice(camouflage.colours)
+        colour = colour * np.exp(rng.normal(0.04, 0.1) + rng.normal(0, 0.025, 3))
+        return dye(rgb, self._select(label, camouflage.classes), colour, rng.uniform(*_DYED_CONTRAST))
+
+    def _select(self, label: Pixels, names: Sequence[str]) -> Pixels:
+        """The mask of the pixels that can only be one of these classes."""
+        table = np.zeros(UNKNOWN + 1, np.uint8)
+        table[: len(self._allowed)] = [allowed.issubset(names) for allowed in self._allowed]
+        return np.asarray(cv.LUT(label, table)).view(bool)
+
+
+def dye(rgb: Pixels, inside: Pixels, colour: Pixels, contrast: float) -> Pixels:
+    """Give a region of a uint8 image a mean colour. It keeps its shading, and a little of its own hues.
+
+    Args:
+        contrast: the largest standard deviation of the region's log brightness.
+    """
+    levels = np.log(rgb + np.float32(_DYE_FLARE))
+    mean, deviation = (one.ravel() for one in cv.meanStdDev(levels, mask=inside.view(np.uint8)))
+    gain = min(contrast / (deviation.mean() + 1e-3), 1)
+    mixing = gain * (np.ones((3, 3)) + np.eye(3)) / 4
+    matrix = np.column_stack([mixing, np.log(colour + _DYE_FLARE) - mixing @ mean])
+    dyed = np.exp(cv.transform(levels, matrix)) - _DYE_FLARE
+    return _blend(rgb, dyed.clip(0, 255).astype(np.uint8), inside)
 
 
 def _labelled_images(folder: Path) -> list[Path]:
