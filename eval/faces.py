@@ -30,10 +30,10 @@ from unittest.mock import patch
 import av
 import cv2
 import numpy as np
+from face_rig import FaceRig
 
 from scenivid.effects.layers import face_models
 from scenivid.effects.people.character import Character
-from scenivid.effects.people.layer import People
 from scenivid.effects.scene import Scene
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
@@ -74,14 +74,14 @@ def read_frames(path: Path) -> Iterator[Array]:
         yield from (frame.to_ndarray(format="rgb24") for frame in file.decode(video=0))
 
 
-def new_layer() -> People:
+def new_layer() -> FaceRig:
     notes: list[str] = []
     if (models := face_models(notes)) is None:
         raise SystemExit(notes[0])
-    return People(people_parser(), models)
+    return FaceRig(people_parser(), models)
 
 
-def drawn_character(layer: People) -> Character | None:
+def drawn_character(layer: FaceRig) -> Character | None:
     """The largest face of the last frame, if it got drawn eyes."""
     character = next(iter(layer.characters.values()), None)
     return character if character and any(eye.on for eye in character.visibility.eyes) else None
@@ -185,7 +185,7 @@ def coverage(clips: list[Path]) -> None:
         counts: Counter[str] = Counter()
         for scene in read_scenes(clip):
             layer(scene)
-            faces = {track.face: layer.seen[track.number].visibility.shown for track in layer.tracks}
+            faces = {track.face: layer.people.faces[track.number].visibility.shown for track in layer.tracks}
             counts["frames with features"] += any(
                 part.level for one in faces.values() for part in one.features
             )
@@ -221,7 +221,7 @@ def cost(clip: Path) -> None:
             if scene.number >= _WARM_UP:
                 seconds[name] += time.process_time() - start
         if scene.number >= _WARM_UP:
-            further += sum(seen.visibility.skin.on for seen in layers["all"][0].seen.values()) - 1
+            further += sum(seen.visibility.skin.on for seen in layers["all"][0].people.faces.values()) - 1
     if further <= 0:
         raise SystemExit(f"{clip} has no second face: choose a clip of a crowd")
     each = (seconds["all"] - seconds["one"]) / further

@@ -1,12 +1,12 @@
-"""Draw the photographs of the person colour model's test set with two versions, for a blind comparison.
+"""Draw held-out heads with two versions, for a blind comparison.
 
-    PYTHONPATH=train python eval/people_blind.py DATA --before CHECKOUT --out DIR
+    PYTHONPATH=train python eval/people_blind.py DATA --before CHECKOUT --out DIR [--clips CLIP...]
 
-The largest dark-skinned heads are chosen, and as many of the others. DIR receives the whole results, which a
-later run reuses, and:
+The heads are the fifth of FACES that no model was trained on or, with --clips, those that a detector finds
+in a late frame of each clip. DIR receives the whole results, which a later run reuses, and:
 
-    blind-*.png   numbered rows with the source, and then the two results in random order
-    key.json      for each number, that order and the head's model-labelled tone
+    blind-*.png   numbered groups of the source and then the two results, in random order
+    key.json      for each number, that order and the head's file
 """
 
 from __future__ import annotations
@@ -15,39 +15,90 @@ import argparse
 import json
 import random
 import shutil
-import sys
+from collections.abc import Iterator
+from itertools import islice
 from pathlib import Path
 
-from person_colours.heads import LabelledHead, read_heads
+from faces import read_frames
 from PIL import Image, ImageDraw
-from programs import HERE, Program
+from programs import HERE, draw_photos, stylize
+from subjects.labels import is_held_out
 
-_DARK_FROM = 6
-"""The first tone of the darker half."""
-_HEADS_PER_HALF = 30
-_CROP_HEIGHTS = 2.8
-"""The side of a crop, in heights of the face."""
-_PANEL_PX = 400
-_ROWS = 2
+from scenivid.effects.layers import face_models
+from scenivid.keyframes.faces.capture import to_canvas
+from scenivid.perception.faces.detection import search_frame
+from scenivid.perception.faces.tracking import SMALLEST_UNIT
+
+_CLIP_S = 1.6
+"""How much of a clip is drawn. Its last frame is compared."""
+_HEADS_PER_CLIP = 4
+_LEAST_SCORE = 0.7
+"""Of a detection."""
+_CROP_UNITS = 3.3
+"""Half the side of a crop, in head units."""
+_PANEL_PX = 256
+_COLUMNS = 2
+_ROWS = 3
+
+Panels = dict[str, Image.Image]
+"""One head in the source and in each version."""
 
 
-def choose_heads() -> list[LabelledHead]:
-    """The heads in a random order. Those of clips are left out, since the clips guided the drawing."""
-    heads = [head for head in read_heads("test") if head.file.endswith(".jpg")]
-    heads.sort(key=lambda head: head.box[1] - head.box[3])
-    dark = [head for head in heads if head.tone >= _DARK_FROM]
-    light = [head for head in heads if head.tone < _DARK_FROM]
-    chosen = dark[:_HEADS_PER_HALF] + light[:_HEADS_PER_HALF]
-    return random.Random(0).sample(chosen, len(chosen))
+def draw_held_out(data: Path, trees: dict[str, Path], out: Path) -> Iterator[tuple[str, Panels]]:
+    paths = [path for path in sorted((data / "people" / "faces").glob("*.jpg")) if is_held_out(path.stem)]
+    (out / "source").mkdir(exist_ok=True)
+    for path in paths:
+        shutil.copyfile(path, out / "source" / path.name)
+    for name, tree in trees.items():
+        if not (out / name).is_dir():
+            draw_photos(tree).used(out / "source", out / name)
+    for path in paths:
+        yield (
+            path.name,
+            {
+                name: Image.open(next((out / name).glob(f"{path.stem}.*"))).copy()
+                for name in ("source", *trees)
+            },
+        )
 
 
-def crop_head(folder: Path, head: LabelledHead) -> Image.Image:
-    left, top, right, bottom = head.box
-    x, y = (left + right) / 2, (top + bottom) / 2
-    with Image.open(next(folder.glob(f"{Path(head.file).stem}.*"))) as image:
-        radius = min(_CROP_HEIGHTS * (bottom - top), max(image.size)) / 2
-        crop = image.crop((x - radius, y - radius, x + radius, y + radius))
-    return crop.resize((_PANEL_PX, _PANEL_PX), Image.Resampling.LANCZOS)
+def draw_clips(clips: list[Path], trees: dict[str, Path], out: Path) -> Iterator[tuple[str, Panels]]:
+    notes: list[str] = []
+    if (models := face_models(notes)) is None:
+        raise SystemExit(notes[0])
+    for clip in clips:
+        title = f"{clip.parent.name}-{clip.stem}"
+        frames = {}
+        for name, tree in trees.items():
+            if not (result := out / f"{name}-{title}.mp4").exists():
+                stylize("anime", "standard", tree, ["--duration", str(_CLIP_S)]).used(clip.resolve(), result)
+            *earlier, frames[name] = read_frames(result)
+        frames["source"] = next(islice(read_frames(clip), len(earlier), None))
+        found = search_frame(models, to_canvas(frames["source"]), 0)
+        for head in [one for one in found if one.score > _LEAST_SCORE and one.unit >= SMALLEST_UNIT][
+            :_HEADS_PER_CLIP
+        ]:
+            (x, y), radius = head.centre, _CROP_UNITS * head.unit
+            box = x - radius, y - radius, x + radius, y + radius
+            yield title, {name: Image.fromarray(frame).crop(box) for name, frame in frames.items()}
+
+
+def write_sheets(heads: list[tuple[str, Panels]], versions: list[str], out: Path) -> None:
+    key = {}
+    for first in range(0, len(heads), _COLUMNS * _ROWS):
+        sheet = Image.new("RGB", (3 * _COLUMNS * _PANEL_PX, _ROWS * _PANEL_PX))
+        for index, (file, panels) in enumerate(heads[first : first + _COLUMNS * _ROWS]):
+            order = random.sample(versions, len(versions))
+            key[first + index] = {"order": order, "file": file}
+            row, column = divmod(index, _COLUMNS)
+            for place, (name, letter) in enumerate(zip(("source", *order), " AB", strict=True)):
+                panel = panels[name].resize((_PANEL_PX, _PANEL_PX), Image.Resampling.LANCZOS)
+                ImageDraw.Draw(panel).text(
+                    (4, 0), f"{first + index}{letter}", font_size=18, stroke_width=2, stroke_fill="black"
+                )
+                sheet.paste(panel, ((3 * column + place) * _PANEL_PX, row * _PANEL_PX))
+        sheet.save(out / f"blind-{first:03}.png", compress_level=1)
+    (out / "key.json").write_text(json.dumps(key, indent=1))
 
 
 def main() -> None:
@@ -55,44 +106,15 @@ def main() -> None:
     parser.add_argument("data", type=Path)
     parser.add_argument("--before", type=Path, required=True)
     parser.add_argument("--out", type=Path, required=True)
+    parser.add_argument("--clips", type=Path, nargs="+")
     options = parser.parse_args()
     out = options.out.resolve()
-    heads = choose_heads()
-    (out / "source").mkdir(parents=True, exist_ok=True)
-    for head in heads:
-        shutil.copyfile(options.data / head.file, out / "source" / Path(head.file).name)
-    trees = {"before": options.before.resolve(), "now": HERE}
-    words = (
-        sys.executable,
-        "-m",
-        "scenivid",
-        "batch",
-        "{source}",
-        "{result}",
-        "--style",
-        "anime",
-        "--as",
-        "pictures",
+    out.mkdir(parents=True, exist_ok=True)
+    trees = {"before": options.before, "now": HERE}
+    heads = (
+        draw_clips(options.clips, trees, out) if options.clips else draw_held_out(options.data, trees, out)
     )
-    for name, tree in trees.items():
-        if not (out / name).is_dir():
-            Program(words, tree).used(out / "source", out / name)
-
-    rng = random.Random()
-    key = {}
-    for first in range(0, len(heads), _ROWS):
-        sheet = Image.new("RGB", (3 * _PANEL_PX, _ROWS * _PANEL_PX))
-        for row, head in enumerate(heads[first : first + _ROWS]):
-            order = rng.sample(list(trees), len(trees))
-            key[first + row] = {"order": order, "tone": head.tone, "file": head.file}
-            for column, name in enumerate(("source", *order)):
-                sheet.paste(crop_head(out / name, head), (column * _PANEL_PX, row * _PANEL_PX))
-            label = str(first + row)
-            ImageDraw.Draw(sheet).text(
-                (4, row * _PANEL_PX), label, font_size=24, stroke_width=2, stroke_fill="black"
-            )
-        sheet.save(out / f"blind-{first:02}.png", compress_level=1)
-    (out / "key.json").write_text(json.dumps(key, indent=1))
+    write_sheets(list(heads), list(trees), out)
 
 
 if __name__ == "__main__":

@@ -10,17 +10,15 @@ A pixel counts only if its label decides the question.
 from __future__ import annotations
 
 import argparse
-import tomllib
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
-from functools import cache
 from pathlib import Path
 
 import cv2
 import numpy as np
 from people.labels import read_label, read_rgb
-from subjects.labels import PERSON_LABELS, Label
+from subjects.labels import PERSON_LABELS, Label, allowed_classes
 
 from scenivid.effects.masks.only import refine_mask
 from scenivid.imaging.canvas import Canvas
@@ -29,9 +27,17 @@ from scenivid.perception import people_parser
 from scenivid.pixels import Clip
 from scenivid.stages.matte.stage import EstimateMatte
 
-_RECIPE = Path(__file__).parents[1] / "train" / "recipes" / "subjects.toml"
-_MASKS = {"people": range(Label.SKIN, Label.ANIMAL), "subjects": range(Label.SKIN, Label.PERSON)}
-_HEAD_PARTS = Label.FACE, Label.SKIN, Label.HAIR, Label.FACIAL_HAIR, Label.GLASSES
+_PERSON = [one for one in PERSON_LABELS if one < Label.PERSON]
+_MASKS = {"people": _PERSON, "subjects": [*_PERSON, Label.ANIMAL, Label.OBJECT]}
+_HEAD_PARTS = {
+    Label.FACE: [Label.OPEN_EYE, Label.SHUT_EYE, Label.BROW, Label.MOUTH],
+    Label.SKIN: [],
+    Label.HAIR: [],
+    Label.HAT: [],
+    Label.GLASSES: [Label.EYE_BEHIND_LENS],
+    Label.FACIAL_HAIR: [],
+}
+"""With the features that count as each."""
 _HEAD_SIDES = 96, 192
 """The sizes in pixels at which `--faces anime` shows a head to the parser."""
 
@@ -47,11 +53,9 @@ class Overlap:
 
     def add(self, found: np.ndarray, label: np.ndarray) -> None:
         """Count a boolean mask against an image's label numbers."""
-        allowed = _allowed_classes()
-        inside = np.isin(label, [number for number, one in enumerate(allowed) if one.issubset(self.classes)])
-        outside = np.isin(
-            label, [number for number, one in enumerate(allowed) if one.isdisjoint(self.classes)]
-        )
+        allowed = allowed_classes()
+        inside = ~np.take(np.delete(allowed, self.classes, axis=1).any(1), label)
+        outside = ~np.take(allowed[:, self.classes].any(1), label)
         self.labelled += int(inside.sum())
         self.found += int((found & (inside | outside)).sum())
         self.both += int((found & inside).sum())
@@ -85,10 +89,13 @@ def report_masks(folder: Path) -> None:
 
 def report_heads(folder: Path, side: int) -> None:
     """Print the accuracy of each part in crops around faces."""
-    overlaps = {part: Overlap([part]) for part in _HEAD_PARTS}
+    overlaps = {part: Overlap([part, *features]) for part, features in _HEAD_PARTS.items()}
     for rgb, label in _read_all(folder):
         small = cv2.resize(rgb, (side, side), interpolation=cv2.INTER_AREA) / np.float32(255)
-        found = np.argmax([resize(plane, label.shape) for plane in people_parser.people_parser()(small)], 0)
+        found = np.argmax(
+            [resize(plane, label.shape) for plane in people_parser.people_parser()(small)[: Label.OPEN_EYE]],
+            0,
+        )
         for part, overlap in overlaps.items():
             overlap.add(found == part, label)
     for part, overlap in overlaps.items():
@@ -101,14 +108,6 @@ def _read_all(folder: Path) -> Iterator[tuple[np.ndarray, np.ndarray]]:
     return ((read_rgb(path), read_label(path)) for path in paths)
 
 
-@cache
-def _allowed_classes() -> list[set[int]]:
-    """The classes that each label number allows."""
-    recipe = tomllib.loads(_RECIPE.read_text("utf-8"))
-    labels = [[name] for name in recipe["classes"]] + recipe["unions"]
-    return [set(map(recipe["classes"].index, names)) for names in labels]
-
-
 def main() -> None:
     arguments = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     arguments.add_argument("data", type=Path, help="folder filled by the scripts in train/subjects")
@@ -117,7 +116,7 @@ def main() -> None:
     people_parser.WEIGHTS = args.weights
     for name in ("everyday", "things", "street"):
         report_masks(args.data / "held-out" / name)
-    for name in ("everyday-faces", "covered"):
+    for name in ("faces", "covered"):
         for side in _HEAD_SIDES:
             report_heads(args.data / "held-out" / name, side)
 

@@ -60,6 +60,12 @@ def stylize(style: str, quality: str, tree: Path = HERE, options: Sequence[str] 
     return Program((sys.executable, *words, "--style", style, "--quality", quality, *options), tree.resolve())
 
 
+def draw_photos(tree: Path, *options: str) -> Program:
+    """`scenivid batch` in `anime` on a folder of photographs, in a checkout."""
+    words = "-m", "scenivid", "batch", "{source}", "{result}", "--style", "anime", "--as", "pictures"
+    return Program((sys.executable, *words, *options), tree.resolve())
+
+
 def costs(
     programs: Sequence[Program], clip: Path, short: Path, frames: int, rounds: int
 ) -> dict[Program, Cost]:

@@ -253,7 +253,7 @@ class SettingsFields:
         help="Let ink and anime correct dull light and colour casts; off keeps the filmed light and people's"
              " filmed colours, for graded footage.")
     character: tuple[str, ...] | None = None
-    """Colours and eye designs for `faces="anime"`, each as `[X%,Y%[@TIME]:]KEY=VALUE,...`."""
+    """Colours, eyes, beards and glasses for `faces="anime"`, each as `[X%,Y%[@TIME]:]KEY=VALUE,...`."""
 # fmt: on
 
 

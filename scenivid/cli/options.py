@@ -20,7 +20,7 @@ from scenivid.cli.parameters import (
     NonEmptyPath,
     Seconds,
 )
-from scenivid.effects.character_choices import DESIGNS
+from scenivid.effects.character_choices import NAMED_VALUES
 from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine.filenames import resolve_unicode_form
@@ -161,8 +161,8 @@ _STYLIZE = {_FLAGS[name]: setting_option(name) for name in OPTIONS if name not i
     "character": click.option(
         "--character", type=CharacterText(), multiple=True, metavar="[X%,Y%[@TIME]:]KEY=VALUE,...",
         help="Choose how --faces anime draws the person at this point, or everyone; repeatable. The keys are"
-             " skin, hair and eyes, each #RRGGBB, #RGB or a CSS colour name,"
-             f" and design, one of {', '.join(DESIGNS)}."),
+             " skin, hair and eyes, each #RRGGBB, #RGB or a CSS colour name; "
+             + "; ".join(f"{key}, one of {', '.join(names)}" for key, names in NAMED_VALUES.items()) + "."),
     "serial": click.option("--serial", is_flag=True, hidden=True, help="No threads between the stages."),
     "onnx-layout": click.option("--onnx-layout", type=click.Choice(["auto", "nchw", "nhwc"]), default="auto",
                                 help="Tensor layout of an ONNX model."),

@@ -13,6 +13,14 @@ Rgb = tuple[float, float, float]
 Design = Literal["soft", "sharp", "round", "simple"]
 """The designs of eyes and brows."""
 DESIGNS: tuple[Design, ...] = get_args(Design)
+Beard = Literal["none", "moustache", "goatee", "full"]
+Glasses = Literal["none", "clear", "dark"]
+NAMED_VALUES: dict[str, tuple[str, ...]] = {
+    "design": DESIGNS,
+    "beard": get_args(Beard),
+    "glasses": get_args(Glasses),
+}
+"""The values of the keys that aren't colours."""
 
 
 @dataclass(frozen=True)
@@ -23,10 +31,12 @@ class CharacterChoices:
     hair: Rgb | None = None
     eyes: Rgb | None = None
     design: Design | None = None
+    beard: Beard | None = None
+    glasses: Glasses | None = None
 
     @classmethod
     def parse(cls, text: str) -> CharacterChoices:
-        """Read any subset of `skin=#RRGGBB,hair=…,eyes=…,design=NAME`, or raise `ConfigError`."""
+        """Read any of the fields as `skin=#RRGGBB,design=NAME,…`, or raise `ConfigError`."""
         keys = [field.name for field in fields(cls)]
         values: dict[str, Any] = {}
         for pair in text.lower().split(","):
@@ -40,14 +50,19 @@ class CharacterChoices:
                 raise ConfigError(f"unknown key {key!r}; known keys: {', '.join(keys)}")
             if key in values:
                 raise ConfigError(f"{key} is given twice in {text!r}; repeat the option for each face")
-            if key == "design" and value not in DESIGNS:
-                raise ConfigError(f"design must be one of {', '.join(DESIGNS)}, got {value!r}")
-            values[key] = value if key == "design" else _parse_colour(key, value)
+            values[key] = _parse_name(key, value) if key in NAMED_VALUES else _parse_colour(key, value)
         return cls(**values)
 
     def __or__(self, other: CharacterChoices) -> CharacterChoices:
         """Override these choices with those that `other` makes."""
         return replace(self, **{key: value for key, value in vars(other).items() if value is not None})
+
+
+def _parse_name(key: str, text: str) -> str:
+    name = text.replace("mustache", "moustache")
+    if name not in NAMED_VALUES[key]:
+        raise ConfigError(f"{key} must be one of {', '.join(NAMED_VALUES[key])}, got {text!r}")
+    return name
 
 
 def _parse_colour(key: str, text: str) -> Rgb:

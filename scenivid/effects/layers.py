@@ -6,7 +6,6 @@ from collections.abc import Callable, Container
 from functools import cache
 from typing import TYPE_CHECKING
 
-from scenivid.effects.character_choices import CharacterChoices
 from scenivid.effects.scene import Layer, Scene
 from scenivid.effects.settings import Effects
 from scenivid.errors import CheckpointError
@@ -16,13 +15,7 @@ from scenivid.styles.colour_lut import Array, apply_to_planes, bake_lut, pack_lu
 if TYPE_CHECKING:
     from scenivid.effects.sky.layer import Sky, SkyState
     from scenivid.effects.sky.presence import Segmenter
-    from scenivid.perception.faces.tracking import FaceTrack
     from scenivid.perception.people import PeopleModels
-
-FaceSelection = Callable[[Scene, list["FaceTrack"]], list["FaceTrack"]]
-"""Returns those of a frame's faces that are to be drawn."""
-CharacterSelection = Callable[[Scene, "FaceTrack"], CharacterChoices]
-"""Returns the user's choices for a face."""
 
 
 def sky_layer(effects: Effects, first: SkyState | None = None) -> Sky | None:
@@ -34,24 +27,15 @@ def sky_layer(effects: Effects, first: SkyState | None = None) -> Sky | None:
     return Sky(effects.sky, sky_segmenter(), effects.sky_seed, effects.sky_drift, effects.sky_eager, first)
 
 
-def drawing_layers(
-    effects: Effects,
-    faces: PeopleModels | None,
-    first_sky: SkyState | None = None,
-    select_faces: FaceSelection | None = None,
-    choose_character: CharacterSelection | None = None,
-) -> list[Layer]:
+def drawing_layers(effects: Effects, first_sky: SkyState | None = None) -> list[Layer]:
     """The layers that draw, back to front. Modules are imported only when their layer is used."""
     layers: list[Layer] = []
     if sky := sky_layer(effects, first_sky):
         layers.append(sky)
-    if effects.faces > 0 and faces is not None:
-        from scenivid.effects.people.layer import People
-        from scenivid.perception.people_parser import people_parser
+    if effects.faces > 0:
+        from scenivid.effects.people.layer import Faces
 
-        select = select_faces or (lambda _, tracks: tracks)
-        choose = choose_character or (lambda _, track: CharacterChoices())
-        layers.append(People(people_parser(), faces, effects.faces, select, effects.line_width, choose))
+        layers.append(Faces(effects.faces, effects.line_width))
     if effects.glow > 0:
         from scenivid.effects.light import Glow
 

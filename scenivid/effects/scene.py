@@ -13,7 +13,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from fractions import Fraction
 from functools import cached_property
-from typing import Any, Protocol, runtime_checkable
+from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 import numpy as np
 
@@ -28,6 +28,9 @@ from scenivid.motion.consistency import working_size
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
 from scenivid.perception.matte import Matte
+
+if TYPE_CHECKING:
+    from scenivid.effects.people.cast import Cast
 
 ANALYSIS_SIDE = 384
 """Long side of the reduced frame that layers analyse, in pixels."""
@@ -63,6 +66,8 @@ class Scene:
     """The light of the shot, as arrays, if the style is a drawing with flat colours."""
     handover: Handover = Handover()
     """In a gradual transition, how fast layers must replace what they have decided for the shot."""
+    cast: Cast | None = None
+    """The people, if faces are drawn and their models are installed."""
 
     @property
     def display_size(self) -> tuple[int, int]:

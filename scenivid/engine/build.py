@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from scenivid.effects.layers import face_models
 from scenivid.effects.outcomes import Outcomes
 from scenivid.engine.chain import Chain
 from scenivid.engine.face_point import parse_character
@@ -151,7 +152,8 @@ def build(request: Request) -> Chain:
         return Chain(stages, PlaneBackend(plan.format, shots), scan, plan.threads, resolved, settings.serial)
 
     faces = _chosen_faces(request, plan)
-    composite = _composite(request, plan, overlay, faces)
+    composite = _composite(request, plan, overlay)
+    landmarks = face_models(request.notes, request.first_models) if plan.effects.faces > 0 else None
     request.notes.extend(plan.notes)
     models = _load_models(request, plan, style)
     resolved |= {
@@ -163,11 +165,11 @@ def build(request: Request) -> Chain:
         **plan.reported,
     }
     if composite is not None and settings.effects.faces > 0:
-        resolved["face_models"] = "loaded" if composite.face_models else "missing"
+        resolved["face_models"] = "loaded" if landmarks else "missing"
     resolved["models"] = identify_models(settings, style, resolved, plan.matte, request.first_models)
     _log.debug("after loading: %s", ", ".join(f"{name} {value}" for name, value in resolved.items()))
     backend = _backend(request.device, plan, models, shots)
-    persons = persons_stage(request, plan, backend, composite.face_models if composite else None, faces)
+    persons = persons_stage(request, plan, backend, landmarks, faces)
     stages = _list_stages(request, plan, backend, models, keyframes, persons, composite)
     scan = [] if plan.tensors else [Analyse(backend)]  # batches get their cuts while they are grouped
     return Chain(
@@ -204,21 +206,22 @@ def persons_stage(
     models: PeopleModels | None,
     faces: ChosenFaces | None = None,
 ) -> FollowPersons | None:
-    """The stage that gives people their paints, if the drawing has layers and faces can be found."""
-    automatic = request.settings.auto_exposure == "on"
-    if not (plan.drawing and plan.drawing.layered and models and (automatic or faces)):
+    """The stage that follows people, if faces can be found. A drawing with layers also gets their paints."""
+    if models is None:
         return None
     from scenivid.perception.faces.colours import colour_estimator
-    from scenivid.perception.faces.detection import search_upright
+    from scenivid.perception.people_parser import people_parser
+    from scenivid.perception.people_tracker import PeopleTracker
+    from scenivid.stages.persons.painting import PaintMixer
     from scenivid.stages.persons.stage import FollowPersons
 
+    automatic = request.settings.auto_exposure == "on"
+    has_paints = plan.drawing and plan.drawing.layered and (automatic or faces)
     return FollowPersons(
         backend,
-        size=plan.format.size,
-        detect=lambda canvas: search_upright(models, canvas),
-        estimate=colour_estimator(),
-        choose=faces.choose_at if faces else None,
-        automatic=automatic,
+        PeopleTracker(models, people_parser(_parses_in_bf16(request, plan))),
+        mixer=PaintMixer(colour_estimator(), automatic) if has_paints else None,
+        choose=faces.choose if faces else None,
         pixel_aspect=request.pixel_aspect,
         first=request.shot.persons,
     )
@@ -242,8 +245,7 @@ def analysis_stages(
         stages.append(EstimateFlow(workers))
     if plan.matte:
         precise = request.settings.effects.only is not None
-        # A resumed run pins `auto` to the style's precision, which for other styles may be fp32 on any CPU.
-        allow_bf16 = plan.drawing is not None and request.settings.precision != "fp32"
+        allow_bf16 = _parses_in_bf16(request, plan)
         stages.append(EstimateMatte(plan.format.size, request.pixel_aspect, precise, allow_bf16))
     if persons:
         stages.append(persons)
@@ -253,6 +255,11 @@ def analysis_stages(
             Expose(backend, drawing.options.amount, drawing.layered, request.shot.light, automatic=automatic)
         )
     return stages
+
+
+def _parses_in_bf16(request: Request, plan: Plan) -> bool:
+    """A resumed run pins `auto` to the style's precision, which for other styles may be fp32 on any CPU."""
+    return plan.drawing is not None and request.settings.precision != "fp32"
 
 
 def _list_stages(
@@ -376,9 +383,7 @@ def _backend(device: torch.device | str, plan: Plan, models: _Models, shots: Sho
     return TensorBackend(plan.format, shots, torch.device(device), plan.batch, models.tile)
 
 
-def _composite(
-    request: Request, plan: Plan, keyframes: KeyframeRenderer | None, faces: ChosenFaces | None
-) -> Composite | None:
+def _composite(request: Request, plan: Plan, keyframes: KeyframeRenderer | None) -> Composite | None:
     """Create the compositing stage if the run has effects or transparent keyframes."""
     settings = request.settings
     if not (effects := plan.effects) and keyframes is None:
@@ -397,7 +402,6 @@ def _composite(
     return Composite(
         effects,
         settings.strength,
-        request.notes,
         mask,
         overlay,
         settings.ink,
@@ -407,9 +411,6 @@ def _composite(
         workers=1 if plan.tensors else plan.compositors,
         batch_workers=plan.compositors,
         first_sky=request.shot.sky,
-        select_faces=None if faces is None else faces.select,
-        optional_models=request.first_models,
-        choose_character=None if faces is None else faces.choose,
     )
 
 
@@ -426,7 +427,7 @@ def _chosen_faces(request: Request, plan: Plan) -> ChosenFaces | None:
     if has_paints and not (plan.drawing and plan.drawing.layered):
         raise ConfigError(
             "--character sets skin and hair only where people are drawn as cels:"
-            " use --style anime with --layers on, or choose only eyes and design"
+            " use --style anime with --layers on, or choose only the other keys"
         )
     from scenivid.engine.chosen_faces import ChosenFaces
 

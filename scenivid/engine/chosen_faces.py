@@ -8,15 +8,12 @@ from dataclasses import dataclass, field
 from fractions import Fraction
 
 from scenivid.effects.character_choices import CharacterChoices
-from scenivid.effects.scene import Scene
 from scenivid.engine.face_paths import FacePath, FacePlace, Sighting
 from scenivid.engine.face_point import FacePoint, parse_character
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
-from scenivid.perception.faces.detection import FaceDetection
-from scenivid.perception.faces.face import Face
-from scenivid.perception.faces.tracking import FaceTrack
+from scenivid.perception.person import HeadPlace
 from scenivid.video.container import is_pipe
 from scenivid.video.reading.reader import VideoReader
 
@@ -77,37 +74,20 @@ class ChosenFaces:
                 characters.append((target("--character", point), choices))
         return cls(kept, everyone, characters, notes)
 
-    def select(self, scene: Scene, tracks: list[FaceTrack]) -> list[FaceTrack]:
-        """Remove the kept faces. One whose path ends fades in like a new face."""
-        kept = [sighting for target in self.kept if (sighting := self._find(target, scene.time_s))]
-        if kept:
-            scene.applied("faces")  # a note that no face was found would be wrong
-        places = (FacePlace.of(track.face, scene.display_size) for track in tracks)
-        return [
-            track
-            for track, place in zip(tracks, places, strict=True)
-            if not any(one.is_same_face(place) for one in kept)
-        ]
-
-    def choose(self, scene: Scene, track: FaceTrack) -> CharacterChoices:
-        """As `choose_at`, for a face that `People` tracks."""
-        return self.choose_at(scene.time_s, track.face, scene.display_size)
-
-    def choose_at(self, pts: Fraction, face: Face | FaceDetection, size: tuple[int, int]) -> CharacterChoices:
-        """The choices for everyone, overridden field by field by those for this face; none if it is kept.
+    def choose(self, pts: Fraction, head: HeadPlace) -> CharacterChoices | None:
+        """The choices for everyone, overridden field by field by those for this head; None if it is kept.
 
         Args:
             pts: the frame's timestamp in the source, in seconds.
-            size: the height and width of the image in which the face was found.
         """
-        place = FacePlace.of(face, size)
+        place = FacePlace.around(head)
 
         def is_meant(target: _Target) -> bool:
             sighting = self._find(target, pts)
             return sighting is not None and sighting.is_same_face(place)
 
         if any(map(is_meant, self.kept)):
-            return CharacterChoices()
+            return None
         chosen = self.everyone
         for target, choices in self.characters:
             if is_meant(target):

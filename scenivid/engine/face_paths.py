@@ -26,10 +26,11 @@ from scenivid.machine.paths import cached_by_file
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Effort
 from scenivid.motion.planes import MotionAnalyser
-from scenivid.perception.faces.detection import FaceDetection, search_frame
+from scenivid.perception.faces.detection import search_frame
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.identity import ChosenFace, read_appearance
-from scenivid.perception.faces.tracking import FaceTrack, FaceTracker
+from scenivid.perception.faces.tracking import SAME_SIZE, FaceTrack, FaceTracker
+from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.cuts import thumbnail
 from scenivid.stages.analyse.shot_end import ShotEnd
@@ -47,8 +48,6 @@ _RADIUS = 1.4
 """Of the circle that stands for a face, in head units. The tracker takes faces this close for the same."""
 _POINT_REACH = 1.5
 """Radii from a face's centre within which a point selects it, so that its hair and its chin do too."""
-_SAME_SIZE = 1.7
-"""The largest ratio between two radii of the same face."""
 _SAME_PLACE = 0.35
 """Radii by which two trackers may disagree about a face."""
 _LONGEST_ABSENCE_S = 1.25
@@ -65,19 +64,20 @@ class FacePlace:
     radius_y: float
 
     @classmethod
-    def of(cls, face: Face | FaceDetection, size: tuple[int, int]) -> FacePlace:
+    def of(cls, face: Face, size: tuple[int, int]) -> FacePlace:
         """`size` is the height and width of the frame in which the face is tracked."""
-        height, width = size
-        x, y = map(float, face.centre)
-        radius = _RADIUS * float(face.unit)
-        return cls(x / width, y / height, radius / width, radius / height)
+        return cls.around(HeadPlace.of(face, size))
+
+    @classmethod
+    def around(cls, head: HeadPlace) -> FacePlace:
+        return cls(*head.centre.tolist(), *(_RADIUS * head.unit).tolist())
 
     def distance(self, point: FacePlace | FacePoint) -> float:
         """From the centre, in radii."""
         return hypot((point.x - self.x) / self.radius_x, (point.y - self.y) / self.radius_y)
 
     def is_same_face(self, other: FacePlace) -> bool:
-        return self.distance(other) < 1 and 1 / _SAME_SIZE < other.radius_y / self.radius_y < _SAME_SIZE
+        return self.distance(other) < 1 and 1 / SAME_SIZE < other.radius_y / self.radius_y < SAME_SIZE
 
 
 @dataclass(frozen=True)

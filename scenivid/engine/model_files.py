@@ -45,8 +45,10 @@ def identify_models(
         files["person-colours"] = colours.WEIGHTS
     packages = {}
     if has_faces:
+        from scenivid.perception.faces import accessory_model
         from scenivid.weights.wheel import FACES, find_extras
 
+        files["accessories"] = accessory_model.WEIGHTS
         packages[FACES.name] = FACES.package  # loading verifies the checksums of its files
         files |= find_extras(FACES, first_models)
     return packages | {name: file_digest(path) for name, path in files.items()}

@@ -55,11 +55,12 @@ class ShotAnalyser:
                 handover=frame.handover,
             )
             self._sky.follow(scene)
+        persons = self._persons.state() if self._persons else None
         return ShotState(
             self._expose.adaptation if self._expose else None,
             self._sky.state() if self._sky else None,
             self._shots.transitions,
-            self._persons.persons if self._persons else None,
+            persons.for_preview() if persons else None,
         )
 
     def state(self) -> list[object]:

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
     from scenivid.effects.sky.layer import SkyState
     from scenivid.imaging.drawing.exposure import Adaptation
     from scenivid.stages.analyse.transitions import TransitionDetector
-    from scenivid.stages.persons.person import Person
+    from scenivid.stages.persons.stage import PersonsState
 
 
 @dataclass(frozen=True, eq=False)
@@ -22,5 +22,5 @@ class ShotState:
     """Whether there is a sky, its clouds and time of day, and where the camera points."""
     transitions: TransitionDetector | None = None
     """Whether a transition or a change of light is under way."""
-    persons: tuple[Person, ...] | None = None
-    """Where people are, and their paints without the user's choices."""
+    persons: PersonsState | None = None
+    """Where people are, their beards and glasses, and their paints without the user's choices."""

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.imaging.planes import Plane
-from scenivid.perception.people_parser import ANIMAL, FACE, FACIAL_HAIR, HAIR, SKIN
+from scenivid.perception.people_parser import ANIMAL, FACE, FACIAL_HAIR, HAIR, OBJECT, SKIN
 from scenivid.perception.segmenter_network import STRIDE
 
 _INPUT_AREA = 512 * 288
@@ -38,7 +38,7 @@ class Matte:
 def matte_planes(classes: Plane) -> Plane:
     """Sum the parser's probabilities, [K, h, w], to the fields of `Matte` in their order, [4, h, w]."""
     people = classes[SKIN:ANIMAL].sum(0)
-    subjects = people + classes[ANIMAL:].sum(0)
+    subjects = people + classes[ANIMAL] + classes[OBJECT]
     skin = classes[SKIN] + classes[FACE]
     return np.array([subjects, people, skin, classes[HAIR] + classes[FACIAL_HAIR]], np.float32)
 

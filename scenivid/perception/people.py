@@ -67,8 +67,10 @@ class PeopleModels:
         scores = 1 / (1 + np.exp(-logits.ravel().clip(-30, 30)))
         detected = np.flatnonzero(scores > threshold)
         boxes = boxes[0, detected] / FACE_SIDE
-        across = boxes[:, 6:8] - boxes[:, 4:6]  # from eye to eye
-        roll = np.arctan2(across[:, 1], across[:, 0])
+        down = (
+            boxes[:, 10:12] - (boxes[:, 4:6] + boxes[:, 6:8]) / 2
+        )  # to the mouth; in profile, the eyes coincide
+        roll = np.arctan2(-down[:, 0], down[:, 1])
         return np.column_stack([boxes[:, :2] + _ANCHORS[detected], boxes[:, 2], roll, scores[detected]])
 
     def yunet(self, image: Array, threshold: float = 0.6) -> tuple[Array, Array]:

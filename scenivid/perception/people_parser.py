@@ -25,9 +25,29 @@ FACE = 7
 ANIMAL = 8
 OBJECT = 9
 """What a person holds or rides, or the object of a close-up."""
+# The features are parts of `FACE`, or of `GLASSES`, and are counted there too.
+EYE = 10
+"""With its lashes; open, shut or behind a clear lens."""
+SHUT_EYE = 11
+EYE_BEHIND_LENS = 12
+BROW = 13
+MOUTH = 14
+"""With the lips."""
 
 Parser = Callable[[Image], Image]
 """From RGB in 0..1, [h, w, 3], to the probability of each class, [K, h/2, w/2]."""
+
+
+class PeopleParser(Segmenter):
+    """The network's classes exclude each other; a call adds each to those that contain it."""
+
+    def __call__(self, rgb: Image) -> Image:
+        parts = super().__call__(rgb)
+        parts[EYE] += parts[SHUT_EYE]
+        parts[FACE] += parts[EYE] + parts[BROW] + parts[MOUTH]
+        parts[GLASSES] += parts[EYE_BEHIND_LENS]
+        parts[EYE] += parts[EYE_BEHIND_LENS]
+        return parts
 
 
 def people_parser(allow_bf16: bool = False) -> Segmenter:
@@ -42,4 +62,4 @@ def release_parser() -> None:
 
 @cache
 def _load(allow_bf16: bool) -> Segmenter:
-    return Segmenter(WEIGHTS, "Finding people", allow_bf16)
+    return PeopleParser(WEIGHTS, "Finding people", allow_bf16)

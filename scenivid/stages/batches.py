@@ -27,6 +27,8 @@ from scenivid.stages.shots import SegmentEdges, ShotStatus, ShotTracker, frame_c
 if TYPE_CHECKING:
     from torch import Tensor
 
+    from scenivid.effects.people.cast import Cast
+
 
 @dataclass(frozen=True, eq=False)
 class Batch:
@@ -49,6 +51,8 @@ class Batch:
     step_motion: Motion | None = None
     mattes: tuple[Matte, ...] = ()
     """The matte of each frame, on the host, if the run has `EstimateMatte`."""
+    casts: tuple[Cast, ...] = ()
+    """The same for the people, if it has `FollowPersons`."""
     stylized: Tensor | None = None
     """Float RGB, [T, 3, h, w], with a fourth channel if there is a line field."""
     light: Light | None = None

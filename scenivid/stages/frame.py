@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from typing import TypeAlias, TypeVar
+from typing import TYPE_CHECKING, TypeAlias, TypeVar
 
 from scenivid.imaging import colour
 from scenivid.imaging.drawing.exposure import Light
@@ -20,6 +20,9 @@ from scenivid.stages.bars import Letterboxed
 from scenivid.stages.batches import Batch
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.shots import SegmentEdges
+
+if TYPE_CHECKING:
+    from scenivid.effects.people.cast import Cast
 
 
 @dataclass(frozen=True, eq=False)
@@ -47,6 +50,8 @@ class Frame:
     """Optical flow to the previous frame, if effects need it and `motion` is absent, zero or spans frames."""
     mattes: tuple[Matte, ...] = ()
     """The frame's matte, if the run has `EstimateMatte`."""
+    casts: tuple[Cast, ...] = ()
+    """The same for the people, if it has `FollowPersons`."""
     choice: FrameChoice | None = None
     """Whether the model runs on this frame; None if it runs on all frames."""
     failed: tuple[int, ...] = ()

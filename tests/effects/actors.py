@@ -7,15 +7,15 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from scenivid.effects.people import layer
 from scenivid.effects.scene import Scene
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.geometry import ellipse, rotation
 from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import MotionAnalyser
 from scenivid.perception import people_parser as parts
+from scenivid.perception import people_tracker
+from scenivid.perception.faces import accessories, head, landmarks, placement, tracking
 from scenivid.perception.faces import face as mesh
-from scenivid.perception.faces import head, landmarks, placement, tracking
 from scenivid.perception.faces.detection import FaceDetection
 from scenivid.pixels import Clip
 
@@ -91,7 +91,7 @@ class Actor:
         fill(cv2.convexHull(np.float32(points))[:, 0], HAIR if self.wears == "back" else skin)
         if self.wears == "back":
             return
-        if self.wears == "moustache":  # with stubble, which the parser doesn't tell from it
+        if self.wears == "moustache":  # with stubble
             fill(oval(0, 1.35, 0.55, 0.42), skin * STUBBLE)
             fill(oval(0, 0.88, 0.5, 0.12), BEARD_COLOUR)
         if self.wears == "beard":
@@ -122,11 +122,15 @@ class Actor:
 class Studio:
     """Films actors, and takes the place of the models."""
 
+    mesh_side = 256
+
     def __init__(self, monkeypatch, size=(200, 200), noise=0.0):
         self.size, self.noise, self.actors = size, noise, ()
+        self.sees_eyes = True
         self.random = np.random.default_rng(0)
         self.parsed, self.light, self.analyser = 0, 1.0, MotionAnalyser(*size)
-        monkeypatch.setattr(layer, "search_frame", self.detect)
+        monkeypatch.setattr(people_tracker, "search_frame", self.detect)
+        monkeypatch.setattr(accessories, "classify_accessories", self.classify)
         monkeypatch.setattr(tracking, "search_nearby", self.detect)
         monkeypatch.setattr(head, "brighten", lambda crop: crop)  # `parser` knows exact colours
         monkeypatch.setattr(landmarks, "locate", self.locate)
@@ -167,6 +171,10 @@ class Studio:
         eyes = actor.face.eyes
         return mesh.Face(points, eyes + self.random.normal(0, self.noise, eyes.shape))
 
+    def classify(self, head):
+        wears = (self.nearest(head.face.points[168, :2]) or Actor()).wears
+        return np.float32([wears in ("beard", "moustache"), "glasses" in wears, wears == "sunglasses"])
+
     def nearest(self, place):
         near = [
             (np.hypot(one.x - place[0], one.y - place[1]) / one.unit, index)
@@ -191,7 +199,7 @@ class Studio:
             ]
             known += [(np.multiply(actor.skin, 0.9), parts.SKIN), (WHITE, parts.FACE)]
             known += [(actor.iris, parts.FACE)] if actor.iris else []
-            known += [(np.multiply(actor.skin, STUBBLE), parts.FACIAL_HAIR)] * (actor.wears == "moustache")
+            known += [(np.multiply(actor.skin, STUBBLE), parts.FACE)] * (actor.wears == "moustache")
         colours, classes = zip(*known, strict=True)
         small = cv2.medianBlur(np.ascontiguousarray(rgb), 3)[1::2, 1::2, None] / self.light
         found = np.array(classes)[abs(small - np.array(colours)).sum(3).argmin(2)]
@@ -199,4 +207,13 @@ class Studio:
         facial = np.isin(found, (parts.FACE, parts.GLASSES, parts.FACIAL_HAIR))
         found[cv2.morphologyEx(np.uint8(facial), cv2.MORPH_CLOSE, np.ones((3, 3))) > facial] = parts.FACE
         self.parsed += 1
-        return np.array([cv2.blur(np.float32(found == part), (3, 3)) for part in range(parts.OBJECT + 1)])
+        planes = np.float32([found == part for part in range(parts.MOUTH + 1)])
+        upper = np.indices(found.shape)[0] < 0.53 * len(found)
+        for actor in self.actors:
+            eye, lips = (
+                abs(small[:, :, 0] - np.multiply(actor.skin, one)).max(2) for one in (0.15, LIP_COLOUR)
+            )
+            if self.sees_eyes:
+                planes[parts.EYE][upper & (found == parts.FACE) & (eye < 0.12 * max(actor.skin))] = 1
+            planes[parts.MOUTH][~upper & (lips < 0.04)] = 1
+        return np.array([cv2.blur(plane, (3, 3)) for plane in planes])

@@ -1,4 +1,4 @@
-"""Reference renders of anime faces. Run this file to renew them after a change to the artwork."""
+"""Reference renders of anime faces. Run this file, with eval/ in PYTHONPATH, to renew them."""
 
 from pathlib import Path
 
@@ -6,8 +6,7 @@ import cv2
 import numpy as np
 import pytest
 from actors import Actor, Studio
-
-from scenivid.effects.people.layer import People
+from face_rig import FaceRig
 
 PATH = Path(__file__).with_suffix(".png")
 POSES = [
@@ -28,7 +27,7 @@ def render():
     with pytest.MonkeyPatch.context() as monkeypatch:
         studio = Studio(monkeypatch, (180, 140))
         for pose in POSES:
-            People(studio.parser, studio)(
+            FaceRig(studio.parser, studio)(
                 scene := studio.scene(Actor(70, 64, **{"unit": 48} | pose), cut=True)
             )
             images.append(scene.result.read())

@@ -7,8 +7,8 @@ import cv2
 import numpy as np
 import pytest
 from actors import HAIR, Actor, Studio
+from face_rig import FaceRig
 
-from scenivid.effects.people.layer import People
 from scenivid.engine.segments.states import load_states, save_states
 
 CHIN = np.s_[140:144, 96:104]
@@ -22,7 +22,7 @@ def studio(monkeypatch):
 
 
 def draw(studio, scene):
-    People(studio.parser, studio)(scene)
+    FaceRig(studio.parser, studio)(scene)
     return scene.result.read()
 
 
@@ -51,7 +51,7 @@ def test_an_ear_gets_an_inner_line_and_a_hand_does_not(studio):
 
 
 def test_a_beard_and_ears_resume_with_the_same_pixels(studio, tmp_path):
-    whole, resumed = (People(studio.parser, studio) for _ in range(2))
+    whole, resumed = (FaceRig(studio.parser, studio) for _ in range(2))
     ear = skin_beside_the_face((7, 14))
     whole(studio.scene(Actor(wears="beard"), retouch=ear))
     save_states(whole.state(), tmp_path / "state")
@@ -75,12 +75,13 @@ def test_an_eye_in_shadow_does_not_pass_for_a_covered_one(studio):
         image[75:86, 107:131] = np.multiply(Actor.skin, 0.15 * 255)
         return image
 
-    layer = People(studio.parser, studio)
+    layer = FaceRig(studio.parser, studio)
     layer(studio.scene(Actor(), retouch=shade))
     assert all(eye.on for eye in layer.characters[0].visibility.eyes)
 
 
 def test_a_face_that_gets_paint_but_no_features_gives_a_note(studio):
+    studio.sees_eyes = False
     draw(studio, scene := studio.scene(Actor(presence=-20)))
     assert not np.array_equal(scene.result.luma, scene.source.luma)
     assert scene.outcomes.notes[0].startswith("No face was drawn")

@@ -8,11 +8,11 @@ import cv2
 import numpy as np
 import pytest
 from actors import Actor, Studio
+from face_rig import FaceRig
 
 from scenivid.effects.character_choices import CharacterChoices, Design
 from scenivid.effects.people.casting import cast_design, choose_design
 from scenivid.effects.people.eye_designs import DESIGNS, mix_designs
-from scenivid.effects.people.layer import People
 from scenivid.perception.faces.expression import LOWERED_GAZE, SHUT
 
 NEAR = Actor(y=70, unit=55)
@@ -26,7 +26,8 @@ def film(monkeypatch):
     studio = Studio(monkeypatch)
 
     def draw(*actors, retouch=None, **choices):
-        layer = People(studio.parser, studio, choose=lambda scene, track: CharacterChoices(**choices))
+        layer = FaceRig(studio.parser, studio)
+        layer.choices = CharacterChoices(**choices)
         for frame, actor in enumerate(actors):
             layer(scene := studio.scene(replace(actor, x=100 + frame % 2), cut=not frame, retouch=retouch))
         return scene.result.read(), layer.characters[0]

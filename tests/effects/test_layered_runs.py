@@ -7,7 +7,6 @@ from test_composited_runs import _assert_resume_and_workers_agree, _by_planes_an
 from test_people_runs import pan, talk  # noqa: F401
 
 from scenivid.engine import StylizeSettings, session
-from scenivid.perception.faces import detection
 from scenivid.stages.shots import SegmentLengths
 
 pytestmark = pytest.mark.torch
@@ -27,7 +26,6 @@ def test_both_backends_draw_the_same_layers(pan, device):  # noqa: F811
 
 def test_paints_are_the_same_after_a_resume_and_on_both_backends(talk, tmp_path, monkeypatch, device):  # noqa: F811
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(5, 3))
-    monkeypatch.setattr(detection, "search_upright", lambda studio, source: studio.detect(None, source, 0))
     options = ANIME | {"faces": "anime", "character": ["skin=#60c060"], "inference_size": 96}
     _assert_resume_and_workers_agree(talk, tmp_path, StylizeSettings(**options, codec="ffv1"))
     red, green, _ = read(tmp_path / "whole.mkv")[0][-1, :, 48:54, 62:68].float().mean((1, 2))

@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 import reference_faces
 from actors import HAIR, WALL, Actor, Studio
+from face_rig import FaceRig
 
 from scenivid.effects.people.cel import Cel, stroke
-from scenivid.effects.people.layer import People
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import RGB_MATRIX
@@ -18,7 +18,7 @@ from scenivid.imaging.geometry import View, follow
 from scenivid.perception.faces.detection import is_worth_searching, tiles_due
 from scenivid.perception.faces.landmarks import with_eyes
 from scenivid.perception.matte import Matte
-from scenivid.perception.people_parser import ANIMAL, FACE, FACIAL_HAIR
+from scenivid.perception.people_parser import ANIMAL, FACE, FACIAL_HAIR, MOUTH
 
 SKINS = [(0.95, 0.8, 0.72), (0.72, 0.5, 0.36), (0.33, 0.21, 0.16)]
 CHEEK, NECK, CHEST = (108, 82), (160, 100), (190, 100)
@@ -36,7 +36,7 @@ def no_coasting(monkeypatch):
 
 
 def people(studio):
-    return People(studio.parser, studio)
+    return FaceRig(studio.parser, studio)
 
 
 def drawn(layer, studio, *actors, **options):
@@ -55,7 +55,7 @@ def has_eyes(image, actor):
 
 
 def observed(layer):
-    return layer.seen[layer.tracks[0].number]
+    return layer.people.faces[layer.tracks[0].number]
 
 
 def character(layer):
@@ -93,9 +93,9 @@ def test_a_parser_that_answers_at_random_changes_nothing_outside_the_face(monkey
     def parser(rgb):
         """Mostly skin, which is the answer that could do harm."""
         classes = np.where(random.random((12, 12)) < 0.9, FACE, random.integers(7, size=(12, 12)))
-        return np.float32([classes.repeat(8, 0).repeat(8, 1) == part for part in range(ANIMAL + 1)])
+        return np.float32([classes.repeat(8, 0).repeat(8, 1) == part for part in range(MOUTH + 1)])
 
-    layer, redrawn = People(parser, studio), 0
+    layer, redrawn = FaceRig(parser, studio), 0
     for frame in range(6):
         layer(scene := studio.scene(actor := Actor(x=110 + frame, stripes=Actor.skin), cut=frame < 4))
         source = scene.source.read()
@@ -122,7 +122,7 @@ def test_a_face_that_the_parser_calls_an_animal_is_not_drawn(studio):
         parts[[FACE, ANIMAL]] = parts[[ANIMAL, FACE]]
         return parts
 
-    People(parser, studio)(scene := studio.scene(Actor()))
+    FaceRig(parser, studio)(scene := studio.scene(Actor()))
     assert (
         np.array_equal(scene.result.luma, scene.source.luma) and "not a person's" in scene.outcomes.notes[0]
     )
@@ -137,7 +137,8 @@ def test_a_face_of_24_pixels_gets_eyes_where_the_style_left_a_smear(studio, skin
         assert scene.result.luma[y - 2 : y + 3, x - 2 : x + 3].min() < 0.6 * smear[y, x]
 
 
-def test_a_face_without_landmarks_gets_flat_skin_and_keeps_its_own_eyes(studio):
+def test_a_face_whose_eyes_no_model_finds_gets_flat_skin_and_keeps_its_own(studio):
+    studio.sees_eyes = False
     people(studio)(scene := studio.scene(actor := Actor(presence=-10), grain=3))
     cheek = np.s_[100:108, 76:84]
     assert scene.result.luma[cheek].std() < 0.2 * scene.source.luma[cheek].std()
@@ -148,7 +149,7 @@ def test_a_face_without_landmarks_gets_flat_skin_and_keeps_its_own_eyes(studio):
 def rehearsed(studio, actor):
     """A layer whose parser always sees this actor, so that a retouched colour doesn't mislead it."""
     (layer := people(studio))(studio.scene(actor))
-    return People(lambda rgb: observed(layer).parts, studio)
+    return FaceRig(lambda rgb: observed(layer).parts, studio)
 
 
 @pytest.mark.parametrize("flattened", [False, True])
@@ -214,6 +215,7 @@ def test_a_punch_that_takes_the_mesh_away_hides_the_eyes_at_once_and_only_while_
         return cv2.circle(image, (100, 135), 32, np.multiply(HAIR, 255).tolist(), -1)
 
     drawn(layer := people(studio), studio, actor := Actor())
+    studio.sees_eyes = False
     layer(scene := studio.scene(Actor(presence=-10), retouch=glove))
     assert not any(len(xs) for xs in whites(scene.result.read(), actor))
     assert has_eyes(drawn(layer, studio, actor), actor)
@@ -251,6 +253,7 @@ def test_a_track_outlasts_its_mesh_and_keeps_its_character(studio):
 @pytest.mark.parametrize("rate", [24, 60])
 @pytest.mark.usefixtures("no_coasting")
 def test_features_hand_over_in_a_quarter_of_a_second_and_never_in_one_frame(studio, rate):
+    studio.sees_eyes = False
     layer, amounts = people(studio), []
     for frame in range(rate // 4 + 3):
         scene = studio.scene(Actor(x=100 + frame % 2, y=70, unit=55, presence=-10 if frame else 20))
@@ -266,7 +269,7 @@ def test_a_face_that_wavers_at_a_limit_hands_over_only_once(studio):
     layer, shown = people(studio), []
     for frame, presence in enumerate([9, 3, 9, 3, 0.5, 4, 0.5, 4]):
         layer(studio.scene(Actor(x=100 + frame, presence=presence)))
-        shown.append(observed(layer).visibility.eyes[0].on)
+        shown.append(observed(layer).visibility.mesh.on)
     assert shown == [True] * 4 + [False] * 4
 
 
@@ -282,7 +285,7 @@ def test_in_a_turn_the_far_eye_narrows_and_then_leaves(studio):
 
 def test_face_strength_enlarges_the_eyes_and_raises_the_chin_but_spares_the_background(studio):
     actor = Actor(y=60, unit=55)
-    images = [drawn(People(studio.parser, studio, one), studio, actor, cut=True) for one in (0.1, 0.5, 1)]
+    images = [drawn(FaceRig(studio.parser, studio, one), studio, actor, cut=True) for one in (0.1, 0.5, 1)]
     eyes = [(image[45:80, 50:150, 2] > 0.75).sum() for image in images]
     chins = [image[140:175, 100, 0].argmin() for image in images]
     assert eyes[0] < eyes[1] < eyes[2] and chins[2] < chins[0]
@@ -313,9 +316,9 @@ THIN_OBJECTS = {
 
 @pytest.mark.parametrize("thing", THIN_OBJECTS)
 def test_thin_objects_stay_in_front_even_if_the_parser_misses_them(studio, thing):
-    parts = np.zeros((ANIMAL + 1, 96, 96), np.float32)
+    parts = np.zeros((MOUTH + 1, 96, 96), np.float32)
     parts[FACE] = 1
-    layer, actor = People(lambda rgb: parts, studio), Actor(skin=SKINS[1])
+    layer, actor = FaceRig(lambda rgb: parts, studio), Actor(skin=SKINS[1])
     for retouch in (None, THIN_OBJECTS[thing]):
         layer(scene := studio.scene(actor, retouch=retouch))
     covered = THIN_OBJECTS[thing](np.zeros((200, 200, 3), np.uint8)).max(2) > 200
@@ -341,7 +344,7 @@ def test_an_iris_keeps_its_hue_and_grey_stays_grey(studio, iris, strongest):
 
 
 def test_the_jaw_follows_the_line_width(studio):
-    layers = (People(studio.parser, studio, line_width=width) for width in (0.5, 2))
+    layers = (FaceRig(studio.parser, studio, line_width=width) for width in (0.5, 2))
     thin, bold = (drawn(layer, studio, Actor(y=60, unit=55))[140:175, 90:110, 0] < 0.5 for layer in layers)
     assert bold.sum() > 2 * thin.sum() + 20
 
@@ -350,7 +353,7 @@ def test_a_bearded_man_has_a_mouth(studio):
     scene = studio.scene(Actor(wears="beard", jaw=0.2))
     scene.result.luma[115:140, 80:120] = 0.2  # the style lost it
     (layer := people(studio))(scene)
-    assert character(layer).beard.on and scene.result.luma[120:137, 100].max() > 0.4
+    assert character(layer).attire.beard and scene.result.luma[120:137, 100].max() > 0.4
 
 
 @pytest.mark.parametrize("pitch", [-0.4, 0, 0.3])
@@ -370,7 +373,7 @@ def test_the_artwork_matches_its_reference_image():
 
 def test_sunglasses_get_no_eyes(studio):
     people(studio)(scene := studio.scene(Actor(wears="sunglasses")))
-    assert scene.result.luma[78:95, 72:90].max() < 0.05
+    assert scene.result.luma[78:95, 72:90].max() < 0.25  # the glint on a lens
     assert_drawn(scene.result.luma[110:], scene.source.luma[110:])
 
 
@@ -429,8 +432,7 @@ def test_doubtful_eyelids_dont_flutter(studio):
     assert 0 < abs(np.diff(openings)).max() < 0.2
 
 
-def test_a_moustache_that_the_parser_hardly_sees_is_drawn(studio, monkeypatch):
-    monkeypatch.setattr("scenivid.perception.faces.traits._facial_hair", lambda head: -2.0)
+def test_a_moustache_that_the_style_has_lost_is_drawn(studio):
     lips = []
     for wears in ("", "moustache"):
         scene = studio.scene(Actor(wears=wears), cut=True)
@@ -595,7 +597,7 @@ def test_a_parser_that_suspects_a_moustache_does_not_draw_one(studio):
         return parts
 
     plain, doubted = (
-        drawn(People(one, studio), studio, Actor(), cut=True) for one in (studio.parser, suspicious)
+        drawn(FaceRig(one, studio), studio, Actor(), cut=True) for one in (studio.parser, suspicious)
     )
     assert abs(plain - doubted)[110:122].max() < 0.01
 
@@ -620,7 +622,7 @@ def test_people_enter_and_leave(monkeypatch):
     layer = people(studio)
     for frame in range(40):
         drawn(layer, studio, Actor(300, 45, 28), *[Actor(60 + 2 * frame, 45, 26)] * (2 <= frame < 30))
-        counts.append(sum(one.visibility.eyes[0].level for one in layer.seen.values()))
+        counts.append(sum(one.visibility.eyes[0].level for one in layer.people.faces.values()))
     assert [counts[frame] for frame in (0, 29, 39)] == [1, 2, 1]
 
 

@@ -11,8 +11,11 @@ from small_runs import read
 from test_composited_runs import _assert_resume_and_workers_agree, _by_planes_and_tensors, write
 
 from scenivid.engine import StylizeSettings, session, stylize
+from scenivid.keyframes.faces.capture import to_canvas
 from scenivid.perception import people_parser as parts
-from scenivid.stages.composite import stage
+from scenivid.perception.faces.accessory_model import classify_accessories
+from scenivid.perception.faces.eye_places import find_eyes
+from scenivid.perception.faces.head import FINE_GRID, Head, parse_head
 from scenivid.stages.shots import SegmentLengths
 from scenivid.weights import wheel
 
@@ -35,16 +38,29 @@ def pan(tmp_path, monkeypatch):
 def talk(tmp_path, monkeypatch):
     """An actor who sways by a pixel, with scripted landmarks."""
     studio = Studio(monkeypatch, (96, 160))
-    monkeypatch.setattr(stage, "face_models", lambda *_: studio)
+    monkeypatch.setattr("scenivid.engine.build.face_models", lambda *_: studio)
     monkeypatch.setattr(parts, "people_parser", lambda *_: studio.parser)
     frames = [studio.scene(Actor(80 + np.sin(step), 36, 26)).source.read() for step in range(14)]
     return write(tmp_path / "talk.mkv", [np.uint8(frame * 255) for frame in frames])
 
 
 def test_the_parser_tells_hair_skin_and_glasses_apart():
-    classes = parts.people_parser()(PORTRAITS[:, 320:640] / np.float32(255)).argmax(0)
+    classes = parts.people_parser()(PORTRAITS[:, 320:640] / np.float32(255))[: parts.EYE].argmax(0)
     found = [classes[at] for at in ((10, 10), (18, 80), (92, 78), (74, 60), (150, 135))]
     assert found == [parts.BACKGROUND, parts.HAIR, parts.FACE, parts.GLASSES, parts.CLOTHES]
+
+
+def test_the_built_in_models_find_the_eyes_and_tell_who_wears_glasses():
+    source = to_canvas(PORTRAITS)
+    for actor, glasses in (Actor(160, 150, 78), False), (Actor(480, 150, 78), True):
+        head = Head(
+            actor.face, source, parse_head(parts.people_parser(), source, actor.face, FINE_GRID), FINE_GRID
+        )
+        eyes = find_eyes(head, None)
+        assert (
+            eyes.probabilities.min() > 0.5 and np.abs(eyes.places.centres - [(-0.5, 0), (0.5, 0)]).max() < 0.2
+        )
+        assert (classify_accessories(head)[1] > 0.5) == glasses
 
 
 def test_without_the_face_models_a_run_succeeds_with_one_note(pan, tmp_path):

@@ -41,7 +41,7 @@ def of(style):
 
 
 def composited(textures, clips, strength=1.0, cuts=(0,), **options):
-    stage = Composite(Effects(textures=textures), strength, [], **options)
+    stage = Composite(Effects(textures=textures), strength, **options)
     analyser, results = MotionAnalyser(*Canvas.of(clips[0]).size, effort=Effort.FINE), []
     for number, clip in enumerate(clips):
         canvas, cut = Canvas.of(clip), number in cuts

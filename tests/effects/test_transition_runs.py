@@ -13,7 +13,7 @@ from transition_detection import RATE, TRANSITIONS, xfade
 
 import scenivid
 from scenivid.effects import layers
-from scenivid.effects.people.layer import People
+from scenivid.effects.people.layer import Faces
 from scenivid.engine import StylizeSettings, session
 from scenivid.engine.build import Request
 from scenivid.engine.shot_analyser import ShotAnalyser
@@ -136,8 +136,8 @@ def test_the_second_person_has_their_own_traits(monkeypatch, transition, margin)
     first, second = (np.hstack([wall[:, :margin], one, wall[:, :margin]]) for one in np.hsplit(PORTRAITS, 2))
     for frames in [first], [second] * 8, xfade([first] * 20, [second] * (13 + QUARTER), transition, 12):
         played(frames, style="none", faces="anime")
-    assert all(isinstance(layer, People) for layer in people)
-    old, own, joined = (layer.characters[layer.tracks[0].number].traits for layer in people)
+    assert all(isinstance(layer, Faces) for layer in people)
+    old, own, joined = ([*layer.characters.values()][-1].traits for layer in people)
     old, own, joined = (
         np.r_[one.iris, one.brow, one.lips, one.lashes, one.age] for one in (old, own, joined)
     )

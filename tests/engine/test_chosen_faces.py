@@ -19,7 +19,8 @@ from scenivid.engine.face_point import FacePoint, parse_character
 from scenivid.engine.stream import FrameStylizer
 from scenivid.errors import ConfigError
 from scenivid.perception.faces import identity
-from scenivid.stages.composite import stage
+from scenivid.perception.people_tracker import People, PeopleTracker
+from scenivid.perception.person import HeadPlace, Person
 from scenivid.stages.shots import SegmentLengths
 
 RED, GREEN = 0, 1
@@ -69,26 +70,31 @@ def drawn(tmp_path, monkeypatch, chosen):
     write_clip(tmp_path / "in.mkv")
     seen = {}
 
-    def draw(people, scene):
-        discs = find_discs(scene.source)
-        with scene.turn.in_order("face tracking"):
-            selected = people._select(scene, discs)
-        seen[round(10 * scene.time_s)] = [one.colour for one in selected]
-        chosen.update({(round(10 * scene.time_s), one.colour): people._choose(scene, one) for one in discs})
+    def track(tracker, before, canvas, *_):
+        discs = find_discs(canvas)
+        return People(tuple(Person(one.colour, HeadPlace.of(one.face, canvas.size)) for one in discs))
+
+    def draw(faces, scene):
+        choices = scene.cast.choices
+        seen[round(10 * scene.time_s)] = [colour for colour, one in choices.items() if one]
+        chosen.update(
+            {(round(10 * scene.time_s), colour): one or CharacterChoices() for colour, one in choices.items()}
+        )
 
     def run(*points, render=stylize, **options):
         seen.clear()
         settings = StylizeSettings("none", **{"faces": "anime", **options}, keep_face=points)
         return seen, render(tmp_path / "in.mkv", tmp_path / "out.mkv", settings).notes
 
-    for module in stage, face_paths:
-        monkeypatch.setattr(module, "face_models", lambda *_: object())
+    monkeypatch.setattr(PeopleTracker, "track", track)
+    for module in "build", "face_paths":
+        monkeypatch.setattr(f"scenivid.engine.{module}.face_models", lambda *_: object())
     for module in identity, face_paths:
         monkeypatch.setattr(module, "read_appearance", lambda face, canvas: face.look)
     monkeypatch.setattr(face_paths, "search_frame", lambda models, canvas, frames: find_discs(canvas))
     monkeypatch.setattr(face_paths.FaceTracker, "follow", lambda tracker, before, found: found)
     monkeypatch.setattr(face_paths, "_CHUNK_FRAMES", 4)
-    monkeypatch.setattr(layer.People, "__call__", draw)
+    monkeypatch.setattr(layer.Faces, "__call__", draw)
     return run
 
 

@@ -74,8 +74,9 @@ class Shoot:
             return studio.detect(models, source, number)
 
         monkeypatch.setattr(capture, "search_frame", search)
+        monkeypatch.setattr("scenivid.perception.people_tracker.search_frame", search)
         monkeypatch.setattr(capture, "locate", lambda *_, precise: (REST.face.points, -20))
-        monkeypatch.setattr(plan, "open_capture", lambda: capture.FaceCapture(None, studio.parser))
+        monkeypatch.setattr(plan, "open_capture", lambda: capture.FaceCapture(studio, studio.parser))
         monkeypatch.setattr(people_parser, "people_parser", lambda *_: studio.parser)
         monkeypatch.setattr(prepare, "identify_face_models", lambda: self.models)
 

@@ -65,7 +65,9 @@ def test_a_dark_head_is_darker_than_a_light_one_in_dim_light(estimator):
 
 
 def test_blond_hair_is_lighter_than_black_hair(estimator):
-    blond, black = (estimator(draw_head(2, hair)).hair @ LUMA for hair in (Hair.BLOND, Hair.BLACK))
+    """A flat disc of hair may pass for a cap, so only the natural colours are compared."""
+    odds = (estimator(draw_head(2, hair)).hair_probabilities for hair in (Hair.BLOND, Hair.BLACK))
+    blond, black = (PersonColours(2, 1, one[: len(HAIR_COLOURS)]).hair @ LUMA for one in odds)
     assert blond > black + 0.15
 
 

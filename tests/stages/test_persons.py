@@ -16,9 +16,15 @@ from scenivid.imaging.drawing.steps import DrawingOptions, analyse, draw
 from scenivid.motion.handover import Handover
 from scenivid.perception.faces.colours import Hair, PersonColours, skin_colour
 from scenivid.perception.faces.detection import FaceDetection
+from scenivid.perception.faces.tracking import FaceTrack
+from scenivid.perception.faces.visibility import Visibility
 from scenivid.perception.matte import Matte
+from scenivid.perception.people_tracker import People
+from scenivid.perception.person import HeadPlace, Person, assign_heads
 from scenivid.pixels import Clip
 from scenivid.stages.frame import Frame
+from scenivid.stages.persons.matte import doubt_torsos
+from scenivid.stages.persons.painting import PaintMixer
 from scenivid.stages.persons.stage import FollowPersons
 
 SIZE = 192, 320
@@ -39,7 +45,7 @@ class Figure:
     shade: float = 0.6
     hand: tuple | None = None
     faces_camera: bool = True
-    score: float = 0.9
+    shirt: tuple = (0.2, 0.3, 0.6)
 
     @property
     def skin(self):
@@ -47,14 +53,25 @@ class Figure:
 
 
 class Shot:
-    def __init__(self, margin=1.0, **options):
+    def __init__(self, margin=1.0, automatic=True, **options):
         self.margin, self.number = margin, 0
         backend = SimpleNamespace(upload=lambda images: images[0])
-        self.stage = FollowPersons(backend, SIZE, self.detect, self.estimate, **options)
+        self.stage = FollowPersons(backend, self, PaintMixer(self.estimate, automatic), **options)
 
-    def detect(self, canvas):
+    def track(self, before, canvas, time_s, motion, matte, handover):
         self.found = [one for one in self.figures if one.faces_camera and canvas.luma.any()]
-        return [FaceDetection(np.array([one.x, FACE_Y]), UNIT, 0.0, one.score) for one in self.found]
+        found = {one.x: FaceDetection(np.array([one.x, FACE_Y]), UNIT, 0.0, 1.0) for one in self.found}
+        places = {number: HeadPlace.of(face, SIZE) for number, face in found.items()}
+        faces = {
+            number: SimpleNamespace(is_seen=True, visibility=Visibility(), track=FaceTrack(number, face))
+            for number, face in found.items()
+        }
+        now = before.advance_clock(time_s)
+        return replace(
+            now,
+            faces=faces,
+            persons=assign_heads(before.persons, places, motion, matte, handover, now.elapsed_s),
+        )
 
     def estimate(self, crop):
         return PersonColours(self.found.pop(0).tone, self.margin, np.eye(len(Hair))[0])
@@ -66,7 +83,7 @@ class Shot:
         parts = np.zeros(SIZE, np.uint8)
         for one in figures:
             hand = one.skin if one.hand is None else one.hand
-            shapes = (140, 64, (0.2, 0.3, 0.6), 1), (48, 32, (0.15,) * 3, 3), (60, 23, one.skin, 2)
+            shapes = (140, 64, one.shirt, 1), (48, 32, (0.15,) * 3, 3), (60, 23, one.skin, 2)
             for y, radius, colour, part in (*shapes, (HAND_Y, 20, hand, 2)):
                 cv2.circle(image, (one.x, y), radius, tuple(colour), -1)
                 cv2.circle(parts, (one.x, y), radius, part, -1)
@@ -145,8 +162,35 @@ def test_the_paint_holds_while_a_person_walks_away_with_their_back_turned():
     assert np.abs(shot.draw()[HAND_Y, 240] - before).max() < 0.03
 
 
-def test_a_doubtful_detection_gets_no_paint():
-    assert Shot().film(Figure(score=0.64)).frame.paints is None
+@pytest.mark.parametrize("tone", [2, 7])
+def test_only_clothes_in_the_colour_of_the_skin_get_another_paint(tone):
+    plain = Figure(tone=tone, shade=1)
+    blue, beige = (Shot().film(one) for one in (plain, replace(plain, shirt=tuple(plain.skin))))
+    chest = 105, 90
+    assert np.abs(blue.draw() - blue.draw(painted=False))[chest].max() < 0.01
+    assert beige.draw()[chest] @ LUMA < 0.9 * beige.draw(painted=False)[chest] @ LUMA
+    shirt, face = cv2.cvtColor(np.float32([[beige.draw()[chest], beige.face()]]), cv2.COLOR_RGB2Lab)[0]
+    assert shirt[1] < face[1] - 2 and np.abs(beige.face() - blue.face()).max() < 0.03
+
+
+@pytest.mark.parametrize(
+    ("width", "level", "shirt", "stays"),
+    [
+        (20, 1.0, 0.6, False),
+        (20, 0.7, 0.1, False),
+        (20, 1.0, 0.1, True),
+        (4, 0.7, 0.6, True),
+        (80, 1.0, 0.6, True),
+    ],
+    ids=["part of a sweater", "doubtful", "large hands", "small hand", "bare chest"],
+)
+def test_a_broad_area_on_the_torso_is_skin_only_if_that_is_certain(width, level, shirt, stays):
+    skin = np.zeros((96, 160), np.float32)
+    skin[30:, 80 - width // 2 : 80 + width // 2] = level
+    image = np.float32([np.where(skin, 0.6, shirt)] * 3)
+    people = People((Person(0, HeadPlace(np.array([0.5, 0.2]), 8 / np.array([160, 96]))),))
+    matte = Matte(np.ones_like(skin), np.ones_like(skin), skin, 0 * skin)
+    assert doubt_torsos(matte, people, image).skin[64, 80] == pytest.approx(stays * level, abs=1e-4)
 
 
 def test_a_person_who_has_left_is_forgotten():
@@ -155,7 +199,7 @@ def test_a_person_who_has_left_is_forgotten():
 
 def test_a_face_that_appears_gets_its_paint_gradually():
     shot = Shot().film(Figure(faces_camera=False))
-    lumas = [shot.film(Figure()).face() @ LUMA for _ in range(2 * RATE_HZ)]
+    lumas = [shot.face() @ LUMA] + [shot.film(Figure()).face() @ LUMA for _ in range(2 * RATE_HZ)]
     assert lumas[-1] - lumas[0] > 0.25 and np.diff(lumas).max() < 0.12
 
 
@@ -196,7 +240,9 @@ def test_without_automatic_exposure_only_chosen_colours_are_painted():
 def test_a_preview_takes_over_the_persons_of_the_run_and_adds_the_choices():
     run = Shot().film(Figure())
     away = replace(Figure(), faces_camera=False)
-    preview = Shot(first=run.stage.persons, choose=lambda *_: CharacterChoices(hair=(1, 0, 0))).film(away)
+    preview = Shot(
+        first=run.stage.state().for_preview(), choose=lambda *_: CharacterChoices(hair=(1, 0, 0))
+    ).film(away)
     assert np.abs(preview.face() - run.face()).max() < 0.01 and preview.draw()[HAIR_Y, LIT_X, 0] > 0.9
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from itertools import combinations
+from pathlib import Path
 
 import cv2
 import numpy as np
@@ -12,6 +13,7 @@ from person_colours.calibration import COVERAGE, DARK_FROM, TOLERANCE, calibrate
 from person_colours.heads import LabelledHead, read_heads, relight
 from person_colours.samples import HeadSamples
 from person_colours_accuracy import Result, skin_table
+from subjects.labels import is_held_out
 
 from scenivid.errors import DataError
 from scenivid.machine.lazy import torch
@@ -37,7 +39,8 @@ def test_no_image_is_in_two_splits():
 
 def test_footage_that_is_only_for_testing_is_not_learned_from():
     learned = [*read_heads("training"), *read_heads("calibration")]
-    allowed = "everyday/", "people/street/", "people/heads/", "people/portraits/"
+    allowed = "everyday/", "people/street/", "people/heads/", "people/portraits/", "people/faces/"
+    assert not any(is_held_out(Path(head.file).stem) for head in learned if "/faces/" in head.file)
     assert all(head.file.startswith(allowed) for head in learned)
 
 

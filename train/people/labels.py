@@ -18,6 +18,10 @@ SKIN_OR_GLASSES = 9
 
 UNKNOWN = 255
 
+STREET_NUMBERS = np.full(59, CLOTHES, np.uint8)
+"""For each number of Clothing Co-Parsing."""
+STREET_NUMBERS[[0, 19, 41, 20, 17, 47]] = BACKGROUND, HAIR, SKIN, HAT, GLASSES, GLASSES
+
 
 def is_held_out(name: str) -> bool:
     """Whether an image is never trained on: a tenth of the people, and a third of the things."""

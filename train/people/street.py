@@ -17,11 +17,9 @@ import cv2
 import numpy as np
 
 from people import labels
-from people.labels import PERSON, UNKNOWN, read_label, read_rgb, target_of, write
+from people.labels import PERSON, STREET_NUMBERS, UNKNOWN, read_label, read_rgb, target_of, write
 from people.teachers import cut_out
 
-NUMBERS = np.full(59, labels.CLOTHES, np.uint8)
-NUMBERS[[0, 19, 41, 20, 17, 47]] = 0, labels.HAIR, labels.SKIN, labels.HAT, labels.GLASSES, labels.GLASSES
 _SAM_SIDE = 384
 _MIN_HEIGHT = 0.27
 """Fraction of the image's height from which a passer-by is cut out."""
@@ -29,7 +27,7 @@ _MIN_HEIGHT = 0.27
 
 def convert(numbers: np.ndarray) -> np.ndarray:
     """Our label numbers. The data set has no class for beards, so the lower face may be either."""
-    label = NUMBERS[numbers]
+    label = STREET_NUMBERS[numbers]
     rows = np.flatnonzero(label.any(1))
     top, height = rows[0], rows[-1] - rows[0]
     lower_face = label[top + int(0.085 * height) : top + int(0.165 * height)]

@@ -1,6 +1,6 @@
-"""The two models that label photographs: DETR finds boxes, and SAM 2.1 cuts them out.
+"""The models that label photographs: DETR finds boxes, SAM 2.1 cuts them out, and DINOv2 describes patches.
 
-Both need `pip install transformers timm`.
+They need `pip install transformers timm`.
 """
 
 from __future__ import annotations
@@ -13,10 +13,14 @@ import numpy as np
 import torch
 
 from scenivid.machine.devices import has_native_bf16
+from scenivid.perception.dino import PATCH
 from scenivid.perception.vgg import IMAGENET_MEAN, IMAGENET_STD
 
 _DETR = "facebook/detr-resnet-50"
 _SAM = "facebook/sam2.1-hiera-tiny"
+_DINO = "facebook/dinov2-base"
+_DINO_LAYERS = 5, 10
+"""The first keeps the edges within a patch, and the second says what it shows."""
 COCO_PERSON = 1
 """COCO's class number."""
 
@@ -29,7 +33,7 @@ def detect(rgb: np.ndarray, size: tuple[int, int]) -> tuple[np.ndarray, np.ndarr
         The left, top, right and bottom of 100 boxes as fractions of the image, [100, 4], and their
         probabilities of COCO's classes, [100, 91].
     """
-    with _fast_precision():
+    with fast_precision():
         found = _detr()(_as_input(rgb, size))
     # In bfloat16, a box would be off by several pixels.
     boxes = _detr().bbox_predictor(found.last_hidden_state[0].float()).sigmoid().numpy()
@@ -46,7 +50,7 @@ def cut_out(rgb: np.ndarray, boxes: np.ndarray, side: int) -> tuple[np.ndarray, 
         The logits of each box's mask, [n, side / 4, side / 4], and SAM's estimate of their IoU, [n].
     """
     sam = _sam(side)
-    with _fast_precision():
+    with fast_precision():
         embeddings = sam.get_image_embeddings(_as_input(rgb, (side, side)))
     found = sam(
         image_embeddings=[level.float() for level in embeddings],
@@ -54,6 +58,26 @@ def cut_out(rgb: np.ndarray, boxes: np.ndarray, side: int) -> tuple[np.ndarray, 
         multimask_output=False,
     )
     return found.pred_masks[0, :, 0].numpy(), found.iou_scores[0, :, 0].numpy()
+
+
+@torch.inference_mode()
+def describe_patches(rgb: np.ndarray, across: int) -> np.ndarray:
+    """DINOv2's features of about `across` × `across` patches, as float16, [rows, columns, 1536]."""
+    rows, columns = (round(across * side / np.sqrt(rgb[..., 0].size)) for side in rgb.shape[:2])
+    dino = _dino()
+    layers = dino(_as_input(rgb, (rows * PATCH, columns * PATCH)), output_hidden_states=True).hidden_states
+    features = [torch.layer_norm(layers[index][0, 1:].float(), (768,)) for index in _DINO_LAYERS]
+    return torch.cat(features, 1).reshape(rows, columns, -1).half().numpy()
+
+
+@cache
+def _dino() -> Any:
+    from transformers import Dinov2Model
+
+    dtype = torch.bfloat16 if has_native_bf16(torch.device("cpu")) else torch.float32
+    dino = Dinov2Model.from_pretrained(_DINO, dtype=dtype, use_kernels=False)
+    del dino.encoder.layer[max(_DINO_LAYERS) :]
+    return dino.eval()
 
 
 @cache
@@ -74,7 +98,8 @@ def _sam(side: int) -> Any:
     return Sam2Model.from_pretrained(_SAM, config=config, use_kernels=False).eval()
 
 
-def _fast_precision() -> torch.autocast:
+def fast_precision() -> torch.autocast:
+    """A context that computes in bfloat16 if the processor has it."""
     return torch.autocast("cpu", torch.bfloat16, enabled=has_native_bf16(torch.device("cpu")))
 
 

@@ -13,7 +13,7 @@ DARK_FROM = 6
 """The lightest tone that the margin protects."""
 TOLERANCE = 1.0
 """Steps by which a tone may be too light; the labels themselves are no more exact."""
-COVERAGE = 0.9
+COVERAGE = 0.93
 """The share of dark samples whose tone plus margin is within `TOLERANCE`, or darker."""
 _WEAKEST_RESPONSE = 0.25  # an untrained network has none, and would get an infinite slope
 _SMALLEST_FACTOR = 0.5  # a few easy heads must not calibrate the margin away

@@ -14,7 +14,7 @@ from scenivid.imaging.colour import LUMA
 from scenivid.imaging.geometry import Array, View, warp_affine
 from scenivid.perception.faces.colours import CROP_PX, CROP_UNITS
 
-_MARGIN = 4 / 3  # the side of a stored crop divided by the model's, which leaves room to zoom and turn
+MARGIN = 4 / 3  # the side of a stored crop divided by the model's, which leaves room to zoom and turn
 _BALANCE = 0.75  # 1 draws all tones equally often, which would repeat the few darkest heads too much
 _PHOTOGRAPH_WEIGHT = 2.0  # relative to a synthetic head
 
@@ -34,7 +34,7 @@ _LAMP_FACTOR = 2.5
 _HAZE = 0.3  # the probability of raised blacks, up to `_BLACK_LEVEL`
 _BLACK_LEVEL = 0.1
 _SMALL_FACE = 0.4  # the probability of a lower resolution, down to `_SMALLEST_PX`
-_SMALLEST_PX = 32
+_SMALLEST_PX = 24
 _NOISE = 0.012  # the largest standard deviation
 
 
@@ -43,7 +43,7 @@ class HeadSamples:
 
     def __init__(self, heads: Sequence[LabelledHead], data: Path) -> None:
         self.heads = heads
-        self._crops = [head.crop(data, round(CROP_PX * _MARGIN), CROP_UNITS * _MARGIN) for head in heads]
+        self._crops = [head.crop(data, round(CROP_PX * MARGIN), CROP_UNITS * MARGIN) for head in heads]
         counts = Counter(head.tone for head in heads)
         weights = np.array([counts[head.tone] ** -_BALANCE for head in heads])
         weights[[not head.is_synthetic for head in heads]] *= _PHOTOGRAPH_WEIGHT
@@ -54,18 +54,23 @@ class HeadSamples:
         return rng.choice(len(self.heads), count, p=self._probabilities).tolist()
 
     def film(self, index: int, rng: np.random.Generator) -> Array:
-        """One head as a random camera would show it in random light: RGB in 0..1, [CROP_PX, CROP_PX, 3]."""
-        return _light(_grade(_frame(self._crops[index], rng), rng), rng)
+        """One head as `film` shows it."""
+        return film(self._crops[index], CROP_PX, rng)
 
 
-def _frame(crop: Array, rng: np.random.Generator) -> Array:
-    centre = (len(crop) - 1) / 2 + rng.normal(0, _SHIFT * CROP_PX, 2)
-    side = CROP_PX * rng.lognormal(0, _ZOOM)
-    view = View.square(centre, side, CROP_PX, rng.normal(0, _ROLL), mirror=rng.random() < 0.5)
+def film(crop: Array, pixels: int, rng: np.random.Generator) -> Array:
+    """A crop with `MARGIN` as a random camera would show it in random light, RGB in 0..1."""
+    return _light(_grade(_frame(crop, pixels, rng), rng), rng)
+
+
+def _frame(crop: Array, pixels: int, rng: np.random.Generator) -> Array:
+    centre = (len(crop) - 1) / 2 + rng.normal(0, _SHIFT * pixels, 2)
+    side = pixels * rng.lognormal(0, _ZOOM)
+    view = View.square(centre, side, pixels, rng.normal(0, _ROLL), mirror=rng.random() < 0.5)
     image = warp_affine(crop, view.matrix, view.size)
     if rng.random() < _SMALL_FACE:
-        pixels = int(rng.integers(_SMALLEST_PX, CROP_PX))
-        image = cv2.resize(cv2.resize(image, (pixels, pixels), interpolation=cv2.INTER_AREA), view.size)
+        reduced = int(rng.integers(_SMALLEST_PX, pixels))
+        image = cv2.resize(cv2.resize(image, (reduced, reduced), interpolation=cv2.INTER_AREA), view.size)
     return image
 
 
@@ -80,7 +85,7 @@ def _grade(image: Array, rng: np.random.Generator) -> Array:
 def _light(image: Array, rng: np.random.Generator) -> Array:
     warmth, green = rng.normal(0, (_TEMPERATURE, _TINT))
     cast = np.array([warmth, green, -warmth]) * (_LAMP_FACTOR if rng.random() < _COLOURED_LAMP else 1)
-    ramp = np.linspace(-1, 1, CROP_PX)
+    ramp = np.linspace(-1, 1, len(image))
     across, down = rng.normal(0, _SIDE_LIGHT, 2)
     stops = rng.uniform(*_STOPS) + cast + (across * ramp + down * ramp[:, None])[..., None]
     noise = rng.uniform(0, _NOISE) * rng.standard_normal(image.shape, np.float32)

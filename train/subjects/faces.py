@@ -1,18 +1,21 @@
-"""Separate the face from other skin in a label map, with YuNet and MediaPipe's face mesh."""
+"""Separate the face and its features from other skin in a label map, with YuNet and MediaPipe's face mesh."""
 
 from __future__ import annotations
 
 import tempfile
 import zipfile
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import cv2
 import numpy as np
 
+from scenivid.imaging.geometry import rotation
 from scenivid.machine.cores import Threads
 from scenivid.machine.openvino_import import Inference, core, cpu_settings
-from subjects.labels import PERSON_LABELS, Label, grow
+from scenivid.perception.faces.face import BROW_BOTTOMS, BROW_TOPS, LIP_BOTTOM, LIP_TOP, OUTWARDS, Face
+from scenivid.perception.faces.landmarks import with_mesh_eyes
+from subjects.labels import FACE_LABELS, PERSON_LABELS, Label, grow
 
 _POSSIBLE = 0.35
 """YuNet's score from which skin can't be labelled as "not a face"."""
@@ -22,9 +25,19 @@ _MESH_SIDE = 256
 """The mesh model's input size in pixels."""
 _MESH_FROM = 20
 """Width of a face in pixels below which the mesh is no better than the box."""
-_MAX_TURN = 0.75
-"""Sine of the yaw beyond which the mesh misses the profile."""
-_OUTER_EYE_CORNERS = [33, 263]
+_MIN_PRESENCE = 3.0
+"""The mesh model's logit from which it places the features well."""
+_MAX_YAW = 0.85
+"""In radians. Beyond it, the mesh misses the profile."""
+_FAR_EYE_YAW = 0.6
+"""The same from which the nose may hide the far eye."""
+_SHUT = 0.09
+_OPEN = 0.17
+"""Limits of `Face.openings`. Between them, an eye may be either."""
+_LASHES = 0.05
+"""How far an eye's label reaches beyond its lids, in head units."""
+_NEAR_KEYPOINT = 0.22
+"""The distance from YuNet's points within which the features lie, in sizes of the face."""
 _FEATURES = [105, 334, 263, 291, 17, 61, 33]
 """Mesh points around the brows, eyes and mouth."""
 _FOREHEAD = [21, 54, 103, 67, 109, 10, 338, 297, 332, 284, 251]
@@ -43,8 +56,8 @@ class FoundFace:
     keypoints: np.ndarray
     """Eyes, nose and corners of the mouth, [5, 2]."""
     is_certain: bool
-    mesh: np.ndarray | None
-    """[468, 2], where it can be trusted."""
+    landmarks: Face | None
+    """Where they can be trusted."""
 
     @property
     def side(self) -> float:
@@ -75,34 +88,71 @@ class FaceFinder:
             x, y = centre.clip(0, np.array(label.shape[::-1]) - 1).astype(int)
             if label[y, x] in PERSON_LABELS:
                 is_certain = row[-1] > _CERTAIN
-                mesh = self._fit(rgb, centre, extent) if is_certain and extent[0] >= _MESH_FROM else None
-                faces.append(FoundFace(centre, extent, np.array(keypoints), is_certain, mesh))
+                face = FoundFace(centre, extent, np.array(keypoints), is_certain, None)
+                faces.append(self._fit(rgb, face) if is_certain and extent[0] >= _MESH_FROM else face)
         return faces
 
-    def _fit(self, rgb: np.ndarray, centre: np.ndarray, extent: np.ndarray) -> np.ndarray | None:
-        matrix = square_around(centre, 1.45 * extent.max(), _MESH_SIDE)
+    def _fit(self, rgb: np.ndarray, face: FoundFace) -> FoundFace:
+        right, down = face.keypoints[3:].mean(0) - face.keypoints[:2].mean(0)
+        side = 1.45 * face.extent.max()
+        matrix = rotation(np.arctan2(-right, down)) @ square_around(np.zeros(2), side, _MESH_SIDE)
+        matrix[:, 2] += face.centre
         points, presence, *_ = self._mesh(crop(rgb, matrix, _MESH_SIDE) / np.float32(255))
         points = points.reshape(-1, 3)[:468]
-        across = np.subtract(*points[_OUTER_EYE_CORNERS])
-        if presence.item() < 0 or abs(across[2]) > _MAX_TURN * np.linalg.norm(across):
-            return None
-        return np.asarray(points[:, :2] @ matrix[:, :2].T + matrix[:, 2])
+        places = (points[:, :2] - 0.5) @ matrix[:, :2].T + matrix[:, 2]
+        landmarks = with_mesh_eyes(np.column_stack([places, points[:, 2] * side / _MESH_SIDE]))
+        is_trusted = presence.item() > _MIN_PRESENCE and abs(landmarks.yaw) < _MAX_YAW
+        return replace(face, landmarks=landmarks) if is_trusted else face
 
 
-def label_faces(label: np.ndarray, faces: list[FoundFace]) -> None:
-    """Change the skin of each face in `label` to `FACE`, with an undecided band towards neck and ears."""
+def label_faces(label: np.ndarray, faces: list[FoundFace], behind_lens: Label = Label.ANY_SKIN) -> None:
+    """Change the skin of each face in `label` to `FACE`, with an undecided band towards neck and ears.
+
+    Args:
+        behind_lens: the label of an eye under `GLASSES`, which may be clear or dark.
+    """
     for face in faces:
         features, sure, possible = _zones(face, label.shape)
         if face.is_certain:
-            label[sure & np.isin(label, (Label.SKIN, Label.SKIN_OR_FACE))] = Label.FACE
+            label[sure & (label == Label.SKIN)] = Label.FACE
             label[features & (label == Label.BODY)] = Label.FACE_OR_COVER
             # A little "hair" or "clothes" among the features is a brow, an eye or the mouth.
             stray = features & np.isin(label, (Label.BACKGROUND, Label.HAIR, Label.CLOTHES))
-            if face.mesh is not None and stray.sum() < 0.1 * features.sum():
+            if face.landmarks is not None and stray.sum() < 0.1 * features.sum():
                 label[stray] = Label.FACE
         label[possible & (label == Label.SKIN)] = Label.SKIN_OR_FACE
         label[possible & (label == Label.BODY)] = Label.PERSON
         label[possible & ~sure & (label == Label.FACE_OR_COVER)] = Label.SKIN_OR_FACE
+        facial = np.isin(label, [*FACE_LABELS, Label.SKIN_OR_FACE])
+        if face.landmarks is not None:
+            _label_features(label, facial, face.landmarks, behind_lens)
+        else:
+            points = hull(face.keypoints[:2], label.shape) | hull(face.keypoints[3:], label.shape)
+            near = grow(points, _NEAR_KEYPOINT * face.side)
+            label[facial & near & (label != behind_lens)] = Label.ANY_SKIN
+
+
+def _label_features(label: np.ndarray, facial: np.ndarray, face: Face, behind_lens: Label) -> None:
+    points = face.points[:, :2]
+    lenses = label == Label.GLASSES
+    label[facial & polygon(points[LIP_TOP + LIP_BOTTOM[::-1]], label.shape)] = Label.MOUTH
+    for side, opening in enumerate(face.openings):
+        brow = facial & polygon(points[BROW_TOPS[side] + BROW_BOTTOMS[side][::-1]], label.shape)
+        eye = facial & grow(hull(face.eyes[side], label.shape), _LASHES * face.unit)
+        label[brow & ~lenses] = Label.BROW
+        label[eye] = (
+            Label.SHUT_EYE if opening < _SHUT else Label.OPEN_EYE if opening > _OPEN else Label.ANY_EYE
+        )
+        label[eye & lenses] = behind_lens
+        if OUTWARDS[side] * face.yaw > _FAR_EYE_YAW:
+            label[eye | brow] = Label.ANY_SKIN
+
+
+def locate_face(label: np.ndarray) -> tuple[np.ndarray, float]:
+    """The centre and the size of the largest labelled face, in pixels."""
+    _, _, stats, _ = cv2.connectedComponentsWithStats(np.isin(label, FACE_LABELS).astype(np.uint8))
+    corner, extent = max(stats[1:], key=lambda row: row[cv2.CC_STAT_AREA])[:4].reshape(2, 2)
+    return corner + extent / 2, float(np.sqrt(extent.prod()))
 
 
 def square_around(centre: np.ndarray, side: float, pixels: int) -> np.ndarray:
@@ -125,18 +175,24 @@ def crop(image: np.ndarray, matrix: np.ndarray, pixels: int) -> np.ndarray:
 
 def _zones(face: FoundFace, size: tuple[int, ...]) -> tuple[np.ndarray, np.ndarray, np.ndarray]:
     """Masks of the features, of where skin is surely the face, and of where it may be."""
-    if face.mesh is None:
+    if face.landmarks is None:
         angles = np.linspace(0, 2 * np.pi, 24)
         oval = np.column_stack([np.cos(angles), np.sin(angles)]) * face.extent / 2
-        features = _hull(face.keypoints, size)
-        sure = _hull(face.centre + 0.85 * oval, size) | grow(features, 0.18 * face.side)
+        features = hull(face.keypoints, size)
+        sure = hull(face.centre + 0.85 * oval, size) | grow(features, 0.18 * face.side)
         return features, sure, grow(sure, 0.2 * face.side)
-    hairline = face.mesh[_FOREHEAD] + 0.2 * (face.mesh[_TOP] - face.mesh[_CHIN])
-    sure = _hull(np.vstack([face.mesh, hairline]), size)
-    scalp = grow(_hull(hairline, size), 0.25 * face.side)
-    return _hull(face.mesh[_FEATURES], size), sure, grow(sure, 0.04 * face.side) | scalp
+    mesh = face.landmarks.points[:, :2]
+    hairline = mesh[_FOREHEAD] + 0.2 * (mesh[_TOP] - mesh[_CHIN])
+    sure = hull(np.vstack([mesh, hairline]), size)
+    scalp = grow(hull(hairline, size), 0.25 * face.side)
+    return hull(mesh[_FEATURES], size), sure, grow(sure, 0.04 * face.side) | scalp
 
 
-def _hull(points: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
-    outline = cv2.convexHull(np.rint(points).astype(np.int32))
-    return np.asarray(cv2.fillConvexPoly(np.zeros(size, np.uint8), outline, (1,)) > 0)
+def hull(points: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    """The mask of the points' convex hull."""
+    return polygon(cv2.convexHull(points.astype(np.float32)), size)
+
+
+def polygon(outline: np.ndarray, size: tuple[int, ...]) -> np.ndarray:
+    """The mask of a polygon."""
+    return np.asarray(cv2.fillPoly(np.zeros(size, np.uint8), [np.rint(outline).astype(np.int32)], (1,)) > 0)

@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 import re
+import tomllib
 import zlib
 from enum import IntEnum
+from functools import cache
+from pathlib import Path
 
 import cv2
 import numpy as np
+
+_RECIPE = Path(__file__).parents[1] / "recipes" / "subjects.toml"
 
 
 class Label(IntEnum):
@@ -23,25 +28,55 @@ class Label(IntEnum):
     FACE = 7
     ANIMAL = 8
     OBJECT = 9
-    PERSON = 10
-    BODY = 11
+    OPEN_EYE = 10
+    SHUT_EYE = 11
+    EYE_BEHIND_LENS = 12
+    BROW = 13
+    MOUTH = 14
+    PERSON = 15
+    BODY = 16
     """Any part of a person outside the face."""
-    SKIN_OR_FACE = 12
-    FACE_OR_COVER = 13
+    SKIN_OR_FACE = 17
+    FACE_OR_COVER = 18
     """Face, facial hair or glasses."""
-    CLOTHES_OR_OBJECT = 14
-    NOT_PERSON = 15
-    INANIMATE = 16
+    ANY_SKIN = 19
+    """Skin, or any part of a face."""
+    ANY_EYE = 20
+    CLOTHES_OR_HAT = 21
+    CLOTHES_OR_OBJECT = 22
+    NOT_PERSON = 23
+    INANIMATE = 24
     """Anything but skin, hair and animals."""
     UNKNOWN = 255
 
 
-PERSON_LABELS = [*range(Label.SKIN, Label.ANIMAL), *range(Label.PERSON, Label.CLOTHES_OR_OBJECT)]
+EYE_LABELS = [Label.OPEN_EYE, Label.SHUT_EYE, Label.EYE_BEHIND_LENS, Label.ANY_EYE]
+FACE_LABELS = [
+    Label.FACE,
+    Label.FACIAL_HAIR,
+    Label.GLASSES,
+    Label.FACE_OR_COVER,
+    Label.BROW,
+    Label.MOUTH,
+    *EYE_LABELS,
+]
+"""The labels that only faces have."""
+PERSON_LABELS = [*range(Label.SKIN, Label.ANIMAL), *range(Label.OPEN_EYE, Label.CLOTHES_OR_OBJECT)]
 """The labels that only people have."""
 
 
+@cache
+def allowed_classes() -> np.ndarray:
+    """Whether each label number allows each class, [256, classes]."""
+    recipe = tomllib.loads(_RECIPE.read_text("utf-8"))
+    allowed = np.ones((Label.UNKNOWN + 1, len(recipe["classes"])), bool)
+    for number, names in enumerate([*recipe["classes"], *recipe["unions"]]):
+        allowed[number] = np.isin(recipe["classes"], names)
+    return allowed
+
+
 def is_held_out(name: str) -> bool:
-    """Whether an everyday photograph is among the fifth that is never trained on."""
+    """Whether a photograph of EVERYDAY or FACES is among the fifth that is never trained on."""
     return zlib.crc32(name.encode()) % 5 == 0
 
 

@@ -2,7 +2,7 @@
 
     PYTHONPATH=train python -m subjects.occluders data/subjects
 
-Reads what `subjects.prepare` wrote, and writes OUT/covered and OUT/held-out/covered.
+Reads what `subjects.refine` completed, and writes OUT/covered and OUT/held-out/covered.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ import numpy as np
 from numpy.random import Generator
 from people.labels import read_label, read_rgb
 
+from subjects.faces import crop, locate_face, square_around
 from subjects.labels import Label
 from subjects.prepare import FACE_CROP, FACES_ACROSS, save
 
@@ -25,8 +26,8 @@ _FACE = FACE_CROP / FACES_ACROSS
 """Size of the face in its crop, in pixels."""
 _SIDE = 160
 """Side of the square in which an occluder is drawn, in pixels."""
-_VARIANTS = {"heads-faces": 2, "street-faces": 1, "everyday-faces": 3}
-"""Covered copies of each face. Everyday faces are few, and closest to those in videos."""
+_VARIANTS = {"heads": 2, "faces": 3, "street-faces": 1, "everyday-faces": 3}
+"""Covered copies of each face. Everyday photographs are closest to those in videos."""
 _RARE = Label.FACIAL_HAIR, Label.GLASSES, Label.SKIN_OR_FACE
 """Faces with much of one of these labels get twice as many. The last is large where a face is in profile."""
 _GREY = 0.12
@@ -65,7 +66,7 @@ def cutouts(paths: list[Path], label: Label, min_area: int) -> Iterator[Occluder
         _, regions, stats, _ = cv2.connectedComponentsWithStats((labels == label).astype(np.uint8))
         for number, (left, top, width, height, area) in enumerate(stats[1:], 1):
             box = np.s_[max(top - 2, 0) : top + height + 2, max(left - 2, 0) : left + width + 2]
-            is_neck = (labels[box] == Label.SKIN_OR_FACE).any()
+            is_neck = np.isin(labels[box], (Label.SKIN_OR_FACE, Label.FACE)).any()
             is_leg = path.parent.name == "street" and top + height > 0.62 * len(rgb)
             if area >= min_area and not (label == Label.SKIN and (is_neck or is_leg)):
                 alpha = cv2.erode((regions[box] == number).astype(np.float32), np.ones((2, 2), np.uint8))
@@ -167,6 +168,13 @@ def _noise(rng: Generator, cells: int) -> np.ndarray:
     return cv2.resize(rng.standard_normal((cells, cells)), (_SIDE, _SIDE), interpolation=cv2.INTER_CUBIC)
 
 
+def _crop_portrait(rgb: np.ndarray, label: np.ndarray) -> tuple[np.ndarray, np.ndarray]:
+    """Crop the largest face as `subjects.prepare` crops those of scenes."""
+    centre, side = locate_face(label)
+    matrix = square_around(centre, FACES_ACROSS * side, FACE_CROP)
+    return crop(rgb, matrix, FACE_CROP), crop(label, matrix, FACE_CROP)
+
+
 def _cover_all(out: Path) -> None:
     def images(*folders: str) -> list[Path]:
         return [path for folder in folders for path in sorted((out / folder).glob("*.jpg"))]
@@ -176,13 +184,15 @@ def _cover_all(out: Path) -> None:
         "hand": [*cutouts(images("street")[::2] + images("people"), Label.SKIN, 800)],
         "object": [*cutouts(images("things", "people"), Label.OBJECT, 900)],
         "cloth": [replace(one, label=Label.CLOTHES_OR_OBJECT, length=1.5 * one.length) for one in cloth],
-        "hair": [*cutouts(images("heads")[::6], Label.HAIR, 4000)],
+        "hair": [*cutouts(images("heads", "faces")[::6], Label.HAIR, 4000)],
     }
     drawn = {"drawn hand": draw_hand, "cup": draw_cup, "straw": draw_straw, "caption": draw_caption}
     rng = np.random.default_rng(0)
     for path in images(*_VARIANTS):
         rgb, label = read_rgb(path), read_label(path)
-        if not (label == Label.FACE).any():
+        if Label.FACE in label and len(label) != FACE_CROP:
+            rgb, label = _crop_portrait(rgb, label)
+        if Label.FACE not in label:
             continue
         is_rare = max((label == one).sum() for one in _RARE) > 0.2 * (label == Label.FACE).sum()
         copies = _VARIANTS[path.parent.name] * (2 if is_rare else 1)

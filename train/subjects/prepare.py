@@ -1,10 +1,11 @@
-"""Write the labelled images of the parser's second stage.
+"""Write the images of the parser's second stage, with the labels that `subjects.refine` then completes.
 
-    PYTHONPATH=train python -m subjects.prepare heads HEADS data/subjects --teacher WEIGHTS --models MODELS
+    PYTHONPATH=train python -m subjects.prepare faces FACES data/subjects --teacher WEIGHTS --models MODELS
 
-`everyday` and `things` need OUT/instances (`subjects.instances`), and `street` needs OUT/street.json
-(`people.bystanders`). The first stage's parser labels the parts that a set's own labels lack. Each set is
-written to OUT/SET, a crop around each face to OUT/SET-faces, and validation images below OUT/held-out.
+`everyday` and `things` need OUT/instances (`subjects.instances`), `street` needs OUT/street.json
+(`people.bystanders`), and `heads` reads the images that `people.heads` wrote. An earlier parser labels the
+heads that have no labels. Each set is written to OUT/SET, a crop around each small face to OUT/SET-faces, the
+mesh of each portrait beside it, and validation images below OUT/held-out.
 """
 
 from __future__ import annotations
@@ -20,13 +21,15 @@ import cv2
 import numpy as np
 from people import labels as first_stage
 from people.labels import read_label, read_rgb, write
-from people.street import NUMBERS, mark_bystanders
+from people.street import mark_bystanders
 from people.variants import from_behind
 
+from scenivid.perception.faces.head import brighten
 from scenivid.perception.segmenter import Segmenter
+from subjects.descriptions import apply_description, read_descriptions, rule_out
 from subjects.faces import FaceFinder, FoundFace, crop, label_faces, square_around
 from subjects.instances import Instances
-from subjects.labels import PERSON_LABELS, Label, grow, held_out_things, is_held_out
+from subjects.labels import FACE_LABELS, PERSON_LABELS, Label, grow, held_out_things, is_held_out
 
 FACE_CROP = 256
 """Side of a face's crop in pixels."""
@@ -35,11 +38,12 @@ FACES_ACROSS = 3.0
 _MIN_FACE = 20
 """Size in pixels from which a face gets a crop."""
 _TEACHER_SIDE = 192
-"""Size in pixels at which the teacher sees a head; it sees a whole person at `_FIGURE_SIDE`."""
-_FIGURE_SIDE = 256
-_MIN_FIGURE = 70
-"""Size of a person in pixels below which the teacher can't tell the parts."""
-_SURE_PART = 0.8
+"""Size in pixels at which the teacher sees a head."""
+_PORTRAIT_SEARCH = 160
+"""The same at which YuNet sees a portrait."""
+_PORTRAITS = "heads", "faces"
+"""The sets whose images each show one head."""
+_SURE_PART = 0.85
 """The teacher's probability from which a part is labelled."""
 _GOOD_MASK = 0.6
 """SAM's estimated IoU from which a mask is used."""
@@ -47,9 +51,13 @@ _PROMINENT = 0.03
 """Fraction of the image from which an object that nobody holds may be the photograph's subject."""
 _NOTICEABLE = 0.015
 """Fraction of the image from which it counts as one of people, animals or objects."""
-_HEADS_NUMBERS = np.array([0, Label.HAIR, Label.SKIN, Label.CLOTHES, Label.HAT, Label.GLASSES], np.uint8)
+_HEADS_NUMBERS = np.array(
+    [*range(Label.FACE), Label.PERSON, Label.FACE_OR_COVER, Label.FACE_OR_COVER], np.uint8
+)
+"""For the numbers of `people.labels`."""
 _STREET_BAGS = [2, 33, 56]
 """Bag, purse and wallet in Clothing Co-Parsing."""
+_STREET_SUNGLASSES = 47
 _NO_ANIMAL = ("2444429", "3653963", "1661950", "269314", "dae9b79", "d6f0d73", "dc23399", "b5fc86d")
 """Ends of the names of photographs in which DETR takes something else for an animal; model-judged."""
 
@@ -65,21 +73,33 @@ class Labeller:
     out: Path
 
     def heads(self, path: Path, rgb: np.ndarray) -> Labelled:
-        """The given labels count most beards as skin and break thin glasses; the teacher adds both."""
+        """Without a mesh, the given labels count beards as skin."""
         label = _HEADS_NUMBERS[read_label(path)]
-        parts = self._parts(rgb, np.array(label.shape[::-1]) / 2 - 0.5, len(rgb), _TEACHER_SIDE)
-        _add_beard_and_glasses(label, parts)
-        label[(label == Label.CLOTHES) & (parts[..., Label.BACKGROUND] > 0.5)] = Label.UNKNOWN
-        label[(label == Label.HAIR) & (parts[..., Label.SKIN] > 0.5)] = Label.BODY
-        faces = self.find_faces(rgb, label, 160 / len(rgb))
+        faces = self.find_faces(rgb, label, _PORTRAIT_SEARCH / len(rgb))
         if not faces:
-            label[label == Label.SKIN] = Label.SKIN_OR_FACE
+            label[np.isin(label, (Label.SKIN, Label.FACE_OR_COVER))] = Label.ANY_SKIN
+        label_faces(label, faces)
+        return label, faces
+
+    def faces(self, path: Path, rgb: np.ndarray) -> Labelled:
+        """The teacher's labels where it is sure, corrected by the description of the central person."""
+        middle = np.array(rgb.shape[1::-1]) / 2 - 0.5
+        faces = self.find_faces(rgb, np.full(rgb.shape[:2], Label.PERSON), _PORTRAIT_SEARCH / len(rgb))
+        faces.sort(key=lambda face: np.linalg.norm(face.centre - middle))
+        description = read_descriptions(path.parent)[path.stem]
+        parts = rule_out(self._parts(rgb, middle, len(rgb)), description)
+        label = _sure_parts(parts, Label.UNKNOWN)
+        if not faces:
+            label[label == Label.SKIN] = Label.ANY_SKIN
+            return label, faces
+        apply_description(label, parts, faces[0], description)
+        label_faces(label, faces, Label.GLASSES if description.glasses == "dark" else Label.EYE_BEHIND_LENS)
         return label, faces
 
     def street(self, path: Path, rgb: np.ndarray) -> Labelled:
         """Passers-by are unknown, and a bag may be clothes or an object."""
         numbers = read_label(path)
-        label = NUMBERS[numbers]
+        label = first_stage.STREET_NUMBERS[numbers]
         mark_bystanders(label, self._bystanders[path.stem])
         label[np.isin(numbers, _STREET_BAGS)] = Label.CLOTHES_OR_OBJECT
         upper = np.s_[: len(rgb) // 3]
@@ -87,27 +107,23 @@ class Labeller:
         for face in faces:
             _add_beard_and_glasses(label, self._head_parts(rgb, face))
         if not faces:
-            label[upper][label[upper] == Label.SKIN] = Label.SKIN_OR_FACE
+            label[upper][label[upper] == Label.SKIN] = Label.ANY_SKIN
+        label_faces(label, faces, Label.GLASSES if _STREET_SUNGLASSES in numbers else Label.ANY_SKIN)
         return label, faces
 
     def everyday(self, path: Path, rgb: np.ndarray) -> Labelled:
-        """SAM's masks give the outlines, and the teacher gives the parts of people where it is sure."""
+        """SAM's masks give the outlines, and the teacher gives the parts of heads where it is sure."""
         with np.load(self.out / "instances" / f"{path.stem}.npz") as stored:
             label, people = _label_instances(Instances(**stored), rgb.shape[:2])
         if path.stem.endswith(_NO_ANIMAL):
             label[label == Label.ANIMAL] = Label.BACKGROUND
-        for person in people:
-            left, top, width, height = cv2.boundingRect(person.astype(np.uint8))
-            if max(width, height) >= _MIN_FIGURE:
-                centre = np.array([left + width / 2, top + height / 2])
-                inside = person & (label == Label.PERSON)
-                parts = self._parts(rgb, centre, 1.1 * max(width, height), _FIGURE_SIDE)
-                label[inside] = _sure_parts(parts[inside])
         faces = self.find_faces(rgb, label, 1.0) if people else []
         for face in faces:
             parts = self._head_parts(rgb, face)
             inside = np.isin(label, PERSON_LABELS) & (parts.sum(2) > 0.99)
-            label[inside] = _sure_parts(parts[inside])
+            parts[..., Label.BACKGROUND] = 0
+            label[inside] = _sure_parts(parts[inside], Label.PERSON)
+        label_faces(label, faces)
         return label, faces
 
     def things(self, path: Path, rgb: np.ndarray) -> Labelled:
@@ -122,22 +138,21 @@ class Labeller:
         return dict(json.loads((self.out / "street.json").read_text("utf-8")))
 
     def _head_parts(self, rgb: np.ndarray, face: FoundFace) -> np.ndarray:
-        return self._parts(rgb, face.centre, 2.4 * face.side, _TEACHER_SIDE)
+        return self._parts(rgb, face.centre, 2.4 * face.side)
 
-    def _parts(self, rgb: np.ndarray, centre: np.ndarray, side: float, pixels: int) -> np.ndarray:
-        """The teacher's probabilities in a square of the image, and 0 outside it, [H, W, 7]."""
-        planes = self.teacher(crop(rgb, square_around(centre, side, pixels), pixels) / np.float32(255))
-        matrix = square_around(centre, side, pixels // 2)
-        return np.array([cv2.warpAffine(plane, matrix, rgb.shape[1::-1]) for plane in planes]).transpose(
-            1, 2, 0
-        )
+    def _parts(self, rgb: np.ndarray, centre: np.ndarray, side: float) -> np.ndarray:
+        """The teacher's probabilities in a square, and 0 outside it, [H, W, 7]. Faces count as skin."""
+        square = crop(rgb, square_around(centre, side, _TEACHER_SIDE), _TEACHER_SIDE)
+        planes = self.teacher(brighten(square / np.float32(255)))
+        planes[Label.SKIN] += planes[Label.FACE : Label.ANIMAL].sum(0)
+        planes[Label.BACKGROUND] += planes[Label.ANIMAL :].sum(0)
+        matrix = square_around(centre, side, _TEACHER_SIDE // 2)
+        return np.dstack([cv2.warpAffine(plane, matrix, rgb.shape[1::-1]) for plane in planes[: Label.FACE]])
 
 
-def _sure_parts(parts: np.ndarray) -> np.ndarray:
-    """Labels of pixels that are known to be a person's, from the teacher's probabilities, [n, 7]."""
-    # The teacher's "background" mostly means unfamiliar clothes, so it casts only a little doubt.
-    given_person = parts[:, 1:] / (1 - 0.85 * parts[:, :1])
-    return np.where(given_person.max(1) > _SURE_PART, given_person.argmax(1) + 1, Label.BODY)
+def _sure_parts(parts: np.ndarray, otherwise: Label) -> np.ndarray:
+    """Labels from the teacher's probabilities, [..., 7]."""
+    return np.where(parts.max(-1) > _SURE_PART, parts.argmax(-1), otherwise).astype(np.uint8)
 
 
 def _add_beard_and_glasses(label: np.ndarray, parts: np.ndarray) -> None:
@@ -212,10 +227,10 @@ def _save_faces(folder: Path, name: str, rgb: np.ndarray, label: np.ndarray, fac
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("set", choices=("everyday", "things", "street", "heads"))
+    parser.add_argument("set", choices=("everyday", "things", "street", *_PORTRAITS))
     parser.add_argument("images", type=Path, help="folder of JPEG images")
     parser.add_argument("out", type=Path)
-    parser.add_argument("--teacher", type=Path, required=True, help="weights of the first stage")
+    parser.add_argument("--teacher", type=Path, required=True, help="weights of an earlier parser")
     parser.add_argument("--models", type=Path, required=True, help="folder with YuNet and Face Landmarker")
     args = parser.parse_args()
     finder = FaceFinder(
@@ -225,6 +240,7 @@ def main() -> None:
     paths = sorted(args.images.glob("*.jpg"))
     splits: dict[str, Callable[[str], bool]] = {
         "everyday": is_held_out,
+        "faces": is_held_out,
         "things": held_out_things([path.stem for path in paths]).__contains__,
     }
     for index, path in enumerate(paths):
@@ -235,11 +251,16 @@ def main() -> None:
         rgb = read_rgb(path)
         label, faces = label_image(path, rgb)
         if args.set in ("street", "heads") and index % 5 == 0:
-            plain = np.where(np.isin(label, (Label.FACE_OR_COVER, Label.SKIN_OR_FACE)), Label.SKIN, label)
+            plain = np.where(
+                np.isin(label, [*FACE_LABELS, Label.SKIN_OR_FACE, Label.ANY_SKIN]), Label.SKIN, label
+            )
             if back := from_behind(np.random.default_rng(index), rgb, plain.astype(np.uint8)):
                 _save_faces(out / "backs", path.stem, *back, faces[:1])
-        label_faces(label, faces)
-        _save_faces(out / f"{args.set}-faces", path.stem, rgb, label, faces)
+        if args.set not in _PORTRAITS:
+            _save_faces(out / f"{args.set}-faces", path.stem, rgb, label, faces)
+        elif faces and faces[0].landmarks:
+            (out / args.set).mkdir(parents=True, exist_ok=True)
+            np.save(out / args.set / path.stem, faces[0].landmarks.points)
         for group in _groups(args.set, label):
             save(out / group, path.stem, rgb, label)
 

@@ -1,4 +1,4 @@
-"""A beard and a moustache, as flat shapes on the landmarks.
+"""A beard and a moustache, as flat shapes on the landmarks or, without those, as the parser sees them.
 
 Lists of integers are mesh points, lengths are in head units, and the widths of strokes are in pens.
 """
@@ -11,7 +11,7 @@ import numpy as np
 
 from scenivid.effects.people.cel import Cel, Mask, between, stroke
 from scenivid.effects.people.character import Character
-from scenivid.effects.people.distance import detail_of, finish_of
+from scenivid.effects.people.distance import detail_of
 from scenivid.effects.people.features import TAPER
 from scenivid.effects.people.matte import SkinMatte
 from scenivid.effects.people.palette import FacePalette
@@ -19,7 +19,7 @@ from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, curve, lerp, profile
 from scenivid.perception.faces.face import Face
-from scenivid.perception.faces.facial_hair import WRINKLED, FacialHair, beard_limits
+from scenivid.perception.faces.facial_hair import FacialHair, beard_limits
 from scenivid.perception.faces.visibility import erasure_of
 
 # Each half of a beard, from the ear to the middle.
@@ -43,8 +43,10 @@ _BOTTOM = np.array([(0.3, 0.05, 0.0, 0.0, 0.1), (0.15, -0.1, -0.05, 0.0, 0.1)])[
 
 _APPEARS = (0.0, 0.3)  # a ramp of `FacialHair.chin` to the beard's opacity
 _STUBBLE = 0.2  # the least share of the hair's paint, of which the rest is the shadow tone
-_THIN_OPACITY = 0.55  # of a moustache that the parser hardly sees
-_WHITENED = 0.35  # the share of white in the paint of a white beard
+_PALEST = 0.66  # the luma of any but a white beard, divided by the skin's, so that it shows
+_WHITE = (0.15, 0.45)  # a ramp of `FacialHair.whiteness`
+_WHITENED = 0.4  # the share of white in the paint of a white beard
+_CONTINUES = (0.6, 1.0)  # a ramp of `FacialHair.length`
 _LINE = 0.5  # a factor of the beard's RGB
 _OUTLINED = (0.6, 0.9)  # a ramp of `FacialHair.density`
 _SOME_HAIR = (0.004, 0.02)  # a ramp of the share of the head grid from which `FacePalette.hair` is reliable
@@ -58,7 +60,11 @@ def shape_beard(cel: Cel, face: Face, character: Character) -> Mask:
         return Mask()
     mask = cel.through(matte.grid.view.matrix).region(matte.visible_edge + _MARGIN * matte.grid.unit)
     shapes = replace(mask, values=np.zeros_like(mask.values))
-    opacity = character.beard.level * erasure_of(character.visibility.form)
+    parsed = cel.through(matte.grid.view.matrix).region(matte.beard_edge)
+    form = erasure_of(character.visibility.form)
+    shapes.add(parsed, character.attire.beard * (1 - form**2))
+    if not (opacity := character.attire.beard * form):
+        return shapes
     shapes.add(
         cel.shape(_outline_beard(face, hair, character.jaw.neck, detail_of(cel))),
         opacity * ramp(hair.chin, *_APPEARS),
@@ -74,29 +80,25 @@ def mix_beard(hair: FacialHair, matte: SkinMatte, palette: FacePalette) -> Array
     if palette.hair is not None:
         thinned = lerp(palette.shade, palette.hair, lerp(_STUBBLE, 1, hair.density))
         paint = lerp(paint, thinned, (1 - hair.is_distinct) * ramp(matte.glossy.mean(), *_SOME_HAIR))
-    return lerp(paint, palette.white, _WHITENED * hair.whiteness)
+    darkened = paint * min(_PALEST * (palette.skin @ LUMA) / (paint @ LUMA + 1e-3), 1)
+    if palette.beard is not None:  # a long beard continues in the style's paint
+        paint, darkened = lerp([paint, darkened], palette.beard, ramp(hair.length, *_CONTINUES))
+    return lerp(darkened, lerp(paint, palette.white, _WHITENED), ramp(hair.whiteness, *_WHITE))
 
 
 def draw_whiskers(cel: Cel, face: Face, character: Character, palette: FacePalette) -> None:
-    """The lines in dense facial hair, or the whole of a faint moustache."""
-    opacity = erasure_of(character.visibility.mouth)
-    beard = character.beard.level
+    """The lines in dense or white facial hair."""
     matte = character.matte
     hair = matte.facial_hair
-    faint = opacity * character.traits.moustache * (1 - beard) * (1 - ramp(character.traits.age, *WRINKLED))
-    opacity *= beard * finish_of(cel) * ramp(hair.density, *_OUTLINED) if hair else 0.0
-    if not (faint or opacity):
+    opacity = erasure_of(character.visibility.mouth) * character.attire.beard * detail_of(cel)
+    if hair is None or not (opacity := opacity * max(ramp(hair.density, *_OUTLINED), hair.whiteness)):
         return
     cel = cel.clipped(cel.through(matte.grid.view.matrix).region(matte.visible_edge))
-    if faint:
-        halves = _shape_moustache(face, 0, 0)
-        cel.paint(cel.shape(*(between(*half) for half in halves)), palette.ink, _THIN_OPACITY * faint)
-    if hair and opacity:
-        ink = _LINE * mix_beard(hair, matte, palette)
-        edges = [edge for half in _shape_moustache(face, hair.density, hair.moustache_width) for edge in half]
-        strands = [curve([root, bend, bend + _STRAND_END]) for root, bend in face.mesh[_STRANDS]]
-        for paths, share in (edges, hair.moustache), (strands, hair.length * hair.sides):
-            cel.paint(cel.shape(*(stroke(path, TAPER, cel.pen) for path in paths)), ink, opacity * share)
+    ink = _LINE * mix_beard(hair, matte, palette)
+    edges = [edge for half in _shape_moustache(face, hair.density, hair.moustache_width) for edge in half]
+    strands = [curve([root, bend, bend + _STRAND_END]) for root, bend in face.mesh[_STRANDS]]
+    for paths, share in (edges, hair.moustache), (strands, hair.length * hair.sides):
+        cel.paint(cel.shape(*(stroke(path, TAPER, cel.pen) for path in paths)), ink, opacity * share)
 
 
 def _outline_beard(face: Face, hair: FacialHair, neck: Array, detail: float) -> Array:

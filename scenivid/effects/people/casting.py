@@ -14,7 +14,7 @@ _LOW_BROWS = 0.24  # `FaceTraits.brow_height`
 _LOW_BROWS_WITH_LASHES = 0.215
 _THICK_BROWS = 0.115  # `FaceTraits.brow_thickness`
 _SQUARE_JAW = 0.65  # `FaceTraits.square_jaw`
-_STUBBLE = -3.1  # `FaceTraits.whiskers`
+_STUBBLE = -1.9  # `FaceTraits.whiskers`
 _LASHES = 0.15  # `FaceTraits.lashes`
 
 

@@ -15,7 +15,7 @@ from scenivid.effects.people.palette import FacePalette, iris_colour
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, curve, ellipse, lerp
 from scenivid.perception.faces.expression import LOWERED_GAZE, SHUT, Expression
-from scenivid.perception.faces.face import EYE_CORNERS, OUTWARDS, Face
+from scenivid.perception.faces.face import OUTWARDS, Face
 from scenivid.perception.faces.traits import NARROWEST_EYE, FaceTraits
 from scenivid.perception.faces.visibility import growth_of, opacity_of
 
@@ -65,6 +65,7 @@ _LASH_ROOTS = [-15, -9]  # points of the lid
 _OPEN_LASH = curve([(-0.06, 0.03), (0.05, 0.01), (0.12, -0.07)])  # from the line's upper edge
 _SHUT_LASH = curve([(-0.04, 0.06), (0.0, 0.14), (0.08, 0.19)])
 _LASH_WIDTHS = (0.07, 0.05, 0.0)
+_EYE_SHADOW = curve(np.array([0, 0.08, 0.14, 0.17, 0.19, 0.2, 0.08])[:, None])  # its height above the line
 _FINE = 0.026
 _CREASE = slice(7, -11)  # the points of the lid that it follows
 _CREASE_ABOVE = 0.06  # from the upper line
@@ -124,9 +125,10 @@ class _Eye:
 def draw_eyes(cel: Cel, face: Face, character: Character, palette: FacePalette, strength: float) -> None:
     """Draw the eyes and the brows. `strength` goes from the filmed proportions, 0, to anime's, 1."""
     choices = character.choices
+    places = character.eyes
     design = mix_designs({choices.design: 1.0} if choices.design else character.designs)
     if choices.eyes is None:
-        colour = palette.white.mean() * iris_colour(character.traits.iris, character.visibility.glasses.level)
+        colour = palette.white.mean() * iris_colour(character.traits.iris, character.attire.glasses)
     else:
         colour = palette.white * choices.eyes
     detail = detail_of(cel)
@@ -135,39 +137,40 @@ def draw_eyes(cel: Cel, face: Face, character: Character, palette: FacePalette, 
         if not confidence.level:
             continue
         growth = growth_of(confidence)
-        eye = _shape_eye(cel, face, character, design, side, strength * growth)
-        brow = _shape_brow(face.brows[side], design, character.expression, strength)
+        eye = _shape_eye(cel, character, design, side, strength * growth)
+        brow = _shape_brow(places.brows[side], design, character.expression, strength)
         half = cel
-        if OUTWARDS[side] * face.yaw > _FAR_EYE[0]:
+        if character.visibility.mesh.on and OUTWARDS[side] * face.yaw > _FAR_EYE[0]:
             bridge = face.mesh[_BRIDGE]
             half = cel.clipped(cel.shape(between(bridge, bridge + (OUTWARDS[side], 0))))
         half = half.through(eye.matrix)
         with cel.group(opacity_of(confidence)):
-            if eye.opened > SHUT:
-                _draw_eyeball(half, eye, colour, palette, detail, finish)
-            _draw_lids(half, eye, character.traits, palette, detail, finish)
-            _draw_brow(cel, lerp(face.brows[side], brow, growth), design, character, palette)
+            with cel.group(1 - character.attire.dark_lenses):
+                if eye.opened > SHUT:
+                    _draw_eyeball(half, eye, colour, palette, detail, finish)
+                _draw_lids(half, eye, character.traits, palette, detail, finish)
+            _draw_brow(cel, lerp(places.brows[side], brow, growth), design, character, palette)
 
 
-def _shape_eye(
-    cel: Cel, face: Face, character: Character, design: EyeDesign, side: int, strength: float
-) -> _Eye:
+def _shape_eye(cel: Cel, character: Character, design: EyeDesign, side: int, strength: float) -> _Eye:
+    places = character.eyes
     outwards = OUTWARDS[side]
-    far = ramp(outwards * face.yaw, *_FAR_EYE)
-    sideways = ramp(-outwards * face.yaw, *_SIDE_VIEW)
+    far = ramp(outwards * places.yaw, *_FAR_EYE)
+    sideways = ramp(-outwards * places.yaw, *_SIDE_VIEW)
     distance = distance_of(cel)
-    size, height = _proportion_eyes(face, character, design, strength, distance)
+    size, height = _proportion_eyes(character, design, strength, distance)
 
-    outer, inner = face.mesh[EYE_CORNERS[side]]
-    down = np.array([0, face.eye_widths.mean() * size * lerp(1, _FAR_HEIGHT, far)])
-    width = max(abs(outer - inner)[0] * float(lerp(size, 1, far)), _FINE)
+    down = np.array([0, places.size * size * lerp(1, _FAR_HEIGHT, far)])
+    width = max(places.widths[side] * float(lerp(size, 1, far)), _FINE)
     across = (outwards * width, 0) - down * np.interp(character.traits.eye_tilt, _FILMED_TILTS, _DRAWN_TILTS)
-    centre = (outer + inner) / 2 + strength * _ANIME_SHIFT * (outwards * (1 - far), 1)
+    centre = places.centres[side] + strength * _ANIME_SHIFT * (outwards * (1 - far), 1)
 
     radii = np.multiply(design.iris, (1, height)) * lerp(1, DISTANT.iris_gain, distance)
     radii = lerp(_FILMED_IRIS, np.maximum(radii, radii[0]), strength)
     right, drop = character.expression.gaze
-    aside = np.clip(right * lerp(1, _TURNED_GAZE, ramp(abs(face.yaw), *_FAR_EYE)), -_GAZE_REACH, _GAZE_REACH)
+    aside = np.clip(
+        right * lerp(1, _TURNED_GAZE, ramp(abs(places.yaw), *_FAR_EYE)), -_GAZE_REACH, _GAZE_REACH
+    )
     lowered = ramp(drop, *_LOWERED)
     pupil = (
         lerp(outwards * aside, _SIDE_GAZE, sideways**2) - _CONVERGENCE,
@@ -189,14 +192,12 @@ def _shape_eye(
     )
 
 
-def _proportion_eyes(
-    face: Face, character: Character, design: EyeDesign, strength: float, distance: float
-) -> Array:
+def _proportion_eyes(character: Character, design: EyeDesign, strength: float, distance: float) -> Array:
     """The drawn width divided by the filmed one, and the drawn height divided by the drawn width."""
     traits = character.traits
-    glasses = character.visibility.glasses.level
+    glasses = character.attire.glasses
     person = [1, np.clip(traits.eye_opening, *_OPENINGS), traits.age, traits.lashes, glasses]
-    width = min(design.width * (_OWN_WIDTH @ person), _WIDEST / face.eye_widths.mean())
+    width = min(design.width * (_OWN_WIDTH @ person), _WIDEST / character.eyes.size)
     height = design.height * (_OWN_HEIGHT @ person)
     distant = width * DISTANT.eye_gain, max(height, (height + DISTANT.eye_height) / 2)
     return lerp((1, _FILMED_HEIGHT @ person), lerp((width, height), distant, distance), strength)
@@ -264,6 +265,8 @@ def _draw_lids(
     widths *= lerp(_SHUT_LINE, 1, eye.opened)
     upwards = np.column_stack([top[:, 0] * _LINE_FAN, -np.ones(len(top))])
     edge = top + curve(widths[:, None]) * upwards
+    if traits.eye_shadow:
+        cel.fill(between(top, edge + _EYE_SHADOW * upwards), palette.of(traits.lids), traits.eye_shadow)
     raised = min(eye.opened, 1 - eye.lowered)
     folded = finish * raised * float(lerp(*design.crease, traits.crease))
     if opacity := max(folded, detail * eye.lowered * _LOWERED_CREASE):
@@ -292,9 +295,8 @@ def _shape_brow(filmed: Array, design: EyeDesign, expression: Expression, streng
 
 
 def _draw_brow(cel: Cel, path: Array, design: EyeDesign, character: Character, palette: FacePalette) -> None:
-    """With glasses, the style's brow stays."""
     traits = character.traits
     thinnest = _THINNEST_BROW * cel.pen / max(design.brow_line)
     outline = stroke(path, design.brow_line, max(traits.brow_thickness, thinnest))
     colour = lerp(palette.of(traits.brow), palette.ink, lerp(*_BROW_INK, distance_of(cel)))
-    cel.fill(outline, colour, 1 - character.visibility.glasses.level)
+    cel.fill(outline, colour)

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
-from scenivid.effects.character_choices import CharacterChoices
+from scenivid.effects.people.cast import Cast
 from scenivid.effects.people.cel import Cel
-from scenivid.effects.people.character import Character, Observation, observe, update_character
+from scenivid.effects.people.character import Character, update_character
 from scenivid.effects.people.eyes import draw_eyes
 from scenivid.effects.people.features import draw_cheeks, draw_creases, draw_nose
+from scenivid.effects.people.glasses import draw_glasses
 from scenivid.effects.people.hair import draw_hair_shine
 from scenivid.effects.people.jaw import taper_jaw
 from scenivid.effects.people.mouth import draw_mouth
@@ -18,54 +18,28 @@ from scenivid.effects.people.palette import filter_skin, measure_skin, mix_palet
 from scenivid.effects.people.skin import choose_boldness, paint_skin
 from scenivid.effects.scene import Scene
 from scenivid.imaging.geometry import Array, View, invert
-from scenivid.motion.handover import USUAL_INTERVAL_S
-from scenivid.perception.faces.detection import is_worth_searching, search_frame
 from scenivid.perception.faces.face import Face
-from scenivid.perception.faces.fader import HANDOVER_S
-from scenivid.perception.faces.head import parse_head
-from scenivid.perception.faces.tracking import SMALLEST_UNIT, FaceTrack, FaceTracker
-from scenivid.perception.people import PeopleModels
-from scenivid.perception.people_parser import Parser
-
-_LARGEST_STEP = 0.5  # of a `Fader` within a shot, however low the frame rate
 
 
-class People:
-    """Redraws each face as an anime character's, over what the style drew."""
+class Faces:
+    """Redraws each face of `Scene.cast` as an anime character's, over what the style drew."""
 
-    def __init__(
-        self,
-        parser: Parser,
-        models: PeopleModels,
-        strength: float = 1.0,
-        select: Callable[[Scene, list[FaceTrack]], list[FaceTrack]] = lambda scene, tracks: tracks,
-        line_width: float = 1.0,
-        choose: Callable[[Scene, FaceTrack], CharacterChoices] = lambda scene, track: CharacterChoices(),
-    ) -> None:
-        """Begin without any face.
-
-        Args:
-            strength: from the filmed proportions, 0, to anime's, 1.
-            select: may drop tracks.
-            choose: returns the user's choices for a face. It is called in the order of the frames.
-        """
-        self._choose = choose
-        self._select = select
+    def __init__(self, strength: float = 1.0, line_width: float = 1.0) -> None:
+        """`strength` goes from the filmed proportions, 0, to anime's, 1."""
         self._line_width = line_width
-        self._parser = parser
-        self._models = models
         self._strength = strength
-        self.tracks: list[FaceTrack] = []
-        self.seen: dict[int, Observation] = {}
         self.characters: dict[int, Character] = {}
+        """By the number of their track."""
         self._skins: dict[int, Array] = {}
-        self._frames = 0
-        self._time_s = 0.0
 
     def __call__(self, scene: Scene, /) -> None:
-        to_source = View.over((0, 0, *scene.displayed.size[::-1]), scene.result.size).matrix
+        if scene.cast is None:
+            return
+        _report_absence(scene, scene.cast)
+        with scene.turn.in_order("face character"):
+            faces = self._update(scene, scene.cast)
+        to_source = View.over((0, 0, *scene.display_size[::-1]), scene.result.size).matrix
         frame = Cel(scene.result, invert(to_source), line_width=self._line_width)
-        faces = self._analyse(scene)
         styled = {}
         skins = {}
         for number, (face, character) in faces.items():
@@ -82,69 +56,30 @@ class People:
                 scene.applied("faces")
 
     def state(self) -> object:
-        return self.tracks, self.seen, self.characters, self._skins, self._frames, self._time_s
+        return self.characters, self._skins
 
     def restore(self, state: Any, /) -> None:
-        self.tracks, self.seen, self.characters, self._skins, self._frames, self._time_s = state
+        self.characters, self._skins = state
 
-    def _analyse(self, scene: Scene) -> dict[int, tuple[Face, Character]]:
-        """The faces to draw by the number of their track, largest first.
-
-        Each step has its own state, so consecutive frames pass through them as through a pipeline.
-        """
-        source = scene.displayed
-        with scene.turn.in_order("face clock"):
-            frames, elapsed_s = self._advance_clock(scene)
-        step = min(elapsed_s / HANDOVER_S, _LARGEST_STEP) if frames else 1.0  # of a `Fader`
-        detections = (
-            search_frame(self._models, source, frames) if is_worth_searching(scene.matte, frames) else []
+    def _update(self, scene: Scene, cast: Cast) -> dict[int, tuple[Face, Character]]:
+        """The faces to draw by the number of their track, largest first. A hidden one keeps its character."""
+        people = cast.people
+        characters = (
+            {} if scene.cut else {key: one for key, one in self.characters.items() if key in people.faces}
         )
-        with scene.turn.in_order("face tracking"):
-            tracker = FaceTracker(self._models, source, scene.motion, step)
-            tracks = [track.expire() if scene.handover.content else track for track in self.tracks]
-            tracks = tracker.follow(tracks if frames else [], detections)
-            self.tracks = tracks = self._select(scene, tracks)
-            choices = {track.number: self._choose(scene, track) for track in tracks}
-        due = [track for track in tracks if track.needs_parsing]
-        parts = {track.number: parse_head(self._parser, source, track.face, track.grid) for track in due}
-        with scene.turn.in_order("face observation"):
-            earlier = self.seen if frames else {}
-            observed = {
-                one: observe(earlier.get(one.number), one, parts.get(one.number), source, step)
-                for one in tracks
-            }
-            self.seen = {track.number: seen for track, (seen, _) in observed.items()}
-        with scene.turn.in_order("face character"):
-            characters = {}
-            for track, (seen, head) in observed.items():
-                before = self.characters.get(track.number) if frames else None
-                shown = seen.visibility.shown
-                if shown.skin.level:
-                    character = update_character(before, track, head, shown, step, scene.handover, elapsed_s)
-                    characters[track.number] = replace(character, choices=choices[track.number])
-                elif before is not None:
-                    characters[track.number] = replace(before, visibility=shown)
-            self.characters = characters
-
-        # A note is shown only if no face is drawn in any frame.
-        if tracks:
-            scene.skipped(
-                "faces", "No face was drawn: the faces are covered, turned away, or not a person's.", 2
+        faces = {}
+        for person, seen in people.with_faces:
+            if not seen.visibility.skin.level:
+                continue
+            number = seen.track.number
+            choices = cast.choices[person.number]
+            characters[number] = character = update_character(
+                characters.get(number), seen, person.accessories, choices, scene.displayed, people.step
             )
-        elif any(one.unit < SMALLEST_UNIT for one in detections):
-            scene.skipped("faces", "No face was drawn: the faces are too small.", 1)
-        else:
-            scene.skipped("faces", "No face was drawn: no person was found who faces the camera.")
-        visible = [track for track, (seen, _) in observed.items() if seen.visibility.skin.level]
-        return {track.number: (track.face, characters[track.number]) for track in visible}
-
-    def _advance_clock(self, scene: Scene) -> tuple[int, float]:
-        """The frame's number in its shot, and the seconds since the previous frame."""
-        frames = 0 if scene.cut else self._frames
-        elapsed_s = float(scene.time_s) - self._time_s
-        self._frames = frames + 1
-        self._time_s = float(scene.time_s)
-        return frames, elapsed_s if elapsed_s > 0 else USUAL_INTERVAL_S
+            if character.redrawn.level or cast.has_paints:  # a kept face then needs its features traced
+                faces[number] = seen.track.face, character
+        self.characters = characters
+        return faces
 
     def _draw(self, cel: Cel, face: Face, character: Character, styled: Array, paint: Array) -> None:
         """Draw one face on a cel in its head coordinates, given that cel on its grid and its skin's RGB."""
@@ -167,4 +102,17 @@ class People:
         uncovered = cel.clipped(grid.region(matte.visible_edge))
         draw_mouth(uncovered, face, character, palette, self._strength)
         draw_eyes(uncovered, face, character, palette, self._strength)
+        draw_glasses(cel, face, character, palette)
         taper_jaw(cel, face, character.jaw, character.traits, self._strength * character.visibility.jaw_level)
+
+
+def _report_absence(scene: Scene, cast: Cast) -> None:
+    """Say why nothing may be drawn. The note is shown only if no face is drawn, or kept, in any frame."""
+    if None in cast.choices.values():
+        scene.applied("faces")
+    elif cast.people.faces:
+        scene.skipped("faces", "No face was drawn: the faces are covered, turned away, or not a person's.", 2)
+    elif cast.people.has_small_faces:
+        scene.skipped("faces", "No face was drawn: the faces are too small.", 1)
+    else:
+        scene.skipped("faces", "No face was drawn: no person was found who faces the camera.")

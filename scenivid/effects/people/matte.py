@@ -13,43 +13,42 @@ from typing import Any
 
 import numpy as np
 
+from scenivid.effects.people.attire import Attire
 from scenivid.effects.people.cel import edge_distance
 from scenivid.effects.people.jaw import Jaw, jaw_opacity, measure_jaw
+from scenivid.effects.people.zones import BORDER, Zones, border_of, find_zones, trace_features
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import blur_within, fast_blur, masked_mean, ramp, ramps, square
 from scenivid.imaging.geometry import Array, ellipse, follow, follow_share, lerp, map_points
 from scenivid.imaging.planes import cv
 from scenivid.perception.faces.ears import Ear, update_ears
-from scenivid.perception.faces.face import BROWS, CROWN, LIPS
+from scenivid.perception.faces.face import LIPS
 from scenivid.perception.faces.facial_hair import FacialHair, update_facial_hair
+from scenivid.perception.faces.glasses import Rims, update_rims
 from scenivid.perception.faces.head import FINE, Head, HeadGrid, regrid
+from scenivid.perception.faces.make_up import find_make_up, split_patches
+from scenivid.perception.faces.observation import Observation
 from scenivid.perception.faces.visibility import Visibility, erasure_of
-from scenivid.perception.people_parser import FACE, FACIAL_HAIR, GLASSES, HAIR, HAT, SKIN
+from scenivid.perception.people_parser import BACKGROUND, FACE, GLASSES, HAIR, HAT, MOUTH, SKIN
 
-# The zones of the filmed features. Lists are mesh points, and a margin is how far a zone reaches beyond them.
-_SOCKETS = [[193, 55, 52, 46, 35, 228, 231, 245], [417, 285, 282, 276, 265, 448, 451, 465]]
-_NOSE = [168, 245, 47, 142, 203, 98, 2, 327, 423, 371, 277, 465, 4]
-_NOSE_TIP = [195, 49, 64, 98, 2, 327, 294, 279]  # lies in front of any glasses
-_FRAMES = [[8, 105, 162, 234, 50, 36, 197], [8, 334, 389, 454, 280, 266, 197]]  # where glasses usually lie
-_FOREHEAD = (0, -0.3)  # how far it reaches above the mesh
-_BROW_MARGIN = 0.07
-_CREASE_MARGIN = 0.17  # around the lids
-_RIM_WIDTH = 0.14  # of a thick frame
-_NOSE_MARGIN = 0.03
 _BEARD_FROM = (0.05, 0.25)  # the y below which facial hair may grow
+_BEARD_SIGMA = 0.08  # a blur that joins its patches
+_BEARD_LIKENESS = (0.15, 0.7)  # a pixel's difference from the skin, divided by that of the beard
+_TUFT_WIDTH = 0.17
+_TUFT_DEPTH = 0.22  # of a sawtooth in its edge, as a probability
 _INNER_EAR = ellipse((0, -0.1), 0.85, 0.85)  # on the unit circle of an `Ear`, clear of an earring
 _STRAND = 0.05  # the width of a lock of hair
-_BORDER = 0.08  # from the silhouette inwards, the style's lines always stay
-_BORDER_PX = 2.5  # at least this far, because those lines are no thinner on a small face
 
 _REACH = (1.8, 2.15)  # radii of the ellipse around a face in which there is paint
 _FACE_REACH = (1.5, 1.9)  # the same for the face itself
+_BEARD_REACH = (2.2, 2.3)  # and for a beard, which fades into the style's before the grid ends
 _REACH_FADE = (1.0, 0.75)  # in those radii
 _GRID_FADE = (2.0, 1.7)  # the x at which the paint ends before the grid does
 
 # The parser's probabilities.
 _POSSIBLE = (0.08, 0.3)
 _SHOWS = (0.2, 0.6)  # a little below one half, because a hole in an eye is worse than a late edge
+_HAIRY = (0.12, 0.72)
 _LIKELY = (0.45, 0.8)
 _SURE = (0.6, 0.9)
 _FULL_HAIR = (0.035, 0.06)  # of hair, over the whole grid; a lone patch may be an error
@@ -74,19 +73,27 @@ _KEY_SIGMA = 0.12  # a blur that joins the highlights on a lit edge
 _PLAIN = (0.3, 0.1)  # the difference in log brightness from nearby skin; more is a feature or a reflection
 
 _TRACE_REACH = (1.3, 1.3)  # radii of the ellipse in which features are traced
-_TRACE_DEPTHS = (0.26, 0.5)  # of `Head.valleys` that are traced in full, on a small face and on a large one
-_TRACE_UNITS = (30, 100)  # the `Face.unit` of those; blur makes the features of a small one shallow
-_TRACE_FROM = 0.25  # the share of that depth at which a line appears
 
 _BLANK_DEPTHS = (0.18, 0.1)  # of `Head.valleys`, over which skin has no feature
 _BLANK_MARGIN = 0.1  # around a feature
-_BLANK_UNITS = (60, 40)  # a ramp of `Face.unit`; the style draws a larger face well
+_DULLED_UNITS = (60, 40)  # a ramp of `Face.unit`; the style draws a larger face well
 
 _SLACK = 0.15  # a change of a matte that is only noise
 _SATURATED = (_SLACK, 1 - 2 * _SLACK)  # a filtered matte stops short of 1, which would leave ghosts of lines
 _LIGHT_SLACK = 0.03  # the same in log brightness
 _SLOW = 0.25  # weight of a new measurement in what must not flicker
-_UNFILTERED = ("grid", "mesh", "erased", "traced", "jaw", "ears", "facial_hair")  # fields of `SkinMatte`
+_UNFILTERED = (
+    "grid",
+    "mesh",
+    "erased",
+    "traced",
+    "rims",
+    "colours",
+    "jaw",
+    "ears",
+    "facial_hair",
+    "glasses",
+)  # fields of `SkinMatte`
 
 
 @dataclass(frozen=True, eq=False)
@@ -106,6 +113,14 @@ class SkinMatte:
     """1 on the face. The paint fades into the style's on the scalp and on the neck."""
     whiskers: Array
     """1 on facial hair that is redrawn, whatever its colour."""
+    beard: Array
+    """Above one half where the parser sees that hair."""
+    unhidden: Array
+    """The same where drawn glasses may lie: on the face, and beside it."""
+    make_up: Array
+    """The same on bold face paint."""
+    colours: Array
+    """The source divided by the skin's colour, [h, w, 3]."""
     interior: Array
     """1 on the face's skin, away from its silhouette and from anything in front of it."""
     erased: Array
@@ -113,11 +128,11 @@ class SkinMatte:
     traced: Array
     """The darkness of the filmed features, 0..1, where no drawn ones replace them."""
     blank: Array
-    """1 on plain skin inside a small face without landmarks. A line of the style there follows a shadow."""
+    """1 on plain skin inside a face without landmarks. A line of the style there follows a shadow."""
     dulled: Array
     """1 on a small face with landmarks, where highlights would be blotches, and are painted over."""
     rims: Array
-    """1 around glasses, where even faint lines stay."""
+    """1 around filmed glasses that are not redrawn, where even faint lines stay."""
     hair: Array
     """Above one half on hair and hats, which cast a shadow."""
     glossy: Array
@@ -132,6 +147,28 @@ class SkinMatte:
     ears: tuple[Ear, ...] = ()
     """Empty until they are measured."""
     facial_hair: FacialHair | None = None
+    glasses: Rims | None = None
+
+    @cached_property
+    def beard_edge(self) -> Array:
+        return edge_distance(self.beard)
+
+    @cached_property
+    def inner_beard(self) -> Array:
+        """1 on the beard, away from the style's lines around it."""
+        return ramps(cv.erode(self.beard, square(BORDER * self.grid.unit)), *_SHOWS)
+
+    @cached_property
+    def make_up_shapes(self) -> list[tuple[Array, Array, float]]:
+        """The `edge_distance` of each patch of face paint, its `colours` and its opacity."""
+        return [
+            (edge_distance(plane), colour, opacity)
+            for plane, colour, opacity in split_patches(self.make_up, self.colours)
+        ]
+
+    @cached_property
+    def unhidden_edge(self) -> Array:
+        return edge_distance(self.unhidden)
 
     @cached_property
     def visible_edge(self) -> Array:
@@ -155,53 +192,53 @@ class SkinMatte:
         return replace(self, grid=grid, **planes)
 
 
-@dataclass(frozen=True, eq=False)
-class _Zones:
-    """What the landmarks say about each pixel of the head grid, 0..1."""
-
-    inside: Array
-    """Within the face's outline, and clear of the style's line along it."""
-    features: Array
-    """On the filmed eyes, brows, nose and lips."""
-    replaced: Array
-    """The same, as far as the drawn ones replace them."""
-
-
-def measure_matte(head: Head, visibility: Visibility, beard: float, before: SkinMatte | None) -> SkinMatte:
-    """The matte of one frame, filtered against that of the previous one. `beard` is 0..1."""
-    jaw, ears, facial_hair = (before.jaw, before.ears, before.facial_hair) if before else (None, (), None)
+def measure_matte(
+    head: Head, seen: Observation, visibility: Visibility, attire: Attire, before: SkinMatte | None
+) -> SkinMatte:
+    """The matte of one frame, filtered against that of the previous one. `visibility` is what is drawn."""
+    jaw, ears = (before.jaw, before.ears) if before else (None, ())
+    facial_hair = before.facial_hair if before and attire.filmed_beard else None
+    glasses = before.glasses if before and attire.glasses else None
+    if attire.filmed_beard:
+        facial_hair = update_facial_hair(facial_hair, head, visibility.form.on, attire.cut, seen.replaced)
     if visibility.form.on:
         ears = update_ears(ears, head)
-        facial_hair = update_facial_hair(facial_hair, head) if beard else None
+        glasses = update_rims(glasses, head, seen.replaced) if attire.glasses else None
     if jaw is None or visibility.form.on:
         jaw = measure_jaw(head, jaw, 1 - facial_hair.bulk if facial_hair else 0.0)
-    zones = _find_zones(head, visibility)
-    whiskers = np.zeros_like(zones.inside)
+    zones = find_zones(head, seen.eyes, visibility, attire.filmed_glasses)
+    beard = whiskers = np.zeros_like(zones.inside)
     if facial_hair:
-        whiskers = _find_whiskers(head, facial_hair) * beard * erasure_of(visibility.form)
-    matte = replace(_classify(head, visibility, zones, whiskers, jaw), ears=ears, facial_hair=facial_hair)
+        beard = _find_beard(head, facial_hair)
+        whiskers = _find_whiskers(head, facial_hair, beard, visibility) * attire.filmed_beard
+    matte = _classify(head, visibility, zones, whiskers, jaw, dark=attire.filmed_dark_lenses)
+    matte = replace(matte, beard=beard, ears=ears, facial_hair=facial_hair, glasses=glasses)
     if before is not None:
         matte = _filter_matte(before, matte)
     # What is erased is not filtered, or a filmed feature would show beside a drawn one.
     erased = _erase(head, visibility, zones, matte)
     undrawn = (1 - erasure_of(visibility.form)) * (1 - zones.features) + zones.features - zones.replaced
-    undrawn *= matte.opacity * (1 - matte.rims) * (1 - erased)
+    undrawn *= matte.opacity * (1 - erased) * (1 - matte.inner_beard)
     if not undrawn.any():
         return replace(matte, erased=erased)
-    undrawn *= visibility.skin.level * _extent(head, _TRACE_REACH) * ramps(matte.visible, *_LIKELY)
-    depth = float(np.interp(head.face.unit, _TRACE_UNITS, _TRACE_DEPTHS))
-    return replace(matte, erased=erased, traced=undrawn * ramps(head.valleys, _TRACE_FROM * depth, depth))
+    undrawn *= seen.visibility.skin.level * _extent(head, _TRACE_REACH) * ramps(matte.visible, *_LIKELY)
+    return replace(
+        matte, erased=erased, traced=undrawn * trace_features(head, attire.glasses - attire.dark_lenses)
+    )
 
 
-def _classify(head: Head, visibility: Visibility, zones: _Zones, whiskers: Array, jaw: Jaw) -> SkinMatte:
-    """The matte of one frame alone, with nothing erased or traced yet."""
+def _classify(
+    head: Head, visibility: Visibility, zones: Zones, whiskers: Array, jaw: Jaw, dark: float
+) -> SkinMatte:
+    """The matte of one frame alone, with nothing erased or traced yet. `dark` is 1 for sunglasses."""
     grid = head.grid
-    border = square(_BORDER * grid.unit)
+    border = square(BORDER * grid.unit)
     extent = _extent(head, _REACH)
     lenses = head.plane(GLASSES)
-    glasses = visibility.glasses.level
     # A lens may stand out from the face, so it counts only where the mesh has skin behind it.
-    facial = head.plane(FACE) + lenses * zones.inside * max(eye.level for eye in visibility.eyes)
+    facial = head.plane(FACE) + lenses * zones.inside * (1 - dark) * max(
+        part.level for part in visibility.features
+    )
     bare = (facial + head.plane(SKIN)) * (1 - head.thin_objects)
     # Beyond the face, what has another hue may be a scarf, or someone else.
     akin = blur_within(ramps(_length(head.relative, _NECK_GAMUT), *_IN_GAMUT), bare, _NEAR * grid.unit)
@@ -216,12 +253,14 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, whiskers: Array
     nearby = masked_mean(head.relative, sure, _NEAR * grid.unit)
     unlike = _length(head.relative - nearby, _TOLERANCE)
     skin = ramps(fast_blur(ramps(bare, *_TRUST) - unlike, FINE), *_TOLERATED) * ramps(bare, *_POSSIBLE)
+    if undrawn := 1 - erasure_of(visibility.mouth):  # filmed lips and teeth stay
+        skin *= 1 - undrawn * ramps(head.plane(MOUTH), *_SHOWS)
     plausible = ramps(unlike, *_BLEMISH)
     interior = ramps(cv.erode(head.visible, border), *_LIKELY)
     interior *= reduce(np.maximum, [plausible * ramps(facial, *_LIKELY), zones.replaced, whiskers])
     bare *= reduce(np.maximum, [plausible, in_gamut, ramps(head.brightness, *_HUELESS)])
     bare = np.minimum(bare + whiskers, 1)
-    bare = cv.erode(bare, square(_BORDER * grid.unit / 2))
+    bare = cv.erode(bare, square(BORDER * grid.unit / 2))
     hair = head.plane(HAIR)
     light = nearby[..., 0]
     lit = sure * in_gamut * facial * ramps(abs(head.brightness - light), *_PLAIN)
@@ -243,12 +282,16 @@ def _classify(head: Head, visibility: Visibility, zones: _Zones, whiskers: Array
         skin=skin,
         opacity=extent,
         whiskers=whiskers,
+        beard=np.zeros_like(skin),
+        unhidden=cv.dilate(ramps(head.visible + head.plane(BACKGROUND), *_SHOWS), border),
+        make_up=find_make_up(head) if visibility.mesh.on else np.zeros_like(skin),
+        colours=head.divide_by_skin(head.source),
         interior=interior,
         erased=np.zeros_like(skin),
         traced=np.zeros_like(skin),
         blank=blank,
         dulled=_find_dulled_skin(head, visibility, zones),
-        rims=_rim_zone(head, lenses) * glasses if glasses else np.zeros_like(skin),
+        rims=zones.rims,
         hair=ramps(head.plane(HAIR, HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
         glossy=ramps(cv.erode(hair, border), *_SURE) * ramp(hair.mean(), *_FULL_HAIR),
         lit=lit,
@@ -270,7 +313,9 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
         interior=_filter(before.interior, seen.interior),
         blank=_filter(before.blank, seen.blank),
         dulled=_filter(before.dulled, seen.dulled) * seen.visible,
-        rims=lerp(before.rims, seen.rims, _SLOW),
+        make_up=lerp(before.make_up, _filter(before.make_up, seen.make_up), _SLOW) * seen.visible,
+        beard=_filter(before.beard, seen.beard),
+        unhidden=_filter(before.unhidden, seen.unhidden),
         hair=_filter(before.hair, seen.hair),
         glossy=lerp(before.glossy, seen.glossy, _SLOW),
         lit=lerp(before.lit * seen.skin, seen.lit, _SLOW),  # what covers the skin must not tint the paint
@@ -279,22 +324,14 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
     )
 
 
-def _erase(head: Head, visibility: Visibility, zones: _Zones, matte: SkinMatte) -> Array:
+def _erase(head: Head, visibility: Visibility, zones: Zones, matte: SkinMatte) -> Array:
     """How far the style's drawing gives way to the parts that are drawn from landmarks."""
     if not visibility.has_features:
         return matte.erased
     interior = ramps(matte.interior, *_SATURATED)
     plain = erasure_of(visibility.form) * (1 - zones.features)
     erased = (zones.replaced + plain) * interior * (1 - matte.rims)
-    eye_zones = head.eye_zones
-    if glasses := visibility.glasses.level:  # the middle of a lens has no rim, only the eye's creases
-        clear = glasses * ramps(cv.erode(head.plane(GLASSES), square(_RIM_WIDTH * head.grid.unit)), *_SURE)
-        creases = [clear * head.grid.zone(lids, margin=_CREASE_MARGIN) for lids in head.face.lids]
-        tip = glasses * head.grid.zone(head.face.mesh[_NOSE_TIP], margin=_NOSE_MARGIN)
-        erased = np.maximum(erased, tip * interior * erasure_of(visibility.nose))
-        eye_zones = list(np.maximum(eye_zones, creases))
-    for zone, eye in zip(eye_zones, visibility.eyes, strict=True):
-        erased = np.maximum(erased, zone * ramps(matte.visible, *_SATURATED) * erasure_of(eye))
+    erased = np.maximum(erased, zones.eyes * ramps(matte.visible, *_SATURATED))
     # The style's line along the jaw would double the drawn one.
     face = head.face
     chin = head.grid.zone(lerp(face.mesh[LIPS].mean(0), face.jaw + matte.jaw.offsets, matte.jaw.neck))
@@ -308,75 +345,54 @@ def _erase(head: Head, visibility: Visibility, zones: _Zones, matte: SkinMatte) 
 def _find_inner_ears(head: Head, matte: SkinMatte) -> Array:
     grid = head.grid
     inner = sum(ear.erasure * grid.zone(map_points(ear.matrix(head.face), _INNER_EAR)) for ear in matte.ears)
-    skin = cv.erode(head.plane(SKIN, FACE), square(_BORDER * grid.unit / 2))
+    skin = cv.erode(head.plane(SKIN, FACE), square(BORDER * grid.unit / 2))
     return np.asarray(inner * ramps(skin, *_LIKELY) * ramps(head.brightness, *_EARPHONE))
 
 
-def _find_whiskers(head: Head, facial_hair: FacialHair) -> Array:
-    """The lower face, and what the parser marks beyond it if that has the colour of the beard."""
-    own = head.to_relative(facial_hair.colour * (head.skin @ LUMA))
-    beyond = ramps(head.plane(FACIAL_HAIR), *_POSSIBLE) * ramps(
-        _length(head.relative - own, _BEARD_GAMUT), *_IN_GAMUT
-    )
-    whiskers = np.minimum(head.grid.zone(head.face.outline) + beyond, ramps(head.visible, *_SHOWS))
-    return np.asarray(whiskers * ramps(head.grid.points[..., 1], *_BEARD_FROM))
-
-
-def _find_zones(head: Head, visibility: Visibility) -> _Zones:
+def _find_beard(head: Head, facial_hair: FacialHair) -> Array:
+    """The parser's beard without the lips, and without cheeks that are nearer to the skin's colour."""
     grid = head.grid
-    mesh = head.face.mesh
-    outline = np.vstack([head.face.outline, mesh[CROWN[3:-3]] + _FOREHEAD])
-    inside = grid.zone(outline, margin=-_border_of(head))
-    nowhere = np.zeros_like(inside)
-    if not visibility.has_features:
-        return _Zones(inside, features=nowhere, replaced=nowhere)
-    zones = [
-        (grid.zone(mesh[_NOSE], margin=_NOSE_MARGIN), erasure_of(visibility.nose)),
-        (head.lip_zone, erasure_of(visibility.mouth)),
-    ]
-    for brow, socket, eye in zip(mesh[BROWS], mesh[_SOCKETS], visibility.eyes, strict=True):
-        # With glasses, the style's brows stay, because they can't be told from the rims.
-        zones.append(
-            (grid.zone(brow, socket, margin=_BROW_MARGIN), erasure_of(eye) * (1 - visibility.glasses.level))
-        )
-    return _Zones(
-        inside=inside,
-        features=reduce(np.maximum, [zone for zone, _ in zones]),
-        replaced=reduce(np.maximum, [zone * opacity for zone, opacity in zones]),
+    own = head.to_relative(facial_hair.colour * (head.skin @ LUMA))
+    likeness = _length(head.relative, _BEARD_GAMUT) / (np.linalg.norm(own / _BEARD_GAMUT).item() + 1e-3)
+    beard = blur_within(
+        head.beard * ramps(likeness, *_BEARD_LIKENESS), head.visible, _BEARD_SIGMA * grid.unit
     )
+    tufts = _TUFT_DEPTH * (grid.points[:1, :, 0] / _TUFT_WIDTH % 1 - 0.5)
+    lips = cv.dilate(head.mouth, square(BORDER * grid.unit / 2))
+    return np.asarray(ramps(beard + tufts, *_HAIRY) * ramps(head.visible - lips, *_SHOWS))
+
+
+def _find_whiskers(head: Head, facial_hair: FacialHair, beard: Array, visibility: Visibility) -> Array:
+    """The lower face of a drawn form, and what the parser marks if that has the colour of the beard."""
+    own = head.to_relative(facial_hair.colour * (head.skin @ LUMA))
+    marked = ramps(beard, *_SHOWS) * ramps(_length(head.relative - own, _BEARD_GAMUT), *_IN_GAMUT)
+    lower_face = head.grid.zone(head.face.outline) * ramps(head.grid.points[..., 1], *_BEARD_FROM)
+    whiskers = erasure_of(visibility.form) * lower_face + visibility.skin.level * marked * _extent(
+        head, _BEARD_REACH
+    )
+    return np.asarray(np.minimum(whiskers, ramps(head.visible, *_SHOWS)))
 
 
 def _find_blank_skin(head: Head, facial: Array) -> Array:
-    inside = ramps(cv.erode(facial, square(_border_of(head) * head.grid.unit)), *_SURE)
+    inside = ramps(cv.erode(facial, square(border_of(head) * head.grid.unit)), *_SURE)
     valleys = cv.dilate(head.valleys, square(_BLANK_MARGIN * head.grid.unit))
-    return np.asarray(inside * ramps(valleys, *_BLANK_DEPTHS) * ramp(head.face.unit, *_BLANK_UNITS))
+    return np.asarray(inside * ramps(valleys, *_BLANK_DEPTHS))
 
 
-def _find_dulled_skin(head: Head, visibility: Visibility, zones: _Zones) -> Array:
+def _find_dulled_skin(head: Head, visibility: Visibility, zones: Zones) -> Array:
     """It reaches the silhouette, and spares glasses, and the whites of filmed eyes and teeth."""
-    if not (opacity := erasure_of(visibility.form) * ramp(head.face.unit, *_BLANK_UNITS)):
+    if not (opacity := erasure_of(visibility.form) * ramp(head.face.unit, *_DULLED_UNITS)):
         return np.zeros_like(zones.inside)
     spared = reduce(np.maximum, [*head.eye_zones, head.lip_zone])
-    within = cv.dilate(zones.inside, square(_border_of(head) * head.grid.unit))
+    within = cv.dilate(zones.inside, square(border_of(head) * head.grid.unit))
     return np.asarray(opacity * head.core * within * ramps(head.plane(FACE), *_LIKELY) * (1 - spared))
-
-
-def _border_of(head: Head) -> float:
-    return max(_BORDER, _BORDER_PX / head.face.unit)
 
 
 def _extent(head: Head, radii: tuple[float, float]) -> Array:
     """An ellipse around the face, with a soft edge."""
     points = head.grid.points
-    x, y = head.probes.mean(0).tolist()
-    radius = np.sqrt(((points[:1, :, 0] - x) / radii[0]) ** 2 + ((points[:, :1, 1] - y) / radii[1]) ** 2)
+    radius = head.grid.distances(head.probes.mean(0), radii)
     return np.asarray(ramps(radius, *_REACH_FADE) * ramps(abs(points[:1, :, 0]), *_GRID_FADE))
-
-
-def _rim_zone(head: Head, lenses: Array) -> Array:
-    """The parser misses parts of a wire frame, so the usual place of glasses counts too."""
-    found = ramps(cv.dilate(lenses, square(_BORDER * head.grid.unit)), *_POSSIBLE)
-    return np.asarray(np.maximum(found, head.grid.zone(*head.face.mesh[_FRAMES])))
 
 
 def _filter(old: Array, new: Array) -> Array:

@@ -39,6 +39,10 @@ _POUT_FROM = (0.5, 1.0)  # a ramp of `Expression.pout` to its opacity
 
 # Paint.
 _LIPSTICK = (1.3, 1.9)  # a ramp of the lips' red divided by their green
+_BOLD_LIPSTICK = (
+    0.4,
+    0.7,
+)  # a ramp of the difference from plain lips in hue, in log RGB; it keeps any colour
 _LIP_COVER = (0.4, 0.9)  # the opacity of bare lips and of lipstick
 _DISTANT_COVER = 0.5  # the share of their opacity that distant lips keep
 _PALEST_LIPS = (0.95, 0.78, 0.84)  # factors of the skin's RGB
@@ -58,8 +62,12 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
     expression = character.expression
     detail = detail_of(cel)
     upper, top, bottom, lower = _shape_mouth(face, expression, strength, growth_of(confidence), cel.pen)
-    lips = lerp(character.traits.lips.clip(_DARKEST_LIPS, _PALEST_LIPS), _PLAIN_LIPS, character.beard.level)
-    lipstick = max(ramp(lips[0] / lips[1], *_LIPSTICK), expression.pout)
+    filmed = character.traits.lips
+    bold = ramp(np.ptp(np.log(filmed / _PLAIN_LIPS)), *_BOLD_LIPSTICK) * (1 - character.attire.beard)
+    lips = lerp(
+        lerp(filmed.clip(_DARKEST_LIPS, _PALEST_LIPS), _PLAIN_LIPS, character.attire.beard), filmed, bold
+    )
+    lipstick = max(ramp(lips[0] / lips[1], *_LIPSTICK), bold, expression.pout)
     cover = float(lerp(*_LIP_COVER, lipstick) * lerp(1, _DISTANT_COVER, distance_of(cel)))
     under_lip = lower[len(lower) // 3 : -(len(lower) // 3)]
     with cel.group(opacity_of(confidence)):

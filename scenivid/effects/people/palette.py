@@ -49,6 +49,8 @@ class FacePalette:
     shade: Array
     hair: Array | None
     """Its mean as the style drew it, for the beard; None without a beard, or if no hair shows."""
+    beard: Array | None
+    """The same for the beard itself."""
     line: Array
     ink: Array
     """Lashes and pupils."""
@@ -90,7 +92,8 @@ def mix_palette(skin: Array, styled: Array, matte: SkinMatte) -> FacePalette:
     return FacePalette(
         skin,
         shade,
-        _measure_hair(styled, matte) if matte.facial_hair else None,
+        _measure_hair(styled, matte.glossy) if matte.facial_hair else None,
+        _measure_hair(styled, matte.inner_beard) if matte.facial_hair else None,
         line,
         skin * _INK,
         white,
@@ -99,8 +102,8 @@ def mix_palette(skin: Array, styled: Array, matte: SkinMatte) -> FacePalette:
     )
 
 
-def _measure_hair(styled: Array, matte: SkinMatte) -> Array | None:
-    weights = matte.glossy.ravel()
+def _measure_hair(styled: Array, plane: Array) -> Array | None:
+    weights = plane.ravel()
     if weights.mean() < _SOME_HAIR:
         return None
     return np.asarray(weights @ styled.reshape(-1, 3) / weights.sum())

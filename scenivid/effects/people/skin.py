@@ -34,6 +34,7 @@ _BOLDNESS = (1.25, 1.0)  # of the lines on each
 _JAW_WIDTHS = (0.1, 1.2, 1.2, 1.1, 1.2, 1.2, 0.1)  # in pens
 _JAW_OVERLAP = 0.06  # how far the line runs beyond the skin, to meet the style's contour
 _JAW_MARGIN = 0.15  # more than half of the widest line
+_HIDES_JAW = (0.2, 0.7)  # a ramp of `FacialHair.bulk`
 _CHIN_SHADOW = (0.05, 0.22, 0.32, 0.22, 0.05)  # how far it falls
 _CHIN_SPREAD = (-0.05, -0.06, 0, 0.06, 0.05)  # how far it spreads sideways
 
@@ -87,7 +88,7 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
     """
     matte = character.matte
     visibility = character.visibility
-    may_halve = character.close_up and not visibility.glasses.level  # rims would be jagged
+    may_halve = character.close_up and not matte.rims.any()  # filmed rims would be jagged
     factor = cel.canvas.step if may_halve else 1
     small = cel.halve() if factor > 1 else cel
     side = max(_DETAIL, _DETAIL_PX * cel.pixel)
@@ -101,7 +102,9 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
     spill = ramps(cv.transform(difference, np.ones((1, 3))), *_SAME_PAINT)
     skin = matte.skin + spill * matte.hair * cv.dilate(matte.skin, square(_SPILL * matte.grid.unit))
     cover = _cover(small, character, skin, around, tone)
-    if not cover.values.size:  # the skin is outside the frame
+    grid = cel.through(matte.grid.view.matrix)
+    if not cover.values.size:  # the face is kept, or its skin is outside the frame
+        cel.paint(grid.image(matte.traced), palette.line)
         return cel.clipped(Mask())
     cover.add(_find_highlights(small, matte, palette))
     beard = shape_beard(small, face, character) * cover
@@ -109,7 +112,6 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
     shadow = _shadow(small.clipped(cover), face, character, tone) * cover
     cel.paint(cover.beneath(shadow).scale(factor), palette.skin)
     cel.paint(shadow.scale(factor), palette.shade)
-    grid = cel.through(matte.grid.view.matrix)
     cover = cover.scale(factor)
     beard = beard.scale(factor)
     _paint_key_light(grid.clipped(cover), character, palette)
@@ -118,6 +120,7 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
         cel.multiply(grid.image(ramps(matte.light, *_UNLIT)) * cover, _UNLIT_SHADE, form)
     if matte.facial_hair:
         cel.paint(beard, mix_beard(matte.facial_hair, matte, palette))
+    _paint_make_up(grid, character, palette)
     cel.paint(grid.image(matte.traced), palette.line)
     _draw_jaw(cel, face, character, palette, tone, beard)
     draw_whiskers(cel, face, character, palette)
@@ -128,6 +131,12 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
 def choose_boldness(palette: FacePalette) -> float:
     """`Cel.boldness` for a face. Even black has little contrast with dark skin, so its lines are wider."""
     return float(np.interp(palette.skin @ LUMA, _BOLD_LUMAS, _BOLDNESS))
+
+
+def _paint_make_up(grid: Cel, character: Character, palette: FacePalette) -> None:
+    """Each patch of face paint as a flat shape."""
+    for edge, colour, opacity in character.matte.make_up_shapes:
+        grid.paint(grid.region(edge), palette.of(colour), opacity * character.visibility.skin.level)
 
 
 def _paint_key_light(grid: Cel, character: Character, palette: FacePalette) -> None:
@@ -163,7 +172,7 @@ def _draw_jaw(
     fall = np.hstack([profile(_CHIN_SPREAD, len(jaw)), profile(_CHIN_SHADOW, len(jaw))]) * character.jaw.neck
     cel = cel.within(np.vstack([jaw + fall, jaw]), _JAW_MARGIN)
     if matte.facial_hair and cel.clip:
-        cel.clip.erase(beard, matte.facial_hair.bulk)
+        cel.clip.erase(beard, ramp(matte.facial_hair.bulk, *_HIDES_JAW))
     grid = cel.through(matte.grid.view.matrix)
     # On a neck that is darker than the shadow tone, that tone would be a bright band.
     neck = np.average(matte.grid.at(tone, jaw + fall), weights=fall[:, 1] ** 2 + 1e-6)
@@ -196,6 +205,8 @@ def _cover(cel: Cel, character: Character, skin: Array, around: Array, tone: Arr
         detail.erase(grid.image(delicate), -_RIM_GAIN)  # a negative opacity amplifies
         plain = ramps(detail.values, *_DARK_LINE) * ramps(detail.values, *_BRIGHT_LINE)
         cover.add(bare * replace(detail, values=plain))
+    if matte.facial_hair:
+        cover.add(grid.image(matte.whiskers * matte.inner_beard))
     return cover
 
 
@@ -216,7 +227,7 @@ def _shadow(cel: Cel, face: Face, character: Character, tone: Array) -> Mask:
     matte = character.matte
     form = erasure_of(character.visibility.form)
     grid = cel.through(matte.grid.view.matrix)
-    designed = np.maximum(form * matte.visible * matte.opacity, matte.erased)
+    designed = form * np.maximum(matte.visible * matte.opacity, matte.erased)
     shadow = replace(cel.clip, values=np.zeros_like(cel.clip.values))
     shadow.add(grid.image(ramps(tone, *_STYLE_SHADE) * (1 - designed)))
     if fringe := form * detail_of(cel):

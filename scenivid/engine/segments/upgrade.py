@@ -30,9 +30,9 @@ from scenivid.styles.zoo import card_of
 from scenivid.video.open import probe
 
 _UNCHANGED_SINCE = {
-    "flats": 6,
-    "faces": 6,
-    "only": 5,
+    "flats": 7,
+    "faces": 7,
+    "only": 7,
     "onnx": 6,
     "sky": 4,
     "textures": 3,

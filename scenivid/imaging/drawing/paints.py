@@ -27,8 +27,8 @@ from scenivid.imaging.pointwise import (
     square,
 )
 
-PAINT_PLANES = 14
-"""For the skin and then the hair: the opacity, the filmed RGB and the paint's RGB."""
+_PAINT_PLANES = 7
+"""The opacity, the filmed RGB and the paint's RGB."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -84,8 +84,17 @@ _FLARE = 0.04
 """Added to lumas before they are divided, so that noise in black hair isn't amplified."""
 _OTHER_HUE = (0.08, 0.14)
 """The difference from the filmed hue over which the paint ends."""
-_COVERED = (0.1, 0.7)
+_COVERED = (0.25, 0.75)
 """The matte's level over which the paint becomes opaque."""
+
+# Clothes in the colour of their wearer's skin would look bare.
+_SKIN_LIKE_HUE = (0.07, 0.03)
+"""The difference from the filmed skin's hue over which a garment comes to look like it."""
+_SKIN_LIKE_LEVEL = (0.5, 0.3)
+"""The same for its luma and the paint's, relative to the brighter of the two."""
+_CLOTH_DARKENING = 0.14
+_CLOTH_FADING = 0.22
+"""The shares of its luma and saturation that it then loses. On a missed hand, that is only a shadow."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -105,17 +114,19 @@ class Paints:
 
     skin: Paint
     hair: Paint
+    clothes: Field
+    """1 around clothes, which tells them from the other cels, such as animals."""
     underexposure: Field
     """The logarithm of the gain that would expose their faces well; one pixel."""
 
     @classmethod
     def of(cls, planes: Field, underexposure: Field) -> Paints:
-        """Name the `PAINT_PLANES`."""
+        """Name the planes: those of the skin's `Paint`, those of the hair's, and `clothes`."""
         skin, hair = (
             Paint(one[..., :1, :, :], one[..., 1:4, :, :], one[..., 4:, :, :])
-            for one in (planes[..., : PAINT_PLANES // 2, :, :], planes[..., PAINT_PLANES // 2 :, :, :])
+            for one in (planes[..., :_PAINT_PLANES, :, :], planes[..., _PAINT_PLANES:-1, :, :])
         )
-        return cls(skin, hair, underexposure)
+        return cls(skin, hair, planes[..., -1:, :, :], underexposure)
 
 
 @dataclass(frozen=True, eq=False)
@@ -148,10 +159,25 @@ def repaint(flat: Tone, relit: Tone, surfaces: Surfaces, paints: Paints, light: 
         for one in (paints.skin, paints.hair)
     )
     small = replace(flat, luma=shrink(flat.luma))
-    coats, hue = _mix_coats(
-        small, relit.hue, surfaces.lit, surfaces.hue, Layers.of(surfaces.mattes), skin, hair, light.colour
-    )
-    return Tone(_apply_coats(flat.luma, relit.luma, coats), hue)
+    layers = Layers.of(surfaces.mattes)
+    gain, hue = _dye_clothes(relit.hue, surfaces.lit, surfaces.hue, layers, skin, paints.clothes)
+    coats, hue = _mix_coats(small, hue, surfaces.lit, surfaces.hue, layers, skin, hair, light.colour)
+    return Tone(_apply_coats(flat.luma, relit.luma, gain, coats), hue)
+
+
+@pointwise
+def _dye_clothes(
+    hue: Hue, lit: Field, around: Hue, layers: Layers, skin: _Swatch, clothes: Field
+) -> tuple[Field, Hue]:
+    """A factor of the luma, and the hue, with which clothes differ from the skin."""
+    opacity, filmed, paint = skin
+    distance = sqrt(square(around.blue - filmed.hue.blue) + square(around.red - filmed.hue.red) + 1e-12)
+    surface = to_luma(lit)
+    contrast = abs(surface - paint.luma) / (maximum(surface, paint.luma) + _FLARE)
+    worn = opacity * clothes * rise(layers.cel - layers.skin - layers.hair, _COVERED)
+    share = worn * smooth_rise(distance, _SKIN_LIKE_HUE) * rise(contrast, _SKIN_LIKE_LEVEL) * around.warmth
+    saturation = 1 - _CLOTH_FADING * share
+    return 1 - _CLOTH_DARKENING * share, Hue(saturation * hue.blue, saturation * hue.red)
 
 
 @pointwise
@@ -190,7 +216,8 @@ def _mix_coats(
 
 
 @pointwise
-def _apply_coats(flat: Field, luma: Field, coats: tuple[_Coat, ...]) -> Field:
+def _apply_coats(flat: Field, luma: Field, gain: Field, coats: tuple[_Coat, ...]) -> Field:
+    luma = gain * luma
     for material, (cover, base, paint) in zip((_HAIR, _SKIN), coats, strict=True):
         level = (flat + _FLARE) / base
         low, high = material.shadow

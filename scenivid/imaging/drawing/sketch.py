@@ -19,6 +19,7 @@ from scenivid.imaging.pointwise import (
     convolve,
     gradient,
     lerp,
+    maximum,
     pointwise,
     rise,
     sqrt,
@@ -63,6 +64,10 @@ _HUE_WEIGHT = 100.0
 """Weight of the hue's squared slope in an edge, relative to that of the lightness."""
 _EDGE = (0.014, 0.045)
 """Slope over which an edge closes a gap."""
+_FAINT_EDGE_GAIN = 2.0
+"""Added to the weight of both slopes at a neckline and on white, where an edge is faint."""
+_WHITE = (0.7, 0.82)
+"""Luma over which that begins."""
 _EDGE_WINDOW = 7
 _STRONGEST = (0.65, 1.0)
 """Only the crest of the strongest edge does: the side of the window, and the range of the relative slope."""
@@ -95,7 +100,7 @@ def make_sketch(line: Field, image: Reduced, layers: Layers, strands: Value = 0.
     wide = coarse_blur(tensor, _GRAIN_WINDOW / 2)
     guides = _find_guides(outlined, tuple(split(tensor)), tuple(split(wide)), small)
     window = FieldWindow.around(layers.cel, _FILLER_REACH)
-    filler = window.paste(_find_filler(*window.crop((image, guides.normal))), 0.0)
+    filler = window.paste(_find_filler(*window.crop((image, guides.normal, layers.skin))), 0.0)
     line = _smooth(_add(line, filler + strands), guides.steps)
     return Sketch(_broaden(line, guides.border), guides.along, guides.grain, guides.silhouette)
 
@@ -115,11 +120,13 @@ class _Guides:
     """1 at the border of the matte."""
 
 
-def _find_filler(image: Reduced, normal: Direction) -> Field:
+def _find_filler(image: Reduced, normal: Direction, skin: Field) -> Field:
     """The lines that close the gaps in silhouettes."""
     colours = (gaussian_filter(one, _EDGE_SIGMA) for one in (image.lightness, image.hue.blue, image.hue.red))
     edge = _edge_slope(tuple(colours), normal)
-    return _close_gaps(edge, dilate(edge, _EDGE_WINDOW), dilate(image.line, _GAP_WINDOW), normal)
+    return _close_gaps(
+        edge, dilate(edge, _EDGE_WINDOW), dilate(image.line, _GAP_WINDOW), normal, image.luma, skin
+    )
 
 
 def _smooth(line: Field, steps: Direction) -> Field:
@@ -167,11 +174,13 @@ def _edge_slope(colours: tuple[Field, ...], normal: Direction) -> Field:
 
 
 @pointwise
-def _close_gaps(edge: Field, strongest: Field, ink: Field, normal: Direction) -> Field:
-    border = rise(sqrt(square(normal[0]) + square(normal[1])), _NEAR_BORDER)
-    return (
-        _FILLER * border * rise(edge, _EDGE) * rise(edge / (strongest + 1e-6), _STRONGEST) * rise(ink, _GAP)
-    )
+def _close_gaps(
+    edge: Field, strongest: Field, ink: Field, normal: Direction, luma: Field, skin: Field
+) -> Field:
+    gain = 1 + _FAINT_EDGE_GAIN * maximum(rise(luma, _WHITE), 4 * skin * (1 - skin))
+    border = rise(gain * sqrt(square(normal[0]) + square(normal[1])), _NEAR_BORDER)
+    crest = rise(edge / (strongest + 1e-6), _STRONGEST)
+    return _FILLER * border * rise(gain * edge, _EDGE) * crest * rise(ink, _GAP)
 
 
 @pointwise

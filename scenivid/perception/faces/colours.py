@@ -2,24 +2,17 @@
 
 from __future__ import annotations
 
-import threading
 from dataclasses import dataclass
 from enum import StrEnum
 from functools import cache
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.geometry import Array, View
 from scenivid.imaging.trees import map_leaves
-from scenivid.machine.compiled_models import compile_cached
-from scenivid.machine.cores import Threads
-from scenivid.machine.openvino_import import cpu_settings, import_openvino
-from scenivid.perception import segmenter, segmenter_network
-from scenivid.perception.segmenter import Graph, read_weights, require_openvino
-from scenivid.perception.segmenter_network import SegmenterOperations, encode
+from scenivid.perception.faces.head_network import HeadNetwork
 
 WEIGHTS = Path(__file__).parents[2] / "weights" / "person_colours.safetensors"
 
@@ -27,14 +20,11 @@ CROP_PX = 96
 """The side of the model's input."""
 CROP_UNITS = 4.8
 """The same in head units. It holds the hair around the face, and the neck."""
-ENCODER_STAGES = 5
-"""The sixth stage would more than double the weights."""
 
 _FACE = slice(CROP_PX // 3, -CROP_PX // 3)  # the rows and columns that show only the face
 _FACE_LEVEL = 0.4  # the mean to which those pixels are scaled
 _BLACK = 0.01  # added to that mean before dividing by it
 _HEADROOM = 1.5  # above white, because a bright background is evidence of a dark face
-_EMPTY = 1e-3  # added to the mean of an attention map before dividing by it
 
 
 class Hair(StrEnum):
@@ -53,6 +43,9 @@ class Hair(StrEnum):
     HIDDEN = "hidden"
     """Covered, or bald."""
 
+
+OUTPUTS = {"skin": 2, "hair": len(Hair)}
+"""Their lengths. They are the tone with the logarithm of its margin, and the logits of `Hair`."""
 
 # Lit skin and hair in a well-exposed photograph, as 8-bit sRGB. They are references, not paints.
 TONES = np.arange(1, 11)
@@ -140,19 +133,11 @@ class ColourEstimator:
     """
 
     def __init__(self, weights: Path = WEIGHTS) -> None:
-        require_openvino("Estimating skin and hair colours")
-        graph = Graph(read_weights(weights))
-        settings = cpu_settings(bf16=False, threads=Threads(1, 1, 1))
-        sources = [Path(file) for file in (weights, __file__, segmenter.__file__, segmenter_network.__file__)]
-        self._request = compile_cached(lambda: _build_model(graph), settings, sources).create_infer_request()
-        self._lock = threading.Lock()
+        self._network = HeadNetwork(weights, list(OUTPUTS), CROP_PX, "Estimating skin and hair colours")
 
     def __call__(self, crop: Array) -> PersonColours:
         """Estimate the colours of the head in a `head_view`: sRGB in 0..1, [CROP_PX, CROP_PX, 3]."""
-        with self._lock:
-            skin, hair = (
-                output.ravel() for output in self._request.infer([normalise(crop)[None]]).to_tuple()
-            )
+        skin, hair = self._network(normalise(crop))
         odds = np.exp(hair - hair.max())
         return PersonColours(float(skin[0].clip(*TONES[[0, -1]])), float(np.exp(skin[1])), odds / odds.sum())
 
@@ -182,26 +167,3 @@ def normalise(crop: Array) -> Array:
     """The network's input, [3, CROP_PX, CROP_PX]. It is relative to the face, so exposure cancels out."""
     gain = _FACE_LEVEL / (float(crop[_FACE, _FACE].mean()) + _BLACK)
     return np.asarray(2 * (crop * gain).clip(0, _HEADROOM) - 1, np.float32).transpose(2, 0, 1)
-
-
-def predict(op: SegmenterOperations, image: Any) -> tuple[Any, Any]:
-    """The network, for OpenVINO and torch. Skin and hair each pool the features under an attention map.
-
-    Returns:
-        The tone and the logarithm of its margin, [N, 2, 1, 1], and the logits of `Hair`, [N, 10, 1, 1].
-    """
-    colours = op.halve(op.halve(op.halve(op.halve(image))))
-    encoded = encode(op, image, ENCODER_STAGES)[-1]
-    features = op.relu6(op.convolve("features", op.concatenate([encoded, colours])))
-
-    def pool(part: str) -> Any:
-        attention = op.sigmoid(op.convolve(f"{part}_attention", features))
-        return op.mean(attention * features) / op.offset(op.mean(attention), _EMPTY)
-
-    return op.convolve("skin", pool("skin")), op.convolve("hair", pool("hair"))
-
-
-def _build_model(graph: Graph) -> Any:
-    openvino = import_openvino()
-    image = openvino.opset13.parameter([1, 3, CROP_PX, CROP_PX], np.float32)
-    return openvino.Model(list(predict(graph, image)), [image], "person_colours")

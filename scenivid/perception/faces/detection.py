@@ -14,7 +14,7 @@ from scenivid.perception.people import FACE_SIDE, MESH_SIDE, YUNET_MULTIPLE, Peo
 
 _YUNET_INTERVAL = 8  # frames between two searches of the whole frame
 _IDLE_INTERVAL = 32  # the same while the subject matte shows no skin, which it can miss
-SOME_SKIN = 0.4  # its largest value from which it shows some; the smallest faces that are drawn have 0.8
+_SOME_SKIN = 0.4  # its largest value from which it shows some; the smallest faces that are drawn have 0.8
 _YUNET_SIDES = (640, 960)  # limits of the longer side, which is halved: YuNet needs faces of 12 pixels
 _TILE_INTERVAL = 2  # frames between two of BlazeFace's tiles, if there is no YuNet
 _SPARE_TILE_INTERVAL = 16  # the same beside YuNet, which misses only rotated and huge faces
@@ -52,7 +52,7 @@ class FaceDetection:
 
 def is_worth_searching(matte: Matte | None, frames: int) -> bool:
     """Whether to call `search_frame`, `frames` into a shot. Footage without people is rarely searched."""
-    return matte is None or frames % _IDLE_INTERVAL == 0 or bool(matte.skin.max() > SOME_SKIN)
+    return matte is None or frames % _IDLE_INTERVAL == 0 or bool(matte.skin.max() > _SOME_SKIN)
 
 
 def search_frame(models: PeopleModels, source: Canvas, frames: int) -> list[FaceDetection]:
@@ -61,14 +61,6 @@ def search_frame(models: PeopleModels, source: Canvas, frames: int) -> list[Face
     if models.has_yunet and frames % _YUNET_INTERVAL == 0:
         found += _run_yunet(models, source, _whole_view(source.size))
     return _suppress_duplicates(found)
-
-
-def search_upright(models: PeopleModels, source: Canvas) -> list[FaceDetection]:
-    """The faces of a whole frame, best first, without the false ones that turned tiles give."""
-    if models.has_yunet and (found := _run_yunet(models, source, _whole_view(source.size))):
-        return _suppress_duplicates(found)
-    tiles = tiles_due(source.size, 0, models.has_yunet)
-    return search_tiles(models, source, [tile for tile in tiles if not _turn_of(tile)])
 
 
 def search_nearby(models: PeopleModels, source: Canvas, expected: FaceDetection) -> list[FaceDetection]:

@@ -5,7 +5,7 @@ Lengths are in head units, and a pair of thresholds is a ramp from "not at all" 
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
@@ -59,6 +59,8 @@ _DRAWN_OPENINGS = (0.45, 0.58, 1, 1, 1.25)  # for each of those; the plateau kee
 _BLINK = 0.37  # the share below which an eye shuts; closed lashes pass for a gap
 _LOWERED_BLINK = 0.22  # the same for an eye that was already looking down
 _REOPENS = 0.05  # added to both for a shut eye
+_PARSED_SHUT = 0.85  # the probability at which the parser shuts an eye; a narrow one must stay open
+_PARSED_OPEN = 0.55  # and that at which it opens it again
 _DOUBTFUL_RATE = 0.15  # the weight of a new frame whose eyelids are in doubt
 _LID_NOISE = 5.0  # a change of the drawn opening that is only noise, times `Face.unit`
 _IRIS_AT_REST = (0, -0.075)  # from the middle of the eye's corners, in eye widths
@@ -86,6 +88,16 @@ class Expression:
     pout: float
     frown: float
     surprise: float
+
+
+AT_REST = Expression(np.ones(2), np.zeros(2), parted=False, teeth=0, smile=0, pout=0, frown=0, surprise=0)
+
+
+def without_lids(before: Expression, shut: float, step: float) -> Expression:
+    """The expression of a face without a mesh, given `ParsedEyes.shut`. Its gaze relaxes by `step`."""
+    is_shut = shut > (_PARSED_OPEN if before.eyes.max() <= SHUT else _PARSED_SHUT)
+    eyes = np.zeros(2) if is_shut else lerp(np.maximum(before.eyes, _DRAWN_OPENINGS[1]), 1, step)
+    return replace(before, eyes=eyes, gaze=(1 - step) * before.gaze)
 
 
 def measure_expression(

@@ -14,7 +14,7 @@ from scenivid.imaging.filters import blur_within, fast_blur, ramps, square, to_u
 from scenivid.imaging.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
 from scenivid.imaging.planes import cv
 from scenivid.perception.faces.face import LIPS, Face
-from scenivid.perception.people_parser import FACE, FACIAL_HAIR, GLASSES, Parser
+from scenivid.perception.people_parser import FACE, FACIAL_HAIR, GLASSES, MOUTH, Parser
 
 FINE = 0.8
 """Standard deviation of a blur that removes noise and aliasing, in pixels of a head grid."""
@@ -22,8 +22,7 @@ FINE = 0.8
 # Lengths are in head units.
 _GRID_BOX = (-2.0, -1.9, 2.0, 2.9)  # holds the face, the ears and the neck
 _PARSER_BOX = (-2.8, -2.4, 2.8, 3.2)  # also holds the hair and the collar
-_LENS = np.array([(-0.22, 0.05), (0, -0.07), (0.22, 0.05), (0, 0.17)])  # probes around the middle of an eye
-_LOWER_LENS = np.array([(-0.2, 0.2), (0, 0.25), (0.2, 0.2)])  # the same below it
+_LOWER_LENS = np.array([(-0.2, 0.2), (0, 0.25), (0.2, 0.2)])  # probes below the middle of an eye
 _EYE_MARGIN = 0.075  # how far the lashes reach beyond the lids' landmarks
 LIP_MARGIN = 0.05  # the same for the lips
 _PROBES = np.mgrid[-0.8:0.8:13j, -0.7:0.8:13j].reshape(2, -1).T  # around the centre of a face
@@ -33,6 +32,9 @@ _VALLEY_SIGMA = 0.02  # a blur that removes noise
 _VALLEY_RADIUS = 0.07  # of the widest valley, such as a line of lashes
 _VALLEY_RADIUS_PX = 2.3  # at least this, because a small face's whole eye is one valley
 _CERTAIN = (0.5, 0.9)  # a ramp of the parser's probability
+_FAINTEST_BEARD = 0.05  # the same below which it has found no trace of one
+_FAINTEST_MOUTH = 0.15
+_OWN_MOUTH = np.array([(0, 0.7), (1.4, 0.8)])  # an ellipse: its offset from the middle of the face, and radii
 _SKIN_SIGMA = 0.2  # a blur that removes the features
 
 _WELL_EXPOSED = 0.4  # the mean level to which a darker face is raised for the models
@@ -85,6 +87,24 @@ class HeadGrid:
     def at(self, image: Array, points: Array) -> Array:
         """An image on this grid at points in head coordinates."""
         return sample_at(image, self.to_pixels(points))
+
+    def distances(self, centre: Array, radii: Array | tuple[float, float]) -> Array:
+        """Each pixel's distance from the centre of an ellipse, in its radii."""
+        x = (self.points[:1, :, 0] - float(centre[0])) / float(radii[0])
+        y = (self.points[:, :1, 1] - float(centre[1])) / float(radii[1])
+        return np.asarray(np.sqrt(x * x + y * y))
+
+    def measure_blob(self, plane: Array, usual: Array) -> tuple[Array, Array]:
+        """The centre of a plane, which is `usual` if that is empty, and its standard deviations."""
+        total = plane.sum() + 1e-2
+        axes = (
+            (plane.sum(0), self.points[0, :, 0] - usual[0]),
+            (plane.sum(1), self.points[:, 0, 1] - usual[1]),
+        )
+        mean, squares = (
+            np.array([(weights * axis**power).sum() for weights, axis in axes]) / total for power in (1, 2)
+        )
+        return usual + mean, np.sqrt((squares - mean**2).clip(0))
 
     def zone(self, *outlines: Array, margin: float = 0.0) -> Array:
         """The convex hulls of sets of points in head coordinates, widened by `margin`, as a plane."""
@@ -149,6 +169,17 @@ class Head:
         return np.asarray(self.plane(FACE, GLASSES, FACIAL_HAIR) * (1 - self.thin_objects))
 
     @cached_property
+    def beard(self) -> Array:
+        """Where the hair is, if there is a beard: the parser's probability, scaled to its peak."""
+        return _scale_to_peak(self.plane(FACIAL_HAIR), _FAINTEST_BEARD)
+
+    @cached_property
+    def mouth(self) -> Array:
+        """The same for the mouth, of which a profile shows little."""
+        is_own = self.grid.distances(self.probes.mean(0) + _OWN_MOUTH[0], _OWN_MOUTH[1]) < 1
+        return _scale_to_peak(self.plane(MOUTH) * is_own, _FAINTEST_MOUTH)
+
+    @cached_property
     def core(self) -> Array:
         """`visible` without its uncertain border."""
         return ramps(self.visible, *_CERTAIN)
@@ -186,14 +217,8 @@ class Head:
         return np.asarray(map_points(invert(self.face.matrix), self.face.centre) + _PROBES)
 
     @cached_property
-    def glasses(self) -> float:
-        """The parser's probability of glasses around the eyes."""
-        eyes = self.face.lids[:, :16].mean(1, keepdims=True)
-        return float(self.probability(GLASSES, eyes + _LENS).mean(1).max())
-
-    @cached_property
     def lenses(self) -> float:
-        """The same below both eyes. Unlike `glasses`, it isn't raised by the shadows of a frown."""
+        """The parser's probability of glasses below both eyes, where a frown doesn't raise it."""
         eyes = self.face.lids[:, :16].mean(1, keepdims=True)
         return float(self.probability(GLASSES, eyes + _LOWER_LENS).mean())
 
@@ -266,6 +291,10 @@ def regrid(plane: Array, old: View, new: View, slip: Array | None) -> Array:
         return plane
     to_old_head = new.matrix if slip is None else compose(slip, new.matrix)
     return warp_affine(plane, compose(invert(old.matrix), to_old_head), new.size)
+
+
+def _scale_to_peak(plane: Array, least: float) -> Array:
+    return np.asarray(plane / max(float(plane.max()), least))
 
 
 def _join_words(letters: Array) -> Array:

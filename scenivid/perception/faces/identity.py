@@ -15,7 +15,7 @@ from scenivid.imaging.planes import cv
 from scenivid.motion.handover import approach_share
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.snapshot import snapshot_view
-from scenivid.perception.faces.tracking import FaceTrack
+from scenivid.perception.faces.tracking import SAME_SIZE, FaceTrack
 
 OTHER_PERSON = 0.13
 """`pattern_change` that expressions and small turns stay below. Two portraits typically have 0.28."""
@@ -32,8 +32,6 @@ _QUIET_S = 0.4
 _LONGEST_CHANGE_S = 2.0
 _NEAR = 2.8
 """Head units within which one face may cover another, or be found again."""
-_SAME_SIZE = 1.7
-"""The largest ratio between two sizes of the same face."""
 _FOUND_AGAIN = 0.2
 """`colour_change` up to which a face that appears anywhere is the one that was hidden."""
 
@@ -125,7 +123,7 @@ class ChosenFace:
     def _may_be(self, track: FaceTrack, change: float) -> bool:
         if track.number == self.track.number:
             return True
-        is_same_size = 1 / _SAME_SIZE < track.face.unit / self.track.face.unit < _SAME_SIZE
+        is_same_size = 1 / SAME_SIZE < track.face.unit / self.track.face.unit < SAME_SIZE
         return is_same_size and (change < _FOUND_AGAIN or _is_near(track, self.track))
 
 

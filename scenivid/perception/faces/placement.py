@@ -16,13 +16,14 @@ from scenivid.perception.faces.landmarks import (
     with_eyes,
     with_mesh_eyes,
 )
-from scenivid.perception.people import PeopleModels
+from scenivid.perception.people import MESH_SIDE, PeopleModels
 
 FOUND = 3.0
 """The mesh model's logit at which its landmarks are first accepted."""
 LOST = 0.0
 """The logit below which they slip off the face."""
-_PRECISE_PRESENCE = (0.0, 5.0)  # a ramp of Face Landmarker's logit to the weight of its landmarks
+_SURE = 5.0  # the logit from which either model needs no second opinion
+_PRECISE_PRESENCE = (0.0, _SURE)  # a ramp of Face Landmarker's logit to the weight of its landmarks
 _PRECISE_YAW = (0.88, 0.72)  # the same for the yaw: in profile, its eyelids flutter
 
 
@@ -53,10 +54,18 @@ def place(models: PeopleModels, source: Canvas, view: View, precision: float = 0
     return FacePlacement(_blend(rough, precise, precision), max(presence, precise_presence), precision == 1)
 
 
+def reconsider(models: PeopleModels, source: Canvas, view: View, placed: FacePlacement) -> FacePlacement:
+    """Replace a doubtful result of `place` by Face Landmarker's, if that is installed and sure."""
+    if placed.presence >= _SURE or models.mesh_side == MESH_SIDE:
+        return placed
+    points, presence = locate(models, source, view, precise=True)
+    return FacePlacement(with_eyes(models, source, points), presence) if presence >= _SURE else placed
+
+
 def place_directly(models: PeopleModels, source: Canvas, view: View) -> FacePlacement | None:
     """Skip the rough mesh. Returns None if `place` would give it any weight, or choose another view."""
     points, presence = locate(models, source, view, precise=True)
-    if presence < max(_PRECISE_PRESENCE):
+    if presence < _SURE:
         return None
     face = with_eyes(models, source, points)
     is_reliable = abs(face.yaw) < min(_PRECISE_YAW) and is_centred(face, view)

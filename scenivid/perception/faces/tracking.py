@@ -21,7 +21,7 @@ from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.grid_flow import GridFlow
 from scenivid.perception.faces.head import COARSE_GRID, FINE_GRID, HeadGrid
 from scenivid.perception.faces.landmarks import advance, advance_rigidly, filter_face, mesh_view, transform
-from scenivid.perception.faces.placement import FOUND, LOST, place, place_directly
+from scenivid.perception.faces.placement import FOUND, LOST, place, place_directly, reconsider
 from scenivid.perception.faces.snapshot import any_change, covering_change, expression_change, snapshot_view
 from scenivid.perception.people import PeopleModels
 
@@ -31,6 +31,8 @@ SMALLEST_UNIT = 9.0
 """The least `Face.unit` at which a track begins: a face about 20 pixels wide."""
 SEARCH_FRAMES = 10
 """Frames for which an unseen face is looked for where it was. Then it waits for `search_frame`."""
+SAME_SIZE = 1.7
+"""The largest ratio between two sizes of the same face."""
 _MEMORY = 40  # frames for which an unseen track is kept, so that its face comes back as the same character
 
 _PRECISE_UNITS = (40, 48)
@@ -41,7 +43,6 @@ _PULL = 0.25  # the share of its distance to a detection that a track without a 
 
 _APART = 1.4  # head units between two faces that are not the same; cheek to cheek, there are more than two
 _REACH = 2.2  # head units by which the flow may have missed a face
-_SAME_SIZE = 1.7  # the largest ratio of sizes between a track and its detection
 _PHANTOM_REACH = 2.5  # head units from a real face within which the models imagine others
 _PHANTOM_SIZE = 0.8  # the largest ratio of their sizes
 _PHANTOM_COSINE = 0.5  # of the least angle between the two
@@ -56,6 +57,7 @@ _STEADY_TURN = 0.025  # radians a frame; the flow loses a faster turn on smooth 
 _REPARSE_CHANGE = 0.16  # the parser runs when `covering_change` adds up to this, as a root sum of squares
 _REPARSE_TURN = 0.08  # or when a large head has turned by these radians: about a pixel of the parser's result
 _REPARSE_FRAMES = 12  # or after this many frames
+_REPARSE_FRAMES_WITHOUT_MESH = 5  # the same where the parser places the eyes
 
 
 @dataclass(frozen=True, eq=False)
@@ -156,6 +158,7 @@ class FaceTracker:
         if placed.presence > LOST:
             # Once more, as the next frame will see it, or a still face would twitch.
             placed = place(self.models, self.source, mesh_view(placed.face), precise.level)
+        placed = reconsider(self.models, self.source, detection.view, placed)
         if placed.presence > FOUND:
             return FaceTrack(number, placed.face, placed.presence, precise=precise)
         if detection.score > _SURE_DETECTION:
@@ -179,7 +182,8 @@ class FaceTracker:
         change = covering_change(luma, track.snapshot, track.face, shifted)
         is_detailed = track.has_mesh and track.precise.level > 0
         is_steady = not is_detailed or _is_steady(track, shifted, luma)
-        track = _age(track, max((change / _REPARSE_CHANGE) ** 2, 1 / _REPARSE_FRAMES))
+        interval = _REPARSE_FRAMES if track.has_mesh else _REPARSE_FRAMES_WITHOUT_MESH
+        track = _age(track, max((change / _REPARSE_CHANGE) ** 2, 1 / interval))
         track = replace(
             track,
             held=False,
@@ -219,6 +223,7 @@ class FaceTracker:
             place_directly(self.models, self.source, view) if track.is_precise and track.precise.on else None
         )
         placed = placed or place(self.models, self.source, view, track.precise.level)
+        placed = reconsider(self.models, self.source, view, placed)
         if placed.presence < LOST:
             return None
         track = replace(track, presence=placed.presence, is_precise=placed.is_precise)
@@ -241,6 +246,8 @@ class FaceTracker:
             return replace(track, presence=-np.inf, unseen=track.unseen + 1)
         detection = min(found, key=lambda one: _distance(one.centre, before))
         placed = place(self.models, self.source, detection.view)
+        if detections:  # only every few frames, since it rarely helps a profile
+            placed = reconsider(self.models, self.source, detection.view, placed)
         is_found = placed.presence > FOUND
         face = placed.face if is_found else _pull(before, detection, _PULL)
         return replace(
@@ -294,7 +301,7 @@ def _as_detection(face: Face) -> FaceDetection:
 
 
 def _is_near(one: FaceDetection, expected: FaceDetection) -> bool:
-    is_same_size = 1 / _SAME_SIZE < one.unit / expected.unit < _SAME_SIZE
+    is_same_size = 1 / SAME_SIZE < one.unit / expected.unit < SAME_SIZE
     return bool(is_same_size and np.linalg.norm(one.centre - expected.centre) < _REACH * expected.unit)
 
 

@@ -12,9 +12,9 @@ import numpy as np
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import fast_blur, ramp
 from scenivid.imaging.geometry import Array, View, compose, curve
-from scenivid.imaging.planes import cv
 from scenivid.perception.faces.face import LIPS, MOUTH_BOTTOM, MOUTH_TOP
-from scenivid.perception.faces.head import FINE, FINE_GRID, Head
+from scenivid.perception.faces.head import FINE_GRID, Head
+from scenivid.perception.faces.make_up import measure_eye_shadow
 from scenivid.perception.people_parser import FACE, FACIAL_HAIR
 
 FOLDS = [[203, 206, 216, 212], [423, 426, 436, 432]]
@@ -36,17 +36,9 @@ _IRIS_RESOLVED = (20, 32)  # the same for the colour of an iris
 
 # Facial hair and lips. Lists are mesh points.
 _MOUSTACHE = [[92, 165, 167], [393, 391, 322]]
-_LOWER_CHEEKS = [[205, 207, 206, 36], [425, 427, 426, 266]]
 _CHIN = [199, 175, 171, 396]
-_NO_BEARD = (-2.5, -4.0)  # `FaceTraits.whiskers`
-_SOME_WHISKERS = (-2.7, -2.1)  # `_facial_hair`; with less, a dark upper lip is the shadow of the nose
-_THIN_MOUSTACHE = (0.085, 0.15)  # its contrast with the cheeks
-_NOT_REDDER = (-0.025, 0.0)  # the redness of the cheeks minus that of the upper lip
+_NO_BEARD = (-1.4, -2.3)  # `FaceTraits.whiskers`
 _CHIN_DOUBT = 0.7  # subtracted from the evidence on the chin, whose shadow can pass for a beard
-_BLURRED = (90, 45)  # the `Face.unit` at which single hairs can't be told from creases and shadows
-_BLUR_DOUBT = 1.0  # subtracted from the evidence then
-_DARK_LIP = (7, 7, 0)  # weights of `Head.relative`: whiskers are darker and greyer than the cheeks
-_BRISTLY = 40  # the weight of their roughness
 _LIP_SAMPLES = [3, 4, 6, 7, *range(13, 20)]  # indices into `LIPS`, without the corners
 
 _BROW_PROFILE = np.linspace((0, -0.16), (0, 0.13), 30)  # offsets across a brow
@@ -95,6 +87,10 @@ class FaceTraits:
     """0 for bare eyes, 1 for heavy lashes or eyeliner."""
     crease: float
     """How clearly the upper lid has a fold, 0..1."""
+    eye_shadow: float
+    """Its opacity."""
+    lids: Array
+    """Its colour."""
     iris: Array
     """Not relative to the skin, but as it would be in white light."""
     brow: Array
@@ -102,8 +98,6 @@ class FaceTraits:
     brow_height: float
     whiskers: float
     """The evidence of a moustache or a beard, as the decimal logarithm of a probability."""
-    moustache: float
-    """How clearly the upper lip is darker than the cheeks because of hair, 0..1."""
     lips: Array
     age: float
     """0 for a young face and 1 for an old one."""
@@ -115,6 +109,28 @@ class FaceTraits:
     """The `Face.unit` at which the traits were measured."""
     evidence: float = 0.0
     """The number of good frames that were averaged."""
+
+
+PLAIN_TRAITS = FaceTraits(
+    eye_opening=0.3,
+    eye_tilt=0.05,
+    eye_apex=0.0,
+    lashes=0.1,
+    crease=0.3,
+    eye_shadow=0.0,
+    lids=np.ones(3),
+    iris=np.zeros(3),
+    brow=np.full(3, 0.5),
+    brow_thickness=0.1,
+    brow_height=0.27,
+    whiskers=-3.0,
+    lips=np.array([0.88, 0.72, 0.74]),
+    age=0.0,
+    furrows=0.0,
+    square_jaw=0.5,
+    unit=0.0,
+)
+"""For a face that has had no landmarks, such as a profile."""
 
 
 def update_traits(before: FaceTraits | None, head: Head) -> FaceTraits:
@@ -130,13 +146,13 @@ def update_traits(before: FaceTraits | None, head: Head) -> FaceTraits:
         return before
     total = before.evidence + weight
     share = min(weight / total, _LARGEST_SHARE)
-    return replace(_blend(before, _measure(head), share), evidence=total)
+    return replace(blend_traits(before, _measure(head), share), evidence=total)
 
 
 def hand_over_traits(before: FaceTraits, head: Head, share: float) -> FaceTraits:
     """Give a share of the traits to a face that is becoming another. They are then learned as after a cut."""
     fresh = update_traits(None, head)
-    return replace(_blend(before, fresh, share * fresh.evidence), evidence=0.0)
+    return replace(blend_traits(before, fresh, share * fresh.evidence), evidence=0.0)
 
 
 def rate_view(head: Head) -> float:
@@ -145,7 +161,8 @@ def rate_view(head: Head) -> float:
     return ramp(abs(head.face.yaw), *_GOOD_YAW) * uncovered
 
 
-def _blend(before: FaceTraits, after: FaceTraits, share: float) -> FaceTraits:
+def blend_traits(before: FaceTraits, after: FaceTraits, share: float) -> FaceTraits:
+    """The traits that lie a share of the way from `before` to `after`."""
     pairs = zip(astuple(before), astuple(after), strict=True)
     return FaceTraits(*(old + share * (new - old) for old, new in pairs))
 
@@ -158,9 +175,9 @@ def _measure(head: Head) -> FaceTraits:
     resolved = ramp(face.unit, *_RESOLVED)
     heights = np.maximum(lids[:, 1:8, 1] - lids[:, 9:16, 1], 1e-3).mean(0) ** 3
     iris, lashes, crease = _eyes(head)
+    eye_shadow, lid_colour = measure_eye_shadow(head)
     brow, thickness = _brows(head)
-    facial_hair = _facial_hair(head)
-    whiskers = facial_hair - _BLUR_DOUBT * ramp(face.unit, *_BLURRED)
+    whiskers = _facial_hair(head)
     folds = min(_crease(head, path, _ACROSS_FOLD) for path in mesh[FOLDS])
     furrows = _crease(head, mesh[FOREHEAD[1:-1]], _ACROSS_FURROW)
     furrows *= ramp(head.probability(FACE, mesh[[*FOREHEAD, 10]]).min(), *_BARE)
@@ -173,12 +190,13 @@ def _measure(head: Head) -> FaceTraits:
         # Deep-set eyes under heavy brows are dark too.
         lashes=lashes * ramp(whiskers, *_NO_BEARD) * ramp(thickness, *_HEAVY_BROWS),
         crease=crease,
-        iris=iris * ramp(face.unit, *_IRIS_RESOLVED),
+        eye_shadow=eye_shadow * resolved,
+        lids=lid_colour,
+        iris=iris * ramp(face.unit, *_IRIS_RESOLVED) * ramp(abs(face.yaw), *_GOOD_YAW),
         brow=brow,
         brow_thickness=thickness,
         brow_height=face.brow_height,
         whiskers=whiskers,
-        moustache=_moustache(head) * ramp(facial_hair, *_SOME_WHISKERS) * resolved,
         lips=np.median(head.colours((mesh[LIPS] + mesh[MOUTH_TOP + MOUTH_BOTTOM])[_LIP_SAMPLES] / 2), 0),
         age=ramp(np.dot(signs, _AGE_WEIGHTS), *_AGE) * wrinkled * resolved,
         furrows=ramp(furrows, *_FURROWS),
@@ -190,25 +208,11 @@ def _measure(head: Head) -> FaceTraits:
 
 
 def _facial_hair(head: Head) -> float:
-    """The parser gives a thin moustache a probability as low as 0.001, so a dark upper lip adds to it."""
-    lip, cheeks, chin = (head.face.mesh[points] for points in (_MOUSTACHE, _LOWER_CHEEKS, _CHIN))
-    darker = _lip_contrast(head) @ _DARK_LIP
-    bristles = fast_blur(abs(cv.Sobel(head.brightness, -1, 2, 0, ksize=1)), 2 * FINE)
-    darker += _BRISTLY * (np.median(head.at(bristles, lip), 1) - np.median(head.at(bristles, cheeks), 1))
-    above, below = (np.log10(head.probability(FACIAL_HAIR, one).mean() + 1e-6) for one in (lip, chin))
-    return float(max(above + max(darker.min(), 0), below - _CHIN_DOUBT))
-
-
-def _moustache(head: Head) -> float:
-    """Hair darkens both halves of the upper lip. A shadow would also make it redder."""
-    darker, greyer, _ = _lip_contrast(head).min(0)
-    return ramp(darker, *_THIN_MOUSTACHE) * ramp(greyer, *_NOT_REDDER)
-
-
-def _lip_contrast(head: Head) -> Array:
-    """`Head.relative` of each cheek minus that of the upper lip beside it, [2, 3]."""
-    cheeks, lip = (head.at(head.relative, head.face.mesh[one]).mean(1) for one in (_LOWER_CHEEKS, _MOUSTACHE))
-    return np.asarray(cheeks - lip)
+    lip, chin = (
+        np.log10(head.probability(FACIAL_HAIR, head.face.mesh[points]).mean() + 1e-6)
+        for points in (_MOUSTACHE, _CHIN)
+    )
+    return float(max(lip, chin - _CHIN_DOUBT))
 
 
 def _eyes(head: Head) -> tuple[Array, float, float]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from itertools import accumulate
@@ -11,14 +10,7 @@ from typing import TYPE_CHECKING, Any
 import cv2
 import numpy as np
 
-from scenivid.effects.layers import (
-    CharacterSelection,
-    FaceSelection,
-    drawing_layers,
-    face_models,
-    masking_layers,
-    texture_layers,
-)
+from scenivid.effects.layers import drawing_layers, masking_layers, texture_layers
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.scene import Layer, Scene, StatefulLayer
 from scenivid.effects.settings import Effects
@@ -39,6 +31,7 @@ from scenivid.stages.pipeline import Closeable, PooledStage
 from scenivid.stages.stylize.fetch import render_within_bars
 
 if TYPE_CHECKING:
+    from scenivid.effects.people.cast import Cast
     from scenivid.effects.sky.layer import SkyState
     from scenivid.stages.batches import Batch
     from scenivid.stages.propagate.renderer import KeyframeRenderer
@@ -58,6 +51,7 @@ class _HostFrame:
     number: int
     motion: PlaneMotion | None
     matte: Matte | None
+    cast: Cast | None
     light: Light | None
     letterboxed: Letterboxed | None
 
@@ -98,7 +92,6 @@ class Composite(PooledStage):
         self,
         effects: Effects,
         strength: float,
-        notes: list[str],
         mask: Layer | None = None,
         overlay: Overlay | None = None,
         ink: float | None = None,
@@ -108,9 +101,6 @@ class Composite(PooledStage):
         workers: int = 1,
         batch_workers: int = 1,
         first_sky: SkyState | None = None,
-        select_faces: FaceSelection | None = None,
-        optional_models: Container[str] | None = None,
-        choose_character: CharacterSelection | None = None,
     ) -> None:
         """Load what the layers need.
 
@@ -122,17 +112,12 @@ class Composite(PooledStage):
             workers: the number of single frames that are composited at once.
             batch_workers: the same for the frames of a batch.
             first_sky: as `first` in `Sky`.
-            select_faces: None draws all faces.
-            optional_models: as `extras` in `face_models`.
-            choose_character: None leaves all choices to the estimates.
 
         Raises:
             InputError: a sky file can't be used.
             CheckpointError: a model can't be loaded.
         """
-        faces = face_models(notes, optional_models) if effects.faces > 0 else None
-        self.face_models = faces
-        self._drawing = drawing_layers(effects, faces, first_sky, select_faces, choose_character)
+        self._drawing = drawing_layers(effects, first_sky)
         self._masking = masking_layers(effects)
         self._textures = texture_layers(effects, 1.0 if ink is None else ink, consistency)
         if mask is not None:
@@ -176,6 +161,7 @@ class Composite(PooledStage):
                 number=part.number,
                 motion=part.step_motion or part.motion,
                 matte=part.mattes[0] if part.mattes else None,
+                cast=part.casts[0] if part.casts else None,
                 light=part.light,
                 letterboxed=part.letterboxed[0] if part.letterboxed else None,
             )
@@ -222,6 +208,7 @@ class Composite(PooledStage):
                     number=batch.number + index,
                     motion=motions[index],
                     matte=mattes[index],
+                    cast=batch.casts[index] if batch.casts else None,
                     light=lights[index],
                     letterboxed=batch.letterboxed[index],
                 )
@@ -254,6 +241,7 @@ class Composite(PooledStage):
             outcomes=self._outcomes,
             turn=turn,
             matte=frame.matte,
+            cast=frame.cast,
             light=frame.light,
             handover=frame.handover,
         )

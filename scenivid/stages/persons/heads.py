@@ -8,10 +8,10 @@ import numpy as np
 
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import ramp
+from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array, View, compose, invert, warp_affine
 from scenivid.perception.faces.colours import CROP_PX, CROP_UNITS, head_view
-from scenivid.perception.faces.detection import FaceDetection
+from scenivid.perception.faces.face import Face
 from scenivid.perception.matte import Matte
 
 _RADIUS = np.hypot(*(np.indices((CROP_PX, CROP_PX)) - (CROP_PX - 1) / 2)) * CROP_UNITS / CROP_PX
@@ -22,21 +22,23 @@ _AROUND_FACE = (_RADIUS > 1.0) & (np.indices(_RADIUS.shape)[0] < 0.7 * CROP_PX)
 _LIT_SKIN = (0.4, 0.85)
 _LIT_HAIR = (0.3, 0.8)
 """The quantiles of luma between which colours are averaged: above the shadows and below the highlights."""
-_LEAST_SCORE = 0.75
-"""Of a detection. Below it are half-hidden faces, and dogs that the matte mistakes too."""
 _LEAST_SKIN = 0.2
-"""The matte's mean on a face. With less, the detection is an animal or an object."""
+"""The matte's mean on a face. With less, there is nothing to paint."""
 _SOME_HAIR = (0.02, 0.08)
 """The same around it, over which there comes to be enough hair to measure."""
+_OTHER_HUE = (0.4, 0.2)
+"""The distance from the median hue, in log RGB, over which a pixel counts. Face paint lies farther off."""
+_FLARE = 0.08
+"""Added to colours before their logarithm is taken."""
 _PURITY = 4
 """Power of the matte in a pixel's weight. Its soft border holds other things."""
 
 
 @dataclass(frozen=True, eq=False)
 class FilmedHead:
-    """A detected face that the matte confirms."""
+    """A tracked face that the matte confirms."""
 
-    face: FaceDetection
+    face: Face
     crop: Array
     """Its `head_view`, RGB."""
     filmed: Array
@@ -45,10 +47,8 @@ class FilmedHead:
     """0 if the hair's colour couldn't be measured, and 1 if it could."""
 
 
-def measure_head(source: Canvas, matte: Matte, face: FaceDetection) -> FilmedHead | None:
-    """Measure a face of `source`; None if it is doubtful, or the matte has no skin there."""
-    if face.score < _LEAST_SCORE:
-        return None
+def measure_head(source: Canvas, matte: Matte, face: Face) -> FilmedHead | None:
+    """Measure a face of `source`; None if the matte has no skin there."""
     view = head_view(face.centre, face.unit, face.roll)
     to_matte = invert(View.over((0, 0, *source.size[::-1]), matte.size).matrix)
     skin, hair = (
@@ -65,7 +65,11 @@ def measure_head(source: Canvas, matte: Matte, face: FaceDetection) -> FilmedHea
 
 
 def _average_between(colours: Array, matte: Array, quantiles: tuple[float, float]) -> Array:
+    purity = matte.astype(float) ** _PURITY + 1e-9
+    hues = np.diff(np.log(colours + _FLARE))
+    usual = np.quantile(hues, 0.5, axis=0, weights=purity, method="inverted_cdf")
+    purity *= ramps(np.hypot(*(hues - usual).T), *_OTHER_HUE) + 1e-3
     order = np.argsort(colours @ LUMA, kind="stable")
-    ranks = np.cumsum(matte[order].astype(float) ** _PURITY + 1e-9)
+    ranks = np.cumsum(purity[order])
     weights = np.diff((ranks / ranks[-1]).clip(*quantiles), prepend=quantiles[0])
     return np.asarray(np.average(colours[order], 0, weights))

@@ -11,14 +11,16 @@ from dataclasses import dataclass
 
 import numpy as np
 
+from scenivid.imaging.filters import ramps, square
 from scenivid.imaging.geometry import Array, follow, lerp
-from scenivid.imaging.planes import Plane
+from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.jit.kernels import kernel
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.matte import Matte
-from scenivid.stages.persons.person import HeadPlace, Person
+from scenivid.perception.person import HeadPlace
+from scenivid.stages.persons.painted import PaintedPerson
 
 # Lengths are in head units, of which a standing adult has about 27.
 _GAP = 5.0
@@ -31,8 +33,14 @@ _FADE = 4.0
 """The distance over which the paint ends there."""
 _SOFTNESS = 0.22
 """The lead over another person that multiplies the odds by e."""
+_UNCERTAINTY = 0.7
+"""By this much for each unit of distance from the nearest head, a lead may be wrong."""
+_DISPUTED = (0.07, 0.03)
+"""How far the paint would differ in RGB, allowing for that. A hand that may be either's stays as filmed."""
 _OTHER_COLOUR = 4.0
 """The distance that is added for a unit of difference from the person's filmed colour, in log RGB."""
+_CLOTHED = (0.5, 0.9)
+"""A ramp of the matte's share of clothes."""
 _FLARE = 0.08
 """Added to colours before their logarithm is taken."""
 _BLACK = 0.004
@@ -55,7 +63,7 @@ class PaintMap:
     """As `Paints.of` takes them."""
 
     @classmethod
-    def of(cls, persons: Sequence[Person], matte: Matte, image: Plane) -> PaintMap:
+    def of(cls, persons: Sequence[PaintedPerson], matte: Matte, image: Plane) -> PaintMap:
         """Map a frame on its own."""
         return cls(image, _map_paints(persons, matte, image))
 
@@ -70,15 +78,15 @@ class PaintMap:
 
     def relight(self, filmed: float, paints: float) -> PaintMap:
         """Multiply the filmed colours and the paints by these factors."""
-        gains = np.array([1, *[filmed] * 3, *[paints] * 3] * len(_REACH), np.float32)
+        gains = np.array([1, *[filmed] * 3, *[paints] * 3] * len(_REACH) + [1], np.float32)
         return PaintMap(self.image, gains[:, None, None] * self.planes)
 
-    def update(self, persons: Sequence[Person], matte: Matte, share: float) -> PaintMap:
+    def update(self, persons: Sequence[PaintedPerson], matte: Matte, share: float) -> PaintMap:
         """Replace a share of a map that was carried to this frame."""
         return PaintMap(self.image, lerp(self.planes, _map_paints(persons, matte, self.image), share))
 
 
-def _map_paints(persons: Sequence[Person], matte: Matte, image: Plane) -> Plane:
+def _map_paints(persons: Sequence[PaintedPerson], matte: Matte, image: Plane) -> Plane:
     cost = _GAP + (1 - _GAP) * resize(matte.subjects, image.shape[1:])
     distances = np.array([_measure_distances(person.place, cost) for person in persons])
     levels = np.log(image + np.float32(_FLARE))
@@ -90,12 +98,23 @@ def _map_paints(persons: Sequence[Person], matte: Matte, image: Plane) -> Plane:
         colours[:, 3:] *= np.array([[person.brightness] for person in persons])
         opacities = np.array([one.opacity[part] for one in swatches], np.float32)[:, None, None]
         unlike = abs(levels - np.log(colours[:, :3, None, None] + _FLARE)).mean(1)
-        scores = (distances + _OTHER_COLOUR * unlike + reach * (1 - presences) ** 2) / _SOFTNESS
-        odds = np.exp((scores.min(0) - scores).clip(_LEAST_LOG_ODDS))
-        shares = odds / odds.sum(0)
+        scores = distances + _OTHER_COLOUR * unlike + reach * (1 - presences) ** 2
+        shares = _share_out(scores / _SOFTNESS)
         opacity = (shares * presences * opacities * ((reach - distances) / _FADE).clip(0, 1)).sum(0)
-        planes += [opacity, *np.einsum("nc,nhw->chw", colours, shares)]
-    return np.array(planes, np.float32)
+        mixed = np.einsum("nc,nhw->chw", colours, shares)
+        if len(persons) > 1:
+            claims = _share_out(scores / (_SOFTNESS + _UNCERTAINTY * distances.min(0)))
+            opacity *= ramps(
+                abs(np.einsum("nc,nhw->chw", colours[:, 3:], claims) - mixed[3:]).max(0), *_DISPUTED
+            )
+        planes += [opacity, *mixed]
+    clothes = cv.dilate(resize(matte.people - matte.skin - matte.hair, image.shape[1:]), square(1))
+    return np.array([*planes, ramps(clothes, *_CLOTHED)], np.float32)
+
+
+def _share_out(scores: Array) -> Array:
+    odds = np.exp((scores.min(0) - scores).clip(_LEAST_LOG_ODDS))
+    return np.asarray(odds / odds.sum(0))
 
 
 def _measure_distances(place: HeadPlace, cost: Plane) -> Array:

@@ -129,7 +129,7 @@ JOB_OPTIONS: dict[str, Any] = {
     "character": {
         "type": "array",
         "items": TEXT,
-        "description": "choices for one face or all, as [X%,Y%[@TIME]:]skin=#RRGGBB,hair=…,eyes=…,design=…",
+        "description": "choices for one face or all, as [X%,Y%[@TIME]:]KEY=VALUE,…, as in --character",
     },
     "minutes": {"description": "ignored; accepted for compatibility"},
 }

@@ -82,10 +82,10 @@ def _stop_in_release(folder, settings, drawing, **stored):
 @pytest.mark.parametrize(
     ("options", "since"),
     [
-        ({"style": "ink"}, 6),
-        ({"style": "anime"}, 6),
-        ({"faces": "anime"}, 6),
-        ({"only": "people"}, 5),
+        ({"style": "ink"}, 7),
+        ({"style": "anime"}, 7),
+        ({"faces": "anime"}, 7),
+        ({"only": "people"}, 7),
         ({"sky": "day"}, 4),
         ({"glow": 0.5}, 1),
         ({"style": "none"}, 1),

@@ -7,6 +7,7 @@ import cv2
 import numpy as np
 import pytest
 import torch
+from subjects.labels import Label
 
 from scenivid.errors import ConfigError, DataError
 from scenivid.perception import people_parser
@@ -15,7 +16,7 @@ from scenivid.perception.segmenter import Segmenter, read_weights
 from scenivid.training.recipe import RunSettings, load_recipe
 from scenivid.training.segmenter.network import SegmenterNetwork, log_probabilities
 from scenivid.training.segmenter.run import Recipe, run, segmentation_loss
-from scenivid.training.segmenter.samples import Augmentation, LabelledFolder, SegmentationSamples
+from scenivid.training.segmenter.samples import Augmentation, Camouflage, LabelledFolder, SegmentationSamples
 
 CLASSES = "wall", "disc", "bar"
 
@@ -51,6 +52,20 @@ def test_samples_are_seeded_and_their_labels_align_with_their_pixels(recipe):
     for rgb, label in drawn:
         grey = cv2.resize(rgb.mean(2), label.shape[::-1], interpolation=cv2.INTER_AREA)
         assert np.mean((grey > 0.15 * grey.max()) == (label > 0)) > 0.85
+
+
+def test_a_camouflaged_class_gets_the_colour_of_another_and_keeps_its_label(recipe):
+    sources = [replace(recipe.sources[0], paste=0, zoom=(1, 1))]
+    ratios = []
+    for share in 0, 1:
+        augmentation = Augmentation(camouflage=(Camouflage(("disc",), like=("bar",), share=share),))
+        samples = SegmentationSamples(sources, augmentation, CLASSES, 3, [(96, 96)], 1, 0)
+        levels = [
+            [rgb[::2, ::2][label == part].mean() for part in (1, 2)]
+            for rgb, label in map(samples.__getitem__, range(9))
+        ]
+        ratios.append(np.median([disc / bar for disc, bar in levels]))
+    assert ratios[0] > 1.7 and ratios[1] == pytest.approx(1, abs=0.2)
 
 
 def test_a_source_serves_only_its_heights_and_poor_footage_keeps_the_labels(recipe, tmp_path):
@@ -135,8 +150,10 @@ def test_a_recipe_that_cannot_work_is_refused(recipe, change):
 
 def test_the_people_recipe_has_the_classes_of_the_built_in_parser():
     recipe = load_recipe(Recipe, Path(__file__).parents[3] / "train" / "recipes" / "subjects.toml")
-    assert [getattr(people_parser, name.upper().replace(" ", "_")) for name in recipe.classes] == list(
-        range(10)
-    )
+    names = [name.upper().replace(" ", "_") for name in recipe.classes]
+    assert [getattr(people_parser, name.removeprefix("OPEN_")) for name in names] == list(range(len(names)))
+    assert [one.name for one in Label][: len(names)] == names and len(Label) == len(names) + len(
+        recipe.unions
+    ) + 1
     assert len(read_weights(people_parser.WEIGHTS)["fine.bias"]) == len(recipe.classes) - 1
     assert people_parser.WEIGHTS.stem == recipe.name and people_parser.WEIGHTS.stat().st_size < 4e6

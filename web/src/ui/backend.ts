@@ -31,7 +31,7 @@ export interface Options {
   face_strength: number | null;
   /** Faces that stay undrawn, each as a `Face.point`. */
   keep_face: string[] | null;
-  /** Colours and designs of faces; see `characters.ts`. */
+  /** Colours, eye designs, beards and glasses; see `characters.ts`. */
   character: string[] | null;
   only: "people" | "subjects" | "background" | null;
   twos: boolean | null;

@@ -14,7 +14,12 @@ const SWATCHES = {
   hair: ["#26222b", "#5c3a28", "#b5532c", "#e6c377", "#d5d5dc", "#e07aa0"],
   eyes: ["#33221c", "#7a4a26", "#c9902e", "#4c8c58", "#3f7cc9", "#8a5cc0"],
 };
-const DESIGNS = ["soft", "sharp", "round", "simple"] as const;
+/** The values of the traits that aren't colours, with the keys of their labels. */
+const NAMED = {
+  design: (["soft", "sharp", "round", "simple"] as const).map(value => [value, `face_design_${value}`] as const),
+  beard: (["none", "moustache", "goatee", "full"] as const).map(value => [value, `face_beard_${value}`] as const),
+  glasses: (["none", "clear", "dark"] as const).map(value => [value, `face_glasses_${value}`] as const),
+};
 
 const found = signal<{ at: number; faces: Face[] } | null>(null);
 /** Null while the frame is being searched. */
@@ -71,8 +76,18 @@ export function FacePicker({ source: of }: { source: Source }) {
   );
 }
 
+function Named({ name }: { name: keyof typeof NAMED }) {
+  const chosen = traitsOf(selected.value)[name];
+  return (
+    <Group label={t(`face_${name}`)}>
+      <Unset name={name} />
+      {NAMED[name].map(([value, label]) => <Choice name={name} checked={value === chosen} onChange={() => setTraits({ [name]: value })}>{t(label)}</Choice>)}
+    </Group>
+  );
+}
+
 export function FacePanel() {
-  const face = selected.value, isKept = isAmong(face, kept.value), { design } = traitsOf(face);
+  const face = selected.value, isKept = isAmong(face, kept.value);
   return (
     <section class="face-panel panel" aria-labelledby="faces-title">
       <div class="row title">
@@ -88,10 +103,9 @@ export function FacePanel() {
       <fieldset class="panel" disabled={isKept}>
         {drawsCels(options.value) && <><Colours name="skin" /><Colours name="hair" /></>}
         <Colours name="eyes" />
-        <Group label={t("face_design")}>
-          <Unset name="design" />
-          {DESIGNS.map(name => <Choice name="design" checked={name === design} onChange={() => setTraits({ design: name })}>{t(`face_design_${name}`)}</Choice>)}
-        </Group>
+        <Named name="design" />
+        <Named name="beard" />
+        <Named name="glasses" />
       </fieldset>
       <div class="row last">
         {face && <Choice checked={isKept} onChange={setKept}>{t("face_keep")}</Choice>}

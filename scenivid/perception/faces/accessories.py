@@ -1,0 +1,82 @@
+"""Whether a person has a beard and wears glasses, decided from all views of their head.
+
+A pair of thresholds holds the mean evidence at which a trait is given up, and that at which it is taken up.
+They lie far apart, so that a decision stands unless later views clearly contradict it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+
+import numpy as np
+
+from scenivid.imaging.filters import ramp, ramps
+from scenivid.imaging.geometry import Array, lerp
+from scenivid.perception.faces.accessory_model import classify_accessories
+from scenivid.perception.faces.fader import Fader
+from scenivid.perception.faces.head import Head
+
+_BEARD = (0.12, 0.55)
+_GLASSES = (0.2, 0.82)
+_DARK_LENSES = (0.2, 0.6)
+_WITHOUT_MESH = 0.15  # the weight of a profile or of the back of a head, which may show neither
+_MEMORY = 8.0  # the most views that are averaged, so that glasses can be taken off
+_SPACING_S = 0.06  # the least time until the next view, for each view so far
+_UNCOVERED = (0.45, 0.8)  # a ramp of the visible share around the mouth, or the eyes, to the weight of a view
+_MOUTH_AND_EYES = [[164, 57, 287, 18, 199], [168, 159, 386, 230, 450], [168, 159, 386, 230, 450]]
+"""Mesh points there, for each trait."""
+
+
+@dataclass(frozen=True, eq=False)
+class Accessories:
+    """What is known about one person."""
+
+    beard: Fader = Fader()
+    """A moustache counts."""
+    glasses: Fader = Fader()
+    dark_lenses: Fader = Fader()
+    evidence: Array = field(default_factory=lambda: np.zeros(3))
+    """The mean of `classify_accessories`."""
+    views: Array = field(default_factory=lambda: np.zeros(3))
+    """The number of clear views in that mean."""
+    doubt: Array = field(default_factory=lambda: np.zeros(3))
+    """The share of them that the next clear view discards."""
+    time_s: float = -np.inf
+    """The presentation time of the last view."""
+
+    def add_view(self, head: Head, has_mesh: bool, time_s: float) -> Accessories:
+        """Add a view unless it follows the last too soon. It says nothing about a part that is covered."""
+        if 0 < time_s - self.time_s < _SPACING_S * (1 + (self.views * (1 - self.doubt)).max()):
+            return self
+        weights = np.full(len(self.views), _WITHOUT_MESH)
+        if has_mesh:
+            weights = ramps(head.at(head.visible, head.face.mesh[_MOUTH_AND_EYES]).mean(1), *_UNCOVERED).clip(
+                1e-3
+            )
+        views = np.minimum(self.views * (1 - weights * self.doubt) + weights, _MEMORY)
+        evidence = lerp(self.evidence, classify_accessories(head), weights / views)
+        return replace(self, evidence=evidence, views=views, doubt=(1 - weights) * self.doubt, time_s=time_s)
+
+    def forget(self, share: float) -> Accessories:
+        """Discard a share of the earlier views, as in a transition."""
+        return replace(self, views=(1 - share) * self.views)
+
+    def question(self, share: float) -> Accessories:
+        """Leave that to the next clear view, because a covered head can look like another person's."""
+        return replace(self, doubt=lerp(self.doubt, 1, share))
+
+    def decide(self, step: float, afresh: bool = False) -> Accessories:
+        """Move each `Fader` by `step`. With `afresh`, a trait is given up once it is unlikely."""
+
+        def follow(fader: Fader, evidence: float, limits: tuple[float, float]) -> Fader:
+            rating = ramp(evidence, *limits)
+            return fader.follow(0 if afresh and rating < 0.5 else rating, step)
+
+        beard, lenses, darkness = self.evidence.tolist()
+        glasses = follow(self.glasses, lenses, _GLASSES)
+        return replace(
+            self,
+            beard=follow(self.beard, beard, _BEARD),
+            glasses=glasses,
+            dark_lenses=follow(self.dark_lenses, glasses.on * darkness, _DARK_LENSES),
+        )

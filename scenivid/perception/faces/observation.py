@@ -1,0 +1,141 @@
+"""All that is measured of a tracked face. None of it depends on how the face is drawn."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.filters import ramps
+from scenivid.imaging.geometry import Array, lerp
+from scenivid.motion.handover import Handover
+from scenivid.perception.faces.expression import AT_REST, Expression, measure_expression, without_lids
+from scenivid.perception.faces.eye_places import EyePlaces, find_eyes
+from scenivid.perception.faces.head import Head, parser_view, regrid
+from scenivid.perception.faces.identity import Identity, read_appearance
+from scenivid.perception.faces.tracking import FaceTrack
+from scenivid.perception.faces.traits import FaceTraits, hand_over_traits, rate_view, update_traits
+from scenivid.perception.faces.visibility import Visibility, check_visibility, trusts_mesh
+
+_CLEAR_VIEW = 0.6
+"""The `rate_view` from which a face is compared with its earlier self."""
+_PARSER_CHANGE = (-0.3, 0.8)
+"""Ramp of a new result's weight. A small change is the parser's noise, and a large one is motion."""
+
+
+@dataclass(frozen=True, eq=False)
+class Observation:
+    """One face after a frame."""
+
+    track: FaceTrack
+    parts: Array
+    """The filtered result of `parse_head`."""
+    eyes: EyePlaces
+    visibility: Visibility = Visibility()
+    expression: Expression = AT_REST
+    traits: FaceTraits | None = None
+    """None until the face has had trusted landmarks."""
+    identity: Identity | None = None
+    """None until it has been seen clearly."""
+    replaced: float = 0.0
+    """The share of what is known that this frame replaces, because the face is becoming another."""
+
+    @property
+    def is_seen(self) -> bool:
+        """Whether this frame shows it, and it is a person's."""
+        return self.visibility.skin.on and not self.track.unseen
+
+    def head(self, source: Canvas) -> Head:
+        """The head in the frame, which must have square pixels."""
+        return Head(self.track.face, source, self.parts, self.track.grid)
+
+
+def observe(
+    before: Observation | None,
+    track: FaceTrack,
+    parts: Array | None,
+    source: Canvas,
+    handover: Handover,
+    elapsed_s: float,
+    step: float,
+) -> Observation:
+    """The observation after one more frame.
+
+    Args:
+        parts: the result of `parse_head`, if the parser ran in this frame.
+        step: how far a `Fader` moves in the `elapsed_s` since the previous frame.
+    """
+    if before is None:
+        assert parts is not None
+        seen = Observation(track, _regrid(parts, track, None), EyePlaces.on_mesh(track.face))
+    else:
+        seen = replace(before, track=track, parts=_filter_parts(before.parts, parts, track))
+    head = seen.head(source)
+    is_leaving = seen.visibility.skin.on and track.is_dormant
+    if is_leaving or not (track.is_unchanged and seen.visibility.is_settled):
+        seen = _locate_features(seen, head, step)
+    elif seen.visibility.mesh.on:
+        seen = replace(seen, eyes=EyePlaces.on_mesh(track.face))
+    seen = _check_identity(seen, head, handover, elapsed_s)
+    if not seen.visibility.mesh.on or (seen.traits and track.is_unchanged and not seen.replaced):
+        return seen
+    if seen.traits and seen.replaced:
+        traits = hand_over_traits(seen.traits, head, seen.replaced)
+    else:
+        traits = update_traits(seen.traits, head)
+    expression = measure_expression(head, traits, seen.expression if seen.traits else None, track.is_precise)
+    return replace(seen, traits=traits, expression=expression)
+
+
+def _filter_parts(before: Array, parts: Array | None, track: FaceTrack) -> Array:
+    old = _regrid(before, track, track.slip)
+    if parts is None:
+        return old
+    new = _regrid(parts, track, None)
+    return lerp(old, new, ramps(abs(new - old).max(0) + track.change, *_PARSER_CHANGE))
+
+
+def _regrid(parts: Array, track: FaceTrack, slip: Array | None) -> Array:
+    side = track.grid.parser_side // 2
+    if slip is None and parts.shape[1] == side:
+        return parts
+    views = parser_view(parts.shape[1]), parser_view(side)
+    return np.array([regrid(plane, *views, slip) for plane in parts])
+
+
+def _locate_features(seen: Observation, head: Head, step: float) -> Observation:
+    """Decide what can be drawn, and move the eyes to the mesh's or the parser's without a jump."""
+    track = seen.track
+    is_new = np.array([not eye.level for eye in seen.visibility.eyes])
+    last = None if is_new.all() else seen.eyes.slip(track.slip)
+    parsed = None if trusts_mesh(track, seen.visibility) else find_eyes(head, last)
+    visibility = check_visibility(head, track, parsed, seen.visibility, step)
+    target = parsed.places if parsed else EyePlaces.on_mesh(track.face)
+    eyes = last.take(target, is_new) if last else target
+    if parsed is None:
+        return replace(seen, visibility=visibility, eyes=eyes.approach(target, visibility.mesh.level))
+    shows = np.array([eye.on for eye in visibility.eyes])
+    if not shows.any():
+        return replace(seen, visibility=visibility, eyes=eyes)
+    return replace(
+        seen,
+        # The detectors lose a profile sooner than the parser does.
+        track=replace(track, unseen=0) if track.needs_parsing else track,
+        visibility=visibility,
+        eyes=eyes.approach(target.take(eyes, ~shows), 0.0),
+        expression=without_lids(seen.expression, parsed.shut, step),
+    )
+
+
+def _check_identity(seen: Observation, head: Head, handover: Handover, elapsed_s: float) -> Observation:
+    is_new_view = not seen.track.is_unchanged and all(part.on for part in seen.visibility.features)
+    look = read_appearance(head.face, head.frame) if is_new_view and rate_view(head) > _CLEAR_VIEW else None
+    identity = seen.identity
+    if identity is not None:
+        identity = identity.after(look, elapsed_s)
+        if identity.changing_s is not None:
+            handover = handover.with_content_since(identity.changing_s)
+    elif look is not None:
+        identity = Identity(look)
+    return replace(seen, identity=identity, replaced=handover.content_share(elapsed_s))

@@ -1,0 +1,134 @@
+"""Follows the people of a shot. Paints, exposure, drawn faces and painted faces all read its result."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
+
+from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.geometry import Array
+from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.handover import USUAL_INTERVAL_S, Handover
+from scenivid.perception.faces.detection import is_worth_searching, search_frame
+from scenivid.perception.faces.fader import HANDOVER_S
+from scenivid.perception.faces.head import FINE_GRID, parse_head
+from scenivid.perception.faces.observation import Observation, observe
+from scenivid.perception.faces.tracking import SMALLEST_UNIT, FaceTrack, FaceTracker
+from scenivid.perception.matte import Matte
+from scenivid.perception.people import PeopleModels
+from scenivid.perception.people_parser import Parser
+from scenivid.perception.person import HeadPlace, Person, assign_heads
+
+_LARGEST_STEP = 0.5
+"""Of a `Fader` within a shot, however low the frame rate."""
+_JUMP = 1.0
+"""The `FaceTrack.surprise` from which a lost track may have been found on a neighbour."""
+
+
+@dataclass(frozen=True, eq=False)
+class People:
+    """The people of a shot after a frame. The default is the state before its first."""
+
+    persons: tuple[Person, ...] = ()
+    faces: Mapping[int, Observation] = field(default_factory=dict)
+    """By the number of their track, largest first. Some may turn out to be no person's."""
+    frames: int = 0
+    """The number of frames so far."""
+    time_s: float = 0.0
+    elapsed_s: float = USUAL_INTERVAL_S
+    """Since the previous frame."""
+    has_small_faces: bool = False
+    """Whether faces were detected that are too small to track."""
+
+    @property
+    def step(self) -> float:
+        """How far a `Fader` moves in this frame."""
+        return min(self.elapsed_s / HANDOVER_S, _LARGEST_STEP) if self.frames > 1 else 1.0
+
+    @property
+    def with_faces(self) -> list[tuple[Person, Observation]]:
+        """The persons whose faces are tracked, largest first."""
+        owners = {person.track: person for person in self.persons}
+        return [(owners[number], seen) for number, seen in self.faces.items() if number in owners]
+
+    def without_faces(self) -> People:
+        """What holds at any frame size. A tracker that continues from it finds the faces again."""
+        return People(tuple(replace(person, track=None) for person in self.persons))
+
+    def is_idle(self, matte: Matte | None) -> bool:
+        """Whether there is nobody to follow into the next frame, and it needn't be searched."""
+        return not (self.persons or self.faces or is_worth_searching(matte, self.frames))
+
+    def advance_clock(self, time_s: float) -> People:
+        """Count a frame with this presentation time."""
+        elapsed_s = time_s - self.time_s if self.frames and time_s > self.time_s else USUAL_INTERVAL_S
+        return replace(self, frames=self.frames + 1, time_s=time_s, elapsed_s=elapsed_s)
+
+
+@dataclass(frozen=True, eq=False)
+class PeopleTracker:
+    """Runs the detectors, the landmark models and the parser. It has no state."""
+
+    models: PeopleModels
+    parser: Parser
+
+    def track(
+        self,
+        before: People,
+        source: Canvas,
+        time_s: float,
+        motion: PlaneMotion | None,
+        matte: Matte | None,
+        handover: Handover,
+    ) -> People:
+        """The people after one more frame, which has square pixels. `motion` leads to the previous one."""
+        now = before.advance_clock(time_s)
+        is_due = is_worth_searching(matte, before.frames)
+        detections = search_frame(self.models, source, before.frames) if is_due else []
+        tracks = [
+            one.track.expire() if handover.content or one.replaced else one.track
+            for one in before.faces.values()
+        ]
+        tracks = FaceTracker(self.models, source, motion, now.step).follow(tracks, detections)
+        parts = {one.number: self._parse(before, one, source) for one in tracks if one.needs_parsing}
+        faces = {
+            one.number: observe(
+                before.faces.get(one.number),
+                one,
+                parts.get(one.number),
+                source,
+                handover,
+                now.elapsed_s,
+                now.step,
+            )
+            for one in tracks
+        }
+        places = {
+            number: HeadPlace.of(one.track.face, source.size) if one.is_seen else None
+            for number, one in faces.items()
+        }
+        persons = assign_heads(before.persons, places, motion, matte, handover, now.elapsed_s)
+        return replace(
+            now,
+            persons=tuple(
+                one if one.track is None else _check_accessories(one, faces[one.track], source, now)
+                for one in persons
+            ),
+            faces=faces,
+            has_small_faces=any(one.unit < SMALLEST_UNIT for one in detections),
+        )
+
+    def _parse(self, before: People, track: FaceTrack, source: Canvas) -> Array:
+        """A small head is enlarged if it may have a beard, whose shape the parser would miss otherwise."""
+        may_have_beard = track.number not in before.faces or any(
+            one.track == track.number and one.accessories.beard.on for one in before.persons
+        )
+        return parse_head(self.parser, source, track.face, FINE_GRID if may_have_beard else track.grid)
+
+
+def _check_accessories(person: Person, seen: Observation, source: Canvas, now: People) -> Person:
+    has_jumped = seen.track.slip is not None and seen.track.surprise > _JUMP
+    known = person.accessories.forget(person.doubt).question(max(seen.replaced, has_jumped))
+    if seen.is_seen and (seen.track.needs_parsing or not known.views.any()):
+        known = known.add_view(seen.head(source), seen.track.has_mesh, now.time_s)
+    return replace(person, accessories=known.decide(now.step, afresh=seen.replaced > 0))

@@ -1,0 +1,173 @@
+"""One person through a shot. Unlike a face's track, this lasts while they are turned away."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import count
+
+import numpy as np
+
+from scenivid.imaging.filters import ramp
+from scenivid.imaging.geometry import Array, lerp, sample_at
+from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.handover import Handover, approach_share
+from scenivid.perception.faces.accessories import Accessories
+from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.tracking import MOST_FACES, SAME_SIZE
+from scenivid.perception.matte import Matte
+
+# Time constants, in seconds.
+_GIVING_WAY_S = 0.2
+"""With which somebody fades whose position has slipped onto another person's face."""
+_LEAVING_S = 1.0
+"""With which somebody whom the matte has lost fades."""
+_CENTRING_S = 0.15
+"""With which a position moves to the nearest head in the matte, which corrects the optical flow."""
+
+# Lengths are in head units.
+_HEAD_SIGMA = 2.0
+"""Of the window in which that head is looked for."""
+_ASTRAY = (0.8, 0.3)
+"""Hair and skin at a position over which it is corrected. Otherwise, two heads that touch would merge."""
+_PRESENT = (0.005, 0.05)
+"""The share of people in that window over which somebody is still there."""
+_REACH = 3.0
+_WANDERING = 4.0
+"""The distance within which a face is this person's, and its growth for each second without one."""
+_LARGEST_REACH = 8.0
+_SAME_HEAD = 1.5
+"""Two heads are farther apart than this, even cheek to cheek."""
+
+_SOMEBODY_ELSE_S = (0.8, 2.5)
+_MOST_DOUBT = 0.9
+"""Time without a face over which the next one may come to be another person's, and the `doubt` after it."""
+_GONE = 0.02
+"""The presence below which a person who has left is forgotten."""
+
+
+@dataclass(frozen=True, eq=False)
+class HeadPlace:
+    """Where a head is, in fractions of the frame's width and height, so that previews can use it too."""
+
+    centre: Array
+    """[2]."""
+    unit: Array
+    """A head unit along both axes, [2]."""
+
+    @classmethod
+    def of(cls, face: Face, size: tuple[int, int]) -> HeadPlace:
+        """`size` is the height and width of the frame in which the face is tracked."""
+        return cls(face.centre / size[::-1], np.divide(face.unit, size[::-1]))
+
+    def distance(self, other: HeadPlace) -> float:
+        """In head units; infinite if the two differ too much in size to be the same head."""
+        if not 1 / SAME_SIZE < other.unit[1] / self.unit[1] < SAME_SIZE:
+            return math.inf
+        return float(np.linalg.norm((other.centre - self.centre) / self.unit))
+
+
+@dataclass(frozen=True, eq=False)
+class Person:
+    """What is known about somebody whose face has been seen in this shot."""
+
+    number: int
+    """Distinguishes them from the other persons of this frame and the previous one."""
+    place: HeadPlace
+    track: int | None = None
+    """The number of their face's track, while that lasts."""
+    accessories: Accessories = field(default_factory=Accessories)
+    presence: float = 1.0
+    """Falls to 0 once they have left."""
+    unseen_s: float = 0.0
+    """Time since their face was seen."""
+    doubt: float = 0.0
+    """The share of their earlier views that this frame discounts, because it may show somebody else."""
+
+    def see(self, track: int, place: HeadPlace, replaced: float, elapsed_s: float) -> Person:
+        """The person in a frame that shows their face. A transition has `replaced` a share of the shot."""
+        doubt = _MOST_DOUBT * ramp(self.unseen_s, *_SOMEBODY_ELSE_S)
+        # A new track may be a neighbour's. Those of a preview are new too, but nobody was out of sight.
+        accessories = self.accessories.question(track != self.track and self.unseen_s > elapsed_s)
+        return Person(self.number, place, track, accessories, doubt=max(doubt, replaced))
+
+    def move(self, motion: PlaneMotion | None, matte: Matte | None, elapsed_s: float) -> Person:
+        """Follow a head without its face. At the border, it waits for as long as the body shows."""
+        centre = self.place.centre
+        if motion is not None:
+            size = np.array(motion.flow.shape[1::-1])
+            centre = (centre - sample_at(motion.flow, (centre * size - 0.5)[None])[0] / size).clip(0, 1)
+        place = replace(self.place, centre=centre)
+        place, absence = _fit_to_matte(place, matte, elapsed_s) if matte else (place, 1.0)
+        presence = self.presence * (1 - absence * approach_share(elapsed_s, _LEAVING_S))
+        return replace(self, place=place, presence=presence, unseen_s=self.unseen_s + elapsed_s)
+
+
+def assign_heads(
+    before: Sequence[Person],
+    tracks: Mapping[int, HeadPlace | None],
+    motion: PlaneMotion | None,
+    matte: Matte | None,
+    handover: Handover,
+    elapsed_s: float,
+) -> list[Person]:
+    """The persons of the next frame. A new face goes to the nearest of them who has none, or to a new one.
+
+    Args:
+        tracks: by their numbers, the place of each that shows a person's face in this frame, or else None.
+    """
+    replaced = handover.content_share(elapsed_s)
+    places = {number: place for number, place in tracks.items() if place}
+    owners = {one.track: one for one in before if one.track in places}
+    hidden = [one.move(motion, matte, elapsed_s) for one in before if one.track not in places]
+    owners.update(
+        _match_heads(hidden, {track: one for track, one in places.items() if track not in owners}).items()
+    )
+    numbers = count(max((one.number + 1 for one in before), default=0))
+    persons = [
+        (owners.get(track) or Person(next(numbers), place)).see(track, place, replaced, elapsed_s)
+        for track, place in places.items()
+    ]
+    for one in (one for one in hidden if one not in owners.values()):
+        is_taken = any(
+            np.linalg.norm((one.place.centre - other.centre) / other.unit) < _SAME_HEAD
+            for other in places.values()
+        )
+        presence = one.presence * (1 - max(replaced, is_taken * approach_share(elapsed_s, _GIVING_WAY_S)))
+        if presence > _GONE:
+            track = one.track if one.track in tracks else None
+            persons.append(replace(one, track=track, presence=presence, doubt=replaced))
+    return persons[:MOST_FACES]
+
+
+def _fit_to_matte(place: HeadPlace, matte: Matte, elapsed_s: float) -> tuple[HeadPlace, float]:
+    """The place moved towards the matte's nearest head, and 1 if nobody is there, or else 0."""
+    x, y = ((np.arange(side) + 0.5) / side for side in matte.people.shape[::-1])
+    across, down = (
+        np.exp(-0.5 * ((axis - middle) / (_HEAD_SIGMA * unit)) ** 2) + 1e-9
+        for axis, middle, unit in zip((x, y), place.centre, place.unit, strict=True)
+    )
+    window = np.outer(down / down.sum(), across / across.sum())
+    heads = matte.hair + matte.skin
+    astray = ramp(sample_at(heads, (place.centre * heads.shape[::-1] - 0.5)[None])[0], *_ASTRAY)
+    head = window * (heads + 1e-3)
+    nearest = np.array([(head.sum(0) * x).sum(), (head.sum(1) * y).sum()]) / head.sum()
+    centre = lerp(place.centre, nearest, astray * approach_share(elapsed_s, _CENTRING_S))
+    return replace(place, centre=centre), 1 - ramp((window * matte.people).sum(), *_PRESENT)
+
+
+def _match_heads(persons: Sequence[Person], places: Mapping[int, HeadPlace]) -> dict[int, Person]:
+    """The person for each place that has one, nearest pairs first."""
+    pairs = sorted(
+        (distance, found, known)
+        for known, person in enumerate(persons)
+        for found, place in places.items()
+        if (distance := person.place.distance(place))
+        < min(_REACH + _WANDERING * person.unseen_s, _LARGEST_REACH)
+    )
+    matches: dict[int, Person] = {}
+    for _, found, known in pairs:
+        if found not in matches and persons[known] not in matches.values():
+            matches[found] = persons[known]
+    return matches

@@ -1,0 +1,173 @@
+"""Profiles, kept faces, beards, glasses and face paint, with scripted landmarks and regions."""
+
+from dataclasses import replace
+from itertools import count
+
+import cv2
+import numpy as np
+import pytest
+from actors import Actor, Studio
+from face_rig import FaceRig
+
+from scenivid.effects.character_choices import CharacterChoices
+from scenivid.errors import ConfigError
+from scenivid.motion.handover import Handover
+from scenivid.perception.faces import accessories
+
+LARGE = Actor(y=70, unit=55)
+SKINS = [Actor.skin, (0.33, 0.21, 0.16)]
+
+
+@pytest.fixture
+def studio(monkeypatch):
+    return Studio(monkeypatch)
+
+
+@pytest.fixture
+def rig(studio):
+    return FaceRig(studio.parser, studio)
+
+
+def draw(rig, scene):
+    rig(scene)
+    return scene.result.read()
+
+
+def around(image, point, radius=10):
+    x, y = np.rint(point[:2]).astype(int)
+    return image[y - radius : y + radius + 1, x - radius : x + radius + 1]
+
+
+def has_white(image, actor, side):
+    return (around(image, actor.face.eyes[side, 16])[..., 2] > 1.35 * actor.skin[2]).sum() > 8
+
+
+def without_far_eye(actor):
+    centre = np.int32(actor.face.eyes[1 - actor.face.near_side, 16]).tolist()
+    return lambda image: cv2.circle(image, centre, 9, np.multiply(actor.skin, 255).tolist(), -1)
+
+
+@pytest.mark.parametrize("skin", SKINS)
+@pytest.mark.parametrize("yaw", [-1.1, 1.1])
+def test_a_profile_without_a_mesh_gets_one_eye_that_looks_ahead(rig, studio, skin, yaw):
+    actor = replace(LARGE, skin=skin, yaw=yaw, presence=-10)
+    image = draw(rig, studio.scene(actor, retouch=without_far_eye(actor)))
+    near = actor.face.near_side
+    assert has_white(image, actor, near) and not has_white(image, actor, 1 - near)
+    assert rig.characters[0].visibility.eyes[near].on and rig.characters[0].eyes.yaw * yaw > 0
+
+
+def test_a_head_keeps_its_eye_while_it_turns_beyond_the_mesh_and_back(rig, studio):
+    meshes = set()
+    for yaw in 1.1 * np.sin(np.linspace(0, np.pi, 30)):
+        actor = replace(LARGE, yaw=yaw, presence=20 if yaw < 0.8 else -10)
+        assert has_white(draw(rig, studio.scene(actor)), actor, 0)
+        meshes.add(rig.characters[0].visibility.mesh.level)
+    assert meshes >= {0, 1}
+
+
+@pytest.mark.parametrize("skin", SKINS)
+def test_a_kept_face_gets_back_the_eyes_and_the_mouth_that_the_paint_took(rig, studio, skin):
+    rig.choices = None
+    scene = studio.scene(actor := replace(LARGE, skin=skin))
+    scene.result.luma[45:150, 60:140] = flat = scene.result.luma[100, 70]
+    image = draw(rig, scene)
+    for point in (*actor.face.eyes[:, 16], actor.face.points[13]):
+        assert around(scene.result.luma, point).min() < 0.6 * flat
+    assert not has_white(image, actor, 0)
+
+
+def test_rims_are_whole_even_if_the_filmed_ones_dont_show(rig, studio):
+    rig(scene := studio.scene(replace(LARGE, wears="glasses")))
+    _, regions = cv2.connectedComponents(np.uint8(scene.result.luma > 0.5), connectivity=4)
+    left, right, cheek = regions[87, 72], regions[87, 128], regions[110, 70]
+    assert len({0, left, right, cheek}) == 4
+
+
+@pytest.mark.parametrize("wears", ["beard", "glasses"])
+def test_a_trait_outlasts_the_views_in_which_the_model_misses_it(rig, studio, monkeypatch, wears):
+    views = count()
+    monkeypatch.setattr(
+        accessories, "classify_accessories", lambda head: studio.classify(head) * (next(views) % 3 == 0)
+    )
+    for frame in range(12):
+        rig(studio.scene(Actor(wears=wears, yaw=0.3 * (frame % 2))))
+        assert getattr(rig.characters[0].attire, wears) == 1
+    assert next(views) > 5
+
+
+@pytest.mark.parametrize("wears", ["beard", "glasses"])
+def test_after_a_dissolve_the_next_person_inherits_nothing(rig, studio, wears):
+    for frame in range(6):
+        rig(studio.scene(Actor(wears=wears, yaw=0.1 * (frame % 2))))
+    assert getattr(rig.characters[0].attire, wears) == 1
+    for _ in range(10):
+        rig(replace(studio.scene(Actor()), handover=Handover(1, 1)))
+    assert getattr(rig.characters[0].attire, wears) == 0
+
+
+def test_a_beard_outlasts_a_mask(rig, studio):
+    for frame, wears in enumerate(["beard"] + 12 * ["mask"]):
+        rig(studio.scene(Actor(wears=wears, yaw=0.3 * (frame % 2))))
+    assert rig.characters[0].attire.beard == 1
+
+
+def test_somebody_who_takes_the_place_of_a_hidden_person_does_not_get_their_glasses(rig, studio):
+    for frame in range(6):
+        rig(studio.scene(Actor(x=55, unit=25, wears="glasses", yaw=0.3 * (frame % 2))))
+    for actors in 4 * [[]] + 7 * [[Actor(x=125, unit=25)]]:
+        rig(studio.scene(*actors))
+    assert [(one.number, one.accessories.glasses.level) for one in rig.people.persons] == [(0, 0)]
+
+
+@pytest.mark.parametrize(("wears", "side"), [("", 96), ("beard", 192)])
+def test_a_small_head_is_enlarged_for_the_parser_if_it_may_have_a_beard(studio, wears, side):
+    sides = []
+    rig = FaceRig(lambda rgb: sides.append(len(rgb)) or studio.parser(rgb), studio)
+    for frame in range(16):
+        rig(studio.scene(Actor(x=60 + frame, unit=13, wears=wears)))
+    assert sides[:2] == [192, side]
+
+
+@pytest.mark.parametrize(
+    ("wears", "choice", "hairy"),
+    [
+        ("beard", "none", [False, False, False]),
+        ("", "Mustache", [True, False, False]),
+        ("", "goatee", [True, True, False]),
+        ("", "full", [True, True, True]),
+    ],
+)
+def test_the_user_chooses_the_beard(rig, studio, wears, choice, hairy):
+    rig.choices = CharacterChoices.parse(f"beard={choice}")
+    image = draw(rig, studio.scene(replace(LARGE, wears=wears)))
+    assert [around(image, LARGE.face.points[one], 1)[..., 0].mean() < 0.5 for one in (167, 199, 214)] == hairy
+
+
+@pytest.mark.parametrize(
+    ("wears", "choice", "has_eyes"),
+    [("", "dark", False), ("sunglasses", "clear", True), ("sunglasses", "none", True)],
+)
+def test_the_user_chooses_the_glasses(rig, studio, wears, choice, has_eyes):
+    rig.choices = CharacterChoices.parse(f"glasses={choice}")
+    image = draw(rig, studio.scene(replace(LARGE, wears=wears)))
+    assert has_white(image, LARGE, 0) == has_eyes == (image[85, 72, 0] > 0.6)
+
+
+def test_an_unknown_beard_is_refused_with_the_known_ones():
+    with pytest.raises(ConfigError, match="beard must be one of none, moustache, goatee, full"):
+        CharacterChoices.parse("beard=yes")
+
+
+@pytest.mark.parametrize("colour", [(215, 70, 60), (60, 90, 200)])
+def test_face_paint_and_lipstick_stay(rig, studio, colour):
+    def paint(image):
+        image[96:103, 62:80] = colour
+        image[abs(image / 255 - np.multiply(Actor.skin, (0.9, 0.65, 0.7))).max(2) < 0.05] = colour
+        return image
+
+    plain = draw(rig, studio.scene(LARGE))
+    painted = draw(FaceRig(lambda _: rig.people.faces[0].parts, studio), studio.scene(LARGE, retouch=paint))
+    errors = abs(painted - np.divide(colour, 255)).max(2)
+    assert errors[99, 70] < 0.1 and around(errors, LARGE.face.points[14]).min() < 0.25  # lips are translucent
+    assert abs(painted - plain)[112, 68].max() < 0.02
