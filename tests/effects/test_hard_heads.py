@@ -171,3 +171,13 @@ def test_face_paint_and_lipstick_stay(rig, studio, colour):
     errors = abs(painted - np.divide(colour, 255)).max(2)
     assert errors[99, 70] < 0.1 and around(errors, LARGE.face.points[14]).min() < 0.25  # lips are translucent
     assert abs(painted - plain)[112, 68].max() < 0.02
+
+
+def test_coloured_light_on_a_cheek_is_no_face_paint(rig, studio):
+    def light(image):
+        y, x = np.indices(image.shape[:2])
+        return image * np.array([1, 0.5, 0.5]) ** np.exp(-((x - 70) ** 2 + (y - 102) ** 2) / 600)[..., None]
+
+    rig(studio.scene(LARGE))
+    (lit := FaceRig(lambda _: rig.people.faces[0].parts, studio))(studio.scene(LARGE, retouch=light))
+    assert not lit.characters[0].matte.make_up_shapes

@@ -92,7 +92,7 @@ class HeadProgram(ABC):
 
     def samples(self) -> Tensor:
         """The inputs of the first step."""
-        return grid(((self._batch(0)[0] + 1) / 2).split(8))
+        return grid(torch.split((self._batch(0)[0] + 1) / 2, 8))
 
     def _batch(self, index: int) -> list[Tensor]:
         recipe = self._recipe

@@ -94,7 +94,7 @@ def add_beard(portrait: Portrait, owner: Portrait) -> tuple[np.ndarray, np.ndarr
 def shut_eyes(portrait: Portrait) -> tuple[np.ndarray, np.ndarray]:
     """Pull the upper lids down over the eyes."""
     eyes = np.isin(portrait.label, EYE_LABELS)
-    y, x = np.indices(eyes.shape, np.float32)
+    x, y = np.meshgrid(*(np.arange(side, dtype=np.float32) for side in eyes.shape[::-1]))
     shifts = np.zeros_like(y)
     count, blobs = cv2.connectedComponents(eyes.astype(np.uint8))
     for number in range(1, count):
@@ -102,9 +102,8 @@ def shut_eyes(portrait: Portrait) -> tuple[np.ndarray, np.ndarray]:
             rows = np.flatnonzero(blobs[:, column] == number)
             opened, shut = rows[0] - 0.5 + len(rows) * np.array([_OPEN_ROWS, _SHUT_ROWS])
             shifts[:, column] += np.interp(y[:, column], shut, opened - shut)
-    y += cv2.blur(shifts, (3, 1))
     label = np.where(eyes, np.uint8(Label.SHUT_EYE), portrait.label)
-    return cv2.remap(portrait.rgb, x, y, cv2.INTER_LINEAR), label
+    return cv2.remap(portrait.rgb, x, y + cv2.blur(shifts, (3, 1)), cv2.INTER_LINEAR), label
 
 
 def main() -> None:

@@ -122,10 +122,10 @@ def fit_decoder(examples: list[Example]) -> nn.Module:
     optimizer = torch.optim.AdamW(decoder.parameters(), weight_decay=_DECAY, fused=True)
     schedule = torch.optim.lr_scheduler.OneCycleLR(optimizer, _RATE, _STEPS, pct_start=0.1)
     weights = torch.where(labels.amin(1) == labels.amax(1), _PLAIN_PATCH, 1).double()
-    for batch in torch.multinomial(weights, _STEPS * _BATCH, replacement=True).split(_BATCH):
+    for batch in torch.multinomial(weights, _STEPS * _BATCH, replacement=True).view(_STEPS, _BATCH):
         correct = (_predict(decoder, features[batch]) * allowed[labels[batch].long()]).sum(-1)
         optimizer.zero_grad()
-        (correct + 1e-3).log().mean().neg().backward()
+        (correct + 1e-3).log().mean().neg().backward()  # type: ignore[no-untyped-call]
         optimizer.step()
         schedule.step()
     return decoder.eval().requires_grad_(False)
@@ -134,7 +134,9 @@ def fit_decoder(examples: list[Example]) -> nn.Module:
 def relabel(decoder: nn.Module, example: Example, description: Description | None) -> np.ndarray:
     """The labels on which the decoder, the first labels and the image's edges agree."""
     first = example.arrays["label"]
-    cells = _predict(decoder, torch.from_numpy(example.arrays["features"])).unflatten(2, (_CELLS, _CELLS))
+    cells = torch.unflatten(
+        _predict(decoder, torch.from_numpy(example.arrays["features"])), 2, (_CELLS, _CELLS)
+    )
     planes = cells.permute(4, 0, 2, 1, 3).flatten(3).flatten(1, 2).numpy()
     image = read_rgb(example.path).transpose(2, 0, 1) / np.float32(255)
     planes = joint_bilateral(np.array([resize(plane, first.shape) for plane in planes]), image, image, 1)
@@ -169,13 +171,13 @@ def _raise_features(parts: np.ndarray, undecided: np.ndarray) -> None:
 def _predict(decoder: nn.Module, features: Tensor) -> Tensor:
     with fast_precision():
         logits: Tensor = decoder(features.float())
-    return logits.float().unflatten(-1, (_CELLS**2, -1)).softmax(-1)
+    return torch.unflatten(logits.float(), -1, (_CELLS**2, -1)).softmax(-1)
 
 
 def _choose_labels(parts: np.ndarray) -> np.ndarray:
     """The narrowest label that is likely, given the odds of the classes along the last axis."""
     parts = parts / parts.sum(-1, keepdims=True)
-    label = parts.argmax(-1).astype(np.uint8)
+    label: np.ndarray = parts.argmax(-1).astype(np.uint8)
     unsure = parts.max(-1) < _SURE_CLASS
     unions = np.array(
         sorted((one for one in Label if one >= Label.PERSON), key=lambda one: allowed_classes()[one].sum())

@@ -21,6 +21,8 @@ class Attire:
     filmed_glasses: float
     filmed_dark_lenses: float
     """These three are painted over, whatever is drawn in their place."""
+    spared_rims: float
+    """Where no glasses can be drawn, as in profile, the filmed ones stay, even if they are in doubt."""
 
     @classmethod
     def of(cls, seen: Accessories, choices: CharacterChoices) -> Attire:
@@ -29,6 +31,7 @@ class Attire:
             cut=choices.beard,
             glasses=float(choices.glasses != "none") if choices.glasses else seen.glasses.level,
             dark_lenses=float(choices.glasses == "dark") if choices.glasses else seen.dark_lenses.level,
+            spared_rims=(choices.glasses != "none") * max(seen.glasses.level, seen.may_wear_glasses),
             filmed_beard=max(seen.beard.level, choices.beard is not None),
             filmed_glasses=max(seen.glasses.level, choices.glasses is not None),
             filmed_dark_lenses=seen.dark_lenses.level,

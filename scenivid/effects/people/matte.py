@@ -206,7 +206,7 @@ def measure_matte(
         glasses = update_rims(glasses, head, seen.replaced) if attire.glasses else None
     if jaw is None or visibility.form.on:
         jaw = measure_jaw(head, jaw, 1 - facial_hair.bulk if facial_hair else 0.0)
-    zones = find_zones(head, seen.eyes, visibility, attire.filmed_glasses)
+    zones = find_zones(head, seen.eyes, visibility, attire)
     beard = whiskers = np.zeros_like(zones.inside)
     if facial_hair:
         beard = _find_beard(head, facial_hair)
@@ -223,7 +223,9 @@ def measure_matte(
         return replace(matte, erased=erased)
     undrawn *= seen.visibility.skin.level * _extent(head, _TRACE_REACH) * ramps(matte.visible, *_LIKELY)
     return replace(
-        matte, erased=erased, traced=undrawn * trace_features(head, attire.glasses - attire.dark_lenses)
+        matte,
+        erased=erased,
+        traced=undrawn * trace_features(head, attire.spared_rims * (1 - attire.dark_lenses)),
     )
 
 

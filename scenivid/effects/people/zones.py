@@ -10,6 +10,7 @@ from functools import reduce
 
 import numpy as np
 
+from scenivid.effects.people.attire import Attire
 from scenivid.imaging.filters import fast_blur, ramps, square
 from scenivid.imaging.geometry import Array, ellipse, lerp
 from scenivid.imaging.planes import cv
@@ -65,17 +66,17 @@ class Zones:
     """Around filmed glasses that stay."""
 
 
-def find_zones(head: Head, places: EyePlaces, visibility: Visibility, glasses: float) -> Zones:
-    """`glasses` is as in `Attire`."""
+def find_zones(head: Head, places: EyePlaces, visibility: Visibility, attire: Attire) -> Zones:
+    """The zones of a head whose parts are drawn as far as `visibility` says."""
     grid = head.grid
     mesh = head.face.mesh
     form = erasure_of(visibility.form)
     inside = _find_inside(head, form)
     frames = eyes = nowhere = np.zeros_like(inside)
-    if glasses:
+    if attire.filmed_glasses or attire.spared_rims:
         frames = ramps(cv.dilate(head.plane(GLASSES), square(BORDER * grid.unit)), *_POSSIBLE)
         # The parser misses parts of a wire frame.
-        frames = glasses * np.maximum(frames, visibility.mesh.level * grid.zone(*mesh[_FRAMES]))
+        frames = np.maximum(frames, visibility.mesh.level * grid.zone(*mesh[_FRAMES]))
     zones = [(nowhere, 0.0)]
     if visibility.form.level:
         zones.append((grid.zone(mesh[_NOSE], margin=_NOSE_MARGIN), erasure_of(visibility.nose)))
@@ -92,13 +93,9 @@ def find_zones(head: Head, places: EyePlaces, visibility: Visibility, glasses: f
         zones.append((socket, opacity))
     features = reduce(np.maximum, [zone for zone, _ in zones])
     replaced = reduce(np.maximum, [zone * opacity for zone, opacity in zones])
-    return Zones(
-        inside,
-        np.maximum(features, form * frames),
-        np.maximum(replaced, form * frames),
-        eyes,
-        (1 - form) * frames,
-    )
+    redrawn = form * attire.filmed_glasses * frames
+    spared = (1 - form) * attire.spared_rims * frames
+    return Zones(inside, np.maximum(features, redrawn), np.maximum(replaced, redrawn), eyes, spared)
 
 
 def trace_features(head: Head, glasses: float) -> Array:

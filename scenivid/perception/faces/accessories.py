@@ -44,6 +44,11 @@ class Accessories:
     time_s: float = -np.inf
     """The presentation time of the last view."""
 
+    @property
+    def may_wear_glasses(self) -> bool:
+        """Whether glasses are worn, or are still undecided."""
+        return bool(self.evidence[1] > _GLASSES[0])
+
     def add_view(self, head: Head, has_mesh: bool, time_s: float) -> Accessories:
         """Add a view unless it follows the last too soon. It says nothing about a part that is covered."""
         if 0 < time_s - self.time_s < _SPACING_S * (1 + (self.views * (1 - self.doubt)).max()):

@@ -47,8 +47,8 @@ _DENSE = (-0.1, 1.0)  # that contrast from stubble to hair that hides the skin
 _SOME_HAIR = (0.4, 1.0)  # the peak of `Head.beard` over which the colour can be measured
 _PALER = (0.2, 0.5)  # the log brightness by which a grey beard exceeds the hair
 _GREY = (0.8, 0.5)  # its saturation, or its redness, divided by the skin's
-_WHITE = (0.55, 0.85)  # the luma of a white beard divided by the skin's
 _RED = (1.5, 2.0)  # the same for a red beard
+_WHITE = (0.8, 1.1)  # a white beard's blue divided by the skin's; on dark skin, a black one has as much luma
 _DARKER = (0.45, 0.85)  # the log brightness by which white or dyed hair exceeds a dark beard
 _COLOURED = (0.05, 0.15)  # the skin's saturation, from black and white to colour
 _BLACK = 0.05  # added to a level before a division
@@ -141,7 +141,7 @@ def _measure(head: Head, views: float) -> FacialHair:
         moustache_width=max(float(_rate_hair(head, mesh[_BESIDE_MOUTH]).max()), length),
         density=max(ramp(darker + _GREYNESS * greyer, *_DENSE), length),
         colour=relative,
-        whiteness=has_colour * ramp(redness, *_GREY) * ramp(relative @ LUMA, *_WHITE),
+        whiteness=has_colour * ramp(redness, *_GREY) * ramp(head.divide_by_skin(colour)[2], *_WHITE),
         is_distinct=shows * _differs_from_hair(head, colour, has_colour * own / skin),
         views=views,
     )

@@ -27,6 +27,8 @@ _SHADED = (-1.4, -1.0)  # the same; a darker one is a shadow
 _SKIN = (0.3, 0.7)  # the parser's probability
 _NOSTRILS = [4, 49, 98, 2, 327, 279]  # mesh points around them, where the skin glows red
 _MARGIN = 0.12  # within the silhouette, which the surroundings tint
+_RING_PX = (1, 4)  # the distances from a patch between which the skin around it is measured
+_SHARP_EDGE = (0.38, 0.3)  # the tint there, divided by the patch's; paint ends, while coloured light fades
 _SPECK_PX = (12, 24)  # the area of a patch, in pixels of the grid
 _MOST_PATCHES = 12  # the largest are drawn
 
@@ -40,7 +42,14 @@ def find_make_up(head: Head) -> Array:
     features = head.lip_zone + head.grid.zone(*sockets, face.mesh[_NOSTRILS], margin=LIP_MARGIN)
     skin = head.plane(FACE) * head.grid.zone(face.outline, margin=-_MARGIN) - features
     lit = ramps(head.brightness, *_SUNLIT) * ramps(head.brightness, *_SHADED)
-    return fast_blur(ramps(_measure_tint(head, head.relative), *_BOLD) * ramps(skin, *_SKIN) * lit, FINE)
+    tint = _measure_tint(head, head.relative)
+    tinted = fast_blur(ramps(tint, *_BOLD) * ramps(skin, *_SKIN) * lit, FINE)
+    paint = np.zeros_like(tinted)
+    for inside in _list_patches(tinted):
+        near, around = (cv.dilate(inside.view(np.uint8), square(radius)) for radius in _RING_PX)
+        sharpness = ramp(np.median(tint[around > near]) / tint[inside].mean(), *_SHARP_EDGE)
+        np.maximum(paint, tinted * near * sharpness, out=paint)
+    return paint
 
 
 def measure_eye_shadow(head: Head) -> tuple[float, Array]:
@@ -54,16 +63,23 @@ def measure_eye_shadow(head: Head) -> tuple[float, Array]:
 
 def split_patches(make_up: Array, colours: Array) -> Iterator[tuple[Array, Array, float]]:
     """For each patch of `find_make_up`: its plane, its mean of `colours`, and an opacity, low on specks."""
-    if make_up.max() <= 0.5:
-        return
-    _, patches, stats, _ = cv.connectedComponentsWithStats((make_up > 0.5).view(np.uint8))
-    for number in 1 + np.argsort(-stats[1:, cv2.CC_STAT_AREA], kind="stable")[:_MOST_PATCHES]:
-        inside = patches == number
+    for inside in _list_patches(make_up):
         yield (
             make_up * cv.dilate(inside.view(np.uint8), square(2)),
             colours[inside].mean(0),
             ramp(inside.sum(), *_SPECK_PX),
         )
+
+
+def _list_patches(plane: Array) -> list[Array]:
+    """Boolean masks of the largest regions above one half."""
+    if plane.max() <= 0.5:
+        return []
+    _, patches, stats, _ = cv.connectedComponentsWithStats((plane > 0.5).view(np.uint8))
+    return [
+        patches == 1 + index
+        for index in np.argsort(-stats[1:, cv2.CC_STAT_AREA], kind="stable")[:_MOST_PATCHES]
+    ]
 
 
 def _measure_tint(head: Head, relative: Array) -> Array:

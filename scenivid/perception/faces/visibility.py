@@ -44,7 +44,7 @@ _PITCH = (0.8, 0.65)  # radians
 _NOSE_YAW = (0.66, 0.56)  # beyond this, the nose is a part of the silhouette
 _MOUTH_YAW = (0.88, 0.76)  # the same for the lips
 _SMALL_UNITS = (45, 65)
-_SMALL_YAWS = (0.2, 0.0)  # added to both at those sizes, where the style draws no nose or lips
+_SMALL_YAWS = (0.1, 0.0)  # added to both at those sizes, where the style draws no nose or lips
 _FAR_EYE_YAW = (0.9, 0.8)  # the eye is behind the nose
 
 _NOSE = [1, 4, 5, 195, 98, 327]  # mesh points
