@@ -55,9 +55,8 @@ class Accessories:
             return self
         weights = np.full(len(self.views), _WITHOUT_MESH)
         if has_mesh:
-            weights = ramps(head.at(head.visible, head.face.mesh[_MOUTH_AND_EYES]).mean(1), *_UNCOVERED).clip(
-                1e-3
-            )
+            uncovered = head.at(head.visible, head.face.mesh[_MOUTH_AND_EYES]).mean(1)
+            weights = ramps(uncovered, *_UNCOVERED).clip(1e-3)
         views = np.minimum(self.views * (1 - weights * self.doubt) + weights, _MEMORY)
         evidence = lerp(self.evidence, classify_accessories(head), weights / views)
         return replace(self, evidence=evidence, views=views, doubt=(1 - weights) * self.doubt, time_s=time_s)
