@@ -31,9 +31,9 @@ import scenivid
 from scenivid.imaging.geometry import Array, View, warp_affine
 from scenivid.keyframes.faces.plan import open_capture
 from scenivid.keyframes.frame import keyframe_size, resize_image
+from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 from scenivid.perception.faces.face import Face
 from scenivid.perception.people import PeopleModels
-from scenivid.stages.propagate.renderer import KeyframeRenderer
 from scenivid.video.open import open_video
 
 _SHUT = (0.1, 0.2)  # `Face.openings` at which an eye has shut, and has opened again

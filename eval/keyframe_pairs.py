@@ -41,12 +41,12 @@ from scenivid.evaluation.popping import PoppingMeter
 from scenivid.evaluation.warping import pair_flow
 from scenivid.imaging.planes import cv
 from scenivid.keyframes.frame import frame_file_name, read_frames, resize_image, time_in_name
+from scenivid.keyframes.rendering.correspondences import warp
+from scenivid.keyframes.rendering.flow import estimate_flow, local_error
 from scenivid.machine.paths import cache_dir
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.correspondences import warp
-from scenivid.stages.propagate.flow import estimate_flow, local_error
 
 _SCENIVID = sys.executable, "-m", "scenivid"
 _SUGGESTED = 4

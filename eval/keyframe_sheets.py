@@ -24,12 +24,12 @@ from scenivid.imaging.planes import cv
 from scenivid.keyframes.align import IDENTITY, Affine, align, warp_to_frame
 from scenivid.keyframes.frame import read_frame, resize_image
 from scenivid.keyframes.paintings import find_paintings
+from scenivid.keyframes.rendering.flow import estimate_flow
 from scenivid.keyframes.scan import scan_video
 from scenivid.keyframes.search import FrameSearch
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.flow import estimate_flow
 
 _KINDS = ("sheets", "singles")
 _SETTINGS = StylizeSettings()

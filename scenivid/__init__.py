@@ -68,6 +68,9 @@ if TYPE_CHECKING:  # `as` marks a name as exported for type checkers
     from scenivid.imaging.colour import Matrix as Matrix
     from scenivid.keyframes.files import PaintedImage as PaintedImage
     from scenivid.keyframes.prepare import keyframe_settings as keyframe_settings
+    from scenivid.keyframes.rendering.coverage import Keyframe as Keyframe
+    from scenivid.keyframes.rendering.coverage import Keyframes as Keyframes
+    from scenivid.keyframes.rendering.coverage import UncertainFrame as UncertainFrame
     from scenivid.keyframes.review import LocatedKeyframe as LocatedKeyframe
     from scenivid.keyframes.review import locate_keyframes as locate_keyframes
     from scenivid.keyframes.sheets.export import KeyframeSheet as KeyframeSheet
@@ -83,9 +86,6 @@ if TYPE_CHECKING:  # `as` marks a name as exported for type checkers
     from scenivid.pixels import StoredClip as StoredClip
     from scenivid.stages.deflicker.tensors import DeflickerState as DeflickerState
     from scenivid.stages.deflicker.tensors import deflicker as deflicker
-    from scenivid.stages.propagate.coverage import Keyframe as Keyframe
-    from scenivid.stages.propagate.coverage import Keyframes as Keyframes
-    from scenivid.stages.propagate.coverage import UncertainFrame as UncertainFrame
     from scenivid.styles.card import ModelCard as ModelCard
     from scenivid.styles.card import read_card as read_card
     from scenivid.styles.checkpoint import load_checkpoint as load_checkpoint
@@ -147,7 +147,7 @@ _PUBLIC = {
     "scenivid.keyframes.review": ["LocatedKeyframe", "locate_keyframes"],
     "scenivid.keyframes.sheets.export": ["KeyframeSheet", "save_sheets"],
     "scenivid.keyframes.sheets.prompts": ["SHEET_PROMPTS"],
-    "scenivid.stages.propagate.coverage": ["Keyframe", "Keyframes", "UncertainFrame"],
+    "scenivid.keyframes.rendering.coverage": ["Keyframe", "Keyframes", "UncertainFrame"],
     "scenivid.machine.cores": ["Threads"],
     "scenivid.motion.consistency": ["Motion", "estimate_motion"],
     "scenivid.motion.estimators": ["FlowEstimator", "open_estimator"],

@@ -25,6 +25,7 @@ LEVEL = {
     "options": 4,
     "styles": 4,
     "effects": 4,
+    "keyframes.rendering": 4.5,
     "stages": 5,
     "engine": 6,
     "keyframes": 7,

@@ -53,10 +53,10 @@ from scenivid.video.reading.images.stills import RATE_HZ
 if TYPE_CHECKING:
     from scenivid.engine.chosen_faces import ChosenFaces
     from scenivid.engine.prestylized.reader import PrestylizedReader
+    from scenivid.keyframes.rendering.renderer import KeyframeRenderer
     from scenivid.perception.people import PeopleModels
     from scenivid.stages.composite.stage import Composite
     from scenivid.stages.persons.stage import FollowPersons
-    from scenivid.stages.propagate.renderer import KeyframeRenderer
     from scenivid.video.reading.reader import VideoReader
 
 _log = logging.getLogger(__name__)
@@ -124,7 +124,7 @@ def build(request: Request) -> Chain:
     keyframes: KeyframeRenderer | None = None
     overlay: KeyframeRenderer | None = None
     if request.prestylized is None and settings.keyframe_cache is not None:
-        from scenivid.stages.propagate import renderer
+        from scenivid.keyframes.rendering import renderer
 
         keyframes = renderer.KeyframeRenderer(settings.keyframe_cache)
         if keyframes.transparent:  # they are composited over the style, or over the source if there is none

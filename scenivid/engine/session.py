@@ -29,12 +29,12 @@ from scenivid.engine.segments.journal import Boundary, Journal, segment_lengths
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.engine.still import still_settings
+from scenivid.keyframes.rendering.coverage import read_keyframes
 from scenivid.machine.cores import frame_memory, release_memory, use_threads
 from scenivid.machine.lazy import torch
 from scenivid.notes import Note
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.pipeline import Stopwatch
-from scenivid.stages.propagate.coverage import read_keyframes
 from scenivid.stages.shots import States, frame_checksum
 from scenivid.styles.interface import Stylizer
 from scenivid.video.colour_conversion import ColourConversion

@@ -14,8 +14,8 @@ from pathlib import Path
 
 from scenivid.engine.fingerprint import stat_digest
 from scenivid.engine.settings import StylizeSettings
+from scenivid.keyframes.rendering.storage import FRAME_CACHE_SUFFIX
 from scenivid.machine.paths import cache_dir
-from scenivid.stages.propagate.storage import FRAME_CACHE_SUFFIX
 
 _DIGEST_SALT = 7
 """Part of every digest. It must not change: a resumed run recognises its inputs across releases by them."""

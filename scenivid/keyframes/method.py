@@ -30,13 +30,13 @@ from scenivid.keyframes.cels.matching import (
 from scenivid.keyframes.cels.sightings import glance_at_figures
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.outlines import EdgeOrientations
+from scenivid.keyframes.rendering.cels.mesh import Texture, sample, view_through
+from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.keyframes.rendering.flow import to_grey
 from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import FrameSampler, SampledFrame
 from scenivid.motion.consistency import working_size
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.mesh import Texture, sample, view_through
-from scenivid.stages.propagate.correspondences import Mask
-from scenivid.stages.propagate.flow import to_grey
 
 _EXAMINED = 3
 """Keyframes of a shot that are examined."""

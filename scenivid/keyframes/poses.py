@@ -18,11 +18,11 @@ from scenivid.keyframes.cels.matching import displace, measure_mismatch, measure
 from scenivid.keyframes.cels.sightings import glance_at_figures
 from scenivid.keyframes.faces.plan import identify_face_models, open_capture
 from scenivid.keyframes.frame import resize_image
+from scenivid.keyframes.rendering.flow import to_grey
 from scenivid.keyframes.scan import FrameSampler, SampledFrame
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Effort
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.flow import to_grey
 
 _SIDE = 256
 """Longer side at which poses are compared, in pixels."""

@@ -31,6 +31,8 @@ from scenivid.keyframes.frame import format_time, keyframe_size
 from scenivid.keyframes.method import choose_cel_shots
 from scenivid.keyframes.placement import place_keyframes
 from scenivid.keyframes.propagate import find_least_certain, propagate_keyframes
+from scenivid.keyframes.rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
+from scenivid.keyframes.rendering.storage import save_index
 from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import FrameSampler, Progress, VideoOverview, scan_video
 from scenivid.keyframes.search import FrameSearch
@@ -40,8 +42,6 @@ from scenivid.machine.cores import frame_memory, release_memory
 from scenivid.options import PROPAGATIONS
 from scenivid.perception.people import release_networks
 from scenivid.perception.people_parser import release_parser
-from scenivid.stages.propagate.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
-from scenivid.stages.propagate.storage import save_index
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
 
 ProgressFactory = Callable[[str, str], AbstractContextManager[Progress]]

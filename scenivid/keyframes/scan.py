@@ -17,13 +17,13 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.imaging.resampling import resize
 from scenivid.keyframes.frame import display_size, keyframe_size, resize_image
+from scenivid.keyframes.rendering.correspondences import Correspondences
+from scenivid.keyframes.rendering.fades import Fades, fade_cells
+from scenivid.keyframes.rendering.storage import tracking_size
 from scenivid.motion.consistency import working_size
 from scenivid.pixels import Bitmap, Pixels, convert_depth, interleave
 from scenivid.stages.analyse.cuts import CutDetector, thumbnail
 from scenivid.stages.analyse.transitions import TransitionDetector
-from scenivid.stages.propagate.correspondences import Correspondences
-from scenivid.stages.propagate.fades import Fades, fade_cells
-from scenivid.stages.propagate.storage import tracking_size
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.container import is_pipe
 from scenivid.video.info import VideoInfo

@@ -19,10 +19,9 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.frame import resize_image
-from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.correspondences import Correspondences, Mask, sample_points
-from scenivid.stages.propagate.flow import figure_mask
-from scenivid.stages.propagate.redraw import (
+from scenivid.keyframes.rendering.correspondences import Correspondences, Mask, sample_points
+from scenivid.keyframes.rendering.flow import figure_mask
+from scenivid.keyframes.rendering.redraw import (
     NEUTRAL_TEXTURE,
     OPAQUE_LABEL,
     Exemplar,
@@ -30,8 +29,9 @@ from scenivid.stages.propagate.redraw import (
     context_box,
     square,
 )
-from scenivid.stages.propagate.regression import EDGE_FEATURE, ColourRegressor, pixel_features
-from scenivid.stages.propagate.storage import tracking_size
+from scenivid.keyframes.rendering.regression import EDGE_FEATURE, ColourRegressor, pixel_features
+from scenivid.keyframes.rendering.storage import tracking_size
+from scenivid.pixels import Bitmap
 
 _Indices = NDArray[np.intp]
 _TRAINING_PIXELS = 30_000

@@ -14,9 +14,7 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import Plane, cv
-from scenivid.motion.dis import Dis, Effort
-from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.correspondences import (
+from scenivid.keyframes.rendering.correspondences import (
     Correspondences,
     Mask,
     compose,
@@ -25,7 +23,7 @@ from scenivid.stages.propagate.correspondences import (
     sample_exemplars,
     warp,
 )
-from scenivid.stages.propagate.flow import (
+from scenivid.keyframes.rendering.flow import (
     FILL_SIGMA,
     estimate_flow,
     fill_flat_areas,
@@ -37,7 +35,9 @@ from scenivid.stages.propagate.flow import (
     texture_confidence,
     to_grey,
 )
-from scenivid.stages.propagate.redraw import detect_change, grow_mask, square
+from scenivid.keyframes.rendering.redraw import detect_change, grow_mask, square
+from scenivid.motion.dis import Dis, Effort
+from scenivid.pixels import Bitmap
 
 _PAINTED_LIMITS = 26.0, 0.24
 """Colour error and structure error (0 to 1) up to which a pixel still matches a painted keyframe."""

@@ -40,7 +40,7 @@ STEPS = {
     "only": "effects.masks.only.Only.__call__",
     "mask": "effects.masks.layer.UserMask.__call__",
     "keyframes": "stages.stylize.fetch.PropagateKeyframes.__call__",
-    "cels": "stages.propagate.cels.renderer.CelRenderer.render",
+    "cels": "keyframes.rendering.cels.renderer.CelRenderer.render",
 }
 """The function of scenivid whose call shows that a step has run."""
 _SEGMENT_FRAMES = 4

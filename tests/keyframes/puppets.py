@@ -8,9 +8,9 @@ import numpy as np
 from paintings import save, scene, sequence
 
 from scenivid import StylizeSettings, keyframe_settings
+from scenivid.keyframes.rendering.coverage import read_keyframes
+from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 from scenivid.perception import people_parser
-from scenivid.stages.propagate.coverage import read_keyframes
-from scenivid.stages.propagate.renderer import KeyframeRenderer
 
 RATE_HZ = 24
 COAT = (250, 120, 30)

@@ -204,7 +204,8 @@ def test_a_large_keyframe_keeps_the_resolution_that_the_quality_allows(animate, 
     keyframe[:100, ::2] //= 2
     result = animate(frames, {0: keyframe}, quality=quality)
     assert (
-        scenivid.stages.propagate.renderer.KeyframeRenderer(result.settings.keyframe_cache).short_side == side
+        scenivid.keyframes.rendering.renderer.KeyframeRenderer(result.settings.keyframe_cache).short_side
+        == side
     )
     stripes = np.abs(np.diff(result.frames[1][:90].astype(int), axis=1)).mean()
     assert (stripes > 0.9 * np.abs(np.diff(keyframe[:90].astype(int), axis=1)).mean()) == (quality == "best")

@@ -3,8 +3,8 @@
 import numpy as np
 
 from scenivid.keyframes.faces.schedule import find_unpainted_turn, schedule_keyframes
+from scenivid.keyframes.rendering.faces.pose import SUMMARY
 from scenivid.perception.faces.fader import HANDOVER_S
-from scenivid.stages.propagate.faces.pose import SUMMARY
 
 RATE_HZ = 25
 LARGEST_STEP = 1 / RATE_HZ / HANDOVER_S + 1e-6

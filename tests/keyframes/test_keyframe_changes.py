@@ -13,9 +13,9 @@ from scenivid.cli import main
 from scenivid.engine import StylizeSettings
 from scenivid.keyframes import propagate
 from scenivid.keyframes.prepare import keyframe_settings
-from scenivid.stages.propagate import renderer
-from scenivid.stages.propagate.coverage import read_keyframes
-from scenivid.stages.propagate.renderer import KeyframeRenderer
+from scenivid.keyframes.rendering import renderer
+from scenivid.keyframes.rendering.coverage import read_keyframes
+from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 
 SETTINGS = StylizeSettings(device="cpu")
 RED = (250, 20, 20)

@@ -15,9 +15,9 @@ from scenivid.cli import cli
 from scenivid.errors import DataError, OutputError
 from scenivid.keyframes.borders import cover_gutters, crop
 from scenivid.keyframes.files import list_painted, read_rgb
+from scenivid.keyframes.rendering.coverage import read_keyframes
 from scenivid.keyframes.sheets.history import remember_sheets
 from scenivid.keyframes.sheets.layout import MAX_PANELS, lay_out
-from scenivid.stages.propagate.coverage import read_keyframes
 
 pytestmark = pytest.mark.usefixtures("own_home")
 

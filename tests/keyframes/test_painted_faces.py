@@ -15,10 +15,10 @@ from scenivid.engine.run import fingerprint_of
 from scenivid.engine.segments.upgrade import adopt_settings
 from scenivid.keyframes import prepare
 from scenivid.keyframes.faces import capture, plan
+from scenivid.keyframes.rendering.coverage import read_keyframes
+from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 from scenivid.perception import people_parser
 from scenivid.perception.faces.face import EYE_CORNERS
-from scenivid.stages.propagate.coverage import read_keyframes
-from scenivid.stages.propagate.renderer import KeyframeRenderer
 from scenivid.video.open import probe
 
 pytestmark = pytest.mark.usefixtures("own_home")

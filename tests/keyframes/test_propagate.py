@@ -11,12 +11,12 @@ import numpy as np
 from paintings import scene
 
 from scenivid.keyframes.propagate import IntervalPropagator, KeyframeInterval
+from scenivid.keyframes.rendering.correspondences import sample_exemplars
+from scenivid.keyframes.rendering.flow import fill_flat_areas, texture_confidence
+from scenivid.keyframes.rendering.storage import TrackedFrame
 from scenivid.keyframes.scan import FrameSampler, SampledFrame
 from scenivid.keyframes.synthesis import ExamplePair, KeyframeSynthesizer, PatchSource, match_patches
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.correspondences import sample_exemplars
-from scenivid.stages.propagate.flow import fill_flat_areas, texture_confidence
-from scenivid.stages.propagate.storage import TrackedFrame
 
 SIZE = (120, 180)
 ALL = np.ones(SIZE, np.bool_)

@@ -6,9 +6,9 @@ import cv2
 import numpy as np
 from paintings import scene
 
+from scenivid.keyframes.rendering.redraw import NEUTRAL_TEXTURE
 from scenivid.keyframes.synthesis import ExamplePair, KeyframeSynthesizer
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.redraw import NEUTRAL_TEXTURE
 
 SIZE = (160, 240)
 ALL = np.ones(SIZE, np.bool_)

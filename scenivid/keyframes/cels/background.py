@@ -19,9 +19,8 @@ from scenivid.keyframes.cels.matching import measure_texture, register
 from scenivid.keyframes.cels.plates import Plate, PlatePainter
 from scenivid.keyframes.cels.spans import Span, follow_spans
 from scenivid.keyframes.frame import resize_image
-from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.layout import Layer, Placement, expand_share
-from scenivid.stages.propagate.cels.mesh import (
+from scenivid.keyframes.rendering.cels.layout import Layer, Placement, expand_share
+from scenivid.keyframes.rendering.cels.mesh import (
     Points,
     Texture,
     grid_nodes,
@@ -30,7 +29,8 @@ from scenivid.stages.propagate.cels.mesh import (
     sample_inside,
     view_through,
 )
-from scenivid.stages.propagate.correspondences import Mask
+from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.pixels import Bitmap
 
 _HANDOVER_S = 0.6
 

@@ -25,9 +25,7 @@ from scenivid.keyframes.cels.matching import (
     register,
     squared_length,
 )
-from scenivid.motion.dis import Effort
-from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.mesh import (
+from scenivid.keyframes.rendering.cels.mesh import (
     Points,
     Size,
     Texture,
@@ -36,6 +34,8 @@ from scenivid.stages.propagate.cels.mesh import (
     sample_inside,
     view_through,
 )
+from scenivid.motion.dis import Effort
+from scenivid.pixels import Bitmap
 
 STILL_PX = 10.0
 """The `measure_travel` beyond which a mismatch may be parallax."""

@@ -26,10 +26,10 @@ from scenivid.keyframes.cels.masks import (
 from scenivid.keyframes.cels.movers import mark_people
 from scenivid.keyframes.cels.sightings import HAIR_LEVEL, SURE, Sighting
 from scenivid.keyframes.frame import resize_image
+from scenivid.keyframes.rendering.cels.layout import MAX_FIGURES
+from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.keyframes.rendering.flow import to_grey
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.layout import MAX_FIGURES
-from scenivid.stages.propagate.correspondences import Mask
-from scenivid.stages.propagate.flow import to_grey
 
 _PROBABLE = 0.4
 """Evidence from which the cut begins with a pixel in the figure."""

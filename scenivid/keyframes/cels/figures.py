@@ -14,9 +14,9 @@ from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.lattice import Lattice
 from scenivid.keyframes.cels.masks import grow, measure_depth
 from scenivid.keyframes.frame import resize_image
+from scenivid.keyframes.rendering.cels.layout import MAX_FIGURES
+from scenivid.keyframes.rendering.cels.mesh import Cel, Points, Size, Texture
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.layout import MAX_FIGURES
-from scenivid.stages.propagate.cels.mesh import Cel, Points, Size, Texture
 
 _BORDER_PX = 30
 """Distance by which a figure that the frame cuts off is continued beyond it."""

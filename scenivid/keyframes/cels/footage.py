@@ -13,14 +13,14 @@ import numpy as np
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.cels.matching import displace, measure_texture, register, squared_length
 from scenivid.keyframes.frame import resize_image
+from scenivid.keyframes.rendering.cels.mesh import Points, Size
+from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.keyframes.rendering.flow import to_grey
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Effort
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.pixels import Bitmap, Clip
 from scenivid.stages.matte.stage import EstimateMatte
-from scenivid.stages.propagate.cels.mesh import Points, Size
-from scenivid.stages.propagate.correspondences import Mask
-from scenivid.stages.propagate.flow import to_grey
 
 _PLANNING_SIDE = 448
 """Longer side at which a shot is planned, in pixels."""

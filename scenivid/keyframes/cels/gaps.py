@@ -25,11 +25,11 @@ from scenivid.keyframes.cels.matching import (
 )
 from scenivid.keyframes.cels.tracking import COARSE, coarse_size, list_examined
 from scenivid.keyframes.frame import resize_image
+from scenivid.keyframes.rendering.cels.mesh import grid_nodes
+from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.keyframes.rendering.flow import to_grey
 from scenivid.motion.dis import Effort
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.mesh import grid_nodes
-from scenivid.stages.propagate.correspondences import Mask
-from scenivid.stages.propagate.flow import to_grey
 
 _CHANGED_LEVELS = 11.0
 """Mismatch with the plate's filmed background, in 8-bit levels, from which there is something else."""

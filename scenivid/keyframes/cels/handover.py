@@ -17,9 +17,9 @@ from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import grow
 from scenivid.keyframes.cels.matching import displace, measure_difference
+from scenivid.keyframes.rendering.cels.layout import SAME_COLOURS
+from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.layout import SAME_COLOURS
-from scenivid.stages.propagate.correspondences import Mask
 
 _VISIBLE_LEVELS = 14
 """Difference, in 8-bit levels, from which drawings disagree."""

@@ -30,9 +30,9 @@ from scenivid.keyframes.cels.matching import (
 )
 from scenivid.keyframes.cels.sightings import FACE_LEVEL
 from scenivid.keyframes.cels.tracking import surround
+from scenivid.keyframes.rendering.cels.layout import SAME_COLOURS, Layer, Placement, recolour
+from scenivid.keyframes.rendering.cels.mesh import Points, Texture, mix, sample_inside
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.layout import SAME_COLOURS, Layer, Placement, recolour
-from scenivid.stages.propagate.cels.mesh import Points, Texture, mix, sample_inside
 
 _HANDOVER_S = 0.4
 _BEND_STEPS = 3

@@ -13,8 +13,8 @@ from scenivid.keyframes.cels.cutout import Cutout, cut_out
 from scenivid.keyframes.cels.figures import Figure, find_figures
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.sightings import Sighting, complete, sight_figures
+from scenivid.keyframes.rendering.cels.mesh import Cel
 from scenivid.keyframes.synthesis import ExamplePair
-from scenivid.stages.propagate.cels.mesh import Cel
 
 _Masks = TypeVar("_Masks", Cutout, Sighting)
 NEARBY = 4

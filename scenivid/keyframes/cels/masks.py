@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import Plane, cv
-from scenivid.stages.propagate.correspondences import Mask
+from scenivid.keyframes.rendering.correspondences import Mask
 
 MIN_AREA_PX = 150
 """Area of the smallest figure."""

@@ -7,12 +7,12 @@ import numpy as np
 
 from scenivid.imaging.filters import fast_blur
 from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframes.rendering.cels.mesh import Points
+from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.keyframes.rendering.flow import to_grey
+from scenivid.keyframes.rendering.redraw import outside_range
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.mesh import Points
-from scenivid.stages.propagate.correspondences import Mask
-from scenivid.stages.propagate.flow import to_grey
-from scenivid.stages.propagate.redraw import outside_range
 
 _HALF_CONFIDENCE = 1.2
 """Luma gradient, in 8-bit levels per pixel, at which motion counts as half observable."""

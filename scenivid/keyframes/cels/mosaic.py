@@ -20,9 +20,8 @@ from scenivid.keyframes.cels.matching import (
     register,
 )
 from scenivid.keyframes.frame import resize_image
-from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.layout import recolour
-from scenivid.stages.propagate.cels.mesh import (
+from scenivid.keyframes.rendering.cels.layout import recolour
+from scenivid.keyframes.rendering.cels.mesh import (
     Points,
     Size,
     Texture,
@@ -33,7 +32,8 @@ from scenivid.stages.propagate.cels.mesh import (
     to_xy,
     view_through,
 )
-from scenivid.stages.propagate.correspondences import Mask
+from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.pixels import Bitmap
 
 _MIN_NEW_PX = 80
 """Area that an image must add."""

@@ -18,10 +18,10 @@ from scenivid.keyframes.cels.camera import find_background, fit_flow, measure_tr
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import grow, keep_touching, remove_specks
 from scenivid.keyframes.cels.matching import displace, measure_mismatch, register, squared_length
+from scenivid.keyframes.rendering.cels.mesh import Points, Texture, sample, view_through
+from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.motion.dis import Effort
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.mesh import Points, Texture, sample, view_through
-from scenivid.stages.propagate.correspondences import Mask
 
 _SPANS_S = (0.2, 0.7)
 """Times, before and after a keyframe, of the frames with which it is compared."""

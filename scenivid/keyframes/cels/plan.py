@@ -23,11 +23,7 @@ from scenivid.keyframes.cels.inbetween import draw_role
 from scenivid.keyframes.cels.keys import Keys
 from scenivid.keyframes.cels.tracking import COARSE
 from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.sampled import SampledKeyframe
-from scenivid.keyframes.scan import Progress, VideoOverview, read_shot
-from scenivid.keyframes.synthesis import ExamplePair
-from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.layout import (
+from scenivid.keyframes.rendering.cels.layout import (
     BARS_ENTRY,
     BLOCK,
     FRAME_TIMES_ENTRY,
@@ -39,7 +35,11 @@ from scenivid.stages.propagate.cels.layout import (
     pack_layouts,
     texture_entries,
 )
-from scenivid.stages.propagate.storage import create_archive, index_thumbnail
+from scenivid.keyframes.rendering.storage import create_archive, index_thumbnail
+from scenivid.keyframes.sampled import SampledKeyframe
+from scenivid.keyframes.scan import Progress, VideoOverview, read_shot
+from scenivid.keyframes.synthesis import ExamplePair
+from scenivid.pixels import Bitmap
 
 CELS_VERSION = 3
 """Raise this when the planning changes, so that cached shots aren't reused."""

@@ -18,12 +18,12 @@ from scenivid.keyframes.cels.masks import grow, keep_touching
 from scenivid.keyframes.cels.mosaic import Mosaic, Patch, invert_grid
 from scenivid.keyframes.cels.spans import Span
 from scenivid.keyframes.frame import resize_image
+from scenivid.keyframes.rendering.cels.layout import recolour
+from scenivid.keyframes.rendering.cels.mesh import Points, Texture, mix, to_xy
+from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.keyframes.rendering.storage import tracking_size
 from scenivid.keyframes.synthesis import ExamplePair, KeyframeSynthesizer
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.layout import recolour
-from scenivid.stages.propagate.cels.mesh import Points, Texture, mix, to_xy
-from scenivid.stages.propagate.correspondences import Mask
-from scenivid.stages.propagate.storage import tracking_size
 
 _HOLE_PX = 8
 """Distance from a figure within which other keyframes paint the plate, in case the cut has missed a line."""

@@ -15,10 +15,10 @@ from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import MIN_AREA_PX, grow, keep_touching, remove_specks, split_areas
 from scenivid.keyframes.cels.movers import carry_mask, find_movers
 from scenivid.keyframes.frame import resize_image
+from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.perception import people_parser
 from scenivid.perception.matte import Matte, matte_planes, parser_input_size
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.correspondences import Mask
 
 FACE_LEVEL = 0.6
 HAIR_LEVEL = 0.4

@@ -22,8 +22,8 @@ from scenivid.keyframes.cels.camera import (
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import grow, remove_specks
 from scenivid.keyframes.cels.matching import measure_mismatch
-from scenivid.stages.propagate.cels.mesh import Points, grid_nodes
-from scenivid.stages.propagate.correspondences import Mask
+from scenivid.keyframes.rendering.cels.mesh import Points, grid_nodes
+from scenivid.keyframes.rendering.correspondences import Mask
 
 _CHANGED_LEVELS = 11.0
 """Mismatch, in 8-bit levels, from which the filmed background has changed."""

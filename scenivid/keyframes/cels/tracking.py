@@ -21,9 +21,9 @@ from scenivid.keyframes.cels.masks import find_centre
 from scenivid.keyframes.cels.matching import displace, measure_match, measure_texture, register
 from scenivid.keyframes.cels.trajectories import Trajectories
 from scenivid.keyframes.frame import resize_image
+from scenivid.keyframes.rendering.cels.mesh import Points, Size, Texture, mix, sample_inside
 from scenivid.motion.dis import Effort
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.mesh import Points, Size, Texture, mix, sample_inside
 
 COARSE = 4
 """Factor by which the masks of a `Pose` are smaller than the planning size."""

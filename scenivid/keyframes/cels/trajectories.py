@@ -17,7 +17,7 @@ from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.cels.figures import Figure
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.matching import displace, measure_match, measure_texture, register
-from scenivid.stages.propagate.cels.mesh import Points, Texture, mix, sample, sample_inside
+from scenivid.keyframes.rendering.cels.mesh import Points, Texture, mix, sample, sample_inside
 
 _TRUSTED = (0.5, 0.85)
 """A ramp of `measure_match`, over which a pixel keeps its own position. Others return to the lattice."""

@@ -1,1 +1,1 @@
-"""Tracks the faces that keyframes show, for `stages.propagate.faces` to render."""
+"""Tracks the faces that keyframes show, for `keyframes.rendering.faces` to render."""

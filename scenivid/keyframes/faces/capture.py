@@ -12,6 +12,9 @@ import numpy as np
 
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.geometry import Array
+from scenivid.keyframes.rendering.faces.pose import GRID, Pose
+from scenivid.keyframes.rendering.flow import to_grey
+from scenivid.keyframes.rendering.storage import index_thumbnail, rescale
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.frame_motion import PlaneMotion
@@ -26,9 +29,6 @@ from scenivid.perception.people_parser import HAIR, HAT, Parser
 from scenivid.perception.people_tracker import People, PeopleTracker
 from scenivid.perception.person import Person
 from scenivid.pixels import Bitmap, Clip
-from scenivid.stages.propagate.faces.pose import GRID, Pose
-from scenivid.stages.propagate.flow import to_grey
-from scenivid.stages.propagate.storage import index_thumbnail, rescale
 
 _FLOW_SIDE = 256  # pixels; the tracker refines the flow around each face
 _LARGEST_SHIFT = 0.2  # mean distance of a painting's mesh from the filmed one, in head units

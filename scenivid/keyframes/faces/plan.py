@@ -19,15 +19,15 @@ from scenivid.imaging.geometry import Array
 from scenivid.keyframes.faces.capture import FaceCapture
 from scenivid.keyframes.faces.schedule import find_unpainted_turn, is_steady, schedule_keyframes
 from scenivid.keyframes.frame import display_size, resize_image
+from scenivid.keyframes.rendering.faces import index
+from scenivid.keyframes.rendering.faces.painting import composite, is_face_painted
+from scenivid.keyframes.rendering.faces.pose import BLOCK, GRID, Pose, read_block, read_summary, save_poses
 from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import Progress, VideoOverview, read_shot
 from scenivid.machine.openvino_import import core
 from scenivid.perception import people_parser
 from scenivid.perception.people import PeopleModels
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.faces import index
-from scenivid.stages.propagate.faces.painting import composite, is_face_painted
-from scenivid.stages.propagate.faces.pose import BLOCK, GRID, Pose, read_block, read_summary, save_poses
 from scenivid.weights.wheel import FACES, find_extras, is_intact
 
 _METHOD_VERSION = 3

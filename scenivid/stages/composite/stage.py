@@ -33,8 +33,8 @@ from scenivid.stages.stylize.fetch import render_within_bars
 if TYPE_CHECKING:
     from scenivid.effects.people.cast import Cast
     from scenivid.effects.sky.layer import SkyState
+    from scenivid.keyframes.rendering.renderer import KeyframeRenderer
     from scenivid.stages.batches import Batch
-    from scenivid.stages.propagate.renderer import KeyframeRenderer
 
 _FULL_FROM = 0.5
 """`--strength` from which skies, faces and glow are opaque. Textures fade over the whole range."""

@@ -15,10 +15,10 @@ from typing import Any
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, DataError
+from scenivid.keyframes.rendering.coverage import read_keyframes
 from scenivid.machine.atomic import write_file
 from scenivid.machine.paths import cache_dir
 from scenivid.progress import Meter
-from scenivid.stages.propagate.coverage import read_keyframes
 from scenivid.ui.archive import unique_names
 from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files, exact_time, format_value
 from scenivid.ui.storage import strip_folders

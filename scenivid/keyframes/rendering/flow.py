@@ -10,9 +10,9 @@ import numpy as np
 
 from scenivid.imaging.filters import box_blur
 from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframes.rendering.correspondences import Mask, warp
 from scenivid.motion.dis import Dis
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.correspondences import Mask, warp
 
 FILL_SIGMA = 12.0
 """Standard deviation, in pixels, of the neighbourhood from which unreliable flow is filled in."""

@@ -10,14 +10,14 @@ import numpy as np
 from scenivid.imaging.filters import ramp, ramps, square
 from scenivid.imaging.geometry import Array, compose, invert, lerp, map_points, sample_at, warp_affine
 from scenivid.imaging.planes import cv
+from scenivid.keyframes.rendering.faces.eye_shape import find_eye
+from scenivid.keyframes.rendering.faces.eyes import PaintedEye, limit_gaze, lower_lid
+from scenivid.keyframes.rendering.faces.mouth import PaintedMouth
+from scenivid.keyframes.rendering.faces.patch import blend
+from scenivid.keyframes.rendering.faces.pose import GRID, Pose
+from scenivid.keyframes.rendering.faces.realism import is_realistic
 from scenivid.perception.faces.face import BROWS, CHEEKS, EYE_RINGS, LIPS, OVAL, Face
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.faces.eye_shape import find_eye
-from scenivid.stages.propagate.faces.eyes import PaintedEye, limit_gaze, lower_lid
-from scenivid.stages.propagate.faces.mouth import PaintedMouth
-from scenivid.stages.propagate.faces.patch import blend
-from scenivid.stages.propagate.faces.pose import GRID, Pose
-from scenivid.stages.propagate.faces.realism import is_realistic
 
 SHUT = 0.3
 """The `Pose.openness` below which an eye counts as shut."""

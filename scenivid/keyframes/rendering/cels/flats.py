@@ -17,11 +17,11 @@ from scenivid.imaging.drawing.exposure import Light, expose, meter
 from scenivid.imaging.filters import fast_blur, masked_mean, ramp, ramps, square
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframes.rendering.cels.layout import expand_share
+from scenivid.keyframes.rendering.cels.mesh import mix
+from scenivid.keyframes.rendering.flow import to_grey
+from scenivid.keyframes.rendering.storage import rescale
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.layout import expand_share
-from scenivid.stages.propagate.cels.mesh import mix
-from scenivid.stages.propagate.flow import to_grey
-from scenivid.stages.propagate.storage import rescale
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.zoo import load_style
 

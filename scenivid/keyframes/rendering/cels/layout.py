@@ -17,9 +17,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframes.rendering.cels.mesh import Cel, Points, Texture
+from scenivid.keyframes.rendering.storage import open_archive
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.mesh import Cel, Points, Texture
-from scenivid.stages.propagate.storage import open_archive
 
 FRAME_TIMES_ENTRY = "frame_times"
 """The presentation time of each frame, in seconds. Only the files of cel animation have this entry."""

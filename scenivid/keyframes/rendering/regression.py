@@ -14,8 +14,8 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import Plane
+from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.correspondences import Mask
 
 CONTEXT_PX = 16
 """Distance beyond which the source hardly affects a prediction."""

@@ -18,11 +18,9 @@ import numpy as np
 
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.resampling import resize
-from scenivid.motion.dis import Dis, Effort
-from scenivid.pixels import Bitmap
-from scenivid.stages.propagate import storage
-from scenivid.stages.propagate.cels.renderer import CelRenderer
-from scenivid.stages.propagate.correspondences import (
+from scenivid.keyframes.rendering import storage
+from scenivid.keyframes.rendering.cels.renderer import CelRenderer
+from scenivid.keyframes.rendering.correspondences import (
     Correspondences,
     Mask,
     compose,
@@ -32,11 +30,11 @@ from scenivid.stages.propagate.correspondences import (
     sample_exemplars,
     warp,
 )
-from scenivid.stages.propagate.coverage import read_keyframes
-from scenivid.stages.propagate.faces.index import FACES_ENTRY
-from scenivid.stages.propagate.faces.renderer import FaceRenderer, redraw_with_faces
-from scenivid.stages.propagate.fades import Fades
-from scenivid.stages.propagate.flow import (
+from scenivid.keyframes.rendering.coverage import read_keyframes
+from scenivid.keyframes.rendering.faces.index import FACES_ENTRY
+from scenivid.keyframes.rendering.faces.renderer import FaceRenderer, redraw_with_faces
+from scenivid.keyframes.rendering.fades import Fades
+from scenivid.keyframes.rendering.flow import (
     estimate_flow,
     fill_flat_areas,
     follow_figure,
@@ -45,7 +43,9 @@ from scenivid.stages.propagate.flow import (
     texture_confidence,
     to_grey,
 )
-from scenivid.stages.propagate.redraw import redraw, square
+from scenivid.keyframes.rendering.redraw import redraw, square
+from scenivid.motion.dis import Dis, Effort
+from scenivid.pixels import Bitmap
 
 _CONTENT_FACTOR = 1.5
 """Factor by which a tracked frame from another time must match a frame better than those around its

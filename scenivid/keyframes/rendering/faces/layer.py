@@ -11,16 +11,16 @@ import numpy as np
 from scenivid.imaging.filters import fast_blur, ramps, square
 from scenivid.imaging.geometry import Array, View, compose, follow, invert, sample_at
 from scenivid.imaging.planes import cv
+from scenivid.keyframes.rendering.correspondences import Correspondences
+from scenivid.keyframes.rendering.faces.painting import SHUT, PaintedFace, composite
+from scenivid.keyframes.rendering.faces.patch import Patch, blend
+from scenivid.keyframes.rendering.faces.pose import GRID, Pose
+from scenivid.keyframes.rendering.faces.realism import refine_positions, transfer_expression
+from scenivid.keyframes.rendering.faces.warp import MeshWarp, Shape
+from scenivid.keyframes.rendering.regression import ColourRegressor
 from scenivid.perception.faces.face import EYE_CORNERS
 from scenivid.perception.faces.head import FINE
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.correspondences import Correspondences
-from scenivid.stages.propagate.faces.painting import SHUT, PaintedFace, composite
-from scenivid.stages.propagate.faces.patch import Patch, blend
-from scenivid.stages.propagate.faces.pose import GRID, Pose
-from scenivid.stages.propagate.faces.realism import refine_positions, transfer_expression
-from scenivid.stages.propagate.faces.warp import MeshWarp, Shape
-from scenivid.stages.propagate.regression import ColourRegressor
 
 # Ramps of the distance from the face's outline, which is negative outside.
 _OPACITY = (-0.24, -0.12)  # the jaw line lies well within the opaque part

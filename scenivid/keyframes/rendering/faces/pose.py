@@ -11,9 +11,9 @@ from pathlib import Path
 import numpy as np
 
 from scenivid.imaging.geometry import Array
+from scenivid.keyframes.rendering.storage import create_archive, open_archive
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.head import COARSE_GRID, HeadGrid
-from scenivid.stages.propagate.storage import create_archive, open_archive
 
 GRID = HeadGrid(unit=14, parser_side=COARSE_GRID.parser_side)
 """The grid on which warps and masks are computed. Both are smooth, so it is coarse."""

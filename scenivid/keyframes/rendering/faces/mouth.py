@@ -18,9 +18,9 @@ from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, View, compose, curve, invert, lerp, map_points, sample_at
 from scenivid.imaging.resampling import halve
+from scenivid.keyframes.rendering.faces.patch import Patch, blend
+from scenivid.keyframes.rendering.faces.pose import Pose
 from scenivid.perception.faces.face import MOUTH_BOTTOM, MOUTH_TOP
-from scenivid.stages.propagate.faces.patch import Patch, blend
-from scenivid.stages.propagate.faces.pose import Pose
 
 INNER_LIPS = np.array([MOUTH_TOP, MOUTH_BOTTOM])
 WIDE_GAP = 0.11

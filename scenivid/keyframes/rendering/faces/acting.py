@@ -8,9 +8,9 @@ import numpy as np
 
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array
+from scenivid.keyframes.rendering.faces.mouth import INNER_LIPS
+from scenivid.keyframes.rendering.faces.pose import Pose
 from scenivid.perception.faces.face import LIPS
-from scenivid.stages.propagate.faces.mouth import INNER_LIPS
-from scenivid.stages.propagate.faces.pose import Pose
 
 _TURN = (0.7, 0.45)
 """A ramp of the angle between the two heads, in radians. Beyond it, their landmarks aren't comparable."""

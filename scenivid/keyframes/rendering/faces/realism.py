@@ -11,17 +11,17 @@ import numpy as np
 from scenivid.imaging.filters import fast_blur
 from scenivid.imaging.geometry import Array, compose, sample_at, warp_affine
 from scenivid.imaging.planes import cv
+from scenivid.keyframes.rendering.correspondences import warp
+from scenivid.keyframes.rendering.faces.patch import Patch, blend
+from scenivid.keyframes.rendering.faces.pose import GRID
+from scenivid.keyframes.rendering.flow import to_grey
+from scenivid.keyframes.rendering.redraw import detect_change, grow_mask
+from scenivid.keyframes.rendering.regression import ColourRegressor
+from scenivid.keyframes.rendering.storage import rescale
 from scenivid.motion.dis import Dis, Effort
 from scenivid.perception.faces.face import EYE_RINGS, LIPS, Face
 from scenivid.perception.faces.head import FINE_GRID
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.correspondences import warp
-from scenivid.stages.propagate.faces.patch import Patch, blend
-from scenivid.stages.propagate.faces.pose import GRID
-from scenivid.stages.propagate.flow import to_grey
-from scenivid.stages.propagate.redraw import detect_change, grow_mask
-from scenivid.stages.propagate.regression import ColourRegressor
-from scenivid.stages.propagate.storage import rescale
 
 _BAND = (1.0, 4.0)  # a difference of Gaussians that keeps lids and irises, in pixels of the fine grid
 _CORRELATION = 0.7  # with the frame in that band: watercolour eyes have over 0.8, and anime eyes under 0.4

@@ -11,9 +11,8 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import cv
-from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.cels.flats import Palette
-from scenivid.stages.propagate.cels.layout import (
+from scenivid.keyframes.rendering.cels.flats import Palette
+from scenivid.keyframes.rendering.cels.layout import (
     BARS_ENTRY,
     BLOCK,
     FRAME_TIMES_ENTRY,
@@ -29,10 +28,11 @@ from scenivid.stages.propagate.cels.layout import (
     read_plate,
     recolour,
 )
-from scenivid.stages.propagate.cels.mesh import Size, Texture, mix, sample, sample_inside, view_through
-from scenivid.stages.propagate.faces.layer import FaceLayer
-from scenivid.stages.propagate.faces.renderer import FaceRenderer
-from scenivid.stages.propagate.storage import open_archive, rescale
+from scenivid.keyframes.rendering.cels.mesh import Size, Texture, mix, sample, sample_inside, view_through
+from scenivid.keyframes.rendering.faces.layer import FaceLayer
+from scenivid.keyframes.rendering.faces.renderer import FaceRenderer
+from scenivid.keyframes.rendering.storage import open_archive, rescale
+from scenivid.pixels import Bitmap
 
 _CACHED_CELS = 16
 

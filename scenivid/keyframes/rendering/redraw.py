@@ -14,16 +14,16 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import Plane, cv
-from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.correspondences import (
+from scenivid.keyframes.rendering.correspondences import (
     Correspondences,
     Mask,
     in_bounds,
     sample_exemplars,
     warp,
 )
-from scenivid.stages.propagate.flow import figure_mask
-from scenivid.stages.propagate.regression import CONTEXT_PX, ColourRegressor
+from scenivid.keyframes.rendering.flow import figure_mask
+from scenivid.keyframes.rendering.regression import CONTEXT_PX, ColourRegressor
+from scenivid.pixels import Bitmap
 
 NEUTRAL_TEXTURE = 128
 """The value of the brush texture in `Exemplar.guide` that leaves a colour unchanged."""

@@ -14,6 +14,10 @@ import numpy as np
 
 from scenivid.imaging.geometry import Array, curve
 from scenivid.imaging.planes import cv
+from scenivid.keyframes.rendering.faces.mouth import INNER_LIPS
+from scenivid.keyframes.rendering.faces.painting import PaintedFace
+from scenivid.keyframes.rendering.faces.patch import Patch, blend
+from scenivid.keyframes.rendering.faces.pose import GRID, Pose
 from scenivid.perception.faces.face import (
     BROW_BOTTOMS,
     BROW_TOPS,
@@ -22,10 +26,6 @@ from scenivid.perception.faces.face import (
     LIP_TOP,
     OVAL,
 )
-from scenivid.stages.propagate.faces.mouth import INNER_LIPS
-from scenivid.stages.propagate.faces.painting import PaintedFace
-from scenivid.stages.propagate.faces.patch import Patch, blend
-from scenivid.stages.propagate.faces.pose import GRID, Pose
 
 # Mesh points. They are sparse, so that strokes bend but don't wrinkle, and none is hidden in a moderate turn.
 _SKIN = [151, 9, 168, 195, 4, 2, 98, 327, 50, 280, 69, 299, 199, 214, 434]

@@ -8,9 +8,9 @@ import numpy as np
 
 from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array, compose, curve, invert, lerp, warp_affine
+from scenivid.keyframes.rendering.faces.eye_shape import EyeShape
+from scenivid.keyframes.rendering.faces.patch import Patch, blend, spread_paint
 from scenivid.perception.faces.face import OUTWARDS, Face
-from scenivid.stages.propagate.faces.eye_shape import EyeShape
-from scenivid.stages.propagate.faces.patch import Patch, blend, spread_paint
 
 _MARGIN = 0.16  # around the eye, from which the lid takes its colours
 _HALO_PX = 1.5  # how far the blur of a painted edge reaches

@@ -20,7 +20,7 @@ from scenivid.imaging.geometry import (
     warp_affine,
 )
 from scenivid.imaging.planes import cv
-from scenivid.stages.propagate.faces.patch import signed_distance
+from scenivid.keyframes.rendering.faces.patch import signed_distance
 
 _SIDE = 1.2  # of the square in which an eye is analysed
 _PIXELS = 120

@@ -11,7 +11,7 @@ import numpy as np
 from scenivid.imaging.filters import fast_blur
 from scenivid.imaging.geometry import Array, View, bounds, compose, invert, map_points, warp_affine
 from scenivid.imaging.planes import cv
-from scenivid.stages.propagate.faces.pose import GRID
+from scenivid.keyframes.rendering.faces.pose import GRID
 
 _EDGE_PX = 1.4  # the width of an anti-aliased edge
 _SPREADS_PX = (16, 8, 4, 2)  # the blurs by which paint is spread into a hole, from coarse to fine

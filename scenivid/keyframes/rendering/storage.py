@@ -27,14 +27,14 @@ from numpy.typing import NDArray
 from scenivid.errors import CheckpointError
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import resize
+from scenivid.keyframes.rendering.correspondences import Correspondences, identity_map
+from scenivid.keyframes.rendering.coverage import KEYFRAMES_ENTRY, Keyframes
+from scenivid.keyframes.rendering.redraw import Exemplar
+from scenivid.keyframes.rendering.regression import ColourRegressor
 from scenivid.machine.atomic import atomic_write
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.correspondences import Correspondences, identity_map
-from scenivid.stages.propagate.coverage import KEYFRAMES_ENTRY, Keyframes
-from scenivid.stages.propagate.redraw import Exemplar
-from scenivid.stages.propagate.regression import ColourRegressor
 
 FRAME_CACHE_SUFFIX = ".frames"
 """Suffix of the folder of rendered frames next to an interval's file."""

@@ -13,19 +13,19 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.geometry import Array
+from scenivid.keyframes.rendering.correspondences import Correspondences
+from scenivid.keyframes.rendering.faces import index
+from scenivid.keyframes.rendering.faces.acting import transfer_pose
+from scenivid.keyframes.rendering.faces.layer import Appearance, FaceLayer, draw_face
+from scenivid.keyframes.rendering.faces.painting import PaintedFace
+from scenivid.keyframes.rendering.faces.patch import blend
+from scenivid.keyframes.rendering.faces.pose import BLOCK, Pose, read_block
+from scenivid.keyframes.rendering.flow import to_grey
+from scenivid.keyframes.rendering.redraw import Exemplar, redraw
+from scenivid.keyframes.rendering.regression import ColourRegressor
+from scenivid.keyframes.rendering.storage import index_thumbnail, open_archive, rescale
 from scenivid.perception.faces.tracking import MOST_FACES
 from scenivid.pixels import Bitmap
-from scenivid.stages.propagate.correspondences import Correspondences
-from scenivid.stages.propagate.faces import index
-from scenivid.stages.propagate.faces.acting import transfer_pose
-from scenivid.stages.propagate.faces.layer import Appearance, FaceLayer, draw_face
-from scenivid.stages.propagate.faces.painting import PaintedFace
-from scenivid.stages.propagate.faces.patch import blend
-from scenivid.stages.propagate.faces.pose import BLOCK, Pose, read_block
-from scenivid.stages.propagate.flow import to_grey
-from scenivid.stages.propagate.redraw import Exemplar, redraw
-from scenivid.stages.propagate.regression import ColourRegressor
-from scenivid.stages.propagate.storage import index_thumbnail, open_archive, rescale
 
 _CACHED_KEYFRAMES = 10  # a frame needs two, and those that lend eyes and mouths
 _SAME_FRAME = 12.0  # the mean difference of thumbnails, in 8-bit levels, above which it is another video
