@@ -25,7 +25,6 @@ import scenivid
 from scenivid.effects.layers import sky_segmenter
 from scenivid.imaging.planes import cv
 from scenivid.motion.dis import Dis
-from scenivid.motion.sampler import ALONG_FLOW
 
 Array = NDArray[Any]
 WIDTH = 960
@@ -109,7 +108,15 @@ def ground_flicker(clip: Path) -> list[float]:
             )
             motion = flow.between(*greys)
             squares = [
-                ((cv.remap(old, motion, None, ALONG_FLOW, borderValue=(9, 9, 9)) - new) ** 2).mean(axis=2)
+                (
+                    (
+                        cv.remap(
+                            old, motion, None, cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP, borderValue=(9, 9, 9)
+                        )
+                        - new
+                    )
+                    ** 2
+                ).mean(axis=2)
                 for old, new in zip(before, now, strict=True)
             ]
             visible = (squares[0] < 0.01) & (sky_of(frames[0].pixels) < 0.1)

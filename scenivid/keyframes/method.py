@@ -21,7 +21,6 @@ from scenivid.imaging.planes import cv
 from scenivid.keyframes.cels.camera import fit_flow
 from scenivid.keyframes.cels.masks import find_centre, grow
 from scenivid.keyframes.cels.matching import (
-    displace,
     measure_difference,
     measure_mismatch,
     measure_texture,
@@ -36,6 +35,7 @@ from scenivid.keyframes.rendering.flow import to_grey
 from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import FrameSampler, SampledFrame
 from scenivid.motion.consistency import working_size
+from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
 
 _EXAMINED = 3

@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane
+from scenivid.jit.kernels import kernel
 
 Homography = NDArray[np.float64]
 """A [3, 3] matrix in normalized coordinates: (0, 0) is the upper left corner, (1, 1) the lower right."""
@@ -21,6 +22,8 @@ _MIDDLE = 0.25
 middle."""
 _LEAST = 1e-6
 """Weight of "no motion" in the fit, relative to the samples: keeps it solvable where nothing is known."""
+_SOLVABLE = 1e-9
+"""The same as an absolute weight, for a fit without a prior."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -51,24 +54,34 @@ def fit_camera(flow: Plane, likeness: Plane) -> Camera:
     trust = likeness[rows, columns] * (_MIDDLE + (1 - _MIDDLE) * np.abs(2 * here - 1).max(axis=0) ** 2)
     view = np.eye(3)
     view[:2, 2] = np.median(moved, axis=1) / size[:, 0]
-    # x' (1 + g·x + h·y) = a·x + b·y + c, and y' alike
-    point, zeros = np.vstack([here, np.ones_like(here[:1])]), np.zeros((3, here.shape[1]))
-    terms = np.stack(
-        [np.vstack([point, zeros, -there[0] * here]), np.vstack([zeros, point, -there[1] * here])]
-    )
-    # Each sample's share of the normal equations, with their right-hand side as a last column, [8, 9, n]
-    shares = np.einsum("kin,kjn->ijn", terms * size[:, None] ** 2, np.hstack([terms, there[:, None]]))
     for reach in _REACHES_PX:
         weight = trust / (1 + (_residuals(view, here, there, size) / reach) ** 2)
-        # Not BLAS, whose last bits depend on how many threads it has.
-        equations = np.einsum("ijn,n->ij", shares, weight)
-        system = equations[:, :-1]
-        target = equations[:, -1]
-        damping = _LEAST * (1 + np.trace(system))  # where nothing is known, stay
-        found = np.linalg.solve(system + damping * np.eye(8), target + damping * view.reshape(-1)[:8])
-        view = np.append(found, 1).reshape(3, 3)
+        view = fit_homography(here, there, weight * size**2, view)
     residuals = np.sort(_residuals(view, here, there, size) * (likeness[rows, columns] > 0.5))
     return Camera(view, float(residuals[int(0.98 * residuals.size)]))
+
+
+def fit_homography(
+    points: NDArray[np.float64],
+    targets: NDArray[np.float64],
+    weights: NDArray[np.float64],
+    prior: Homography | None = None,
+) -> Homography:
+    """The weighted least-squares homography between points of about unit size (direct linear transform).
+
+    Args:
+        points, targets: [2, n].
+        weights: [n], or [2, n] for the errors along each axis.
+        prior: applies as far as the points leave the result open.
+    """
+    equations = np.zeros((8, 9))
+    arrays = (np.ascontiguousarray(one) for one in (points, targets, weights * np.ones((2, 1))))
+    _sum_equations(equations, *arrays)
+    system, goal = equations[:, :-1], equations[:, -1]
+    damping = _SOLVABLE if prior is None else _LEAST * (1 + np.trace(system))
+    rest = np.eye(3) if prior is None else prior
+    found = np.linalg.solve(system + damping * np.eye(8), goal + damping * rest.ravel()[:8])
+    return np.append(found, 1).reshape(3, 3)
 
 
 def in_pixels(view: Homography, height: int, width: int) -> Homography:
@@ -82,3 +95,26 @@ def _residuals(view: Homography, here: Homography, there: Homography, size: Homo
     taken = view[:, :2] @ here + view[:, 2:]
     residuals: Homography = np.sqrt((((taken[:2] / taken[2] - there) * size) ** 2).sum(axis=0))
     return residuals
+
+
+@kernel
+def _sum_equations(
+    equations: NDArray[np.float64],
+    points: NDArray[np.float64],
+    targets: NDArray[np.float64],
+    weights: NDArray[np.float64],
+) -> None:
+    """Sum the normal equations and their right-hand side. With BLAS, the last bits depend on its threads."""
+    for axis in range(2):
+        # x' (1 + g·x + h·y) = a·x + b·y + c, and y' alike
+        terms = np.zeros(9, np.float64)
+        for index in range(points.shape[1]):
+            terms[3 * axis + 2] = 1.0
+            terms[8] = targets[axis, index]
+            for along in range(2):
+                terms[3 * axis + along] = points[along, index]
+                terms[6 + along] = -terms[8] * points[along, index]
+            for row in range(8):
+                weighted = weights[axis, index] * terms[row]
+                for column in range(9):
+                    equations[row, column] += weighted * terms[column]

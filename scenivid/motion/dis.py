@@ -12,10 +12,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.filters import box_blur, gaussian_blur, ramps
-from scenivid.imaging.planes import Grey, cv
+from scenivid.imaging.planes import Grey
 from scenivid.machine import cores
 from scenivid.machine.lazy import torch
-from scenivid.motion.sampler import ALONG_FLOW
+from scenivid.motion.sampler import displace
 from scenivid.pixels import luma, to_pixels
 
 if TYPE_CHECKING:
@@ -101,7 +101,7 @@ class Dis:
 def _hold_still(flow: Field, first: Grey, second: Grey) -> Field:
     """Fade out a flow where it explains little more than no motion does. The finest level follows grain."""
     now, before = (gaussian_blur(one.astype(np.float32), _GRAIN_SIGMA) for one in (first, second))
-    warped = cv.remap(before, flow, None, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE)
+    warped = displace(before, flow)
     still, moved = (box_blur(np.square(now - one), _GAIN_WINDOW) + _ROUNDING for one in (before, warped))
     return np.asarray(flow * ramps(still / np.minimum(moved, _MOST_GRAIN), *_REAL_GAIN)[..., None])
 

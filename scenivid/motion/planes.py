@@ -6,7 +6,6 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cached_property
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
@@ -19,7 +18,7 @@ from scenivid.motion.dis import FINE_SIDE, Dis, Effort
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.grain import ASSUMED_CONFIDENCE
 from scenivid.motion.grain_planes import assume_motion
-from scenivid.motion.sampler import ALONG_FLOW
+from scenivid.motion.sampler import displace
 
 _TO_GREY = np.array(LUMA_601, np.float32) * 255
 
@@ -157,7 +156,7 @@ def _warp(planes: Plane, flow: Plane) -> Plane:
     """Warp [c, h, w] along a flow, [2, h, w], repeating the border."""
     moved = np.empty_like(planes)
     for plane, out in zip(planes, moved, strict=True):
-        cv.remap(plane, *flow, ALONG_FLOW, dst=out, borderMode=cv2.BORDER_REPLICATE)
+        displace(plane, (flow[0], flow[1]), out=out)
     return moved
 
 

@@ -7,6 +7,7 @@ from typing import Any
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.imaging.filters import fast_blur
 from scenivid.imaging.planes import Plane, cv
@@ -15,14 +16,24 @@ from scenivid.imaging.rows import resized_row, resizer
 from scenivid.jit.kernels import clamp, ease, helper, kernel
 from scenivid.motion.warp import CUBIC
 
-ALONG_FLOW = cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP
-"""OpenCV's flags for sampling along a flow."""
 _LANES = 8
 """Pixels in a vector register with AVX2."""
 _AT_BORDER = -(2**31)
 """In place of an offset: the pixel's samples are not all inside the source."""
 _STILL = 1 - 2**31
 """In place of an offset: the pixel's flow is exactly 0."""
+
+
+def displace(
+    image: NDArray[Any],
+    flow: NDArray[Any] | tuple[Plane, Plane],
+    interpolation: int = cv2.INTER_LINEAR,
+    border: int = cv2.BORDER_REPLICATE,
+    out: NDArray[Any] | None = None,
+) -> NDArray[Any]:
+    """Sample out[y, x] = image[y + v, x + u]. The flow is in pixels: [h, w, 2], or the planes (u, v)."""
+    maps = flow if isinstance(flow, tuple) else (flow, None)
+    return np.asarray(cv.remap(image, *maps, interpolation | cv2.WARP_RELATIVE_MAP, out, border))
 
 
 class FlowSampler:
@@ -42,8 +53,7 @@ class FlowSampler:
 
     def linear(self, plane: Plane) -> Plane:
         """Warp [h, w] or [h, w, c] with linear sampling."""
-        warped: Plane = cv.remap(plane, *self._shift, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE)
-        return warped
+        return displace(plane, (self._shift[0], self._shift[1]))
 
     def cubic(self, planes: Plane) -> Plane:
         """Warp [h, w] or [c, h, w] as `motion.warp` does in mode 'cubic'."""
@@ -192,7 +202,7 @@ def refine_flow(u: Plane, v: Plane, now: Plane, before: Plane, damping: float) -
         now, before: luma from 0 to 1.
         damping: the squared gradient below which the flow is mostly left as it is.
     """
-    past = cv.remap(before, u, v, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE)
+    past = displace(before, (u, v))
     both, error = past + now, now - past
     dx, dy = (cv.Sobel(both, -1, *order, scale=1 / 16) for order in ((1, 0), (0, 1)))
     size = max(len(now) // 4, 1), max(now.shape[1] // 4, 1)

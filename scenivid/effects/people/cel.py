@@ -16,7 +16,7 @@ from scenivid.imaging.filters import gradient
 from scenivid.imaging.geometry import Array, View, compose, invert, map_points, warp_affine
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import halve, resize
-from scenivid.motion.sampler import ALONG_FLOW
+from scenivid.motion.sampler import displace
 
 _LARGE = 24_000
 """Shapes get 16 samples a pixel, or 4 from this many pixels on. OpenCV's own anti-aliasing widens lines."""
@@ -215,7 +215,7 @@ class Cel:
             u, v = flow if step == 1 else (halve(plane) / step for plane in flow)
             for plane in planes:
                 region = plane[top // step : bottom // step, left // step : right // step]
-                region[:] = cv.remap(region, u, v, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE)
+                region[:] = displace(region, (u, v))
 
     def _resample(self, plane: Array, box: Box) -> Array:
         left, top, right, bottom = box

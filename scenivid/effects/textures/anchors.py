@@ -18,7 +18,7 @@ from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.rows import resized_row, resizer, sample_position
 from scenivid.jit.kernels import kernel, lerp, lerp4
-from scenivid.motion.sampler import ALONG_FLOW
+from scenivid.motion.sampler import displace
 
 _SLIP = 0.3, 0.7
 """Distortion at which coordinates begin to slip, and at which they slip freely."""
@@ -46,10 +46,7 @@ class Anchor:
         flow = resize(motion.flow, tuple(-(-side // 4) for side in motion.flow.shape[:2]))
         along = flow * np.float32(flow.shape[1] / width)
         own = (flow - np.array(motion.pan, np.float32)) / width
-        drifts = [
-            _relax(cv.remap(drift, along, None, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE) + own)
-            for drift in self.drifts or (np.zeros_like(flow),) * 2
-        ]
+        drifts = [_relax(displace(drift, along) + own) for drift in self.drifts or (np.zeros_like(flow),) * 2]
         strain = float(np.quantile(_strain(drifts[1]), 0.9))
         fade = min(max(self.fade, strain / _STRAIN), self.fade + _FASTEST)
         if fade >= 1:

@@ -11,7 +11,7 @@ from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import gaussian_blur, ramps, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize, resize_linear
-from scenivid.motion.sampler import ALONG_FLOW
+from scenivid.motion.sampler import displace
 
 _REACHES = 3.8, 1.5
 """Distance of the two samples in each pass of smoothing along edges, in pixels at 720p."""
@@ -61,12 +61,7 @@ def _join_strokes(plane: Plane, inputs: TextureInput) -> Plane:
     """Smooth a plane along the edges of the frame, which joins fragments into strokes."""
     tangents = _tangents(inputs)
     for reach in _REACHES:
-        ahead, behind = (
-            cv.remap(
-                plane, tangents * (way * inputs.scale), None, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE
-            )
-            for way in (reach, -reach)
-        )
+        ahead, behind = (displace(plane, tangents * (way * inputs.scale)) for way in (reach, -reach))
         plane = cv.addWeighted(cv.add(ahead, behind, dst=ahead), 0.31, plane, 0.38, 0, dst=ahead)
     return plane
 

@@ -13,7 +13,7 @@ from scenivid.imaging.filters import gaussian_blur, smoothstep, sobel_magnitude,
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.jit.kernels import clamp, pixelwise
-from scenivid.motion.sampler import ALONG_FLOW
+from scenivid.motion.sampler import displace
 
 _GLAZES = stairs([0.06, 0.19, 0.37, 0.57, 0.76, 0.92], [0, 0.12, 0.28, 0.47, 0.67, 0.85, 1.02], 0.025)
 """The brightness of six layers of paint and of bare paper, by the brightness that they stand for."""
@@ -119,4 +119,4 @@ def _glaze(value: Plane, skin: Plane, scale: float) -> Plane:
 
 
 def _displace(plane: Plane, x: Plane, y: Plane, pixels: float) -> Plane:
-    return np.asarray(cv.remap(plane, x * pixels, y * pixels, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE))
+    return displace(plane, (x * pixels, y * pixels))

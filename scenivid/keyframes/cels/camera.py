@@ -19,7 +19,6 @@ from scenivid.imaging.filters import fast_blur, ramp, square
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.matching import (
-    displace,
     match_exposure,
     measure_mismatch,
     register,
@@ -34,7 +33,9 @@ from scenivid.keyframes.rendering.cels.mesh import (
     sample_inside,
     view_through,
 )
+from scenivid.motion.camera import fit_homography
 from scenivid.motion.dis import Effort
+from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
 
 STILL_PX = 10.0
@@ -200,19 +201,12 @@ def _fit(
 def _fit_homography(
     points: NDArray[np.float64], goals: NDArray[np.float64], weights: NDArray[np.float64]
 ) -> NDArray[np.float64]:
-    """Map the points by their weighted least-squares homography (the direct linear transform)."""
+    """Map the points by their weighted least-squares homography."""
     scale = points.max()
     centre = goals.mean(0)
-    source = np.column_stack([(points - points.mean(0)) / scale, np.ones(len(points))])
-    target = (goals - centre) / scale
-    rows = np.zeros((len(points), 2, 8))
-    rows[:, 0, :3] = rows[:, 1, 3:6] = source
-    rows[:, :, 6:] = -target[:, :, None] * source[:, None, :2]
-    weighted = (rows * weights[:, None, None]).reshape(-1, 8).T
-    matrix = np.append(
-        np.linalg.solve(weighted @ rows.reshape(-1, 8) + 1e-9 * np.eye(8), weighted @ target.ravel()), 1
-    )
-    projected = source @ matrix.reshape(3, 3).T
+    source = (points - points.mean(0)) / scale
+    matrix = fit_homography(source.T, (goals - centre).T / scale, weights)
+    projected = source @ matrix[:, :2].T + matrix[:, 2]
     return np.asarray(projected[:, :2] / projected[:, 2:].clip(0.2) * scale + centre)
 
 

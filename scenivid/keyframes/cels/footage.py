@@ -10,8 +10,9 @@ from pathlib import Path
 import cv2
 import numpy as np
 
+from scenivid.imaging.letterbox import LumaSampler, detect_bars
 from scenivid.imaging.planes import Plane, cv
-from scenivid.keyframes.cels.matching import displace, measure_texture, register, squared_length
+from scenivid.keyframes.cels.matching import measure_texture, register, squared_length
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.rendering.cels.mesh import Points, Size
 from scenivid.keyframes.rendering.correspondences import Mask
@@ -19,6 +20,7 @@ from scenivid.keyframes.rendering.flow import to_grey
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Effort
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap, Clip
 from scenivid.stages.matte.stage import EstimateMatte
 
@@ -36,7 +38,7 @@ _TARGET_LUMA = 115
 """The mean, in 8-bit levels, to which dim footage is brightened, so that errors are comparable."""
 _MIN_GAMMA = 0.45
 _BAR_LEVEL = 20
-"""A row or column that is never brighter than this is a black bar."""
+"""A black bar is never brighter than this."""
 _FLOW_SLACK_PX = 0.8
 """Disagreement of the forward and the backward flow at which their weight is halved."""
 
@@ -74,7 +76,7 @@ class Footage:
         self.seconds = np.array([float(time) for time in self.times])
         self.frame_s = float(np.ptp(self.seconds)) / max(len(self) - 1, 1) or 1.0
         """The mean duration of a frame."""
-        self.bars = _find_bars(brightest.max(0)) | _find_bars(brightest.max(1))[:, None]
+        self.bars = _find_bars(brightest)
         """Where the frame has black bars, [h, w]."""
         self._brighten = brightening_curve(total_luma / len(self.times))
         self._estimator = EstimateMatte(self.size, pixel_aspect)
@@ -147,6 +149,9 @@ def brightening_curve(mean_luma: float) -> Bitmap:
 
 
 def _find_bars(brightest: Bitmap) -> Mask:
-    """The dark runs at both ends of the rows' or the columns' brightest levels."""
-    is_dark = brightest < _BAR_LEVEL
-    return np.asarray(np.logical_and.accumulate(is_dark) | np.logical_and.accumulate(is_dark[::-1])[::-1])
+    """The black bars in the image of each pixel's brightest level."""
+    height, width = brightest.shape
+    bars = detect_bars(LumaSampler((height, width), lambda rows, columns: brightest[rows, columns]))
+    is_bar = brightest < _BAR_LEVEL
+    is_bar[bars.top : height - bars.bottom, bars.left : width - bars.right] = False
+    return is_bar

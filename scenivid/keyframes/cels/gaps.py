@@ -17,7 +17,6 @@ from scenivid.keyframes.cels.casting import Role
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import MIN_AREA_PX, grow, keep_touching, remove_specks, split_areas
 from scenivid.keyframes.cels.matching import (
-    displace,
     match_exposure,
     measure_mismatch,
     register,
@@ -29,6 +28,7 @@ from scenivid.keyframes.rendering.cels.mesh import grid_nodes
 from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.keyframes.rendering.flow import to_grey
 from scenivid.motion.dis import Effort
+from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
 
 _CHANGED_LEVELS = 11.0

@@ -16,9 +16,10 @@ from scenivid.imaging.filters import fast_blur, ramps, square
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import grow
-from scenivid.keyframes.cels.matching import displace, measure_difference
+from scenivid.keyframes.cels.matching import measure_difference
 from scenivid.keyframes.rendering.cels.layout import SAME_COLOURS
 from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
 
 _VISIBLE_LEVELS = 14

@@ -22,7 +22,6 @@ from scenivid.keyframes.cels.handover import fit_colours, plan_shares
 from scenivid.keyframes.cels.lattice import Material
 from scenivid.keyframes.cels.masks import grow
 from scenivid.keyframes.cels.matching import (
-    displace,
     measure_match,
     measure_texture,
     register,
@@ -32,6 +31,7 @@ from scenivid.keyframes.cels.sightings import FACE_LEVEL
 from scenivid.keyframes.cels.tracking import surround
 from scenivid.keyframes.rendering.cels.layout import SAME_COLOURS, Layer, Placement, recolour
 from scenivid.keyframes.rendering.cels.mesh import Points, Texture, mix, sample_inside
+from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
 
 _HANDOVER_S = 0.4

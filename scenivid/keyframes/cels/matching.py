@@ -31,12 +31,6 @@ def register(first: Bitmap, second: Bitmap, effort: Effort = Effort.BRISK) -> Po
     return Dis(effort).between(to_grey(first), to_grey(second))
 
 
-def displace(image: np.ndarray, flow: Points, interpolation: int = cv2.INTER_LINEAR) -> np.ndarray:
-    """Sample out[y, x] = image[y + v, x + u] for a flow (u, v), [h, w, 2], repeating the border."""
-    flags = interpolation | cv2.WARP_RELATIVE_MAP
-    return np.asarray(cv.remap(image, flow, None, flags, borderMode=cv2.BORDER_REPLICATE))
-
-
 def squared_length(vectors: Points) -> Plane:
     return np.asarray(np.square(vectors[..., 0]) + np.square(vectors[..., 1]))
 

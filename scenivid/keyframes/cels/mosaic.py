@@ -13,7 +13,6 @@ from scenivid.keyframes.cels.camera import sample_grid
 from scenivid.keyframes.cels.handover import fit_colours
 from scenivid.keyframes.cels.masks import grow, measure_depth
 from scenivid.keyframes.cels.matching import (
-    displace,
     measure_difference,
     measure_mismatch,
     measure_texture,
@@ -33,6 +32,7 @@ from scenivid.keyframes.rendering.cels.mesh import (
     view_through,
 )
 from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
 
 _MIN_NEW_PX = 80

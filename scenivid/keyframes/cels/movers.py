@@ -17,10 +17,11 @@ from scenivid.imaging.planes import Plane
 from scenivid.keyframes.cels.camera import find_background, fit_flow, measure_travel
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import grow, keep_touching, remove_specks
-from scenivid.keyframes.cels.matching import displace, measure_mismatch, register, squared_length
+from scenivid.keyframes.cels.matching import measure_mismatch, register, squared_length
 from scenivid.keyframes.rendering.cels.mesh import Points, Texture, sample, view_through
 from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.motion.dis import Effort
+from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
 
 _SPANS_S = (0.2, 0.7)

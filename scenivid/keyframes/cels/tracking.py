@@ -18,11 +18,12 @@ from scenivid.keyframes.cels.figures import Figure
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.lattice import Lattice, Material
 from scenivid.keyframes.cels.masks import find_centre
-from scenivid.keyframes.cels.matching import displace, measure_match, measure_texture, register
+from scenivid.keyframes.cels.matching import measure_match, measure_texture, register
 from scenivid.keyframes.cels.trajectories import Trajectories
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.rendering.cels.mesh import Points, Size, Texture, mix, sample_inside
 from scenivid.motion.dis import Effort
+from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
 
 COARSE = 4

@@ -16,8 +16,9 @@ from scenivid.imaging.filters import fast_blur, masked_mean, ramps
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.cels.figures import Figure
 from scenivid.keyframes.cels.footage import Footage
-from scenivid.keyframes.cels.matching import displace, measure_match, measure_texture, register
+from scenivid.keyframes.cels.matching import measure_match, measure_texture, register
 from scenivid.keyframes.rendering.cels.mesh import Points, Texture, mix, sample, sample_inside
+from scenivid.motion.sampler import displace
 
 _TRUSTED = (0.5, 0.85)
 """A ramp of `measure_match`, over which a pixel keeps its own position. Others return to the lattice."""

@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
+from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
 
 Mask = NDArray[np.bool_]
@@ -98,9 +99,8 @@ def compose_into(result: Correspondences, mask: Mask, mapping: Correspondences, 
 
 
 def warp(image: NDArray[Any], offset: Plane, interpolation: int = cv2.INTER_LINEAR) -> NDArray[Any]:
-    """Sample out[y, x] = image[y + v, x + u] for offsets (u, v), [2, h, w], with a reflected border."""
-    flags = interpolation | cv2.WARP_RELATIVE_MAP
-    return np.asarray(cv.remap(image, offset[0], offset[1], flags, borderMode=cv2.BORDER_REFLECT_101))
+    """`displace` by offsets, [2, h, w]. The border is reflected, which continues a painting's texture."""
+    return displace(image, (offset[0], offset[1]), interpolation, cv2.BORDER_REFLECT_101)
 
 
 def sample_exemplars(

@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-import cv2
 import numpy as np
 
 from scenivid.imaging.filters import ramps
 from scenivid.imaging.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
-from scenivid.imaging.planes import cv
-from scenivid.motion.sampler import ALONG_FLOW, refine_flow
+from scenivid.motion.sampler import displace, refine_flow
 
 _DAMPING = 2e-5  # a squared gradient below which an area is too flat to refine its flow
 _STILL_PX = 0.04
@@ -56,7 +54,7 @@ class GridFlow:
 
     def fetch(self, plane: Array) -> Array:
         """A plane of the previous grid on this one."""
-        return np.asarray(cv.remap(plane, self.u, self.v, ALONG_FLOW, borderMode=cv2.BORDER_REPLICATE))
+        return displace(plane, (self.u, self.v))
 
     def advance(self, points: Array) -> Array:
         """Where points of the previous frame, [..., 2] in its pixels, are now."""
