@@ -23,6 +23,8 @@ from scenivid.video.writing.encoding.codecs import CODECS, ENCODERS
 
 OptionKind = Literal["text", "flag", "file", "path", "number", "integer", "time", "rate", "size"]
 T = TypeVar("T")
+MAX_SUGGESTED = 100
+"""Key poses that `frame --suggest` and the web UI export at most."""
 PROPAGATIONS = "auto", "cels", "flow"
 """The values of `--propagation`."""
 

@@ -11,6 +11,7 @@ from pathlib import Path
 from PIL import Image, UnidentifiedImageError
 
 from scenivid.keyframes import align
+from scenivid.keyframes.assignment import assign_frames
 from scenivid.keyframes.frame import TIME_KEY, StillFrame, time_in_name
 from scenivid.keyframes.numbering import parse_frame_number
 from scenivid.keyframes.outlines import EdgeOrientations
@@ -18,6 +19,7 @@ from scenivid.keyframes.search import MAX_RADIUS_S, MIN_RADIUS_S, NEAR_BEST, Fra
 from scenivid.pixels import Bitmap
 
 BY_CONTENT = "its content"
+_BY_SAVING = "the frame that was saved"
 _OVERRULE_MARGIN = 0.1
 """`EdgeOrientations.advantage` by which the content must indicate another frame to overrule a number."""
 _STATED_CONFIDENCE = 0.6
@@ -79,7 +81,7 @@ def locate_frame(
             return stated[-1]
     number = parse_frame_number(path.name)
     numbered = compare_at(number.find_time(search, base), "the number in its name") if number else []
-    saved = [match for time in likely for match in compare_at(time, "the frame that was saved")]
+    saved = [match for time in likely for match in compare_at(time, _BY_SAVING)]
     saved.sort(key=lambda match: -match.alignment.correlation if match.alignment else 0)
     padded = numbered if number and number.padded else []
     is_known = any(match.confidence >= 1 for match in padded)
@@ -93,6 +95,25 @@ def locate_frame(
         if match.confidence >= _STATED_CONFIDENCE and not is_elsewhere:
             return match
     return KeyframeMatch.compare(by_content, painting, BY_CONTENT) if by_content else None
+
+
+def locate_saved(painting: Bitmap, frames: Sequence[StillFrame], search: FrameSearch) -> KeyframeMatch | None:
+    """Bind an RGB painting to one of the frames that were saved for it; None if it shows another scene.
+
+    The first frame is preferred. Their neighbours aren't considered: if the camera moves, a painting whose
+    outlines are displaced resembles one of those more.
+    """
+    matches = [KeyframeMatch.compare(frame, painting, _BY_SAVING) for frame in frames]
+    if not (fitting := [match for match in matches if match.confidence >= 1]):
+        if not matches or (found := search.find(painting, MIN_RADIUS_S)) is None:
+            return None
+        shot_at = search.scan.shot_at
+        in_shot = (match for match in matches if shot_at(match.frame.time) == shot_at(found.time))
+        return next((match for match in in_shot if match.confidence >= _STATED_CONFIDENCE), None)
+    first = fitting[0]
+    assert first.alignment is not None
+    placed = align.warp_to_frame(first.frame.image, painting, first.alignment.plain)
+    return fitting[assign_frames([placed], [match.frame.image for match in fitting], [0])[0]]
 
 
 def read_stated_times(path: Path) -> dict[str, Fraction]:

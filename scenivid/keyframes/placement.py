@@ -36,7 +36,7 @@ def place_keyframes(
         DataError: an image without a time matches no frame, or none is painted.
     """
     by_time: dict[Fraction, SampledKeyframe] = {}
-    warnings = []
+    warnings, advice = [], "paint over a frame exported by `scenivid frame`"
     for number, painting in enumerate(find_paintings(images, search)):
         name, time = painting.name, painting.match.frame.time
         if not painting.fits:
@@ -49,13 +49,16 @@ def place_keyframes(
         image, valid = painting.warp()
         if painting.is_unpainted(image):
             warnings.append(f"{name} is skipped: nothing is painted on it")
+            if painting.panel:
+                advice = f"{painting.origin.path} wasn't redrawn, so pass the image that the editor returned"
             continue
         if (covered := valid.mean() / 255) < _MIN_COVERED:
             warnings.append(
                 f"{name} is cropped to {100 * covered:.0f} % of its frame: the rest is synthesized"
             )
         if older := by_time.get(time):
-            warnings.append(f"{older.name} is skipped: {name} shows the same frame and was saved later")
+            reason = "" if older.path == painting.origin.path else " and was saved later"
+            warnings.append(f"{older.name} is skipped: {name} shows the same frame{reason}")
         arrays: dict[str, Any] = {"source": painting.match.frame.image, "painting": image, "valid": valid}
         arrays["closest_painting"], arrays["closest_valid"] = painting.warp(closely=True)
         np.savez(file := folder / f"keyframe-{number}.npz", **arrays)
@@ -70,7 +73,7 @@ def place_keyframes(
             image.shape[2] == 4,
         )
     if not by_time:
-        raise DataError("none of the images is painted: paint over a frame exported by `scenivid frame`")
+        raise DataError(f"none of the images is painted: {advice}")
     return [by_time[time] for time in sorted(by_time)], warnings
 
 

@@ -44,6 +44,7 @@ def locate_keyframes(
     progress: Progress | None = None,
     *,
     likely: Sequence[Fraction] = (),
+    saved: Sequence[Fraction] = (),
 ) -> list[LocatedKeyframe]:
     """Split sheets into their panels, and find the frame of each panel and of each other image.
 
@@ -53,6 +54,8 @@ def locate_keyframes(
         progress: receives the frames that were read, and their total.
         likely: times of single frames that the user has saved, the latest first. They hold unless an image
             clearly shows another frame.
+        saved: the same, but an opaque image is bound to one of them unless it states another time or shows
+            another scene. With more images than times, they are only `likely`.
 
     Raises:
         DataError: there is no image, or one can't be used at all. A mismatch is only reported.
@@ -61,7 +64,7 @@ def locate_keyframes(
     source, settings, images = Path(source), settings or StylizeSettings(), list_painted(painted)
     search = FrameSearch(source, scan_video(source, settings, progress), settings)
     located = []
-    for number, painting in enumerate(find_paintings(images, search, likely), 1):
+    for number, painting in enumerate(find_paintings(images, search, likely, saved), 1):
         origin, time = painting.origin.path, painting.match.frame.time
         warped, _ = painting.warp()
         file = Path(folder, f"panel-{number}.png") if painting.panel else origin

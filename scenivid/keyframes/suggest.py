@@ -3,7 +3,7 @@
 A keyframe shows the scenery of a frame to the extent that each cell of the frame has a cell with similar
 colour and detail anywhere in it. It shows the figures to the extent that its own reproduce them when they are
 moved stiffly. Frames are added greedily for what they gain in the worst frames, and are then exchanged for
-better ones.
+better ones. No shot gets a second frame while another has none.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from fractions import Fraction
+from itertools import groupby
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -120,7 +121,7 @@ def open_key_poses(
     with TemporaryDirectory(prefix="scenivid-") as temporary:
         sampler = FrameSampler(Path(temporary))
         scan = scan_video(source, settings, progress, sampler)
-        yield KeyPoses(sampler, sampler.samples[:: -(-len(sampler.samples) // _MAX_CANDIDATES)], scan)
+        yield KeyPoses(sampler, _list_candidates(sampler.samples), scan)
 
 
 def cell_descriptors(image: Bitmap) -> Plane:
@@ -155,8 +156,13 @@ class KeyPoses:
         """The time that each frame stands for, in seconds."""
         self._poses = Poses(sampler, samples)
         self._figures = 1 / (1 + np.square(self._poses.errors / _POSE_ERROR))
-        self._eligible = [index for index, sample in enumerate(samples) if not _is_near_cut(scan, sample)]
-        self._eligible = self._eligible or list(range(len(samples)))
+        unfaded = [index for index, one in enumerate(samples) if scan.fades.at(float(one.time)) is None]
+        self._eligible: list[int] = []
+        for _, shot in groupby(unfaded or range(len(samples)), lambda index: samples[index].shot):
+            own = list(shot)
+            self._eligible += [index for index in own if not _is_near_cut(scan, samples[index])] or own
+        self.shots = {one.shot for one in sampler.samples if scan.fades.at(float(one.time)) is None}
+        """Those that can have a keyframe, which a shot within a fade can't."""
 
     def measure(self, chosen: Sequence[int]) -> Plane:
         """Return the share of each frame that is shown, 0 to 1."""
@@ -179,7 +185,7 @@ class KeyPoses:
         chosen = [self._find_best([], avoids_blinks=False)]
         while len(chosen) < len(self._eligible) and np.percentile(self.measure(chosen), _TOLERATED) < _ENOUGH:
             chosen.append(self._find_best(chosen, avoids_blinks=False))
-        return len(chosen)
+        return max(len(chosen), len(self.shots))
 
     def _combine(self, scenery: Plane, figures: Plane) -> Plane:
         shown = scenery.mean(-1)
@@ -188,6 +194,8 @@ class KeyPoses:
     def _find_best(self, chosen: Sequence[int], avoids_blinks: bool) -> int:
         """The frame that adds most to those chosen. Blur lowers its gain."""
         others = [index for index in self._eligible if index not in chosen]
+        covered = {self._samples[index].shot for index in chosen}
+        others = [index for index in others if self._samples[index].shot not in covered] or others
         scenery, figures = (
             np.maximum(one[others], one[chosen].max(0, initial=0)) for one in (self._scenery, self._figures)
         )
@@ -201,8 +209,17 @@ class KeyPoses:
         return int(next(usable, ranked[0]))
 
 
+def _list_candidates(samples: Sequence[SampledFrame]) -> list[SampledFrame]:
+    """Thin out the frames evenly, but keep the middle one of a short shot, unless there are too many."""
+    kept = list(samples[:: -(-len(samples) // _MAX_CANDIDATES)])
+    covered = {sample.shot for sample in kept}
+    skipped = [list(own) for shot, own in groupby(samples, lambda one: one.shot) if shot not in covered]
+    if samples[-1].shot < _MAX_CANDIDATES:
+        kept += [own[len(own) // 2] for own in skipped]
+    return sorted(kept, key=lambda sample: sample.time)
+
+
 def _is_near_cut(scan: VideoOverview, sample: SampledFrame) -> bool:
     begin, end = scan.shot_range(sample.shot)
     time = sample.time - scan.info.start
-    is_faded = scan.fades.at(float(sample.time)) is not None
-    return is_faded or (end - begin > 4 * _CUT_MARGIN_S and min(time - begin, end - time) < _CUT_MARGIN_S)
+    return end - begin > 4 * _CUT_MARGIN_S and min(time - begin, end - time) < _CUT_MARGIN_S

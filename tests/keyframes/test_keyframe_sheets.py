@@ -1,6 +1,7 @@
 """Sheets go to an image editor and come back, and an image with a time is believed."""
 
 import json
+from dataclasses import replace
 from fractions import Fraction
 
 import av
@@ -8,11 +9,12 @@ import cv2
 import numpy as np
 import pytest
 from click.testing import CliRunner
-from paintings import repainted, save, scene, sequence
+from paintings import panned, repainted, save, scene, sequence
 
 from scenivid import PaintedImage, StylizeSettings, keyframe_settings, locate_keyframes, save_sheets
 from scenivid.cli import cli
 from scenivid.errors import DataError, OutputError
+from scenivid.keyframes.assignment import assign_frames
 from scenivid.keyframes.borders import cover_gutters, crop
 from scenivid.keyframes.files import list_painted, read_rgb
 from scenivid.keyframes.rendering.coverage import read_keyframes
@@ -55,6 +57,12 @@ def redraw(sheet, gutters=255, replaced=()):
     return image
 
 
+def move_panels(sheet, *changes):
+    redrawn = redraw(sheet)
+    panels = {number: crop(redrawn, box) for number, box in enumerate(sheet.boxes)}
+    return redraw(replace(sheet, boxes=np.add(sheet.boxes, changes)), replaced=panels)
+
+
 def list_placed(settings):
     return [(one.panel, one.frame) for one in read_keyframes(settings.keyframe_cache).placed]
 
@@ -87,6 +95,13 @@ def test_an_outline_around_a_panel_is_covered_and_nothing_moves():
     [
         ("image (2).jpg", lambda sheet: cv2.resize(redraw(sheet), (900, 620))),
         ("gutters.webp", lambda sheet: redraw(sheet, scene(5, 1536, 1024))),
+        (
+            "moved.jpg",
+            lambda sheet: move_panels(
+                sheet, (0, 0, 45, -25), (45, 0, 0, -25), (0, -25, -30, 0), (-30, -25, 0, 0)
+            ),
+        ),
+        ("shrunk.png", lambda sheet: move_panels(sheet, *[(32, 18, -32, -18)] * 4)),
         ("cropped.png", lambda sheet: redraw(sheet)[80:-80]),
         ("padded.png", lambda sheet: np.pad(redraw(sheet, 0), ((256, 256), (0, 0), (0, 0)))),
     ],
@@ -139,9 +154,59 @@ def test_swapped_panels_find_their_frames_and_an_unrelated_one_keeps_its_place(v
 
 
 @pytest.mark.slow
-def test_a_sheet_that_was_not_redrawn_is_refused(video, sheet):
-    with pytest.raises(DataError, match="none of the images is painted"):
-        keyframe_settings(video, sheet.file, StylizeSettings())
+def test_a_sheet_that_was_not_redrawn_is_refused_but_one_stroke_is_a_painting(video, sheet, tmp_path):
+    smaller = cv2.resize(read_rgb(sheet.file), (900, 600))
+    with pytest.raises(DataError, match=r"same\.jpg wasn't redrawn"):
+        keyframe_settings(video, save(smaller, tmp_path / "same.jpg"), StylizeSettings())
+    marked = save(cv2.line(smaller, (100, 100), (200, 200), (255, 0, 255), 5), tmp_path / "marked.png")
+    assert [one.problem for one in locate_keyframes(video, marked, tmp_path)] == [None, *["unpainted"] * 3]
+
+
+@pytest.mark.slow
+def test_a_sheet_with_holes_and_a_transparent_margin_is_an_ordinary_sheet(video, sheet, tmp_path):
+    image = cv2.cvtColor(redraw(sheet), cv2.COLOR_RGB2BGRA)
+    image[:80] = image[200:203, 200:203] = 0
+    cv2.imwrite(str(file := tmp_path / "holes.png"), image)
+    located = locate_keyframes(video, file, tmp_path)
+    assert [(one.time, one.problem) for one in located] == [(time, None) for time in sheet.times]
+    assert read_rgb(located[0].file)[115, 184].tolist() == pytest.approx(
+        redraw(sheet)[201, 201].tolist(), abs=30
+    )
+
+
+@pytest.mark.parametrize("order", [[0, 1, 2], [2, 1, 0], [1, 2, 0], [2, 1, 2]])
+def test_loose_drawings_on_one_background_are_assigned_by_their_poses(order):
+    frames = [
+        cv2.line(FRAMES[0].copy(), (150, 60), end, (0, 0, 0), 5) for end in ((120, 60), (150, 25), (175, 85))
+    ]
+    y, x = np.indices((108, 192), np.float32)
+    waves = x + 2 * np.sin(y / 12), y + 2 * np.sin(x / 12)
+    drawings = [cv2.remap(repainted(frames[index]), *waves, cv2.INTER_LINEAR) for index in order]
+    assert assign_frames(drawings, frames, [0, 1, 2]) == order
+
+
+@pytest.mark.slow
+def test_a_painting_is_bound_to_its_saved_frame_although_it_resembles_a_neighbour(video, tmp_path):
+    near, far = (save(repainted(FRAMES[n]), tmp_path / name) for n, name in ((10, "a.png"), (39, "far.png")))
+
+    def locate(files, *numbers):
+        times = [Fraction(number, 24) for number in numbers]
+        return [24 * one.time for one in locate_keyframes(video, files, tmp_path, saved=times)]
+
+    assert locate(near, 12) == [12]
+    assert locate([near, far], 38, 11) == [11, 38]
+    assert locate([near, far], 10) == [10, 39]
+    assert locate(far, 0) == [39]
+
+
+@pytest.mark.slow
+def test_every_shot_gets_a_panel_or_is_named(tmp_path, caplog):
+    montage = panned(tmp_path / "montage", *range(1, 7))
+    (sheet,) = save_sheets(montage, tmp_path / "all.png")
+    assert [int(3 * time) for time in sheet.times] == list(range(6)) and "no panel" not in caplog.text
+    words = ["frame", str(montage), str(tmp_path / "some.png"), "--sheet", "--suggest", "4", "--json"]
+    result = CliRunner().invoke(cli, words)
+    assert len(json.loads(result.stdout)["missing_shots"]) == 2 and "pass --suggest 6" in caplog.text
 
 
 @pytest.mark.slow

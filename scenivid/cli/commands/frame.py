@@ -16,6 +16,7 @@ from scenivid.cli.options import LOGGING_HEADINGS, json_option, progress_options
 from scenivid.cli.parameters import CountOrWord, NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
 from scenivid.errors import count_noun
+from scenivid.options import MAX_SUGGESTED
 
 EXAMPLES = (
     "scenivid frame examples/clip.mp4 --at 0:00.5 frame.png",
@@ -36,7 +37,7 @@ _RULES = {"at": not_with("suggest", "sheet"), "suggest": not_with("at"), "sheet"
 @click.option("--at", type=Seconds(), help="Export the first frame at or after this time.")
 @click.option(
     "--suggest",
-    type=click.IntRange(1, 100),
+    type=click.IntRange(1, MAX_SUGGESTED),
     metavar="N",
     help="Export the N key poses that best cover the video into a folder, and say how many it needs.",
 )
@@ -111,12 +112,12 @@ def command(
 
 
 def _export_sheets(source: Path, output: Path, settings: Any, count: int | None, as_json: bool) -> None:
-    from scenivid.keyframes.sheets.export import save_sheets
+    from scenivid.keyframes.sheets.export import export_sheets
     from scenivid.keyframes.sheets.prompts import SHEET_PROMPTS
 
     with show_progress(source.name) as progress:
-        sheets = save_sheets(source, output, settings, count, progress)
-    prompt = SHEET_PROMPTS["anime"]
+        export = export_sheets(source, output, settings, count, progress)
+    sheets, prompt = export.sheets, SHEET_PROMPTS["anime"]
     if as_json:
         frames = [
             {"file": str(sheet.file), "time": float(time), "box": box}
@@ -124,7 +125,10 @@ def _export_sheets(source: Path, output: Path, settings: Any, count: int | None,
             for time, box in zip(sheet.times, sheet.boxes, strict=True)
         ]
         files = [str(sheet.file) for sheet in sheets]
-        click.echo(json.dumps({"frames": frames, "sheets": files, "prompt": prompt}))
+        missing = [float(time) for time in export.missing_shots]
+        click.echo(
+            json.dumps({"frames": frames, "sheets": files, "prompt": prompt, "missing_shots": missing})
+        )
         return
     for sheet in sheets:
         terminal.out(str(sheet.file))

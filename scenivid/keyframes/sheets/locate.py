@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from fractions import Fraction
 
 import numpy as np
 
 from scenivid.keyframes.align import IDENTITY
+from scenivid.keyframes.assignment import assign_frames
 from scenivid.keyframes.frame import StillFrame
 from scenivid.keyframes.locate import BY_CONTENT, KeyframeMatch
 from scenivid.keyframes.search import FrameSearch
@@ -19,16 +19,19 @@ from scenivid.keyframes.suggest import open_key_poses
 _SAME_SHEET = 1.25
 """The largest median `_Place.excess`. A loose drawing differs from all frames, so its content says less."""
 _SAME_POSE = 1.6
-"""The excess from which a single panel shows another frame, as it does if the editor has swapped two."""
+"""The excess from which a single panel shows a frame that wasn't on the sheet."""
 _NOISE = 0.05
 """Added to both differences, for panels that equal their frames."""
 
 
 @dataclass(frozen=True, eq=False)
 class _Place:
-    """The frame that was exported where a panel lies."""
+    """A panel's frame among those of its sheet."""
 
+    exported: StillFrame
+    """The one that was exported where the panel lies."""
     frame: StillFrame
+    """The one whose pose it shows."""
     excess: float
     """The panel's difference from it, divided by its difference from the most similar frame."""
 
@@ -36,7 +39,7 @@ class _Place:
 def locate_panels(panels: Sequence[Panel], search: FrameSearch) -> list[KeyframeMatch]:
     """Return the frame of each panel. One that shows none gets the frame of its place, or else a guess."""
     places = _identify_sheet(panels, recall_sheets(search.source), search)
-    if not places and panels[0].is_in_place:  # on another computer, the same frames are chosen again
+    if not places and panels[0].is_own:  # on another computer, the same frames are chosen again
         with open_key_poses(search.source, search.settings) as poses:
             places = _identify_sheet(panels, [poses.list_times(poses.choose(panels[-1].number))], search)
     matches = []
@@ -52,10 +55,11 @@ def _locate_panel(panel: Panel, place: _Place | None, search: FrameSearch) -> Ke
     if place is None:
         frame = search.find(panel.image) or search.guess(panel.image)
         return KeyframeMatch.compare(frame, panel.image, BY_CONTENT)
-    match = KeyframeMatch.compare(place.frame, panel.image, "its place on the sheet")
+    method = "its place on the sheet" if place.frame is place.exported else "its pose"
+    match = KeyframeMatch.compare(place.frame, panel.image, method)
     if (match.confidence < 1 or place.excess > _SAME_POSE) and (other := search.find(panel.image)):
         return KeyframeMatch.compare(other, panel.image, BY_CONTENT)
-    return match
+    return match if match.confidence >= 1 else KeyframeMatch.compare(place.exported, panel.image, method)
 
 
 def _identify_sheet(
@@ -67,16 +71,19 @@ def _identify_sheet(
     seconds = [float(thumbnail.time) for thumbnail in search.scan.thumbnails]
     scores = {panel: search.score(panel.image) for panel in panels}
 
-    def assign(times: Times) -> dict[Panel, Fraction]:
-        return {panel: times[panel.number - 1] for panel in panels if panel.number <= len(times)}
-
     def estimate(times: Times) -> float:
-        return sum(np.interp(float(time), seconds, scores[panel]) for panel, time in assign(times).items())
+        placed = (panel for panel in panels if panel.number <= len(times))
+        return sum(np.interp(float(times[panel.number - 1]), seconds, scores[panel]) for panel in placed)
 
+    frames = [frame for time in max(sheets, key=estimate) if (frame := search.read_at(time))]
+    if not (known := [panel for panel in panels if panel.number <= len(frames)]):
+        return {}
+    expected = [panel.number - 1 for panel in known]
+    shown = assign_frames([panel.image for panel in known], [frame.image for frame in frames], expected)
     places = {}
-    for panel, time in assign(max(sheets, key=estimate)).items():
-        if frame := search.read_at(time):
-            difference = 1 + _NOISE - search.score_frame(panel.image, frame)
-            places[panel] = _Place(frame, difference / (1 + _NOISE - float(scores[panel].max())))
+    for panel, index in zip(known, shown, strict=True):
+        difference = 1 + _NOISE - search.score_frame(panel.image, frames[index])
+        excess = difference / (1 + _NOISE - float(scores[panel].max()))
+        places[panel] = _Place(frames[panel.number - 1], frames[index], excess)
     excesses = [places[panel].excess if panel in places else np.inf for panel in panels]
     return places if np.median(excesses) <= _SAME_SHEET else {}
