@@ -112,13 +112,22 @@ def editor(monkeypatch):
 
 @pytest.mark.slow
 def test_a_sheet_goes_to_an_image_editor_once_and_comes_back_as_a_video(
-    short, tmp_path, run, editor, own_home
+    short, tmp_path, run, editor, own_home, monkeypatch, capsys
 ):
     output = tmp_path / "out.mp4"
-    run("redraw_sheets.py", short, output)
+    words = "redraw_sheets.py", short, output, "--model", "mine"
+    with pytest.raises(SystemExit):
+        run(*words[:3])
+    assert "required: --model" in capsys.readouterr().err
+    monkeypatch.setattr(sys, "stdin", io.StringIO("\ny\n"))
+    with pytest.raises(SystemExit, match="nothing was sent"):
+        run(*words)
+    assert not editor
+    assert "Send 1 paid request to" in run(*words)
     output.unlink()
-    run("redraw_sheets.py", short, output)
+    assert "paid" not in run(*words)
     ((path, fields),) = editor
+    assert (fields["model"], fields["background"]) == (b"mine", b"opaque")
     assert path == "/v1/images/edits" and b"skin tone" in fields["prompt"]
     with av.open(str(short)) as before, av.open(str(output)) as after:
         for frames in zip(before.decode(video=0), after.decode(video=0), strict=True):
