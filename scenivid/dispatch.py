@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from scenivid.engine.model_cache import ModelCache, default_cache
-from scenivid.engine.run import Report, stylize_cached
+from scenivid.engine.run import Report, add_keyframe_time, stylize_cached
 from scenivid.engine.segments.journal import has_unfinished_parts
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings
@@ -33,4 +33,5 @@ def stylize_video(
     from scenivid.cluster.pool import InlinePool
     from scenivid.cluster.split import stylize_in_parts
 
-    return stylize_in_parts(source, output, settings, pool or InlinePool(cache), progress)
+    report = stylize_in_parts(source, output, settings, pool or InlinePool(cache), progress)
+    return add_keyframe_time(report, settings.keyframe_cache)

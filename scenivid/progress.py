@@ -48,6 +48,8 @@ class ProgressState:
     whole_eta_seconds: float | None = None
     """Seconds left for all files, if the remaining ones take as long as the finished ones."""
     finished: bool = False
+    fraction: float | None = None
+    """For a run of several steps, its finished part, 0 to 1. The times then cover all steps."""
 
     def as_json(self) -> dict[str, Any]:
         """The fields as a dict, with floats rounded to three decimals."""
@@ -113,7 +115,7 @@ class Meter:
         files: int = 1,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._show, self._unit, self._files, self._clock = show, unit, files, clock
+        self.show, self._unit, self._files, self._clock = show, unit, files, clock
         self._last: ProgressState | None = None
         self._initial = 0
         self._finished_files: int | None = None
@@ -146,7 +148,7 @@ class Meter:
                 name, self._unit, done, expected, rate, eta, seconds, file, self._files, overall_eta
             )
             self._last = state
-            self._show(state)
+            self.show(state)
 
         return update
 
@@ -162,7 +164,7 @@ class Meter:
             self._finished_seconds += last.seconds
         rate = (last.done - self._initial) / last.seconds if last.seconds > 0 else None
         overall_eta = 0.0 if last.file == last.files else last.whole_eta_seconds
-        self._show(replace(last, rate=rate, eta_seconds=0.0, whole_eta_seconds=overall_eta, finished=True))
+        self.show(replace(last, rate=rate, eta_seconds=0.0, whole_eta_seconds=overall_eta, finished=True))
 
     def drop(self) -> None:
         """Forget the current file after a failure: it doesn't count, and nothing is displayed."""

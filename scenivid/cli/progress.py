@@ -75,21 +75,28 @@ def _line_display(every_s: float, on_stderr: bool = True) -> ProgressDisplay:
 @contextmanager
 def _bar_display() -> Iterator[ProgressDisplay]:
     from rich.console import Console
-    from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn, TimeElapsedColumn
+    from rich.progress import BarColumn, Progress, TextColumn, TimeElapsedColumn
 
     columns = [
-        TextColumn("{task.description}", markup=False), BarColumn(), MofNCompleteColumn(),
+        TextColumn("{task.description}", markup=False), BarColumn(),
+        TextColumn("{task.fields[count]}", style="green"),
         TimeElapsedColumn(), TextColumn("{task.fields[rate]}", style="cyan", markup=False),
     ]  # fmt: skip
     with Progress(*columns, console=Console(stderr=True), transient=False) as progress:
-        file = progress.add_task("", total=None, rate="")
-        overall = progress.add_task("files", total=None, visible=False, rate="")
+        file = progress.add_task("", total=None, rate="", count="")
+        overall = progress.add_task("files", total=None, visible=False, rate="", count="")
 
         def show(state: ProgressState) -> None:
             name, rate = escape_controls(state.name), state.line().partition(", ")[2]
-            progress.update(file, description=name, completed=state.done, total=state.total, rate=rate)
+            if not state.fraction:
+                count = f"{state.done}/{state.total or '?'}"
+            else:
+                count = f"{100 * state.fraction:3.0f} %"
+            done, total = (state.done, state.total) if state.fraction is None else (state.fraction, 1)
+            progress.update(file, description=name, completed=done, total=total, rate=rate, count=count)
             if state.files > 1:
                 finished = state.file if state.finished else state.file - 1
-                progress.update(overall, completed=finished, total=state.files, visible=True)
+                count = f"{finished}/{state.files}"
+                progress.update(overall, completed=finished, total=state.files, visible=True, count=count)
 
         yield show

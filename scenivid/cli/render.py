@@ -6,14 +6,15 @@ import json
 import math
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
 from scenivid.cli import terminal
-from scenivid.cli.progress import ProgressCallback, show_progress
+from scenivid.cli.progress import ProgressCallback, progress_display, show_progress
 from scenivid.cli.stopping import NOTHING_LEFT, resume_hint
 from scenivid.cli.workers import open_pool
 from scenivid.errors import ScenividError, count_noun
@@ -23,6 +24,7 @@ from scenivid.video.reading.settings import ReadSettings
 if TYPE_CHECKING:
     from scenivid.engine import StylizeSettings
     from scenivid.engine.run import Report
+    from scenivid.keyframes.prepare import ProgressFactory
 
 _DRAFT_ADVICE = "--quality draft can make this faster, at a lower resolution"
 _MIN_S = 5.0
@@ -41,8 +43,12 @@ def render_video(
     workers: int | str,
     ray: str | None,
     as_json: bool,
+    prepare: Callable[[ProgressFactory], StylizeSettings] | None = None,
 ) -> None:
     """Run the engine, on a worker pool if one is requested, and print a summary.
+
+    Args:
+        prepare: tracks painted keyframes first, and returns the settings that render them.
 
     Raises:
         click.UsageError: an option can't be combined with a pipe.
@@ -59,9 +65,10 @@ def render_video(
     if parallel and "-" in (str(source), str(output), str(settings.prestylized)):
         raise click.UsageError("--workers and --ray need files: a pipe is handled by a single process")
     with (
+        _open_steps(settings, prepare) as (settings, open_step),
         resume_hint(lambda: _resume_hint(output, settings.resume)),
         open_pool(workers, ray, settings.device, [source], output.absolute().parent) as pool,
-        show_progress(source.name) as display,
+        open_step(source.name, "frames") as display,
         Precompiler() as precompiler,
     ):
         draft_helps = (
@@ -85,10 +92,30 @@ def render_video(
     rate = f" ({report.fps:.1f} fps)" if report.frames > 1 else ""
     size = f" at {resized}" if (resized := report.settings.get("output_size")) else ""
     draft = "; a draft is at most 540p unless you pass --size" if size and settings.size is None else ""
-    hints = draft + _keyframe_hint(report)
+    tracking = f", including {report.keyframe_seconds:.1f} s for the keyframes" if prepare else ""
+    hints = tracking + draft + _keyframe_hint(report)
     terminal.say(f"{destination}: {frames}{size} in {report.seconds:.1f} s{rate}{hints}", "done")
     if as_json:
         click.echo(json.dumps(report.as_json()))
+
+
+@contextmanager
+def _open_steps(
+    settings: StylizeSettings, prepare: Callable[[ProgressFactory], StylizeSettings] | None
+) -> Iterator[tuple[StylizeSettings, ProgressFactory]]:
+    """Yield the settings to render, and a progress display that continues the one of their preparation."""
+    if prepare is None:
+        yield settings, show_progress
+        return
+    from scenivid.engine.run import record_keyframe_time
+    from scenivid.keyframes.progress import open_keyframe_meter
+
+    started = time.perf_counter()
+    with progress_display() as show, open_keyframe_meter(show, renders=True) as meter:
+        settings = prepare(meter)
+        assert settings.keyframe_cache is not None
+        record_keyframe_time(settings.keyframe_cache, time.perf_counter() - started)  # with its imports
+        yield settings, meter
 
 
 def _keyframe_hint(report: Report) -> str:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import time
 from contextlib import nullcontext
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -28,6 +28,9 @@ from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.video.patterns import check_output
 from scenivid.video.writing.writer import is_standard_output
 
+_unreported_s: dict[Path | None, float] = {}
+"""The time that each keyframe cache took to prepare. It isn't a setting, since those identify the output."""
+
 
 @dataclass(frozen=True)
 class Report:
@@ -35,7 +38,7 @@ class Report:
 
     frames: int
     seconds: float
-    """Wall-clock time of the run."""
+    """Wall-clock time of the run, including `keyframe_seconds`."""
     fps: float
     output: Path
     stages: dict[str, float]
@@ -48,6 +51,8 @@ class Report:
     """Number of frames that the source should have: the decoded ones plus the lost ones."""
     frames_lost: int = 0
     """Number of frames lost to damage in the source, as far as that can be known."""
+    keyframe_seconds: float = 0.0
+    """Time taken to locate and track painted keyframes before the first frame was rendered."""
 
     def __post_init__(self) -> None:
         former = {FORMER_NAMES.get(name, name): seconds for name, seconds in self.stages.items()}
@@ -110,7 +115,7 @@ def stylize_cached(
 ) -> Report:
     """Run `stylize` with a model cache that several runs share."""
     started = time.perf_counter()
-    piped = is_standard_output(output)
+    piped, keyframe_cache = is_standard_output(output), settings.keyframe_cache
     if settings.resume and (piped or str(source) == "-"):
         raise ConfigError("--resume needs files: a pipe can't be read or written again")
     target = output if piped else check_output(output, source, settings.overwrite)
@@ -124,7 +129,21 @@ def stylize_cached(
             journal.segments, journal.boundary = [], None
         with Session(source, output, settings, journal, stylizer, cache) as session:
             frames = session.stylize(progress=progress)
-    return make_report(session, frames, output, time.perf_counter() - started)
+    report = make_report(session, frames, output, time.perf_counter() - started)
+    return add_keyframe_time(report, keyframe_cache)
+
+
+def record_keyframe_time(keyframe_cache: Path, seconds: float) -> None:
+    """Record how long keyframes took to prepare, for the first run of this process that renders them."""
+    _unreported_s[keyframe_cache] = seconds
+
+
+def add_keyframe_time(report: Report, keyframe_cache: Path | None) -> Report:
+    """Include the recorded time of these keyframes in a report, unless an earlier report has it."""
+    if not (before_s := _unreported_s.pop(keyframe_cache, 0.0)):
+        return report
+    seconds = report.seconds + before_s
+    return replace(report, seconds=seconds, fps=report.frames / seconds, keyframe_seconds=before_s)
 
 
 def make_report(session: Session, frames: int, output: Path, seconds: float = 0.0) -> Report:

@@ -17,10 +17,12 @@ from functools import partial
 from itertools import chain
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from time import perf_counter
 from typing import Literal
 
 import numpy as np
 
+from scenivid.engine.run import record_keyframe_time
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, join_names
 from scenivid.keyframes.cache import IndexManifest, cache_path, load_manifest, trim_cache
@@ -30,6 +32,7 @@ from scenivid.keyframes.files import Painted, PaintedImage, list_painted, read_s
 from scenivid.keyframes.frame import format_time, keyframe_size
 from scenivid.keyframes.method import choose_cel_shots
 from scenivid.keyframes.placement import place_keyframes
+from scenivid.keyframes.progress import CELS, FACES, FLOW, KeyframeMeter
 from scenivid.keyframes.propagate import find_least_certain, propagate_keyframes
 from scenivid.keyframes.rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
 from scenivid.keyframes.rendering.storage import save_index
@@ -84,7 +87,8 @@ def keyframe_settings(
     """Track painted keyframes through a video, and return the settings that render it from them.
 
     The frame of each image, and what happens to shots without one, is logged before tracking begins.
-    `Report.keyframes` gives these frames too, and the frame where another keyframe would help most.
+    `Report.keyframes` gives these frames too, and the frame where another keyframe would help most. The
+    next report of these settings includes the time of this call.
 
     Args:
         painted: an image that is painted over a frame of the video, a redrawn sheet, a folder of those, or a
@@ -104,6 +108,7 @@ def keyframe_settings(
     """
     if propagation not in PROPAGATIONS:
         raise ConfigError(f"propagation must be one of {', '.join(PROPAGATIONS)}, got {propagation!r}")
+    started = perf_counter()
     source, images = Path(source), list_painted(painted)
     cel_side = _choose_side([image.path for image in images], settings)
     flow_side = cel_side if settings.quality == "best" else settings.paint
@@ -115,6 +120,7 @@ def keyframe_settings(
     if manifest := load_manifest(index):
         _log_notes(manifest.warnings, logging.WARNING)
         _log_notes([*manifest.notes, "these keyframes were already tracked in an earlier run"])
+        _announce_steps(shown, 0, 0, has_faces=False)
     else:
         with TemporaryDirectory(prefix="scenivid-") as folder, frame_memory():
             manifest = _build_index(request, index, Path(folder), shown)
@@ -123,7 +129,13 @@ def keyframe_settings(
     trim_cache(index, manifest)
     keyframes = read_keyframes(index)
     style = over if over is not None and keyframes and keyframes.transparent else str(index)
+    record_keyframe_time(index, perf_counter() - started)
     return replace(settings, style=style, keyframe_cache=index)
+
+
+def _announce_steps(shown: ProgressFactory, cel_frames: int, flow_frames: int, has_faces: bool) -> None:
+    if isinstance(shown, KeyframeMeter):
+        shown.expect(cel_frames, flow_frames, has_faces)
 
 
 def _release_models() -> None:
@@ -193,22 +205,24 @@ def _build_index(
         notes += describe_missing_models(keyframes)
     _log_notes(notes)
 
+    cel_frames = sum(len(scan.presentation_times(shot)) for shot in cel_shots)
+    _announce_steps(open_progress, cel_frames, len(scan.times) - cel_frames, bool(request.face_models))
     # Parts are cached by what they depend on, so that a new keyframe leaves the others as they are.
     part_path = partial(cache_path, source, replace(settings, paint=request.flow_side))
     by_shot: dict[int, list[Path]] = {}
     if cel_shots:
-        with open_progress("animating the figures", "steps") as progress:
+        with open_progress(CELS, "steps") as progress:
             cels = [keyframe for keyframe in in_use if keyframe.sample.shot in cel_shots]
             by_shot |= plan_shots(source, settings, scan, cels, part_path, progress)
     if len(cel_shots) < len(scan.shot_starts):
-        with open_progress("following the painting", "frames") as progress:
+        with open_progress(FLOW, "frames") as progress:
             by_shot |= propagate_keyframes(sampler, keyframes, cel_shots, scan.fades, part_path, progress)
     files = [file for shot in sorted(by_shot) for file in by_shot[shot]]
 
     uncertain = _find_uncertain(files, scan)
     entries, poses = scan.fades.as_entries(), []
     if models := request.face_models:
-        with open_progress("following the painting's faces", "frames") as progress:
+        with open_progress(FACES, "frames") as progress:
             faces = plan_faces(
                 source, settings, scan, in_use, lambda key: part_path([models, *key]), progress
             )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -19,7 +20,6 @@ from scenivid.cli.options import (
     without_style_defaults,
 )
 from scenivid.cli.parameters import FiniteRange, NonEmptyPath
-from scenivid.cli.progress import show_progress
 from scenivid.cli.render import default_output, render_video
 from scenivid.cli.workers import worker_options
 from scenivid.errors import ConfigError
@@ -98,18 +98,17 @@ def command(
     settings = settings_from(options)
     if output is None:
         output = default_output(source, "painted" if painted else settings.style, settings.codec)
-    if painted:
-        settings = _with_keyframes(source, output, painted, propagation, settings)
-    elif propagation != "auto":
+    if not painted and propagation != "auto":
         raise click.UsageError("--propagation needs keyframes: pass --painted too")
-    render_video(source, output, settings, workers=workers, ray=ray, as_json=as_json)
+    prepare = partial(_with_keyframes, source, output, painted, propagation, settings) if painted else None
+    render_video(source, output, settings, workers=workers, ray=ray, as_json=as_json, prepare=prepare)
     is_default = click.get_current_context().get_parameter_source("style") is ParameterSource.DEFAULT
     if is_default and not painted and not as_json and terminal.is_interactive():
         terminal.say(_STYLE_HINT)
 
 
 def _with_keyframes(
-    source: Path, output: Path, painted: tuple[Path, ...], propagation: str, settings: Any
+    source: Path, output: Path, painted: tuple[Path, ...], propagation: str, settings: Any, shown: Any
 ) -> Any:
     """Propagate the painted keyframes, and return the settings that render the video from them."""
     from scenivid.keyframes.files import list_painted, read_keyframe
@@ -121,14 +120,11 @@ def _with_keyframes(
         raise click.UsageError("--style would be hidden by --painted, whose keyframes have no transparency")
     if str(output) != "-":
         check_output(output, source, settings.overwrite)  # before propagation, which can take minutes
-    return keyframe_settings(
-        source,
-        painted,
-        settings,
-        shown=show_progress,
-        over=settings.style if has_style else None,
-        propagation=propagation,
-    )
+    over = settings.style if has_style else None
+    prepared = keyframe_settings(source, painted, settings, shown=shown, over=over, propagation=propagation)
+    if has_style and prepared.style != over:  # the transparency was padding, or holes in a sheet
+        terminal.say("--style has no effect, because the keyframes cover their frames")
+    return prepared
 
 
 def settings_from(options: dict[str, Any]) -> Any:

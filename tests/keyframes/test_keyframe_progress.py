@@ -1,0 +1,62 @@
+"""A run with painted keyframes has one progress bar, and reports its whole time."""
+
+import json
+
+import pytest
+from paintings import repainted, save, scene, sequence
+
+from scenivid import StylizeSettings, keyframe_settings, stylize
+from scenivid.cli import main
+from scenivid.keyframes.progress import CELS, KeyframeMeter
+
+pytestmark = pytest.mark.usefixtures("own_home")
+
+
+def simulate(slowness):
+    """Return the states of a run whose planning reports its first third at once."""
+    states, now = [], 0.0
+    meter = KeyframeMeter(states.append, renders=True, clock=lambda: now)
+    meter.expect(30, 0, has_faces=False)
+    for title, costs in (CELS, [0] * 30 + [1] * 60), ("in.mp4", [0.5] * 30):
+        with meter(title) as update:
+            for done, cost in enumerate(costs, 1):
+                now += slowness * cost
+                update(done, len(costs))
+    meter.end()
+    return states
+
+
+@pytest.mark.parametrize("slowness", [0.1, 10])
+def test_one_bar_only_advances_and_its_estimate_adapts_to_the_machine(slowness):
+    for _ in range(4):
+        *running, last = simulate(slowness)
+        fractions = [state.fraction for state in running]
+        assert fractions == sorted(fractions) and fractions[-1] < last.fraction == 1
+        assert last.finished and not any(state.finished for state in running)
+    assert last.seconds == pytest.approx(75 * slowness)
+    for state in running:
+        assert state.seconds + state.eta_seconds == pytest.approx(last.seconds, rel=0.25)
+
+
+@pytest.fixture
+def inputs(tmp_path):
+    return sequence([scene(1)] * 3, tmp_path / "frames"), save(repainted(scene(1)), tmp_path / "key.png")
+
+
+@pytest.mark.slow
+def test_the_command_reports_the_tracking_too(inputs, tmp_path, capsys):
+    files = [str(inputs[0]), str(tmp_path / "out.mp4"), "--painted", str(inputs[1])]
+    with pytest.raises(SystemExit):
+        main(["stylize", *files, "--json", "--progress", "json"])
+    result = capsys.readouterr()
+    report, events = json.loads(result.out), list(map(json.loads, result.err.splitlines()))
+    (end,) = (event for event in events if event.get("finished"))
+    assert 0 < report["keyframe_seconds"] < report["seconds"] == pytest.approx(end["seconds"], abs=1)
+    assert end["done"] == 3 and "for the keyframes" in events[-1]["text"]
+
+
+@pytest.mark.slow
+def test_only_the_first_render_of_prepared_settings_includes_their_time(inputs, tmp_path):
+    settings = keyframe_settings(*inputs, StylizeSettings(overwrite=True), propagation="flow")
+    first, second = (stylize(inputs[0], tmp_path / "out.mp4", settings) for _ in range(2))
+    assert first.seconds > first.keyframe_seconds > second.keyframe_seconds == 0
