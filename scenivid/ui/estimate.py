@@ -132,7 +132,8 @@ def _last_job_speed(queue: Queue, choices: Choices, same_model: bool) -> JobSpee
             source_size = _source_size(job) or (int(size[2]), int(size[1]))
             pixels = _frame_cost(source_size, job.choices) * _effects_factor(job.choices)
             startup_s = max(0.0, job.finished - job.started - report["seconds"])
-            speeds.append((job.finished, JobSpeed(report["seconds"] / report["frames"] / pixels, startup_s)))
+            render_s = report["seconds"] - report.get("keyframe_seconds", 0.0)
+            speeds.append((job.finished, JobSpeed(render_s / report["frames"] / pixels, startup_s)))
     return max(speeds, key=lambda entry: entry[0])[1] if speeds else None
 
 

@@ -7,7 +7,7 @@ import hashlib
 import json
 import logging
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import asdict, dataclass, field, replace
 from math import inf
 from pathlib import Path
@@ -179,9 +179,9 @@ class UiService:
         return self.tasks.submit(user, "learning", key, self.storage.previews(user), values, watched)
 
     def start_round_trip(
-        self, user: str, kind: str, source: SourceFile, choices: Choices, likely: Sequence[float] = ()
+        self, user: str, kind: str, source: SourceFile, choices: Choices, **fields: object
     ) -> BackgroundTask:
-        """Start one of `ROUND_TRIP_TASKS` on the trimmed range; `likely` are the times of exported frames.
+        """Start one of `ROUND_TRIP_TASKS` on the trimmed range; `fields` are the task's own values.
 
         Raises:
             ConfigError: the source is an image.
@@ -189,9 +189,9 @@ class UiService:
         if source.still:
             raise ConfigError(f"{source.title} is an image: sheets and keyframes need a video")
         values = {
-            "source": source.path, "start": choices.start, "duration": choices.duration, "likely": likely,
+            "source": source.path, "start": choices.start, "duration": choices.duration, **fields,
             "images": dict(zip(choices.keyframe_uploads, self.keyframe_files(user, choices), strict=True)),
-            "device": self.device, "home": self.storage.home, "user": user,
+            "device": self.device, "home": self.storage.home, "user": user, "painted": choices.painted,
         }  # fmt: skip
         key = new_id()  # an earlier result isn't reused, because its uploads may have been deleted
         return self.tasks.submit(user, kind, key, self.storage.previews(user), values)

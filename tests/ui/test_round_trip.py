@@ -74,6 +74,12 @@ def test_a_redrawn_sheet_comes_back_as_panels_on_their_frames_within_the_trim(cl
     painted = [f"{panels[0]['name']}@{panels[0]['time']}", f"{unrelated}@0.833"]
     placed = run(client, "painted", painted=painted, propagation="flow", **trimmed)["keyframes"]["placed"]
     assert [one["frame"] for one in placed] == [round(24 * panels[0]["time"]), 20]
+    (moved,) = run(client, "keyframes", painted=painted[1:], **trimmed)["located"]
+    assert (moved["name"], moved["time"]) == (unrelated, 0.833)
+    job = client.post("jobs", json={"painted": painted, "propagation": "flow", **trimmed}).json()
+    assert job["keyframe_seconds"] > 0
+    short = run(client, "sheets", count=1, **trimmed)
+    assert (len(short["missing_shots"]), short["complete_count"]) == (1, 2)
 
 
 def test_propagation_stays_within_the_trim_and_previews_use_the_last_one(
@@ -109,7 +115,8 @@ def test_wrong_requests_say_what_is_expected(client, video):
     for route, values, says in (
         ("sheets", {"source": image}, "need a video"),
         ("keyframes", {}, "list of uploads"),
-        ("keyframes", {"painted": [f"{image}@1"]}, "without times"),
+        ("sheets", {"count": "6"}, "integer from 1 to 100"),
+        ("keyframes", {"painted": [image], "saved": 1}, "list of times"),
         ("keyframes", {"painted": [image], "likely": 1}, "list of times"),
         ("keyframes", {"painted": [image], "likely": [-1]}, "time in seconds"),
         ("jobs", {"painted": [f"{image}@soon"]}, "must be in seconds"),

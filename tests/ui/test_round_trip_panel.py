@@ -1,21 +1,23 @@
 """The round trip through an image editor in the browser. `test_round_trip.py` tests its tasks."""
 
 import io
+import json
 from collections import defaultdict
+from urllib.parse import parse_qs
 
 import pytest
 from pages import SCREENS, bring, first, needs_browser, paint, saved, sync_api, until, violations
 from PIL import Image
 from servers import h264_clip
 
-from scenivid.keyframes.sheets.prompts import SHEET_PROMPTS
+from scenivid.keyframes.sheets.prompts import FRAME_PROMPTS, SHEET_PROMPTS
 
 pytestmark = [pytest.mark.slow, needs_browser]
 expect = sync_api.expect
 PANELS = (0.083, None), (0.5, "mismatch"), (0.833, None)
 
 
-def open_panel(page, folder):
+def open_panel(page, folder, **fields):
     """Open the panel, with two sheets that come back as `PANELS`. Return the requests by route."""
     Image.new("RGB", (160, 96), "teal").save(png := io.BytesIO(), "PNG")
     names = [
@@ -27,7 +29,7 @@ def open_panel(page, folder):
     ]
     task = {
         "state": "done", "sheets": [{"name": name} for name in names[:2]], "located": located,
-        "keyframes": {"placed": [{"time": 2 / 24}], "least_certain": {"time": 9 / 24}},
+        "keyframes": {"placed": [{"time": 2 / 24}], "least_certain": {"time": 9 / 24}}, **fields,
     }  # fmt: skip
     requests = defaultdict(list)
 
@@ -50,6 +52,85 @@ def button(page, name):
 def propagated_times(page, requests):
     expect(page.locator("#start")).to_be_enabled()
     return [float(entry.partition("@")[2]) for entry in requests["painted"][-1]["painted"]]
+
+
+def bring_back(page, colour=None, time=None, problem=None):
+    """Choose an image, which comes back as `PANELS`, or else as one keyframe of a colour."""
+    Image.new("RGB", (160, 96), colour).save(png := io.BytesIO(), "PNG")
+    if colour:
+        name = page.request.put(f"{page.url}api/uploads/b.png", data=png.getvalue()).json()["name"]
+        task = {
+            "state": "done",
+            "located": [{"name": name, "aligned": name, "time": time, "problem": problem}],
+        }
+        page.route("**/api/keyframes", lambda route: route.fulfill(json=task), times=1)
+    file = {"name": f"{colour}.png", "mimeType": "image/png", "buffer": png.getvalue()}
+    with page.expect_response("**/api/keyframes") as answer:
+        page.locator("#keyframe-file").set_input_files(file)
+    return answer.value.request.post_data_json
+
+
+def test_the_suggested_frame_is_copied_with_an_example_and_its_keyframe_can_be_moved(page, tmp_path):
+    page.set_viewport_size(SCREENS["desktop"])
+    page.context.grant_permissions(["clipboard-read", "clipboard-write"])
+    requests = open_panel(page, tmp_path)
+    bring_back(page)
+    page.locator(".next").click()
+    expect(page.get_by_label("Prompt")).to_have_value(FRAME_PROMPTS["example"])
+    for name in "Copy frame", "Copy example":
+        page.evaluate("navigator.clipboard.writeText('')")
+        button(page, name).click()
+        until(page, "navigator.clipboard.read().then(([item]) => item?.types.includes('image/png'))")
+    (options,) = parse_qs(page.get_by_text("Save it stylized").get_attribute("href"))["options"]
+    assert json.loads(options)["painted"] == requests["painted"][-1]["painted"]
+    assert bring_back(page, "red", 0.375)["saved"] == [0.375]
+
+    track = page.locator(".track")
+    width = track.bounding_box()["width"] / 24
+    button(page, "Keyframe at 0:00.38").drag_to(track, target_position={"x": 11.5 * width, "y": 20})
+    button(page, "Keyframe at 0:00.46").press("ArrowRight")  # frame 12 is taken
+    expect(button(page, "Keyframe at 0:00.54")).to_be_focused()
+    page.locator(".paintings [data-problem]").drag_to(track, target_position={"x": 6.5 * width, "y": 20})
+    button(page, "Compare keyframe 1 with its frame").click()
+    button(page, "Move it one frame earlier").click()
+    assert propagated_times(page, requests) == [0.041, 0.25, 0.541, 0.833]
+
+
+def test_a_stray_image_and_a_removal_are_undone_and_the_comparison_follows(page, tmp_path):
+    requests = open_panel(page, tmp_path)
+    bring_back(page)
+    propagated_times(page, requests)
+    original, cards = requests["painted"][-1]["painted"], page.locator(".paintings li")
+    bring_back(page, "grey", 0.083, "unpainted")
+    expect(page.get_by_role("alert")).to_contain_text("wasn't redrawn")
+    button(page, "Compare keyframe 1 with its frame").click()
+    bring_back(page, "red", 0.083)
+    expect(page.locator(".history")).to_contain_text("Keyframes replaced: 1")
+    red = """(() => {
+        const copy = new OffscreenCanvas(1, 1).getContext("2d");
+        copy.drawImage(document.querySelector(".wipe canvas"), 0, 0);
+        return copy.getImageData(0, 0, 1, 1).data[0];
+    })()"""
+    until(page, f"{red} === 255")
+    page.keyboard.press("ControlOrMeta+Z")
+    until(page, f"{red} === 0")
+    button(page, "Redo").click()
+    button(page, "Remove all").click()
+    expect(cards).to_have_count(0)
+    page.reload()
+    button(page, "Undo").click()
+    button(page, "Undo").click()
+    expect(cards).to_have_count(3)
+    propagated_times(page, requests)
+    assert requests["painted"][-1]["painted"] == original
+
+
+def test_shots_without_a_panel_are_named_and_can_be_added(page, tmp_path):
+    requests = open_panel(page, tmp_path, missing_shots=[0.5], complete_count=9)
+    expect(page.locator(".missing")).to_contain_text("0:00.50")
+    with page.expect_response("**/api/sheets"):
+        button(page, "Add them").click()
+    assert requests["sheets"][-1]["count"] == 9
 
 
 def test_a_sheet_is_copied_pasted_reviewed_and_rendered_across_reloads(page, tmp_path):

@@ -65,6 +65,8 @@ class UiJob:
     """Files of the painted keyframes."""
     files: Files = field(default_factory=dict)
     """Files of the uploaded sky, mask and reference image."""
+    propagation_seconds: float = 0.0
+    """The time that its keyframes took to propagate before it was submitted."""
 
     def arguments(self, folder: Path) -> list[str]:
         """Return the command-line arguments. Results are for sharing, so the GPS location is removed."""
@@ -155,6 +157,9 @@ class JobStore:
         # That a format can't be resumed says nothing about a finished job.
         notes = [note for note in report.get("notes", ()) if Note.NOT_RESUMABLE not in note]
         folders = [path.parent for path in job.files.values()]
+        seconds = report.get("seconds")
+        if done and job.pictures and job.started and job.finished:  # with its start, which no warm-up hides
+            seconds = job.propagation_seconds + job.finished - job.started
         hint = None if job.error is None else explain_error(job.error, job.choices.start)
         return {
             "id": job.id,
@@ -177,7 +182,9 @@ class JobStore:
             "size": self.result(job).stat().st_size if done else None,
             "notes": [strip_folders(note, *folders) for note in notes],
             "note_codes": [note_code(note) for note in notes],
-            **{name: report.get(name) for name in ("frames", "seconds", "keyframes")},
+            **{name: report.get(name) for name in ("frames", "keyframes")},
+            "seconds": seconds,
+            "keyframe_seconds": report.get("keyframe_seconds", 0.0) + job.propagation_seconds,
             "flicker": _json(self.folder(job) / FLICKER) if done else None,
         }
 

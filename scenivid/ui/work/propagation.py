@@ -6,7 +6,8 @@ import hashlib
 import json
 import logging
 import shutil
-from collections.abc import Callable, Iterator, Mapping, Sequence
+import time
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from fractions import Fraction
@@ -15,10 +16,11 @@ from typing import Any
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, DataError
+from scenivid.keyframes.progress import open_keyframe_meter
 from scenivid.keyframes.rendering.coverage import read_keyframes
 from scenivid.machine.atomic import write_file
 from scenivid.machine.paths import cache_dir
-from scenivid.progress import Meter
+from scenivid.progress import Meter, ProgressDisplay, ProgressState
 from scenivid.ui.archive import unique_names
 from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files, exact_time, format_value
 from scenivid.ui.storage import strip_folders
@@ -38,6 +40,7 @@ def propagate_keyframes(values: Mapping[str, Any], meter: Meter) -> None:
     Raises:
         DataError: a keyframe matches no frame of the video, or none has been painted over.
     """
+    started = time.monotonic()
     from scenivid.keyframes import prepare  # only the child process needs it
     from scenivid.keyframes.files import PaintedImage
 
@@ -49,20 +52,25 @@ def propagate_keyframes(values: Mapping[str, Any], meter: Meter) -> None:
     start, duration = exact_time(choices.start), exact_time(choices.duration)
     settings = replace(choices.settings(values["device"]), start=start, duration=duration)
 
-    @contextmanager
-    def show_progress(title: str, unit: str) -> Iterator[Callable[[int, int | None], None]]:
-        yield meter.begin(title)
-        meter.end()
+    def show_without_estimate(state: ProgressState) -> None:
+        """The bar and the estimate are those of the whole range, which follows the part in view."""
+        meter.show(replace(state, fraction=0.0, eta_seconds=None, whole_eta_seconds=None, finished=False))
 
-    def propagate(part: StylizeSettings, painted: Sequence[PaintedImage]) -> None:
-        with _record_notes(logging.getLogger(prepare.__package__), folder, private_folders):
+    def propagate(part: StylizeSettings, painted: Sequence[PaintedImage], show: ProgressDisplay) -> None:
+        with (
+            _record_notes(logging.getLogger(prepare.__package__), folder, private_folders),
+            open_keyframe_meter(show, renders=False) as steps,
+        ):
             try:
                 result = prepare.keyframe_settings(
-                    source, painted, part, shown=show_progress, propagation=choices.propagation or "auto"
+                    source, painted, part, shown=steps, propagation=choices.propagation or "auto"
                 )
             except DataError as exc:
                 raise DataError(strip_folders(str(exc), *private_folders)) from exc
-        record = json.dumps({"style": result.style, "carried": str(result.keyframe_cache)})
+        seconds = time.monotonic() - started
+        record = json.dumps(
+            {"style": result.style, "carried": str(result.keyframe_cache), "seconds": seconds}
+        )
         for file in _preview_file(source, choices), propagation_file(source, choices):
             write_file(file, record)
 
@@ -72,8 +80,10 @@ def propagate_keyframes(values: Mapping[str, Any], meter: Meter) -> None:
     in_view = [image for image in images if image.time is None or 0 <= image.time - at < _VIEW_S]
     if length > _SHORT_S and in_view:
         with suppress(DataError):  # the keyframes may belong to another part of the video
-            propagate(replace(settings, start=at, duration=exact_time(_VIEW_S)), in_view)
-    propagate(settings, images)
+            propagate(
+                replace(settings, start=at, duration=exact_time(_VIEW_S)), in_view, show_without_estimate
+            )
+    propagate(settings, images, meter.show)
 
 
 def copy_keyframes(keyframes: Sequence[Path], folder: Path) -> list[Path]:
@@ -89,6 +99,13 @@ def copy_keyframes(keyframes: Sequence[Path], folder: Path) -> list[Path]:
 def propagation_file(source: Path, choices: Choices) -> Path:
     """Return the cache file that points to the propagation result for these keyframes and this range."""
     return _file(f"{_preview_file(source, choices).stem}-{choices.start or 0}-{choices.duration or 'end'}")
+
+
+def read_propagation_time(source: Path, choices: Choices) -> float:
+    """Return the seconds that these keyframes took to propagate for the previews; 0 if they weren't."""
+    with suppress(OSError, ValueError, KeyError, TypeError):
+        return float(json.loads(propagation_file(source, choices).read_bytes())["seconds"])
+    return 0.0
 
 
 def select_propagation(source: Path, choices: Choices) -> None:

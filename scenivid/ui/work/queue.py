@@ -17,7 +17,7 @@ from scenivid.ui.sources import SourceFile
 from scenivid.ui.storage import new_id, strip_folders
 from scenivid.ui.work.child import Child, ChildRunner, Spawn
 from scenivid.ui.work.jobs import LOG, REPORT, JobStore, UiJob, result_name, transition
-from scenivid.ui.work.propagation import copy_keyframes
+from scenivid.ui.work.propagation import copy_keyframes, read_propagation_time
 
 MAX_QUEUED = 200
 """Jobs that a user may have waiting."""
@@ -77,6 +77,7 @@ class Queue(ChildRunner):
             job = UiJob(
                 new_id(), user, number, source.name, source.path, source.title, source.still, choices,
                 result_name(source, choices), self._clock(), pictures=keyframes, files=dict(files),
+                propagation_seconds=read_propagation_time(source.path, choices) if keyframes else 0.0,
             )  # fmt: skip
             return self._update(job)
 

@@ -16,7 +16,7 @@ from typing import Any
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine.atomic import write_file
 from scenivid.progress import Meter
-from scenivid.ui.choices import exact_time, format_value
+from scenivid.ui.choices import Choices, exact_time, format_value
 from scenivid.ui.sources import Sources
 from scenivid.ui.storage import Storage
 
@@ -24,31 +24,40 @@ ROUND_TRIP_TASKS = ("sheets", "locating")
 _RESULT = "result.json"
 
 
-def export_sheets(values: Mapping[str, Any], meter: Meter) -> None:
+def make_sheets(values: Mapping[str, Any], meter: Meter) -> None:
     """Put the key poses of the trimmed range on sheets."""
-    from scenivid.keyframes.sheets.export import save_sheets  # only the child process needs it
+    from scenivid.keyframes.sheets.export import export_sheets  # only the child process needs it
 
     source, folder = Path(values["source"]), Path(values["folder"])
     with TemporaryDirectory(dir=folder) as scratch:
         output = Path(scratch) / f"{source.stem}-sheet.png"
+        export = export_sheets(source, output, _settings(values), values["count"], meter.begin("sheets"))
         sheets = [
             {"name": _store(values, sheet.file), "times": [_seconds(time) for time in sheet.times]}
-            for sheet in save_sheets(source, output, _settings(values), progress=meter.begin("sheets"))
+            for sheet in export.sheets
         ]
     meter.end()
-    write_file(folder / _RESULT, json.dumps({"sheets": sheets}))
+    missing = [_seconds(time) for time in export.missing_shots]
+    result = {"sheets": sheets, "missing_shots": missing, "complete_count": export.complete_count}
+    write_file(folder / _RESULT, json.dumps(result))
 
 
 def locate_images(values: Mapping[str, Any], meter: Meter) -> None:
     """Split returned sheets into panels, and find the frame of each panel and of each single image."""
+    from scenivid.keyframes.files import PaintedImage
     from scenivid.keyframes.review import locate_keyframes  # only the child process needs it
 
     source, folder = Path(values["source"]), Path(values["folder"])
     uploads = {Path(path): name for name, path in values["images"].items()}
-    likely = [Fraction(format_value(time)) for time in values["likely"]]
+    choices = Choices(painted=values["painted"])
+    images = [
+        PaintedImage(Path(values["images"][name]), time)
+        for name, time in zip(choices.keyframe_uploads, choices.keyframe_times, strict=True)
+    ]
+    times = {name: [Fraction(format_value(time)) for time in values[name]] for name in ("likely", "saved")}
     with TemporaryDirectory(dir=folder) as scratch:
         keyframes = locate_keyframes(
-            source, list(uploads), Path(scratch), _settings(values), meter.begin("locating"), likely=likely
+            source, images, Path(scratch), _settings(values), meter.begin("locating"), **times
         )
         located = [
             {
@@ -66,7 +75,7 @@ def locate_images(values: Mapping[str, Any], meter: Meter) -> None:
 
 
 def read_result(folder: Path) -> dict[str, Any]:
-    """Return a task's `sheets` or `located` field for the API; it is empty until the task has finished."""
+    """Return a task's fields for the API, such as `sheets`; there are none until the task has finished."""
     try:
         return dict(json.loads((folder / _RESULT).read_text(encoding="utf-8")))
     except (OSError, ValueError):

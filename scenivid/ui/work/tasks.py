@@ -18,7 +18,7 @@ from scenivid.progress import Meter, ProgressState
 from scenivid.ui.choices import exact_time
 from scenivid.ui.work.preview import render_preview
 from scenivid.ui.work.propagation import propagate_keyframes
-from scenivid.ui.work.round_trip import export_sheets, locate_images
+from scenivid.ui.work.round_trip import locate_images, make_sheets
 from scenivid.ui.work.views import make_views
 from scenivid.ui.work.warm_up import warm_up
 from scenivid.video.compare import compare
@@ -136,7 +136,7 @@ _TASKS: Mapping[str, Callable[[Mapping[str, Any], Meter], None]] = {
     "moving": render_preview,
     "warm-up": warm_up,
     "learning": propagate_keyframes,
-    "sheets": export_sheets,
+    "sheets": make_sheets,
     "locating": locate_images,
     "views": make_views,
     "flicker": _flicker,

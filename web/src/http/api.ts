@@ -7,7 +7,7 @@ const POLL_MS = 400;
 /** While the user waits for a task's first result. */
 const FIRST_POLL_MS = 80;
 
-export type ApiProgress = { name?: string; done: number; total: number | null; eta_seconds?: number | null } | null;
+export type ApiProgress = { name?: string; done: number; total: number | null; eta_seconds?: number | null; fraction?: number | null } | null;
 export type ApiKeyframes = { placed?: { time: number }[]; least_certain?: { time: number } | null; transparent?: boolean } | null;
 
 export interface ApiSource {
@@ -19,14 +19,14 @@ export interface ApiJob {
   id: string; source: string; title: string; still: boolean; settings: ReturnType<typeof toApi>; state: Job["state"]; progress: ApiProgress;
   error: string | null; offers: Offer[]; command: string; result: string | null; result_name: string; size: number;
   notes: string[]; note_codes: (string | null)[];
-  seconds: number | null; latest_frame: number | null; keyframes: ApiKeyframes; flicker: Job["flicker"] | null;
+  seconds: number | null; keyframe_seconds: number; latest_frame: number | null; keyframes: ApiKeyframes; flicker: Job["flicker"] | null;
 }
 
 /** A preview or other background task. `before` counts the tasks ahead of it. */
 export interface Task {
   id: string; state: Job["state"]; progress: ApiProgress; error: string | null; before?: number;
   frames?: Record<Track, number>; notes?: string[]; followed?: boolean; provisional?: boolean; keyframes?: ApiKeyframes;
-  sheets?: { name: string }[]; located?: (Omit<Painting, "image"> & { name: string })[];
+  sheets?: { name: string }[]; missing_shots?: number[]; complete_count?: number | null; located?: (Omit<Painting, "image"> & { name: string })[];
 }
 
 export function refusal(status: number, { error, offers }: { error?: string | null; offers?: Offer[] }): Failure {

@@ -1,7 +1,6 @@
 /** Polls the server's jobs. */
 import { signal } from "@preact/signals";
 import type { Failure, Job, Keyframes, Progress } from "../ui/backend.ts";
-import { t } from "../ui/i18n.ts";
 import { failure, revision } from "../ui/state.ts";
 import { type ApiJob, type ApiKeyframes, type ApiProgress, get, refusal } from "./api.ts";
 
@@ -32,7 +31,7 @@ export async function refreshJobs(): Promise<void> {
     if (text !== previous) listener(found.map(toJob));
     if (connectionError.value) [failure.value, revision.value] = [null, revision.value + 1]; // requests failed meanwhile
     [answered, previous, connectionError.value] = [number, text, null];
-    const ending = running.some(({ progress }) => progress && ((progress.eta_seconds ?? Infinity) < 1.5 || progress.done === progress.total));
+    const ending = running.some(({ progress }) => progress && ((progress.eta_seconds ?? Infinity) < 1.5 || toProgress(progress).fraction === 1));
     const queued = found.some(({ state }) => state === "queued");
     const starting = running.length ? running.some(({ progress }) => !progress?.done) : queued && ++queuedPolls < QUEUED_POLLS;
     if (!queued) queuedPolls = 0;
@@ -51,9 +50,7 @@ async function fetchLatest({ id, latest_frame: at }: ApiJob): Promise<void> {
 }
 
 export function toProgress(progress: ApiProgress): Progress {
-  const fraction = progress?.total ? progress.done / progress.total : null;
-  const propagating = /^(looking through|animating the figures|following the painting)/.test(progress?.name ?? "");
-  return propagating ? { fraction: null, label: t("propagating") } : { fraction, secondsLeft: progress?.eta_seconds };
+  return { fraction: progress?.fraction ?? (progress?.total ? progress.done / progress.total : null), secondsLeft: progress?.eta_seconds };
 }
 
 export const toKeyframes = (found?: ApiKeyframes): Keyframes =>
@@ -66,6 +63,8 @@ function toJob(job: ApiJob): Job {
     source: { id: job.source, title: job.title, isImage: job.still },
     progress: toProgress(job.progress), latest: latest.get(id), keyframes: toKeyframes(job.keyframes), flicker: job.flicker ?? undefined,
     error: job.error ? refusal(500, job) : undefined,
-    result: url ? { url, notes, name: job.result_name, bytes: job.size, seconds: job.seconds ?? undefined, posterUrl: `/api/jobs/${id}/poster` } : undefined,
+    result: url ? {
+      url, notes, name: job.result_name, bytes: job.size, seconds: job.seconds ?? undefined, keyframeSeconds: job.keyframe_seconds, posterUrl: `/api/jobs/${id}/poster`,
+    } : undefined,
   };
 }

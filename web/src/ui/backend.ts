@@ -114,6 +114,9 @@ export interface Painting {
   problem: "mismatch" | "unpainted" | null;
 }
 
+/** `list` has ids of sources. `missing` has the starts of the shots without a panel, and `completeCount` panels would cover those too. */
+export type Sheets = { list: string[]; missing?: number[]; completeCount?: number | null };
+
 export type Trim = Pick<Options, "start" | "duration">;
 
 /** A circle in fractions of the frame. `chosen_by` lists the points in `keep_face` and `character` that mean this face. */
@@ -135,7 +138,7 @@ export interface Job {
   /** The newest stylized frame of a running job. The front end doesn't close the image. */
   latest?: { at: number; image: ImageBitmap };
   error?: Failure;
-  result?: { url: string; name: string; bytes: number; posterUrl?: string; seconds?: number; notes?: Note[] };
+  result?: { url: string; name: string; bytes: number; posterUrl?: string; seconds?: number; keyframeSeconds?: number; notes?: Note[] };
   command?: string;
   keyframes?: Keyframes;
   flicker?: { verdict: string; warnings: string[]; rows: Record<"key" | "label" | "source" | "output" | "better", string>[] };
@@ -261,12 +264,13 @@ export interface Backend {
     /** The frame to paint over, as a download; with `options`, it is stylized. */
     frameUrl(source: Source, at: number, options?: Options): string;
     imageUrl(id: string): string;
-    /** Prompts for an image editor, by name. */
-    prompts(): Promise<Record<string, string>>;
-    /** Puts the key poses on sheets, and returns the ids of those images. */
-    sheets(source: Source, trim: Trim, signal: AbortSignal, onProgress: (progress: Progress) => void): Promise<string[]>;
-    /** Splits sheets into panels and finds each image's frame, preferring the `likely` times. */
-    locate(source: Source, trim: Trim, images: string[], likely: number[], signal: AbortSignal, onProgress: (progress: Progress) => void): Promise<Painting[]>;
+    /** Prompts for an image editor, by name. Those for frames include "example", which takes the design from a second image. */
+    prompts(of: "sheets" | "frames"): Promise<Record<string, string>>;
+    /** Puts the key poses on sheets. */
+    sheets(source: Source, trim: Trim, count: number | undefined, signal: AbortSignal, onProgress: (progress: Progress) => void): Promise<Sheets>;
+    /** Splits sheets into panels and finds each image's frame, unless it is `ID@SECONDS`. `saved` times bind single images, and `likely` ones are preferred. */
+    locate(source: Source, trim: Trim, images: string[], times: { saved?: number[]; likely?: number[] }, signal: AbortSignal,
+      onProgress: (progress: Progress) => void): Promise<Painting[]>;
     /** Propagates `options.painted` through the trimmed range. Previews work once `keyframes` is reported. */
     propagate(source: Source, at: number, options: Options, signal: AbortSignal,
       onUpdate: (update: Progress & { done: boolean; notes: string[]; keyframes?: Keyframes }) => void): Promise<void>;

@@ -2,6 +2,7 @@
 import { batch, effect } from "@preact/signals";
 import type { Job, Painting, Source, Trim } from "./backend.ts";
 import { localError, t } from "./i18n.ts";
+import { setPaintings } from "./keyframe-edits.ts";
 import { playResult } from "./playback.ts";
 import {
   backend, cameraOpen, capabilities, type Clip, clip, clips, currentKey, failure, frame, imagesOf, jobOf, NEW_TRIP, optionsOf, playing, presets, type Propagated,
@@ -103,8 +104,8 @@ export function removeClip({ key, source, opening }: Clip): void {
 
 /** The painting that an entry of the option `painted` stands for. */
 function toPainting(entry: string, known: Painting[] = []): Painting {
-  const [image, time] = entry.split("@");
-  return { ...known.find(one => one.image === image), image, time: time ? Number(time) : null, problem: null };
+  const [image, seconds] = entry.split("@"), time = seconds ? Number(seconds) : null;
+  return { ...known.find(one => one.image === image && one.time === time), image, time, problem: null };
 }
 
 /** Goes back to the clip and the options of a job, and plays its result. */
@@ -115,9 +116,10 @@ export async function openJob({ id, source: { id: name, isImage }, options: { fo
     const trip = { ...(clip.value!.trip ?? NEW_TRIP), open: false }, trim = trimKey(rest);
     const partial = clip.value!.painted?.trim !== trim; // previews use the range that was propagated last
     updateClip(currentKey.value, !painted ? { trip } : {
-      trip: { ...trip, propagation, paintings: painted.map(entry => toPainting(entry, trip.paintings)) },
+      trip: { ...trip, propagation },
       painted: { images: painted, propagation, trim, partial, keyframes: keyframes ?? { times: [], next: null }, active: true },
     });
+    if (painted) setPaintings(painted.map(entry => toPainting(entry, trip.paintings)), trip.paintings.length ? "replaced" : "added", painted.length);
     setOptions({ ...rest, [isImage ? "picture" : "format"]: format });
     updateClip(currentKey.value, { opened: { job: id, options: optionsOf(clip.value) } });
   });
@@ -129,11 +131,12 @@ const find = (id: string) => backend.find?.(id).catch(() => undefined);
 /** A stored clip's keyframes and sheets, without the images that have expired. */
 async function restoreKeyframes({ own, trip: stored }: StoredClip): Promise<Pick<Clip, "trip" | "painted">> {
   const { painted: images = [], taken: active = false, ...rest } = own ?? {};
-  const trip = stored ?? { ...NEW_TRIP, paintings: images.map(entry => toPainting(entry)) };
+  const trip = { ...NEW_TRIP, paintings: images.map(entry => toPainting(entry)), ...stored };
   const found = await Promise.all(imagesOf(trip).map(find)), exists = (id?: string) => found.some(one => one && one.id === id);
-  const paintings = trip.paintings.filter(({ image }) => exists(image)).map(one => (exists(one.aligned) ? one : { ...one, aligned: undefined }));
+  const keep = (list: Painting[]) => list.filter(({ image }) => exists(image)).map(one => (exists(one.aligned) ? one : { ...one, aligned: undefined }));
+  const [past, future] = [trip.past, trip.future].map(edits => edits.map(edit => ({ ...edit, paintings: keep(edit.paintings) })));
   return {
-    trip: { ...trip, paintings, incoming: trip.incoming.filter(exists), sheets: trip.sheets?.list.every(exists) ? trip.sheets : undefined },
+    trip: { ...trip, paintings: keep(trip.paintings), past, future, incoming: trip.incoming.filter(exists), sheets: trip.sheets?.list.every(exists) ? trip.sheets : undefined },
     painted: own && images.every(entry => exists(toPainting(entry).image)) ? { ...rest, images, active } : undefined,
   };
 }

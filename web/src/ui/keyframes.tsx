@@ -1,16 +1,15 @@
 /** The tile for the round trip through an image editor, and the panel with its three steps. */
-import type { Options, Source } from "./backend.ts";
+import type { Source } from "./backend.ts";
 import { Button, Choice, Group, Icon } from "./controls.tsx";
 import { noteText } from "./errors.tsx";
-import { styleName, t, timecode } from "./i18n.ts";
+import { styleName, t } from "./i18n.ts";
+import { removePaintings } from "./keyframe-edits.ts";
 import { PaintingsStep } from "./paintings.tsx";
-import { inspected, seek } from "./playback.ts";
-import { openTrip, removePaintings, trip, updateTrip } from "./round-trip.ts";
-import { PromptStep, SheetStep } from "./sheets.tsx";
-import { backend, clip, frame, options, optionsOf, setOptions, timeOf } from "./state.ts";
-
-/** Saved frames whose times are remembered. */
-const REMEMBERED = 20;
+import { inspected } from "./playback.ts";
+import { openTrip } from "./round-trip.ts";
+import { MissingShots, PromptStep, SheetStep } from "./sheets.tsx";
+import { FrameStep, SaveFrame } from "./single-frame.tsx";
+import { backend, clip, options, optionsOf, setOptions, trip, updateTrip } from "./state.ts";
 
 export function KeyframeTile() {
   const first = trip.value.paintings.find(({ problem }) => !problem), inUse = Boolean(options.value.painted);
@@ -23,7 +22,7 @@ export function KeyframeTile() {
 }
 
 export function KeyframePanel({ of }: { of: Source }) {
-  const { paintings } = trip.value;
+  const { paintings, single = false } = trip.value;
   return (
     <section class="round-trip" aria-labelledby="trip-title">
       <div class="heading">
@@ -31,7 +30,16 @@ export function KeyframePanel({ of }: { of: Source }) {
         <h2 id="trip-title">{t("trip_title")}</h2>
       </div>
       <ol>
-        <li><h3>{t("trip_sheet")}</h3><SheetStep of={of} /><p class="quiet">{t("trip_privacy")}</p></li>
+        <li>
+          <div class="subject">
+            <h3 id="trip-subject">{t("trip_send")}</h3>
+            <div class="row" role="group" aria-labelledby="trip-subject">
+              {[false, true].map(one => <Choice name="subject" checked={one === single} onChange={() => updateTrip({ single: one })}>{t(one ? "trip_frame" : "trip_sheet")}</Choice>)}
+            </div>
+          </div>
+          {single ? <FrameStep of={of} /> : <><SheetStep of={of} /><MissingShots of={of} /></>}
+          <p class="quiet">{t("trip_privacy")}</p>
+        </li>
         <li><h3>{t("trip_prompt")}</h3><PromptStep /></li>
         <li>
           <h3>{t("trip_result")}</h3>
@@ -40,7 +48,7 @@ export function KeyframePanel({ of }: { of: Source }) {
           <Propagation />
         </li>
       </ol>
-      <SingleFrame of={of} />
+      <SaveFrame of={of} />
       <Notes />
     </section>
   );
@@ -61,19 +69,6 @@ function Propagation() {
         </Choice>
       ))}
     </Group>
-  );
-}
-
-/** The frame's time is remembered, because editors and the clipboard drop a file's name and metadata. */
-function SingleFrame({ of }: { of: Source }) {
-  const current = clip.value!, at = timeOf(frame.value, of), time = current.painted?.keyframes?.next, next = time == null ? null : Math.round(time * of.rate);
-  const remember = () => updateTrip({ exported: true, savedTimes: [at, ...trip.value.savedTimes.filter(other => other !== at)].slice(0, REMEMBERED) });
-  const link = (text: string, style?: Options) => <a class="chip" href={backend.keyframes!.frameUrl(of, at, style)} download="" onClick={remember}>{text}</a>;
-  return (
-    <div class="single-frame">
-      {next === null ? <p class="quiet">{t("keyframe_single")}</p> : <Button class="link next" onClick={() => seek(next)}>{t("mark_next", { time: timecode(next, of.rate) })}</Button>}
-      <div class="row">{link(t("keyframe_save"))}{link(t("keyframe_save_stylized"), optionsOf({ ...current, painted: undefined }))}</div>
-    </div>
   );
 }
 

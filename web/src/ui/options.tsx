@@ -13,10 +13,9 @@ import { KeyframePanel, KeyframeTile } from "./keyframes.tsx";
 import { choosingFaces } from "./playback.ts";
 import { presetOptions, PresetPanel } from "./presets.tsx";
 import RANGES from "./ranges.json"; // written by export_options.py
-import { trip } from "./round-trip.ts";
 import {
   backend, cameraOpen, capabilities, currentKey, inertOptions, lastChanged, options, presets, previewOptions, resolved, sameOptions, setOptions, settings, source,
-  STYLE_OPTIONS, styleChanges, styleDefaults, styleOptions, supports, updateClip,
+  STYLE_OPTIONS, styleChanges, styleDefaults, styleOptions, supports, trip, updateClip,
 } from "./state.ts";
 import { Thumbnail } from "./thumbnail.tsx";
 

@@ -9,7 +9,7 @@ export const following = signal(true);
 export const zoomed = signal(false);
 export const choosingFaces = signal(false);
 export const muted = signal(true);
-/** The URL of a keyframe that the stage shows over its frame, until the playhead moves. */
+/** The `image` of a keyframe that the stage shows over its frame, until the playhead moves. */
 export const inspected = signal<string | null>(null);
 for (const cause of [frame, source, playing]) cause.subscribe(() => (inspected.value = null));
 
@@ -44,6 +44,11 @@ export function seek(index: number): void {
     playing.value = following.value = false;
     if (!inMotion(frame.value)) motion.value = null;
   });
+}
+
+export function inspect(image: string | null, index: number): void {
+  batch(() => (stop(), seek(index)));
+  inspected.value = image;
 }
 
 export const canPlay = () => job.value?.state === "done" || Boolean(backend.preview);

@@ -45,7 +45,8 @@ function Card({ job }: { job: Job }) {
     measuring.value = 0;
     await backend.measure!(job, ({ fraction }) => (measuring.value = fraction ?? 0)).finally(() => (measuring.value = null));
   }
-  const facts = result ? [fileSize(result.bytes), result.seconds && t("took", { time: clock(result.seconds) }), ...(result.notes ?? []).map(note => noteText(note, job.options))]
+  const took = result?.seconds && t(result.keyframeSeconds ? "took_keyframes" : "took", { time: clock(result.seconds), part: clock(result.keyframeSeconds ?? 0) });
+  const facts = result ? [fileSize(result.bytes), took, ...(result.notes ?? []).map(note => noteText(note, job.options))]
     : [state === "stopped" && (progress?.fraction ? t("cancelled_at", { n: Math.round(100 * progress.fraction) }) : t("cancelled"))];
   return (
     <li class="card" data-state={state}>

@@ -4,12 +4,13 @@
  */
 import { batch, computed, signal } from "@preact/signals";
 import { sleep, useLatest } from "./async.ts";
-import type { Failure, Painting, Progress, Source } from "./backend.ts";
+import type { Failure, Progress, Source } from "./backend.ts";
 import { openFile } from "./clips.ts";
-import { type Key, t } from "./i18n.ts";
+import { clock, type Key, localError, t } from "./i18n.ts";
+import { addPaintings, frameOf } from "./keyframe-edits.ts";
 import { inspected, stop, togglePlayback } from "./playback.ts";
 import {
-  backend, type Clip, clip, clips, failure, frame, NEW_TRIP, options, optionsOf, report, revision, type RoundTrip, setOptions, source, timeOf, trimKey, updateClip,
+  backend, type Clip, clip, failure, frame, options, optionsOf, report, revision, setOptions, source, timeOf, trimKey, trip, tripOf, updateClip, updateTrip,
 } from "./state.ts";
 
 /** Seconds up to which sheets are made without being asked for. */
@@ -22,11 +23,10 @@ const LABELS: Record<Step, Key> = { sheets: "sheet_making", locating: "keyframe_
 /** The steps that run for the clip in view. One that failed or was cancelled has `retry` instead. */
 export const tasks = signal<Partial<Record<Step, { progress?: Progress; cancel?(): void; retry?(): void }>>>({});
 const attempts = signal({ sheets: 0, locating: 0, propagating: 0 });
-/** The clip and range for which the user has asked for sheets. */
-const sheetRequest = signal("");
+/** The clip and range for which the user has asked for sheets, and the number of panels. */
+const sheetRequest = signal<{ subject: string; count?: number } | null>(null);
 export const uploading = signal<Progress | null>(null);
 
-export const trip = computed(() => (source.value && clip.value!.trip) ?? NEW_TRIP);
 export const sheets = computed(() => (source.value && trip.value.sheets?.trim === trimKey(clip.value!) ? trip.value.sheets.list : null));
 const subject = computed(() => (source.value ? `${clip.value!.key} ${trimKey(clip.value!)}` : ""));
 
@@ -50,11 +50,6 @@ export const obstacle = computed(() => {
   return wanted.value.length ? null : "missing";
 });
 
-export function updateTrip(changes: Partial<RoundTrip>, { key } = clip.value!): void {
-  updateClip(key, { trip: { ...tripOf(key), ...changes } });
-}
-const tripOf = (key: number) => clips.value.find(one => one.key === key)?.trip ?? NEW_TRIP;
-
 /** Opaque keyframes replace the style again; a layer stays over it. */
 export function openTrip(): void {
   const { painted } = clip.value!;
@@ -64,7 +59,10 @@ export function openTrip(): void {
   });
 }
 
-export const requestSheets = () => void (sheetRequest.value = subject.value);
+export function requestSheets(count?: number): void {
+  batch(() => ((sheetRequest.value = { subject: subject.value, count }), updateTrip({ sheets: undefined })));
+}
+const requested = computed(() => (sheetRequest.value?.subject === subject.value ? sheetRequest.value : null));
 
 /** On the tile, or once a sheet or a frame has left for an editor, images that are dropped or pasted are keyframes. */
 export function areKeyframes(files: File[], onTile: boolean): boolean {
@@ -84,18 +82,6 @@ export async function addKeyframes(files: File[]): Promise<void> {
   }
 }
 
-/** Lists paintings. One that fits replaces those of its frame, so a second attempt supersedes the first. */
-export function addPaintings(added: Painting[]): void {
-  const paintings = added.reduce(
-    (list, next) => [...list.filter(one => one.image !== next.image && (next.problem || one.time !== next.time)), next], trip.value.paintings);
-  updateTrip({ paintings: paintings.toSorted((one, other) => (one.time ?? 0) - (other.time ?? 0)) });
-}
-
-export function removePaintings(removed: Painting[]): void {
-  inspected.value = null;
-  updateTrip({ paintings: trip.value.paintings.filter(one => !removed.includes(one)) });
-}
-
 type Work = (target: Clip, signal: AbortSignal, onProgress: (progress: Progress) => void) => Promise<void>;
 
 /** Runs a step if it is due when the clip, its range or `inputs` change. */
@@ -105,7 +91,10 @@ function useStep(step: Step, isDue: boolean, work: Work, inputs: unknown[]): voi
   useLatest(async obsolete => {
     if (!isDue) return set();
     const controller = new AbortController(), { signal } = controller, cancel = () => controller.abort();
-    const onProgress = ({ fraction }: Progress) => set({ progress: { fraction: fraction && fraction < 1 ? fraction : null, label: t(LABELS[step]) }, cancel });
+    function onProgress({ fraction, secondsLeft }: Progress) {
+      const left = step === "propagating" && secondsLeft ? ` · ${t("time_left", { time: clock(Math.ceil(secondsLeft)) })}` : "";
+      set({ progress: { fraction: fraction && fraction < 1 ? fraction : null, label: t(LABELS[step]) + left }, cancel });
+    }
     let finished = false, refused = false;
     obsolete.addEventListener("abort", cancel);
     onProgress({ fraction: null });
@@ -118,20 +107,36 @@ function useStep(step: Step, isDue: boolean, work: Work, inputs: unknown[]): voi
       if (!signal.aborted) report(error);
     }
     if (finished || obsolete.aborted) set();
-    else if (step === "locating" && (refused || signal.aborted)) updateTrip({ incoming: [] }); // an unreadable image would fail again with every later one
+    else if (step === "locating" && (refused || signal.aborted)) set(), updateTrip({ incoming: [] }); // an unreadable image would fail again with every later one
     else set({ retry });
   }, [subject.value, attempts.value[step], ...inputs]);
 }
 
 const makeSheets: Work = async (target, signal, onProgress) => {
-  const list = await backend.keyframes!.sheets(target.source!, target, signal, onProgress);
-  if (!signal.aborted) updateTrip({ sheets: { trim: trimKey(target), list } }, target);
+  const made = await backend.keyframes!.sheets(target.source!, target, requested.value?.count, signal, onProgress);
+  if (!signal.aborted) updateTrip({ sheets: { trim: trimKey(target), ...made } }, target);
 };
 
+/** A single image belongs to the frame that was saved last, or to an earlier one that still has no keyframe. */
 const locate: Work = async (target, signal, onProgress) => {
-  const { incoming, savedTimes } = target.trip!;
-  const found = await backend.keyframes!.locate(target.source!, target, incoming, savedTimes.filter(isInRange), signal, onProgress);
-  if (!signal.aborted) batch(() => (addPaintings(found), updateTrip({ incoming: [] })));
+  const { incoming, savedTimes, paintings } = target.trip!, likely = savedTimes.filter(isInRange);
+  const saved = likely.filter((time, index) => !index || !paintings.some(one => !one.problem && frameOf(one) === frameOf({ time })));
+  const found = await backend.keyframes!.locate(target.source!, target, incoming, { saved, likely }, signal, onProgress);
+  if (signal.aborted) return;
+  batch(() => {
+    if (found.every(({ problem }) => problem === "unpainted")) report(localError(t("keyframe_not_redrawn")));
+    else addPaintings(found);
+    updateTrip({ incoming: [] });
+  });
+};
+
+/** The keyframes that were moved, and have yet to be fitted to their new frames for the comparison. */
+const unaligned = computed(() => trip.value.paintings.filter(({ aligned, time }) => !aligned && time !== null).map(({ image, time }) => `${image}@${time}`));
+
+const realign: Work = async (target, signal, onProgress) => {
+  await sleep(SETTLE_MS, signal);
+  const found = signal.aborted ? [] : await backend.keyframes!.locate(target.source!, target, unaligned.value, {}, signal, onProgress);
+  if (!signal.aborted) updateTrip({ paintings: trip.value.paintings.map(one => ({ ...one, aligned: one.aligned ?? found.find(({ image }) => image === one.image)?.aligned })) });
 };
 
 /** Shows the clip in motion as soon as the seconds in view are done. */
@@ -158,10 +163,10 @@ export const rangeSeconds = ({ start, duration }: Clip, { frames, rate }: Source
 export function RoundTripTasks() {
   const current = clip.value, { open, incoming, paintings, propagation } = trip.value;
   const isFresh = open && !paintings.length && !incoming.length && rangeSeconds(current!, source.value!) <= SHORT_RANGE_S;
-  const needsSheets = open && !sheets.value && (isFresh || sheetRequest.value === subject.value);
+  const needsSheets = open && !sheets.value && (isFresh || requested.value !== null);
   const inUse = Boolean(source.value && (!current!.painted || options.value.painted));
   useStep("sheets", needsSheets, makeSheets, [needsSheets]);
-  useStep("locating", incoming.length > 0, locate, [incoming]);
+  useStep("locating", incoming.length > 0 || (open && unaligned.value.length > 0), incoming.length ? locate : realign, incoming.length ? incoming : [open, unaligned.value]);
   useStep("propagating", inUse && (!isPropagated.value || Boolean(current!.painted?.partial)), propagate, [inUse, wanted.value, propagation]);
   return null;
 }

@@ -1,25 +1,28 @@
 /** What goes to the image editor: the sheets of key poses, and a prompt. */
-import { computed, signal, useSignal } from "@preact/signals";
+import { signal } from "@preact/signals";
 import { useLatest } from "./async.ts";
 import type { Source } from "./backend.ts";
-import { Button, Choice, CopyButton, download, Icon, useConfirmation } from "./controls.tsx";
-import { styleName, t } from "./i18n.ts";
+import { Button, Choice, CopyButton } from "./controls.tsx";
+import { styleName, t, timecode } from "./i18n.ts";
 import { TaskLine } from "./paintings.tsx";
-import { rangeSeconds, requestSheets, sheets, SHORT_RANGE_S, tasks, trip, updateTrip } from "./round-trip.ts";
-import { backend, clip } from "./state.ts";
+import { rangeSeconds, requestSheets, sheets, SHORT_RANGE_S, tasks } from "./round-trip.ts";
+import { SendImage } from "./send-image.tsx";
+import { example } from "./single-frame.tsx";
+import { backend, clip, trip, updateTrip } from "./state.ts";
 import { load, store } from "./storage.ts";
 
-const builtIn = signal<Record<string, string>>({});
+const LISTED_SHOTS = 6;
+
+const builtIn = signal<Record<"sheets" | "frames", Record<string, string>>>({ sheets: {}, frames: {} });
 /** The chosen prompt, and the user's versions by name. All clips share them. */
 const choice = signal(load<{ name: string; edits: Record<string, string | undefined> }>("prompts") ?? { name: "anime", edits: {} });
-const prompt = computed(() => choice.value.edits[choice.value.name] ?? builtIn.value[choice.value.name] ?? "");
 
 export function SheetStep({ of }: { of: Source }) {
   const list = sheets.value;
   if (!list) {
     return (
       <div class="pose-sheet empty">
-        {tasks.value.sheets ? <TaskLine step="sheets" /> : <Button onClick={requestSheets}>{t("sheet_make")}</Button>}
+        {tasks.value.sheets ? <TaskLine step="sheets" /> : <Button onClick={() => requestSheets()}>{t("sheet_make")}</Button>}
         {rangeSeconds(clip.value!, of) > SHORT_RANGE_S && <p class="quiet">{t("sheet_long")}</p>}
       </div>
     );
@@ -36,7 +39,7 @@ export function SheetStep({ of }: { of: Source }) {
             <Button icon="next" label={t("sheet_next")} onClick={() => turn(1)} />
           </div>
         )}
-        <SheetButtons key={sheet} sheet={sheet} name={`${of.title.replace(/\.\w+$/, "")}-sheet${many ? `-${index + 1}` : ""}.png`} />
+        <SendImage kind="sheet" url={backend.keyframes!.imageUrl(sheet)} onSend={markExported} name={`${of.title.replace(/\.\w+$/, "")}-sheet${many ? `-${index + 1}` : ""}.png`} />
         <p class="quiet">{t(many ? "sheet_about_many" : "sheet_about")}</p>
       </div>
     </div>
@@ -45,44 +48,35 @@ export function SheetStep({ of }: { of: Source }) {
 
 const markExported = () => updateTrip({ exported: true });
 
-/** Browsers copy and share images only over HTTPS and on localhost. A download always works. */
-function SheetButtons({ sheet, name }: { sheet: string; name: string }) {
-  const url = backend.keyframes!.imageUrl(sheet), file = useSignal<File | null>(null), [copied, confirm] = useConfirmation();
-  const type = "image/png", isPhone = matchMedia("(pointer: coarse)").matches;
-  const canShare = isPhone && navigator.canShare?.({ files: [new File([], name, { type })] }), canCopy = !isPhone && "ClipboardItem" in window;
-  useLatest(async () => { // in advance, because Safari allows both only at the moment of the click
-    const response = await fetch(url);
-    if (response.ok) file.value = new File([await response.blob()], name, { type });
-  }, []);
-  async function send() {
-    markExported();
-    const sent = canShare ? navigator.share({ files: [file.value!] }) : navigator.clipboard.write([new ClipboardItem({ [type]: file.value! })]).then(confirm);
-    await sent.catch((error: Error) => error.name === "AbortError" || download(url, name));
-  }
-  const label = t("sheet_download"), link = { href: url, download: name, onClick: markExported };
-  if (!canShare && !canCopy) return <a class="chip solid" {...link}><Icon name="download" />{label}</a>;
+export function MissingShots({ of: { rate } }: { of: Source }) {
+  const { missing = [], completeCount } = (sheets.value && trip.value.sheets) ?? {};
+  if (!missing.length) return null;
+  const times = missing.slice(0, LISTED_SHOTS).map(time => timecode(Math.round(time * rate), rate)).join(", ") + (missing.length > LISTED_SHOTS ? ", …" : "");
   return (
-    <div class="row">
-      <Button class="chip solid" icon={canShare ? "share" : "copy"} disabled={!file.value} onClick={send}>{t(canShare ? "sheet_share" : copied ? "copied" : "sheet_copy")}</Button>
-      <a class="tool" title={label} aria-label={label} {...link}><Icon name="download" /></a>
-    </div>
+    <p class="missing" role="status">
+      {t("sheet_missing", { times })} {completeCount ? <Button class="link" onClick={() => requestSheets(completeCount)}>{t("sheet_complete")}</Button> : t("sheet_long")}
+    </p>
   );
 }
 
 export function PromptStep() {
-  const { name, edits } = choice.value, change = (changes: Partial<typeof choice.value>) => store("prompts", (choice.value = { ...choice.value, ...changes }));
-  const edit = (text?: string) => change({ edits: { ...edits, [name]: text } });
-  useLatest(async () => (builtIn.value = await backend.keyframes!.prompts()), []);
+  const { single } = trip.value, { edits } = choice.value, name = single && example.value ? "example" : choice.value.name, key = single ? `frame ${name}` : name;
+  const prompt = edits[key] ?? builtIn.value[single ? "frames" : "sheets"][name] ?? "", { prompts } = backend.keyframes!;
+  const change = (changes: Partial<typeof choice.value>) => store("prompts", (choice.value = { ...choice.value, ...changes }));
+  const edit = (text?: string) => change({ edits: { ...edits, [key]: text } });
+  useLatest(async () => (builtIn.value = { sheets: await prompts("sheets"), frames: await prompts("frames") }), []);
   return (
     <>
-      <div class="row" role="group" aria-label={t("style")}>
-        {Object.keys(builtIn.value).map(one => <Choice name="prompt" checked={one === name} onChange={() => change({ name: one })}>{styleName(one)}</Choice>)}
-      </div>
+      {name === "example" ? <p class="quiet">{t("prompt_example")}</p> : (
+        <div class="row" role="group" aria-label={t("style")}>
+          {Object.keys(builtIn.value.sheets).map(one => <Choice name="prompt" checked={one === name} onChange={() => change({ name: one })}>{styleName(one)}</Choice>)}
+        </div>
+      )}
       <div class="prompt">
-        <textarea rows={3} aria-label={t("prompt")} spellcheck={false} value={prompt.value} onInput={event => edit(event.currentTarget.value)} />
+        <textarea rows={3} aria-label={t("prompt")} spellcheck={false} value={prompt} onInput={event => edit(event.currentTarget.value)} />
         <div>
-          <CopyButton class="chip solid" icon="copy" text={prompt.value}>{t("prompt_copy")}</CopyButton>
-          {edits[name] !== undefined && <Button onClick={() => edit()}>{t("reset")}</Button>}
+          <CopyButton class="chip solid" icon="copy" text={prompt}>{t("prompt_copy")}</CopyButton>
+          {edits[key] !== undefined && <Button onClick={() => edit()}>{t("reset")}</Button>}
         </div>
       </div>
     </>

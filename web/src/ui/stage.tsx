@@ -9,7 +9,7 @@ import { FacePicker } from "./faces.tsx";
 import { percent, styleName, t } from "./i18n.ts";
 import { choosingFaces, inspected, motion, stop, view, within, zoomed } from "./playback.ts";
 import { Player } from "./player.tsx";
-import { backend, type Clip, clip, compared, DEFAULTS, failure, frame, isBusy, job, playing, previewOptions, rangeOf, resolved, revision, source, stageOptions, timeOf } from "./state.ts";
+import { backend, type Clip, clip, compared, DEFAULTS, failure, frame, isBusy, job, playing, previewOptions, rangeOf, resolved, revision, source, stageOptions, timeOf, trip } from "./state.ts";
 import { rendering, reveal, revealed, show, showBothSides, shown, Wipe } from "./wipe.tsx";
 
 /** Milliseconds without a change after which the draft of a still is replaced. */
@@ -28,6 +28,7 @@ export const styleLabel = ({ style, strength }: Options) => `${styleName(style)}
 
 export function Stage() {
   const now = view.value, current = source.value;
+  const aligned = trip.value.paintings.find(({ image }) => image === inspected.value)?.aligned;
   const canChooseFaces = current && !playing.value && !zoomed.value && resolved(stageOptions.value).faces === "anime";
   const labels = now === "motion" ? [<TrackSwitch />, t("after")] : now === "still" && compared.value
     ? [compared.value.name, styleLabel(previewOptions.value)] : [t("before"), t(now === "keyframe" ? "keyframe" : "after")];
@@ -38,7 +39,7 @@ export function Stage() {
       {(now === "opening" || (now === "still" && shown.value?.of !== current!.id)) && <LocalCopy key={clip.value!.key} clip={clip.value!} />}
       {now === "camera" && <Viewfinder />}
       {now === "still" && (hasPreview(clip.value!) ? <Still source={current!} /> : <SourceFrame source={current!} />)}
-      {now === "keyframe" && <SourceFrame source={current!} overlay={inspected.value!} />}
+      {now === "keyframe" && <SourceFrame source={current!} overlay={backend.keyframes!.imageUrl(aligned ?? inspected.value!)} />}
       {now === "live" && <Live latest={job.value!.latest!} source={current!} />}
       {choosingFaces.value && canChooseFaces && <FacePicker key={current.id} source={current} />}
       {motion.value && <Motion key={motion.value.first} first={motion.value.first} source={current!} />}

@@ -1,6 +1,6 @@
 /** The state of the page: options, clips, jobs and the playhead. Everything that is shown is derived from it. */
 import { batch, computed, signal } from "@preact/signals";
-import type { Backend, Capabilities, Failure, Job, Keyframes, Options, Painting, Preset, Progress, Source, Trim } from "./backend.ts";
+import type { Backend, Capabilities, Failure, Job, Keyframes, Options, Painting, Preset, Progress, Sheets, Source, Trim } from "./backend.ts";
 import { withoutPaints } from "./characters.ts";
 import { load, store } from "./storage.ts";
 
@@ -18,23 +18,33 @@ const NEUTRAL = { ...STYLE_OPTIONS, sky: "keep", glow: 0, faces: "keep", twos: f
 /** The options that all clips share. `picture` is the format of images. */
 export type Settings = Options & { picture: string | null };
 
+/** A change to `n` keyframes. `paintings` is the list that undoing it, or else redoing it, brings back. */
+export type Edit = { paintings: Painting[]; kind: "added" | "replaced" | "removed" | "moved"; n: number };
+
 /** A clip's round trip through an image editor. Images are ids of sources. */
 export interface RoundTrip {
   open: boolean;
   /** A sheet or a frame was copied or saved. */
   exported: boolean;
   /** `trim` is the `trimKey` that they were made for, and `index` the one in view. */
-  sheets?: { trim: string; list: string[]; index?: number };
+  sheets?: Sheets & { trim: string; index?: number };
+  /** The panel offers a single frame in place of the sheets. */
+  single?: boolean;
   /** The times of the single frames that were saved, newest first. */
   savedTimes: number[];
   /** Images that have yet to be located. */
   incoming: string[];
   paintings: Painting[];
+  /** What can be undone and redone, the next one last. */
+  past: Edit[];
+  future: Edit[];
   propagation: Options["propagation"];
 }
-export const NEW_TRIP: RoundTrip = { open: false, exported: false, savedTimes: [], incoming: [], paintings: [], propagation: null };
-export const imagesOf = ({ sheets, incoming, paintings } = NEW_TRIP) =>
-  [...(sheets?.list ?? []), ...incoming, ...paintings.flatMap(({ image, aligned }) => (aligned ? [image, aligned] : [image]))];
+export const NEW_TRIP: RoundTrip = { open: false, exported: false, savedTimes: [], incoming: [], paintings: [], past: [], future: [], propagation: null };
+export function imagesOf(of = NEW_TRIP): string[] {
+  const paintings = [of, ...of.past, ...of.future].flatMap(one => one.paintings);
+  return [...new Set([...(of.sheets?.list ?? []), ...of.incoming, ...paintings.flatMap(({ image, aligned = image }) => [image, aligned])])];
+}
 
 /** Keyframes that have been propagated, so that previews can show them. */
 export interface Propagated {
@@ -94,6 +104,7 @@ export const settings = signal<Settings>({
 
 export const clip = computed(() => clips.value.find(({ key }) => key === currentKey.value));
 export const source = computed(() => (cameraOpen.value ? undefined : clip.value?.source));
+export const trip = computed(() => (source.value && clip.value!.trip) ?? NEW_TRIP);
 export const selectedClips = computed(() => clips.value.filter(({ selected, error }) => selected && !error));
 export const options = computed(() => optionsOf(cameraOpen.value ? undefined : clip.value));
 /** The options of the stage. The range and the size count, because they affect the sky and the light. */
@@ -168,6 +179,12 @@ export function jobOf(one: Clip): Job | undefined {
 
 export function updateClip(key: number | null, changes: Partial<Clip>): void {
   clips.value = clips.value.map(one => (one.key === key ? { ...one, ...changes } : one));
+}
+
+export const tripOf = (key: number) => clips.value.find(one => one.key === key)?.trip ?? NEW_TRIP;
+
+export function updateTrip(changes: Partial<RoundTrip>, { key } = clip.value!): void {
+  updateClip(key, { trip: { ...tripOf(key), ...changes } });
 }
 
 /** Changes options: those of the current clip, and the shared ones. */

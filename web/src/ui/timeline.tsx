@@ -5,8 +5,11 @@ import { useLatest } from "./async.ts";
 import type { Source } from "./backend.ts";
 import { Button, focusSlider } from "./controls.tsx";
 import { type Key, parseTimecode, t, timecode } from "./i18n.ts";
+import { frameOf } from "./keyframe-edits.ts";
+import { isMovable, KeyframeMark, receiveCard } from "./keyframe-marks.tsx";
 import { canPlay, motion, muted, seek, togglePlayback, view, zoomed } from "./playback.ts";
-import { backend, clip, frame, isBusy, jobs, options, playing, rangeOf, setOptions, source, supports, trimTo } from "./state.ts";
+import { repairAt } from "./single-frame.tsx";
+import { backend, clip, frame, isBusy, jobs, options, playing, rangeOf, setOptions, source, supports, trimTo, trip } from "./state.ts";
 import { inBackground, Thumbnail } from "./thumbnail.tsx";
 
 const STRIP_HEIGHT_PX = 44, MOST_THUMBNAILS = 12;
@@ -41,7 +44,9 @@ function Filmstrip({ of }: { of: Source }) {
 
 export function Timeline({ of }: { of: Source }) {
   const { frames, rate } = of, [first, end] = rangeOf(options.value, of), keyframes = clip.value?.painted?.keyframes;
-  const kinds: [Key, number[]][] = [["mark_cut", useCuts(of)], ["mark_keyframe", keyframes?.times ?? []], ["mark_next", keyframes?.next != null ? [keyframes.next] : []]];
+  const { paintings } = trip.value, movable = paintings.filter(isMovable);
+  const unbound = paintings.some(({ time }) => time === null) ? keyframes?.times ?? [] : []; // of a job that left their frames to the back end
+  const kinds: [Key, number[]][] = [["mark_cut", useCuts(of)], ["mark_keyframe", unbound], ["mark_next", keyframes?.next != null ? [keyframes.next] : []]];
   const marks = kinds.flatMap(([kind, times]) => times.map(time => ({ kind, index: Math.round(time * rate) })));
   const position = (index: number) => `${(100 * index) / frames}%`;
 
@@ -51,7 +56,7 @@ export function Timeline({ of }: { of: Source }) {
     if (event.currentTarget.hasPointerCapture(event.pointerId)) seek(Math.floor(((event.clientX - left) / width) * frames));
   }
   function jump(event: KeyboardEvent) {
-    const stops = marks.map(({ index }) => index), now = frame.value;
+    const stops = [...marks.map(({ index }) => index), ...movable.map(one => frameOf(one)!)], now = frame.value;
     if (!stops.length || !["PageUp", "PageDown"].includes(event.key)) return;
     event.preventDefault();
     seek(event.key === "PageUp" ? Math.min(frames, ...stops.filter(index => index > now)) : Math.max(0, ...stops.filter(index => index < now)));
@@ -65,7 +70,8 @@ export function Timeline({ of }: { of: Source }) {
     }} />
   );
   return (
-    <div class="timeline" style={`--first:${position(first)};--end:${position(end)};--at:${position(frame.value + 0.5)}`}>
+    <div class="timeline" style={`--first:${position(first)};--end:${position(end)};--at:${position(frame.value + 0.5)}`}
+      onDragOver={event => receiveCard(event, of)} onDrop={event => receiveCard(event, of)}>
       <div class="track" onPointerDown={scrub} onPointerMove={scrub} onClick={focusSlider}>
         <Filmstrip key={of.id} of={of} />
         {motion.value && <i class="rendered" style={`left:${position(motion.value.first)};width:${position(motion.value.count)}`} />}
@@ -76,7 +82,10 @@ export function Timeline({ of }: { of: Source }) {
       {supports("start") && <>{handle("trim_start", first)}{handle("trim_end", end)}</>}
       {marks.map(({ kind, index }) => ( // a video can have hundreds of cuts: Page Up and Page Down reach them
         <Button class={`mark ${kind}`} style={`left:${position(kind === "mark_cut" ? index : index + 0.5)}`} tabIndex={kind === "mark_cut" ? -1 : 0}
-          label={t(kind, { time: timecode(index, rate) })} onClick={() => seek(index)} />
+          label={t(kind, { time: timecode(index, rate) })} onClick={() => (kind === "mark_next" ? repairAt : seek)(index)} />
+      ))}
+      {movable.toSorted((one, other) => one.image.localeCompare(other.image)).map(one => ( // reordering would take the focus from a moved one
+        <KeyframeMark key={one.image} painting={one} of={of} />
       ))}
     </div>
   );
