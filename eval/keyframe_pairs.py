@@ -8,8 +8,8 @@ suggests. A variant is this checkout, or TREE, a checkout of another version, wi
 DIR/KEYFRAMES receives:
 
     NAME/PAIR.mkv   the results, which a later run reuses; delete a folder to render it again
-    table.md        the patch error, the worst frame's popping, lag, processor time and memory
-    blind-*.png     with --blind, random frames: the source, then the other videos in random order
+    table.md        the patch errors, the worst frame's popping, lag, processor time and memory
+    blind-*.png     with --blind, frames midway between seconds: the source, then the others in random order
     key.json        that order
 """
 
@@ -22,6 +22,7 @@ import shlex
 import shutil
 import sys
 import zlib
+from bisect import bisect_left
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from fractions import Fraction
@@ -35,7 +36,7 @@ import numpy as np
 from PIL import Image
 from programs import HERE, Program
 
-from scenivid import StylizeSettings
+from scenivid import StylizeSettings, stylize
 from scenivid.engine.bench.baselines import ResourceUsage
 from scenivid.evaluation.popping import PoppingMeter
 from scenivid.evaluation.warping import pair_flow
@@ -50,7 +51,16 @@ from scenivid.pixels import Bitmap
 
 _SCENIVID = sys.executable, "-m", "scenivid"
 _SUGGESTED = 4
-_COLUMNS = "Patch error", "Worst popping / reference", "Lag, %", "Reference's lag, %", "CPU, s", "MB"
+_COLUMNS = (
+    "Patch error",
+    "First frame's",
+    "Encoding's",
+    "Worst popping / reference",
+    "Lag, %",
+    "Reference's lag, %",
+    "CPU, s",
+    "MB",
+)
 _MEASURED_SIDE = 360
 """Shorter side at which all figures are measured, in pixels."""
 _SEARCH_PX = 4
@@ -91,7 +101,9 @@ class Figures:
     """The measurements of one result."""
 
     patch_error: float
-    """In 8-bit levels."""
+    first_error: float
+    encoding_error: float
+    """In 8-bit levels: the mean, that of the first frame, and that of the encoded reference's first frame."""
     worst_popping: float
     """Of the worst frame, divided by that of the reference's worst frame."""
     lag: float
@@ -189,20 +201,38 @@ def measure(pair: Path, result: Path, usage: ResourceUsage) -> Figures:
         popping.append(meter.add(number, next(planes), next(planes), flow)["popping"])
     _, reference_worst, worst = np.max(popping, axis=0).tolist()
     _, reference_lag, lag = (100 * tally.mean for tally in meter.lag)
-    figures = Figures(fmean(errors), worst / reference_worst, lag, reference_lag, usage.cpu_s, usage.peak_mb)
+    if not (encoded := result.parents[1] / f"encoded-{result.name}").exists():
+        stylize(pair / "reference.mp4", encoded, style="none", duration=Fraction(1))
+    _, first_reference, first = moments[0]
+    first_error, encoding_error = (
+        patch_error(one, first_reference, dis)
+        for one in (first, resize_image(read_video(encoded)[1][0], size))
+    )
+    figures = Figures(
+        fmean(errors),
+        first_error,
+        encoding_error,
+        worst / reference_worst,
+        lag,
+        reference_lag,
+        usage.cpu_s,
+        usage.peak_mb,
+    )
     stored.write_text(json.dumps(asdict(figures)))
     return figures
 
 
 def write_blind_sheets(pair: Path, results: dict[str, Path], folder: Path) -> dict[str, list[str]]:
-    """Draw random frames of the source and of the other videos; return their random order on each sheet."""
+    """Draw some frames of the source and of the other videos; return their random order on each sheet."""
     rng = random.Random(zlib.crc32(f"{folder.name}/{pair.name}".encode()))
     paths = {"source": pair / "source.mp4", "reference": pair / "reference.mp4", **results}
     videos = {name: read_video(path)[1] for name, path in paths.items()}
     size = working_size(videos["source"][0].shape[0], videos["source"][0].shape[1], _BLIND_SIDE)
     columns = 2 if size[1] > size[0] else len(videos)
     orders = {}
-    for number in rng.sample(range(len(videos["source"])), _BLIND_FRAMES):
+    times = read_video(paths["source"])[0]
+    midway = [bisect_left(times, second + 0.5) for second in range(int(times[-1] + 0.5))] or [len(times) // 2]
+    for number in rng.sample(midway, min(_BLIND_FRAMES, len(midway))):
         name = f"blind-{pair.name}-{number}.png"
         orders[name] = rng.sample(sorted(videos.keys() - {"source"}), len(videos) - 1)
         sheet = Image.new("RGB", (columns * size[1], -(-len(videos) // columns) * size[0]))

@@ -6,6 +6,7 @@ import math
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.imaging.filters import fast_blur
 from scenivid.imaging.planes import Plane, cv
@@ -74,6 +75,13 @@ def outline_map(image: Bitmap, size: tuple[int, ...]) -> Plane:
     vectors = cv.merge(list(EdgeOrientations(resize_image(image, size)).vectors))
     band = fast_blur(vectors, _LINE_SIGMA) - fast_blur(vectors, _TEXTURE_SIGMA)
     return np.asarray(band / (np.linalg.norm(band) + np.float32(1e-3)))
+
+
+def correlate_outlines(frame: Bitmap, painting: Bitmap, mask: NDArray[np.bool_]) -> float:
+    """Correlate the outlines of two RGB images within a mask, at half of its resolution."""
+    inside = mask[::2, ::2]
+    first, second = (outline_map(image, inside.shape)[inside] for image in (frame, painting))
+    return float((first * second).sum() / math.sqrt((first**2).sum() * (second**2).sum() + 1e-9))
 
 
 def correlate_shifts(frame: Plane, painting: Plane, reach: float) -> Plane:

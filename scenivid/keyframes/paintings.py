@@ -52,11 +52,8 @@ class Painting:
     def name(self) -> str:
         return f"panel {self.panel} of {self.origin.path}" if self.panel else str(self.origin.path)
 
-    def warp(self, closely: bool = False) -> tuple[Bitmap, Bitmap]:
+    def warp(self) -> tuple[Bitmap, Bitmap]:
         """Warp it onto its frame, which fills the rest; also return 255 where it lies.
-
-        Args:
-            closely: use `Alignment.closest`.
 
         Raises:
             DataError: it is too small.
@@ -65,9 +62,7 @@ class Painting:
         coverage = np.full(frame.shape[:2], 255, np.uint8)
         if alignment is None:
             return resize_image(self.image, coverage.shape), coverage
-        _, after, box = crop_to_overlap(
-            frame, self.image, alignment.closest if closely else alignment.transform
-        )
+        _, after, box = crop_to_overlap(frame, self.image, alignment.transform)
         check_size(after, self.name)
         if box is None:
             return after, coverage

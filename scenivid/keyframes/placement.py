@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from fractions import Fraction
 from pathlib import Path
-from typing import Any
 
 import numpy as np
 
@@ -59,9 +58,8 @@ def place_keyframes(
         if older := by_time.get(time):
             reason = "" if older.path == painting.origin.path else " and was saved later"
             warnings.append(f"{older.name} is skipped: {name} shows the same frame{reason}")
-        arrays: dict[str, Any] = {"source": painting.match.frame.image, "painting": image, "valid": valid}
-        arrays["closest_painting"], arrays["closest_valid"] = painting.warp(closely=True)
-        np.savez(file := folder / f"keyframe-{number}.npz", **arrays)
+        file = folder / f"keyframe-{number}.npz"
+        np.savez(file, source=painting.match.frame.image, painting=image, valid=valid)
         sample = SampledFrame(time + search.scan.info.start, search.scan.shot_at(time))
         by_time[time] = SampledKeyframe(
             painting.origin.path,

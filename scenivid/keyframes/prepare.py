@@ -179,13 +179,7 @@ def _build_index(
     cel_shots = choose_cel_shots(request.propagation, sampler, keyframes if transparent else in_range)
     ignored = [one for one in keyframes if one.sample.shot in cel_shots and one not in in_range]
     keyframes = [one for one in keyframes if one not in ignored]
-    in_use = [
-        replace(one, size=cel_size, for_cels=True)
-        if one.sample.shot in cel_shots
-        else replace(one, for_flow=True)
-        for one in keyframes
-    ]
-    keyframes = [replace(keyframe, for_flow=True) for keyframe in keyframes]
+    in_use = [replace(one, size=cel_size) if one.sample.shot in cel_shots else one for one in keyframes]
 
     positions = tuple(
         Keyframe(one.path.name, *_locate(one.sample.time, scan), one.panel) for one in keyframes

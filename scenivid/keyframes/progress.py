@@ -23,7 +23,7 @@ from scenivid.progress import Meter, ProgressDisplay, ProgressState
 CELS, FLOW, FACES = "animating the figures", "following the painting", "following the painting's faces"
 """The titles of the steps."""
 _RENDER_CELS, _RENDER_FLOW = "rendering cels", "rendering flow"
-_FIRST_COSTS = {CELS: 0.2, FLOW: 0.08, FACES: 0.03, _RENDER_CELS: 0.05, _RENDER_FLOW: 0.15}
+_FIRST_COSTS = {CELS: 0.12, FLOW: 0.08, FACES: 0.03, _RENDER_CELS: 0.05, _RENDER_FLOW: 0.15}
 """Rough seconds for each frame, until a run has measured them."""
 _SETUP_FRAMES = 20
 """Loading a step's models and keyframes costs about as much as this many frames."""

@@ -39,22 +39,17 @@ class SampledKeyframe:
     """Height and width at which it is used."""
     is_layer: bool = False
     """Whether it is used with alpha, because it or another keyframe has some."""
-    for_cels: bool = False
-    """Whether it is extended to the frame's borders, so that a figure is painted whole."""
-    for_flow: bool = False
-    """Whether its outlines are fitted as closely as possible, also where it may not have been shifted."""
 
     @property
     def example(self) -> ExamplePair:
-        """The frame and its painting, read from disk."""
+        """The frame and its painting, read from disk. The painting is extended to the frame's borders."""
         with np.load(self.file) as arrays:
-            prefix = "closest_" if self.for_flow else ""
-            names = "source", f"{prefix}painting", f"{prefix}valid"
+            names = "source", "painting", "valid"
             source, painting, valid = (resize_image(arrays[name], self.size) for name in names)
         if self.is_layer and not self.has_alpha:
             painting = np.dstack([painting, np.full(self.size, 255, np.uint8)])
         example = ExamplePair(source, painting, valid == 255)
-        return _extend(example) if self.for_cels and not example.valid.all() else example
+        return example if example.valid.all() else _extend(example)
 
     @cached_property
     def digest(self) -> bytes:

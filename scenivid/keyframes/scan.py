@@ -225,7 +225,7 @@ def scan_video(
             if len(thumbnails) > _MAX_THUMBNAILS:
                 thumbnails, stride = thumbnails[::2], 2 * stride
             if progress is not None:
-                progress(number + 1, info.frames)
+                progress(number + 1, reader.frames)
     fades = Fades.detect(np.array(times) + float(info.start), np.array(cells))
     return VideoOverview(tuple(thumbnails), tuple(starts), time, times, info, fades)
 

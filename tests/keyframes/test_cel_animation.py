@@ -1,7 +1,6 @@
 """Cel animation from file to frame, with puppets and a scripted parser."""
 
 from fractions import Fraction
-from functools import partial
 
 import cv2
 import numpy as np
@@ -20,12 +19,6 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("own_home")]
 
 WHITE = (255, 255, 255)
 WALK = [Puppet(60 + 7 * step) for step in range(15)]
-
-
-@pytest.fixture
-def animate(tmp_path, monkeypatch):
-    monkeypatch.setattr(people_parser, "people_parser", lambda *_: parse)
-    return partial(Animation, tmp_path)
 
 
 @pytest.fixture(scope="module")
@@ -55,12 +48,12 @@ def test_a_figure_moves_whole_with_its_outline_and_ear_and_leaves_nothing_behind
 
 
 def test_the_first_background_stays_and_later_ones_fill_it_in_its_colours(animate):
-    first = cv2.circle(paint(WALK[0]), (220, 20), 6, WHITE, -1)
-    last = cv2.circle(paint(WALK[-1], pan=28), (110, 15), 6, WHITE, -1)
+    first = cv2.circle(paint(WALK[0]), (244, 20), 6, WHITE, -1)
+    last = cv2.circle(paint(WALK[-1], pan=28), (95, 8), 6, WHITE, -1)
     frames = [film(one, pan=2 * step) for step, one in enumerate(WALK)]
     result = animate(frames, {0: first, 14: (0.85 * last).astype(np.uint8)})
     for step, frame in enumerate(result.frames):
-        assert np.argwhere(where(frame, WHITE, 60)).mean(0) == pytest.approx((20, 220 - 2 * step), abs=1.5)
+        assert np.argwhere(where(frame, WHITE, 60)).mean(0) == pytest.approx((20, 244 - 2 * step), abs=1.5)
     error = np.abs(result.frames[-1] - paint(pan=28).astype(int))
     assert np.median(error[60:120, 20:45]) < 6  # which the puppet covered
     assert np.median(error[:, -20:]) < 6  # which the pan revealed

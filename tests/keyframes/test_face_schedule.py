@@ -1,7 +1,11 @@
 """The choice of a keyframe for each frame of a face's track."""
 
+from dataclasses import make_dataclass
+from types import SimpleNamespace
+
 import numpy as np
 
+from scenivid.keyframes.faces.capture import anticipate_speech
 from scenivid.keyframes.faces.schedule import find_unpainted_turn, schedule_keyframes
 from scenivid.keyframes.rendering.faces.pose import SUMMARY
 from scenivid.perception.faces.fader import HANDOVER_S
@@ -41,3 +45,10 @@ def test_the_handover_ends_before_the_mesh_is_lost():
     assert not weights[20:40].any()
     assert abs(np.diff(weights)).max() <= LARGEST_STEP
     assert find_unpainted_turn(rows, [0]) is None
+
+
+def test_lips_part_early_only_if_an_opening_follows():
+    Pose = make_dataclass("Pose", ["time_s", "person", "face", "parted", "teeth"])
+    gaps = [0.06, 0.06, 0.0, 0.05, 0.08, 0.2]
+    poses = [Pose(n / 24, 0, SimpleNamespace(gap=gap), gap > 0.1, 0.0) for n, gap in enumerate(gaps)]
+    assert [pose.parted for pose in anticipate_speech(poses)] == [False] * 3 + [True] * 3

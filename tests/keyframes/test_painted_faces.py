@@ -73,7 +73,6 @@ class Shoot:
             studio.actors = [self.actors[number]]
             return studio.detect(models, source, number)
 
-        monkeypatch.setattr(capture, "search_frame", search)
         monkeypatch.setattr("scenivid.perception.people_tracker.search_frame", search)
         monkeypatch.setattr(capture, "locate", lambda *_, precise: (REST.face.points, -20))
         monkeypatch.setattr(plan, "open_capture", lambda: capture.FaceCapture(studio, studio.parser))

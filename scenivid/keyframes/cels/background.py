@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from bisect import bisect_right
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
+from itertools import pairwise
 from pathlib import Path
 
 import numpy as np
@@ -33,6 +35,8 @@ from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.pixels import Bitmap
 
 _HANDOVER_S = 0.6
+_Pairs = list[tuple[Placement, Placement]]
+"""The outgoing and the incoming plate in each frame."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -41,13 +45,12 @@ class _SmallPlate:
 
     paint: Bitmap
     source: Bitmap
-    """Brightened like the footage."""
     filmed: Bitmap
     box: Points
 
 
 class Background:
-    """The plates of a shot, numbered by their anchors, and the layer that shows them in each frame."""
+    """The plates of a shot, numbered by frames, and the layer that shows them in each frame."""
 
     def __init__(
         self,
@@ -59,28 +62,33 @@ class Background:
     ) -> None:
         """`save_plate` receives each plate with its number, and `advance` counts of tracked frames."""
         self.layers: dict[int, Layer] = {}
+        self.replaces_scene = keys.replaces_scene
         self._footage = footage
         self._folder = folder
         self._plate = lru_cache(3)(self._read_plate)
         painter = PlatePainter(footage, keys)
 
-        def finish(span: Span, parent: Plate | None) -> Plate:
-            plate = painter.paint(span, parent)
-            save_plate(span.anchor, plate.paint)
-            self._write_plate(span.anchor, plate)
-            self._show(span)
+        def keep(number: int, plate: Plate) -> Plate:
+            save_plate(number, plate.paint)
+            self._write_plate(number, plate)
             return plate
+
+        def finish(span: Span, parent: Plate | None) -> tuple[Plate, Plate]:
+            """Return the span's plate as it begins and as it ends."""
+            painted = plate = keep(span.anchor, painter.paint(span, parent))
+            for number in span.passed:
+                plate = keep(number, painter.revise(plate, span, number))
+            self._show(span)
+            return painted, plate
 
         first = Span(keys.frames[0], {keys.frames[0]: grid_nodes(footage.size)})
         advance(1)
         chains = [follow_spans(footage, keys.frames, first, direction, advance) for direction in (-1, 1)]
         successors = [next(chain, None) for chain in chains]
-        root = finish(first, None)
-        for span, chain in zip(successors, chains, strict=True):
-            parent = root
+        for span, chain, parent in zip(successors, chains, finish(first, None), strict=True):
             while span is not None:
                 following = next(chain, None)
-                parent = finish(span, parent)
+                _, parent = finish(span, parent)
                 span = following
 
     def view_paint(self, number: int) -> Bitmap:
@@ -106,29 +114,43 @@ class Background:
     def _show(self, span: Span) -> None:
         """Set the layers of a span's frames."""
         previous = [self.layers[number].outgoing[0] for number in span.overlap]
+        versions = [span.anchor, *span.passed]
         for number, grid in span.grids.items():
-            self.layers[number] = Layer([Placement(span.anchor, hold_still(grid, self._footage.size))])
+            version = versions[bisect_right(span.passed, number)]
+            self.layers[number] = Layer([Placement(version, hold_still(grid, self._footage.size))])
         if span.overlap:
-            self._hand_over(span, previous, [self.layers[number].outgoing[0] for number in span.overlap])
+            pairs = self._bend(
+                span.overlap, previous, [self.layers[number].outgoing[0] for number in span.overlap]
+            )
+            self._hand_over(span.overlap, pairs, span.is_relit)
+        for old, new in pairwise(versions):
+            frames = range(old, new + 1)
+            grids = [self.layers[number].outgoing[0].points for number in frames]
+            self._hand_over(frames, [(Placement(old, grid), Placement(new, grid)) for grid in grids], False)
 
-    def _hand_over(self, span: Span, outgoing: list[Placement], incoming: list[Placement]) -> None:
-        """Bend two plates towards each other through their overlap, and exchange them in its middle."""
-        footage, frames, steps = self._footage, span.overlap, len(span.overlap) - 1
+    def _bend(self, frames: Sequence[int], outgoing: list[Placement], incoming: list[Placement]) -> _Pairs:
+        """Bend two plates towards each other through their overlap."""
+        footage, steps = self._footage, len(frames) - 1
         before, after = self._view(outgoing[steps // 2]), self._view(incoming[steps // 2])
         weight = measure_texture(before) * find_background(footage, frames[steps // 2])
         nodes = grid_nodes(footage.size)
         shift = fit_flow(register(before, after), weight)[0] - nodes
-        count = min(footage.count_frames(_HANDOVER_S), steps - 1)
-        first = (steps + 1 - count) // 2
-        pairs = []
-        for index, number in enumerate(frames):
-            progress = ease(index / steps)
-            old = self._shift(outgoing[index], nodes - progress * shift)
-            new = self._shift(incoming[index], nodes + (1 - progress) * shift)
-            pairs.append((old, new))
+        return [
+            (self._shift(old, nodes - progress * shift), self._shift(new, nodes + (1 - progress) * shift))
+            for old, new, progress in zip(
+                outgoing, incoming, ease(np.linspace(0, 1, len(frames))), strict=True
+            )
+        ]
+
+    def _hand_over(self, frames: Sequence[int], pairs: _Pairs, dissolves: bool) -> None:
+        """Exchange two plates in the middle of some frames."""
+        footage = self._footage
+        count = min(footage.count_frames(_HANDOVER_S), len(frames) - 2)
+        first = (len(frames) - count) // 2
+        for index, (number, (old, new)) in enumerate(zip(frames, pairs, strict=True)):
             self.layers[number] = Layer([new if index >= first + count else old])
         window = slice(first, first + count)
-        if span.is_relit or not count:
+        if dissolves or not count:
             shares = [np.full((1, 1), 255 * (index + 1) // (count + 1), np.uint8) for index in range(count)]
         else:
             drawings = [(self._view(old), self._view(new)) for old, new in pairs[window]]
@@ -147,7 +169,7 @@ class Background:
     def _write_plate(self, number: int, plate: Plate) -> None:
         paint = resize_image(plate.paint.image, plate.filmed.shape)
         filmed = grow(plate.filmed, -2).view(np.uint8)  # seams are feathered
-        small = _SmallPlate(paint, self._footage.brighten(plate.source), filmed, plate.paint.box)
+        small = _SmallPlate(paint, plate.source, filmed, plate.paint.box)
         np.savez(self._folder / f"plate-{number}.npz", **vars(small))
 
     def _read_plate(self, number: int) -> _SmallPlate:

@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.filters import fast_blur, ramp, square
 from scenivid.imaging.planes import Plane, cv
+from scenivid.jit.kernels import clamp, kernel
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.matching import (
     match_exposure,
@@ -24,6 +25,7 @@ from scenivid.keyframes.cels.matching import (
     register,
     squared_length,
 )
+from scenivid.keyframes.cels.store import Arrays
 from scenivid.keyframes.rendering.cels.mesh import (
     Points,
     Size,
@@ -31,6 +33,7 @@ from scenivid.keyframes.rendering.cels.mesh import (
     grid_nodes,
     sample,
     sample_inside,
+    to_xy,
     view_through,
 )
 from scenivid.motion.camera import fit_homography
@@ -63,6 +66,8 @@ _SUBJECT_MARGIN_PX = 8
 """Distance from a subject within which it drags the flow along."""
 _CHAINED_WEIGHT = 0.25
 """Weight of the position from the previous frame, compared with that from registration."""
+_INVERSION_STEPS = 2
+"""Fixed-point iterations that reverse the small motion between adjacent frames."""
 _MATCH_LEVELS = 10.0
 """Mismatch, in 8-bit levels, at which a registered pixel's weight falls to a half."""
 
@@ -85,6 +90,7 @@ class BackgroundTracker:
 
     def __init__(self, footage: Footage, anchor: int) -> None:
         self._footage = footage
+        self._number = anchor
         self._anchor = Texture.of_frame(footage.image(anchor), footage.size)
         self._clear = find_background(footage, anchor)
 
@@ -95,10 +101,11 @@ class BackgroundTracker:
         """
         footage = self._footage
         for previous, number in pairwise(frames):
-            flow, weight = footage.checked_flow(number, previous)
-            moved, chained = fit_flow(flow, weight * find_background(footage, number))
+            moved, chained = step_camera(footage, number, previous)
             grids[number] = sample_grid(grids[previous], moved, footage.size)
-        correction = self._register(grids[frames[-1]], chained, frames[-1]) - grids[frames[-1]]
+        last = grids[frames[-1]], chained, frames[-1]
+        (registered,) = footage.cache.get(("drift", self._number, *last), lambda: [self._register(*last)])
+        correction = registered - grids[frames[-1]]
         for index, number in enumerate(frames[1:], 1):
             grids[number] = grids[number] + np.float32(index / (len(frames) - 1)) * correction
 
@@ -120,6 +127,31 @@ class BackgroundTracker:
         return _fit(nodes, targets, total, grid, _OUTLIER_PX[1:3], 0)[0]
 
 
+def step_camera(footage: Footage, number: int, neighbour: int) -> Arrays:
+    """Return `fit_flow` of the background, from a frame to an adjacent one."""
+    if neighbour > number:
+        grid, weights = step_camera(footage, neighbour, number)
+        nodes = inverse = grid_nodes(footage.size)
+        for _ in range(_INVERSION_STEPS):
+            inverse = inverse + nodes - sample_grid(grid, inverse, footage.size)
+        return inverse, weights
+
+    def fit() -> Arrays:
+        flow, weight = footage.checked_flow(number, neighbour)
+        return fit_flow(flow, weight * find_background(footage, number))
+
+    return footage.cache.get(("camera", number, neighbour), fit)
+
+
+def follow_camera(footage: Footage, number: int, last: int) -> Points:
+    """Return the grid from one frame to another, along the steps between them."""
+    grid = grid_nodes(footage.size)
+    step = 1 if last > number else -1
+    for frame in range(number, last, step):
+        grid = sample_grid(step_camera(footage, frame, frame + step)[0], grid, footage.size)
+    return grid
+
+
 def find_background(footage: Footage, number: int) -> Plane:
     """Return 1 where a frame shows neither a subject nor a black bar, and else 0."""
     covered = ((footage.subjects(number) > 0.3) | footage.bars).view(np.uint8)
@@ -135,13 +167,9 @@ def fit_flow(flow: Points, weight: Plane) -> tuple[Points, Plane]:
 
 def sample_grid(grid: Points, points: Points, size: Size) -> Points:
     """Interpolate a grid at positions in its frame, [..., 2]; beyond the frame, extrapolate it linearly."""
-    last = np.array(grid.shape[1::-1]) - 1
-    scaled = points * (last / size[::-1])
-    cell = np.floor(scaled).astype(np.intp).clip(0, last - 1)
-    column, row = cell[..., 0], cell[..., 1]
-    across, down = np.moveaxis(scaled - cell, -1, 0)[..., None]
-    top, bottom = (grid[y, column] + across * (grid[y, column + 1] - grid[y, column]) for y in (row, row + 1))
-    return np.asarray(top + down * (bottom - top), np.float32)
+    result = np.array(points * (to_xy(grid.shape) - 1) / to_xy(size), np.float32, order="C")
+    _look_up(np.ascontiguousarray(grid, np.float32), result.reshape(-1, 2))
+    return result
 
 
 def measure_travel(grid: Points, size: Size) -> float:
@@ -160,6 +188,20 @@ def measure_magnification(grid: Points, size: Size) -> Plane:
     spacing = np.array(size) / (np.array(grid.shape[:2]) - 1)
     jacobian = np.stack([np.gradient(grid, spacing[axis], axis=axis) for axis in (0, 1)], axis=-1)
     return np.asarray(1 / np.linalg.svd(jacobian, compute_uv=False)[..., 1].clip(1e-3), np.float32)
+
+
+@kernel
+def _look_up(grid: Points, points: Points) -> None:
+    """Replace columns and rows of a grid, [n, 2], by its values there."""
+    for point in points:
+        column = clamp(int(point[0]), 0, grid.shape[1] - 2)
+        row = clamp(int(point[1]), 0, grid.shape[0] - 2)
+        across = point[0] - column
+        down = point[1] - row
+        for axis in range(2):
+            top = (1 - across) * grid[row, column, axis] + across * grid[row, column + 1, axis]
+            bottom = (1 - across) * grid[row + 1, column, axis] + across * grid[row + 1, column + 1, axis]
+            point[axis] = top + down * (bottom - top)
 
 
 def _gather(flow: Points, weight: Plane) -> tuple[Points, Plane]:

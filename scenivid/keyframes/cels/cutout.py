@@ -6,12 +6,12 @@ finds their border (GrabCut, Rother et al. 2004). Lengths are in pixels of the p
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur, ramps, square
+from scenivid.imaging.filters import square
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.regions import region_mean
 from scenivid.keyframes.cels.footage import Footage
@@ -24,16 +24,16 @@ from scenivid.keyframes.cels.masks import (
     split_areas,
 )
 from scenivid.keyframes.cels.movers import mark_people
-from scenivid.keyframes.cels.sightings import HAIR_LEVEL, SURE, Sighting
-from scenivid.keyframes.frame import resize_image
+from scenivid.keyframes.cels.remnants import CutKeyframe, find_remnants
+from scenivid.keyframes.cels.sightings import HAIR_LEVEL, SURE, Sighting, find_missed
 from scenivid.keyframes.rendering.cels.layout import MAX_FIGURES
+from scenivid.keyframes.rendering.cels.mesh import Points
 from scenivid.keyframes.rendering.correspondences import Mask
-from scenivid.keyframes.rendering.flow import to_grey
 from scenivid.pixels import Bitmap
 
 _PROBABLE = 0.4
 """Evidence from which the cut begins with a pixel in the figure."""
-_CUT_ITERATIONS = 2
+_CUT_ITERATIONS = 1
 _MIN_HOLE_PX = 50
 _MIN_HEAD_PX = 50
 _SEARCH_PX = 22
@@ -50,10 +50,9 @@ _SHAPE_REACH_PX = 30.0
 _SHAPE_EDGE = 0.12
 """The reach, and the step of colour, over which evidence spreads within a painted shape; see
 `region_mean`."""
-_OUTLINE_PX = 2.5
-"""Distance from the cut within which dark lines are the figure's outline."""
-_OUTLINE_CONTRAST = (18.0, 40.0)
-"""A ramp of their contrast, in 8-bit levels."""
+_OUTLINE_PX = 3
+_OUTLINE_LEVELS = 10
+"""The distance from the cut within which paint is a figure's outline, and its contrast in 8-bit levels."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -64,6 +63,7 @@ class Cutout:
     labels: Bitmap
     """The number of each painted figure, from 1; 0 on the background."""
     heads: Plane
+    mouths: Points
     """As in `Sighting`."""
 
     @property
@@ -71,16 +71,31 @@ class Cutout:
         return self.labels > 0
 
 
-def cut_out(footage: Footage, number: int, painting: Bitmap, sighting: Sighting) -> Cutout:
-    """Cut the figures out of the painting of a frame."""
-    filmed, certain, heads = sighting.filmed, sighting.certain, sighting.heads
+def cut_figures(painting: Bitmap, sighting: Sighting) -> Mask:
+    """Find the painted figures of one keyframe, at the planning size."""
+    filmed, certain = sighting.filmed, sighting.certain
     if not filmed.any():
-        return Cutout(filmed, filmed.view(np.uint8), heads)
-    small = resize_image(painting, footage.size)
+        return filmed
     sure = _find_core(certain | (sighting.moving & ~grow(certain, 2 * _SLACK_PX)))
     sure |= grow((sighting.painted > SURE) & grow(certain, _CORE_PX), -2)
-    probable = _spread(small, np.maximum(filmed, sighting.painted)) | filmed
-    painted = _cut(small, sure, probable, sighting.still)
+    probable = _spread(painting, np.maximum(filmed, sighting.painted)) | filmed
+    cut = _cut(painting, sure, probable, sighting.still)
+    # By its colours alone, the cut would lose red hair before a brick wall.
+    return keep_touching(cut | (sighting.painted > _PROBABLE), cut)
+
+
+def cut_out(footage: Footage, keyframe: CutKeyframe, *neighbours: CutKeyframe) -> Cutout:
+    """Complete a keyframe's cut with what its neighbours show, and divide it among the figures."""
+    number, small, sighting = keyframe.number, keyframe.painting, keyframe.sighting
+    filmed, certain, heads = sighting.filmed, sighting.certain, sighting.heads
+    painted = keyframe.figures
+    for other in neighbours:
+        missed = find_missed(footage, sighting, number, other.sighting, other.number)
+        filmed, painted = filmed | missed, painted | missed
+    if not painted.any():
+        return Cutout(painted, painted.view(np.uint8), heads, sighting.mouths)
+    painted = painted | find_remnants(footage, replace(keyframe, figures=painted), neighbours)
+    painted = ~remove_specks(~_add_outline(small, painted), _MIN_HOLE_PX)
     figures = [
         part for area in split_areas(painted) for part in _separate(footage, number, small, area, heads)
     ]
@@ -88,20 +103,20 @@ def cut_out(footage: Footage, number: int, painting: Bitmap, sighting: Sighting)
     for label, figure in enumerate(sorted(figures, key=lambda figure: -figure.sum())[:MAX_FIGURES], 1):
         numbers[figure] = label
     reach = np.where(certain, _SEARCH_PX, _SLACK_PX)
-    return Cutout(filmed & (measure_depth(numbers == 0) <= reach), numbers, heads)
+    return Cutout(filmed & (measure_depth(numbers == 0) <= reach), numbers, heads, sighting.mouths)
 
 
-def trace_alpha(painting: Bitmap, mask: Mask, scale: float) -> Bitmap:
-    """Enlarge a figure's mask by `scale` to the painting's size, and add the rest of its outline."""
-    height, width = painting.shape[:2]
-    soft = cv.resize(fast_blur(mask.astype(np.float32), 1.0), (width, height))
-    distance = cv.distanceTransform((soft < 0.5).view(np.uint8), cv2.DIST_L2, 5) / scale
-    lines = cv.morphologyEx(to_grey(painting), cv2.MORPH_BLACKHAT, square(_OUTLINE_PX * scale))
-    outline = ramps(lines.astype(np.float32), *_OUTLINE_CONTRAST) * ramps(
-        distance, _OUTLINE_PX + 1, _OUTLINE_PX
+def _add_outline(painting: Bitmap, figures: Mask) -> Mask:
+    """Add the paint along a cut that is unlike the background beyond: outlines, soft edges and glow."""
+    rim = grow(figures, _OUTLINE_PX)
+    if rim.all():
+        return rim
+    _, nearest = cv.distanceTransformWithLabels(
+        rim.view(np.uint8), cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL
     )
-    alpha = np.maximum(ramps(soft, 0.25, 0.45), outline)
-    return np.asarray(cv.convertScaleAbs(fast_blur(alpha, 0.6), alpha=255))
+    differs = np.zeros_like(rim)
+    differs[rim] = cv.absdiff(painting[rim], painting[~rim][nearest[rim] - 1]).max(1) > _OUTLINE_LEVELS
+    return grow(keep_touching(figures | differs, figures), 1)
 
 
 def _spread(painting: Bitmap, evidence: Plane) -> Mask:
@@ -118,13 +133,17 @@ def _cut(painting: Bitmap, sure: Mask, probable: Mask, still: Mask) -> Mask:
     labels = np.select([sure, probable, possible], kinds, cv2.GC_BGD).astype(np.uint8)
     if (~probable & ~sure).sum() > MIN_AREA_PX:
         cv2.setRNGSeed(0)
-        cv.grabCut(painting, labels, None, None, None, _CUT_ITERATIONS, cv2.GC_INIT_WITH_MASK)
+        left, top, width, height = cv.boundingRect(grow(probable | sure, 2 * _SEARCH_PX).view(np.uint8))
+        window = np.s_[top : top + height, left : left + width]
+        labels[window] = cv.grabCut(
+            painting[window], labels[window].copy(), None, None, None, _CUT_ITERATIONS, cv2.GC_INIT_WITH_MASK
+        )[0]
     cut = np.isin(labels, kinds[:2])
     # Added hair ends at an outline, whereas background of a similar colour continues to the search's limit.
-    limit = remove_specks(cut & ~grow(probable, _SEARCH_PX - 2), 2 * _LIMB_PX)
+    limit = remove_specks(cut & ~probable & grow(~possible, 2), 2 * _LIMB_PX)
     leaks = keep_touching(cut & ~grow(probable, _SLACK_PX), limit)
     figures = keep_touching(cut & ~(grow(leaks, _SLACK_PX + 1) & ~probable), sure)
-    return ~remove_specks(~remove_specks(figures), _MIN_HOLE_PX)
+    return remove_specks(figures)
 
 
 def _separate(footage: Footage, number: int, painting: Bitmap, figure: Mask, heads: Plane) -> list[Mask]:

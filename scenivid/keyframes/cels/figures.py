@@ -7,15 +7,18 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid.imaging.filters import ramps, square
+from scenivid.imaging.filters import fast_blur, ramps, square
+from scenivid.imaging.geometry import sample_at
 from scenivid.imaging.planes import cv
-from scenivid.keyframes.cels.cutout import Cutout, trace_alpha
+from scenivid.keyframes.cels.cutout import Cutout
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.lattice import Lattice
 from scenivid.keyframes.cels.masks import grow, measure_depth
+from scenivid.keyframes.cels.mouths import Mouth
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.rendering.cels.layout import MAX_FIGURES
 from scenivid.keyframes.rendering.cels.mesh import Cel, Points, Size, Texture
+from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.pixels import Bitmap
 
 _BORDER_PX = 30
@@ -25,7 +28,11 @@ _OPAQUE_BORDER_PX = 16
 _MARGIN_PX = 4
 """Filmed background around a figure that moves with it, so that registration sees its silhouette."""
 _SLACK_PX = 4
-"""Margin of a cel's rectangle, which holds the rest of its outline."""
+"""Margin of a cel's rectangle, which holds its soft edge."""
+_EDGE_SIGMA = 0.8
+_EDGE = (0.08, 0.33)
+"""A blur of the cut, and the ramp that makes it a cel's alpha. That is opaque over the whole hole in the
+plate, so the two add up to the keyframe."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -43,6 +50,7 @@ class Figure:
     """The filmed figure, the same with a margin, its head, and what lies beyond the frame, [h, w, 4]."""
     in_matte: float
     """The fraction of the filmed figure that its frame's matte covers."""
+    mouths: list[Mouth]
 
     @property
     def area(self) -> float:
@@ -69,12 +77,24 @@ def find_figures(
         planes = cv.convertScaleAbs(np.dstack([filmed, with_margin, cutout.heads.clip(0, 1)]), alpha=255)
         masks = np.dstack([_crop(planes, box, size).image, beyond[window]])
         lattice = Lattice.cover(Texture(grow(extent, 2)[window], box), masks[..., 2] / np.float32(255))
-        alpha = trace_alpha(painting, painted, painting.shape[1] / size[1])
+        alpha = _enlarge_mask(painted, painting.shape)
         coarse = _make_cel(small, resize_image(alpha, size), lattice, box, size)
         source = _crop(footage.image(number), box, size).image
         in_matte = float(footage.subjects(number)[filmed].sum() / max(filmed.sum(), 1))
-        figure = Figure(keyframe * MAX_FIGURES + index, keyframe, lattice, coarse, source, masks, in_matte)
+        mouths = [
+            Mouth.of(row, footage.image(number))
+            for row in cutout.mouths
+            if sample_at(painted.view(np.uint8), row[None, :2])[0]
+        ]
+        figure = Figure(
+            keyframe * MAX_FIGURES + index, keyframe, lattice, coarse, source, masks, in_matte, mouths
+        )
         yield figure, _make_cel(painting, alpha, lattice, box, size)
+
+
+def _enlarge_mask(mask: Mask, shape: tuple[int, ...]) -> Bitmap:
+    soft = cv.resize(fast_blur(mask.astype(np.float32), _EDGE_SIGMA), shape[1::-1])
+    return np.asarray(cv.convertScaleAbs(ramps(soft, *_EDGE), alpha=255))
 
 
 def _make_cel(painting: Bitmap, alpha: Bitmap, lattice: Lattice, box: Points, size: Size) -> Cel:

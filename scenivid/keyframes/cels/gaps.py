@@ -12,7 +12,7 @@ import numpy as np
 from scenivid.imaging.filters import fast_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.cels.background import Background
-from scenivid.keyframes.cels.camera import STILL_PX, find_background, fit_flow, measure_travel
+from scenivid.keyframes.cels.camera import STILL_PX, find_background, measure_travel, step_camera
 from scenivid.keyframes.cels.casting import Role
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import MIN_AREA_PX, grow, keep_touching, remove_specks, split_areas
@@ -118,8 +118,9 @@ def _find_content(footage: Footage, background: Background, number: int) -> _Con
     subjects = resize_image(footage.matte(number)[..., 0], size) > 127
     present = subjects & (~known | (mismatch > _SUBJECT_LEVELS))
     changed = remove_specks(known & ~grow(subjects, 2) & (unshaded > _CHANGED_LEVELS), _MIN_AREA)
+    changed &= not background.replaces_scene
     if changed.any() and background.measure_travel(number) > STILL_PX:
-        active = _find_activity(footage, number, clear)
+        active = _find_activity(footage, number)
         for part in split_areas(changed):
             changed[part] = active[part].mean() > 0.5
     return _Content(subjects, present, changed)
@@ -146,11 +147,11 @@ def _subtract_cels(content: _Content, cels: Sequence[Mask]) -> Mask:
     return np.stack([figures, remove_specks(changed & ~near, _MIN_AREA)])
 
 
-def _find_activity(footage: Footage, number: int, clear: Mask) -> Mask:
+def _find_activity(footage: Footage, number: int) -> Mask:
     """Where the scene changes or moves from one frame to the next by more than parallax explains."""
     neighbour = number - 1 if number else min(1, len(footage) - 1)
     flow, weight = footage.checked_flow(number, neighbour)
-    grid, _ = fit_flow(flow, weight * clear)
+    grid, _ = step_camera(footage, number, neighbour)
     stiff = cv.resize(grid - grid_nodes(footage.size), footage.size[::-1])
     is_fast = squared_length(flow - stiff) > (_MIN_SPEED_PX + measure_travel(grid, footage.size)) ** 2
     mismatch = measure_mismatch(footage.image(number), displace(footage.image(neighbour), flow))

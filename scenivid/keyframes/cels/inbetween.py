@@ -28,7 +28,7 @@ from scenivid.keyframes.cels.matching import (
     squared_length,
 )
 from scenivid.keyframes.cels.sightings import FACE_LEVEL
-from scenivid.keyframes.cels.tracking import surround
+from scenivid.keyframes.cels.tracking import Track, surround
 from scenivid.keyframes.rendering.cels.layout import SAME_COLOURS, Layer, Placement, recolour
 from scenivid.keyframes.rendering.cels.mesh import Points, Texture, mix, sample_inside
 from scenivid.motion.sampler import displace
@@ -62,7 +62,10 @@ def draw_role(footage: Footage, role: Role, frames: range, backdrop: Callable[[i
     """Return a role's layer in each frame of its interval; `backdrop` gives a frame's painted background."""
     changes = (np.flatnonzero(np.diff(role.chosen)) + 1).tolist()
     placements = [
-        _place(take, frames) if index in role.chosen else [] for index, take in enumerate(role.takes)
+        [[_place(footage, track, number) for track in take] for number in frames]
+        if index in role.chosen
+        else []
+        for index, take in enumerate(role.takes)
     ]
     layers = [Layer(placements[take][row]) for row, take in enumerate(role.chosen)]
     # A drawing is unbent at its keyframe, or else halfway between two changes.
@@ -76,9 +79,12 @@ def draw_role(footage: Footage, role: Role, frames: range, backdrop: Callable[[i
     return layers
 
 
-def _place(take: Take, frames: range) -> list[list[Placement]]:
-    """The placements of a take in each frame, from back to front."""
-    return [[Placement(track.figure.number, track.vertices[number]) for track in take] for number in frames]
+def _place(footage: Footage, track: Track, number: int) -> Placement:
+    figure, vertices = track.figure, track.vertices[number]
+    openings = (
+        one.measure_opening(footage.image(number), figure.lattice.rest, vertices) for one in figure.mouths
+    )
+    return Placement(figure.number, vertices, mouths=[one.tolist() for one in openings if one is not None])
 
 
 class _Handover:

@@ -6,6 +6,7 @@ bending (Levi and Gotsman 2015). Sýkora et al. (2009) register drawings with su
 
 from __future__ import annotations
 
+import math
 from dataclasses import dataclass
 from itertools import product
 from typing import Any
@@ -117,7 +118,7 @@ class Lattice:
             vertices = _move_rigidly(vertices, targets, robust)
             arrays = (np.ascontiguousarray(one, np.float32) for one in (targets, robust, stiffness))
             # Without evidence for it, a figure slowly returns to its painted size.
-            _, scale = _fit_similarity(self.rest, vertices, np.ones_like(weights), 0)
+            _, scale = _fit_similarity(self.rest, vertices, np.ones_like(weights), 0.0)
             scale **= 1 - _SCALE_DECAY / (1 + (robust.mean() / _WEAK) ** 2)
             _relax(vertices, self.rest * np.float32(scale), self.neighbours, *arrays)
         return vertices
@@ -138,19 +139,38 @@ def _fit_similarity(points: Points, targets: Points, weights: Plane, prior: floa
     Args:
         prior: the weight of no change, compared with 1 for points that are spread over the whole figure.
     """
-    shares = (weights / weights.sum())[:, None].astype(np.float64)
-    ours, theirs = (one - (shares * one).sum(0) for one in (points, targets))
-    damping = np.eye(2) * (prior * points.var(0).mean() + 1e-6)
-    affine = np.linalg.solve((shares * ours).T @ ours + damping, (shares * ours).T @ theirs + damping)
-    left, stretches, right = np.linalg.svd(affine)
-    rotation = left @ right if np.linalg.det(affine) > 0 else np.eye(2)
-    return rotation.astype(np.float32), float(np.clip(1, stretches[1], stretches[0]))
+    moments = np.zeros((2, 4))
+    _sum_moments(
+        moments, prior, *(np.ascontiguousarray(one, np.float32) for one in (points, targets, weights))
+    )
+    (a, b), (c, d) = cv.solve(moments[:, :2], moments[:, 2:])[1].tolist()
+    # A 2 × 2 matrix is a rotation plus a reflection, and their scales give its singular values.
+    turned, mirrored = math.hypot(a + d, b - c) / 2, math.hypot(a - d, b + c) / 2
+    angle = math.atan2(b - c, a + d) if turned > mirrored else 0.0
+    rotation = np.array([(math.cos(angle), math.sin(angle)), (-math.sin(angle), math.cos(angle))], np.float32)
+    return rotation, min(max(1.0, abs(turned - mirrored)), turned + mirrored)
+
+
+@kernel
+def _sum_moments(
+    moments: NDArray[np.float64], prior: float, points: Points, targets: Points, weights: Plane
+) -> None:
+    """The weighted covariances of the points with themselves and with their targets, damped by the prior."""
+    total = weights.sum()
+    damping = prior * (points[:, 0].var() + points[:, 1].var()) / 2 + 1e-6
+    for row in range(2):
+        ours = weights * (points[:, row] - (weights * points[:, row]).sum() / total)
+        for column in range(4):
+            theirs = points[:, column] if column < 2 else targets[:, column - 2]
+            moments[row, column] = (ours * (theirs - theirs[0])).sum() / total + damping * (column % 2 == row)
 
 
 def _move_rigidly(vertices: Points, targets: Points, weights: NDArray[Any]) -> Points:
     """Move a whole figure towards its targets, which relaxation alone would be slow to do."""
     # A few weak targets close together say little about the rotation and the scale of a large figure.
-    rotation, scale = _fit_similarity(vertices, targets, weights, _RIGID_PRIOR / (weights.mean() + 1e-3) ** 2)
+    rotation, scale = _fit_similarity(
+        vertices, targets, weights, _RIGID_PRIOR / (float(weights.mean()) + 1e-3) ** 2
+    )
     centre, goal = (weights @ one / weights.sum() for one in (vertices, targets))
     return np.ascontiguousarray((vertices - centre) @ rotation * scale + goal, np.float32)
 

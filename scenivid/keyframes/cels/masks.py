@@ -24,7 +24,7 @@ def find_centre(mask: Mask | Plane) -> Plane:
 
 def grow(mask: Mask, radius: float) -> Mask:
     """Dilate a mask by a disc, or erode it if the radius is negative."""
-    return measure_depth(mask) > -radius if radius < 0 else measure_depth(~mask) <= radius
+    return measure_depth(mask) > -radius if radius <= 0 else measure_depth(~mask) <= radius
 
 
 def split_areas(mask: Mask, min_area: float = 0) -> list[Mask]:

@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.filters import masked_mean, ramps
-from scenivid.imaging.planes import cv
+from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.cels.camera import sample_grid
 from scenivid.keyframes.cels.handover import fit_colours
 from scenivid.keyframes.cels.masks import grow, measure_depth
@@ -32,6 +32,7 @@ from scenivid.keyframes.rendering.cels.mesh import (
     view_through,
 )
 from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.motion.dis import Effort
 from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
 
@@ -44,9 +45,8 @@ _SEAM_SIGMA = 6.0
 """Standard deviation, in pixels, over which the differences of position and of colour are averaged."""
 _SAME_CONTENT = (40.0, 15.0)
 """A ramp of the difference, in 8-bit levels. Above it, the images show different things, not colours."""
-_EDGE_PX = 2
-"""Width of the edge of what is filled, into which the pixels beyond have bled."""
-_INPAINT_SIGMA = 2.0
+_SETTLING_PX = 10.0
+"""Width of the rim in which a repainted area is fitted to the paint around it."""
 _INVERSION_STEPS = 5
 
 
@@ -73,6 +73,8 @@ class Mosaic:
         self.size: Size = round(extent[1]), round(extent[0])
         """Of the masks."""
         self.filled = np.zeros(self.size, np.bool_)
+        self.fixed = np.zeros(self.size, np.bool_)
+        """Where no later seam may blend into the paint."""
         self.nodes: Points = box[0] + grid_nodes(self.size) * extent / to_xy(self.size)
 
     def project(self, mask: Texture, grid: Points) -> Mask:
@@ -90,59 +92,64 @@ class Mosaic:
         covered = self.project(Texture(patch.valid, patch.texture.box), patch.grid)
         if not self.gains_from(covered):
             return
-        image = sample(
-            patch.texture.image,
-            view_through(patch.grid, patch.texture, self.texture.size),
-            cv2.INTER_CUBIC if matched else cv2.INTER_LINEAR,
-        )
         if matched and (covered & self.filled).sum() >= _MIN_NEW_PX:
-            flow = self._align(image, covered)
-            covered &= displace(covered.view(np.uint8), flow) > 0
-            scale = to_xy(self.texture.size) / to_xy(self.size)
-            image = displace(image, cv.resize(flow * scale, self.texture.size[::-1]), cv2.INTER_CUBIC)
-            image = self._match_colours(image, covered & self.filled)
-        share = covered * ramps(measure_depth(self.filled | ~covered), _FEATHER_PX, 0)
+            image, covered = self._fit(patch, covered, np.ones(self.size, np.float32))
+        else:
+            pixels = view_through(patch.grid, patch.texture, self.texture.size)
+            image = sample(patch.texture.image, pixels, cv2.INTER_CUBIC if matched else cv2.INTER_LINEAR)
+        share = (covered & ~self.fixed) * ramps(measure_depth(self.filled | ~covered), _FEATHER_PX, 0)
         if not self.filled.any():
             share[:] = 1
         # Empty pixels are overwritten too, so that no black bleeds into an enlarged seam.
         self._blend(image, np.maximum(share, ~self.filled))
         self.filled |= covered
 
-    def inpaint(self) -> None:
-        """Fill the rest smoothly from its surroundings."""
-        if self.filled.all() or not self.filled.any():
-            return
-        small = resize_image(self.texture.image, self.size).astype(np.float32)
-        smooth = masked_mean(small, grow(self.filled, -_EDGE_PX).astype(np.float32), _INPAINT_SIGMA)
-        image = cv.resize(cv.convertScaleAbs(smooth), self.texture.size[::-1], interpolation=cv2.INTER_CUBIC)
-        self._blend(image, ramps(measure_depth(self.filled), _EDGE_PX + 1, _EDGE_PX - 1))
+    def repaint(self, patch: Patch, area: Mask) -> None:
+        """Replace an area by a patch, which is fitted to the rest only along the area's rim."""
+        covered = self.project(Texture(patch.valid, patch.texture.box), patch.grid)
+        depth = measure_depth(area)
+        image, covered = self._fit(patch, covered, ramps(depth, _SETTLING_PX, _FEATHER_PX / 2))
+        self._blend(image, covered * ramps(depth, 0, _FEATHER_PX))
+        self.filled |= covered & area
+
+    def _fit(self, patch: Patch, covered: Mask, share: Plane) -> tuple[Bitmap, Mask]:
+        """A patch in the mosaic's colours, and what it covers; `share` is that of the local corrections."""
+        size = self.texture.size
+        ours = resize_image(self.texture.image, self.size)
+        small = Texture(resize_image(patch.texture.image, patch.valid.shape), patch.texture.box)
+        theirs = sample(small.image, view_through(patch.grid, small, self.size))
+        shares = share[..., None]
+        flow = _align(ours, theirs, covered & self.filled) * shares
+        covered = covered & (displace(covered.view(np.uint8), flow) > 0)
+        overlap = covered & self.filled
+        theirs = displace(theirs, flow)
+        colours = fit_colours(theirs, ours, overlap)
+        offset = _measure_offset(ours, recolour(theirs, colours), overlap) * shares
+        flow = cv.resize(cv.transform(flow, np.diag(to_xy(size) / to_xy(self.size))), size[::-1])
+        pixels = displace(view_through(patch.grid, patch.texture, size), flow)
+        image = recolour(sample(patch.texture.image, pixels, cv2.INTER_CUBIC), colours)
+        levels = cv.resize(cv.convertScaleAbs(offset.clip(-127, 127), beta=128), size[::-1])
+        return cv.addWeighted(image, 1, levels, 1, -128), covered
 
     def _blend(self, image: Bitmap, share: np.ndarray) -> None:
         weight = cv.resize(share.astype(np.float32), self.texture.size[::-1])
         self.texture.image[:] = mix(self.texture.image, image, weight)
 
-    def _align(self, image: Bitmap, covered: Mask) -> Points:
-        """The smooth flow by which an image's lines meet those of the mosaic."""
-        ours, theirs = (resize_image(one, self.size) for one in (self.texture.image, image))
-        overlap = covered & self.filled
-        ours = np.where(overlap[..., None], ours, theirs)
-        flow = register(ours, theirs)
-        agreement = ramps(measure_mismatch(ours, displace(theirs, flow)), *_SAME_CONTENT)
-        weight = measure_texture(ours) * grow(overlap, -3) * agreement
-        return masked_mean(
-            flow * (weight / (weight + np.float32(_MIN_WEIGHT)))[..., None],
-            weight + np.float32(1e-4),
-            _SEAM_SIGMA,
-        )
 
-    def _match_colours(self, image: Bitmap, overlap: Mask) -> Bitmap:
-        ours = resize_image(self.texture.image, self.size)
-        image = recolour(image, fit_colours(resize_image(image, self.size), ours, overlap))
-        theirs = resize_image(image, self.size)
-        same = ramps(cv.blur(measure_difference(ours, theirs).astype(np.float32), (5, 5)), *_SAME_CONTENT)
-        offset = masked_mean(ours.astype(np.float32) - theirs, same * grow(overlap, -1), _SEAM_SIGMA)
-        levels = cv.resize(cv.convertScaleAbs(offset.clip(-127, 127) + 128), self.texture.size[::-1])
-        return np.asarray(cv.addWeighted(image, 1, levels, 1, -128))
+def _align(ours: Bitmap, theirs: Bitmap, overlap: Mask) -> Points:
+    """The smooth flow by which the lines of the second image meet those of the first."""
+    ours = cv.copyTo(ours, overlap.view(np.uint8), theirs.copy())
+    flow = register(ours, theirs, Effort.SPARSE)
+    agreement = ramps(measure_mismatch(ours, displace(theirs, flow)), *_SAME_CONTENT)
+    weight = measure_texture(ours) * grow(overlap, -3) * agreement
+    trust = weight / (weight + np.float32(_MIN_WEIGHT))
+    return masked_mean(flow * cv.merge([trust, trust]), weight + np.float32(1e-4), _SEAM_SIGMA)
+
+
+def _measure_offset(ours: Bitmap, theirs: Bitmap, overlap: Mask) -> Plane:
+    """The smooth difference of two images' colours, where they show the same."""
+    same = ramps(cv.blur(measure_difference(ours, theirs).astype(np.float32), (5, 5)), *_SAME_CONTENT)
+    return masked_mean(ours.astype(np.float32) - theirs, same * grow(overlap, -1), _SEAM_SIGMA)
 
 
 def invert_grid(grid: Points, size: Size, points: Points) -> Points:

@@ -18,7 +18,7 @@ from scenivid.keyframes.cels.camera import find_background, fit_flow, measure_tr
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import grow, keep_touching, remove_specks
 from scenivid.keyframes.cels.matching import measure_mismatch, register, squared_length
-from scenivid.keyframes.rendering.cels.mesh import Points, Texture, sample, view_through
+from scenivid.keyframes.rendering.cels.mesh import Texture, sample, view_through
 from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.motion.dis import Effort
 from scenivid.motion.sampler import displace
@@ -84,7 +84,7 @@ def mark_people(footage: Footage, number: int, figure: Mask, heads: Sequence[Mas
         return None
     span = footage.count_frames(_SPANS_S[-1])
     paths = np.concatenate(
-        [_follow(footage, number, min(max(number + step, 0), len(footage) - 1)) for step in (-span, span)],
+        [footage.flow(number, min(max(number + step, 0), len(footage) - 1)) for step in (-span, span)],
         axis=2,
     )
     motions = np.array([np.median(paths[head], axis=0) for head in heads])
@@ -109,20 +109,11 @@ def carry_mask(footage: Footage, mask: Mask, start: int, number: int) -> Mask:
     """Move a mask from one frame to another, and keep the part whose content has arrived unchanged."""
     if abs(start - number) > footage.count_frames(_MAX_CARRIED_S):
         return np.zeros_like(mask)
-    image, path = footage.image(number), _follow(footage, number, start)
-    residual = register(image, displace(footage.image(start), path))
+    image, path = footage.image(number), footage.flow(number, start)
+    residual = register(image, displace(footage.image(start), path), Effort.SPARSE)
     path = residual + displace(path, residual)
     is_same = measure_mismatch(image, displace(footage.image(start), path)) < _MIN_GAIN
     return _close((displace(mask.view(np.uint8), path) > 0) & is_same)
-
-
-def _follow(footage: Footage, number: int, last: int) -> Points:
-    """Each pixel's displacement from one frame to another, along the flows between them."""
-    path = np.zeros((*footage.size, 2), np.float32)
-    step = 1 if last > number else -1
-    for frame in range(number, last, step):
-        path += displace(footage.flow(frame, frame + step), path)
-    return path
 
 
 def _compare(footage: Footage, number: int, other: int, figures: Mask) -> Mask:

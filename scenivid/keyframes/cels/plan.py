@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import gc
+import math
+import shutil
 from collections.abc import Callable, Iterator, Sequence
 from fractions import Fraction
 from functools import lru_cache, partial
@@ -15,14 +17,16 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.engine.settings import StylizeSettings
+from scenivid.errors import OutputError
+from scenivid.imaging.filters import ramp
 from scenivid.keyframes.cels.background import Background
 from scenivid.keyframes.cels.casting import Role, cast_roles
-from scenivid.keyframes.cels.footage import Footage
+from scenivid.keyframes.cels.footage import Footage, limit_detail
 from scenivid.keyframes.cels.gaps import find_gaps
 from scenivid.keyframes.cels.inbetween import draw_role
 from scenivid.keyframes.cels.keys import Keys
+from scenivid.keyframes.cels.store import StepCache
 from scenivid.keyframes.cels.tracking import COARSE
-from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.rendering.cels.layout import (
     BARS_ENTRY,
     BLOCK,
@@ -35,16 +39,20 @@ from scenivid.keyframes.rendering.cels.layout import (
     pack_layouts,
     texture_entries,
 )
-from scenivid.keyframes.rendering.storage import create_archive, index_thumbnail
+from scenivid.keyframes.rendering.storage import FRAME_CACHE_SUFFIX, create_archive
 from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import Progress, VideoOverview, read_shot
 from scenivid.keyframes.synthesis import ExamplePair
+from scenivid.machine.atomic import output_errors
 from scenivid.pixels import Bitmap
 
-CELS_VERSION = 3
+CELS_VERSION = 4
 """Raise this when the planning changes, so that cached shots aren't reused."""
-_PASSES = 3
-"""Times that each frame is reported as progress: when it is read, and for its background and its figures."""
+_PASSES = 8
+"""Steps of progress for each frame, of which reading it is the first. Slow passes count twice."""
+_FRAME_BYTES = 200_000
+_KEYFRAME_BYTES = 8
+"""The disk space that planning takes for each frame, and for each pixel of a keyframe."""
 _INDEXED_S = 0.2
 """Time between the frames that the index lists."""
 
@@ -62,6 +70,9 @@ def plan_shots(
     Args:
         keyframes: opaque, and in order of time.
         cache_path: names the file of a shot, given all values that it depends on.
+
+    Raises:
+        OutputError: the disk is too full.
     """
     shots = {shot: list(own) for shot, own in groupby(keyframes, lambda keyframe: keyframe.sample.shot)}
     times = {shot: scan.presentation_times(shot) for shot in shots}
@@ -77,25 +88,44 @@ def plan_shots(
             yield frame
             advance(1)
 
+    def open_cache(key: Sequence[object], variant: bytes) -> StepCache:
+        return StepCache(cache_path([*key, variant]).with_suffix(FRAME_CACHE_SUFFIX))
+
     files = {}
     for shot, own in shots.items():
         digests = (keyframe.digest for keyframe in own)
-        file = cache_path(
-            ["cels", CELS_VERSION, *scan.shot_range(shot), *digests, *scan.fades.identify(times[shot])]
-        )
+        key = ["cels", CELS_VERSION, *scan.shot_range(shot), own[0].size, *scan.fades.identify(times[shot])]
+        file = cache_path([*key, *digests])
         files[shot] = [file]
         if file.is_file():
             advance(_PASSES * len(times[shot]))
             continue
-        with TemporaryDirectory(prefix="scenivid-") as folder:
+        with TemporaryDirectory(prefix="scenivid-") as folder, output_errors(Path(folder)):
+            _check_space(Path(folder), file.parent, len(times[shot]), own)
             footage = Footage(
-                read(shot, own[0].size), own[0].example.painting, Path(folder), float(scan.info.sample_aspect)
+                read(shot, own[0].size),
+                own[0].example.painting,
+                Path(folder),
+                float(scan.info.sample_aspect),
+                partial(open_cache, key),
             )
             frames = [footage.number_at(keyframe.sample.time) for keyframe in own]
             plan_shot(footage, frames, partial(_load_example, own), Path(folder), file, advance)
         del footage
         gc.collect()  # the caches of a shot refer to their owners
     return files
+
+
+def _check_space(temporary: Path, cache: Path, frames: int, keyframes: Sequence[SampledKeyframe]) -> None:
+    """Raise an `OutputError` unless each folder's disk could hold all that planning a shot writes."""
+    needed = frames * _FRAME_BYTES + len(keyframes) * math.prod(keyframes[0].size) * _KEYFRAME_BYTES
+    for folder, variable in (temporary, "TMPDIR"), (cache, "SCENIVID_HOME"):
+        existing = next(one for one in (folder, *folder.parents) if one.exists())
+        if (free := shutil.disk_usage(existing).free) < needed:
+            raise OutputError(
+                f"animating this shot needs about {math.ceil(needed / 1e6)} MB, but {folder.parent} has"
+                f" {free // 10**6} MB free: make room, set {variable} to another disk, or shorten --duration"
+            )
 
 
 def _load_example(keyframes: Sequence[SampledKeyframe], number: int) -> ExamplePair:
@@ -116,7 +146,7 @@ def plan_shot(
         frames: the frame of each keyframe, in ascending order.
         load: returns a keyframe by its index in `frames`. The shot is drawn at their size.
         folder: for temporary files.
-        advance: receives counts of finished frames; each frame is counted twice.
+        advance: receives the finished steps of progress.
 
     Raises:
         OutputError: the file can't be written.
@@ -127,7 +157,13 @@ def plan_shot(
             for name, array in entries.items():
                 put(name, array)
 
-        keys = Keys(footage, frames, load, folder, lambda number, cel: put_all(cel_entries(number, cel)))
+        keys = Keys(footage, frames, load, lambda number, cel: put_all(cel_entries(number, cel)))
+        for number in range(len(footage)):
+            footage.matte(number)
+            advance(1)
+        for keyframe, share in enumerate(np.array_split(footage.seconds, len(frames))):
+            keys.cutout(keyframe)
+            advance(2 * len(share))
         background = Background(
             footage,
             keys,
@@ -135,7 +171,7 @@ def plan_shot(
             lambda number, plate: put_all(texture_entries(f"plate{number}", plate)),
             advance,
         )
-        planned = _plan_frames(footage, keys, background)
+        planned = _plan_frames(footage, keys, background, advance)
         errors: list[float] = []
         redrawn_from: set[int] = set()
         while block := list(islice(planned, BLOCK)):
@@ -143,10 +179,9 @@ def plan_shot(
             for layout, error in block:
                 errors.append(error)
                 redrawn_from |= set() if layout.missing is None else {layout.keyframe}
-                advance(1)
         for keyframe in sorted(redrawn_from):
-            source = footage.detailed_image(frames[keyframe])
-            painting = resize_image(keys.example(keyframe).painting, source.shape[:2])
+            example = keys.example(keyframe)
+            source, painting = limit_detail(example.source), limit_detail(example.painting)
             put_all(example_entries(keyframe, source, painting, footage.matte(frames[keyframe])))
         put(SIZES_ENTRY, np.array([footage.size, keys.example(0).painting.shape[:2]]))
         put(BARS_ENTRY, footage.bars)
@@ -155,13 +190,16 @@ def plan_shot(
         put_all(_index_entries(footage, errors))
 
 
-def _plan_frames(footage: Footage, keys: Keys, background: Background) -> Iterator[tuple[Layout, float]]:
+def _plan_frames(
+    footage: Footage, keys: Keys, background: Background, advance: Callable[[int], None]
+) -> Iterator[tuple[Layout, float]]:
     """Yield the layout of each frame, and the fraction of the frame that it shows wrongly or redraws."""
     backdrop = lru_cache(16)(background.view_paint)
     bounds = sorted({0, *keys.frames, len(footage) - 1})
     for begin, end in list(pairwise(bounds)) or [(0, 0)]:
         frames = range(begin, end + 1)
         roles = sorted(cast_roles(footage, keys, frames), key=_measure_nearness)
+        advance(2 * (len(frames) - (begin > 0)))
         layers = [draw_role(footage, role, frames, backdrop) for role in roles]
         gaps = find_gaps(footage, background, roles, frames)
         # Someone who enters or leaves gets the paints of the keyframe that shows them.
@@ -174,7 +212,12 @@ def _plan_frames(footage: Footage, keys: Keys, background: Background) -> Iterat
             missing = gaps[row] if gaps[row].any() and number not in keys.frames else None
             matte = None if missing is None else footage.matte(number)
             wrong = sum(role.errors[row] for role in roles) + COARSE**2 * gaps[row].max(2).sum() / 255
-            layout = Layout(background.layers[number], figures, keyframe, missing, matte)
+            # Another keyframe wouldn't help right beside one.
+            wrong *= ramp(abs(footage.seconds[keys.frames] - footage.seconds[number]).min(), 0, _INDEXED_S)
+            layout = Layout(
+                background.layers[number], figures, keyframe, missing, matte, footage.captions(number)
+            )
+            advance(1)
             yield layout, min(float(wrong / np.prod(footage.size)), 1.0)
 
 
@@ -189,6 +232,6 @@ def _index_entries(footage: Footage, errors: Sequence[float]) -> dict[str, NDArr
     return {
         "order": np.array(numbers),
         "times": np.array([str(footage.times[number]) for number in numbers]),
-        "glances": np.array([index_thumbnail(footage.detailed_image(number)) for number in numbers]),
+        "glances": np.array([footage.thumbnails[number] for number in numbers]),
         "unmatched": np.array(errors)[numbers],
     }

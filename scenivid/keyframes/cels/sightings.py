@@ -5,7 +5,7 @@ The parser sees both the frame and the painting. Lengths are in pixels of the pl
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,9 +13,12 @@ from numpy.typing import NDArray
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import MIN_AREA_PX, grow, keep_touching, remove_specks, split_areas
+from scenivid.keyframes.cels.mouths import locate_mouths
 from scenivid.keyframes.cels.movers import carry_mask, find_movers
 from scenivid.keyframes.frame import resize_image
+from scenivid.keyframes.rendering.cels.mesh import Points
 from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.keyframes.synthesis import ExamplePair
 from scenivid.perception import people_parser
 from scenivid.perception.matte import Matte, matte_planes, parser_input_size
 from scenivid.pixels import Bitmap
@@ -35,6 +38,9 @@ _MIN_RECOGNISED = 0.4
 """Fraction of a filmed figure that the parser must also see in the painting, for that view to count."""
 _REACH_PX = 40
 """Distance from a filmed figure within which the parser's view of the painting counts."""
+_CONTEXT_PX = 26
+"""Margin around a group of figures in its enlarged view."""
+_ZOOMED_GROUPS = 2
 _MAX_ZOOM = 2.0
 _RIM_PX = 4
 """Width of the rim around a figure in which two keyframes may disagree."""
@@ -58,6 +64,8 @@ class Sighting:
     """The probability of a figure in the painting."""
     heads: Plane
     """1 on faces, and less on hair."""
+    mouths: Points
+    """The result of `locate_mouths`."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -71,13 +79,14 @@ class _Parsed:
     """Skin and hair."""
     heads: Plane
     """As in `Sighting`."""
+    mouths: Plane
 
 
-def sight_figures(footage: Footage, number: int, painting: Bitmap) -> Sighting:
+def sight_figures(footage: Footage, number: int, example: ExamplePair) -> Sighting:
     """Examine a frame and its painting."""
     tracked = footage.subjects(number)
-    images = footage.brighten(footage.detailed_image(number)), painting
-    in_frame, in_painting = (_parse(image, tracked > 0.5) for image in images)
+    images = footage.brighten(example.source), example.painting
+    in_frame, in_painting = (_parse(image, tracked > 0.3) for image in images)
     seen = remove_specks(
         np.maximum(tracked, in_frame.subjects) + _PAINTING_VOTE * in_painting.subjects > _SEEN
     )
@@ -88,13 +97,14 @@ def sight_figures(footage: Footage, number: int, painting: Bitmap) -> Sighting:
     filmed = keep_touching(filmed, certain | movers.moving)
     painted = in_painting.subjects * grow(filmed, _REACH_PX) * (filmed | ~movers.still)
     heads = np.maximum(in_frame.heads, in_painting.heads)
-    return Sighting(filmed, certain, movers.moving, movers.still, painted, heads)
+    mouths = locate_mouths(heads > FACE_LEVEL, in_frame.mouths, in_painting.mouths)
+    return Sighting(filmed, certain, movers.moving, movers.still, painted, heads, mouths)
 
 
-def complete(
+def find_missed(
     footage: Footage, sighting: Sighting, number: int, other: Sighting, other_number: int
-) -> Sighting:
-    """Add what belongs to the figures in another keyframe, and was missed in this one.
+) -> Mask:
+    """Return what belongs to the figures in another keyframe, and was missed in this one.
 
     It would otherwise stay in the background for the whole shot, behind its own copy.
     """
@@ -105,7 +115,7 @@ def complete(
             part
         ].mean() > _MIN_TEXTURE:
             added |= part
-    return replace(sighting, filmed=sighting.filmed | added, moving=sighting.moving | added)
+    return added
 
 
 def glance_at_figures(image: Bitmap) -> Mask:
@@ -133,16 +143,20 @@ def _find_certain(seen: Mask, recognised: Mask, in_frame: _Parsed, in_painting: 
 
 
 def _parse(image: Bitmap, subjects: Mask) -> _Parsed:
-    """Parse an image whole, and then mirrored and zoomed in on the subjects, which finds thin limbs."""
+    """Parse an image whole, and then mirrored and zoomed in on the largest groups, which finds thin limbs."""
     frame = np.array(subjects.shape[::-1])
-    left, top, across, down = cv.boundingRect(grow(subjects, _REACH_PX).view(np.uint8))
-    extent = frame * np.clip(max(across / frame[0], down / frame[1]), 1 / _MAX_ZOOM, 1)
-    low = (np.array([left + across / 2, top + down / 2]) - extent / 2).clip(0, frame - extent)
-    box = np.rint([low, low + extent]).astype(int)
-    planes = _parse_part(image, np.array([(0, 0), frame]), subjects.shape)
-    closer = _parse_part(image, box, subjects.shape, step=-1)
-    window = planes[:, box[0, 1] : box[1, 1], box[0, 0] : box[1, 0]]
-    window[:] = np.sqrt((window * window + closer * closer) / 2)  # a part is missed more often than invented
+    whole = _parse_part(image, np.array([(0, 0), frame]), subjects.shape)
+    planes = whole.copy()
+    groups = split_areas(grow(remove_specks(subjects), _CONTEXT_PX))
+    for group in sorted(groups, key=lambda group: -group.sum())[:_ZOOMED_GROUPS]:
+        left, top, across, down = cv.boundingRect(group.view(np.uint8))
+        extent = frame * np.clip(max(across / frame[0], down / frame[1]), 1 / _MAX_ZOOM, 1)
+        low = (np.array([left + across / 2, top + down / 2]) - extent / 2).clip(0, frame - extent)
+        box = np.rint([low, low + extent]).astype(int)
+        closer = _parse_part(image, box, subjects.shape, step=-1)
+        window = np.s_[..., box[0, 1] : box[1, 1], box[0, 0] : box[1, 0]]
+        # A part is missed more often than invented.
+        np.copyto(planes[window], np.sqrt((whole[window] ** 2 + closer**2) / 2), where=group[window])
     return _Parsed(*planes)
 
 
@@ -150,9 +164,12 @@ def _parse_part(image: Bitmap, box: NDArray[np.int_], size: tuple[int, ...], ste
     """The planes of `_Parsed` between two corners (x, y) at the planning `size`; a `step` of -1 mirrors."""
     (left, top), (right, bottom) = np.rint(box * np.divide(image.shape[1::-1], size[::-1])).astype(int)
     rgb = resize_image(np.ascontiguousarray(image[top:bottom, left:right]), parser_input_size(*size))
-    classes = people_parser.people_parser()(rgb[:, ::step].astype(np.float32) / np.float32(255))[..., ::step]
+    classes = people_parser.people_parser(True)(rgb[:, ::step].astype(np.float32) / np.float32(255))[
+        ..., ::step
+    ]
     matte = Matte(*matte_planes(classes))
     face = classes[[people_parser.FACE, people_parser.FACIAL_HAIR, people_parser.GLASSES]].sum(0)
     living = matte.people + classes[people_parser.ANIMAL]
-    planes = matte.subjects, living, matte.skin + matte.hair, face + HAIR_LEVEL * classes[people_parser.HAIR]
+    heads = face + HAIR_LEVEL * classes[people_parser.HAIR]
+    planes = matte.subjects, living, matte.skin + matte.hair, heads, classes[people_parser.MOUTH :].sum(0)
     return np.array([cv.resize(plane, (box[1] - box[0]).tolist()) for plane in planes])

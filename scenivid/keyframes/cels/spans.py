@@ -66,6 +66,8 @@ class Span:
     is_relit: bool = False
     overlap: list[int] = field(default_factory=list)
     """The frames that both plates can show, ending with the anchor."""
+    passed: list[int] = field(default_factory=list)
+    """The frames of the later keyframes through which the plate lasts."""
 
 
 def follow_spans(
@@ -100,6 +102,8 @@ def follow_spans(
             for earlier in _split(footage, key_frames, number, successor.overlap[0]):
                 tracker.track(successor.grids, earlier)
             yield (span := successor)
+        elif number in key_frames:
+            span.passed.append(number)
         if successor or number in key_frames:
             latest = number
 

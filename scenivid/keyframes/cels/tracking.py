@@ -19,6 +19,7 @@ from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.lattice import Lattice, Material
 from scenivid.keyframes.cels.masks import find_centre
 from scenivid.keyframes.cels.matching import measure_match, measure_texture, register
+from scenivid.keyframes.cels.store import Arrays
 from scenivid.keyframes.cels.trajectories import Trajectories
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.rendering.cels.mesh import Points, Size, Texture, mix, sample_inside
@@ -36,7 +37,7 @@ _HEAD_WEIGHT = 2.0
 """Additional weight of errors in a head."""
 _CONTINUED_ERROR = 0.6
 """Error of a visible pixel that lay beyond the keyframe's border."""
-_EXAMINED_S = 0.09
+_EXAMINED_S = 0.1
 """Time between the examined frames."""
 _MATCHED = (0.7, 0.45)
 """A ramp of the fraction of a figure that matches the frame, over which its silhouette begins to count."""
@@ -83,8 +84,22 @@ def list_examined(footage: Footage, frames: range) -> list[int]:
 
 def track_figure(footage: Footage, figure: Figure, frames: range, start: int, vertices: Points) -> Track:
     """Follow a figure from its `vertices` in an examined frame to both ends of an interval."""
-    track = Track(figure, {start: _Placed(footage, figure, vertices, start).pose()}, {start: vertices})
     examined = list_examined(footage, frames)
+
+    def compute() -> Arrays:
+        track = _follow(footage, figure, examined, start, vertices)
+        poses = zip(*(vars(track.poses[number]).values() for number in examined), strict=True)
+        return [np.array([track.vertices[number] for number in frames]), *map(np.array, poses)]
+
+    key = "track", frames, start, vertices, figure.source, figure.masks, figure.cel.alpha
+    path, *poses = footage.cache.get(key, compute)
+    return Track(
+        figure, dict(zip(examined, map(Pose, *poses), strict=True)), dict(zip(frames, path, strict=True))
+    )
+
+
+def _follow(footage: Footage, figure: Figure, examined: list[int], start: int, vertices: Points) -> Track:
+    track = Track(figure, {start: _Placed(footage, figure, vertices, start).pose()}, {start: vertices})
     for direction in (1, -1):
         if steps := list(pairwise(examined[examined.index(start) :: direction])):
             trajectories = Trajectories(footage, figure)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from fractions import Fraction
 from itertools import count
 
@@ -19,7 +20,6 @@ from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
-from scenivid.perception.faces.detection import search_frame
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.head import regrid
 from scenivid.perception.faces.landmarks import locate, mesh_view
@@ -31,6 +31,8 @@ from scenivid.perception.person import Person
 from scenivid.pixels import Bitmap, Clip
 
 _FLOW_SIDE = 256  # pixels; the tracker refines the flow around each face
+_PARTING = 0.04  # the gap between the lips, in head units, with which an opening begins
+_ANTICIPATION_S = 0.6  # the longest time by which it is moved forward
 _LARGEST_SHIFT = 0.2  # mean distance of a painting's mesh from the filmed one, in head units
 
 
@@ -42,7 +44,8 @@ class FaceCapture:
     parser: Parser
 
     def has_face(self, image: Bitmap) -> bool:
-        return bool(search_frame(self.models, to_canvas(image), 0))
+        """Whether the mesh can be placed on a face, so that its shot is worth tracking."""
+        return any(pose.is_placed for pose in self.record([(0.0, image)]))
 
     def locate_painted(self, painting: Bitmap, filmed: Face) -> Array:
         """Return the mesh of a painted face in pixels, [468, 2]; the filmed one if it isn't recognized."""
@@ -73,6 +76,21 @@ class FaceCapture:
                     time_s, numbers[seen.track.number], person, seen, source, index_thumbnail(grey)
                 )
             last_grey = grey
+
+
+def anticipate_speech(poses: Iterable[Pose]) -> Iterator[Pose]:
+    """Let lips part when they begin to. The tracker waits until it sees teeth or the dark between them."""
+    pending: deque[Pose] = deque()
+    for pose in poses:
+        for index in reversed(range(len(pending) if pose.parted else 0)):
+            if (earlier := pending[index]).person == pose.person:
+                if earlier.parted or earlier.face.gap < _PARTING:
+                    break
+                pending[index] = replace(earlier, parted=True, teeth=pose.teeth)
+        pending.append(pose)
+        while pose.time_s - pending[0].time_s > _ANTICIPATION_S:
+            yield pending.popleft()
+    yield from pending
 
 
 def _to_pose(

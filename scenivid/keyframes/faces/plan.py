@@ -16,7 +16,7 @@ import numpy as np
 from scenivid.engine.fingerprint import file_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.imaging.geometry import Array
-from scenivid.keyframes.faces.capture import FaceCapture
+from scenivid.keyframes.faces.capture import FaceCapture, anticipate_speech
 from scenivid.keyframes.faces.schedule import find_unpainted_turn, is_steady, schedule_keyframes
 from scenivid.keyframes.frame import display_size, resize_image
 from scenivid.keyframes.rendering.faces import index
@@ -30,7 +30,7 @@ from scenivid.perception.people import PeopleModels
 from scenivid.pixels import Bitmap
 from scenivid.weights.wheel import FACES, find_extras, is_intact
 
-_METHOD_VERSION = 3
+_METHOD_VERSION = 4
 """Raise this when the poses or their rendering change, so that cached results aren't reused."""
 _LEAST_UNCOVERED = 0.75  # the share of a keyframe's mesh on which the parser must see the face or hair
 _GLANCE_SIZE = (256, 256)  # pixels in which the parser looks for a face
@@ -82,7 +82,7 @@ def describe_missing_models(keyframes: Sequence[SampledKeyframe]) -> list[str]:
         return []
     for keyframe in keyframes:
         image = resize_image(keyframe.example.source, _GLANCE_SIZE).astype(np.float32) / np.float32(255)
-        if (people_parser.people_parser()(image)[people_parser.FACE] > 0.5).sum() >= _LEAST_FACE_PX:
+        if (people_parser.people_parser(True)(image)[people_parser.FACE] > 0.5).sum() >= _LEAST_FACE_PX:
             return [
                 f"painted faces stay cleaner with the face models: run `scenivid weights fetch {FACES.name}`"
             ]
@@ -92,7 +92,7 @@ def describe_missing_models(keyframes: Sequence[SampledKeyframe]) -> list[str]:
 def open_capture() -> FaceCapture:
     """Load the face models, which must be installed."""
     models = PeopleModels(core(), FACES.folder, find_extras(FACES))
-    return FaceCapture(models, lambda image: people_parser.people_parser()(image))
+    return FaceCapture(models, lambda image: people_parser.people_parser(True)(image))
 
 
 def plan_faces(
@@ -115,9 +115,10 @@ def plan_faces(
     )
     by_shot: dict[int, list[int]] = {}
     for number, keyframe in enumerate(keyframes):
-        if capture.has_face(plan.read_images(number)[0]):
-            by_shot.setdefault(keyframe.sample.shot, []).append(number)
+        by_shot.setdefault(keyframe.sample.shot, []).append(number)
     for shot, numbers in by_shot.items():
+        if not any(capture.has_face(plan.read_images(number)[0]) for number in numbers):
+            continue
         size = display_size(*keyframes[numbers[0]].size, scan.info.sample_aspect)
         if not (
             file := cache_path(
@@ -125,7 +126,7 @@ def plan_faces(
             )
         ).is_file():
             frames = read_shot(source, settings, scan, shot, size)
-            save_poses(capture.record(_report(frames, scan, progress)), file)
+            save_poses(anticipate_speech(capture.record(_report(frames, scan, progress))), file)
         plan.files.append(file)
         start_s, end_s = (float(time + scan.info.start) for time in scan.shot_range(shot))
         summary = read_summary(file)

@@ -9,6 +9,7 @@ import io
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, fields
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +18,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.resampling import resize
 from scenivid.keyframes.rendering.cels.mesh import Cel, Points, Texture
 from scenivid.keyframes.rendering.storage import open_archive
 from scenivid.pixels import Bitmap
@@ -48,6 +50,8 @@ class Placement:
     """For a cel, its vertices in the frame. For a plate, the position in it of each of the `grid_nodes`."""
     colours: Plane = field(default_factory=lambda: SAME_COLOURS)
     """An affine transform of 8-bit RGB, [3, 4]."""
+    mouths: Sequence[Sequence[Sequence[float]]] = ()
+    """The centre and the radii, in the keyframe, of each opening that was seen without the face mesh."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -59,6 +63,22 @@ class Layer:
     incoming: Sequence[Placement] = ()
     share: Bitmap | None = None
     """The weight of `incoming` over the frame, 0 to 255, at any resolution; None if it has no weight."""
+
+
+@dataclass(frozen=True, eq=False)
+class Caption:
+    """A row of burnt-in text, which is copied from the source."""
+
+    first: int
+    end: int
+    """Its first frame, and the one after its last."""
+    mask: NDArray[np.bool_]
+    margins: NDArray[np.int_]
+    """The rest of the frame, in the mask's pixels: above and below it, and to its left and right, [2, 2]."""
+
+    def alpha(self, size: tuple[int, ...]) -> Plane:
+        """Return its opacity in a frame of this height and width."""
+        return resize(np.pad(self.mask, self.margins).astype(np.float32), size)
 
 
 @dataclass(frozen=True, eq=False)
@@ -74,15 +94,17 @@ class Layout:
     """255 where no layer shows a figure, and where none shows the scene, [h, w, 2]; None for neither."""
     matte: Bitmap | None = None
     """With `missing`: the filmed subjects, their skin and their hair, [h, w, 3]."""
+    captions: Sequence[Caption] = ()
 
 
 def pack_layouts(layouts: Sequence[Layout]) -> NDArray[np.uint8]:
     """Serialize a block of layouts as one array: an .npz file with their arrays and their structure."""
     arrays: dict[str, Any] = {}
+    names: dict[int, str] = {}  # an array that several layouts share is stored once
 
     def encode(value: Any) -> Any:
         if isinstance(value, np.ndarray):
-            arrays[name := str(len(arrays))] = value
+            arrays[name := names.setdefault(id(value), str(len(names)))] = value
             return name
         if isinstance(value, np.integer):
             return int(value)
@@ -95,14 +117,13 @@ def pack_layouts(layouts: Sequence[Layout]) -> NDArray[np.uint8]:
 
 def read_layouts(path: Path, block: int) -> list[Layout]:
     """Read up to `BLOCK` layouts, beginning with frame `block * BLOCK`."""
-    types = {kind.__name__: kind for kind in (Placement, Layer, Layout)}
+    types = {kind.__name__: kind for kind in (Placement, Layer, Caption, Layout)}
     with open_archive(path) as entries, np.load(io.BytesIO(entries[f"layouts{block}"].tobytes())) as arrays:
+        read = cache(arrays.__getitem__)
 
         def decode(values: dict[str, Any]) -> Any:
             kind = types[values.pop("type")]
-            return kind(
-                **{name: arrays[one] if isinstance(one, str) else one for name, one in values.items()}
-            )
+            return kind(**{name: read(one) if isinstance(one, str) else one for name, one in values.items()})
 
         return list(json.loads(arrays["structure"].tobytes(), object_hook=decode))
 

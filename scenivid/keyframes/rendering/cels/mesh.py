@@ -126,20 +126,36 @@ def triangulate(cells: NDArray[np.bool_]) -> Triangles:
     return np.asarray((rows * stride + columns)[:, None, None] + corners, np.int32).reshape(-1, 3)
 
 
-def map_grid(vertices: Points, values: Points, size: Size) -> Points:
-    """`rasterize` for all cells of a grid, [rows, columns, 2]."""
-    cells = np.ones((vertices.shape[0] - 1, vertices.shape[1] - 1), np.bool_)
-    return rasterize(vertices, values, triangulate(cells), size)
-
-
 def view_through(grid: Points, texture: Texture, size: Size) -> Points:
     """For each pixel of a frame of any size, the pixel of `texture` that it shows, [h, w, 2].
 
     Args:
         grid: the position in the texture's plane of each of the frame's `grid_nodes`.
     """
-    axes = (np.linspace(0, side, count) for side, count in zip(size[::-1], grid.shape[1::-1], strict=True))
-    return map_grid(np.dstack(np.meshgrid(*axes)), texture.locate(grid), size)
+    result = np.empty((*size, 2), np.float32)
+    _interpolate_grid(np.ascontiguousarray(texture.locate(grid), np.float32), result.reshape(size[0], -1))
+    return result
+
+
+@kernel
+def _interpolate_grid(grid: Points, result: Plane) -> None:
+    """Enlarge a grid bilinearly, with its outer nodes on the image's edges. `result` is [h, 2 w]."""
+    rows, columns = grid.shape[:2]
+    height, length = result.shape
+    lines = np.empty((rows, length), np.float32)
+    for index in range(length):
+        across = (index // 2 + 0.5) * (columns - 1) / (length // 2)
+        left = int(across)
+        for row in range(rows):
+            start = grid[row, left, index % 2]
+            lines[row, index] = start + (across - left) * (grid[row, left + 1, index % 2] - start)
+    for y in range(height):
+        down = (y + 0.5) * (rows - 1) / height
+        above = lines[int(down)]
+        below = lines[int(down) + 1]
+        share = np.float32(down - int(down))
+        for index in range(length):
+            result[y, index] = above[index] + share * (below[index] - above[index])
 
 
 @kernel

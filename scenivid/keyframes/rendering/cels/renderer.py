@@ -28,13 +28,23 @@ from scenivid.keyframes.rendering.cels.layout import (
     read_plate,
     recolour,
 )
-from scenivid.keyframes.rendering.cels.mesh import Size, Texture, mix, sample, sample_inside, view_through
+from scenivid.keyframes.rendering.cels.mesh import (
+    Size,
+    Texture,
+    grid_nodes,
+    mix,
+    sample,
+    sample_inside,
+    view_through,
+)
 from scenivid.keyframes.rendering.faces.layer import FaceLayer
 from scenivid.keyframes.rendering.faces.renderer import FaceRenderer
 from scenivid.keyframes.rendering.storage import open_archive, rescale
 from scenivid.pixels import Bitmap
 
 _CACHED_CELS = 16
+_THROAT = np.array([0.36, 0.22, 0.25])
+"""The colour inside a plain, open mouth, as factors of the paint that it covers."""
 
 
 class CelRenderer:
@@ -80,11 +90,16 @@ class CelRenderer:
         result = rescale(result, (image.shape[0], image.shape[1]))
         if self._bars.any():
             result[cv.resize(self._bars, image.shape[1::-1], interpolation=cv2.INTER_NEAREST) > 0] = 0
+        for caption in layout.captions:
+            result = mix(result, image, caption.alpha(image.shape[:2]))
         return result
 
     def _draw_plate(self, placements: Sequence[Placement]) -> Bitmap:
         with self._lock:
             plate = self._plate(placements[0].number)
+        if np.array_equal(placements[0].points, grid_nodes(self._planning_size)):  # the camera stands still
+            left, top = np.rint(plate.to_pixels(np.zeros(2))).astype(int)
+            return plate.image[top : top + self._size[0], left : left + self._size[1]].copy()
         pixels = view_through(placements[0].points, plate, self._size)
         return np.asarray(sample(plate.image, pixels, cv2.INTER_CUBIC))
 
@@ -106,19 +121,31 @@ class CelRenderer:
             pixels = cel.map_to(
                 placement.points, Texture(window, np.array([low / scale, high / scale], np.float32))
             )
-            texture = _with_faces(cel.paint, faces(placement.number // MAX_FIGURES), scale)
+            texture = _with_faces(cel.paint, faces(placement.number // MAX_FIGURES), placement, scale)
             paint = recolour(sample_inside(texture, pixels, cv2.INTER_CUBIC), placement.colours)
             window[:] = mix(window, paint, sample_inside(cel.alpha, pixels) / np.float32(255))
         return result
 
 
-def _with_faces(paint: Texture, faces: Sequence[FaceLayer], scale: np.ndarray) -> Bitmap:
+def _with_faces(
+    paint: Texture, faces: Sequence[FaceLayer], placement: Placement, scale: np.ndarray
+) -> Bitmap:
     """Lay a keyframe's animated faces over one of its cels, which has `scale` pixels per planned one."""
-    image = paint.image.copy() if faces else paint.image
+    image = paint.image.copy() if faces or placement.mouths else paint.image
     left, top = np.rint(paint.box[0] * scale).astype(int).tolist()
-    for face in faces:
-        if part := face.crop(top, left, paint.size):
-            part.lay_over(image)
+    parts = [part for face in faces if (part := face.crop(top, left, paint.size))]
+    for part in parts:
+        part.lay_over(image)
+    speaking = [part.window for part in parts if part.is_speaking]
+    for centre, radii in np.array(placement.mouths):
+        x, y = paint.locate(centre)
+        if not any(
+            rows.start < y < rows.stop and columns.start < x < columns.stop for rows, columns in speaking
+        ):
+            axes = 2 * radii * scale
+            lips = cv.getRectSubPix(image, (axes + 1).astype(int).tolist(), (x, y))
+            colour = _THROAT * np.median(lips, (0, 1))
+            cv.ellipse(image, ((x, y), axes.tolist(), 0), colour.tolist(), -1, cv2.LINE_AA)
     return image
 
 

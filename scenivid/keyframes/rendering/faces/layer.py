@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
@@ -74,6 +74,8 @@ class FaceLayer:
     opacity: Array
     is_detached: bool
     """Whether it is added to the frame's paint, instead of replacing it."""
+    is_speaking: bool
+    """Whether its lips are parted."""
 
     def crop(self, top: int, left: int, size: tuple[int, int]) -> FaceLayer | None:
         """Return its part in a rectangle of the frame, with a window in that; None if there is none."""
@@ -88,7 +90,7 @@ class FaceLayer:
             slice(span.start - start, span.stop - start)
             for span, start in zip((rows, columns), starts, strict=True)
         )
-        return FaceLayer((rows, columns), self.paint[own], self.opacity[own], self.is_detached)
+        return replace(self, window=(rows, columns), paint=self.paint[own], opacity=self.opacity[own])
 
     def lay_over(self, frame: Bitmap) -> None:
         """Blend it into an RGB or RGBA frame, in place."""
@@ -129,7 +131,9 @@ def draw_face(
             cv.addWeighted(old, 1 - share, new, share, 0)
             for old, new in zip((paint, opacity), drawing.draw(face), strict=True)
         )
-    return FaceLayer(patch.window, paint, patch.from_grid(opacity * appearance.level), appearance.is_detached)
+    return FaceLayer(
+        patch.window, paint, patch.from_grid(opacity * appearance.level), appearance.is_detached, pose.parted
+    )
 
 
 @dataclass(frozen=True, eq=False)

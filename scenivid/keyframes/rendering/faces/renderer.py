@@ -75,6 +75,8 @@ class FaceRenderer:
 
         A cel then moves them with its figure. `size` is the height and width at which the keyframe is used.
         """
+        if abs(time_s - key_s) < index.SAME_TIME_S:
+            return []
         rows = self._rows_at(time_s)
         in_keyframe = abs(self._key_times[self._faces["keyframe"]] - key_s) < index.SAME_TIME_S
         layers = []
