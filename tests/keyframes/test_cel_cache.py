@@ -10,7 +10,7 @@ from keyframes.puppets import Puppet, film, paint
 
 from scenivid.errors import OutputError
 from scenivid.keyframes.cels import footage, keys
-from scenivid.keyframes.cels.store import StepCache
+from scenivid.keyframes.step_cache import StepCache
 
 pytestmark = pytest.mark.usefixtures("own_home")
 
@@ -33,7 +33,7 @@ def test_an_added_keyframe_reuses_the_flow_and_the_other_cuts_and_gives_the_same
 def test_a_damaged_step_is_computed_again(tmp_path):
     cache, compute = StepCache(tmp_path / "steps"), Mock(return_value=[np.arange(99), np.eye(2)])
     cache.get(["flow", 1], compute)
-    (file,) = (tmp_path / "steps").iterdir()
+    (file,) = tmp_path.glob("*/*")
     file.write_bytes(file.read_bytes()[:-3])
     for _ in range(2):
         assert np.array_equal(cache.get(["flow", 1], compute)[1], np.eye(2))

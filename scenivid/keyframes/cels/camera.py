@@ -25,7 +25,6 @@ from scenivid.keyframes.cels.matching import (
     register,
     squared_length,
 )
-from scenivid.keyframes.cels.store import Arrays
 from scenivid.keyframes.rendering.cels.mesh import (
     Points,
     Size,
@@ -36,6 +35,7 @@ from scenivid.keyframes.rendering.cels.mesh import (
     to_xy,
     view_through,
 )
+from scenivid.keyframes.step_cache import Arrays
 from scenivid.motion.camera import fit_homography
 from scenivid.motion.dis import Effort
 from scenivid.motion.sampler import displace

@@ -53,6 +53,11 @@ class Figure:
     mouths: list[Mouth]
 
     @property
+    def identity(self) -> tuple[Bitmap, ...]:
+        """What a cached step that tracks it depends on."""
+        return self.source, self.masks, self.cel.alpha
+
+    @property
     def area(self) -> float:
         """Of the filmed figure within its frame, in pixels."""
         return float(self.masks[..., 0][self.masks[..., 3] == 0].sum()) / 255

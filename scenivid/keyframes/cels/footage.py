@@ -15,13 +15,13 @@ from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.cels.captions import CaptionFinder, cover_captions
 from scenivid.keyframes.cels.inpainting import fill_smoothly
 from scenivid.keyframes.cels.matching import measure_texture, register, squared_length
-from scenivid.keyframes.cels.store import Arrays, StepCache
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.rendering.cels.layout import Caption
 from scenivid.keyframes.rendering.cels.mesh import Points, Size
 from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.keyframes.rendering.flow import to_grey
 from scenivid.keyframes.rendering.storage import index_thumbnail
+from scenivid.keyframes.step_cache import Arrays, StepCache
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Effort
 from scenivid.motion.frame_motion import PlaneMotion

@@ -25,7 +25,6 @@ from scenivid.keyframes.cels.footage import Footage, limit_detail
 from scenivid.keyframes.cels.gaps import find_gaps
 from scenivid.keyframes.cels.inbetween import draw_role
 from scenivid.keyframes.cels.keys import Keys
-from scenivid.keyframes.cels.store import StepCache
 from scenivid.keyframes.cels.tracking import COARSE
 from scenivid.keyframes.rendering.cels.layout import (
     BARS_ENTRY,
@@ -39,9 +38,10 @@ from scenivid.keyframes.rendering.cels.layout import (
     pack_layouts,
     texture_entries,
 )
-from scenivid.keyframes.rendering.storage import FRAME_CACHE_SUFFIX, create_archive
+from scenivid.keyframes.rendering.storage import create_archive
 from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import Progress, VideoOverview, read_shot
+from scenivid.keyframes.step_cache import StepCache
 from scenivid.keyframes.synthesis import ExamplePair
 from scenivid.machine.atomic import output_errors
 from scenivid.pixels import Bitmap
@@ -89,7 +89,7 @@ def plan_shots(
             advance(1)
 
     def open_cache(key: Sequence[object], variant: bytes) -> StepCache:
-        return StepCache(cache_path([*key, variant]).with_suffix(FRAME_CACHE_SUFFIX))
+        return StepCache(cache_path([*key, variant]))
 
     files = {}
     for shot, own in shots.items():

@@ -19,10 +19,10 @@ from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.lattice import Lattice, Material
 from scenivid.keyframes.cels.masks import find_centre
 from scenivid.keyframes.cels.matching import measure_match, measure_texture, register
-from scenivid.keyframes.cels.store import Arrays
 from scenivid.keyframes.cels.trajectories import Trajectories
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.rendering.cels.mesh import Points, Size, Texture, mix, sample_inside
+from scenivid.keyframes.step_cache import Arrays
 from scenivid.motion.dis import Effort
 from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
@@ -91,7 +91,7 @@ def track_figure(footage: Footage, figure: Figure, frames: range, start: int, ve
         poses = zip(*(vars(track.poses[number]).values() for number in examined), strict=True)
         return [np.array([track.vertices[number] for number in frames]), *map(np.array, poses)]
 
-    key = "track", frames, start, vertices, figure.source, figure.masks, figure.cel.alpha
+    key = "track", frames, start, vertices, *figure.identity
     path, *poses = footage.cache.get(key, compute)
     return Track(
         figure, dict(zip(examined, map(Pose, *poses), strict=True)), dict(zip(frames, path, strict=True))
@@ -110,10 +110,15 @@ def _follow(footage: Footage, figure: Figure, examined: list[int], start: int, v
 
 def seed_figure(footage: Footage, figure: Figure, number: int, centre: Points) -> Pose:
     """Fit a figure to any frame of its shot, near a position."""
-    own_centre = find_centre((figure.masks[..., 0] > 127) & (figure.masks[..., 3] == 0))
-    vertices = figure.lattice.rest + centre - figure.cel.paint.box[0] - own_centre
-    for _ in range(_SEEDING_STEPS):
-        vertices = _Placed(footage, figure, vertices, number).register()
+
+    def compute() -> Arrays:
+        own_centre = find_centre((figure.masks[..., 0] > 127) & (figure.masks[..., 3] == 0))
+        vertices = figure.lattice.rest + centre - figure.cel.paint.box[0] - own_centre
+        for _ in range(_SEEDING_STEPS):
+            vertices = _Placed(footage, figure, vertices, number).register()
+        return [vertices]
+
+    (vertices,) = footage.cache.get(("seed", number, centre, *figure.identity), compute)
     return _Placed(footage, figure, vertices, number).pose()
 
 

@@ -24,6 +24,7 @@ from scenivid.keyframes.rendering.faces.painting import composite, is_face_paint
 from scenivid.keyframes.rendering.faces.pose import BLOCK, GRID, Pose, read_block, read_summary, save_poses
 from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import Progress, VideoOverview, read_shot
+from scenivid.keyframes.step_cache import StepCache
 from scenivid.machine.openvino_import import core
 from scenivid.perception import people_parser
 from scenivid.perception.people import PeopleModels
@@ -113,11 +114,17 @@ def plan_faces(
         [float(keyframe.sample.time) for keyframe in keyframes],
         lambda number: _read_images(keyframes[number], scan),
     )
+    cache = StepCache(cache_path(["faces"]))
+
+    def has_face(number: int) -> bool:
+        frame, _ = plan.read_images(number)
+        return bool(cache.get([frame], lambda: [np.array(capture.has_face(frame))])[0])
+
     by_shot: dict[int, list[int]] = {}
     for number, keyframe in enumerate(keyframes):
         by_shot.setdefault(keyframe.sample.shot, []).append(number)
     for shot, numbers in by_shot.items():
-        if not any(capture.has_face(plan.read_images(number)[0]) for number in numbers):
+        if not any(map(has_face, numbers)):
             continue
         size = display_size(*keyframes[numbers[0]].size, scan.info.sample_aspect)
         if not (

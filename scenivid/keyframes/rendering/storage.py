@@ -37,7 +37,7 @@ from scenivid.motion.dis import Dis
 from scenivid.pixels import Bitmap
 
 FRAME_CACHE_SUFFIX = ".frames"
-"""Suffix of the folder of rendered frames next to an interval's file."""
+"""Suffix of the cache's folders: the rendered frames of an interval, or the steps of planning a shot."""
 _FRAME_CACHE_BYTES = 10**9
 """Limit for one run: about 640 frames of 960 × 540. Compressing them would add a tenth to rendering time."""
 _MIN_FREE_BYTES = 5 * 10**9

@@ -14,6 +14,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.keyframes.rendering.storage import FRAME_CACHE_SUFFIX
+
 Arrays = Sequence[NDArray[Any]]
 _NAME_DIGITS = 24
 
@@ -21,10 +23,11 @@ _NAME_DIGITS = 24
 class StepCache:
     """Arrays in a folder, by the values that they depend on. What is missing or damaged is computed again."""
 
-    def __init__(self, folder: Path) -> None:
-        self._folder = folder
+    def __init__(self, path: Path) -> None:
+        """`path` is a result of `cache_path`, beside which the folder lies."""
+        self._folder = path.with_suffix(FRAME_CACHE_SUFFIX)
         with suppress(OSError):
-            os.utime(folder)  # the cache is trimmed by the time of last use
+            os.utime(self._folder)  # the cache is trimmed by the time of last use
 
     def get(self, key: Iterable[object], compute: Callable[[], Arrays]) -> Arrays:
         """Return the cached arrays, or compute and cache them. `key` holds arrays and plain values."""
