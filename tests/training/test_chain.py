@@ -11,6 +11,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+import torch
 from PIL import Image
 
 from scenivid.cli import main
@@ -19,6 +20,7 @@ from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.pyramid.network import Pyramid
 from scenivid.training.chain import evaluate
 from scenivid.training.chain import run as chain
+from scenivid.training.chain.evaluate import describe_lost_image, measure_contrast
 from scenivid.training.chain.recipe import STAGES, Recipe, preset, stage_recipes
 from scenivid.training.chain.report import line_chart
 from scenivid.training.chain.run import ChainState, run
@@ -26,6 +28,7 @@ from scenivid.training.programs import program_of
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.loop import Progress
 from scenivid.training.run.saved_recipe import differences, to_dict, to_toml
+from scenivid.training.translator.recipe import build_networks
 
 pytestmark = pytest.mark.torch
 RECIPES = Path(__file__).resolve().parents[2] / "train" / "recipes"
@@ -266,3 +269,20 @@ def test_curves_show_what_was_logged_twice_and_nothing_else() -> None:
     drawn = line_chart(log, ("a", "b", "c"))
     assert drawn.count("<polyline") == 1 and drawn.count(",") < 600
     assert line_chart(log, ("b",)) == ""
+
+
+@pytest.mark.parametrize("name", ["smoke", "tiny", "evening"])
+def test_the_translator_of_a_short_preset_starts_from_its_input(name):
+    torch.manual_seed(0)
+    recipe = load_recipe(Recipe, preset(name), []).translator
+    (net,) = build_networks(recipe, supervised=True)["g"].children()
+    photos = torch.nn.functional.interpolate(torch.rand(2, 3, 4, 4), 64)
+    with torch.no_grad():
+        assert measure_contrast(photos, net(photos)) > 0.85
+
+
+def test_a_translator_that_draws_grey_or_noise_is_reported():
+    photos, noise = torch.rand(2, 4, 3, 32, 32, generator=torch.Generator().manual_seed(0))
+    for result, is_lost in (0.1 * photos + 0.45, True), (noise, True), (0.6 * photos + 0.4, False):
+        message = describe_lost_image({"translator": measure_contrast(photos, result), "lite": 1.0})
+        assert ("translator has lost the image" in (message or "")) == is_lost

@@ -20,6 +20,7 @@ from scenivid.machine.atomic import write_file
 from scenivid.machine.devices import resolve_device
 from scenivid.perception.distances import frechet_distance, kernel_distance, kernel_distance_error
 from scenivid.perception.efficientnet import load_efficientnet
+from scenivid.pixels import luma
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.paths import find_local
 from scenivid.styles.stylizer import make_stylizer, stylize_images
@@ -60,6 +61,14 @@ _SHEET_PHOTOS = 8
 _SHEET_COLUMNS = 4
 """Photographs in each row of the comparison sheet."""
 _BASELINE = "other crops of the style"
+_MIN_CONTRAST = 0.4
+"""A pale watercolour keeps more."""
+_FLAT = 1e-6
+"""The variance of luma below which a photograph has no contrast to lose."""
+_ADVICE = {
+    "translator": "more steps, or with translator.generator=lite, which starts from the photograph",
+    "lite": "more steps in style.run.steps",
+}
 _CHUNK = 8
 """Images stylized at once, which bounds memory."""
 
@@ -77,6 +86,8 @@ class StyleMetrics:
     """Standard error of `kd`."""
     agreement: float
     """Mean cosine of the features of a photograph's crop and of its translation, 0..1."""
+    contrast: float
+    """The luma contrast of the translations that follows the photographs, divided by the photographs' own."""
 
 
 def measure(
@@ -106,8 +117,25 @@ def measure(
         agreement = 0.0 if name == _BASELINE else float(F.cosine_similarity(vectors, source).mean())
         error = kernel_distance_error(vectors, real)
         fd, kd = frechet_distance(vectors, real), kernel_distance(vectors, real)
-        metrics.append(StyleMetrics(name, fd, kd, error, agreement))
+        metrics.append(StyleMetrics(name, fd, kd, error, agreement, measure_contrast(crops, images)))
     return metrics
+
+
+def measure_contrast(photos: Tensor, images: Tensor) -> float:
+    """Return `StyleMetrics.contrast` for [N, 3, H, W]. It is a regression, so it ignores added noise."""
+    before, after = (one - one.mean((2, 3), keepdim=True) for one in (luma(photos), luma(images)))
+    return float(((before * after).mean() + _FLAT) / (before.square().mean() + _FLAT))
+
+
+def describe_lost_image(contrasts: Mapping[str, float]) -> str | None:
+    """Say which stage has lost the image, if any, given each one's `StyleMetrics.contrast` by its name."""
+    for stage, advice in _ADVICE.items():
+        if contrasts[stage] < _MIN_CONTRAST:
+            return (
+                f"the stage {stage} has lost the image, and keeps {100 * max(contrasts[stage], 0):.0f} %"
+                f" of the photographs' contrast: train again in a new folder, with {advice}"
+            )
+    return None
 
 
 def comparison_sheet(photos: Path, styles: Iterable[Path], side: int) -> Tensor:
@@ -192,5 +220,8 @@ def evaluate_chain(recipe: Recipe, out: Path, style: Path, seconds: dict[str, fl
     report = stylize(source, out / "styled.mp4", settings)
     compare(source, out / "styled.mp4", out / "compare.mp4", overwrite=True)
     _log.info("stylized %d frames of %s", report.frames, source)
-    write_report(recipe, out, metrics, seconds, rows=("photographs", *trained))
+    failure = describe_lost_image({row["name"]: row["contrast"] for row in metrics})
+    write_report(recipe, out, metrics, seconds, rows=("photographs", *trained), failure=failure)
     _log.info("the trained style is %s", style)
+    if failure:
+        _log.warning("%s", failure)

@@ -75,12 +75,14 @@ def write_report(
     metrics: Sequence[Mapping[str, Any]],
     seconds: Mapping[str, float],
     rows: Sequence[str],
+    failure: str | None = None,
 ) -> None:
     """Write `out`/chain.html, which links to the images and the video in the same folder.
 
     Args:
         metrics: a `StyleMetrics`, as a dict, for each set of images.
         rows: labels for the rows of the comparison sheet.
+        failure: why the style is unusable.
     """
     planned = stage_recipes(recipe, out)
     stages = [
@@ -96,6 +98,7 @@ def write_report(
         crops=recipe.crops,
         side=recipe.side or recipe.translator.augment.size,
         rows=rows,
+        failure=failure,
         stages=stages,
         short=[stage for stage in stages if stage["step"] < _MIN_COMPLETION * stage["steps"]],
         hours=sum(seconds.values()) / 3600,

@@ -24,6 +24,9 @@ from scenivid.training.recipe import RunSettings, changeable
 from scenivid.training.run.acceleration import Precision
 from scenivid.training.translator.translation import FeatureGenerator, ScheduleValues, TranslatorWeights
 
+_FIRST_COVER = 0.05
+"""The share of grey in a new `lite` generator's output. With none, its clamp would pass no gradient."""
+
 
 @dataclass(frozen=True)
 class Recipe:
@@ -164,6 +167,8 @@ def build_networks(recipe: Recipe, supervised: bool) -> dict[str, Any]:
         CheckpointError: `recipe.start` isn't a generator of this recipe's shape.
     """
     net = Lite(recipe.lite) if recipe.generator == "lite" else Translator(recipe.translator)
+    if isinstance(net, Lite) and not net.params.brush:
+        nn.init.constant_(net.get_parameter("cover.bias"), _FIRST_COVER)
     weights, contrast = recipe.weights, recipe.contrast
     channels = net.feature_channels
     width, layers = recipe.discriminator_width, recipe.discriminator_layers
