@@ -220,5 +220,6 @@ def _is_saturated(pending: deque[Future[Any]], workers: int) -> bool:
 
 
 def _close(parts: Iterator[Any]) -> None:
-    if isinstance(parts, Generator | ReadAhead):
+    # Collecting an abandoned pipeline can get here from within a generator that is already closing.
+    if isinstance(parts, Generator | ReadAhead) and not getattr(parts, "gi_running", False):
         parts.close()
