@@ -164,9 +164,8 @@ def _parse_part(image: Bitmap, box: NDArray[np.int_], size: tuple[int, ...], ste
     """The planes of `_Parsed` between two corners (x, y) at the planning `size`; a `step` of -1 mirrors."""
     (left, top), (right, bottom) = np.rint(box * np.divide(image.shape[1::-1], size[::-1])).astype(int)
     rgb = resize_image(np.ascontiguousarray(image[top:bottom, left:right]), parser_input_size(*size))
-    classes = people_parser.people_parser(True)(rgb[:, ::step].astype(np.float32) / np.float32(255))[
-        ..., ::step
-    ]
+    parser = people_parser.people_parser(True)
+    classes = parser(rgb[:, ::step].astype(np.float32) / np.float32(255))[..., ::step]
     matte = Matte(*matte_planes(classes))
     face = classes[[people_parser.FACE, people_parser.FACIAL_HAIR, people_parser.GLASSES]].sum(0)
     living = matte.people + classes[people_parser.ANIMAL]
