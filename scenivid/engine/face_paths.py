@@ -29,7 +29,7 @@ from scenivid.motion.planes import MotionAnalyser
 from scenivid.perception.faces.detection import search_frame
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.identity import ChosenFace, read_appearance
-from scenivid.perception.faces.tracking import SAME_SIZE, FaceTrack, FaceTracker
+from scenivid.perception.faces.tracking import FaceTrack, FaceTracker, is_same_size
 from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.cuts import thumbnail
@@ -77,7 +77,7 @@ class FacePlace:
         return hypot((point.x - self.x) / self.radius_x, (point.y - self.y) / self.radius_y)
 
     def is_same_face(self, other: FacePlace) -> bool:
-        return self.distance(other) < 1 and 1 / SAME_SIZE < other.radius_y / self.radius_y < SAME_SIZE
+        return self.distance(other) < 1 and is_same_size(other.radius_y, self.radius_y)
 
 
 @dataclass(frozen=True)

@@ -29,6 +29,11 @@ def map_leaves(function: Callable[..., Any], tree: Tree, *others: Tree) -> Tree:
     return with_leaves(tree, map(function, leaves(tree), *map(leaves, others)))
 
 
+def blend_leaves(before: Tree, after: Tree, share: float) -> Tree:
+    """The tree whose values lie a share of the way from one tree's to another's."""
+    return map_leaves(lambda old, new: old + share * (new - old), before, after)
+
+
 def _branches(tree: object) -> Iterable[object] | None:
     if isinstance(tree, tuple):
         return tree

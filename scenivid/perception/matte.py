@@ -30,6 +30,11 @@ class Matte:
     """Facial hair included."""
 
     @property
+    def clothes(self) -> Plane:
+        """Hats and glasses included."""
+        return np.asarray(self.people - self.skin - self.hair)
+
+    @property
     def size(self) -> tuple[int, int]:
         """Height and width of the masks."""
         return self.skin.shape[0], self.skin.shape[1]

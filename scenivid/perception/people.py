@@ -67,9 +67,8 @@ class PeopleModels:
         scores = 1 / (1 + np.exp(-logits.ravel().clip(-30, 30)))
         detected = np.flatnonzero(scores > threshold)
         boxes = boxes[0, detected] / FACE_SIDE
-        down = (
-            boxes[:, 10:12] - (boxes[:, 4:6] + boxes[:, 6:8]) / 2
-        )  # to the mouth; in profile, the eyes coincide
+        # From the eyes to the mouth, since the eyes coincide in profile.
+        down = boxes[:, 10:12] - (boxes[:, 4:6] + boxes[:, 6:8]) / 2
         roll = np.arctan2(-down[:, 0], down[:, 1])
         return np.column_stack([boxes[:, :2] + _ANCHORS[detected], boxes[:, 2], roll, scores[detected]])
 

@@ -15,7 +15,7 @@ from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover, approach_share
 from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.face import Face
-from scenivid.perception.faces.tracking import MOST_FACES, SAME_SIZE
+from scenivid.perception.faces.tracking import MOST_FACES, is_same_size
 from scenivid.perception.matte import Matte
 
 # Time constants, in seconds.
@@ -63,7 +63,7 @@ class HeadPlace:
 
     def distance(self, other: HeadPlace) -> float:
         """In head units; infinite if the two differ too much in size to be the same head."""
-        if not 1 / SAME_SIZE < other.unit[1] / self.unit[1] < SAME_SIZE:
+        if not is_same_size(other.unit[1], self.unit[1]):
             return math.inf
         return float(np.linalg.norm((other.centre - self.centre) / self.unit))
 

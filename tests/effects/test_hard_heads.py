@@ -57,6 +57,16 @@ def test_a_profile_without_a_mesh_gets_one_eye_that_looks_ahead(rig, studio, ski
     assert rig.characters[0].visibility.eyes[near].on and rig.characters[0].eyes.yaw * yaw > 0
 
 
+@pytest.mark.parametrize("yaw", [-1.1, 1.1])
+def test_a_profile_gets_a_rim_around_its_eye(rig, studio, yaw):
+    actor = replace(LARGE, yaw=yaw, presence=-10)
+    bare = draw(FaceRig(studio.parser, studio), studio.scene(actor, retouch=without_far_eye(actor)))
+    rig.choices = CharacterChoices.parse("glasses=clear")
+    darker = (bare - draw(rig, studio.scene(actor, retouch=without_far_eye(actor)))).mean(2) > 0.15
+    x, y = np.int32(actor.face.eyes[actor.face.near_side, 16])
+    assert darker[y + 10 :, x].any() and darker[y + 5, :x].any() and darker[y + 5, x:].any()
+
+
 def test_a_head_keeps_its_eye_while_it_turns_beyond_the_mesh_and_back(rig, studio):
     meshes = set()
     for yaw in 1.1 * np.sin(np.linspace(0, np.pi, 30)):

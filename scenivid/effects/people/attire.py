@@ -22,7 +22,7 @@ class Attire:
     filmed_dark_lenses: float
     """These three are painted over, whatever is drawn in their place."""
     spared_rims: float
-    """Where no glasses can be drawn, as in profile, the filmed ones stay, even if they are in doubt."""
+    """Where no glasses can be drawn, the filmed ones stay, even if they are in doubt."""
 
     @classmethod
     def of(cls, seen: Accessories, choices: CharacterChoices) -> Attire:

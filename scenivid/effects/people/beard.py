@@ -60,9 +60,9 @@ def shape_beard(cel: Cel, face: Face, character: Character) -> Mask:
         return Mask()
     mask = cel.through(matte.grid.view.matrix).region(matte.visible_edge + _MARGIN * matte.grid.unit)
     shapes = replace(mask, values=np.zeros_like(mask.values))
-    parsed = cel.through(matte.grid.view.matrix).region(matte.beard_edge)
-    form = erasure_of(character.visibility.form)
-    shapes.add(parsed, character.attire.beard * (1 - form**2))
+    if (form := erasure_of(character.visibility.form)) < 1:
+        parsed = cel.through(matte.grid.view.matrix).region(matte.beard_edge)
+        shapes.add(parsed, character.attire.beard * (1 - form**2))
     if not (opacity := character.attire.beard * form):
         return shapes
     shapes.add(

@@ -11,6 +11,7 @@ from scenivid.effects.people.casting import cast_design
 from scenivid.effects.people.jaw import Jaw
 from scenivid.effects.people.matte import SkinMatte, measure_matte
 from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.trees import blend_leaves
 from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.expression import Expression
 from scenivid.perception.faces.eye_places import EyePlaces
@@ -18,7 +19,7 @@ from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import Head
 from scenivid.perception.faces.observation import Observation
 from scenivid.perception.faces.tracking import FaceTrack
-from scenivid.perception.faces.traits import PLAIN_TRAITS, FaceTraits, blend_traits
+from scenivid.perception.faces.traits import PLAIN_TRAITS, FaceTraits
 from scenivid.perception.faces.visibility import Visibility
 
 _CLOSE_UP_FROM = 110  # `Face.unit`
@@ -94,7 +95,7 @@ def update_character(
     return Character(
         visibility=visibility,
         redrawn=redrawn,
-        traits=traits if known.is_settled else blend_traits(PLAIN_TRAITS, traits, known.level),
+        traits=traits if known.is_settled else blend_leaves(PLAIN_TRAITS, traits, known.level),
         known=known,
         attire=attire,
         expression=seen.expression,

@@ -82,18 +82,8 @@ _SLACK = 0.15  # a change of a matte that is only noise
 _SATURATED = (_SLACK, 1 - 2 * _SLACK)  # a filtered matte stops short of 1, which would leave ghosts of lines
 _LIGHT_SLACK = 0.03  # the same in log brightness
 _SLOW = 0.25  # weight of a new measurement in what must not flicker
-_UNFILTERED = (
-    "grid",
-    "mesh",
-    "erased",
-    "traced",
-    "rims",
-    "colours",
-    "jaw",
-    "ears",
-    "facial_hair",
-    "glasses",
-)  # fields of `SkinMatte`
+_UNFILTERED = "grid", "mesh", "erased", "traced", "rims", "colours", "jaw", "ears", "facial_hair", "glasses"
+"""Fields of `SkinMatte`."""
 
 
 @dataclass(frozen=True, eq=False)

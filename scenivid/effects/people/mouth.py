@@ -14,6 +14,7 @@ from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, curve, ellipse, lerp
 from scenivid.perception.faces.expression import Expression
 from scenivid.perception.faces.face import LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, OUTWARDS, Face
+from scenivid.perception.faces.traits import PLAIN_TRAITS
 from scenivid.perception.faces.visibility import growth_of, opacity_of
 
 # Shape.
@@ -39,15 +40,11 @@ _POUT_FROM = (0.5, 1.0)  # a ramp of `Expression.pout` to its opacity
 
 # Paint.
 _LIPSTICK = (1.3, 1.9)  # a ramp of the lips' red divided by their green
-_BOLD_LIPSTICK = (
-    0.4,
-    0.7,
-)  # a ramp of the difference from plain lips in hue, in log RGB; it keeps any colour
+_BOLD_LIPSTICK = (0.4, 0.7)  # a ramp of the difference from plain lips in log RGB; it keeps any colour
 _LIP_COVER = (0.4, 0.9)  # the opacity of bare lips and of lipstick
 _DISTANT_COVER = 0.5  # the share of their opacity that distant lips keep
 _PALEST_LIPS = (0.95, 0.78, 0.84)  # factors of the skin's RGB
 _DARKEST_LIPS = (0.72, 0.2, 0.2)  # anything darker was a moustache or a shadow
-_PLAIN_LIPS = (0.88, 0.72, 0.74)  # in a beard, which hides the filmed ones
 _THROAT = (0.4, 0.12, 0.15)  # factors of white
 _TONGUE = (0.82, 0.42, 0.43)
 _TONGUE_RADII = (0.3, 0.45)  # shares of the opening's width and height
@@ -63,10 +60,10 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
     detail = detail_of(cel)
     upper, top, bottom, lower = _shape_mouth(face, expression, strength, growth_of(confidence), cel.pen)
     filmed = character.traits.lips
-    bold = ramp(np.ptp(np.log(filmed / _PLAIN_LIPS)), *_BOLD_LIPSTICK) * (1 - character.attire.beard)
-    lips = lerp(
-        lerp(filmed.clip(_DARKEST_LIPS, _PALEST_LIPS), _PLAIN_LIPS, character.attire.beard), filmed, bold
-    )
+    bold = ramp(np.ptp(np.log(filmed / PLAIN_TRAITS.lips)), *_BOLD_LIPSTICK) * (1 - character.attire.beard)
+    # A beard hides the filmed lips.
+    natural = lerp(filmed.clip(_DARKEST_LIPS, _PALEST_LIPS), PLAIN_TRAITS.lips, character.attire.beard)
+    lips = lerp(natural, filmed, bold)
     lipstick = max(ramp(lips[0] / lips[1], *_LIPSTICK), bold, expression.pout)
     cover = float(lerp(*_LIP_COVER, lipstick) * lerp(1, _DISTANT_COVER, distance_of(cel)))
     under_lip = lower[len(lower) // 3 : -(len(lower) // 3)]

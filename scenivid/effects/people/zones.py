@@ -93,8 +93,9 @@ def find_zones(head: Head, places: EyePlaces, visibility: Visibility, attire: At
         zones.append((socket, opacity))
     features = reduce(np.maximum, [zone for zone, _ in zones])
     replaced = reduce(np.maximum, [zone * opacity for zone, opacity in zones])
-    redrawn = form * attire.filmed_glasses * frames
-    spared = (1 - form) * attire.spared_rims * frames
+    framed = max(form, attire.glasses * max(map(erasure_of, visibility.eyes)))
+    redrawn = framed * attire.filmed_glasses * frames
+    spared = (1 - framed) * attire.spared_rims * frames
     return Zones(inside, np.maximum(features, redrawn), np.maximum(replaced, redrawn), eyes, spared)
 
 

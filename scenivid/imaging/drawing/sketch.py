@@ -65,12 +65,15 @@ _HUE_WEIGHT = 100.0
 _EDGE = (0.014, 0.045)
 """Slope over which an edge closes a gap."""
 _FAINT_EDGE_GAIN = 2.0
-"""Added to the weight of both slopes at a neckline and on white, where an edge is faint."""
+"""Added to the weight of both slopes on white, where an edge is faint."""
 _WHITE = (0.7, 0.82)
 """Luma over which that begins."""
 _EDGE_WINDOW = 7
 _STRONGEST = (0.65, 1.0)
 """Only the crest of the strongest edge does: the side of the window, and the range of the relative slope."""
+_HEM = (0.7, 0.9)
+_BELOW_SKIN = (0.08, 0.13)
+"""How evenly skin and clothes share a pixel of a neckline, and the downward slope of the clothes there."""
 _GAP_WINDOW = 3
 _GAP = (0.5, 0.1)
 """The side of a window, and the greatest level of the outline map in it over which it becomes a gap."""
@@ -100,7 +103,7 @@ def make_sketch(line: Field, image: Reduced, layers: Layers, strands: Value = 0.
     wide = coarse_blur(tensor, _GRAIN_WINDOW / 2)
     guides = _find_guides(outlined, tuple(split(tensor)), tuple(split(wide)), small)
     window = FieldWindow.around(layers.cel, _FILLER_REACH)
-    filler = window.paste(_find_filler(*window.crop((image, guides.normal, layers.skin))), 0.0)
+    filler = window.paste(_find_filler(*window.crop((image, guides.normal, layers))), 0.0)
     line = _smooth(_add(line, filler + strands), guides.steps)
     return Sketch(_broaden(line, guides.border), guides.along, guides.grain, guides.silhouette)
 
@@ -120,12 +123,15 @@ class _Guides:
     """1 at the border of the matte."""
 
 
-def _find_filler(image: Reduced, normal: Direction, skin: Field) -> Field:
-    """The lines that close the gaps in silhouettes."""
+def _find_filler(image: Reduced, normal: Direction, layers: Layers) -> Field:
+    """The lines that close the gaps in silhouettes and necklines."""
     colours = (gaussian_filter(one, _EDGE_SIGMA) for one in (image.lightness, image.hue.blue, image.hue.red))
     edge = _edge_slope(tuple(colours), normal)
+    skin, clothes = (
+        gaussian_filter(one, _EDGE_SIGMA) for one in (layers.skin, layers.cel - layers.skin - layers.hair)
+    )
     return _close_gaps(
-        edge, dilate(edge, _EDGE_WINDOW), dilate(image.line, _GAP_WINDOW), normal, image.luma, skin
+        edge, dilate(edge, _EDGE_WINDOW), dilate(image.line, _GAP_WINDOW), normal, image.luma, skin, clothes
     )
 
 
@@ -175,12 +181,14 @@ def _edge_slope(colours: tuple[Field, ...], normal: Direction) -> Field:
 
 @pointwise
 def _close_gaps(
-    edge: Field, strongest: Field, ink: Field, normal: Direction, luma: Field, skin: Field
+    edge: Field, strongest: Field, ink: Field, normal: Direction, luma: Field, skin: Field, clothes: Field
 ) -> Field:
-    gain = 1 + _FAINT_EDGE_GAIN * maximum(rise(luma, _WHITE), 4 * skin * (1 - skin))
+    gain = 1 + _FAINT_EDGE_GAIN * rise(luma, _WHITE)
     border = rise(gain * sqrt(square(normal[0]) + square(normal[1])), _NEAR_BORDER)
     crest = rise(edge / (strongest + 1e-6), _STRONGEST)
-    return _FILLER * border * rise(gain * edge, _EDGE) * crest * rise(ink, _GAP)
+    # Clothes in the skin's colour have no edge, so their neckline follows the matte.
+    neckline = rise(4 * skin * clothes, _HEM) * rise(gradient(clothes)[1], _BELOW_SKIN)
+    return _FILLER * maximum(border * rise(gain * edge, _EDGE) * crest, neckline) * rise(ink, _GAP)
 
 
 @pointwise

@@ -11,7 +11,7 @@ import numpy as np
 
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.geometry import Array, View
-from scenivid.imaging.trees import map_leaves
+from scenivid.imaging.trees import blend_leaves
 from scenivid.perception.faces.head_network import HeadNetwork
 
 WEIGHTS = Path(__file__).parents[2] / "weights" / "person_colours.safetensors"
@@ -79,7 +79,7 @@ class PersonColours:
 
     def blend(self, other: PersonColours, share: float) -> PersonColours:
         """Add another estimate of one person. Frames share their errors, so the margin doesn't shrink."""
-        return map_leaves(lambda old, new: old + share * (new - old), self, other)
+        return blend_leaves(self, other, share)
 
     @property
     def skin(self) -> Array:

@@ -119,7 +119,8 @@ def find_eyes(head: Head, last: EyePlaces | None) -> ParsedEyes:
     # What looks like an eye at the back of a profile, or amid other skin, is an ear.
     ahead = ramps((head.grid.points[:1, :, 0] - face_x) * (face_x - skull_x), *_AHEAD)
     in_face = ramps(fast_blur(facial - head.plane(SKIN), _SURROUNDINGS * head.grid.unit), *_IN_FACE)
-    plane = fast_blur(head.plane(EYE), FINE) * in_face * _window(middle + _EYE_OFFSET, _OWN_EYES) * ahead
+    eyes = head.plane(EYE)
+    plane = fast_blur(eyes, FINE) * in_face * _window(middle + _EYE_OFFSET, _OWN_EYES) * ahead
     expected_y = np.mean(
         [middle[1] + _EYE_OFFSET[1], *([last.centres[int(last.yaw < 0), 1]] if last else [])]
     )
@@ -149,7 +150,7 @@ def find_eyes(head: Head, last: EyePlaces | None) -> ParsedEyes:
         for usual, width, outwards in zip(centres + _BROW_OFFSET, widths, OUTWARDS, strict=True)
     ]
     weights = np.sum(blobs, 0)
-    shut = (weights * head.plane(SHUT_EYE)).sum() / ((weights * head.plane(EYE)).sum() + 1e-6)
+    shut = (weights * head.plane(SHUT_EYE)).sum() / ((weights * eyes).sum() + 1e-6)
     return ParsedEyes(EyePlaces(centres, widths, _EYE_SIZE, np.array(brows), yaw), probabilities, float(shut))
 
 

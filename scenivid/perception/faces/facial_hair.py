@@ -13,7 +13,7 @@ import numpy as np
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array, lerp
-from scenivid.imaging.trees import map_leaves
+from scenivid.imaging.trees import blend_leaves
 from scenivid.perception.faces.face import JAW, Face
 from scenivid.perception.faces.head import Head
 from scenivid.perception.people_parser import FACIAL_HAIR, HAIR
@@ -112,7 +112,7 @@ def update_facial_hair(
     weight = has_mesh * float(head.at(head.core, head.face.mesh[_HIGHEST[head.face.near_side][2:]]).min())
     views = min((1 - replaced) * before.views + weight, 1 / _RATE)
     share = max(weight / views if views else 1, replaced)
-    return replace(map_leaves(lambda old, new: old + share * (new - old), before, seen), views=views)
+    return replace(blend_leaves(before, seen, share), views=views)
 
 
 def _measure(head: Head, views: float) -> FacialHair:

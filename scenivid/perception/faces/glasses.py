@@ -8,8 +8,8 @@ import numpy as np
 
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import ramp, ramps
-from scenivid.imaging.geometry import Array, lerp
-from scenivid.imaging.trees import map_leaves
+from scenivid.imaging.geometry import Array
+from scenivid.imaging.trees import blend_leaves
 from scenivid.perception.faces.face import EYE_CORNERS
 from scenivid.perception.faces.head import Head
 from scenivid.perception.people_parser import GLASSES
@@ -37,6 +37,10 @@ class Rims:
     """Of the lenses."""
 
 
+PLAIN_RIMS = Rims(depth=0.32, weight=0.3, colour=np.full(3, 0.3), tint=np.full(3, 0.3))
+"""For glasses that have been seen only from the side."""
+
+
 def update_rims(before: Rims | None, head: Head, share: float) -> Rims:
     """The glasses after one more view. They change slowly, or by `share` if the person is changing."""
     points = head.face.mesh[EYE_CORNERS[head.face.near_side]].mean(0) + _BELOW_EYE
@@ -49,4 +53,4 @@ def update_rims(before: Rims | None, head: Head, share: float) -> Rims:
         colour=np.median(colours[_RIM_ROWS][darkest, range(len(darkest))], 0),
         tint=np.median(colours[_LENS_ROWS], (0, 1)),
     )
-    return map_leaves(lambda old, new: lerp(old, new, max(_RATE, share)), before or seen, seen)
+    return blend_leaves(before or seen, seen, max(_RATE, share))

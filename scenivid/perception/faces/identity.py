@@ -15,7 +15,7 @@ from scenivid.imaging.planes import cv
 from scenivid.motion.handover import approach_share
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.snapshot import snapshot_view
-from scenivid.perception.faces.tracking import SAME_SIZE, FaceTrack
+from scenivid.perception.faces.tracking import FaceTrack, is_same_size
 
 OTHER_PERSON = 0.13
 """`pattern_change` that expressions and small turns stay below. Two portraits typically have 0.28."""
@@ -123,8 +123,8 @@ class ChosenFace:
     def _may_be(self, track: FaceTrack, change: float) -> bool:
         if track.number == self.track.number:
             return True
-        is_same_size = 1 / SAME_SIZE < track.face.unit / self.track.face.unit < SAME_SIZE
-        return is_same_size and (change < _FOUND_AGAIN or _is_near(track, self.track))
+        is_plausible = change < _FOUND_AGAIN or _is_near(track, self.track)
+        return is_plausible and is_same_size(track.face.unit, self.track.face.unit)
 
 
 def _remember(appearance: Array, seen: Array, elapsed_s: float) -> Array:

@@ -31,7 +31,7 @@ SMALLEST_UNIT = 9.0
 """The least `Face.unit` at which a track begins: a face about 20 pixels wide."""
 SEARCH_FRAMES = 10
 """Frames for which an unseen face is looked for where it was. Then it waits for `search_frame`."""
-SAME_SIZE = 1.7
+_SAME_SIZE = 1.7
 """The largest ratio between two sizes of the same face."""
 _MEMORY = 40  # frames for which an unseen track is kept, so that its face comes back as the same character
 
@@ -300,9 +300,15 @@ def _as_detection(face: Face) -> FaceDetection:
     return FaceDetection(face.centre, face.unit, face.roll, 0.0)
 
 
+def is_same_size(first: float, second: float) -> bool:
+    """Whether two sizes can be those of one face."""
+    return bool(1 / _SAME_SIZE < first / second < _SAME_SIZE)
+
+
 def _is_near(one: FaceDetection, expected: FaceDetection) -> bool:
-    is_same_size = 1 / SAME_SIZE < one.unit / expected.unit < SAME_SIZE
-    return bool(is_same_size and np.linalg.norm(one.centre - expected.centre) < _REACH * expected.unit)
+    return is_same_size(one.unit, expected.unit) and bool(
+        np.linalg.norm(one.centre - expected.centre) < _REACH * expected.unit
+    )
 
 
 def _distinct(tracks: list[FaceTrack]) -> list[FaceTrack]:

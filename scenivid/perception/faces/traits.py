@@ -5,13 +5,14 @@ Lengths are in head units, contrasts in log brightness, and a pair of thresholds
 
 from __future__ import annotations
 
-from dataclasses import astuple, dataclass, replace
+from dataclasses import dataclass, replace
 
 import numpy as np
 
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import fast_blur, ramp
 from scenivid.imaging.geometry import Array, View, compose, curve
+from scenivid.imaging.trees import blend_leaves
 from scenivid.perception.faces.face import LIPS, MOUTH_BOTTOM, MOUTH_TOP
 from scenivid.perception.faces.head import FINE_GRID, Head
 from scenivid.perception.faces.make_up import measure_eye_shadow
@@ -146,25 +147,19 @@ def update_traits(before: FaceTraits | None, head: Head) -> FaceTraits:
         return before
     total = before.evidence + weight
     share = min(weight / total, _LARGEST_SHARE)
-    return replace(blend_traits(before, _measure(head), share), evidence=total)
+    return replace(blend_leaves(before, _measure(head), share), evidence=total)
 
 
 def hand_over_traits(before: FaceTraits, head: Head, share: float) -> FaceTraits:
     """Give a share of the traits to a face that is becoming another. They are then learned as after a cut."""
     fresh = update_traits(None, head)
-    return replace(blend_traits(before, fresh, share * fresh.evidence), evidence=0.0)
+    return replace(blend_leaves(before, fresh, share * fresh.evidence), evidence=0.0)
 
 
 def rate_view(head: Head) -> float:
     """1 for a frontal, uncovered face, and 0 for one whose traits can't be measured."""
     uncovered = ramp(head.at(head.visible, head.face.mesh).mean(), *_GOOD_VIEW)
     return ramp(abs(head.face.yaw), *_GOOD_YAW) * uncovered
-
-
-def blend_traits(before: FaceTraits, after: FaceTraits, share: float) -> FaceTraits:
-    """The traits that lie a share of the way from `before` to `after`."""
-    pairs = zip(astuple(before), astuple(after), strict=True)
-    return FaceTraits(*(old + share * (new - old) for old, new in pairs))
 
 
 def _measure(head: Head) -> FaceTraits:

@@ -39,7 +39,7 @@ _FLARE = 0.08
 def doubt_torsos(matte: Matte, people: People, image: Plane) -> Matte:
     """The matte without broad areas of doubtful skin on the torsos. `image` is small, RGB, [3, h, w]."""
     size = image.shape[1:]
-    skin, clothes = (resize(one, size) for one in (matte.skin, matte.people - matte.skin - matte.hair))
+    skin, clothes = (resize(one, size) for one in (matte.skin, matte.clothes))
     levels = np.log(image + np.float32(_FLARE))
     doubtful, dressed = np.zeros((2, *size), np.float32)
     for person in people.persons:

@@ -108,7 +108,7 @@ def _map_paints(persons: Sequence[PaintedPerson], matte: Matte, image: Plane) ->
                 abs(np.einsum("nc,nhw->chw", colours[:, 3:], claims) - mixed[3:]).max(0), *_DISPUTED
             )
         planes += [opacity, *mixed]
-    clothes = cv.dilate(resize(matte.people - matte.skin - matte.hair, image.shape[1:]), square(1))
+    clothes = cv.dilate(resize(matte.clothes, image.shape[1:]), square(1))
     return np.array([*planes, ramps(clothes, *_CLOTHED)], np.float32)
 
 

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from functools import partial
 
 import numpy as np
 
-from scenivid.imaging.geometry import lerp
-from scenivid.imaging.trees import map_leaves
+from scenivid.imaging.trees import blend_leaves
 from scenivid.motion.handover import approach_share
 from scenivid.perception.faces.colours import PersonColours
 from scenivid.perception.person import HeadPlace, Person
@@ -54,11 +52,7 @@ class PaintedPerson:
     def settle(self, elapsed_s: float, handed_over: float) -> PaintedPerson:
         """Move the swatches towards their target, by at least the share `handed_over`."""
         slow, fast = (
-            map_leaves(
-                partial(lerp, share=max(approach_share(elapsed_s, time_s), handed_over)),
-                self.swatches,
-                self.target,
-            )
+            blend_leaves(self.swatches, self.target, max(approach_share(elapsed_s, time_s), handed_over))
             for time_s in (_PAINT_S, _FILMED_S)
         )
         # The filmed hue keeps pace with the paint, or a passing cast would make other things look like skin.

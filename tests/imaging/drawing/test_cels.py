@@ -51,6 +51,14 @@ def test_a_gap_in_a_silhouette_is_closed():
     assert line[:, 14:28].max(1).min() > 0.5 and line[:, 142:156].max() < 0.1
 
 
+def test_clothes_in_the_colour_of_the_skin_get_a_neckline():
+    image = np.float32([level + 0 * X for level in (0.8, 0.6, 0.5, 0)])
+    matte = matte_of(X >= 0)
+    matte[1] = matte_of(Y < 64)[0]
+    line = layered(image, matte)[3, :, 100:150]
+    assert line[54:74].max(0).min() > 0.3 and line[:44].max() == line[84:].max() == 0
+
+
 def test_the_border_of_a_wrong_matte_draws_no_line():
     image = np.float32([0.6 + 0 * X] * 3 + [0 * X])
     assert layered(image, matte_of(FROM_LEFT < RADIUS))[3].max() == 0
