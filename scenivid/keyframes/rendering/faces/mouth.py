@@ -36,6 +36,7 @@ _CORNER_LIFT = 0.04 * np.linspace(-1, 1, len(MOUTH_TOP)) ** 2  # in a smile: pai
 _INSIDE_SIZE = (48, 128)  # rows and columns in which the inside is stored
 _STRETCH = (1.5, 2.0)  # a ramp of a painted gap's growth, over which another inside replaces it
 _OUTLINE = (0.6, 1.0, 0.9, 1.0, 0.6)  # the widths of the line around the opening, in pens
+_UNDER_LINE = 0.06  # by which an opening grows, since that line would hide a narrow one
 _MAX_TEETH = 0.11  # the widest opening that teeth may fill; a wider one shows the throat below them
 _MARGIN = 0.05  # around the opening, for that line
 _COLOURED = (3.0, 30.0)  # a ramp of the chroma around the mouth, in 8-bit levels: a grey painting stays grey
@@ -98,6 +99,8 @@ class PaintedMouth:
         kept = ramp(gap_of(now), 0, gap_of(self.filmed)) if gap_of(self.filmed) > 0 else 1.0
         opening = self.scale * after + kept * (painted - self.scale * before)
         opening[:, 1] = opening[:, 1].clip(0)
+        if self.white is not None:
+            opening[:, 1] += _UNDER_LINE * np.tanh((after - before)[:, 1].clip(0) / WIDE_GAP)
         return np.array([middle - opening / 2, middle + opening / 2])
 
     def fill(self, layer: Array, matrix: Array, lips: Array, teeth: float, widest: PaintedMouth) -> None:
