@@ -51,8 +51,8 @@ _OUTLINE_PX = 4
 """Distance from the filmed figures within which outlines are theirs, at the tracking size."""
 _MOVED_PX = 2.0
 """Distance from the background's motion, at that size, from which a part of a figure has moved."""
-_MAX_TORN = 0.1
-"""The share of the figures that the flow may tear."""
+_MAX_TORN = 0.02
+"""The share of the figures that the flow may tear: less than a hand."""
 _TRACED = (0.75, 0.45)
 """A ramp of the correlation of their painted and filmed outlines, over which any motion tears them."""
 _log = logging.getLogger(__name__)

@@ -52,7 +52,7 @@ def test_connected_lines_take_turns_but_both_places_of_a_hand_change_together():
     difference[100:102] = 30
     difference[80:120, 10::30] = 90
     difference[20:34, 100:114] = difference[20:34, 122:136] = 90
-    turns = _assign_turns(difference, None, 5)
+    turns = _assign_turns(difference, np.zeros(SIZE, np.bool_), 5)
     assert len(np.unique(turns[20:34, 100:136])) == 1
     assert len(np.unique(turns[100])) >= 4
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import square
+from scenivid.imaging.filters import fast_blur, ramps, square
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.regions import region_mean
 from scenivid.keyframes.cels.footage import Footage
@@ -29,6 +29,7 @@ from scenivid.keyframes.cels.sightings import HAIR_LEVEL, SURE, Sighting, find_m
 from scenivid.keyframes.rendering.cels.layout import MAX_FIGURES
 from scenivid.keyframes.rendering.cels.mesh import Points
 from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.keyframes.rendering.flow import to_grey
 from scenivid.pixels import Bitmap
 
 _PROBABLE = 0.4
@@ -50,9 +51,13 @@ _SHAPE_REACH_PX = 30.0
 _SHAPE_EDGE = 0.12
 """The reach, and the step of colour, over which evidence spreads within a painted shape; see
 `region_mean`."""
-_OUTLINE_PX = 3
-_OUTLINE_LEVELS = 10
-"""The distance from the cut within which paint is a figure's outline, and its contrast in 8-bit levels."""
+_OUTLINE_PX = 2.5
+"""Distance from the cut within which dark lines are the figure's outline."""
+_OUTLINE_CONTRAST = (18.0, 40.0)
+"""A ramp of their contrast, in 8-bit levels."""
+_RIM_PX = 4
+_RIM_LEVELS = 8
+"""The distance within which any paint is kept out of the plate, if it differs this much from that beyond."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -62,13 +67,11 @@ class Cutout:
     filmed: Mask
     labels: Bitmap
     """The number of each painted figure, from 1; 0 on the background."""
+    painted: Mask
+    """The figures with their rims: the hole that they leave in the background."""
     heads: Plane
     mouths: Points
     """As in `Sighting`."""
-
-    @property
-    def painted(self) -> Mask:
-        return self.labels > 0
 
 
 def cut_figures(painting: Bitmap, sighting: Sighting) -> Mask:
@@ -81,7 +84,7 @@ def cut_figures(painting: Bitmap, sighting: Sighting) -> Mask:
     probable = _spread(painting, np.maximum(filmed, sighting.painted)) | filmed
     cut = _cut(painting, sure, probable, sighting.still)
     # By its colours alone, the cut would lose red hair before a brick wall.
-    return keep_touching(cut | (sighting.painted > _PROBABLE), cut)
+    return keep_touching(cut | ((sighting.painted > _PROBABLE) & ~sighting.still), cut)
 
 
 def cut_out(footage: Footage, keyframe: CutKeyframe, *neighbours: CutKeyframe) -> Cutout:
@@ -93,9 +96,9 @@ def cut_out(footage: Footage, keyframe: CutKeyframe, *neighbours: CutKeyframe) -
         missed = find_missed(footage, sighting, number, other.sighting, other.number)
         filmed, painted = filmed | missed, painted | missed
     if not painted.any():
-        return Cutout(painted, painted.view(np.uint8), heads, sighting.mouths)
+        return Cutout(painted, painted.view(np.uint8), painted, heads, sighting.mouths)
     painted = painted | find_remnants(footage, replace(keyframe, figures=painted), neighbours)
-    painted = ~remove_specks(~_add_outline(small, painted), _MIN_HOLE_PX)
+    painted = ~remove_specks(~painted, _MIN_HOLE_PX)
     figures = [
         part for area in split_areas(painted) for part in _separate(footage, number, small, area, heads)
     ]
@@ -103,19 +106,35 @@ def cut_out(footage: Footage, keyframe: CutKeyframe, *neighbours: CutKeyframe) -
     for label, figure in enumerate(sorted(figures, key=lambda figure: -figure.sum())[:MAX_FIGURES], 1):
         numbers[figure] = label
     reach = np.where(certain, _SEARCH_PX, _SLACK_PX)
-    return Cutout(filmed & (measure_depth(numbers == 0) <= reach), numbers, heads, sighting.mouths)
+    return Cutout(
+        filmed & (measure_depth(numbers == 0) <= reach),
+        numbers,
+        _add_rim(small, numbers > 0),
+        heads,
+        sighting.mouths,
+    )
 
 
-def _add_outline(painting: Bitmap, figures: Mask) -> Mask:
+def trace_alpha(painting: Bitmap, mask: Mask) -> Bitmap:
+    """Enlarge a figure's mask to the painting's size, and add the rest of its outline."""
+    scale = len(painting) / len(mask)
+    soft = cv.resize(fast_blur(mask.astype(np.float32), 1.0), painting.shape[1::-1])
+    near = cv.resize(grow(mask, _OUTLINE_PX).astype(np.float32), painting.shape[1::-1])
+    lines = cv.morphologyEx(to_grey(painting), cv2.MORPH_BLACKHAT, square(_OUTLINE_PX * scale))
+    alpha = np.maximum(ramps(soft, 0.25, 0.45), near * ramps(lines.astype(np.float32), *_OUTLINE_CONTRAST))
+    return np.asarray(cv.convertScaleAbs(fast_blur(alpha, 0.6), alpha=255))
+
+
+def _add_rim(painting: Bitmap, figures: Mask) -> Mask:
     """Add the paint along a cut that is unlike the background beyond: outlines, soft edges and glow."""
-    rim = grow(figures, _OUTLINE_PX)
-    if rim.all():
+    rim = grow(figures, _RIM_PX)
+    if rim.all() or not rim.any():
         return rim
     _, nearest = cv.distanceTransformWithLabels(
         rim.view(np.uint8), cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL
     )
     differs = np.zeros_like(rim)
-    differs[rim] = cv.absdiff(painting[rim], painting[~rim][nearest[rim] - 1]).max(1) > _OUTLINE_LEVELS
+    differs[rim] = cv.absdiff(painting[rim], painting[~rim][nearest[rim] - 1]).max(1) > _RIM_LEVELS
     return grow(keep_touching(figures | differs, figures), 1)
 
 

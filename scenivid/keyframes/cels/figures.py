@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
 from scenivid.imaging.filters import fast_blur, ramps, square
 from scenivid.imaging.geometry import sample_at
 from scenivid.imaging.planes import cv
-from scenivid.keyframes.cels.cutout import Cutout
+from scenivid.keyframes.cels.cutout import Cutout, trace_alpha
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.lattice import Lattice
 from scenivid.keyframes.cels.masks import grow, measure_depth
@@ -31,8 +31,7 @@ _SLACK_PX = 4
 """Margin of a cel's rectangle, which holds its soft edge."""
 _EDGE_SIGMA = 0.8
 _EDGE = (0.08, 0.33)
-"""A blur of the cut, and the ramp that makes it a cel's alpha. That is opaque over the whole hole in the
-plate, so the two add up to the keyframe."""
+"""A blur of the hole in the plate, and the ramp that makes `Cel.with_rim` opaque over all of it."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -69,20 +68,21 @@ def find_figures(
     """Yield the figures in the painting of a frame, each with its cel at the painting's resolution."""
     size = footage.size
     small = resize_image(painting, size)
-    distance = measure_depth(~cutout.painted)
+    distance = measure_depth(cutout.labels == 0)
     beyond = np.pad(np.zeros(size, np.uint8), _BORDER_PX, constant_values=255)
     for index in range(cutout.labels.max()):
         painted = cutout.labels == index + 1
-        filmed = cutout.filmed & (measure_depth(~painted) <= distance)
+        is_nearest = measure_depth(~painted) <= distance
+        filmed, hole = cutout.filmed & is_nearest, cutout.painted & is_nearest
         with_margin = grow(filmed, _MARGIN_PX)
-        extent = np.pad(painted | with_margin, _BORDER_PX, "edge")
+        extent = np.pad(hole | with_margin, _BORDER_PX, "edge")
         left, top, width, height = cv.boundingRect(cv.dilate(extent.view(np.uint8), square(_SLACK_PX)))
         window = np.s_[top : top + height, left : left + width]
         box = np.array([(left, top), (left + width, top + height)], np.float32) - _BORDER_PX
         planes = cv.convertScaleAbs(np.dstack([filmed, with_margin, cutout.heads.clip(0, 1)]), alpha=255)
         masks = np.dstack([_crop(planes, box, size).image, beyond[window]])
         lattice = Lattice.cover(Texture(grow(extent, 2)[window], box), masks[..., 2] / np.float32(255))
-        alpha = _enlarge_mask(painted, painting.shape)
+        alpha = trace_alpha(painting, painted)
         coarse = _make_cel(small, resize_image(alpha, size), lattice, box, size)
         source = _crop(footage.image(number), box, size).image
         in_matte = float(footage.subjects(number)[filmed].sum() / max(filmed.sum(), 1))
@@ -94,7 +94,8 @@ def find_figures(
         figure = Figure(
             keyframe * MAX_FIGURES + index, keyframe, lattice, coarse, source, masks, in_matte, mouths
         )
-        yield figure, _make_cel(painting, alpha, lattice, box, size)
+        with_rim = _fade_out(_crop(_enlarge_mask(hole, painting.shape), box, size), size)
+        yield figure, replace(_make_cel(painting, alpha, lattice, box, size), with_rim=with_rim)
 
 
 def _enlarge_mask(mask: Mask, shape: tuple[int, ...]) -> Bitmap:

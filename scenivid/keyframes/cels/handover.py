@@ -53,7 +53,8 @@ def plan_shares(
     Args:
         frames: adjacent ones, in the order of the handover.
         drawings: the outgoing and the incoming one in each frame, RGB at the planning size.
-        whole: areas of the middle frame that must change at once, such as faces.
+        whole: areas of the middle frame that must change at once, such as faces. None for a background,
+            whose shapes needn't change together.
     """
     differences = [cv.blur(measure_difference(*pair).astype(np.float32), (3, 3)) for pair in drawings]
     middle = len(frames) // 2
@@ -100,12 +101,11 @@ def _assign_turns(difference: Plane, whole: Mask | None, count: int) -> Plane:
 
 
 def _divide(difference: Plane, whole: Mask | None) -> NDArray[np.int32]:
-    """Number the areas that change at once: the hills of the difference, joined where they share a shape."""
+    """Number the areas that change at once: the hills of the difference, joined along a figure's shapes."""
     height = fast_blur(difference, _LINES_SIGMA)
-    seeds = grow(grow(difference > _SHAPE_LEVELS, -_SHAPE_PX), _LIMB_PX)
-    seeds |= (height >= cv.dilate(height, square(2 * _LINES_SIGMA))) & (height > 1)
+    seeds = (height >= cv.dilate(height, square(2 * _LINES_SIGMA))) & (height > 1)
     if whole is not None:
-        seeds |= whole
+        seeds |= whole | grow(grow(difference > _SHAPE_LEVELS, -_SHAPE_PX), _LIMB_PX)
     labels = cv.connectedComponents(seeds.view(np.uint8))[1].astype(np.uint16)
     # A watershed: the areas grow downhill, so their seams lie where the drawings differ least.
     for level in _FLOOD_LEVELS:

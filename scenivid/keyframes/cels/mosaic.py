@@ -100,8 +100,8 @@ class Mosaic:
         share = (covered & ~self.fixed) * ramps(measure_depth(self.filled | ~covered), _FEATHER_PX, 0)
         if not self.filled.any():
             share[:] = 1
-        # Empty pixels are overwritten too, so that no black bleeds into an enlarged seam.
-        self._blend(image, np.maximum(share, ~self.filled))
+        # Empty pixels along the patch are overwritten too, so that nothing else bleeds into an enlarged seam.
+        self._blend(image, np.maximum(share, ~self.filled & grow(covered, 1.5)))
         self.filled |= covered
 
     def repaint(self, patch: Patch, area: Mask) -> None:

@@ -19,6 +19,7 @@ from numpy.typing import NDArray
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import OutputError
 from scenivid.imaging.filters import ramp
+from scenivid.imaging.planes import cv
 from scenivid.keyframes.cels.background import Background
 from scenivid.keyframes.cels.casting import Role, cast_roles
 from scenivid.keyframes.cels.footage import Footage, limit_detail
@@ -31,6 +32,7 @@ from scenivid.keyframes.rendering.cels.layout import (
     BLOCK,
     FRAME_TIMES_ENTRY,
     KEY_FRAMES_ENTRY,
+    SETTLING_S,
     SIZES_ENTRY,
     Layout,
     cel_entries,
@@ -209,16 +211,16 @@ def _plan_frames(
             if number == begin and begin > 0:  # the previous interval has ended with it
                 continue
             figures = [one[row] for one in layers if one[row].outgoing or one[row].incoming]
-            missing = gaps[row] if gaps[row].any() and number not in keys.frames else None
+            # A keyframe is shown as painted, and another one wouldn't help right beside it.
+            away = ramp(abs(footage.seconds[keys.frames] - footage.seconds[number]).min(), 0, SETTLING_S)
+            missing = cv.convertScaleAbs(gaps[row], alpha=away) if away and gaps[row].any() else None
             matte = None if missing is None else footage.matte(number)
             wrong = sum(role.errors[row] for role in roles) + COARSE**2 * gaps[row].max(2).sum() / 255
-            # Another keyframe wouldn't help right beside one.
-            wrong *= ramp(abs(footage.seconds[keys.frames] - footage.seconds[number]).min(), 0, _INDEXED_S)
             layout = Layout(
                 background.layers[number], figures, keyframe, missing, matte, footage.captions(number)
             )
             advance(1)
-            yield layout, min(float(wrong / np.prod(footage.size)), 1.0)
+            yield layout, min(float(away * wrong / np.prod(footage.size)), 1.0)
 
 
 def _measure_nearness(role: Role) -> float:

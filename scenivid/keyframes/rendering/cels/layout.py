@@ -34,9 +34,12 @@ MAX_FIGURES = 12
 this, plus its own."""
 BARS_ENTRY = "bars"
 """The mask of the shot's black bars, which don't move with the background."""
+SETTLING_S = 0.2
+"""Time from a keyframe over which the rims of its cels fade out, and redrawn parts fade in."""
 BLOCK = 32
 """Layouts that are stored and read together."""
 SAME_COLOURS = np.eye(3, 4, dtype=np.float32)
+_CEL_PARTS = "alpha", "rest", "triangles"
 _EXAMPLE_PARTS = "source", "painting", "matte"
 
 
@@ -133,8 +136,8 @@ def texture_entries(name: str, texture: Texture) -> dict[str, NDArray[Any]]:
 
 
 def cel_entries(number: int, cel: Cel) -> dict[str, NDArray[Any]]:
-    parts: dict[str, NDArray[Any]] = {"alpha": cel.alpha, "rest": cel.rest, "triangles": cel.triangles}
-    return texture_entries(f"cel{number}", cel.paint) | {f"cel{number}_{n}": one for n, one in parts.items()}
+    parts = {f"cel{number}_{name}": getattr(cel, name) for name in (*_CEL_PARTS, "with_rim")}
+    return texture_entries(f"cel{number}", cel.paint) | parts
 
 
 def example_entries(
@@ -159,8 +162,9 @@ def read_plate(path: Path, number: int) -> Texture:
 
 def read_cel(path: Path, number: int) -> Cel:
     with open_archive(path) as entries:
-        parts = (entries[f"cel{number}_{name}"] for name in ("alpha", "rest", "triangles"))
-        return Cel(_read_texture(entries, f"cel{number}"), *parts)
+        parts = {name: entries[f"cel{number}_{name}"] for name in _CEL_PARTS}
+        with_rim = entries.get(f"cel{number}_with_rim")  # version 1.3 stored none
+        return Cel(_read_texture(entries, f"cel{number}"), **parts, with_rim=with_rim)
 
 
 def recolour(image: Bitmap, colours: Plane) -> Bitmap:

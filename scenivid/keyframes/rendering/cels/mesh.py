@@ -66,6 +66,8 @@ class Cel:
     rest: Points
     """The vertices in the keyframe, [n, 2]."""
     triangles: Triangles
+    with_rim: Bitmap | None = None
+    """The alpha with which it and the plate add up to the keyframe. Elsewhere, that rim would be a halo."""
 
     def map_to(self, vertices: Points, target: Texture) -> Points:
         """For each pixel of `target`, the pixel of the cel that moves there with `vertices`, [h, w, 2]."""

@@ -10,6 +10,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
+from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import cv
 from scenivid.keyframes.rendering.cels.flats import Palette
 from scenivid.keyframes.rendering.cels.layout import (
@@ -18,6 +19,7 @@ from scenivid.keyframes.rendering.cels.layout import (
     FRAME_TIMES_ENTRY,
     KEY_FRAMES_ENTRY,
     MAX_FIGURES,
+    SETTLING_S,
     SIZES_ENTRY,
     Layer,
     Placement,
@@ -86,7 +88,7 @@ class CelRenderer:
             result = palette.redraw(rescale(image, size), result, layout.missing, layout.matte)
         faces = cache(partial(self._animate_faces, self._seconds[number]))
         for figure in layout.figures:
-            result = _draw_layer(figure, partial(self._draw_cels, result, faces))
+            result = _draw_layer(figure, partial(self._draw_cels, result, self._seconds[number], faces))
         result = rescale(result, (image.shape[0], image.shape[1]))
         if self._bars.any():
             result[cv.resize(self._bars, image.shape[1::-1], interpolation=cv2.INTER_NEAREST) > 0] = 0
@@ -107,7 +109,11 @@ class CelRenderer:
         return self._faces.animate(self._key_seconds[keyframe], time_s, self._size) if self._faces else []
 
     def _draw_cels(
-        self, under: Bitmap, faces: Callable[[int], list[FaceLayer]], placements: Sequence[Placement]
+        self,
+        under: Bitmap,
+        time_s: float,
+        faces: Callable[[int], list[FaceLayer]],
+        placements: Sequence[Placement],
     ) -> Bitmap:
         result = under.copy()
         scale = np.divide(self._size[::-1], self._planning_size[::-1])
@@ -121,9 +127,14 @@ class CelRenderer:
             pixels = cel.map_to(
                 placement.points, Texture(window, np.array([low / scale, high / scale], np.float32))
             )
-            texture = _with_faces(cel.paint, faces(placement.number // MAX_FIGURES), placement, scale)
+            keyframe, alpha = placement.number // MAX_FIGURES, cel.alpha
+            if cel.with_rim is not None and (
+                rim := ramp(abs(time_s - self._key_seconds[keyframe]), SETTLING_S, 0)
+            ):
+                alpha = cv.addWeighted(alpha, 1 - rim, cel.with_rim, rim, 0)
+            texture = _with_faces(cel.paint, faces(keyframe), placement, scale)
             paint = recolour(sample_inside(texture, pixels, cv2.INTER_CUBIC), placement.colours)
-            window[:] = mix(window, paint, sample_inside(cel.alpha, pixels) / np.float32(255))
+            window[:] = mix(window, paint, sample_inside(alpha, pixels) / np.float32(255))
         return result
 
 
