@@ -19,6 +19,7 @@ from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.rendering.cels.layout import MAX_FIGURES
 from scenivid.keyframes.rendering.cels.mesh import Cel, Points, Size, Texture
 from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.keyframes.step_cache import Arrays
 from scenivid.pixels import Bitmap
 
 _BORDER_PX = 30
@@ -52,9 +53,9 @@ class Figure:
     mouths: list[Mouth]
 
     @property
-    def identity(self) -> tuple[Bitmap, ...]:
+    def identity(self) -> Arrays:
         """What a cached step that tracks it depends on."""
-        return self.source, self.masks, self.cel.alpha
+        return self.source, self.masks, self.cel.alpha, self.lattice.rest, self.lattice.triangles
 
     @property
     def area(self) -> float:

@@ -118,8 +118,7 @@ def _find_content(footage: Footage, background: Background, number: int) -> _Con
     subjects = resize_image(footage.matte(number)[..., 0], size) > 127
     present = subjects & (~known | (mismatch > _SUBJECT_LEVELS))
     changed = remove_specks(known & ~grow(subjects, 2) & (unshaded > _CHANGED_LEVELS), _MIN_AREA)
-    changed &= not background.replaces_scene
-    if changed.any() and background.measure_travel(number) > STILL_PX:
+    if changed.any() and (background.replaces_scene or background.measure_travel(number) > STILL_PX):
         active = _find_activity(footage, number)
         for part in split_areas(changed):
             changed[part] = active[part].mean() > 0.5

@@ -13,7 +13,7 @@ from scenivid.keyframes.cels.captions import cover_captions
 from scenivid.keyframes.cels.cutout import Cutout, cut_figures, cut_out
 from scenivid.keyframes.cels.figures import Figure, find_figures
 from scenivid.keyframes.cels.footage import Footage
-from scenivid.keyframes.cels.inpainting import fill_smoothly, inpaint
+from scenivid.keyframes.cels.inpainting import fill_smoothly
 from scenivid.keyframes.cels.masks import grow
 from scenivid.keyframes.cels.remnants import CutKeyframe
 from scenivid.keyframes.cels.sightings import Sighting, sight_figures
@@ -71,7 +71,7 @@ class Keys:
             correlate_outlines(footage.image(self.frames[0]), self.example(0).painting, scene) < _SAME_SCENE
         )
 
-    def identify(self, keyframes: Iterable[int]) -> list[tuple[int, int]]:
+    def _identify(self, keyframes: Iterable[int]) -> list[tuple[int, int]]:
         """Return what a cached step that reads these keyframes depends on."""
         return [(self.frames[keyframe], self._checksum(keyframe)) for keyframe in keyframes]
 
@@ -80,11 +80,11 @@ class Keys:
             return example
         hole = cover_captions(captions, self._footage.size)
         return ExamplePair(
-            fill_smoothly(example.source, hole), inpaint(example.painting, hole), example.valid
+            fill_smoothly(example.source, hole), fill_smoothly(example.painting, hole), example.valid
         )
 
     def _cached(self, kind: type[_Masks], keyframes: Sequence[int], compute: Callable[[], _Masks]) -> _Masks:
-        key = kind.__name__, self.identify(keyframes)
+        key = kind.__name__, self._identify(keyframes)
         return kind(*self._footage.cache.get(key, lambda: list(vars(compute()).values())))
 
     def _cut_alone(self, keyframe: int) -> CutKeyframe:
@@ -93,7 +93,7 @@ class Keys:
         sighting = self._cached(Sighting, [keyframe], lambda: sight_figures(footage, number, example))
         small = resize_image(example.painting, footage.size)
         (figures,) = footage.cache.get(
-            ("cut", self.identify([keyframe])), lambda: [cut_figures(small, sighting)]
+            ("cut", self._identify([keyframe])), lambda: [cut_figures(small, sighting)]
         )
         return CutKeyframe(number, small, figures, sighting)
 

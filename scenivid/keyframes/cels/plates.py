@@ -201,10 +201,8 @@ class PlatePainter:
         clear &= resize_image(example.valid.view(np.uint8), clear.shape) > 0
         if clear.sum() < _MIN_EXAMPLE_PX:
             return None
-        source, painting, valid = map(
-            limit_detail,
-            (example.source, example.painting, resize_image(clear.view(np.uint8), example.valid.shape)),
-        )
+        source, painting = limit_detail(example.source), limit_detail(example.painting)
+        valid = resize_image(clear.view(np.uint8), source.shape[:2])
         return KeyframeSynthesizer([ExamplePair(self._footage.brighten(source), painting, valid > 0)])
 
 
