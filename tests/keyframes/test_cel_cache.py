@@ -42,5 +42,5 @@ def test_a_damaged_step_is_computed_again(tmp_path):
 
 def test_a_full_disk_is_reported_before_planning(animate, monkeypatch):
     monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=1000))
-    with pytest.raises(OutputError, match=r"needs about 1 MB, but .* has 0 MB free: make room"):
+    with pytest.raises(OutputError, match=r"needs about 2 MB, but .* has 0 MB free: make room"):
         animate([film(one) for one in WALK[:2]], {0: paint(WALK[0])})

@@ -52,8 +52,8 @@ CELS_VERSION = 4
 """Raise this when the planning changes, so that cached shots aren't reused."""
 _PASSES = 8
 """Steps of progress for each frame, of which reading it is the first. Slow passes count twice."""
-_FRAME_BYTES = 200_000
-_KEYFRAME_BYTES = 8
+_FRAME_BYTES = 250_000
+_KEYFRAME_BYTES = 14
 """The disk space that planning takes for each frame, and for each pixel of a keyframe."""
 _INDEXED_S = 0.2
 """Time between the frames that the index lists."""
