@@ -7,7 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from torch import Tensor
+from torch import Tensor, nn
 from toy_translator import tiny
 
 from scenivid.errors import DivergedError
@@ -21,6 +21,8 @@ from scenivid.training.translator.recipe import Recipe, open_sets
 WILD, STEPS = 8, 14
 UNGUARDED = ("clip=0.0", "weights.range=0.0")
 """As it was when collapses went unnoticed."""
+COVER = 0.5
+"""The generator repaints half of its input. A new one repaints too little for one batch to collapse it."""
 
 
 def toy(data: Path, *more: str) -> Recipe:
@@ -42,6 +44,7 @@ def run(recipe: Recipe, out: Path, signs: tuple[CollapseCriterion, ...]) -> list
     """Train; the steps at which a style was written."""
     exported: list[int] = []
     with OneWildBatch(recipe, open_sets(recipe)) as program:
+        nn.init.constant_(program.net.get_parameter("cover.bias"), COVER)
         for weight in program.net.parameters():
             weight.register_hook(lambda gradient: gradient * (1e6 if program.wild else 1.0))
         train(program, recipe, out, recipe.run, world=program.world, criteria=signs, export=exported.append)
