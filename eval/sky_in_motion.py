@@ -107,18 +107,9 @@ def ground_flicker(clip: Path) -> list[float]:
                 for one in (now, before)
             )
             motion = flow.between(*greys)
-            squares = [
-                (
-                    (
-                        cv.remap(
-                            old, motion, None, cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP, borderValue=(9, 9, 9)
-                        )
-                        - new
-                    )
-                    ** 2
-                ).mean(axis=2)
-                for old, new in zip(before, now, strict=True)
-            ]
+            flags = cv2.INTER_LINEAR | cv2.WARP_RELATIVE_MAP
+            warped = (cv.remap(old, motion, None, flags, borderValue=(9, 9, 9)) for old in before)
+            squares = [((old - new) ** 2).mean(axis=2) for old, new in zip(warped, now, strict=True)]
             visible = (squares[0] < 0.01) & (sky_of(frames[0].pixels) < 0.1)
             errors.append([square[visible].mean() for square in squares[1:]])
         before = now

@@ -16,7 +16,7 @@ import numpy as np
 
 from scenivid.imaging.filters import square
 from scenivid.imaging.planes import cv
-from scenivid.keyframes.cels.masks import grow, keep_touching
+from scenivid.keyframes.cels.masks import find_window, grow, keep_touching
 from scenivid.keyframes.rendering.cels.layout import Caption
 from scenivid.keyframes.rendering.cels.mesh import Size
 from scenivid.keyframes.rendering.correspondences import Mask
@@ -137,8 +137,7 @@ class _Row:
 
     def _is_in(self, grey: Bitmap) -> bool:
         """Whether a frame shows the same letters nearby, as it does when the camera has begun to move."""
-        left, top, width, height = cv.boundingRect(self.strokes.view(np.uint8))
-        letters = self.image[top : top + height, left : left + width]
+        letters = self.image[find_window(self.strokes)]
         return bool(cv.matchTemplate(grey[self.window], letters, cv2.TM_CCOEFF_NORMED).max() > _SAME_WORDS)
 
     def _list_sides(self) -> list[slice]:
@@ -214,11 +213,12 @@ def _find_rows(
     solid = cv.morphologyEx(joined, cv2.MORPH_OPEN, np.ones((int(_HEIGHTS[0] * side) | 1, gap), np.uint8))
     for outline in cv.findContours(solid, cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)[0]:
         left, top, width, height = cv.boundingRect(outline)
-        body = ink[top : top + height, left : left + width]
+        box = np.s_[top : top + height, left : left + width]
+        body = ink[box]
         crossings = np.median((body[:, 1:] & ~body[:, :-1]).sum(1))
         if height > _HEIGHTS[1] * side or crossings < _MIN_STROKES or body.mean() < _MIN_INK:
             continue
-        if body.sum() < _MIN_UNCHANGED * light[top : top + height, left : left + width].sum():
+        if body.sum() < _MIN_UNCHANGED * light[box].sum():
             continue
         # A short word has too few strokes to be found by itself.
         columns = grow(ink[top : top + height].mean(0, keepdims=True) > 0.5, height)
@@ -229,7 +229,7 @@ def _find_rows(
         lines = np.arange(window[0].start, window[0].stop)[:, None]
         is_near = abs(lines - top - height / 2) < height
         # All letters have one level, unlike the highlights of the scene around them.
-        level = np.percentile(luma[top : top + height, left : left + width][body], _INK_PERCENTILE)
+        level = np.percentile(luma[box][body], _INK_PERCENTILE)
         strokes = (
             ink[window] & is_near & grow(ink[window] & (luma[window] >= level - _SAME), _OUTLINE * height)
         )

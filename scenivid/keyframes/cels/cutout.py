@@ -17,6 +17,8 @@ from scenivid.imaging.regions import region_mean
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import (
     MIN_AREA_PX,
+    find_nearest,
+    find_window,
     grow,
     keep_touching,
     measure_depth,
@@ -130,11 +132,9 @@ def _add_rim(painting: Bitmap, figures: Mask) -> Mask:
     rim = grow(figures, _RIM_PX)
     if rim.all() or not rim.any():
         return rim
-    _, nearest = cv.distanceTransformWithLabels(
-        rim.view(np.uint8), cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL
-    )
+    beyond = painting[~rim][find_nearest(~rim)[rim]]
     differs = np.zeros_like(rim)
-    differs[rim] = cv.absdiff(painting[rim], painting[~rim][nearest[rim] - 1]).max(1) > _RIM_LEVELS
+    differs[rim] = cv.absdiff(painting[rim], beyond).max(1) > _RIM_LEVELS
     return grow(keep_touching(figures | differs, figures), 1)
 
 
@@ -152,8 +152,7 @@ def _cut(painting: Bitmap, sure: Mask, probable: Mask, still: Mask) -> Mask:
     labels = np.select([sure, probable, possible], kinds, cv2.GC_BGD).astype(np.uint8)
     if (~probable & ~sure).sum() > MIN_AREA_PX:
         cv2.setRNGSeed(0)
-        left, top, width, height = cv.boundingRect(grow(probable | sure, 2 * _SEARCH_PX).view(np.uint8))
-        window = np.s_[top : top + height, left : left + width]
+        window = find_window(grow(probable | sure, 2 * _SEARCH_PX))
         labels[window] = cv.grabCut(
             painting[window], labels[window].copy(), None, None, None, _CUT_ITERATIONS, cv2.GC_INIT_WITH_MASK
         )[0]

@@ -8,14 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.filters import fast_blur, ramps, square
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.cels.footage import Footage
-from scenivid.keyframes.cels.masks import grow
+from scenivid.keyframes.cels.masks import find_nearest, grow
 from scenivid.keyframes.cels.matching import measure_difference
 from scenivid.keyframes.rendering.cels.layout import SAME_COLOURS
 from scenivid.keyframes.rendering.correspondences import Mask
@@ -112,7 +111,4 @@ def _divide(difference: Plane, whole: Mask | None) -> NDArray[np.int32]:
         is_above = height > level
         for _ in range(_FLOOD_STEPS):
             np.copyto(labels, cv.dilate(labels, square(1)), where=is_above & (labels == 0))
-    _, nearest = cv.distanceTransformWithLabels(
-        (labels == 0).view(np.uint8), cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL
-    )
-    return np.asarray(np.append(0, labels[labels > 0])[nearest], np.int32)
+    return np.asarray(np.append(0, labels[labels > 0])[find_nearest(labels > 0) + 1], np.int32)

@@ -6,7 +6,6 @@ From coarse to fine, each patch in a hole looks for the most similar one outside
 
 from __future__ import annotations
 
-import cv2
 import numpy as np
 from numpy.typing import NDArray
 
@@ -14,7 +13,7 @@ from scenivid.imaging.filters import masked_mean, square
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import halve
 from scenivid.jit.kernels import clamp, helper, kernel
-from scenivid.keyframes.cels.masks import measure_depth
+from scenivid.keyframes.cels.masks import find_nearest, measure_depth
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.rendering.cels.mesh import mix
 from scenivid.keyframes.rendering.correspondences import Mask
@@ -82,10 +81,7 @@ def _complete(image: Bitmap, hole: Mask, level: int) -> tuple[Bitmap, _Offsets, 
         offsets = 2 * offsets.repeat(2, 0).repeat(2, 1)[: len(targets), : targets.shape[1]]
     else:
         image = fill_smoothly(image, hole)
-        _, nearest = cv.distanceTransformWithLabels(
-            1 - sources, cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL
-        )
-        matches = np.argwhere(sources)[nearest[::_STRIDE, ::_STRIDE] - 1]
+        matches = np.argwhere(sources)[find_nearest(sources > 0)[::_STRIDE, ::_STRIDE]]
         offsets = matches - _STRIDE * np.moveaxis(np.indices(targets.shape), 0, 2)
     offsets = np.ascontiguousarray(offsets, np.int32)
     tints = np.zeros((*targets.shape, 3), np.float32)

@@ -17,7 +17,7 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
 from scenivid.jit.kernels import kernel
-from scenivid.keyframes.cels.masks import grow
+from scenivid.keyframes.cels.masks import find_nearest, grow
 from scenivid.keyframes.cels.matching import squared_length
 from scenivid.keyframes.rendering.cels.mesh import Points, Texture, Triangles, sample_inside, triangulate
 
@@ -92,10 +92,10 @@ class Lattice:
         empty = np.ones([-(-side // self.cell_px) + 1 for side in target.size], np.uint8)
         empty[rows, columns] = 0
         # Nodes outside the lattice move like the nearest vertex. Both are numbered row by row.
-        _, nearest = cv.distanceTransformWithLabels(empty, cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL)
+        nearest = find_nearest(empty == 0)
         nodes = np.moveaxis(np.indices(empty.shape, np.float32)[::-1], 0, 2) * self.cell_px + target.box[0]
         to_nodes = np.array([(1, 0, 0.5), (0, 1, 0.5)]) / self.cell_px
-        grid = nodes + (values - self.rest)[nearest - 1]
+        grid = nodes + (values - self.rest)[nearest]
         flags = cv2.INTER_LINEAR | cv2.WARP_INVERSE_MAP
         return np.asarray(cv.warpAffine(grid, to_nodes, target.size[::-1], flags=flags))
 

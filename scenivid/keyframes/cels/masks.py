@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.rendering.correspondences import Mask
@@ -15,6 +16,19 @@ MIN_AREA_PX = 150
 def measure_depth(mask: Mask) -> Plane:
     """Return each pixel's distance from the nearest one outside the mask. The image's border isn't one."""
     return np.asarray(cv.distanceTransform(np.ascontiguousarray(mask).view(np.uint8), cv2.DIST_L2, 3))
+
+
+def find_nearest(mask: Mask) -> NDArray[np.int32]:
+    """Return the index of each pixel's nearest one in a mask, whose pixels are counted row by row."""
+    outside = (~mask).view(np.uint8)
+    _, labels = cv.distanceTransformWithLabels(outside, cv2.DIST_L2, 3, labelType=cv2.DIST_LABEL_PIXEL)
+    return np.asarray(labels - 1)
+
+
+def find_window(mask: Mask) -> tuple[slice, slice]:
+    """Return the rows and the columns of a mask's bounding box."""
+    left, top, width, height = cv.boundingRect(mask.view(np.uint8))
+    return slice(top, top + height), slice(left, left + width)
 
 
 def find_centre(mask: Mask | Plane) -> Plane:
