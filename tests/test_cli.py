@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import shlex
 import shutil
 from importlib import import_module
@@ -243,3 +244,15 @@ def test_an_empty_name_is_wrong_usage(words: list[str]) -> None:
     with pytest.raises(SystemExit) as left:
         main(words)
     assert left.value.code == 2
+
+
+@pytest.mark.parametrize(
+    ("command", "policy", "spins"),
+    [("train", None, True), ("train", "PASSIVE", False), ("probe", None, False)],
+)
+def test_threads_spin_only_in_training_and_unless_the_user_chose(command, policy, spins, monkeypatch):
+    environment = {key: value for key, value in os.environ.items() if "OMP_" not in key}
+    monkeypatch.setattr(os, "environ", environment | ({"OMP_WAIT_POLICY": policy} if policy else {}))
+    with pytest.raises(SystemExit):
+        main([command, "--help"])
+    assert ("GOMP_SPINCOUNT" in os.environ) == spins

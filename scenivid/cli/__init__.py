@@ -43,6 +43,9 @@ _HELP_OPTIONS = {"-h", "--help", "--help-all", "--version"}
 """Options that work even if the user's defaults are broken."""
 _COMPLETION = "_SCENIVID_COMPLETE"
 """Environment variable that the shell sets to request tab completion."""
+_TRAINING_SPIN = "10000"
+"""Spins of an idle OpenMP thread before it sleeps. A training step has thousands of small operations, and
+waking a thread for each makes two cores slower than one."""
 _BLAS_SPIN = "18"
 """Idle OpenBLAS threads spin for 2¹⁸ cycles. The default, 2²⁸, wastes 0.1 s on each core at every import."""
 _STOPPED = f"stopped; {NOTHING_LEFT}"
@@ -109,12 +112,11 @@ def main(arguments: Sequence[str] | None = None) -> None:
     The status is 141 if the reader of stdout closed the pipe. An interrupted run cleans up and then ends by
     the signal, which a shell reports as 130 for Ctrl-C, 143 for SIGTERM and 129 for SIGHUP.
     """
-    os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")  # spinning threads starve a shared machine
-    os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", _BLAS_SPIN)
     if arguments is None:  # The imports create many objects and no garbage, so collecting would waste time.
         gc.set_threshold(10_000)
         atexit.register(gc.freeze)
     words = list(sys.argv[1:] if arguments is None else arguments)
+    _limit_spinning(is_training=words[:1] == ["train"])
     if "#" in words:
         del words[words.index("#") :]  # zsh passes a trailing comment on as arguments
     if words and _is_file(words[0]):
@@ -136,6 +138,14 @@ def main(arguments: Sequence[str] | None = None) -> None:
         with suppress(OSError, ValueError):
             os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
     sys.exit(status)
+
+
+def _limit_spinning(is_training: bool) -> None:
+    """Make idle threads sleep, since spinning ones starve a shared machine. The libraries read this once."""
+    if is_training and "OMP_WAIT_POLICY" not in os.environ:
+        os.environ.setdefault("GOMP_SPINCOUNT", _TRAINING_SPIN)
+    os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")
+    os.environ.setdefault("OPENBLAS_THREAD_TIMEOUT", _BLAS_SPIN)
 
 
 def _is_file(word: str) -> bool:

@@ -61,16 +61,25 @@ class _Binomial(torch.autograd.Function):
 
 
 def _filter(x: Tensor, padding: int, gain: float) -> Tensor:
-    """Filter by summing shifted slices, along rows and then along columns.
+    """Filter by a depthwise convolution on a CPU, and by summing shifted slices elsewhere.
 
-    Depthwise convolutions are slow on CPUs, and cuDNN's took half of a step on an H200 (16-bit, 128 px).
+    cuDNN's depthwise convolutions took half of a step on an H200 (16-bit, 128 px).
     """
+    if x.is_cpu:
+        channels = x.shape[1]
+        weight = binomial_kernel(gain).to(x.dtype).expand(channels, 1, -1, -1)
+        return F.conv2d(_to_fast_layout(x), weight, padding=padding, groups=channels)
     for axis, factor in ((3, gain / 64), (2, 1.0)):
         x = F.pad(x, (padding, padding, 0, 0) if axis == 3 else (0, 0, padding, padding))
         a, b, c, d = (x.narrow(axis, i, x.shape[axis] - 3) for i in range(4))
         x = torch.add(b, c).mul_(3).add_(a).add_(d)
         x = x.mul_(factor) if factor != 1.0 else x
     return x
+
+
+def _to_fast_layout(x: Tensor) -> Tensor:
+    """Use channels-last memory on a CPU, whose convolutions otherwise reorder every input and output."""
+    return x.contiguous(memory_format=torch.channels_last) if x.is_cpu else x
 
 
 class Blur(nn.Module):
@@ -143,7 +152,9 @@ class EqualConv2d(nn.Module):
         self.padding = padding
 
     def forward(self, x: Tensor) -> Tensor:
-        return F.conv2d(x, self.weight * self.scale, stride=self.stride, padding=self.padding)
+        return F.conv2d(
+            _to_fast_layout(x), self.weight * self.scale, stride=self.stride, padding=self.padding
+        )
 
 
 class BiasedLeakyReLU(nn.Module):
@@ -154,7 +165,7 @@ class BiasedLeakyReLU(nn.Module):
         self.bias = nn.Parameter(torch.zeros(channels))
 
     def forward(self, x: Tensor) -> Tensor:
-        return leaky_relu(x + self.bias[:, None, None])
+        return leaky_relu(x + self.bias.to(x.dtype)[:, None, None])
 
 
 class ModulatedConv2d(nn.Module):
@@ -187,7 +198,7 @@ class ModulatedConv2d(nn.Module):
         """[N, inputs, H, W] and w [N, style_dim] to [N, outputs, H, W] (twice the size when upsampling)."""
         style: Tensor = self.modulation(w)
         weight = self.weight[0] * self.scale
-        x = x * style.to(x.dtype)[:, :, None, None]
+        x = _to_fast_layout(x) * style.to(x.dtype)[:, :, None, None]
         if self.blur is None:
             out = F.conv2d(x, weight, padding=self.padding)
         else:
@@ -206,4 +217,4 @@ class NoiseInjection(nn.Module):
         self.weight = nn.Parameter(torch.zeros(1))
 
     def forward(self, x: Tensor, noise: Tensor) -> Tensor:
-        return x + self.weight * noise
+        return x + (self.weight * noise).to(x.dtype)
