@@ -18,7 +18,7 @@ import numpy as np
 from PIL import Image, ImageDraw
 
 from examples.deflicker_any_model import FlickeringModel
-from media.make_demo_clip import SHOTS, first_frame
+from media.make_demo_clip import ASTRONAUT, SHOTS, first_frame
 from scenivid import StylizeSettings, stylize
 from scenivid.engine.sheet import contact_sheet
 from scenivid.keyframes.prepare import keyframe_settings
@@ -41,6 +41,7 @@ def main() -> None:
     with TemporaryDirectory() as scratch:
         work_dir = Path(scratch)
         strip(pictures)
+        all_styles(pictures)
         stills(clip, more, work_dir, pictures)
         skies(clip, work_dir, pictures)
         keyframe(clip, work_dir, pictures)
@@ -55,6 +56,15 @@ def strip(pictures: Path) -> None:
             image = first_frame(shot, StylizeSettings(style=style))
             shown.append(("source" if style == "none" else style, image.crop(box)))
     save(contact_sheet(shown, 330, len(SHOWN)), pictures / "strip.jpg")
+
+
+def all_styles(pictures: Path) -> None:
+    """The README's strip: the astronaut in each built-in style."""
+    shown = [
+        (style, first_frame(ASTRONAUT, StylizeSettings(style=style)).crop(STRIP_CROPS[ASTRONAUT]))
+        for style in (*SHOWN[1:], *TEXTURED, "dusk", "night")
+    ]
+    save(contact_sheet(shown, 200, len(shown) // 2), pictures / "styles.jpg")
 
 
 def stills(clip: Path, more: list[Path], work_dir: Path, pictures: Path) -> None:

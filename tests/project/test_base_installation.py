@@ -151,7 +151,7 @@ def inputs(tmp_path_factory: pytest.TempPathFactory) -> Path:
         "frames/0001.png": "painted.png redrawn.png",
         "warm.cube": "log-to-709.cube",
         "mine.toml": "mine.toml.txt",
-        ROOT / "scenivid/weights/cel.safetensors": "my_style.safetensors runs/smoke/smoke.safetensors",
+        ROOT / "scenivid/weights/cel.safetensors": "my_style.safetensors runs/quick/quick.safetensors",
         ROOT / "scenivid/weights/raft_small.safetensors": "flow.safetensors",
     }
     for source, names in copies.items():

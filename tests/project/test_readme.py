@@ -6,6 +6,7 @@ import json
 import re
 import shlex
 import subprocess
+import sys
 import tomllib
 from pathlib import Path
 
@@ -24,6 +25,10 @@ LINES = [
     for line in block.splitlines()
 ]
 FRAMES = 10
+SHORT_TRAINING = (
+    "finetune.run.steps=2", "pairs.candidates=16", "translator.pairs_first=2", "translator.run.steps=4",
+    "style.run.steps=2", "crops=8",
+)  # fmt: skip
 REDRAW_SHEET = """
 from PIL import Image, ImageOps
 ImageOps.posterize(Image.open("sheet.png").convert("RGB"), 2).save("painted.png")
@@ -45,7 +50,7 @@ def test_its_commands_do_what_it_says(tmp_path, tmp_path_factory, monkeypatch, c
     monkeypatch.setenv("SCENIVID_STYLIZE_JSON", "1")
     monkeypatch.setattr("torch.hub.get_dir", lambda: str(tmp_path / "hub"))
     monkeypatch.setattr("scenivid.training.chain.evaluate.CLIP_FRAMES", 4)
-    shrink = "-vf", "scale=192:108,fps=8", "-frames:v", str(FRAMES), "in.mp4"  # `demo` leaves it in place
+    shrink = "-vf", "scale=192:108,fps=8", "-frames:v", str(FRAMES), "in.mp4"  # in place of the copy
     subprocess.run([imageio_ffmpeg.get_ffmpeg_exe(), "-i", ROOT / "examples/clip.mp4", *shrink], check=True)
 
     (call,) = re.findall(r"`(scenivid\.stylize\(.*?\))`", README)
@@ -54,6 +59,11 @@ def test_its_commands_do_what_it_says(tmp_path, tmp_path_factory, monkeypatch, c
     for program, _, text in (line.partition(" ") for line in LINES):
         if program == "mkdir":
             Path(text).mkdir()
+        elif program == "cp":
+            assert (ROOT / text.split()[0]).is_file()
+        elif program == "python":
+            script, *arguments = text.split()
+            subprocess.run([sys.executable, ROOT / script, *arguments], check=True)
         elif program != "scenivid":
             assert program in ("python3", "pip")
         elif NEEDS_MORE.search(text):
@@ -69,17 +79,19 @@ def test_its_commands_do_what_it_says(tmp_path, tmp_path_factory, monkeypatch, c
         assert status == 0, errors
         messages[text.split()[0]] = errors
     for words in later:
+        if words[0] == "train":
+            words += [f"--set={setting}" for setting in SHORT_TRAINING]
         with pytest.raises(SystemExit) as stopped:
             main(words)
         reports[words[2]], messages[words[0]] = capsys.readouterr()
         assert stopped.value.code == 0, messages[words[0]]
 
-    for name in "out.mp4", "py.mp4", "mine.mp4", "trained.mp4", "fixed.mp4":
+    for name in "out.mp4", "py.mp4", "mine.mp4", "trained.mp4":
         assert scenivid.probe(Path(name)).frames == FRAMES
     assert "E_warp" in messages["eval"]
-    assert scenivid.probe("styled/city").frames == scenivid.probe("shots/city").frames > 1
-    stages = json.loads(Path("runs/smoke/chain.json").read_text())
-    assert all(stages[name]["finished"] for name in ("stylegan", "finetune", "pairs", "translator"))
-    assert "smoke.safetensors" in messages["train"].partition("the trained style is")[2]
+    assert scenivid.probe("styled/demo").frames == scenivid.probe("shots/demo").frames > 1
+    stages = json.loads(Path("runs/quick/chain.json").read_text())
+    assert all(stages[name]["finished"] for name in ("finetune", "pairs", "translator", "lite"))
+    assert "quick.safetensors" in messages["train"].partition("the trained style is")[2]
     resolved = json.loads(reports["raft.mp4"])["settings"]
     assert resolved["decoder"].startswith("decord") and resolved["flow"] == "raft-small"

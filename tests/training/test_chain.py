@@ -125,6 +125,21 @@ def test_an_interrupted_stage_is_resumed_and_the_ones_before_are_not(toy: Recipe
     assert (out / "stylegan" / "stylegan2.pt").stat().st_mtime_ns == before
 
 
+@pytest.mark.slow
+def test_the_smoke_preset_keeps_the_image(toy, tmp_path, monkeypatch):
+    monkeypatch.setattr(evaluate, "CLIP_FRAMES", 2)
+    run(replace(load_recipe(Recipe, preset("smoke")), photos=toy.photos, anime=toy.anime), tmp_path / "out")
+    rows = json.loads((tmp_path / "out" / "figures.json").read_text())["sets"]
+    assert next(row["contrast"] for row in rows if row["name"] == "lite") > 0.6
+
+
+def test_missing_photos_are_refused_before_the_fine_tuning(toy, tmp_path):
+    recipe = replace(load_recipe(Recipe, preset("quick")), photos=tmp_path / "typo", anime=toy.anime)
+    with pytest.raises(DataError, match="typo"):
+        run(recipe, tmp_path / "out")
+    assert not (tmp_path / "out" / "finetune").exists()
+
+
 def test_time_left_over_goes_to_the_stages_that_follow(tmp_path: Path) -> None:
     shares = {"a": 0.5, "b": 0.2, "c": 0.2, "page": 0.1}
     state = ChainState(tmp_path, ("a", "b", "c"))

@@ -38,7 +38,7 @@ _SHORTHANDS = {
 """Options that abbreviate `--set`: for each, the programs that accept it and the recipe key that it sets."""
 EXAMPLES = (
     "scenivid train data videos/ photos/ --out data/mine --dry-run",
-    "scenivid train chain --photos photos/ --anime paintings/ --out runs/chain --preset tiny --dry-run",
+    "scenivid train chain --photos photos/ --anime paintings/ --out runs/chain --preset quick --dry-run",
     "scenivid train style --photos photos/ --set teacher=cel --out runs/mine --dry-run",
     "scenivid train flow --set photos=photos/ --set run.steps=500 --out runs/flow --dry-run",
 )
@@ -92,9 +92,9 @@ _RULES: Rules = {
 )
 @click.option(
     "--preset",
-    type=click.Choice(["smoke", "tiny", "evening", "256", "paper"]),
-    help="For chain: a built-in recipe for a quick check (smoke), a CPU (tiny, evening) or GPUs (256, paper)."
-    " [default: tiny]",
+    type=click.Choice(["smoke", "quick", "tiny", "evening", "256", "paper"]),
+    help="For chain: a built-in recipe for a check (smoke), ten minutes on a CPU (quick), hours on a CPU"
+    " (tiny, evening) or GPUs (256, paper). [default: tiny]",
 )
 @click.option("--out", type=click.Path(path_type=Path), help="Output folder. [default: runs/PROGRAM]")
 @click.option("--minutes", type=FiniteRange(0, min_open=True), help="Save and stop after this many minutes.")

@@ -62,7 +62,7 @@ class Recipe:
     clip: Path | None = changeable(None)
     """Video that is stylised at the end; none = a slow pan across one of the photographs."""
     source: Path | None = None
-    """A StyleGAN2 checkpoint for photographs, in the published layout, that replaces the first stage."""
+    """A StyleGAN2 checkpoint for photographs, or "stylegan2-scenes", that replaces the first stage."""
     name: str = changeable("chain")
     """Name of the style files that are written."""
     licence: str = changeable("")

@@ -22,6 +22,7 @@ from scenivid.machine.atomic import write_file
 from scenivid.styles.paths import find_local
 from scenivid.training.chain.evaluate import evaluate_chain
 from scenivid.training.chain.recipe import Recipe, preset, stage_recipes, steps_of
+from scenivid.training.data.images import scan
 from scenivid.training.programs import program_of
 from scenivid.training.run.distributed import open_world
 from scenivid.training.run.loop import Progress
@@ -145,6 +146,8 @@ def run(
         name: _resumed_recipe(name, recipes[name], out) for name in recipes if not state.finished(name)
     }
     recipes |= unfinished
+    if recipe.source is not None and "finetune" in unfinished:
+        scan(recipe.photos)  # No stage before the translator would notice that there are none.
     fetch_weights(weights_of(unfinished))
     shares = {name: share for name, share in asdict(recipe.shares).items() if name in (*recipes, "page")}
     steps = {stage: steps_of(stage_recipe) for stage, stage_recipe in recipes.items()}

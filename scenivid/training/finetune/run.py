@@ -45,7 +45,7 @@ from scenivid.training.run.prerequisites import (
 from scenivid.training.run.random_state import generator
 from scenivid.training.stylegan.discriminator import Discriminator, load_discriminator
 from scenivid.training.stylegan.gan import ExtraLosses, GanSettings
-from scenivid.training.stylegan.network import Generator, StyleGAN2Params, load_generator
+from scenivid.training.stylegan.network import Generator, StyleGAN2Params, find_checkpoint, load_generator
 from scenivid.training.stylegan.realism import FrechetMonitor, RealismSettings, sample
 from scenivid.training.stylegan.run import (
     NETWORKS_FILE,
@@ -121,7 +121,7 @@ class Recipe:
     program: Literal["finetune"] = "finetune"
     run: RunSettings = RunSettings(steps=1000, sample_every=100)
     source: Path = Path("runs/stylegan/stylegan2.pt")
-    """Checkpoint of the source networks in the published layout: g_ema (or g) and d."""
+    """The source networks in the published layout (g_ema or g, and d), or "stylegan2-scenes"."""
     images: Path = Path("data/open/paintings")
     """Folder of the target domain."""
     gan: GanSettings = GanSettings(
@@ -172,7 +172,8 @@ def plan(recipe: Recipe, pending: Mapping[Path, StyleGAN2Params | None] = {}) ->
     Args:
         pending: paths that earlier stages of a chain will write, with the parameters of each StyleGAN2.
     """
-    source = open_if_present("source", partial(load_generator, recipe.source), recipe.source, pending=pending)
+    file = find_checkpoint(recipe.source)
+    source = open_if_present("source", partial(load_generator, file), file, pending=pending)
     params = source.params if source is not None else pending.get(recipe.source) or StyleGAN2Params()
     if source is not None:
         load_discriminator(recipe.source, params)

@@ -29,7 +29,7 @@ from scenivid.training.pairs.sources import (
     StylizedPairs,
 )
 from scenivid.training.recipe import RunSettings, changeable
-from scenivid.training.stylegan.network import load_generator
+from scenivid.training.stylegan.network import find_checkpoint, load_generator
 
 
 @dataclass(frozen=True)
@@ -102,5 +102,5 @@ def open_source(recipe: Recipe, device: torch.device) -> PairProvider:
 def input_paths(recipe: Recipe) -> tuple[Path, ...]:
     """The files and folders that `open_source` reads."""
     if recipe.pairs == "stylegan":
-        return recipe.stylegan.source, recipe.stylegan.target
+        return find_checkpoint(recipe.stylegan.source), recipe.stylegan.target
     return (recipe.folder if recipe.pairs == "folder" else recipe.photo.photos,)

@@ -17,12 +17,13 @@ from torch import Tensor, nn
 
 from scenivid.imaging.ink import compose
 from scenivid.styles.colour_lut import apply_to_tensor, bake_lut, lut_to_tensor
+from scenivid.styles.pyramid.lut import LutModule
 from scenivid.styles.pyramid.network import Pyramid, UngradedPyramid
 from scenivid.styles.pyramid.palette import Palette
 from scenivid.styles.pyramid.params import GradeFunction
 from scenivid.training.style import examples
 from scenivid.training.style.filters import Array, Pixels, from_pixels
-from scenivid.training.style.grading import compose_grades, fit_grade, transfer_grade
+from scenivid.training.style.grading import compose_grades, fit_grade, limit_grade, transfer_grade
 from scenivid.training.style.losses import DETAIL_TARGET
 from scenivid.training.style.recipe import Recipe
 from scenivid.training.style.teachers import PHOTO, TARGET
@@ -92,9 +93,7 @@ def fit_post_processing(recipe: Recipe, start: Pyramid, pairs: Mapping[str, list
     if recipe.teacher is None and recipe.pairs is None:
         post = PostProcessing(start.params.look, start.params.shading, start.params.patches)
     else:
-        stride = max(1, sum(pair.shape[0] * pair.shape[1] for pair in photos) // _FITTED_PIXELS)
-        pixels = np.concatenate([pair.reshape(-1, 1, pair.shape[2])[::stride] for pair in photos])
-        grade = fit_grade(_planes(pixels, PHOTO), _planes(pixels, TARGET))
+        grade = _fit_teacher_grade(photos, recipe)
         post = PostProcessing(grade, recipe.shading, recipe.patch_strength)
     if recipe.examples is None:
         return post
@@ -108,7 +107,7 @@ def fit_post_processing(recipe: Recipe, start: Pyramid, pairs: Mapping[str, list
     else:
         recolour = fit_transfer(Palette(strength=0.0), [_planes(pair[::4, ::4], TARGET) for pair in measured])
         for pair in photos:
-            pair[..., TARGET] = (255 * recolour(_planes(pair, TARGET)) + 0.5).transpose(1, 2, 0)
+            _set_target(pair, recolour(_planes(pair, TARGET)))
         grade, current = compose_grades(post.grade, recolour), [_planes(pair, TARGET) for pair in measured]
     change = examples.texture_change(examples.mean_texture(current), examples.mean_texture(references))
     return replace(post, grade=grade, texture_change=change)
@@ -121,6 +120,24 @@ def stylize_with_grade(network: Pyramid, photo: Array, ink: float, grade: GradeF
     output = UngradedPyramid.forward(network, torch.from_numpy(photo[None, :, :height, :width]))
     colours = torch.from_numpy(grade(output[0, :3].clamp(0, 1).numpy()))
     return np.asarray(compose(colours[None], output[:, 3:4], ink)[0].numpy(), np.float32)
+
+
+def _fit_teacher_grade(pairs: list[Pixels], recipe: Recipe) -> LutModule:
+    """Fit a LUT to the pairs. Limiting it changes their targets too, or the network would undo it."""
+    stride = max(1, sum(pair.shape[0] * pair.shape[1] for pair in pairs) // _FITTED_PIXELS)
+    pixels = np.concatenate([pair.reshape(-1, 1, pair.shape[2])[::stride] for pair in pairs])
+    grade = fit_grade(_planes(pixels, PHOTO), _planes(pixels, TARGET))
+    if not recipe.limit_grade:
+        return grade
+    limited = limit_grade(grade, _planes(pixels, PHOTO), _planes(pixels, TARGET), recipe.skin)
+    for pair in pairs:
+        photo = _planes(pair, PHOTO)
+        _set_target(pair, _planes(pair, TARGET) + limited(photo) - grade(photo))
+    return limited
+
+
+def _set_target(pair: Pixels, planes: Array) -> None:
+    pair[..., TARGET] = (255 * planes.clip(0, 1) + 0.5).transpose(1, 2, 0)
 
 
 def _planes(pair: Pixels, channels: slice) -> Array:

@@ -25,6 +25,8 @@ _RADII = 4.0, 2.0, 1.0, 0.7, 0.7
 """Smoothing of each pass of the fit, in nodes. The wide ones extend it to colours that the data lacks."""
 _SMOOTH = 1.1
 """Smoothing of a transfer, in nodes: a steep LUT turns compression noise into flickering blotches."""
+_SMOOTH_FITTED = 1.5
+"""The same for a fitted LUT, which is steeper around the colours of its few photographs."""
 _TONE_STRENGTH = 0.55
 """Fraction of the way to the examples' lightness. Much of that is subject rather than style: night scenes
 shouldn't turn all footage black."""
@@ -76,12 +78,37 @@ def transfer_grade(
     current = [base(image) for image in (*content, *generic)]
     source, target = ([torch.from_numpy(image)[None] for image in images] for images in (current, examples))
     cube = fit_transport_lut(source, target, seed)
-    nodes = _nodes()
-    before, graded = rgb_to_oklab(nodes), base(nodes)
-    after = rgb_to_oklab(trilinear(cube.numpy(), graded))
+    graded = base(_nodes())
+    return _limit_nodes(graded, trilinear(cube.numpy(), graded), current, examples, skin, _SMOOTH)
+
+
+def limit_grade(grade: GradeFunction, source: Array, target: Array, skin: float) -> LutModule:
+    """Apply the limits of `transfer_grade` to the result of `fit_grade`."""
+    return _limit_nodes(_nodes(), grade(_nodes()), [source], [target], skin, _SMOOTH_FITTED)
+
+
+def compose_grades(first: GradeFunction, second: GradeFunction) -> LutModule:
+    """One LUT that applies `first` and then `second`."""
+    return LutModule.of(bake_lut(lambda rgb: second(first(rgb)))[::2, ::2, ::2])
+
+
+def _limit_nodes(
+    graded: Array,
+    mapped: Array,
+    current: Sequence[Array],
+    examples: Sequence[Array],
+    skin: float,
+    smoothing: float,
+) -> LutModule:
+    """Build a smooth LUT that keeps the order of tones, and protects skin.
+
+    Args:
+        graded, mapped: the LUT's nodes before and after the mapping from `current` to `examples`.
+    """
+    before, after = rgb_to_oklab(_nodes()), rgb_to_oklab(mapped)
     example_pixels = _sample_oklab(examples)
     after[0] = _tone_curve(_sample_oklab(current)[0], example_pixels[0], rgb_to_oklab(graded)[0])
-    after = _as_image(_blur_cube(_as_cube(after - before), _SMOOTH)) + before
+    after = _as_image(_blur_cube(_as_cube(after - before), smoothing)) + before
     coloured = float(smooth_step(np.array(_colour_spread(example_pixels)), *_MONOCHROME))
     if coloured < 1:  # smoothing the change leaves some of the original colour, which monochrome can't have
         after[1:] += (1 - coloured) * (_tint(example_pixels, after[0]) - after[1:])
@@ -90,11 +117,6 @@ def transfer_grade(
     after[0] += protection * (allowed[0] - after[0])
     after[1:] += coloured * protection * (allowed[1:] - after[1:])
     return LutModule.of(_as_cube(to_gamut(after.astype(np.float32))))
-
-
-def compose_grades(first: GradeFunction, second: GradeFunction) -> LutModule:
-    """One LUT that applies `first` and then `second`."""
-    return LutModule.of(bake_lut(lambda rgb: second(first(rgb)))[::2, ::2, ::2])
 
 
 def _nodes() -> Array:

@@ -88,8 +88,11 @@ class Recipe:
     """Aligned pairs instead of `photos` and a teacher; see `data.datasets.find_pairs` for the layouts."""
     examples: Path | None = None
     """Unpaired images whose colours and texture are added to those of the teacher, or else of `start`."""
+    limit_grade: bool = False
+    """Whether the colours of `teacher` or `pairs` are limited like those of `examples`: smoothed, with tones
+    in their order, and with `skin` protected. A briefly trained teacher otherwise gives blotches."""
     skin: float = 1.0
-    """How far skin tones are protected from the colours of `examples`, 0..1."""
+    """How far skin tones are protected from the colours of `examples`, and with `limit_grade`, 0..1."""
     brush: Brush = Brush()
     sketch: Path | None = None
     """An ONNX model that draws pencil sketches. It selects the line art teacher; see `line_art.teacher`."""

@@ -14,6 +14,7 @@ import torch
 from torch import Tensor, nn
 
 from scenivid.errors import CheckpointError, ConfigError
+from scenivid.styles.paths import built_in_dir
 from scenivid.training.stylegan.ops import (
     BiasedLeakyReLU,
     EqualLinear,
@@ -22,10 +23,12 @@ from scenivid.training.stylegan.ops import (
     PixelNorm,
     Upsample,
 )
-from scenivid.weights.torch_file import read_torch
+from scenivid.weights.torch_file import read_state, read_torch
 
 SIZES = (32, 64, 128, 256, 512, 1024)
 """Sides, in pixels, of the images that a generator can make."""
+BUILT_IN = Path("stylegan2-scenes")
+"""The name of the built-in source networks. Recipes accept it in place of a checkpoint's path."""
 
 
 @dataclass(frozen=True)
@@ -254,16 +257,30 @@ def load_state(module: nn.Module, state: Mapping[str, Tensor], name: str = "chec
     module.load_state_dict(state)
 
 
+def find_checkpoint(path: Path) -> Path:
+    """Return the file that a recipe means by `path`: that of the `BUILT_IN` networks, or `path` itself."""
+    is_built_in = path == BUILT_IN and not path.is_file()
+    return built_in_dir() / "stylegan2_scenes.safetensors" if is_built_in else path
+
+
 def read_checkpoint(path: Path) -> dict[str, dict[str, Tensor]]:
     """Read those of the state dicts `g_ema`, `g` and `d` that a rosinality-format file contains.
 
     The file is read without unpickling code (`weights_only`). Everything else in it is ignored.
+    In a safetensors file, the three names are prefixes of the keys.
 
     Raises:
         CheckpointError: the file is missing, is not a torch file, or has none of the three keys.
     """
-    # Published files keep the trainer's options along with the weights.
-    content = read_torch(path, allowed=[argparse.Namespace])
+    path = find_checkpoint(path)
+    if path.suffix == ".safetensors":
+        content: dict[str, dict[str, Tensor]] = {}
+        for key, value in read_state(path).items():
+            network, _, name = key.partition(".")
+            content.setdefault(network, {})[name] = value
+    else:
+        # Published files keep the trainer's options along with the weights.
+        content = read_torch(path, allowed=[argparse.Namespace])
     if not isinstance(content, Mapping):
         raise CheckpointError(f"{path}: expected a dict with g_ema, g or d; got {type(content).__name__}")
     states = {key: dict(content[key]) for key in ("g_ema", "g", "d") if isinstance(content.get(key), Mapping)}

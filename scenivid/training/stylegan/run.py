@@ -39,6 +39,7 @@ from scenivid.training.stylegan.gan import ExtraLosses, Gan, GanSettings
 from scenivid.training.stylegan.network import (
     Generator,
     StyleGAN2Params,
+    find_checkpoint,
     load_generator,
     load_state,
     mean_style,
@@ -67,7 +68,7 @@ class Recipe:
     zoom_max: float = 1.0
     flip: bool = True
     start: Path | None = None
-    """A checkpoint of the published layout (g, d) to start from; none = from scratch."""
+    """A checkpoint (g, d) to start from, or "stylegan2-scenes"; none = from scratch."""
     in_memory: bool = False
     """Whether to hold all images in memory, downscaled. This is fast for small sets and sizes."""
     workers: int = changeable(2)
@@ -177,7 +178,7 @@ def plan(recipe: Recipe, pending: Container[Path] = ()) -> None:
     """Dry run: check the inputs, and log the network sizes and the estimated memory."""
     plan_gan(recipe, recipe.augment(), recipe.network)
     if recipe.start is not None:
-        open_if_present("start", partial(_networks, recipe), recipe.start, pending=pending)
+        open_if_present("start", partial(_networks, recipe), find_checkpoint(recipe.start), pending=pending)
 
 
 def plan_gan(

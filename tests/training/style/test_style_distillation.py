@@ -18,7 +18,7 @@ from scenivid.styles.pyramid.palette import Palette
 from scenivid.styles.pyramid.params import PyramidParams
 from scenivid.styles.zoo import find, load_style
 from scenivid.training.recipe import RunSettings
-from scenivid.training.style.distillation import Distiller, PostProcessing
+from scenivid.training.style.distillation import Distiller, PostProcessing, fit_post_processing
 from scenivid.training.style.examples import estimate_ink, mean_texture
 from scenivid.training.style.grading import fit_grade, transfer_grade
 from scenivid.training.style.recipe import Recipe
@@ -41,6 +41,20 @@ def test_a_fitted_grade_recovers_a_mapping_on_other_colours():
 
     seen, unseen = np.random.default_rng(0).random((2, 3, 80, 80), np.float32)
     assert np.abs(fit_grade(seen, mapping(seen))(unseen) - mapping(unseen)).mean() < 0.01
+
+
+def test_a_limited_grade_keeps_the_shadows_and_the_skin_that_its_teacher_loses():
+    photo = np.random.default_rng(0).integers(0, 256, (96, 96, 3), np.uint8)
+    shadows = np.tile(np.float32([0.1, 0.35]), (3, 1, 1))
+    start = load_checkpoint(find("aozora"))[0]
+    for is_limited in False, True:
+        pair = np.dstack([photo, np.maximum(photo[..., ::-1], 100), 0 * photo[..., :2]])
+        grade = fit_post_processing(
+            Recipe(teacher="any", limit_grade=is_limited), start, {"photo": [pair]}
+        ).grade
+        assert (np.diff(grade(shadows)).mean() > 0.1) == is_limited
+        assert (np.abs(grade(SKIN) - SKIN).max() < 0.08) == is_limited
+        assert np.abs(planes(pair[..., 3:6]) - grade(planes(photo))).mean() < 0.01  # the targets follow
 
 
 def test_a_transfer_takes_the_palette_and_keeps_every_skin_tone(few_colours):
