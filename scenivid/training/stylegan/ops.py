@@ -69,6 +69,11 @@ def _filter(x: Tensor, padding: int, gain: float) -> Tensor:
         channels = x.shape[1]
         weight = binomial_kernel(gain).to(x.dtype).expand(channels, 1, -1, -1)
         return F.conv2d(_to_fast_layout(x), weight, padding=padding, groups=channels)
+    return _sum_slices(x, padding, gain)
+
+
+def _sum_slices(x: Tensor, padding: int, gain: float) -> Tensor:
+    """Filter along rows and then along columns."""
     for axis, factor in ((3, gain / 64), (2, 1.0)):
         x = F.pad(x, (padding, padding, 0, 0) if axis == 3 else (0, 0, padding, padding))
         a, b, c, d = (x.narrow(axis, i, x.shape[axis] - 3) for i in range(4))

@@ -12,6 +12,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.errors import CheckpointError, ConfigError
+from scenivid.training.stylegan import ops
 from scenivid.training.stylegan.discriminator import Discriminator, load_discriminator, minibatch_deviation
 from scenivid.training.stylegan.network import (
     Generator,
@@ -278,3 +279,9 @@ def test_a_file_that_runs_code_is_refused(tmp_path: Path) -> None:
     with pytest.raises(CheckpointError, match="can't be read"):
         load_generator(tmp_path / "trap.pt")
     assert not (tmp_path / "sprung").exists()
+
+
+@pytest.mark.parametrize("padding", range(4))
+def test_the_blur_for_gpus_equals_that_for_cpus(padding):
+    x = torch.randn(2, 5, 9, 7, generator=torch.Generator().manual_seed(0))
+    torch.testing.assert_close(ops._sum_slices(x, padding, 4.0), ops.blur(x, padding, gain=4.0))
