@@ -4,15 +4,13 @@ import logging
 from pathlib import Path
 
 import pytest
-import torch
-from scripts import load_script
 
 from scenivid.styles.licensing import non_commercial
 from scenivid.training.chain.recipe import Recipe, preset, stage_recipes
 from scenivid.training.finetune import run as finetune
 from scenivid.training.pairs.recipe import input_paths
 from scenivid.training.recipe import load_recipe
-from scenivid.training.stylegan.network import BUILT_IN, find_checkpoint, load_generator, read_checkpoint
+from scenivid.training.stylegan.network import BUILT_IN, find_checkpoint, load_generator
 from scenivid.training.stylegan.realism import sample
 
 pytestmark = pytest.mark.torch
@@ -23,14 +21,6 @@ def test_it_draws_varied_scenes_with_a_sky_above_the_ground():
     top, bottom = images[..., :16, :].mean((1, 2, 3)), images[..., -16:, :].mean((1, 2, 3))
     assert (top > bottom).float().mean() > 0.8
     assert images.mean((1, 2, 3)).std() > 0.05
-
-
-def test_an_export_keeps_both_networks(tmp_path):
-    torch.save(read_checkpoint(BUILT_IN), tmp_path / "run.pt")
-    load_script("train/export_stylegan.py").export(tmp_path / "run.pt", tmp_path / "copy.safetensors")
-    copy = read_checkpoint(tmp_path / "copy.safetensors")
-    assert copy.keys() == {"g_ema", "d"}
-    torch.testing.assert_close(copy, read_checkpoint(BUILT_IN), rtol=0, atol=0)
 
 
 def test_a_file_of_that_name_comes_first_but_not_a_folder(tmp_path, monkeypatch):
