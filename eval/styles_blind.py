@@ -4,7 +4,7 @@
 
 DIR receives sets.png, with a lettered row for each folder of paintings, sheet-N.png, with numbered results
 beside their photos, and key.json, with the letter of each number. No photo is shown twice, so the judge
-can't match by elimination.
+can't compare two styles on the same photo.
 """
 
 from __future__ import annotations

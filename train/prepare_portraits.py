@@ -52,13 +52,14 @@ def prepare(faces: Mapping[Path, Points], out: Path) -> None:
     files = sorted(faces)
     files = [files[index] for index in np.random.default_rng(0).permutation(len(files))]
 
-    def write(image: Image.Image, index: int, folder: str) -> None:
-        (out / folder).mkdir(parents=True, exist_ok=True)
-        align(image, faces[files[index]]).save(out / folder / f"{index:04}.png")
+    def write(image: Image.Image, index: int, *folders: str) -> None:
+        aligned = align(image, faces[files[index]])
+        for folder in folders:
+            (out / folder).mkdir(parents=True, exist_ok=True)
+            aligned.save(out / folder / f"{index:04}.png")
 
     for index in range(drawn_count, len(files)):
-        for folder in ("photos", "identity/source", "identity/target"):
-            write(_read(files[index]), index, folder)
+        write(_read(files[index]), index, "photos", "identity/source", "identity/target")
     for index in range(HELD_OUT):
         write(_read(files[index]), index, "heldout/source")
     for index, drawn in enumerate(stylize(files[:drawn_count])):
