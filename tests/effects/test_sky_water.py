@@ -1,6 +1,7 @@
 """The new sky's reflection in water."""
 
 import itertools
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -9,6 +10,7 @@ from landscapes import blue_sky, by_colour, canvas, drawn, played
 from scenivid.effects import layers
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.layer import Sky
+from scenivid.effects.sky.matte import sky_matte
 from scenivid.effects.sky.presence import observe
 from scenivid.effects.sky.water import whole_water
 from scenivid.perception.sky import SkyDetection
@@ -71,3 +73,18 @@ def test_the_reflection_fades_where_the_water_turns_black():
     rgb[210:] *= 0.06
     result, _ = drawn(Sky("day", segment), rgb)
     assert result[-4:].mean() < 0.1 < result[190:200].mean() / 2
+
+
+def test_the_reflection_stays_still_when_the_matte_ends_in_another_row(monkeypatch):
+    def shortened(scene, probability):
+        matte = sky_matte(scene, probability)
+        fine, coarse = matte.alphas
+        return replace(matte, alphas=(fine[: -8 * scene.result.step], coarse[:-8]))
+
+    rgb, segment = lake(0.97)
+    rgb[120:] = rgb[-1]  # bright water up to the shore
+    monkeypatch.setattr("scenivid.effects.sky.layer.relight", lambda *_: None)
+    whole, _ = drawn(Sky("day", segment), rgb)
+    monkeypatch.setattr("scenivid.effects.sky.layer.sky_matte", shortened)
+    short, _ = drawn(Sky("day", segment), rgb)
+    assert np.abs(whole - short)[125:].max() < 1 / 255 < np.abs(whole - rgb)[125:].mean()

@@ -239,9 +239,12 @@ class Sky:
             return
         scene.applied("sky")
         rows, hours = len(matte.alphas[0]), shot.hours
+        water = shot.presence.water
+        # Water also mirrors the sky below the matte, whose last row changes from frame to frame.
+        painted_rows = rows if water is None else result.size[0]
 
         def render(backdrop: ImageSky | PaintedSky, layout: SkyLayout, pose: CameraPose) -> Canvas:
-            view = SkyView.of(pose, result.size, rows, scene.pixel_aspect)
+            view = SkyView.of(pose, result.size, painted_rows, scene.pixel_aspect)
             drift_s = self._drift * (shot.time_s - layout.start_s)
             return backdrop.render(layout, hours, view, result, drift_s, shot.mood)
 
@@ -250,13 +253,14 @@ class Sky:
             sky.mix(render(self._outgoing_backdrop, old.layout, old.pose), old.weight)
         if brightness < 1:
             sky = Canvas(sky.luma * np.float32(brightness), sky.chroma * np.float32(brightness), sky.matrix)
+        upper = Canvas(sky.luma[:rows], sky.chroma[:, : rows // sky.step], sky.matrix)
         matte.unmix(result)
         # `auto` keeps the footage's exposure: a dim street under a bright sky is an evening.
         dullness = 0.0 if self._hour == "auto" else float(smoothstep(shot.midtone, *_RELIGHTING.dull))
-        relight(result, scene.display_size, palette, relit, skylight(scene, matte, sky, dullness))
-        if (water := shot.presence.water) is not None:
+        relight(result, scene.display_size, palette, relit, skylight(scene, matte, upper, dullness))
+        if water is not None:
             reflect(result, scene.small, sky, shot.presence.probability, water)
-        matte.insert(result, sky)
+        matte.insert(result, upper)
         add_lights(scene, shot.presence.probability, shot.midtone)
 
 

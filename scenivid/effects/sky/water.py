@@ -95,13 +95,12 @@ def whole_water(probability: Plane, rgb: Plane) -> Plane | None:
 
 
 def reflect(result: Canvas, small: Plane, sky: Canvas, above: Plane, water: Plane) -> None:
-    """Mirror `sky`, which covers the upper rows, in the water.
+    """Mirror `sky`, which covers the whole frame, in the water.
 
     Args:
         small: the source as RGB, [h, w, 3].
         above, water: the probability of sky and the result of `whole_water`, [h, w].
     """
-    height, width = water.shape
     luma = luma_of(small)
     shape = water / water.max()
     bright = float(np.quantile(luma[shape > _WATER.certain], _WATER.bright_quantile)) + _FLARE
@@ -109,7 +108,7 @@ def reflect(result: Canvas, small: Plane, sky: Canvas, above: Plane, water: Plan
     cover = water * smoothstep(luma / bright, *_REFLECTION.shows)
     cover *= smoothstep(reflectance, *_WATER.reflectance)
 
-    painted = _planes(sky, (max(1, round(height * sky.size[0] / result.size[0])), width))
+    painted = _planes(sky, water.shape)
     mirrored = _dim(_mirror(cv.merge(painted), shape, _ripples(luma)), reflectance)
     own = masked_means(
         _planes(result, water.shape), cover * cover, max(water.shape) * _REFLECTION.kept_detail
