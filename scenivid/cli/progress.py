@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import math
 import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 
 import click
 
@@ -38,14 +40,23 @@ def progress_display() -> Iterator[ProgressDisplay]:
 
 
 @contextmanager
-def show_progress(title: str, unit: str = "frames", resumed: bool = False) -> Iterator[ProgressCallback]:
+def show_progress(
+    title: str, unit: str = "frames", resumed: bool = False, time_left: Callable[[], float] = lambda: math.inf
+) -> Iterator[ProgressCallback]:
     """Show the progress of one task; call the yielded function with (done, expected or None).
 
     Args:
         resumed: the first call may report earlier work, which is then left out of the rate.
+        time_left: the seconds after which the task ends even if it is incomplete.
     """
     with progress_display() as show:
-        meter = Meter(show, unit)
+
+        def show_limited(state: ProgressState) -> None:
+            if state.eta_seconds is not None and (limit_s := time_left()) < state.eta_seconds:
+                state = replace(state, eta_seconds=limit_s, whole_eta_seconds=limit_s)
+            show(state)
+
+        meter = Meter(show_limited, unit)
         callback: ProgressCallback | None = None
 
         def update(done: int, expected: int | None) -> None:

@@ -301,3 +301,15 @@ def test_a_translator_that_draws_grey_or_noise_is_reported():
     for result, is_lost in (0.1 * photos + 0.45, True), (noise, True), (0.6 * photos + 0.4, False):
         message = describe_lost_image({"translator": measure_contrast(photos, result), "lite": 1.0})
         assert ("translator has lost the image" in (message or "")) == is_lost
+
+
+@pytest.mark.parametrize(("name", "left"), [("quick", "1:30 left"), ("paper", "16:39 left")])
+def test_the_command_shows_no_more_time_left_than_the_limit_allows(name, left, tmp_path, monkeypatch, capsys):
+    def run(*_, progress, **options):
+        progress(Progress(1, 1000, {}, 1.0, 90.0))  # without a limit, that time is only the stage's
+
+    monkeypatch.setattr("scenivid.training.chain.run.run", run)
+    monkeypatch.setattr("scenivid.progress.RateEstimator.update", lambda *_: 1.0)
+    with pytest.raises(SystemExit, match="0"):
+        main(["train", "chain", "--preset", name, f"--photos={tmp_path}", f"--anime={tmp_path}"])
+    assert left in capsys.readouterr().err

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import json
+import math
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -15,6 +16,9 @@ from scenivid.cli.command import Command
 from scenivid.cli.options import LOGGING_HEADINGS, progress_options
 from scenivid.cli.parameters import FiniteRange
 from scenivid.cli.progress import show_progress
+
+if TYPE_CHECKING:
+    from scenivid.training.run.loop import Progress
 
 PROGRAMS = (
     "data",
@@ -139,14 +143,18 @@ def command(
     elif preset:
         raise click.UsageError(f"--preset applies only to chain; for {program}, use --recipe FILE")
     settings: Any = load_recipe(module.Recipe, recipe, (*overrides, *_as_overrides(program, shorthands)))
-    with show_progress(program, unit=getattr(module, "UNIT", "steps"), resumed=True) as report:
-        path = module.run(
-            settings,
-            folder,
-            minutes=minutes,
-            dry_run=dry_run,
-            progress=lambda state: report(state.step, state.steps),
-        )
+    has_time_limit = bool(minutes or getattr(settings, "minutes", None))
+    left_s = math.inf
+    unit = getattr(module, "UNIT", "steps")
+    with show_progress(program, unit, resumed=True, time_left=lambda: left_s) as report:
+
+        def progress(state: Progress) -> None:
+            nonlocal left_s
+            if has_time_limit:
+                left_s = state.eta_seconds
+            report(state.step, state.steps)
+
+        path = module.run(settings, folder, minutes=minutes, dry_run=dry_run, progress=progress)
     terminal.out("dry run: nothing was trained" if dry_run else str(path))
 
 
