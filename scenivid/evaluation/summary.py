@@ -101,13 +101,24 @@ def list_findings(report: FlickerReport) -> list[str]:
     if not report.pairs:
         return ["No flicker was measured, because every pair of frames spans a scene cut."]
     output, source = (report.value("popping", video) for video in ("output", "source"))
-    popping = f"{output:.2%} of its pixels pop ({source:.2%} in the source)"
+    popping = f"{output:.2%} of its pixels pop, or change abruptly ({source:.2%} in the source)"
     sharpness = f"is {rating[1]}, and " if (rating := _rate_sharpness(report)) else ""
     return [
         f"The result {_rate_stability(report)[1]}, and {popping}.",
         f"It {sharpness}lags behind {report.value('lag'):.1%} of the source's large changes.",
         _describe_worst_moment(report),
     ]
+
+
+def advise(report: FlickerReport) -> str | None:
+    """Return how to look closer if the output is less stable than its source."""
+    is_stable, _ = _rate_stability(report)
+    if is_stable:
+        return None
+    return (
+        "outlines and drawn eyes raise the warping error, so judge line art by popping; "
+        "--report FOLDER shows pictures of the worst places"
+    )
 
 
 def _describe_worst_moment(report: FlickerReport) -> str:
@@ -141,6 +152,8 @@ def _rate_sharpness(report: FlickerReport) -> tuple[bool, str] | None:
         return None
     reference = "the same style frame by frame" if report.per_frame else "the source"
     hint = "" if report.per_frame else "; --per-frame distinguishes stylization from blur"
+    if sharpness > 1 / _SHARPNESS_FLOOR:
+        return True, f"sharper than {reference} ({sharpness:.0%})"
     if sharpness >= _SHARPNESS_FLOOR:
         return True, f"as sharp as {reference}"
     return False, f"less sharp than {reference} ({sharpness:.0%}{hint})"
@@ -201,7 +214,7 @@ def _popping_rows(metrics: MetricAccumulator) -> Iterator[Row]:
         measured = list(zip(metrics.videos, tallies, strict=True)) if metrics.pairs else []
         yield percent(key, f"{key}, %", "lower", {video: tally.mean for video, tally in measured})
         peaks: dict[str, float | None] = {video: tally.peak for video, tally in measured[1:]}
-        yield percent(f"{key}_worst", f"{key} at the worst place, %", "lower", peaks, digits=1)
+        yield percent(f"{key}_worst", f"{key} at the worst place, % of its area", "lower", peaks, digits=1)
 
 
 def _temporal_rows(metrics: MetricAccumulator) -> Iterator[Row]:

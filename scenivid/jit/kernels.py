@@ -326,6 +326,6 @@ def _own_digest() -> list[int]:
 @cache
 def _announce(is_cached: bool) -> None:
     outlook = (
-        "later runs start at once" if is_cached else "set NUMBA_CACHE_DIR to a writable folder to keep them"
+        "each is compiled only once" if is_cached else "set NUMBA_CACHE_DIR to a writable folder to keep them"
     )
     _log.info("Compiling kernels for this processor; %s", outlook, extra={"event": "begun"})

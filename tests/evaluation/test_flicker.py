@@ -224,6 +224,7 @@ def test_the_summary_says_whether_the_result_is_stable_and_sharp(tmp_path: Path)
     assert "The result flickers" in describe_flicker(evaluate_flicker(a, flickering, None, QUICK))
     assert "more stable than the source (0." in describe_flicker(evaluate_flicker(flickering, a, None, QUICK))
     assert "less sharp than the source" in describe_flicker(evaluate_flicker(a, blurred, None, QUICK))
+    assert "sharper than the source" in describe_flicker(evaluate_flicker(blurred, a, None, QUICK))
 
 
 def test_limits_start_and_size_are_applied(tmp_path: Path) -> None:

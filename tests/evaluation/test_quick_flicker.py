@@ -79,6 +79,13 @@ def test_the_command_begins_with_three_findings_and_has_no_empty_column(videos, 
     assert f"{json.loads(printed.out)['pairs']} of {FRAMES - 1} pairs" in "".join(rest)
 
 
+@pytest.mark.parametrize("flickers", [False, True])
+def test_only_a_flickering_result_gets_advice(videos, flickers, capsys):
+    with pytest.raises(SystemExit, match="0"):
+        main(["eval", "flicker", videos[0], videos[flickers], "--quick", "--device=cpu"])
+    assert ("--report" in capsys.readouterr().err) == flickers
+
+
 def test_only_a_long_full_run_mentions_the_option(videos, monkeypatch, caplog):
     monkeypatch.setattr(flicker, "_LONG_RUN_PIXELS", 2 * 48 * 64)
     for frames in 2, 3:

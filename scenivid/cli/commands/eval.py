@@ -99,7 +99,7 @@ def flicker(
 
 
 def _print_flicker(result: FlickerReport) -> None:
-    from scenivid.evaluation.summary import list_findings
+    from scenivid.evaluation.summary import advise, list_findings
 
     for line in list_findings(result):
         terminal.say(line, "verdict")
@@ -109,6 +109,8 @@ def _print_flicker(result: FlickerReport) -> None:
     terminal.table(shown(titles), list(map(shown, rows)), err=True)
     for name, hotspot in result.hotspots.items():
         terminal.say(f"worst {name}: {hotspot.describe()}")
+    if advice := advise(result):
+        terminal.say(advice)
     if result.quick:
         terminal.say(
             f"measured {result.pairs} of {result.frames - 1} pairs of frames; omit --quick for all metrics"

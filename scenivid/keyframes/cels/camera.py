@@ -1,4 +1,4 @@
-"""Tracks the background as a stiff sheet: a homography, plus a smooth field for parallax.
+"""Tracks the background as a stiff mesh: a homography, plus a smooth field for parallax.
 
 A *grid* holds, for each of a frame's `grid_nodes`, its position in another image, [rows, columns, 2].
 """
@@ -159,7 +159,7 @@ def find_background(footage: Footage, number: int) -> Plane:
 
 
 def fit_flow(flow: Points, weight: Plane) -> tuple[Points, Plane]:
-    """Fit a stiff sheet to a flow, [h, w, 2]; return its grid, and the weight that each node kept."""
+    """Fit a stiff mesh to a flow, [h, w, 2]; return its grid, and the weight that each node kept."""
     nodes = grid_nodes((flow.shape[0], flow.shape[1]))
     shift, weights = _gather(flow, weight)
     return _fit(nodes, nodes + shift, weights, nodes, _OUTLIER_PX, _HOMOGRAPHY_ITERATIONS)
