@@ -23,9 +23,9 @@ from importlib.metadata import version
 from pathlib import Path
 
 import psutil
-from benchmarks import anime, flicker, results, speed
+from benchmarks import all_clips, flicker, results, speed
 from benchmarks.clips import Clips
-from benchmarks.results import RESULTS, ROOT, SECTIONS, Round, Row
+from benchmarks.results import ALL_CLIPS, RESULTS, ROOT, SECTIONS, Round, Row
 
 import scenivid
 from scenivid.machine import cores
@@ -34,17 +34,12 @@ from scenivid.weights.wheel import FACES, fetch_wheel, find_extras
 
 MEASURES: dict[str, Callable[[Clips, int], Iterator[tuple[str, Row]]]] = {
     "speed": speed.style_rows,
-    "memory": anime.memory_rows,
     "resolutions": speed.resolution_rows,
     "flicker": flicker.style_rows,
-    "people": flicker.people_rows,
-    "methods": flicker.method_rows,
     "interpolation": flicker.interpolation_rows,
     "sizes": speed.size_rows,
 }
-"""For each section, a function of the clips and their number of frames."""
-COMPARISONS = {"anime": anime.clip_rows, "start": anime.start_rows}
-"""Sections that also take the checkout of `--before`, and the rows that a stopped round already has."""
+"""For each section except `ALL_CLIPS`, a function of the clips and their number of frames."""
 _TOY_FRAMES = 10
 _TOY_SCALE = 0.15
 
@@ -53,8 +48,8 @@ def main(arguments: Sequence[str] | None = None) -> None:
     """Parse the command line and run the benchmark."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--data", type=Path, nargs="+", default=[], help="folders with the clips")
-    parser.add_argument("--before", type=Path, help="another checkout; ratios to it are printed and stored")
-    parser.add_argument("--keep", type=Path, help="a folder for every clip's excerpt and renders in `anime`")
+    parser.add_argument("--before", type=Path, help="another checkout, whose `anime` is measured too")
+    parser.add_argument("--keep", type=Path, help="a folder for every clip's excerpt and renders")
     parser.add_argument("--only", nargs="+", choices=SECTIONS, default=list(SECTIONS))
     parser.add_argument("--frames", type=int, help="the length of the clips, in place of each section's own")
     parser.add_argument("--redo", action="store_true", help="first discard the figures of those sections")
@@ -105,9 +100,8 @@ def _measure_missing(stored: results.Results, args: argparse.Namespace) -> list[
     """Measure and store the missing rounds, and return the sections that failed."""
     stored = {name: rounds for name, rounds in stored.items() if not (args.redo and name in args.only)}
     before = _commit(args.before) if args.before else ""
-    for name in COMPARISONS.keys() & args.only:
-        if any(one.before != before for one in stored.get(name, ())):
-            raise scenivid.ConfigError(f"`{name}` was measured with another --before: pass that, or --redo")
+    if ALL_CLIPS in args.only and any(one.before != before for one in stored.get(ALL_CLIPS, ())):
+        raise scenivid.ConfigError(f"`{ALL_CLIPS}` was measured with another --before: pass that, or --redo")
     complete = results.completed(stored)
     missing = [
         (number, name)
@@ -130,7 +124,7 @@ def _measure_missing(stored: results.Results, args: argparse.Namespace) -> list[
             _show(f"[{step}/{len(missing)}] {name}, round {number + 1}")
             rounds = stored.get(name, [])
             frames = _TOY_FRAMES if args.toy else args.frames or SECTIONS[name].frames
-            compared = before if name in COMPARISONS else ""
+            compared = before if name == ALL_CLIPS else ""
             empty = Round(_commit(ROOT), machine, time.strftime("%Y-%m-%d"), frames, 0, 0, {}, compared)
             try:
                 for one in _measure(name, clips, args.before, [*rounds, empty][number]):
@@ -158,14 +152,14 @@ def _measure(name: str, clips: Clips, before: Path | None, begun: Round) -> Iter
         timed = replace(begun, commit=commits, seconds=round(seconds, 1), load=load)
         return replace(timed, figures=dict(figures), is_complete=is_complete)
 
-    if name in COMPARISONS:
-        rows = COMPARISONS[name](clips, begun.frames, before, begun.figures)
+    if name == ALL_CLIPS:
+        rows = all_clips.clip_rows(clips, begun.frames, before, begun.figures)
     else:
         rows = MEASURES[name](clips, begun.frames)
     for label, row in rows:
         figures[label] = {column: [float(f"{one:.5g}") for one in cell] for column, cell in row.items()}
         _show(f"  {label}: {figures[label]}")
-        if name in COMPARISONS:
+        if name == ALL_CLIPS:
             yield current(is_complete=False)
     yield current(is_complete=True)
 

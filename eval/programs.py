@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Sequence
-from dataclasses import astuple, dataclass
+from dataclasses import dataclass
 from pathlib import Path
 
 import imageio_ffmpeg
@@ -64,21 +64,3 @@ def draw_photos(tree: Path, *options: str) -> Program:
     """`scenivid batch` in `anime` on a folder of photographs, in a checkout."""
     words = "-m", "scenivid", "batch", "{source}", "{result}", "--style", "anime", "--as", "pictures"
     return Program((sys.executable, *words, *options), tree.resolve())
-
-
-def costs(
-    programs: Sequence[Program], clip: Path, short: Path, frames: int, rounds: int
-) -> dict[Program, Cost]:
-    """Processor and wall time for each frame of `clip` beyond those of `short`, and the peak memory."""
-    runs: dict[tuple[Program, Path], list[ResourceUsage]] = {
-        (program, path): [] for program in programs for path in (short, clip)
-    }
-    for _ in range(rounds):
-        for (program, path), used in runs.items():
-            used.append(program.used(path))
-
-    def best(used: list[ResourceUsage]) -> ResourceUsage:
-        cpu_s, wall_s, peak_mb = zip(*map(astuple, used), strict=True)
-        return ResourceUsage(min(cpu_s), min(wall_s), max(peak_mb))
-
-    return {one: Cost.between(best(runs[one, short]), best(runs[one, clip]), frames) for one in programs}

@@ -1,17 +1,16 @@
-"""Make the manual's images of faces, water, `--only` and people in motion.
+"""Make the manual's images of faces, water, `--only` and a talking head.
 
     python -m media.make_effect_images docs --lake LAKE.jpg --portraits A.jpg B.jpg
-    python -m media.make_effect_images docs --walkers vtest.avi --talker movie-hello.mp4
+    python -m media.make_effect_images docs --talker movie-hello.mp4
 
-The manual's lake is summer_1am of KDE's plasma-workspace-wallpapers, vtest.avi is one of OpenCV's
-samples, and movie-hello.mp4 is in the Debian package forensics-samples-files.
-An image whose input is not given stays as it is.
+The manual's lake is summer_1am of KDE's plasma-workspace-wallpapers, and movie-hello.mp4 is in the
+Debian package forensics-samples-files. An image whose input is not given stays as it is.
 """
 
 from __future__ import annotations
 
 import argparse
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
@@ -27,15 +26,12 @@ from scenivid.engine.sheet import contact_sheet
 
 SOURCE = StylizeSettings(style="none")
 ANIME = StylizeSettings(style="anime")
-WALK_START = Fraction(53)
-"""The second of vtest.avi at which people come closest."""
-WALK_CROP = (200, 136, 768, 576)
 TALK_START = Fraction(1, 2)
 TALK_CROP = (122, 88, 300, 266)
 """The speaker in the webcam inset of movie-hello.mp4."""
 TALK_SIZE = 540, 540
 TALK_STEP = 3
-"""Reduces its 30 fps to the rate of the animations."""
+"""Reduces its 30 fps to the rate of the animation."""
 FRAME_MS = 100
 EXCERPT_SECONDS = Fraction(2)
 ANIMATION_QUALITY = 65
@@ -67,13 +63,6 @@ def only(pictures: Path) -> None:
     save(contact_sheet(shown, 720, len(shown)), pictures / "only.jpg")
 
 
-def walking(walkers: Path, pictures: Path) -> None:
-    """Distant people in motion."""
-    excerpts = [replace(one, start=WALK_START, duration=EXCERPT_SECONDS) for one in (SOURCE, ANIME)]
-    source, result = ([frame.crop(WALK_CROP) for frame in render(walkers, one)] for one in excerpts)
-    save_comparison(source, result, 480, pictures / "walking.webp")
-
-
 def talking(talker: Path, pictures: Path) -> None:
     """A talking head, which is cut out and enlarged before it is stylized."""
     excerpt = render(talker, replace(SOURCE, start=TALK_START, duration=EXCERPT_SECONDS))
@@ -82,19 +71,18 @@ def talking(talker: Path, pictures: Path) -> None:
         inset = Path(scratch) / "inset.mp4"
         write_video(map(np.asarray, source), inset, TALK_SIZE, crf=14)
         result = render(inset, ANIME)
-    save_comparison(source[::TALK_STEP], result[::TALK_STEP], 300, pictures / "talking.webp")
+    pairs = list(zip(source, result, strict=True))[::TALK_STEP]
+    sheets = [
+        contact_sheet([("source", before), ("--style anime", after)], 300, 2) for before, after in pairs
+    ]
+    save_animation(sheets, FRAME_MS, pictures / "talking.webp")
 
 
-def save_comparison(
-    source: Sequence[Image.Image], result: Sequence[Image.Image], width: int, output: Path
-) -> None:
-    """Write an animation of the source beside `anime`, each `width` pixels wide."""
-    first, *rest = (
-        contact_sheet([("source", before), ("--style anime", after)], width, 2)
-        for before, after in zip(source, result, strict=True)
-    )
+def save_animation(images: Iterable[Image.Image], frame_ms: int, output: Path) -> None:
+    """Write a WebP file that loops."""
+    first, *rest = images
     first.save(
-        output, save_all=True, append_images=rest, duration=FRAME_MS, loop=0, quality=ANIMATION_QUALITY
+        output, save_all=True, append_images=rest, duration=frame_ms, loop=0, quality=ANIMATION_QUALITY
     )
 
 
@@ -104,13 +92,12 @@ def main() -> None:
     parser.add_argument("docs", type=Path, help="the manual's folder")
     parser.add_argument("--portraits", type=Path, nargs="+", help="square portraits")
     parser.add_argument("--lake", type=Path, help="a photograph of calm water under a sky")
-    parser.add_argument("--walkers", type=Path, help="OpenCV's vtest.avi")
     parser.add_argument("--talker", type=Path, help="movie-hello.mp4 of forensics-samples")
     args = parser.parse_args()
     pictures = args.docs / "pictures"
     pictures.mkdir(parents=True, exist_ok=True)
     only(pictures)
-    inputs = {faces: args.portraits, water: args.lake, walking: args.walkers, talking: args.talker}
+    inputs = {faces: args.portraits, water: args.lake, talking: args.talker}
     for make, source in inputs.items():
         if source:
             make(source, pictures)

@@ -31,6 +31,7 @@ DETAIL = 400, 300
 """Width and height of the part of an image that is shown, at 100 %."""
 STRIP_CROPS = (340, 0, 780, 540), (200, 0, 640, 540), (195, 0, 635, 540)
 """The box that the strip shows of each shot of the demo clip."""
+OUTLINE_CROP = 320, 130, 530, 340
 
 
 def main() -> None:
@@ -42,6 +43,7 @@ def main() -> None:
         work_dir = Path(scratch)
         strip(pictures)
         all_styles(pictures)
+        outlines(pictures)
         stills(clip, more, work_dir, pictures)
         skies(clip, work_dir, pictures)
         keyframe(clip, work_dir, pictures)
@@ -67,31 +69,35 @@ def all_styles(pictures: Path) -> None:
     save(contact_sheet(shown, 200, len(shown) // 2), pictures / "styles.jpg")
 
 
+def outlines(pictures: Path) -> None:
+    """The astronaut's head with three values of `--ink`."""
+    shown = [
+        (f"--ink {value}", first_frame(ASTRONAUT, StylizeSettings(style="ink", ink=value)).crop(OUTLINE_CROP))
+        for value in (0, 0.5, 1)
+    ]
+    save(contact_sheet(shown, DETAIL[0], len(shown)), pictures / "dial-ink.jpg")
+
+
 def stills(clip: Path, more: list[Path], work_dir: Path, pictures: Path) -> None:
-    """The textured styles, and the effect of strength, ink and inference size on one image."""
+    """The textured styles, and the effect of strength and inference size on one image."""
     frame = work_dir / "frame.png"
     stylize(clip, frame, StylizeSettings(style="none", start=AT, duration=Fraction(1, 100)))
     images = [frame, *more]
 
-    def detail(image: Path, zoom: int = 1, **options: Any) -> Image.Image:
+    def detail(image: Path, **options: Any) -> Image.Image:
         stylize(image, work_dir / "result.png", StylizeSettings(overwrite=True, **options))
         result = Image.open(work_dir / "result.png").convert("RGB")
         left = (result.width - DETAIL[0]) // 2
         top = round((result.height - DETAIL[1]) * (0.8 if result.width > result.height else 0.05))
-        width, height = (side // zoom for side in DETAIL)
-        left, top = left + (DETAIL[0] - width) // 2, top + DETAIL[1] - height
-        return result.crop((left, top, left + width, top + height))
+        return result.crop((left, top, left + DETAIL[0], top + DETAIL[1]))
 
     shown = [(style, detail(image, style=style)) for image in (frame, images[-1]) for style in TEXTURED]
     save(contact_sheet(shown, DETAIL[0], len(TEXTURED)), pictures / "textures.jpg")
-    for option, image, style, values in (
-        ("strength", frame, "aozora", (0, 0.5, 1)),
-        ("ink", images[-1], "cel", (0, 0.5, 1)),
-        ("paint", frame, "aozora", (360, 540, 720)),
+    for option, flag, values in (
+        ("strength", "strength", (0, 0.5, 1)),
+        ("paint", "inference-size", (360, 540, 720)),
     ):
-        flag = "inference-size" if option == "paint" else option
-        zoom = 2 if option == "ink" else 1  # lines are only one or two pixels wide
-        shown = [(f"--{flag} {one}", detail(image, zoom, style=style, **{option: one})) for one in values]
+        shown = [(f"--{flag} {one}", detail(frame, style="aozora", **{option: one})) for one in values]
         save(contact_sheet(shown, DETAIL[0], len(shown)), pictures / f"dial-{flag}.jpg")
 
 

@@ -12,7 +12,7 @@ from tempfile import TemporaryDirectory
 from PIL import Image, ImageOps
 
 from media.make_demo_clip import DEMO, RATE
-from media.make_effect_images import ANIMATION_QUALITY, ANIME, render
+from media.make_effect_images import ANIME, render, save_animation
 from scenivid import StylizeSettings, keyframe_settings, save_sheets
 from scenivid.engine.sheet import contact_sheet
 
@@ -33,15 +33,11 @@ def main(pictures: Path) -> None:
         redrawn.save(answer)
         result = render(DEMO, keyframe_settings(DEMO, answer, StylizeSettings()))
     stills = [("1. frame --sheet", exported), ("2. redrawn", redrawn)]
-    first, *rest = (
+    images = (
         contact_sheet([*stills, ("3. stylize --painted", ImageOps.fit(frame, CELL))], CELL[0], 3)
         for frame in result[::FRAME_STEP]
     )
-    frame_ms = 1000 * FRAME_STEP // RATE
-    output = pictures / "sheet.webp"
-    first.save(
-        output, save_all=True, append_images=rest, duration=frame_ms, loop=0, quality=ANIMATION_QUALITY
-    )
+    save_animation(images, 1000 * FRAME_STEP // RATE, pictures / "sheet.webp")
 
 
 if __name__ == "__main__":

@@ -13,8 +13,7 @@ from scenivid.video.open import probe
 
 SAMPLE = Path(__file__).resolve().parents[2] / "examples" / "clip.mp4"
 SCENES = "crowd", "magician", "highway"
-HEADS = {"d0": 512, "d3": 512, "d9": 480, "s13": 720, "s20": 720}
-"""The talking heads, and the height at which each is measured. eval/README.md gives all sources."""
+"""The clips that single tables use. eval/README.md gives all sources."""
 CAMERA_CRF = 18
 """The quality of the clips that are timed; decoding lossless ones would cost more than usual."""
 RATE_HZ = 25
@@ -83,7 +82,7 @@ class Clips:
         """Every clip in the folders, by the stem of its file."""
         if len(self.everything) < len(files):
             raise OSError("two clips in --data have the same name: rename one")
-        for name in (*SCENES, *HEADS):
+        for name in SCENES:
             found = [path for path, words in files.items() if name in words]
             if len(found) != 1:
                 raise OSError(f"--data needs one {name}.mp4, but has {len(found)}: see eval/README.md")

@@ -8,12 +8,11 @@ from statistics import fmean
 from typing import Any
 
 import numpy as np
-from deflickering import comparison
 from shot_flicker import measure_videos
 
 import scenivid
 from benchmarks import interpolation
-from benchmarks.clips import HEADS, SCENES, Clips
+from benchmarks.clips import SCENES, Clips
 from benchmarks.results import Row
 from scenivid.evaluation.fidelity import sharpness
 from scenivid.evaluation.lockstep import Window, open_lockstep
@@ -43,24 +42,6 @@ def style_rows(clips: Clips, frames: int, styles: Sequence[str] = STYLES) -> Ite
         row["Worst popping, %"] = [100 * max(one.popping.peak for one in scenes) for scenes in variants]
         row["Lag, %"] = [100 * fmean(one.lag.mean for one in scenes) for scenes in variants]
         yield f"`{style}`", row | {"Sharpness": [fmean(ratios[index] for ratios in sharp)]}
-
-
-def people_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
-    """Each talking head's E_warp divided by the source's, popping and lag, without and with a drawn face."""
-    for name, height in HEADS.items():
-        clip = clips.scaled(name, height, frames)
-        _, ink, anime = measure_videos([clip, *(_render(clip, one, style=one) for one in ("ink", "anime"))])
-        row = {"`ink`": [ink.e_warp_over_source], "`anime`": [anime.e_warp_over_source]}
-        row["Popping, %"] = [100 * one.popping.mean for one in (ink, anime)]
-        row["Worst popping, %"] = [100 * one.popping.peak for one in (ink, anime)]
-        row["Lag, %"] = [100 * one.lag.mean for one in (ink, anime)]
-        yield name, row
-
-
-def method_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
-    """How each deflickering method does on artificial flicker."""
-    sources = [clips.scaled(name, _HEIGHT, frames) for name in ("crowd", "magician")]
-    yield from comparison.compare(sources, frames, 320, "aozora").items()
 
 
 def interpolation_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:

@@ -6,20 +6,25 @@ import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
+from math import isnan
 from pathlib import Path
 from statistics import median
 
-from benchmarks.clips import SCENES
 from scenivid.machine.atomic import write_file
 
 ROOT = Path(__file__).resolve().parents[2]
 RESULTS = ROOT / "docs" / "benchmarks.json"
 UNMEASURED = "not measured yet"
 DEFAULT = "default (`aozora`)"
-EFFECTS = ("sky", "faces")
-"""Columns of the section `anime`: 1 if the effect was drawn in a clip, and otherwise 0."""
-COMPARED = " ratio"
-"""Suffix of the columns that compare a figure with that of the checkout of `--before`."""
+ALL_CLIPS = "clips"
+"""The section with a row for each clip. A row is a flattened table of quantities by variant."""
+HEADLINE_STYLES = {"aozora": DEFAULT, "anime": "`--style anime`"}
+"""The variants that the README quotes, and their labels."""
+SOURCE = "source"
+BEFORE = "before"
+"""The variant for `anime` in the checkout of `--before`."""
+PER_FRAME = " without deflickering"
+_SEPARATOR = ": "
 _MARKED = re.compile(r"(<!-- generated: ([\w-]+) -->\s*).*?(\s*<!-- end -->)", re.DOTALL)
 
 Row = dict[str, list[float]]
@@ -41,29 +46,24 @@ class Section:
 
 
 _TIMED = {"": "{:.0f}", "fps": "{:.1f}", "× FFmpeg": "{:.1f}", "Start-up, s": "{:.1f}"}
-_GROUPS = {"neither": [0, 0], "a sky": [1, 0], "faces": [0, 1], "both": [1, 1]}
-"""Groups of clips, by their `EFFECTS`."""
-_RANGES = {
-    "": "{:.2f} ({:.2f}-{:.2f})",
-    "Clips": "{:.0f}",
-    **dict.fromkeys(("fps", "× FFmpeg"), "{:.1f} ({:.1f}-{:.1f})"),
-    **dict.fromkeys(("CPU, ms", "Memory, MB"), "{:.0f} ({:.0f}-{:.0f})"),
+_DECIMALS = {
+    "Popping": 2,
+    "Worst popping": 0,
+    "E_warp": 2,
+    "Lag": 1,
+    "fps": 1,
+    "× FFmpeg": 1,
+    "Memory": 0,
+    "CPU": 2,
 }
+"""For the quantities of `ALL_CLIPS` whose names begin so, in the order of the table."""
 SECTIONS = {
-    "speed": Section(63, 3, _TIMED),
-    "anime": Section(43, 1),
-    "start": Section(3, 3, {"CPU, s": "{:.1f}", "Time, s": "{:.1f}"}),
-    "memory": Section(93, 1, {"MB": "{:.0f}"}),
+    ALL_CLIPS: Section(33, 1),
+    "speed": Section(43, 3, _TIMED),
     "resolutions": Section(63, 3, {"": "{:.1f}", "540p, MB": "{:.0f}", "2160p, MB": "{:.0f}"}),
     "flicker": Section(
         20, 1, {"": "{:.2f} ({:.2f})", "Worst popping, %": "{:.0f} ({:.0f})", "Sharpness": "{:.2f}"}
     ),
-    "people": Section(
-        75,
-        1,
-        {"Popping, %": "{:.2f}, {:.2f}", "Worst popping, %": "{:.0f}, {:.0f}", "Lag, %": "{:.1f}, {:.1f}"},
-    ),
-    "methods": Section(16, 1, {"Error": "{:.1f}", "Ghosting": "{:.1f}"}),
     "interpolation": Section(
         24, 1, {"": "{:.2f}-{:.2f}", "Inferred": "{:.0f} of {:.0f}", "PSNR (mean, min)": "{:.1f}, {:.1f} dB"}
     ),
@@ -84,7 +84,7 @@ class Round:
     """Mean number of cores that other processes kept busy."""
     figures: Figures
     before: str = ""
-    """The commit of the checkout to which its ratios refer, if it has any."""
+    """The commit of the checkout with which it was compared, if any."""
     is_complete: bool = True
     """False if it was stopped after some of its rows."""
 
@@ -104,6 +104,15 @@ def save(results: Results, path: Path) -> None:
     stored = {name: [asdict(one) for one in rounds] for name, rounds in results.items()}
     text = json.dumps(stored, indent=1, ensure_ascii=False)
     write_file(path, re.sub(r"\{[^{}]*\}", lambda row: " ".join(row[0].split()), text) + "\n")
+
+
+def flatten(figures: Figures) -> Row:
+    """Store one clip's table of quantities by variant as a single row."""
+    return {
+        variant + _SEPARATOR + quantity: cell
+        for quantity, row in figures.items()
+        for variant, cell in row.items()
+    }
 
 
 def medians(rounds: Sequence[Round]) -> Figures:
@@ -131,7 +140,7 @@ def table(figures: Figures, formats: Mapping[str, str]) -> str:
 
 def section_table(name: str, figures: Figures) -> str:
     """Format a section's figures."""
-    return table(_group(figures), _RANGES) if name == "anime" else table(figures, SECTIONS[name].formats)
+    return _all_clips_table(figures) if name == ALL_CLIPS else table(figures, SECTIONS[name].formats)
 
 
 def completed(results: Results) -> Results:
@@ -154,15 +163,15 @@ def render(page: str, results: Results) -> str:
     texts |= {name: section_table(name, _without_comparisons(one)) for name, one in figures.items()}
     if results:
         texts["conditions"] = _conditions(results)
-    if {"speed", "anime", "flicker", "people"} <= figures.keys():
-        texts["headline"] = _headline(figures)
+    if ALL_CLIPS in figures:
+        texts["headline"] = _headline(figures[ALL_CLIPS])
     return _MARKED.sub(lambda found: found[1] + texts[found[2]] + found[3], page)
 
 
 def _without_comparisons(figures: Figures) -> Figures:
-    """Leave out the ratios to another checkout, since the manual describes only the current release."""
+    """Leave out the figures of another checkout, since the manual describes only the current release."""
     return {
-        label: {column: cell for column, cell in row.items() if not column.endswith(COMPARED)}
+        label: {column: cell for column, cell in row.items() if not column.startswith(BEFORE)}
         for label, row in figures.items()
     }
 
@@ -172,48 +181,52 @@ def _markdown(heading: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     return "\n".join([first, "|---|" + "--:|" * (len(heading) - 1), *body])
 
 
-def _group(clips: Figures) -> Figures:
-    """The median, the least and the greatest of each figure, for all clips and for each of `_GROUPS`."""
-    groups = {"all": list(clips.values())}
-    for label, effects in _GROUPS.items():
-        groups[label] = [row for row in clips.values() if [row[one][0] for one in EFFECTS] == effects]
-
-    def summarize(rows: Sequence[Row]) -> Row:
-        columns = {name: [row[name][0] for row in rows] for name in rows[0] if name not in EFFECTS}
-        return {
-            "Clips": [len(rows)],
-            **{name: [median(one), min(one), max(one)] for name, one in columns.items()},
-        }
-
-    return {label: summarize(rows) for label, rows in groups.items() if rows}
+def _summarize(clips: Figures) -> Figures:
+    """The median, the least and the greatest value of the clips, by quantity and variant."""
+    summary: Figures = {}
+    for column in next(iter(clips.values())):
+        variant, quantity = column.split(_SEPARATOR)
+        values = [row[column][0] for row in clips.values()]
+        # E_warp has no ratio to a perfectly still source.
+        values = [value for value in values if not isnan(value)] or values
+        summary.setdefault(quantity, {})[variant] = [median(values), min(values), max(values)]
+    return summary
 
 
-def _headline(figures: Mapping[str, Figures]) -> str:
-    """The README's summary, which quotes the default style and the one that it pictures."""
-    default, draft = (figures["speed"][label] for label in (DEFAULT, "`--quality draft`"))
-    anime = _group(figures["anime"])["all"]
-    middle, slowest, fastest = anime["fps"]
-    heads = [row["`anime`"][0] for row in figures["people"].values()]
+def _all_clips_table(clips: Figures) -> str:
+    summary = _summarize(clips)
+    variants = list(dict.fromkeys(variant for row in summary.values() for variant in row))
 
-    def errors(style: str) -> list[str]:
-        deflickered, per_frame = zip(*(figures["flicker"][style][scene] for scene in SCENES), strict=True)
-        return [_range(deflickered), _range(per_frame)]
+    def cell(values: list[float] | None, decimals: int) -> str:
+        return "{} ({}-{})".format(*(f"{value:.{decimals}f}" for value in values)) if values else "–"
 
-    rows = [
-        [DEFAULT, f"{default['fps'][0]:.1f}", f"{default['MB'][0]:.0f}", *errors("`aozora`")],
-        ["`--style anime`", f"{middle:.1f}", f"{anime['Memory, MB'][0]:.0f}", *errors("`anime`")],
-    ]
-    heading = "", "fps", "Memory, MB", "Flicker", "Without deflickering"
-    return (
-        f"{_markdown(heading, rows)}\n\n`--quality draft` runs the default style at {draft['fps'][0]:.1f} "
-        f"fps, in 540p. The speed of `anime` is the median of {anime['Clips'][0]} clips ({slowest:.1f} to "
-        f"{fastest:.1f} fps).\nOn talking faces, its flicker reaches {max(heads):.0f}. "
-        "That includes the blinks and glances of its large eyes."
+    rows = (
+        [quantity, *(cell(row.get(variant), decimals) for variant in variants)]
+        for beginning, decimals in _DECIMALS.items()
+        for quantity, row in summary.items()
+        if quantity.startswith(beginning)
     )
+    return _markdown([f"{len(clips)} clips", *(HEADLINE_STYLES.get(one, one) for one in variants)], rows)
 
 
-def _range(values: Sequence[float]) -> str:
-    return f"{min(values):.1f} to {max(values):.1f}"
+def _headline(clips: Figures) -> str:
+    """The README's table, for the default style and the one that it pictures."""
+    summary = _summarize(clips)
+    rows = []
+    for style, label in HEADLINE_STYLES.items():
+        middle = {quantity: row[style][0] for quantity, row in summary.items() if style in row}
+        worst_error = summary["E_warp / source"][style][-1]
+        cells = {
+            f"Median of {len(clips)} clips": label,
+            "fps": f"{middle['fps']:.1f}",
+            "Memory, MB": f"{middle['Memory, MB']:.0f}",
+            "Popping, %": f"{middle['Popping, %']:.2f}",
+            "Without deflickering": f"{middle[f'Popping{PER_FRAME}, %']:.2f}",
+            "In the source": f"{summary['Popping, %'][SOURCE][0]:.2f}",
+            "E_warp (worst clip)": f"{middle['E_warp / source']:.1f} ({worst_error:.1f})",
+        }
+        rows.append(cells)
+    return _markdown(list(rows[0]), (list(row.values()) for row in rows))
 
 
 def _conditions(results: Results) -> str:
@@ -236,11 +249,11 @@ def _conditions(results: Results) -> str:
 
 
 def _spread(rounds: Sequence[Round]) -> float:
-    """The range of a frame rate or a time over the rounds, divided by its median; the median of all."""
+    """The range of a frame rate over the rounds, divided by its median; the median of all."""
     rates = [
         [one.figures[label][column][0] for one in rounds if label in one.figures]
         for label, row in rounds[0].figures.items()
         for column in row
-        if column.endswith(("fps", "Time, s"))
+        if column.endswith("fps")
     ]
     return median((max(same) - min(same)) / abs(median(same)) for same in rates)

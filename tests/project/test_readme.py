@@ -19,10 +19,9 @@ from scenivid.cli import main
 
 ROOT = Path(__file__).resolve().parents[2]
 README = (ROOT / "README.md").read_text(encoding="utf-8")
+BLOCKS = re.findall(r"^```(\w*)\n(.*?)^```", README, re.DOTALL | re.MULTILINE)
 LINES = [
-    re.sub(r"\s+#.*", "", line)
-    for block in re.findall(r"^```\n(.*?)^```", README, re.DOTALL | re.MULTILINE)
-    for line in block.splitlines()
+    re.sub(r"\s+#.*", "", line) for language, block in BLOCKS if not language for line in block.splitlines()
 ]
 FRAMES = 10
 SHORT_TRAINING = (
@@ -53,9 +52,9 @@ def test_its_commands_do_what_it_says(tmp_path, tmp_path_factory, monkeypatch, c
     shrink = "-vf", "scale=192:108,fps=8", "-frames:v", str(FRAMES), "in.mp4"  # in place of the copy
     subprocess.run([imageio_ffmpeg.get_ffmpeg_exe(), "-i", ROOT / "examples/clip.mp4", *shrink], check=True)
 
-    (call,) = re.findall(r"`(scenivid\.stylize\(.*?\))`", README)
-    jobs = [(tmp_path, "python", f"import scenivid; {call}")]
-    later = []
+    jobs = [(tmp_path, "python", block) for language, block in BLOCKS if language == "python"]
+    (raft_options,) = re.findall(r"`(--decoder .*?)`", README)
+    later = [["stylize", "in.mp4", "raft.mp4", *raft_options.split()]]
     for program, _, text in (line.partition(" ") for line in LINES):
         if program == "mkdir":
             Path(text).mkdir()

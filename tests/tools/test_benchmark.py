@@ -1,10 +1,12 @@
 """The benchmark measures, resumes, and survives a section that fails."""
 
+import subprocess
+
 import benchmark
 import programs
 import pytest
 from benchmarks import flicker, results, speed
-from benchmarks.clips import HEADS, SAMPLE, SCENES, Clips, excerpt
+from benchmarks.clips import SAMPLE, SCENES, Clips, excerpt
 
 import scenivid
 from scenivid.engine.bench.baselines import ResourceUsage
@@ -17,7 +19,7 @@ pytestmark = pytest.mark.torch
 def data(tmp_path_factory):
     folder = tmp_path_factory.mktemp("data")
     clip = excerpt(SAMPLE, folder / "clip.mp4", (128, 72), 8).read_bytes()
-    for name in (*SCENES, *HEADS):
+    for name in SCENES:
         (folder / f"my-{name}.mp4").write_bytes(clip)
     return folder
 
@@ -55,8 +57,8 @@ def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_p
 
     def used(program, source, result=tmp_path / "out.mp4"):
         frames = probe(source).frames
-        log = f"effects applied: {'sky' if 'highway' in source.name else 'none'}"
-        frame_s = 0.125 if program == programs.ffmpeg() or "draft" in program.words else 0.5
+        log = ""
+        frame_s = 0.125 if program == programs.ffmpeg() else 0.25 if "aozora" in program.words else 0.5
         if program.tree == other:
             frame_s = 1
             rendered.extend([source.stem] if frames > programs.START_FRAMES else [])
@@ -64,13 +66,17 @@ def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_p
                 log, frame_s = "Compiling kernels", 9
             if len(rendered) == 4 and frames > programs.START_FRAMES:
                 raise KeyboardInterrupt
-        result.write_text(str(frames))
+        if "--consistency" in program.words and "anime" in program.words:
+            noise = "-y", "-i", source, "-vf", "noise=alls=60:allf=t", result
+            subprocess.run([programs.ffmpeg().words[0], *noise], check=True, capture_output=True)
+        else:
+            result.write_bytes(source.read_bytes())
         result.with_suffix(".mp4.log").write_text(log)
         return ResourceUsage(3 + frames * frame_s, 3 + frames * frame_s, 100)
 
     def run(*words):
         paths = "--data", data, "--results", tmp_path / "results.json", "--keep", tmp_path / "kept"
-        benchmark.main([*map(str, (*paths, *words)), "--toy", "--only", "anime"])
+        benchmark.main([*map(str, (*paths, *words)), "--toy", "--only", "clips"])
 
     monkeypatch.setattr(programs.Program, "used", used)
     monkeypatch.setattr(benchmark, "describe_machine", lambda _: "a machine")
@@ -80,14 +86,18 @@ def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_p
     with pytest.raises(SystemExit, match="1"):
         run()
     run("--before", other)
-    assert rendered[:6] == ["clip", "clip", "my-crowd", "my-d0", "my-d0", "my-d3"]
+    assert rendered == ["clip", "clip", "my-crowd", "my-highway", "my-highway", "my-magician"]
     out, messages = capsys.readouterr()
     assert "another --before" in messages
-    for group in "all | 9", "neither | 8", "a sky | 1":
-        figures = "2.0 (2.0-2.0) | 4.0 (4.0-4.0) | 0.25 (0.25-0.25) | 500 (500-500) | 0.50 (0.50-0.50)"
-        assert f"| {group} | {figures} |" in out
-    for folder in "now", "before":  # the sources have only eight frames
-        assert [file.read_text() for file in tmp_path.glob(f"kept/{folder}/*.mp4")] == ["10"] * 9
+    assert "| fps | – | 4.0 (4.0-4.0) | 2.0 (2.0-2.0) | 1.0 (1.0-1.0) |" in out
+    assert "| CPU, now / before | – | – | – | 0.50 (0.50-0.50) |" in out
+    row = results.load(tmp_path / "results.json")["clips"][0].figures["clip"]
+    assert row["anime: E_warp / source"] == row["aozora: E_warp / source without deflickering"] == [1]
+    assert (
+        row["source: Popping, %"] == row["anime: Popping, %"] < row["anime: Popping without deflickering, %"]
+    )
+    for folder in "aozora", "anime", "before":  # the sources have only eight frames
+        assert [probe(file).frames for file in tmp_path.glob(f"kept/{folder}/*.mp4")] == [10] * 4
 
 
 def test_start_up_is_subtracted(data, tmp_path, monkeypatch):

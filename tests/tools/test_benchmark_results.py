@@ -24,35 +24,36 @@ def test_the_page_shows_every_section_and_stored_sections_are_complete():
         assert [one.frames for one in stored] == [section.frames] * section.rounds
 
 
-def test_the_headline_quotes_the_speed_and_the_flicker_of_anime():
-    row = {"fps": [9], "× FFmpeg": [3], "MB": [600]}
-    clips = {
-        str(fps): {"sky": [0], "faces": [1], "fps": [fps], "Memory, MB": [100 * fps]} for fps in (9, 4, 5)
+def clip_row(scale, error):
+    values = {
+        "fps": scale,
+        "Memory, MB": 100 * scale,
+        "Popping, %": scale / 10,
+        "Popping without deflickering, %": scale / 5,
+        "E_warp / source": error,
     }
-    flicker = {
-        "`aozora`": {scene: [0.5, 1] for scene in results.SCENES},
-        "`anime`": {scene: [error, 2 * error] for error, scene in enumerate(results.SCENES, 1)},
-    }
-    stored = {
-        "speed": rounds({results.DEFAULT: row, "`--quality draft`": row}),
-        "anime": rounds(clips),
-        "flicker": rounds(flicker),
-        "people": rounds({"calm": {"`anime`": [2]}, "blinking": {"`anime`": [12]}}),
-    }
-    text = results.render("<!-- generated: headline -->old<!-- end -->", stored)
-    assert "| `--style anime` | 5.0 | 500 | 1.0 to 3.0 | 2.0 to 6.0 |" in text
+    figures = {name: {"aozora": [1], "anime": [value], "before": [777]} for name, value in values.items()}
+    figures["Popping, %"]["source"] = [scale / 20]
+    return results.flatten(figures)
 
 
-def test_the_manual_shows_no_ratio_to_another_release():
-    figures = {"first run": {"CPU, s": [24], "CPU ratio": [1.15]}}
-    assert "1.15" in results.section_table("start", figures)
-    text = results.render("<!-- generated: start -->old<!-- end -->", {"start": rounds(figures)})
-    assert "24.0" in text and "1.15" not in text
+CLIPS = {"still": clip_row(9, float("nan")), "calm": clip_row(4, 2), "blinking": clip_row(5, 12)}
+
+
+def test_the_headline_has_the_medians_of_all_clips_and_the_worst_error():
+    text = results.render("<!-- generated: headline -->old<!-- end -->", {"clips": rounds(CLIPS)})
+    assert "| `--style anime` | 5.0 | 500 | 0.50 | 1.00 | 0.25 | 7.0 (12.0) |" in text
+
+
+def test_the_manual_shows_no_figure_of_another_release():
+    assert "777" in results.section_table("clips", CLIPS)
+    text = results.render("<!-- generated: clips -->old<!-- end -->", {"clips": rounds(CLIPS)})
+    assert "5.0 (4.0-9.0)" in text and "777" not in text
 
 
 def test_the_page_gives_the_source_of_every_clip():
     text = (results.ROOT / "eval" / "README.md").read_text(encoding="utf-8")
-    names = results.medians(results.load(results.RESULTS)["anime"])
+    names = results.medians(results.load(results.RESULTS)["clips"])
     assert [name for name in names if f"| {name} " not in text] == []
 
 

@@ -1,1 +1,0 @@
-"""The comparison of deflickering methods: baselines, artificial flicker and a synthetic clip."""
