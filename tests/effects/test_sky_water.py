@@ -6,6 +6,7 @@ from dataclasses import replace
 import numpy as np
 import pytest
 from landscapes import blue_sky, by_colour, canvas, drawn, played
+from PIL import Image
 
 from scenivid.effects import layers
 from scenivid.effects.scene import Scene
@@ -88,3 +89,14 @@ def test_the_reflection_stays_still_when_the_matte_ends_in_another_row(monkeypat
     monkeypatch.setattr("scenivid.effects.sky.layer.sky_matte", shortened)
     short, _ = drawn(Sky("day", segment), rgb)
     assert np.abs(whole - short)[125:].max() < 1 / 255 < np.abs(whole - rgb)[125:].mean()
+
+
+def test_the_last_row_of_an_image_leaves_no_streaks_in_the_water(tmp_path):
+    stripes = np.full((128, 256, 3), 100, np.uint8)
+    stripes[:, np.arange(256) % 32 < 16] = 255
+    Image.fromarray(stripes).save(tmp_path / "sky.png")
+    rgb, segment = lake(0.97)
+    rgb[120:] = rgb[-1]
+    rgb[40:120] = rgb[119].mean(0)  # a high bank
+    contrast = drawn(Sky(tmp_path / "sky.png", segment), rgb)[0].mean(2).std(1)
+    assert contrast[135] < 0.1 * contrast[225]

@@ -38,8 +38,10 @@ _BELOW_HORIZON = 0.02
 """Where its bottom edge lies, in canvas units, so that the ground hides it."""
 _OVERHEAD = (-0.1, -0.5)
 """The y, in heights of the image, over which its mirror image above fades to the colour of its top."""
-_TOP = 0.1
-"""Share of its rows that give that colour."""
+_BENEATH = (1.0, 1.1)
+"""The same for its last row and the colour of its bottom. Water would mirror a repeated row as streaks."""
+_EDGE = 0.1
+"""Share of its rows that give each of those colours."""
 
 
 class ImageSky:
@@ -95,12 +97,14 @@ class ImageSky:
         if (fitted := self._fitted).shape[:2] != size:
             fitted = self._fitted = cv.resize(self._image, size[::-1], interpolation=cv2.INTER_AREA)
         across = _wrap(view, width)
-        down = np.minimum(1 + (view.down - _BELOW_HORIZON) * aspect / width, 1 - 0.5 / size[0])
-        places = view.spread(across * size[1] - 0.5), view.spread(down * size[0] - 0.5)
+        down = 1 + (view.down - _BELOW_HORIZON) * aspect / width
+        rows = np.minimum(down * size[0] - 0.5, size[0] - 1)
+        places = view.spread(across * size[1] - 0.5), view.spread(rows)
         rgb = cv.remap(fitted, *places, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT).astype("f4")
-        if (overhead := smoothstep(down, *_OVERHEAD)).any():
-            top = self._image[: int(len(self._image) * _TOP)].mean(axis=(0, 1), dtype=np.float32)
-            rgb += view.spread(overhead)[..., None] * (top - rgb)
+        edge_rows = int(len(self._image) * _EDGE)
+        for fade, edge in (_OVERHEAD, self._image[:edge_rows]), (_BENEATH, self._image[-edge_rows:]):
+            if (share := smoothstep(down, *fade)).any():
+                rgb += view.spread(share)[..., None] * (np.array(cv.mean(edge)[:3], np.float32) - rgb)
         luma, *chroma = cv.split(cv.transform(rgb, like.from_rgb / 255))
         half = view.size[0] // like.step, view.size[1] // like.step
         return Canvas(luma, np.stack([resize(plane, half) for plane in chroma]), like.matrix)
