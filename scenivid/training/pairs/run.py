@@ -156,7 +156,7 @@ def open_calibration(
     calibration = calibrate(segmenter, real, anime, recipe.selection, chunk)
     _log.info(
         "agreement: matched %.3f, mismatched %.3f, separation %.3f; "
- "threshold %.3f keeps %.0f %% of the matched pairs and %.0f %% of the mismatched ones",
+        "threshold %.3f keeps %.0f %% of the matched pairs and %.0f %% of the mismatched ones",
         calibration.matched_mean, calibration.mismatched_mean, calibration.separation,
         calibration.threshold, 100 * calibration.matched_kept, 100 * calibration.mismatched_kept,
     )  # fmt: skip
