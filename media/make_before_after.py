@@ -14,6 +14,7 @@ import numpy as np
 from PIL import Image, ImageDraw
 
 from media.make_demo_clip import ASTRONAUT, DEMO, DOG, LAKE, SHOT_FRAMES, read_frames
+from media.make_effect_images import save_animation
 
 
 @dataclass(frozen=True)
@@ -67,10 +68,10 @@ def main(folder: Path) -> None:
     animation.reverse()  # viewers without animation show the first frame
     moving = [FRAME_MS] * (len(animation) - 2)
     times = [RESULT_HOLD_MS, *moving, SOURCE_HOLD_MS, *moving]
-    first, *rest = animation + animation[-2:0:-1]
+    loop = animation + animation[-2:0:-1]
     output = folder / "before-after.webp"
     for quality in range(85, 0, -5):
-        first.save(output, save_all=True, append_images=rest, duration=times, loop=0, quality=quality)
+        save_animation(loop, times, output, quality)
         if output.stat().st_size <= MAX_BYTES:
             return
 

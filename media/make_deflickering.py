@@ -17,6 +17,7 @@ from tempfile import TemporaryDirectory
 from PIL import Image
 
 from media.make_demo_clip import DEMO, DOG, RATE, SHOT_FRAMES, first_frame
+from media.make_effect_images import save_animation
 from scenivid import StylizeSettings, deflicker_video, frames, stylize
 from scenivid.engine.sheet import contact_sheet
 
@@ -66,9 +67,7 @@ def main(folder: Path) -> None:
         ]
     width = CROP[2] - CROP[0]
     sheets = [contact_sheet(moment, width, len(panels)) for moment in zip(*panels, strict=True)]
-    first, *rest = sheets + sheets[-2:0:-1]
-    output = folder / "deflickering.webp"
-    first.save(output, save_all=True, append_images=rest, duration=FRAME_MS, loop=0, quality=QUALITY)
+    save_animation(sheets + sheets[-2:0:-1], FRAME_MS, folder / "deflickering.webp", QUALITY)
 
 
 if __name__ == "__main__":

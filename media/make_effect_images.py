@@ -78,12 +78,12 @@ def talking(talker: Path, pictures: Path) -> None:
     save_animation(sheets, FRAME_MS, pictures / "talking.webp")
 
 
-def save_animation(images: Iterable[Image.Image], frame_ms: int, output: Path) -> None:
-    """Write a WebP file that loops."""
+def save_animation(
+    images: Iterable[Image.Image], frame_ms: int | list[int], output: Path, quality: int = ANIMATION_QUALITY
+) -> None:
+    """Write a WebP file that loops, with one duration for all images or one for each."""
     first, *rest = images
-    first.save(
-        output, save_all=True, append_images=rest, duration=frame_ms, loop=0, quality=ANIMATION_QUALITY
-    )
+    first.save(output, save_all=True, append_images=rest, duration=frame_ms, loop=0, quality=quality)
 
 
 def main() -> None:
