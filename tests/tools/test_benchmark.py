@@ -90,6 +90,7 @@ def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_p
     out, messages = capsys.readouterr()
     assert "another --before" in messages
     assert "| fps | – | 4.0 (4.0-4.0) | 2.0 (2.0-2.0) | 1.0 (1.0-1.0) |" in out
+    assert "| × FFmpeg | – | 2.0 (2.0-2.0) | 4.0 (4.0-4.0) | 8.0 (8.0-8.0) |" in out
     assert "| CPU, now / before | – | – | – | 0.50 (0.50-0.50) |" in out
     row = results.load(tmp_path / "results.json")["clips"][0].figures["clip"]
     assert row["anime: E_warp / source"] == row["aozora: E_warp / source without deflickering"] == [1]
