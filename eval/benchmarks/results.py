@@ -6,7 +6,7 @@ import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
-from math import isnan
+from math import isnan, nan
 from pathlib import Path
 from statistics import median
 
@@ -181,13 +181,29 @@ def _markdown(heading: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     return "\n".join([first, "|---|" + "--:|" * (len(heading) - 1), *body])
 
 
+def _popping_ratios(clip: Row) -> Row:
+    """A clip's popping divided by its source's.
+
+    Separate medians can't be compared, because each may come from another clip.
+    """
+    (source,) = clip[f"{SOURCE}{_SEPARATOR}Popping, %"]
+    names = {f"Popping{mode}, %": f"Popping / source{mode}" for mode in ("", PER_FRAME)}
+    ratios = {}
+    for column, cell in clip.items():
+        variant, quantity = column.split(_SEPARATOR)
+        if variant != SOURCE and quantity in names:
+            ratios[variant + _SEPARATOR + names[quantity]] = [cell[0] / source if source else nan]
+    return ratios
+
+
 def _summarize(clips: Figures) -> Figures:
     """The median, the least and the greatest value of the clips, by quantity and variant."""
+    rows = [clip | _popping_ratios(clip) for clip in clips.values()]
     summary: Figures = {}
-    for column in next(iter(clips.values())):
+    for column in rows[0]:
         variant, quantity = column.split(_SEPARATOR)
-        values = [row[column][0] for row in clips.values()]
-        # E_warp has no ratio to a perfectly still source.
+        values = [row[column][0] for row in rows]
+        # There is no ratio to a perfectly still source.
         values = [value for value in values if not isnan(value)] or values
         summary.setdefault(quantity, {})[variant] = [median(values), min(values), max(values)]
     return summary
@@ -220,10 +236,9 @@ def _headline(clips: Figures) -> str:
             f"Median of {len(clips)} clips": label,
             "fps": f"{middle['fps']:.1f}",
             "Memory, MB": f"{middle['Memory, MB']:.0f}",
-            "Popping, %": f"{middle['Popping, %']:.2f}",
-            "Without deflickering": f"{middle[f'Popping{PER_FRAME}, %']:.2f}",
-            "In the source": f"{summary['Popping, %'][SOURCE][0]:.2f}",
-            "E_warp (worst clip)": f"{middle['E_warp / source']:.1f} ({worst_error:.1f})",
+            "Popping / source": f"{middle['Popping / source']:.2f}",
+            "Without deflickering": f"{middle[f'Popping / source{PER_FRAME}']:.2f}",
+            "E_warp / source (worst clip)": f"{middle['E_warp / source']:.1f} ({worst_error:.1f})",
         }
         rows.append(cells)
     return _markdown(list(rows[0]), (list(row.values()) for row in rows))

@@ -42,7 +42,17 @@ CLIPS = {"still": clip_row(9, float("nan")), "calm": clip_row(4, 2), "blinking":
 
 def test_the_headline_has_the_medians_of_all_clips_and_the_worst_error():
     text = results.render("<!-- generated: headline -->old<!-- end -->", {"clips": rounds(CLIPS)})
-    assert "| `--style anime` | 5.0 | 500 | 0.50 | 1.00 | 0.25 | 7.0 (12.0) |" in text
+    assert "| `--style anime` | 5.0 | 500 | 2.00 | 4.00 | 7.0 (12.0) |" in text
+
+
+def test_popping_is_compared_with_the_source_clip_by_clip():
+    # The result's median is below the source's, although three of the four clips pop more.
+    clips = {
+        str(source): clip_row(1, 1) | {"source: Popping, %": [source], "anime: Popping, %": [result]}
+        for source, result in [(0, 1), (1, 2), (4, 1), (5, 15)]
+    }
+    (row,) = (row for row in results.section_table("clips", clips).split("\n") if "Popping / source |" in row)
+    assert "2.00 (0.25-3.00)" in row
 
 
 def test_the_manual_shows_no_figure_of_another_release():
