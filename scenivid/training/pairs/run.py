@@ -151,7 +151,7 @@ def open_calibration(
     if path.exists():
         return Calibration(**json.loads(path.read_text(encoding="utf-8")))
     count, chunk = min(recipe.selection.calibration_pairs, candidates), recipe.batch
-    parts = [source.pairs(i, min(chunk, count - i)) for i in range(0, count, chunk)]
+    parts = [[side.cpu() for side in source.pairs(i, min(chunk, count - i))] for i in range(0, count, chunk)]
     real, anime = (torch.cat([part[side] for part in parts]) for side in (0, 1))
     calibration = calibrate(segmenter, real, anime, recipe.selection, chunk)
     _log.info(

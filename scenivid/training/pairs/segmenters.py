@@ -34,7 +34,10 @@ class PairSegmenter(Protocol):
     """Segments both images of a pair with labels that mean the same in each."""
 
     def label_pairs(self, real: Tensor, anime: Tensor) -> tuple[Tensor, Tensor]:
-        """Map two batches [N, 3, H, W] in [0, 1] to int64 labels [N, h, w], at the segmenter's resolution."""
+        """Map two batches [N, 3, H, W] in [0, 1] to int64 labels [N, h, w], at the segmenter's resolution.
+
+        The images may be on any device, and the labels are on the segmenter's.
+        """
 
 
 @dataclass(frozen=True)
@@ -48,16 +51,18 @@ class ClusterSegmenter:
         clusters: number of labels per pair.
         side: images are resized to this. Labels have an eighth of it, or a fourteenth for DINOv2.
         position: weight of the coordinates. With 0, images with the same materials in any layout agree.
+        device: where the network is.
     """
 
     network: EfficientNetLite0 | DinoEncoder
     clusters: int = 6
     side: int = 128
     position: float = 0.5
+    device: torch.device | str = "cpu"
 
     @torch.no_grad()
     def label_pairs(self, real: Tensor, anime: Tensor) -> tuple[Tensor, Tensor]:
-        first, second = self._features(real), self._features(anime)
+        first, second = self._features(real.to(self.device)), self._features(anime.to(self.device))
         points = torch.cat([first.flatten(1, 2), second.flatten(1, 2)], dim=1)
         labels = torch.stack([k_means(pair, self.clusters) for pair in points])
         sides = labels.reshape(len(real), 2, *first.shape[1:3])
@@ -105,15 +110,16 @@ class Mask2FormerSegmenter:
 class DeepLabSegmenter:
     """torchvision's DeepLabV3-ResNet50 on VOC's 21 classes; most of a landscape is its class background."""
 
-    def __init__(self, network: nn.Module, side: int = 256) -> None:
-        self.network, self.side = network.eval(), side
+    def __init__(self, network: nn.Module, side: int = 256, device: torch.device | str = "cpu") -> None:
+        self.network, self.side, self.device = network.to(device).eval(), side, device
 
     def label_pairs(self, real: Tensor, anime: Tensor) -> tuple[Tensor, Tensor]:
         return self._labels(real), self._labels(anime)
 
     @torch.no_grad()
     def _labels(self, images: Tensor) -> Tensor:
-        resized = F.interpolate(images.float(), size=(self.side,) * 2, mode="bilinear", antialias=True)
+        images = images.to(self.device, torch.float32)
+        resized = F.interpolate(images, size=(self.side,) * 2, mode="bilinear", antialias=True)
         mean = resized.new_tensor(IMAGENET_MEAN)[:, None, None]
         std = resized.new_tensor(IMAGENET_STD)[:, None, None]
         scores: Tensor = self.network((resized - mean) / std)["out"]
@@ -134,9 +140,9 @@ def open_segmenter(
         CheckpointError: the weights are unavailable; the message says what to put where.
     """
     if name == "clusters":
-        return ClusterSegmenter(load_efficientnet(device, weights))
+        return ClusterSegmenter(load_efficientnet(device, weights), device=device)
     if name == "dino":
-        return ClusterSegmenter(load_dino(device, weights, side=_DINO_SIDE), side=_DINO_SIDE)
+        return ClusterSegmenter(load_dino(device, weights, side=_DINO_SIDE), side=_DINO_SIDE, device=device)
     if name == "mask2former":
         return _load_mask2former(device, weights)
     if name == "deeplab":
@@ -206,4 +212,4 @@ def _load_deeplab(device: torch.device | str, weights: Path | None) -> DeepLabSe
             f"DeepLabV3 can't be loaded ({reason}); give torchvision's {DEEPLAB.file} as weights, or use the "
             "segmenter clusters"
         ) from exc
-    return DeepLabSegmenter(network.to(device))
+    return DeepLabSegmenter(network, device=device)
