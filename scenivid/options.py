@@ -130,7 +130,8 @@ class SettingsFields:
     flow_weights: Path | None = option(None, "Deflickering", "file", used_in=LIVE,
         help="Load the RAFT weights from this file.")
     device: str = option("auto", "Performance", metavar="auto|cpu|cuda[:N]|mps|xpu[:N]", used_in=LIVE,
-        help="Device for inference; auto is a GPU if one is available.")
+        help="Device for inference; auto is a CUDA GPU if PyTorch can use one, and otherwise the CPU."
+        " Apple (mps) and Intel (xpu) GPUs are used only on request.")
     precision: str = option("auto", "Performance", choices=("auto", "fp32", "bf16", "fp16", "int8"),
         used_in=LIVE,
         help="Numeric precision of inference.")

@@ -19,6 +19,8 @@ from scenivid.batch.jobs import (
 from scenivid.batch.shards import Claims
 from scenivid.cluster.pool import Task, WorkerContext, WorkerPool
 from scenivid.dispatch import stylize_video
+from scenivid.engine.observer import observe_setup, setup_observer
+from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.session import Progress
 from scenivid.errors import OutputError
 
@@ -45,19 +47,25 @@ def run_on_pool(
         Cancelled, KeyboardInterrupt: after the pool has been closed.
     """
     lock, resume = claims or local_lock, claims is not None
+    on_setup = setup_observer.get()
 
     def run(index: int, job: Job) -> Result | None:
         result: Result | None = None
         on_progress: Progress | None = None
 
-        def forward(frames: tuple[int, int | None]) -> None:
+        def forward(message: RunSetup | tuple[int, int | None]) -> None:
             nonlocal on_progress
+            if isinstance(message, RunSetup):
+                on_setup(message)
+                return
             on_progress = on_progress or on_start(index, job) or (lambda *_: None)
-            on_progress(*frames)
+            on_progress(*message)
 
         try:
             if len(jobs) - index < pool.size:
-                result = JobRunner(partial(stylize_video, pool=pool), on_start, lock, resume).run(index, job)
+                runner = JobRunner(partial(stylize_video, pool=pool), on_start, lock, resume)
+                with observe_setup(on_setup):
+                    result = runner.run(index, job)
             else:
                 task = Task(_run_in_worker, (index, job, lock, resume), str(job.source))
                 result = pool.submit(task, forward).result()
@@ -91,4 +99,5 @@ def _run_in_worker(
         context.send((done, expected))
 
     stylize = partial(stylize_video, cache=context.cache)
-    return JobRunner(stylize, lambda *_: send_progress, lock, resume or context.is_retry).run(index, job)
+    with observe_setup(context.send):
+        return JobRunner(stylize, lambda *_: send_progress, lock, resume or context.is_retry).run(index, job)

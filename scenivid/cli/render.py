@@ -53,6 +53,7 @@ def render_video(
     Raises:
         click.UsageError: an option can't be combined with a pipe.
     """
+    from scenivid.cli.first_line import announce_runs
     from scenivid.dispatch import stylize_video
     from scenivid.jit.precompile import Precompiler
     from scenivid.machine.devices import is_cpu
@@ -67,6 +68,7 @@ def render_video(
     with (
         _open_steps(settings, prepare) as (settings, open_step),
         resume_hint(lambda: _resume_hint(output, settings.resume)),
+        announce_runs(settings, ray),
         open_pool(workers, ray, settings.device, [source], output.absolute().parent) as pool,
         open_step(source.name, "frames") as display,
         Precompiler() as precompiler,

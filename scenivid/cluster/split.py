@@ -22,7 +22,9 @@ from typing import Any
 from scenivid.cluster.pool import InlinePool, MessageCallback, Task, WorkerContext, WorkerPool
 from scenivid.effects.outcomes import Outcomes
 from scenivid.engine.fingerprint import Fingerprint
+from scenivid.engine.observer import setup_observer
 from scenivid.engine.run import Report, fingerprint_of, make_report, settings_for_resume
+from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.segments.journal import (
     SCAN_FOLDER,
     Boundary,
@@ -144,6 +146,7 @@ class _Coordinator:
         """Number of finished frames in each started part, by its first frame."""
         self._expected: int | None = None
         self._lock = threading.Lock()
+        self._on_setup = setup_observer.get()  # messages arrive in the pool's thread
 
     def run(self) -> SplitPlan | None:
         """Find the cuts, stylize the parts and join them; return the split, or None if it can't be split."""
@@ -155,6 +158,7 @@ class _Coordinator:
             self._wait()
             plan = scanning.result()
         else:
+            self._on_setup(RunSetup.of(self._job.settings, journal.resolved))
             # A single run may have continued the first part beyond its planned end.
             plan = replace(plan, firsts=(0, *(first for first in plan.firsts[1:] if first >= journal.frames)))
             self._expected = plan.end.frames
@@ -173,6 +177,7 @@ class _Coordinator:
         If the scanning worker dies, another one scans from the beginning, so messages may be repeated.
         """
         if isinstance(message, _ScanStarted):
+            self._on_setup(RunSetup.of(self._job.settings, message.resolved))
             if self._journal.started:  # by now, the worker of the first part writes this journal
                 return
             self._expected = message.expected_frames

@@ -15,6 +15,8 @@ from typing import Any
 
 from scenivid.engine.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.model_cache import ModelCache
+from scenivid.engine.observer import setup_observer
+from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.segments.journal import Journal, interrupted_fingerprint, open_journal
 from scenivid.engine.segments.upgrade import adopt_settings
 from scenivid.engine.session import Progress, Session
@@ -128,6 +130,7 @@ def stylize_cached(
         if journal.boundary is not None and not journal.load_states():
             journal.segments, journal.boundary = [], None
         with Session(source, output, settings, journal, stylizer, cache) as session:
+            setup_observer.get()(RunSetup.of(settings, session.resolved))
             frames = session.stylize(progress=progress)
     report = make_report(session, frames, output, time.perf_counter() - started)
     return add_keyframe_time(report, keyframe_cache)

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import ctypes
 import re
+import runpy
 from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
+from typing import Any
 
 from scenivid.errors import ConfigError
 from scenivid.machine.lazy import torch
@@ -51,6 +53,29 @@ def why_unusable(index: int) -> str | None:
         return None
     gpus = nvidia_gpus()
     return gpus.why_unusable(torch.version.cuda) if gpus else None
+
+
+def describe_unusable_gpu() -> str | None:
+    """Name an NVIDIA GPU that this installation can't use, with the fix. It never imports torch."""
+    if (gpus := nvidia_gpus()) is None:
+        return None
+    reason = None
+    if find_spec("torch") is None:
+        reason = gpus.why_unusable_without_torch()
+    elif build := _read_torch_build():
+        reason = gpus.why_unusable(build.get("cuda"))
+    return reason and f"{gpus.names[0]} is not used, because {reason}"
+
+
+def _read_torch_build() -> dict[str, Any]:
+    """The attributes of `torch.version`, without the slow import of its package; empty if unknown."""
+    spec = find_spec("torch")
+    if spec is None or spec.origin is None:
+        return {}
+    try:
+        return runpy.run_path(str(Path(spec.origin).with_name("version.py")))
+    except (OSError, ImportError):
+        return {}
 
 
 def _xpu_count() -> int:
@@ -134,6 +159,20 @@ def _cpu_has_bf16() -> bool:
 
 @cache
 def _may_have_cuda() -> bool:
+    """Whether torch may find a usable CUDA or ROCm device, so that it is worth importing."""
+    if not _has_gpu_driver():
+        return False
+    build = _read_torch_build()
+    if not build or build.get("hip"):
+        return True
+    if build.get("cuda") is None:
+        return False
+    gpus = nvidia_gpus()
+    # Among several GPUs, the first may be usable although the oldest isn't.
+    return gpus is None or len(gpus.names) > 1 or gpus.why_unusable(build["cuda"]) is None
+
+
+def _has_gpu_driver() -> bool:
     """Whether an NVIDIA or ROCm driver is installed."""
     for name in ("libcuda.so.1", "nvcuda.dll", "libamdhip64.so"):
         try:

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import ctypes
+import shutil
 import sys
+import sysconfig
 from dataclasses import dataclass
 from functools import cache
+from importlib.util import find_spec
+from pathlib import Path
 
 _DRIVERS = ("libcuda.so.1", "nvcuda.dll")
 
@@ -38,7 +42,15 @@ class NvidiaGpus:
         if self.build == "cpu":
             return f"its driver is too old for torch (CUDA {self.cuda[0]}.{self.cuda[1]}): update it first"
         torch = _TORCH_FOR_CUDA_12 if self.build == "cu126" else "torch"
-        return f"pip install --force-reinstall {torch} torchvision --index-url {_TORCH_INDEX}{self.build}"
+        return _pip_install(f"--force-reinstall {torch} torchvision --index-url {_TORCH_INDEX}{self.build}")
+
+    def why_unusable_without_torch(self) -> str:
+        """Why an installation that has no torch can't use these GPUs, with the fix."""
+        if self.build == "cpu":
+            return self.advice
+        if getattr(sys, "frozen", False):
+            return "the portable build has no GPU support: install scenivid with pip, as its README describes"
+        return f"torch is not installed: {torch_install_command()}"
 
     def why_unusable(self, torch_cuda: str | None) -> str | None:
         """Why torch can't use these GPUs, given `torch.version.cuda`, with the fix; None if it can."""
@@ -62,8 +74,11 @@ class NvidiaGpus:
 
 
 def torch_install_command(extra: str = "torch") -> str:
-    """The command that installs torch. PyPI's build lacks CUDA on Windows, and adds gigabytes on Linux."""
-    command = f'pip install "scenivid[{extra}]"'
+    """The command that installs torch. PyPI's build lacks CUDA on Windows, and adds gigabytes on Linux.
+
+    scenivid is not on PyPI, but pip reads the extra from the installed copy, in any working directory.
+    """
+    command = _pip_install(f'"scenivid[{extra}]"')
     if sys.platform == "darwin":
         return command
     gpus = nvidia_gpus()
@@ -89,6 +104,17 @@ def nvidia_gpus() -> NvidiaGpus | None:
             continue
         return _query(driver)
     return None
+
+
+def _pip_install(arguments: str) -> str:
+    """The command that installs into this environment, even if it isn't activated, as with pipx or uv."""
+    pip = shutil.which("pip")
+    if getattr(sys, "frozen", False) or (pip and Path(pip).parent == Path(sysconfig.get_path("scripts"))):
+        return f"pip install {arguments}"
+    python = f'"{sys.executable}"' if " " in sys.executable else sys.executable
+    if find_spec("pip") is None and shutil.which("uv"):
+        return f"uv pip install {arguments} --python {python}"
+    return f"{python} -m pip install {arguments}"
 
 
 def _query(driver: ctypes.CDLL) -> NvidiaGpus | None:

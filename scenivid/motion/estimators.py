@@ -90,7 +90,6 @@ def open_default_estimator(
             estimator = load_default_raft(torch.device(device), download)
         except CheckpointError as error:
             note = f"optical flow uses DIS on the CPU, because RAFT is unavailable: {error}"
-    _log.info("flow: %s on %s", estimator.name, device)
     return estimator, note
 
 

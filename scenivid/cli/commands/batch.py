@@ -79,6 +79,7 @@ def command(
     """
     from scenivid.batch.jobs import find_jobs, prepare_output_folder, run_jobs
     from scenivid.batch.shards import Claims, Shard, run_shard
+    from scenivid.cli.first_line import announce_runs
     from scenivid.jit.precompile import Precompiler
 
     settings = settings_from(options)
@@ -109,6 +110,7 @@ def command(
     try:
         with (
             resume_hint(describe_progress),
+            announce_runs(settings, ray),
             open_pool(workers, ray, settings.device, [job.source for job in jobs], output) as pool,
             progress_display() as show,
             Precompiler(),

@@ -159,8 +159,9 @@ def _cuda(thorough: bool) -> tuple[bool, str]:
 
     gpus = nvidia_gpus()
     if find_spec("torch") is None:
-        summary = f"{', '.join(gpus.names)}: not used without torch" if gpus else "no device"
-        return gpus is None, f"{summary}; install torch with {torch_install_command()}"
+        if gpus is not None:
+            return False, f"{', '.join(gpus.names)}: not used, because {gpus.why_unusable_without_torch()}"
+        return True, f"no device; install torch with {torch_install_command()}"
     if gpus is None and not thorough and "rocm" not in metadata.version("torch"):
         return True, "no device: everything runs on the CPU"  # avoids the slow import of torch
     import torch
