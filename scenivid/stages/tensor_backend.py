@@ -199,6 +199,7 @@ class _BatchMotion:
 def _on_own_stream(stage: Callable[[Batch], Batch], device: torch.device) -> Callable[[Batch], Batch]:
     """Run a stage on a new CUDA stream. The stream waits for the previous stage; the host does not."""
     stream = torch.cuda.Stream(device)  # type: ignore[no-untyped-call]
+    stream.wait_stream(torch.cuda.current_stream(device))  # which has converted the weights
 
     def run(batch: Batch) -> Batch:
         with torch.cuda.stream(stream):
