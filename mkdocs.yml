@@ -38,6 +38,7 @@ nav:
   - Reference:
       - Command line: cli.md
       - Python API: python.md
+      - HTTP API: http-api.md
       - Configuration: configuration.md
       - Formats: formats.md
       - Training reference: repository/train/README.md
@@ -47,6 +48,7 @@ nav:
       - The Scenimefy paper: paper.md
   - Development:
       - Architecture: design.md
+      - Drawing and tracking: internals.md
       - Contributing: repository/CONTRIBUTING.md
       - Evaluation tools: repository/eval/README.md
       - Pictures and clips: repository/media/README.md

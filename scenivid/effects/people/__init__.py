@@ -1,1 +1,1 @@
-"""Anime faces: `--faces anime`. docs/design.md lists the steps."""
+"""Anime faces: `--faces anime`. docs/internals.md lists the steps."""
