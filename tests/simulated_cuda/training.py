@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import os
+from types import SimpleNamespace
 
 import torch
 from accelerate.state import AcceleratorState, PartialState
 from torch import Tensor
 from torch.autograd.function import BackwardCFunction
+from torch.optim import Optimizer
 from torch.utils._pytree import tree_map_only
 from torch.utils.data import DataLoader
 
@@ -60,7 +62,11 @@ class TrainingCuda(SimulatedCuda):
         monkeypatch.setattr(torch.cuda, "get_rng_state_all", lambda: [torch.get_rng_state()])
         monkeypatch.setattr(torch.cuda, "set_rng_state_all", lambda states: torch.set_rng_state(*states))
         monkeypatch.setattr(torch.cuda, "is_current_stream_capturing", lambda: False)
-        monkeypatch.setattr(torch.accelerator, "current_accelerator", lambda check_available=False: None)
+        monkeypatch.setattr(
+            torch.accelerator, "current_accelerator", lambda check_available=False: self.device
+        )
+        monkeypatch.setattr(torch.accelerator, "current_stream", lambda: SimpleNamespace(is_capturing=bool))
+        monkeypatch.setattr(Optimizer, "_group_tensors_by_device_and_dtype", staticmethod(_group_by_device))
         monkeypatch.setattr(torch.backends.cudnn, "benchmark", False)
         monkeypatch.setattr("scenivid.training.data.datasets.DataLoader", _load_and_pin)
         for state in (AcceleratorState, PartialState):  # Accelerate chooses its device once per process
@@ -111,6 +117,12 @@ def _check_fused(weights, gradients, means, squares, maxima, steps):
             raise DeviceError("a fused optimiser needs weights, gradients and moments of one layout")
         if is_on_device(step) != is_on_device(tensors[0]):
             raise DeviceError("a fused optimiser needs its step count on the device")
+
+
+def _group_by_device(tensors, with_indices=False):
+    """torch groups them in C++, which sees their real device."""
+    groups = torch._C._group_tensors_by_device_and_dtype(tensors, with_indices)
+    return {(tensors[0][0].device, dtype): group for (_, dtype), group in groups.items()}
 
 
 def _load_and_pin(dataset, pin_memory, **options):
