@@ -1,93 +1,105 @@
 """The subprocess that runs decord, which aborts its whole process on some damaged files.
 
-Run as a script. Reads one JSON command a line from the standard input and answers with one line of JSON,
-after which pixels follow for a read command:
+Run as a script. Reads one JSON command a line from the standard input and answers with one line of JSON:
 
-    {"open": path, "restore": 0 | 1 | 2}   -> {"times": seconds of each frame}
-    {"read": [first, stop]}                -> {"shape": [T, H, W, 3]}, then that many bytes
-    {"rewind": true}                       -> {}
+    {"open": url or [offset, size], "threads": n}   -> {"times": seconds of each frame}
+    {"read": [first, stop]}                         -> {"shape": [T, H, W, 3]}
 
-A failed command answers {"error": "..."}. The process ends with its input.
+Bulk data passes through the exchange file, which the process inherits in place of its standard error. The
+pixels that were read are at its start, and a video without a URL is at the given offset.
+
+A failed command answers {"error": "..."}, or {"absent": "..."} if decord can't be loaded. Every answer also
+has the "pid" of this process, which ends with its input.
 """
 
 from __future__ import annotations
 
 import contextlib
+import io
 import json
+import mmap
 import os
 import signal
 import sys
+from collections.abc import Iterator
+from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, BinaryIO
+
+import numpy as np
 
 _FAULT_TOLERANCE = 1e-6
 """The fraction of undecodable frames that decord may replace by their neighbours: effectively none."""
 
 
-def serve(commands: BinaryIO, answers: BinaryIO) -> None:
-    """Run decord for each JSON command until the input ends; the module docstring has the protocol."""
-    import decord
-    import numpy as np
+def serve(commands: BinaryIO, exchange: BinaryIO) -> Iterator[dict[str, Any]]:
+    """Yield the answer to each command until the input ends; the module docstring has the protocol."""
+    try:
+        import decord
+    except (ImportError, OSError) as exc:
+        for _ in commands:
+            yield {"absent": str(exc)[:200]}
+        return
 
     decord.logging.set_level(decord.logging.QUIET)  # its errors are raised as well
-    limit = decord._ffi.base.DECORDLimitReachedError
-    failures = (decord.DECORDError, limit, RuntimeError, AssertionError, ValueError)
+    own_errors = (decord.DECORDError, decord.DECORDLimitReachedError)
     video: Any = None
-    restore = 0
-    for line in commands:
-        command = json.loads(line)
-        pixels = None
-        answer: dict[str, Any] = {}
+    shared = mmap.mmap(exchange.fileno(), 0)
+    for command in map(json.loads, commands):
         try:
             if "open" in command:
-                restore = command["restore"]
-                video = decord.VideoReader(command["open"], num_threads=0, fault_tol=_FAULT_TOLERANCE)
-                answer["times"] = video.get_frame_timestamp(range(len(video)))[:, 0].tolist()
-            elif "read" in command:
-                pixels = np.ascontiguousarray(video.get_batch(range(*command["read"])).asnumpy())
-                answer["shape"] = pixels.shape
+                video = None  # frees the previous one first
+                video = decord.VideoReader(
+                    _locate(command["open"], exchange),
+                    num_threads=command["threads"],
+                    fault_tol=_FAULT_TOLERANCE,
+                )
+                yield {"times": video.get_frame_timestamp(range(len(video)))[:, 0].tolist()}
             else:
-                video.seek(0)  # drops the prefetched frames and stops prefetching
-        except failures as exc:
-            answer, pixels = {"error": type(exc).__name__}, None
-        answers.write(json.dumps(answer).encode() + b"\n")
-        if pixels is not None:
-            _correct_rounding(pixels, restore, np)
-            answers.write(pixels.data)
-        answers.flush()
+                yield {"shape": _copy_frames(video, range(*command["read"]), shared)}
+        except (*own_errors, RuntimeError, AssertionError, ValueError, StopIteration) as exc:
+            yield {"error": type(exc).__name__}
 
 
-def _correct_rounding(pixels: Any, restore: int, np: Any) -> None:
-    """Remove, in place, the bias of swscale's fast conversion from subsampled YUV to RGB.
+def _locate(place: str | list[int], exchange: BinaryIO) -> str | BinaryIO:
+    if isinstance(place, str):
+        return place
+    offset, size = place
+    exchange.seek(offset)
+    return io.BytesIO(exchange.read(size))
 
-    It floors every term of the matrix: by -0.96, -1.50, -0.97 of 255 on average in R, G, B from
-    limited range, by -0.48, -0.93, -0.51 from full range. Black and white stay.
 
-    Args:
-        pixels: uint8, [T, H, W, 3].
-        restore: 0 nothing, 1 green only (full range), 2 all.
+def _copy_frames(video: Any, indices: range, shared: mmap.mmap) -> tuple[int, ...]:
+    """Copy frames to the start of `shared`, and return their shape.
+
+    This must be faster than decoding, or frames pile up in decord. `get_batch`, `asnumpy` and a pipe would
+    each copy them again.
     """
-    if not restore:
-        return
-    for frame in pixels:
-        floored = frame[..., 1] if restore == 1 else frame
-        inside = floored - np.uint8(1)  # 0 wraps to 255
-        np.less(inside, 254, out=inside.view(np.bool_))
-        floored += inside
+    shared.seek(0)
+    for index in indices:
+        pixels = _view(video[index])
+        shared.write(pixels)
+    return len(indices), *pixels.shape
+
+
+def _view(frame: Any) -> Any:
+    """Wrap one of decord's arrays, which predate the `__dlpack__` protocol, in a NumPy array."""
+    return np.from_dlpack(SimpleNamespace(__dlpack__=lambda **_: frame.to_dlpack()))
 
 
 def _main() -> None:
-    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the parent process handles Ctrl-C
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the main process handles Ctrl-C
     with contextlib.suppress(ImportError, ValueError, OSError):
         import resource
 
         resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
-    del sys.path[0]  # this folder, whose modules are not meant to be found by their bare names
     answers = os.fdopen(os.dup(1), "wb")
-    os.dup2(2, 1)  # keep decord's own output out of the answers
-    try:
-        serve(sys.stdin.buffer, answers)
-    except (ImportError, OSError) as exc:
-        answers.write(json.dumps({"absent": str(exc)[:200]}).encode() + b"\n")
+    exchange = os.fdopen(os.dup(2), "r+b", buffering=0)
+    with Path(os.devnull).open("wb") as nowhere:  # keep decord's own output out of both
+        os.dup2(nowhere.fileno(), 1)
+        os.dup2(nowhere.fileno(), 2)
+    for answer in serve(sys.stdin.buffer, exchange):
+        answers.write(json.dumps({**answer, "pid": os.getpid()}).encode() + b"\n")
         answers.flush()
 
 

@@ -1,45 +1,39 @@
 """Reading through decord, which runs in a subprocess.
 
-On two cores, decord takes a quarter to a third less time per frame than PyAV's exact conversion, but loses
-that gain to colour correction, inter-process copies and start-up. So `auto` uses it only when a GPU runs the
-model and the cores are free.
+`auto` uses decord only when a GPU runs the model, since the CPU path takes PyAV's planes without converting
+them to RGB.
 
-decord prefetches without bound while its consumer is slow. A video larger than `GROUP_BYTES` is therefore
-read in groups that start at keyframes, and decord is stopped between them. Its timestamps are inexact, so
-they come from the packets, against which its frame count and times are checked.
+decord reads ahead without bound in two ways. While it waits for a frame, it queues packets up to the end of
+the file, so it gets a large file in chunks. It then decodes all that it has queued, so its process is
+suspended between reads. Its timestamps are inexact, so they come from the packets, against which its frame
+count and times are checked.
 """
 
 from __future__ import annotations
 
 import contextlib
-import json
-import subprocess
-import sys
-import threading
+from bisect import bisect_left, bisect_right
 from collections.abc import Generator
-from pathlib import Path
-from typing import Any
 
+import av
 import numpy as np
 
 from scenivid.errors import DependencyError, InputError
-from scenivid.machine.atomic import ffmpeg_url
 from scenivid.notes import Note
 from scenivid.pixels import Clip, Pixels
 from scenivid.video.info import VideoInfo
-from scenivid.video.reading import decord_child
+from scenivid.video.reading.chunks import Chunk, read_chunks
+from scenivid.video.reading.decord_process import DecordProcess
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.pyav_reader import PyavSource
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.timestamps.timeline import Timeline, format_seconds
 
-GROUP_BYTES = 256 * 2**20
-"""Bytes of decoded pixels that decord may hold at once."""
-
-TIMEOUT_S = 120.0
-"""Seconds after which decord counts as hung."""
-
-
+GROUP_BYTES = 64 * 2**20
+"""Bytes of pixels that one read takes from decord: many more than it decodes while it is being suspended."""
+MAX_GROWTH_BYTES = 512 * 2**20
+"""decord is restarted if its memory grows by more than this after the first read, which happens if it decodes
+faster than its frames can be copied."""
 _BLOCK_SIDE = 32
 """Side of the blocks whose mean colours are compared with PyAV's. Within them, chroma interpolation
 differs."""
@@ -62,8 +56,7 @@ def decord_reader(source: PyavSource, window: range, initial: ReadDiagnostics) -
 
     def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
         try:
-            with _Decord() as decord:
-                yield from _read_clips(decord, info, timeline, window, batch)
+            yield from _read_clips(info, timeline, window, batch)
         except DependencyError as exc:  # before the first frame
             diagnostics.note(f"{exc}: {Note.DECODER_FALLBACK}")
             yield from source.clips(window, batch, diagnostics)
@@ -86,8 +79,9 @@ def checked_decord_reader(
 
     def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
         position = window.start
-        with contextlib.suppress(DependencyError, InputError), _Decord() as decord:
-            for clip in _read_clips(decord, info, timeline, window, batch):
+        clips = _read_clips(info, timeline, window, batch)
+        with contextlib.suppress(DependencyError, InputError), contextlib.closing(clips):
+            for clip in clips:
                 if position == window.start:
                     with contextlib.closing(source.clips(window[:1], 1, diagnostics)) as exact:
                         _check_colours(clip, next(exact, None), info)
@@ -118,135 +112,91 @@ def _block_means(image: Pixels, side: int) -> Pixels:
 
 
 def _read_clips(
-    decord: _Decord, info: VideoInfo, timeline: Timeline, window: range, batch: int
+    info: VideoInfo, timeline: Timeline, window: range, batch: int
 ) -> Generator[Clip, None, None]:
-    fits_in_memory = len(timeline) <= max_buffered_frames(info)
-    if timeline.open_gops and (window.start or not fits_in_memory):
-        # decord counts frames from a keyframe on, and would count the lost ones too
+    if timeline.open_gops and (window.start or len(timeline) * _frame_bytes(info) > MAX_GROWTH_BYTES):
+        # decord can't start midway: it counts frames from a keyframe on, and would count the lost ones too
         raise InputError(f"{info.path}: it has open GOPs; use --decoder pyav")
-    _open(decord, info, timeline)
-    position = window.start
-    buffered: list[Pixels] = []
-    for group in split_at_keyframes(info, timeline, window):
-        for begin in range(group.start, group.stop, batch):
-            buffered.append(_read(decord, range(begin, min(begin + batch, group.stop)), info, timeline))
-            if fits_in_memory:  # no need to stop decord: it can't hold more than the file
-                yield _make_clip(buffered.pop(), begin, info, timeline)
-        if not fits_in_memory:
-            decord.ask({"rewind": True})
-        while buffered and (group.stop == window.stop or position + batch <= group.stop):
-            pixels = _pop_frames(buffered, min(batch, group.stop - position))
-            yield _make_clip(pixels, position, info, timeline)
-            position += len(pixels)
+    with contextlib.closing(_read_frames(info, timeline, window)) as frames:
+        for begin in window[::batch]:
+            pixels = np.empty((min(batch, window.stop - begin), info.height, info.width, 3), np.uint8)
+            for image in pixels:
+                image[:] = next(frames)
+            _correct_rounding(pixels, _rounding_mode(info))
+            yield _make_clip(pixels, begin, info, timeline)
 
 
-def max_buffered_frames(info: VideoInfo) -> int:
-    """Return how many decoded RGB frames of this video fit into decord's memory limit, `GROUP_BYTES`."""
-    return max(1, GROUP_BYTES // (3 * info.width * info.height))
-
-
-def split_at_keyframes(info: VideoInfo, timeline: Timeline, window: range) -> list[range]:
-    """Split a range of frames into ranges that fit decord's memory limit, at keyframes where possible."""
-    limit = max_buffered_frames(info)
-    keys = set(timeline.keys)
-    cuts = [index for index in window if timeline.pts[index] in keys and index > window.start]
-    groups: list[range] = []
-    start = window.start
-    for key, following in zip([window.start, *cuts], [*cuts, window.stop], strict=True):
-        if following - start > limit and key > start:
-            groups.append(range(start, key))
-            start = key
-        while following - start > limit:  # keyframes too far apart: decode some twice
-            groups.append(range(start, start + limit))
-            start += limit
-    groups.append(range(start, window.stop))
-    return [group for group in groups if group]
-
-
-class _Decord:
-    """A context manager for the decord subprocess."""
-
-    def __enter__(self) -> _Decord:
-        command = [sys.executable, str(Path(decord_child.__file__))]
-        pipe, devnull = subprocess.PIPE, subprocess.DEVNULL
-        self._process = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=devnull)
-        return self
-
-    def __exit__(self, kind: type[BaseException] | None, *details: object) -> None:
-        self._process.kill()
-        for pipe in (self._process.stdin, self._process.stdout):
-            assert pipe is not None
-            with contextlib.suppress(BrokenPipeError):
-                pipe.close()
-        self._process.wait()
-
-    def ask(self, command: dict[str, Any]) -> tuple[dict[str, Any], Pixels | None]:
-        """Send a command; return the answer and any pixels, [T, H, W, 3] uint8.
-
-        Raises:
-            InputError: decord reports an error, crashes or times out.
-            DependencyError: it can't be loaded.
-        """
-        process = self._process
-        assert process.stdin is not None and process.stdout is not None
-        watchdog = threading.Timer(TIMEOUT_S, self._process.kill)
-        watchdog.start()
-        try:
-            with contextlib.suppress(BrokenPipeError):  # it has ended, but may have said why
-                process.stdin.write(json.dumps(command).encode() + b"\n")
-                process.stdin.flush()
-            line = process.stdout.readline()
-            if not line:
-                raise InputError("decord crashed on")
-            answer = json.loads(line)
-            if "absent" in answer:
-                raise DependencyError(f"decord can't be loaded ({answer['absent']})")
-            if "error" in answer:
-                raise InputError("decord can't decode")
-            if "shape" not in answer:
-                return answer, None
-            pixels = np.empty(answer["shape"], np.uint8)
-            if process.stdout.readinto(pixels.data.cast("B")) != pixels.nbytes:  # type: ignore[attr-defined]
-                raise InputError("decord crashed on")
-            return answer, pixels
-        finally:
-            watchdog.cancel()
-            watchdog.join()
-
-
-def _open(decord: _Decord, info: VideoInfo, timeline: Timeline) -> None:
+def _read_frames(info: VideoInfo, timeline: Timeline, window: range) -> Generator[Pixels, None, None]:
+    """Yield the frames `window` as uint8, [H, W, 3]. Each is valid until the next is requested."""
     try:
-        answer, _ = decord.ask({"open": ffmpeg_url(info.path), "restore": _rounding_mode(info)})
+        while window:
+            with contextlib.closing(DecordProcess(max(GROUP_BYTES, _frame_bytes(info)))) as decord:
+                limit = None
+                with contextlib.closing(_read_groups(decord, info, timeline, window)) as groups:
+                    for pixels in groups:
+                        limit = limit or decord.resident_bytes() + MAX_GROWTH_BYTES
+                        yield from pixels
+                        window = window[len(pixels) :]
+                        if decord.resident_bytes() > limit and not timeline.open_gops:
+                            break
+    except (OSError, av.FFmpegError, ValueError) as exc:
+        raise InputError(f"{info.path}: it can't be passed to decord ({exc}); use --decoder pyav") from exc
+
+
+def _read_groups(
+    decord: DecordProcess, info: VideoInfo, timeline: Timeline, window: range
+) -> Generator[Pixels, None, None]:
+    """Yield the frames `window` in groups of up to `GROUP_BYTES`, [T, H, W, 3]."""
+    length = max(1, GROUP_BYTES // _frame_bytes(info))
+    wanted = timeline.pts[window.start : window.stop]
+    with contextlib.closing(read_chunks(info, timeline, window)) as chunks:
+        for chunk in chunks:
+            first, stop = bisect_left(chunk.pts, wanted[0]), bisect_right(chunk.pts, wanted[-1])
+            if chunk.pts[first:stop] != wanted[: stop - first]:
+                break
+            _open(decord, chunk, info)
+            for begin in range(first, stop, length):
+                at = format_seconds((chunk.pts[begin] - timeline.pts[0]) * timeline.time_base)
+                yield _read(decord, range(begin, min(begin + length, stop)), info, at)
+            if not (wanted := wanted[stop - first :]):
+                return
+    raise InputError(f"{info.path}: its timestamps are too irregular for decord; use --decoder pyav")
+
+
+def _open(decord: DecordProcess, chunk: Chunk, info: VideoInfo) -> None:
+    try:
+        times = np.array(decord.open(chunk.video))
     except InputError as exc:
         raise InputError(f"{info.path}: {exc} its contents; use --decoder pyav") from exc
-    times = np.array(answer["times"])
-    if len(times) != len(timeline):
+    if len(times) != len(chunk.pts):
         raise InputError(
-            f"{info.path}: decord counts {len(times)} frames, the container {len(timeline)};"
+            f"{info.path}: decord counts {len(times)} frames, the container {len(chunk.pts)};"
             " use --decoder pyav"
         )
     # decord counts from the first frame, in float32.
-    expected = np.array([float(timeline.seconds(index)) for index in range(len(timeline))])
+    expected = np.subtract(chunk.pts, chunk.pts[0]) * float(info.time_base)
     if np.abs(expected - (times - times[0])).max() > 1e-3 + 1e-6 * expected[-1]:
         raise InputError(f"{info.path}: decord's timestamps differ from the container's; use --decoder pyav")
 
 
-def _read(decord: _Decord, group: range, info: VideoInfo, timeline: Timeline) -> Pixels:
-    """Read the frames `group`, [T, H, W, 3] uint8."""
+def _read(decord: DecordProcess, group: range, info: VideoInfo, at: str) -> Pixels:
+    """Read the frames `group` of the open chunk, which begin `at` seconds into the video."""
     try:
-        _, pixels = decord.ask({"read": [group.start, group.stop]})
+        pixels = decord.read(group)
     except InputError as exc:
-        at = format_seconds(timeline.seconds(group.start))
         raise InputError(
             f"{info.path}: {exc} the {len(group)} frames from {at} s on; use --decoder pyav"
         ) from exc
-    assert pixels is not None
     if pixels.shape != (len(group), info.height, info.width, 3):
         raise InputError(
             f"{info.path}: decord gives {tuple(pixels.shape[1:3])} rows and columns, expected"
             f" {(info.height, info.width)}; use --decoder pyav"
         )
     return pixels
+
+
+def _frame_bytes(info: VideoInfo) -> int:
+    return 3 * info.width * info.height
 
 
 def _rounding_mode(info: VideoInfo) -> int:
@@ -256,16 +206,23 @@ def _rounding_mode(info: VideoInfo) -> int:
     return 1 if info.color.full_range else 2
 
 
-def _pop_frames(buffered: list[Pixels], count: int) -> Pixels:
-    """Remove and return the first `count` frames of `buffered`."""
-    taken: list[Pixels] = []
-    while count:
-        chunk = buffered.pop(0)
-        taken.append(chunk[:count])
-        if len(chunk) > count:
-            buffered.insert(0, chunk[count:])
-        count -= len(taken[-1])
-    return taken[0] if len(taken) == 1 else np.concatenate(taken)
+def _correct_rounding(pixels: Pixels, restore: int) -> None:
+    """Remove, in place, the bias of swscale's fast conversion from subsampled YUV to RGB.
+
+    It floors every term of the matrix: by -0.96, -1.50, -0.97 of 255 on average in R, G, B from
+    limited range, by -0.48, -0.93, -0.51 from full range. Black and white stay.
+
+    Args:
+        pixels: uint8, [T, H, W, 3].
+        restore: 0 nothing, 1 green only (full range), 2 all.
+    """
+    if not restore:
+        return
+    for frame in pixels:
+        floored = frame[..., 1] if restore == 1 else frame
+        inside = floored - np.uint8(1)  # 0 wraps to 255
+        np.less(inside, 254, out=inside.view(np.bool_))
+        floored += inside
 
 
 def _make_clip(pixels: Pixels, begin: int, info: VideoInfo, timeline: Timeline) -> Clip:

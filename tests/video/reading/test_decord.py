@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
-import os
 import subprocess
 import sys
 import threading
+import time
+from contextlib import suppress
 from pathlib import Path
 
 import make_clips
 import odd_clips
+import psutil
 import pytest
 import torch
 from clip_cache import ClipCache
 
 from scenivid.errors import InputError
 from scenivid.video.open import open_video
-from scenivid.video.reading import decord_child, decord_reader
+from scenivid.video.reading import decord_child, decord_process, decord_reader
 
 
 def aborting(path: Path) -> Path:
@@ -46,14 +48,23 @@ def child(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, text: str) -> None:
     monkeypatch.setattr(decord_child, "__file__", str(script))
 
 
+def patch_child(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, old: str, new: str) -> None:
+    text = Path(decord_child.__file__).read_text()
+    assert old in text
+    child(tmp_path, monkeypatch, text.replace(old, new))
+
+
+def crash_at_frame_4(made, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(decord_reader, "GROUP_BYTES", 2 * 3 * made.width * made.height)
+    patch_child(tmp_path, monkeypatch, "video[index]", "video[index] if index < 4 else os.abort()")
+
+
 def test_a_child_that_dies_midway_is_an_error_after_the_frames_before(
     clip_cache: ClipCache, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    made, real = clip_cache.take(make_clips.plain), decord_child.__file__
+    made = clip_cache.take(make_clips.plain)
+    crash_at_frame_4(made, tmp_path, monkeypatch)
     with open_video(made.path, "decord") as reader:
-        dying = f"import os, signal\nexec(open({real!r}).read().replace('pixels = np', "
-        dying += "'command[\"read\"][0] < 4 or os.kill(os.getpid(), signal.SIGABRT); pixels = np'))\n"
-        child(tmp_path, monkeypatch, dying)
         clips = reader.clips(2)
         assert [len(next(clips)), len(next(clips))] == [2, 2]
         with pytest.raises(InputError, match=r"decord crashed on the 2 frames from 0\.160 s on"):
@@ -64,7 +75,7 @@ def test_a_child_that_keeps_silent_is_given_up(
     clip_cache: ClipCache, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     child(tmp_path, monkeypatch, "import sys\nfor line in sys.stdin: pass\n")
-    monkeypatch.setattr(decord_reader, "TIMEOUT_S", 0.2)
+    monkeypatch.setattr(decord_process, "TIMEOUT_S", 0.2)
     with (
         open_video(clip_cache.take(make_clips.plain).path, "decord") as reader,
         pytest.raises(InputError, match="decord crashed"),
@@ -72,17 +83,9 @@ def test_a_child_that_keeps_silent_is_given_up(
         next(reader.clips(2))
 
 
-@pytest.mark.parametrize("ends_before_it_is_asked", [False, True])
 def test_where_decord_cant_be_loaded_pyav_reads_with_a_note(
-    clip_cache: ClipCache, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, ends_before_it_is_asked: bool
+    clip_cache: ClipCache, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    class Ended(decord_reader._Decord):
-        def __enter__(self) -> Ended:
-            super().__enter__()._process.wait()
-            return self
-
-    if ends_before_it_is_asked:
-        monkeypatch.setattr(decord_reader, "_Decord", Ended)
     broken = f"import sys\nsys.modules['decord'] = None\n__file__ = {decord_child.__file__!r}\n"
     child(tmp_path, monkeypatch, broken + f"exec(open({decord_child.__file__!r}).read())\n")
     with open_video(clip_cache.take(make_clips.plain).path, "decord") as reader:
@@ -90,17 +93,70 @@ def test_where_decord_cant_be_loaded_pyav_reads_with_a_note(
         assert "decord can't be loaded" in reader.notes[0]
 
 
-def test_no_process_is_left(clip_cache: ClipCache) -> None:
-    threads = threading.active_count()
+def reaches(process: psutil.Process, status: str) -> bool:
+    """Wait for a status, since signals are asynchronous. A process that is gone counts as a zombie."""
+    deadline = time.monotonic() + 30
+    with suppress(psutil.NoSuchProcess):
+        while process.status() != status:
+            if time.monotonic() > deadline:
+                return False
+            time.sleep(0.01)
+        return True
+    return status == psutil.STATUS_ZOMBIE
+
+
+@pytest.mark.parametrize("supervisor_is_killed", [False, True])
+def test_no_process_is_left(clip_cache: ClipCache, supervisor_is_killed: bool) -> None:
+    threads, others = threading.active_count(), psutil.Process().children(recursive=True)
     with open_video(clip_cache.take(make_clips.plain).path, "decord") as reader:
-        next(reader.clips(2))
+        clips = reader.clips(2)
+        next(clips)
+        started = [one for one in psutil.Process().children(recursive=True) if one not in others]
+        assert reaches(started[-1], psutil.STATUS_STOPPED)
+        if supervisor_is_killed:
+            started[0].kill()
     assert threading.active_count() == threads
-    if sys.platform == "linux":
-        children = Path(f"/proc/self/task/{os.getpid()}/children").read_text().split()
-        commands = [
-            Path(f"/proc/{pid}/cmdline").read_bytes() for pid in children if Path(f"/proc/{pid}").exists()
-        ]
-        assert not any(b"decord_child" in command for command in commands)
+    assert all(reaches(one, psutil.STATUS_ZOMBIE) for one in started)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("all_are_terminated", [False, True])
+def test_a_killed_run_leaves_no_suspended_process(clip_cache: ClipCache, all_are_terminated: bool) -> None:
+    code = (
+        "import sys; from scenivid.video.open import open_video; "
+        "clips = open_video(sys.argv[1], 'decord').clips(1); next(clips); print(flush=True); input()"
+    )
+    command = [sys.executable, "-c", code, clip_cache.take(make_clips.plain).path]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as run:
+        run.stdout.readline()
+        started = psutil.Process(run.pid).children(recursive=True)
+        assert reaches(started[-1], psutil.STATUS_STOPPED)
+        for process in started if all_are_terminated else ():
+            process.terminate()
+        run.kill()
+    assert all(reaches(one, psutil.STATUS_ZOMBIE) for one in started)
+
+
+@pytest.mark.slow
+def test_decord_is_restarted_only_if_its_memory_grows(
+    clip_cache: ClipCache, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    made, reads = clip_cache.take(make_clips.plain), []
+
+    class Growing(decord_process.DecordProcess):
+        def read(self, frames):
+            reads.append((self, frames))
+            return super().read(frames)
+
+        def resident_bytes(self):
+            return 2 * decord_reader.MAX_GROWTH_BYTES if len(reads) == 3 else 1
+
+    monkeypatch.setattr(decord_reader, "DecordProcess", Growing)
+    monkeypatch.setattr(decord_reader, "GROUP_BYTES", 3 * made.width * made.height)
+    with open_video(made.path, "decord") as reader:
+        shown = [make_clips.index_of(frame) for clip in reader.clips(2) for frame in clip.array]
+    assert shown == [index for _, frames in reads for index in frames] == list(range(make_clips.FRAMES))
+    assert len({process for process, _ in reads}) == 2
 
 
 def test_importing_the_reader_doesnt_load_decord() -> None:
@@ -123,10 +179,11 @@ def test_for_a_gpu_decord_reads_what_it_reads_as_pyav_does(
     actual = torch.cat([clip.pixels for clip in clips])
     assert reader.decoder == "decord (auto)" and not torch.equal(actual, exact)
     assert (actual.float() - exact.float()).abs().mean() < 2
-    real = decord_child.__file__
-    swapped = "answers.write(pixels[..., ::-1].tobytes())"
-    turned = f"exec(open({real!r}).read().replace('answers.write(pixels.data)', '{swapped}'))"
-    for text in (turned, "import sys; sys.exit(3)"):  # other colours; a crash
+    patch_child(tmp_path, monkeypatch, "shared.write(pixels)", "shared.write(pixels[..., ::-1].tobytes())")
+    for text in (
+        Path(decord_child.__file__).read_text(),
+        "import sys; sys.exit(3)",
+    ):  # other colours; a crash
         child(tmp_path, monkeypatch, text)
         with open_video(path, batches=True) as reader:
             assert torch.equal(torch.cat([clip.pixels for clip in reader.clips(4)]), exact)
@@ -143,9 +200,8 @@ def test_interlaced_frames_are_made_whole_for_a_gpu_too(tmp_path: Path) -> None:
 def test_a_crash_midway_leaves_the_rest_to_pyav(
     clip_cache: ClipCache, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    made, real = clip_cache.take(make_clips.plain), decord_child.__file__
-    dying = f"import os, signal\nexec(open({real!r}).read().replace('pixels = np', "
-    child(tmp_path, monkeypatch, dying + "'command[\"read\"][0] < 4 or os._exit(1); pixels = np'))\n")
+    made = clip_cache.take(make_clips.plain)
+    crash_at_frame_4(made, tmp_path, monkeypatch)
     with open_video(made.path, batches=True) as reader:
         assert sum(map(len, reader.clips(2))) == make_clips.FRAMES
 

@@ -21,8 +21,8 @@ from make_clips import FRAMES, Fingerprint, fingerprint_image, index_of
 
 from scenivid.errors import InputError
 from scenivid.pixels import Clip
-from scenivid.video.open import open_video
-from scenivid.video.reading import decord_reader
+from scenivid.video.open import open_video, scan_video
+from scenivid.video.reading import chunks, decord_reader
 from scenivid.video.reading.reader import VideoReader
 
 
@@ -257,6 +257,22 @@ def test_decord_reads_in_groups_without_a_seam(
         assert torch.equal(parts.pixels, whole.pixels)
         part = Source(made, "decord").read(5, Fraction(31, 25), Fraction(20, 25))
         assert torch.equal(part.pixels, whole.pixels[31:51])
+
+
+@pytest.mark.parametrize("suffix", [".mp4", ".mkv", ".ts"])
+def test_decord_reads_a_large_file_in_chunks_without_a_seam(
+    suffix: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    made = long_clip(tmp_path / f"long{suffix}")
+    monkeypatch.setattr(chunks, "CHUNK_BYTES", 1)
+    scan = scan_video(made.path)
+    needed = [chunk.pts for chunk in chunks.read_chunks(scan.info, scan.timeline, range(31, 42))]
+    assert needed == [scan.timeline.pts[30:36], scan.timeline.pts[36:42]]
+    whole = Source(made, "decord").read(7)
+    assert list(map(index_of, whole.array)) == list(map(index_of, Source(made, "pyav").read(7).array))
+    monkeypatch.setattr(chunks, "CHUNK_BYTES", made.path.stat().st_size)
+    part = Source(made, "decord").read(5, Fraction(31, 25), Fraction(20, 25))
+    assert torch.equal(part.pixels, whole.pixels[31:51])
 
 
 def test_an_error_comes_after_the_frames_before_it(clip_cache: ClipCache) -> None:
