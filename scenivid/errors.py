@@ -8,6 +8,13 @@ from scenivid.aliases import add_aliases
 
 add_aliases(__name__)
 
+_FAILED_ALLOCATION = (
+    "out of memory",  # CUDA, MPS
+    "_status_alloc_failed",  # cuBLAS, cuDNN
+    "can't allocate memory",  # PyTorch's host allocator
+    "not enough memory",  # the same on Windows
+)
+
 
 class ScenividError(Exception):
     """Base class of all errors that a user can fix."""
@@ -65,7 +72,7 @@ def one_line(error: BaseException) -> str:
     """Format an error as one line for the user. An unexpected error is marked as a bug to report."""
     text = " ".join(str(error).split())
     lowercase = text.lower()
-    if isinstance(error, MemoryError) or "out of memory" in lowercase or "can't allocate memory" in lowercase:
+    if is_out_of_memory(error):
         return "out of memory: use a smaller --batch or --tile, or --device cpu"
     if "can't start new thread" in lowercase:
         return "the system can't start another thread: close other programs, or raise the limit on processes"
@@ -84,3 +91,8 @@ def first_line(error: BaseException, limit: int = 120) -> str:
 def is_user_error(error: BaseException) -> bool:
     """Whether the user can fix the error, as opposed to a bug in scenivid."""
     return "(a fault of scenivid" not in one_line(error)
+
+
+def is_out_of_memory(error: BaseException) -> bool:
+    """Whether an allocation has failed, on the host or on a device."""
+    return isinstance(error, MemoryError) or any(text in str(error).lower() for text in _FAILED_ALLOCATION)

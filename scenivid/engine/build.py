@@ -14,6 +14,7 @@ from scenivid.effects.layers import face_models
 from scenivid.effects.outcomes import Outcomes
 from scenivid.engine.chain import Chain
 from scenivid.engine.face_point import parse_character
+from scenivid.engine.memory_fallback import MemoryFallback
 from scenivid.engine.model_cache import ModelCache, default_cache
 from scenivid.engine.model_files import identify_models
 from scenivid.engine.plan import DeviceFacts, ModelFacts, Plan, SourceFacts, make_plan
@@ -22,7 +23,7 @@ from scenivid.engine.shared_choices import read_choice, share_choice
 from scenivid.engine.shot_state import ShotState
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine.cores import available_cores
-from scenivid.machine.devices import is_cpu, resolve_device
+from scenivid.machine.devices import free_memory, is_cpu, resolve_device
 from scenivid.machine.lazy import torch
 from scenivid.motion.dis import Dis
 from scenivid.motion.estimators import FlowEstimator, defaults_to_raft, open_default_estimator, open_estimator
@@ -47,7 +48,7 @@ from scenivid.stages.stylize.stage import FailurePolicy, Stylize
 from scenivid.styles.bands import BandedStylizer
 from scenivid.styles.interface import Stylizer, UpscalingStylizer, as_stylizer
 from scenivid.styles.onnx.options import OnnxOptions, unexpected_style_image
-from scenivid.styles.tiling import auto_tile
+from scenivid.styles.tiling import auto_tile, smaller_tiles
 from scenivid.video.reading.images.stills import RATE_HZ
 
 if TYPE_CHECKING:
@@ -134,7 +135,10 @@ def build(request: Request) -> Chain:
                 request = replace(request, settings=settings)
     style, model = _open_style(request, keyframes)
     source = SourceFacts(request.size, request.depth, request.stored, live=request.reader is None)
-    device = DeviceFacts(str(request.device), available_cores(), request.tensors)
+    free = (
+        None if model is None or str(request.device) == "cpu" else free_memory(torch.device(request.device))
+    )
+    device = DeviceFacts(str(request.device), available_cores(), request.tensors, free)
     plan = make_plan(settings, source, model, device)
     for choice, reason in plan.reasons.items():
         _log.debug("%s: %s", choice, reason)
@@ -149,7 +153,7 @@ def build(request: Request) -> Chain:
         request.notes.extend(plan.notes)
         stages: list[Stage] = [PassThrough(shots, plan.format)]
         scan: list[Stage] = [PassThrough(shots, name="analyse")]
-        return Chain(stages, PlaneBackend(plan.format, shots), scan, plan.threads, resolved, settings.serial)
+        return Chain(stages, PlaneBackend(plan.format, shots), scan, plan.threads, resolved, plan.serial)
 
     faces = _chosen_faces(request, plan)
     composite = _composite(request, plan, overlay)
@@ -168,7 +172,7 @@ def build(request: Request) -> Chain:
         resolved["face_models"] = "loaded" if landmarks else "missing"
     resolved["models"] = identify_models(settings, style, resolved, plan.matte, request.first_models)
     _log.debug("after loading: %s", ", ".join(f"{name} {value}" for name, value in resolved.items()))
-    backend = _backend(request.device, plan, models, shots)
+    backend, fallback = _backend(request, plan, models, shots)
     persons = persons_stage(request, plan, backend, landmarks, faces)
     stages = _list_stages(request, plan, backend, models, keyframes, persons, composite)
     scan = [] if plan.tensors else [Analyse(backend)]  # batches get their cuts while they are grouped
@@ -178,10 +182,11 @@ def build(request: Request) -> Chain:
         scan,
         plan.threads,
         resolved,
-        settings.serial,
+        plan.serial,
         plan.batch,
         plan.queue_depth,
         plan.stages_per_thread,
+        fallback,
     )
 
 
@@ -336,7 +341,7 @@ def _open_style(request: Request, keyframes: KeyframeRenderer | None) -> tuple[S
     else:
         return style, None
     facts = style.card, style.paint_size, style.context, style.stateless, style.strength, style.ink
-    return style, ModelFacts("model", *facts)
+    return style, ModelFacts("model", *facts, style.bytes_per_pixel)
 
 
 def _load_models(request: Request, plan: Plan, style: Stylizer) -> _Models:
@@ -375,12 +380,19 @@ def _open_estimator(flow: str, request: Request) -> FlowEstimator | None:
         raise CheckpointError(f"the other jobs of this batch use {shared}: {error}") from error
 
 
-def _backend(device: torch.device | str, plan: Plan, models: _Models, shots: ShotTracker) -> Backend[Any]:
+def _backend(
+    request: Request, plan: Plan, models: _Models, shots: ShotTracker
+) -> tuple[Backend[Any], MemoryFallback | None]:
     if not plan.tensors:
-        return PlaneBackend(plan.format, shots, device, plan.guard)
+        return PlaneBackend(plan.format, shots, request.device, plan.guard), None
     from scenivid.stages.tensor_backend import TensorBackend
 
-    return TensorBackend(plan.format, shots, torch.device(device), plan.batch, models.tile)
+    backend = TensorBackend(plan.format, shots, torch.device(request.device), plan.batch, models.tile)
+    if backend.device.type == "cpu":
+        return backend, None
+    may_tile = request.settings.tile == "auto" and models.stylizer.native_tile is None
+    tiles = smaller_tiles(models.tile or max(plan.format.inference_size)) if may_tile else []
+    return backend, MemoryFallback(backend, plan.serial, tiles, request.notes)
 
 
 def _composite(request: Request, plan: Plan, keyframes: KeyframeRenderer | None) -> Composite | None:

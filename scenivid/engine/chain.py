@@ -7,10 +7,12 @@ exactly as the first would have.
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
+from scenivid.engine.memory_fallback import MemoryFallback
 from scenivid.engine.observer import serial_parts
 from scenivid.machine.cores import Threads
 from scenivid.pixels import Clip, StoredClip
@@ -48,6 +50,8 @@ class Chain:
     """Frames in a part."""
     queue_depth: int = QUEUE_DEPTH
     stages_per_thread: int = 1
+    fallback: MemoryFallback | None = None
+    """For batches on a GPU."""
 
     @property
     def stored(self) -> bool:
@@ -73,18 +77,21 @@ class Chain:
                 clips.close()
 
     @contextmanager
-    def running(self, parts: Iterable[Part], watch: Stopwatch) -> Iterator[Iterator[FinishedFrames]]:
+    def running(self, parts: Iterable[Any], watch: Stopwatch) -> Iterator[Iterator[FinishedFrames]]:
         """Send parts through the stages; see `pipeline.run_stages`."""
-        with run_stages(
-            parts,
-            self.stages,
-            watch,
-            serial=self.serial,
+        start = partial(
+            run_stages,
+            stages=self.stages,
+            watch=watch,
             queue_depth=self.queue_depth,
-            wrap=self.backend.wrap,
             max_active=self.backend.max_active,
             serial_parts=serial_parts.get(),
             stages_per_thread=self.stages_per_thread,
+        )
+        with (
+            closing(self.fallback.run(parts, self.stages, start))
+            if self.fallback
+            else start(parts, serial=self.serial, wrap=self.backend.wrap)
         ) as results:
             yield map(self._collect, results)
 

@@ -8,12 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from math import sqrt
+from math import prod, sqrt
 from typing import Any, Literal
 
 import numpy as np
 
 from scenivid.effects.settings import Effects
+from scenivid.engine.memory_budget import MemoryEstimate, choose_batch, estimate_memory
 from scenivid.engine.settings import StylizeSettings
 from scenivid.imaging.drawing.steps import REFERENCE_SIDE, DrawingOptions, scale_for
 from scenivid.machine.cores import Threads, allocate_threads
@@ -49,14 +50,8 @@ _DRAWING_RATES = {
 """For a drawing with layers. They lie below common frame rates, to allow for rounded timestamps."""
 _MAX_BAND_CONTEXT = 16
 """With a wider margin, as for cel shading and patches, the overlap of bands costs too much time."""
-_BATCH_PIXELS = 2**24
-"""Limit of `--batch auto` in pixels. A larger batch costs memory and gains no speed."""
-_MAX_BATCH = 32
-"""The same in frames."""
 _LARGE_PLANES = 2**20
 """Pixels in a frame above which only one frame waits between two stages, to save memory."""
-_LARGE_TENSORS = 2**22
-"""The same for batches of tensors."""
 _DRAWING_STAGES_PER_THREAD = 3
 """On two cores. Each thread holds a frame, and a few are enough to keep both busy."""
 _LAYERED_STAGES_PER_THREAD = 5
@@ -93,6 +88,7 @@ class ModelFacts:
     stateless: bool = False
     strength: float = 1.0
     ink: float | None = None
+    bytes_per_pixel: float = 0.0
     has_gaps: bool = False
     """Whether the video stylized elsewhere lacks some frames."""
 
@@ -105,6 +101,8 @@ class DeviceFacts:
     cores: int
     tensors: bool | None = None
     """Forces the tensor backend or the plane backend."""
+    free_memory: int | None = None
+    """Of a GPU, in bytes."""
 
 
 @dataclass(frozen=True)
@@ -116,6 +114,9 @@ class Plan:
     tensors: bool = False
     """Whether the stages use the tensor backend instead of the plane backend."""
     batch: int = 1
+    memory: MemoryEstimate | None = None
+    """What the tensor backend needs, without tiles."""
+    serial: bool = False
     queue_depth: int = QUEUE_DEPTH
     stages_per_thread: int = 1
     """As in `run_stages`."""
@@ -162,7 +163,13 @@ def make_plan(
     if model is None:
         format = FrameFormat(size, size, source.depth, source.layout if on_cpu else None)
         notes, reasons["stages"] = (_NO_TWOS,) if settings.twos else (), "none, as nothing changes the image"
-        return Plan(format, allocate_threads(False, device.cores), notes=notes, reasons=reasons)
+        return Plan(
+            format,
+            allocate_threads(False, device.cores),
+            serial=settings.serial,
+            notes=notes,
+            reasons=reasons,
+        )
 
     consistency = settings.consistency
     if model.kind in ("keyframes", "identity"):
@@ -222,11 +229,18 @@ def make_plan(
         stages_per_thread = _LAYERED_STAGES_PER_THREAD if is_layered else _DRAWING_STAGES_PER_THREAD
     workers = threads.workers
     reasons["workers"] = f"{workers}, for {device.cores} cores" if parallel else "1, as the model has a state"
-    batch, reasons["batch"] = _choose_batch(settings.batch, small, tensors)
-    is_large = size[0] * size[1] > (_LARGE_TENSORS if tensors else _LARGE_PLANES)
+    format = FrameFormat(size, small, source.depth, None if tensors else source.layout)
+    model_bytes = model.bytes_per_pixel * prod(upscaled or small)
+    memory = estimate_memory(format, drawing is not None, model_bytes) if tensors else None
+    batch, reasons["batch"] = _choose_batch(settings.batch, format, memory, device)
+    if is_mps := device.name.startswith("mps"):  # pytorch/pytorch#197805
+        reasons["threads"] = "1, as concurrent calls to Apple's GPUs abort the process"
+    is_large = tensors or prod(size) > _LARGE_PLANES
     is_large = is_large or drawing is not None  # its frames carry many fields through many stages
     reasons["queue depth"] = (
-        "1, to save memory on large frames and drawings" if is_large else f"{QUEUE_DEPTH}, the default"
+        "1, to save memory on batches, large frames and drawings"
+        if is_large
+        else f"{QUEUE_DEPTH}, the default"
     )
 
     reported: dict[str, Any] = {} if requested == 1 else {"key_frames": interval}
@@ -235,10 +249,12 @@ def make_plan(
     if not (on_cpu or tensors):  # a GPU run can't change between tensors and planes when it resumes
         reported["planes"] = True
     return Plan(
-        FrameFormat(size, small, source.depth, None if tensors else source.layout),
+        format,
         threads,
         tensors=tensors,
         batch=batch,
+        memory=memory,
+        serial=settings.serial or is_mps,
         queue_depth=1 if is_large else QUEUE_DEPTH,
         stages_per_thread=stages_per_thread,
         flow=flow,
@@ -407,10 +423,11 @@ def _choose_backend(device: DeviceFacts, planes_only: bool) -> tuple[bool, str]:
     )
 
 
-def _choose_batch(requested: int | str, size: tuple[int, int], tensors: bool) -> tuple[int, str]:
-    if not tensors:
+def _choose_batch(
+    requested: int | str, format: FrameFormat, memory: MemoryEstimate | None, device: DeviceFacts
+) -> tuple[int, str]:
+    if memory is None:
         return 1, "1, as planes gain no speed from batches"
     if isinstance(requested, int):
         return requested, f"{requested}, as requested"
-    batch = max(1, min(_MAX_BATCH, _BATCH_PIXELS // (size[0] * size[1])))
-    return batch, f"{batch}, beyond which a batch costs memory and gains no speed"
+    return choose_batch(format, memory, device.free_memory)

@@ -132,7 +132,8 @@ def has_native_bf16(device: torch.device) -> bool:
 def free_memory(device: torch.device) -> int:
     """Free memory on the device, in bytes; for the CPU, `available_memory`."""
     if device.type == "cuda":
-        return int(torch.cuda.mem_get_info(device)[0])
+        cached = torch.cuda.memory_reserved(device) - torch.cuda.memory_allocated(device)
+        return int(torch.cuda.mem_get_info(device)[0]) + cached  # as left by an earlier job of this process
     if device.type == "xpu" and hasattr(torch.xpu, "mem_get_info"):
         return int(torch.xpu.mem_get_info(device)[0])
     return available_memory()

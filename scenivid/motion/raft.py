@@ -30,8 +30,9 @@ _SMALLEST = 128
 """Smallest side in pixels: RAFT's fourth correlation level needs it."""
 _UPDATES = 12
 """Refinement steps of each flow field, torchvision's default: fewer are faster and less exact."""
-_PAIRS_AT_ONCE = 16
-"""Pairs in one call, to bound memory: both correlation volumes of a 384×216 pair take 14 MB."""
+_MAX_POINTS = 2**16 - 1
+"""The largest batch of cuDNN's grid sampler (pytorch/pytorch#88380). Each point of a flow field is one item
+of that batch. This limits the pairs in one call, and with them the memory of the correlation volumes."""
 
 
 class Raft:
@@ -54,7 +55,9 @@ class Raft:
         below = max(0, _SMALLEST - height) or -height % _MULTIPLE
         beside = max(0, _SMALLEST - width) or -width % _MULTIPLE
         frames = F.pad(torch.cat((now, before)).float(), (0, beside, 0, below), mode="replicate")
-        firsts, seconds = (torch.split(half, _PAIRS_AT_ONCE) for half in to_signed(frames).chunk(2))
+        points_per_pair = 2 * frames[0, 0].numel() // _MULTIPLE**2
+        pairs_at_once = max(1, _MAX_POINTS // points_per_pair)
+        firsts, seconds = (torch.split(half, pairs_at_once) for half in to_signed(frames).chunk(2))
         pairs = zip(firsts, seconds, strict=True)
         fields = [bidirectional_flow(self._network, first, second, _UPDATES) for first, second in pairs]
         backward, forward = (torch.cat(some)[..., :height, :width] for some in zip(*fields, strict=True))

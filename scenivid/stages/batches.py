@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from scenivid.effects.scene import ANALYSIS_SIDE
@@ -18,7 +18,7 @@ from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
 from scenivid.motion.warp import resize_flow
 from scenivid.perception.matte import Matte
-from scenivid.pixels import Clip, StoredClip
+from scenivid.pixels import Clip, PlanarImage, StoredClip
 from scenivid.stages.analyse.cuts import thumbnail
 from scenivid.stages.bars import Letterboxed, clip_luma
 from scenivid.stages.formats import concatenate_clips
@@ -65,7 +65,28 @@ class Batch:
     """The CUDA event that was recorded after the work of the latest stage."""
     result: Clip | None = None
     """The output frames, from `Finish` on. The host must wait for `ready` before it reads them."""
+    stage_states: tuple[object, ...] = ()
+    """Each stage's state after this batch, from which the run continues if the GPU runs out of memory."""
+    fetched: dict[int, PlanarImage] = field(default_factory=dict)
+    """What `Fetch` has read, by frame number. All copies of a batch share it, as a reader can't go back."""
     skipped: ClassVar[bool] = False
+
+    def split(self, size: int) -> Iterator[Batch]:
+        """Divide a batch that has passed no stage into batches of at most `size` frames."""
+        count = len(self.cuts)
+        for start in range(0, count, size):
+            stop = min(start + size, count)
+            opening = self.segment if start == 0 else SegmentEdges()
+            closing = self.segment if stop == count else SegmentEdges()
+            yield replace(
+                self,
+                source=self.source.part(start, stop),
+                number=self.number + start,
+                segment=replace(closing, begins=opening.begins, before=opening.before),
+                letterboxed=self.letterboxed[start:stop],
+                cuts=self.cuts[start:stop],
+                handovers=self.handovers[start:stop],
+            )
 
     def tensors(self) -> Iterator[Tensor]:
         """All tensors on the device."""

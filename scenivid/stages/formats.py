@@ -9,6 +9,9 @@ import numpy as np
 from scenivid.imaging import colour
 from scenivid.pixels import Clip, Depth, Layout, Pixels, StoredClip, convert_depth
 
+FULL_SIZE_PIXELS = 2**21
+"""Output pixels that a GPU converts to floats at once, unless one frame has more. This is a 1080p frame."""
+
 
 @dataclass(frozen=True)
 class FrameFormat:

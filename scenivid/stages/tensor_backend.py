@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Sequence
 from dataclasses import dataclass, replace
+from math import prod
 from operator import itemgetter
 from typing import cast
 
@@ -29,7 +30,7 @@ from scenivid.stages.backend import Warp
 from scenivid.stages.batches import Batch, group_frames
 from scenivid.stages.deflicker.tensors import DeflickerState, deflicker
 from scenivid.stages.finish.tensors import downscale, finish
-from scenivid.stages.formats import FrameFormat, with_pixels
+from scenivid.stages.formats import FULL_SIZE_PIXELS, FrameFormat, with_pixels
 from scenivid.stages.shots import ShotTracker
 from scenivid.styles.interface import StyleState, Stylizer
 
@@ -59,7 +60,8 @@ class TensorBackend:
     @torch.inference_mode()
     def prepare(self, part: Batch) -> Batch:
         pixels = _upload(part.source.pixels, self.device)  # `split` has found the cuts and bars
-        return replace(part, pixels=pixels, rgb=downscale(pixels, self.format.inference_size))
+        small = [downscale(pixels[frames], self.format.inference_size) for frames in self._chunks(part)]
+        return replace(part, pixels=pixels, rgb=torch.cat(small))
 
     def motion_analyser(self, estimator: FlowEstimator | None, effort: Effort) -> _BatchMotion:
         is_sharp = isinstance(estimator, Dis) and effort is Effort.SHARP
@@ -80,7 +82,8 @@ class TensorBackend:
         content = part.rgb if part.stylized is None else part.stylized
         assert content is not None
         output, state = stylizer.translate(content[frames], part.cuts[frames], state, self.tile)
-        return (output.float(), state) if bool(torch.isfinite(output.sum())) else None
+        output = output.float()  # a sum in fp16 would overflow
+        return (output, state) if bool(torch.isfinite(output.sum())) else None
 
     @torch.inference_mode()
     def with_stylized(self, part: Batch, outputs: Sequence[Tensor | None]) -> Batch:
@@ -157,24 +160,36 @@ class TensorBackend:
 
     @torch.inference_mode()
     def finish(self, part: Batch, blend: float, ink: float) -> Batch:
+        depth = self.format.depth or np.uint8
+        dtype = torch.uint8 if depth is np.uint8 else torch.uint16
+        pixels = torch.empty((len(part.source), 3, *self.format.size), dtype=dtype, device=self.device)
+        for frames in self._chunks(part):
+            pixels[frames] = to_pixels(self._finish_frames(part, frames, blend, ink), dtype)
+        result = with_pixels(part.source, _download(pixels).numpy(), depth)
+        return replace(part, pixels=None, rgb=None, stylized=None, strokes=None, result=result)
+
+    def _chunks(self, part: Batch) -> list[slice]:
+        """The frames that are processed together at the output size, where a whole batch needs gigabytes."""
+        step = max(1, FULL_SIZE_PIXELS // prod(self.format.size))
+        return [slice(start, start + step) for start in range(0, len(part.source), step)]
+
+    def _finish_frames(self, part: Batch, frames: slice, blend: float, ink: float) -> Tensor:
         assert part.pixels is not None and part.rgb is not None and part.stylized is not None
-        source, image, line = to_float(part.pixels), part.stylized[:, :3], part.stylized[:, 3:]
-        line = line if part.strokes is None else part.strokes
+        source, image = to_float(part.pixels[frames]), part.stylized[frames, :3]
+        line = part.stylized[frames, 3:] if part.strokes is None else part.strokes[frames]
         has_lines = line.shape[1] > 0 and ink > 0
         if self.format.upscales:
-            image = finish(image, luma(part.rgb), luma(source), line if has_lines else None, ink)
+            image = finish(image, luma(part.rgb[frames]), luma(source), line if has_lines else None, ink)
         else:
             image = resize_to(image, self.format.size)
             if has_lines:
                 image = compose(image, resize_to(line, self.format.size), ink)
         if blend < 1:
             image = torch.lerp(source, image, blend)
-        for index in part.failed:
-            image[index] = source[index]
-        depth = self.format.depth or np.uint8
-        pixels = _download(to_pixels(image, torch.uint8 if depth is np.uint8 else torch.uint16))
-        result = with_pixels(part.source, pixels.numpy(), depth)
-        return replace(part, pixels=None, rgb=None, stylized=None, strokes=None, result=result)
+        for index in range(len(image)):
+            if frames.start + index in part.failed:
+                image[index] = source[index]
+        return image
 
 
 class _BatchMotion:
@@ -186,7 +201,7 @@ class _BatchMotion:
 
     def step(self, frames: Tensor) -> Motion:
         previous = torch.cat([frames[:1] if self._last is None else self._last, frames[:-1]])
-        self._last = frames[-1:]
+        self._last = frames[-1:].clone()  # a view would keep the whole batch
         return estimate_motion(self._estimator, frames, previous)
 
     def state(self) -> Tensor | None:

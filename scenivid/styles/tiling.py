@@ -21,8 +21,8 @@ MIN_TILE = 64
 """Minimum side of a tile, in pixels: smaller ones would be mostly margin."""
 _SIZES = (2048, 1536, 1024, 768, 512, 384, 256)
 """Sides of tiles, in pixels, from which `auto_tile` chooses the largest that fits."""
-_MEMORY_FRACTION = 0.5
-"""Fraction of the free memory that `auto_tile` lets a network use."""
+MEMORY_FRACTION = 0.5
+"""Fraction of the free memory that `--tile auto` and `--batch auto` plan to use."""
 
 Run = Callable[["Tensor"], "Tensor"]
 """A network that maps [N, 3, H, W] to [N, C, H, W]."""
@@ -154,13 +154,18 @@ def auto_tile(
         device: None for the CPU.
     """
     on_cpu = device is None or device.type == "cpu"
-    budget = (available_memory() if device is None else free_memory(device)) * _MEMORY_FRACTION
+    budget = (available_memory() if device is None else free_memory(device)) * MEMORY_FRACTION
     if on_cpu:  # a CPU stylizes one frame at a time
         batch = 1
     if height * width * batch * bytes_per_pixel <= budget:
         return None
     fitting = [size for size in _SIZES if size * size * batch * bytes_per_pixel <= budget]
     return fitting[0] if fitting else _SIZES[-1]
+
+
+def smaller_tiles(side: int) -> list[int]:
+    """The sides below `side` from which `auto_tile` chooses, from the largest."""
+    return [size for size in _SIZES if size < side]
 
 
 def check_tile(tile: int) -> None:

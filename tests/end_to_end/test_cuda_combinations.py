@@ -3,23 +3,19 @@
 from unittest.mock import Mock
 
 import pytest
-import torch
 from combinations import pairwise
 from entry_points import run
 from simulated_cuda import SimulatedCuda
 
 from scenivid.engine import run as engine
-from scenivid.imaging import ink
-from scenivid.motion import raft
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*CUDA is not available")
 FACTORS = {
     "entry": ["stylize", "resume"],
     "input": ["8-bit", "hlg"],
     "output": ["mp4", "folder"],
     "style": ["aozora", "anime"],
 }
-OPTIONS = {"flow": "raft-small", "batch": 2, "tile": "none", "precision": "fp32", "encoder": "cpu"}
+OPTIONS = {"device": "auto", "flow": "raft-small", "batch": 2, "encoder": "cpu"}
 
 
 @pytest.mark.parametrize("case", pairwise(FACTORS), ids=" ".join)
@@ -27,14 +23,6 @@ def test_a_job_runs_in_batches_on_the_device(case, inputs, tmp_path, monkeypatch
     cuda = SimulatedCuda(monkeypatch)
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
     monkeypatch.setattr(engine, "make_report", make_report := Mock(wraps=engine.make_report))
-
-    def choose_device(*_):
-        # The simulation can't tell that these constants of an earlier run are never freed.
-        raft._window.cache_clear()
-        ink._tint.cache_clear()
-        return cuda.device
-
-    monkeypatch.setattr("scenivid.engine.session._choose_device", choose_device)
     source = inputs[case.input]
     output = case.output_path(source, tmp_path)
     with cuda.use():
@@ -43,6 +31,6 @@ def test_a_job_runs_in_batches_on_the_device(case, inputs, tmp_path, monkeypatch
     assert case.steps - {"inbetweens"} <= set(steps)
     assert cuda.async_downloads >= 3
     resolved = make_report.call_args.args[0].resolved
-    assert (torch.device(resolved["device"]), resolved["flow"]) == (cuda.device, "raft-small")
+    assert (resolved["device"], resolved["flow"], resolved["precision"]) == ("cuda", "raft-small", "bf16")
     assert resolved["decoder"].startswith("pyav" if case.input == "hlg" else "decord")  # it has only 8 bits
     case.check_result(source, output)

@@ -14,7 +14,7 @@ from torch.utils._python_dispatch import TorchDispatchMode
 from torch.utils._pytree import tree_leaves
 
 from simulated_cuda.kernels import run_with_data, run_with_shapes
-from simulated_cuda.limits import AMPERE, check_limits
+from simulated_cuda.limits import AMPERE, HALF, check_limits
 from simulated_cuda.memory import Buffer, Memory, buffer_of, is_on_device, tensors_in
 from simulated_cuda.streams import DeviceError, Event, Stream
 
@@ -91,7 +91,7 @@ class SimulatedCuda(TorchFunctionMode):
 
     @contextmanager
     def use(self, stream=None):
-        """Activate the simulation in this thread and those that it starts, with that stream as the current."""
+        """Activate the simulation in this thread and those that it starts, on that stream."""
         outer = self._local.stream
         self._local.stream = stream or self._default
         try:
@@ -232,7 +232,7 @@ class SimulatedCuda(TorchFunctionMode):
         if is_upload:
             self.async_uploads += non_blocking
             self._write(target if self._shapes_only else target.copy_(source))
-        else:
+        elif not (self._shapes_only and target.dtype in HALF):  # features, which the host only stores
             self.async_downloads += non_blocking
             values = source.new_zeros(()) if self._shapes_only else source.clone()
             with self._lock:

@@ -15,6 +15,8 @@ import av
 import numpy as np
 import pytest
 import torch
+import torch.nn.functional as F
+from flickering import Flickering
 from scenes import pan
 from simulated_cuda import DeviceError, SimulatedCuda, Stream
 from torch import Tensor
@@ -25,24 +27,11 @@ from scenivid.pixels import Clip, to_pixels
 from scenivid.stages.batches import Batch
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.tensor_backend import TensorBackend, _download, _upload
+from scenivid.styles.stylizer import make_stylizer
+from scenivid.styles.translator.network import Translator
 
-pytestmark = pytest.mark.filterwarnings("ignore:.*CUDA is not available")
 SIZE = (96, 128)
 SETTINGS = StylizeSettings(flow="none", batch=2, tile="none", ink=0.5, strength=0.9)
-
-
-class Flickering(Stylizer):
-    """Brightens every other frame, and draws lines where the source is dark."""
-
-    card = ModelCard(name="flickering", architecture="own")
-
-    def translate(
-        self, image: Tensor, cuts: Sequence[bool], state: object, tile: int | None
-    ) -> tuple[Tensor, object]:
-        first = state if isinstance(state, int) else 0
-        offsets = (first + torch.arange(len(image), device=image.device)) % 2 * 0.1
-        colours = 0.8 * image + offsets.view(-1, 1, 1, 1)
-        return torch.cat([colours, (image.mean(1, keepdim=True) < 0.2).float()], 1), first + len(image)
 
 
 @pytest.fixture
@@ -100,7 +89,7 @@ def test_decord_batches_and_raft_deflicker_a_pan_on_the_cpu(tmp_path: Path) -> N
 
 @pytest.mark.parametrize(
     ("options", "count"),
-    [({}, 5), ({"serial": True, "guard": "on", "glow": 0.5}, 4), ({"flow": "raft-small", "batch": 1}, 2)],
+    [({}, 5), ({"serial": True, "guard": "on", "glow": 0.5}, 4)],
 )
 def test_the_simulated_device_gives_the_bytes_of_the_cpu(
     cuda: SimulatedCuda, options: dict, count: int
@@ -109,6 +98,12 @@ def test_the_simulated_device_gives_the_bytes_of_the_cpu(
     assert np.array_equal(_simulate(cuda, settings, count), _run(settings, _clips(count), "cpu"))
     assert cuda.async_uploads == cuda.async_downloads == -(-count // settings.batch)
     assert len(cuda.streams) == (6 if "guard" in options else 4)  # one for each stage
+
+
+def test_raft_in_half_precision_deflickers_as_on_the_cpu(cuda):
+    settings = replace(SETTINGS, flow="raft-small", batch=1)
+    difference = _simulate(cuda, settings, 2).astype(int) - _run(settings, _clips(2), "cpu")
+    assert 0 < np.abs(difference).mean() < 0.1  # of 255
 
 
 def test_the_resampling_for_devices_is_close_to_that_for_the_cpu(cuda: SimulatedCuda) -> None:
@@ -192,3 +187,53 @@ def test_ink_in_half_precision_is_close_to_single_precision(cuda: SimulatedCuda,
         model = load_style("ink", cuda.device, precision=precision)
     assert model.precision == precision
     assert 0 < np.abs(_simulate(cuda, settings, 2, model) - expected).mean() < 1  # of 255
+
+
+@pytest.mark.parametrize(("precision", "tile"), [("fp16", None), ("bf16", 64)])
+def test_the_translator_in_half_precision_is_close_to_single_precision(cuda, precision, tile):
+    def translate(device, precision):
+        torch.manual_seed(0)
+        model = make_stylizer(
+            Translator(), ModelCard(name="t", architecture="translator"), device, precision, 0
+        )
+        return model.translate(pan(1, 32, 72, 2).to(device), [True], None, tile)[0].cpu()
+
+    expected = translate(torch.device("cpu"), "fp32")
+    with cuda.use():
+        assert 0 < (translate(cuda.device, precision) - expected).abs().mean() < 0.02
+
+
+def test_a_result_in_fp16_whose_sum_overflows_is_no_failure(cuda):
+    class White(Flickering):
+        def translate(self, image, cuts, state, tile):
+            return torch.ones_like(image, dtype=torch.float16), None
+
+    assert (_simulate(cuda, replace(SETTINGS, strength=1.0, consistency=0.0), 2, White()) == 255).all()
+
+
+@pytest.mark.parametrize(
+    ("shape", "dtype", "operation", "message"),
+    [
+        ((2**16, 1, 2, 2), torch.float32, lambda x: F.grid_sample(x, x, align_corners=True), "cuDNN"),
+        ((1, 1, 2, 2), torch.float16, lambda x: F.grid_sample(x, x, align_corners=True), "grid in half"),
+        ((1, 1, 2, 2), torch.bfloat16, lambda x: F.conv2d(x, x), "emulated"),
+        ((1, 1, 2, 2), torch.uint16, lambda x: x * x, "uint16"),
+    ],
+)
+def test_the_simulation_has_the_limits_of_cuda(monkeypatch, shape, dtype, operation, message):
+    cuda = SimulatedCuda(monkeypatch, capability=(7, 5))
+    operation(values := torch.zeros(shape, dtype=dtype))
+    with cuda.use(), pytest.raises(DeviceError, match=message):
+        operation(values.to(cuda.device))
+
+
+def test_the_simulation_counts_the_live_bytes_of_all_streams(monkeypatch):
+    cuda = SimulatedCuda(monkeypatch, capacity=3 * 4096)
+    with cuda.use(Stream()):
+        view = torch.zeros(2048, device=cuda.device)[:1]
+    with cuda.use(Stream()):
+        with pytest.raises(torch.OutOfMemoryError):
+            torch.zeros(2048, device=cuda.device)
+        del view
+        torch.zeros(3072, device=cuda.device)
+    assert (cuda.memory.live, cuda.memory.peak) == (0, 3 * 4096)

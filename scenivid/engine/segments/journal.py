@@ -114,6 +114,7 @@ class Journal:
         changes = [
             f"{name} was {before.get(name)}, is now {now.get(name)}"
             for name in sorted(before.keys() | now.keys())
+            if name != "batch"  # it follows the free memory, and changes a pixel by at most one level
             if before.get(name) != now.get(name)
         ]
         if models_before is not None:

@@ -36,8 +36,11 @@ class Fetch(Stage):
         if part.skipped:
             return part
         images, format = [], self.backend.format
+        fetched = {} if isinstance(part, Frame) else part.fetched
         for index, (pts, cut) in enumerate(zip(part.source.pts, part.cuts, strict=True)):
-            image = self.read(part.number + index, pts, format.inference_size, cut)
+            if (number := part.number + index) not in fetched:
+                fetched[number] = self.read(number, pts, format.inference_size, cut)
+            image = fetched[number]
             if part.letterboxed and (letterboxed := part.letterboxed[index]):
                 image = mirror_into_bars(image, letterboxed.bars, format.size)
             images.append(image)

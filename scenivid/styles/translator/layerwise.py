@@ -104,8 +104,8 @@ class _TiledPass:
             parts.append(moments(part))
             pixels.append(math.prod(box.shape))
             if result is None:
-                result = part.new_empty((1, part.shape[1], height, width), device="cpu")
-                result = result.to(memory_format=torch.channels_last)
+                shape = 1, part.shape[1], height, width
+                result = torch.empty(shape, dtype=part.dtype, memory_format=torch.channels_last)
             box.crop(result).copy_(part)
         assert result is not None, "a frame has at least one pixel"
         self.features, self.pending, self.spatial_ops = result, [], []
