@@ -73,12 +73,11 @@ def _filter(x: Tensor, padding: int, gain: float) -> Tensor:
 
 
 def _sum_slices(x: Tensor, padding: int, gain: float) -> Tensor:
-    """Filter along rows and then along columns."""
-    for axis, factor in ((3, gain / 64), (2, 1.0)):
+    """Filter along rows and then along columns. Terms are scaled first, so that sums fit in float16."""
+    for axis, factor in ((3, 1 / 8), (2, gain / 8)):
         x = F.pad(x, (padding, padding, 0, 0) if axis == 3 else (0, 0, padding, padding))
         a, b, c, d = (x.narrow(axis, i, x.shape[axis] - 3) for i in range(4))
-        x = torch.add(b, c).mul_(3).add_(a).add_(d)
-        x = x.mul_(factor) if factor != 1.0 else x
+        x = (a * factor).add_(b, alpha=3 * factor).add_(c, alpha=3 * factor).add_(d, alpha=factor)
     return x
 
 
@@ -202,6 +201,9 @@ class ModulatedConv2d(nn.Module):
     def forward(self, x: Tensor, w: Tensor) -> Tensor:
         """[N, inputs, H, W] and w [N, style_dim] to [N, outputs, H, W] (twice the size when upsampling)."""
         style: Tensor = self.modulation(w)
+        if self.demodulate and style.dtype is torch.float16:
+            # Large styles overflow float16, and the demodulation cancels any common factor.
+            style = style / style.detach().abs().amax(dim=1, keepdim=True).clamp(min=1)
         weight = self.weight[0] * self.scale
         x = _to_fast_layout(x) * style.to(x.dtype)[:, :, None, None]
         if self.blur is None:
@@ -209,7 +211,8 @@ class ModulatedConv2d(nn.Module):
         else:
             out = self.blur(F.conv_transpose2d(x, weight.transpose(0, 1), stride=2))
         if self.demodulate:
-            power = F.linear(style.float().square(), weight.float().square().sum(dim=(2, 3)))
+            with torch.autocast(x.device.type, enabled=False):  # float16 would round ε to 0
+                power = F.linear(style.float().square(), weight.float().square().sum(dim=(2, 3)))
             out = out * torch.rsqrt(power + 1e-8).to(out.dtype)[:, :, None, None]
         return out
 

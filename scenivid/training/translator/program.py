@@ -129,20 +129,23 @@ class TranslatorProgram:
         for number, batch in enumerate(micro_batches):
             with torch.set_grad_enabled(not last), self.mixed.cast():
                 shared = translate(self.networks.g, batch, weights)
-            with self._sync_only_if(number == last, *_DISCRIMINATORS), self.mixed.cast():
-                losses = discriminator_losses(self.networks, batch, shared)
+            with self._sync_only_if(number == last, *_DISCRIMINATORS):
+                with self.mixed.cast():
+                    losses = discriminator_losses(self.networks, batch, shared)
                 if losses:
                     total = torch.stack(list(losses.values())).sum() / len(micro_batches)
                     self.mixed.scale(total).backward()  # type: ignore[no-untyped-call]
             _accumulate(sums, losses, len(micro_batches))
         self._optimize(*_DISCRIMINATORS)
         for number, batch in enumerate(micro_batches):
-            with self._sync_only_if(number == last, "g", "heads", "heads_pair"), self.mixed.cast():
-                outputs = translate(self.networks.g, batch, weights) if last else shared
-                assert outputs is not None
-                losses = generator_losses(
-                    self.networks, batch, outputs, weights, contrast, schedule, self.perceptual, unwrap
-                )
+            with self._sync_only_if(number == last, "g", "heads", "heads_pair"):
+                with self.mixed.cast():
+                    outputs = translate(self.networks.g, batch, weights) if last else shared
+                    assert outputs is not None
+                    losses = generator_losses(
+                        self.networks, batch, outputs, weights, contrast, schedule, self.perceptual, unwrap
+                    )
+                # Under autocast, the float32 losses would be differentiated in half precision.
                 self.mixed.scale(losses["g"] / len(micro_batches)).backward()  # type: ignore[no-untyped-call]
             _accumulate(sums, losses | {"contrast": _contrast(outputs.photo)}, len(micro_batches))
         self._optimize("g", "heads", "heads_pair")
@@ -156,8 +159,9 @@ class TranslatorProgram:
         for number, batch in enumerate(micro_batches):
             assert batch.pair is not None
             source, target = batch.pair
-            with self._sync_only_if(number == len(micro_batches) - 1, "g"), self.mixed.cast():
-                outputs, _ = self.networks.g(source)
+            with self._sync_only_if(number == len(micro_batches) - 1, "g"):
+                with self.mixed.cast():
+                    outputs, _ = self.networks.g(source)
                 losses = pair_pixel_losses(outputs, target, self.recipe.weights)
                 total = torch.stack([factors[name] * value for name, value in losses.items()]).sum()
                 self.mixed.scale(total / len(micro_batches)).backward()  # type: ignore[no-untyped-call]
