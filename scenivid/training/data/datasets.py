@@ -10,6 +10,7 @@ step i of process r of R reads items (i·R + r)·batch … + batch − 1.
 
 from __future__ import annotations
 
+import gc
 import itertools
 import logging
 from abc import ABC, abstractmethod
@@ -197,11 +198,14 @@ class BatchStream:
         starts = (
             (step * self._world.size + self._world.rank) * self._batch for step in itertools.count(first_step)
         )
+        on_cuda = self._world.device.type == "cuda"
+        if on_cuda and self._workers:
+            gc.collect()  # a forked worker can't use CUDA, so it must not be the one to free old tensors
         loader = DataLoader(
             self._items,
             batch_sampler=(list(range(start, start + self._batch)) for start in starts),
             num_workers=self._workers,
-            pin_memory=torch.cuda.is_available(),
+            pin_memory=on_cuda,
             generator=torch.Generator(),  # or the loader would draw from the global one at each resume
         )
         threads = cv2.getNumThreads()

@@ -18,7 +18,7 @@ import torch
 from torch import Tensor, nn
 
 from scenivid.errors import ConfigError
-from scenivid.machine.devices import resolve_device
+from scenivid.machine.devices import resolve_device, why_unusable
 from scenivid.machine.lazy import optional_import
 
 _EXIT_DELAY_S = 0.5
@@ -117,7 +117,7 @@ def open_accelerator(device: str) -> Any:
     """Create an Accelerator, for a program that uses DistributedDataParallel.
 
     Args:
-        device: "cpu" forces the CPU.
+        device: "cpu" forces the CPU, as does a GPU that is too old for this build of PyTorch.
 
     Raises:
         DependencyError: accelerate isn't installed.
@@ -128,7 +128,7 @@ def open_accelerator(device: str) -> Any:
         from accelerate.utils import DistributedDataParallelKwargs
     try:
         accelerator = Accelerator(
-            cpu=device == "cpu",
+            cpu=device == "cpu" or (torch.cuda.is_available() and why_unusable(0) is not None),
             mixed_precision="no",  # `MixedPrecision` casts: Accelerate would copy every output to float32
             # The only buffers are the blur's constants, and a network runs twice before one backward pass.
             kwargs_handlers=[DistributedDataParallelKwargs(broadcast_buffers=False)],

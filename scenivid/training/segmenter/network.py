@@ -72,7 +72,8 @@ class EncoderDecoder(nn.Module):
             # oneDNN's gradient of a strided depthwise convolution is slower than that of the whole one.
             return functional.avg_pool2d(self.convolve(name, x), 1, stride)
         # A dilation leaves a pointwise kernel unchanged, but makes torch choose oneDNN, which is faster.
-        x = functional.conv2d(x, layer.weight, layer.bias, stride, padding, 1 if padding else 2, layer.groups)
+        dilation = 2 if x.is_cpu and not padding else 1
+        x = functional.conv2d(x, layer.weight, layer.bias, stride, padding, dilation, layer.groups)
         return self.norms[name](x) if name in self.norms else x
 
     def relu6(self, x: Tensor) -> Tensor:

@@ -191,7 +191,7 @@ class StyleProgram:
     @torch.no_grad()
     def samples(self) -> Tensor:
         """A grid whose rows are inputs, targets and outputs, with outlines drawn."""
-        photo, target = map(self._on_device, self.batches.fixed(8))
+        photo, target = (part.to(self.world.device).permute(0, 3, 1, 2) for part in self.batches.fixed(8))
         ink = 0.0 if self.distiller else self.recipe.ink
         images = reversed(self._for_losses(self.ema(photo), photo, target))
         return grid([photo, *(compose(image[:, :3], image[:, 3:4], ink) for image in images)])
