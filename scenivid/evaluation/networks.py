@@ -97,8 +97,8 @@ def load_dino(device: torch.device, download: bool = True) -> Features:
 
 def load_inception(device: torch.device, download: bool = True) -> Features:
     """Load FID's Inception v3, which gives pooled features, [N, 2048], with clean-fid's preprocessing."""
-    path, script = load_published(INCEPTION, partial(open_script, device=device), download)
-    layers = getattr(script.eval(), "layers", None)
+    path, script = load_published(INCEPTION, open_script, download)
+    layers = getattr(script.eval().to(device), "layers", None)
     if layers is None:
         raise CheckpointError(f"{path} is not the published Inception TorchScript file")
 

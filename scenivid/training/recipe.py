@@ -72,6 +72,11 @@ def changeable(default: Any) -> Any:
     return dataclasses.field(default=default, metadata={"changeable": True})
 
 
+def reducible(default: int) -> Any:
+    """Declare a batch size, which may be lowered so that a run that ran out of memory can be resumed."""
+    return dataclasses.field(default=default, metadata={"reducible": True})
+
+
 @dataclass(frozen=True)
 class RunSettings:
     """Settings that all training programs share."""

@@ -17,6 +17,7 @@ from scenivid.cli.command import Command
 from scenivid.cli.options import LOGGING_HEADINGS, json_option, setting_option
 from scenivid.cli.parameters import NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
+from scenivid.machine.out_of_memory import explain_out_of_memory
 
 if TYPE_CHECKING:
     from scenivid.evaluation.results import FlickerReport
@@ -33,6 +34,8 @@ def command() -> None:
 
 
 _PATH = click.Path(path_type=Path)
+_SMALLER_SIDE = 960
+"""The --long-side to suggest when memory runs out. RAFT's memory grows with its fourth power."""
 _HEADINGS = {
     "Videos": "source styled per-frame start duration",
     "Measurement": "quick long-side flow flow-weights device",
@@ -89,7 +92,9 @@ def flicker(
     from scenivid.evaluation.report import write_report
 
     settings = FlickerSettings(**options)
-    with show_progress("measuring") as progress:
+    advice = f"use --long-side {settings.long_side // 2 if settings.long_side else _SMALLER_SIDE}"
+    advice += ", or --quick" if settings.flow == "dis" else ", or --flow dis"
+    with explain_out_of_memory(advice), show_progress("measuring") as progress:
         result = evaluate_flicker(source, styled, per_frame, settings, progress)
     _print_flicker(result)
     if report is not None:
@@ -154,7 +159,8 @@ def images(generated: Path, style: Path, content: Path, device: str, as_json: bo
     """Measure how close stylized images are to a reference style, and how much content they preserve."""
     from scenivid.evaluation.images import ImagesSettings, evaluate_images
 
-    with show_progress("measuring", "images") as progress:
+    advice = "close other programs, or use smaller images or --device cpu"
+    with explain_out_of_memory(advice), show_progress("measuring", "images") as progress:
         result = evaluate_images(generated, style, content, ImagesSettings(device=device), progress)
     terminal.table(("metric", "generated", "content", "better"), result.table(), err=True)
     for warning in result.warnings:

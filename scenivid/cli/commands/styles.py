@@ -23,6 +23,7 @@ from scenivid.cli.options import (
 )
 from scenivid.cli.parameters import FiniteRange, NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
+from scenivid.machine.out_of_memory import explain_out_of_memory
 
 if TYPE_CHECKING:
     from scenivid.styles.card import ModelCard
@@ -308,7 +309,8 @@ def learn(
     from scenivid.training.learn.run import LearnSettings, learn_style, learn_style_from_pairs
 
     settings = LearnSettings(**options, minutes=minutes or LearnSettings.minutes)
-    with show_progress(settings.name, unit="s", resumed=True) as report:
+    advice = "close other programs, or set CUDA_VISIBLE_DEVICES=-1 to use the CPU; the same command resumes"
+    with explain_out_of_memory(advice), show_progress(settings.name, unit="s", resumed=True) as report:
 
         def progress(done: float, total: float) -> None:
             report(int(done), int(total))

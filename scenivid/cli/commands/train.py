@@ -131,6 +131,7 @@ def command(
     from scenivid.training.programs import program_of
     from scenivid.training.recipe import load_recipe
     from scenivid.training.run.checkpoint import CHECKPOINT
+    from scenivid.training.run.out_of_memory import suggest_smaller_settings
 
     folder = out or Path("runs") / program
     module = program_of(program)
@@ -154,7 +155,8 @@ def command(
                 left_s = state.eta_seconds
             report(state.step, state.steps)
 
-        path = module.run(settings, folder, minutes=minutes, dry_run=dry_run, progress=progress)
+        with suggest_smaller_settings(settings):
+            path = module.run(settings, folder, minutes=minutes, dry_run=dry_run, progress=progress)
     terminal.out("dry run: nothing was trained" if dry_run else str(path))
 
 

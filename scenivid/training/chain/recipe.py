@@ -144,3 +144,8 @@ def steps_of(recipe: Any) -> int:
     """The number of steps of a stage. For `pairs`, it is the number of batches of candidates."""
     steps: int = -(-recipe.candidates // recipe.batch) if recipe.program == "pairs" else recipe.run.steps
     return steps
+
+
+def table_of(stage: str, recipe: Any) -> str:
+    """The name of the table in a chain's recipe that holds a stage's settings."""
+    return stage if stage == "redraw" else str(recipe.program)

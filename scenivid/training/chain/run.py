@@ -9,6 +9,7 @@ OUT/chain.html                                                      the report
 
 from __future__ import annotations
 
+import gc
 import json
 import logging
 import time
@@ -17,15 +18,18 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
+import torch
+
 from scenivid.errors import ConfigError, DataError
 from scenivid.machine.atomic import write_file
 from scenivid.styles.paths import find_local
 from scenivid.training.chain.evaluate import evaluate_chain
-from scenivid.training.chain.recipe import Recipe, preset, stage_recipes, steps_of
+from scenivid.training.chain.recipe import Recipe, preset, stage_recipes, steps_of, table_of
 from scenivid.training.data.images import scan
 from scenivid.training.programs import program_of
 from scenivid.training.run.distributed import open_world
 from scenivid.training.run.loop import Progress
+from scenivid.training.run.out_of_memory import suggest_smaller_settings
 from scenivid.training.run.prerequisites import RequiredWeights, fetch_weights, open_if_present
 from scenivid.training.run.saved_recipe import differences, to_dict, with_saved_settings
 from scenivid.training.stylegan.network import StyleGAN2Params
@@ -160,16 +164,20 @@ def run(
         _log.info("stage %d of %d: %s%s", number + 1, len(recipes), stage, limit)
         state.begin()
         try:
-            program_of(stage_recipe.program).run(
-                stage_recipe,
-                out / stage,
-                minutes=left,
-                progress=_stage_progress(stage, steps, state, minutes, progress),
-            )
+            with suggest_smaller_settings(stage_recipe, f"{table_of(stage, stage_recipe)}."):
+                program_of(stage_recipe.program).run(
+                    stage_recipe,
+                    out / stage,
+                    minutes=left,
+                    progress=_stage_progress(stage, steps, state, minutes, progress),
+                )
         except BaseException:
             state.record(stage)
             raise
         state.record(stage, finished=True)
+        if world.device.type == "cuda":  # later stages and the final clip need this one's memory
+            gc.collect()
+            torch.cuda.empty_cache()
         world.wait()  # what one process has written is read by all
     if world.rank == 0:
         style = out / f"{recipe.name}.safetensors"

@@ -20,6 +20,7 @@ from numpy.typing import NDArray
 from torch import Tensor, nn
 from torch.utils.data import default_collate, get_worker_info
 from torchvision.models.optical_flow import raft_small
+from torchvision.models.optical_flow.raft import CorrBlock
 from torchvision.utils import flow_to_image
 
 from scenivid.errors import CheckpointError, DataError
@@ -27,7 +28,7 @@ from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.training.data.datasets import BatchStream
 from scenivid.training.data.images import decode, scan
 from scenivid.training.flow.motion import MotionRecipe, motion_pair
-from scenivid.training.recipe import RunSettings, changeable
+from scenivid.training.recipe import RunSettings, changeable, reducible
 from scenivid.training.run.acceleration import MixedPrecision, Precision, compile_if
 from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid
@@ -37,6 +38,9 @@ from scenivid.weights.torch_file import read_state
 
 _log = logging.getLogger(__name__)
 _MAX_GRADIENT_NORM = 1.0
+_MAX_PIXELS_AT_ONCE = 65_535 * 8 * 8
+"""RAFT gives `grid_sample` one batch item for each 8 × 8 pixels, and cuDNN takes at most 65,535:
+https://github.com/pytorch/pytorch/issues/88380."""
 
 
 @dataclass(frozen=True)
@@ -50,7 +54,7 @@ class Recipe:
     motion: MotionRecipe = MotionRecipe()
     start: Path | None = None
     """A torchvision raft_small state dict to start from, .pt or .safetensors; none = from scratch."""
-    batch: int = 6
+    batch: int = reducible(6)
     updates: int = 6
     """RAFT's flow update iterations per step."""
     gamma: float = 0.8
@@ -118,7 +122,7 @@ class FlowProgram:
         torch.manual_seed(recipe.run.seed)
         self.device = self.world.device
         self.mixed = MixedPrecision(self.device, recipe.precision)
-        self.net = raft_small(weights=None)
+        self.net = raft_small(weights=None, corr_block=_Float32Correlation(num_levels=4, radius=3))
         if recipe.start is not None:
             try:
                 self.net.load_state_dict(read_state(recipe.start))
@@ -149,7 +153,7 @@ class FlowProgram:
         scenes = self.stream.batch(index)["scene"]
         first, second, flow = (part.to(self.device, non_blocking=True) for part in scenes)
         with self.mixed.cast():
-            estimates = self.net(first * 2 - 1, second * 2 - 1, num_flow_updates=recipe.updates)
+            estimates = estimate_flow(self.net, first, second, recipe.updates)
         loss = sequence_loss([estimate.float() for estimate in estimates], flow, recipe.gamma)
         self.optimizer.zero_grad(set_to_none=True)
         self.mixed.scale(loss).backward()  # type: ignore[no-untyped-call]
@@ -166,10 +170,19 @@ class FlowProgram:
         first, second, flow = default_collate([held_out[i] for i in range(4)])
         self.ema.eval()
         with torch.no_grad():
-            estimate = self.ema(
-                (first * 2 - 1).to(self.device), (second * 2 - 1).to(self.device), num_flow_updates=12
-            )[-1].cpu()
+            estimate = estimate_flow(self.ema, first.to(self.device), second.to(self.device), 12)[-1].cpu()
         return grid([first, flow_to_image(flow) / 255, flow_to_image(estimate) / 255])
+
+
+def estimate_flow(net: nn.Module, first: Tensor, second: Tensor, updates: int) -> list[Tensor]:
+    """Return RAFT's flow after each update, [N, 2, H, W] in pixels, for frames [N, 3, H, W] in [0, 1].
+
+    Large batches are split, which doesn't change the result: raft_small has no batch normalisation.
+    """
+    count = max(1, _MAX_PIXELS_AT_ONCE // first.shape[-2:].numel())
+    pairs = zip(torch.split(first * 2 - 1, count), torch.split(second * 2 - 1, count), strict=True)
+    parts = [net(*pair, num_flow_updates=updates) for pair in pairs]
+    return [torch.cat(update) for update in zip(*parts, strict=True)]
 
 
 def sequence_loss(estimates: Sequence[Tensor], flow: Tensor, gamma: float) -> Tensor:
@@ -224,3 +237,11 @@ class _SceneDataset:
             cv2.setNumThreads(1)
         pair = motion_pair(self.images, self.motion, np.random.default_rng((self.seed % 2**32, index)))
         return [torch.from_numpy(part).permute(2, 0, 1) for part in pair]
+
+
+class _Float32Correlation(CorrBlock):  # type: ignore[misc]
+    """Correlates in float32, as inference does: sums over all channels can overflow float16."""
+
+    def build_pyramid(self, fmap1: Tensor, fmap2: Tensor) -> None:
+        with torch.autocast(fmap1.device.type, enabled=False):
+            super().build_pyramid(fmap1.float(), fmap2.float())

@@ -12,7 +12,7 @@ from scenivid.training.losses.contrastive import ContrastSettings
 from scenivid.training.losses.temporal import MotionSettings
 from scenivid.training.painter.pairs import Degradation
 from scenivid.training.painter.views import PairSettings
-from scenivid.training.recipe import RunSettings, changeable
+from scenivid.training.recipe import RunSettings, changeable, reducible
 from scenivid.training.run.acceleration import Precision
 
 
@@ -79,9 +79,9 @@ class Recipe:
     vivid: float = 0.0
     """Extra loss weight of saturated pixels: 1 + vivid·(max − min of the target's RGB)."""
     crop: int = 224
-    batch: int = 5
+    batch: int = reducible(5)
     """Crops per step."""
-    moved: int = 1
+    moved: int = reducible(1)
     """How many of these crops also get a warped, noisy copy for the temporal loss."""
     motion: MotionSettings = MotionSettings(shift=0.015, turn=1.0, scale=0.01, bend=0.002, noise=0.015)
     """The motion of those copies, from fractions of a pixel to a few pixels."""

@@ -26,6 +26,7 @@ from scenivid.machine.devices import has_native_bf16
 from scenivid.machine.lazy import optional_import
 from scenivid.pixels import to_pixels
 from scenivid.training.data.datasets import ImageSet, stack_images
+from scenivid.training.recipe import changeable
 from scenivid.training.run.random_state import generator
 from scenivid.weights.connection import mirror_url, offline
 from scenivid.weights.download import reachable
@@ -72,7 +73,7 @@ class DiffusionSettings:
     """The ControlNet's conditioning scale."""
     precision: Literal["auto", "fp16", "bf16", "fp32"] = "auto"
     """auto: bf16 where the GPU supports it, fp16 on others, fp32 on the CPU."""
-    offload: bool = False
+    offload: bool = changeable(False)
     """Whether to keep only the active component on the GPU, which is slower but needs less memory."""
 
     def __post_init__(self) -> None:

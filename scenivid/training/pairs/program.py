@@ -71,6 +71,7 @@ class PairsProgram:
         self.recipe, self.source, self.segmenter, self.world = recipe, source, segmenter, world
         self.calibration, self.out, self.candidates = calibration, out, candidates
         self.steps = -(-candidates // (recipe.batch * self.world.size))
+        self._manifest = out / (_MANIFEST if world.size == 1 else _PART.format(world.rank))
         self._truncated = False
         self._provenance = {key: value for key, value in provenance.items() if value}
 
@@ -81,6 +82,8 @@ class PairsProgram:
     def step(self, index: int) -> Mapping[str, Tensor | float]:
         """Generate, score and write one batch of candidates."""
         first = (index * self.world.size + self.world.rank) * self.recipe.batch
+        if not self._truncated:
+            self._truncate(index * self.world.size * self.recipe.batch)
         count = min(self.recipe.batch, self.candidates - first)
         if count <= 0:  # the last step may have no work for some processes
             return self.world.mean_metrics(
@@ -99,7 +102,8 @@ class PairsProgram:
             if record["kept"] or self.recipe.save_dropped:
                 save_png(real[i], self.out / record["source"])
                 save_png(anime[i], self.out / record["target"])
-        self._append(first, records)
+        with self._manifest.open("a", encoding="utf-8") as file:
+            file.writelines(json.dumps(record) + "\n" for record in records)
         metrics: dict[str, Tensor | float] = {"kept": sum(bool(record["kept"]) for record in records) / count}
         if self.segmenter is not None:
             metrics["agreement"] = sum(record["agreement"] for record in records) / count
@@ -139,16 +143,13 @@ class PairsProgram:
         record: dict[str, object] = {"version": PAIRS_VERSION, "index": number}
         return record | {"source": f"real/{name}", "target": f"anime/{name}", "kept": True} | self._provenance
 
-    def _append(self, first: int, records: list[dict[str, Any]]) -> None:
-        """Append to the manifest. The first call removes any lines written after the last checkpoint."""
-        path = self.out / (_MANIFEST if self.world.size == 1 else _PART.format(self.world.rank))
-        if not self._truncated and path.exists():
-            lines = filter(str.strip, read_text(path).splitlines(keepends=True))
+    def _truncate(self, first: int) -> None:
+        """Remove the manifest's lines from pair `first` on, which a resumed run generates again."""
+        if self._manifest.exists():
+            lines = filter(str.strip, read_text(self._manifest).splitlines(keepends=True))
             done = [line for line in lines if line.endswith("\n") and json.loads(line)["index"] < first]
-            write_file(path, "".join(done))
+            write_file(self._manifest, "".join(done))
         self._truncated = True
-        with path.open("a", encoding="utf-8") as file:
-            file.writelines(json.dumps(record) + "\n" for record in records)
 
     def _sheet(self, numbers: list[int], path: Path) -> None:
         """Write a contact sheet, four pairs per row, by regenerating an evenly spaced subset of `numbers`."""

@@ -28,7 +28,7 @@ from scenivid.training.pairs.sources import (
     StyleGanSettings,
     StylizedPairs,
 )
-from scenivid.training.recipe import RunSettings, changeable
+from scenivid.training.recipe import RunSettings, changeable, reducible
 from scenivid.training.stylegan.network import find_checkpoint, load_generator
 
 
@@ -54,7 +54,7 @@ class Recipe:
     pairs: SourceName = "stylegan"
     candidates: int = 50_000
     """Number of pairs that are generated before selection."""
-    batch: int = 16
+    batch: int = reducible(16)
     stylegan: StyleGanSettings = StyleGanSettings()
     photo: PhotoSettings = PhotoSettings()
     diffusion: DiffusionSettings = DiffusionSettings()

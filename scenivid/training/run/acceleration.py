@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterable, Mapping
-from typing import Literal
+from typing import Any, Literal
 
 import torch
 from torch import Tensor, nn
@@ -17,6 +17,8 @@ from scenivid.machine.devices import has_native_bf16
 _log = logging.getLogger(__name__)
 Precision = Literal["fp32", "bf16", "fp16"]
 """Floating-point format of the forward passes. Weights and optimisers stay in float32."""
+SCALER = "scaler"
+"""Name of the loss scaler in a checkpoint."""
 _BACKEND = "inductor"
 _INITIAL_LOSS_SCALE = 2.0**16
 """Initial factor of the loss scaler. New projection heads have large gradients, so a translator's first
@@ -75,7 +77,7 @@ class MixedPrecision:
 
     def state(self) -> Mapping[str, torch.amp.GradScaler]:
         """The scaler, if there is one, for a checkpoint."""
-        return {"scaler": self.scaler} if self.scaler.is_enabled() else {}
+        return {SCALER: self.scaler} if self.scaler.is_enabled() else {}
 
 
 def adam(
@@ -83,6 +85,22 @@ def adam(
 ) -> torch.optim.Adam:
     """Create an Adam optimiser, fused on a GPU."""
     return torch.optim.Adam(weights, rate, betas, fused=device.type == "cuda" or None)
+
+
+def load_optimizer(optimizer: torch.optim.Optimizer, state: dict[str, Any]) -> None:
+    """Load an optimiser's state dict, which may have been saved on another kind of device.
+
+    `load_state_dict` alone restores that device's choice of `fused` and its memory layout, but fused kernels
+    need moments that are laid out like their weights.
+    """
+    if "fused" not in optimizer.defaults:
+        optimizer.load_state_dict(state)
+        return
+    groups = [group | {"fused": optimizer.defaults["fused"]} for group in state["param_groups"]]
+    optimizer.load_state_dict(state | {"param_groups": groups})
+    for weight, moments in optimizer.state.items():
+        for name in moments.keys() & {"exp_avg", "exp_avg_sq"}:
+            moments[name] = torch.empty_like(weight).copy_(moments[name])
 
 
 def move_to_device(module: nn.Module, device: torch.device) -> nn.Module:

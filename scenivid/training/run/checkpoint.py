@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 import torch
 
-from scenivid.errors import CheckpointError, ConfigError
+from scenivid.errors import CheckpointError, ConfigError, is_out_of_memory
 from scenivid.machine.atomic import atomic_write
+from scenivid.training.run.acceleration import SCALER, load_optimizer
 from scenivid.training.run.distributed import World
-from scenivid.training.run.program import Program
+from scenivid.training.run.program import Program, Stateful
 from scenivid.training.run.random_state import rng_state, seed_all, set_rng_state
-from scenivid.training.run.saved_recipe import differences, to_dict
+from scenivid.training.run.saved_recipe import differences, reductions, to_dict
 from scenivid.weights.torch_file import read_torch
 
 _log = logging.getLogger(__name__)
@@ -77,22 +79,33 @@ def resume(program: Program, recipe: Any, out: Path, world: World) -> int:
         raise ConfigError(
             f"{out} contains a run with a different recipe ({'; '.join(changed)}); choose another --out"
         )
-    components = program.state()
-    if components.keys() != checkpoint["state"].keys():
-        raise CheckpointError(
-            f"{path} holds {sorted(checkpoint['state'])}, this program has {sorted(components)}"
-        )
-    for name, component in components.items():
-        try:
-            component.load_state_dict(checkpoint["state"][name])
-        except (RuntimeError, ValueError, KeyError) as exc:
-            raise CheckpointError(f"{path}: {name} doesn't fit ({exc})") from exc
+    _load_components(program.state(), checkpoint["state"], path)
     if world.rank == 0:
         set_rng_state(checkpoint["rng"])
     else:
         seed_all(checkpoint["step"] + 7919 * world.rank)
     _log.info("resuming from step %d of %s", checkpoint["step"], path)
+    if world.rank == 0 and (reduced := reductions(recipe, checkpoint["recipe"])):
+        _log.info("continuing with %s", ", ".join(f"{key}={value}" for key, value in reduced.items()))
+        # From here on, the run's other files no longer fit the earlier batch size.
+        save_checkpoint(program, recipe, checkpoint["step"], path)
     return int(checkpoint["step"])
+
+
+def _load_components(components: Mapping[str, Stateful], states: Mapping[str, Any], path: Path) -> None:
+    """Load each component's state. The loss scaler is optional, since only some devices need one."""
+    if (components.keys() ^ states.keys()) - {SCALER}:
+        raise CheckpointError(f"{path} holds {sorted(states)}, this program has {sorted(components)}")
+    for name, component in components.items():
+        try:
+            if isinstance(component, torch.optim.Optimizer):
+                load_optimizer(component, states[name])
+            elif name in states:
+                component.load_state_dict(states[name])
+        except (RuntimeError, ValueError, KeyError) as exc:
+            if is_out_of_memory(exc):
+                raise
+            raise CheckpointError(f"{path}: {name} doesn't fit ({exc})") from exc
 
 
 _CONFIRM_INTERVALS = 2

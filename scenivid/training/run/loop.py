@@ -152,11 +152,11 @@ def train(
                     raise
                 if healthy:
                     checkpoints.healthy_intervals += 1
-            if log is not None and run.sample_every and (stop or step % run.sample_every == 0):
-                _save_samples(program, log, step)
             if is_main and save and healthy and (stop or checkpoints.confirmed):
                 checkpoints.save(program, recipe, step)
                 last_save = time.monotonic()
+            if log is not None and run.sample_every and (stop or step % run.sample_every == 0):
+                _save_samples(program, log, step)  # after the checkpoint, in case they don't fit in memory
             if is_main and is_last:
                 checkpoints.previous.unlink(missing_ok=True)
             if progress is not None:

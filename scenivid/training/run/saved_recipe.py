@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, TypeVar, get_args
 
-from scenivid.machine.toml import format_toml, toml_value
+from scenivid.machine.toml import format_toml, read_toml, toml_value
 from scenivid.training.recipe import load_recipe
 
 R = TypeVar("R")
@@ -26,7 +26,7 @@ def to_toml(recipe: Any) -> str:
 
 
 def differences(recipe: Any, saved: Mapping[str, Any]) -> list[str]:
-    """Compare `recipe` with an earlier run's `to_dict`, ignoring `changeable` fields.
+    """Compare `recipe` with an earlier run's `to_dict`, ignoring `changeable` fields and `reductions`.
 
     Returns:
         Sentences such as "learning_rate was 0.0002, is now 0.001"; empty if the run can be resumed.
@@ -39,7 +39,7 @@ def differences(recipe: Any, saved: Mapping[str, Any]) -> list[str]:
             f"{saved_key}.".startswith(f"{key}.") or key.startswith(f"{saved_key}.") for saved_key in old
         ):
             old[key] = value
-    ignored = _keys(type(recipe), _is_changeable)
+    ignored = _keys(type(recipe), _is_changeable) | reductions(recipe, saved).keys()
     return [
         f"{key} was {old.get(key, 'not set')!r}, is now {current.get(key, 'not set')!r}"
         for key in sorted(current.keys() | old.keys())
@@ -47,8 +47,15 @@ def differences(recipe: Any, saved: Mapping[str, Any]) -> list[str]:
     ]
 
 
+def reductions(recipe: Any, saved: Mapping[str, Any]) -> dict[str, int]:
+    """Return the `reducible` settings that are lower in `recipe` than in an earlier run's `to_dict`."""
+    current, old = _flatten(to_dict(recipe)), _flatten(saved)
+    keys = _keys(type(recipe), lambda field, _: bool(field.metadata.get("reducible")))
+    return {key: current[key] for key in sorted(keys & old.keys()) if current[key] < old[key]}
+
+
 def with_saved_settings(recipe: R, folder: Path) -> R:
-    """Return the recipe saved in `folder`, if any, with the paths and `changeable` fields of `recipe`.
+    """Return any recipe saved in `folder`, with `recipe`'s paths, `changeable` fields and `reductions`.
 
     Raises:
         ConfigError: the run's recipe.toml can't be read.
@@ -59,6 +66,7 @@ def with_saved_settings(recipe: R, folder: Path) -> R:
     overridable = _keys(
         type(recipe), lambda field, hint: _is_changeable(field, hint) or Path in (hint, *get_args(hint))
     )
+    overridable.update(reductions(recipe, read_toml(saved)))
     return load_recipe(
         type(recipe), saved, [f"{key}={toml_value(current[key])}" for key in current if key in overridable]
     )

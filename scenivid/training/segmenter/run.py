@@ -21,7 +21,7 @@ from scenivid.perception.segmenter import read_weights
 from scenivid.perception.segmenter_network import STRIDE
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.training.data.datasets import BatchStream
-from scenivid.training.recipe import RunSettings, changeable
+from scenivid.training.recipe import RunSettings, changeable, reducible
 from scenivid.training.run.acceleration import MixedPrecision, Precision, compile_if
 from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid
@@ -61,7 +61,7 @@ class Recipe:
     """Heights and widths of the samples, multiples of 32, taken in turns."""
     widths: tuple[int, ...] = (64, 48, 32, 16, 8)
     """The decoder's channels at strides 32, 16, 8, 4 and 2."""
-    batch: int = 8
+    batch: int = reducible(8)
     learning_rate: float = 4e-3
     """Learning rate of the decoder."""
     encoder_rate: float = 4e-3

@@ -9,7 +9,7 @@ from typing import Literal
 from scenivid.errors import ConfigError
 from scenivid.styles.pyramid.palette import Palette
 from scenivid.styles.pyramid.params import MULTIPLE, PyramidParams
-from scenivid.training.recipe import RunSettings, changeable
+from scenivid.training.recipe import RunSettings, changeable, reducible
 
 ANCHOR = "aozora"
 """The style that distillation starts from, unless a recipe names another."""
@@ -114,7 +114,7 @@ class Recipe:
     cache: Path | None = changeable(None)
     """Folder in which the training pairs are kept; none = OUT/pairs."""
     crop: int = 112
-    batch: int = 4
+    batch: int = reducible(4)
     """Crops per step and process, besides a shifted copy of the first."""
     weights: StyleLossWeights = StyleLossWeights()
     adversarial_from: int = 0

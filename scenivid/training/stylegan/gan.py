@@ -19,6 +19,7 @@ from scenivid.errors import ConfigError
 from scenivid.pixels import from_signed
 from scenivid.training.losses.adversarial import score_frozen
 from scenivid.training.losses.feature_critic import FeatureCritic
+from scenivid.training.recipe import reducible
 from scenivid.training.run.acceleration import MixedPrecision, Precision, adam
 from scenivid.training.run.distributed import World
 from scenivid.training.run.program import Stateful, update_ema
@@ -36,7 +37,7 @@ ExtraLosses = Callable[[Tensor, Tensor, Sequence[Tensor]], Mapping[str, Tensor]]
 class GanSettings:
     """Hyperparameters of StyleGAN2 training; the defaults are those of config F."""
 
-    batch: int = 16
+    batch: int = reducible(16)
     """Images per step and process."""
     learning_rate: float = 2e-3
     r1: float = 10.0

@@ -20,7 +20,7 @@ from scenivid.training.data.images import scan
 from scenivid.training.losses.adversarial import epoch_of, gamma_schedule, pair_weight
 from scenivid.training.losses.contrastive import ContrastSettings, ProjectionHeads
 from scenivid.training.losses.temporal import MotionSettings
-from scenivid.training.recipe import RunSettings, changeable
+from scenivid.training.recipe import RunSettings, changeable, reducible
 from scenivid.training.run.acceleration import Precision
 from scenivid.training.translator.translation import FeatureGenerator, ScheduleValues, TranslatorWeights
 
@@ -74,7 +74,7 @@ class Recipe:
     betas: tuple[float, ...] = (0.5, 0.999)
     clip: float = 1.0
     """Maximum gradient norm of each network; 0 = no limit."""
-    batch: int = 1
+    batch: int = reducible(1)
     """Images per device and micro-batch."""
     accumulate: int = 1
     """Micro-batches per step, for gradient accumulation."""
