@@ -13,6 +13,7 @@ import numpy as np
 import pytest
 import torch
 from PIL import Image
+from simulated_cuda.training import TrainingCuda
 
 from scenivid.cli import main
 from scenivid.errors import Cancelled, ConfigError, DataError
@@ -21,7 +22,7 @@ from scenivid.styles.pyramid.network import Pyramid
 from scenivid.training.chain import evaluate
 from scenivid.training.chain import run as chain
 from scenivid.training.chain.evaluate import describe_lost_image, measure_contrast
-from scenivid.training.chain.recipe import STAGES, Recipe, preset, stage_recipes
+from scenivid.training.chain.recipe import STAGES, Recipe, preset, stage_recipes, table_of
 from scenivid.training.chain.report import line_chart
 from scenivid.training.chain.run import ChainState, run
 from scenivid.training.programs import program_of
@@ -131,6 +132,41 @@ def test_the_smoke_preset_keeps_the_image(toy, tmp_path, monkeypatch):
     run(replace(load_recipe(Recipe, preset("smoke")), photos=toy.photos, anime=toy.anime), tmp_path / "out")
     rows = json.loads((tmp_path / "out" / "figures.json").read_text())["sets"]
     assert next(row["contrast"] for row in rows if row["name"] == "lite") > 0.6
+
+
+@pytest.mark.slow
+def test_the_smoke_preset_ends_with_its_clip_on_a_gpu(toy, tmp_path, monkeypatch):
+    monkeypatch.setattr(evaluate, "CLIP_FRAMES", 2)
+    monkeypatch.setattr(evaluate, "_CLIP_SIZE", (96, 64))
+    monkeypatch.setenv("HF_HUB_OFFLINE", "1")  # or a GPU's first clip would download RAFT
+    steps = [f"{table}.run.steps=1" for table in ("stylegan", "finetune", "translator", "style")]
+    shorter = [*steps, "pairs.candidates=8", "crops=8"]
+    recipe = replace(load_recipe(Recipe, preset("smoke"), shorter), photos=toy.photos, anime=toy.anime)
+    cuda = TrainingCuda(monkeypatch)
+    with cuda.use():
+        run(recipe, tmp_path / "out")
+    assert cuda.streams and (tmp_path / "out" / "compare.mp4").is_file()  # only the clip uses streams
+
+
+def test_a_stage_that_runs_out_of_memory_names_a_setting_that_takes_effect(toy, tmp_path, monkeypatch):
+    with TrainingCuda(monkeypatch, capacity=0).use(), pytest.raises(ConfigError) as failure:
+        run(toy, tmp_path)
+    advice = str(failure.value).partition("--set ")[2]
+    assert advice == "stylegan.gan.batch=1"
+    (tmp_path / "stylegan").mkdir(exist_ok=True)
+    (tmp_path / "stylegan" / "recipe.toml").write_text(to_toml(toy.stylegan))
+    for setting, expected in (advice, 1), ("stylegan.gan.batch=4", 2):
+        recipe = load_recipe(Recipe, preset("tiny"), [setting]).stylegan
+        assert chain._resumed_recipe("stylegan", recipe, tmp_path).gan.batch == expected
+
+
+@pytest.mark.parametrize("stage", STAGES[2:])
+def test_the_table_of_a_stage_sets_its_batch(stage, tmp_path):
+    table = table_of(stage, stage_recipes(load_recipe(Recipe, preset("evening")), tmp_path)[stage])
+    assert (
+        stage_recipes(load_recipe(Recipe, preset("evening"), [f"{table}.batch=3"]), tmp_path)[stage].batch
+        == 3
+    )
 
 
 def test_missing_photos_are_refused_before_the_fine_tuning(toy, tmp_path):

@@ -12,6 +12,7 @@ import pytest
 import torch
 from PIL import Image
 from scenes import texture
+from simulated_cuda.training import TrainingCuda
 from small_runs import random_style
 from torch import Tensor
 
@@ -52,7 +53,8 @@ def test_a_style_is_learned_and_kept_and_resumes_until_ctrl_c(
     inputs: tuple[list[Path], LearnSettings], caplog: pytest.LogCaptureFixture, tmp_path: Path
 ) -> None:
     examples, settings = inputs
-    learned = learn_style(examples, settings)
+    with pytest.MonkeyPatch.context() as patch, TrainingCuda(patch).use():  # it resumes on the CPU
+        learned = learn_style(examples, settings)
     card = read_card(learned.path)
     assert zoo.find("mine").is_file() and learned.usage.endswith("--style mine")
     assert card.architecture == "pyramid" and card.licence == "CC0"

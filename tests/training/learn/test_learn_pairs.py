@@ -8,6 +8,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 from paintings import repainted, save, scene
+from simulated_cuda.training import TrainingCuda
 
 from scenivid.errors import ConfigError, DataError
 from scenivid.styles import zoo
@@ -59,4 +60,5 @@ def test_a_style_is_learned_from_pairs_and_resumes(
     card = read_card(learned.path)
     assert card.architecture == "pyramid" and card.figures["steps"] == 1
     assert card.figures["psnr_learnt"] > card.figures["psnr_start"] + 6  # the LUT is fitted before any step
-    assert learn_style_from_pairs(*folders, replace(settings, minutes=0.002)).figures["steps"] == 2
+    with pytest.MonkeyPatch.context() as patch, TrainingCuda(patch).use():
+        assert learn_style_from_pairs(*folders, replace(settings, minutes=0.002)).figures["steps"] == 2
