@@ -66,7 +66,7 @@ web: $(BASE)
 	$(BIN)/python web/export_styles.py build/web
 	node web/build.mjs build/web
 
-# On a machine with a GPU: its tests, bench, and the chain for twenty minutes, into out/gpu.
+# On a machine with a GPU: `doctor --gpu`, its tests, bench, and the chain for twenty minutes, into out/gpu.
 PHOTOS ?= data/open/photos
 ANIME ?= data/open/paintings
 gpu: $(READY)

@@ -33,8 +33,7 @@ def test_with_one_every_part_is_run_and_reported_also_after_a_failure(
             "bench": [python, "-c", "import os; print(os.environ['SCENIVID_REQUIRE_CUDA'] * 3)"],
         }
 
-    monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
-    monkeypatch.setattr(gpu_report, "machine", lambda: {"card": "a card"})
+    monkeypatch.setattr(gpu_report, "describe_system", lambda: {"card": "a card"})
     monkeypatch.setattr(gpu_report, "commands", pretended)
     folders = [word for name in ("photos", "anime") for word in (f"--{name}", str(tmp_path))]
     assert gpu_report.main(["--out", str(tmp_path / "gpu"), *folders]) == 1
@@ -43,7 +42,7 @@ def test_with_one_every_part_is_run_and_reported_also_after_a_failure(
     assert "bench: passed" in text and "111" in text
 
 
-@pytest.mark.parametrize("name", ["bench", "chain"])
+@pytest.mark.parametrize("name", ["doctor", "bench", "chain"])
 def test_its_commands_are_commands_of_ours(name: str, tmp_path: Path) -> None:
     command = gpu_report.commands(tmp_path, tmp_path, tmp_path, 20)[name]
     with pytest.raises(SystemExit) as left:

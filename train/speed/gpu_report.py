@@ -1,4 +1,4 @@
-"""What a machine with a GPU shows: the tests that need one, `bench`, twenty minutes of the chain at 256 px.
+"""The long GPU test: `doctor --gpu`, the GPU tests, `bench`, and twenty minutes of the chain at 256 px.
 
     make gpu                                          # with the open data in data/open
     python train/speed/gpu_report.py --photos photos/ --anime paintings/ --out out/gpu
@@ -18,11 +18,12 @@ import time
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-import torch
+from scenivid.doctor.gpu import describe_system
+from scenivid.errors import ConfigError
 
 ROOT = Path(__file__).resolve().parents[2]
-NO_GPU = "no GPU was found: torch {torch} sees no CUDA device, so nothing was measured"
-_TAIL = 30
+_TAIL = 60
+"""Lines of each part's output that the report quotes, enough for all of `doctor --gpu`."""
 
 
 @dataclass(frozen=True)
@@ -41,6 +42,7 @@ def commands(out: Path, photos: Path, anime: Path, minutes: float) -> dict[str, 
     """What is run, by name."""
     scenivid = [sys.executable, "-m", "scenivid"]
     return {
+        "doctor": [*scenivid, "doctor", "--gpu"],
         "tests": [sys.executable, "-m", "pytest", "-k", "cuda or gpu"],
         "bench": [*scenivid, "bench", "--device", "cuda", "--json"],
         "chain": [
@@ -59,16 +61,6 @@ def run(name: str, command: list[str], out: Path) -> Part:
         status = subprocess.run(command, cwd=ROOT, env=environment, stdout=file, stderr=subprocess.STDOUT)
     seconds = time.monotonic() - began
     return Part(name, " ".join(command[1:]), status.returncode, seconds, f"{name}.txt")
-
-
-def machine() -> dict[str, str]:
-    """Describe the GPU and its software."""
-    memory = torch.cuda.get_device_properties(0).total_memory
-    return {
-        "card": f"{torch.cuda.device_count()} × {torch.cuda.get_device_name(0)}",
-        "memory": f"{memory / 2**30:.0f} GiB each",
-        "torch": f"{torch.__version__}, CUDA {torch.version.cuda}, cuDNN {torch.backends.cudnn.version()}",
-    }
 
 
 def write(out: Path, facts: dict[str, str], parts: list[Part]) -> Path:
@@ -97,10 +89,11 @@ def main(arguments: list[str] | None = None) -> int:
     parser.add_argument("--minutes", type=float, default=20, help="for the chain")
     options = parser.parse_args(arguments)
     out = options.out.resolve()
-    if not torch.cuda.is_available():
-        words = NO_GPU.format(torch=torch.__version__)
-        path = write(out, {"GPU": words}, [])
-        print(f"{words}; {path} says the same", file=sys.stderr)
+    try:
+        system = describe_system()
+    except ConfigError as error:
+        path = write(out, {"GPU": str(error)}, [])
+        print(f"{error}; {path} says the same", file=sys.stderr)
         return 1
     missing = [str(folder) for folder in (options.photos, options.anime) if not folder.is_dir()]
     if missing:
@@ -111,7 +104,7 @@ def main(arguments: list[str] | None = None) -> int:
     out.mkdir(parents=True, exist_ok=True)
     wanted = commands(out, options.photos.resolve(), options.anime.resolve(), options.minutes)
     parts = [run(name, command, out) for name, command in wanted.items()]
-    print(write(out, machine(), parts))
+    print(write(out, system, parts))
     return max(abs(part.status) for part in parts) and 1
 
 

@@ -19,6 +19,7 @@ from scenivid.engine.bench.baselines import Baseline, make_clip, measure_command
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine import cores
+from scenivid.machine.nvidia import nvidia_gpus
 from scenivid.machine.processor import processor
 from scenivid.pixels import Clip, StoredClip
 from scenivid.reports import Axis, Point, svg_chart
@@ -156,13 +157,7 @@ def bench(
                 announce(f"{info.width}x{info.height} in float32")
                 fp32 = replace(settings, precision="fp32")
                 runs_fp32.append(_fastest(_time_run(info, fp32, count) for _ in range(repeats)))
-    cpu = processor()
-    machine = {
-        "processor": cpu.name,
-        "instructions": cpu.instructions,
-        "cores": cores.available_cores(),
-        "device": str(device),
-        "torch": version("torch") if find_spec("torch") else "none",
+    machine = describe_machine(device) | {
         "engine": resolved.get("engine", "none"),
         "precision": resolved.get("precision", "none"),
         "style": settings.style,
@@ -170,6 +165,19 @@ def bench(
     }
     peak_fraction = _fraction_of_peak(settings.style, settings.model, baselines, timings)
     return BenchReport(machine, baselines, timings, runs, peak_fraction, runs_fp32)
+
+
+def describe_machine(device: torch.device | str) -> dict[str, Any]:
+    """Describe the processor and, for a CUDA device, the GPU and its libraries."""
+    cpu = processor()
+    machine = {
+        "processor": cpu.name,
+        "instructions": cpu.instructions,
+        "cores": cores.available_cores(),
+        "device": str(device),
+        "torch": version("torch") if find_spec("torch") else "none",
+    }
+    return machine | (_describe_gpu(device) if str(device).startswith("cuda") else {})
 
 
 def plot(report: BenchReport) -> str:
@@ -186,6 +194,21 @@ def plot(report: BenchReport) -> str:
     )
     times = Axis("CPU time per frame, ms", logarithmic=True)
     return svg_chart("CPU time per frame", curves, (sizes, times), (640, 400)) + "\n"
+
+
+def _describe_gpu(device: torch.device | str) -> dict[str, str]:
+    import torch
+
+    major, minor = torch.cuda.get_device_capability(device)
+    free, total = torch.cuda.mem_get_info(device)
+    cudnn = torch.backends.cudnn.version()  # type: ignore[no-untyped-call]
+    runtime = f"ROCm {torch.version.hip}" if torch.version.hip else f"CUDA {torch.version.cuda}"
+    driver = f", driver for CUDA {gpus.cuda[0]}.{gpus.cuda[1]}" if (gpus := nvidia_gpus()) else ""
+    return {
+        "card": f"{torch.cuda.get_device_name(device)}, compute capability {major}.{minor}",
+        "memory": f"{total / 2**30:.1f} GiB, of which {free / 2**30:.1f} are free",
+        "libraries": f"{runtime}, cuDNN {cudnn}{driver}",
+    }
 
 
 def _fastest(trials: Iterable[_Timing]) -> _Timing:
