@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import subprocess
 from collections.abc import Sequence
 from fractions import Fraction
 from itertools import cycle, islice
 from pathlib import Path
 
 import av
+import imageio_ffmpeg
 
 from scenivid.video.open import probe
+from scenivid.video.tonemap import REFERENCE_WHITE
 
 SAMPLE = Path(__file__).resolve().parents[2] / "examples" / "clip.mp4"
 SCENES = "crowd", "magician", "highway"
@@ -58,6 +61,15 @@ def excerpt(
         written.mux(stream.encode())
     if count < frames:
         raise ValueError(f"{source} has {count} frames, but {frames} are needed")
+    return output
+
+
+def convert_to_hlg(source: Path) -> Path:
+    """Write a 10-bit HLG copy of an excerpt beside it, with the same codec and quality."""
+    output = source.with_stem(f"{source.stem}-hlg")
+    filters = f"zscale=t=arib-std-b67:p=bt2020:m=bt2020nc:npl={REFERENCE_WHITE},format=yuv420p10le"
+    options = f"-v error -y -vf {filters} -c:v libx264 -preset veryfast -crf {CAMERA_CRF}".split()
+    subprocess.run([imageio_ffmpeg.get_ffmpeg_exe(), "-i", source, *options, output], check=True)
     return output
 
 

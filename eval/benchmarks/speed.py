@@ -11,7 +11,7 @@ from typing import Any
 from programs import START_FRAMES, Cost, Program, ffmpeg, stylize
 
 import scenivid
-from benchmarks.clips import CAMERA_CRF, Clips
+from benchmarks.clips import CAMERA_CRF, Clips, convert_to_hlg
 from benchmarks.results import DEFAULT, Row
 
 _FFMPEG = "FFmpeg alone"
@@ -44,6 +44,7 @@ def style_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
     yield _FFMPEG, cells(baseline)
     for options in _OPTIONS:
         yield f"`{options}`" if options else DEFAULT, cells(_cost(options, clips, "crowd", 1080, frames))
+    yield f"{DEFAULT}, from 10-bit HLG", cells(_cost("", clips, "crowd", 1080, frames, hlg=True))
 
 
 def resolution_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
@@ -75,9 +76,13 @@ def size_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
     yield "Relative size", {label: [size / sizes[0]] for label, size in zip(variants, sizes, strict=True)}
 
 
-def _cost(program: Program | str, clips: Clips, name: str, height: int, frames: int) -> Cost:
+def _cost(
+    program: Program | str, clips: Clips, name: str, height: int, frames: int, hlg: bool = False
+) -> Cost:
     """Measure a program, or `stylize` with these options."""
     whole, short = (clips.scaled(name, height, count, CAMERA_CRF) for count in (frames, START_FRAMES))
+    if hlg:
+        whole, short = convert_to_hlg(whole), convert_to_hlg(short)
     if isinstance(program, str):
         _compile_kernels(program, short)
         program = stylize("aozora", "standard", options=program.split())  # the last of an option counts

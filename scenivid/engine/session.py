@@ -48,6 +48,9 @@ from scenivid.video.writing.writer import WriterSettings, is_standard_output, op
 AnyClip = Clip | StoredClip
 Progress = Callable[[int, int | None], None]
 """Called with the number of finished frames and the expected total, which is None if it is unknown."""
+_CONVERTED_TO = "converted_to"
+"""The resolved setting which records that the stages get planes after tone mapping, a LUT or rounding to 8
+bits. Releases up to 1.4 gave them RGB, and their stopped runs must continue so, to fit the saved states."""
 _log = logging.getLogger(__name__)
 
 
@@ -121,7 +124,9 @@ class Session:
             )
             prestylized = stack.enter_context(open_prestylized(settings, reader, output))
             self._notes += prestylized.notes if prestylized is not None else []
-            needs_rgb = self._colour.changes or layer_alone or shape.width % 2 or shape.height % 2
+            is_converted = reader.info.color.hdr or reader.info.bit_depth > 8 or settings.lut is not None
+            began_in_rgb = is_converted and journal.resolved and _CONVERTED_TO not in journal.resolved
+            needs_rgb = info.color.kept or began_in_rgb or layer_alone or shape.width % 2 or shape.height % 2
             request = Request(
                 still_settings(settings) if is_still else settings,
                 (info.height, info.width),
@@ -145,6 +150,8 @@ class Session:
                 "decoder": reader.decoder,
                 "encoder": self.writer.encoder,
             }
+            if is_converted and self._chain.stored:
+                self.resolved[_CONVERTED_TO] = "yuv420p"
             if self._size is not None:
                 self.resolved["output_size"] = f"{shape.width}x{shape.height}"
             self.expected = expected_frames(info, settings.start, settings.duration)
@@ -273,14 +280,12 @@ class Session:
 
     def _decode(self) -> Generator[AnyClip, None, None]:
         """Yield the reader's clips after tone mapping or a LUT, timing the wait as the stage "decode"."""
-        reader, batch = self._reader, self._chain.batch
-        clips: Iterator[AnyClip] = reader.stored_clips(batch) if self._chain.stored else reader.clips(batch)
+        batch = self._chain.batch
+        clips = self._colour.read(self._reader, batch, self._chain.stored)
         try:
             for number in count(0, batch):
                 with self.watch.stage("decode"):
                     clip = next(clips, None)
-                    if isinstance(clip, Clip):
-                        clip = self._colour.before(clip)
                 if clip is None:
                     return
                 check = self.settings.paints and green_screen.NOTE not in self._notes

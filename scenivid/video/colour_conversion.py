@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Iterator
 from dataclasses import replace
 from fractions import Fraction
 from functools import partial
@@ -20,7 +21,10 @@ from scenivid.pixels import Clip, StoredClip, convert_depth
 from scenivid.video.cube import Colours, read_cube
 from scenivid.video.filters import FrameFilter, filter_graph
 from scenivid.video.info import ColorInfo, VideoInfo
+from scenivid.video.reading.reader import VideoReader
+from scenivid.video.rgb import plane_view
 from scenivid.video.tonemap import PEAK, HdrResidual, restore_hdr, tonemap, tonemap_reversibly
+from scenivid.video.yuv import rgb_to_stored
 
 
 class ColourConversion:
@@ -59,13 +63,25 @@ class ColourConversion:
         levels = info.side_data.levels
         if self._restores_hdr and levels is not None:
             self.info = replace(self.info, side_data=replace(info.side_data, levels=levels.up_to(PEAK)))
-        elif self.changes and not self._restores_hdr:
+        elif lut is not None or (info.color.hdr and not keep_hdr):
             self.info = replace(self.info, side_data=replace(info.side_data, levels=None, dynamic=()))
 
     @property
     def changes(self) -> bool:
-        """Whether the conversion changes any pixels: a LUT is set, or HDR is tone-mapped."""
-        return self._lut is not None or self._source.color.hdr
+        """Whether frames differ from the reader's own SDR frames: a LUT is set, or HDR is kept."""
+        return self._lut is not None or self.info.color.kept
+
+    def read(self, reader: VideoReader, batch: int, stored: bool) -> Iterator[Clip | StoredClip]:
+        """Yield the reader's clips, converted as by `before`, but without a detour through RGB if possible.
+
+        Args:
+            stored: yield 4:2:0 planes. The reader must support them, and HDR must not be kept.
+        """
+        if not self.changes:
+            yield from reader.stored_clips(batch) if stored else reader.sdr_clips(batch)
+            return
+        for clip in map(self.before, reader.clips(batch)):
+            yield rgb_to_stored(clip) if stored else clip
 
     def before(self, clip: Clip) -> Clip:
         """Apply the LUT or the tone mapping, if any, to source frames before they are stylized."""
@@ -114,12 +130,23 @@ class Lut:
         pixels = convert_depth(clip.array, np.uint16) if has_curves else clip.array
         pixels = _apply_curve(self._curve, pixels)
         if self._cube is not None:
-            name = "rgb24" if pixels.dtype == np.uint8 else "rgb48le"
-            images = (np.ascontiguousarray(frame.transpose(1, 2, 0)) for frame in pixels)
-            frames = [self._cube(VideoFrame.from_ndarray(image, name)).to_ndarray() for image in images]
-            pixels = np.ascontiguousarray(np.stack(frames).transpose(0, 3, 1, 2))
+            pixels = _filter_planes(self._cube, pixels)
         pixels = convert_depth(_apply_curve(self._output_curve, pixels), depth)
         return Clip(pixels, clip.pts, clip.durations, clip.opacity)
+
+
+def _filter_planes(apply: FrameFilter, pixels: npt.NDArray[Any]) -> npt.NDArray[Any]:
+    """Pass RGB, [T, 3, H, W], through a filter in a planar format, which needs no interleaving."""
+    depth, (height, width) = pixels.dtype.type, pixels.shape[2:]
+    channels = 1, 2, 0  # FFmpeg stores G, B, R
+    results = np.empty(pixels.shape, depth)
+    for image, result in zip(pixels, results, strict=True):
+        frame = VideoFrame(width, height, "gbrp" if depth is np.uint8 else "gbrp16le")
+        for channel, plane in zip(channels, frame.planes, strict=True):
+            plane_view(plane, depth)[:] = image[channel]
+        for channel, plane in zip(channels, apply(frame).planes, strict=True):
+            result[channel] = plane_view(plane, depth)
+    return results
 
 
 def _lut3d_graph(cube_text: str, frame: VideoFrame) -> Graph:

@@ -5,6 +5,9 @@ BT.709 → BT.1886 gamma. The curve is fixed, so brightness never flickers with 
 203 cd/m² is the HDR reference white of ITU-R BT.2408. What is darker than 88 cd/m² keeps its light
 exactly; what is brighter is rolled off instead of clipped, so that diffuse white ends at 90 % signal.
 
+`tonemap_reversibly` evaluates these formulas with NumPy, and is the reference for `tonemap_kernels`, which
+all other tone mapping uses.
+
 `restore_hdr` inverts the curve, but makes nothing brighter than the source is nearby, so that white areas
 that a style adds to a dark source don't glow.
 """
@@ -20,8 +23,10 @@ import numpy as np
 import numpy.typing as npt
 
 from scenivid.imaging.colour import LUMA_709
-from scenivid.pixels import Clip, convert_depth
-from scenivid.video.info import VideoInfo
+from scenivid.pixels import Clip, StoredClip, convert_depth
+from scenivid.video.info import ColorInfo, VideoInfo
+from scenivid.video.tonemap_kernels import CURVE_STEPS, LUMA_2020, map_planes, map_planes_to_rgb, map_rgb
+from scenivid.video.yuv import SDR_LAYOUT, DecodedClip
 
 REFERENCE_WHITE = 203.0
 """cd/m² of SDR white, and of diffuse white in HDR (ITU-R BT.2408)."""
@@ -42,7 +47,7 @@ _B = 0.28466892
 _C = 0.55991073
 _HLG_GAMMA = 1.2  # of a display with a peak of 1000 cd/m²
 _SDR_GAMMA = 2.4  # ITU-R BT.1886
-_LUMA_2020 = np.array((0.2627, 0.6780, 0.0593), np.float32)
+_LUMA_2020 = np.array(LUMA_2020, np.float32)
 _LUMA_709 = np.array(LUMA_709, np.float32)
 _CHROMATICITIES = {
     "bt709": ((0.640, 0.330), (0.300, 0.600), (0.150, 0.060)),
@@ -79,7 +84,31 @@ def tonemap(clip: Clip, info: VideoInfo) -> Clip:
     Raises:
         ValueError: `info` is not HDR.
     """
-    return _tonemap_clip(clip, info, False)[0]
+    tables = _kernel_tables(info.color)
+    pixels = np.empty(clip.array.shape, np.uint8)
+    for hdr, sdr in zip(clip.array, pixels, strict=True):
+        map_rgb(np.require(convert_depth(hdr, np.uint16), None, ["C", "W"]), sdr, *tables)
+    opacity = None if clip.opacity is None else convert_depth(clip.opacity, np.uint8)
+    return Clip(pixels, clip.pts, clip.durations, opacity)
+
+
+def tonemap_planes(clip: DecodedClip, info: VideoInfo) -> StoredClip:
+    """Like `tonemap`, but from the decoder's planes, as uint16, to those of SDR video."""
+    matrix, tables = clip.rgb_matrix, _kernel_tables(info.color)
+    luma, chroma = np.empty(clip.luma.shape, np.uint8), np.empty(clip.chroma.shape, np.uint8)
+    for index in range(len(luma)):
+        map_planes(clip.luma[index], clip.chroma[index], matrix, luma[index], chroma[index], *tables)
+    return StoredClip(luma, chroma, SDR_LAYOUT, clip.pts, clip.durations)
+
+
+def tonemap_planes_to_rgb(clip: DecodedClip, info: VideoInfo) -> Clip:
+    """Like `tonemap`, but from the decoder's planes, as uint16."""
+    matrix, tables = clip.rgb_matrix, _kernel_tables(info.color)
+    count, height, width = clip.luma.shape
+    pixels = np.empty((count, 3, height, width), np.uint8)
+    for luma, chroma, sdr in zip(clip.luma, clip.chroma, pixels, strict=True):
+        map_planes_to_rgb(luma, chroma, matrix, sdr, *tables)
+    return Clip(pixels, clip.pts, clip.durations)
 
 
 def as_sdr(clip: Clip, info: VideoInfo) -> Clip:
@@ -89,7 +118,16 @@ def as_sdr(clip: Clip, info: VideoInfo) -> Clip:
 
 def tonemap_reversibly(clip: Clip, info: VideoInfo) -> tuple[Clip, list[HdrResidual]]:
     """Tone-map to uint16, and return each frame's residual for `restore_hdr`."""
-    return _tonemap_clip(clip, info, True)
+    _require_hdr(info.color)
+    matrix = _to_bt709(info.color.primaries)
+    frames, residuals = [], []
+    for frame in clip.array:
+        linear, ratio = _sdr_light(frame, info.color.transfer)
+        linear, saturation = _compress_gamut(_apply_matrix(matrix, linear))
+        frames.append(_quantize(_power(linear, 1 / _SDR_GAMMA)))
+        residuals.append(HdrResidual(_local_max_gain(1 / ratio), _quantize(saturation)))
+    opacity = None if clip.opacity is None else convert_depth(clip.opacity, np.uint16)
+    return Clip(np.stack(frames), clip.pts, clip.durations, opacity), residuals
 
 
 def restore_hdr(clip: Clip, residuals: list[HdrResidual], info: VideoInfo) -> Clip:
@@ -153,23 +191,24 @@ def roll_off(light: Array) -> Array:
     return np.where(signal < knee, light, pq_to_light(spline * peak))
 
 
-def _tonemap_clip(clip: Clip, info: VideoInfo, reversible: bool) -> tuple[Clip, list[HdrResidual]]:
-    if not info.color.hdr:
-        raise ValueError(f"{info.color.transfer} is not HDR")
-    matrix = _to_bt709(info.color.primaries)
-    frames, residuals = [], []
-    for frame in clip.array:
-        linear, ratio = _sdr_light(frame, info.color.transfer)
-        linear = _apply_matrix(matrix, linear)
-        linear, saturation = _compress_gamut(linear)
-        frames.append(_quantize(_power(linear, 1 / _SDR_GAMMA), reversible))
-        if reversible:
-            saturation = np.rint(saturation * 65535).astype(np.uint16)
-            residuals.append(HdrResidual(_local_max_gain(1 / ratio), saturation))
-    opacity = (
-        None if clip.opacity is None else convert_depth(clip.opacity, np.uint16 if reversible else np.uint8)
-    )
-    return Clip(np.stack(frames), clip.pts, clip.durations, opacity), residuals
+def _require_hdr(color: ColorInfo) -> None:
+    if not color.hdr:
+        raise ValueError(f"{color.transfer} is not HDR")
+
+
+@lru_cache
+def _kernel_tables(color: ColorInfo) -> tuple[Array, Array, Array]:
+    """Return the arguments `light`, `curves` and `gamut` of `tonemap_kernels`."""
+    _require_hdr(color)
+    is_pq = color.transfer == "smpte2084"
+    light = pq_to_light(_codes(True)) / PEAK if is_pq else hlg_to_scene(_codes(True))
+    steps = np.linspace(0, 1, CURVE_STEPS + 1) ** 2
+    curves = [
+        np.ones_like(steps) if is_pq else steps ** (_HLG_GAMMA - 1),
+        roll_off(steps * PEAK) / REFERENCE_WHITE,
+        steps ** (1 / _SDR_GAMMA),
+    ]
+    return light.astype(np.float32), np.array(curves, np.float32), _to_bt709(color.primaries)
 
 
 def _sdr_light(codes: Array, transfer: str) -> tuple[Array, Array]:
@@ -201,10 +240,10 @@ def _restore_frame(codes: Array, residual: HdrResidual, transfer: str, matrix: A
     gain = np.minimum(np.take(_gain_table(), (brightest * 65535).astype(np.uint16)), local_gain)
     source *= gain * REFERENCE_WHITE
     if transfer == "smpte2084":
-        return _quantize(np.take(_pq_codes(), _fourth_root_index(source / 10000)), True)
+        return _quantize(np.take(_pq_codes(), _fourth_root_index(source / 10000)))
     brightness = np.tensordot(_LUMA_2020, source, 1) / PEAK
     scene = source / PEAK * _power(np.maximum(brightness, 1e-9), 1 / _HLG_GAMMA - 1)
-    return _quantize(np.take(_hlg_codes(), _fourth_root_index(scene)), True)
+    return _quantize(np.take(_hlg_codes(), _fourth_root_index(scene)))
 
 
 def _compress_gamut(linear: Array) -> tuple[Array, Array]:
@@ -238,10 +277,10 @@ def _apply_matrix(matrix: Array, colours: Array) -> Array:
     return product
 
 
-def _quantize(values: Array, is_16bit: bool) -> Array:
-    """Convert values in [0, 1] to uint8, or to uint16 if `is_16bit`."""
-    scaled = np.rint(values * np.float32(65535 if is_16bit else 255))
-    return scaled.clip(0, 65535 if is_16bit else 255).astype(np.uint16 if is_16bit else np.uint8)
+def _quantize(values: Array) -> Array:
+    """Convert values in [0, 1] to uint16."""
+    scaled: Array = np.rint(values * np.float32(65535))
+    return scaled.clip(0, 65535).astype(np.uint16)
 
 
 def _power(values: Array, exponent: float) -> Array:

@@ -110,6 +110,8 @@ def test_start_up_is_subtracted(data, tmp_path, monkeypatch):
     monkeypatch.setattr(speed, "_compile_kernels", lambda *_: None)
     row = dict(speed.style_rows(Clips([data], tmp_path, 0.05), 8))[results.DEFAULT]
     assert row == {"fps": [2], "CPU, ms": [1000], "× FFmpeg": [4], "Start-up, s": [4.5], "MB": [100]}
+    hlg = [probe(path) for path in tmp_path.glob("*-hlg.mp4")]
+    assert [(info.color.transfer, info.bit_depth) for info in hlg] == [("arib-std-b67", 10)] * 2
 
 
 def test_the_flicker_table_agrees_with_eval_flicker(data, tmp_path, monkeypatch):

@@ -126,7 +126,7 @@ def test_frames_for_programs_are_graded_too(tmp_path: Path, clip: Path) -> None:
 def test_a_reader_shows_hdr_as_a_screen_does(tmp_path: Path) -> None:
     with open_video(make_clips.hlg(tmp_path / "in.mp4").path) as reader:
         shown, read_ = next(reader.sdr_clips(1)), next(reader.clips(1))
-        assert np.array_equal(shown.array, tonemap(read_, reader.info).array)
+        assert np.abs(shown.array.astype(int) - tonemap(read_, reader.info).array).max() <= 3
         assert shown.array.dtype == np.uint8 and read_.array.dtype == np.uint16
 
 

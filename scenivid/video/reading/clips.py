@@ -18,9 +18,16 @@ from scenivid.pixels import Clip, Layout, StoredClip, convert_depth
 from scenivid.video.describe import orientation
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.diagnostics import ReadDiagnostics
+from scenivid.video.reading.resize import Resizer
 from scenivid.video.rgb import Plane, RgbConverter, over_black, plane_view
+from scenivid.video.tonemap import as_sdr, tonemap_planes, tonemap_planes_to_rgb
+from scenivid.video.yuv import DecodedClip, round_to_stored
 
 T = TypeVar("T")
+
+_PLANAR_FORMATS = {8: ("yuv420p", "yuvj420p"), 10: ("yuv420p10le",), 12: ("yuv420p12le",)}
+"""For each bit depth, the 4:2:0 formats whose planes are used as they are."""
+_ROTATIONS = {90: cv2.ROTATE_90_CLOCKWISE, 180: cv2.ROTATE_180, 270: cv2.ROTATE_90_COUNTERCLOCKWISE}
 
 
 def batched(items: Iterator[T], size: int) -> Iterator[Iterator[T]]:
@@ -77,40 +84,77 @@ def frames_to_clips(
 
 
 def supports_stored_clips(info: VideoInfo) -> bool:
-    """Whether frames can be passed on without conversion to RGB: opaque 8-bit 4:2:0 SDR.
+    """Whether frames can be passed on without conversion to RGB: opaque 4:2:0 of an even size.
 
     Motion JPEG is excluded: its chroma is sited between two columns, while the output codecs site it left.
     """
     if info.codec == "mjpeg":
         return False
-    is_8bit_420 = info.chroma == "420" and info.bit_depth == 8 and not info.alpha and not info.color.hdr
-    return is_8bit_420 and info.width % 2 == info.height % 2 == 0 and info.color.matrix in MATRICES
+    is_420 = info.chroma == "420" and info.bit_depth in _PLANAR_FORMATS and not info.alpha
+    return is_420 and info.width % 2 == info.height % 2 == 0 and info.color.matrix in MATRICES
 
 
 def frames_to_stored_clips(
-    frames: Iterator[VideoFrame], info: VideoInfo, batch: int, diagnostics: ReadDiagnostics
+    frames: Iterator[VideoFrame],
+    info: VideoInfo,
+    batch: int,
+    diagnostics: ReadDiagnostics,
+    size: tuple[int, int] | None = None,
 ) -> Generator[StoredClip, None, None]:
-    """Group frames into 4:2:0 clips; `supports_stored_clips` must hold for `info`."""
+    """Like `frames_to_clips`, but yield 8-bit 4:2:0 SDR; `supports_stored_clips` must hold for `info`."""
+    for clip in _decoded_clips(frames, info, batch, diagnostics, size):
+        yield tonemap_planes(clip, info) if info.color.hdr else round_to_stored(clip)
+
+
+def frames_to_sdr_clips(
+    frames: Iterator[VideoFrame],
+    info: VideoInfo,
+    batch: int,
+    diagnostics: ReadDiagnostics,
+    size: tuple[int, int] | None = None,
+) -> Generator[Clip, None, None]:
+    """Like `frames_to_clips`, but HDR is tone-mapped, straight from its planes where that is possible."""
+    if info.color.hdr and supports_stored_clips(info) and not any(side % 2 for side in size or ()):
+        clips = _decoded_clips(frames, info, batch, diagnostics, size)
+        return (tonemap_planes_to_rgb(clip, info) for clip in clips)
+    return (as_sdr(clip, info) for clip in frames_to_clips(frames, info, batch, diagnostics, size))
+
+
+def _decoded_clips(
+    frames: Iterator[VideoFrame],
+    info: VideoInfo,
+    batch: int,
+    diagnostics: ReadDiagnostics,
+    size: tuple[int, int] | None,
+) -> Iterator[DecodedClip]:
+    """Group the planes of frames into upright clips of `size`. Only those of 8-bit SDR are uint8."""
+    formats = _PLANAR_FORMATS[info.bit_depth]
+    source_depth = np.uint16 if info.bit_depth > 8 else np.uint8
+    depth = np.uint16 if info.color.hdr else source_depth
+    step = 2 ** (info.bit_depth - 8)
+    resize = Resizer(size or (info.height, info.width))
     layout = Layout(info.color.matrix, info.color.full_range)
     height, width = info.height, info.width
     convert = VideoReformatter()
     rotation: tuple[int, bool] | None = None
     for group in batched(frames, batch):
-        luma = np.empty((batch, height, width), np.uint8)
-        chroma = np.empty((batch, 2, height // 2, width // 2), np.uint8)
+        luma = np.empty((batch, height, width), depth)
+        chroma = np.empty((batch, 2, height // 2, width // 2), depth)
         timing = []
         for index, frame in enumerate(group):
             rotation = rotation or orientation(frame, info.path, info.codec)
-            is_420 = frame.format.name in ("yuv420p", "yuvj420p")
-            converted = frame if is_420 else convert.reformat(frame, format="yuv420p")
-            planes = _orient([plane_view(plane) for plane in converted.planes], rotation)
+            is_420 = frame.format.name in formats
+            converted = frame if is_420 else convert.reformat(frame, format=formats[0])
+            planes = _orient([plane_view(plane, source_depth) for plane in converted.planes], rotation)
             box = _letterbox(planes[0], frame, info, diagnostics)
-            _paste_scaled(planes[0], luma[index], box, 0 if layout.full_range else 16)
+            _paste_scaled(planes[0], luma[index], box, 0 if layout.full_range else 16 * step)
             for target, plane in zip(chroma[index], planes[1:], strict=True):
-                _paste_scaled(plane, target, _Crop(*(side // 2 for side in box)), 128)
+                _paste_scaled(plane, target, _Crop(*(side // 2 for side in box)), 128 * step)
             timing.append(_timing(frame, info))
         pts, durations = zip(*timing, strict=True)
-        yield StoredClip(luma[: len(pts)], chroma[: len(pts)], layout, pts, durations)
+        yield resize(
+            DecodedClip(luma[: len(pts)], chroma[: len(pts)], info.bit_depth, layout, pts, durations)
+        )
 
 
 class _Crop(NamedTuple):
@@ -156,8 +200,11 @@ def _paste_scaled(plane: Plane, target: Plane, box: _Crop, black: int) -> None:
 
 
 def _orient(planes: list[Plane], rotation: tuple[int, bool]) -> list[Plane]:
+    """Turn planes upright. OpenCV does that several times faster than NumPy copies a rotated view."""
     degrees, mirrored = rotation
-    return [np.rot90(plane[:, ::-1] if mirrored else plane, -(degrees // 90)) for plane in planes]
+    if mirrored:
+        planes = [cv2.flip(plane, 1) for plane in planes]
+    return [cv2.rotate(plane, _ROTATIONS[degrees]) for plane in planes] if degrees else planes
 
 
 def _match_channels(planes: list[Plane], like: npt.NDArray[Any]) -> list[Plane]:

@@ -14,7 +14,12 @@ from scenivid.errors import InputError
 from scenivid.pixels import Clip, StoredClip
 from scenivid.video.container import decoder_options, open_container
 from scenivid.video.info import VideoInfo
-from scenivid.video.reading.clips import frames_to_clips, frames_to_stored_clips, supports_stored_clips
+from scenivid.video.reading.clips import (
+    frames_to_clips,
+    frames_to_sdr_clips,
+    frames_to_stored_clips,
+    supports_stored_clips,
+)
 from scenivid.video.reading.decoding import decode, decoder_threads, deinterlace_frames
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.reader import VideoReader
@@ -145,18 +150,21 @@ def reader_from_frames(
 ) -> VideoReader:
     """Wrap a source of decoded frames in a `VideoReader`, which describes the other arguments."""
 
-    def produce(
+    def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
+        return frames_to_clips(frames(diagnostics), info, batch, diagnostics, reader.size)
+
+    def produce_sdr(
         batch: int, diagnostics: ReadDiagnostics, selected: Container[int] | None = None
     ) -> Generator[Clip, None, None]:
         wanted = (one for n, one in enumerate(frames(diagnostics)) if selected is None or n in selected)
-        return frames_to_clips(wanted, info, batch, diagnostics, reader.size)
+        return frames_to_sdr_clips(wanted, info, batch, diagnostics, reader.size)
 
     def produce_stored(batch: int, diagnostics: ReadDiagnostics) -> Generator[StoredClip, None, None]:
-        return frames_to_stored_clips(frames(diagnostics), info, batch, diagnostics)
+        return frames_to_stored_clips(frames(diagnostics), info, batch, diagnostics, reader.size)
 
     stored = produce_stored if supports_stored_clips(info) else None
     reader = VideoReader(info, decoder, count, produce, initial, initial.strict, stored, seeks)
-    reader.produce_selected = produce
+    reader.produce_selected = produce_sdr
     return reader
 
 

@@ -62,7 +62,7 @@ class VideoReader:
         self.ended: Callable[[ReadDiagnostics], None] | None = None
         """Checks the source for changes after the last clip; may raise InputError."""
         self.produce_selected: Callable[..., Generator[Clip, None, None]] | None = None
-        """Like `produce`, but it converts only the frames whose indices are in its argument `selected`."""
+        """Like `produce`, but it tone-maps HDR, and converts only the frames `selected`, if given."""
         self.profile = b""
         """The source's ICC profile, from which clips are converted to sRGB; empty for none."""
         self.seconds: npt.NDArray[np.float64] | None = None
@@ -92,14 +92,16 @@ class VideoReader:
 
     def sdr_clips(self, batch: int) -> Iterator[Clip]:
         """Like `clips`, but HDR is tone-mapped to 8-bit BT.709."""
-        return (as_sdr(clip, self.info) for clip in self.clips(batch))
+        if self.produce_selected is not None and not self.profile:  # a profile applies before tone mapping
+            yield from self._read(self.produce_selected, batch)
+        else:
+            yield from (as_sdr(clip, self.info) for clip in self.clips(batch))
 
     def sdr_frames_at(self, selected: Container[int]) -> Iterator[Clip]:
         """Like `sdr_clips(1)`, but yield only the frames with these indices. All frames are decoded."""
-        if self.produce_selected is not None:
-            clips = self._read(partial(self.produce_selected, selected=selected), 1)
-        else:
-            clips = (clip for index, clip in enumerate(self.clips(1)) if index in selected)
+        if self.produce_selected is not None and not self.profile:
+            return self._read(partial(self.produce_selected, selected=selected), 1)
+        clips = (clip for index, clip in enumerate(self.clips(1)) if index in selected)
         return (as_sdr(clip, self.info) for clip in clips)
 
     @property
@@ -108,7 +110,7 @@ class VideoReader:
         return self._produce_stored is not None and not self.profile
 
     def stored_clips(self, batch: int) -> Iterator[StoredClip]:
-        """Like `clips`, but yield the 8-bit 4:2:0 planes without converting them to RGB."""
+        """Like `sdr_clips`, but yield 8-bit 4:2:0 planes without converting them to RGB."""
         if self._produce_stored is None:
             raise ValueError(f"{self.info.path} can't be read in its stored pixel format")
         yield from self._read(self._produce_stored, batch)

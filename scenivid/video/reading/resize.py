@@ -11,22 +11,25 @@ from av.video.frame import VideoFrame
 from av.video.reformatter import Interpolation, VideoReformatter
 
 from scenivid.pixels import Clip, Pixels, StoredClip
+from scenivid.video.yuv import DecodedClip
 
-AnyClip = TypeVar("AnyClip", Clip, StoredClip)
+AnyClip = TypeVar("AnyClip", Clip, StoredClip, DecodedClip)
 
 
 class Resizer:
     """Scales clips with swscale's low-pass bicubic filter; OpenCV's bicubic aliases, and its area is slow."""
 
     def __init__(self, size: tuple[int, int]) -> None:
-        """`size` is (height, width), and must be even for a `StoredClip`."""
+        """`size` is (height, width), and must be even for 4:2:0 clips."""
         self._size = size
         self._scalers = VideoReformatter(), VideoReformatter()  # each keeps the filter of one size
 
     def __call__(self, clip: AnyClip) -> AnyClip:
         """Resize a clip, unless it already has the target size."""
         size = self._size
-        if isinstance(clip, StoredClip):
+        if not isinstance(clip, Clip):
+            if clip.luma.shape[1:] == size:
+                return clip
             chroma = _scale_planes(clip.chroma, (size[0] // 2, size[1] // 2), self._scalers[1])
             return replace(clip, luma=_scale_planes(clip.luma, size, self._scalers[0]), chroma=chroma)
         if clip.array.shape[2:] == size:
