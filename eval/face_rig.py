@@ -5,9 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from scenivid.effects.character_choices import CharacterChoices
-from scenivid.effects.people.cast import Cast
-from scenivid.effects.people.character import Character
+from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.faces.cast import Cast
+from scenivid.anime.faces.character import Character
 from scenivid.effects.people.layer import Faces
 from scenivid.effects.scene import Scene
 from scenivid.perception.faces.tracking import FaceTrack

@@ -17,8 +17,8 @@ import cv2
 import numpy as np
 from face_rig import FaceRig
 
+from scenivid.anime.faces.character import Character
 from scenivid.effects.layers import face_models
-from scenivid.effects.people.character import Character
 from scenivid.effects.scene import Scene
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings

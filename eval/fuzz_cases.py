@@ -18,7 +18,7 @@ from av.video.stream import VideoStream
 from numpy.random import Generator, default_rng
 
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
+from scenivid.styles.lite.network import Lite, LiteParams
 
 FRAMES = 12
 _VIDEOS = {

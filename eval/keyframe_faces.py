@@ -29,9 +29,9 @@ from painted_faces import MANNERS, STROKE_BGR, STROKES, find_face, follow_face, 
 
 import scenivid
 from scenivid.imaging.geometry import Array, View, warp_affine
+from scenivid.keyframe_rendering.renderer import KeyframeRenderer
 from scenivid.keyframes.faces.plan import open_capture
 from scenivid.keyframes.frame import keyframe_size, resize_image
-from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 from scenivid.perception.faces.face import Face
 from scenivid.perception.people import PeopleModels
 from scenivid.video.open import open_video

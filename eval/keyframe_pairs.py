@@ -37,13 +37,13 @@ from PIL import Image
 from programs import HERE, Program
 
 from scenivid import StylizeSettings, stylize
-from scenivid.engine.bench.baselines import ResourceUsage
+from scenivid.bench.baselines import ResourceUsage
 from scenivid.evaluation.popping import PoppingMeter
 from scenivid.evaluation.warping import pair_flow
 from scenivid.imaging.planes import cv
+from scenivid.keyframe_rendering.correspondences import warp
+from scenivid.keyframe_rendering.flow import estimate_flow, local_error
 from scenivid.keyframes.frame import frame_file_name, read_frames, resize_image, time_in_name
-from scenivid.keyframes.rendering.correspondences import warp
-from scenivid.keyframes.rendering.flow import estimate_flow, local_error
 from scenivid.machine.paths import cache_dir
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis

@@ -19,9 +19,9 @@ from PIL import Image, ImageDraw
 
 from scenivid import KeyframeSheet, PaintedImage, StylizeSettings, save_sheets
 from scenivid.imaging.planes import cv
+from scenivid.keyframe_rendering.flow import estimate_flow
 from scenivid.keyframes.frame import read_frame, resize_image
 from scenivid.keyframes.paintings import find_paintings
-from scenivid.keyframes.rendering.flow import estimate_flow
 from scenivid.keyframes.scan import scan_video
 from scenivid.keyframes.search import FrameSearch
 from scenivid.motion.consistency import working_size

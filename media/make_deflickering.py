@@ -19,7 +19,7 @@ from PIL import Image
 from media.make_demo_clip import DEMO, DOG, RATE, SHOT_FRAMES, first_frame
 from media.make_effect_images import save_animation
 from scenivid import StylizeSettings, deflicker_video, frames, stylize
-from scenivid.engine.sheet import contact_sheet
+from scenivid.style_tools.sheet import contact_sheet
 
 LOSSLESS = StylizeSettings(style="none", codec="ffv1")
 FRAMES = 15

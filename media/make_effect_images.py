@@ -22,7 +22,7 @@ from PIL import Image
 from media.make_demo_clip import ASTRONAUT, first_frame, write_video
 from media.make_images import save
 from scenivid import StylizeSettings, frames
-from scenivid.engine.sheet import contact_sheet
+from scenivid.style_tools.sheet import contact_sheet
 
 SOURCE = StylizeSettings(style="none")
 ANIME = StylizeSettings(style="anime")

@@ -20,8 +20,8 @@ from PIL import Image, ImageDraw
 from examples.deflicker_any_model import FlickeringModel
 from media.make_demo_clip import ASTRONAUT, SHOTS, first_frame
 from scenivid import StylizeSettings, stylize
-from scenivid.engine.sheet import contact_sheet
 from scenivid.keyframes.prepare import keyframe_settings
+from scenivid.style_tools.sheet import contact_sheet
 
 AT = Fraction(1)
 SHOWN = ("none", "anime", "ink", "aozora", "cel", "gouache")

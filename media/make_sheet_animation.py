@@ -14,7 +14,7 @@ from PIL import Image, ImageOps
 from media.make_demo_clip import DEMO, RATE
 from media.make_effect_images import ANIME, render, save_animation
 from scenivid import StylizeSettings, keyframe_settings, save_sheets
-from scenivid.engine.sheet import contact_sheet
+from scenivid.style_tools.sheet import contact_sheet
 
 CELL = 420, 280
 FRAME_STEP = 2

@@ -15,7 +15,7 @@ from PIL import Image, ImageOps
 from media.make_effect_images import SOURCE, render
 from media.make_images import save
 from scenivid import StylizeSettings
-from scenivid.engine.sheet import contact_sheet
+from scenivid.style_tools.sheet import contact_sheet
 
 CELL = 360, 200
 

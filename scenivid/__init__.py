@@ -66,11 +66,11 @@ if TYPE_CHECKING:  # `as` marks a name as exported for type checkers
     from scenivid.evaluation.results import FlickerReport as FlickerReport
     from scenivid.evaluation.results import Row as Row
     from scenivid.imaging.colour import Matrix as Matrix
+    from scenivid.keyframe_rendering.coverage import Keyframe as Keyframe
+    from scenivid.keyframe_rendering.coverage import Keyframes as Keyframes
+    from scenivid.keyframe_rendering.coverage import UncertainFrame as UncertainFrame
     from scenivid.keyframes.files import PaintedImage as PaintedImage
     from scenivid.keyframes.prepare import keyframe_settings as keyframe_settings
-    from scenivid.keyframes.rendering.coverage import Keyframe as Keyframe
-    from scenivid.keyframes.rendering.coverage import Keyframes as Keyframes
-    from scenivid.keyframes.rendering.coverage import UncertainFrame as UncertainFrame
     from scenivid.keyframes.review import LocatedKeyframe as LocatedKeyframe
     from scenivid.keyframes.review import locate_keyframes as locate_keyframes
     from scenivid.keyframes.sheets.export import KeyframeSheet as KeyframeSheet
@@ -147,7 +147,7 @@ _PUBLIC = {
     "scenivid.keyframes.review": ["LocatedKeyframe", "locate_keyframes"],
     "scenivid.keyframes.sheets.export": ["KeyframeSheet", "save_sheets"],
     "scenivid.keyframes.sheets.prompts": ["SHEET_PROMPTS"],
-    "scenivid.keyframes.rendering.coverage": ["Keyframe", "Keyframes", "UncertainFrame"],
+    "scenivid.keyframe_rendering.coverage": ["Keyframe", "Keyframes", "UncertainFrame"],
     "scenivid.machine.cores": ["Threads"],
     "scenivid.motion.consistency": ["Motion", "estimate_motion"],
     "scenivid.motion.estimators": ["FlowEstimator", "open_estimator"],

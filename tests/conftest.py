@@ -79,8 +79,8 @@ def unlearnt(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.fixture
 def few_colours(monkeypatch: pytest.MonkeyPatch) -> None:
     """Palettes are compared and moved by a sample that is enough for small pictures."""
-    monkeypatch.setattr("scenivid.perception.transport._SIDE", 48)
-    monkeypatch.setattr("scenivid.perception.transport._POINTS", 300)
+    monkeypatch.setattr("scenivid.similarity.transport._SIDE", 48)
+    monkeypatch.setattr("scenivid.similarity.transport._POINTS", 300)
 
 
 @pytest.fixture

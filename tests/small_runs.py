@@ -14,7 +14,7 @@ from scenivid.engine import StylizeSettings, stylize
 from scenivid.machine.lazy import torch
 from scenivid.pixels import Pixels
 from scenivid.styles.card import ModelCard
-from scenivid.styles.legacy.lite.shape import LiteParams
+from scenivid.styles.lite.shape import LiteParams
 from scenivid.video.open import open_video
 
 if TYPE_CHECKING:
@@ -65,7 +65,7 @@ def make_clip(path: Path) -> Path:
 def random_style(folder: Path, params: LiteParams = SMALL) -> str:
     """A lite network with random weights: it changes pictures visibly, and depends on its surroundings."""
     from scenivid.styles.checkpoint import save_checkpoint  # both import torch
-    from scenivid.styles.legacy.lite.network import Lite
+    from scenivid.styles.lite.network import Lite
 
     network = Lite(params)
     with torch.no_grad():

@@ -57,9 +57,11 @@ STORED_BY_PATH = {
     " head.HeadGrid jaw.Jaw matte.SkinMatte tracking.FaceTrack traits.FaceTraits visibility.Visibility",
     "imaging.drawing": "colours.Hue exposure.Adaptation exposure.Light exposure.Reading pen.Pen"
     " surfaces.Surfaces",
+    "effects": "character_choices.CharacterChoices people.cast.Cast",
+    "stages.persons": "painting.PaintState stage.PersonsState",
     "stages.matte": "tracking.MatteTrack",
 }
-"""The classes that release 1.2 stored under their path."""
+"""The classes that earlier releases stored under their path."""
 former_modules = pytest.mark.filterwarnings("ignore:scenivid.* is deprecated:DeprecationWarning")
 
 

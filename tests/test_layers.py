@@ -22,12 +22,17 @@ LEVEL = {
     "weights": 2,
     "motion": 3,
     "perception": 3,
+    "anime": 3.5,
     "options": 4,
     "styles": 4,
     "effects": 4,
-    "keyframes.rendering": 4.5,
+    "keyframe_rendering": 4.5,
     "stages": 5,
     "engine": 6,
+    "similarity": 7,
+    "bench": 7,
+    "exports": 7,
+    "style_tools": 7,
     "keyframes": 7,
     "training": 7,
     "evaluation": 7,
@@ -55,10 +60,8 @@ ONLY_IN = {
     "numba": ("jit/kernels.py", "jit/compiler.py", "jit/dispatcher.py"),
     "rich": ("cli/terminal.py", "cli/progress.py"),  # where everything foreign is escaped
     "ray": ("cluster/ray_workers.py",),
-    "torchvision": ("motion/raft.py", "perception/", "training/"),
+    "torchvision": ("motion/raft.py", "similarity/", "training/"),
 }
-TRAIN_LEGACY = ("training/lite/", "training/translator/", "training/chain/recipe.py")
-"""Programs that train or resume networks of an earlier generation."""
 
 
 def _imports(path: Path) -> set[str]:
@@ -136,7 +139,6 @@ def test_nothing_current_imports_a_legacy_model(imports: dict[str, set[str]]) ->
         f"{place} imports {name}"
         for place, names in imports.items()
         for name in sorted(names)
-        if name.startswith("scenivid.styles.legacy")
-        and not place.startswith(("styles/legacy/", *TRAIN_LEGACY))
+        if name.startswith("scenivid.styles.legacy") and not place.startswith("styles/legacy/")
     ]
     assert not wrong

@@ -18,9 +18,9 @@ import torch.nn.functional as F
 from PIL import Image, ImageDraw, ImageOps
 from torch import Tensor
 
-from scenivid.perception.perceptual import PairDistance, load_lpips
+from scenivid.similarity.perceptual import PairDistance, load_lpips
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.legacy.lite.network import Lite
+from scenivid.styles.lite.network import Lite
 from scenivid.styles.translator.network import Translator
 from scenivid.training.pairs.program import read_manifest
 from scenivid.training.run.log import grid

@@ -12,7 +12,7 @@ from shot_flicker import measure_videos
 from benchmarks.clips import Clips
 from benchmarks.results import BEFORE, HEADLINE_STYLES, PER_FRAME, SOURCE, Figures, Row, flatten
 from scenivid import Window, probe
-from scenivid.engine.bench.baselines import ResourceUsage
+from scenivid.bench.baselines import ResourceUsage
 
 _SIDE = 1080
 """The shorter side of every clip, in pixels."""

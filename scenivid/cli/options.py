@@ -9,6 +9,7 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
+from scenivid.anime.character_choices import NAMED_VALUES
 from scenivid.cli import terminal
 from scenivid.cli.command import spellings
 from scenivid.cli.parameters import (
@@ -20,7 +21,6 @@ from scenivid.cli.parameters import (
     NonEmptyPath,
     Seconds,
 )
-from scenivid.effects.character_choices import NAMED_VALUES
 from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine.filenames import resolve_unicode_form

@@ -18,10 +18,10 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import Literal
 
+from scenivid.bench.measure import describe_machine
 from scenivid.cluster.pool import Task, WorkerContext, WorkerPool
 from scenivid.cluster.processes import ProcessProvider
 from scenivid.doctor.gpu_checks import Check, CheckFailed, CheckIncomplete
-from scenivid.engine.bench.measure import describe_machine
 from scenivid.errors import Cancelled, ConfigError, DependencyError, first_line
 from scenivid.machine.devices import describe_unusable_gpu, is_cpu, resolve_device
 from scenivid.machine.lazy import torch

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from scenivid.anime.drawing.exposure import Light
 from scenivid.effects.scene import Scene
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import luma_of
-from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.filters import smoothstep, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import add_resized, resize

@@ -17,10 +17,10 @@ from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 import numpy as np
 
+from scenivid.anime.drawing.exposure import Light
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.turns import Turn
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.letterbox import Bars
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.resampling import halve, resize
@@ -30,7 +30,7 @@ from scenivid.motion.handover import Handover
 from scenivid.perception.matte import Matte
 
 if TYPE_CHECKING:
-    from scenivid.effects.people.cast import Cast
+    from scenivid.anime.faces.cast import Cast
 
 ANALYSIS_SIDE = 384
 """Long side of the reduced frame that layers analyse, in pixels."""

@@ -54,7 +54,7 @@ from scenivid.video.reading.images.stills import RATE_HZ
 if TYPE_CHECKING:
     from scenivid.engine.chosen_faces import ChosenFaces
     from scenivid.engine.prestylized.reader import PrestylizedReader
-    from scenivid.keyframes.rendering.renderer import KeyframeRenderer
+    from scenivid.keyframe_rendering.renderer import KeyframeRenderer
     from scenivid.perception.people import PeopleModels
     from scenivid.stages.composite.stage import Composite
     from scenivid.stages.persons.stage import FollowPersons
@@ -125,7 +125,7 @@ def build(request: Request) -> Chain:
     keyframes: KeyframeRenderer | None = None
     overlay: KeyframeRenderer | None = None
     if request.prestylized is None and settings.keyframe_cache is not None:
-        from scenivid.keyframes.rendering import renderer
+        from scenivid.keyframe_rendering import renderer
 
         keyframes = renderer.KeyframeRenderer(settings.keyframe_cache)
         if keyframes.transparent:  # they are composited over the style, or over the source if there is none
@@ -214,10 +214,10 @@ def persons_stage(
     """The stage that follows people, if faces can be found. A drawing with layers also gets their paints."""
     if models is None:
         return None
+    from scenivid.anime.paints.painting import PaintMixer
     from scenivid.perception.faces.colours import colour_estimator
     from scenivid.perception.people_parser import people_parser
     from scenivid.perception.people_tracker import PeopleTracker
-    from scenivid.stages.persons.painting import PaintMixer
     from scenivid.stages.persons.stage import FollowPersons
 
     automatic = request.settings.auto_exposure == "on"

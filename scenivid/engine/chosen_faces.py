@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 from fractions import Fraction
 
-from scenivid.effects.character_choices import CharacterChoices
+from scenivid.anime.character_choices import CharacterChoices
 from scenivid.engine.face_paths import FacePath, FacePlace, Sighting
 from scenivid.engine.face_point import FacePoint, parse_character
 from scenivid.engine.model_cache import ModelCache

@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 
-from scenivid.effects.character_choices import CharacterChoices
+from scenivid.anime.character_choices import CharacterChoices
 from scenivid.errors import ConfigError
 from scenivid.machine.text import parse_time
 from scenivid.options import OPTIONS

@@ -13,10 +13,10 @@ from typing import Any, Literal
 
 import numpy as np
 
+from scenivid.anime.drawing.steps import REFERENCE_SIDE, DrawingOptions, scale_for
 from scenivid.effects.settings import Effects
 from scenivid.engine.memory_budget import MemoryEstimate, choose_batch, estimate_memory
 from scenivid.engine.settings import StylizeSettings
-from scenivid.imaging.drawing.steps import REFERENCE_SIDE, DrawingOptions, scale_for
 from scenivid.machine.cores import Threads, allocate_threads
 from scenivid.motion.dis import Effort
 from scenivid.pixels import Depth, Layout

@@ -22,7 +22,7 @@ from scenivid.engine.segments.upgrade import adopt_settings
 from scenivid.engine.session import Progress, Session
 from scenivid.engine.settings import StylizeSettings, field_values, merge_settings
 from scenivid.errors import ConfigError, InputError
-from scenivid.keyframes.rendering.coverage import Keyframes, read_keyframes
+from scenivid.keyframe_rendering.coverage import Keyframes, read_keyframes
 from scenivid.machine import cloud
 from scenivid.stages.pipeline import CURRENT_NAMES, FORMER_NAMES
 from scenivid.styles.interface import Stylizer

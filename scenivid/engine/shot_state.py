@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from scenivid.anime.drawing.exposure import Adaptation
     from scenivid.effects.sky.layer import SkyState
-    from scenivid.imaging.drawing.exposure import Adaptation
     from scenivid.stages.analyse.transitions import TransitionDetector
     from scenivid.stages.persons.stage import PersonsState
 

@@ -18,10 +18,10 @@ from scenivid.evaluation.fidelity import ssim_luma
 from scenivid.evaluation.networks import Features, load_inception, load_lpips, resize_clean, try_load
 from scenivid.evaluation.results import NOT_AVAILABLE, VERSION, Row
 from scenivid.machine.devices import resolve_device
-from scenivid.perception.distances import frechet_distance, kernel_distance
-from scenivid.perception.efficientnet import load_efficientnet
-from scenivid.perception.perceptual import PairDistance
 from scenivid.pixels import to_float
+from scenivid.similarity.distances import frechet_distance, kernel_distance
+from scenivid.similarity.efficientnet import load_efficientnet
+from scenivid.similarity.perceptual import PairDistance
 from scenivid.video.reading.images.stills import frame_paths, read_image
 
 EFFNET_SIDE = 256

@@ -22,7 +22,7 @@ from torch import Tensor
 
 from scenivid.errors import CheckpointError, DependencyError
 from scenivid.evaluation.accumulator import MetricNetworks
-from scenivid.perception import dino, perceptual
+from scenivid.similarity import dino, perceptual
 from scenivid.weights.catalogue import CLIP, DINO, INCEPTION
 from scenivid.weights.download import fetch_published, load_published
 from scenivid.weights.entry import PublishedWeights

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from scenivid.engine.fingerprint import stat_digest
 from scenivid.engine.settings import StylizeSettings
-from scenivid.keyframes.rendering.storage import FRAME_CACHE_SUFFIX
+from scenivid.keyframe_rendering.storage import FRAME_CACHE_SUFFIX
 from scenivid.machine.paths import cache_dir
 
 _DIGEST_SALT = 7

@@ -15,6 +15,7 @@ import numpy as np
 from scenivid.errors import ConfigError, DependencyError
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import cv
+from scenivid.keyframe_rendering.cels.mesh import grid_nodes
 from scenivid.keyframes.cels.camera import fit_flow
 from scenivid.keyframes.cels.masks import grow
 from scenivid.keyframes.cels.matching import (
@@ -27,7 +28,6 @@ from scenivid.keyframes.cels.matching import (
 from scenivid.keyframes.cels.sightings import glance_at_figures
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.outlines import correlate_outlines
-from scenivid.keyframes.rendering.cels.mesh import grid_nodes
 from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import FrameSampler, SampledFrame
 from scenivid.motion.consistency import working_size

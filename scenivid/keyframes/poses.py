@@ -12,13 +12,13 @@ import numpy as np
 from scenivid.errors import DependencyError
 from scenivid.imaging.filters import masked_mean
 from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframe_rendering.flow import to_grey
 from scenivid.keyframes.cels.footage import brightening_curve
 from scenivid.keyframes.cels.masks import find_centre
 from scenivid.keyframes.cels.matching import measure_mismatch, measure_texture, register
 from scenivid.keyframes.cels.sightings import glance_at_figures
 from scenivid.keyframes.faces.plan import identify_face_models, open_capture
 from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.rendering.flow import to_grey
 from scenivid.keyframes.scan import FrameSampler, SampledFrame
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Effort

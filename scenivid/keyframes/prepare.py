@@ -25,6 +25,8 @@ import numpy as np
 from scenivid.engine.run import record_keyframe_time
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, join_names
+from scenivid.keyframe_rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
+from scenivid.keyframe_rendering.storage import save_index
 from scenivid.keyframes.cache import IndexManifest, cache_path, load_manifest, trim_cache
 from scenivid.keyframes.cels.plan import CELS_VERSION, plan_shots
 from scenivid.keyframes.faces.plan import describe_missing_models, identify_face_models, plan_faces
@@ -34,8 +36,6 @@ from scenivid.keyframes.method import choose_cel_shots
 from scenivid.keyframes.placement import place_keyframes
 from scenivid.keyframes.progress import CELS, FACES, FLOW, KeyframeMeter
 from scenivid.keyframes.propagate import find_least_certain, propagate_keyframes
-from scenivid.keyframes.rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
-from scenivid.keyframes.rendering.storage import save_index
 from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import FrameSampler, Progress, VideoOverview, scan_video
 from scenivid.keyframes.search import FrameSearch

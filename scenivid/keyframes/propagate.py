@@ -2,7 +2,7 @@
 
 Where a large area appears that no keyframe shows, a slightly later frame is synthesized in the keyframes'
 style and tracked like a keyframe, so that the new area doesn't flicker. Small areas are left to
-`keyframes.rendering.redraw`.
+`keyframe_rendering.redraw`.
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import cv
+from scenivid.keyframe_rendering.correspondences import Mask, identity_map, in_bounds, sample_exemplars, warp
+from scenivid.keyframe_rendering.fades import Fades
+from scenivid.keyframe_rendering.flow import figure_mask, texture_confidence
+from scenivid.keyframe_rendering.redraw import OPAQUE_LABEL, Exemplar, detect_change, grow_mask, square
+from scenivid.keyframe_rendering.renderer import override_by_error, transition_order
+from scenivid.keyframe_rendering.storage import TrackedFrame, open_archive, save_interval, tracking_size
 from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.rendering.correspondences import Mask, identity_map, in_bounds, sample_exemplars, warp
-from scenivid.keyframes.rendering.fades import Fades
-from scenivid.keyframes.rendering.flow import figure_mask, texture_confidence
-from scenivid.keyframes.rendering.redraw import OPAQUE_LABEL, Exemplar, detect_change, grow_mask, square
-from scenivid.keyframes.rendering.renderer import override_by_error, transition_order
-from scenivid.keyframes.rendering.storage import TrackedFrame, open_archive, save_interval, tracking_size
 from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import FrameSampler, Progress, SampledFrame
 from scenivid.keyframes.synthesis import KeyframeSynthesizer

@@ -16,10 +16,10 @@ from numpy.typing import NDArray
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.imaging.resampling import resize
+from scenivid.keyframe_rendering.correspondences import Correspondences
+from scenivid.keyframe_rendering.fades import Fades, fade_cells
+from scenivid.keyframe_rendering.storage import tracking_size
 from scenivid.keyframes.frame import display_size, keyframe_size, resize_image
-from scenivid.keyframes.rendering.correspondences import Correspondences
-from scenivid.keyframes.rendering.fades import Fades, fade_cells
-from scenivid.keyframes.rendering.storage import tracking_size
 from scenivid.motion.consistency import working_size
 from scenivid.pixels import Bitmap, Pixels, convert_depth, interleave
 from scenivid.stages.analyse.cuts import CutDetector, thumbnail

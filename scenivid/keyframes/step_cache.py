@@ -14,7 +14,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.keyframes.rendering.storage import FRAME_CACHE_SUFFIX
+from scenivid.keyframe_rendering.storage import FRAME_CACHE_SUFFIX
 
 Arrays = Sequence[NDArray[Any]]
 _NAME_DIGITS = 24

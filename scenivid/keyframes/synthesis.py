@@ -18,10 +18,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
-from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.rendering.correspondences import Correspondences, Mask, sample_points
-from scenivid.keyframes.rendering.flow import figure_mask
-from scenivid.keyframes.rendering.redraw import (
+from scenivid.keyframe_rendering.correspondences import Correspondences, Mask, sample_points
+from scenivid.keyframe_rendering.flow import figure_mask
+from scenivid.keyframe_rendering.redraw import (
     NEUTRAL_TEXTURE,
     OPAQUE_LABEL,
     Exemplar,
@@ -29,8 +28,9 @@ from scenivid.keyframes.rendering.redraw import (
     context_box,
     square,
 )
-from scenivid.keyframes.rendering.regression import EDGE_FEATURE, ColourRegressor, pixel_features
-from scenivid.keyframes.rendering.storage import tracking_size
+from scenivid.keyframe_rendering.regression import EDGE_FEATURE, ColourRegressor, pixel_features
+from scenivid.keyframe_rendering.storage import tracking_size
+from scenivid.keyframes.frame import resize_image
 from scenivid.pixels import Bitmap
 
 _Indices = NDArray[np.intp]

@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.planes import Plane, cv
-from scenivid.keyframes.rendering.correspondences import (
+from scenivid.keyframe_rendering.correspondences import (
     Correspondences,
     Mask,
     compose,
@@ -23,7 +23,7 @@ from scenivid.keyframes.rendering.correspondences import (
     sample_exemplars,
     warp,
 )
-from scenivid.keyframes.rendering.flow import (
+from scenivid.keyframe_rendering.flow import (
     FILL_SIGMA,
     estimate_flow,
     fill_flat_areas,
@@ -35,7 +35,7 @@ from scenivid.keyframes.rendering.flow import (
     texture_confidence,
     to_grey,
 )
-from scenivid.keyframes.rendering.redraw import detect_change, grow_mask, square
+from scenivid.keyframe_rendering.redraw import detect_change, grow_mask, square
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Bitmap
 

@@ -1,1 +1,1 @@
-"""Networks and metrics that analyse images: segmenters, face models, and perceptual distances."""
+"""Networks that analyse the frames of a run: the segmenters and the face models."""

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Generator, Iterable, Sequence
 from typing import Any, Protocol, TypeAlias, TypeVar
 
-from scenivid.imaging.drawing.colours import Drawing
+from scenivid.anime.drawing.colours import Drawing
 from scenivid.imaging.fields import Field
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.trees import Tree

@@ -6,10 +6,10 @@ from collections.abc import Generator, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, ClassVar
 
+from scenivid.anime.drawing.exposure import Light
+from scenivid.anime.drawing.paints import Paints
+from scenivid.anime.drawing.steps import Analysis
 from scenivid.effects.scene import ANALYSIS_SIDE
-from scenivid.imaging.drawing.exposure import Light
-from scenivid.imaging.drawing.paints import Paints
-from scenivid.imaging.drawing.steps import Analysis
 from scenivid.imaging.tensors import enlarge
 from scenivid.imaging.trees import leaves
 from scenivid.machine.lazy import torch
@@ -27,7 +27,7 @@ from scenivid.stages.shots import SegmentEdges, ShotStatus, ShotTracker, frame_c
 if TYPE_CHECKING:
     from torch import Tensor
 
-    from scenivid.effects.people.cast import Cast
+    from scenivid.anime.faces.cast import Cast
 
 
 @dataclass(frozen=True, eq=False)

@@ -1,11 +1,11 @@
-"""The stage that corrects exposure and white balance for a line-art model; see `imaging.drawing.exposure`."""
+"""The stage that corrects exposure and white balance for a line-art model; see `anime.drawing.exposure`."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
 from typing import Any
 
-from scenivid.imaging.drawing.exposure import Adaptation, Reading, expose, meter
+from scenivid.anime.drawing.exposure import Adaptation, Reading, expose, meter
 from scenivid.imaging.fields import resize_to
 from scenivid.imaging.trees import map_leaves
 from scenivid.stages.backend import Backend

@@ -1,4 +1,4 @@
-"""The stages that turn line art into a drawing; see `imaging.drawing.steps`. Only one is ordered."""
+"""The stages that turn line art into a drawing; see `anime.drawing.steps`. Only one is ordered."""
 
 from __future__ import annotations
 
@@ -7,8 +7,8 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.imaging.drawing.history import compare, stabilize
-from scenivid.imaging.drawing.steps import DrawingOptions, analyse, draw
+from scenivid.anime.drawing.history import compare, stabilize
+from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
 from scenivid.imaging.fields import resize_to
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Part, with_state

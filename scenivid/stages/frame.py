@@ -6,10 +6,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, TypeAlias, TypeVar
 
+from scenivid.anime.drawing.exposure import Light
+from scenivid.anime.drawing.paints import Paints
+from scenivid.anime.drawing.steps import Analysis
 from scenivid.imaging import colour
-from scenivid.imaging.drawing.exposure import Light
-from scenivid.imaging.drawing.paints import Paints
-from scenivid.imaging.drawing.steps import Analysis
 from scenivid.imaging.planes import Planes
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
@@ -22,7 +22,7 @@ from scenivid.stages.pipeline import Stage
 from scenivid.stages.shots import SegmentEdges
 
 if TYPE_CHECKING:
-    from scenivid.effects.people.cast import Cast
+    from scenivid.anime.faces.cast import Cast
 
 
 @dataclass(frozen=True, eq=False)

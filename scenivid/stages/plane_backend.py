@@ -9,9 +9,9 @@ from typing import Any
 import cv2
 import numpy as np
 
+from scenivid.anime.drawing.colours import Drawing
 from scenivid.imaging import colour
 from scenivid.imaging.colour import RGB_MATRIX
-from scenivid.imaging.drawing.colours import Drawing
 from scenivid.imaging.fields import Field
 from scenivid.imaging.ink import TINT
 from scenivid.imaging.planes import Plane, Planes, State, copy_state, is_finite

@@ -15,7 +15,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from scenivid.imaging.drawing.colours import Drawing
+from scenivid.anime.drawing.colours import Drawing
 from scenivid.imaging.fields import Field, resize_to, split
 from scenivid.imaging.ink import compose
 from scenivid.imaging.planes import Plane

@@ -59,7 +59,7 @@ class ModelCard:
     """Known limitations and failure cases."""
     notes: str = ""
     flats: float = 0.0
-    """How far the engine flattens the colours between its outlines, 0..1; see `imaging.drawing`."""
+    """How far the engine flattens the colours between its outlines, 0..1; see `anime.drawing`."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "data", tuple(self.data))

@@ -12,8 +12,8 @@ from typing import Any, Self, cast
 import torch
 from torch import Tensor, nn
 
+from scenivid.anime.drawing.steps import draw_images
 from scenivid.errors import ConfigError
-from scenivid.imaging.drawing.steps import draw_images
 from scenivid.imaging.ink import DEFAULT_INK, apply_ink
 from scenivid.machine.cores import Threads, use_threads
 from scenivid.machine.devices import choose_dtype

@@ -5,8 +5,8 @@ from __future__ import annotations
 from fractions import Fraction
 from pathlib import Path
 
-from scenivid.engine.export import Export
-from scenivid.engine.framing import follow_person
+from scenivid.exports.export import Export
+from scenivid.exports.framing import follow_person
 from scenivid.machine.paths import cached_by_file
 from scenivid.pixels import Clip
 from scenivid.progress import Meter

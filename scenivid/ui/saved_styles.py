@@ -15,10 +15,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from scenivid.engine.style_files import save_style
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine import atomic
 from scenivid.machine.toml import format_toml
+from scenivid.style_tools.style_files import save_style
 from scenivid.ui.archive import stream_zip
 from scenivid.ui.choices import STYLE_OPTIONS, Choices, Files
 from scenivid.ui.sources import Sources

@@ -13,10 +13,10 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
-from scenivid.engine.export import Export
 from scenivid.engine.segments.states import save_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
+from scenivid.exports.export import Export
 from scenivid.imaging.ink import DEFAULT_INK
 from scenivid.jit.precompile import Precompiler
 from scenivid.machine import locks

@@ -18,7 +18,7 @@ import pytest
 
 from scenivid.cli import main
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
+from scenivid.styles.lite.network import Lite, LiteParams
 
 pytestmark = pytest.mark.torch
 

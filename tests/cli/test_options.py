@@ -16,12 +16,12 @@ from scenivid.cli.commands.stylize import command, settings_from
 from scenivid.cli.config import read_defaults
 from scenivid.engine import StylizeSettings
 from scenivid.engine.resolved_style import STYLE_OPTIONS
-from scenivid.engine.style_files import style_text
 from scenivid.errors import ConfigError
 from scenivid.motion.estimators import ESTIMATORS
 from scenivid.options import OPTIONS
 from scenivid.stages.analyse.key_frames import MAX_INTERVAL
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
+from scenivid.style_tools.style_files import style_text
 from scenivid.ui.choices import Choices
 from scenivid.video.open import DECODERS
 from scenivid.video.writing.stream_writer import STREAMS

@@ -18,7 +18,7 @@ from scenivid.cli import main, terminal
 from scenivid.cli.progress import progress_display
 from scenivid.progress import Meter
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
+from scenivid.styles.lite.network import Lite, LiteParams
 
 pytestmark = pytest.mark.torch
 HOSTILE = [

@@ -10,9 +10,9 @@ import pytest
 from actors import Actor, Studio
 from face_rig import FaceRig
 
-from scenivid.effects.character_choices import CharacterChoices, Design
-from scenivid.effects.people.casting import cast_design, choose_design
-from scenivid.effects.people.eye_designs import DESIGNS, mix_designs
+from scenivid.anime.character_choices import CharacterChoices, Design
+from scenivid.anime.faces.casting import cast_design, choose_design
+from scenivid.anime.faces.eye_designs import DESIGNS, mix_designs
 from scenivid.perception.faces.expression import LOWERED_GAZE, SHUT
 
 NEAR = Actor(y=70, unit=55)
@@ -79,7 +79,7 @@ def test_a_design_changes_only_with_the_person_and_then_gradually(film):
 def test_a_mixed_design_can_be_drawn(film, monkeypatch):
     pure = film(NEAR, design="soft")[0]
     shares = {"soft": 0.999, "sharp": 0.001}
-    monkeypatch.setattr("scenivid.effects.people.character.cast_design", lambda *_: shares)
+    monkeypatch.setattr("scenivid.anime.faces.character.cast_design", lambda *_: shares)
     assert abs(film(NEAR)[0] - pure)[EYES].mean() < 0.002
 
 

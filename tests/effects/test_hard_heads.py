@@ -9,7 +9,7 @@ import pytest
 from actors import Actor, Studio
 from face_rig import FaceRig
 
-from scenivid.effects.character_choices import CharacterChoices
+from scenivid.anime.character_choices import CharacterChoices
 from scenivid.errors import ConfigError
 from scenivid.motion.handover import Handover
 from scenivid.perception.faces import accessories

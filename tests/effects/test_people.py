@@ -10,7 +10,7 @@ import reference_faces
 from actors import HAIR, WALL, Actor, Studio
 from face_rig import FaceRig
 
-from scenivid.effects.people.cel import Cel, stroke
+from scenivid.anime.faces.cel import Cel, stroke
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import RGB_MATRIX
@@ -581,7 +581,7 @@ def test_a_moustache_with_stubble_does_not_become_a_beard(studio):
 def test_a_close_up_looks_the_same_with_masks_of_half_the_size(monkeypatch, x):
     studio, images = Studio(monkeypatch, (720, 660)), []
     for close_up_from in (160, 1000):
-        monkeypatch.setattr("scenivid.effects.people.character._CLOSE_UP_FROM", close_up_from)
+        monkeypatch.setattr("scenivid.anime.faces.character._CLOSE_UP_FROM", close_up_from)
         scene, layer = studio.scene(Actor(x=x, y=260, unit=170), cut=True), people(studio)
         result = replace(scene.result, chroma=scene.result.chroma[:, ::2, ::2].copy())
         layer(replace(scene, result=result))

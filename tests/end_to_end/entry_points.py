@@ -26,7 +26,7 @@ STEPS = {
     "stylize": "stages.stylize.stage.Stylize.__call__",
     "deflicker": "stages.deflicker.stage.Deflicker.__call__",
     "matte": "stages.matte.stage.EstimateMatte.step",
-    "paints": "imaging.drawing.flats.repaint",
+    "paints": "anime.drawing.flats.repaint",
     "expose": "stages.expose.expose",
     "drawing": "stages.flatten.draw",
     "guard": "stages.stylize.guard.Guard.__call__",
@@ -40,7 +40,7 @@ STEPS = {
     "only": "effects.masks.only.Only.__call__",
     "mask": "effects.masks.layer.UserMask.__call__",
     "keyframes": "stages.stylize.fetch.PropagateKeyframes.__call__",
-    "cels": "keyframes.rendering.cels.renderer.CelRenderer.render",
+    "cels": "keyframe_rendering.cels.renderer.CelRenderer.render",
 }
 """The function of scenivid whose call shows that a step has run."""
 _SEGMENT_FRAMES = 4

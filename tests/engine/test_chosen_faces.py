@@ -10,9 +10,9 @@ import cv2
 import numpy as np
 import pytest
 
+from scenivid.anime.character_choices import CharacterChoices
 from scenivid.cluster.pool import InlinePool
 from scenivid.cluster.split import stylize_in_parts
-from scenivid.effects.character_choices import CharacterChoices
 from scenivid.effects.people import layer
 from scenivid.engine import StylizeSettings, face_paths, session, stylize
 from scenivid.engine.face_point import FacePoint, parse_character

@@ -7,9 +7,9 @@ import numpy as np
 import pytest
 
 from scenivid.cli import main
-from scenivid.engine import framing
-from scenivid.engine.export import Export, follow_person, write_export
 from scenivid.errors import ConfigError
+from scenivid.exports import framing
+from scenivid.exports.export import Export, follow_person, write_export
 from scenivid.perception.people_parser import ANIMAL, BACKGROUND, SKIN
 from scenivid.progress import Meter
 from scenivid.video.open import open_video

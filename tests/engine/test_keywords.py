@@ -6,7 +6,7 @@ import pytest
 
 import scenivid
 from scenivid import ConfigError, StylizeSettings
-from scenivid.effects.character_choices import CharacterChoices
+from scenivid.anime.character_choices import CharacterChoices
 from scenivid.engine.face_point import FacePoint
 from scenivid.engine.settings import merge_settings
 from scenivid.keyframes.files import list_painted

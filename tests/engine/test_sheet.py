@@ -14,11 +14,11 @@ from small_runs import make_clip, read
 
 from scenivid.cli import main
 from scenivid.engine.settings import StylizeSettings
-from scenivid.engine.sheet import SheetSettings, available_styles, contact_sheet, sheet
 from scenivid.errors import CheckpointError, ConfigError, InputError, OutputError
+from scenivid.style_tools.sheet import SheetSettings, available_styles, contact_sheet, sheet
 from scenivid.styles import paths, zoo
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
+from scenivid.styles.lite.network import Lite, LiteParams
 
 pytestmark = pytest.mark.torch
 CPU = StylizeSettings(device="cpu", engine="torch")

@@ -13,7 +13,7 @@ from scenivid.errors import CheckpointError, DataError
 from scenivid.evaluation.images import ImagesSettings, evaluate_images, pair_by_name
 from scenivid.evaluation.networks import resize_clean
 from scenivid.evaluation.results import NOT_AVAILABLE
-from scenivid.perception.distances import kernel_distance, kernel_distance_error
+from scenivid.similarity.distances import kernel_distance, kernel_distance_error
 
 QUICK = ImagesSettings(device="cpu", download=False)
 

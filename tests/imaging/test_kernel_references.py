@@ -4,7 +4,7 @@ import cv2
 import numpy as np
 import pytest
 
-from scenivid.effects.people.cel import Mask
+from scenivid.anime.faces.cel import Mask
 from scenivid.effects.sky import matte
 from scenivid.effects.textures.anchors import Anchor
 from scenivid.imaging import colour

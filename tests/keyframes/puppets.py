@@ -8,8 +8,8 @@ import numpy as np
 from paintings import save, scene, sequence
 
 from scenivid import StylizeSettings, keyframe_settings
-from scenivid.keyframes.rendering.coverage import read_keyframes
-from scenivid.keyframes.rendering.renderer import KeyframeRenderer
+from scenivid.keyframe_rendering.coverage import read_keyframes
+from scenivid.keyframe_rendering.renderer import KeyframeRenderer
 from scenivid.perception import people_parser
 
 RATE_HZ = 24

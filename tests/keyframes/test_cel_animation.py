@@ -197,7 +197,7 @@ def test_a_large_keyframe_keeps_the_resolution_that_the_quality_allows(animate, 
     keyframe[:100, ::2] //= 2
     result = animate(frames, {0: keyframe}, quality=quality)
     assert (
-        scenivid.keyframes.rendering.renderer.KeyframeRenderer(result.settings.keyframe_cache).short_side
+        scenivid.keyframe_rendering.renderer.KeyframeRenderer(result.settings.keyframe_cache).short_side
         == side
     )
     stripes = np.abs(np.diff(result.frames[1][:90].astype(int), axis=1)).mean()

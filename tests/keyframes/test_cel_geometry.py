@@ -4,12 +4,12 @@ import cv2
 import numpy as np
 import pytest
 
+from scenivid.keyframe_rendering.cels.layout import recolour
+from scenivid.keyframe_rendering.cels.mesh import Texture, grid_nodes, rasterize, view_through
 from scenivid.keyframes.cels.camera import fit_flow, sample_grid
 from scenivid.keyframes.cels.handover import _assign_turns, fit_colours
 from scenivid.keyframes.cels.lattice import Lattice, Material
 from scenivid.keyframes.cels.mosaic import invert_grid
-from scenivid.keyframes.rendering.cels.layout import recolour
-from scenivid.keyframes.rendering.cels.mesh import Texture, grid_nodes, rasterize, view_through
 
 SIZE = 144, 256
 STIFF = Material(0.35, 1.0, (6, 3, 3))

@@ -5,9 +5,9 @@ from types import SimpleNamespace
 
 import numpy as np
 
+from scenivid.keyframe_rendering.faces.pose import SUMMARY
 from scenivid.keyframes.faces.capture import anticipate_speech
 from scenivid.keyframes.faces.schedule import find_unpainted_turn, schedule_keyframes
-from scenivid.keyframes.rendering.faces.pose import SUMMARY
 from scenivid.perception.faces.fader import HANDOVER_S
 
 RATE_HZ = 25

@@ -6,7 +6,7 @@ from keyframes.puppets import Animation, film, paint
 from paintings import sequence
 
 from scenivid import StylizeSettings
-from scenivid.keyframes.rendering.fades import Fades, fade_cells
+from scenivid.keyframe_rendering.fades import Fades, fade_cells
 from scenivid.keyframes.scan import scan_video
 
 LEVELS = [1, 1, 0.8, 0.6, 0.4, 0.2, 0, 0]

@@ -11,11 +11,11 @@ from PIL import Image
 
 from scenivid.cli import main
 from scenivid.engine import StylizeSettings
+from scenivid.keyframe_rendering import renderer
+from scenivid.keyframe_rendering.coverage import read_keyframes
+from scenivid.keyframe_rendering.renderer import KeyframeRenderer
 from scenivid.keyframes import propagate
 from scenivid.keyframes.prepare import keyframe_settings
-from scenivid.keyframes.rendering import renderer
-from scenivid.keyframes.rendering.coverage import read_keyframes
-from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 
 SETTINGS = StylizeSettings(device="cpu")
 RED = (250, 20, 20)

@@ -14,10 +14,10 @@ from paintings import panned, repainted, save, scene, sequence
 from scenivid import PaintedImage, StylizeSettings, keyframe_settings, locate_keyframes, save_sheets
 from scenivid.cli import cli
 from scenivid.errors import DataError, OutputError
+from scenivid.keyframe_rendering.coverage import read_keyframes
 from scenivid.keyframes.assignment import assign_frames
 from scenivid.keyframes.borders import cover_gutters, crop
 from scenivid.keyframes.files import list_painted, read_rgb
-from scenivid.keyframes.rendering.coverage import read_keyframes
 from scenivid.keyframes.sheets.history import remember_sheets
 from scenivid.keyframes.sheets.layout import MAX_PANELS, lay_out
 

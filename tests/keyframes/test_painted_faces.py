@@ -13,10 +13,10 @@ from PIL import Image
 from scenivid import StylizeSettings
 from scenivid.engine.run import fingerprint_of
 from scenivid.engine.segments.upgrade import adopt_settings
+from scenivid.keyframe_rendering.coverage import read_keyframes
+from scenivid.keyframe_rendering.renderer import KeyframeRenderer
 from scenivid.keyframes import prepare
 from scenivid.keyframes.faces import capture, plan
-from scenivid.keyframes.rendering.coverage import read_keyframes
-from scenivid.keyframes.rendering.renderer import KeyframeRenderer
 from scenivid.perception import people_parser
 from scenivid.perception.faces.face import EYE_CORNERS
 from scenivid.video.open import probe

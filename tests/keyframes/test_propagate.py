@@ -10,10 +10,10 @@ import cv2
 import numpy as np
 from paintings import scene
 
+from scenivid.keyframe_rendering.correspondences import sample_exemplars
+from scenivid.keyframe_rendering.flow import fill_flat_areas, texture_confidence
+from scenivid.keyframe_rendering.storage import TrackedFrame
 from scenivid.keyframes.propagate import IntervalPropagator, KeyframeInterval
-from scenivid.keyframes.rendering.correspondences import sample_exemplars
-from scenivid.keyframes.rendering.flow import fill_flat_areas, texture_confidence
-from scenivid.keyframes.rendering.storage import TrackedFrame
 from scenivid.keyframes.scan import FrameSampler, SampledFrame
 from scenivid.keyframes.synthesis import ExamplePair, KeyframeSynthesizer, PatchSource, match_patches
 from scenivid.pixels import Bitmap

@@ -10,15 +10,15 @@ import pytest
 from scenes import pan, texture
 
 from scenivid.errors import CheckpointError
-from scenivid.keyframes.rendering.correspondences import (
+from scenivid.keyframe_rendering.correspondences import (
     Correspondences,
     compose,
     compose_upsampled,
     identity_map,
     sample_exemplars,
 )
-from scenivid.keyframes.rendering.renderer import KeyframeRenderer
-from scenivid.keyframes.rendering.storage import TrackedFrame, save_interval
+from scenivid.keyframe_rendering.renderer import KeyframeRenderer
+from scenivid.keyframe_rendering.storage import TrackedFrame, save_interval
 
 pytestmark = pytest.mark.torch
 SIZE = (120, 200)

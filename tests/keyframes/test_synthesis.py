@@ -6,7 +6,7 @@ import cv2
 import numpy as np
 from paintings import scene
 
-from scenivid.keyframes.rendering.redraw import NEUTRAL_TEXTURE
+from scenivid.keyframe_rendering.redraw import NEUTRAL_TEXTURE
 from scenivid.keyframes.synthesis import ExamplePair, KeyframeSynthesizer
 from scenivid.pixels import Bitmap
 

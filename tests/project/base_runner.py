@@ -56,8 +56,8 @@ if __name__ == "__main__":
     results = []
     with (
         patch("scenivid.ui.server.serve", serve_locally),
-        patch("scenivid.engine.bench.measure.SIZES", ((64, 96),)),
-        patch("scenivid.engine.bench.baselines._MATRIX_SIDE", 64),
+        patch("scenivid.bench.measure.SIZES", ((64, 96),)),
+        patch("scenivid.bench.baselines._MATRIX_SIDE", 64),
     ):
         for folder, kind, text in json.load(sys.stdin):
             os.chdir(folder)

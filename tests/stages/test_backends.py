@@ -14,8 +14,8 @@ from scenes import pan
 from torch import Tensor
 
 from scenivid import ModelCard, Stylizer, load_style
+from scenivid.anime.drawing.steps import DrawingOptions
 from scenivid.imaging import colour
-from scenivid.imaging.drawing.steps import DrawingOptions
 from scenivid.imaging.planes import Planes
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Clip, to_pixels

@@ -23,8 +23,8 @@ from scenivid.engine.segments.journal import Journal
 from scenivid.engine.stream import frames
 from scenivid.errors import ConfigError
 from scenivid.evaluation.fidelity import psnr
-from scenivid.keyframes.rendering.correspondences import identity_map
-from scenivid.keyframes.rendering.storage import TrackedFrame, save_interval
+from scenivid.keyframe_rendering.correspondences import identity_map
+from scenivid.keyframe_rendering.storage import TrackedFrame, save_interval
 from scenivid.stages.plane_backend import PlaneBackend
 from scenivid.stages.shots import SegmentLengths
 from scenivid.styles.checkpoint import ModelCard

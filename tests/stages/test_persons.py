@@ -8,11 +8,13 @@ import cv2
 import numpy as np
 import pytest
 
-from scenivid.effects.character_choices import CharacterChoices
+from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.drawing.colours import Drawing
+from scenivid.anime.drawing.exposure import expose, meter
+from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
+from scenivid.anime.paints.matte import doubt_torsos
+from scenivid.anime.paints.painting import PaintMixer
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.drawing.colours import Drawing
-from scenivid.imaging.drawing.exposure import expose, meter
-from scenivid.imaging.drawing.steps import DrawingOptions, analyse, draw
 from scenivid.motion.handover import Handover
 from scenivid.perception.faces.colours import Hair, PersonColours, skin_colour
 from scenivid.perception.faces.detection import FaceDetection
@@ -23,8 +25,6 @@ from scenivid.perception.people_tracker import People
 from scenivid.perception.person import HeadPlace, Person, assign_heads
 from scenivid.pixels import Clip
 from scenivid.stages.frame import Frame
-from scenivid.stages.persons.matte import doubt_torsos
-from scenivid.stages.persons.painting import PaintMixer
 from scenivid.stages.persons.stage import FollowPersons
 
 SIZE = 192, 320

@@ -13,7 +13,7 @@ from torch import nn
 
 from scenivid.errors import CheckpointError, OutputError
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, read_card, save_checkpoint
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
+from scenivid.styles.lite.network import Lite, LiteParams
 from scenivid.styles.translator.discriminators import PatchDiscriminator, PatchParams
 from scenivid.styles.translator.network import Translator, TranslatorParams
 

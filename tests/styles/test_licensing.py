@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
 from scenivid.styles.licensing import licence_fields, non_commercial
+from scenivid.styles.lite.network import Lite, LiteParams
 from scenivid.weights.catalogue import CLIP, MASK2FORMER, VGG19
 
 pytestmark = pytest.mark.torch

@@ -9,7 +9,7 @@ import torch
 from torch.func import functional_call
 
 from scenivid.errors import ConfigError
-from scenivid.styles.legacy.lite.network import BORDER, Lite, LiteParams, receptive_radius
+from scenivid.styles.lite.network import BORDER, Lite, LiteParams, receptive_radius
 from scenivid.styles.tiling import run_tiled
 
 SMALL = LiteParams((16, 16, 16), encode_blocks=(1, 0), middle_dilations=(1, 2), decode_blocks=(1, 0), head=8)

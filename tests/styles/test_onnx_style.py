@@ -12,14 +12,14 @@ import numpy as np
 import pytest
 import torch
 
-from scenivid.engine.style_files import install_style
 from scenivid.errors import CheckpointError, ConfigError, DependencyError, OutputError
 from scenivid.machine.cores import allocate_threads
+from scenivid.style_tools.style_files import install_style
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.legacy.abstraction.look import ColourLook
 from scenivid.styles.legacy.abstraction.network import Abstraction, AbstractionParams
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
+from scenivid.styles.lite.network import Lite, LiteParams
 from scenivid.styles.onnx.export import export_onnx
 from scenivid.styles.onnx.loading import open_onnx
 from scenivid.styles.onnx.options import OnnxOptions

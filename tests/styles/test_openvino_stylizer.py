@@ -12,7 +12,7 @@ from scenes import texture
 from scenivid.errors import CheckpointError
 from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
+from scenivid.styles.lite.network import Lite, LiteParams
 from scenivid.styles.openvino_stylizer import OpenVinoStylizer, load_without_torch
 from scenivid.styles.paths import built_in_dir
 from scenivid.styles.stylizer import make_stylizer

@@ -10,7 +10,7 @@ import torch
 from small_runs import SMALL
 
 from scenivid.machine.cores import Threads
-from scenivid.styles.legacy.lite.network import Lite
+from scenivid.styles.lite.network import Lite
 from scenivid.styles.stylizer import convert_to_openvino
 
 pytest.importorskip("openvino")

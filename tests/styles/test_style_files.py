@@ -20,9 +20,9 @@ from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.run import fingerprint_of
 from scenivid.engine.still import stylize_frame
-from scenivid.engine.style_files import install_style, save_style, style_text
 from scenivid.errors import ConfigError
 from scenivid.pixels import Clip
+from scenivid.style_tools.style_files import install_style, save_style, style_text
 from scenivid.styles.colour_grade import parse_grade
 from scenivid.styles.paths import built_in_dir
 from scenivid.styles.presets import built_in

@@ -9,7 +9,7 @@ from torch import Tensor
 from scenivid.errors import ConfigError
 from scenivid.machine.devices import choose_dtype
 from scenivid.styles.checkpoint import ModelCard
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
+from scenivid.styles.lite.network import Lite, LiteParams
 from scenivid.styles.stylizer import StyleState, Stylizer, make_stylizer
 from scenivid.styles.tiling import auto_tile, run_blended
 from scenivid.styles.translator.network import Translator, TranslatorParams, initialise

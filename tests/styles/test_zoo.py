@@ -15,12 +15,12 @@ import pytest
 import torch
 from safetensors.torch import save_file
 
-from scenivid.engine.style_files import install_style
 from scenivid.errors import CheckpointError, ConfigError
+from scenivid.style_tools.style_files import install_style
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.install import fetch, import_checkpoint
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
+from scenivid.styles.lite.network import Lite, LiteParams
 from scenivid.styles.paths import find_local, models_dir, resolve_style_file
 from scenivid.styles.stylizer import LiteStylizer
 from scenivid.styles.translator.network import Translator

@@ -9,7 +9,7 @@ from benchmarks import flicker, results, speed
 from benchmarks.clips import SAMPLE, SCENES, Clips, excerpt
 
 import scenivid
-from scenivid.engine.bench.baselines import ResourceUsage
+from scenivid.bench.baselines import ResourceUsage
 from scenivid.video.open import probe
 
 pytestmark = pytest.mark.torch

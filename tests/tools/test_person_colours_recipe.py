@@ -94,7 +94,7 @@ def test_the_evaluation_counts_too_light_as_positive():
 def test_a_resumed_run_exports_the_same_weights_and_openvino_computes_what_torch_did(data):
     from person_colours.train import ColourProgram, Recipe, as_input, export
 
-    from scenivid.perception.efficientnet import load_efficientnet
+    from scenivid.similarity.efficientnet import load_efficientnet
     from scenivid.training.recipe import RunSettings
     from scenivid.training.run.loop import train
 

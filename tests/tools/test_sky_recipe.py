@@ -16,9 +16,9 @@ from sky.corrections import Corrections, is_held_out
 from sky.dataset import WATER, Photo, read_marks
 from sky_segmenter import summary
 
-from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.perception.segmenter import Segmenter, read_weights
 from scenivid.perception.sky import WEIGHTS
+from scenivid.similarity.efficientnet import load_efficientnet
 from scenivid.training.recipe import load_recipe
 from scenivid.training.segmenter.network import SegmenterNetwork, log_probabilities
 from scenivid.training.segmenter.run import Recipe, run

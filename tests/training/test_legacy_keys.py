@@ -8,7 +8,7 @@ import pytest
 
 from scenivid.errors import ConfigError
 from scenivid.styles.card import read_card
-from scenivid.styles.legacy.lite.network import LiteParams
+from scenivid.styles.lite.network import LiteParams
 from scenivid.styles.paths import resolve_lite_path
 from scenivid.training.finetune import run as finetune
 from scenivid.training.flow import run as flow

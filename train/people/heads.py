@@ -24,8 +24,8 @@ from people.faces import canvas_of, find_face, head_coordinates, zone
 from people.labels import FACIAL_HAIR, GLASSES, HAIR, SKIN, read_label, read_rgb, target_of, write
 from people.variants import with_glasses
 from scenivid.imaging.geometry import View, compose, invert, map_points, warp_affine
-from scenivid.perception.dino import PATCH, DinoEncoder, load_dino
 from scenivid.perception.faces.face import CHEEKS, LIP_BOTTOM, LIP_TOP, Face
+from scenivid.similarity.dino import PATCH, DinoEncoder, load_dino
 
 _NUMBERS = np.uint8([0, HAIR, SKIN, labels.CLOTHES, labels.HAT, GLASSES])
 _SIDE = 17 * PATCH

@@ -11,8 +11,8 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from scenivid.perception.efficientnet import EfficientNetLite0
 from scenivid.perception.faces.head_network import ENCODER_STAGES, predict
+from scenivid.similarity.efficientnet import EfficientNetLite0
 from scenivid.training.recipe import RunSettings
 from scenivid.training.run.log import grid
 from scenivid.training.run.program import Stateful, update_ema, warmup_then_cosine

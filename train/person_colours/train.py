@@ -25,8 +25,8 @@ from person_colours.network import HeadProgram, Recipe, TrainableHeadNetwork
 from person_colours.samples import HeadSamples
 from scenivid.errors import ScenividError
 from scenivid.imaging.geometry import Array
-from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
 from scenivid.perception.faces.colours import OUTPUTS, Hair, normalise
+from scenivid.similarity.efficientnet import EfficientNetLite0, load_efficientnet
 from scenivid.styles.card import ModelCard
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.loop import train

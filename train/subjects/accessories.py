@@ -18,9 +18,9 @@ from person_colours.samples import MARGIN, film
 from torch import Tensor
 from torch.nn.functional import softplus
 
-from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.perception.faces.accessory_model import CROP_PX, CROP_UNITS, OUTPUTS, WEIGHTS, normalise
 from scenivid.perception.faces.landmarks import with_mesh_eyes
+from scenivid.similarity.efficientnet import load_efficientnet
 from scenivid.styles.card import ModelCard
 from scenivid.training.recipe import RunSettings
 from scenivid.training.run.acceleration import MixedPrecision

@@ -73,7 +73,7 @@ def _description(entry: StyleEntry) -> str:
 def show(name: str) -> None:
     """Print a style as a style file. Save it as mine.toml, edit it, and run it with --style mine.toml."""
     from scenivid.engine.settings import StylizeSettings
-    from scenivid.engine.style_files import style_text
+    from scenivid.style_tools.style_files import style_text
 
     click.echo(style_text(StylizeSettings(name)).encode(), nl=False)  # TOML is UTF-8 on every system
 
@@ -162,7 +162,7 @@ def _format_field(value: object) -> str:
 def import_(file: Path, name: str | None) -> None:
     """Install FILE as a style: a .toml or .onnx file, scenivid weights, or a Scenimefy generator."""
     if file.suffix.lower() in (".toml", ".onnx"):
-        from scenivid.engine.style_files import install_style
+        from scenivid.style_tools.style_files import install_style
 
         name = install_style(file, name)
         terminal.out(f"{name}: installed; use it with --style {name}")
@@ -218,7 +218,7 @@ def sheet(
 ) -> None:
     """Write a contact sheet that shows an image or a video frame in every style."""
     from scenivid.engine.settings import StylizeSettings
-    from scenivid.engine.sheet import SheetSettings, sheet
+    from scenivid.style_tools.sheet import SheetSettings, sheet
 
     settings = StylizeSettings(**without_style_defaults({"strength": strength, "ink": ink}), device=device)
     names = sheet(source, output, SheetSettings(look=settings, **options))

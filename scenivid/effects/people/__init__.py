@@ -1,1 +1,1 @@
-"""Anime faces: `--faces anime`. docs/internals.md lists the steps."""
+"""The compositing layer of `--faces anime`. Its artwork is in `anime.faces`."""

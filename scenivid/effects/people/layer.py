@@ -5,17 +5,17 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from scenivid.effects.people.cast import Cast
-from scenivid.effects.people.cel import Cel
-from scenivid.effects.people.character import Character, update_character
-from scenivid.effects.people.eyes import draw_eyes
-from scenivid.effects.people.features import draw_cheeks, draw_creases, draw_nose
-from scenivid.effects.people.glasses import draw_glasses
-from scenivid.effects.people.hair import draw_hair_shine
-from scenivid.effects.people.jaw import taper_jaw
-from scenivid.effects.people.mouth import draw_mouth
-from scenivid.effects.people.palette import filter_skin, measure_skin, mix_palette
-from scenivid.effects.people.skin import choose_boldness, paint_skin
+from scenivid.anime.faces.cast import Cast
+from scenivid.anime.faces.cel import Cel
+from scenivid.anime.faces.character import Character, update_character
+from scenivid.anime.faces.eyes import draw_eyes
+from scenivid.anime.faces.features import draw_cheeks, draw_creases, draw_nose
+from scenivid.anime.faces.glasses import draw_glasses
+from scenivid.anime.faces.hair import draw_hair_shine
+from scenivid.anime.faces.jaw import taper_jaw
+from scenivid.anime.faces.mouth import draw_mouth
+from scenivid.anime.faces.palette import filter_skin, measure_skin, mix_palette
+from scenivid.anime.faces.skin import choose_boldness, paint_skin
 from scenivid.effects.scene import Scene
 from scenivid.imaging.geometry import Array, View, invert
 from scenivid.perception.faces.face import Face

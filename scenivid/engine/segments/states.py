@@ -38,7 +38,7 @@ _CLASSES = {
     "Carry": "scenivid.effects.textures.layer.TextureState",
     "_Shot": "scenivid.stages.stylize.palette_transfer.PaletteState",
     "_Smoothed": "scenivid.styles.translator.stylizer._SmoothedMoments",
-    "scenivid.imaging.drawing.pen.Pen": "scenivid.imaging.drawing.pen.StrokeField",
+    "scenivid.imaging.drawing.pen.Pen": "scenivid.anime.drawing.pen.StrokeField",
     "scenivid.effects.people.expression.Expression": "scenivid.perception.faces.expression.Expression",
     "scenivid.effects.people.face.Face": "scenivid.perception.faces.face.Face",
     "scenivid.effects.people.fader.Fader": "scenivid.perception.faces.fader.Fader",
@@ -49,6 +49,15 @@ _CLASSES = {
 }
 """Dataclasses that are stored under a fixed name, so that they can move; any other is stored by its path.
 Their fields are stored keys too."""
+_MOVED_PACKAGES = {
+    "scenivid.effects.character_choices.": "scenivid.anime.character_choices.",
+    "scenivid.effects.people.": "scenivid.anime.faces.",
+    "scenivid.imaging.drawing.": "scenivid.anime.drawing.",
+    "scenivid.keyframes.rendering.": "scenivid.keyframe_rendering.",
+    "scenivid.stages.persons.": "scenivid.anime.paints.",
+}
+"""The beginnings of the paths that earlier releases stored, and the current ones."""
+_UNMOVED = ("scenivid.effects.people.layer.", "scenivid.stages.persons.stage.")
 _STORED_NAMES = {name: stored for stored, name in _CLASSES.items()}
 
 
@@ -142,6 +151,9 @@ def _class(name: str) -> type[Any]:
     path = _CLASSES.get(name.rpartition(":")[2], name.replace(":", "."))  # "module:Class" is accepted too
     if not path.startswith("scenivid."):
         raise ValueError(f"{name} is not a scenivid class")
+    for former, current in _MOVED_PACKAGES.items():
+        if not path.startswith(_UNMOVED):
+            path = path.replace(former, current)
     cls = load(path)
     if not (isinstance(cls, type) and dataclasses.is_dataclass(cls)):
         raise ValueError(f"{name} is not a dataclass")

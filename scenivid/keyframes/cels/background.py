@@ -12,6 +12,17 @@ from pathlib import Path
 import numpy as np
 
 from scenivid.jit.kernels import ease
+from scenivid.keyframe_rendering.cels.layout import Layer, Placement, expand_share
+from scenivid.keyframe_rendering.cels.mesh import (
+    Points,
+    Texture,
+    grid_nodes,
+    mix,
+    sample,
+    sample_inside,
+    view_through,
+)
+from scenivid.keyframe_rendering.correspondences import Mask
 from scenivid.keyframes.cels.camera import find_background, fit_flow, hold_still, measure_travel, sample_grid
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.handover import plan_shares
@@ -21,17 +32,6 @@ from scenivid.keyframes.cels.matching import measure_texture, register
 from scenivid.keyframes.cels.plates import Plate, PlatePainter
 from scenivid.keyframes.cels.spans import Span, follow_spans
 from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.rendering.cels.layout import Layer, Placement, expand_share
-from scenivid.keyframes.rendering.cels.mesh import (
-    Points,
-    Texture,
-    grid_nodes,
-    mix,
-    sample,
-    sample_inside,
-    view_through,
-)
-from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.pixels import Bitmap
 
 _HANDOVER_S = 0.6

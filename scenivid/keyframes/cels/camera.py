@@ -18,14 +18,7 @@ from numpy.typing import NDArray
 from scenivid.imaging.filters import fast_blur, ramp, square
 from scenivid.imaging.planes import Plane, cv
 from scenivid.jit.kernels import clamp, kernel
-from scenivid.keyframes.cels.footage import Footage
-from scenivid.keyframes.cels.matching import (
-    match_exposure,
-    measure_mismatch,
-    register,
-    squared_length,
-)
-from scenivid.keyframes.rendering.cels.mesh import (
+from scenivid.keyframe_rendering.cels.mesh import (
     Points,
     Size,
     Texture,
@@ -34,6 +27,13 @@ from scenivid.keyframes.rendering.cels.mesh import (
     sample_inside,
     to_xy,
     view_through,
+)
+from scenivid.keyframes.cels.footage import Footage
+from scenivid.keyframes.cels.matching import (
+    match_exposure,
+    measure_mismatch,
+    register,
+    squared_length,
 )
 from scenivid.keyframes.step_cache import Arrays
 from scenivid.motion.camera import fit_homography

@@ -16,10 +16,10 @@ import numpy as np
 
 from scenivid.imaging.filters import square
 from scenivid.imaging.planes import cv
+from scenivid.keyframe_rendering.cels.layout import Caption
+from scenivid.keyframe_rendering.cels.mesh import Size
+from scenivid.keyframe_rendering.correspondences import Mask
 from scenivid.keyframes.cels.masks import find_window, grow, keep_touching
-from scenivid.keyframes.rendering.cels.layout import Caption
-from scenivid.keyframes.rendering.cels.mesh import Size
-from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.pixels import Bitmap
 
 _STROKE = 0.012

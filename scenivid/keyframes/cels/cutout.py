@@ -14,6 +14,10 @@ import numpy as np
 from scenivid.imaging.filters import fast_blur, ramps, square
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.regions import region_mean
+from scenivid.keyframe_rendering.cels.layout import MAX_FIGURES
+from scenivid.keyframe_rendering.cels.mesh import Points
+from scenivid.keyframe_rendering.correspondences import Mask
+from scenivid.keyframe_rendering.flow import to_grey
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import (
     MIN_AREA_PX,
@@ -28,10 +32,6 @@ from scenivid.keyframes.cels.masks import (
 from scenivid.keyframes.cels.movers import mark_people
 from scenivid.keyframes.cels.remnants import CutKeyframe, find_remnants
 from scenivid.keyframes.cels.sightings import HAIR_LEVEL, SURE, Sighting, find_missed
-from scenivid.keyframes.rendering.cels.layout import MAX_FIGURES
-from scenivid.keyframes.rendering.cels.mesh import Points
-from scenivid.keyframes.rendering.correspondences import Mask
-from scenivid.keyframes.rendering.flow import to_grey
 from scenivid.pixels import Bitmap
 
 _PROBABLE = 0.4

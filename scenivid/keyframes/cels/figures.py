@@ -10,15 +10,15 @@ import numpy as np
 from scenivid.imaging.filters import fast_blur, ramps, square
 from scenivid.imaging.geometry import sample_at
 from scenivid.imaging.planes import cv
+from scenivid.keyframe_rendering.cels.layout import MAX_FIGURES
+from scenivid.keyframe_rendering.cels.mesh import Cel, Points, Size, Texture
+from scenivid.keyframe_rendering.correspondences import Mask
 from scenivid.keyframes.cels.cutout import Cutout, trace_alpha
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.lattice import Lattice
 from scenivid.keyframes.cels.masks import grow, measure_depth
 from scenivid.keyframes.cels.mouths import Mouth
 from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.rendering.cels.layout import MAX_FIGURES
-from scenivid.keyframes.rendering.cels.mesh import Cel, Points, Size, Texture
-from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.keyframes.step_cache import Arrays
 from scenivid.pixels import Bitmap
 

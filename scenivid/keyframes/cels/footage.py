@@ -12,15 +12,15 @@ import numpy as np
 
 from scenivid.imaging.letterbox import LumaSampler, detect_bars
 from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframe_rendering.cels.layout import Caption
+from scenivid.keyframe_rendering.cels.mesh import Points, Size
+from scenivid.keyframe_rendering.correspondences import Mask
+from scenivid.keyframe_rendering.flow import to_grey
+from scenivid.keyframe_rendering.storage import index_thumbnail
 from scenivid.keyframes.cels.captions import CaptionFinder, cover_captions
 from scenivid.keyframes.cels.inpainting import fill_smoothly
 from scenivid.keyframes.cels.matching import measure_texture, register, squared_length
 from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.rendering.cels.layout import Caption
-from scenivid.keyframes.rendering.cels.mesh import Points, Size
-from scenivid.keyframes.rendering.correspondences import Mask
-from scenivid.keyframes.rendering.flow import to_grey
-from scenivid.keyframes.rendering.storage import index_thumbnail
 from scenivid.keyframes.step_cache import Arrays, StepCache
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Effort

@@ -11,6 +11,9 @@ import numpy as np
 
 from scenivid.imaging.filters import fast_blur
 from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframe_rendering.cels.mesh import grid_nodes
+from scenivid.keyframe_rendering.correspondences import Mask
+from scenivid.keyframe_rendering.flow import to_grey
 from scenivid.keyframes.cels.background import Background
 from scenivid.keyframes.cels.camera import STILL_PX, find_background, measure_travel, step_camera
 from scenivid.keyframes.cels.casting import Role
@@ -24,9 +27,6 @@ from scenivid.keyframes.cels.matching import (
 )
 from scenivid.keyframes.cels.tracking import COARSE, coarse_size, list_examined
 from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.rendering.cels.mesh import grid_nodes
-from scenivid.keyframes.rendering.correspondences import Mask
-from scenivid.keyframes.rendering.flow import to_grey
 from scenivid.motion.dis import Effort
 from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap

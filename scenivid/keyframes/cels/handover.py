@@ -13,11 +13,11 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.filters import fast_blur, ramps, square
 from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframe_rendering.cels.layout import SAME_COLOURS
+from scenivid.keyframe_rendering.correspondences import Mask
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import find_nearest, grow
 from scenivid.keyframes.cels.matching import measure_difference
-from scenivid.keyframes.rendering.cels.layout import SAME_COLOURS
-from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
 

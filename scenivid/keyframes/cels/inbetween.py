@@ -15,6 +15,8 @@ import numpy as np
 from scenivid.imaging.filters import fast_blur, ramp
 from scenivid.imaging.planes import Plane
 from scenivid.jit.kernels import ease
+from scenivid.keyframe_rendering.cels.layout import SAME_COLOURS, Layer, Placement, recolour
+from scenivid.keyframe_rendering.cels.mesh import Points, Texture, mix, sample_inside
 from scenivid.keyframes.cels.casting import Role, Take
 from scenivid.keyframes.cels.figures import Figure
 from scenivid.keyframes.cels.footage import Footage
@@ -29,8 +31,6 @@ from scenivid.keyframes.cels.matching import (
 )
 from scenivid.keyframes.cels.sightings import FACE_LEVEL
 from scenivid.keyframes.cels.tracking import Track, surround
-from scenivid.keyframes.rendering.cels.layout import SAME_COLOURS, Layer, Placement, recolour
-from scenivid.keyframes.rendering.cels.mesh import Points, Texture, mix, sample_inside
 from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
 

@@ -13,10 +13,10 @@ from scenivid.imaging.filters import masked_mean, square
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import halve
 from scenivid.jit.kernels import clamp, helper, kernel
+from scenivid.keyframe_rendering.cels.mesh import mix
+from scenivid.keyframe_rendering.correspondences import Mask
 from scenivid.keyframes.cels.masks import find_nearest, measure_depth
 from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.rendering.cels.mesh import mix
-from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.pixels import Bitmap
 
 _Offsets = NDArray[np.int32]

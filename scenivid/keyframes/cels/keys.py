@@ -9,6 +9,7 @@ from typing import TypeVar
 
 import numpy as np
 
+from scenivid.keyframe_rendering.cels.mesh import Cel
 from scenivid.keyframes.cels.captions import cover_captions
 from scenivid.keyframes.cels.cutout import Cutout, cut_figures, cut_out
 from scenivid.keyframes.cels.figures import Figure, find_figures
@@ -19,7 +20,6 @@ from scenivid.keyframes.cels.remnants import CutKeyframe
 from scenivid.keyframes.cels.sightings import Sighting, sight_figures
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.outlines import correlate_outlines
-from scenivid.keyframes.rendering.cels.mesh import Cel
 from scenivid.keyframes.synthesis import ExamplePair
 
 _Masks = TypeVar("_Masks", Cutout, Sighting)

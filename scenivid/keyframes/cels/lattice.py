@@ -17,9 +17,9 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
 from scenivid.jit.kernels import kernel
+from scenivid.keyframe_rendering.cels.mesh import Points, Texture, Triangles, sample_inside, triangulate
 from scenivid.keyframes.cels.masks import find_nearest, grow
 from scenivid.keyframes.cels.matching import squared_length
-from scenivid.keyframes.rendering.cels.mesh import Points, Texture, Triangles, sample_inside, triangulate
 
 _CELLS_ACROSS = 16
 """Cells along the side of a square that has the figure's area."""

@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
-from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.keyframe_rendering.correspondences import Mask
 
 MIN_AREA_PX = 150
 """Area of the smallest figure."""

@@ -7,10 +7,10 @@ import numpy as np
 
 from scenivid.imaging.filters import fast_blur
 from scenivid.imaging.planes import Plane, cv
-from scenivid.keyframes.rendering.cels.mesh import Points
-from scenivid.keyframes.rendering.correspondences import Mask
-from scenivid.keyframes.rendering.flow import to_grey
-from scenivid.keyframes.rendering.redraw import outside_range
+from scenivid.keyframe_rendering.cels.mesh import Points
+from scenivid.keyframe_rendering.correspondences import Mask
+from scenivid.keyframe_rendering.flow import to_grey
+from scenivid.keyframe_rendering.redraw import outside_range
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Bitmap
 

@@ -9,18 +9,8 @@ import numpy as np
 
 from scenivid.imaging.filters import masked_mean, ramps
 from scenivid.imaging.planes import Plane, cv
-from scenivid.keyframes.cels.camera import sample_grid
-from scenivid.keyframes.cels.handover import fit_colours
-from scenivid.keyframes.cels.masks import grow, measure_depth
-from scenivid.keyframes.cels.matching import (
-    measure_difference,
-    measure_mismatch,
-    measure_texture,
-    register,
-)
-from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.rendering.cels.layout import recolour
-from scenivid.keyframes.rendering.cels.mesh import (
+from scenivid.keyframe_rendering.cels.layout import recolour
+from scenivid.keyframe_rendering.cels.mesh import (
     Points,
     Size,
     Texture,
@@ -31,7 +21,17 @@ from scenivid.keyframes.rendering.cels.mesh import (
     to_xy,
     view_through,
 )
-from scenivid.keyframes.rendering.correspondences import Mask
+from scenivid.keyframe_rendering.correspondences import Mask
+from scenivid.keyframes.cels.camera import sample_grid
+from scenivid.keyframes.cels.handover import fit_colours
+from scenivid.keyframes.cels.masks import grow, measure_depth
+from scenivid.keyframes.cels.matching import (
+    measure_difference,
+    measure_mismatch,
+    measure_texture,
+    register,
+)
+from scenivid.keyframes.frame import resize_image
 from scenivid.motion.dis import Effort
 from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap

@@ -12,11 +12,11 @@ import numpy as np
 
 from scenivid.imaging.filters import square
 from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframe_rendering.cels.mesh import Points, sample
+from scenivid.keyframe_rendering.correspondences import Mask
+from scenivid.keyframe_rendering.flow import to_grey
 from scenivid.keyframes.cels.masks import find_centre, split_areas
 from scenivid.keyframes.cels.matching import measure_difference, squared_length
-from scenivid.keyframes.rendering.cels.mesh import Points, sample
-from scenivid.keyframes.rendering.correspondences import Mask
-from scenivid.keyframes.rendering.flow import to_grey
 from scenivid.pixels import Bitmap
 
 _MIN_FACE_PX = 500

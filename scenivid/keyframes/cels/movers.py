@@ -14,12 +14,12 @@ import numpy as np
 
 from scenivid.imaging.filters import fast_blur, masked_mean
 from scenivid.imaging.planes import Plane
+from scenivid.keyframe_rendering.cels.mesh import Texture, sample, view_through
+from scenivid.keyframe_rendering.correspondences import Mask
 from scenivid.keyframes.cels.camera import find_background, fit_flow, measure_travel
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import grow, keep_touching, remove_specks
 from scenivid.keyframes.cels.matching import measure_mismatch, register, squared_length
-from scenivid.keyframes.rendering.cels.mesh import Texture, sample, view_through
-from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.motion.dis import Effort
 from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap

@@ -20,14 +20,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import OutputError
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import cv
-from scenivid.keyframes.cels.background import Background
-from scenivid.keyframes.cels.casting import Role, cast_roles
-from scenivid.keyframes.cels.footage import Footage, limit_detail
-from scenivid.keyframes.cels.gaps import find_gaps
-from scenivid.keyframes.cels.inbetween import draw_role
-from scenivid.keyframes.cels.keys import Keys
-from scenivid.keyframes.cels.tracking import COARSE
-from scenivid.keyframes.rendering.cels.layout import (
+from scenivid.keyframe_rendering.cels.layout import (
     BARS_ENTRY,
     BLOCK,
     FRAME_TIMES_ENTRY,
@@ -40,7 +33,14 @@ from scenivid.keyframes.rendering.cels.layout import (
     pack_layouts,
     texture_entries,
 )
-from scenivid.keyframes.rendering.storage import create_archive
+from scenivid.keyframe_rendering.storage import create_archive
+from scenivid.keyframes.cels.background import Background
+from scenivid.keyframes.cels.casting import Role, cast_roles
+from scenivid.keyframes.cels.footage import Footage, limit_detail
+from scenivid.keyframes.cels.gaps import find_gaps
+from scenivid.keyframes.cels.inbetween import draw_role
+from scenivid.keyframes.cels.keys import Keys
+from scenivid.keyframes.cels.tracking import COARSE
 from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import Progress, VideoOverview, read_shot
 from scenivid.keyframes.step_cache import StepCache

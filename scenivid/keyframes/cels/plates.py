@@ -8,6 +8,10 @@ from functools import lru_cache
 
 import numpy as np
 
+from scenivid.keyframe_rendering.cels.layout import recolour
+from scenivid.keyframe_rendering.cels.mesh import Points, Texture, to_xy
+from scenivid.keyframe_rendering.correspondences import Mask
+from scenivid.keyframe_rendering.storage import tracking_size
 from scenivid.keyframes.cels.camera import find_background, hold_still, sample_grid
 from scenivid.keyframes.cels.footage import Footage, limit_detail
 from scenivid.keyframes.cels.handover import fit_colours
@@ -17,10 +21,6 @@ from scenivid.keyframes.cels.masks import grow, keep_touching
 from scenivid.keyframes.cels.mosaic import Mosaic, Patch, invert_grid
 from scenivid.keyframes.cels.spans import Span
 from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.rendering.cels.layout import recolour
-from scenivid.keyframes.rendering.cels.mesh import Points, Texture, to_xy
-from scenivid.keyframes.rendering.correspondences import Mask
-from scenivid.keyframes.rendering.storage import tracking_size
 from scenivid.keyframes.synthesis import ExamplePair, KeyframeSynthesizer
 from scenivid.pixels import Bitmap
 

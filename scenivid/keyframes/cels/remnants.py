@@ -15,15 +15,15 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
 from scenivid.jit.kernels import kernel
+from scenivid.keyframe_rendering.cels.layout import recolour
+from scenivid.keyframe_rendering.cels.mesh import Texture, sample, sample_inside, view_through
+from scenivid.keyframe_rendering.correspondences import Mask
 from scenivid.keyframes.cels.camera import find_background, fit_flow, follow_camera, sample_grid
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.handover import fit_colours
 from scenivid.keyframes.cels.masks import grow, keep_touching, measure_depth
 from scenivid.keyframes.cels.matching import measure_mismatch, register
 from scenivid.keyframes.cels.sightings import Sighting
-from scenivid.keyframes.rendering.cels.layout import recolour
-from scenivid.keyframes.rendering.cels.mesh import Texture, sample, sample_inside, view_through
-from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.motion.dis import Effort
 from scenivid.pixels import Bitmap
 

@@ -11,13 +11,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframe_rendering.cels.mesh import Points
+from scenivid.keyframe_rendering.correspondences import Mask
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import MIN_AREA_PX, grow, keep_touching, remove_specks, split_areas
 from scenivid.keyframes.cels.mouths import locate_mouths
 from scenivid.keyframes.cels.movers import carry_mask, find_movers
 from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.rendering.cels.mesh import Points
-from scenivid.keyframes.rendering.correspondences import Mask
 from scenivid.keyframes.synthesis import ExamplePair
 from scenivid.perception import people_parser
 from scenivid.perception.matte import Matte, matte_planes, parser_input_size

@@ -12,6 +12,8 @@ from dataclasses import dataclass, field
 import numpy as np
 
 from scenivid.imaging.filters import fast_blur
+from scenivid.keyframe_rendering.cels.mesh import Points, grid_nodes
+from scenivid.keyframe_rendering.correspondences import Mask
 from scenivid.keyframes.cels.camera import (
     STILL_PX,
     BackgroundTracker,
@@ -22,8 +24,6 @@ from scenivid.keyframes.cels.camera import (
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import grow, remove_specks
 from scenivid.keyframes.cels.matching import measure_mismatch
-from scenivid.keyframes.rendering.cels.mesh import Points, grid_nodes
-from scenivid.keyframes.rendering.correspondences import Mask
 
 _CHANGED_LEVELS = 11.0
 """Mismatch, in 8-bit levels, from which the filmed background has changed."""

@@ -14,6 +14,7 @@ import numpy as np
 
 from scenivid.imaging.filters import fast_blur, ramp
 from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframe_rendering.cels.mesh import Points, Size, Texture, mix, sample_inside
 from scenivid.keyframes.cels.figures import Figure
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.lattice import Lattice, Material
@@ -21,7 +22,6 @@ from scenivid.keyframes.cels.masks import find_centre
 from scenivid.keyframes.cels.matching import measure_match, measure_texture, register
 from scenivid.keyframes.cels.trajectories import Trajectories
 from scenivid.keyframes.frame import resize_image
-from scenivid.keyframes.rendering.cels.mesh import Points, Size, Texture, mix, sample_inside
 from scenivid.keyframes.step_cache import Arrays
 from scenivid.motion.dis import Effort
 from scenivid.motion.sampler import displace

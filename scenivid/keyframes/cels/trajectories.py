@@ -14,10 +14,10 @@ import numpy as np
 
 from scenivid.imaging.filters import fast_blur, masked_mean, ramps
 from scenivid.imaging.planes import Plane, cv
+from scenivid.keyframe_rendering.cels.mesh import Points, Texture, mix, sample, sample_inside
 from scenivid.keyframes.cels.figures import Figure
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.matching import measure_match, measure_texture, register
-from scenivid.keyframes.rendering.cels.mesh import Points, Texture, mix, sample, sample_inside
 from scenivid.motion.sampler import displace
 
 _TRUSTED = (0.5, 0.85)

@@ -1,1 +1,1 @@
-"""Tracks the faces that keyframes show, for `keyframes.rendering.faces` to render."""
+"""Tracks the faces that keyframes show, for `keyframe_rendering.faces` to render."""

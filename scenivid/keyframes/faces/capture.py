@@ -13,9 +13,9 @@ import numpy as np
 
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.geometry import Array
-from scenivid.keyframes.rendering.faces.pose import GRID, Pose
-from scenivid.keyframes.rendering.flow import to_grey
-from scenivid.keyframes.rendering.storage import index_thumbnail, rescale
+from scenivid.keyframe_rendering.faces.pose import GRID, Pose
+from scenivid.keyframe_rendering.flow import to_grey
+from scenivid.keyframe_rendering.storage import index_thumbnail, rescale
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.frame_motion import PlaneMotion

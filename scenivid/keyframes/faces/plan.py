@@ -16,12 +16,12 @@ import numpy as np
 from scenivid.engine.fingerprint import file_digest
 from scenivid.engine.settings import StylizeSettings
 from scenivid.imaging.geometry import Array
+from scenivid.keyframe_rendering.faces import index
+from scenivid.keyframe_rendering.faces.painting import composite, is_face_painted
+from scenivid.keyframe_rendering.faces.pose import BLOCK, GRID, Pose, read_block, read_summary, save_poses
 from scenivid.keyframes.faces.capture import FaceCapture, anticipate_speech
 from scenivid.keyframes.faces.schedule import find_unpainted_turn, is_steady, schedule_keyframes
 from scenivid.keyframes.frame import display_size, resize_image
-from scenivid.keyframes.rendering.faces import index
-from scenivid.keyframes.rendering.faces.painting import composite, is_face_painted
-from scenivid.keyframes.rendering.faces.pose import BLOCK, GRID, Pose, read_block, read_summary, save_poses
 from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import Progress, VideoOverview, read_shot
 from scenivid.keyframes.step_cache import StepCache

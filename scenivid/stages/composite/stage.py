@@ -10,13 +10,13 @@ from typing import TYPE_CHECKING, Any
 import cv2
 import numpy as np
 
+from scenivid.anime.drawing.exposure import Light
 from scenivid.effects.layers import drawing_layers, masking_layers, texture_layers
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.scene import Layer, Scene, StatefulLayer
 from scenivid.effects.settings import Effects
 from scenivid.effects.turns import Turn
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.drawing.exposure import Light
 from scenivid.imaging.letterbox import Bars
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
@@ -31,9 +31,9 @@ from scenivid.stages.pipeline import Closeable, PooledStage
 from scenivid.stages.stylize.fetch import render_within_bars
 
 if TYPE_CHECKING:
-    from scenivid.effects.people.cast import Cast
+    from scenivid.anime.faces.cast import Cast
     from scenivid.effects.sky.layer import SkyState
-    from scenivid.keyframes.rendering.renderer import KeyframeRenderer
+    from scenivid.keyframe_rendering.renderer import KeyframeRenderer
     from scenivid.stages.batches import Batch
 
 _FULL_FROM = 0.5

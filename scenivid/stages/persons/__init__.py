@@ -1,1 +1,1 @@
-"""Follows each person through a shot, and gives their skin and hair paints of their own."""
+"""Follows each person through a shot, for `anime.faces` and `anime.paints`."""

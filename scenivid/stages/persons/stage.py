@@ -7,10 +7,11 @@ from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from typing import Any
 
-from scenivid.effects.character_choices import CharacterChoices
-from scenivid.effects.people.cast import Cast
+from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.drawing.paints import Paints
+from scenivid.anime.faces.cast import Cast
+from scenivid.anime.paints.painting import PaintMixer, PaintState, SourceFrame
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.drawing.paints import Paints
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
 from scenivid.perception.matte import Matte
@@ -19,7 +20,6 @@ from scenivid.perception.person import HeadPlace
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Frame, Part, with_state
-from scenivid.stages.persons.painting import PaintMixer, PaintState, SourceFrame
 from scenivid.stages.pipeline import Stage
 
 Chooser = Callable[[Fraction, HeadPlace], CharacterChoices | None]

@@ -20,7 +20,7 @@ from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.pipeline import Stage
 
 if TYPE_CHECKING:
-    from scenivid.keyframes.rendering.renderer import KeyframeRenderer
+    from scenivid.keyframe_rendering.renderer import KeyframeRenderer
 
 
 @dataclass(eq=False)

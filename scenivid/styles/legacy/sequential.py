@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 
 from scenivid.machine.lazy import torch
-from scenivid.styles.legacy.lite.shape import SLOPE
+from scenivid.styles.lite.shape import SLOPE
 from scenivid.styles.openvino_stylizer import OpenVinoStylizer, convolve
 
 

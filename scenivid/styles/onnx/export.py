@@ -18,8 +18,8 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
+from scenivid.anime.drawing.steps import draw_images
 from scenivid.errors import CheckpointError, OutputError
-from scenivid.imaging.drawing.steps import draw_images
 from scenivid.machine.atomic import write_file
 from scenivid.machine.lazy import optional_import
 from scenivid.pixels import from_signed, to_signed

@@ -18,9 +18,9 @@ from scenivid.engine.run import stylize
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine.atomic import write_file
 from scenivid.machine.devices import resolve_device
-from scenivid.perception.distances import frechet_distance, kernel_distance, kernel_distance_error
-from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.pixels import luma
+from scenivid.similarity.distances import frechet_distance, kernel_distance, kernel_distance_error
+from scenivid.similarity.efficientnet import load_efficientnet
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.paths import find_local
 from scenivid.styles.stylizer import make_stylizer, stylize_images

@@ -9,7 +9,7 @@ from typing import Any, Literal
 
 from scenivid.errors import ConfigError
 from scenivid.machine.toml import read_toml
-from scenivid.styles.legacy.lite.network import LiteParams
+from scenivid.styles.lite.network import LiteParams
 from scenivid.training.finetune import run as finetune
 from scenivid.training.lite import recipe as lite_recipe
 from scenivid.training.pairs import run as pairs

@@ -23,10 +23,10 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.errors import ConfigError
-from scenivid.perception.efficientnet import EfficientNetLite0
-from scenivid.perception.perceptual import Distance, open_distance, untrained_distance
-from scenivid.perception.semantic import EncoderName, SemanticEncoder, open_encoder, untrained_encoder
 from scenivid.pixels import from_signed
+from scenivid.similarity.efficientnet import EfficientNetLite0
+from scenivid.similarity.perceptual import Distance, open_distance, untrained_distance
+from scenivid.similarity.semantic import EncoderName, SemanticEncoder, open_encoder, untrained_encoder
 from scenivid.training.data.augment import Augment
 from scenivid.training.data.datasets import ImageSet, InMemoryImageSet, stack_images
 from scenivid.training.losses.contrastive import patch_nce
@@ -261,7 +261,7 @@ class FinetuneProgram(StyleGanProgram):
     def _direction(self, encoder: SemanticEncoder, settings: Constraints) -> Tensor:
         """Estimate the embedding direction from the source to the target domain, from prompts or images."""
         if settings.source_text is not None and settings.target_text is not None:
-            from scenivid.perception.clip_encoder import ClipEncoder
+            from scenivid.similarity.clip_encoder import ClipEncoder
 
             assert isinstance(encoder, ClipEncoder)
             return encoder.text_direction(settings.source_text, settings.target_text)

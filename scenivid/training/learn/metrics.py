@@ -22,10 +22,10 @@ from scenivid.evaluation.fidelity import ssim_luma
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
 from scenivid.imaging.oklab import rgb_to_oklab
 from scenivid.imaging.tensors import resize_area
-from scenivid.perception.distances import kernel_distance
-from scenivid.perception.efficientnet import EfficientNetLite0
-from scenivid.perception.transport import palette_distance
 from scenivid.pixels import Bitmap, Clip, to_float, to_pixels
+from scenivid.similarity.distances import kernel_distance
+from scenivid.similarity.efficientnet import EfficientNetLite0
+from scenivid.similarity.transport import palette_distance
 from scenivid.training.data.images import ImageEntry
 from scenivid.training.learn.data import LearningData, read_tensor
 from scenivid.training.run.log import grid

@@ -25,8 +25,8 @@ from scenivid.errors import ConfigError, join_names
 from scenivid.keyframes.align import AlignedPair
 from scenivid.keyframes.files import list_images
 from scenivid.machine.atomic import atomic_write, write_file
-from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.pixels import Bitmap
+from scenivid.similarity.efficientnet import load_efficientnet
 from scenivid.styles.checkpoint import load_checkpoint, read_card, save_checkpoint
 from scenivid.styles.names import canonical_name, check_name
 from scenivid.styles.paths import installed_file, models_dir

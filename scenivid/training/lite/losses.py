@@ -14,9 +14,9 @@ import torch
 from torch import Tensor, nn
 
 from scenivid.imaging.ink import apply_ink
-from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.pixels import to_float
-from scenivid.styles.legacy.lite.network import Lite
+from scenivid.similarity.efficientnet import load_efficientnet
+from scenivid.styles.lite.network import Lite
 from scenivid.training.data.augment import Augment
 from scenivid.training.data.datasets import InMemoryImageSet
 from scenivid.training.data.images import scan

@@ -15,7 +15,7 @@ from scenivid.imaging.ink import apply_ink
 from scenivid.machine.devices import resolve_device
 from scenivid.pixels import to_float
 from scenivid.styles.checkpoint import load_checkpoint, load_strictly
-from scenivid.styles.legacy.lite.network import Lite
+from scenivid.styles.lite.network import Lite
 from scenivid.styles.paths import resolve_lite_path
 from scenivid.training.data.datasets import BatchStream, InfiniteDataset
 from scenivid.training.lite.losses import (

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Literal
 
 from scenivid.errors import ConfigError
-from scenivid.styles.legacy.lite.network import MIN_MODEL_STRENGTH, Lite, LiteParams
+from scenivid.styles.lite.network import MIN_MODEL_STRENGTH, Lite, LiteParams
 from scenivid.training.losses.contrastive import ContrastSettings
 from scenivid.training.losses.temporal import MotionSettings
 from scenivid.training.painter.pairs import Degradation

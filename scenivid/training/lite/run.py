@@ -21,10 +21,10 @@ from torch import Tensor
 
 from scenivid.errors import ConfigError
 from scenivid.machine.devices import resolve_device
-from scenivid.perception.efficientnet import EfficientNetLite0
+from scenivid.similarity.efficientnet import EfficientNetLite0
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
-from scenivid.styles.legacy.lite.network import Lite
 from scenivid.styles.licensing import licence_fields, non_commercial
+from scenivid.styles.lite.network import Lite
 from scenivid.styles.paths import resolve_lite_path
 from scenivid.training.data.images import scan
 from scenivid.training.lite.losses import crop_margin

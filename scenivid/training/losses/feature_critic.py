@@ -15,7 +15,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 from torch.nn.utils.parametrizations import spectral_norm
 
-from scenivid.perception.efficientnet import EfficientNetLite0
+from scenivid.similarity.efficientnet import EfficientNetLite0
 from scenivid.training.losses.adversarial import discriminator_loss, lsgan
 
 WIDTH = 64

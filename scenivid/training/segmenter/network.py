@@ -11,8 +11,8 @@ from torch import Tensor, nn
 from torch.nn import functional
 from torch.nn.utils.fusion import fuse_conv_bn_eval
 
-from scenivid.perception.efficientnet import EfficientNetLite0
 from scenivid.perception.segmenter_network import STAGE_COUNT, blocks, encode, locate, refine
+from scenivid.similarity.efficientnet import EfficientNetLite0
 from scenivid.styles.checkpoint import ModelCard, write_tensors
 
 _NORMALISED = ("lateral32", "lateral16", "lateral8", "lateral4", "mix32", "mix16", "mix8")

@@ -16,9 +16,9 @@ from torch.nn import functional
 from torch.utils.data import default_collate
 
 from scenivid.errors import CheckpointError, ConfigError
-from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.perception.segmenter import read_weights
 from scenivid.perception.segmenter_network import STRIDE
+from scenivid.similarity.efficientnet import load_efficientnet
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.training.data.datasets import BatchStream
 from scenivid.training.recipe import RunSettings, changeable, reducible

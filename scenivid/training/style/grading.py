@@ -13,7 +13,7 @@ import torch
 from numpy.typing import NDArray
 
 from scenivid.imaging.oklab import rgb_to_oklab, smooth_step, to_gamut
-from scenivid.perception.transport import fit_transport_lut
+from scenivid.similarity.transport import fit_transport_lut
 from scenivid.styles.colour_lut import bake_lut, trilinear
 from scenivid.styles.pyramid.lut import LutModule
 from scenivid.styles.pyramid.params import GradeFunction

@@ -10,9 +10,9 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.errors import ConfigError
-from scenivid.perception.distances import frechet_distance
-from scenivid.perception.efficientnet import EfficientNetLite0
 from scenivid.pixels import from_signed
+from scenivid.similarity.distances import frechet_distance
+from scenivid.similarity.efficientnet import EfficientNetLite0
 from scenivid.training.recipe import changeable
 from scenivid.training.run.random_state import generator
 from scenivid.training.stylegan.network import Generator, mean_style, truncate

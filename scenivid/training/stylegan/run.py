@@ -14,8 +14,8 @@ from torch import Tensor
 
 from scenivid.machine.atomic import atomic_write
 from scenivid.machine.devices import resolve_device
-from scenivid.perception.efficientnet import EfficientNetLite0, load_efficientnet
 from scenivid.pixels import to_float, to_signed
+from scenivid.similarity.efficientnet import EfficientNetLite0, load_efficientnet
 from scenivid.training.data.augment import Augment
 from scenivid.training.data.datasets import (
     UNSEEN_INDEX,

@@ -9,8 +9,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor, nn
 
-from scenivid.perception.perceptual import Distance
 from scenivid.pixels import to_signed
+from scenivid.similarity.perceptual import Distance
 from scenivid.training.losses.adversarial import discriminator_loss, lsgan, out_of_range_loss, score_frozen
 from scenivid.training.losses.contrastive import (
     ContrastSettings,

@@ -14,10 +14,10 @@ from typing import Any
 import torch
 from torch import Tensor
 
-from scenivid.perception.efficientnet import load_efficientnet
-from scenivid.perception.perceptual import open_distance
 from scenivid.pixels import to_float
-from scenivid.styles.legacy.lite.network import Lite
+from scenivid.similarity.efficientnet import load_efficientnet
+from scenivid.similarity.perceptual import open_distance
+from scenivid.styles.lite.network import Lite
 from scenivid.styles.translator.network import Translator
 from scenivid.training.data.datasets import UNSEEN_INDEX, BatchStream, PairSet, stack_images
 from scenivid.training.losses.feature_critic import EXAMPLES, FeatureCritic

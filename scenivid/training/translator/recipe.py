@@ -9,9 +9,9 @@ from typing import Any, Literal
 from torch import nn
 
 from scenivid.errors import CheckpointError, ConfigError
-from scenivid.perception.perceptual import DistanceName
+from scenivid.similarity.perceptual import DistanceName
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
+from scenivid.styles.lite.network import Lite, LiteParams
 from scenivid.styles.translator.discriminators import PatchDiscriminator, PatchParams
 from scenivid.styles.translator.network import Translator, TranslatorParams
 from scenivid.training.data.augment import Augment

@@ -16,7 +16,7 @@ from statistics import fmean
 import torch
 
 from scenivid.machine.devices import resolve_device
-from scenivid.perception.perceptual import untrained_distance
+from scenivid.similarity.perceptual import untrained_distance
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
 from scenivid.styles.licensing import licence_fields, non_commercial
 from scenivid.training.losses.feature_critic import FeatureCritic

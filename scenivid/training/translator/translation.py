@@ -14,7 +14,7 @@ from torch import Tensor, nn
 
 from scenivid.errors import ConfigError
 from scenivid.pixels import from_signed, to_signed
-from scenivid.styles.legacy.lite.network import Lite
+from scenivid.styles.lite.network import Lite
 from scenivid.styles.translator.network import Translator
 from scenivid.training.losses.temporal import SyntheticMotion
 

@@ -9,8 +9,8 @@ from typing import Annotated, Any
 from fastapi import APIRouter, Query, Request
 from fastapi.responses import FileResponse, Response, StreamingResponse
 
-from scenivid.engine.export import CHOICES, CROP_PATTERN, Export
 from scenivid.errors import ConfigError, InputError
+from scenivid.exports.export import CHOICES, CROP_PATTERN, Export
 from scenivid.ui.api.messages import JOB_OPTIONS, SOURCES, JsonBody, User, inline_file, job_body, json_body
 from scenivid.ui.archive import stream_zip, unique_names
 from scenivid.ui.choices import Choices

@@ -16,8 +16,8 @@ from typing import Any
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, DataError
+from scenivid.keyframe_rendering.coverage import read_keyframes
 from scenivid.keyframes.progress import open_keyframe_meter
-from scenivid.keyframes.rendering.coverage import read_keyframes
 from scenivid.machine.atomic import write_file
 from scenivid.machine.paths import cache_dir
 from scenivid.progress import Meter, ProgressDisplay, ProgressState

@@ -11,8 +11,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from scenivid.engine.export import Export, write_export
 from scenivid.errors import Cancelled, ScenividError, one_line
+from scenivid.exports.export import Export, write_export
 from scenivid.machine import atomic
 from scenivid.progress import Meter, ProgressState
 from scenivid.ui.choices import exact_time

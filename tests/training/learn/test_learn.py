@@ -19,7 +19,7 @@ from torch import Tensor
 from scenivid.errors import Cancelled, ConfigError, DataError
 from scenivid.styles import zoo
 from scenivid.styles.checkpoint import read_card
-from scenivid.styles.legacy.lite.network import LiteParams
+from scenivid.styles.lite.network import LiteParams
 from scenivid.styles.paths import models_dir
 from scenivid.training.learn.data import gather_data
 from scenivid.training.learn.run import LearnSettings, learn_style

@@ -12,7 +12,7 @@ from small_photos import make_photos
 from torch import Tensor
 
 from scenivid.styles.checkpoint import read_tensors
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
+from scenivid.styles.lite.network import Lite, LiteParams
 from scenivid.training.lite.losses import ContrastiveLosses
 from scenivid.training.lite.program import LiteProgram
 from scenivid.training.lite.recipe import LiteLossWeights, Recipe

@@ -12,7 +12,7 @@ from small_photos import make_photos
 
 from scenivid.errors import ConfigError
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
+from scenivid.styles.lite.network import Lite, LiteParams
 from scenivid.training.lite.losses import line_losses, reconstruction_losses
 from scenivid.training.lite.program import LiteProgram
 from scenivid.training.lite.recipe import LiteLossWeights, Recipe

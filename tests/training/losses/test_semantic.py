@@ -11,12 +11,12 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from scenivid.errors import CheckpointError
-from scenivid.perception.boxes import crop_boxes
-from scenivid.perception.clip_encoder import ClipEncoder, load_clip
-from scenivid.perception.efficientnet import EfficientNetLite0
-from scenivid.perception.perceptual import unit_distance
-from scenivid.perception.semantic import EfficientNetEncoder, SemanticEncoder, VggEncoder
-from scenivid.perception.vgg import TAPS, Vgg19, load_vgg19
+from scenivid.similarity.boxes import crop_boxes
+from scenivid.similarity.clip_encoder import ClipEncoder, load_clip
+from scenivid.similarity.efficientnet import EfficientNetLite0
+from scenivid.similarity.perceptual import unit_distance
+from scenivid.similarity.semantic import EfficientNetEncoder, SemanticEncoder, VggEncoder
+from scenivid.similarity.vgg import TAPS, Vgg19, load_vgg19
 from scenivid.training.finetune.run import (
     directional_loss,
     draw_boxes,

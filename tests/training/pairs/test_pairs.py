@@ -13,7 +13,7 @@ from torch import Tensor
 
 from scenivid.errors import ConfigError, DataError
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
-from scenivid.styles.legacy.lite.network import Lite, LiteParams
+from scenivid.styles.lite.network import Lite, LiteParams
 from scenivid.training.data.datasets import find_pairs
 from scenivid.training.pairs.program import read_manifest
 from scenivid.training.pairs.run import Recipe, run

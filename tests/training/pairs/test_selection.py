@@ -12,7 +12,7 @@ import torch
 from torch import Tensor, nn
 
 from scenivid.errors import CheckpointError, ConfigError, DataError, DependencyError
-from scenivid.perception.efficientnet import load_efficientnet
+from scenivid.similarity.efficientnet import load_efficientnet
 from scenivid.training.pairs.segmenters import (
     ClusterSegmenter,
     DeepLabSegmenter,

@@ -17,10 +17,10 @@ from accelerate.state import AcceleratorState
 from allocated import measured
 from torch import nn
 
-from scenivid.perception import perceptual, semantic
-from scenivid.perception.dino import untrained_dino
-from scenivid.perception.efficientnet import EfficientNetLite0
-from scenivid.styles.legacy.lite.network import LiteParams
+from scenivid.similarity import perceptual, semantic
+from scenivid.similarity.dino import untrained_dino
+from scenivid.similarity.efficientnet import EfficientNetLite0
+from scenivid.styles.lite.network import LiteParams
 from scenivid.training.data.augment import Augment
 from scenivid.training.finetune import run as finetune
 from scenivid.training.lite import run as lite

@@ -13,7 +13,7 @@ import pytest
 import torch
 from forked import start
 
-from scenivid.styles.legacy.lite.network import LiteParams
+from scenivid.styles.lite.network import LiteParams
 from scenivid.training.flow import run as flow
 from scenivid.training.flow.motion import MotionRecipe
 from scenivid.training.lite import recipe as lite_recipe

@@ -11,8 +11,8 @@ from subjects.labels import Label
 
 from scenivid.errors import ConfigError, DataError
 from scenivid.perception import people_parser
-from scenivid.perception.efficientnet import load_efficientnet
 from scenivid.perception.segmenter import Segmenter, read_weights
+from scenivid.similarity.efficientnet import load_efficientnet
 from scenivid.training.recipe import RunSettings, load_recipe
 from scenivid.training.segmenter.network import SegmenterNetwork, log_probabilities
 from scenivid.training.segmenter.run import Recipe, run, segmentation_loss

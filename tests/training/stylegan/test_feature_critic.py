@@ -10,7 +10,7 @@ from toy_stylegan import toy_recipe
 from toy_translator import TINY, max_difference, tiny, weights, write_data
 
 from scenivid.errors import ConfigError
-from scenivid.perception.efficientnet import EfficientNetLite0
+from scenivid.similarity.efficientnet import EfficientNetLite0
 from scenivid.training.losses.feature_critic import FeatureCritic
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.checkpoint import read_checkpoint

@@ -9,7 +9,7 @@ from scipy import linalg
 from torch import Tensor
 
 from scenivid.errors import DataError
-from scenivid.perception.distances import frechet_distance
+from scenivid.similarity.distances import frechet_distance
 from scenivid.training.stylegan.augmentation import diff_augment
 from scenivid.training.stylegan.discriminator import Discriminator
 from scenivid.training.stylegan.gan import (

@@ -156,7 +156,7 @@ def test_images_in_memory_are_crops_that_depend_on_seed_and_number(photos: Path)
 
 
 def test_the_distance_is_small_for_like_and_large_for_unlike_images() -> None:
-    from scenivid.perception.efficientnet import load_efficientnet
+    from scenivid.similarity.efficientnet import load_efficientnet
 
     real = torch.rand(24, 3, 32, 32) * 0.3
     settings = RealismSettings(every=1, images=24, side=64)

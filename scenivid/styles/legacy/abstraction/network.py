@@ -24,8 +24,8 @@ from scenivid.imaging.fields import rescale
 from scenivid.styles.colour_lut import apply_to_tensor, lut_to_tensor
 from scenivid.styles.legacy.abstraction.look import colour_table
 from scenivid.styles.legacy.abstraction.shape import COARSE, DRAWN, FINE, AbstractionParams
-from scenivid.styles.legacy.lite.shape import SLOPE
 from scenivid.styles.legacy.sequential import convolution_modules
+from scenivid.styles.lite.shape import SLOPE
 from scenivid.styles.stylizer import ParametricNetwork
 
 __all__ = ["Abstraction", "AbstractionParams"]

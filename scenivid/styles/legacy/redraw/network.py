@@ -25,7 +25,6 @@ from torch import Tensor
 from scenivid.imaging.fields import rescale
 from scenivid.imaging.oklab import smooth_step
 from scenivid.pixels import luma
-from scenivid.styles.legacy.lite.shape import SLOPE
 from scenivid.styles.legacy.redraw.look import paint_small
 from scenivid.styles.legacy.redraw.shape import (
     AROUND,
@@ -40,6 +39,7 @@ from scenivid.styles.legacy.redraw.shape import (
     RedrawParams,
 )
 from scenivid.styles.legacy.sequential import convolution_modules
+from scenivid.styles.lite.shape import SLOPE
 from scenivid.styles.stylizer import ParametricNetwork
 
 __all__ = ["Redraw", "RedrawParams"]

@@ -1,0 +1,158 @@
+"""Gives flat colours the light of anime: clear midtones, warm light, and blue shade in place of black."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from scenivid.anime.drawing.colours import Hue, to_lightness
+from scenivid.anime.drawing.exposure import Light
+from scenivid.anime.drawing.layers import ByLayer, Layers
+from scenivid.imaging.fields import Field, close, shrink
+from scenivid.imaging.pointwise import falloff, lerp, maximum, pointwise, rise, smooth_rise, square
+
+
+@dataclass(frozen=True)
+class Tint:
+    """A change of hue. Negative blue is yellow, and negative red is cyan."""
+
+    blue: float
+    red: float
+
+
+# The colours of light and shade.
+_SHADOW = Tint(blue=0.08, red=0.0)
+"""A flat shadow, for each unit of lightness that it takes away."""
+WARM_SHADOW = Tint(blue=0.005, red=0.05)
+"""The same on skin and other warm colours of a cel, which blue would make grey."""
+_SHADE = Tint(blue=0.075, red=-0.042)
+"""The darker parts of the background."""
+_WARM_SHADE = Tint(blue=0.065, red=-0.004)
+"""The same on warm colours, which turn violet; `_SHADE` would make wood olive."""
+_SUNLIGHT = Tint(blue=-0.008, red=0.008)
+"""The brighter parts of the background, unless they are blue."""
+_SKYLIGHT = Tint(blue=0.032, red=-0.026)
+"""Greys of the background, since anime has few neutral ones."""
+_BLACK = Tint(blue=0.45, red=-0.09)
+"""Black, for each unit of luma that it gains."""
+_COMPLEXION = Tint(blue=-0.034, red=0.014)
+"""Skin that dull light has made grey."""
+_BLACK_HAIR = Tint(blue=0.018, red=0.007)
+"""Black hair, whose lit tone would otherwise be a muddy grey."""
+
+# Tone and saturation.
+_LIFT = ByLayer(plain=0.0, background=0.06, cel=0.2, skin=0.0, hair=0.3)
+"""Lift of the midtones in daylight, so that cels stand out."""
+_DULL_LIFT = ByLayer(plain=0.6, background=0.6, cel=0.4, skin=0.0, hair=0.1)
+"""Further lift in a dull scene."""
+_GLOOM_LIFT = 0.4
+"""Further lift of a very dull background, as under a white sky that limits the gain."""
+_SUN_LIFT = 0.4
+"""Further lift of the brighter parts of the background."""
+_WHITES_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.5, skin=0.0)
+"""Further lift of pale clothes and fur, which are filmed grey and painted white."""
+_SKIN_LIFT = 0.22
+"""Lift of light skin that has no paint of its own, since the flat colour removes its highlights."""
+_SPARED = ByLayer(plain=0.85, background=0.3, cel=0.3)
+"""Share of `_DULL_LIFT` that warm colours lose, since they may be skin that no matte has found."""
+_SATURATION = ByLayer(plain=0.15, background=0.3, cel=0.3, skin=0.0, hair=0.0)
+"""Relative gain of saturation. Warm and vivid colours gain less."""
+_WARM_SATURATION = 0.2
+_PALER_SKIN = 0.33
+"""Relative loss of saturation for each unit of the lift of skin, which would otherwise look tanned."""
+_RICHER_SHADOW = 0.35
+"""Relative gain of saturation for each unit of lightness that a shadow takes away."""
+_AMBIENT = ByLayer(plain=0.08, background=0.075, cel=0.085, skin=0.1, hair=0.075)
+"""Luma that black gains in daylight, so that lines show on it."""
+_CURVE = 1.4
+"""Gain of a lift at black. It falls towards white, where it would bleach pale patterns."""
+_TOE = 0.09
+"""Luma below which a lift fades, so that eyes and black hair stay dark."""
+
+# What counts as what.
+_SUNLIT = (-0.45, 0.35)
+_SHADED = (0.15, -0.8)
+"""Lightness, relative to the key's, over which the background becomes light, and shade."""
+_BELOW_WHITE = (0.92, 0.45)
+"""Luma over which light and shade begin to act, so that whites stay white and keep their detail."""
+_PALE = (0.48, 0.72)
+"""Luma over which a grey becomes a white in shade."""
+_LIGHT_SKIN = (0.42, 0.66)
+"""Luma over which `_SKIN_LIFT` begins. Dark skin has narrow highlights, and needs none."""
+_SHADOW_TO_LUMA = 0.6
+"""Relative change of a midtone's luma with its lightness. It gives a shadow the lift of its paint."""
+_DARK = (0.36, 0.0)
+"""Luma over which a colour becomes black."""
+_DARK_HAIR = (0.5, 0.3)
+"""Luma over which `_BLACK_HAIR` begins. Grey and blond hair keep their hue."""
+_FEATURE = 11
+_FEATURE_CONTRAST = (0.05, 0.3)
+"""The greatest width of an eye or a letter, in quarter-resolution pixels, and how much darker than its
+surroundings it is. Such features stay black."""
+_BROWN = (0.8, 0.2)
+"""Warmth at which a black is brown, and may be skin, and at which it is neutral."""
+_REDDISH = (0.0, 0.02)
+"""Red hue over which a colour in the skin's matte is skin, rather than an eye or a tooth."""
+_YELLOWISH = (0.0, -0.02)
+"""Blue hue over which `_SUNLIGHT` begins."""
+_NEUTRAL = 0.04
+_GREYISH = 0.1
+_VIVID = 0.3
+"""Saturations at which a colour is half of each."""
+
+
+def relight(
+    luma: Field, hue: Hue, shadow: Field, layers: Layers, light: Light, amount: float
+) -> tuple[Field, Hue]:
+    """Light full-size luma and half-size hue by `amount`.
+
+    `shadow` is the lightness that shadows have taken.
+    """
+    small = shrink(luma)
+    lift, ambient, hue = _design(small, close(shrink(small), _FEATURE), hue, shadow, layers, light, amount)
+    return _brighten(luma, lift, ambient), hue
+
+
+@pointwise
+def _design(
+    luma: Field, surroundings: Field, hue: Hue, shadow: Field, layers: Layers, light: Light, amount: float
+) -> tuple[Field, Field, Hue]:
+    """The lift of the midtones, the luma that is added, and the new hue."""
+    warmth = hue.warmth
+    saturation = hue.saturation
+    greyness = falloff(saturation / _GREYISH)
+    scenery = layers.background * rise(luma, _BELOW_WHITE) * light.daylight
+    relative = to_lightness(luma) - to_lightness(light.key)
+    sun = scenery * smooth_rise(relative, _SUNLIT)
+    shade = scenery * smooth_rise(relative, _SHADED)
+
+    dullness = light.dullness * (1 - _SPARED.at(layers) * warmth)
+    whites = greyness * rise(luma, _PALE)
+    by_day = _LIFT.at(layers) + _WHITES_LIFT.at(layers) * whites + _DULL_LIFT.at(layers) * dullness
+    paint = luma * (1 + _SHADOW_TO_LUMA * shadow)
+    on_skin = layers.skin * _SKIN_LIFT * rise(paint, _LIGHT_SKIN)
+    lift = light.daylight * (by_day + on_skin) + _SUN_LIFT * sun + _GLOOM_LIFT * square(dullness) * scenery
+    feature = rise(surroundings - luma, _FEATURE_CONTRAST) * (1 - layers.hair)
+    ambient = light.daylight * _AMBIENT.at(layers) * square(rise(luma, _DARK)) * (1 - feature)
+
+    warm_cel = maximum(warmth * layers.cel, layers.skin)
+    tints = (
+        (_SHADOW, shadow * (1 - warm_cel)),
+        (WARM_SHADOW, shadow * warm_cel),
+        (_SHADE, shade * (1 - warmth)),
+        (_WARM_SHADE, shade * warmth * (1 + greyness) / 2),
+        (_SUNLIGHT, sun * rise(hue.blue, _YELLOWISH)),
+        (_SKYLIGHT, (scenery - shade) * falloff(saturation / _NEUTRAL)),
+        (_BLACK, ambient * greyness * (1 - layers.skin) * rise(warmth, _BROWN)),
+        (_BLACK_HAIR, layers.hair * greyness * (1 - warmth) * rise(luma, _DARK_HAIR)),
+        (_COMPLEXION, layers.skin * greyness * rise(hue.red, _REDDISH)),
+    )
+    clearer = _SATURATION.at(layers) * lerp(1, _WARM_SATURATION, warmth) * falloff(saturation / _VIVID)
+    gain = 1 + amount * (clearer + _RICHER_SHADOW * shadow - _PALER_SKIN * on_skin * (1 - greyness))
+    blue = gain * hue.blue + amount * light.colour * sum(tint.blue * weight for tint, weight in tints)
+    red = gain * hue.red + amount * light.colour * sum(tint.red * weight for tint, weight in tints)
+    return amount * lift, amount * ambient, Hue(blue, red)
+
+
+@pointwise
+def _brighten(luma: Field, lift: Field, ambient: Field) -> Field:
+    return luma + lift * square(luma) * (1 - luma) * (_CURVE - luma) / (luma + _TOE) + ambient

@@ -1,0 +1,228 @@
+"""Repaints the flat colours of skin and hair with each person's own paints, which `anime.paints` mixes.
+
+A pixel keeps its brightness relative to its surface, so shadows and details stay. Only what was filmed in
+about the person's colour is repainted, so a wrong matte doesn't turn a shirt or a handrail into skin.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from scenivid.anime.drawing.colours import HUE_FLARE, Drawing, Hue, to_luma
+from scenivid.anime.drawing.exposure import Light, expose
+from scenivid.anime.drawing.layers import Layers
+from scenivid.anime.drawing.lighting import WARM_SHADOW
+from scenivid.anime.drawing.surfaces import Surfaces
+from scenivid.imaging.fields import Field, join, shrink, split
+from scenivid.imaging.pointwise import (
+    Range,
+    clip,
+    lerp,
+    maximum,
+    minimum,
+    pointwise,
+    rise,
+    smooth_rise,
+    sqrt,
+    square,
+)
+
+_PAINT_PLANES = 7
+"""The opacity, the filmed RGB and the paint's RGB."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class _Material:
+    """How skin or hair is repainted. Levels are relative to the person's filmed luma or to a surface's."""
+
+    same_paint: Range
+    """Levels between which a surface gets the lit paint, so that arms match the face."""
+    shadow: Range
+    """Levels within a surface that merge into one shadow tone."""
+    merged: float
+    """The contrast that remains there."""
+    sheen: float
+    """The contrast that remains above the lit tone."""
+    glossy: float
+    """How far a pixel is judged by its surface's hue, so that a grey reflection is repainted too."""
+    own_hue: float
+    """The share that remains of a pixel's difference in hue, as of lips or a dyed strand."""
+    warmth: float
+    """The tint of the shadow, in `WARM_SHADOW`."""
+    darker: Range
+    brighter: Range
+    """Levels over which a pixel becomes something else."""
+    paler: Range
+    """The same for a whole surface that is also lighter than the paint, and so needs none."""
+
+
+_SKIN = _Material(
+    same_paint=(0.78, 1.6),
+    shadow=(0.45, 0.82),
+    merged=0.45,
+    sheen=0.3,
+    glossy=0.55,
+    own_hue=0.35,
+    warmth=0.8,
+    darker=(0.32, 0.12),
+    brighter=(2.2, 3.2),
+    paler=(1.1, 1.4),
+)
+_HAIR = _Material(
+    same_paint=(0.8, 1.15),
+    shadow=(0.45, 0.75),
+    merged=0.6,
+    sheen=0.7,
+    glossy=0.0,
+    own_hue=0.6,
+    warmth=0.1,
+    darker=(0.3, 0.1),
+    brighter=(2.2, 3.4),
+    paler=(1.5, 2.5),
+)
+_FLARE = 0.04
+"""Added to lumas before they are divided, so that noise in black hair isn't amplified."""
+_OTHER_HUE = (0.08, 0.14)
+"""The difference from the filmed hue over which the paint ends."""
+_COVERED = (0.25, 0.75)
+"""The matte's level over which the paint becomes opaque."""
+
+# Clothes in the colour of their wearer's skin would look bare.
+_SKIN_LIKE_HUE = (0.07, 0.03)
+"""The difference from the filmed skin's hue over which a garment comes to look like it."""
+_SKIN_LIKE_LEVEL = (0.5, 0.3)
+"""The same for its luma and the paint's, relative to the brighter of the two."""
+_CLOTH_DARKENING = 0.14
+_CLOTH_FADING = 0.22
+"""The shares of its luma and saturation that it then loses. On a missed hand, that is only a shadow."""
+
+
+@dataclass(frozen=True, eq=False)
+class Paint:
+    """The skin or the hair of whoever is at each place of the frame, at a low resolution."""
+
+    opacity: Field
+    filmed: Field
+    """RGB."""
+    colour: Field
+    """RGB of the lit tone."""
+
+
+@dataclass(frozen=True, eq=False)
+class Paints:
+    """The paints of the people in a frame."""
+
+    skin: Paint
+    hair: Paint
+    clothes: Field
+    """1 around clothes, which tells them from the other cels, such as animals."""
+    underexposure: Field
+    """The logarithm of the gain that would expose their faces well; one pixel."""
+
+    @classmethod
+    def of(cls, planes: Field, underexposure: Field) -> Paints:
+        """Name the planes: those of the skin's `Paint`, those of the hair's, and `clothes`."""
+        skin, hair = (
+            Paint(one[..., :1, :, :], one[..., 1:4, :, :], one[..., 4:, :, :])
+            for one in (planes[..., :_PAINT_PLANES, :, :], planes[..., _PAINT_PLANES:-1, :, :])
+        )
+        return cls(skin, hair, planes[..., -1:, :, :], underexposure)
+
+
+@dataclass(frozen=True, eq=False)
+class Tone:
+    """A colour. Its hue may have half the resolution of its luma."""
+
+    luma: Field
+    hue: Hue
+
+    @classmethod
+    def from_rgb(cls, rgb: Field) -> Tone:
+        drawing = Drawing.from_rgb(join(rgb, rgb[..., :1, :, :]))
+        return cls(drawing.luma, Hue(*split(drawing.chroma / (drawing.luma + HUE_FLARE))))
+
+
+_Swatch = tuple[Field, Tone, Tone]
+"""A `Paint` in the colours of the drawing."""
+_Coat = tuple[Field, Field, Field]
+"""The opacity of a paint, the luma that becomes its lit tone, and the luma of that."""
+
+
+def repaint(flat: Tone, relit: Tone, surfaces: Surfaces, paints: Paints, light: Light, amount: float) -> Tone:
+    """Lay the paints over `relit` by `amount`. `flat` is that before `relight`."""
+    skin, hair = (
+        (
+            amount * one.opacity,
+            Tone.from_rgb(expose(clip(one.filmed), light, amount)),
+            Tone.from_rgb(one.colour),
+        )
+        for one in (paints.skin, paints.hair)
+    )
+    small = replace(flat, luma=shrink(flat.luma))
+    layers = Layers.of(surfaces.mattes)
+    gain, hue = _dye_clothes(relit.hue, surfaces.lit, surfaces.hue, layers, skin, paints.clothes)
+    coats, hue = _mix_coats(small, hue, surfaces.lit, surfaces.hue, layers, skin, hair, light.colour)
+    return Tone(_apply_coats(flat.luma, relit.luma, gain, coats), hue)
+
+
+@pointwise
+def _dye_clothes(
+    hue: Hue, lit: Field, around: Hue, layers: Layers, skin: _Swatch, clothes: Field
+) -> tuple[Field, Hue]:
+    """A factor of the luma, and the hue, with which clothes differ from the skin."""
+    opacity, filmed, paint = skin
+    distance = sqrt(square(around.blue - filmed.hue.blue) + square(around.red - filmed.hue.red) + 1e-12)
+    surface = to_luma(lit)
+    contrast = abs(surface - paint.luma) / (maximum(surface, paint.luma) + _FLARE)
+    worn = opacity * clothes * rise(layers.cel - layers.skin - layers.hair, _COVERED)
+    share = worn * smooth_rise(distance, _SKIN_LIKE_HUE) * rise(contrast, _SKIN_LIKE_LEVEL) * around.warmth
+    saturation = 1 - _CLOTH_FADING * share
+    return 1 - _CLOTH_DARKENING * share, Hue(saturation * hue.blue, saturation * hue.red)
+
+
+@pointwise
+def _mix_coats(
+    flat: Tone,
+    hue: Hue,
+    lit: Field,
+    around: Hue,
+    layers: Layers,
+    skin: _Swatch,
+    hair: _Swatch,
+    coloured: Field,
+) -> tuple[tuple[_Coat, ...], Hue]:
+    surface = to_luma(lit) + _FLARE
+    coats = []
+    for material, matte, (opacity, filmed, paint) in (_HAIR, layers.hair, hair), (_SKIN, layers.skin, skin):
+        usual = filmed.luma + _FLARE
+        level = (flat.luma + _FLARE) / usual
+        blue = lerp(flat.hue.blue, around.blue, material.glossy) - filmed.hue.blue
+        red = lerp(flat.hue.red, around.red, material.glossy) - filmed.hue.red
+        # Skin and hair are paler where they are brighter. What gains in both is dyed, as an orange shirt is.
+        dyed = maximum(flat.hue.saturation - filmed.hue.saturation, 0) * maximum(level - 1, 0)
+        same_hue = 1 - smooth_rise(sqrt(square(blue) + square(red) + 1e-12) + dyed, _OTHER_HUE)
+        same_level = 1 - rise(level, material.darker) - rise(level, material.brighter)
+        same_level = same_level * (1 - rise(surface / maximum(usual, paint.luma + _FLARE), material.paler))
+        cover = opacity * rise(matte, _COVERED) * same_hue * same_level
+
+        base = usual * clip(surface / usual, *material.same_paint)
+        warmth = material.warmth * coloured * rise((flat.luma + _FLARE) / base, (1, material.shadow[1]))
+        hue = Hue(
+            lerp(hue.blue, paint.hue.blue + material.own_hue * blue + warmth * WARM_SHADOW.blue, cover),
+            lerp(hue.red, paint.hue.red + material.own_hue * red + warmth * WARM_SHADOW.red, cover),
+        )
+        coats.append((cover, base, paint.luma + _FLARE))
+    return tuple(coats), hue
+
+
+@pointwise
+def _apply_coats(flat: Field, luma: Field, gain: Field, coats: tuple[_Coat, ...]) -> Field:
+    luma = gain * luma
+    for material, (cover, base, paint) in zip((_HAIR, _SKIN), coats, strict=True):
+        level = (flat + _FLARE) / base
+        low, high = material.shadow
+        floor = high - material.merged * (high - low)
+        tone = floor * minimum(level / low, 1) + (high - floor) * rise(level, (low, high))
+        tone = tone + clip(level, high, 1) - high + material.sheen * maximum(level - 1, 0)
+        luma = lerp(luma, clip(paint * tone - _FLARE), cover)
+    return luma

@@ -1,0 +1,113 @@
+"""The steps of a drawing in their order. In video, `history.stabilize` runs between the two."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from scenivid.anime.drawing.background import paint_background
+from scenivid.anime.drawing.colours import Drawing, Reduced
+from scenivid.anime.drawing.exposure import Light, expose, meter
+from scenivid.anime.drawing.flats import fill
+from scenivid.anime.drawing.hair import find_locks
+from scenivid.anime.drawing.layers import PLAIN, find_layers, measure_focus
+from scenivid.anime.drawing.paints import Paints
+from scenivid.anime.drawing.pen import draw_strokes, outline_alpha, press_pen
+from scenivid.anime.drawing.regions import find_regions
+from scenivid.anime.drawing.sketch import make_sketch
+from scenivid.anime.drawing.surfaces import Surfaces, find_surfaces
+from scenivid.imaging.fields import Field
+
+REFERENCE_SIDE = 720
+"""The shorter side, in pixels, for which the lengths of a drawing are given."""
+_MIN_SCALE = 0.75
+_MAX_SCALE = 1.5
+"""Limits of the factor on those lengths. A small frame keeps legible lines, and a large one gets finer
+ones."""
+
+
+@dataclass(frozen=True)
+class DrawingOptions:
+    """How frames are drawn."""
+
+    amount: float = 1.0
+    """How far colours are exposed, flattened and lit, 0..1."""
+    line_width: float = 1.0
+    """Factor on the width of all strokes."""
+    scale: float = _MIN_SCALE
+    """From `scale_for`."""
+
+    @property
+    def pen_width(self) -> float:
+        return self.scale * self.line_width
+
+
+@dataclass(frozen=True, eq=False)
+class Analysis:
+    """Everything from which a frame is drawn."""
+
+    drawing: Drawing
+    """The model's colours, with the sketch as their outline map."""
+    image: Reduced
+    surfaces: Surfaces
+
+
+def scale_for(size: Sequence[int]) -> float:
+    """The factor on lengths with which a drawing keeps its proportions at this inference size."""
+    return min(max(min(size) / REFERENCE_SIDE, _MIN_SCALE), _MAX_SCALE)
+
+
+def analyse(
+    drawing: Drawing,
+    light: Light,
+    options: DrawingOptions,
+    matte: Field | None = None,
+    source: Field | None = None,
+) -> Analysis:
+    """Analyse a model's output.
+
+    Args:
+        matte: subjects, skin and hair, at any size; None draws no layers.
+        source: the luma of the model's input, whose blur the background's lines avoid.
+    """
+    image = Reduced.of(drawing)
+    layers = PLAIN if matte is None else find_layers(image, matte)
+    focus = 1.0 if source is None else measure_focus(source, image.line)
+    locks = None if matte is None else find_locks(image, layers.hair)
+    sketch = make_sketch(drawing.line, image, layers, locks.strands if locks else 0.0)
+    pen = press_pen(sketch, image.luma, focus, layers, options.pen_width)
+    regions = find_regions(image, layers)
+    surfaces = find_surfaces(image, regions, layers, sketch.grain, pen, light.side, options.scale)
+    if locks is not None:
+        surfaces = replace(surfaces, shadow=surfaces.shadow + locks.shade)
+        surfaces = paint_background(surfaces, image, regions, sketch.along, focus, layers)
+    return Analysis(replace(drawing, line=sketch.line), image, surfaces)
+
+
+def draw(
+    analysis: Analysis,
+    light: Light,
+    options: DrawingOptions,
+    size: Sequence[int],
+    alpha: Field | None = None,
+    paints: Paints | None = None,
+) -> Drawing:
+    """Fill the colours, and draw the strokes at the height and width `size`. `alpha` has that size too."""
+    luma, chroma = fill(analysis.drawing, analysis.image, analysis.surfaces, light, options.amount, paints)
+    strokes = draw_strokes(analysis.drawing.line, analysis.surfaces.pen, options.pen_width, size)
+    if alpha is not None:
+        strokes = outline_alpha(strokes, alpha, options.pen_width * size[0] / luma.shape[-2])
+    return Drawing(luma, chroma, strokes)
+
+
+def draw_images(model: Callable[[Any], Field], rgb: Field, amount: float) -> Field:
+    """Expose, stylize and draw single images, without layers. `model` returns RGB and an outline map."""
+    if not amount:
+        return model(rgb)
+    light = meter(rgb).light
+    styled = model(expose(rgb, light, amount))
+    if styled.shape[-3] == 3:
+        return styled
+    options = DrawingOptions(amount)
+    return draw(analyse(Drawing.from_rgb(styled), light, options), light, options, rgb.shape[-2:]).to_rgb()

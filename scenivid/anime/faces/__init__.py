@@ -1,0 +1,1 @@
+"""Anime faces: `--faces anime`. docs/internals.md lists the steps."""

@@ -1,0 +1,130 @@
+"""A beard and a moustache, as flat shapes on the landmarks or, without those, as the parser sees them.
+
+Lists of integers are mesh points, lengths are in head units, and the widths of strokes are in pens.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import numpy as np
+
+from scenivid.anime.faces.cel import Cel, Mask, between, stroke
+from scenivid.anime.faces.character import Character
+from scenivid.anime.faces.distance import detail_of
+from scenivid.anime.faces.features import TAPER
+from scenivid.anime.faces.matte import SkinMatte
+from scenivid.anime.faces.palette import FacePalette
+from scenivid.imaging.colour import LUMA
+from scenivid.imaging.filters import ramp
+from scenivid.imaging.geometry import Array, curve, lerp, profile
+from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.facial_hair import FacialHair, beard_limits
+from scenivid.perception.faces.visibility import erasure_of
+
+# Each half of a beard, from the ear to the middle.
+_ON_CHIN = np.array([0, 0, 0, 0, 0, 0, 0, 0.7, 1, 0.9, 1.15])[:, None]  # the share of `FacialHair.chin`
+_TUFT_POINTS = 7  # the period of a sawtooth along its upper edge
+_TUFT = 0.08  # its depth
+_SHORT = 1.04  # a factor of the jaw's size within which a beard lies in front of the neck
+_LONG = 2.5  # the same where the matte ends it
+_BELOW_EARS = (0, 0, 1, 1, 1, 1, 1, 1, 1, 0, 0)  # where it may be long, from ear to ear
+_MARGIN = 0.06  # beyond the matte, so that no rim of skin remains
+_STRANDS = [[135, 136], [211, 149], [208, 148], [428, 377], [431, 378], [364, 365]]
+_STRAND_END = (0, 0.22)  # from the second of those points
+
+# Each half of a moustache, from the middle outwards.
+_LIP = [[0, 37, 39, 40, 61], [0, 267, 269, 270, 291]]
+_NOSE = [[2, 97, 98, 206, 216], [2, 326, 327, 426, 436]]
+_TIPS = [[57, 212], [287, 432]]  # of a narrow and of a wide one
+_TOP = np.array([(0.4, 0.55, 0.42, 0.35, 0.25), (0.75, 0.95, 0.85, 0.8, 0.8)])[..., None]
+_BOTTOM = np.array([(0.3, 0.05, 0.0, 0.0, 0.1), (0.15, -0.1, -0.05, 0.0, 0.1)])[..., None]
+"""The edges of the thinnest and of the thickest, as shares of the way from the lip to the nose."""
+
+_APPEARS = (0.0, 0.3)  # a ramp of `FacialHair.chin` to the beard's opacity
+_STUBBLE = 0.2  # the least share of the hair's paint, of which the rest is the shadow tone
+_PALEST = 0.66  # the luma of any but a white beard, divided by the skin's, so that it shows
+_WHITE = (0.15, 0.45)  # a ramp of `FacialHair.whiteness`
+_WHITENED = 0.4  # the share of white in the paint of a white beard
+_CONTINUES = (0.6, 1.0)  # a ramp of `FacialHair.length`
+_LINE = 0.5  # a factor of the beard's RGB
+_OUTLINED = (0.6, 0.9)  # a ramp of `FacialHair.density`
+_SOME_HAIR = (0.004, 0.02)  # a ramp of the share of the head grid from which `FacePalette.hair` is reliable
+
+
+def shape_beard(cel: Cel, face: Face, character: Character) -> Mask:
+    """The coverage of the beard and the moustache, on a cel in head coordinates."""
+    matte = character.matte
+    hair = matte.facial_hair
+    if hair is None:
+        return Mask()
+    mask = cel.through(matte.grid.view.matrix).region(matte.visible_edge + _MARGIN * matte.grid.unit)
+    shapes = replace(mask, values=np.zeros_like(mask.values))
+    if (form := erasure_of(character.visibility.form)) < 1:
+        parsed = cel.through(matte.grid.view.matrix).region(matte.beard_edge)
+        shapes.add(parsed, character.attire.beard * (1 - form**2))
+    if not (opacity := character.attire.beard * form):
+        return shapes
+    shapes.add(
+        cel.shape(_outline_beard(face, hair, character.jaw.neck, detail_of(cel))),
+        opacity * ramp(hair.chin, *_APPEARS),
+    )
+    halves = _shape_moustache(face, hair.density, hair.moustache_width)
+    shapes.add(cel.shape(*(between(*half) for half in halves)), opacity * hair.moustache)
+    return shapes * mask
+
+
+def mix_beard(hair: FacialHair, matte: SkinMatte, palette: FacePalette) -> Array:
+    """The hair's paint, thinned with the skin's for stubble, or else the beard's own colour, RGB."""
+    paint = (hair.colour * (palette.shade @ LUMA)).clip(0, palette.white)
+    if palette.hair is not None:
+        thinned = lerp(palette.shade, palette.hair, lerp(_STUBBLE, 1, hair.density))
+        paint = lerp(paint, thinned, (1 - hair.is_distinct) * ramp(matte.glossy.mean(), *_SOME_HAIR))
+    darkened = paint * min(_PALEST * (palette.skin @ LUMA) / (paint @ LUMA + 1e-3), 1)
+    if palette.beard is not None:  # a long beard continues in the style's paint
+        paint, darkened = lerp([paint, darkened], palette.beard, ramp(hair.length, *_CONTINUES))
+    return lerp(darkened, lerp(paint, palette.white, _WHITENED), ramp(hair.whiteness, *_WHITE))
+
+
+def draw_whiskers(cel: Cel, face: Face, character: Character, palette: FacePalette) -> None:
+    """The lines in dense or white facial hair."""
+    matte = character.matte
+    hair = matte.facial_hair
+    opacity = erasure_of(character.visibility.mouth) * character.attire.beard * detail_of(cel)
+    if hair is None or not (opacity := opacity * max(ramp(hair.density, *_OUTLINED), hair.whiteness)):
+        return
+    cel = cel.clipped(cel.through(matte.grid.view.matrix).region(matte.visible_edge))
+    ink = _LINE * mix_beard(hair, matte, palette)
+    edges = [edge for half in _shape_moustache(face, hair.density, hair.moustache_width) for edge in half]
+    strands = [curve([root, bend, bend + _STRAND_END]) for root, bend in face.mesh[_STRANDS]]
+    for paths, share in (edges, hair.moustache), (strands, hair.length * hair.sides):
+        cel.paint(cel.shape(*(stroke(path, TAPER, cel.pen) for path in paths)), ink, opacity * share)
+
+
+def _outline_beard(face: Face, hair: FacialHair, neck: Array, detail: float) -> Array:
+    """`neck` is that of the `Jaw`."""
+    jaw, highest = (curve(_join(*halves)) for halves in beard_limits(face))
+    half = hair.sides * (1 - _ON_CHIN).clip(0) + hair.chin * _ON_CHIN
+    heights = curve(_join(half, half))
+    centre = (jaw[0] + jaw[-1]) / 2
+    upper = lerp(lerp(centre, jaw, _SHORT), highest, heights)
+    tufts = abs(np.arange(len(jaw)) - (len(jaw) - 1) / 2) / _TUFT_POINTS % 1 - 0.5
+    upper[:, 1] += _TUFT * detail * heights[:, 0] * tufts
+    is_free = np.maximum(hair.bulk, 1 - profile(neck[:, 0].tolist(), len(jaw)))
+    return between(
+        upper, lerp(centre, jaw, lerp(_SHORT, _LONG, is_free * heights * profile(_BELOW_EARS, len(jaw))))
+    )
+
+
+def _shape_moustache(face: Face, thickness: float, width: float) -> list[list[Array]]:
+    """The upper and the lower edge of each half."""
+    shares = [lerp(thin, thick, thickness) for thin, thick in (_TOP, _BOTTOM)]
+    return [
+        [curve(np.vstack([lerp(lip, nose, share), lerp(narrow, wide, width)])) for share in shares]
+        for lip, nose, (narrow, wide) in zip(face.mesh[_LIP], face.mesh[_NOSE], face.mesh[_TIPS], strict=True)
+    ]
+
+
+def _join(left: Array, right: Array) -> Array:
+    """One path from ear to ear, given two that end in the middle."""
+    return np.concatenate([left, right[-2::-1]])

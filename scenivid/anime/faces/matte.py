@@ -1,0 +1,397 @@
+"""Which pixels around a face are painted as its skin, and which of the style's lines are painted over.
+
+The parser says where the face shows. Near its border, a pixel must also have the colour of this person's
+skin, so the parser's errors don't spread the paint. Lengths are in head units, and a pair of thresholds is a
+ramp from 0 to 1.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields, replace
+from functools import cached_property, reduce
+from typing import Any
+
+import numpy as np
+
+from scenivid.anime.faces.attire import Attire
+from scenivid.anime.faces.cel import edge_distance
+from scenivid.anime.faces.jaw import Jaw, jaw_opacity, measure_jaw
+from scenivid.anime.faces.zones import BORDER, Zones, border_of, find_zones, trace_features
+from scenivid.imaging.colour import LUMA
+from scenivid.imaging.filters import blur_within, fast_blur, masked_mean, ramp, ramps, square
+from scenivid.imaging.geometry import Array, ellipse, follow, follow_share, lerp, map_points
+from scenivid.imaging.planes import cv
+from scenivid.perception.faces.ears import Ear, update_ears
+from scenivid.perception.faces.face import LIPS
+from scenivid.perception.faces.facial_hair import FacialHair, update_facial_hair
+from scenivid.perception.faces.glasses import Rims, update_rims
+from scenivid.perception.faces.head import FINE, Head, HeadGrid, regrid
+from scenivid.perception.faces.make_up import find_make_up, split_patches
+from scenivid.perception.faces.observation import Observation
+from scenivid.perception.faces.visibility import Visibility, erasure_of
+from scenivid.perception.people_parser import BACKGROUND, FACE, GLASSES, HAIR, HAT, MOUTH, SKIN
+
+_BEARD_FROM = (0.05, 0.25)  # the y below which facial hair may grow
+_BEARD_SIGMA = 0.08  # a blur that joins its patches
+_BEARD_LIKENESS = (0.15, 0.7)  # a pixel's difference from the skin, divided by that of the beard
+_TUFT_WIDTH = 0.17
+_TUFT_DEPTH = 0.22  # of a sawtooth in its edge, as a probability
+_INNER_EAR = ellipse((0, -0.1), 0.85, 0.85)  # on the unit circle of an `Ear`, clear of an earring
+_STRAND = 0.05  # the width of a lock of hair
+
+_REACH = (1.8, 2.15)  # radii of the ellipse around a face in which there is paint
+_FACE_REACH = (1.5, 1.9)  # the same for the face itself
+_BEARD_REACH = (2.2, 2.3)  # and for a beard, which fades into the style's before the grid ends
+_REACH_FADE = (1.0, 0.75)  # in those radii
+_GRID_FADE = (2.0, 1.7)  # the x at which the paint ends before the grid does
+
+# The parser's probabilities.
+_POSSIBLE = (0.08, 0.3)
+_SHOWS = (0.2, 0.6)  # a little below one half, because a hole in an eye is worse than a late edge
+_HAIRY = (0.12, 0.72)
+_LIKELY = (0.45, 0.8)
+_SURE = (0.6, 0.9)
+_FULL_HAIR = (0.035, 0.06)  # of hair, over the whole grid; a lone patch may be an error
+_TRUST = (0.25, 1.0)  # to the share of `_TOLERANCE` that a pixel is allowed
+
+# Colours, as differences of `Head.relative`.
+_GAMUT = np.array([1.9, 0.45, 0.45], np.float32)  # how far light and shadow move one person's skin
+_NECK_GAMUT = np.array([2.4, 0.4, 0.28], np.float32)  # the same for the ears and the neck
+_BEARD_GAMUT = np.array([2.4, 0.6, 0.5], np.float32)  # for a beard, around its mean
+_IN_GAMUT = (1.2, 0.7)  # in multiples of those
+_TOLERANCE = np.array([0.85, 0.24, 0.24], np.float32)  # between a pixel and the skin near it
+_TOLERATED = (-0.2, 0.2)  # what is left of that tolerance
+_BLEMISH = (3, 2)  # inside the face, a spot may differ by this many tolerances
+_HUELESS = (-1.3, -1.6)  # the log brightness of a shadow under the chin whose colour says nothing
+_EARPHONE = (0.6, 0.35)  # the log brightness of what is worn in an ear
+_NEAR = 0.13  # wider than a strand or a letter, narrower than a cheek's shadow
+_LIT_EXCESS = (0.16, 0.03)
+"""Of the paint over `Head.skin`, with the style's shadows and with designed ones. Those are narrower, so the
+same paint would lighten dark skin."""
+_LIT = (0.24, 0.0)  # the difference in log brightness from that; it includes evenly lit skin
+_KEY_SIGMA = 0.12  # a blur that joins the highlights on a lit edge
+_PLAIN = (0.3, 0.1)  # the difference in log brightness from nearby skin; more is a feature or a reflection
+
+_TRACE_REACH = (1.3, 1.3)  # radii of the ellipse in which features are traced
+
+_BLANK_DEPTHS = (0.18, 0.1)  # of `Head.valleys`, over which skin has no feature
+_BLANK_MARGIN = 0.1  # around a feature
+_DULLED_UNITS = (60, 40)  # a ramp of `Face.unit`; the style draws a larger face well
+
+_SLACK = 0.15  # a change of a matte that is only noise
+_SATURATED = (_SLACK, 1 - 2 * _SLACK)  # a filtered matte stops short of 1, which would leave ghosts of lines
+_LIGHT_SLACK = 0.03  # the same in log brightness
+_SLOW = 0.25  # weight of a new measurement in what must not flicker
+_UNFILTERED = "grid", "mesh", "erased", "traced", "rims", "colours", "jaw", "ears", "facial_hair", "glasses"
+"""Fields of `SkinMatte`."""
+
+
+@dataclass(frozen=True, eq=False)
+class SkinMatte:
+    """Where one face is painted. The planes are float32 on `grid`."""
+
+    grid: HeadGrid
+    mesh: Array
+    """`Face.mesh` in the frame in which it was measured."""
+    visible: Array
+    """Above one half where nothing covers the face. It clips the eyes and the mouth."""
+    bare: Array
+    """Above one half on the face and the neck, away from the style's lines around them."""
+    skin: Array
+    """Above one half where they also have the colour of skin."""
+    opacity: Array
+    """1 on the face. The paint fades into the style's on the scalp and on the neck."""
+    whiskers: Array
+    """1 on facial hair that is redrawn, whatever its colour."""
+    beard: Array
+    """Above one half where the parser sees that hair."""
+    unhidden: Array
+    """The same where drawn glasses may lie: on the face, and beside it."""
+    make_up: Array
+    """The same on bold face paint."""
+    colours: Array
+    """The source divided by the skin's colour, [h, w, 3]."""
+    interior: Array
+    """1 on the face's skin, away from its silhouette and from anything in front of it."""
+    erased: Array
+    """1 where the style's lines and features are painted over."""
+    traced: Array
+    """The darkness of the filmed features, 0..1, where no drawn ones replace them."""
+    blank: Array
+    """1 on plain skin inside a face without landmarks. A line of the style there follows a shadow."""
+    dulled: Array
+    """1 on a small face with landmarks, where highlights would be blotches, and are painted over."""
+    rims: Array
+    """1 around filmed glasses that are not redrawn, where even faint lines stay."""
+    hair: Array
+    """Above one half on hair and hats, which cast a shadow."""
+    glossy: Array
+    """1 well inside the hair, where it may get highlights."""
+    lit: Array
+    """The share of each pixel in the paint, which is mixed from the lit side without its highlights."""
+    light: Array
+    """The skin's log brightness minus that of `lit`, without the features and the texture."""
+    key: Array
+    """The same out to the silhouette. It is 0 while the shadows are designed."""
+    jaw: Jaw
+    ears: tuple[Ear, ...] = ()
+    """Empty until they are measured."""
+    facial_hair: FacialHair | None = None
+    glasses: Rims | None = None
+
+    @cached_property
+    def beard_edge(self) -> Array:
+        return edge_distance(self.beard)
+
+    @cached_property
+    def inner_beard(self) -> Array:
+        """1 on the beard, away from the style's lines around it."""
+        return ramps(cv.erode(self.beard, square(BORDER * self.grid.unit)), *_SHOWS)
+
+    @cached_property
+    def make_up_shapes(self) -> list[tuple[Array, Array, float]]:
+        """The `edge_distance` of each patch of face paint, its `colours` and its opacity."""
+        return [
+            (edge_distance(plane), colour, opacity)
+            for plane, colour, opacity in split_patches(self.make_up, self.colours)
+        ]
+
+    @cached_property
+    def unhidden_edge(self) -> Array:
+        return edge_distance(self.unhidden)
+
+    @cached_property
+    def visible_edge(self) -> Array:
+        return edge_distance(self.visible)
+
+    @cached_property
+    def bare_edge(self) -> Array:
+        return edge_distance(self.bare)
+
+    @cached_property
+    def hair_edge(self) -> Array:
+        """Smoothed, because the shadow of hair shows no strands."""
+        return edge_distance(fast_blur(self.hair, _STRAND * self.grid.unit))
+
+    def moved(self, grid: HeadGrid, slip: Array | None) -> SkinMatte:
+        """The matte with its filtered planes on the next frame's grid. `slip` is that of the `FaceTrack`."""
+        names = [field.name for field in fields(self) if field.name not in _UNFILTERED]
+        planes: dict[str, Any] = {
+            name: regrid(getattr(self, name), self.grid.view, grid.view, slip) for name in names
+        }
+        return replace(self, grid=grid, **planes)
+
+
+def measure_matte(
+    head: Head, seen: Observation, visibility: Visibility, attire: Attire, before: SkinMatte | None
+) -> SkinMatte:
+    """The matte of one frame, filtered against that of the previous one. `visibility` is what is drawn."""
+    jaw, ears = (before.jaw, before.ears) if before else (None, ())
+    facial_hair = before.facial_hair if before and attire.filmed_beard else None
+    glasses = before.glasses if before and attire.glasses else None
+    if attire.filmed_beard:
+        facial_hair = update_facial_hair(facial_hair, head, visibility.form.on, attire.cut, seen.replaced)
+    if visibility.form.on:
+        ears = update_ears(ears, head)
+        glasses = update_rims(glasses, head, seen.replaced) if attire.glasses else None
+    if jaw is None or visibility.form.on:
+        jaw = measure_jaw(head, jaw, 1 - facial_hair.bulk if facial_hair else 0.0)
+    zones = find_zones(head, seen.eyes, visibility, attire)
+    beard = whiskers = np.zeros_like(zones.inside)
+    if facial_hair:
+        beard = _find_beard(head, facial_hair)
+        whiskers = _find_whiskers(head, facial_hair, beard, visibility) * attire.filmed_beard
+    matte = _classify(head, visibility, zones, whiskers, jaw, dark=attire.filmed_dark_lenses)
+    matte = replace(matte, beard=beard, ears=ears, facial_hair=facial_hair, glasses=glasses)
+    if before is not None:
+        matte = _filter_matte(before, matte)
+    # What is erased is not filtered, or a filmed feature would show beside a drawn one.
+    erased = _erase(head, visibility, zones, matte)
+    undrawn = (1 - erasure_of(visibility.form)) * (1 - zones.features) + zones.features - zones.replaced
+    undrawn *= matte.opacity * (1 - erased) * (1 - matte.inner_beard)
+    if not undrawn.any():
+        return replace(matte, erased=erased)
+    undrawn *= seen.visibility.skin.level * _extent(head, _TRACE_REACH) * ramps(matte.visible, *_LIKELY)
+    return replace(
+        matte,
+        erased=erased,
+        traced=undrawn * trace_features(head, attire.spared_rims * (1 - attire.dark_lenses)),
+    )
+
+
+def _classify(
+    head: Head, visibility: Visibility, zones: Zones, whiskers: Array, jaw: Jaw, dark: float
+) -> SkinMatte:
+    """The matte of one frame alone, with nothing erased or traced yet. `dark` is 1 for sunglasses."""
+    grid = head.grid
+    border = square(BORDER * grid.unit)
+    extent = _extent(head, _REACH)
+    lenses = head.plane(GLASSES)
+    # A lens may stand out from the face, so it counts only where the mesh has skin behind it.
+    facial = head.plane(FACE) + lenses * zones.inside * (1 - dark) * max(
+        part.level for part in visibility.features
+    )
+    bare = (facial + head.plane(SKIN)) * (1 - head.thin_objects)
+    # Beyond the face, what has another hue may be a scarf, or someone else.
+    akin = blur_within(ramps(_length(head.relative, _NECK_GAMUT), *_IN_GAMUT), bare, _NEAR * grid.unit)
+    extent *= np.maximum(facial * _extent(head, _FACE_REACH), ramps(akin, *_LIKELY))
+
+    in_gamut = ramps(_length(head.relative, _GAMUT), *_IN_GAMUT)
+    # Below the eyes, a lamp may give half of the face any colour.
+    cheeks = zones.inside * facial * (grid.points[..., 1] > 0)
+    sure = ramps(bare, *_SURE) * np.maximum(in_gamut, cheeks) * extent
+    if visibility.form.level:
+        sure *= 1 - visibility.form.level * reduce(np.maximum, [*head.eye_zones, head.lip_zone])
+    nearby = masked_mean(head.relative, sure, _NEAR * grid.unit)
+    unlike = _length(head.relative - nearby, _TOLERANCE)
+    skin = ramps(fast_blur(ramps(bare, *_TRUST) - unlike, FINE), *_TOLERATED) * ramps(bare, *_POSSIBLE)
+    if undrawn := 1 - erasure_of(visibility.mouth):  # filmed lips and teeth stay
+        skin *= 1 - undrawn * ramps(head.plane(MOUTH), *_SHOWS)
+    plausible = ramps(unlike, *_BLEMISH)
+    interior = ramps(cv.erode(head.visible, border), *_LIKELY)
+    interior *= reduce(np.maximum, [plausible * ramps(facial, *_LIKELY), zones.replaced, whiskers])
+    bare *= reduce(np.maximum, [plausible, in_gamut, ramps(head.brightness, *_HUELESS)])
+    bare = np.minimum(bare + whiskers, 1)
+    bare = cv.erode(bare, square(BORDER * grid.unit / 2))
+    hair = head.plane(HAIR)
+    light = nearby[..., 0]
+    lit = sure * in_gamut * facial * ramps(abs(head.brightness - light), *_PLAIN)
+    excess = float(lerp(*_LIT_EXCESS, visibility.form.level))
+    lit *= ramps(abs(light - excess), *_LIT) + 1e-3
+    lit *= cv.erode(interior, border) + 1e-3  # at the silhouette, a slip would mix the background in
+    lit /= lit.sum() + 1e-6
+    paint = (lit * light).sum()
+    key = np.zeros_like(skin)
+    blank = np.zeros_like(skin)
+    if erasure_of(visibility.form) < 1:
+        blank = _find_blank_skin(head, facial * in_gamut * skin)
+        key = blur_within(head.brightness - paint + head.valleys, skin * in_gamut, _KEY_SIGMA * grid.unit)
+    return SkinMatte(
+        grid=grid,
+        mesh=head.face.mesh,
+        visible=ramps(head.visible, *_SHOWS),
+        bare=fast_blur(bare, FINE),
+        skin=skin,
+        opacity=extent,
+        whiskers=whiskers,
+        beard=np.zeros_like(skin),
+        unhidden=cv.dilate(ramps(head.visible + head.plane(BACKGROUND), *_SHOWS), border),
+        make_up=find_make_up(head) if visibility.mesh.on else np.zeros_like(skin),
+        colours=head.divide_by_skin(head.source),
+        interior=interior,
+        erased=np.zeros_like(skin),
+        traced=np.zeros_like(skin),
+        blank=blank,
+        dulled=_find_dulled_skin(head, visibility, zones),
+        rims=zones.rims,
+        hair=ramps(head.plane(HAIR, HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
+        glossy=ramps(cv.erode(hair, border), *_SURE) * ramp(hair.mean(), *_FULL_HAIR),
+        lit=lit,
+        light=light - paint,
+        key=key,
+        jaw=jaw,
+    )
+
+
+def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
+    """Borders ignore noise but follow a large change at once, and the light changes slowly."""
+    return replace(
+        seen,
+        visible=_filter(before.visible, seen.visible),
+        bare=_filter(before.bare, seen.bare),
+        skin=_filter(before.skin, seen.skin),
+        opacity=lerp(before.opacity, seen.opacity, _SLOW),
+        whiskers=_filter(before.whiskers, seen.whiskers),
+        interior=_filter(before.interior, seen.interior),
+        blank=_filter(before.blank, seen.blank),
+        dulled=_filter(before.dulled, seen.dulled) * seen.visible,
+        make_up=lerp(before.make_up, _filter(before.make_up, seen.make_up), _SLOW) * seen.visible,
+        beard=_filter(before.beard, seen.beard),
+        unhidden=_filter(before.unhidden, seen.unhidden),
+        hair=_filter(before.hair, seen.hair),
+        glossy=lerp(before.glossy, seen.glossy, _SLOW),
+        lit=lerp(before.lit * seen.skin, seen.lit, _SLOW),  # what covers the skin must not tint the paint
+        light=lerp(before.light, follow(before.light, seen.light, _LIGHT_SLACK), _SLOW),
+        key=lerp(before.key, seen.key, _SLOW),
+    )
+
+
+def _erase(head: Head, visibility: Visibility, zones: Zones, matte: SkinMatte) -> Array:
+    """How far the style's drawing gives way to the parts that are drawn from landmarks."""
+    if not visibility.has_features:
+        return matte.erased
+    interior = ramps(matte.interior, *_SATURATED)
+    plain = erasure_of(visibility.form) * (1 - zones.features)
+    erased = (zones.replaced + plain) * interior * (1 - matte.rims)
+    erased = np.maximum(erased, zones.eyes * ramps(matte.visible, *_SATURATED))
+    # The style's line along the jaw would double the drawn one.
+    face = head.face
+    chin = head.grid.zone(lerp(face.mesh[LIPS].mean(0), face.jaw + matte.jaw.offsets, matte.jaw.neck))
+    chin *= (1 - zones.features) * (1 - zones.inside * (1 - matte.visible)) * ramps(matte.bare, *_LIKELY)
+    erased = np.maximum(erased * zones.inside, chin * jaw_opacity(visibility))
+    if any(ear.erasure for ear in matte.ears):
+        erased = np.maximum(erased, _find_inner_ears(head, matte) * erasure_of(visibility.form))
+    return np.asarray(erased)
+
+
+def _find_inner_ears(head: Head, matte: SkinMatte) -> Array:
+    grid = head.grid
+    inner = sum(ear.erasure * grid.zone(map_points(ear.matrix(head.face), _INNER_EAR)) for ear in matte.ears)
+    skin = cv.erode(head.plane(SKIN, FACE), square(BORDER * grid.unit / 2))
+    return np.asarray(inner * ramps(skin, *_LIKELY) * ramps(head.brightness, *_EARPHONE))
+
+
+def _find_beard(head: Head, facial_hair: FacialHair) -> Array:
+    """The parser's beard without the lips, and without cheeks that are nearer to the skin's colour."""
+    grid = head.grid
+    own = head.to_relative(facial_hair.colour * (head.skin @ LUMA))
+    likeness = _length(head.relative, _BEARD_GAMUT) / (np.linalg.norm(own / _BEARD_GAMUT).item() + 1e-3)
+    beard = blur_within(
+        head.beard * ramps(likeness, *_BEARD_LIKENESS), head.visible, _BEARD_SIGMA * grid.unit
+    )
+    tufts = _TUFT_DEPTH * (grid.points[:1, :, 0] / _TUFT_WIDTH % 1 - 0.5)
+    lips = cv.dilate(head.mouth, square(BORDER * grid.unit / 2))
+    return np.asarray(ramps(beard + tufts, *_HAIRY) * ramps(head.visible - lips, *_SHOWS))
+
+
+def _find_whiskers(head: Head, facial_hair: FacialHair, beard: Array, visibility: Visibility) -> Array:
+    """The lower face of a drawn form, and what the parser marks if that has the colour of the beard."""
+    own = head.to_relative(facial_hair.colour * (head.skin @ LUMA))
+    marked = ramps(beard, *_SHOWS) * ramps(_length(head.relative - own, _BEARD_GAMUT), *_IN_GAMUT)
+    lower_face = head.grid.zone(head.face.outline) * ramps(head.grid.points[..., 1], *_BEARD_FROM)
+    whiskers = erasure_of(visibility.form) * lower_face + visibility.skin.level * marked * _extent(
+        head, _BEARD_REACH
+    )
+    return np.asarray(np.minimum(whiskers, ramps(head.visible, *_SHOWS)))
+
+
+def _find_blank_skin(head: Head, facial: Array) -> Array:
+    inside = ramps(cv.erode(facial, square(border_of(head) * head.grid.unit)), *_SURE)
+    valleys = cv.dilate(head.valleys, square(_BLANK_MARGIN * head.grid.unit))
+    return np.asarray(inside * ramps(valleys, *_BLANK_DEPTHS))
+
+
+def _find_dulled_skin(head: Head, visibility: Visibility, zones: Zones) -> Array:
+    """It reaches the silhouette, and spares glasses, and the whites of filmed eyes and teeth."""
+    if not (opacity := erasure_of(visibility.form) * ramp(head.face.unit, *_DULLED_UNITS)):
+        return np.zeros_like(zones.inside)
+    spared = reduce(np.maximum, [*head.eye_zones, head.lip_zone])
+    within = cv.dilate(zones.inside, square(border_of(head) * head.grid.unit))
+    return np.asarray(opacity * head.core * within * ramps(head.plane(FACE), *_LIKELY) * (1 - spared))
+
+
+def _extent(head: Head, radii: tuple[float, float]) -> Array:
+    """An ellipse around the face, with a soft edge."""
+    points = head.grid.points
+    radius = head.grid.distances(head.probes.mean(0), radii)
+    return np.asarray(ramps(radius, *_REACH_FADE) * ramps(abs(points[:1, :, 0]), *_GRID_FADE))
+
+
+def _filter(old: Array, new: Array) -> Array:
+    change = new - old
+    change *= follow_share(fast_blur(abs(change), FINE), _SLACK)
+    return np.asarray(old + change)
+
+
+def _length(vectors: Array, units: Array) -> Array:
+    return np.asarray(np.sqrt(cv.transform(vectors * vectors, units[None] ** -2)))

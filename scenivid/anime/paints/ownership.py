@@ -1,0 +1,146 @@
+"""Decides whose skin and hair each part of a frame is, from its distance to each head and from its colour.
+
+Distances are measured along the matte, so an outstretched hand belongs to its arm and not to the nearest
+face. All weights are soft, so that no limb changes its paint from one frame to the next.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from scenivid.anime.paints.painted import PaintedPerson
+from scenivid.imaging.filters import ramps, square
+from scenivid.imaging.geometry import Array, follow, lerp
+from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.resampling import resize
+from scenivid.jit.kernels import kernel
+from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.sampler import FlowSampler
+from scenivid.perception.matte import Matte
+from scenivid.perception.person import HeadPlace
+
+# Lengths are in head units, of which a standing adult has about 27.
+_GAP = 5.0
+"""What a step outside the matte counts for."""
+_DOWNWARDS = 0.4
+"""The same for a step down within it, since a body is usually below its head."""
+_REACH = (19.0, 9.0)
+"""The distance beyond which skin, and hair, belong to somebody whose face wasn't seen."""
+_FADE = 4.0
+"""The distance over which the paint ends there."""
+_SOFTNESS = 0.22
+"""The lead over another person that multiplies the odds by e."""
+_UNCERTAINTY = 0.7
+"""By this much for each unit of distance from the nearest head, a lead may be wrong."""
+_DISPUTED = (0.07, 0.03)
+"""How far the paint would differ in RGB, allowing for that. A hand that may be either's stays as filmed."""
+_OTHER_COLOUR = 4.0
+"""The distance that is added for a unit of difference from the person's filmed colour, in log RGB."""
+_CLOTHED = (0.5, 0.9)
+"""A ramp of the matte's share of clothes."""
+_FLARE = 0.08
+"""Added to colours before their logarithm is taken."""
+_BLACK = 0.004
+"""Added to two frames before they are divided."""
+_STEADY_LIGHT = 0.004
+"""A relative change of the brightness that is only noise."""
+_LEAST_LOG_ODDS = -30
+"""Smaller odds would be subnormal numbers, which are slow."""
+_SWEEPS = 4
+"""Alternately down and up. Four follow a bent arm."""
+
+
+@dataclass(frozen=True, eq=False)
+class PaintMap:
+    """The paints of a frame on a coarse grid."""
+
+    image: Plane
+    """The source as RGB, [3, h, w]."""
+    planes: Plane
+    """As `Paints.of` takes them."""
+
+    @classmethod
+    def of(cls, persons: Sequence[PaintedPerson], matte: Matte, image: Plane) -> PaintMap:
+        """Map a frame on its own."""
+        return cls(image, _map_paints(persons, matte, image))
+
+    def carry(self, image: Plane, motion: PlaneMotion | None) -> tuple[PaintMap, float]:
+        """Warp the map onto the next frame. Also return the factor by which most of that has brightened."""
+        planes = np.array([self.image.mean(0), *self.planes])
+        if motion is not None:
+            sampler = FlowSampler(np.moveaxis(motion.flow, 2, 0), image.shape[1:])
+            planes = np.array([sampler.linear(plane) for plane in planes])
+        gain = float(follow(1.0, np.median((image.mean(0) + _BLACK) / (planes[0] + _BLACK)), _STEADY_LIGHT))
+        return PaintMap(image, planes[1:]), gain
+
+    def relight(self, filmed: float, paints: float) -> PaintMap:
+        """Multiply the filmed colours and the paints by these factors."""
+        gains = np.array([1, *[filmed] * 3, *[paints] * 3] * len(_REACH) + [1], np.float32)
+        return PaintMap(self.image, gains[:, None, None] * self.planes)
+
+    def update(self, persons: Sequence[PaintedPerson], matte: Matte, share: float) -> PaintMap:
+        """Replace a share of a map that was carried to this frame."""
+        return PaintMap(self.image, lerp(self.planes, _map_paints(persons, matte, self.image), share))
+
+
+def _map_paints(persons: Sequence[PaintedPerson], matte: Matte, image: Plane) -> Plane:
+    cost = _GAP + (1 - _GAP) * resize(matte.subjects, image.shape[1:])
+    distances = np.array([_measure_distances(person.place, cost) for person in persons])
+    levels = np.log(image + np.float32(_FLARE))
+    swatches = [person.swatches for person in persons]
+    presences = np.array([one.presence for one in swatches], np.float32)[..., None]
+    planes = []
+    for part, reach in enumerate(_REACH):
+        colours = np.array([[*one.filmed[part], *one.paints[part]] for one in swatches], np.float32)
+        colours[:, 3:] *= np.array([[person.brightness] for person in persons])
+        opacities = np.array([one.opacity[part] for one in swatches], np.float32)[:, None, None]
+        unlike = abs(levels - np.log(colours[:, :3, None, None] + _FLARE)).mean(1)
+        scores = distances + _OTHER_COLOUR * unlike + reach * (1 - presences) ** 2
+        shares = _share_out(scores / _SOFTNESS)
+        opacity = (shares * presences * opacities * ((reach - distances) / _FADE).clip(0, 1)).sum(0)
+        mixed = np.einsum("nc,nhw->chw", colours, shares)
+        if len(persons) > 1:
+            claims = _share_out(scores / (_SOFTNESS + _UNCERTAINTY * distances.min(0)))
+            opacity *= ramps(
+                abs(np.einsum("nc,nhw->chw", colours[:, 3:], claims) - mixed[3:]).max(0), *_DISPUTED
+            )
+        planes += [opacity, *mixed]
+    clothes = cv.dilate(resize(matte.clothes, image.shape[1:]), square(1))
+    return np.array([*planes, ramps(clothes, *_CLOTHED)], np.float32)
+
+
+def _share_out(scores: Array) -> Array:
+    odds = np.exp((scores.min(0) - scores).clip(_LEAST_LOG_ODDS))
+    return np.asarray(odds / odds.sum(0))
+
+
+def _measure_distances(place: HeadPlace, cost: Plane) -> Array:
+    size = np.array(cost.shape[::-1])
+    x, y = (
+        (np.arange(side) + 0.5 - middle) / unit
+        for side, middle, unit in zip(size, place.centre * size, place.unit * size, strict=True)
+    )
+    distances = (_GAP * np.maximum(np.hypot(x, y[:, None]) - 1, 0)).astype(np.float32)
+    _shorten(distances, np.ascontiguousarray(cost / (place.unit * size).mean(), np.float32))
+    return np.asarray(distances - distances.min())
+
+
+@kernel
+def _shorten(distances: Plane, cost: Plane) -> None:
+    """Replace each distance by that of the cheapest path from any other pixel, with raster scans."""
+    height, width = cost.shape
+    for sweep in range(_SWEEPS):
+        downwards = sweep % 2 == 0
+        vertical = _DOWNWARDS if downwards else 1.0
+        for index in range(1, height):
+            y = index if downwards else height - 1 - index
+            row, before = distances[y], distances[y - 1 if downwards else y + 1]
+            for x in range(width):
+                row[x] = min(row[x], before[x] + vertical * cost[y, x])
+            for x in range(1, width):
+                row[x] = min(row[x], row[x - 1] + cost[y, x])
+            for x in range(width - 2, -1, -1):
+                row[x] = min(row[x], row[x + 1] + cost[y, x])

@@ -1,0 +1,62 @@
+"""One person's paints through a shot."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import numpy as np
+
+from scenivid.anime.paints.palette import Swatches
+from scenivid.imaging.trees import blend_leaves
+from scenivid.motion.handover import approach_share
+from scenivid.perception.faces.colours import PersonColours
+from scenivid.perception.person import HeadPlace, Person
+
+_PAINT_S = 2.0
+"""Time constant with which paints follow their measurements, so that they outlast a shadow."""
+_FILMED_S = 0.3
+"""The same for the other `Swatches`."""
+
+
+@dataclass(frozen=True, eq=False)
+class PaintedPerson:
+    """The colours of somebody whose face has been measured."""
+
+    place: HeadPlace
+    colours: PersonColours
+    views: float
+    """The number of estimates that `colours` averages."""
+    target: Swatches
+    """From the latest view of the face."""
+    swatches: Swatches
+    """What is painted. It approaches `target`."""
+
+    @property
+    def brightness(self) -> float:
+        """The factor of the paints. Even in a flash, they are no brighter than in daylight."""
+        return min(float(self.swatches.brightness[0]), 1.0)
+
+    def follow(self, person: Person) -> PaintedPerson:
+        """Take over what the tracker says about the next frame."""
+        target = replace(self.target, presence=np.array([person.presence]))
+        return replace(self, place=person.place, views=(1 - person.doubt) * self.views, target=target)
+
+    def relight(self, gain: float) -> PaintedPerson:
+        """Follow a change of the whole frame's brightness at once, as in a fade."""
+        swatches, target = (
+            replace(one, filmed=gain * one.filmed, brightness=gain * one.brightness)
+            for one in (self.swatches, self.target)
+        )
+        return replace(self, swatches=swatches, target=target)
+
+    def settle(self, elapsed_s: float, handed_over: float) -> PaintedPerson:
+        """Move the swatches towards their target, by at least the share `handed_over`."""
+        slow, fast = (
+            blend_leaves(self.swatches, self.target, max(approach_share(elapsed_s, time_s), handed_over))
+            for time_s in (_PAINT_S, _FILMED_S)
+        )
+        # The filmed hue keeps pace with the paint, or a passing cast would make other things look like skin.
+        filmed = slow.filmed * (fast.filmed.mean(1) / (slow.filmed.mean(1) + 1e-6))[:, None]
+        return replace(
+            self, swatches=replace(fast, filmed=filmed, paints=slow.paints, brightness=slow.brightness)
+        )

@@ -1,0 +1,198 @@
+"""Measures the tracked people's colours every few frames, and maps their paints onto each frame."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+
+import numpy as np
+
+from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.faces.cast import Cast
+from scenivid.anime.paints.heads import FilmedHead, measure_head
+from scenivid.anime.paints.matte import add_faces, doubt_torsos
+from scenivid.anime.paints.ownership import PaintMap
+from scenivid.anime.paints.painted import PaintedPerson
+from scenivid.anime.paints.palette import SceneLight, mix_paints
+from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.filters import ramp
+from scenivid.imaging.geometry import Array
+from scenivid.imaging.planes import Plane
+from scenivid.imaging.reduced_rgb import read_rgb
+from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.handover import Handover, approach_share
+from scenivid.perception.faces.colours import PersonColours
+from scenivid.perception.matte import Matte
+from scenivid.perception.people_tracker import People
+from scenivid.perception.person import HeadPlace
+from scenivid.pixels import Clip, StoredClip
+
+_INTERVAL_S = 0.4
+"""Time between two measurements."""
+_TRANSITION_INTERVAL_S = 0.1
+"""The same during a transition."""
+_SETTLED_VIEWS = 8
+_LATER_SHARE = 0.015
+"""The estimates that are averaged, and the weight of each later one. The model's error changes with the
+light, and a paint must not."""
+_BLURRED = (16, 6)
+"""Pixels per head unit over which the margin of a skin tone grows by one step."""
+_GRID_STEP = 3
+"""Pixels of the matte for each pixel of the paints."""
+_MAP_S = 0.15
+"""Time constant with which a part of the frame passes from one person to another."""
+
+
+@dataclass(frozen=True, eq=False)
+class SourceFrame:
+    """One frame, in the forms that the paints need."""
+
+    clip: Clip | StoredClip
+    canvas: Canvas
+    """With square pixels."""
+    matte: Matte
+    """Corrected with what is known about the people."""
+    coarse: Plane
+    """RGB on the grid of the paints."""
+
+    @classmethod
+    def of(cls, clip: Clip | StoredClip, canvas: Canvas, matte: Matte, people: People) -> SourceFrame:
+        height, width = matte.size
+        coarse = read_rgb(clip, (height // _GRID_STEP, width // _GRID_STEP))
+        return cls(clip, canvas, add_faces(doubt_torsos(matte, people, coarse), people, canvas.size), coarse)
+
+    @cached_property
+    def light(self) -> SceneLight:
+        return SceneLight.meter(read_rgb(self.clip, self.matte.size), self.matte.skin)
+
+
+@dataclass(frozen=True, eq=False)
+class PaintState:
+    """The paints of a shot after a frame."""
+
+    persons: Mapping[int, PaintedPerson] = field(default_factory=dict)
+    """By `Person.number`."""
+    waited_s: float = _INTERVAL_S
+    """Since the faces were last measured."""
+    map: PaintMap | None = None
+    """None if there are no persons."""
+
+    @property
+    def underexposure(self) -> Plane:
+        """That of the faces, weighted by their area, [1, 1, 1]."""
+        areas = [one.place.unit.prod() for one in self.persons.values()]
+        values = [one.swatches.presence[0] * one.swatches.underexposure[0] for one in self.persons.values()]
+        return np.full((1, 1, 1), np.average(values, weights=areas) if areas else 0, np.float32)
+
+    def carry(self, frame: SourceFrame, motion: PlaneMotion | None) -> PaintState:
+        """Move the map onto the next frame, and give the paints its brightness."""
+        if self.map is None:
+            return self
+        carried, gain = self.map.carry(frame.coarse, motion)
+        persons = {number: one.relight(gain) for number, one in self.persons.items()}
+        first = next(iter(persons))
+        paint_gain = persons[first].brightness / (self.persons[first].brightness + 1e-9)
+        return replace(self, persons=persons, map=carried.relight(gain, paint_gain))
+
+
+@dataclass(frozen=True, eq=False)
+class PaintMixer:
+    """Runs the colour model. It has no state."""
+
+    estimate: Callable[[Array], PersonColours]
+    automatic: bool = True
+    """As in `mix_paints`."""
+
+    def step(
+        self,
+        before: PaintState,
+        cast: Cast,
+        frame: SourceFrame,
+        motion: PlaneMotion | None,
+        handover: Handover,
+    ) -> tuple[PaintState, PaintState]:
+        """The state to continue from, and that of this frame. They differ only in a flash."""
+        if cast.people.frames == 1:
+            state = self._begin(before, cast, frame)
+        elif handover.flash:
+            return before, before.carry(frame, None)
+        else:
+            state = self._advance(before.carry(frame, motion), cast, frame, handover)
+        return state, state
+
+    def _begin(self, previewed: PaintState, cast: Cast, frame: SourceFrame) -> PaintState:
+        persons = {
+            number: _adopt(one, cast.choices.get(number), frame) for number, one in previewed.persons.items()
+        }
+        for number, one in self._measure(persons, cast, frame, only_new=True).items():
+            persons[number] = replace(one, swatches=one.target)
+        return _map_afresh(persons, frame, 0.0)
+
+    def _advance(self, moved: PaintState, cast: Cast, frame: SourceFrame, handover: Handover) -> PaintState:
+        elapsed_s = cast.people.elapsed_s
+        persons = {
+            one.number: moved.persons[one.number].follow(one)
+            for one in cast.people.persons
+            if one.number in moved.persons
+        }
+        waited_s = moved.waited_s + elapsed_s
+        if waited_s >= (_TRANSITION_INTERVAL_S if handover.light or handover.content else _INTERVAL_S):
+            persons |= self._measure(persons, cast, frame)
+            waited_s = 0.0
+        handed_over = max(handover.light_share(elapsed_s), handover.content_share(elapsed_s))
+        persons = {number: one.settle(elapsed_s, handed_over) for number, one in persons.items()}
+        if moved.map is None or not persons:
+            return _map_afresh(persons, frame, waited_s)
+        share = max(approach_share(elapsed_s, _MAP_S), handed_over)
+        return PaintState(persons, waited_s, moved.map.update([*persons.values()], frame.matte, share))
+
+    def _measure(
+        self, known: Mapping[int, PaintedPerson], cast: Cast, frame: SourceFrame, only_new: bool = False
+    ) -> dict[int, PaintedPerson]:
+        """The persons whose faces this frame shows."""
+        return {
+            person.number: self._observe(
+                known.get(person.number), head, person.place, frame.light, cast.choices[person.number]
+            )
+            for person, seen in cast.people.with_faces
+            if seen.is_seen and not (only_new and person.number in known)
+            if (head := measure_head(frame.canvas, frame.matte, seen.track.face))
+        }
+
+    def _observe(
+        self,
+        known: PaintedPerson | None,
+        head: FilmedHead,
+        place: HeadPlace,
+        light: SceneLight,
+        choices: CharacterChoices | None,
+    ) -> PaintedPerson:
+        colours = self.estimate(head.crop)
+        colours = replace(colours, tone_margin=colours.tone_margin + ramp(head.face.unit, *_BLURRED))
+        views = 1.0
+        if known is not None:
+            views += min(known.views, _SETTLED_VIEWS)
+            colours = known.colours.blend(colours, 1 / views if views <= _SETTLED_VIEWS else _LATER_SHARE)
+        target = mix_paints(head.filmed, colours, light, choices or CharacterChoices(), self.automatic)
+        target = replace(target, opacity=target.opacity * (1, head.hair_shows))
+        swatches = replace(target, presence=np.zeros(1)) if known is None else known.swatches
+        return PaintedPerson(place, colours, views, target, swatches)
+
+
+def _adopt(person: PaintedPerson, choices: CharacterChoices | None, frame: SourceFrame) -> PaintedPerson:
+    """Apply the user's choices to a person whom a preview takes over."""
+    if choices is None or not (choices.skin or choices.hair):
+        return person
+    is_chosen = np.array([choices.skin is not None, choices.hair is not None])
+    own = person.swatches
+    mixed = mix_paints(own.filmed, person.colours, frame.light, choices)
+    paints = np.where(is_chosen[:, None], mixed.paints, own.paints)
+    swatches = replace(own, paints=paints, opacity=np.maximum(own.opacity, is_chosen))
+    return replace(person, target=swatches, swatches=swatches)
+
+
+def _map_afresh(persons: Mapping[int, PaintedPerson], frame: SourceFrame, waited_s: float) -> PaintState:
+    return PaintState(
+        persons, waited_s, PaintMap.of([*persons.values()], frame.matte, frame.coarse) if persons else None
+    )

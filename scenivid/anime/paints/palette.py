@@ -1,0 +1,172 @@
+"""Mixes a person's paints from their estimated colours, the filmed ones and the light of the scene.
+
+Colours are gamma-encoded RGB in 0..1.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.drawing.exposure import meter, white_balance
+from scenivid.imaging.colour import LUMA
+from scenivid.imaging.filters import ramp
+from scenivid.imaging.geometry import Array, lerp
+from scenivid.perception.faces.colours import TONES, PersonColours, apparent_tone, skin_colour
+
+# Artwork.
+_SKIN_PAINTS = np.array([
+    (246, 212, 193), (243, 205, 181), (238, 195, 167), (227, 179, 146), (203, 151, 116),
+    (170, 118, 87), (141, 94, 69), (115, 76, 57), (93, 63, 50), (74, 52, 44),
+]) / 255  # fmt: skip
+"""Lit skin for each of `TONES`. The eye judges light skin by its highlights, so its paint is lighter than in
+a photograph. Dark skin keeps its lightness, and gains saturation."""
+_HAIR_LIFT = 1.08
+_HAIR_SATURATION = 1.1
+_BLACK_HAIR = np.array([0.045, 0.045, 0.07])
+"""Added to black hair by day, so that its lines show and it isn't a muddy grey."""
+_DARK_HAIR = (0.3, 0.08)
+"""Luma over which that begins."""
+
+# How far the estimates are trusted.
+_LEAST_MARGIN = 0.5
+"""The share of the skin's margin that remains when a paint is lighter than the filmed skin."""
+_MAYBE_DARK = (4.4, 6.0)
+_MOST_DOUBT = 0.7
+"""The darkest likely tone over which skin keeps more of its filmed lightness, and the largest share of that.
+The model is least accurate for medium tones."""
+_HAIR_TRUST = 0.5
+"""The largest share of the estimate in the hair's paint; the rest is the filmed colour in good light."""
+_SURE_HAIR = (0.2, 0.08)
+"""`PersonColours.hair_spread` over which that share rises."""
+_HAIR_EXPOSURE = 0.6
+"""Share of the face's underexposure, in stops, that the hair has too. It catches more light from above."""
+
+# The light.
+_FLARE = 0.04
+"""Added to colours before they are divided."""
+_COLOURED_LIGHT = (0.2, 0.5)
+"""Size of a cast on the skin, in log RGB, over which it changes from poor white balance to intended light."""
+_KNOWN_LIGHT = (0.52, 0.36)
+"""The same below which skin can be told from other things. Beyond it, and in black and white, people keep
+their filmed colours."""
+_KEPT_CAST = (0.45, 0.8)
+"""The share of a poor white balance and of intended light that tints the paints. The first also keeps the
+person's undertone."""
+_AMBIENT = 0.3
+_NIGHT = (1.0, 0.6)
+"""The share of the frame's mean hue that tints the paints, and the `Light.daylight` over which it sets in."""
+_FILL = (1.15, 2.0)
+"""The most by which skin is brightened beyond the scene's exposure, at night and by day."""
+
+
+@dataclass(frozen=True, eq=False)
+class Swatches:
+    """One person's colours. Each array has a row for the skin and one for the hair."""
+
+    filmed: Array
+    """[2, 3]."""
+    paints: Array
+    """The lit tones in the colour of the light, [2, 3]."""
+    brightness: Array
+    """A factor of those, below 1 at night and in a fade, [1]."""
+    opacity: Array
+    """0 leaves the drawing's own colour, [2]."""
+    presence: Array
+    """Rises from 0 to 1 when the person is found, and falls when they have left, [1]."""
+    underexposure: Array
+    """The logarithm of the gain that would expose the face well, [1]."""
+
+
+@dataclass(frozen=True, eq=False)
+class SceneLight:
+    """The light of a frame without regard to its faces. `Expose` meters later, and possibly on a GPU."""
+
+    gain: float
+    daylight: float
+    colour: float
+    """These three are as in `Light`."""
+    balance: Array
+    """The factors of RGB that correct its white balance."""
+    ambient: Array
+    """A factor of RGB, at most 1, with which the surroundings tint pale paints at night."""
+
+    @classmethod
+    def meter(cls, rgb: Array, skin: Array) -> SceneLight:
+        """Meter a frame, [3, h, w], with the matte of its skin, [h, w]."""
+        light = meter(rgb, skin[None]).light
+        gain, daylight, colour = (
+            np.asarray(one).item() for one in (light.gain, light.daylight, light.colour)
+        )
+        mean = rgb.mean((1, 2)) + _FLARE
+        return cls(
+            gain,
+            daylight,
+            colour,
+            np.ravel(np.array(white_balance(light, 1.0))),
+            (mean / mean.max()) ** (_AMBIENT * ramp(daylight, *_NIGHT)),
+        )
+
+
+def mix_paints(
+    filmed: Array,
+    colours: PersonColours,
+    scene: SceneLight,
+    choices: CharacterChoices,
+    automatic: bool = True,
+) -> Swatches:
+    """Mix the paints for one view of a person.
+
+    Args:
+        filmed: as in `Swatches`.
+        automatic: False paints only what the user has chosen.
+    """
+    skin, hair = filmed * scene.balance / (scene.balance @ LUMA)
+    tone = _choose_tone(skin, scene.gain, colours)
+    illuminant = np.log((skin + _FLARE) / (skin_colour(tone) + _FLARE))
+    level = float(skin @ LUMA / (skin_colour(tone) @ LUMA)) + 1e-3
+    cast = illuminant - illuminant @ LUMA
+    cast_size = float(np.linalg.norm(cast - cast.mean()))
+    intended = ramp(cast_size, *_COLOURED_LIGHT) * scene.colour
+
+    in_daylight = np.array(
+        [
+            choices.skin or [np.interp(tone, TONES, channel) for channel in _SKIN_PAINTS.T],
+            choices.hair or _mix_hair(hair * np.exp(-_KEPT_CAST[1] * cast), level, colours, scene.daylight),
+        ]
+    )
+    fill = lerp(*_FILL, scene.daylight * (1 - intended))
+    paints = in_daylight * np.exp(lerp(*_KEPT_CAST, intended) * cast)
+    paints /= np.maximum(paints.max(1, keepdims=True), 1)
+    paints *= scene.ambient ** ((1 - intended) * (1 - ramp(tone, *_MAYBE_DARK)))
+    estimated = automatic * scene.colour * ramp(cast_size, *_KNOWN_LIGHT)
+    return Swatches(
+        filmed=filmed,
+        paints=lerp((paints @ LUMA)[:, None], paints, scene.colour),
+        opacity=np.array([estimated if one is None else 1.0 for one in (choices.skin, choices.hair)]),
+        brightness=np.array([min(level * scene.gain * fill, 1)]),
+        presence=np.ones(1),
+        underexposure=np.array([-np.log(min(level, 1)) * (1 - intended) * estimated]),
+    )
+
+
+def _choose_tone(filmed: Array, gain: float, colours: PersonColours) -> float:
+    """The darkest of several limits, since lightening dark skin is the worse error. `gain` is the scene's."""
+    as_filmed = float(np.interp(-filmed @ LUMA, -_SKIN_PAINTS @ LUMA, TONES))
+    restored = min(colours.tone + _LEAST_MARGIN * colours.tone_margin, as_filmed)
+    filled = apparent_tone(_FILL[1] * gain * filmed)
+    doubt = _MOST_DOUBT * ramp(colours.tone + colours.tone_margin, *_MAYBE_DARK)
+    guarded = float(lerp(colours.guarded_tone(gain * filmed), apparent_tone(gain * filmed), doubt))
+    return max(guarded, restored, filled)
+
+
+def _mix_hair(filmed: Array, level: float, colours: PersonColours, daylight: float) -> Array:
+    """`level` is the face's filmed luma divided by its luma in good light."""
+    hair = filmed / np.clip(level, 1 / _FILL[1], 1) ** _HAIR_EXPOSURE
+    if (estimate := colours.hair) is not None:
+        hair = lerp(hair, estimate, _HAIR_TRUST * ramp(colours.hair_spread, *_SURE_HAIR))
+    luma = hair @ LUMA
+    paint = _HAIR_LIFT * lerp(luma, hair, _HAIR_SATURATION).clip(0)
+    return np.asarray(paint + _BLACK_HAIR * daylight**2 * ramp(luma, *_DARK_HAIR))

@@ -1,0 +1,1 @@
+"""Cuts, crops and labels finished results for sharing."""

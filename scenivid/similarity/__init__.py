@@ -1,0 +1,1 @@
+"""Pretrained networks and distances that compare images. Only training and evaluation use them."""

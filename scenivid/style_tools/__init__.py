@@ -1,0 +1,1 @@
+"""Shows, saves and installs styles, for `scenivid styles` and the web UI."""

@@ -1,1 +1,0 @@
-"""What `scenivid train lite` makes, and the first editions of the embedded styles."""
