@@ -1,13 +1,16 @@
-"""Which compositing layers a run has, and their order."""
+"""Creates the compositing layers that `settings.EFFECTS` lists, and loads their models."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Container
+from dataclasses import dataclass
 from functools import cache
+from pathlib import Path
+from pkgutil import resolve_name
 from typing import TYPE_CHECKING
 
 from scenivid.effects.scene import Layer, Scene
-from scenivid.effects.settings import Effects
+from scenivid.effects.settings import EFFECTS, Effects, Phase
 from scenivid.errors import CheckpointError
 from scenivid.imaging import colour
 from scenivid.styles.colour_lut import Array, apply_to_planes, bake_lut, pack_lut
@@ -18,51 +21,43 @@ if TYPE_CHECKING:
     from scenivid.perception.people import PeopleModels
 
 
-def sky_layer(effects: Effects, first: SkyState | None = None) -> Sky | None:
-    """The sky layer, if the run has one. `first` is as in `Sky`."""
-    if effects.sky is None:
-        return None
+@dataclass(frozen=True)
+class LayerContext:
+    """What a layer can be given besides the fields of `Effects`."""
+
+    ink: float
+    """The darkness of the outlines, 0..1."""
+    consistency: float
+    """The amount of deflickering, 0..1."""
+    first_sky: SkyState | None = None
+    """As `first` in `Sky`."""
+
+
+def create_layers(effects: Effects, phase: Phase, context: LayerContext) -> list[Layer]:
+    """Create the layers that a run uses in one phase, back to front."""
+    values = vars(effects) | vars(context)
+    layers = []
+    for effect in EFFECTS:
+        if effect.phase is phase and values[effect.name]:
+            create = resolve_name(f"scenivid.effects.{effect.layer}")
+            layers.append(create(*(values[name] for name in (effect.name, *effect.arguments))))
+    return layers
+
+
+def create_sky(
+    sky: str | Path, seed: int, drift: float, is_eager: bool, first: SkyState | None = None
+) -> Sky:
+    """Create a `Sky` with the built-in segmenter."""
     from scenivid.effects.sky.layer import Sky
 
-    return Sky(effects.sky, sky_segmenter(), effects.sky_seed, effects.sky_drift, effects.sky_eager, first)
+    return Sky(sky, sky_segmenter(), seed, drift, is_eager, first)
 
 
-def drawing_layers(effects: Effects, first_sky: SkyState | None = None) -> list[Layer]:
-    """The layers that draw, back to front. Modules are imported only when their layer is used."""
-    layers: list[Layer] = []
-    if sky := sky_layer(effects, first_sky):
-        layers.append(sky)
-    if effects.faces > 0:
-        from scenivid.effects.people.layer import Faces
-
-        layers.append(Faces(effects.faces, effects.line_width))
-    if effects.glow > 0:
-        from scenivid.effects.light import Glow
-
-        layers.append(Glow(effects.glow))
-    return layers
-
-
-def texture_layers(effects: Effects, ink: float, consistency: float) -> list[Layer]:
-    """The layers that grade the frame and redraw it in another medium, after all else is drawn."""
-    layers: list[Layer] = []
-    if effects.grade is not None:
-        layers.append(Grading(effects.grade))
-    if effects.textures:
-        from scenivid.effects.textures.layer import TextureLayer
-
-        layers.append(TextureLayer(effects.textures, ink, consistency))
-    return layers
-
-
-def masking_layers(effects: Effects) -> list[Layer]:
-    """The layers that restore parts of the source, with `scene.result.mix(scene.source, share)`."""
-    layers: list[Layer] = []
-    if effects.only is not None:
-        from scenivid.effects.masks.only import Only
-
-        layers.append(Only(effects.only))
-    return layers
+def sky_layer(effects: Effects) -> Sky | None:
+    """The sky layer alone, if the run has one."""
+    if effects.sky is None:
+        return None
+    return create_sky(effects.sky, effects.sky_seed, effects.sky_drift, effects.sky_eager)
 
 
 def face_models(notes: list[str], extras: Container[str] | None = None) -> PeopleModels | None:

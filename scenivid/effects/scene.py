@@ -41,7 +41,7 @@ class Scene:
     """One frame during compositing. Derived images are computed on first use and shared by the layers."""
 
     source: Canvas
-    """The frame as it was filmed; read only."""
+    """The frame as it was filmed; read only. A layer that uses it must set `Effect.follows_motion`."""
     result: Canvas
     """The stylized frame, on which layers draw."""
     cut: bool = True

@@ -13,7 +13,7 @@ from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar
 
-from scenivid.effects.settings import SKIES, Effects
+from scenivid.effects.settings import SKIES, Effects, collect_effects
 from scenivid.engine.face_point import check_characters, check_face_points
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
 from scenivid.errors import ConfigError
@@ -169,18 +169,7 @@ class StylizeSettings(SettingsFields):
     def effects(self) -> Effects:
         """The compositing options."""
         _, grade = self._grades
-        return Effects(
-            sky=None if self.sky == "keep" else self.sky,
-            sky_seed=self.sky_seed,
-            sky_drift=self.sky_drift,
-            sky_eager=self.sky_detect == "eager",
-            glow=self.glow or 0.0,
-            faces=self.face_strength if self.faces == "anime" else 0.0,
-            only=self.only,
-            mask=self.mask,
-            textures=self.look.textures,
-            grade=None if grade is None else grade.combine_with(None),
-        )
+        return collect_effects(self, self.look.textures, None if grade is None else grade.combine_with(None))
 
     @property
     def reading(self) -> ReadSettings:

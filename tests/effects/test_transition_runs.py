@@ -127,11 +127,13 @@ def test_the_second_person_has_their_own_traits(monkeypatch, transition, margin)
     """With a margin, only the person changes."""
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
     people = []
-    create = layers.drawing_layers
-    monkeypatch.setattr(
-        "scenivid.stages.composite.stage.drawing_layers",
-        lambda *given: people.extend(create(*given)) or people[-1:],
-    )
+
+    def create_layers(*arguments):
+        created = layers.create_layers(*arguments)
+        people.extend(created)
+        return created
+
+    monkeypatch.setattr("scenivid.stages.composite.stage.create_layers", create_layers)
     wall = room(0, size=(320, 320 + 2 * margin))
     first, second = (np.hstack([wall[:, :margin], one, wall[:, :margin]]) for one in np.hsplit(PORTRAITS, 2))
     for frames in [first], [second] * 8, xfade([first] * 20, [second] * (13 + QUARTER), transition, 12):

@@ -11,10 +11,10 @@ import cv2
 import numpy as np
 
 from scenivid.anime.drawing.exposure import Light
-from scenivid.effects.layers import drawing_layers, masking_layers, texture_layers
+from scenivid.effects.layers import LayerContext, create_layers
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.scene import Layer, Scene, StatefulLayer
-from scenivid.effects.settings import Effects
+from scenivid.effects.settings import Effects, Phase
 from scenivid.effects.turns import Turn
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.letterbox import Bars
@@ -117,9 +117,10 @@ class Composite(PooledStage):
             InputError: a sky file can't be used.
             CheckpointError: a model can't be loaded.
         """
-        self._drawing = drawing_layers(effects, first_sky)
-        self._masking = masking_layers(effects)
-        self._textures = texture_layers(effects, 1.0 if ink is None else ink, consistency)
+        context = LayerContext(1.0 if ink is None else ink, consistency, first_sky)
+        self._drawing = create_layers(effects, Phase.DRAWING, context)
+        self._textures = create_layers(effects, Phase.TEXTURE, context)
+        self._masking = create_layers(effects, Phase.MASKING, context)
         if mask is not None:
             self._masking.append(mask)
         self._strength = strength
