@@ -38,7 +38,7 @@ SHARED = Path(os.environ.get("SCENIVID_TEST_DATA", Path(__file__).resolve().pare
 def pytest_configure(config: pytest.Config) -> None:
     gc.set_threshold(10_000)  # as the command line does
     if config.option.tier != "quick":
-        import_module("torch")  # so that `_alone` seeds it for the first test too
+        import_module("torch")  # so that `_isolate` seeds it for the first test too
 
 
 def pytest_collection_finish() -> None:
@@ -70,7 +70,7 @@ def device(request: pytest.FixtureRequest) -> torch.device:
 
 
 @pytest.fixture
-def unlearnt(monkeypatch: pytest.MonkeyPatch) -> None:
+def zero_weights(monkeypatch: pytest.MonkeyPatch) -> None:
     """New layers hold zeros, not random numbers: drawing those of a large network takes seconds."""
     for name in ("uniform_", "normal_"):
         monkeypatch.setattr(torch.Tensor, name, lambda tensor, *_, **__: tensor.zero_())
@@ -105,8 +105,8 @@ def short_learning(monkeypatch: pytest.MonkeyPatch, few_colours: None) -> None:
 
 
 @pytest.fixture
-def unweighed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Dry runs tell some memory at once: `test_memory_estimate.py` holds the true one."""
+def fixed_memory_estimate(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Dry runs report 1 GB without measuring it; `test_memory_estimate.py` tests the real estimate."""
     for module in ("stylegan.run", "translator.run", "lite.run"):
         monkeypatch.setattr(f"scenivid.training.{module}.peak_bytes", lambda run, device: 10**9)
 
@@ -132,7 +132,7 @@ def _reuse_memory() -> Iterator[None]:
 
 
 @pytest.fixture(autouse=True)
-def _alone() -> Iterator[None]:
+def _isolate() -> Iterator[None]:
     """The same seed for every test, and no log handler left by the command line."""
     if "torch" in sys.modules:
         # Without CUDA, `manual_seed` would store a traceback at each call, in case CUDA starts later.

@@ -45,14 +45,14 @@ def canvas(rgb):
     return Canvas.of(Clip(np.ascontiguousarray(as_bytes(rgb).transpose(2, 0, 1))[None], (Fraction(0),)))
 
 
-def drawn(layer, rgb):
+def draw_layer(layer, rgb):
     """A layer's result on one unstylized image, and its notes."""
     scene = Scene(canvas(rgb), canvas(rgb))
     layer(scene)
     return scene.result.read(), scene.outcomes.notes
 
 
-def played(frames, **options):
+def stylize_frames(frames, **options):
     settings = scenivid.StylizeSettings(style="none", device="cpu", **options)
     return np.array([pixels for pixels, _ in scenivid.frames(map(as_bytes, frames), settings)]) / 255
 

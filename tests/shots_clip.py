@@ -1,4 +1,4 @@
-"""A small film of several shots, for tests of what happens at cuts."""
+"""A small video of several shots, for tests of what happens at cuts."""
 
 from __future__ import annotations
 
@@ -22,21 +22,21 @@ CUTS = (0, 9, 14, 27, 30, 38)
 """Frame with which each begins."""
 
 
-def make_film(
+def make_video(
     path: Path,
     codec: str = "libx264",
     size: tuple[int, int] = (96, 64),
     times: int = 1,
     shots: int = len(LENGTHS),
 ) -> Path:
-    """Shots of drifting texture at an uneven rate, with sound; a key frame every five frames or so.
+    """Shots of drifting texture at an uneven rate, with audio; a key frame every five frames or so.
 
     Args:
         times: how many times as long the shots are.
         shots: how many of them.
     """
     width, height = size
-    # Tests compare two such films, and by itself x264 may encode small frames otherwise each time.
+    # Tests compare two such videos, and by itself x264 may encode small frames otherwise each time.
     x264 = {"g": "5", "bf": "2", "preset": "fast", "x264-params": "cpu-independent=1"}
     options = x264 if codec == "libx264" else {}
     with av.open(str(path), "w") as file:
@@ -44,7 +44,7 @@ def make_film(
         context = stream.codec_context
         context.width, context.height, context.pix_fmt = width, height, "yuv420p"
         stream.time_base = stream.codec_context.time_base = Fraction(1, 1000)
-        sound = file.add_stream("aac" if codec == "libx264" else "pcm_s16le", rate=8000, layout="mono")
+        audio = file.add_stream("aac" if codec == "libx264" else "pcm_s16le", rate=8000, layout="mono")
         number = 0
         for shot, length in enumerate(LENGTHS[:shots]):
             draw = np.random.default_rng(shot)
@@ -59,26 +59,26 @@ def make_film(
                 )
                 frame.pts, frame.time_base = 40 * number + 3 * (number % 3), Fraction(1, 1000)
                 file.mux(stream.encode(frame))
-                heard = av.AudioFrame.from_ndarray(np.full((1, 320), 100 * shot, np.int16), "s16", "mono")
-                heard.sample_rate, heard.pts, heard.time_base = 8000, number * 320, Fraction(1, 8000)
-                file.mux(sound.encode(heard))
+                samples = av.AudioFrame.from_ndarray(np.full((1, 320), 100 * shot, np.int16), "s16", "mono")
+                samples.sample_rate, samples.pts, samples.time_base = 8000, number * 320, Fraction(1, 8000)
+                file.mux(audio.encode(samples))
                 number += 1
         file.mux(stream.encode())
-        file.mux(sound.encode())
+        file.mux(audio.encode())
     return path
 
 
-def check_ways(film: Path, settings: StylizeSettings) -> None:
-    """In one go, resumed, and in parts, the bytes are the same; of four shots or more."""
-    whole, resumed, parts = (film.with_name(f"{name}.mp4") for name in ("whole", "resumed", "parts"))
-    stylize(film, whole, settings)
+def check_resumed_and_split_runs(video: Path, settings: StylizeSettings) -> None:
+    """Uninterrupted, resumed and split runs write the same bytes. The video needs at least four shots."""
+    whole, resumed, parts = (video.with_name(f"{name}.mp4") for name in ("whole", "resumed", "parts"))
+    stylize(video, whole, settings)
 
     def stop(done: int, expected: int | None) -> None:
-        if done == 26:  # in a shot, some frames after a piece that was full
+        if done == 26:  # in a shot, some frames after a finished segment
             raise Stop
 
     with pytest.raises(Stop):
-        stylize(film, resumed, replace(settings, resume=True), stop)
-    stylize(film, resumed, replace(settings, resume=True))
-    stylize_in_parts(film, parts, settings, InlinePool())
+        stylize(video, resumed, replace(settings, resume=True), stop)
+    stylize(video, resumed, replace(settings, resume=True))
+    stylize_in_parts(video, parts, settings, InlinePool())
     assert whole.read_bytes() == resumed.read_bytes() == parts.read_bytes()

@@ -138,7 +138,7 @@ def test_networks_return_the_features_of_the_requested_layers():
 
 
 @former_modules
-@pytest.mark.usefixtures("unweighed")
+@pytest.mark.usefixtures("fixed_memory_estimate")
 @pytest.mark.torch
 def test_functions_of_training_programs_take_their_former_arguments(tmp_path, monkeypatch, caplog):
     from scenivid.training.programs import stylegan, translator

@@ -112,8 +112,8 @@ def test_the_examples_work_that_the_base_installation_cannot_run(
     if words[:2] == ["weights", "fetch"]:  # would need the network
         monkeypatch.setattr("scenivid.styles.install.obtain", lambda entry: Path(entry.name))
     if "--dry-run" in words:
-        request.getfixturevalue("unweighed")
-        request.getfixturevalue("unlearnt")
+        request.getfixturevalue("fixed_memory_estimate")
+        request.getfixturevalue("zero_weights")
     if words[0] == "bench":
         monkeypatch.setattr("scenivid.bench.measure.SIZES", ((64, 96),))
         monkeypatch.setattr("scenivid.bench.baselines._MATRIX_SIDE", 64)

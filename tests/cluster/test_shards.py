@@ -12,7 +12,7 @@ from types import SimpleNamespace
 
 import pytest
 from fake_jobs import frames, video
-from shots_clip import make_film
+from shots_clip import make_video
 
 from scenivid.batch import jobs as batch
 from scenivid.batch import shards
@@ -143,7 +143,7 @@ def test_a_living_claim_is_touched(tmp_path: Path, monkeypatch: pytest.MonkeyPat
 def test_the_job_of_a_dead_process_is_resumed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
     (tmp_path / "in").mkdir()
-    make_film(tmp_path / "in" / "video.mp4")
+    make_video(tmp_path / "in" / "video.mp4")
     settings = replace(SETTINGS, consistency=0.0)
     whole, parts = tmp_path / "whole", tmp_path / "parts"
     assert [one.status for one in run_jobs(find_jobs(tmp_path / "in", whole, settings))] == ["done"]

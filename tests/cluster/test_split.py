@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 import pytest
-from shots_clip import LENGTHS, make_film
+from shots_clip import LENGTHS, make_video
 from small_runs import Stop, random_settings
 
 from scenivid.cluster.pool import InlinePool, MessageCallback, Task, WorkerContext, WorkerPool
@@ -41,14 +41,14 @@ def _short_segments(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def video(tmp_path: Path) -> Path:
-    return make_film(tmp_path / "in.mp4")
+    return make_video(tmp_path / "in.mp4")
 
 
 @pytest.fixture(scope="module")
 def whole(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The output of a single run."""
     folder = tmp_path_factory.mktemp("whole")
-    video = make_film(folder / "in.mp4")
+    video = make_video(folder / "in.mp4")
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(session, "segment_lengths", lambda rate: SEGMENT_LENGTHS)
         stylize(video, folder / "whole.mp4", random_settings(folder))
@@ -187,7 +187,7 @@ def test_two_processes_of_which_one_is_killed_give_the_same_bytes(
     video: Path, settings: StylizeSettings
 ) -> None:
     # The processes write segments of the usual length, so the single run must too.
-    video = make_film(video.with_name("long.mp4"), times=5)
+    video = make_video(video.with_name("long.mp4"), times=5)
     whole, parts = video.with_name("whole.mp4"), video.with_name("parts.mp4")
     killed: list[int] = []
     with pytest.MonkeyPatch.context() as patch:

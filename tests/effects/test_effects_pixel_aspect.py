@@ -6,7 +6,7 @@ import av
 import cv2
 import numpy as np
 import pytest
-from landscapes import as_bytes, by_colour, canvas, drawn, landscape
+from landscapes import as_bytes, by_colour, canvas, draw_layer, landscape
 
 import scenivid
 from scenivid.effects.light import NO_GLOW, Glow
@@ -75,5 +75,5 @@ def test_the_engine_gives_layers_the_pixel_aspect_of_the_output(tmp_path, monkey
 
 
 def test_glow_without_highlights_gets_a_note():
-    assert drawn(Glow(1.0), np.full((40, 60, 3), 0.2, np.float32))[1] == [NO_GLOW]
-    assert drawn(Glow(1.0), HILLS)[1] == []
+    assert draw_layer(Glow(1.0), np.full((40, 60, 3), 0.2, np.float32))[1] == [NO_GLOW]
+    assert draw_layer(Glow(1.0), HILLS)[1] == []

@@ -9,7 +9,7 @@ import av
 import cv2
 import numpy as np
 import pytest
-from landscapes import as_bytes, blue_sky, by_colour, canvas, drawn, landscape, played
+from landscapes import as_bytes, blue_sky, by_colour, canvas, draw_layer, landscape, stylize_frames
 
 import scenivid
 from scenivid.effects import layers
@@ -34,11 +34,13 @@ SKINS = [(0.3, 0.19, 0.13), (0.55, 0.37, 0.26), (0.93, 0.76, 0.66)]
 
 
 def test_auto_does_not_brighten_dull_ground():
-    assert drawn(Sky("auto", by_colour), HILLS)[0][140:].mean() == pytest.approx(HILLS[140:].mean(), rel=0.08)
+    assert draw_layer(Sky("auto", by_colour), HILLS)[0][140:].mean() == pytest.approx(
+        HILLS[140:].mean(), rel=0.08
+    )
 
 
 def test_the_hours_differ_and_the_ground_follows():
-    day, dusk, night = (drawn(Sky(hour, by_colour), HILLS)[0] for hour in ("day", "dusk", "night"))
+    day, dusk, night = (draw_layer(Sky(hour, by_colour), HILLS)[0] for hour in ("day", "dusk", "night"))
     red, _, blue = np.median(day[:20], axis=(0, 1))
     assert blue > red + 0.3
     red, _, blue = dusk[60:80].mean(axis=(0, 1))
@@ -77,7 +79,7 @@ def test_a_cloud_is_painted_where_the_source_has_one_also_after_a_resume(tmp_pat
     cloud = cv2.ellipse(np.zeros(rgb.shape[:2], np.float32), (160, 90), (90, 38), 0, 0, 360, 1, -1)
     rgb += cv2.GaussianBlur(cloud, (0, 0), 5)[..., None] * (0.92 - rgb)
     first, resumed = Sky("day", by_colour), Sky("day", by_colour)
-    drawn(first, rgb)
+    draw_layer(first, rgb)
     save_states(first.state(), tmp_path / "states")
     resumed.restore(load_states(tmp_path / "states"))
     scene = Scene(canvas(rgb), canvas(rgb), cut=False)
@@ -96,7 +98,7 @@ def test_the_glow_of_the_sun_is_not_traced_as_a_cloud():
 def test_seeds_give_other_compositions(segmenter):
     sky = (HILLS[..., 2] > 0.8).astype(np.float32)
     assert {compose(HILLS, sky, Fraction(0), "dusk", seed).kind for seed in range(1, 30)} == set(KINDS[:5])
-    first, again, other = (played([HILLS], sky="day", sky_seed=seed) for seed in (1, 1, 2))
+    first, again, other = (stylize_frames([HILLS], sky="day", sky_seed=seed) for seed in (1, 1, 2))
     assert np.array_equal(first, again) and np.abs(first - other).mean() > 0.003
 
 
@@ -109,7 +111,7 @@ def test_low_clouds_drift_faster_than_high_ones_and_a_drift_of_zero_stops_them(s
         start, later = (sky._plate(layout, layer, one).sample(one)[1] for one in views)
         shifts.append(cv2.phaseCorrelate(start, later)[0][0])
     assert shifts == pytest.approx([3.8, 11.2], abs=1)
-    moving, still = (played([HILLS] * 3, sky="night", sky_drift=drift) for drift in (20, 0))
+    moving, still = (stylize_frames([HILLS] * 3, sky="night", sky_drift=drift) for drift in (20, 0))
     assert np.abs(moving[2] - moving[0]).max() > 0.02 and np.array_equal(still[2], still[0])
 
 
@@ -150,8 +152,8 @@ def test_eager_detection_accepts_a_doubtful_sky_but_not_a_frame_without_any():
             lambda rgb, most=probability: SkyDetection(most * by_colour(rgb).sky, False),
             is_eager=True,
         )
-        assert drawn(layer, HILLS)[1] == ([] if is_replaced else [NO_SKY])
-    assert drawn(Sky("night", lambda rgb: SkyDetection(0.45 * by_colour(rgb).sky, False)), HILLS)[1] == [
+        assert draw_layer(layer, HILLS)[1] == ([] if is_replaced else [NO_SKY])
+    assert draw_layer(Sky("night", lambda rgb: SkyDetection(0.45 * by_colour(rgb).sky, False)), HILLS)[1] == [
         NO_SKY
     ]
 
@@ -161,7 +163,7 @@ def test_the_sky_is_looked_for_inside_black_bars(monkeypatch):
     monkeypatch.setattr(
         layers, "sky_segmenter", lambda: lambda rgb: shapes.append(rgb.shape) or by_colour(rgb)
     )
-    frame = played([np.pad(HILLS, ((100, 100), (0, 0), (0, 0)))], sky="night")[0]
+    frame = stylize_frames([np.pad(HILLS, ((100, 100), (0, 0), (0, 0)))], sky="night")[0]
     assert shapes[0][0] == pytest.approx(180, abs=4) and frame[105:140].mean() < 0.5 and not frame[:90].any()
 
 
@@ -191,7 +193,7 @@ def test_a_cloud_keeps_its_shape_at_any_resolution_and_stays_within_its_bounds(k
 
 def test_without_a_sky_the_frame_is_kept_and_a_note_says_so():
     ground = HILLS[120:]
-    result, notes = drawn(Sky("day", by_colour), ground)
+    result, notes = draw_layer(Sky("day", by_colour), ground)
     assert np.array_equal(as_bytes(result), as_bytes(ground))
     assert notes == [NO_SKY]
 
@@ -202,7 +204,7 @@ def test_light_changes_every_skin_tone_by_the_same_factor(hour):
     for skin in SKINS:
         rgb = HILLS.copy()
         rgb[70:150, 130:190] = skin
-        gains.append(drawn(Sky(hour, lambda _: by_colour(HILLS)), rgb)[0][120, 160] / skin)
+        gains.append(draw_layer(Sky(hour, lambda _: by_colour(HILLS)), rgb)[0][120, 160] / skin)
     assert np.ptp(gains, axis=0).max() < 0.04
     assert hour != "day" or np.abs(np.array(gains) - 1).max() < 0.02
 
@@ -210,7 +212,7 @@ def test_light_changes_every_skin_tone_by_the_same_factor(hour):
 def test_glow_spreads_highlights_and_leaves_even_areas_alone():
     rgb = np.full((90, 160, 3), 0.2, np.float32)
     rgb[30:60, 20:50] = 1
-    weak, strong = (drawn(Glow(strength), rgb)[0] for strength in (0.4, 1.0))
+    weak, strong = (draw_layer(Glow(strength), rgb)[0] for strength in (0.4, 1.0))
     assert strong[45, 52, 0] > weak[45, 52, 0] > 0.22
     assert np.abs(strong[:, 110:] - 0.2).max() < 0.003
 
@@ -218,7 +220,9 @@ def test_glow_spreads_highlights_and_leaves_even_areas_alone():
 def test_a_sky_that_comes_into_view_fades_in(segmenter):
     tall = landscape(400, 160, skyline=0.4)
     tops = [*range(190, 100, -6), *[100] * 16]
-    corner = played((tall[top : top + 90] for top in tops), sky="night")[:, :5, :, 0].mean(axis=(1, 2))[9:]
+    corner = stylize_frames((tall[top : top + 90] for top in tops), sky="night")[:, :5, :, 0].mean(
+        axis=(1, 2)
+    )[9:]
     assert corner[0] > 0.3
     assert corner[-1] < 0.2
     assert np.abs(np.diff(corner)).max() < 0.06
@@ -226,14 +230,16 @@ def test_a_sky_that_comes_into_view_fades_in(segmenter):
 
 def test_the_sky_fades_to_black_with_the_footage(segmenter):
     levels = np.linspace(1, 0, 12)
-    means = played((HILLS[::2, ::2] * level for level in levels), sky="day").mean(axis=(1, 2, 3))
+    means = stylize_frames((HILLS[::2, ::2] * level for level in levels), sky="day").mean(axis=(1, 2, 3))
     assert np.diff(means).max() < 0.01
     assert means[-1] < 0.01
 
 
 def test_sensor_noise_does_not_move_the_sky_or_its_matte(segmenter):
     noise = np.random.default_rng(0)
-    frames = played((HILLS + noise.normal(0, 0.008, HILLS.shape) for _ in range(8)), sky="day", sky_drift=0)
+    frames = stylize_frames(
+        (HILLS + noise.normal(0, 0.008, HILLS.shape) for _ in range(8)), sky="day", sky_drift=0
+    )
     assert np.abs(np.diff(frames[:, :85], axis=0)).mean() < 0.001
 
 
@@ -241,7 +247,7 @@ def test_the_users_painting_is_shown_upright(tmp_path):
     painting = np.zeros((200, 400, 3), np.uint8)
     painting[:, :200, 2], painting[:, 200:, 0], painting[150:, :, 1] = 255, 255, 255
     cv2.imwrite(str(tmp_path / "sky.png"), painting)
-    result, _ = drawn(Sky(tmp_path / "sky.png", by_colour), HILLS)
+    result, _ = draw_layer(Sky(tmp_path / "sky.png", by_colour), HILLS)
     assert result[10, 40] == pytest.approx((1, 0, 0), abs=0.02)
     assert result[10, 280] == pytest.approx((0, 0, 1), abs=0.02)
     assert result[84, 40] == pytest.approx((1, 1, 0), abs=0.02)
@@ -272,7 +278,7 @@ def test_an_unusable_sky_file_is_refused_before_any_work(clip, tmp_path, segment
 def test_the_example_clips_grey_sky_turns_blue_with_the_built_in_segmenter():
     with av.open(Path(__file__).parents[2] / "examples" / "clip.mp4") as file:
         rgb = next(file.decode(video=0)).to_ndarray(format="rgb24", width=320, height=180) / 255
-    top = played([rgb], sky="day")[0, :25]
+    top = stylize_frames([rgb], sky="day")[0, :25]
     assert np.median(rgb[:25, :, 2] - rgb[:25, :, 0]) < 0.15
     assert np.median(top[..., 2] - top[..., 0]) > 0.4
 
@@ -285,7 +291,7 @@ def test_frames_of_any_shape_get_a_sky(monkeypatch, size, share):
         return SkyDetection(sky, True, 1 - sky)
 
     monkeypatch.setattr(layers, "sky_segmenter", lambda: upper)
-    frames = played([np.full((*size, 3), 0.9)] * 2, sky="night", glow=1.0)
+    frames = stylize_frames([np.full((*size, 3), 0.9)] * 2, sky="night", glow=1.0)
     assert frames.shape == (2, *size, 3)
     assert frames[:, 0].mean() < 0.6
 
@@ -324,7 +330,7 @@ def test_a_passer_by_is_kept_and_leaves_no_trail_of_old_sky(segmenter):
         rgb[30:, left : left + 60] = figure
         return rgb
 
-    frames = played(map(frame, range(20, 200, 20)), sky="night", sky_drift=0)
+    frames = stylize_frames(map(frame, range(20, 200, 20)), sky="night", sky_drift=0)
     assert np.abs(frames[-1, 40:80, 100:165] - frames[0, 40:80, 100:165]).mean() < 0.02
     assert frames[-1, 40:80, 190:230, 2].mean() < 0.25
 
@@ -341,7 +347,7 @@ def test_a_sky_stays_whole_while_the_segmenter_doubts_a_part(monkeypatch, sure, 
         return SkyDetection(probability, sure or len(calls) == 1)
 
     monkeypatch.setattr(layers, "sky_segmenter", lambda: wavering)
-    frames = played([HILLS[::2, ::2]] * 24, sky="night", sky_drift=0)
+    frames = stylize_frames([HILLS[::2, ::2]] * 24, sky="night", sky_drift=0)
     assert len(calls) > 2
     assert np.abs(frames[-1, :40] - frames[0, :40]).max() < 0.02
 
@@ -357,7 +363,7 @@ def test_one_wrong_detection_shows_no_sky(monkeypatch, has_sky):
         return SkyDetection(by_colour(HILLS).sky * has_sky, has_sky)
 
     monkeypatch.setattr(layers, "sky_segmenter", lambda: segment)
-    patch = played([rgb] * 20, sky="night", sky_drift=0)[:, 132:164, 104:176]
+    patch = stylize_frames([rgb] * 20, sky="night", sky_drift=0)[:, 132:164, 104:176]
     assert next(calls) > 2 and np.abs(patch - patch[0]).max() < 0.03
 
 
@@ -366,7 +372,7 @@ def test_auto_keeps_the_warmth_and_the_colourfulness_of_the_footage():
 
     def blueness(colour, hour="auto"):
         rgb[sky] = colour
-        top = drawn(Sky(hour, lambda _: by_colour(HILLS)), rgb)[0][:80]
+        top = draw_layer(Sky(hour, lambda _: by_colour(HILLS)), rgb)[0][:80]
         return np.median(top[..., 2] - top[..., 0])
 
     cream = 0.95, 0.91, 0.84
@@ -375,7 +381,7 @@ def test_auto_keeps_the_warmth_and_the_colourfulness_of_the_footage():
 
 
 def test_auto_adds_no_colour_to_black_and_white_footage():
-    result, _ = drawn(Sky("auto", lambda _: by_colour(HILLS)), HILLS[..., [1, 1, 1]])
+    result, _ = draw_layer(Sky("auto", lambda _: by_colour(HILLS)), HILLS[..., [1, 1, 1]])
     assert np.ptp(result, axis=2).max() < 0.01 < result[:80].std()
 
 
@@ -385,5 +391,5 @@ def test_a_sky_that_is_held_through_doubt_does_not_cover_what_enters_it(monkeypa
     frames = np.array([HILLS] * 16)
     for index, rgb in enumerate(frames):
         rgb[:70, : 4 * index] = 0.8, 0.1, 0.1
-    first, *_, last = played(frames, sky="day", sky_drift=0)
+    first, *_, last = stylize_frames(frames, sky="day", sky_drift=0)
     assert last[5:65, :52, 2].mean() < 0.3 and np.abs(last - first)[:80, 100:].mean() < 0.02

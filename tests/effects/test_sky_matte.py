@@ -3,7 +3,7 @@
 import cv2
 import numpy as np
 import pytest
-from landscapes import blue_sky, by_colour, canvas, drawn, landscape
+from landscapes import blue_sky, by_colour, canvas, draw_layer, landscape
 
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.layer import Sky
@@ -77,7 +77,7 @@ def test_poles_and_white_titles_stay_in_front_of_the_sky():
         np.zeros((360, 640), np.uint8), "HELLO", (60, 80), cv2.FONT_HERSHEY_SIMPLEX, 1.2, 255, 3
     )
     rgb[cv2.dilate(letters, None) > 0], rgb[letters > 128] = 0.4, 1
-    night, _ = drawn(Sky("night", lambda _: by_colour(landscape(360, 640))), rgb)
+    night, _ = draw_layer(Sky("night", lambda _: by_colour(landscape(360, 640))), rgb)
     stroke = cv2.erode(letters, None) > 128
     assert min(np.median(night[stroke][:, 0]), np.median(night[20:100, 505, 0])) > 1.5 * np.median(
         night[20:100, 400, 0]
@@ -115,7 +115,7 @@ def test_the_matte_keeps_a_wire_that_the_segmenter_misses_and_leaves_no_fringe()
     alpha = matte_of(rgb, probability)
     assert alpha[100].max() < 0.2
     assert alpha[104:250].min() > 0.99
-    night, _ = drawn(Sky("night", by_colour), rgb)
+    night, _ = draw_layer(Sky("night", by_colour), rgb)
     true = np.clip((rgb[..., 2] - 0.25) / 0.69, 0, 1)
     mixed = (true > 0.1) & (true < 0.9) & (np.arange(540) > 200)[:, None]
     above = np.roll(night, 3, axis=0)
@@ -136,7 +136,7 @@ def test_a_soft_light_glows_in_a_dark_sky_but_is_a_cloud_by_day(exposure, stays)
     plain, _ = blue_sky()
     spot = cv2.GaussianBlur(cv2.circle(np.zeros((360, 640), np.float32), (300, 80), 7, 1, -1), (0, 0), 3)
     with_spot, without = (
-        drawn(
+        draw_layer(
             Sky("night", lambda _: by_colour(plain), variation=1),
             exposure * plain + share * (1 - exposure * plain),
         )[0]

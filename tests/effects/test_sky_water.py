@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
-from landscapes import blue_sky, by_colour, canvas, drawn, played
+from landscapes import blue_sky, by_colour, canvas, draw_layer, stylize_frames
 from PIL import Image
 
 from scenivid.effects import layers
@@ -32,7 +32,7 @@ def lake(certainty):
 @pytest.mark.parametrize(("certainty", "mirrors"), [(0.97, True), (0.7, False)])
 def test_water_mirrors_the_new_sky_unless_it_is_in_doubt(certainty, mirrors):
     rgb, segment = lake(certainty)
-    red = drawn(Sky("dusk", segment, variation=3), rgb)[0][..., 0]
+    red = draw_layer(Sky("dusk", segment, variation=3), rgb)[0][..., 0]
     sky, water = (part - part.mean(1, keepdims=True) for part in (red[10:45], red[::-1][10:45]))
     assert ((sky * water).sum() > 0.3 * (sky * sky).sum()) == mirrors
 
@@ -40,7 +40,7 @@ def test_water_mirrors_the_new_sky_unless_it_is_in_doubt(certainty, mirrors):
 def test_a_reflection_fades_in_when_water_is_found_during_a_shot(monkeypatch):
     (rgb, wet), (_, dry), calls = lake(0.97), lake(0), itertools.count()
     monkeypatch.setattr(layers, "sky_segmenter", lambda: lambda image: (wet if next(calls) else dry)(image))
-    red = played([rgb] * 30, sky="dusk", sky_drift=0)[:, 200:, :, 0].mean(axis=(1, 2))
+    red = stylize_frames([rgb] * 30, sky="dusk", sky_drift=0)[:, 200:, :, 0].mean(axis=(1, 2))
     assert np.abs(np.diff(red)).max() < 0.25 * abs(red[-1] - red[0])
 
 
@@ -72,7 +72,7 @@ def test_surf_that_passes_for_sky_is_not_painted_as_sky():
 def test_the_reflection_fades_where_the_water_turns_black():
     rgb, segment = lake(0.97)
     rgb[210:] *= 0.06
-    result, _ = drawn(Sky("day", segment), rgb)
+    result, _ = draw_layer(Sky("day", segment), rgb)
     assert result[-4:].mean() < 0.1 < result[190:200].mean() / 2
 
 
@@ -85,9 +85,9 @@ def test_the_reflection_stays_still_when_the_matte_ends_in_another_row(monkeypat
     rgb, segment = lake(0.97)
     rgb[120:] = rgb[-1]  # bright water up to the shore
     monkeypatch.setattr("scenivid.effects.sky.layer.relight", lambda *_: None)
-    whole, _ = drawn(Sky("day", segment), rgb)
+    whole, _ = draw_layer(Sky("day", segment), rgb)
     monkeypatch.setattr("scenivid.effects.sky.layer.sky_matte", shortened)
-    short, _ = drawn(Sky("day", segment), rgb)
+    short, _ = draw_layer(Sky("day", segment), rgb)
     assert np.abs(whole - short)[125:].max() < 1 / 255 < np.abs(whole - rgb)[125:].mean()
 
 
@@ -98,5 +98,5 @@ def test_the_last_row_of_an_image_leaves_no_streaks_in_the_water(tmp_path):
     rgb, segment = lake(0.97)
     rgb[120:] = rgb[-1]
     rgb[40:120] = rgb[119].mean(0)  # a high bank
-    contrast = drawn(Sky(tmp_path / "sky.png", segment), rgb)[0].mean(2).std(1)
+    contrast = draw_layer(Sky(tmp_path / "sky.png", segment), rgb)[0].mean(2).std(1)
     assert contrast[135] < 0.1 * contrast[225]

@@ -14,7 +14,7 @@ import cv2
 import numpy as np
 import pytest
 import torch
-from shots_clip import LENGTHS, make_film
+from shots_clip import LENGTHS, make_video
 from small_runs import Stop, read
 
 import scenivid
@@ -43,7 +43,7 @@ ALONE = StylizeSettings(device="cpu", codec="ffv1", consistency=0.0)
 
 @pytest.fixture
 def video(tmp_path: Path) -> Path:
-    return make_film(tmp_path / "in.mp4", shots=SHOTS)
+    return make_video(tmp_path / "in.mp4", shots=SHOTS)
 
 
 def paint(
@@ -215,7 +215,7 @@ def test_stylized_frames_may_come_through_a_pipe(video: Path) -> None:
 
 
 def test_an_unrelated_video_is_refused_unless_forced(video: Path) -> None:
-    other = make_film(video.with_name("other.mp4"), shots=SHOTS)
+    other = make_video(video.with_name("other.mp4"), shots=SHOTS)
     pixels = read(other)[0].flip(-1).numpy()
     stylized = video.with_name("painted")
     stylized.mkdir()

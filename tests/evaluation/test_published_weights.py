@@ -107,7 +107,7 @@ def random_weights(network: torch.nn.Module) -> dict[str, torch.Tensor]:
 
 
 @pytest.mark.slow
-def test_clip_gives_unit_vectors_and_refuses_foreign_files(cache: Path, unlearnt: None) -> None:
+def test_clip_gives_unit_vectors_and_refuses_foreign_files(cache: Path, zero_weights: None) -> None:
     import open_clip
 
     clip = random_weights(open_clip.create_model("ViT-B-32-quickgelu", pretrained=None))

@@ -31,7 +31,7 @@ class Puppet:
         cv2.ellipse(mask, (self.x, self.y), (22 + margin, 36 + margin), 0, 0, 360, 1, -1)
         return cv2.circle(mask, (self.x, self.y - 46), 14 + margin, 1, -1) > 0
 
-    def film(self, image):
+    def draw_source(self, image):
         clothes = cv2.resize(np.random.default_rng(self.pattern).random((16, 26)), (256, 160), None, 0, 0, 2)
         shade = np.roll(clothes.clip(0, 1), (self.y, self.x), (0, 1))[..., None]
         mask = self.silhouette()
@@ -45,10 +45,10 @@ class Puppet:
         cv2.circle(image, (self.x + 14, self.y - 60), 6, EAR, -1)
 
 
-def film(*puppets, pan=0):
+def draw_source(*puppets, pan=0):
     image = SCENERY[:, pan : pan + 256].copy()
     for puppet in puppets:
-        puppet.film(image)
+        puppet.draw_source(image)
     return image
 
 

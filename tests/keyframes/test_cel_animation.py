@@ -5,7 +5,7 @@ from fractions import Fraction
 import cv2
 import numpy as np
 import pytest
-from keyframes.puppets import COAT, EAR, INK, Animation, Puppet, film, paint, parse, where
+from keyframes.puppets import COAT, EAR, INK, Animation, Puppet, draw_source, paint, parse, where
 from paintings import repainted
 
 import scenivid
@@ -27,7 +27,7 @@ def flow(tmp_path_factory):
     with pytest.MonkeyPatch.context() as patch:
         patch.setenv("SCENIVID_HOME", str(folder := tmp_path_factory.mktemp("flow")))
         patch.setattr(people_parser, "people_parser", lambda *_: parse)
-        return Animation(folder, [film(one) for one in WALK[:3]], {0: paint(WALK[0])}, "flow")
+        return Animation(folder, [draw_source(one) for one in WALK[:3]], {0: paint(WALK[0])}, "flow")
 
 
 def overlap(first, second):
@@ -35,7 +35,7 @@ def overlap(first, second):
 
 
 def test_a_figure_moves_whole_with_its_outline_and_ear_and_leaves_nothing_behind(animate):
-    result = animate([film(one) for one in WALK], {0: paint(WALK[0])}, "auto")
+    result = animate([draw_source(one) for one in WALK], {0: paint(WALK[0])}, "auto")
     assert result.keyframes.cel_shots == (0,)
     assert np.abs(result.frames[0] - paint(WALK[0]).astype(int)).mean() < 1.5
     for puppet, frame in zip(WALK, result.frames, strict=True):
@@ -50,7 +50,7 @@ def test_a_figure_moves_whole_with_its_outline_and_ear_and_leaves_nothing_behind
 def test_the_first_background_stays_and_later_ones_fill_it_in_its_colours(animate):
     first = cv2.circle(paint(WALK[0]), (244, 20), 6, WHITE, -1)
     last = cv2.circle(paint(WALK[-1], pan=28), (95, 8), 6, WHITE, -1)
-    frames = [film(one, pan=2 * step) for step, one in enumerate(WALK)]
+    frames = [draw_source(one, pan=2 * step) for step, one in enumerate(WALK)]
     result = animate(frames, {0: first, 14: (0.85 * last).astype(np.uint8)})
     for step, frame in enumerate(result.frames):
         assert np.argwhere(where(frame, WHITE, 60)).mean(0) == pytest.approx((20, 244 - 2 * step), abs=1.5)
@@ -66,7 +66,9 @@ def test_a_change_of_keyframe_shows_no_double_line_and_no_jump_of_colour(animate
 
     keyframes = {0: belted(WALK[0], COAT, -3), 14: belted(WALK[-1], (220, 100, 30), 4)}
     reds = []
-    for puppet, frame in zip(WALK, animate([film(one) for one in WALK], keyframes).frames, strict=True):
+    for puppet, frame in zip(
+        WALK, animate([draw_source(one) for one in WALK], keyframes).frames, strict=True
+    ):
         column = frame[puppet.y - 15 : puppet.y + 15, puppet.x - 3 : puppet.x + 4, 0].mean(1)
         dark = np.flatnonzero(column < np.median(column) - 30)
         assert column.min() < 70 and np.ptp(dark) < 6
@@ -79,7 +81,7 @@ def test_a_part_that_moves_slowly_within_a_figure_is_followed(animate):
     puppet = Puppet(120)
     x, y = np.meshgrid(np.arange(256, dtype=np.float32), np.arange(160, dtype=np.float32))
     bulge = np.exp(-((x - 120) ** 2 + (y - 95) ** 2) / (2 * 14**2))
-    frames = [cv2.remap(film(puppet), x, y - step / 3 * bulge, cv2.INTER_LINEAR) for step in range(25)]
+    frames = [cv2.remap(draw_source(puppet), x, y - step / 3 * bulge, cv2.INTER_LINEAR) for step in range(25)]
     last = animate(frames, {0: cv2.circle(paint(puppet), (120, 87), 3, WHITE, -1)}).frames[-1]
     assert np.argwhere(where(last, WHITE)).mean(0) == pytest.approx((95, 120), abs=2)
 
@@ -89,7 +91,7 @@ def test_a_distant_keyframe_with_the_same_pose_is_used(animate):
     puppets = [Puppet(120, pattern=pattern) for pattern in patterns]
     marked = cv2.circle(paint(puppets[-1]), (120, 90), 6, WHITE, -1)
     result = animate(
-        [film(one) for one in puppets], {0: paint(puppets[0]), 20: paint(puppets[0]), 25: marked}
+        [draw_source(one) for one in puppets], {0: paint(puppets[0]), 20: paint(puppets[0]), 25: marked}
     )
     assert [where(result.frames[number], WHITE).any() for number in (0, 10, 20, 25)] == [
         False,
@@ -102,7 +104,7 @@ def test_a_distant_keyframe_with_the_same_pose_is_used(animate):
 def test_a_keyframe_beyond_the_rendered_part_is_not_taken_for_its_last_frame(animate, caplog):
     caplog.set_level("INFO", "scenivid")
     keyframes = {0: paint(WALK[0]), 14: paint(WALK[14])}
-    result = animate([film(one) for one in WALK], keyframes, duration=Fraction(6, 24))
+    result = animate([draw_source(one) for one in WALK], keyframes, duration=Fraction(6, 24))
     assert overlap(where(result.frames[5], COAT), where(paint(WALK[5]), COAT)) > 0.88
     assert [one.frame for one in result.keyframes.placed] == [0]
     assert caplog.text.count("is painted over") == caplog.text.count("is not used") == 1
@@ -110,7 +112,7 @@ def test_a_keyframe_beyond_the_rendered_part_is_not_taken_for_its_last_frame(ani
 
 def test_people_who_touch_in_the_keyframe_part_without_stretching(animate):
     pairs = [(Puppet(105 - 4 * step), Puppet(150 + 4 * step, pattern=2)) for step in range(13)]
-    last = animate([film(*pair) for pair in pairs], {0: paint(*pairs[0])}).frames[-1]
+    last = animate([draw_source(*pair) for pair in pairs], {0: paint(*pairs[0])}).frames[-1]
     assert not where(last[:, 100:155], COAT, 60).any()
     assert overlap(where(last, COAT), where(paint(*pairs[-1]), COAT)) > 0.8
 
@@ -118,7 +120,7 @@ def test_people_who_touch_in_the_keyframe_part_without_stretching(animate):
 def test_someone_who_enters_later_is_drawn_in_the_keyframes_colours_and_reported(animate):
     still = Puppet(50)
     entering = [Puppet(300 - 8 * step, pattern=1) for step in range(16)]
-    result = animate([film(still, one) for one in entering], {0: paint(still)})
+    result = animate([draw_source(still, one) for one in entering], {0: paint(still)})
     body = result.frames[-1][75:105, entering[-1].x - 10 : entering[-1].x + 10]
     assert np.abs(np.median(body, axis=(0, 1)) - COAT).max() < 25
     assert result.keyframes.least_certain.frame > 6
@@ -126,7 +128,7 @@ def test_someone_who_enters_later_is_drawn_in_the_keyframes_colours_and_reported
 
 def test_someone_whom_the_parser_misses_is_neither_frozen_nor_erased(animate, monkeypatch):
     monkeypatch.setattr(people_parser, "people_parser", lambda *_: lambda rgb: parse(0 * rgb))
-    last = animate([film(one) for one in WALK], {0: paint(WALK[0])}).frames[-1]
+    last = animate([draw_source(one) for one in WALK], {0: paint(WALK[0])}).frames[-1]
     is_reddish = last[..., 0] > last[..., 1:].max(2).astype(int) + 40
     assert is_reddish[WALK[-1].silhouette()].mean() > 0.8
     assert is_reddish[WALK[0].silhouette()].mean() < 0.1
@@ -134,11 +136,11 @@ def test_someone_whom_the_parser_misses_is_neither_frozen_nor_erased(animate, mo
 
 def test_someone_who_leaves_is_gone_and_a_single_frame_is_its_painting(animate, tmp_path):
     result = animate(
-        [film(Puppet(200 + 12 * step)) for step in range(12)], {0: paint(Puppet(200)), 11: paint()}
+        [draw_source(Puppet(200 + 12 * step)) for step in range(12)], {0: paint(Puppet(200)), 11: paint()}
     )
     assert not where(result.frames[9], COAT, 60).any()
     (tmp_path / "single").mkdir()
-    (frame,) = Animation(tmp_path / "single", [film(WALK[0])], {0: paint(WALK[0])}).frames
+    (frame,) = Animation(tmp_path / "single", [draw_source(WALK[0])], {0: paint(WALK[0])}).frames
     assert np.abs(frame - paint(WALK[0]).astype(int)).mean() < 1.5
 
 
@@ -147,7 +149,9 @@ def test_a_pan_far_beyond_the_keyframe_is_synthesized_between_black_bars(animate
         return np.pad(image[16:-16], ((16, 16), (0, 0), (0, 0)))
 
     pans = range(160, -1, -16)
-    result = animate([view(film(Puppet(120), pan=pan)) for pan in pans], {10: view(paint(Puppet(120)))})
+    result = animate(
+        [view(draw_source(Puppet(120), pan=pan)) for pan in pans], {10: view(paint(Puppet(120)))}
+    )
     error = np.abs(result.frames[0] - view(paint(Puppet(120), pan=160)).astype(int))
     assert np.median(error[16:-16, 170:]) < 12
     assert not result.frames[0][:16].any()
@@ -163,13 +167,13 @@ def test_a_still_object_in_the_matte_keeps_its_paint(animate, monkeypatch):
 
     monkeypatch.setattr(people_parser, "people_parser", lambda *_: with_object)
     keyframe = cv2.circle(paint(WALK[0]), (208, 36), 6, WHITE, -1)
-    for frame in animate([film(one) for one in WALK[:8]], {0: keyframe}).frames:
+    for frame in animate([draw_source(one) for one in WALK[:8]], {0: keyframe}).frames:
         assert np.abs(frame - keyframe.astype(int))[20:50, 195:222].max() < 4
 
 
 def test_water_keeps_moving(animate):
     rng = np.random.default_rng(0)
-    frames = [film(Puppet(50)) for _ in range(10)]
+    frames = [draw_source(Puppet(50)) for _ in range(10)]
     for frame in frames:
         waves = cv2.resize(rng.random((12, 14)), (120, 60), None, 0, 0, cv2.INTER_CUBIC).clip(0, 1)
         frame[100:, 136:] = (20, 60, 90) + waves[..., None] * (20, 150, 160)
@@ -183,7 +187,7 @@ def test_water_keeps_moving(animate):
 def test_a_background_without_texture_stands_still_behind_a_moving_figure(animate):
     frames = [np.full((160, 256, 3), (60, 140, 150), np.uint8) for _ in WALK]
     for puppet, frame in zip(WALK, frames, strict=True):
-        puppet.film(frame)
+        puppet.draw_source(frame)
     keyframe = cv2.rectangle(np.full_like(frames[0], (90, 200, 220)), (200, 10), (240, 30), WHITE, -1)
     WALK[0].paint(keyframe)
     for frame in animate(frames, {0: keyframe}).frames:
@@ -192,7 +196,7 @@ def test_a_background_without_texture_stands_still_behind_a_moving_figure(animat
 
 @pytest.mark.parametrize(("quality", "side"), [("draft", 540), ("standard", 720), ("best", 960)])
 def test_a_large_keyframe_keeps_the_resolution_that_the_quality_allows(animate, quality, side):
-    frames = [cv2.resize(film(one), None, fx=6, fy=6) for one in WALK[:2]]
+    frames = [cv2.resize(draw_source(one), None, fx=6, fy=6) for one in WALK[:2]]
     keyframe = cv2.resize(paint(WALK[0]), None, fx=6, fy=6)
     keyframe[:100, ::2] //= 2
     result = animate(frames, {0: keyframe}, quality=quality)
@@ -205,12 +209,12 @@ def test_a_large_keyframe_keeps_the_resolution_that_the_quality_allows(animate, 
 
 
 def test_paintings_that_trace_the_frame_or_have_no_figure_follow_the_flow(animate):
-    frames = [film(one) for one in WALK[:4]]
+    frames = [draw_source(one) for one in WALK[:4]]
     grain = np.random.default_rng(0).integers(0, 14, (160, 256, 1), np.uint8)
     assert animate(frames, {0: repainted(frames[0]) + grain}, "auto").keyframes.cel_shots == ()
     whiskers = cv2.line(frames[0].copy(), (50, 40), (70, 45), WHITE, 2)
     assert animate(frames, {0: whiskers}, "auto").keyframes.cel_shots == ()
-    assert animate([film()] * 4, {0: paint()}, "auto").keyframes.cel_shots == ()
+    assert animate([draw_source()] * 4, {0: paint()}, "auto").keyframes.cel_shots == ()
 
 
 def test_cels_are_refused_for_a_transparent_keyframe(animate, flow, tmp_path):
@@ -234,7 +238,7 @@ def test_a_stopped_run_resumes_with_the_method_that_it_began_with(animate, flow,
 def test_planning_again_gives_the_same_file(animate):
     planned = []
     for _ in range(2):
-        result = animate([film(one) for one in WALK[:8]], {0: paint(WALK[0]), 7: paint(WALK[7])})
+        result = animate([draw_source(one) for one in WALK[:8]], {0: paint(WALK[0]), 7: paint(WALK[7])})
         planned.append(result.frames)
         for file in result.settings.keyframe_cache.parent.glob("*.npz"):
             file.unlink()
@@ -242,8 +246,8 @@ def test_planning_again_gives_the_same_file(animate):
 
 
 def test_shots_of_one_video_each_get_their_own_method(animate):
-    empty = 255 - film(pan=160)[::-1] // (1, 2, 2) - (150, 0, 0)
-    frames = [film(one) for one in WALK[:8]] + [empty.clip(0).astype(np.uint8)] * 8
+    empty = 255 - draw_source(pan=160)[::-1] // (1, 2, 2) - (150, 0, 0)
+    frames = [draw_source(one) for one in WALK[:8]] + [empty.clip(0).astype(np.uint8)] * 8
     result = animate(frames, {0: paint(WALK[0]), 9: repainted(frames[9])}, "auto")
     assert result.keyframes.cel_shots == (0,)
     assert overlap(where(result.frames[7], COAT), where(paint(WALK[7]), COAT)) > 0.88
@@ -251,7 +255,7 @@ def test_shots_of_one_video_each_get_their_own_method(animate):
 
 
 def test_suggested_frames_show_each_pose_and_are_sharp(animate, tmp_path):
-    frames = [film(Puppet(120, pattern=step // 30)) for step in range(60)]
+    frames = [draw_source(Puppet(120, pattern=step // 30)) for step in range(60)]
     for step, frame in enumerate(frames):
         frame[:20, :20] = 8 * (step % 30)  # the sampler skips frames in which nothing changes
         if step % 30 not in range(8, 20):

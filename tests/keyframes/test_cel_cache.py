@@ -6,7 +6,7 @@ from unittest.mock import Mock
 
 import numpy as np
 import pytest
-from keyframes.puppets import Puppet, film, paint
+from keyframes.puppets import Puppet, draw_source, paint
 
 from scenivid.errors import OutputError
 from scenivid.keyframes.cels import footage, keys
@@ -19,7 +19,7 @@ WALK = [Puppet(60 + 7 * step) for step in range(9)]
 
 @pytest.mark.slow
 def test_an_added_keyframe_reuses_the_flow_and_the_other_cuts_and_gives_the_same_frames(animate, monkeypatch):
-    frames = [film(one) for one in WALK]
+    frames = [draw_source(one) for one in WALK]
     first = animate(frames, {0: paint(WALK[0]), 8: paint(WALK[8])})
     monkeypatch.setattr("keyframes.puppets.sequence", lambda *_: first.source)  # keeps the files' dates
     monkeypatch.setattr(footage, "register", flow := Mock(wraps=footage.register))
@@ -43,4 +43,4 @@ def test_a_damaged_step_is_computed_again(tmp_path):
 def test_a_full_disk_is_reported_before_planning(animate, monkeypatch):
     monkeypatch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=1000))
     with pytest.raises(OutputError, match=r"needs about 2 MB, but .* has 0 MB free: make room"):
-        animate([film(one) for one in WALK[:2]], {0: paint(WALK[0])})
+        animate([draw_source(one) for one in WALK[:2]], {0: paint(WALK[0])})

@@ -3,7 +3,7 @@
 import cv2
 import numpy as np
 import pytest
-from keyframes.puppets import COAT, Puppet, film, paint, where
+from keyframes.puppets import COAT, Puppet, draw_source, paint, where
 from paintings import face, inked, repainted
 
 from scenivid.keyframes.cels.inpainting import inpaint
@@ -23,7 +23,7 @@ def worst_block(first, second):
 @pytest.mark.parametrize("method", ["cels", "flow"])
 def test_a_keyframe_is_shown_as_painted_and_its_neighbours_follow_without_a_jump(animate, method):
     keyframes = {0: paint(WALK[0]), 12: cv2.circle(paint(WALK[12]), (WALK[12].x + 38, 100), 3, WHITE, -1)}
-    frames = animate([film(one) for one in WALK], keyframes, method).frames
+    frames = animate([draw_source(one) for one in WALK], keyframes, method).frames
     assert worst_block(frames[0], keyframes[0]) <= 3
     around = WALK[12].silhouette(20)[..., None]
     assert worst_block(frames[12] * around, keyframes[12] * around) <= 6
@@ -36,9 +36,9 @@ def test_a_keyframe_is_shown_as_painted_and_its_neighbours_follow_without_a_jump
 @pytest.mark.slow
 @pytest.mark.parametrize("method", ["cels", "flow"])
 def test_a_keyframe_that_is_slightly_off_its_frame_still_fills_the_image(animate, method):
-    keyframe = np.ascontiguousarray(repainted(film(Puppet(112), pan=8)))
+    keyframe = np.ascontiguousarray(repainted(draw_source(Puppet(112), pan=8)))
     keyframe[70:80, :20] = keyframe[70:80, -20:] = WHITE
-    first = animate([film(Puppet(120))] * 2, {0: keyframe}, method).frames[0]
+    first = animate([draw_source(Puppet(120))] * 2, {0: keyframe}, method).frames[0]
     assert where(first, WHITE)[73:77, [0, -1]].all()
 
 
@@ -47,7 +47,7 @@ def test_a_shoe_that_the_parser_misses_goes_with_its_figure(animate):
     def shod(puppet):
         return cv2.ellipse(paint(puppet), (puppet.x + 6, 133), (13, 7), 0, 0, 360, WHITE, -1)
 
-    frames = animate([film(one) for one in WALK], {0: shod(WALK[0]), 12: shod(WALK[12])}).frames
+    frames = animate([draw_source(one) for one in WALK], {0: shod(WALK[0]), 12: shod(WALK[12])}).frames
     for puppet, frame in zip(WALK, frames, strict=True):
         columns = np.argwhere(where(frame, WHITE))[:, 1]
         assert len(columns) > 200 and abs(columns - puppet.x - 6).max() < 19
@@ -59,15 +59,17 @@ def test_gaps_continue_a_background_that_has_replaced_the_filmed_one(animate):
     keyframe[100:] = 30, 160, 60
     empty = keyframe.copy()
     WALK[0].paint(keyframe)
-    last = animate([film(one, pan=4 * step) for step, one in enumerate(WALK)], {0: keyframe}).frames[-1]
+    last = animate([draw_source(one, pan=4 * step) for step, one in enumerate(WALK)], {0: keyframe}).frames[
+        -1
+    ]
     assert np.percentile(cv2.absdiff(last, empty).max(2)[~WALK[-1].silhouette(20)], 96) < 8
 
 
 @pytest.mark.slow
 def test_auto_animates_an_outlined_figure_before_a_traced_texture_as_a_cel(animate):
-    keyframe = film() + np.random.default_rng(0).integers(0, 12, (160, 256, 1), np.uint8)
+    keyframe = draw_source() + np.random.default_rng(0).integers(0, 12, (160, 256, 1), np.uint8)
     WALK[0].paint(keyframe)
-    result = animate([film(one) for one in WALK[:6]], {0: keyframe}, "auto")
+    result = animate([draw_source(one) for one in WALK[:6]], {0: keyframe}, "auto")
     assert result.keyframes.cel_shots == (0,)
     assert where(result.frames[-1], COAT)[WALK[5].silhouette()].mean() > 0.9
 

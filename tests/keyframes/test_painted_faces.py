@@ -31,7 +31,7 @@ INK = (40, 10, 60)
 BLUE = (0, 40, 255)
 
 
-def film(actor):
+def draw_source(actor):
     image = np.full((200, 200, 3), np.multiply(WALL, 255), np.uint8)
     actor.paint(image)
     return image
@@ -43,7 +43,7 @@ def at(actor, points):
 
 def painted(actor=REST, lower=0):
     """Lighter skin, a dot on the cheek, and eyes of three times the filmed height."""
-    image = film(replace(actor, skin=np.divide(SKIN, 255)))
+    image = draw_source(replace(actor, skin=np.divide(SKIN, 255)))
     for corners in EYE_CORNERS:
         centre = np.add(at(actor, corners), (0, lower))
         cv2.ellipse(image, centre, (15, 10), 0, 0, 360, INK, -1)
@@ -82,7 +82,7 @@ class Shoot:
     def __call__(self, actors, keyframes):
         self.actors = actors
         self.source = self.folder / "frames"
-        sequence(map(film, actors), self.source)
+        sequence(map(draw_source, actors), self.source)
         self.rate_hz = probe(self.source).rate_hz
         (self.folder / "keys").mkdir()
         for number, image in keyframes.items():
@@ -94,7 +94,9 @@ class Shoot:
             self.source, self.folder / "keys", StylizeSettings(), propagation=self.propagation
         )
         renderer = KeyframeRenderer(self.settings.keyframe_cache)
-        return [renderer.render(film(one), Fraction(n) / self.rate_hz) for n, one in enumerate(self.actors)]
+        return [
+            renderer.render(draw_source(one), Fraction(n) / self.rate_hz) for n, one in enumerate(self.actors)
+        ]
 
 
 @pytest.fixture
@@ -143,7 +145,7 @@ def test_a_wide_open_mouth_has_a_throat_below_its_teeth(shoot_both, painted_jaw)
 
 def test_other_keyframes_lend_the_inside_of_the_mouth_and_shut_eyes(shoot):
     laughing = replace(REST, jaw=0.25, opened=(0, 0))
-    second = film(replace(laughing, skin=np.divide(SKIN, 255)))
+    second = draw_source(replace(laughing, skin=np.divide(SKIN, 255)))
     for points in ([13, 14], EYE_CORNERS[0]):
         cv2.circle(second, at(laughing, points), 4, (255, 0, 0), -1)
     frames = shoot([REST, laughing, *[REST] * 10, laughing], {0: painted(), 12: second})
@@ -165,15 +167,15 @@ def test_a_whisker_follows_the_face_whole_and_leaves_the_rest_transparent(shoot)
 
 def test_a_filmed_face_with_a_stroke_on_it_keeps_its_own_eyes_and_mouth(shoot):
     laughing = replace(REST, jaw=0.25, opened=(0, 0))
-    keyframe = cv2.line(film(REST), (70, 35), (130, 35), BLUE, 7)
+    keyframe = cv2.line(draw_source(REST), (70, 35), (130, 35), BLUE, 7)
     result = shoot([REST, laughing], {0: keyframe})[1]
-    assert np.array_equal(result[55:140, 70:130], film(laughing)[55:140, 70:130])
+    assert np.array_equal(result[55:140, 70:130], draw_source(laughing)[55:140, 70:130])
     assert len(where(result, BLUE)) > 300
 
 
 def test_a_realistic_painting_takes_its_expression_from_the_video(shoot):
     def tinted(actor):
-        return np.uint8(film(actor) * (0.7, 0.9, 1.0) + 15)
+        return np.uint8(draw_source(actor) * (0.7, 0.9, 1.0) + 15)
 
     laughing = replace(REST, jaw=0.25, opened=(0, 0))
     result = shoot([REST, laughing], {0: tinted(REST)})[1]
@@ -209,7 +211,7 @@ def test_a_far_turn_is_left_to_the_flow_and_suggested_as_a_keyframe(shoot, caplo
 
 def test_a_shot_without_a_face_is_rendered_as_without_the_models(shoot):
     back = replace(REST, wears="back")
-    frames = shoot([back, replace(back, x=103)], {0: 255 - film(back)})
+    frames = shoot([back, replace(back, x=103)], {0: 255 - draw_source(back)})
     shoot.models = None
     assert np.array_equal(frames, shoot.render())
 

@@ -63,7 +63,7 @@ def clips(frames: Sequence[Pixels], way: str, first: int = 0) -> list[Clip | Sto
     return made
 
 
-def made(
+def run_stages(
     frames: Sequence[Pixels], way: str, first: int = 0, states: States = (), **settings: Any
 ) -> list[Any]:
     """The parts that a run gives, with segments of three frames."""
@@ -98,7 +98,7 @@ def planes(parts: Sequence[Any]) -> list[list[Pixels]]:
 def test_bars_keep_their_bytes_and_cause_no_halo(way: str, paint: int | str) -> None:
     frames = [frame()] * 3
     source = planes([type("Part", (), {"result": clip}) for clip in clips(frames, way)])
-    for before, after in zip(source, planes(made(frames, way, paint=paint)), strict=True):
+    for before, after in zip(source, planes(run_stages(frames, way, paint=paint)), strict=True):
         for one, other in zip(before, after, strict=True):
             bar = BAR if len(one) == HEIGHT else BAR // 2 + 1
             assert np.array_equal(one[:bar], other[:bar]) and np.array_equal(one[-bar:], other[-bar:])
@@ -109,14 +109,14 @@ def test_bars_keep_their_bytes_and_cause_no_halo(way: str, paint: int | str) -> 
 @pytest.mark.parametrize("way", WAYS)
 def test_a_run_resumed_in_a_dark_frame_keeps_its_bars(way: str) -> None:
     frames = [frame(), frame(0.8), frame(0.4), frame(0.1), frame(0.1)]
-    whole = made(frames, way)
+    whole = run_stages(frames, way)
     (states,) = [part.segment.after for part in whole if part.segment.ends]
-    rest = made(frames[3:], way, 3, states)
+    rest = run_stages(frames[3:], way, 3, states)
     for one, other in zip(planes(whole)[3:], planes(rest), strict=True):
         assert all(np.array_equal(*pair) for pair in zip(one, other, strict=True))
     # A run begun by an earlier version keeps stylizing its bars.
     former = [(name, without(state) if name == TRACKER_NAME else state) for name, state in states]
-    again = made(frames[3:], way, 3, tuple(former))
+    again = run_stages(frames[3:], way, 3, tuple(former))
     assert all(shown[0][0].min() > 200 for shown in planes(again))
 
 
@@ -126,7 +126,7 @@ def test_bars_that_slide_in_during_a_shot_stay_black(way: str) -> None:
     picture = np.rint(100 + 20 * texture(HEIGHT, WIDTH)[0].numpy()).astype(np.uint8)
     frames = [np.pad(picture[:, bar : HEIGHT - bar], ((0, 0), (bar, bar), (0, 0))) for bar in widths]
     black = 16 if way == "stored" else 0
-    for bar, (plane, *_) in zip(widths, planes(made(frames, way)), strict=True):
+    for bar, (plane, *_) in zip(widths, planes(run_stages(frames, way)), strict=True):
         assert (plane[:bar] == black).all() and (plane[HEIGHT - bar :] == black).all()
         assert plane[bar : HEIGHT - bar].min() > 120
 

@@ -19,7 +19,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 import torch
-from shots_clip import make_film
+from shots_clip import make_video
 from simulated_cuda import SimulatedCuda
 from small_runs import Stop, read_array
 from torchvision.models import optical_flow
@@ -112,7 +112,7 @@ def cuda(publisher: Publisher, monkeypatch: pytest.MonkeyPatch) -> Iterator[Simu
 def source(tmp_path: Path) -> Path:
     """Two shots."""
     (tmp_path / "in").mkdir()
-    return make_film(tmp_path / "in" / "a.mp4", shots=2)
+    return make_video(tmp_path / "in" / "a.mp4", shots=2)
 
 
 def resolve(device: torch.device | str, settings: StylizeSettings = SETTINGS) -> tuple[str, list[str]]:
@@ -230,7 +230,7 @@ def test_the_workers_of_a_video_keep_the_flow_of_its_scan(source, publisher, wei
 
 @pytest.mark.slow
 def test_the_jobs_of_a_batch_keep_the_flow_of_the_first(source, publisher, weights, tmp_path) -> None:
-    make_film(source.with_name("b.mp4"), shots=1)
+    make_video(source.with_name("b.mp4"), shots=1)
     publisher.content = None
     results = run_jobs(find_jobs(source.parent, tmp_path / "out", replace(SETTINGS, codec="h264")))
     first = next(results)

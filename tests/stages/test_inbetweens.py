@@ -8,7 +8,7 @@ from unittest.mock import Mock
 import cv2
 import numpy as np
 import pytest
-from shots_clip import check_ways, make_film
+from shots_clip import check_resumed_and_split_runs, make_video
 
 from scenivid import StylizeSettings
 from scenivid.engine import session
@@ -174,5 +174,5 @@ def test_a_run_has_inbetweens_and_the_same_bytes_after_a_resume_and_with_workers
     draw = Mock(wraps=draw_inbetweens)
     monkeypatch.setattr("scenivid.engine.build.draw_inbetweens", draw)
     settings = StylizeSettings(style="ink", layers="on", quality="draft", device="cpu")
-    check_ways(make_film(tmp_path / "in.mp4", size=(256, 144), shots=3), settings)
+    check_resumed_and_split_runs(make_video(tmp_path / "in.mp4", size=(256, 144), shots=3), settings)
     assert draw.called

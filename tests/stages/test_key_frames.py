@@ -11,7 +11,7 @@ import numpy as np
 import pytest
 import scenes
 import torch
-from shots_clip import check_ways, make_film
+from shots_clip import check_resumed_and_split_runs, make_video
 from small_runs import random_settings, read
 from torch import Tensor
 
@@ -31,7 +31,7 @@ from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.interface import TensorAdapter
 
 CUTS = (0, 9, 27)
-"""The cuts among the first frames of `make_film`."""
+"""The cuts among the first frames of `make_video`."""
 KEYS = StylizeSettings(key_frames=3, device="cpu")
 NO_GPU = pytest.mark.skipif(not torch.cuda.is_available(), reason="needs a CUDA device")
 DEVICES = ["cpu:0", pytest.param("cuda", marks=[pytest.mark.gpu, NO_GPU])]
@@ -89,11 +89,11 @@ def test_resumed_and_distributed_runs_give_the_same_bytes(
 ) -> None:
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
     settings = replace(random_settings(tmp_path), key_frames=apart, device=device)
-    check_ways(make_film(tmp_path / "in.mp4", shots=4), settings)
+    check_resumed_and_split_runs(make_video(tmp_path / "in.mp4", shots=4), settings)
 
 
 def test_cuts_are_key_frames(tmp_path: Path) -> None:
-    video = make_film(tmp_path / "in.mp4", shots=4)
+    video = make_video(tmp_path / "in.mp4", shots=4)
     settings = replace(random_settings(tmp_path), codec="ffv1")
     every, some = tmp_path / "every.mkv", tmp_path / "some.mkv"
     stylize(video, every, settings)
@@ -111,7 +111,7 @@ def test_other_intervals_are_refused(wanted: int) -> None:
 @pytest.mark.parametrize("device", DEVICES)
 @pytest.mark.parametrize("wanted", ["key_frames", "twos", "carried"])
 def test_inference_on_a_gpu_gives_the_video_of_the_cpu(tmp_path: Path, device: str, wanted: str) -> None:
-    video, keys = make_film(tmp_path / "in.mp4", shots=2), tmp_path / "keys.npz"
+    video, keys = make_video(tmp_path / "in.mp4", shots=2), tmp_path / "keys.npz"
     shown = np.moveaxis(read(video)[0][3].numpy(), 0, 2)
     station = TrackedFrame(Fraction(0), 0, shown, identity_map(shown.shape[:2], 0))
     save_interval([shown // 4], [station], keys)

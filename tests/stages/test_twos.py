@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 import pytest
 import scenes
-from shots_clip import check_ways, make_film
+from shots_clip import check_resumed_and_split_runs, make_video
 from small_runs import random_settings
 from test_key_frames import Negative
 
@@ -67,11 +67,13 @@ def test_resumed_and_distributed_runs_give_the_same_bytes(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
-    check_ways(make_film(tmp_path / "in.mp4", shots=4), replace(random_settings(tmp_path), twos=True))
+    check_resumed_and_split_runs(
+        make_video(tmp_path / "in.mp4", shots=4), replace(random_settings(tmp_path), twos=True)
+    )
 
 
 def test_a_record_of_an_earlier_release_counts_as_without_twos(tmp_path: Path) -> None:
-    video = make_film(tmp_path / "in.mp4")
+    video = make_video(tmp_path / "in.mp4")
     now = Fingerprint.of(video, StylizeSettings(), None)
     before = replace(now, settings={name: value for name, value in now.settings.items() if name != "twos"})
     assert before.differences(now) == []
@@ -79,7 +81,7 @@ def test_a_record_of_an_earlier_release_counts_as_without_twos(tmp_path: Path) -
 
 
 def test_where_drawings_cannot_be_held_a_note_says_so(tmp_path: Path) -> None:
-    video = make_film(tmp_path / "in.mp4", shots=1)
+    video = make_video(tmp_path / "in.mp4", shots=1)
     for settings in (replace(random_settings(tmp_path), consistency=0.0), StylizeSettings(style="none")):
         notes = stylize(video, tmp_path / "out.mp4", replace(settings, twos=True, overwrite=True)).notes
         assert any("no frames are held: --twos needs" in note for note in notes)

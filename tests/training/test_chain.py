@@ -295,7 +295,7 @@ def test_a_strength_input_or_lines_cannot_be_taught_by_a_translator() -> None:
 
 @pytest.mark.slow
 def test_a_dry_run_names_what_is_missing_and_no_stage_makes(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str], unweighed: None
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], fixed_memory_estimate: None
 ) -> None:
     out = tmp_path / "out"
     small = [word for setting in TOY for word in ("--set", setting)]

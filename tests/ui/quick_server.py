@@ -86,7 +86,7 @@ class QuickChild:
             while self.hold.is_set():
                 if self._stopped.wait(0.02):
                     return 143
-            frames = film(Path(rest[0]), Path(rest[1]))
+            frames = write_inverted(Path(rest[0]), Path(rest[1]))
             self._result.write_text(json.dumps({"frames": frames, "seconds": 1.0, "notes": []}))
         elif kind == "moving":
             preview(json.loads(rest[0]))
@@ -108,12 +108,12 @@ def _invert(pixels: np.ndarray[Any, Any]) -> np.ndarray[Any, Any]:
     return 255 - pixels
 
 
-def film(source: Path, output: Path) -> int:
+def write_inverted(source: Path, output: Path) -> int:
     """Write the video or image with inverted colours, and return its frame count."""
     count = 0
-    with av.open(str(source)) as film, av.open(str(output), "w") as created:
+    with av.open(str(source)) as video, av.open(str(output), "w") as created:
         stream: Any = created.add_stream("png" if output.suffix == ".png" else "libx264", rate=24)
-        for frame in film.decode(video=0):
+        for frame in video.decode(video=0):
             if not count:
                 stream.width, stream.height = frame.width, frame.height
                 stream.pix_fmt = "rgb24" if output.suffix == ".png" else "yuv420p"

@@ -9,7 +9,7 @@ import pytest
 from fastapi.testclient import TestClient
 from PIL import Image
 from servers import h264_clip
-from shots_clip import make_film
+from shots_clip import make_video
 
 from scenivid import StylizeSettings, stylize
 from scenivid.stages.analyse.cuts import CutDetector
@@ -38,7 +38,7 @@ def encoded(kind, size=(96, 64)):
 
 @pytest.mark.parametrize("chunk", [9, 10])
 def test_cuts_are_found_once_wherever_the_requests_divide_the_video(client, tmp_path, chunk):
-    make_film(tmp_path / "shots.mp4")
+    make_video(tmp_path / "shots.mp4")
     source = upload(client, "shots.mp4", (tmp_path / "shots.mp4").read_bytes())
     rate = client.get("/api/sources", params={"source": source}).json()["rate_hz"]
     times = []

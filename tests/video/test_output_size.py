@@ -9,7 +9,7 @@ import make_clips
 import numpy as np
 import pytest
 from PIL import Image
-from shots_clip import check_ways, make_film
+from shots_clip import check_resumed_and_split_runs, make_video
 from small_runs import IDENTITY
 
 import scenivid
@@ -154,7 +154,9 @@ def test_arrays_are_resized_but_a_frame_stylizer_refuses():
 
 def test_resume_and_workers_give_the_same_bytes(tmp_path, monkeypatch):
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(8, 4))
-    check_ways(make_film(tmp_path / "in.mp4", shots=4), StylizeSettings("none", size="70%"))
+    check_resumed_and_split_runs(
+        make_video(tmp_path / "in.mp4", shots=4), StylizeSettings("none", size="70%")
+    )
 
 
 def test_the_summary_says_that_a_draft_is_smaller(clip, monkeypatch, capsys):
@@ -168,8 +170,8 @@ def test_the_summary_says_that_a_draft_is_smaller(clip, monkeypatch, capsys):
 def test_large_frames_in_slices_give_the_same_bytes_in_any_number_of_runs(tmp_path, monkeypatch):
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(8, 4))
     monkeypatch.setattr(encoders, "_LARGE", 0)
-    video = make_film(tmp_path / "in.mp4", size=(96, 160), shots=4)
-    check_ways(video, StylizeSettings("none"))
+    video = make_video(tmp_path / "in.mp4", size=(96, 160), shots=4)
+    check_resumed_and_split_runs(video, StylizeSettings("none"))
     assert b"sliced_threads=1" in (tmp_path / "whole.mp4").read_bytes()
     assert (
         np.abs(_read(tmp_path / "whole.mp4")[1] - _read(video)[1].astype(int)).mean() < 5
@@ -177,7 +179,7 @@ def test_large_frames_in_slices_give_the_same_bytes_in_any_number_of_runs(tmp_pa
 
 
 def test_the_options_for_large_frames_keep_the_header_that_earlier_segments_need(tmp_path, monkeypatch):
-    video, headers = make_film(tmp_path / "in.mp4", size=(96, 160), shots=1), []
+    video, headers = make_video(tmp_path / "in.mp4", size=(96, 160), shots=1), []
     for large in (0, 10**9):
         monkeypatch.setattr(encoders, "_LARGE", large)
         stylize(video, tmp_path / "out.mp4", StylizeSettings("none", overwrite=True))

@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 import pytest
-from shots_clip import CUTS, LENGTHS, make_film
+from shots_clip import CUTS, LENGTHS, make_video
 from small_runs import Stop
 
 from scenivid.engine import StylizeSettings, stylize
@@ -35,7 +35,7 @@ SHOTS, FRAMES = 4, sum(LENGTHS[:4])
 
 @pytest.fixture
 def video(tmp_path: Path) -> Path:
-    return make_film(tmp_path / "in.mp4", shots=SHOTS)
+    return make_video(tmp_path / "in.mp4", shots=SHOTS)
 
 
 @pytest.fixture

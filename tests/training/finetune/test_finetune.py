@@ -199,7 +199,11 @@ def test_distance_and_agreement_are_logged_and_start_at_full_agreement(
 
 
 def test_the_dry_run_checks_the_source(
-    source: Path, paintings: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture, unweighed: None
+    source: Path,
+    paintings: Path,
+    tmp_path: Path,
+    caplog: pytest.LogCaptureFixture,
+    fixed_memory_estimate: None,
 ) -> None:
     run(toy_recipe(source, paintings), tmp_path / "out", dry_run=True)
     assert not (tmp_path / "out").exists()

@@ -81,7 +81,7 @@ def test_training_starts_from_published_networks(photos: Path, tmp_path: Path) -
 
 
 def test_a_dry_run_writes_nothing_and_checks_the_data(
-    photos: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture, unweighed: None
+    photos: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture, fixed_memory_estimate: None
 ) -> None:
     with caplog.at_level("INFO"):
         run(toy_recipe(photos), tmp_path / "out", dry_run=True)

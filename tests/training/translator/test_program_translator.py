@@ -125,7 +125,7 @@ def test_bf16_and_the_perceptual_loss_run(data: Path) -> None:
 
 
 def test_a_dry_run_logs_and_writes_nothing(
-    data: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture, unweighed: None
+    data: Path, tmp_path: Path, caplog: pytest.LogCaptureFixture, fixed_memory_estimate: None
 ) -> None:
     with caplog.at_level("INFO"):
         run(tiny(data), tmp_path / "out", dry_run=True)
@@ -149,7 +149,7 @@ def test_its_checkpoint_can_be_imported_as_a_style(
     assert card.data == ("noise, CC0",) and not card.commercial_use and "unknown" in card.licence
 
 
-def test_the_paper_at_its_size_on_paper(unweighed: None) -> None:
+def test_the_paper_at_its_size_on_paper(fixed_memory_estimate: None) -> None:
     reported = describe(load_recipe(Recipe, None, ["pairs=somewhere"]))
     assert "g: 11,378,179 parameters" in reported
     assert "1,800,000 steps of 1 images per process at 256 px" in reported

@@ -41,7 +41,7 @@ def empty_folder(path: Path) -> Path:
     return path
 
 
-def made(maker: Callable[..., make_clips.Fingerprint], **arguments: object) -> Callable[[Path], Path]:
+def clip_writer(maker: Callable[..., make_clips.Fingerprint], **arguments: object) -> Callable[[Path], Path]:
     def make(path: Path) -> Path:
         return maker(path, **arguments).path
 
@@ -57,15 +57,15 @@ def made(maker: Callable[..., make_clips.Fingerprint], **arguments: object) -> C
         ("empty.mp4", nothing, "an empty file"),
         ("folder", empty_folder, "contains no frames"),
         ("audio.wav", make_clips.audio_only, r"contains no video stream \(only audio\)"),
-        ("none.mkv", made(make_clips.no_frames), "contains no frames"),
-        ("none.mp4", made(make_clips.no_frames), "no video stream|contains no frames"),
+        ("none.mkv", clip_writer(make_clips.no_frames), "contains no frames"),
+        ("none.mp4", clip_writer(make_clips.no_frames), "no video stream|contains no frames"),
         ("half.mp4", make_clips.without_index, "its index .* is missing"),
         (
             "cut.mp4",
-            made(make_clips.truncated),
+            clip_writer(make_clips.truncated),
             r"data end after \d+ of the 40 frames announced; add --duration",
         ),
-        ("cut.mkv", made(make_clips.truncated), r"data end after \d+ frames; add --duration"),
+        ("cut.mkv", clip_writer(make_clips.truncated), r"data end after \d+ frames; add --duration"),
     ],
 )
 def test_an_unreadable_source_is_refused_when_it_is_opened(

@@ -8,18 +8,18 @@ import pytest
 from scenivid.video.writing.video_track.track import PacketTiming, packet_timing
 
 
-def made(*groups: list[int], last: int = 1, exact_end: bool = False) -> PacketTiming:
+def create_timing(*groups: list[int], last: int = 1, exact_end: bool = False) -> PacketTiming:
     return packet_timing([np.array(group, np.int64) for group in groups], last, exact_end)
 
 
 def test_without_reordering_a_packet_is_decoded_when_it_is_shown() -> None:
-    actual = made([0, 3, 4, 9], [12, 13], last=5)
+    actual = create_timing([0, 3, 4, 9], [12, 13], last=5)
     assert actual.dts.tolist() == [0, 3, 4, 9, 12, 13]
     assert actual.durations.tolist() == [3, 1, 5, 3, 1, 5]
 
 
 def test_reordered_packets_are_decoded_in_time_and_in_order() -> None:
-    actual = made([0, 4, 2, 1, 3], [5, 9, 7, 6, 8])
+    actual = create_timing([0, 4, 2, 1, 3], [5, 9, 7, 6, 8])
     assert actual.dts.tolist() == [-2, -1, 0, 1, 2, 3, 4, 5, 6, 7]
     assert actual.durations.tolist() == [1] * 10
 
@@ -39,11 +39,11 @@ def test_variable_rates_keep_decoding_times_growing_and_never_late() -> None:
 
 
 def test_where_lengths_add_up_in_the_order_of_decoding_the_sum_is_right() -> None:
-    actual = made([0, 40, 20, 10, 30], last=10, exact_end=True)
+    actual = create_timing([0, 40, 20, 10, 30], last=10, exact_end=True)
     assert actual.durations[-1] == 50 + actual.dts[0] - actual.dts[-1]
 
 
 @pytest.mark.parametrize("count", [1, 2, 3])
 def test_a_few_frames_are_enough(count: int) -> None:
-    actual = made(list(range(count)), last=2)
+    actual = create_timing(list(range(count)), last=2)
     assert len(actual.dts) == count and actual.durations[-1] == 2
