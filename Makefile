@@ -5,10 +5,11 @@ VENV := .venv
 BIN := $(VENV)/bin
 BASE := $(VENV)/.base
 READY := $(VENV)/.installed
+NODE_MODULES := web/node_modules/.package-lock.json
 PIP := $(BIN)/python -m pip install --quiet --constraint constraints.txt
 INSTALL := $(PIP) --editable
 
-.PHONY: demo check test test-slow test-all quick references slow-marks lint type docs web gpu clean
+.PHONY: demo check test test-slow test-all quick references slow-marks lint type docs front-end web gpu clean
 
 demo: $(BASE)
 	mkdir -p out
@@ -60,9 +61,14 @@ docs: $(BASE)
 	$(INSTALL) ".[docs]"
 	NO_MKDOCS_2_WARNING=1 $(BIN)/python -m mkdocs build --strict
 
+# After a change of web/src or of a style's options: renews the generated types and the web UI's bundle.
+front-end: $(BASE) $(NODE_MODULES)
+	$(BIN)/python web/export_options.py
+	npm run --prefix web --silent check
+	npm run --prefix web --silent build:ui
+
 # The browser app, into build/web; `make docs` then places it into the site.
-web: $(BASE)
-	npm ci --prefix web --silent
+web: $(BASE) $(NODE_MODULES)
 	$(BIN)/python web/export_styles.py build/web
 	node web/build.mjs build/web
 
@@ -84,6 +90,9 @@ ifdef TORCH_INDEX
 endif
 	$(INSTALL) ".[$(EXTRAS)]" --no-compile
 	touch $(READY)
+
+$(NODE_MODULES): web/package-lock.json
+	npm ci --prefix web --silent
 
 clean:
 	rm -rf $(VENV) out build *.egg-info

@@ -18,7 +18,7 @@ from scenivid.engine import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.options import OPTIONS
 from scenivid.ui import server
-from scenivid.ui.choices import FORMATS, STYLE_OPTIONS, Choices, exact_time, format_value
+from scenivid.ui.choices import FORMATS, Choices, exact_time, format_value
 
 
 def test_the_defaults_match_the_command_line_and_are_passed_explicitly() -> None:
@@ -30,19 +30,14 @@ def test_the_defaults_match_the_command_line_and_are_passed_explicitly() -> None
     )
 
 
-def test_the_front_end_offers_every_format_and_starts_with_the_defaults() -> None:
-    source = Path(__file__).resolve().parents[2] / "web" / "src"
-    back_end, state = ((source / name).read_text("utf-8") for name in ("http/main.ts", "ui/state.ts"))
+def test_the_front_end_offers_every_format() -> None:
+    back_end = (Path(__file__).resolve().parents[2] / "web/src/http/main.ts").read_text("utf-8")
     assert set(json.loads(re.findall(r"formats: (\[.*\])", back_end)[0])) == set(FORMATS)
-    usual = dict(re.findall(r"(\w+): ([^,]+),", state.partition("STYLE_OPTIONS = {")[2].partition("}")[0]))
-    assert {name: json.loads(text) for name, text in usual.items()} == {
-        name: getattr(Choices(), name) for name in STYLE_OPTIONS[1:]
-    }
 
 
-def test_the_front_ends_ranges_are_up_to_date() -> None:
+def test_the_front_ends_options_are_up_to_date() -> None:
     script = runpy.run_path(str(Path(__file__).resolve().parents[2] / "web" / "export_options.py"))
-    assert script["RANGES"].read_text("utf-8") == script["format_ranges"](), "run web/export_options.py"
+    assert script["MODULE"].read_text("utf-8") == script["format_module"](), "run `make front-end`"
 
 
 def test_sliders_have_the_ranges_of_the_options() -> None:

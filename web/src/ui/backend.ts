@@ -4,39 +4,18 @@
  * All times are seconds from the first frame of the source.
  */
 import type { FunctionComponent } from "preact";
+import type { StyleOptions } from "./style-options.ts";
 
 export type Quality = "draft" | "standard" | "best";
 
 /** The options of a job, named as in the HTTP API. Null leaves the value to the style or the back end. */
-export interface Options {
+export interface Options extends StyleOptions {
   style: string;
-  strength: number;
-  ink: number | null;
-  line_width: number | null;
-  layers: "off" | "on" | null;
-  /** In stops. */
-  exposure: number | null;
-  auto_exposure: "on" | "off" | null;
-  saturation: number | null;
-  consistency: number;
-  paint: number | "auto" | "full";
-  /** A built-in sky, or the id of a source. */
-  sky: string | null;
-  sky_seed: number | null;
-  sky_drift: number | null;
-  sky_detect: "careful" | "eager" | null;
-  guard: "off" | "on" | null;
-  glow: number | null;
-  faces: "keep" | "anime" | null;
-  face_strength: number | null;
   /** Faces that stay undrawn, each as a `Face.point`. */
   keep_face: string[] | null;
   /** Colours, eye designs, beards and glasses; see `characters.ts`. */
   character: string[] | null;
-  only: "people" | "subjects" | "background" | null;
-  twos: boolean | null;
-  /** `like`, `mask` and `painted` are ids of sources. Keyframes lie over `style`, unless that is "painted". */
-  like: string | null;
+  /** `mask` and `painted` are ids of sources. Keyframes lie over `style`, unless that is "painted". */
   mask: string | null;
   /** `ID@SECONDS` binds an image to a frame. */
   painted: string[] | null;

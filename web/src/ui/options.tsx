@@ -12,11 +12,11 @@ import { type Key, localError, percent, styleAbout, styleName, t } from "./i18n.
 import { KeyframePanel, KeyframeTile } from "./keyframes.tsx";
 import { choosingFaces } from "./playback.ts";
 import { presetOptions, PresetPanel } from "./presets.tsx";
-import RANGES from "./ranges.json"; // written by export_options.py
 import {
   backend, cameraOpen, capabilities, currentKey, inertOptions, lastChanged, options, presets, previewOptions, resolved, sameOptions, setOptions, settings, source,
-  STYLE_OPTIONS, styleChanges, styleDefaults, styleOptions, supports, trip, updateClip,
+  styleChanges, styleDefaults, styleOptions, supports, trip, updateClip,
 } from "./state.ts";
+import { RANGES, STYLE_OPTIONS } from "./style-options.ts";
 import { Thumbnail } from "./thumbnail.tsx";
 
 const SKIES = ["auto", "day", "dusk", "night"] as const, QUALITIES = ["draft", "standard", "best"] as const;

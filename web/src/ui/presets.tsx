@@ -5,7 +5,8 @@ import { loadPresets } from "./clips.ts";
 import { Button, CopyButton } from "./controls.tsx";
 import { t } from "./i18n.ts";
 import { styleLabel } from "./stage.tsx";
-import { backend, compared, frame, presets, previewOptions, report, setOptions, source, STYLE_OPTIONS, timeOf } from "./state.ts";
+import { backend, compared, frame, presets, previewOptions, report, setOptions, source, timeOf } from "./state.ts";
+import { STYLE_OPTIONS } from "./style-options.ts";
 import { showBothSides } from "./wipe.tsx";
 
 export const presetOptions = (preset: Preset): Partial<Options> => ({ ...STYLE_OPTIONS, ...preset.options });

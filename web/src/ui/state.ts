@@ -3,17 +3,13 @@ import { batch, computed, signal } from "@preact/signals";
 import type { Backend, Capabilities, Failure, Job, Keyframes, Options, Painting, Preset, Progress, Sheets, Source, Trim } from "./backend.ts";
 import { withoutPaints } from "./characters.ts";
 import { load, store } from "./storage.ts";
+import { ENGINE_DEFAULTS, STYLE_OPTIONS } from "./style-options.ts";
 
-/** The options that make up a style; a preset stores them. */
-export const STYLE_OPTIONS = {
-  strength: 1, ink: null, consistency: 0.7, paint: "auto", sky: null, glow: null, faces: null, face_strength: null, only: null, twos: null, like: null,
-  guard: null, sky_seed: null, sky_drift: null, sky_detect: null, line_width: null, layers: null, exposure: null, saturation: null, auto_exposure: null,
-} satisfies Partial<Options>;
 /** The options that each clip has for itself. */
 const CLIP_OPTIONS = { start: null, duration: null, mask: null, keep_face: null, character: null };
 export const DEFAULTS: Options = { style: "", ...STYLE_OPTIONS, ...CLIP_OPTIONS, painted: null, propagation: null, quality: null, size: null, format: null, hdr: null };
 /** What null stands for, unless the style says otherwise. */
-const NEUTRAL = { ...STYLE_OPTIONS, sky: "keep", glow: 0, faces: "keep", twos: false, ink: 0.3, face_strength: 1, line_width: 1, exposure: 0, saturation: 1, auto_exposure: "on" } as const;
+const NEUTRAL = { ...ENGINE_DEFAULTS, sky: "keep", glow: 0, faces: "keep", ink: 0.3 } as const;
 
 /** The options that all clips share. `picture` is the format of images. */
 export type Settings = Options & { picture: string | null };
