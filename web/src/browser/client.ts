@@ -10,10 +10,13 @@ type Waiting = { resolve: (result: never) => void; reject: (error: Error) => voi
 export async function startWorker(onProgress: (progress: Progress) => void): Promise<Client> {
   let failure: unknown;
   for (const device of await devices()) {
-    const worker = new Worker(new URL("worker.js", import.meta.url), { type: "module" }), call = connect(worker, onProgress);
+    const worker = new Worker(new URL("worker.js", import.meta.url), { type: "module" }),
+      call = connect(worker, onProgress);
     try {
       const known: Record<string, unknown> = { where: await call("begin", device), then: undefined };
-      return new Proxy(known, { get: (_, name: keyof Calls) => (name in known ? known[name] : (...values: unknown[]) => call(name, ...values)) }) as Client;
+      return new Proxy(known, {
+        get: (_, name: keyof Calls) => (name in known ? known[name] : (...values: unknown[]) => call(name, ...values)),
+      }) as Client;
     } catch (error) {
       worker.terminate();
       failure = error;
@@ -22,7 +25,10 @@ export async function startWorker(onProgress: (progress: Progress) => void): Pro
   throw failure;
 }
 
-function connect(worker: Worker, onProgress: (progress: Progress) => void): (name: keyof Calls, ...values: unknown[]) => Promise<unknown> {
+function connect(
+  worker: Worker,
+  onProgress: (progress: Progress) => void,
+): (name: keyof Calls, ...values: unknown[]) => Promise<unknown> {
   const waiting = new Map<number, Waiting>();
   let last = 0;
   worker.onmessage = ({ data }) => {
@@ -36,10 +42,14 @@ function connect(worker: Worker, onProgress: (progress: Progress) => void): (nam
     for (const { reject } of waiting.values()) reject(new Error(event.message || "the worker could not be loaded"));
     waiting.clear();
   };
-  return (name, ...values) => new Promise((resolve, reject) => {
-    waiting.set(++last, { resolve, reject });
-    worker.postMessage({ id: last, name, values }, values.filter(value => value instanceof ImageBitmap));
-  });
+  return (name, ...values) =>
+    new Promise((resolve, reject) => {
+      waiting.set(++last, { resolve, reject });
+      worker.postMessage(
+        { id: last, name, values },
+        values.filter(value => value instanceof ImageBitmap),
+      );
+    });
 }
 
 /** The devices to try, the fastest first. */

@@ -27,7 +27,8 @@ export class Jobs {
   }
 
   async control({ id }: Job, action: "cancel" | "resume" | "remove" | "restore"): Promise<void> {
-    const job = this.list.find(one => one.id === id), { removed, running } = this;
+    const job = this.list.find(one => one.id === id),
+      { removed, running } = this;
     if (action === "restore" && removed) {
       this.removed = null;
       this.set([...this.list, removed].sort((one, other) => Number(other.id) - Number(one.id)));
@@ -48,26 +49,39 @@ export class Jobs {
   progressed({ fraction, latest }: Progress): void {
     const { running } = this;
     if (!running || running.cancelled) return latest.image.close();
-    const measured = (performance.now() - running.began) / 1000 / fraction, trust = Math.min(1, fraction / MEASURED);
-    const total = trust * measured + (1 - trust) * (running.estimated ?? measured), before = this.find(running.id).latest;
+    const measured = (performance.now() - running.began) / 1000 / fraction,
+      trust = Math.min(1, fraction / MEASURED);
+    const total = trust * measured + (1 - trust) * (running.estimated ?? measured),
+      before = this.find(running.id).latest;
     this.update(running.id, { progress: { fraction, secondsLeft: fraction ? total * (1 - fraction) : null }, latest });
     before?.image.close();
   }
 
   private async run({ id, source, options }: Job): Promise<void> {
-    const running: Jobs["running"] = (this.running = { id, began: performance.now(), estimated: null, cancelled: false });
+    const running: Jobs["running"] = (this.running = {
+      id,
+      began: performance.now(),
+      estimated: null,
+      cancelled: false,
+    });
     let outcome: Partial<Job>;
     this.update(id, { state: "running", progress: { fraction: 0 } });
     try {
-      const worker = await this.worker(), { seconds, quality, width, height } = await this.estimate(source.id, options);
+      const worker = await this.worker(),
+        { seconds, quality, width, height } = await this.estimate(source.id, options);
       if (running.cancelled) throw new DOMException("cancelled", "AbortError");
       Object.assign(running, { began: performance.now(), estimated: seconds });
       const blob = await worker.render(id, source.id, { ...options, quality });
       const name = `${source.title.replace(/\.[^.]*$/, "")}-${options.style}.${source.isImage ? "png" : "mp4"}`;
       const url = URL.createObjectURL(new File([blob], name, { type: source.isImage ? "image/png" : "video/mp4" }));
-      const notes = [`${width} × ${height}`, ...(source.isImage ? [] : [t(`quality_${quality}`)])].map(text => ({ text }));
+      const notes = [`${width} × ${height}`, ...(source.isImage ? [] : [t(`quality_${quality}`)])].map(text => ({
+        text,
+      }));
       const posterUrl = source.isImage ? url : await poster(this.find(id)?.latest?.image);
-      outcome = { state: "done", result: { url, name, bytes: blob.size, posterUrl, notes, seconds: (performance.now() - running.began) / 1000 } };
+      outcome = {
+        state: "done",
+        result: { url, name, bytes: blob.size, posterUrl, notes, seconds: (performance.now() - running.began) / 1000 },
+      };
     } catch (error) {
       outcome = { state: "failed", error: explained(error) };
     }

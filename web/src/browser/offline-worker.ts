@@ -13,8 +13,12 @@ const RELEASE_FOLDER = /\/[0-9a-f]{12}\//;
 worker.addEventListener("install", event => event.waitUntil(install()));
 worker.addEventListener("activate", event => {
   // The previous release stays: a tab may still be running it.
-  const old = caches.keys().then(names => names.filter(name => name.startsWith("scenivid-") && name !== NAME).slice(0, -1));
-  event.waitUntil(old.then(names => Promise.all(names.map(name => caches.delete(name)))).then(() => worker.clients.claim()));
+  const old = caches
+    .keys()
+    .then(names => names.filter(name => name.startsWith("scenivid-") && name !== NAME).slice(0, -1));
+  event.waitUntil(
+    old.then(names => Promise.all(names.map(name => caches.delete(name)))).then(() => worker.clients.claim()),
+  );
 });
 worker.addEventListener("fetch", event => {
   const { request } = event;

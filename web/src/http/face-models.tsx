@@ -16,7 +16,8 @@ const status = signal<Status>({ state: "missing" });
 const needsModels = (wanted: Options) => resolved(wanted).faces === "anime";
 
 /** A preview never starts the download: the tiles show styles that the user hasn't chosen. */
-export const previewable = (wanted: Options): Options => (status.value.state !== "ready" && needsModels(wanted) ? { ...wanted, faces: "keep" } : wanted);
+export const previewable = (wanted: Options): Options =>
+  status.value.state !== "ready" && needsModels(wanted) ? { ...wanted, faces: "keep" } : wanted;
 
 export async function checkModels(): Promise<void> {
   if ((await get<Status>("models/faces")).state === "ready") status.value = { state: "ready" };
@@ -26,20 +27,32 @@ async function download(): Promise<void> {
   const failed = ({ message }: Error): Status => ({ state: "failed", error: message });
   status.value = { state: "downloading" };
   status.value = await post<Status>("models/faces").catch(failed);
-  while (status.value.state === "downloading") status.value = await sleep(POLL_MS).then(() => get<Status>("models/faces")).catch(failed);
-  if (status.value.state === "ready") revealed.clear(), revision.value++;
+  while (status.value.state === "downloading")
+    status.value = await sleep(POLL_MS)
+      .then(() => get<Status>("models/faces"))
+      .catch(failed);
+  if (status.value.state === "ready") (revealed.clear(), revision.value++);
 }
 
 export function FaceModels() {
-  const { state, error } = status.value, wanted = needsModels(options.value);
+  const { state, error } = status.value,
+    wanted = needsModels(options.value);
   useLayoutEffect(() => void (wanted && state === "missing" && download()), [wanted]);
-  if (wanted && state === "downloading") return <p class="notice" role="status">{t("models_downloading")}</p>;
+  if (wanted && state === "downloading")
+    return (
+      <p class="notice" role="status">
+        {t("models_downloading")}
+      </p>
+    );
   return !wanted || state !== "failed" ? null : (
     <div class="notice" role="status">
       <span>{t("error_models")}</span>
       <Button onClick={download}>{t("try_again")}</Button>
       <Button onClick={() => setOptions({ faces: "keep" })}>{t("offer_faces")}</Button>
-      <details><summary>{t("details")}</summary><small lang="en">{error}</small></details>
+      <details>
+        <summary>{t("details")}</summary>
+        <small lang="en">{error}</small>
+      </details>
     </div>
   );
 }

@@ -11,8 +11,23 @@ import { keyframes } from "./keyframes.ts";
 import { server, slots, watchKernels } from "./server.tsx";
 import { upload } from "./upload.ts";
 
-type ApiStyle = { name: string; about: string; lines: number; commercial_use: boolean; effects: Partial<Options>; defaults: Partial<Options>; inert: Style["inert"] };
-type ApiPreset = { id: string; name: string; look: Partial<Options>; picture: string; style_file: string; command: string };
+type ApiStyle = {
+  name: string;
+  about: string;
+  lines: number;
+  commercial_use: boolean;
+  effects: Partial<Options>;
+  defaults: Partial<Options>;
+  inert: Style["inert"];
+};
+type ApiPreset = {
+  id: string;
+  name: string;
+  look: Partial<Options>;
+  picture: string;
+  style_file: string;
+  command: string;
+};
 
 const SIZES = { thumbnail: { thumbnail: true }, draft: { small: true }, screen: {}, full: { whole: true } };
 /** Seconds for which a still waits for the analysis of its shot. */
@@ -27,7 +42,8 @@ const exportFields = (what: Export) => ({ ...what, language: language.value });
 /** The task's second half renders the frames again without deflickering. Playback doesn't wait for that, so it isn't counted. */
 function previewProgress({ progress }: Task): Progress {
   if (!progress?.total) return toProgress(progress);
-  const { done, total, eta_seconds } = progress, left = Math.max(0, total / 2 - done);
+  const { done, total, eta_seconds } = progress,
+    left = Math.max(0, total / 2 - done);
   return { fraction: 1 - (2 * left) / total, secondsLeft: eta_seconds && (eta_seconds * left) / (total - done) };
 }
 
@@ -40,12 +56,24 @@ const http: Backend = {
   slots,
 
   async connect(onJobs) {
-    const [styles, here] = await Promise.all([get<ApiStyle[]>("styles"), get<typeof server.value>("here"), watchJobs(onJobs), checkModels()]);
+    const [styles, here] = await Promise.all([
+      get<ApiStyle[]>("styles"),
+      get<typeof server.value>("here"),
+      watchJobs(onJobs),
+      checkModels(),
+    ]);
     server.value = here;
     void watchKernels();
     return {
-      styles: styles.sort((one, other) => rank(one) - rank(other)).map(({ name, about, lines, commercial_use, effects, defaults, inert }) =>
-        ({ name, inert, description: about, nonCommercial: !commercial_use, defaults: { ink: lines, ...effects, ...defaults } })),
+      styles: styles
+        .sort((one, other) => rank(one) - rank(other))
+        .map(({ name, about, lines, commercial_use, effects, defaults, inert }) => ({
+          name,
+          inert,
+          description: about,
+          nonCommercial: !commercial_use,
+          defaults: { ink: lines, ...effects, ...defaults },
+        })),
       options: Object.keys(DEFAULTS) as (keyof Options)[],
       formats: ["mp4", "mp4-hevc", "webm", "gif", "mov-prores", "mkv-ffv1", "png", "jpg"],
     };
@@ -56,34 +84,57 @@ const http: Backend = {
 
   async still({ id }, at, options, size, patient) {
     const wait = patient ? WAIT_S.patient : WAIT_S.first;
-    const body = JSON.stringify({ source: id, at, wait, ...(options ? toApi(previewable(options)) : { style: "none", before: true }), ...SIZES[size] });
+    const body = JSON.stringify({
+      source: id,
+      at,
+      wait,
+      ...(options ? toApi(previewable(options)) : { style: "none", before: true }),
+      ...SIZES[size],
+    });
     const response = await request("stills", { method: "POST", body });
-    const list = (header: string): string[] => JSON.parse(response.headers.get(header) ?? "[]"), codes = list("Scenivid-Note-Codes");
+    const list = (header: string): string[] => JSON.parse(response.headers.get(header) ?? "[]"),
+      codes = list("Scenivid-Note-Codes");
     const leadIn = Number(response.headers.get("Scenivid-Lead-In") ?? 1);
-    return { image: await createImageBitmap(await response.blob()), leadIn, notes: list("Scenivid-Notes").map((text, index) => ({ text, code: codes[index] })) };
+    return {
+      image: await createImageBitmap(await response.blob()),
+      leadIn,
+      notes: list("Scenivid-Notes").map((text, index) => ({ text, code: codes[index] })),
+    };
   },
   async live(image, options) {
     const canvas = document.createElement("canvas");
     draw(canvas, image);
     image.close();
     const body = await new Promise<Blob | null>(resolve => canvas.toBlob(resolve, "image/jpeg", 0.9));
-    const response = await request(`live?${query({ options: JSON.stringify(previewable(options)) })}`, { method: "POST", body });
+    const response = await request(`live?${query({ options: JSON.stringify(previewable(options)) })}`, {
+      method: "POST",
+      body,
+    });
     return createImageBitmap(await response.blob());
   },
   preview: ({ id: source }, at, options, onUpdate, signal) =>
-    runTask("previews", { source, at, watched: true, ...toApi(previewable(options)), draft: options.quality !== "best" }, task => onUpdate({
-      ...previewProgress(task), ...(task.state === "queued" && task.before && { label: t("ahead_in_queue", { n: task.before }) }),
-      ready: task.frames ?? { source: 0, with: 0, without: 0 },
-      provisional: task.provisional,
-      frame: async (track, index) => (await request(`previews/${task.id}/${track}/${index}`, { signal })).blob(), // cancelling deletes the frames
-    }), signal),
+    runTask(
+      "previews",
+      { source, at, watched: true, ...toApi(previewable(options)), draft: options.quality !== "best" },
+      task =>
+        onUpdate({
+          ...previewProgress(task),
+          ...(task.state === "queued" && task.before && { label: t("ahead_in_queue", { n: task.before }) }),
+          ready: task.frames ?? { source: 0, with: 0, without: 0 },
+          provisional: task.provisional,
+          frame: async (track, index) => (await request(`previews/${task.id}/${track}/${index}`, { signal })).blob(), // cancelling deletes the frames
+        }),
+      signal,
+    ),
   faces: ({ id }, at, { keep_face, character }) => post("faces", { source: id, at, keep_face, character }),
   estimate: ({ id }, options) => post("estimate", { sources: [id], ...toApi(options) }),
-  command: async ({ id }, options) => (await post<{ command: string }>("command", { source: id, ...toApi(options) })).command,
+  command: async ({ id }, options) =>
+    (await post<{ command: string }>("command", { source: id, ...toApi(options) })).command,
   skyUrl: name => `/scenivid/sky-${name}.webp`,
 
   submit: ({ id }, options) => post("jobs", { source: id, ...toApi(options) }).then(refreshJobs),
-  control: ({ id }, action) => (action === "remove" ? remove(`jobs/${id}?undo=true`) : post(`jobs/${id}/${action}`)).then(refreshJobs),
+  control: ({ id }, action) =>
+    (action === "remove" ? remove(`jobs/${id}?undo=true`) : post(`jobs/${id}/${action}`)).then(refreshJobs),
   async views({ id }) {
     await runTask(`jobs/${id}/views`);
     const views = await get<Record<"source" | "result", View & { rate: number | null }>>(`jobs/${id}/views`);
@@ -94,12 +145,20 @@ const http: Backend = {
     await runTask(`jobs/${id}/exports`, fields, ({ progress }) => onProgress(toProgress(progress)));
     return `/api/jobs/${id}/exports?${query(fields)}`;
   },
-  exportPreviewUrl: ({ id }, what) => `/api/jobs/${id}/exports/preview?${query(exportFields({ ...what, size: "auto" }))}`,
-  measure: ({ id }, onProgress) => runTask(`jobs/${id}/flicker`, undefined, ({ progress }) => onProgress(toProgress(progress))).then(refreshJobs),
+  exportPreviewUrl: ({ id }, what) =>
+    `/api/jobs/${id}/exports/preview?${query(exportFields({ ...what, size: "auto" }))}`,
+  measure: ({ id }, onProgress) =>
+    runTask(`jobs/${id}/flicker`, undefined, ({ progress }) => onProgress(toProgress(progress))).then(refreshJobs),
   archiveUrl: jobs => `/api/results.zip?${jobs.map(({ id }) => `job=${id}`).join("&")}`,
 
   presets: {
-    list: async () => (await get<ApiPreset[]>("looks")).map(one => ({ ...one, options: one.look, imageUrl: one.picture, fileUrl: one.style_file })),
+    list: async () =>
+      (await get<ApiPreset[]>("looks")).map(one => ({
+        ...one,
+        options: one.look,
+        imageUrl: one.picture,
+        fileUrl: one.style_file,
+      })),
     save: (name, { id }, at, options) => post("looks", { source: id, at, name, ...options }),
     remove: ({ id }) => remove(`looks/${id}`),
   },

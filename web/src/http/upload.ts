@@ -5,21 +5,31 @@ import { fileSize, t } from "../ui/i18n.ts";
 import { load, store } from "../ui/storage.ts";
 import { type ApiSource, get, post, refusal, remove, toSource } from "./api.ts";
 
-const CHUNK_BYTES = 2 ** 25, REMEMBERED = 100, RETRY_MS = 1500;
+const CHUNK_BYTES = 2 ** 25,
+  REMEMBERED = 100,
+  RETRY_MS = 1500;
 
 type Upload = ApiSource | { name: string; size: number; received: number };
 const pathOf = (name: string) => `uploads/${name.replace("upload:", "")}`;
 
 export async function upload(file: File, { signal, onProgress, keyframe }: OpenRequest = {}): Promise<Source> {
-  const key = `${file.name}/${file.size}/${file.lastModified}`, known = () => load<Record<string, string>>("uploads") ?? {};
-  const sent = (bytes: number) => onProgress?.({ fraction: bytes / file.size, label: t("sent_of", { sent: fileSize(bytes), all: fileSize(file.size) }) });
+  const key = `${file.name}/${file.size}/${file.lastModified}`,
+    known = () => load<Record<string, string>>("uploads") ?? {};
+  const sent = (bytes: number) =>
+    onProgress?.({
+      fraction: bytes / file.size,
+      label: t("sent_of", { sent: fileSize(bytes), all: fileSize(file.size) }),
+    });
   async function announce(): Promise<Upload> {
     const state = await post<Upload>("uploads", { name: file.name, size: file.size, painting: keyframe });
     store("uploads", { ...Object.fromEntries(Object.entries(known()).slice(-REMEMBERED)), [key]: state.name });
     return state;
   }
   // The same file may have been uploaded before, as a whole or in part.
-  const look = (name?: string) => (name ? get<Upload>(pathOf(name)).catch((error: Failure) => (error.status ? announce() : Promise.reject(error))) : announce());
+  const look = (name?: string) =>
+    name
+      ? get<Upload>(pathOf(name)).catch((error: Failure) => (error.status ? announce() : Promise.reject(error)))
+      : announce();
 
   let state = await look(known()[key]);
   while ("received" in state) {
@@ -27,7 +37,12 @@ export async function upload(file: File, { signal, onProgress, keyframe }: OpenR
     sent(received);
     try {
       signal?.throwIfAborted();
-      state = await send(`/api/${pathOf(name)}?at=${received}`, file.slice(received, received + CHUNK_BYTES), bytes => sent(received + bytes), signal);
+      state = await send(
+        `/api/${pathOf(name)}?at=${received}`,
+        file.slice(received, received + CHUNK_BYTES),
+        bytes => sent(received + bytes),
+        signal,
+      );
     } catch (error) {
       const { status = 0 } = error as Failure;
       if (signal?.aborted) remove(pathOf(name)).catch(() => {});

@@ -39,44 +39,86 @@ export async function mount(to: Backend): Promise<void> {
   effect(() => void root.classList.toggle("dark", dark.value));
   effect(() => {
     root.classList.toggle("fullscreen", fullscreen.value); // enough on its own where the API is missing, as on iPhones
-    void (fullscreen.value ? root.requestFullscreen?.() : document.fullscreenElement && document.exitFullscreen())?.catch(() => {});
+    void (
+      fullscreen.value ? root.requestFullscreen?.() : document.fullscreenElement && document.exitFullscreen()
+    )?.catch(() => {});
   });
   document.onfullscreenchange = () => void (document.fullscreenElement || (fullscreen.value = false));
   document.onkeydown = event => {
     if (event.key === "Escape") fullscreen.value = sheetOpen.value = choosingFaces.value = false;
-    if (event.key !== " " || !(event.target as Element).matches("body, [type=range]") || source.value?.isImage !== false) return;
+    if (
+      event.key !== " " ||
+      !(event.target as Element).matches("body, [type=range]") ||
+      source.value?.isImage !== false
+    )
+      return;
     event.preventDefault();
     togglePlayback();
   };
-  await connect(to).then(() => Promise.all([restoreClips(), loadPresets()])).catch(report);
+  await connect(to)
+    .then(() => Promise.all([restoreClips(), loadPresets()]))
+    .catch(report);
   acceptDrops();
   watchJobs();
   render(<App />, document.body);
 }
 
 function App() {
-  const editing = Boolean(clip.value) || cameraOpen.value, Slot = backend.slots?.header;
+  const editing = Boolean(clip.value) || cameraOpen.value,
+    Slot = backend.slots?.header;
   return (
     <>
       <header>
-        <h1>sceni<i /><b>vid</b></h1>
+        <h1>
+          sceni
+          <i />
+          <b>vid</b>
+        </h1>
         {clips.value.length === 1 && !cameraOpen.value && <FileList />}
         <nav aria-label={t("more")}>
-          {jobs.value.length > 0 && <a class="tool" href="#results" aria-label={t("results_n", { n: jobs.value.length })}><Icon name="results" />{jobs.value.length}</a>}
+          {jobs.value.length > 0 && (
+            <a class="tool" href="#results" aria-label={t("results_n", { n: jobs.value.length })}>
+              <Icon name="results" />
+              {jobs.value.length}
+            </a>
+          )}
           {editing && (
-            <FileButton id="file" class="tool" title={t("add_files")} aria-label={t("add_files")} accept={ACCEPT} multiple onFiles={addFiles}>
-              <Icon name="add" /><span class="wide">{t("add_files")}</span>
+            <FileButton
+              id="file"
+              class="tool"
+              title={t("add_files")}
+              aria-label={t("add_files")}
+              accept={ACCEPT}
+              multiple
+              onFiles={addFiles}
+            >
+              <Icon name="add" />
+              <span class="wide">{t("add_files")}</span>
             </FileButton>
           )}
-          {clip.value && navigator.mediaDevices && <Button class="tool wide" icon="camera" label={t("camera")} onClick={() => (cameraOpen.value = true)} />}
+          {clip.value && navigator.mediaDevices && (
+            <Button class="tool wide" icon="camera" label={t("camera")} onClick={() => (cameraOpen.value = true)} />
+          )}
           {Slot && <Slot />}
           <label class="tool" title={t("language")}>
-            <select aria-label={t("language")} value={language.value} onChange={event => store("language", (language.value = event.currentTarget.value as "en"))}>
-              {Object.entries(LANGUAGES).map(([tag, name]) => <option value={tag} lang={tag}>{name}</option>)}
+            <select
+              aria-label={t("language")}
+              value={language.value}
+              onChange={event => store("language", (language.value = event.currentTarget.value as "en"))}
+            >
+              {Object.entries(LANGUAGES).map(([tag, name]) => (
+                <option value={tag} lang={tag}>
+                  {name}
+                </option>
+              ))}
             </select>
             <Icon name="language" />
           </label>
-          <Button icon="theme" label={t(dark.value ? "light_theme" : "dark_theme")} onClick={() => store("theme", (dark.value = !dark.value) ? "dark" : "light")} />
+          <Button
+            icon="theme"
+            label={t(dark.value ? "light_theme" : "dark_theme")}
+            onClick={() => store("theme", (dark.value = !dark.value) ? "dark" : "light")}
+          />
         </nav>
       </header>
       <main>
@@ -96,22 +138,45 @@ function Editor() {
         {clips.value.length > 1 && !cameraOpen.value && <FileList />}
         <Stage />
         <Messages />
-        <div class="playback">{of && of.frames > 1 && <Timeline of={of} />}<Transport /></div>
+        <div class="playback">
+          {of && of.frames > 1 && <Timeline of={of} />}
+          <Transport />
+        </div>
       </div>
-      <div class="sidebar"><Sidebar />{cameraOpen.value ? <CameraActions /> : <Actions />}</div>
+      <div class="sidebar">
+        <Sidebar />
+        {cameraOpen.value ? <CameraActions /> : <Actions />}
+      </div>
       {backend.keyframes && <RoundTripTasks />}
     </section>
   );
 }
 
 function Messages() {
-  const Slot = backend.slots?.messages, silent = stream.value?.getAudioTracks().length === 0;
+  const Slot = backend.slots?.messages,
+    silent = stream.value?.getAudioTracks().length === 0;
   return (
     <div class="messages">
-      <Alert error={failure.value}><Button icon="close" label={t("dismiss")} onClick={() => (failure.value = null)} /></Alert>
-      {!cameraOpen.value && <><Alert error={clip.value?.error} /><JobError /></>}
+      <Alert error={failure.value}>
+        <Button icon="close" label={t("dismiss")} onClick={() => (failure.value = null)} />
+      </Alert>
+      {!cameraOpen.value && (
+        <>
+          <Alert error={clip.value?.error} />
+          <JobError />
+        </>
+      )}
       {Slot && <Slot />}
-      <p class="notice" role="status">{[silent && t("camera_silent"), source.value?.warning, optionHint(), ...notes.value.map(note => noteText(note, options.value))].filter(Boolean).join(" ")}</p>
+      <p class="notice" role="status">
+        {[
+          silent && t("camera_silent"),
+          source.value?.warning,
+          optionHint(),
+          ...notes.value.map(note => noteText(note, options.value)),
+        ]
+          .filter(Boolean)
+          .join(" ")}
+      </p>
     </div>
   );
 }

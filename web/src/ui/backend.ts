@@ -117,10 +117,22 @@ export interface Job {
   /** The newest stylized frame of a running job. The front end doesn't close the image. */
   latest?: { at: number; image: ImageBitmap };
   error?: Failure;
-  result?: { url: string; name: string; bytes: number; posterUrl?: string; seconds?: number; keyframeSeconds?: number; notes?: Note[] };
+  result?: {
+    url: string;
+    name: string;
+    bytes: number;
+    posterUrl?: string;
+    seconds?: number;
+    keyframeSeconds?: number;
+    notes?: Note[];
+  };
   command?: string;
   keyframes?: Keyframes;
-  flicker?: { verdict: string; warnings: string[]; rows: Record<"key" | "label" | "source" | "output" | "better", string>[] };
+  flicker?: {
+    verdict: string;
+    warnings: string[];
+    rows: Record<"key" | "label" | "source" | "output" | "better", string>[];
+  };
 }
 
 /** A file that the browser can show. `offset` is the time in it at which the result begins. */
@@ -223,7 +235,13 @@ export interface Backend {
   /** Scene cuts with `start` < time <= `end`. The front end asks for a few seconds at a time, while no job runs. */
   cuts?(source: Source, start: number, end: number): Promise<number[]>;
   /** Renders about five seconds from `at`, at most to the end of the trimmed range, until `signal` aborts. */
-  preview?(source: Source, at: number, options: Options, onUpdate: (preview: MotionPreview) => void, signal: AbortSignal): Promise<void>;
+  preview?(
+    source: Source,
+    at: number,
+    options: Options,
+    onUpdate: (preview: MotionPreview) => void,
+    signal: AbortSignal,
+  ): Promise<void>;
   /** Fills in `job.flicker`. */
   measure?(job: Job, onProgress: (progress: Progress) => void): Promise<void>;
   /** The URL of an archive of results. Without it, they are downloaded one by one. */
@@ -246,12 +264,29 @@ export interface Backend {
     /** Prompts for an image editor, by name. Those for frames include "example", which takes the design from a second image. */
     prompts(of: "sheets" | "frames"): Promise<Record<string, string>>;
     /** Puts the key poses on sheets. */
-    sheets(source: Source, trim: Trim, count: number | undefined, signal: AbortSignal, onProgress: (progress: Progress) => void): Promise<Sheets>;
+    sheets(
+      source: Source,
+      trim: Trim,
+      count: number | undefined,
+      signal: AbortSignal,
+      onProgress: (progress: Progress) => void,
+    ): Promise<Sheets>;
     /** Splits sheets into panels and finds each image's frame, unless it is `ID@SECONDS`. `saved` times bind single images, and `likely` ones are preferred. */
-    locate(source: Source, trim: Trim, images: string[], times: { saved?: number[]; likely?: number[] }, signal: AbortSignal,
-      onProgress: (progress: Progress) => void): Promise<Painting[]>;
+    locate(
+      source: Source,
+      trim: Trim,
+      images: string[],
+      times: { saved?: number[]; likely?: number[] },
+      signal: AbortSignal,
+      onProgress: (progress: Progress) => void,
+    ): Promise<Painting[]>;
     /** Propagates `options.painted` through the trimmed range. Previews work once `keyframes` is reported. */
-    propagate(source: Source, at: number, options: Options, signal: AbortSignal,
-      onUpdate: (update: Progress & { done: boolean; notes: string[]; keyframes?: Keyframes }) => void): Promise<void>;
+    propagate(
+      source: Source,
+      at: number,
+      options: Options,
+      signal: AbortSignal,
+      onUpdate: (update: Progress & { done: boolean; notes: string[]; keyframes?: Keyframes }) => void,
+    ): Promise<void>;
   };
 }

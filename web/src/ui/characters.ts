@@ -6,15 +6,25 @@ export type Character = { point: string; traits: Traits };
 
 export function parseCharacters(values: string[] | null): Character[] {
   return (values ?? []).map(value => {
-    const colon = value.lastIndexOf(":"), pairs = value.slice(colon + 1).toLowerCase().split(",");
-    return { point: value.slice(0, Math.max(colon, 0)), traits: Object.fromEntries(pairs.map(pair => pair.split("=").map(part => part.trim()))) };
+    const colon = value.lastIndexOf(":"),
+      pairs = value
+        .slice(colon + 1)
+        .toLowerCase()
+        .split(",");
+    return {
+      point: value.slice(0, Math.max(colon, 0)),
+      traits: Object.fromEntries(pairs.map(pair => pair.split("=").map(part => part.trim()))),
+    };
   });
 }
 
 /** Characters without any choice are left out. */
 export function formatCharacters(characters: Character[]): string[] | null {
   const values = characters.flatMap(({ point, traits }) => {
-    const pairs = Object.entries(traits).filter(([, value]) => value).map(pair => pair.join("=")).join();
+    const pairs = Object.entries(traits)
+      .filter(([, value]) => value)
+      .map(pair => pair.join("="))
+      .join();
     return pairs ? [point ? `${point}:${pairs}` : pairs] : [];
   });
   return values.length ? values : null;

@@ -5,22 +5,63 @@ import { localError, t } from "./i18n.ts";
 import { setPaintings } from "./keyframe-edits.ts";
 import { playResult } from "./playback.ts";
 import {
-  backend, cameraOpen, capabilities, type Clip, clip, clips, currentKey, failure, frame, imagesOf, jobOf, NEW_TRIP, optionsOf, playing, presets, type Propagated,
-  rangeOf, report, revision, type RoundTrip, selectedClips, setOptions, styleChanges, trimKey, trimTo, updateClip,
+  backend,
+  cameraOpen,
+  capabilities,
+  type Clip,
+  clip,
+  clips,
+  currentKey,
+  failure,
+  frame,
+  imagesOf,
+  jobOf,
+  NEW_TRIP,
+  optionsOf,
+  playing,
+  presets,
+  type Propagated,
+  rangeOf,
+  report,
+  revision,
+  type RoundTrip,
+  selectedClips,
+  setOptions,
+  styleChanges,
+  trimKey,
+  trimTo,
+  updateClip,
 } from "./state.ts";
 import { load, store } from "./storage.ts";
 
 /** A clip in `localStorage`, in the format of earlier versions. */
 type StoredClip = {
-  name: string; ticked?: boolean; seen: boolean; mask?: string | null; keep_face?: string[] | null; character?: string[] | null; part?: Partial<Trim>;
-  own?: { painted: string[]; taken: boolean } & Omit<Propagated, "images" | "active">; trip?: RoundTrip;
+  name: string;
+  ticked?: boolean;
+  seen: boolean;
+  mask?: string | null;
+  keep_face?: string[] | null;
+  character?: string[] | null;
+  part?: Partial<Trim>;
+  own?: { painted: string[]; taken: boolean } & Omit<Propagated, "images" | "active">;
+  trip?: RoundTrip;
 };
 
 let lastKey = 0;
 /** Files are opened one after the other. */
 let opening = Promise.resolve();
 
-const newClip = (title: string, more: Partial<Clip>): Clip => ({ key: ++lastKey, title, selected: true, start: null, duration: null, mask: null, keep_face: null, character: null, ...more });
+const newClip = (title: string, more: Partial<Clip>): Clip => ({
+  key: ++lastKey,
+  title,
+  selected: true,
+  start: null,
+  duration: null,
+  mask: null,
+  keep_face: null,
+  character: null,
+  ...more,
+});
 const byKey = (key: number) => clips.value.find(one => one.key === key);
 const identity = (file?: File) => `${file?.name}/${file?.size}/${file?.lastModified}`;
 
@@ -29,7 +70,8 @@ export function showClip(next: Clip | undefined): void {
     if (next?.key !== currentKey.value) updateClip(currentKey.value, { frame: frame.value });
     [currentKey.value, playing.value, cameraOpen.value, failure.value] = [next?.key ?? null, false, false, null];
     if (!next?.source) return;
-    const [first, end] = rangeOf(next, next.source), poster = Math.ceil((next.source.poster ?? 0) * next.source.rate - 0.01);
+    const [first, end] = rangeOf(next, next.source),
+      poster = Math.ceil((next.source.poster ?? 0) * next.source.rate - 0.01);
     frame.value = next.frame ?? Math.max(first, Math.min(poster, end - 1));
   });
 }
@@ -46,17 +88,20 @@ function select(chosen: Clip[], stays: (one: Clip) => boolean = () => false): vo
 export function addFiles(files: File[]): void {
   const isStyle = (file: File) => backend.styleFiles?.suffixes.some(suffix => file.name.toLowerCase().endsWith(suffix));
   files.filter(isStyle).forEach(file => addStyle(file).catch(report));
-  const chosen = files.filter(file => !isStyle(file)).map(file => {
-    const known = clips.value.find(one => !one.error && identity(one.file) === identity(file));
-    const fresh = known ?? newClip(file.name, { file, opening: new AbortController() });
-    if (!known) opening = opening.then(() => open(fresh));
-    return fresh;
-  });
+  const chosen = files
+    .filter(file => !isStyle(file))
+    .map(file => {
+      const known = clips.value.find(one => !one.error && identity(one.file) === identity(file));
+      const fresh = known ?? newClip(file.name, { file, opening: new AbortController() });
+      if (!known) opening = opening.then(() => open(fresh));
+      return fresh;
+    });
   if (chosen.length) select(chosen, one => !jobOf(one));
 }
 
 export async function addStyle(file: File): Promise<void> {
-  const style = await backend.styleFiles!.load(file), { styles } = capabilities.value;
+  const style = await backend.styleFiles!.load(file),
+    { styles } = capabilities.value;
   capabilities.value = { ...capabilities.value, styles: [...styles.filter(({ name }) => name !== style.name), style] };
   setOptions(styleChanges(style.name));
   revision.value++; // it may have replaced a style of the same name
@@ -74,8 +119,14 @@ async function open({ key, file, opening }: Clip): Promise<void> {
     signal.throwIfAborted();
     const source = await openFile(file!, { signal, onProgress: progress => updateClip(key, { progress }) });
     signal.throwIfAborted();
-    const limit = Math.round((backend.defaultDuration ?? Infinity) * source.rate), { pending } = byKey(key)!;
-    updateClip(key, { source, progress: undefined, frame: undefined, ...(source.frames > 1.2 * limit && trimTo(0, limit, source)) });
+    const limit = Math.round((backend.defaultDuration ?? Infinity) * source.rate),
+      { pending } = byKey(key)!;
+    updateClip(key, {
+      source,
+      progress: undefined,
+      frame: undefined,
+      ...(source.frames > 1.2 * limit && trimTo(0, limit, source)),
+    });
     if (key === currentKey.value && !cameraOpen.value) showClip(clip.value);
     if (pending) await backend.submit(source, optionsOf(byKey(key), pending)).catch(report);
   } catch (error) {
@@ -104,22 +155,46 @@ export function removeClip({ key, source, opening }: Clip): void {
 
 /** The painting that an entry of the option `painted` stands for. */
 function toPainting(entry: string, known: Painting[] = []): Painting {
-  const [image, seconds] = entry.split("@"), time = seconds ? Number(seconds) : null;
+  const [image, seconds] = entry.split("@"),
+    time = seconds ? Number(seconds) : null;
   return { ...known.find(one => one.image === image && one.time === time), image, time, problem: null };
 }
 
 /** Goes back to the clip and the options of a job, and plays its result. */
-export async function openJob({ id, source: { id: name, isImage }, options: { format, painted, propagation, ...rest }, keyframes }: Job): Promise<void> {
+export async function openJob({
+  id,
+  source: { id: name, isImage },
+  options: { format, painted, propagation, ...rest },
+  keyframes,
+}: Job): Promise<void> {
   const source = clips.value.find(one => one.source?.id === name)?.source ?? (await backend.find!(name));
   batch(() => {
     addSource(source);
-    const trip = { ...(clip.value!.trip ?? NEW_TRIP), open: false }, trim = trimKey(rest);
+    const trip = { ...(clip.value!.trip ?? NEW_TRIP), open: false },
+      trim = trimKey(rest);
     const partial = clip.value!.painted?.trim !== trim; // previews use the range that was propagated last
-    updateClip(currentKey.value, !painted ? { trip } : {
-      trip: { ...trip, propagation },
-      painted: { images: painted, propagation, trim, partial, keyframes: keyframes ?? { times: [], next: null }, active: true },
-    });
-    if (painted) setPaintings(painted.map(entry => toPainting(entry, trip.paintings)), trip.paintings.length ? "replaced" : "added", painted.length);
+    updateClip(
+      currentKey.value,
+      !painted
+        ? { trip }
+        : {
+            trip: { ...trip, propagation },
+            painted: {
+              images: painted,
+              propagation,
+              trim,
+              partial,
+              keyframes: keyframes ?? { times: [], next: null },
+              active: true,
+            },
+          },
+    );
+    if (painted)
+      setPaintings(
+        painted.map(entry => toPainting(entry, trip.paintings)),
+        trip.paintings.length ? "replaced" : "added",
+        painted.length,
+      );
     setOptions({ ...rest, [isImage ? "picture" : "format"]: format });
     updateClip(currentKey.value, { opened: { job: id, options: optionsOf(clip.value) } });
   });
@@ -132,31 +207,80 @@ const find = (id: string) => backend.find?.(id).catch(() => undefined);
 async function restoreKeyframes({ own, trip: stored }: StoredClip): Promise<Pick<Clip, "trip" | "painted">> {
   const { painted: images = [], taken: active = false, ...rest } = own ?? {};
   const trip = { ...NEW_TRIP, paintings: images.map(entry => toPainting(entry)), ...stored };
-  const found = await Promise.all(imagesOf(trip).map(find)), exists = (id?: string) => found.some(one => one && one.id === id);
-  const keep = (list: Painting[]) => list.filter(({ image }) => exists(image)).map(one => (exists(one.aligned) ? one : { ...one, aligned: undefined }));
-  const [past, future] = [trip.past, trip.future].map(edits => edits.map(edit => ({ ...edit, paintings: keep(edit.paintings) })));
+  const found = await Promise.all(imagesOf(trip).map(find)),
+    exists = (id?: string) => found.some(one => one && one.id === id);
+  const keep = (list: Painting[]) =>
+    list.filter(({ image }) => exists(image)).map(one => (exists(one.aligned) ? one : { ...one, aligned: undefined }));
+  const [past, future] = [trip.past, trip.future].map(edits =>
+    edits.map(edit => ({ ...edit, paintings: keep(edit.paintings) })),
+  );
   return {
-    trip: { ...trip, paintings: keep(trip.paintings), past, future, incoming: trip.incoming.filter(exists), sheets: trip.sheets?.list.every(exists) ? trip.sheets : undefined },
+    trip: {
+      ...trip,
+      paintings: keep(trip.paintings),
+      past,
+      future,
+      incoming: trip.incoming.filter(exists),
+      sheets: trip.sheets?.list.every(exists) ? trip.sheets : undefined,
+    },
     painted: own && images.every(entry => exists(toPainting(entry).image)) ? { ...rest, images, active } : undefined,
   };
 }
 
-const toStored = ({ images, active, ...rest }: Propagated): StoredClip["own"] => ({ ...rest, painted: images, taken: active });
+const toStored = ({ images, active, ...rest }: Propagated): StoredClip["own"] => ({
+  ...rest,
+  painted: images,
+  taken: active,
+});
 
 /** Lists the clips of the last visit again, as far as the back end still has them, and keeps the list stored. */
 export async function restoreClips(): Promise<void> {
   if (!backend.persistent) return;
   const stored = load<StoredClip[]>("tray") ?? [];
-  const found = await Promise.all(stored.map(async one => {
-    const { name, ticked = true, mask = null, keep_face = null, character = null, part } = one, source = await find(name);
-    return source && newClip(source.title, { source, selected: ticked, mask, keep_face, character, ...part, ...(await restoreKeyframes(one)) });
-  }));
+  const found = await Promise.all(
+    stored.map(async one => {
+      const { name, ticked = true, mask = null, keep_face = null, character = null, part } = one,
+        source = await find(name);
+      return (
+        source &&
+        newClip(source.title, {
+          source,
+          selected: ticked,
+          mask,
+          keep_face,
+          character,
+          ...part,
+          ...(await restoreKeyframes(one)),
+        })
+      );
+    }),
+  );
   clips.value = found.filter(one => one !== undefined);
   showClip(found[stored.findIndex(({ seen }) => seen)] ?? clips.value[0]);
-  effect(() => void store("tray", clips.value.flatMap(({ key, source, selected, mask, keep_face, character, start, duration, painted, trip }): StoredClip[] => source ? [{
-    name: source.id, ticked: selected, seen: key === currentKey.value, mask, keep_face, character, part: { start, duration },
-    own: painted && toStored(painted), trip,
-  }] : [])));
+  effect(
+    () =>
+      void store(
+        "tray",
+        clips.value.flatMap(
+          ({ key, source, selected, mask, keep_face, character, start, duration, painted, trip }): StoredClip[] =>
+            source
+              ? [
+                  {
+                    name: source.id,
+                    ticked: selected,
+                    seen: key === currentKey.value,
+                    mask,
+                    keep_face,
+                    character,
+                    part: { start, duration },
+                    own: painted && toStored(painted),
+                    trip,
+                  },
+                ]
+              : [],
+        ),
+      ),
+  );
 }
 
 export async function loadPresets(): Promise<void> {

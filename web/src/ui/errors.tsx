@@ -20,39 +20,90 @@ const KINDS: [RegExp, Key][] = [
 ];
 /** The translation of a note by its code, from `scenivid/notes.py`. Those that don't concern the user are empty. */
 const NOTES: Record<string, Key | ""> = {
-  no_sky: "note_no_sky", no_person: "note_no_person", no_person_to_draw: "note_no_person", no_face: "note_no_face", no_face_models: "note_no_models",
-  no_glow: "note_no_glow", mask_uniform: "note_mask", mask_dark: "note_mask", green_screen: "note_green_screen", tone_mapped: "note_hdr",
-  deinterlaced: "note_interlaced", transparency_lost: "note_transparency",
-  decoder_loss: "", decoder_fallback: "", encoder_fallback: "", not_resumable: "", timestamps_rounded: "", timestamps_shifted: "", pixel_format: "",
+  no_sky: "note_no_sky",
+  no_person: "note_no_person",
+  no_person_to_draw: "note_no_person",
+  no_face: "note_no_face",
+  no_face_models: "note_no_models",
+  no_glow: "note_no_glow",
+  mask_uniform: "note_mask",
+  mask_dark: "note_mask",
+  green_screen: "note_green_screen",
+  tone_mapped: "note_hdr",
+  deinterlaced: "note_interlaced",
+  transparency_lost: "note_transparency",
+  decoder_loss: "",
+  decoder_fallback: "",
+  encoder_fallback: "",
+  not_resumable: "",
+  timestamps_rounded: "",
+  timestamps_shifted: "",
+  pixel_format: "",
 };
 /** The translation of an offer, by the option that it changes. */
 const OFFERS: Record<string, Key> = { duration: "offer_duration", on_error: "offer_skip", paint: "offer_paint" };
 
 /** In other languages than English, the kind of error is translated. With `details`, the original message can be unfolded. */
-export function Explanation({ error: { message, translated }, without = "", details }: { error: Failure; without?: string; details?: boolean }) {
+export function Explanation({
+  error: { message, translated },
+  without = "",
+  details,
+}: {
+  error: Failure;
+  without?: string;
+  details?: boolean;
+}) {
   const text = message.startsWith(without) ? message.slice(without.length) : message;
   if (language.value === "en" || translated) return <span>{text}</span>;
   const kind = KINDS.find(([pattern]) => pattern.test(message.replace(/^.*?\.\w{2,4}\b:? /, ""))); // without the file's name
-  return <><span>{t(kind?.[1] ?? "error_other")}</span>{details && <details><summary>{t("details")}</summary><small lang="en">{text}</small></details>}</>;
+  return (
+    <>
+      <span>{t(kind?.[1] ?? "error_other")}</span>
+      {details && (
+        <details>
+          <summary>{t("details")}</summary>
+          <small lang="en">{text}</small>
+        </details>
+      )}
+    </>
+  );
 }
 
-type AlertProps = { error?: Failure | null; onOffer?(settings: Offer["settings"]): unknown; children?: ComponentChildren };
+type AlertProps = {
+  error?: Failure | null;
+  onOffer?(settings: Offer["settings"]): unknown;
+  children?: ComponentChildren;
+};
 
 export function Alert({ error, onOffer = setOptions, children }: AlertProps) {
   if (!error) return null;
   const offers = error.offers?.map(({ label, settings }) => {
     const [name, n] = Object.entries(settings)[0] ?? [""];
-    return <Button onClick={() => onOffer(settings)}>{language.value === "en" ? label : t(OFFERS[name] ?? "offer_restart", { n })}</Button>;
+    return (
+      <Button onClick={() => onOffer(settings)}>
+        {language.value === "en" ? label : t(OFFERS[name] ?? "offer_restart", { n })}
+      </Button>
+    );
   });
-  return <div class="alert" role="alert"><Explanation error={error} details />{offers}{children}</div>;
+  return (
+    <div class="alert" role="alert">
+      <Explanation error={error} details />
+      {offers}
+      {children}
+    </div>
+  );
 }
 
 /** Removes the clauses that give advice for the command line. */
-const withoutFlags = (text: string) => text.replace(/^--[\w-]+( \w+)?: /, "").replace(/ \([^()]*(?<![\w-])--[a-z][^()]*\)|[;:,](?= )[^;:,]* --[a-z][^;]*/g, "");
+const withoutFlags = (text: string) =>
+  text
+    .replace(/^--[\w-]+( \w+)?: /, "")
+    .replace(/ \([^()]*(?<![\w-])--[a-z][^()]*\)|[;:,](?= )[^;:,]* --[a-z][^;]*/g, "");
 
 /** A note of the engine about a result with these options; empty if it doesn't concern the user. */
 export function noteText({ text: note, code }: Note, { faces, face_strength, glow }: Options): string {
   if ((!faces && !face_strength && code === "no_person_to_draw") || (!glow && code === "no_glow")) return ""; // the style asked for it, not the user
-  const known = NOTES[code ?? ""], text = withoutFlags(note);
+  const known = NOTES[code ?? ""],
+    text = withoutFlags(note);
   return known !== undefined ? known && t(known) : text.charAt(0).toUpperCase() + text.slice(1);
 }

@@ -23,26 +23,35 @@ const NAMED = {
 
 const found = signal<{ at: number; faces: Face[] } | null>(null);
 /** Null while the frame is being searched. */
-const faces = computed(() => (source.value && found.value?.at === timeOf(frame.value, source.value) ? found.value.faces : null));
+const faces = computed(() =>
+  source.value && found.value?.at === timeOf(frame.value, source.value) ? found.value.faces : null,
+);
 /** The face that the panel edits; null is everyone. */
 const selected = signal<Face | null>(null);
 const characters = computed(() => parseCharacters(clip.value?.character ?? null));
 const kept = computed(() => clip.value?.keep_face ?? []);
 /** The points for which anything is chosen. */
-export const editedPoints = computed(() => [...new Set([...kept.value, ...characters.value.map(({ point }) => point)])]);
+export const editedPoints = computed(() => [
+  ...new Set([...kept.value, ...characters.value.map(({ point }) => point)]),
+]);
 
 const pointsOf = (face: Face | null) => (face ? [...face.chosen_by, face.point] : [""]);
 const isAmong = (face: Face | null, points: string[]) => pointsOf(face).some(point => points.includes(point));
-const traitsOf = (face: Face | null): Traits => Object.assign({}, ...characters.value.filter(({ point }) => isAmong(face, [point])).map(({ traits }) => traits));
+const traitsOf = (face: Face | null): Traits =>
+  Object.assign({}, ...characters.value.filter(({ point }) => isAmong(face, [point])).map(({ traits }) => traits));
 
 /** A face keeps the point at which it was first chosen, so that it isn't tracked again. */
 function setTraits(changes: Traits): void {
-  const points = pointsOf(selected.value), others = characters.value.filter(({ point }) => !points.includes(point));
-  setOptions({ character: formatCharacters([...others, { point: points[0], traits: { ...traitsOf(selected.value), ...changes } }]) });
+  const points = pointsOf(selected.value),
+    others = characters.value.filter(({ point }) => !points.includes(point));
+  setOptions({
+    character: formatCharacters([...others, { point: points[0], traits: { ...traitsOf(selected.value), ...changes } }]),
+  });
 }
 
 function setKept(isKept: boolean): void {
-  const points = pointsOf(selected.value), next = isKept ? [...kept.value, points[0]] : kept.value.filter(point => !points.includes(point));
+  const points = pointsOf(selected.value),
+    next = isKept ? [...kept.value, points[0]] : kept.value.filter(point => !points.includes(point));
   setOptions({ keep_face: next.length ? next : null });
 }
 
@@ -54,21 +63,33 @@ export function chooseFaces(): void {
 
 export function FacePicker({ source: of }: { source: Source }) {
   const at = timeOf(frame.value, of);
-  useLatest(async obsolete => {
-    let list: Face[] = [];
-    try {
-      list = await backend.faces!(of, at, clip.value!);
-    } finally {
-      const same = list.find(face => isAmong(face, pointsOf(selected.value))) ?? null;
-      if (!obsolete.aborted) batch(() => ([found.value, selected.value] = [{ at, faces: list }, same]));
-    }
-  }, [at, editedPoints.value.length > 0]); // a reset also removes a point that has made the search fail
-  useLayoutEffect(() => () => void batch(() => ([choosingFaces.value, found.value, selected.value] = [false, null, null])), []);
+  useLatest(
+    async obsolete => {
+      let list: Face[] = [];
+      try {
+        list = await backend.faces!(of, at, clip.value!);
+      } finally {
+        const same = list.find(face => isAmong(face, pointsOf(selected.value))) ?? null;
+        if (!obsolete.aborted) batch(() => ([found.value, selected.value] = [{ at, faces: list }, same]));
+      }
+    },
+    [at, editedPoints.value.length > 0],
+  ); // a reset also removes a point that has made the search fail
+  useLayoutEffect(
+    () => () => void batch(() => ([choosingFaces.value, found.value, selected.value] = [false, null, null])),
+    [],
+  );
   return (
     <div class="faces">
       {faces.value?.map((face, index) => (
-        <Button class="face" label={t("face_n", { n: index + 1 })} aria-pressed={face === selected.value} data-edited={isAmong(face, editedPoints.value)}
-          style={`left:${100 * face.x}%;top:${100 * face.y}%;width:${200 * face.radius_x}%;height:${200 * face.radius_y}%`} onClick={() => (selected.value = face)}>
+        <Button
+          class="face"
+          label={t("face_n", { n: index + 1 })}
+          aria-pressed={face === selected.value}
+          data-edited={isAmong(face, editedPoints.value)}
+          style={`left:${100 * face.x}%;top:${100 * face.y}%;width:${200 * face.radius_x}%;height:${200 * face.radius_y}%`}
+          onClick={() => (selected.value = face)}
+        >
           <span class="badge">{index + 1}</span>
         </Button>
       ))}
@@ -81,35 +102,65 @@ function Named({ name }: { name: keyof typeof NAMED }) {
   return (
     <Group label={t(`face_${name}`)}>
       <Unset name={name} />
-      {NAMED[name].map(([value, label]) => <Choice name={name} checked={value === chosen} onChange={() => setTraits({ [name]: value })}>{t(label)}</Choice>)}
+      {NAMED[name].map(([value, label]) => (
+        <Choice name={name} checked={value === chosen} onChange={() => setTraits({ [name]: value })}>
+          {t(label)}
+        </Choice>
+      ))}
     </Group>
   );
 }
 
 export function FacePanel() {
-  const face = selected.value, isKept = isAmong(face, kept.value);
+  const face = selected.value,
+    isKept = isAmong(face, kept.value);
   return (
     <section class="face-panel panel" aria-labelledby="faces-title">
       <div class="row title">
         <h2 id="faces-title">{t("faces")}</h2>
-        <Button disabled={!editedPoints.value.length} onClick={() => setOptions({ character: null, keep_face: null })}>{t("faces_reset")}</Button>
-        <Button id="faces-done" onClick={chooseFaces}>{t("done")}</Button>
+        <Button disabled={!editedPoints.value.length} onClick={() => setOptions({ character: null, keep_face: null })}>
+          {t("faces_reset")}
+        </Button>
+        <Button id="faces-done" onClick={chooseFaces}>
+          {t("done")}
+        </Button>
       </div>
       <Group label={t("faces_for")}>
         {[null, ...(found.value?.faces ?? [])].map((one, n) => (
-          <Choice name="face" checked={one === face} onChange={() => (selected.value = one)}>{one ? t("face_n", { n }) : t("faces_everyone")}</Choice>
+          <Choice name="face" checked={one === face} onChange={() => (selected.value = one)}>
+            {one ? t("face_n", { n }) : t("faces_everyone")}
+          </Choice>
         ))}
       </Group>
       <fieldset class="panel" disabled={isKept}>
-        {drawsCels(options.value) && <><Colours name="skin" /><Colours name="hair" /></>}
+        {drawsCels(options.value) && (
+          <>
+            <Colours name="skin" />
+            <Colours name="hair" />
+          </>
+        )}
         <Colours name="eyes" />
         <Named name="design" />
         <Named name="beard" />
         <Named name="glasses" />
       </fieldset>
       <div class="row last">
-        {face && <Choice checked={isKept} onChange={setKept}>{t("face_keep")}</Choice>}
-        <p class="quiet" role="status">{t(!faces.value ? "faces_searching" : face ? "face_keep_about" : faces.value.length ? "faces_about" : "faces_none")}</p>
+        {face && (
+          <Choice checked={isKept} onChange={setKept}>
+            {t("face_keep")}
+          </Choice>
+        )}
+        <p class="quiet" role="status">
+          {t(
+            !faces.value
+              ? "faces_searching"
+              : face
+                ? "face_keep_about"
+                : faces.value.length
+                  ? "faces_about"
+                  : "faces_none",
+          )}
+        </p>
       </div>
     </section>
   );
@@ -118,22 +169,45 @@ export function FacePanel() {
 /** Leaves a trait to the choice for everyone, or else to the estimate. */
 function Unset({ name }: { name: keyof Traits }) {
   const label = t(selected.value && traitsOf(null)[name] ? "face_inherited" : "face_auto");
-  return <Choice name={name} checked={!traitsOf(selected.value)[name]} onChange={() => setTraits({ [name]: undefined })}>{label}</Choice>;
+  return (
+    <Choice name={name} checked={!traitsOf(selected.value)[name]} onChange={() => setTraits({ [name]: undefined })}>
+      {label}
+    </Choice>
+  );
 }
 
 function Colours({ name }: { name: keyof typeof SWATCHES }) {
-  const value = traitsOf(selected.value)[name], isCustom = value && !SWATCHES[name].includes(value);
+  const value = traitsOf(selected.value)[name],
+    isCustom = value && !SWATCHES[name].includes(value);
   return (
     <Group label={t(`face_${name}`)}>
       <Unset name={name} />
       {SWATCHES[name].map(colour => (
-        <Choice class="tool swatch" name={name} title={colour} checked={colour === value} onChange={() => setTraits({ [name]: colour })}>
-          <i style={`background:${colour}`} /><span class="hidden">{colour}</span>
+        <Choice
+          class="tool swatch"
+          name={name}
+          title={colour}
+          checked={colour === value}
+          onChange={() => setTraits({ [name]: colour })}
+        >
+          <i style={`background:${colour}`} />
+          <span class="hidden">{colour}</span>
         </Choice>
       ))}
       <label class={isCustom ? "tool swatch chosen" : "tool swatch"} title={t("face_custom")}>
-        <input type="color" aria-label={t("face_custom")} value={value ?? SWATCHES[name][2]} onInput={event => setTraits({ [name]: event.currentTarget.value })} />
-        {isCustom ? <i style={`background:${value}`} /> : <i><Icon name="add" /></i>}
+        <input
+          type="color"
+          aria-label={t("face_custom")}
+          value={value ?? SWATCHES[name][2]}
+          onInput={event => setTraits({ [name]: event.currentTarget.value })}
+        />
+        {isCustom ? (
+          <i style={`background:${value}`} />
+        ) : (
+          <i>
+            <Icon name="add" />
+          </i>
+        )}
       </label>
     </Group>
   );

@@ -14,7 +14,9 @@ const preferred = [load("language"), ...navigator.languages].map(tag => String(t
 export const language = signal((preferred.find(tag => tag in LANGUAGES) ?? "en") as Language);
 
 /** `t("of_done", { n: 1, all: 3 })` is the text of that key, with the values in place of {n} and {all}. */
-export function translator<Texts extends Record<string, string>>(locales: { en: Texts } & Record<Language, NoInfer<Texts>>) {
+export function translator<Texts extends Record<string, string>>(
+  locales: { en: Texts } & Record<Language, NoInfer<Texts>>,
+) {
   return (key: keyof Texts, values: Record<string, unknown> = {}): string =>
     locales[language.value][key].replace(/\{(\w+)\}/g, (_, name) => String(values[name] ?? ""));
 }
@@ -24,7 +26,8 @@ export type Key = keyof typeof en;
 
 /** Built-in styles have translations; others keep their own name and description. */
 export const styleName = (name: string) => (`name_${name}` in en ? t(`name_${name}` as Key) : name);
-export const styleAbout = ({ name, description }: Style) => (`about_${name}` in en ? t(`about_${name}` as Key) : description);
+export const styleAbout = ({ name, description }: Style) =>
+  `about_${name}` in en ? t(`about_${name}` as Key) : description;
 
 /** An error whose text is already in the user's language. */
 export const localError = (text: string): Failure => Object.assign(new Error(text), { translated: true });
@@ -34,7 +37,8 @@ const padded = (value: number) => String(value).padStart(2, "0");
 
 /** 1:05, or 2:01:05. */
 export function clock(seconds: number): string {
-  const whole = Math.round(seconds), minutes = Math.floor(whole / 60);
+  const whole = Math.round(seconds),
+    minutes = Math.floor(whole / 60);
   return `${minutes < 60 ? minutes : `${Math.floor(minutes / 60)}:${padded(minutes % 60)}`}:${padded(whole % 60)}`;
 }
 
@@ -47,12 +51,14 @@ export function timecode(frame: number, rate: number): string {
 /** The frame number of a time (65.5 or 1:05.5) or of an editor's timecode (0:01:05:12); NaN for other text. */
 export function parseTimecode(text: string, rate: number): number {
   if (!/^\s*\d+(:\d+){0,3}([.,]\d+)?\s*$/.test(text)) return NaN;
-  const parts = text.replace(",", ".").split(":").map(Number), frames = parts.length === 4 ? parts.pop()! : null;
+  const parts = text.replace(",", ".").split(":").map(Number),
+    frames = parts.length === 4 ? parts.pop()! : null;
   const seconds = parts.reduce((sum, value) => 60 * sum + value);
   return frames === null ? Math.round(seconds * rate) : seconds * Math.round(rate) + frames;
 }
 
 export function fileSize(bytes: number): string {
-  const power = Math.min(4, Math.floor(Math.log10(bytes || 1) / 3)), value = bytes / 1000 ** power;
+  const power = Math.min(4, Math.floor(Math.log10(bytes || 1) / 3)),
+    value = bytes / 1000 ** power;
   return `${value.toFixed(value >= 10 || !power ? 0 : 1)} ${["B", "kB", "MB", "GB", "TB"][power]}`;
 }

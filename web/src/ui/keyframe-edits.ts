@@ -6,22 +6,34 @@ import { type Edit, frame, options, rangeOf, source, timeOf, trip, updateTrip } 
 
 const UNDO_STEPS = 20;
 
-export const frameOf = ({ time }: Pick<Painting, "time">) => (time === null ? null : Math.round(time * source.value!.rate));
+export const frameOf = ({ time }: Pick<Painting, "time">) =>
+  time === null ? null : Math.round(time * source.value!.rate);
 
 /** One that fits replaces those of its frame, so a second attempt supersedes the first. */
 export function addPaintings(added: Painting[], kind: Edit["kind"] = "added"): void {
   const before = trip.value.paintings;
-  const replaces = (next: Painting, old: Painting) => old.image === next.image || (!next.problem && frameOf(old) === frameOf(next));
+  const replaces = (next: Painting, old: Painting) =>
+    old.image === next.image || (!next.problem && frameOf(old) === frameOf(next));
   const after = added.reduce((list, next) => [...list.filter(old => !replaces(next, old)), next], before);
   const replaced = before.filter(old => !old.problem && !after.some(({ image }) => image === old.image)).length;
-  setPaintings(after.toSorted((one, other) => (one.time ?? 0) - (other.time ?? 0)), replaced ? "replaced" : kind, replaced || added.length);
+  setPaintings(
+    after.toSorted((one, other) => (one.time ?? 0) - (other.time ?? 0)),
+    replaced ? "replaced" : kind,
+    replaced || added.length,
+  );
 }
 
-export const removePaintings = (removed: Painting[]) => setPaintings(trip.value.paintings.filter(one => !removed.includes(one)), "removed", removed.length);
+export const removePaintings = (removed: Painting[]) =>
+  setPaintings(
+    trip.value.paintings.filter(one => !removed.includes(one)),
+    "removed",
+    removed.length,
+  );
 
 /** The user's choice of a frame holds even if the image doesn't fit it. */
 export function movePainting(painting: Painting, index: number): void {
-  if (index !== frameOf(painting)) addPaintings([{ image: painting.image, time: timeOf(index, source.value!), problem: null }], "moved");
+  if (index !== frameOf(painting))
+    addPaintings([{ image: painting.image, time: timeOf(index, source.value!), problem: null }], "moved");
 }
 
 /** The next frame of the trimmed range in a direction. Those of other keyframes are passed over, because a move would replace them. */
@@ -32,17 +44,21 @@ export function findFreeFrame(painting: Painting, from: number, by: number): num
 }
 
 export function setPaintings(paintings: Painting[], kind: Edit["kind"], n: number): void {
-  const { paintings: before, past } = trip.value, identify = (list: Painting[]) => String(list.map(({ image, time, problem }) => [image, time, problem]));
-  if (identify(paintings) !== identify(before)) apply(paintings, [...past, { paintings: before, kind, n }].slice(-UNDO_STEPS), []);
+  const { paintings: before, past } = trip.value,
+    identify = (list: Painting[]) => String(list.map(({ image, time, problem }) => [image, time, problem]));
+  if (identify(paintings) !== identify(before))
+    apply(paintings, [...past, { paintings: before, kind, n }].slice(-UNDO_STEPS), []);
 }
 
 export function undo(): void {
-  const { paintings, past, future } = trip.value, edit = past.at(-1);
+  const { paintings, past, future } = trip.value,
+    edit = past.at(-1);
   if (edit) apply(edit.paintings, past.slice(0, -1), [...future, { ...edit, paintings }]);
 }
 
 export function redo(): void {
-  const { paintings, past, future } = trip.value, edit = future.at(-1);
+  const { paintings, past, future } = trip.value,
+    edit = future.at(-1);
   if (edit) apply(edit.paintings, [...past, { ...edit, paintings }], future.slice(0, -1));
 }
 

@@ -17,7 +17,8 @@ export const isMovable = ({ time, problem }: Painting) => time !== null && probl
 
 /** The frame of the trimmed range that is nearest to the pointer. */
 function frameAt({ currentTarget, clientX }: MouseEvent, of: Source): number {
-  const { left, width } = (currentTarget as Element).closest(".timeline")!.getBoundingClientRect(), [first, end] = rangeOf(options.value, of);
+  const { left, width } = (currentTarget as Element).closest(".timeline")!.getBoundingClientRect(),
+    [first, end] = rangeOf(options.value, of);
   return Math.max(first, Math.min(end - 1, Math.floor(((clientX - left) / width) * of.frames)));
 }
 
@@ -25,18 +26,24 @@ function frameAt({ currentTarget, clientX }: MouseEvent, of: Source): number {
 export function receiveCard(event: DragEvent, of: Source): void {
   if (!event.dataTransfer?.types.includes(CARD_TYPE)) return;
   event.preventDefault();
-  const index = frameAt(event, of), painting = trip.value.paintings.find(({ image }) => image === event.dataTransfer!.getData(CARD_TYPE));
+  const index = frameAt(event, of),
+    painting = trip.value.paintings.find(({ image }) => image === event.dataTransfer!.getData(CARD_TYPE));
   seek(index);
   if (painting && event.type === "drop") movePainting(painting, index);
 }
 
 export function KeyframeMark({ painting, of }: { painting: Painting; of: Source }) {
-  const own = frameOf(painting)!, dragged = useSignal<number | null>(null), pressedAt = useRef(0), index = dragged.value ?? own;
+  const own = frameOf(painting)!,
+    dragged = useSignal<number | null>(null),
+    pressedAt = useRef(0),
+    index = dragged.value ?? own;
   const compare = (at: number) => (inspect(painting.image, at), showBothSides());
   function drag(event: PointerEvent & { currentTarget: HTMLElement }) {
-    if (event.type === "pointerdown") (pressedAt.current = event.clientX), event.currentTarget.setPointerCapture(event.pointerId);
+    if (event.type === "pointerdown")
+      ((pressedAt.current = event.clientX), event.currentTarget.setPointerCapture(event.pointerId));
     const hasMoved = dragged.value !== null || Math.abs(event.clientX - pressedAt.current) > SLIP_PX;
-    if (hasMoved && event.currentTarget.hasPointerCapture(event.pointerId)) compare((dragged.value = frameAt(event, of)));
+    if (hasMoved && event.currentTarget.hasPointerCapture(event.pointerId))
+      compare((dragged.value = frameAt(event, of)));
   }
   function step(event: KeyboardEvent) {
     const by = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
@@ -49,8 +56,21 @@ export function KeyframeMark({ painting, of }: { painting: Painting; of: Source 
     dragged.value = null;
   }
   return (
-    <button type="button" class="mark mark_keyframe movable" data-problem={painting.problem ?? undefined} style={`left:${(100 * (index + 0.5)) / of.frames}%`}
-      aria-label={t("mark_keyframe", { time: timecode(index, of.rate) })} title={t("keyframe_drag")} onClick={() => seek(index)}
-      onPointerDown={drag} onPointerMove={drag} onPointerUp={drop} onPointerCancel={() => (dragged.value = null)} onKeyDown={step} onKeyUp={drop} onBlur={drop} />
+    <button
+      type="button"
+      class="mark mark_keyframe movable"
+      data-problem={painting.problem ?? undefined}
+      style={`left:${(100 * (index + 0.5)) / of.frames}%`}
+      aria-label={t("mark_keyframe", { time: timecode(index, of.rate) })}
+      title={t("keyframe_drag")}
+      onClick={() => seek(index)}
+      onPointerDown={drag}
+      onPointerMove={drag}
+      onPointerUp={drop}
+      onPointerCancel={() => (dragged.value = null)}
+      onKeyDown={step}
+      onKeyUp={drop}
+      onBlur={drop}
+    />
   );
 }

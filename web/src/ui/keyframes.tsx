@@ -12,11 +12,22 @@ import { FrameStep, SaveFrame } from "./single-frame.tsx";
 import { backend, clip, options, optionsOf, setOptions, trip, updateTrip } from "./state.ts";
 
 export function KeyframeTile() {
-  const first = trip.value.paintings.find(({ problem }) => !problem), inUse = Boolean(options.value.painted);
+  const first = trip.value.paintings.find(({ problem }) => !problem),
+    inUse = Boolean(options.value.painted);
   return (
     <Button id="keyframe-tile" class={inUse ? "tile chosen" : "tile"} aria-current={inUse} onClick={openTrip}>
-      {first ? <img class="thumbnail" src={backend.keyframes!.imageUrl(first.aligned ?? first.image)} alt="" /> : <span class="thumbnail"><Icon name="redraw" /></span>}
-      <b class="wide">{t("trip_title")}<Icon name="next" /></b><span class="narrow">{t("trip_tile")}</span>
+      {first ? (
+        <img class="thumbnail" src={backend.keyframes!.imageUrl(first.aligned ?? first.image)} alt="" />
+      ) : (
+        <span class="thumbnail">
+          <Icon name="redraw" />
+        </span>
+      )}
+      <b class="wide">
+        {t("trip_title")}
+        <Icon name="next" />
+      </b>
+      <span class="narrow">{t("trip_tile")}</span>
     </Button>
   );
 }
@@ -26,7 +37,11 @@ export function KeyframePanel({ of }: { of: Source }) {
   return (
     <section class="round-trip" aria-labelledby="trip-title">
       <div class="heading">
-        <Button icon="previous" label={t("trip_back")} onClick={() => ((inspected.value = null), updateTrip({ open: false }))} />
+        <Button
+          icon="previous"
+          label={t("trip_back")}
+          onClick={() => ((inspected.value = null), updateTrip({ open: false }))}
+        />
         <h2 id="trip-title">{t("trip_title")}</h2>
       </div>
       <ol>
@@ -34,16 +49,34 @@ export function KeyframePanel({ of }: { of: Source }) {
           <div class="subject">
             <h3 id="trip-subject">{t("trip_send")}</h3>
             <div class="row" role="group" aria-labelledby="trip-subject">
-              {[false, true].map(one => <Choice name="subject" checked={one === single} onChange={() => updateTrip({ single: one })}>{t(one ? "trip_frame" : "trip_sheet")}</Choice>)}
+              {[false, true].map(one => (
+                <Choice name="subject" checked={one === single} onChange={() => updateTrip({ single: one })}>
+                  {t(one ? "trip_frame" : "trip_sheet")}
+                </Choice>
+              ))}
             </div>
           </div>
-          {single ? <FrameStep of={of} /> : <><SheetStep of={of} /><MissingShots of={of} /></>}
+          {single ? (
+            <FrameStep of={of} />
+          ) : (
+            <>
+              <SheetStep of={of} />
+              <MissingShots of={of} />
+            </>
+          )}
           <p class="quiet">{t("trip_privacy")}</p>
         </li>
-        <li><h3>{t("trip_prompt")}</h3><PromptStep /></li>
+        <li>
+          <h3>{t("trip_prompt")}</h3>
+          <PromptStep />
+        </li>
         <li>
           <h3>{t("trip_result")}</h3>
-          {paintings.length > 1 && <Button class="link quiet clear" onClick={() => removePaintings(paintings)}>{t("keyframe_clear")}</Button>}
+          {paintings.length > 1 && (
+            <Button class="link quiet clear" onClick={() => removePaintings(paintings)}>
+              {t("keyframe_clear")}
+            </Button>
+          )}
           <PaintingsStep of={of} />
           <Propagation />
         </li>
@@ -56,15 +89,28 @@ export function KeyframePanel({ of }: { of: Source }) {
 
 /** A layer always follows the optical flow, so its only choice is what shows through. */
 function Propagation() {
-  const { painted } = clip.value!, { paintings, propagation } = trip.value, { style } = optionsOf(undefined);
+  const { painted } = clip.value!,
+    { paintings, propagation } = trip.value,
+    { style } = optionsOf(undefined);
   if (painted?.keyframes?.transparent) {
-    return <div class="row"><Choice checked={!painted.active} onChange={on => setOptions({ style: on ? style : "painted" })}>{t("keyframe_over", { style: styleName(style) })}</Choice></div>;
+    return (
+      <div class="row">
+        <Choice checked={!painted.active} onChange={on => setOptions({ style: on ? style : "painted" })}>
+          {t("keyframe_over", { style: styleName(style) })}
+        </Choice>
+      </div>
+    );
   }
   if (!paintings.length) return null;
   return (
     <Group label={t("propagation")}>
       {([null, "cels", "flow"] as const).map(name => (
-        <Choice name="propagation" title={t(`propagation_${name ?? "auto"}_about`)} checked={name === propagation} onChange={() => updateTrip({ propagation: name })}>
+        <Choice
+          name="propagation"
+          title={t(`propagation_${name ?? "auto"}_about`)}
+          checked={name === propagation}
+          onChange={() => updateTrip({ propagation: name })}
+        >
           {t(`propagation_${name ?? "auto"}`)}
         </Choice>
       ))}
@@ -74,5 +120,12 @@ function Propagation() {
 
 function Notes() {
   const notes = clip.value!.painted?.notes ?? [];
-  return notes.length ? <details class="quiet"><summary>{t("details")}</summary>{notes.map(text => <p lang="en">{noteText({ text }, options.value)}</p>)}</details> : null;
+  return notes.length ? (
+    <details class="quiet">
+      <summary>{t("details")}</summary>
+      {notes.map(text => (
+        <p lang="en">{noteText({ text }, options.value)}</p>
+      ))}
+    </details>
+  ) : null;
 }

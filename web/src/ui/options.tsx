@@ -13,14 +13,34 @@ import { KeyframePanel, KeyframeTile } from "./keyframes.tsx";
 import { choosingFaces } from "./playback.ts";
 import { presetOptions, PresetPanel } from "./presets.tsx";
 import {
-  backend, cameraOpen, capabilities, currentKey, inertOptions, lastChanged, options, presets, previewOptions, resolved, sameOptions, setOptions, settings, source,
-  styleChanges, styleDefaults, styleOptions, supports, trip, updateClip,
+  backend,
+  cameraOpen,
+  capabilities,
+  currentKey,
+  inertOptions,
+  lastChanged,
+  options,
+  presets,
+  previewOptions,
+  resolved,
+  sameOptions,
+  setOptions,
+  settings,
+  source,
+  styleChanges,
+  styleDefaults,
+  styleOptions,
+  supports,
+  trip,
+  updateClip,
 } from "./state.ts";
 import { RANGES, STYLE_OPTIONS } from "./style-options.ts";
 import { Thumbnail } from "./thumbnail.tsx";
 
-const SKIES = ["auto", "day", "dusk", "night"] as const, QUALITIES = ["draft", "standard", "best"] as const;
-const SIZES = [360, 480, 720, 1080, 1440, 2160], IMAGE_FORMATS = ["png", "jpg"];
+const SKIES = ["auto", "day", "dusk", "night"] as const,
+  QUALITIES = ["draft", "standard", "best"] as const;
+const SIZES = [360, 480, 720, 1080, 1440, 2160],
+  IMAGE_FORMATS = ["png", "jpg"];
 /** The glow of styles that have none of their own. */
 const GLOW = 0.5;
 /** Presets that get a tile; the panel lists all. */
@@ -28,13 +48,23 @@ const PRESET_TILES = 8;
 
 /** Options that a still at screen size may not show, each with the text that says so. */
 const HINTS: Record<string, Key> = {
-  consistency: "hint_motion", twos: "hint_motion", quality: "hint_quality", paint: "hint_detail",
-  size: "hint_file", format: "hint_file", picture: "hint_file", hdr: "hint_file", face_strength: "hint_face",
+  consistency: "hint_motion",
+  twos: "hint_motion",
+  quality: "hint_quality",
+  paint: "hint_detail",
+  size: "hint_file",
+  format: "hint_file",
+  picture: "hint_file",
+  hdr: "hint_file",
+  face_strength: "hint_face",
 };
 export const optionHint = (name = lastChanged.value ?? "") => HINTS[name] && t(HINTS[name]);
 
 /** The style's own value is stored as null, so that the next style brings its own. */
-function setEffect<Name extends "sky" | "glow" | "faces" | "twos" | "auto_exposure">(name: Name, value: Options[Name]): void {
+function setEffect<Name extends "sky" | "glow" | "faces" | "twos" | "auto_exposure">(
+  name: Name,
+  value: Options[Name],
+): void {
   setOptions({ [name]: value === styleDefaults(options.value.style)[name] ? null : value });
 }
 
@@ -42,28 +72,64 @@ function setEffect<Name extends "sky" | "glow" | "faces" | "twos" | "auto_exposu
 export const sheetOpen = signal(false);
 
 export function Sidebar() {
-  const Slot = backend.slots?.options, of = source.value, box = useRef<HTMLDivElement>(null), open = sheetOpen.value;
+  const Slot = backend.slots?.options,
+    of = source.value,
+    box = useRef<HTMLDivElement>(null),
+    open = sheetOpen.value;
   const advanced = useSignal(Boolean(options.peek().like)); // a reference image from an earlier visit shouldn't act unseen
   const hadFocus = box.current?.contains(document.activeElement);
-  useLayoutEffect(() => void (hadFocus && box.current!.querySelector<HTMLElement>(open ? ".sheet button" : ".opener")?.focus({ preventScroll: true })), [open]);
-  useLayoutEffect(() => void (hadFocus && box.current!.querySelector<HTMLElement>(".round-trip button, #keyframe-tile")?.focus()), [trip.value.open]);
-  useLayoutEffect(() => { // each layout shows only one of these, and the others can't take the focus
-    if (hadFocus) box.current!.querySelectorAll<HTMLElement>("#faces-done, #faces-edit, .opener").forEach(button => button.focus());
+  useLayoutEffect(
+    () =>
+      void (
+        hadFocus &&
+        box.current!.querySelector<HTMLElement>(open ? ".sheet button" : ".opener")?.focus({ preventScroll: true })
+      ),
+    [open],
+  );
+  useLayoutEffect(
+    () => void (hadFocus && box.current!.querySelector<HTMLElement>(".round-trip button, #keyframe-tile")?.focus()),
+    [trip.value.open],
+  );
+  useLayoutEffect(() => {
+    // each layout shows only one of these, and the others can't take the focus
+    if (hadFocus)
+      box.current!.querySelectorAll<HTMLElement>("#faces-done, #faces-edit, .opener").forEach(button => button.focus());
   }, [choosingFaces.value]);
-  if (trip.value.open) return <div class="options" ref={box}><KeyframePanel key={of!.id} of={of!} /></div>;
-  if (choosingFaces.value) return <div class="options" ref={box}><FacePanel /></div>;
+  if (trip.value.open)
+    return (
+      <div class="options" ref={box}>
+        <KeyframePanel key={of!.id} of={of!} />
+      </div>
+    );
+  if (choosingFaces.value)
+    return (
+      <div class="options" ref={box}>
+        <FacePanel />
+      </div>
+    );
   return (
     <div class="options" ref={box}>
       <Styles />
-      <Button class="opener" icon="options" aria-expanded={open} onClick={() => (sheetOpen.value = !open)}>{t("options")}</Button>
+      <Button class="opener" icon="options" aria-expanded={open} onClick={() => (sheetOpen.value = !open)}>
+        {t("options")}
+      </Button>
       <div class="sheet" data-open={open}>
-        <div class="row title"><strong>{t("options")}</strong><Button onClick={() => (sheetOpen.value = false)}>{t("done")}</Button></div>
+        <div class="row title">
+          <strong>{t("options")}</strong>
+          <Button onClick={() => (sheetOpen.value = false)}>{t("done")}</Button>
+        </div>
         {supports("sky") && <Skies />}
         <Effects />
-        <div class="sliders"><Slider name="strength" /><Slider name="line_width" /><Slider name="exposure" /><Slider name="saturation" /></div>
+        <div class="sliders">
+          <Slider name="strength" />
+          <Slider name="line_width" />
+          <Slider name="exposure" />
+          <Slider name="saturation" />
+        </div>
         {!cameraOpen.value && <Output />}
         <details open={advanced.value} onToggle={event => (advanced.value = event.currentTarget.open)}>
-          <summary>{t("advanced")}</summary>{advanced.value && <Advanced />}
+          <summary>{t("advanced")}</summary>
+          {advanced.value && <Advanced />}
         </details>
         {backend.presets && <PresetPanel />}
         {Slot && <Slot />}
@@ -73,30 +139,68 @@ export function Sidebar() {
 }
 
 function Styles() {
-  const now = previewOptions.value, { sky, glow, faces, face_strength, only, mask, like } = now;
-  const preset = presets.value.slice(0, PRESET_TILES).find(one => sameOptions(presetOptions(one), now, { style: "", ...STYLE_OPTIONS }));
+  const now = previewOptions.value,
+    { sky, glow, faces, face_strength, only, mask, like } = now;
+  const preset = presets.value
+    .slice(0, PRESET_TILES)
+    .find(one => sameOptions(presetOptions(one), now, { style: "", ...STYLE_OPTIONS }));
   // A tile shows its style with the effects that it would have. The sliders don't affect it, so moving them renders no tiles.
-  const base = { ...now, ...STYLE_OPTIONS, quality: null, painted: null, propagation: null, sky, glow, faces, face_strength, only, mask, like };
-  useLayoutEffect(() => { // sideways only: scrollIntoView would also scroll a phone away from what was just tapped
-    const tile = document.querySelector<HTMLElement>(".tiles .tile:has(:checked)"), strip = tile?.parentElement;
+  const base = {
+    ...now,
+    ...STYLE_OPTIONS,
+    quality: null,
+    painted: null,
+    propagation: null,
+    sky,
+    glow,
+    faces,
+    face_strength,
+    only,
+    mask,
+    like,
+  };
+  useLayoutEffect(() => {
+    // sideways only: scrollIntoView would also scroll a phone away from what was just tapped
+    const tile = document.querySelector<HTMLElement>(".tiles .tile:has(:checked)"),
+      strip = tile?.parentElement;
     const pinned = document.getElementById("keyframe-tile")?.offsetWidth ?? 0;
-    if (strip) strip.scrollLeft = Math.min(Math.max(strip.scrollLeft, tile.offsetLeft + 1.5 * tile.offsetWidth - strip.clientWidth), tile.offsetLeft - pinned - tile.offsetWidth / 2);
+    if (strip)
+      strip.scrollLeft = Math.min(
+        Math.max(strip.scrollLeft, tile.offsetLeft + 1.5 * tile.offsetWidth - strip.clientWidth),
+        tile.offsetLeft - pinned - tile.offsetWidth / 2,
+      );
   }, [now.style, preset?.id, source.value?.isImage]);
   const tile = (name: string, changes: Partial<Options>, checked: boolean, title = name, more = {}) => (
     <Choice class="tile" name="style" title={title} checked={checked} onChange={() => setOptions(changes)}>
-      <Thumbnail options={{ ...base, ...changes, ...more }} /><span>{name}</span>
+      <Thumbnail options={{ ...base, ...changes, ...more }} />
+      <span>{name}</span>
     </Choice>
   );
   return (
     <Group label={t("style")} class="tiles">
       {capabilities.value.styles.map(({ name, nonCommercial }, index, all) =>
-        tile(styleName(name), styleChanges(name), !preset && name === now.style, styleAbout(all[index]) + (nonCommercial ? ` (${t("not_commercial")})` : ""),
-          { strength: styleDefaults(name).strength, consistency: 0, paint: styleDefaults(name).paint }))}
+        tile(
+          styleName(name),
+          styleChanges(name),
+          !preset && name === now.style,
+          styleAbout(all[index]) + (nonCommercial ? ` (${t("not_commercial")})` : ""),
+          { strength: styleDefaults(name).strength, consistency: 0, paint: styleDefaults(name).paint },
+        ),
+      )}
       {presets.value.slice(0, PRESET_TILES).map(one => tile(one.name, presetOptions(one), one === preset))}
       {backend.keyframes && source.value?.isImage === false && <KeyframeTile />}
       {backend.styleFiles && (
-        <FileButton class="tile" title={t("style_file_about")} aria-label={t("style_file_about")} accept={backend.styleFiles.suffixes.join()} onFiles={([file]) => addStyle(file)}>
-          <span class="thumbnail empty"><Icon name="add" /></span><span>{t("style_file")}</span>
+        <FileButton
+          class="tile"
+          title={t("style_file_about")}
+          aria-label={t("style_file_about")}
+          accept={backend.styleFiles.suffixes.join()}
+          onFiles={([file]) => addStyle(file)}
+        >
+          <span class="thumbnail empty">
+            <Icon name="add" />
+          </span>
+          <span>{t("style_file")}</span>
         </FileButton>
       )}
     </Group>
@@ -105,8 +209,12 @@ function Styles() {
 
 function Skies() {
   const { sky } = resolved(options.value);
-  const tile = (name: "keep" | (typeof SKIES)[number], picture: ComponentChildren) =>
-    <Choice class="tile" name="sky" checked={sky === name} onChange={() => setEffect("sky", name)}>{picture}<span>{t(`sky_${name}`)}</span></Choice>;
+  const tile = (name: "keep" | (typeof SKIES)[number], picture: ComponentChildren) => (
+    <Choice class="tile" name="sky" checked={sky === name} onChange={() => setEffect("sky", name)}>
+      {picture}
+      <span>{t(`sky_${name}`)}</span>
+    </Choice>
+  );
   return (
     <Group label={t("sky")} class="skies">
       {tile("keep", <Thumbnail />)}
@@ -119,22 +227,40 @@ function Skies() {
 /** An option whose value is a file. Its label is the name of the file in use. */
 function FileOption({ name, id, tile }: { name: "sky" | "mask" | "like"; id: string | null; tile?: boolean }) {
   const found = useSignal<typeof source.value>(undefined);
-  useLatest(async signal => {
-    found.value = !id ? undefined : await backend.find?.(id).catch(({ status }: Failure) => {
-      if (status === 404 && !signal.aborted) setOptions({ [name]: null }); // the server deletes unused uploads after a day
-      return undefined;
-    });
-  }, [id]);
+  useLatest(
+    async signal => {
+      found.value = !id
+        ? undefined
+        : await backend.find?.(id).catch(({ status }: Failure) => {
+            if (status === 404 && !signal.aborted) setOptions({ [name]: null }); // the server deletes unused uploads after a day
+            return undefined;
+          });
+    },
+    [id],
+  );
   async function choose([file]: File[]) {
-    const key = currentKey.value, opened = await openFile(file);
+    const key = currentKey.value,
+      opened = await openFile(file);
     if (name !== "mask" && !opened.isImage) throw localError(t("error_not_image", { title: file.name }));
     if (name === "mask") updateClip(key, { mask: opened.id });
     setOptions(name === "mask" ? { only: null } : { [name]: opened.id });
   }
   return (
-    <FileButton id={`${name}-file`} class={`${tile ? "tile" : "chip"} ${found.value ? "chosen" : ""}`} title={t(`${name}_file_about`)}
-      accept={name === "mask" ? "image/*,video/*,.mkv,.mov" : "image/*"} onFiles={choose}>
-      {tile && (found.value ? <Thumbnail of={found.value} frame={0} /> : <span class="thumbnail empty"><Icon name="add" /></span>)}
+    <FileButton
+      id={`${name}-file`}
+      class={`${tile ? "tile" : "chip"} ${found.value ? "chosen" : ""}`}
+      title={t(`${name}_file_about`)}
+      accept={name === "mask" ? "image/*,video/*,.mkv,.mov" : "image/*"}
+      onFiles={choose}
+    >
+      {tile &&
+        (found.value ? (
+          <Thumbnail of={found.value} frame={0} />
+        ) : (
+          <span class="thumbnail empty">
+            <Icon name="add" />
+          </span>
+        ))}
       <span>{found.value?.title ?? t(`${name}_file`)}</span>
     </FileButton>
   );
@@ -146,19 +272,29 @@ function Effects() {
     <>
       {supports("glow") && (
         <Group label={t("effects")}>
-          <Choice checked={faces === "anime"} onChange={on => setEffect("faces", on ? "anime" : "keep")}>{t("faces")}</Choice>
+          <Choice checked={faces === "anime"} onChange={on => setEffect("faces", on ? "anime" : "keep")}>
+            {t("faces")}
+          </Choice>
           {faces === "anime" && backend.faces && source.value && (
             <Button id="faces-edit" title={t("faces_about")} onClick={() => ((sheetOpen.value = false), chooseFaces())}>
               {editedPoints.value.length ? t("faces_edited", { n: editedPoints.value.length }) : t("faces_edit")}
             </Button>
           )}
-          <Choice checked={glow > 0} onChange={on => setEffect("glow", on ? styleDefaults(style!).glow || GLOW : 0)}>{t("glow")}</Choice>
+          <Choice checked={glow > 0} onChange={on => setEffect("glow", on ? styleDefaults(style!).glow || GLOW : 0)}>
+            {t("glow")}
+          </Choice>
         </Group>
       )}
       {supports("only") && (
         <Group label={t("only")}>
           {([null, "people", "subjects", "background"] as const).map(area => (
-            <Choice name="only" checked={!mask && only === area} onChange={() => setOptions({ only: area, mask: null })}>{t(`only_${area ?? "all"}`)}</Choice>
+            <Choice
+              name="only"
+              checked={!mask && only === area}
+              onChange={() => setOptions({ only: area, mask: null })}
+            >
+              {t(`only_${area ?? "all"}`)}
+            </Choice>
           ))}
           {!cameraOpen.value && <FileOption name="mask" id={mask ?? null} />}
         </Group>
@@ -168,24 +304,40 @@ function Effects() {
 }
 
 function Output() {
-  const { quality, size } = options.value, { width = 0, height = 0 } = source.value ?? {}, id = useId();
-  const sizes = SIZES.filter(side => side === size || (side < Math.min(width, height) && side <= (backend.maxSize ?? side)));
+  const { quality, size } = options.value,
+    { width = 0, height = 0 } = source.value ?? {},
+    id = useId();
+  const sizes = SIZES.filter(
+    side => side === size || (side < Math.min(width, height) && side <= (backend.maxSize ?? side)),
+  );
   return (
     <div class="output">
       {supports("quality") && !source.value?.isImage && (
         <Group label={t("quality")}>
           {QUALITIES.map(name => (
-            <Choice name="quality" title={t(`quality_${name}_about`)} checked={name === (quality ?? estimate.value?.quality ?? "standard")}
-              onChange={() => setOptions({ quality: name })}>{t(`quality_${name}`)}</Choice>
+            <Choice
+              name="quality"
+              title={t(`quality_${name}_about`)}
+              checked={name === (quality ?? estimate.value?.quality ?? "standard")}
+              onChange={() => setOptions({ quality: name })}
+            >
+              {t(`quality_${name}`)}
+            </Choice>
           ))}
         </Group>
       )}
       {supports("size") && (
         <div class="field field-row">
           <label for={id}>{t("size")}</label>
-          <select id={id} value={size ?? 0} onChange={event => setOptions({ size: Number(event.currentTarget.value) || null })}>
+          <select
+            id={id}
+            value={size ?? 0}
+            onChange={event => setOptions({ size: Number(event.currentTarget.value) || null })}
+          >
             <option value={0}>{t("size_auto")}</option>
-            {sizes.reverse().map(side => <option value={side}>{side}p</option>)}
+            {sizes.reverse().map(side => (
+              <option value={side}>{side}p</option>
+            ))}
           </select>
         </div>
       )}
@@ -197,17 +349,29 @@ type SliderProps = { name: Exclude<keyof typeof RANGES, "sky_drift">; low?: numb
 
 /** With `pictures`, its two ends are shown on the current frame. */
 function Slider({ name, low = 0, pictures }: SliderProps) {
-  const id = useId(), value = resolved(options.value)[name]!, [min, max] = RANGES[name];
+  const id = useId(),
+    value = resolved(options.value)[name]!,
+    [min, max] = RANGES[name];
   const text = name === "exposure" ? `${value > 0 ? "+" : ""}${value.toFixed(2)}` : percent(value);
-  const end = (at: number) => pictures && <Thumbnail options={{ ...previewOptions.value, [name]: at }} label={percent(at)} />;
+  const end = (at: number) =>
+    pictures && <Thumbnail options={{ ...previewOptions.value, [name]: at }} label={percent(at)} />;
   if (!supports(name) || inertOptions(options.value.style).includes(name)) return null;
   return (
     <div class="field field-row" title={optionHint(name)}>
       <label for={id}>{t(`option_${name}`)}</label>
       <div class="slider">
         {end(low)}
-        <input type="range" id={id} min={min} max={max} step={max > 1 ? 0.05 : 0.01} value={value} aria-valuetext={text} style={`--to:${(100 * (value - min)) / (max - min)}%`}
-          onInput={event => setOptions({ [name]: event.currentTarget.valueAsNumber })} />
+        <input
+          type="range"
+          id={id}
+          min={min}
+          max={max}
+          step={max > 1 ? 0.05 : 0.01}
+          value={value}
+          aria-valuetext={text}
+          style={`--to:${(100 * (value - min)) / (max - min)}%`}
+          onInput={event => setOptions({ [name]: event.currentTarget.valueAsNumber })}
+        />
         {end(1)}
         <span aria-hidden="true">{text}</span>
       </div>
@@ -216,8 +380,12 @@ function Slider({ name, low = 0, pictures }: SliderProps) {
 }
 
 function Advanced() {
-  const now = resolved(options.value), of = source.value, isVideo = !of?.isImage && !cameraOpen.value, id = useId();
-  const formats = capabilities.value.formats.filter(name => IMAGE_FORMATS.includes(name) !== isVideo), format = isVideo ? "format" : "picture";
+  const now = resolved(options.value),
+    of = source.value,
+    isVideo = !of?.isImage && !cameraOpen.value,
+    id = useId();
+  const formats = capabilities.value.formats.filter(name => IMAGE_FORMATS.includes(name) !== isVideo),
+    format = isVideo ? "format" : "picture";
   return (
     <div class="panel">
       <Slider name="ink" pictures />
@@ -227,13 +395,21 @@ function Advanced() {
       {supports("paint") && (
         <Group label={t("detail")}>
           {([360, "auto", "full"] as const).map(paint => (
-            <Choice name="paint" checked={paint === now.paint} onChange={() => setOptions({ paint })}>{t(`detail_${paint}`)}</Choice>
+            <Choice name="paint" checked={paint === now.paint} onChange={() => setOptions({ paint })}>
+              {t(`detail_${paint}`)}
+            </Choice>
           ))}
         </Group>
       )}
       {supports("auto_exposure") && !inertOptions(options.value.style).includes("auto_exposure") && (
         <Group label={t("light")}>
-          <Choice title={t("auto_exposure_about")} checked={now.auto_exposure === "on"} onChange={on => setEffect("auto_exposure", on ? "on" : "off")}>{t("auto_exposure")}</Choice>
+          <Choice
+            title={t("auto_exposure_about")}
+            checked={now.auto_exposure === "on"}
+            onChange={on => setEffect("auto_exposure", on ? "on" : "off")}
+          >
+            {t("auto_exposure")}
+          </Choice>
         </Group>
       )}
       {supports("like") && (
@@ -244,26 +420,75 @@ function Advanced() {
       )}
       {isVideo && supports("twos") && (
         <Group label={t("video")}>
-          <Choice title={t("twos_about")} checked={now.twos} onChange={on => (on && setOptions({ hdr: null }), setEffect("twos", on))}>{t("twos")}</Choice>
-          {of?.hdr && <Choice checked={Boolean(now.hdr)} onChange={on => (on && setEffect("twos", false), setOptions({ hdr: on ? "keep" : null }))}>{t("hdr")}</Choice>}
+          <Choice
+            title={t("twos_about")}
+            checked={now.twos}
+            onChange={on => (on && setOptions({ hdr: null }), setEffect("twos", on))}
+          >
+            {t("twos")}
+          </Choice>
+          {of?.hdr && (
+            <Choice
+              checked={Boolean(now.hdr)}
+              onChange={on => (on && setEffect("twos", false), setOptions({ hdr: on ? "keep" : null }))}
+            >
+              {t("hdr")}
+            </Choice>
+          )}
         </Group>
       )}
       {formats.length > 1 && (
         <div class="field field-row">
           <label for={id}>{t("format")}</label>
-          <select id={id} value={settings.value[format] ?? formats[0]} onChange={event => setOptions({ [format]: event.currentTarget.value })}>
-            {formats.map(name => <option value={name}>{t(`format_${name}` as Key)}</option>)}
+          <select
+            id={id}
+            value={settings.value[format] ?? formats[0]}
+            onChange={event => setOptions({ [format]: event.currentTarget.value })}
+          >
+            {formats.map(name => (
+              <option value={name}>{t(`format_${name}` as Key)}</option>
+            ))}
           </select>
         </div>
       )}
-      <div class="row"><Button onClick={() => setOptions({ ...styleOptions(options.value.style), quality: null, size: null, format: null, picture: null, hdr: null })}>{t("reset")}</Button></div>
+      <div class="row">
+        <Button
+          onClick={() =>
+            setOptions({
+              ...styleOptions(options.value.style),
+              quality: null,
+              size: null,
+              format: null,
+              picture: null,
+              hdr: null,
+            })
+          }
+        >
+          {t("reset")}
+        </Button>
+      </div>
       {backend.command && of && <CommandLine />}
     </div>
   );
 }
 
 function CommandLine() {
-  const text = useSignal(""), of = source.value!;
-  useLatest(async () => (text.value = await backend.command!(of, options.value).catch(error => error.message)), [of.id, options.value]);
-  return <Group label={t("command_line")} class="command"><code>{text.value.split(/ (?=--)/).map(part => <><span>{part}</span> </>)}</code><CopyButton text={text.value} /></Group>;
+  const text = useSignal(""),
+    of = source.value!;
+  useLatest(
+    async () => (text.value = await backend.command!(of, options.value).catch(error => error.message)),
+    [of.id, options.value],
+  );
+  return (
+    <Group label={t("command_line")} class="command">
+      <code>
+        {text.value.split(/ (?=--)/).map(part => (
+          <>
+            <span>{part}</span>{" "}
+          </>
+        ))}
+      </code>
+      <CopyButton text={text.value} />
+    </Group>
+  );
 }

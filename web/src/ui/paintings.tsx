@@ -13,19 +13,42 @@ import { showBothSides } from "./wipe.tsx";
 
 export function TaskLine({ step }: { step: Step }) {
   const { progress, cancel, retry } = tasks.value[step] ?? {};
-  if (retry) return <div class="row task"><Button onClick={retry}>{t("try_again")}</Button></div>;
-  return progress ? <div class="row task"><ProgressLine progress={progress} /><Button onClick={cancel!}>{t("cancel")}</Button></div> : null;
+  if (retry)
+    return (
+      <div class="row task">
+        <Button onClick={retry}>{t("try_again")}</Button>
+      </div>
+    );
+  return progress ? (
+    <div class="row task">
+      <ProgressLine progress={progress} />
+      <Button onClick={cancel!}>{t("cancel")}</Button>
+    </div>
+  ) : null;
 }
 
 export function PaintingsStep({ of }: { of: Source }) {
-  const { paintings } = trip.value, box = useRef<HTMLDivElement>(null), any = paintings.length > 0;
-  useLayoutEffect(() => void (any && box.current!.scrollIntoView({ block: "nearest" })), [String(paintings.map(({ image }) => image).sort())]);
+  const { paintings } = trip.value,
+    box = useRef<HTMLDivElement>(null),
+    any = paintings.length > 0;
+  useLayoutEffect(
+    () => void (any && box.current!.scrollIntoView({ block: "nearest" })),
+    [String(paintings.map(({ image }) => image).sort())],
+  );
   return (
     <div class="returned" ref={box}>
-      {any && <ul class="paintings" aria-label={t("keyframe_list")}>{paintings.map((one, index) => <Card key={one.image} painting={one} n={index + 1} of={of} />)}</ul>}
+      {any && (
+        <ul class="paintings" aria-label={t("keyframe_list")}>
+          {paintings.map((one, index) => (
+            <Card key={one.image} painting={one} n={index + 1} of={of} />
+          ))}
+        </ul>
+      )}
       <History />
       <FileButton id="keyframe-file" class="drop link" accept="image/*" multiple onFiles={addKeyframes}>
-        <Icon name="add" /><span class="wide">{t("keyframe_drop")}</span><span class="narrow">{t("keyframe_choose")}</span>
+        <Icon name="add" />
+        <span class="wide">{t("keyframe_drop")}</span>
+        <span class="narrow">{t("keyframe_choose")}</span>
       </FileButton>
     </div>
   );
@@ -33,10 +56,16 @@ export function PaintingsStep({ of }: { of: Source }) {
 
 /** Says what the last change did, so that a replaced keyframe doesn't go unnoticed. */
 function History() {
-  const { past, future } = trip.value, last = future.length ? undefined : past.at(-1);
+  const { past, future } = trip.value,
+    last = future.length ? undefined : past.at(-1);
   useLayoutEffect(() => {
     function onKey(event: KeyboardEvent) {
-      if (!(event.ctrlKey || event.metaKey) || event.key.toLowerCase() !== "z" || (event.target as Element).matches("textarea, input:not([type])")) return;
+      if (
+        !(event.ctrlKey || event.metaKey) ||
+        event.key.toLowerCase() !== "z" ||
+        (event.target as Element).matches("textarea, input:not([type])")
+      )
+        return;
       event.preventDefault();
       (event.shiftKey ? redo : undo)();
     }
@@ -47,21 +76,33 @@ function History() {
   return (
     <div class="history" data-kind={last?.kind}>
       <span role="status">{last && t(`keyframes_${last.kind}`, { n: last.n })}</span>
-      <Button class="link" aria-disabled={!past.length} onClick={undo}>{t("undo")}</Button>
-      <Button class="link" aria-disabled={!future.length} onClick={redo}>{t("redo")}</Button>
+      <Button class="link" aria-disabled={!past.length} onClick={undo}>
+        {t("undo")}
+      </Button>
+      <Button class="link" aria-disabled={!future.length} onClick={redo}>
+        {t("redo")}
+      </Button>
     </div>
   );
 }
 
 /** Shown with the main button, where it stays in view when the panel is closed. */
 export function KeyframeProgress() {
-  if (uploading.value) return <div class="row task"><ProgressLine progress={uploading.value} /></div>;
+  if (uploading.value)
+    return (
+      <div class="row task">
+        <ProgressLine progress={uploading.value} />
+      </div>
+    );
   return <TaskLine step={trip.value.incoming.length ? "locating" : "propagating"} />;
 }
 
 function Card({ painting, n, of }: { painting: Painting; n: number; of: Source }) {
-  const { image, aligned = image, time, problem } = painting, url = backend.keyframes!.imageUrl(aligned);
-  const index = frameOf(painting), reason = isInRange(time) ? problem : "outside", isShown = inspected.value === image;
+  const { image, aligned = image, time, problem } = painting,
+    url = backend.keyframes!.imageUrl(aligned);
+  const index = frameOf(painting),
+    reason = isInRange(time) ? problem : "outside",
+    isShown = inspected.value === image;
   const compare = () => (inspect(isShown ? null : image, index!), showBothSides());
   function nudge(by: number) {
     const to = findFreeFrame(painting, index!, by);
@@ -70,18 +111,40 @@ function Card({ painting, n, of }: { painting: Painting; n: number; of: Source }
   }
   const refocus = () => document.getElementById("keyframe-file")!.focus({ preventScroll: true }); // the pressed button disappears
   return (
-    <li data-problem={reason ?? undefined} draggable={isMovable(painting)} onDragStart={event => event.dataTransfer!.setData(CARD_TYPE, image)}>
-      <Button class="overlay" label={t("keyframe_compare", { n })} aria-pressed={isShown} disabled={index === null} onClick={compare}>
-        <Thumbnail of={of} frame={index ?? 0} /><img class="thumbnail" src={url} alt="" loading="lazy" draggable={false} />
+    <li
+      data-problem={reason ?? undefined}
+      draggable={isMovable(painting)}
+      onDragStart={event => event.dataTransfer!.setData(CARD_TYPE, image)}
+    >
+      <Button
+        class="overlay"
+        label={t("keyframe_compare", { n })}
+        aria-pressed={isShown}
+        disabled={index === null}
+        onClick={compare}
+      >
+        <Thumbnail of={of} frame={index ?? 0} />
+        <img class="thumbnail" src={url} alt="" loading="lazy" draggable={false} />
         {index !== null && <span class="badge">{reason ? t(`keyframe_${reason}`) : timecode(index, of.rate)}</span>}
       </Button>
-      <Button class="remove" icon="close" label={t("keyframe_remove", { n })} onClick={() => (refocus(), removePaintings([painting]))} />
-      {isShown && !reason && ( // on a phone, a frame is narrower than a finger
-        <div class="nudge">
-          <Button icon="previous" label={t("keyframe_earlier")} onClick={() => nudge(-1)} /><Button icon="next" label={t("keyframe_later")} onClick={() => nudge(1)} />
-        </div>
+      <Button
+        class="remove"
+        icon="close"
+        label={t("keyframe_remove", { n })}
+        onClick={() => (refocus(), removePaintings([painting]))}
+      />
+      {isShown &&
+        !reason && ( // on a phone, a frame is narrower than a finger
+          <div class="nudge">
+            <Button icon="previous" label={t("keyframe_earlier")} onClick={() => nudge(-1)} />
+            <Button icon="next" label={t("keyframe_later")} onClick={() => nudge(1)} />
+          </div>
+        )}
+      {reason === "mismatch" && (
+        <Button class="link" onClick={() => (refocus(), addPaintings([{ ...painting, problem: null }]))}>
+          {t("keyframe_force")}
+        </Button>
       )}
-      {reason === "mismatch" && <Button class="link" onClick={() => (refocus(), addPaintings([{ ...painting, problem: null }]))}>{t("keyframe_force")}</Button>}
     </li>
   );
 }

@@ -14,7 +14,8 @@ export const inspected = signal<string | null>(null);
 for (const cause of [frame, source, playing]) cause.subscribe(() => (inspected.value = null));
 
 export const within = (index: number, [first, end]: number[]) => index >= first && index < end;
-const inMotion = (index: number) => motion.value !== null && within(index - motion.value.first, [0, motion.value.count]);
+const inMotion = (index: number) =>
+  motion.value !== null && within(index - motion.value.first, [0, motion.value.count]);
 
 export const view = computed(() => {
   if (cameraOpen.value) return "camera";

@@ -17,21 +17,35 @@ const KEPT = 8;
 const PATIENCE_MS = 1500;
 
 export function Player({ job, source }: { job: Job; source: Source }) {
-  const views = useSignal<Awaited<ReturnType<Backend["views"]>> | null>(null), box = useRef<HTMLDivElement>(null);
+  const views = useSignal<Awaited<ReturnType<Backend["views"]>> | null>(null),
+    box = useRef<HTMLDivElement>(null);
   const loading = useSignal(true);
   useLatest(async signal => {
     const found = await backend.views(job).finally(() => (loading.value = false));
     if (!source.isImage) return void (views.value = found);
-    const [after, before] = await Promise.all([loadImage(found.result), loadImage(found.source).catch(() => undefined)]);
+    const [after, before] = await Promise.all([
+      loadImage(found.result),
+      loadImage(found.source).catch(() => undefined),
+    ]);
     if (!signal.aborted) show("result", after, before);
   }, []);
   useLayoutEffect(() => {
     if (!views.value) return;
-    const pair = new VideoPair([views.value.result, views.value.source], views.value.rate, source.rate, rangeOf(job.options, source));
+    const pair = new VideoPair(
+      [views.value.result, views.value.source],
+      views.value.rate,
+      source.rate,
+      rangeOf(job.options, source),
+    );
     box.current!.append(...pair.videos);
     return () => pair.close();
   }, [views.value]);
-  return <><div class="videos" ref={box} aria-hidden="true" />{loading.value && <p class="badge status slow">{t("preparing_playback")}</p>}</>;
+  return (
+    <>
+      <div class="videos" ref={box} aria-hidden="true" />
+      {loading.value && <p class="badge status slow">{t("preparing_playback")}</p>}
+    </>
+  );
 }
 
 async function loadImage({ url }: View): Promise<HTMLImageElement> {
@@ -60,7 +74,12 @@ class VideoPair {
     [this.views, this.rate] = [views, rate];
     this.toFrame = time => Math.max(first, Math.min(end - 1, first + Math.round(time * sourceRate)));
     this.videos = views.map(({ url }, side) => {
-      const video = Object.assign(document.createElement("video"), { src: url, preload: "auto", playsInline: true, muted: true });
+      const video = Object.assign(document.createElement("video"), {
+        src: url,
+        preload: "auto",
+        playsInline: true,
+        muted: true,
+      });
       const presented = (_: number, { mediaTime }: VideoFrameCallbackMetadata) => {
         if (playing.value) this.add(side, mediaTime);
         else this.showPaused();
@@ -99,7 +118,8 @@ class VideoPair {
   }
 
   private timeOf = (side: number) => this.videos[side].currentTime - this.views[side].offset;
-  private ready = (state: number) => this.videos.length > 0 && this.videos.every(video => !video.seeking && (video.readyState >= state || video.ended));
+  private ready = (state: number) =>
+    this.videos.length > 0 && this.videos.every(video => !video.seeking && (video.readyState >= state || video.ended));
 
   private seek(time: number): void {
     this.recent = [[], []];
@@ -110,18 +130,22 @@ class VideoPair {
   }
 
   private showPaused(): void {
-    if (!playing.value && this.ready(HTMLMediaElement.HAVE_CURRENT_DATA)) show("result", this.videos[0], this.videos[1]);
+    if (!playing.value && this.ready(HTMLMediaElement.HAVE_CURRENT_DATA))
+      show("result", this.videos[0], this.videos[1]);
   }
 
   /** Neither video plays while the other isn't ready, and the one that is ahead waits. */
   private synchronize = (): void => {
-    const [result, source] = this.videos, ahead = source ? this.timeOf(0) - this.timeOf(1) : 0;
+    const [result, source] = this.videos,
+      ahead = source ? this.timeOf(0) - this.timeOf(1) : 0;
     const ready = this.ready(HTMLMediaElement.HAVE_FUTURE_DATA);
     if (result.ended || (source?.ended && ahead < DRIFT_S)) this.seek(0);
-    else this.videos.forEach((video, side) => {
-      if (!ready || (side ? -ahead : ahead) > DRIFT_S) video.pause();
-      else if (video.paused && !video.ended) video.play().catch(error => error.name === "NotAllowedError" && (playing.value = false));
-    });
+    else
+      this.videos.forEach((video, side) => {
+        if (!ready || (side ? -ahead : ahead) > DRIFT_S) video.pause();
+        else if (video.paused && !video.ended)
+          video.play().catch(error => error.name === "NotAllowedError" && (playing.value = false));
+      });
     if (source) source.playbackRate = Math.min(1.1, Math.max(0.9, 1 + ahead));
     if (!ready) this.last.at = performance.now();
     else if (!result.requestVideoFrameCallback || performance.now() - this.last.at > PATIENCE_MS) {
@@ -132,18 +156,27 @@ class VideoPair {
   };
 
   private add(side: number, mediaTime: number): void {
-    const video = this.videos[side], recent = this.recent[side];
+    const video = this.videos[side],
+      recent = this.recent[side];
     if (!video || !figure.current) return;
     const copy = recent.length < KEPT ? { canvas: document.createElement("canvas"), time: 0 } : recent.shift()!;
-    const exact = exactFrame(video, mediaTime), width = figure.current.clientWidth * devicePixelRatio;
+    const exact = exactFrame(video, mediaTime),
+      width = figure.current.clientWidth * devicePixelRatio;
     const scale = zoomed.value || !width ? 1 : Math.min(1, width / video.videoWidth);
-    draw(copy.canvas, exact ?? video, sizeOf(video).map(length => Math.max(1, Math.round(scale * length))));
+    draw(
+      copy.canvas,
+      exact ?? video,
+      sizeOf(video).map(length => Math.max(1, Math.round(scale * length))),
+    );
     copy.time = (exact ? exact.timestamp / 1e6 : mediaTime) - this.views[side].offset;
     exact?.close();
     recent.push(copy);
-    const pair = this.videos.map((_, which) => this.recent[which].findLast(({ time }) => Math.abs(time - copy.time) <= 0.5 / this.rate));
+    const pair = this.videos.map((_, which) =>
+      this.recent[which].findLast(({ time }) => Math.abs(time - copy.time) <= 0.5 / this.rate),
+    );
     if (!pair.every(Boolean)) return;
-    const { time, canvas } = pair[0]!, back = this.last.time - time;
+    const { time, canvas } = pair[0]!,
+      back = this.last.time - time;
     if (back > 0 && back < KEPT / this.rate && time > 0) return; // older than the pair that is shown, and not a new loop
     this.last = { time, at: performance.now() };
     show("result", canvas, pair[1]?.canvas);

@@ -12,11 +12,16 @@ import { showBothSides } from "./wipe.tsx";
 export const presetOptions = (preset: Preset): Partial<Options> => ({ ...STYLE_OPTIONS, ...preset.options });
 
 export function PresetPanel() {
-  const field = useRef<HTMLInputElement>(null), options = previewOptions.value, of = source.value;
+  const field = useRef<HTMLInputElement>(null),
+    options = previewOptions.value,
+    of = source.value;
   function save(event: Event) {
     event.preventDefault();
     const name = field.current!.value.trim() || styleLabel(options);
-    backend.presets!.save(name, of!, timeOf(frame.value, of!), options).then(loadPresets).then(() => (field.current!.value = ""), report);
+    backend
+      .presets!.save(name, of!, timeOf(frame.value, of!), options)
+      .then(loadPresets)
+      .then(() => (field.current!.value = ""), report);
   }
   async function remove(preset: Preset) {
     await backend.presets!.remove(preset);
@@ -25,14 +30,34 @@ export function PresetPanel() {
     field.current!.focus();
   }
   const item = (preset: Preset) => {
-    const named = (action: string) => ({ "aria-label": `${action}: ${preset.name}` }), isCompared = compared.value?.id === preset.id;
+    const named = (action: string) => ({ "aria-label": `${action}: ${preset.name}` }),
+      isCompared = compared.value?.id === preset.id;
     return (
       <li key={preset.id} class="preset row">
-        <Button class="" onClick={() => setOptions(presetOptions(preset))}><img class="thumbnail" src={preset.imageUrl} alt="" />{preset.name}</Button>
-        <Button {...named(t("compare"))} aria-pressed={isCompared} onClick={() => (compared.value = isCompared ? null : preset) && showBothSides()}>{t("compare")}</Button>
-        {preset.fileUrl && <a class="chip" href={preset.fileUrl} download={`${preset.name}.toml`} {...named(t("download"))}>{t("download")}</a>}
-        {preset.command && <CopyButton text={preset.command} title={preset.command} {...named(t("copy_command"))}>{t("copy_command")}</CopyButton>}
-        <Button {...named(t("delete"))} onClick={() => remove(preset)}>{t("delete")}</Button>
+        <Button class="" onClick={() => setOptions(presetOptions(preset))}>
+          <img class="thumbnail" src={preset.imageUrl} alt="" />
+          {preset.name}
+        </Button>
+        <Button
+          {...named(t("compare"))}
+          aria-pressed={isCompared}
+          onClick={() => (compared.value = isCompared ? null : preset) && showBothSides()}
+        >
+          {t("compare")}
+        </Button>
+        {preset.fileUrl && (
+          <a class="chip" href={preset.fileUrl} download={`${preset.name}.toml`} {...named(t("download"))}>
+            {t("download")}
+          </a>
+        )}
+        {preset.command && (
+          <CopyButton text={preset.command} title={preset.command} {...named(t("copy_command"))}>
+            {t("copy_command")}
+          </CopyButton>
+        )}
+        <Button {...named(t("delete"))} onClick={() => remove(preset)}>
+          {t("delete")}
+        </Button>
       </li>
     );
   };
@@ -41,8 +66,16 @@ export function PresetPanel() {
       <summary>{t("your_styles")}</summary>
       <div class="panel">
         <form class="row" onSubmit={save}>
-          <input type="text" ref={field} maxLength={60} aria-label={t("style_name")} placeholder={styleLabel(options)} />
-          <button class="chip" disabled={!of || Boolean(options.painted)}>{t("save_style")}</button>
+          <input
+            type="text"
+            ref={field}
+            maxLength={60}
+            aria-label={t("style_name")}
+            placeholder={styleLabel(options)}
+          />
+          <button class="chip" disabled={!of || Boolean(options.painted)}>
+            {t("save_style")}
+          </button>
         </form>
         {presets.value.length > 0 && <ul class="panel">{presets.value.map(item)}</ul>}
       </div>

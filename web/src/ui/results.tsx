@@ -18,24 +18,55 @@ export const removed = signal<Job | null>(null);
 const focus = (element: HTMLElement | null) => element?.focus();
 
 export function Results() {
-  const done = jobs.value.filter(({ state }) => state === "done"), Footer = backend.slots?.footer, last = removed.value;
+  const done = jobs.value.filter(({ state }) => state === "done"),
+    Footer = backend.slots?.footer,
+    last = removed.value;
   const undo = () => backend.control(last!, "restore").finally(() => (removed.value = null));
   return (
     <section class="results" id="results" aria-labelledby="results-title">
-      <div class="row"><h2 id="results-title">{t("results")}</h2>{done.length > 1 && <SaveAll class="chip" of={done} />}</div>
-      {last && <p key={last.id} role="status">{t("deleted", { title: last.source.title })} <Button ref={focus} onClick={undo}>{t("undo")}</Button></p>}
-      {jobs.value.length ? <ol>{jobs.value.map(job => <Card key={job.id} job={job} />)}</ol> : <p class="quiet">{t("results_none")}</p>}
+      <div class="row">
+        <h2 id="results-title">{t("results")}</h2>
+        {done.length > 1 && <SaveAll class="chip" of={done} />}
+      </div>
+      {last && (
+        <p key={last.id} role="status">
+          {t("deleted", { title: last.source.title })}{" "}
+          <Button ref={focus} onClick={undo}>
+            {t("undo")}
+          </Button>
+        </p>
+      )}
+      {jobs.value.length ? (
+        <ol>
+          {jobs.value.map(job => (
+            <Card key={job.id} job={job} />
+          ))}
+        </ol>
+      ) : (
+        <p class="quiet">{t("results_none")}</p>
+      )}
       {Footer && <Footer />}
     </section>
   );
 }
 
 function Card({ job }: { job: Job }) {
-  const { state, result, progress, source: { title, isImage } } = job;
-  const error = useSignal<Failure | null>(null), measuring = useSignal<number | null>(null);
+  const {
+    state,
+    result,
+    progress,
+    source: { title, isImage },
+  } = job;
+  const error = useSignal<Failure | null>(null),
+    measuring = useSignal<number | null>(null);
   /** Errors belong on the card: the stage may be out of sight. */
-  const attempt = (action: () => Promise<unknown>) => ((error.value = null), action().catch(failure => (error.value = failure)));
-  const button = (text: string, action: () => Promise<unknown>) => <Button onClick={() => attempt(action)}>{text}</Button>;
+  const attempt = (action: () => Promise<unknown>) => (
+    (error.value = null),
+    action().catch(failure => (error.value = failure))
+  );
+  const button = (text: string, action: () => Promise<unknown>) => (
+    <Button onClick={() => attempt(action)}>{text}</Button>
+  );
   async function open() {
     await openJob(job);
     scrollTo(0, 0);
@@ -43,49 +74,115 @@ function Card({ job }: { job: Job }) {
   }
   async function measure() {
     measuring.value = 0;
-    await backend.measure!(job, ({ fraction }) => (measuring.value = fraction ?? 0)).finally(() => (measuring.value = null));
+    await backend.measure!(job, ({ fraction }) => (measuring.value = fraction ?? 0)).finally(
+      () => (measuring.value = null),
+    );
   }
-  const took = result?.seconds && t(result.keyframeSeconds ? "took_keyframes" : "took", { time: clock(result.seconds), part: clock(result.keyframeSeconds ?? 0) });
-  const facts = result ? [fileSize(result.bytes), took, ...(result.notes ?? []).map(note => noteText(note, job.options))]
-    : [state === "stopped" && (progress?.fraction ? t("cancelled_at", { n: Math.round(100 * progress.fraction) }) : t("cancelled"))];
+  const took =
+    result?.seconds &&
+    t(result.keyframeSeconds ? "took_keyframes" : "took", {
+      time: clock(result.seconds),
+      part: clock(result.keyframeSeconds ?? 0),
+    });
+  const facts = result
+    ? [fileSize(result.bytes), took, ...(result.notes ?? []).map(note => noteText(note, job.options))]
+    : [
+        state === "stopped" &&
+          (progress?.fraction ? t("cancelled_at", { n: Math.round(100 * progress.fraction) }) : t("cancelled")),
+      ];
   return (
     <li class="card" data-state={state}>
       {result && (
-        <Button class="poster" label={`${t("open")}: ${title}`} icon={isImage ? undefined : "play"} disabled={!backend.find} onClick={() => attempt(open)}>
+        <Button
+          class="poster"
+          label={`${t("open")}: ${title}`}
+          icon={isImage ? undefined : "play"}
+          disabled={!backend.find}
+          onClick={() => attempt(open)}
+        >
           {result.posterUrl && <img src={result.posterUrl} alt="" loading="lazy" />}
         </Button>
       )}
       <div class="panel">
-        <p><strong>{title}</strong> <span class="quiet">{[styleName(job.options.style), ...facts].filter(Boolean).join(" · ")}</span></p>
+        <p>
+          <strong>{title}</strong>{" "}
+          <span class="quiet">{[styleName(job.options.style), ...facts].filter(Boolean).join(" · ")}</span>
+        </p>
         {isBusy(job) && <ProgressLine progress={progressOf(job)} />}
         <Alert error={error.value ?? job.error} onOffer={changes => attempt(() => retryWith(job, changes))} />
         <div class="row">
-          {result && <a class="chip" href={result.url} download={result.name} aria-label={`${t("save")}: ${result.name}`} onClick={() => markSaved(job)}>{t("save")}</a>}
+          {result && (
+            <a
+              class="chip"
+              href={result.url}
+              download={result.name}
+              aria-label={`${t("save")}: ${result.name}`}
+              onClick={() => markSaved(job)}
+            >
+              {t("save")}
+            </a>
+          )}
           {result && canExport(job) && <Button onClick={() => (exporting.value = job)}>{t("export")}</Button>}
           {isBusy(job) && button(t("cancel"), () => backend.control(job, "cancel"))}
           {(state === "stopped" || state === "failed") && button(t("resume"), () => backend.control(job, "resume"))}
-          {result && backend.measure && !isImage && !job.flicker && measuring.value === null && button(t("measure"), measure)}
-          {job.command && <CopyButton text={job.command} title={job.command}>{t("copy_command")}</CopyButton>}
-          {state !== "running" && button(t("delete"), () => backend.control(job, "remove").then(() => (removed.value = job)))}
+          {result &&
+            backend.measure &&
+            !isImage &&
+            !job.flicker &&
+            measuring.value === null &&
+            button(t("measure"), measure)}
+          {job.command && (
+            <CopyButton text={job.command} title={job.command}>
+              {t("copy_command")}
+            </CopyButton>
+          )}
+          {state !== "running" &&
+            button(t("delete"), () => backend.control(job, "remove").then(() => (removed.value = job)))}
         </div>
-        {job.flicker ? <Flicker {...job.flicker} /> : measuring.value !== null && <p role="status">{t("measuring", { n: Math.round(100 * measuring.value) })}</p>}
+        {job.flicker ? (
+          <Flicker {...job.flicker} />
+        ) : (
+          measuring.value !== null && <p role="status">{t("measuring", { n: Math.round(100 * measuring.value) })}</p>
+        )}
       </div>
     </li>
   );
 }
 
 function Flicker({ verdict, rows, warnings }: NonNullable<Job["flicker"]>) {
-  const sorted = rows.toSorted((one, other) => Number(MAIN_METRICS.includes(other.key)) - Number(MAIN_METRICS.includes(one.key)));
+  const sorted = rows.toSorted(
+    (one, other) => Number(MAIN_METRICS.includes(other.key)) - Number(MAIN_METRICS.includes(one.key)),
+  );
   return (
     <div class="metrics">
       <p lang="en">{verdict}</p>
       <details>
         <summary>{t("metrics")}</summary>
         <table>
-          <thead><tr><td />{[t("before"), t("after"), t("better")].map(text => <th scope="col">{text}</th>)}</tr></thead>
-          <tbody lang="en">{sorted.map(row => <tr><th scope="row">{row.label}</th><td>{row.source}</td><td>{row.output}</td><td>{row.better}</td></tr>)}</tbody>
+          <thead>
+            <tr>
+              <td />
+              {[t("before"), t("after"), t("better")].map(text => (
+                <th scope="col">{text}</th>
+              ))}
+            </tr>
+          </thead>
+          <tbody lang="en">
+            {sorted.map(row => (
+              <tr>
+                <th scope="row">{row.label}</th>
+                <td>{row.source}</td>
+                <td>{row.output}</td>
+                <td>{row.better}</td>
+              </tr>
+            ))}
+          </tbody>
         </table>
-        {warnings.map(text => <p class="quiet" lang="en">{text}</p>)}
+        {warnings.map(text => (
+          <p class="quiet" lang="en">
+            {text}
+          </p>
+        ))}
       </details>
     </div>
   );

@@ -17,7 +17,9 @@ const REMEMBERED = 20;
 export const example = computed<Painting | undefined>(() => {
   if (clip.value?.painted?.keyframes?.transparent) return undefined;
   const distance = (one: Painting) => Math.abs((frameOf(one) ?? 0) - restingFrame.value) || Number.MAX_VALUE;
-  return trip.value.paintings.filter(({ problem }) => !problem).sort((one, other) => distance(one) - distance(other))[0];
+  return trip.value.paintings
+    .filter(({ problem }) => !problem)
+    .sort((one, other) => distance(one) - distance(other))[0];
 });
 
 export function repairAt(index: number): void {
@@ -31,31 +33,67 @@ export function repairAt(index: number): void {
 function remember(index: number, of: Source): void {
   const at = timeOf(index, of);
   seek(index);
-  updateTrip({ exported: true, savedTimes: [at, ...trip.value.savedTimes.filter(other => other !== at)].slice(0, REMEMBERED) });
+  updateTrip({
+    exported: true,
+    savedTimes: [at, ...trip.value.savedTimes.filter(other => other !== at)].slice(0, REMEMBERED),
+  });
 }
 
 export function FrameStep({ of }: { of: Source }) {
-  const index = restingFrame.value, at = timeOf(index, of), { frameUrl, imageUrl } = backend.keyframes!, design = example.value && imageUrl(example.value.image);
+  const index = restingFrame.value,
+    at = timeOf(index, of),
+    { frameUrl, imageUrl } = backend.keyframes!,
+    design = example.value && imageUrl(example.value.image);
   return (
     <div class="frame-pair">
       <div>
-        <Thumbnail of={of} frame={index} /><span class="badge">{timecode(index, of.rate)}</span>
-        <SendImage kind="frame" url={frameUrl(of, at)} name={`frame-${at.toFixed(3)}s.png`} onSend={() => remember(index, of)} />
+        <Thumbnail of={of} frame={index} />
+        <span class="badge">{timecode(index, of.rate)}</span>
+        <SendImage
+          kind="frame"
+          url={frameUrl(of, at)}
+          name={`frame-${at.toFixed(3)}s.png`}
+          onSend={() => remember(index, of)}
+        />
       </div>
-      {design && <div><img class="thumbnail" src={design} alt="" draggable={false} /><SendImage kind="example" url={design} name="example.png" /></div>}
+      {design && (
+        <div>
+          <img class="thumbnail" src={design} alt="" draggable={false} />
+          <SendImage kind="example" url={design} name="example.png" />
+        </div>
+      )}
     </div>
   );
 }
 
 export function SaveFrame({ of }: { of: Source }) {
-  const index = frame.value, next = frameOf({ time: clip.value!.painted?.keyframes?.next ?? null }), shown = stageOptions.value;
+  const index = frame.value,
+    next = frameOf({ time: clip.value!.painted?.keyframes?.next ?? null }),
+    shown = stageOptions.value;
   const hasResult = !shown.painted || within(index, rangeOf(shown, of));
-  const link = (text: string, style?: Options) =>
-    <a class="chip" href={backend.keyframes!.frameUrl(of, timeOf(index, of), style)} download="" onClick={() => remember(index, of)}>{text}</a>;
+  const link = (text: string, style?: Options) => (
+    <a
+      class="chip"
+      href={backend.keyframes!.frameUrl(of, timeOf(index, of), style)}
+      download=""
+      onClick={() => remember(index, of)}
+    >
+      {text}
+    </a>
+  );
   return (
     <div class="single-frame">
-      {next === null ? <p class="quiet">{t("keyframe_single")}</p> : <Button class="link next" onClick={() => repairAt(next)}>{t("mark_next", { time: timecode(next, of.rate) })}</Button>}
-      <div class="row">{link(t("keyframe_save"))}{hasResult && link(t("keyframe_save_stylized"), shown)}</div>
+      {next === null ? (
+        <p class="quiet">{t("keyframe_single")}</p>
+      ) : (
+        <Button class="link next" onClick={() => repairAt(next)}>
+          {t("mark_next", { time: timecode(next, of.rate) })}
+        </Button>
+      )}
+      <div class="row">
+        {link(t("keyframe_save"))}
+        {hasResult && link(t("keyframe_save_stylized"), shown)}
+      </div>
     </div>
   );
 }

@@ -1,13 +1,36 @@
 /** The state of the page: options, clips, jobs and the playhead. Everything that is shown is derived from it. */
 import { batch, computed, signal } from "@preact/signals";
-import type { Backend, Capabilities, Failure, Job, Keyframes, Options, Painting, Preset, Progress, Sheets, Source, Trim } from "./backend.ts";
+import type {
+  Backend,
+  Capabilities,
+  Failure,
+  Job,
+  Keyframes,
+  Options,
+  Painting,
+  Preset,
+  Progress,
+  Sheets,
+  Source,
+  Trim,
+} from "./backend.ts";
 import { withoutPaints } from "./characters.ts";
 import { load, store } from "./storage.ts";
 import { ENGINE_DEFAULTS, STYLE_OPTIONS } from "./style-options.ts";
 
 /** The options that each clip has for itself. */
 const CLIP_OPTIONS = { start: null, duration: null, mask: null, keep_face: null, character: null };
-export const DEFAULTS: Options = { style: "", ...STYLE_OPTIONS, ...CLIP_OPTIONS, painted: null, propagation: null, quality: null, size: null, format: null, hdr: null };
+export const DEFAULTS: Options = {
+  style: "",
+  ...STYLE_OPTIONS,
+  ...CLIP_OPTIONS,
+  painted: null,
+  propagation: null,
+  quality: null,
+  size: null,
+  format: null,
+  hdr: null,
+};
 /** What null stands for, unless the style says otherwise. */
 const NEUTRAL = { ...ENGINE_DEFAULTS, sky: "keep", glow: 0, faces: "keep", ink: 0.3 } as const;
 
@@ -36,10 +59,25 @@ export interface RoundTrip {
   future: Edit[];
   propagation: Options["propagation"];
 }
-export const NEW_TRIP: RoundTrip = { open: false, exported: false, savedTimes: [], incoming: [], paintings: [], past: [], future: [], propagation: null };
+export const NEW_TRIP: RoundTrip = {
+  open: false,
+  exported: false,
+  savedTimes: [],
+  incoming: [],
+  paintings: [],
+  past: [],
+  future: [],
+  propagation: null,
+};
 export function imagesOf(of = NEW_TRIP): string[] {
   const paintings = [of, ...of.past, ...of.future].flatMap(one => one.paintings);
-  return [...new Set([...(of.sheets?.list ?? []), ...of.incoming, ...paintings.flatMap(({ image, aligned = image }) => [image, aligned])])];
+  return [
+    ...new Set([
+      ...(of.sheets?.list ?? []),
+      ...of.incoming,
+      ...paintings.flatMap(({ image, aligned = image }) => [image, aligned]),
+    ]),
+  ];
 }
 
 /** Keyframes that have been propagated, so that previews can show them. */
@@ -95,7 +133,12 @@ export const lastChanged = signal<string | null>(null);
 
 const stored = load<{ style: string; dials: Partial<Settings> & { own_ink?: boolean } }>("dials");
 export const settings = signal<Settings>({
-  ...DEFAULTS, picture: null, ...stored?.dials, ...CLIP_OPTIONS, style: stored?.style ?? "", ...(stored?.dials?.own_ink === false && { ink: null }),
+  ...DEFAULTS,
+  picture: null,
+  ...stored?.dials,
+  ...CLIP_OPTIONS,
+  style: stored?.style ?? "",
+  ...(stored?.dials?.own_ink === false && { ink: null }),
 });
 
 export const clip = computed(() => clips.value.find(({ key }) => key === currentKey.value));
@@ -106,7 +149,14 @@ export const options = computed(() => optionsOf(cameraOpen.value ? undefined : c
 /** The options of the stage. The range and the size count, because they affect the sky and the light. */
 export const stageOptions = computed<Options>(() => ({ ...options.value, format: null, hdr: null }));
 /** The options of thumbnails and presets. */
-export const previewOptions = computed<Options>(() => ({ ...stageOptions.value, start: null, duration: null, size: null, keep_face: null, character: null }));
+export const previewOptions = computed<Options>(() => ({
+  ...stageOptions.value,
+  start: null,
+  duration: null,
+  size: null,
+  keep_face: null,
+  character: null,
+}));
 export const job = computed(() => (source.value ? jobOf(clip.value!) : undefined));
 
 export async function connect(to: Backend): Promise<void> {
@@ -136,41 +186,64 @@ export function trimTo(first: number, end: number, of: Source): Trim {
 }
 
 export function optionsOf(one: Clip | undefined, shared = settings.value): Options {
-  const { styles } = capabilities.value, isImage = one?.source?.isImage, format = isImage ? shared.picture : shared.format;
+  const { styles } = capabilities.value,
+    isImage = one?.source?.isImage,
+    format = isImage ? shared.picture : shared.format;
   const painted = one?.painted?.active || one?.painted?.keyframes?.transparent ? one.painted.images : null;
-  const chosen = one?.painted?.active ? undefined : styles.find(({ name }) => name === shared.style) ?? styles[0];
-  const style = chosen?.name ?? "painted", drawsFaces = (shared.faces ?? chosen?.defaults?.faces) === "anime";
+  const chosen = one?.painted?.active ? undefined : (styles.find(({ name }) => name === shared.style) ?? styles[0]);
+  const style = chosen?.name ?? "painted",
+    drawsFaces = (shared.faces ?? chosen?.defaults?.faces) === "anime";
   const character = (drawsFaces && one?.character) || null;
   const wanted: Options = {
-    ...shared, painted, propagation: (painted && one!.painted!.propagation) ?? null,
-    mask: one?.mask ?? null, start: one?.start ?? null, duration: one?.duration ?? null,
-    paint: Number(shared.paint) || shared.paint, format: format === "mp4" || format === "png" ? null : format,
-    hdr: shared.hdr && one?.source?.hdr && !isImage ? "keep" : null, ...(isImage && { twos: null, quality: null }),
+    ...shared,
+    painted,
+    propagation: (painted && one!.painted!.propagation) ?? null,
+    mask: one?.mask ?? null,
+    start: one?.start ?? null,
+    duration: one?.duration ?? null,
+    paint: Number(shared.paint) || shared.paint,
+    format: format === "mp4" || format === "png" ? null : format,
+    hdr: shared.hdr && one?.source?.hdr && !isImage ? "keep" : null,
+    ...(isImage && { twos: null, quality: null }),
     character: drawsCels({ ...shared, style }) ? character : withoutPaints(character),
-    keep_face: (drawsFaces && one?.keep_face) || null, ...Object.fromEntries(inertOptions(style).map(name => [name, null])),
+    keep_face: (drawsFaces && one?.keep_face) || null,
+    ...Object.fromEntries(inertOptions(style).map(name => [name, null])),
   };
   return { ...DEFAULTS, ...Object.fromEntries(capabilities.value.options.map(name => [name, wanted[name]])), style };
 }
 
 export const inertOptions = (style: string): (keyof Options)[] =>
-  style === "painted" ? ["line_width", "auto_exposure"] : capabilities.value.styles.find(({ name }) => name === style)?.inert ?? [];
-export const styleDefaults = (name: string) => ({ ...NEUTRAL, ...defined(capabilities.value.styles.find(style => style.name === name)?.defaults) });
+  style === "painted"
+    ? ["line_width", "auto_exposure"]
+    : (capabilities.value.styles.find(({ name }) => name === style)?.inert ?? []);
+export const styleDefaults = (name: string) => ({
+  ...NEUTRAL,
+  ...defined(capabilities.value.styles.find(style => style.name === name)?.defaults),
+});
 const defined = <Values extends object>(values?: Values) =>
-  Object.fromEntries(Object.entries(values ?? {}).filter(([, value]) => value != null)) as { [Name in keyof Values]?: NonNullable<Values[Name]> };
+  Object.fromEntries(Object.entries(values ?? {}).filter(([, value]) => value != null)) as {
+    [Name in keyof Values]?: NonNullable<Values[Name]>;
+  };
 
 /** Options with the style's own values in place of null. */
 export const resolved = (values: Options) => ({ ...styleDefaults(values.style), ...defined(values) });
 
 /** Whether people are drawn as cels, whose skin and hair can be chosen. That needs a style with lines. */
-export const drawsCels = (values: Options) => resolved(values).layers === "on" && !inertOptions(values.style).includes("line_width");
+export const drawsCels = (values: Options) =>
+  resolved(values).layers === "on" && !inertOptions(values.style).includes("line_width");
 
 export const sameOptions = (one: Partial<Options>, other: Partial<Options>, of: object = DEFAULTS) =>
-  (Object.keys(of) as (keyof Options)[]).every(name => JSON.stringify(one[name] ?? null) === JSON.stringify(other[name] ?? null));
+  (Object.keys(of) as (keyof Options)[]).every(
+    name => JSON.stringify(one[name] ?? null) === JSON.stringify(other[name] ?? null),
+  );
 
 /** The newest job that makes of a clip what the options ask for. */
 export function jobOf(one: Clip): Job | undefined {
-  const wanted = optionsOf(one), opened = one.opened && sameOptions(one.opened.options, wanted) && one.opened.job;
-  return jobs.value.find(({ id, source, options }) => source.id === one.source?.id && (id === opened || sameOptions(options, wanted)));
+  const wanted = optionsOf(one),
+    opened = one.opened && sameOptions(one.opened.options, wanted) && one.opened.job;
+  return jobs.value.find(
+    ({ id, source, options }) => source.id === one.source?.id && (id === opened || sameOptions(options, wanted)),
+  );
 }
 
 export function updateClip(key: number | null, changes: Partial<Clip>): void {
@@ -185,11 +258,21 @@ export function updateTrip(changes: Partial<RoundTrip>, { key } = clip.value!): 
 
 /** Changes options: those of the current clip, and the shared ones. */
 export function setOptions(changes: Partial<Settings>): void {
-  const pick = (own: boolean) => Object.fromEntries(Object.entries(changes).filter(([name]) => name in settings.value && name in CLIP_OPTIONS === own));
+  const pick = (own: boolean) =>
+    Object.fromEntries(
+      Object.entries(changes).filter(([name]) => name in settings.value && name in CLIP_OPTIONS === own),
+    );
   const painted = clip.value?.painted;
   batch(() => {
-    updateClip(currentKey.value, { ...pick(true), ...(painted && changes.style && { painted: { ...painted, active: changes.style === "painted" } }) });
-    settings.value = { ...settings.value, ...pick(false), ...(changes.style === "painted" && { style: settings.value.style }) };
+    updateClip(currentKey.value, {
+      ...pick(true),
+      ...(painted && changes.style && { painted: { ...painted, active: changes.style === "painted" } }),
+    });
+    settings.value = {
+      ...settings.value,
+      ...pick(false),
+      ...(changes.style === "painted" && { style: settings.value.style }),
+    };
     failure.value = null;
     lastChanged.value = Object.keys(changes).length === 1 ? Object.keys(changes)[0] : null;
   });
@@ -198,10 +281,16 @@ export function setOptions(changes: Partial<Settings>): void {
 
 /** What choosing a style changes. Its own values replace the user's, and those of the previous style go with that style. */
 export function styleChanges(style: string): Partial<Options> {
-  const own = styleDefaults(style), before = styleDefaults(options.value.style);
+  const own = styleDefaults(style),
+    before = styleDefaults(options.value.style);
   const effects = (["sky", "glow", "faces", "twos", "only"] as const).filter(name => own[name] !== NEUTRAL[name]);
-  const amounts = (["strength", "consistency", "paint"] as const).filter(name => own[name] !== NEUTRAL[name] || options.value[name] === before[name]);
-  return { style, ...Object.fromEntries([...effects.map(name => [name, null]), ...amounts.map(name => [name, own[name]])]) };
+  const amounts = (["strength", "consistency", "paint"] as const).filter(
+    name => own[name] !== NEUTRAL[name] || options.value[name] === before[name],
+  );
+  return {
+    style,
+    ...Object.fromEntries([...effects.map(name => [name, null]), ...amounts.map(name => [name, own[name]])]),
+  };
 }
 
 /** The options of a style as it is meant to be. */

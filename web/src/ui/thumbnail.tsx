@@ -21,24 +21,60 @@ export function inBackground(signal: AbortSignal, work: () => Promise<unknown>):
     while (!signal.aborted && (rendering.value || motion.value?.count === 0)) await sleep(RETRY_MS);
     return signal.aborted || work();
   }
-  return (queue = queue.then(attempt).catch(attempt).catch(() => {}));
+  return (queue = queue
+    .then(attempt)
+    .catch(attempt)
+    .catch(() => {}));
 }
 
 /** Without options, the source itself. `of` and `frame` default to what the stage shows. */
-export function Thumbnail({ options = null, of, frame, label }: { options?: Options | null; of?: Source; frame?: number; label?: string }) {
-  const canvas = useRef<HTMLCanvasElement>(null), subject = of ?? source.value;
+export function Thumbnail({
+  options = null,
+  of,
+  frame,
+  label,
+}: {
+  options?: Options | null;
+  of?: Source;
+  frame?: number;
+  label?: string;
+}) {
+  const canvas = useRef<HTMLCanvasElement>(null),
+    subject = of ?? source.value;
   const at = subject ? timeOf(frame ?? restingFrame.value, subject) : 0;
   const key = JSON.stringify([subject?.id ?? stream.value?.id, at, options, options && revision.value]);
-  useLatest(signal => inBackground(signal, async () => {
-    const target = canvas.current!, { ready } = target.dataset;
-    if (ready === key || (ready && isBusy(job.value)) || !(subject || stream.value)) return;
-    const image = subject ? (await backend.still(subject, at, options, "thumbnail")).image
-      : await cameraFrame(CAMERA_PX).then(seen => (options ? backend.live(seen, options) : seen));
-    // Reduced here with a proper filter: the browser's own scaling turns screentone into moiré.
-    const scale = Math.min(1, devicePixelRatio * Math.max(target.clientWidth / image.width, target.clientHeight / image.height) || 1);
-    draw(target, image, sizeOf(image).map(side => Math.ceil(side * scale)), "high");
-    target.dataset.ready = key;
-    image.close();
-  }), [key, delayMs.value], delayMs.value);
-  return <canvas key={subject?.id} class="thumbnail" ref={canvas} {...(label ? { role: "img", "aria-label": label } : { "aria-hidden": true })} />;
+  useLatest(
+    signal =>
+      inBackground(signal, async () => {
+        const target = canvas.current!,
+          { ready } = target.dataset;
+        if (ready === key || (ready && isBusy(job.value)) || !(subject || stream.value)) return;
+        const image = subject
+          ? (await backend.still(subject, at, options, "thumbnail")).image
+          : await cameraFrame(CAMERA_PX).then(seen => (options ? backend.live(seen, options) : seen));
+        // Reduced here with a proper filter: the browser's own scaling turns screentone into moiré.
+        const scale = Math.min(
+          1,
+          devicePixelRatio * Math.max(target.clientWidth / image.width, target.clientHeight / image.height) || 1,
+        );
+        draw(
+          target,
+          image,
+          sizeOf(image).map(side => Math.ceil(side * scale)),
+          "high",
+        );
+        target.dataset.ready = key;
+        image.close();
+      }),
+    [key, delayMs.value],
+    delayMs.value,
+  );
+  return (
+    <canvas
+      key={subject?.id}
+      class="thumbnail"
+      ref={canvas}
+      {...(label ? { role: "img", "aria-label": label } : { "aria-hidden": true })}
+    />
+  );
 }

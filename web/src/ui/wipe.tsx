@@ -12,31 +12,45 @@ const GRIP_PX = 30;
 const SWEEP_MS = 1400;
 /** Percent of the width within which the left side counts as hidden. */
 const EDGE = 12;
-const ARROWS: Record<string, number[]> = { ArrowLeft: [60, 0], ArrowRight: [-60, 0], ArrowUp: [0, 60], ArrowDown: [0, -60] };
+const ARROWS: Record<string, number[]> = {
+  ArrowLeft: [60, 0],
+  ArrowRight: [-60, 0],
+  ArrowUp: [0, 60],
+  ArrowDown: [0, -60],
+};
 
 export const figure = createRef<HTMLElement>();
 const canvases = [createRef<HTMLCanvasElement>(), createRef<HTMLCanvasElement>()];
 /** What the canvases hold. */
-export const shown = signal<{ view: typeof view.value; of?: string; width: number; height: number; split: boolean } | null>(null);
+export const shown = signal<{
+  view: typeof view.value;
+  of?: string;
+  width: number;
+  height: number;
+  split: boolean;
+} | null>(null);
 /** The number of stills that are being rendered for the stage. Thumbnails wait for them. */
 export const rendering = signal(0);
 
 /** Without `before`, the other picture fills the stage. */
 export function show(from: typeof view.value, after: CanvasImageSource, before?: CanvasImageSource): void {
-  const [width, height] = sizeOf(after), next = { view: from, of: source.peek()?.id, width, height, split: Boolean(before) };
+  const [width, height] = sizeOf(after),
+    next = { view: from, of: source.peek()?.id, width, height, split: Boolean(before) };
   if (!figure.current || !width) return;
   [after, before].forEach((image, side) => image && draw(canvases[side].current!, image));
   if (JSON.stringify(next) !== JSON.stringify(shown.peek())) shown.value = next;
 }
 
 /** The divider's position in percent of the width. The source is to its left. */
-const divider = signal(0), sweeping = signal(false);
+const divider = signal(0),
+  sweeping = signal(false);
 /** The sources whose result has been revealed. */
 export const revealed = new Set<string>();
 
 /** Sweeps from the source to the whole result, and leaves the divider at the edge. */
 export function reveal({ id }: Source): void {
-  const began = performance.now(), duration = matchMedia("(prefers-reduced-motion: reduce)").matches ? 0 : SWEEP_MS;
+  const began = performance.now(),
+    duration = matchMedia("(prefers-reduced-motion: reduce)").matches ? 0 : SWEEP_MS;
   revealed.add(id);
   sweeping.value = true;
   (function step() {
@@ -53,15 +67,18 @@ const clamp = (value: number) => Math.min(100, Math.max(0, value));
 
 export function Wipe({ labels }: { labels: ComponentChildren[] }) {
   const centre = useSignal([50, 50]);
-  const { view, of, width = 0, height = 0, split } = shown.value ?? {}, sides = [width, height].map(side => side / devicePixelRatio);
+  const { view, of, width = 0, height = 0, split } = shown.value ?? {},
+    sides = [width, height].map(side => side / devicePixelRatio);
 
   function pan(by: number[]) {
-    const { clientWidth, clientHeight } = figure.current!, spare = [sides[0] - clientWidth, sides[1] - clientHeight];
+    const { clientWidth, clientHeight } = figure.current!,
+      spare = [sides[0] - clientWidth, sides[1] - clientHeight];
     centre.value = centre.value.map((at, axis) => (spare[axis] > 0 ? clamp(at - (100 * by[axis]) / spare[axis]) : 50));
   }
   function onPointerDown(start: PointerEvent) {
     if (start.button || (start.target as Element).closest("button")) return;
-    const element = figure.current!, { left, width } = element.getBoundingClientRect();
+    const element = figure.current!,
+      { left, width } = element.getBoundingClientRect();
     const wipes = !zoomed.value || Math.abs(start.clientX - left - (divider.value * width) / 100) < GRIP_PX;
     let last = start;
     const move = (event: PointerEvent) => {
@@ -82,15 +99,40 @@ export function Wipe({ labels }: { labels: ComponentChildren[] }) {
 
   const style = `--at:${split ? divider.value : 0}%;--x:${centre.value[0]}%;--y:${centre.value[1]}%;--width:${sides[0]}px;--height:${sides[1]}px`;
   return (
-    <figure class="wipe" ref={figure} style={style} hidden={of !== source.value?.id || (!of && view !== "camera")} data-view={view} data-zoomed={zoomed.value}
-      data-sweeping={sweeping.value} data-whole={divider.value < EDGE} onPointerDown={onPointerDown} onClick={focusSlider}>
-      <div><canvas class="after" ref={canvases[0]} role="img" aria-label={t("after")} /></div>
-      <div hidden={!split}><canvas class="before" ref={canvases[1]} role="img" aria-label={t("before")} /></div>
+    <figure
+      class="wipe"
+      ref={figure}
+      style={style}
+      hidden={of !== source.value?.id || (!of && view !== "camera")}
+      data-view={view}
+      data-zoomed={zoomed.value}
+      data-sweeping={sweeping.value}
+      data-whole={divider.value < EDGE}
+      onPointerDown={onPointerDown}
+      onClick={focusSlider}
+    >
+      <div>
+        <canvas class="after" ref={canvases[0]} role="img" aria-label={t("after")} />
+      </div>
+      <div hidden={!split}>
+        <canvas class="before" ref={canvases[1]} role="img" aria-label={t("before")} />
+      </div>
       <label class="divider" hidden={!split}>
-        <input type="range" step={1} value={divider.value} aria-label={t("wipe")} onKeyDown={onKeyDown} onInput={event => (divider.value = event.currentTarget.valueAsNumber)} />
+        <input
+          type="range"
+          step={1}
+          value={divider.value}
+          aria-label={t("wipe")}
+          onKeyDown={onKeyDown}
+          onInput={event => (divider.value = event.currentTarget.valueAsNumber)}
+        />
         <Icon name="divider" />
       </label>
-      <figcaption hidden={!split}>{labels.map(label => <span class="badge">{label}</span>)}</figcaption>
+      <figcaption hidden={!split}>
+        {labels.map(label => (
+          <span class="badge">{label}</span>
+        ))}
+      </figcaption>
     </figure>
   );
 }

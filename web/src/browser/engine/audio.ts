@@ -1,5 +1,10 @@
 /** What happens to a video's audio track in the MP4 that is written. */
-import { getFirstEncodableAudioCodec, type AudioCodec, type ConversionAudioOptions, type InputAudioTrack } from "mediabunny";
+import {
+  getFirstEncodableAudioCodec,
+  type AudioCodec,
+  type ConversionAudioOptions,
+  type InputAudioTrack,
+} from "mediabunny";
 
 /** Codecs that players expect in an MP4; they are copied. */
 const COPIED: AudioCodec[] = ["aac", "mp3", "ac3", "eac3"];

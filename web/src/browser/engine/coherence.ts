@@ -58,8 +58,10 @@ export class Coherence {
   }
 
   analyse(rgba: Uint8Array): Analysis {
-    const { width, height } = this, size = width * height;
-    const [red, green, blue, grey, slope] = this.planes(5), rgb = [red, green, blue];
+    const { width, height } = this,
+      size = width * height;
+    const [red, green, blue, grey, slope] = this.planes(5),
+      rgb = [red, green, blue];
     for (let at = 0; at < size; at++) {
       red[at] = rgba[4 * at] / 255;
       green[at] = rgba[4 * at + 1] / 255;
@@ -69,7 +71,8 @@ export class Coherence {
     for (const plane of rgb)
       for (let y = 0, at = 0; y < height; y++)
         for (let x = 0; x < width; x++, at++) {
-          const across = x + 1 < width ? plane[at + 1] - plane[at] : 0, down = y + 1 < height ? plane[at + width] - plane[at] : 0;
+          const across = x + 1 < width ? plane[at + 1] - plane[at] : 0,
+            down = y + 1 < height ? plane[at + width] - plane[at] : 0;
           slope[at] += across * across + down * down;
         }
     for (let at = 0; at < size; at++) slope[at] = Math.sqrt(slope[at] / 3);
@@ -78,17 +81,20 @@ export class Coherence {
 
   /** Null if there is a scene cut between the frames. */
   match(frame: Analysis, other: Analysis): Match | null {
-    const rough = flowBetween(frame.pyramid, other.pyramid), size = this.width * this.height;
+    const rough = flowBetween(frame.pyramid, other.pyramid),
+      size = this.width * this.height;
     // Steps in the flow from one patch to the next would fray moving edges.
     const flow = { ...rough, u: this.mean(rough.u), v: this.mean(rough.v) };
     settle(flow, STILL_PX / this.enlarged);
-    const moved = this.warp(other.rgb, flow), [difference, brighter] = this.planes(2);
+    const moved = this.warp(other.rgb, flow),
+      [difference, brighter] = this.planes(2);
     for (let channel = 0; channel < 3; channel++)
       for (let at = 0, here = frame.rgb[channel], there = moved[channel]; at < size; at++) {
         difference[at] += Math.abs(here[at] - there[at]) / 3;
         brighter[at] += (here[at] - there[at]) / 3;
       }
-    const error = this.mean(difference), trust = difference;
+    const error = this.mean(difference),
+      trust = difference;
     // A third of most images is smooth enough to hold nothing but noise.
     const quiet = Float32Array.from({ length: Math.ceil(size / 23) }, (_, at) => error[23 * at]).sort();
     const noise = Math.min(quiet[Math.floor(quiet.length / 3)] / 0.8, 0.03);
@@ -110,9 +116,12 @@ export class Coherence {
    * @param tolerance largest share of the frame that may be missing from both
    */
   interpolation(frame: Analysis, keyframe: Analysis, previous: Match, tolerance: number): Field | null {
-    const match = this.match(frame, keyframe), size = this.width * this.height;
+    const match = this.match(frame, keyframe),
+      size = this.width * this.height;
     if (!match || match.found < LEAST_INTERPOLATED) return null;
-    const { flow, trust } = match, brighter = this.mean(this.mean(match.brighter)), field = new Float32Array(4 * size);
+    const { flow, trust } = match,
+      brighter = this.mean(this.mean(match.brighter)),
+      field = new Float32Array(4 * size);
     let missing = 0;
     for (let at = 0; at < size; at++) {
       if (trust[at] < 0.5 && previous.trust[at] < 0.5) missing++;
@@ -130,14 +139,23 @@ export class Coherence {
    * Keyframes and interpolated frames enter the mean at the same rate, so the keyframe interval doesn't show as a pulse.
    */
   step(frame: Analysis, previous: Match | null, interpolation: Field | null): Field | null {
-    const size = this.width * this.height, now = [...frame.rgb.map(plane => this.mean(plane)), new Float32Array(size).fill(1)];
+    const size = this.width * this.height,
+      now = [...frame.rgb.map(plane => this.mean(plane)), new Float32Array(size).fill(1)];
     const before = previous && this.warp(this.history, previous.flow);
     this.history = now;
     if (!before) return null;
-    const { flow: { u, v }, trust } = previous, [red, green, blue, age] = now, [oldRed, oldGreen, oldBlue, oldAge] = before;
-    const { still, moving, moving_px, oldest } = this.rates, field = new Float32Array(4 * size);
+    const {
+        flow: { u, v },
+        trust,
+      } = previous,
+      [red, green, blue, age] = now,
+      [oldRed, oldGreen, oldBlue, oldAge] = before;
+    const { still, moving, moving_px, oldest } = this.rates,
+      field = new Float32Array(4 * size);
     for (let at = 0; at < size; at++) {
-      const change = (Math.abs(red[at] - oldRed[at]) + Math.abs(green[at] - oldGreen[at]) + Math.abs(blue[at] - oldBlue[at])) / (3 * LIGHT);
+      const change =
+        (Math.abs(red[at] - oldRed[at]) + Math.abs(green[at] - oldGreen[at]) + Math.abs(blue[at] - oldBlue[at])) /
+        (3 * LIGHT);
       const believed = Math.sqrt(trust[at]) * Math.exp(-change * change);
       age[at] = Math.min(Math.max(oldAge[at], 1) * believed + 1, oldest);
       const speed = (this.enlarged * Math.sqrt(u[at] * u[at] + v[at] * v[at])) / moving_px;
@@ -159,15 +177,24 @@ export class Coherence {
 
   /** Planes fetched along a flow, bilinearly; the border is repeated. */
   private warp(planes: Float32Array[], { u, v }: Flow): Float32Array[] {
-    const { width, height } = this, moved = this.planes(planes.length);
+    const { width, height } = this,
+      moved = this.planes(planes.length);
     for (let y = 0, at = 0; y < height; y++)
       for (let x = 0; x < width; x++, at++) {
-        const wide = Math.min(Math.max(x + u[at], 0), width - 1), tall = Math.min(Math.max(y + v[at], 0), height - 1);
-        const left = wide | 0, top = tall | 0, right = wide - left, below = tall - top;
-        const near = top * width + left, far = near + (below ? width : 0), beside = right ? 1 : 0;
+        const wide = Math.min(Math.max(x + u[at], 0), width - 1),
+          tall = Math.min(Math.max(y + v[at], 0), height - 1);
+        const left = wide | 0,
+          top = tall | 0,
+          right = wide - left,
+          below = tall - top;
+        const near = top * width + left,
+          far = near + (below ? width : 0),
+          beside = right ? 1 : 0;
         for (let index = 0; index < planes.length; index++) {
           const plane = planes[index];
-          moved[index][at] = (plane[near] * (1 - right) + plane[near + beside] * right) * (1 - below) + (plane[far] * (1 - right) + plane[far + beside] * right) * below;
+          moved[index][at] =
+            (plane[near] * (1 - right) + plane[near + beside] * right) * (1 - below) +
+            (plane[far] * (1 - right) + plane[far + beside] * right) * below;
         }
       }
     return moved;
@@ -175,10 +202,13 @@ export class Coherence {
 
   /** Mean of each 3×3 neighbourhood; the border is repeated. */
   private mean(plane: Float32Array): Float32Array {
-    const { width, height } = this, mean = new Float32Array(width * height);
+    const { width, height } = this,
+      mean = new Float32Array(width * height);
     for (let y = 0, at = 0; y < height; y++) {
-      const up = y ? -width : 0, down = y + 1 < height ? width : 0;
-      let here = plane[at + up] + plane[at] + plane[at + down], left = here;
+      const up = y ? -width : 0,
+        down = y + 1 < height ? width : 0;
+      let here = plane[at + up] + plane[at] + plane[at + down],
+        left = here;
       for (let x = 0; x < width; x++, at++) {
         const right = x + 1 < width ? plane[at + 1 + up] + plane[at + 1] + plane[at + 1 + down] : here;
         mean[at] = (left + here + right) / 9;

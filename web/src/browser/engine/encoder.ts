@@ -29,7 +29,12 @@ class SeenEncoder extends CustomVideoEncoder {
       output: (chunk, about) => {
         this.onPacket(EncodedPacket.fromEncodedChunk(chunk), about);
         if (this.blind) return;
-        if (about?.decoderConfig) this.decoder.configure({ ...about.decoderConfig, hardwareAcceleration: "prefer-software", optimizeForLatency: true });
+        if (about?.decoderConfig)
+          this.decoder.configure({
+            ...about.decoderConfig,
+            hardwareAcceleration: "prefer-software",
+            optimizeForLatency: true,
+          });
         this.decoder.decode(chunk);
       },
       error: error => {
@@ -81,8 +86,10 @@ registerEncoder(SeenEncoder);
 export async function seeWhatIsEncoded(width: number, height: number): Promise<void> {
   const config: VideoEncoderConfig = { codec: "avc1.640028", width, height, hardwareAcceleration: "prefer-hardware" };
   // Other browsers' encoders may hold frames back, or change their colours a little each time.
-  SeenEncoder.wanted = "userAgentData" in navigator && !(await VideoEncoder.isConfigSupported(config)).supported
-    && Boolean((await VideoEncoder.isConfigSupported({ ...config, hardwareAcceleration: "prefer-software" })).supported);
+  SeenEncoder.wanted =
+    "userAgentData" in navigator &&
+    !(await VideoEncoder.isConfigSupported(config)).supported &&
+    Boolean((await VideoEncoder.isConfigSupported({ ...config, hardwareAcceleration: "prefer-software" })).supported);
 }
 
 /** Close the newest frame, where nobody took it. */

@@ -33,27 +33,48 @@ export class GlCompositor implements Compositor<Frame> {
   constructor(sizes: Sizes, engine: Engine) {
     if (!shared || shared.graphics.lost) {
       const graphics = new Graphics();
-      const sources = { ...shaders(engine), resize: RESIZE, gather: GATHER, colour: COLOUR, interpolate: INTERPOLATE, steady: STEADY };
-      shared = { graphics, passes: Object.fromEntries(Object.entries(sources).map(([name, source]) => [name, graphics.pass(source)])) as Passes };
+      const sources = {
+        ...shaders(engine),
+        resize: RESIZE,
+        gather: GATHER,
+        colour: COLOUR,
+        interpolate: INTERPOLATE,
+        steady: STEADY,
+      };
+      shared = {
+        graphics,
+        passes: Object.fromEntries(
+          Object.entries(sources).map(([name, source]) => [name, graphics.pass(source)]),
+        ) as Passes,
+      };
     }
     [this.graphics, this.passes, this.sizes, this.engine] = [shared.graphics, shared.passes, sizes, engine];
   }
 
   load(image: Image): Frame {
-    const { graphics } = this, { output, inference } = this.sizes;
+    const { graphics } = this,
+      { output, inference } = this.sizes;
     const source = this.upload(graphics.texture(output.width, output.height, graphics.gl.RGBA8), image);
-    const guide = inference === output ? source : this.resize(source, graphics.texture(inference.width, inference.height, graphics.gl.RGBA8));
+    const guide =
+      inference === output
+        ? source
+        : this.resize(source, graphics.texture(inference.width, inference.height, graphics.gl.RGBA8));
     const frame = { source, guide, styled: graphics.texture(inference.width, inference.height) };
     this.frames.add(frame);
     return frame;
   }
 
   pixels({ source, guide }: Frame, size: "inference" | "small"): Uint8Array {
-    return this.graphics.read(size === "inference" ? guide : this.resize(source, this.texture("small", this.sizes.small, this.graphics.gl.RGBA8)));
+    return this.graphics.read(
+      size === "inference"
+        ? guide
+        : this.resize(source, this.texture("small", this.sizes.small, this.graphics.gl.RGBA8)),
+    );
   }
 
   grade({ guide, styled }: Frame, output: Planes, { table, nodes, kept }: Colours): void {
-    const { gl } = this.graphics, { values, channels, width, height } = output;
+    const { gl } = this.graphics,
+      { values, channels, width, height } = output;
     const planes = this.texture("planes", output, gl.R32F, channels);
     gl.bindTexture(gl.TEXTURE_2D_ARRAY, planes.handle);
     gl.texSubImage3D(gl.TEXTURE_2D_ARRAY, 0, 0, 0, 0, width, height, channels, gl.RED, gl.FLOAT, values);
@@ -65,21 +86,38 @@ export class GlCompositor implements Compositor<Frame> {
   }
 
   interpolate({ guide, styled }: Frame, keyframe: Frame, field: Field): void {
-    this.passes.interpolate([styled], { guide, keyStyled: keyframe.styled, keyGuide: keyframe.guide, carried: this.field(field) });
+    this.passes.interpolate([styled], {
+      guide,
+      keyStyled: keyframe.styled,
+      keyGuide: keyframe.guide,
+      carried: this.field(field),
+    });
   }
 
-  finish({ source, guide, styled }: Frame, kept: Field | null, { ink, share: strength }: Finish, encoded: VideoFrame | null): OffscreenCanvas {
-    const { passes, graphics } = this, { canvas, gl } = graphics, { output, inference } = this.sizes;
+  finish(
+    { source, guide, styled }: Frame,
+    kept: Field | null,
+    { ink, share: strength }: Finish,
+    encoded: VideoFrame | null,
+  ): OffscreenCanvas {
+    const { passes, graphics } = this,
+      { canvas, gl } = graphics,
+      { output, inference } = this.sizes;
     const [past, painted] = [this.finished, ++this.finished].map(index => this.texture(`mean ${index % 2}`, inference));
-    const carried = this.field(kept), settled = kept && encoded ? SETTLED : 0;
+    const carried = this.field(kept),
+      settled = kept && encoded ? SETTLED : 0;
     const shown = settled ? this.upload(this.texture("shown", output, gl.RGBA8), encoded!) : source;
     passes.steady([painted], { styled, past, carried });
-    if (canvas.width !== output.width || canvas.height !== output.height) [canvas.width, canvas.height] = [output.width, output.height];
+    if (canvas.width !== output.width || canvas.height !== output.height)
+      [canvas.width, canvas.height] = [output.width, output.height];
     if (inference === output) passes.compose(null, { source, painted, ink, strength, carried, shown, settled });
     else {
       const [share, most] = this.engine.finish.around;
       const reach = Math.min(most, Math.max(1, Math.round((share * output.height) / inference.height)));
-      const gain = this.texture("gain", { width: Math.ceil(inference.width / 2), height: Math.ceil(inference.height / 2) });
+      const gain = this.texture("gain", {
+        width: Math.ceil(inference.width / 2),
+        height: Math.ceil(inference.height / 2),
+      });
       const base = this.texture("base", inference);
       const [image, lower, upper] = ["large", "lower", "upper"].map(name => this.texture(name, output, gl.RGBA8));
       passes.fit([gain], { painted, guide });
@@ -108,9 +146,21 @@ export class GlCompositor implements Compositor<Frame> {
   }
 
   private field(values: Field | null): Texture {
-    const { gl } = this.graphics, { width, height } = this.sizes.small, texture = this.texture("field", this.sizes.small, gl.RGBA32F);
+    const { gl } = this.graphics,
+      { width, height } = this.sizes.small,
+      texture = this.texture("field", this.sizes.small, gl.RGBA32F);
     gl.bindTexture(gl.TEXTURE_2D, texture.handle);
-    gl.texSubImage2D(gl.TEXTURE_2D, 0, 0, 0, width, height, gl.RGBA, gl.FLOAT, values ?? new Float32Array(4 * width * height));
+    gl.texSubImage2D(
+      gl.TEXTURE_2D,
+      0,
+      0,
+      0,
+      width,
+      height,
+      gl.RGBA,
+      gl.FLOAT,
+      values ?? new Float32Array(4 * width * height),
+    );
     return texture;
   }
 

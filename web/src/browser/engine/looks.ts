@@ -21,9 +21,16 @@ export async function coloursAt({ name, look }: Style, strength: number): Promis
     loading.catch(() => loaded.delete(name)); // so that it can be tried again
     loaded.set(name, loading);
   }
-  const tables = await loaded.get(name)!, { nodes, strengths } = look, size = 3 * nodes ** 3;
-  const at = Math.max(strength, strengths[0]), next = Math.max(1, strengths.findIndex(known => known >= at));
-  const one = tables.subarray((next - 1) * size, next * size), other = tables.subarray(next * size, (next + 1) * size);
+  const tables = await loaded.get(name)!,
+    { nodes, strengths } = look,
+    size = 3 * nodes ** 3;
+  const at = Math.max(strength, strengths[0]),
+    next = Math.max(
+      1,
+      strengths.findIndex(known => known >= at),
+    );
+  const one = tables.subarray((next - 1) * size, next * size),
+    other = tables.subarray(next * size, (next + 1) * size);
   const mixed = (at - strengths[next - 1]) / (strengths[next] - strengths[next - 1]);
   const table = one.map((value, index) => Math.round(value + mixed * (other[index] - value)));
   return { table, nodes, kept: 1 - (1 - look.kept) * at, share: strength / at };

@@ -35,7 +35,8 @@ export class Model {
   }
 
   static async open({ gpu, threads }: Device): Promise<Model> {
-    const name = gpu ? "runtime-gpu" : "runtime", binary = await unpacked(`${name}.wasm.gz`);
+    const name = gpu ? "runtime-gpu" : "runtime",
+      binary = await unpacked(`${name}.wasm.gz`);
     const runtime: typeof Runtime = gpu ? await import("onnxruntime-web/jspi") : await import("onnxruntime-web/wasm");
     runtime.env.wasm.numThreads = threads;
     if (threads > 1) runtime.env.wasm.initTimeout = THREADS_TIMEOUT_MS;
@@ -54,16 +55,23 @@ export class Model {
   run({ name, multiple }: Style, rgba: Uint8Array, size: Size): Promise<Planes & { ms: number }> {
     return this.inTurn(async () => {
       const session = this.sessions.get(name) ?? (await this.load(name, await unpacked(`styles/${name}.onnx.gz`)));
-      const start = performance.now(), { values, width, height } = toPlanes(rgba, size, multiple);
-      const { styled } = await session.run({ image: new this.runtime.Tensor("float32", values, [1, 3, height, width]) });
-      const result = (await styled.getData()) as Float32Array, [, channels, down, across] = styled.dims;
+      const start = performance.now(),
+        { values, width, height } = toPlanes(rgba, size, multiple);
+      const { styled } = await session.run({
+        image: new this.runtime.Tensor("float32", values, [1, 3, height, width]),
+      });
+      const result = (await styled.getData()) as Float32Array,
+        [, channels, down, across] = styled.dims;
       styled.dispose();
       return { values: result, channels, width: across, height: down, ms: performance.now() - start };
     });
   }
 
   private async load(name: string, onnx: ArrayBuffer): Promise<Runtime.InferenceSession> {
-    const session = await this.runtime.InferenceSession.create(onnx, { executionProviders: [this.provider], logSeverityLevel: 3 });
+    const session = await this.runtime.InferenceSession.create(onnx, {
+      executionProviders: [this.provider],
+      logSeverityLevel: 3,
+    });
     await this.sessions.get(name)?.release();
     this.sessions.set(name, session);
     return session;
@@ -78,8 +86,10 @@ export class Model {
 
 /** RGBA bytes as planes, padded by reflection. */
 function toPlanes(rgba: Uint8Array, image: Size, multiple: number): Planes {
-  const width = multiple * Math.ceil(image.width / multiple), height = multiple * Math.ceil(image.height / multiple);
-  const size = width * height, values = new Float32Array(3 * size);
+  const width = multiple * Math.ceil(image.width / multiple),
+    height = multiple * Math.ceil(image.height / multiple);
+  const size = width * height,
+    values = new Float32Array(3 * size);
   for (let y = 0, at = 0; y < height; y++) {
     const row = image.width * reflected(y, image.height);
     for (let x = 0; x < width; x++, at++) {

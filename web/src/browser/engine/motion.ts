@@ -55,15 +55,18 @@ export function flowBetween(one: Pyramid, other: Pyramid): Flow {
 }
 
 function level(grey: Float32Array, width: number, height: number): Level {
-  const row = width + 2 * PAD, rows = height + 2 * PAD;
+  const row = width + 2 * PAD,
+    rows = height + 2 * PAD;
   const pixels = new Float32Array(row * rows);
   for (let y = 0; y < rows; y++) {
-    const from = width * clamp(y - PAD, 0, height - 1), to = row * y;
+    const from = width * clamp(y - PAD, 0, height - 1),
+      to = row * y;
     pixels.fill(grey[from], to, to + PAD);
     pixels.set(grey.subarray(from, from + width), to + PAD);
     pixels.fill(grey[from + width - 1], to + PAD + width, to + row);
   }
-  const across = new Float32Array(row * rows), down = new Float32Array(row * rows);
+  const across = new Float32Array(row * rows),
+    down = new Float32Array(row * rows);
   for (let at = row; at < row * (rows - 1); at++) {
     across[at] = (pixels[at + 1] - pixels[at - 1]) / 2;
     down[at] = (pixels[at + row] - pixels[at - row]) / 2;
@@ -72,7 +75,9 @@ function level(grey: Float32Array, width: number, height: number): Level {
 }
 
 function halved(grey: Float32Array, width: number, height: number): [Float32Array, number, number] {
-  const columns = width >> 1, rows = height >> 1, half = new Float32Array(columns * rows);
+  const columns = width >> 1,
+    rows = height >> 1,
+    half = new Float32Array(columns * rows);
   for (let y = 0; y < rows; y++)
     for (let x = 0; x < columns; x++) {
       const at = 2 * y * width + 2 * x;
@@ -85,15 +90,19 @@ function refined(one: Level, other: Level, coarse: Flow | null): Flow {
   const { width, height } = one;
   const across = Math.max(1, Math.ceil((width - PATCH) / STRIDE) + 1);
   const down = Math.max(1, Math.ceil((height - PATCH) / STRIDE) + 1);
-  const foundU = new Float32Array(across * down), foundV = new Float32Array(across * down);
+  const foundU = new Float32Array(across * down),
+    foundV = new Float32Array(across * down);
   const [u, v, weights] = [0, 0, 0].map(() => new Float32Array(width * height));
   const patch = new Patch(one, other);
   for (let j = 0, index = 0; j < down; j++)
     for (let i = 0; i < across; i++, index++) {
-      const x = clamp(i * STRIDE, 0, Math.max(0, width - PATCH)), y = clamp(j * STRIDE, 0, Math.max(0, height - PATCH));
+      const x = clamp(i * STRIDE, 0, Math.max(0, width - PATCH)),
+        y = clamp(j * STRIDE, 0, Math.max(0, height - PATCH));
       patch.begin(x, y);
       if (coarse) {
-        const at = clamp((y + PATCH / 2) >> 1, 0, coarse.height - 1) * coarse.width + clamp((x + PATCH / 2) >> 1, 0, coarse.width - 1);
+        const at =
+          clamp((y + PATCH / 2) >> 1, 0, coarse.height - 1) * coarse.width +
+          clamp((x + PATCH / 2) >> 1, 0, coarse.width - 1);
         patch.guess(2 * coarse.u[at], 2 * coarse.v[at]);
       }
       if (i) patch.guess(foundU[index - 1], foundV[index - 1]);
@@ -149,11 +158,18 @@ class Patch {
 
   /** Gauss–Newton with the patch's own gradients, for as long as the error falls. */
   descend(): void {
-    const { row, across, down } = this.one, first = (this.y + PAD) * row + this.x + PAD, count = PATCH * PATCH;
-    let xx = 0, xy = 0, yy = 0, sumX = 0, sumY = 0;
+    const { row, across, down } = this.one,
+      first = (this.y + PAD) * row + this.x + PAD,
+      count = PATCH * PATCH;
+    let xx = 0,
+      xy = 0,
+      yy = 0,
+      sumX = 0,
+      sumY = 0;
     for (let j = 0; j < PATCH; j++)
       for (let i = 0, at = first + j * row; i < PATCH; i++, at++) {
-        const slopeX = across[at], slopeY = down[at];
+        const slopeX = across[at],
+          slopeY = down[at];
         xx += slopeX * slopeX;
         xy += slopeX * slopeY;
         yy += slopeY * slopeY;
@@ -163,32 +179,47 @@ class Patch {
     xx += 1e-2 * count - (sumX * sumX) / count;
     yy += 1e-2 * count - (sumY * sumY) / count;
     xy -= (sumX * sumY) / count;
-    const determinant = xx * yy - xy * xy, startU = this.u, startV = this.v;
+    const determinant = xx * yy - xy * xy,
+      startU = this.u,
+      startV = this.v;
     for (let step = 0; step < STEPS && determinant > 0; step++) {
       const { residue } = this;
-      let alongX = -this.mean * sumX, alongY = -this.mean * sumY;
+      let alongX = -this.mean * sumX,
+        alongY = -this.mean * sumY;
       for (let j = 0, k = 0; j < PATCH; j++)
         for (let i = 0, at = first + j * row; i < PATCH; i++, at++, k++) {
           alongX += across[at] * residue[k];
           alongY += down[at] * residue[k];
         }
-      const moveU = (yy * alongX - xy * alongY) / determinant, moveV = (xx * alongY - xy * alongX) / determinant;
-      const u = this.u - moveU, v = this.v - moveV, far = Math.abs(u - startU) > FARTHEST || Math.abs(v - startV) > FARTHEST;
+      const moveU = (yy * alongX - xy * alongY) / determinant,
+        moveV = (xx * alongY - xy * alongX) / determinant;
+      const u = this.u - moveU,
+        v = this.v - moveV,
+        far = Math.abs(u - startU) > FARTHEST || Math.abs(v - startV) > FARTHEST;
       if (far || moveU * moveU + moveV * moveV < 4e-4 || !this.attempt(u, v)) return;
     }
   }
 
   /** Take an offset if its error is the smallest so far. */
   private attempt(u: number, v: number): boolean {
-    const { x, y, spare } = this, { width, height, row, pixels: here } = this.one, there = this.other.pixels;
-    const wide = clamp(x + u, -PAD, width + PAD - PATCH - 2) + PAD, tall = clamp(y + v, -PAD, height + PAD - PATCH - 2) + PAD;
-    const left = wide | 0, top = tall | 0, right = wide - left, below = tall - top;
-    let sum = 0, squares = 0;
+    const { x, y, spare } = this,
+      { width, height, row, pixels: here } = this.one,
+      there = this.other.pixels;
+    const wide = clamp(x + u, -PAD, width + PAD - PATCH - 2) + PAD,
+      tall = clamp(y + v, -PAD, height + PAD - PATCH - 2) + PAD;
+    const left = wide | 0,
+      top = tall | 0,
+      right = wide - left,
+      below = tall - top;
+    let sum = 0,
+      squares = 0;
     for (let j = 0, k = 0; j < PATCH; j++) {
-      let to = (top + j) * row + left, from = (y + PAD + j) * row + x + PAD;
+      let to = (top + j) * row + left,
+        from = (y + PAD + j) * row + x + PAD;
       let near = there[to] + below * (there[to + row] - there[to]);
       for (let i = 0; i < PATCH; i++, k++, from++) {
-        const upper = there[++to], far = upper + below * (there[to + row] - upper);
+        const upper = there[++to],
+          far = upper + below * (there[to + row] - upper);
         const difference = near + right * (far - near) - here[from];
         near = far;
         spare[k] = difference;
@@ -196,7 +227,8 @@ class Patch {
         squares += difference * difference;
       }
     }
-    const mean = sum / (PATCH * PATCH), error = squares / (PATCH * PATCH) - mean * mean;
+    const mean = sum / (PATCH * PATCH),
+      error = squares / (PATCH * PATCH) - mean * mean;
     if (!(error < this.error)) return false;
     this.u = u;
     this.v = v;

@@ -11,7 +11,8 @@ export async function download(address: string): Promise<Response> {
 /** A packed file's bytes; some servers unpack it on the way. */
 export async function unpacked(address: string): Promise<ArrayBuffer> {
   const answer = await download(address);
-  const packed = await answer.arrayBuffer(), [first, second] = new Uint8Array(packed);
+  const packed = await answer.arrayBuffer(),
+    [first, second] = new Uint8Array(packed);
   if (first !== 0x1f || second !== 0x8b) return packed;
   return new Response(new Blob([packed]).stream().pipeThrough(new DecompressionStream("gzip"))).arrayBuffer();
 }

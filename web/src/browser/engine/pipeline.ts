@@ -47,7 +47,9 @@ export class Pipeline {
 
   /** @param planes the model's output for this image, from an earlier call */
   async still(image: ImageBitmap, planes?: Planes): Promise<{ image: ImageBitmap; planes: Planes }> {
-    const { compositor } = this, { colours, finish } = await this.settings(), frame = compositor.load(image);
+    const { compositor } = this,
+      { colours, finish } = await this.settings(),
+      frame = compositor.load(image);
     compositor.grade(frame, (planes ??= await this.infer(frame)), colours);
     return { image: await createImageBitmap(compositor.finish(frame, null, finish, null)), planes };
   }
@@ -57,14 +59,24 @@ export class Pipeline {
    *
    * @param encoded gives the previous result as the video shows it, or null
    */
-  async *video(samples: AsyncIterable<VideoSample>, encoded: () => Promise<VideoFrame | null>): AsyncGenerator<VideoSample> {
-    const { compositor, plan, look, engine: { deflicker } } = this, { colours, finish } = await this.settings();
+  async *video(
+    samples: AsyncIterable<VideoSample>,
+    encoded: () => Promise<VideoFrame | null>,
+  ): AsyncGenerator<VideoSample> {
+    const {
+        compositor,
+        plan,
+        look,
+        engine: { deflicker },
+      } = this,
+      { colours, finish } = await this.settings();
     const rates = deflicker[Math.round(look.consistency * (deflicker.length - 1))];
     const coherence = new Coherence(plan.small, plan.inference.width / plan.small.width, rates);
     for await (const group of this.groups(samples, coherence)) {
       await this.stylize(group, coherence, colours);
       for (const { frame, timestamp, duration, analysis, previous, interpolation } of group) {
-        const kept = look.consistency ? coherence.step(analysis, previous, interpolation) : null, before = await encoded();
+        const kept = look.consistency ? coherence.step(analysis, previous, interpolation) : null,
+          before = await encoded();
         let result: VideoSample;
         try {
           result = new VideoSample(compositor.finish(frame, kept, finish, before), { timestamp, duration });
@@ -86,11 +98,13 @@ export class Pipeline {
     const group: Pending[] = [];
     let before: Analysis | null = null;
     for await (const sample of samples) {
-      const { timestamp, duration } = sample, image = sample.toVideoFrame();
+      const { timestamp, duration } = sample,
+        image = sample.toVideoFrame();
       sample.close();
       const frame = this.compositor.load(image);
       image.close();
-      const analysis = coherence.analyse(this.compositor.pixels(frame, "small")), previous = before && coherence.match(analysis, before);
+      const analysis = coherence.analyse(this.compositor.pixels(frame, "small")),
+        previous = before && coherence.match(analysis, before);
       before = analysis;
       if (!previous && group.length) yield group.splice(0);
       group.push({ frame, timestamp, duration, analysis, previous, interpolation: null });
@@ -104,7 +118,8 @@ export class Pipeline {
     let keyframe: Pending | undefined;
     for (const pending of [...group].reverse()) {
       const { frame, analysis, previous } = pending;
-      if (keyframe && previous) pending.interpolation = coherence.interpolation(analysis, keyframe.analysis, previous, this.plan.tolerance);
+      if (keyframe && previous)
+        pending.interpolation = coherence.interpolation(analysis, keyframe.analysis, previous, this.plan.tolerance);
       if (pending.interpolation) this.compositor.interpolate(frame, keyframe!.frame, pending.interpolation);
       else {
         this.compositor.grade(frame, await this.infer(frame), colours);
@@ -114,13 +129,18 @@ export class Pipeline {
   }
 
   private async infer(frame: unknown): Promise<Planes> {
-    const planes = await this.model.run(this.look.style, this.compositor.pixels(frame, "inference"), this.plan.inference);
+    const planes = await this.model.run(
+      this.look.style,
+      this.compositor.pixels(frame, "inference"),
+      this.plan.inference,
+    );
     this.modelMs.push(planes.ms);
     return planes;
   }
 
   private async settings(): Promise<{ colours: Colours; finish: Finish }> {
-    const { style, strength, ink } = this.look, colours = await coloursAt(style, strength);
+    const { style, strength, ink } = this.look,
+      colours = await coloursAt(style, strength);
     return { colours, finish: { ink, share: colours.share } };
   }
 }

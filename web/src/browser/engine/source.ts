@@ -26,7 +26,8 @@ export class Source {
       return source;
     }
     if (file.type.startsWith("image/")) throw new Trouble("noImage", { name: file.name });
-    if (!("VideoEncoder" in self && "VideoDecoder" in self)) throw new Trouble(isSecureContext ? "noWebCodecs" : "needsHttps");
+    if (!("VideoEncoder" in self && "VideoDecoder" in self))
+      throw new Trouble(isSecureContext ? "noWebCodecs" : "needsHttps");
     const video = await Video.open(file);
     return new Source(file, video.properties, video);
   }
@@ -35,7 +36,9 @@ export class Source {
   async frame(time: number, size: Size): Promise<ImageBitmap> {
     if (newest?.source !== this || newest.time !== time) {
       const largest = fitted(this.size, LARGEST);
-      const image = this.video ? await this.video.frame(time, largest) : await resized(await createImageBitmap(this.file), largest, true);
+      const image = this.video
+        ? await this.video.frame(time, largest)
+        : await resized(await createImageBitmap(this.file), largest, true);
       newest?.image.close();
       newest = { source: this, time, image };
     }
@@ -45,5 +48,7 @@ export class Source {
 
 /** @param close whether to close `image` */
 export function resized(image: ImageBitmap, { width, height }: Size, close: boolean): Promise<ImageBitmap> {
-  return createImageBitmap(image, { resizeWidth: width, resizeHeight: height, resizeQuality: "high" }).finally(() => close && image.close());
+  return createImageBitmap(image, { resizeWidth: width, resizeHeight: height, resizeQuality: "high" }).finally(
+    () => close && image.close(),
+  );
 }

@@ -15,11 +15,13 @@ export async function newStore(): Promise<Store> {
   const folder = await navigator.storage?.getDirectory?.().catch(() => null);
   if (!folder) return inMemory();
   await removeOld(folder);
-  const name = `${Date.now()}.mp4`, handle = await folder.getFileHandle(name, { create: true });
+  const name = `${Date.now()}.mp4`,
+    handle = await folder.getFileHandle(name, { create: true });
   const access = await handle.createSyncAccessHandle();
   const into = new WritableStream<StreamTargetChunk>({
     write({ data, position }) {
-      if (access.write(data, { at: position }) < data.byteLength) throw new DOMException("no room", "QuotaExceededError");
+      if (access.write(data, { at: position }) < data.byteLength)
+        throw new DOMException("no room", "QuotaExceededError");
     },
     close: () => access.close(),
     abort: () => access.close(),
@@ -35,7 +37,8 @@ export async function newStore(): Promise<Store> {
 }
 
 function inMemory(): Store {
-  let bytes = new Uint8Array(2 ** 20), length = 0;
+  let bytes = new Uint8Array(2 ** 20),
+    length = 0;
   const into = new WritableStream<StreamTargetChunk>({
     write({ data, position }) {
       length = Math.max(length, position + data.byteLength);

@@ -61,9 +61,15 @@ export interface Size {
  * ONNX is a Protocol Buffers message whose field 14 holds the metadata, each entry with a key (1) and a value (2).
  */
 export function readStyle(name: string, onnx: Uint8Array): Style | null {
-  const entries = fields(onnx).filter(([number]) => number === 14)
+  const entries = fields(onnx)
+    .filter(([number]) => number === 14)
     .map(([, entry]) => fields(entry).map(([, text]) => new TextDecoder().decode(text)));
-  const { scenivid_range: range, scenivid_paint: paint, scenivid_ink: ink = "0", scenivid_multiple: multiple } = Object.fromEntries(entries);
+  const {
+    scenivid_range: range,
+    scenivid_paint: paint,
+    scenivid_ink: ink = "0",
+    scenivid_multiple: multiple,
+  } = Object.fromEntries(entries);
   const style = { name, paint: paint ? Number(paint) : null, ink: Number(ink), multiple: Number(multiple), look: null };
   const valid = range === "unit" && Number.isInteger(style.multiple) && style.multiple >= 1 && style.multiple <= 256;
   return valid && style.ink >= 0 && style.ink <= 1 && (style.paint ?? 16) >= 16 ? style : null;
@@ -82,7 +88,8 @@ function fields(bytes: Uint8Array): [number, Uint8Array][] {
     return value;
   };
   while (at < bytes.length && found.length < 1000) {
-    const tag = varint(), length = varint();
+    const tag = varint(),
+      length = varint();
     if (tag % 8 === 2) found.push([tag >> 3, bytes.subarray(at, (at += length))]);
     else if (tag % 8 || !tag) break;
   }

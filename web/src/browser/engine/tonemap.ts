@@ -65,7 +65,8 @@ class ToneMapper {
 
   /** The frame in SDR, with square pixels and not rotated; the canvas holds it until the next call. */
   map(sample: VideoSample): OffscreenCanvas {
-    const { canvas } = this.graphics, { squarePixelWidth: width, squarePixelHeight: height } = sample;
+    const { canvas } = this.graphics,
+      { squarePixelWidth: width, squarePixelHeight: height } = sample;
     if (canvas.width !== width || canvas.height !== height) [canvas.width, canvas.height] = [width, height];
     this.upload(sample.toVideoFrame());
     this.pass(null, { image: this.image, hlg: Number(String(sample.colorSpace.transfer) === "hlg") });
@@ -82,9 +83,22 @@ class ToneMapper {
 
   /** Upload an HLG frame of one known colour and read it back. */
   private probe(): boolean {
-    const colorSpace = { primaries: "bt2020", transfer: "hlg", matrix: "bt2020-ncl", fullRange: false } as unknown as VideoColorSpaceInit;
+    const colorSpace = {
+      primaries: "bt2020",
+      transfer: "hlg",
+      matrix: "bt2020-ncl",
+      fullRange: false,
+    } as unknown as VideoColorSpaceInit;
     try {
-      this.upload(new VideoFrame(Uint8Array.of(126, 126, 126, 126, 106, 147), { format: "I420", codedWidth: 2, codedHeight: 2, timestamp: 0, colorSpace }));
+      this.upload(
+        new VideoFrame(Uint8Array.of(126, 126, 126, 126, 106, 147), {
+          format: "I420",
+          codedWidth: 2,
+          codedHeight: 2,
+          timestamp: 0,
+          colorSpace,
+        }),
+      );
     } catch {
       return false; // the browser doesn't know this colour space
     }
@@ -107,7 +121,12 @@ registerVideoSampleTransformer(async (sample, { width, height, fit, rotation, fl
     return null; // there is no WebGL
   }
   if (!mapper.works) return null;
-  const sdr = new VideoSample(mapper.map(sample), { timestamp: sample.timestamp, duration: sample.duration, rotation, flip });
+  const sdr = new VideoSample(mapper.map(sample), {
+    timestamp: sample.timestamp,
+    duration: sample.duration,
+    rotation,
+    flip,
+  });
   try {
     return await sdr.transform({ width, height, fit });
   } finally {

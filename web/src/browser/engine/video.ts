@@ -1,7 +1,19 @@
 /** Reads and writes videos: containers by Mediabunny, codecs by the browser's WebCodecs. */
 import {
-  ALL_FORMATS, BlobSource, Conversion, getFirstEncodableVideoCodec, Input, Mp4OutputFormat, Output, Quality, StreamTarget,
-  VideoSampleSink, VideoSampleSource, type InputVideoTrack, type StreamTargetChunk, type VideoSample,
+  ALL_FORMATS,
+  BlobSource,
+  Conversion,
+  getFirstEncodableVideoCodec,
+  Input,
+  Mp4OutputFormat,
+  Output,
+  Quality,
+  StreamTarget,
+  VideoSampleSink,
+  VideoSampleSource,
+  type InputVideoTrack,
+  type StreamTargetChunk,
+  type VideoSample,
 } from "mediabunny";
 import { Trouble } from "../trouble.ts";
 import { audioName, audioOptions } from "./audio.ts";
@@ -51,16 +63,29 @@ export class Video {
     const input = new Input({ source: new BlobSource(file), formats: ALL_FORMATS });
     const track = await input.getPrimaryVideoTrack().catch(() => null);
     if (!track) throw new Trouble("noVideo", { name: file.name });
-    if (!(await track.canDecode())) throw new Trouble("noDecoder", { name: file.name, codec: track.codec?.toUpperCase() ?? "?" });
-    const first = Math.max(0, await track.getFirstTimestamp()), duration = (await track.computeDuration()) - first;
+    if (!(await track.canDecode()))
+      throw new Trouble("noDecoder", { name: file.name, codec: track.codec?.toUpperCase() ?? "?" });
+    const first = Math.max(0, await track.getFirstTimestamp()),
+      duration = (await track.computeDuration()) - first;
     const { averagePacketRate: rate, packetCount } = await track.computePacketStats(100);
     if (!packetCount) throw new Trouble("noVideo", { name: file.name });
     // The header of a file that was cut off promises more than there is.
-    const promised = (await input.getDurationFromMetadata()) ?? 0, there = await input.computeDuration();
+    const promised = (await input.getDurationFromMetadata()) ?? 0,
+      there = await input.computeDuration();
     if ((packetCount > 1 && duration <= 0) || promised > 1.1 * there + MISSING_S) throw new Trouble("damaged");
     const audio = await input.getPrimaryAudioTrack();
     const droppedAudio = audio && !(await audioOptions(audio)) ? await audioName(audio) : null;
-    return new Video({ width: track.displayWidth, height: track.displayHeight, duration, rate: rate > 0 && Number.isFinite(rate) ? rate : 1, droppedAudio }, track, first);
+    return new Video(
+      {
+        width: track.displayWidth,
+        height: track.displayHeight,
+        duration,
+        rate: rate > 0 && Number.isFinite(rate) ? rate : 1,
+        droppedAudio,
+      },
+      track,
+      first,
+    );
   }
 
   /** The frame that is shown at a time. */
@@ -73,18 +98,33 @@ export class Video {
 
   /** Upright SDR frames of a size, timed from the start of the range. The caller closes them. */
   async *frames({ start, end }: Range, size: Size): AsyncGenerator<VideoSample> {
-    const from = await this.origin(start), to = this.first + end;
+    const from = await this.origin(start),
+      to = this.first + end;
     let reached = from;
-    for await (const sample of new VideoSampleSink(this.track).samples(start ? from + TOLERANCE_S : from, to - TOLERANCE_S)) {
-      const begins = Math.max(from, sample.timestamp), ends = Math.min(to, sample.timestamp + sample.duration);
+    for await (const sample of new VideoSampleSink(this.track).samples(
+      start ? from + TOLERANCE_S : from,
+      to - TOLERANCE_S,
+    )) {
+      const begins = Math.max(from, sample.timestamp),
+        ends = Math.min(to, sample.timestamp + sample.duration);
       reached = ends;
       sample.setTimestamp(begins - from);
       sample.setDuration(Math.max(0, ends - begins));
-      const sizes = [[sample.codedWidth, sample.codedHeight], [sample.displayWidth, sample.displayHeight]];
-      const ready = !isHdr(sample) && !sample.rotation && !sample.flip && sizes.every(([width, height]) => width === size.width && height === size.height);
-      yield ready ? sample : await sample.transform({ ...size, fit: "fill", alpha: "discard" }).finally(() => sample.close());
+      const sizes = [
+        [sample.codedWidth, sample.codedHeight],
+        [sample.displayWidth, sample.displayHeight],
+      ];
+      const ready =
+        !isHdr(sample) &&
+        !sample.rotation &&
+        !sample.flip &&
+        sizes.every(([width, height]) => width === size.width && height === size.height);
+      yield ready
+        ? sample
+        : await sample.transform({ ...size, fit: "fill", alpha: "discard" }).finally(() => sample.close());
     }
-    if (!Number.isFinite(end) && reached < this.first + this.properties.duration - MISSING_S) throw new Trouble("damaged");
+    if (!Number.isFinite(end) && reached < this.first + this.properties.duration - MISSING_S)
+      throw new Trouble("damaged");
   }
 
   /**
@@ -97,18 +137,35 @@ export class Video {
     return written;
   }
 
-  private async encode(into: WritableStream<StreamTargetChunk>, { start, end }: Range, size: Size, frames: AsyncIterable<VideoSample>): Promise<void> {
+  private async encode(
+    into: WritableStream<StreamTargetChunk>,
+    { start, end }: Range,
+    size: Size,
+    frames: AsyncIterable<VideoSample>,
+  ): Promise<void> {
     await seeWhatIsEncoded(size.width, size.height);
     const codec = await getFirstEncodableVideoCodec([...CODECS], size);
     if (!codec) throw new Trouble("noEncoder", { ...size });
-    const output = new Output({ format: new Mp4OutputFormat({ fastStart: false }), target: new StreamTarget(into, { chunked: true, chunkSize: 2 ** 20 }) });
-    const video = new VideoSampleSource({ codec, quality: new Quality(size.width * size.height < SMALL_PIXELS ? "very-high" : "high") });
+    const output = new Output({
+      format: new Mp4OutputFormat({ fastStart: false }),
+      target: new StreamTarget(into, { chunked: true, chunkSize: 2 ** 20 }),
+    });
+    const video = new VideoSampleSource({
+      codec,
+      quality: new Quality(size.width * size.height < SMALL_PIXELS ? "very-high" : "high"),
+    });
     output.addVideoTrack(video);
-    const { input } = this.track, track = await input.getPrimaryAudioTrack();
+    const { input } = this.track,
+      track = await input.getPrimaryAudioTrack();
     const audio = await Conversion.init({
-      input, output, composable: true, tracks: "primary", showWarnings: false,
+      input,
+      output,
+      composable: true,
+      tracks: "primary",
+      showWarnings: false,
       trim: { start: await this.origin(start), end: Number.isFinite(end) ? this.first + end : undefined },
-      video: { discard: true }, audio: (track && (await audioOptions(track))) ?? { discard: true },
+      video: { discard: true },
+      audio: (track && (await audioOptions(track))) ?? { discard: true },
     });
     if (audio.discardedTracks.some(({ reason }) => reason !== "discarded_by_user")) throw new Trouble("noAudioCodec");
     try {
