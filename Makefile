@@ -61,9 +61,10 @@ docs: $(BASE)
 	$(INSTALL) ".[docs]"
 	NO_MKDOCS_2_WARNING=1 $(BIN)/python -m mkdocs build --strict
 
-# After a change of web/src or of a style's options: renews the generated types and the web UI's bundle.
+# After a change of web/src or of a style's options: generates, formats and checks the sources, and bundles them.
 front-end: $(BASE) $(NODE_MODULES)
 	$(BIN)/python web/export_options.py
+	npm run --prefix web --silent format
 	npm run --prefix web --silent check
 	npm run --prefix web --silent build:ui
 

@@ -269,6 +269,13 @@ def test_without_a_network_it_works_with_threads_after_the_first_visit(page, tmp
 
 
 @pytest.mark.usefixtures("built")  # it installs the packages
-@pytest.mark.parametrize("command", ["node_modules/typescript/bin/tsc --noEmit", "build-ui.mjs --check"])
-def test_the_types_check_and_the_web_uis_bundle_matches_its_source(command):
+@pytest.mark.parametrize(
+    "command",
+    [
+        "node_modules/typescript/bin/tsc --noEmit",
+        "node_modules/prettier/bin/prettier.cjs --check src",
+        "build-ui.mjs --check",
+    ],
+)
+def test_the_sources_are_typed_formatted_and_bundled(command):
     subprocess.run(["node", *command.split()], cwd=ROOT / "web", check=True)
