@@ -25,7 +25,7 @@ import numpy.typing as npt
 from scenivid.imaging.colour import LUMA_709
 from scenivid.pixels import Clip, StoredClip, convert_depth
 from scenivid.video.info import ColorInfo, VideoInfo
-from scenivid.video.tonemap_kernels import CURVE_STEPS, LUMA_2020, map_planes, map_planes_to_rgb, map_rgb
+from scenivid.video.tonemap_kernels import KNEE, LUMA_2020, fit_curve, map_planes, map_planes_to_rgb, map_rgb
 from scenivid.video.yuv import SDR_LAYOUT, DecodedClip
 
 REFERENCE_WHITE = 203.0
@@ -202,11 +202,10 @@ def _kernel_tables(color: ColorInfo) -> tuple[Array, Array, Array]:
     _require_hdr(color)
     is_pq = color.transfer == "smpte2084"
     light = pq_to_light(_codes(True)) / PEAK if is_pq else hlg_to_scene(_codes(True))
-    steps = np.linspace(0, 1, CURVE_STEPS + 1) ** 2
     curves = [
-        np.ones_like(steps) if is_pq else steps ** (_HLG_GAMMA - 1),
-        roll_off(steps * PEAK) / REFERENCE_WHITE,
-        steps ** (1 / _SDR_GAMMA),
+        fit_curve(lambda luminance: luminance ** (0 if is_pq else _HLG_GAMMA - 1), emphasis=1),
+        fit_curve(lambda brightest: roll_off(brightest * PEAK) / REFERENCE_WHITE, start=KNEE),
+        fit_curve(lambda linear: linear ** (1 / _SDR_GAMMA)),
     ]
     return light.astype(np.float32), np.array(curves, np.float32), _to_bt709(color.primaries)
 

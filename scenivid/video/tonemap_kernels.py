@@ -1,16 +1,17 @@
 """Tone mapping in one pass over a frame, a row at a time. `tonemap` has the formulas and builds the tables.
 
-Each curve has its own table. One 3D LUT would be several levels off at the edge of the gamut, where the slope
-of the gamma curve is infinite. All kernels end with the same arguments:
+A 3D LUT can't follow the edge of the gamut, where the slope of the gamma curve is infinite. The curves are
+therefore evaluated one by one, mostly as polynomials, which vectorize. All kernels end with these arguments:
 
     light: float32, [65536]. The linear light of each 16-bit signal, where 1 is the peak.
-    curves: float32, [3, CURVE_STEPS + 1], each indexed by the square root of a light in [0, 1]:
-        the display's gain for a luminance (the OOTF), the SDR light of a colour's brightest channel,
-        and the SDR signal.
+    curves: float32, [3, 7], from `fit_curve`: the display's gain for a luminance (the OOTF), the SDR light
+        of a colour's brightest channel from `KNEE` on, and the SDR signal of a light.
     gamut: float32, [3, 3]. The matrix from the source's primaries to those of BT.709.
 """
 
 from __future__ import annotations
+
+from collections.abc import Callable
 
 import numpy as np
 
@@ -18,12 +19,27 @@ from scenivid.imaging.colour import LUMA_709, Plane
 from scenivid.jit.kernels import clamp, helper, kernel, subroutine
 from scenivid.video.yuv import read_row, to_code, weigh, write_rows
 
-CURVE_STEPS = 8191
-"""A step is then at most 0.3 of an 8-bit level, so the tables need no interpolation."""
+KNEE = 0.08784
+"""The fraction of the peak up to which `tonemap.roll_off` leaves light unchanged."""
 LUMA_2020 = (0.2627, 0.6780, 0.0593)
 """The weights of R, G and B in luminance, by ITU-R BT.2020."""
 _TINY = 1e-9
 """Prevents a division by zero."""
+_DEGREE = 6
+"""Of the polynomials. The gamma curve is then within 0.2 of an 8-bit level."""
+_FITTED_POINTS = 1000
+
+
+def fit_curve(curve: Callable[[Plane], Plane], start: float = 0, emphasis: float = 0) -> Plane:
+    """Fit a polynomial in light^¼ − 1 to a function of light, and return its coefficients, highest first.
+
+    Args:
+        start: the fit holds from this light up to 1.
+        emphasis: errors are weighted by this power of the light.
+    """
+    roots = np.linspace(start**0.25, 1, _FITTED_POINTS)
+    light = roots**4
+    return np.polyfit(roots - 1, curve(light), _DEGREE, w=light**emphasis)
 
 
 @kernel
@@ -78,26 +94,24 @@ def _map_row(rgb: Plane, light: Plane, curves: Plane, gamut: Plane) -> None:
     red, green, blue = rgb[0], rgb[1], rgb[2]
     indices = np.empty(width, np.uint32)
     gains = np.empty(width, np.float32)
-    rolled_off = np.empty(width, np.float32)
+    ootf, roll_off, gamma = _unpack(curves[0]), _unpack(curves[1]), _unpack(curves[2])
     for c in range(3):
         for x in range(width):
             indices[x] = to_code(clamp(rgb[c, x], 0.0, 1.0), (65535.0, 0.0))
-        _look_up(light, indices, rgb[c])
+        for x in range(width):  # apart, since scattered reads prevent vectorization
+            rgb[c, x] = light[indices[x]]
 
     for x in range(width):
-        indices[x] = _curve_index(weigh(LUMA_2020, red[x], green[x], blue[x]))
-    _look_up(curves[0], indices, gains)
+        gains[x] = _evaluate(ootf, weigh(LUMA_2020, red[x], green[x], blue[x]))
     for x in range(width):
-        brightest = gains[x] * max(red[x], green[x], blue[x])
-        indices[x] = _curve_index(brightest)
-        gains[x] /= max(brightest, _TINY)
-    _look_up(curves[1], indices, rolled_off)
+        brightest = max(gains[x] * max(red[x], green[x], blue[x]), KNEE)
+        gains[x] *= _evaluate(roll_off, brightest) / brightest
 
     to_red = gamut[0, 0], gamut[0, 1], gamut[0, 2]
     to_green = gamut[1, 0], gamut[1, 1], gamut[1, 2]
     to_blue = gamut[2, 0], gamut[2, 1], gamut[2, 2]
     for x in range(width):
-        gain = gains[x] * rolled_off[x]
+        gain = gains[x]
         r, g, b = gain * red[x], gain * green[x], gain * blue[x]
         red[x], green[x], blue[x] = _compress_gamut(
             weigh(to_red, r, g, b), weigh(to_green, r, g, b), weigh(to_blue, r, g, b)
@@ -105,8 +119,7 @@ def _map_row(rgb: Plane, light: Plane, curves: Plane, gamut: Plane) -> None:
 
     for c in range(3):
         for x in range(width):
-            indices[x] = _curve_index(rgb[c, x])
-        _look_up(curves[2], indices, rgb[c])
+            rgb[c, x] = _evaluate(gamma, rgb[c, x])
 
 
 @helper
@@ -120,15 +133,19 @@ def _compress_gamut(red: float, green: float, blue: float) -> tuple[float, float
 
 
 @helper
-def _curve_index(light: float) -> np.int32:
-    return np.int32(np.sqrt(clamp(light, 0.0, 1.0)) * np.float32(CURVE_STEPS) + 0.5)
+def _unpack(curve: Plane) -> tuple[float, ...]:
+    """A curve's coefficients as a tuple, which stays in registers during a loop."""
+    return curve[0], curve[1], curve[2], curve[3], curve[4], curve[5], curve[6]
 
 
 @helper
-def _look_up(table: Plane, indices: Plane, values: Plane) -> None:
-    """This is a loop of its own, since scattered reads would prevent the vectorization of the arithmetic."""
-    for x in range(len(indices)):
-        values[x] = table[indices[x]]
+def _evaluate(curve: tuple[float, ...], light: float) -> float:
+    """The value of a curve from `fit_curve`, for a light that is clamped to [0, 1]."""
+    x = np.sqrt(np.sqrt(clamp(light, 0.0, 1.0))) - 1.0
+    value = curve[0]
+    for index in range(1, _DEGREE + 1):
+        value = value * x + curve[index]
+    return value
 
 
 @helper

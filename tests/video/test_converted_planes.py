@@ -98,6 +98,18 @@ def test_each_kernel_is_within_three_levels_of_the_formulas(transfer, bits, full
 
 
 @pytest.mark.parametrize("transfer", HDR)
+def test_random_colours_agree_with_the_formulas(transfer):
+    info = describe(transfer)
+    hdr = Clip(np.random.default_rng(0).integers(0, 65536, (1, 3, 500, 500), np.uint16), (Fraction(0),))
+    actual = tonemap(hdr, info).array
+    expected = convert_depth(tonemap_reversibly(hdr, info)[0].array, np.uint8)
+    # In a nearly empty channel beside a full one, the reference itself is up to 7 levels from float64.
+    is_unstable = (expected < 16) & (expected.max(axis=1) == 255)
+    assert_close(actual[~is_unstable], expected[~is_unstable])
+    assert_close(actual, expected, most=7)
+
+
+@pytest.mark.parametrize("transfer", HDR)
 def test_a_preview_from_rgb_shows_what_a_run_gets_from_planes(transfer):
     info, planes = describe(transfer), colour_field(20)
     preview = tonemap(read(frames_to_clips, planes, info), info)
