@@ -83,7 +83,7 @@ def load_lpips(
 def load_clip(device: torch.device, download: bool = True) -> Features:
     """Load CLIP ViT-B/32, which embeds the centre crop of each image as a unit vector, [N, 512]."""
     _prefetch("open_clip", CLIP, download)
-    from scenivid.perception import clip_encoder  # imports open_clip, which is slow
+    from scenivid.similarity import clip_encoder  # imports open_clip, which is slow
 
     return partial(_embed_centre, clip_encoder.load_clip(device, download=download).embed, device)
 
