@@ -24,7 +24,7 @@ from scenivid.similarity.efficientnet import load_efficientnet
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.paths import find_local
 from scenivid.styles.stylizer import make_stylizer, stylize_images
-from scenivid.training.chain.recipe import Recipe
+from scenivid.training.chain.recipe import DISTILLATION, Recipe
 from scenivid.training.chain.report import write_report
 from scenivid.training.data.augment import Augment
 from scenivid.training.data.datasets import InMemoryImageSet, stack_images
@@ -67,7 +67,7 @@ _FLAT = 1e-6
 """The variance of luma below which a photograph has no contrast to lose."""
 _ADVICE = {
     "translator": "more steps, or with translator.generator=lite, which starts from the photograph",
-    "lite": "more steps in style.run.steps",
+    DISTILLATION: "more steps in style.run.steps",
 }
 _CHUNK = 8
 """Images stylized at once, which bounds memory."""
@@ -203,7 +203,7 @@ def evaluate_chain(recipe: Recipe, out: Path, style: Path, seconds: dict[str, fl
     trained = {"translator": out / "translator" / STYLE_FILE}
     if recipe.compare:
         trained[_PLAIN] = out / "plain" / STYLE_FILE
-    trained["lite"] = style
+    trained[DISTILLATION] = style
     others = {name: path for name in recipe.beside if (path := find_local(name)) is not None}
     photos, augment = recipe.heldout or recipe.photos, recipe.translator.augment
     if recipe.side is not None:

@@ -20,8 +20,10 @@ from scenivid.training.stylegan.run import NETWORKS_FILE
 from scenivid.training.translator import recipe as translator_recipe
 from scenivid.training.translator.run import STYLE_FILE
 
-STAGES = ("stylegan", "finetune", "pairs", "redraw", "translator", "plain", "lite")
-"""Each stage is run by the `program` of its recipe. For `lite`, the distillation, that is `train style`."""
+DISTILLATION = "lite"
+"""The last stage, under the name that folders and recipes store. It no longer trains a lite network."""
+STAGES = ("stylegan", "finetune", "pairs", "redraw", "translator", "plain", DISTILLATION)
+"""Each stage is run by the `program` of its recipe. For the distillation, that is `train style`."""
 
 
 @dataclass(frozen=True)
@@ -35,6 +37,7 @@ class TimeShares:
     translator: float = changeable(0.26)
     plain: float = changeable(0.26)
     lite: float = changeable(0.1)
+    """That of `DISTILLATION`."""
     page: float = changeable(0.02)
     """Share for the metrics, the sheet and the clip of the report."""
 
@@ -82,7 +85,7 @@ class Recipe:
     """Whether to train the translator once more without StylePatchNCE, as an ablation."""
     translator: translator_recipe.Recipe = translator_recipe.Recipe()
     style: style_recipe.Recipe = style_recipe.Recipe(ink=0.8)
-    """Settings of the last stage, `lite`, which distils the translator."""
+    """Settings of the last stage, which distils the translator."""
     lite: lite_recipe.Recipe = lite_recipe.Recipe(network=LiteParams(line=False))
     """Replaces `style` in a chain whose last stage was started by `train lite`, in an earlier release."""
 
@@ -121,7 +124,7 @@ def stage_recipes(recipe: Recipe, out: Path) -> dict[str, Any]:
         "stylegan": replace(recipe.stylegan, images=recipe.photos),
         "finetune": replace(recipe.finetune, source=source, images=recipe.anime),
         "pairs": replace(recipe.pairs, pairs="stylegan", stylegan=gans),
-        "lite": replace(
+        DISTILLATION: replace(
             recipe.style, photos=recipe.photos, teacher=str(out / "translator" / STYLE_FILE), **card
         ),
     }
@@ -134,9 +137,11 @@ def stage_recipes(recipe: Recipe, out: Path) -> dict[str, Any]:
         recipe.translator, photos=recipe.photos, paintings=recipe.anime, pairs=supervision, **card
     )
     recipes["plain"] = replace(translator, weights=replace(translator.weights, style_nce=0.0))
-    if (saved := out / "lite" / "recipe.toml").is_file() and read_toml(saved).get("program") == "lite":
+    if (saved := out / DISTILLATION / "recipe.toml").is_file() and read_toml(saved).get("program") == "lite":
         lite = replace(recipe.lite, run=recipe.style.run)
-        recipes["lite"] = replace(lite, photos=recipe.photos, teacher=out / "translator" / STYLE_FILE, **card)
+        recipes[DISTILLATION] = replace(
+            lite, photos=recipe.photos, teacher=out / "translator" / STYLE_FILE, **card
+        )
     return {name: recipes[name] for name in recipe.stages}
 
 

@@ -9,7 +9,7 @@ from typing import Any
 
 from scenivid.machine.atomic import write_file
 from scenivid.reports import Axis, render_page, svg_chart
-from scenivid.training.chain.recipe import Recipe, stage_recipes, steps_of
+from scenivid.training.chain.recipe import DISTILLATION, Recipe, stage_recipes, steps_of
 from scenivid.training.pairs.program import read_manifest
 from scenivid.training.run.log import read_log
 
@@ -48,7 +48,7 @@ _CHARTS: dict[str, tuple[tuple[str, ...], ...]] = {
         ("d", "gan", "d_pair", "pair_gan"), ("critic", "features"), ("hdce", "hdce_identity", "style_nce"),
         ("src",), ("temporal", "contrast"),
     ),
-    "lite": (
+    DISTILLATION: (
         ("pixel", "gradient", "sharpness", "edges", "colour"), ("shift", "temporal"),
         ("adversarial", "perceptual"),
     ),
@@ -65,7 +65,9 @@ _DESCRIPTIONS = {
     "redraw": "More pairs: photographs, stylized with an existing style.",
     "translator": "Photographs to the style. Rows: photographs, translated; sources, targets, translated.",
     "plain": "The same without StylePatchNCE, for comparison.",
-    "lite": "A small, fast network, distilled from the translator. Rows: photographs, translator, result.",
+    DISTILLATION: (
+        "A small, fast network, distilled from the translator. Rows: photographs, translator, result."
+    ),
 }
 
 

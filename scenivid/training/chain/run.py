@@ -24,7 +24,7 @@ from scenivid.errors import ConfigError, DataError
 from scenivid.machine.atomic import write_file
 from scenivid.styles.paths import find_local
 from scenivid.training.chain.evaluate import evaluate_chain
-from scenivid.training.chain.recipe import Recipe, preset, stage_recipes, steps_of, table_of
+from scenivid.training.chain.recipe import DISTILLATION, Recipe, preset, stage_recipes, steps_of, table_of
 from scenivid.training.data.images import scan
 from scenivid.training.programs import program_of
 from scenivid.training.run.distributed import open_world
@@ -181,7 +181,7 @@ def run(
         world.wait()  # what one process has written is read by all
     if world.rank == 0:
         style = out / f"{recipe.name}.safetensors"
-        write_file(style, (out / "lite" / style.name).read_bytes())
+        write_file(style, (out / DISTILLATION / style.name).read_bytes())
         evaluate_chain(recipe, out, style, {name: entry.seconds for name, entry in state.entries.items()})
     world.wait()
     return out / "chain.html"
