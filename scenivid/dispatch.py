@@ -34,4 +34,4 @@ def stylize_video(
     from scenivid.cluster.split import stylize_in_parts
 
     report = stylize_in_parts(source, output, settings, pool or InlinePool(cache), progress)
-    return add_keyframe_time(report, settings.keyframe_cache)
+    return add_keyframe_time(report, settings)

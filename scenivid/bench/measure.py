@@ -17,6 +17,7 @@ import av
 
 from scenivid.bench.baselines import Baseline, make_clip, measure_command, measure_machine, time_ffmpeg
 from scenivid.engine.build import Request, build, select_device
+from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine import cores
 from scenivid.machine.nvidia import nvidia_gpus
@@ -228,7 +229,9 @@ def _time_stages(
         info, writer_settings = reader.info, WriterSettings(overwrite=True, device=str(device))
         writer = stack.enter_context(open_writer(Path(scratch) / "out.mp4", info, writer_settings))
         stored = writer.stored if reader.stores and str(device) == "cpu" else None
-        chain = build(Request(settings, (info.height, info.width), device, writer.depth, stored=stored))
+        chain = build(
+            Request(RunSettings.of(settings), (info.height, info.width), device, writer.depth, stored=stored)
+        )
         with watch.stage("decode"):
             clips: list[Clip | StoredClip] = list(
                 reader.clips(chain.batch) if stored is None else reader.stored_clips(chain.batch)
@@ -272,7 +275,7 @@ def _time_run(info: VideoInfo, settings: StylizeSettings, frames: int) -> RunTim
     command = [sys.executable, "-m", "scenivid", "stylize", str(info.path), str(output)]
     command += ["--overwrite", "--quiet", "--style", settings.style, "--device", settings.device]
     command += ["--precision", settings.precision, "--engine", settings.engine]
-    command += ["--inference-size", str(settings.paint), "--consistency", str(settings.consistency)]
+    command += ["--inference-size", str(settings.inference_size), "--consistency", str(settings.consistency)]
     one_frame = [*command, "--duration", f"{float(0.9 / info.rate_hz):.4f}"]
     measure_command(one_frame)  # fills the caches of a first use, which must not count
     startup, total = measure_command(one_frame), measure_command(command)

@@ -20,7 +20,7 @@ def announce_runs(settings: StylizeSettings, ray: str | None) -> Iterator[None]:
     Args:
         ray: the value of --ray. This machine's GPU is irrelevant to a remote cluster.
     """
-    wants_gpu = settings.device == "auto" and settings.paints and ray in (None, "local")
+    wants_gpu = settings.device == "auto" and settings.changes_image and ray in (None, "local")
     announced: set[RunSetup] = set()
     lock = threading.Lock()
     # The driver can take seconds to wake an idle GPU, and the run must not wait for that.

@@ -74,7 +74,7 @@ def render_video(
         Precompiler() as precompiler,
     ):
         draft_helps = (
-            settings.paints
+            settings.changes_image
             and settings.quality != "draft"
             and not (settings.keyframe_cache or settings.prestylized)
         )
@@ -109,15 +109,13 @@ def _open_steps(
     if prepare is None:
         yield settings, show_progress
         return
-    from scenivid.engine.run import record_keyframe_time
+    from scenivid.engine.run import with_keyframe_time
     from scenivid.keyframes.progress import open_keyframe_meter
 
     started = time.perf_counter()
     with progress_display() as show, open_keyframe_meter(show, renders=True) as meter:
         settings = prepare(meter)
-        assert settings.keyframe_cache is not None
-        record_keyframe_time(settings.keyframe_cache, time.perf_counter() - started)  # with its imports
-        yield settings, meter
+        yield with_keyframe_time(settings, time.perf_counter() - started), meter  # with its imports
 
 
 def _keyframe_hint(report: Report) -> str:

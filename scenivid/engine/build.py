@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Container
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -18,7 +18,7 @@ from scenivid.engine.memory_fallback import MemoryFallback
 from scenivid.engine.model_cache import ModelCache, default_cache
 from scenivid.engine.model_files import identify_models
 from scenivid.engine.plan import DeviceFacts, ModelFacts, Plan, SourceFacts, make_plan
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.run_settings import KeyframeSource, ModelSource, PrestylizedSource, RunSettings
 from scenivid.engine.shared_choices import read_choice, share_choice
 from scenivid.engine.shot_state import ShotState
 from scenivid.errors import CheckpointError, ConfigError
@@ -45,6 +45,7 @@ from scenivid.stages.stylize.fetch import Fetch, PropagateKeyframes
 from scenivid.stages.stylize.guard import Guard
 from scenivid.stages.stylize.palette_transfer import IdentityStylizer, PaletteStylizer, read_palette
 from scenivid.stages.stylize.stage import FailurePolicy, Stylize
+from scenivid.styles import plugins
 from scenivid.styles.bands import BandedStylizer
 from scenivid.styles.interface import Stylizer, UpscalingStylizer, as_stylizer
 from scenivid.styles.onnx.options import OnnxOptions, unexpected_style_image
@@ -67,7 +68,7 @@ _log = logging.getLogger(__name__)
 class Request:
     """Everything from which `build` makes a chain."""
 
-    settings: StylizeSettings
+    settings: RunSettings
     size: tuple[int, int]
     """Height and width of the frames."""
     device: torch.device | str = "cpu"
@@ -75,9 +76,9 @@ class Request:
     depth: Depth | None = np.uint8
     """Bit depth of an RGB result; None keeps that of the source."""
     stylizer: Stylizer | None = None
-    """Used in place of `settings.style`."""
+    """Used in place of `settings.model`."""
     prestylized: PrestylizedReader | None = None
-    """The frames of `settings.prestylized`, in place of a style."""
+    """The frames of a `PrestylizedSource`."""
     stored: Layout | None = None
     """Layout of the result if the caller can pass YUV frames; `Chain.stored` says whether it must."""
     tensors: bool | None = None
@@ -124,15 +125,12 @@ def build(request: Request) -> Chain:
     settings = request.settings
     keyframes: KeyframeRenderer | None = None
     overlay: KeyframeRenderer | None = None
-    if request.prestylized is None and settings.keyframe_cache is not None:
+    if isinstance(settings.source, KeyframeSource):
         from scenivid.keyframe_rendering import renderer
 
-        keyframes = renderer.KeyframeRenderer(settings.keyframe_cache)
+        keyframes = renderer.KeyframeRenderer(settings.source.cache)
         if keyframes.transparent:  # they are composited over the style, or over the source if there is none
             keyframes, overlay = None, keyframes
-            if settings.style == str(settings.keyframe_cache):
-                settings = replace(settings, style="none")
-                request = replace(request, settings=settings)
     style, model = _open_style(request, keyframes)
     source = SourceFacts(request.size, request.depth, request.stored, live=request.reader is None)
     free = (
@@ -144,7 +142,9 @@ def build(request: Request) -> Chain:
         _log.debug("%s: %s", choice, reason)
 
     lengths = request.segment_lengths
-    if request.stylizer is not None and lengths is not None:  # a caller's model may keep state across cuts
+    is_stateful_plugin = style.card.architecture == plugins.ARCHITECTURE and not style.stateless
+    may_ignore_cuts = request.stylizer is not None or is_stateful_plugin
+    if may_ignore_cuts and lengths is not None:  # a model from elsewhere may keep its state across them
         lengths = SegmentLengths(lengths.max_frames)
     decides_for_shots = plan.drawing or plan.matte or plan.effects.sky or plan.effects.faces or settings.like
     shots = ShotTracker(lengths, bool(decides_for_shots), request.shot.transitions)
@@ -221,7 +221,7 @@ def persons_stage(
     from scenivid.stages.persons.stage import FollowPersons
 
     automatic = request.settings.auto_exposure == "on"
-    has_paints = plan.drawing and plan.drawing.layered and (automatic or faces)
+    has_paints = plan.layered and (automatic or faces)
     return FollowPersons(
         backend,
         PeopleTracker(models, people_parser(_parses_in_bf16(request, plan))),
@@ -278,7 +278,7 @@ def _list_stages(
 ) -> list[Stage]:
     """The stages in the order in which frames pass them, for either backend."""
     settings, prestylized, stylizer = request.settings, request.prestylized, models.stylizer
-    failures = FailurePolicy(settings.on_error, request.notes)
+    failures = FailurePolicy(settings.reading.on_error, request.notes)
     workers = 1 if plan.tensors else plan.threads.workers
     stages = analysis_stages(request, plan, backend, models.estimator, persons, workers)
     if keyframes is not None:
@@ -311,19 +311,24 @@ def _list_stages(
 
 def _check(request: Request) -> None:
     settings = request.settings
-    if settings.model == "none" and (settings.style_image or settings.style_predictor):
+    source, model = settings.source, settings.model
+    if isinstance(source, PrestylizedSource):  # the options of the style are ignored
+        if request.prestylized is None:
+            raise ConfigError("painted_film applies only to whole videos: use scenivid.deflicker_video")
+        return
+    has_style = isinstance(source, ModelSource) or source.background is not None
+    if has_style and model.name == "none" and (settings.style_image or settings.style_predictor):
         raise unexpected_style_image("none")
-    is_onnx = settings.model.lower().endswith(".onnx")
+    is_onnx = model.name.lower().endswith(".onnx")
     if request.stylizer is None and settings.onnx != OnnxOptions() and not is_onnx:
-        raise ConfigError(f"--onnx-* options apply only to ONNX models, and {settings.style} is not one")
-    if settings.prestylized is not None and request.prestylized is None:
-        raise ConfigError("painted_film applies only to whole videos: use scenivid.deflicker_video")
+        name = model.style if has_style else "a painted keyframe"
+        raise ConfigError(f"--onnx-* options apply only to ONNX models, and {name} is not one")
 
 
 def _open_style(request: Request, keyframes: KeyframeRenderer | None) -> tuple[Stylizer, ModelFacts | None]:
     """Open the stylizer, not yet compiled, and describe it. The facts are None if no image is changed."""
     settings, video = request.settings, request.prestylized
-    style: Stylizer = IdentityStylizer(stateless=settings.keyframe_cache is not None)
+    style: Stylizer = IdentityStylizer(stateless=settings.has_keyframes)
     if settings.strength == 0:
         return style, None
     if keyframes is not None:
@@ -333,10 +338,10 @@ def _open_style(request: Request, keyframes: KeyframeRenderer | None) -> tuple[S
         return style, ModelFacts("prestylized", style.card, video.short_side, None, stateless, has_gaps=gaps)
     if request.stylizer is not None:
         style = as_stylizer(request.stylizer)
-    elif settings.model != "none":
+    elif settings.model.name != "none":
         needs_torch = str(request.device) != "cpu" or request.tensors or settings.engine == "torch"
         style = request.model_cache.open(settings, request.device if needs_torch else None)
-    elif settings.paints:
+    elif settings.changes_image:
         return style, ModelFacts("identity", style.card, stateless=style.stateless)
     else:
         return style, None
@@ -406,7 +411,7 @@ def _composite(request: Request, plan: Plan, keyframes: KeyframeRenderer | None)
     mask = None
     if effects.mask is not None:
         source, preview = request.origin or request.reader, request.origin is not None
-        mask = UserMask(effects.mask, request.size, source, settings.fps or RATE_HZ)
+        mask = UserMask(effects.mask, request.size, source, settings.reading.rate_hz or RATE_HZ)
         if not preview:
             mask.check(settings.start)
         request.notes.extend(mask.notes)
@@ -436,7 +441,7 @@ def _chosen_faces(request: Request, plan: Plan) -> ChosenFaces | None:
         request.notes.extend(f"{option} has no effect, because no faces are redrawn" for option in options)
         return None
     has_paints = any(one.skin or one.hair for _, one in map(parse_character, settings.character or ()))
-    if has_paints and not (plan.drawing and plan.drawing.layered):
+    if has_paints and not plan.layered:
         raise ConfigError(
             "--character sets skin and hair only where people are drawn as cels:"
             " use --style anime with --layers on, or choose only the other keys"

@@ -11,7 +11,7 @@ from scenivid.anime.character_choices import CharacterChoices
 from scenivid.engine.face_paths import FacePath, FacePlace, Sighting
 from scenivid.engine.face_point import FacePoint, parse_character
 from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.run_settings import RunSettings
 from scenivid.errors import ConfigError
 from scenivid.perception.person import HeadPlace
 from scenivid.video.container import is_pipe
@@ -43,7 +43,7 @@ class ChosenFaces:
 
     @classmethod
     def locate(
-        cls, settings: StylizeSettings, reader: VideoReader | None, cache: ModelCache, notes: list[str]
+        cls, settings: RunSettings, reader: VideoReader | None, cache: ModelCache, notes: list[str]
     ) -> ChosenFaces:
         """Find the faces that the settings point at, in the source of `reader`.
 

@@ -11,7 +11,8 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.engine.settings import StylizeSettings, field_values
-from scenivid.styles.paths import find_local
+from scenivid.styles.paths import find_weights, resolve_style_file
+from scenivid.styles.plugins import find_plugin
 from scenivid.video.container import is_pipe
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.patterns import is_pattern, match_pattern
@@ -94,14 +95,19 @@ class Fingerprint:
         defaults = {name: _stored_value(value) for name, value in field_values(StylizeSettings()).items()}
         for name in sorted((self.settings.keys() | current.settings.keys()) - renamed):
             before, after = (side.settings.get(name, defaults.get(name)) for side in (self, current))
-            if before != after:
+            if name == "network" and before != after and " " in str(after):  # it has no weights file
+                changes.append("the model, its version or its card has changed")
+            elif before != after:
                 changes.append(_CHANGE_MESSAGES.get(name, f"{name} was {before}, is now {after}"))
         return changes
 
 
 def weights_digest(style: str) -> str | None:
-    """Return a digest of a style's weights file; None if it has none on this machine."""
-    path = find_local(style)
+    """Return a digest of a style's weights file or plug-in; None if it has neither on this machine."""
+    model = resolve_style_file(style).base
+    if plugin := find_plugin(model):
+        return plugin.identify()
+    path = find_weights(model)
     return file_digest(path) if path else None
 
 

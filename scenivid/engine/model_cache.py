@@ -9,13 +9,14 @@ from typing import TYPE_CHECKING, TypeVar, cast
 
 from scenivid.engine.face_point import FacePoint
 from scenivid.engine.fingerprint import stat_digest
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.machine.cores import Threads
 from scenivid.machine.lazy import torch
 from scenivid.styles.graded import with_grade
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.paths import find_local
+from scenivid.styles.plugins import find_plugin
 from scenivid.styles.zoo import load_style
 from scenivid.video.reading.settings import ReadSettings
 
@@ -41,18 +42,20 @@ class ModelCache:
         self._capacity = capacity
         self._entries: dict[tuple[object, ...], object] = {}
 
-    def open(self, settings: StylizeSettings, device: torch.device | str | None) -> Stylizer:
+    def open(self, settings: RunSettings, device: torch.device | str | None) -> Stylizer:
         """As `load_style`, with its errors. With `--precision auto`, all jobs of a batch use the same one."""
         style = self._load(settings, device, settings.precision)
         if settings.precision != "auto" or style.precision == "own":
             return style
-        shared = share_choice(settings.shared_choices, f"precision of {settings.style}", style.precision)
+        shared = share_choice(
+            settings.shared_choices, f"precision of {settings.model.style}", style.precision
+        )
         return style if shared == style.precision else self._load(settings, device, shared)
 
     def compile(
         self,
         style: Stylizer,
-        settings: StylizeSettings,
+        settings: RunSettings,
         size: tuple[int, int],
         threads: Threads,
         tile: int | None,
@@ -62,7 +65,7 @@ class ModelCache:
         compiled = self._for_size(style, size, threads, tile, device, settings.engine)
         if settings.engine != "auto" or compiled.engine == "own" or str(device) != "cpu":
             return compiled
-        choice = f"engine of {settings.style} at {size[1]}x{size[0]}"
+        choice = f"engine of {settings.model.style} at {size[1]}x{size[0]}"
         if (shared := share_choice(settings.shared_choices, choice, compiled.engine)) == compiled.engine:
             return compiled
         if style.engine == "openvino" and style in self._entries.values():  # a caller's own can't be reloaded
@@ -98,14 +101,17 @@ class ModelCache:
             (source, stat_digest(source), point, reading), lambda: FacePath(source, point, reading)
         )
 
-    def _load(self, settings: StylizeSettings, device: torch.device | str | None, precision: str) -> Stylizer:
-        grade = settings.model_grade
-        key = (settings.model, grade, str(device), precision, settings.strength, settings.onnx)
-        files = (find_local(settings.model), settings.style_image, settings.style_predictor)
+    def _load(self, settings: RunSettings, device: torch.device | str | None, precision: str) -> Stylizer:
+        name, grade = settings.model.name, settings.model.grade
+        # A plug-in may be large, and is the same at any strength. `load_style` refuses a style image for it.
+        if (plugin := find_plugin(name)) and not (settings.style_image or settings.style_predictor):
+            return with_grade(self._once((plugin.name,), plugin.load), grade)
+        key = (name, grade, str(device), precision, settings.strength, settings.onnx)
+        files = (find_local(name), settings.style_image, settings.style_predictor)
 
         def load() -> Stylizer:
             model = load_style(
-                settings.model,
+                name,
                 device,
                 precision,
                 strength=settings.strength,

@@ -6,12 +6,12 @@ from collections.abc import Container, Mapping
 from typing import Any
 
 from scenivid.engine.fingerprint import file_digest
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.run_settings import RunSettings
 from scenivid.styles.interface import Stylizer
 
 
 def identify_models(
-    settings: StylizeSettings,
+    settings: RunSettings,
     style: Stylizer,
     resolved: Mapping[str, Any],
     has_matte: bool,
@@ -39,7 +39,7 @@ def identify_models(
         from scenivid.perception import people_parser
 
         files["people-parser"] = people_parser.WEIGHTS
-    if has_matte and has_faces and settings.layers == "on":
+    if has_matte and has_faces and settings.layers == "on":  # journals list it even without a drawing
         from scenivid.perception.faces import colours
 
         files["person-colours"] = colours.WEIGHTS

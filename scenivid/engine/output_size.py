@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fractions import Fraction
 
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.run_settings import RunSettings
 from scenivid.errors import ConfigError
 from scenivid.video.size import FrameShape, OutputSize
 
@@ -12,9 +12,7 @@ DRAFT_SIDE = 540
 """Shorter side, in pixels, to which `--quality draft` reduces a video unless `--size` is given."""
 
 
-def output_shape(
-    settings: StylizeSettings, source: tuple[int, int, Fraction], image: bool = False
-) -> FrameShape:
+def output_shape(settings: RunSettings, source: tuple[int, int, Fraction], image: bool = False) -> FrameShape:
     """Return the size at which frames are processed and written.
 
     Args:
@@ -22,7 +20,7 @@ def output_shape(
         image: the output is a single image, which may have odd sides and is never reduced for a draft.
 
     Raises:
-        ConfigError: a frame would have more than `settings.max_pixels` pixels.
+        ConfigError: a frame would have more than `settings.reading.max_pixels` pixels.
     """
     source = FrameShape(*source)
     short_side = min(source.width, source.height)
@@ -33,9 +31,9 @@ def output_shape(
     else:
         return source
     shape = size.apply_to(source, even=not image)
-    if shape.width * shape.height > settings.max_pixels:
+    if shape.width * shape.height > (limit := settings.reading.max_pixels):
         raise ConfigError(
-            f"--size {settings.size} gives {shape.width}x{shape.height}, more than {settings.max_pixels}"
+            f"--size {settings.size} gives {shape.width}x{shape.height}, more than {limit}"
             " pixels: choose a smaller size, or raise --max-pixels"
         )
     return shape

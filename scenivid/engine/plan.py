@@ -16,7 +16,7 @@ import numpy as np
 from scenivid.anime.drawing.steps import REFERENCE_SIDE, DrawingOptions, scale_for
 from scenivid.effects.settings import Effects
 from scenivid.engine.memory_budget import MemoryEstimate, choose_batch, estimate_memory
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.run_settings import RunSettings
 from scenivid.machine.cores import Threads, allocate_threads
 from scenivid.motion.dis import Effort
 from scenivid.pixels import Depth, Layout
@@ -83,7 +83,8 @@ class ModelFacts:
     kind: Literal["model", "prestylized", "keyframes", "identity"]
     """A model, a video stylized elsewhere, painted keyframes, or nothing but `--like` and effects."""
     card: ModelCard
-    paint_size: int | None = None
+    preferred_side: int | None = None
+    """`Stylizer.paint_size`."""
     context: int | None = None
     stateless: bool = False
     strength: float = 1.0
@@ -152,9 +153,14 @@ class Plan:
     reasons: Mapping[str, str] = field(default_factory=dict)
     """The outcome and the reason of each automatic choice."""
 
+    @property
+    def layered(self) -> bool:
+        """The result of `is_layered`."""
+        return self.drawing is not None and self.drawing.layered
+
 
 def make_plan(
-    settings: StylizeSettings, source: SourceFacts, model: ModelFacts | None, device: DeviceFacts
+    settings: RunSettings, source: SourceFacts, model: ModelFacts | None, device: DeviceFacts
 ) -> Plan:
     """Plan a run. Without a `model`, frames pass through unchanged."""
     on_cpu, size = device.name == "cpu", source.size
@@ -175,11 +181,12 @@ def make_plan(
     if model.kind in ("keyframes", "identity"):
         consistency, reasons["deflickering"] = 0.0, "off, as no model causes flicker; it would only blur"
     small, reasons["inference size"] = _choose_inference_size(settings, size, model)
-    upscaled = upscaled_size(model.card, size) if settings.paint == "auto" and small == size else None
+    may_upscale = settings.inference_size == "auto" and small == size
+    upscaled = upscaled_size(model.card, size) if may_upscale else None
     if upscaled is not None:
         reasons["upscaling"] = f"to {upscaled[1]}x{upscaled[0]} for the model, which works best at that size"
-    is_layered = model.card.flats > 0 and settings.layers == "on"
-    rates = _choose_rates(settings, source, model, device) if is_layered else None
+    layered = is_layered(settings, model.card)
+    rates = _choose_rates(settings, source, model, device) if layered else None
     requested, interval, reasons["interpolation"] = _choose_interval(
         settings, source, model, on_cpu, gains_nothing=rates is not None or _is_fast(settings, model)
     )
@@ -194,7 +201,7 @@ def make_plan(
     can_skip = flow in _DIS and not tensors
     twos = settings.twos and can_skip and model.kind != "prestylized"
     notes = (_NO_TWOS,) if settings.twos and not twos else ()
-    if not can_skip and settings.key_frames not in ("auto", 1):
+    if not can_skip and settings.interpolate not in ("auto", 1):
         notes += (_NO_INTERPOLATION,)
     if interval > 1 and (twos or not can_skip):
         interval, reasons["interpolation"] = 1, "off, as it needs DIS, deflickering, planes and no --twos"
@@ -203,7 +210,7 @@ def make_plan(
         reasons["bands"] = f"{len(bands.tops)}, to save memory"
 
     ink, effects = _scale_with_strength(settings, model)
-    effort = _LAYERED_EFFORTS[settings.quality] if is_layered else Effort.BRISK
+    effort = _LAYERED_EFFORTS[settings.quality] if layered else Effort.BRISK
     if settings.quality == "draft" and on_cpu and interval == 1 and _is_fast(settings, model):
         effort = Effort.ROUGH
     if effects.textures:
@@ -212,7 +219,7 @@ def make_plan(
     drawing = _plan_drawing(settings, model, effects.line_width, small, small if interval > 1 else size)
     if drawing is None and (settings.line_width != 1 or settings.layers == "on"):
         notes += (_NO_DRAWING,)
-    matte = effects.only is not None or bool(drawing and drawing.layered)
+    matte = effects.only is not None or layered
     follows_motion = effects.follow_motion or matte
     step_motion = follows_motion and (flow == "none" or interval > 1)
     if follows_motion:
@@ -226,7 +233,7 @@ def make_plan(
         # The other stages fill one core, and a second worker would only cost memory.
         threads = replace(threads, painters=1)
         compositors = 1
-        stages_per_thread = _LAYERED_STAGES_PER_THREAD if is_layered else _DRAWING_STAGES_PER_THREAD
+        stages_per_thread = _LAYERED_STAGES_PER_THREAD if layered else _DRAWING_STAGES_PER_THREAD
     workers = threads.workers
     reasons["workers"] = f"{workers}, for {device.cores} cores" if parallel else "1, as the model has a state"
     format = FrameFormat(size, small, source.depth, None if tensors else source.layout)
@@ -277,28 +284,35 @@ def make_plan(
     )
 
 
-def needs_planes(settings: StylizeSettings) -> bool:
+def is_layered(settings: RunSettings, card: ModelCard | None) -> bool:
+    """Whether the run is a drawing with layers: subjects are drawn as cels in front of a background."""
+    return card is not None and card.flats > 0 and settings.layers == "on"
+
+
+def needs_planes(settings: RunSettings) -> bool:
     """Whether the settings ask for something that only the plane backend can do, on any device."""
-    interval = settings.key_frames if isinstance(settings.key_frames, int) else 1
+    interval = settings.interpolate if isinstance(settings.interpolate, int) else 1
     return _needs_planes(settings, settings.consistency, interval)
 
 
-def inference_side(settings: StylizeSettings, preferred: int | None, flats: bool = False) -> int | None:
+def inference_side(settings: RunSettings, preferred: int | None, card: ModelCard | None) -> int | None:
     """The shorter side for `--inference-size auto`, given the model's preference; None for the frame's."""
-    if flats and settings.layers == "on":
+    if is_layered(settings, card):
         return _LAYERED_SIDES[settings.quality]
     return min(preferred or _DRAFT_SIDE, _DRAFT_SIDE) if settings.quality == "draft" else preferred
 
 
-def inference_size(settings: StylizeSettings, size: tuple[int, int], auto: int | None) -> tuple[int, int]:
+def inference_size(settings: RunSettings, size: tuple[int, int], auto: int | None) -> tuple[int, int]:
     """Height and width at which frames of this size are stylized; `auto` is from `inference_side`."""
-    paint = settings.paint
-    return size_for_inference(*size, paint if isinstance(paint, int) else None if paint == "full" else auto)
+    side = settings.inference_size
+    return size_for_inference(*size, side if isinstance(side, int) else None if side == "full" else auto)
 
 
-def enlarged_size(settings: StylizeSettings, size: tuple[int, int], flats: bool) -> tuple[int, int] | None:
+def enlarged_size(
+    settings: RunSettings, size: tuple[int, int], card: ModelCard | None
+) -> tuple[int, int] | None:
     """The inference size of frames that are too small for a drawing with layers; None for any others."""
-    if not flats or settings.layers != "on" or settings.paint != "auto" or settings.quality == "draft":
+    if not is_layered(settings, card) or settings.inference_size != "auto" or settings.quality == "draft":
         return None
     factor = min(_ENLARGED_SIDE / min(size), _MAX_ENLARGEMENT)
     if factor <= RESIZE_THRESHOLD:
@@ -307,14 +321,14 @@ def enlarged_size(settings: StylizeSettings, size: tuple[int, int], flats: bool)
     return height, width
 
 
-def _scale_with_strength(settings: StylizeSettings, model: ModelFacts) -> tuple[float, Effects]:
+def _scale_with_strength(settings: RunSettings, model: ModelFacts) -> tuple[float, Effects]:
     """The darkness of the outlines, and the effects, which include the width of a drawing's lines."""
     ink = settings.ink if settings.ink is not None else model.ink or 0.0
     effects = settings.effects
     if not model.card.flats:
         return ink, effects
     # Outlines and faces dominate a cel, so its strength must show in them.
-    strength = model.strength if settings.layers == "on" else 1.0
+    strength = model.strength if is_layered(settings, model.card) else 1.0
     return ink * sqrt(strength), replace(
         effects,
         line_width=settings.line_width * sqrt(strength),
@@ -324,7 +338,7 @@ def _scale_with_strength(settings: StylizeSettings, model: ModelFacts) -> tuple[
 
 
 def _plan_drawing(
-    settings: StylizeSettings,
+    settings: RunSettings,
     model: ModelFacts,
     line_width: float,
     small: tuple[int, int],
@@ -333,50 +347,52 @@ def _plan_drawing(
     if not model.card.flats:
         return None
     options = DrawingOptions(model.card.flats * model.strength, line_width, scale_for(small))
-    return DrawingPlan(options, settings.layers == "on", stroke_size)
+    return DrawingPlan(options, is_layered(settings, model.card), stroke_size)
 
 
-def _is_fast(settings: StylizeSettings, model: ModelFacts) -> bool:
+def _is_fast(settings: RunSettings, model: ModelFacts) -> bool:
     """Whether stylizing a frame of a draft takes less time than interpolating it."""
     has_more_steps = model.card.flats or settings.like is not None or settings.guard == "on"
     return model.context is not None and not has_more_steps
 
 
-def _choose_bands(settings: StylizeSettings, model: ModelFacts, size: tuple[int, int]) -> Bands | None:
+def _choose_bands(settings: RunSettings, model: ModelFacts, size: tuple[int, int]) -> Bands | None:
     if settings.quality == "best" or not model.stateless or model.context is None:
         return None
     return plan_bands(size, model.context) if model.context <= _MAX_BAND_CONTEXT else None
 
 
-def _needs_planes(settings: StylizeSettings, consistency: float, interval: int) -> bool:
+def _needs_planes(settings: RunSettings, consistency: float, interval: int) -> bool:
     skips_frames = (settings.twos or interval > 1) and consistency > 0 and settings.flow in _DIS
-    return skips_frames or settings.keyframe_cache is not None
+    return skips_frames or settings.has_keyframes
 
 
 def _choose_inference_size(
-    settings: StylizeSettings, size: tuple[int, int], model: ModelFacts
+    settings: RunSettings, size: tuple[int, int], model: ModelFacts
 ) -> tuple[tuple[int, int], str]:
     if model.kind == "identity":
         return size, "the full size, as no model runs"
-    side = model.paint_size
+    side = model.preferred_side
     if model.kind == "model":
-        if enlarged := enlarged_size(settings, size, model.card.flats > 0):
+        if enlarged := enlarged_size(settings, size, model.card):
             return enlarged, f"{enlarged[1]}x{enlarged[0]}, enlarged for finer lines"
-        side = inference_side(settings, side, model.card.flats > 0)
+        side = inference_side(settings, side, model.card)
     height, width = inference_size(settings, size, side)
-    origin = "the style" if side == model.paint_size else f"--quality {settings.quality}"
-    return (height, width), f"{width}x{height}, from {origin if settings.paint == 'auto' else 'the settings'}"
+    origin = "the style" if side == model.preferred_side else f"--quality {settings.quality}"
+    if settings.inference_size != "auto":
+        origin = "the settings"
+    return (height, width), f"{width}x{height}, from {origin}"
 
 
 def _choose_interval(
-    settings: StylizeSettings,
+    settings: RunSettings,
     source: SourceFacts,
     model: ModelFacts,
     on_cpu: bool,
     gains_nothing: bool,
 ) -> tuple[int | str, int, str]:
     """Return the effective `--interpolate`, the largest distance between key frames, and the reason."""
-    requested, reason = settings.key_frames, "as requested"
+    requested, reason = settings.interpolate, "as requested"
     is_draft = on_cpu and settings.quality == "draft"
     if model.kind in ("keyframes", "prestylized"):
         requested, reason = "auto" if model.has_gaps else 1, "to match the frames that are already stylized"
@@ -391,21 +407,21 @@ def _choose_interval(
 
 
 def _choose_rates(
-    settings: StylizeSettings, source: SourceFacts, model: ModelFacts, device: DeviceFacts
+    settings: RunSettings, source: SourceFacts, model: ModelFacts, device: DeviceFacts
 ) -> DrawingRates | None:
     """How many frames a drawing with layers draws; None if the run has no inbetweens."""
     if device.name != "cpu" or device.tensors:
         return None
     if source.live or settings.consistency == 0 or settings.flow not in _DIS:
         return None
-    if settings.twos or settings.key_frames != 1:
+    if settings.twos or settings.interpolate != 1:
         return None
     if settings.hdr == "keep":  # each frame's highlights are restored from its own source
         return None
     effects = settings.effects
-    # Filmed pixels, patterns and a user's paint must not be warped.
+    # Filmed pixels, patterns and painted keyframes must not be warped.
     shows_source = effects.only or effects.mask or settings.strength < model.strength
-    if shows_source or effects.textures or settings.keyframe_cache:
+    if shows_source or effects.textures or settings.has_keyframes:
         return None
     return _DRAWING_RATES.get(settings.quality)
 

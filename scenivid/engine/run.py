@@ -16,6 +16,7 @@ from typing import Any
 from scenivid.engine.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import setup_observer
+from scenivid.engine.resolved_style import PreparationTime
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.segments.journal import Journal, interrupted_fingerprint, open_journal
 from scenivid.engine.segments.upgrade import adopt_settings
@@ -25,13 +26,11 @@ from scenivid.errors import ConfigError, InputError
 from scenivid.keyframe_rendering.coverage import Keyframes, read_keyframes
 from scenivid.machine import cloud
 from scenivid.stages.pipeline import CURRENT_NAMES, FORMER_NAMES
+from scenivid.styles.identity import identify_stylizer
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.video.patterns import check_output
 from scenivid.video.writing.writer import is_standard_output
-
-_unreported_s: dict[Path | None, float] = {}
-"""The time that each keyframe cache took to prepare. It isn't a setting, since those identify the output."""
 
 
 @dataclass(frozen=True)
@@ -94,7 +93,8 @@ def stylize(
     Args:
         source: a file, a folder, a named pipe, or `-` for the standard input.
         output: a file, a folder, or `-` for the standard output.
-        stylizer: used in place of `settings.style`.
+        stylizer: used in place of `settings.style`. `resume` recognizes it by its class name and its card,
+            so whatever changes its output, such as a prompt, belongs in the card's `params`.
         **options: fields of `StylizeSettings`, such as `style="anime"`; they override `settings`.
 
     Raises:
@@ -117,7 +117,7 @@ def stylize_cached(
 ) -> Report:
     """Run `stylize` with a model cache that several runs share."""
     started = time.perf_counter()
-    piped, keyframe_cache = is_standard_output(output), settings.keyframe_cache
+    piped = is_standard_output(output)
     if settings.resume and (piped or str(source) == "-"):
         raise ConfigError("--resume needs files: a pipe can't be read or written again")
     target = output if piped else check_output(output, source, settings.overwrite)
@@ -133,17 +133,17 @@ def stylize_cached(
             setup_observer.get()(RunSetup.of(settings, session.resolved))
             frames = session.stylize(progress=progress)
     report = make_report(session, frames, output, time.perf_counter() - started)
-    return add_keyframe_time(report, keyframe_cache)
+    return add_keyframe_time(report, settings)
 
 
-def record_keyframe_time(keyframe_cache: Path, seconds: float) -> None:
-    """Record how long keyframes took to prepare, for the first run of this process that renders them."""
-    _unreported_s[keyframe_cache] = seconds
+def with_keyframe_time(settings: StylizeSettings, seconds: float) -> StylizeSettings:
+    """Attach the time that their keyframes took to prepare, for the first run that renders the settings."""
+    return replace(settings, look=replace(settings.look, preparation=PreparationTime(seconds)))
 
 
-def add_keyframe_time(report: Report, keyframe_cache: Path | None) -> Report:
-    """Include the recorded time of these keyframes in a report, unless an earlier report has it."""
-    if not (before_s := _unreported_s.pop(keyframe_cache, 0.0)):
+def add_keyframe_time(report: Report, settings: StylizeSettings) -> Report:
+    """Include the time of the settings' keyframes in a report, unless an earlier report has it."""
+    if settings.keyframe_cache is None or not (before_s := settings.look.preparation.take()):
         return report
     seconds = report.seconds + before_s
     return replace(report, seconds=seconds, fps=report.frames / seconds, keyframe_seconds=before_s)
@@ -151,7 +151,7 @@ def add_keyframe_time(report: Report, keyframe_cache: Path | None) -> Report:
 
 def make_report(session: Session, frames: int, output: Path, seconds: float = 0.0) -> Report:
     """Summarize a session that has been closed."""
-    settings = {name: _json_value(value) for name, value in field_values(session.settings).items()}
+    settings = {name: _json_value(value) for name, value in field_values(session.reported_settings).items()}
     return Report(
         frames,
         seconds,
@@ -178,7 +178,7 @@ def fingerprint_of(source: Path, settings: StylizeSettings, stylizer: Stylizer |
         InputError: the source can't be read.
     """
     try:
-        weights = weights_digest(settings.style) if stylizer is None else type(stylizer).__name__
+        weights = weights_digest(settings.style) if stylizer is None else identify_stylizer(stylizer)
         fingerprint = Fingerprint.of(source, settings, weights)
         return fingerprint.with_content(source) if settings.resume else fingerprint
     except OSError as exc:

@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from scenivid.engine.run_settings import ModelSource, PrestylizedSource, StyleSource, style_source
+
 if TYPE_CHECKING:
     from scenivid.engine.settings import StylizeSettings
 
@@ -36,7 +38,7 @@ class RunSetup:
     def of(cls, settings: StylizeSettings, resolved: Mapping[str, Any]) -> RunSetup:
         """Read the choices from `Session.resolved` or `Report.settings`."""
         decoder = resolved["decoder"].partition(" ")[0]  # the reason for the choice follows the name
-        return cls(_describe_task(settings), resolved["device"], decoder, resolved["flow"])
+        return cls(_describe_task(style_source(settings)), resolved["device"], decoder, resolved["flow"])
 
     def __str__(self) -> str:
         device = "the CPU" if self.device == "cpu" else f"the GPU ({self.device})"
@@ -48,12 +50,11 @@ class RunSetup:
         return ", ".join(parts)
 
 
-def _describe_task(settings: StylizeSettings) -> str:
-    style = Path(settings.style).name
-    if settings.prestylized is not None:
+def _describe_task(source: StyleSource) -> str:
+    if isinstance(source, PrestylizedSource):
         return "Deflickering"
-    if settings.keyframe_cache is None:
-        return f"Style {style}"
-    if settings.style in ("none", str(settings.keyframe_cache)):
+    if isinstance(source, ModelSource):
+        return f"Style {Path(source.style).name}"
+    if source.background is None or source.background.style == "none":
         return "Painted keyframes"
-    return f"Painted keyframes over style {style}"
+    return f"Painted keyframes over style {Path(source.background.style).name}"

@@ -25,6 +25,7 @@ from scenivid.engine.observer import frame_observer
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.plan import needs_planes
 from scenivid.engine.prestylized.reader import open_prestylized
+from scenivid.engine.run_settings import KeyframeSource, RunSettings
 from scenivid.engine.segments.journal import Boundary, Journal, segment_lengths
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
@@ -64,7 +65,7 @@ class Session:
         self,
         source: Path,
         output: Path,
-        settings: StylizeSettings,
+        requested: StylizeSettings,
         journal: Journal,
         stylizer: Stylizer | None = None,
         cache: ModelCache | None = None,
@@ -73,7 +74,8 @@ class Session:
 
         `run.stylize` describes the arguments and the errors.
         """
-        self.settings = settings = journal.pin(settings)
+        self.reported_settings = journal.pin(requested)
+        self._settings = settings = RunSettings.of(self.reported_settings)
         self.watch = Stopwatch()
         self._journal, self._source = journal, source
         self._read_settings = replace(settings.reading, keep_profiles=keeps_profiles(source, output))
@@ -89,7 +91,7 @@ class Session:
             seek_to = Fraction(boundary.last) if boundary and boundary.seeks else None
             self._reader = reader = self._open_reader(seek_to)
             stack.callback(lambda: self._reader.close())  # `_remaining_clips` may replace the reader
-            stylizes = stylizer is not None or settings.paints
+            stylizes = stylizer is not None or settings.changes_image
             self._colour = ColourConversion(reader.info, settings.hdr, settings.lut, stylizes)
             layer_alone, self._notes = _keyframe_alpha(settings, output)
             info = replace(self._colour.info, alpha=True) if layer_alone else self._colour.info
@@ -233,7 +235,7 @@ class Session:
             release_memory()
 
     def _open_reader(self, seek_to: Fraction | None) -> VideoReader:
-        settings = self.settings
+        settings = self._settings
         return open_video(
             self._source,
             settings.decoder,
@@ -288,7 +290,7 @@ class Session:
                     clip = next(clips, None)
                 if clip is None:
                     return
-                check = self.settings.paints and green_screen.NOTE not in self._notes
+                check = self._settings.changes_image and green_screen.NOTE not in self._notes
                 if check and number % green_screen.INTERVAL < batch and green_screen.shows_key_colour(clip):
                     self._notes.append(green_screen.NOTE)
                 yield clip
@@ -315,18 +317,21 @@ def _choose_device(name: str, shared_folder: Path | None) -> str | torch.device:
     return device
 
 
-def _keyframe_alpha(settings: StylizeSettings, output: Path) -> tuple[bool, list[str]]:
+def _keyframe_alpha(settings: RunSettings, output: Path) -> tuple[bool, list[str]]:
     """Decide whether transparent painted keyframes are written with alpha instead of being composited.
 
     Returns:
         The decision, and for transparent keyframes, a note that explains it to the user.
     """
-    keyframes = read_keyframes(settings.keyframe_cache)
+    if not isinstance(source := settings.source, KeyframeSource):
+        return False, []
+    keyframes = read_keyframes(source.cache)
     if keyframes is None or not keyframes.transparent or settings.strength == 0:
         return False, []
     note = "the keyframes have transparency: the paint was"
-    if settings.style != str(settings.keyframe_cache):
-        background = "the video" if settings.style == "none" else f"the style {settings.style}"
+    if source.background is not None:
+        style = source.background.style
+        background = "the video" if style == "none" else f"the style {style}"
         return False, [f"{note} composited over {background}"]
     if is_standard_output(output):
         has_alpha = settings.stream == "png"

@@ -134,7 +134,9 @@ class StylizeSettings(SettingsFields):
             was_inherited = name in previous.inherited and value == previous.inherited[name]
             if (name not in passed and value == default) or value is None is default or was_inherited:
                 inherited[name] = style.options.get(name, default)
-        vars(self).update(inherited, look=replace(style, inherited=inherited))
+        vars(self).update(
+            inherited, look=replace(style, inherited=inherited, preparation=previous.preparation)
+        )
 
     @property
     def model(self) -> str:
@@ -160,10 +162,15 @@ class StylizeSettings(SettingsFields):
         return grade.split() if is_composited else (grade, None)
 
     @property
-    def paints(self) -> bool:
+    def changes_image(self) -> bool:
         """Whether these settings change the image at all."""
         has_style = self.model != "none" or any((self.like, self.prestylized, self.keyframe_cache))
         return (has_style or self.effects.draws) and self.strength > 0
+
+    @property
+    def paints(self) -> bool:
+        """The former name of `changes_image`."""
+        return self.changes_image
 
     @property
     def effects(self) -> Effects:

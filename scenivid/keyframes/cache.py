@@ -39,7 +39,7 @@ class IndexManifest:
 
 def cache_path(source: Path, settings: StylizeSettings, key: Iterable[object]) -> Path:
     """Return the cache file for a video, the settings that affect its decoding, and the values in `key`."""
-    decoding = (settings.start, settings.duration, settings.paint, settings.lut, settings.reading)
+    decoding = (settings.start, settings.duration, settings.inference_size, settings.lut, settings.reading)
     digest = hashlib.sha256()
     for part in chain((_DIGEST_SALT, str(source), stat_digest(source), repr(decoding)), key):
         data = part if isinstance(part, bytes) else repr(part).encode()

@@ -52,7 +52,7 @@ def read_frames(
         for clip in map(conversion.before, reader.clips(1)):
             pixels = clip.array[0] if clip.opacity is None else over_black(clip.array[0], clip.opacity[0])
             size = keyframe_size(
-                *display_size(pixels.shape[1], pixels.shape[2], info.sample_aspect), settings.paint
+                *display_size(pixels.shape[1], pixels.shape[2], info.sample_aspect), settings.inference_size
             )
             yield StillFrame(
                 resize_image(interleave(convert_depth(pixels, np.uint8)), size), clip.pts[0] - info.start

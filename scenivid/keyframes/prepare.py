@@ -22,7 +22,8 @@ from typing import Literal
 
 import numpy as np
 
-from scenivid.engine.run import record_keyframe_time
+from scenivid.engine.run import with_keyframe_time
+from scenivid.engine.run_settings import with_keyframes
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, join_names
 from scenivid.keyframe_rendering.coverage import Keyframe, Keyframes, UncertainFrame, read_keyframes
@@ -111,7 +112,7 @@ def keyframe_settings(
     started = perf_counter()
     source, images = Path(source), list_painted(painted)
     cel_side = _choose_side([image.path for image in images], settings)
-    flow_side = cel_side if settings.quality == "best" else settings.paint
+    flow_side = cel_side if settings.quality == "best" else settings.inference_size
     request = _Request(source, images, settings, propagation, cel_side, flow_side, identify_face_models())
     # All indices of the same images share a stem, by which a stopped run finds the one that it began with.
     stem = cache_path(source, settings, (part for image in images for part in image.identify()))
@@ -128,9 +129,8 @@ def keyframe_settings(
         write_file(index.with_suffix(".json"), json.dumps(asdict(manifest)))
     trim_cache(index, manifest)
     keyframes = read_keyframes(index)
-    style = over if over is not None and keyframes and keyframes.transparent else str(index)
-    record_keyframe_time(index, perf_counter() - started)
-    return replace(settings, style=style, keyframe_cache=index)
+    background = over if keyframes and keyframes.transparent else None
+    return with_keyframe_time(with_keyframes(settings, index, background), perf_counter() - started)
 
 
 def _announce_steps(shown: ProgressFactory, cel_frames: int, flow_frames: int, has_faces: bool) -> None:
@@ -147,10 +147,10 @@ def _release_models() -> None:
 
 def _choose_side(paths: Sequence[Path], settings: StylizeSettings) -> _Side:
     """The inference size at which the largest image keeps its sharpness, as far as the quality allows."""
-    if settings.paint != "auto" or settings.quality not in _LARGEST_SIDES:
-        return settings.paint
+    if settings.inference_size != "auto" or settings.quality not in _LARGEST_SIDES:
+        return settings.inference_size
     side = min(max(map(read_shorter_side, paths)), _LARGEST_SIDES[settings.quality])
-    return side if side > DEFAULT_INFERENCE_SIZE else settings.paint
+    return side if side > DEFAULT_INFERENCE_SIZE else settings.inference_size
 
 
 def _build_index(

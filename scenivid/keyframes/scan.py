@@ -133,7 +133,7 @@ class FrameSampler:
     """
 
     def __init__(self, folder: Path, inference_size: int | str = "auto") -> None:
-        """`folder` is empty and belongs to the caller; `inference_size` is `StylizeSettings.paint`."""
+        """`folder` is empty and belongs to the caller; `inference_size` is as in `StylizeSettings`."""
         self.samples: list[SampledFrame] = []
         """In order of time."""
         self._folder, self._inference_size, self._last_cells = folder, inference_size, np.zeros(0, np.float32)

@@ -27,7 +27,7 @@ class LiveControls:
         self.settings = settings
         """`update` replaces them as a whole, so reading them needs no lock."""
         self._split = 0.0
-        installed = [entry.name for entry in entries() if entry.path is not None]
+        installed = [entry.name for entry in entries(plugins=False) if entry.path is not None]
         self.styles = installed if settings.style in installed else [settings.style, *installed]
         """Names of the styles that the viewer offers."""
 

@@ -200,12 +200,12 @@ class _LiveStylizer:
         if self._loaded == (settings, width, height):
             return False
         self.close()
-        interval = settings.key_frames
+        interval = settings.interpolate
         self._interval = 1 if settings.style == "none" else _AUTO_INTERVAL if interval == "auto" else interval
         effective = settings
         # A frame this small was already downscaled for speed.
-        if settings.paint == "auto" and min(width, height) <= DEFAULT_INFERENCE_SIZE:
-            effective = replace(settings, paint="full")
+        if settings.inference_size == "auto" and min(width, height) <= DEFAULT_INFERENCE_SIZE:
+            effective = replace(settings, inference_size="full")
         style = FrameStylizer(effective, width, height)
         self._style = style if self._interval == 1 else AsyncStylizer(style, width, height)
         self._loaded = (settings, width, height)

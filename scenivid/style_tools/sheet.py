@@ -99,10 +99,10 @@ def sheet(source: Path, output: Path, settings: SheetSettings | None = None) -> 
 
 
 def available_styles() -> tuple[str, ...]:
-    """Return the name of every style that runs without a download."""
+    """Return the name of every style that runs without a download, except for plug-ins, which may be slow."""
     return tuple(
         entry.name
-        for entry in entries()
+        for entry in entries(plugins=False)
         if entry.path is not None and (FACES.is_cached or not StylizeSettings(entry.name).effects.faces)
     )
 

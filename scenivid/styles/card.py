@@ -70,6 +70,11 @@ class ModelCard:
         if not 0 <= self.flats <= 1:
             raise ConfigError(f"a style's flats must be between 0 and 1, got {self.flats}")
 
+    @property
+    def inference_size(self) -> int | None:
+        """The current name of `paint`, which weights files store."""
+        return self.paint
+
 
 _FIELD_TYPES: dict[str, Any] = {
     **dict.fromkeys(("name", "architecture", "description", "licence", "recipe", "limits", "notes"), str),

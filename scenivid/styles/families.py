@@ -33,7 +33,7 @@ class Family:
     """Loads (path, card, precision, strength) without PyTorch; returns None if the file needs PyTorch."""
     stylizer: Callable[[ModelCard, Any, torch.dtype, float], Stylizer] | None = None
     """Wraps the loaded module, given the card, the module, its dtype and `load_style`'s smoothing. The
-    default is `LiteStylizer`, which documents what the module must provide."""
+    default is `ConvolutionalStylizer`, which documents what the module must provide."""
     enlarge: float = 1.0
     """Largest factor by which small frames are upscaled towards the card's inference size."""
     graded: Callable[[Stylizer, ColourGrade], Stylizer] | None = None
@@ -59,7 +59,7 @@ def family_of(architecture: str) -> Family:
 
 def upscaled_size(card: ModelCard, size: tuple[int, int]) -> tuple[int, int] | None:
     """Height and width to which frames of `size` are upscaled before inference; None if they aren't."""
-    factor = min((card.paint or 0) / min(size), family_of(card.architecture).enlarge)
+    factor = min((card.inference_size or 0) / min(size), family_of(card.architecture).enlarge)
     if factor <= RESIZE_THRESHOLD:
         return None
     height, width = (2 * round(side * factor / 2) for side in size)

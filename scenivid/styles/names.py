@@ -44,9 +44,14 @@ def is_downloaded(entry: PublishedWeights) -> bool:
     return download_path(entry).is_file() or installed_file(f"{entry.name}.safetensors").is_file()
 
 
+def is_valid_name(name: str) -> bool:
+    """Whether a model may have this name, which then can't be mistaken for a path or for no style."""
+    return bool(_NAME.fullmatch(name)) and name != "none"
+
+
 def check_name(name: str) -> str:
     """Return `name` if it is a portable file name that stays in the models folder; else raise ConfigError."""
-    if not _NAME.fullmatch(name) or name == "none":
+    if not is_valid_name(name):
         raise ConfigError(f"{name!r} is not a valid model name; use letters, digits, - and _ (`--as NAME`)")
     if is_reserved_name(name):
         raise ConfigError(

@@ -51,7 +51,10 @@ class OpenVinoStylizer(Stylizer):
     def __init__(self, card: ModelCard, params: Any, arrays: dict[str, Array], precision: str) -> None:
         """`arrays` is the network's state dict."""
         self.card, self.params, self.arrays, self.precision = card, params, arrays, precision
-        self.paint_size, self.context = card.paint or DEFAULT_INFERENCE_SIZE, getattr(params, "context", None)
+        self.paint_size, self.context = (
+            card.inference_size or DEFAULT_INFERENCE_SIZE,
+            getattr(params, "context", None),
+        )
         if params.line:
             self.ink = DEFAULT_INK if card.ink is None else card.ink
         self._last: dict[tuple[int, ...], Stylizer] = {}

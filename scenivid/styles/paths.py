@@ -68,7 +68,7 @@ def resolve_lite_path(path: Path) -> Path:
 
 def find_local(name_or_path: str) -> Path | None:
     """The weights file of a style; None if it isn't on this machine. Raises like `resolve_style_file`."""
-    return _find_weights(resolve_style_file(name_or_path).base)
+    return find_weights(resolve_style_file(name_or_path).base)
 
 
 def resolve_style_file(style: str) -> StyleFile:
@@ -82,7 +82,7 @@ def resolve_style_file(style: str) -> StyleFile:
     files = _files_named(style)
     if not files or Path(style).is_file():
         return StyleFile(style)
-    if files[0].parent not in model_dirs() and _find_weights(style) not in (None, _built_in_weights(style)):
+    if files[0].parent not in model_dirs() and find_weights(style) not in (None, _built_in_weights(style)):
         return StyleFile(style)  # the folder of a training run
     return read_style(files[0], _files_named)
 
@@ -109,7 +109,8 @@ def _built_in_weights(name: str) -> Path:
     return built_in_dir() / f"{name}.safetensors"
 
 
-def _find_weights(name_or_path: str) -> Path | None:
+def find_weights(name_or_path: str) -> Path | None:
+    """Like `find_local`, for a name or path that doesn't refer to a style file."""
     folders = (built_in_dir(), earlier_versions_dir(), *model_dirs())
     paths = (Path(name_or_path), *(folder / f"{name_or_path}.safetensors" for folder in folders))
     return next((path for path in paths if path.is_file()), None) or style_in_run_folder(Path(name_or_path))

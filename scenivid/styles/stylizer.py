@@ -42,7 +42,7 @@ class ParametricNetwork(nn.Module):
 
 
 @dataclass(eq=False)
-class LiteStylizer(Stylizer):
+class ConvolutionalStylizer(Stylizer):
     """A stateless convolutional network. Tiled inference gives the same result as the whole frame."""
 
     card: ModelCard
@@ -58,7 +58,7 @@ class LiteStylizer(Stylizer):
 
     def __post_init__(self) -> None:
         self.multiple, self.radius = self.network.multiple, self.network.radius
-        self.paint_size = self.card.paint or DEFAULT_INFERENCE_SIZE
+        self.paint_size = self.card.inference_size or DEFAULT_INFERENCE_SIZE
         self.precision = precision_name(self.dtype)
         self.bytes_per_pixel = 200.0 * self.dtype.itemsize  # measured: 320 in bf16, 670 in fp32
         if _has_feature(self.network, "line"):
@@ -161,7 +161,7 @@ def make_stylizer(
     network = network.eval().requires_grad_(False).to(device, dtype)
     network = network.to(memory_format=torch.channels_last)
     if wrap is None:
-        return LiteStylizer(card, network, dtype, model_strength)
+        return ConvolutionalStylizer(card, network, dtype, model_strength)
     stylizer = wrap(card, network, dtype, smoothing)
     stylizer.strength = model_strength
     return stylizer

@@ -1,4 +1,4 @@
-"""Lists and loads styles: built-in, installed by the user, published by others, or given as a file."""
+"""Lists and loads styles: built-in, installed, from a plug-in, published by others, or given as a file."""
 
 from __future__ import annotations
 
@@ -18,6 +18,7 @@ from scenivid.styles.card import ModelCard, read_card
 from scenivid.styles.families import families, family_of
 from scenivid.styles.names import PUBLISHED_STYLES, canonical_name
 from scenivid.styles.onnx.options import OnnxOptions, unexpected_style_image
+from scenivid.styles.plugins import ARCHITECTURE, find_plugin, plugin_cards, plugin_names
 from scenivid.styles.presets import built_in
 from scenivid.styles.provenance import list_effect_models
 from scenivid.styles.style_file import StyleFile
@@ -45,14 +46,24 @@ class StyleEntry:
     name: str
     place: str
     """Its origin: "embedded" (a built-in model), "preset" (a built-in style file without its own model),
-    "installed", or "published" (downloaded on first use)."""
+    "installed", "plugin" (added by another package), or "published" (downloaded on first use)."""
     card: ModelCard
     path: Path | None
-    """The weights file, or the style file if it has no model; None if the weights aren't downloaded yet."""
+    """The weights file, or the style file if it has no model; None if the weights aren't downloaded yet, or
+    belong to a plug-in."""
+
+    @property
+    def is_ready(self) -> bool:
+        """Whether scenivid can load it without a download."""
+        return self.path is not None or self.card.architecture == ARCHITECTURE
 
 
-def entries() -> list[StyleEntry]:
-    """List every named style once: built-in models, installed models, style files, then published models."""
+def entries(plugins: bool = True) -> list[StyleEntry]:
+    """List every named style once: built-in and installed models, style files, plug-ins, published models.
+
+    Args:
+        plugins: whether to list plug-ins, which imports their packages.
+    """
     models = _models()
     by_name = {name: entry for name, entry in models.items() if entry.place != "published"}
     for name, file in paths.style_files().items():
@@ -66,6 +77,9 @@ def entries() -> list[StyleEntry]:
         origin = by_name[name].place if name in by_name else default
         path = file if style.base == "none" else paths.find_local(name)
         by_name[name] = StyleEntry(name, origin, card, path)
+    if plugins:
+        for name, card in plugin_cards().items():
+            by_name.setdefault(name, StyleEntry(name, "plugin", card, None))
     return [*by_name.values(), *(entry for name, entry in models.items() if name not in by_name)]
 
 
@@ -115,6 +129,8 @@ def _style_file_card(style: StyleFile, name: str, models: dict[str, StyleEntry])
         card = ModelCard(name, "none", licence="no model", commercial_use=True)
     elif style.base.lower().endswith(".onnx"):
         card = ModelCard(name, "onnx")
+    elif plugin := find_plugin(style.base):
+        card = plugin.read_card()
     else:
         card = models[style.base].card if style.base in models else _card(_find_model(style.base))
     if card.architecture in STYLES and style.path != built_in().get(style.base):
@@ -140,6 +156,7 @@ def model_values(model: str) -> dict[str, Any]:
         model == "none"
         or model.lower().endswith(".onnx")
         or model in (entry.name for entry in PUBLISHED_STYLES)
+        or find_plugin(model)
     ):
         return {}
     try:
@@ -152,12 +169,12 @@ def model_values(model: str) -> dict[str, Any]:
 
 def built_in_names() -> list[str]:
     """Names of the styles whose models come with the package."""
-    return [entry.name for entry in entries() if entry.place == "embedded"]
+    return [entry.name for entry in entries(plugins=False) if entry.place == "embedded"]
 
 
 def installed() -> list[str]:
     """Names of the styles in the user's models folder."""
-    return [entry.name for entry in entries() if entry.place == "installed"]
+    return [entry.name for entry in entries(plugins=False) if entry.place == "installed"]
 
 
 def find(name_or_path: str) -> Path:
@@ -194,7 +211,11 @@ def _find_model(name_or_path: str) -> Path:
         return paths.earlier_versions_dir() / f"{name_or_path}.safetensors"
     if trained := paths.style_in_run_folder(path):
         return trained
-    names = list(dict.fromkeys([*known, *paths.style_files()]))
+    if plugin := find_plugin(name_or_path):
+        raise ConfigError(
+            f"the style {plugin.name} of the package {plugin.package} has no weights file: use another style"
+        )
+    names = list(dict.fromkeys([*known, *paths.style_files(), *plugin_names()]))
     close = difflib.get_close_matches(name_or_path, names, n=1)
     hint = f"did you mean {close[0]!r}? " if close else ""
     raise ConfigError(
@@ -214,6 +235,8 @@ def card_of(name_or_path: str) -> ModelCard:
     style, models = paths.resolve_style_file(name_or_path), _models()
     if style.path is not None:
         return _style_file_card(style, style.path.stem, models)
+    if plugin := find_plugin(name_or_path):
+        return plugin.read_card()
     return models[name_or_path].card if name_or_path in models else _card(_find_model(name_or_path))
 
 
@@ -246,7 +269,7 @@ def load_style(
 
     Raises:
         ConfigError: No such style, or a precision that doesn't suit the device.
-        CheckpointError: The file is missing, damaged, or not a style.
+        CheckpointError: The file is missing, damaged or not a style, or a plug-in fails.
         DependencyError: An ONNX file without OpenVINO or onnxruntime.
     """
     if not 0 <= strength <= 1:
@@ -259,6 +282,8 @@ def load_style(
         style: Stylizer = open_onnx(path, device or "cpu", onnx or OnnxOptions(), image, style_predictor)
     elif image is not None or style_predictor is not None:
         raise unexpected_style_image(file.base)
+    elif plugin := find_plugin(file.base):
+        style = plugin.load()
     else:
         style = _load_model(file.base, device, precision, strength, smoothing)
     if plain or file.path is None:

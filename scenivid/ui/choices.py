@@ -21,6 +21,7 @@ from scenivid.errors import ConfigError
 from scenivid.machine.text import parse_time
 from scenivid.options import OPTIONS, PROPAGATIONS
 from scenivid.styles.paths import installed_files
+from scenivid.styles.plugins import plugin_names
 from scenivid.styles.zoo import entries
 from scenivid.ui.storage import UPLOAD
 
@@ -241,7 +242,7 @@ def _style_options(name: str, version: tuple[object, ...]) -> Mapping[str, Any]:
     Raises:
         ConfigError: the style is not installed. File names are refused, so that a request can't open files.
     """
-    available = [*(entry.name for entry in entries() if entry.path is not None), "none"]
+    available = [*(entry.name for entry in entries(plugins=False) if entry.is_ready), *plugin_names(), "none"]
     if name not in available:
         raise ConfigError(f"no style {name!r}; available: {', '.join(available)}")
     return StylizeSettings(name).look.options

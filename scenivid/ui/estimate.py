@@ -12,6 +12,7 @@ from typing import Any
 
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.plan import enlarged_size, inference_side, inference_size
+from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ScenividError
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
@@ -75,9 +76,9 @@ def inference_pixels(size: tuple[int, int], choices: Choices) -> int:
     if settings.style not in (PAINTED, "none"):
         with suppress(ScenividError):  # the style of a finished job may have been removed
             card = card_of(settings.style)
-    flats = bool(card and card.flats)
-    side = inference_side(settings, (card and card.paint) or DEFAULT_INFERENCE_SIZE, flats)
-    small = enlarged_size(settings, size, flats) or inference_size(settings, size, side)
+    run = RunSettings.of(settings)
+    side = inference_side(run, (card and card.inference_size) or DEFAULT_INFERENCE_SIZE, card)
+    small = enlarged_size(run, size, card) or inference_size(run, size, side)
     larger = upscaled_size(card, size) if card and choices.paint == "auto" and small == size else None
     return prod(larger or small)
 
@@ -88,7 +89,8 @@ def output_size(size: tuple[int, int], choices: Choices, still: bool = False) ->
     Raises:
         ConfigError: it would be too large.
     """
-    shape = output_shape(replace(_settings(choices), size=choices.size), FrameShape(size[1], size[0]), still)
+    run = RunSettings.of(replace(_settings(choices), size=choices.size))
+    shape = output_shape(run, FrameShape(size[1], size[0]), still)
     return shape.height, shape.width
 
 

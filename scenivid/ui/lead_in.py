@@ -17,6 +17,7 @@ from scenivid.engine.build import Request, plan_on_host
 from scenivid.engine.fingerprint import stat_digest
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.output_size import output_shape
+from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shot_analyser import ShotAnalyser
 from scenivid.engine.shot_state import ShotState
@@ -108,7 +109,7 @@ class LeadIn:
             deadline: the `time.monotonic` at which to stop; None analyses nothing.
         """
         settings = _analysis_settings(settings, time_s)
-        request = Request(settings, (source.height, source.width), model_cache=self._models)
+        request = Request(RunSettings.of(settings), (source.height, source.width), model_cache=self._models)
         if settings.effects.sky is None and plan_on_host(request).drawing is None:
             return ShotState(), 1.0
         key = source.path, stat_digest(source.path), settings, settings.model
@@ -166,7 +167,7 @@ def _analysis_settings(settings: StylizeSettings, time_s: Fraction) -> StylizeSe
     effects: dict[str, Any] = {"glow": 0.0, "faces": "anime" if settings.effects.faces else "keep"}
     return replace(
         settings,
-        style="none" if settings.style == str(settings.keyframe_cache) else settings.style,
+        style=RunSettings.of(settings).model.style,
         start=settings.start if settings.start and settings.start <= time_s else None,
         consistency=float(settings.consistency > 0),
         keyframe_cache=None,

@@ -303,7 +303,7 @@ def style_cards() -> list[dict[str, Any]]:
     """Describe the installed styles for the front end's style tiles."""
     items = []
     for entry in entries():
-        if entry.path is None:
+        if not entry.is_ready:
             continue
         card, preset = entry.card, resolve_style_file(entry.name)
         try:

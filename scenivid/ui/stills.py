@@ -354,7 +354,7 @@ def _frame_key(source: SourceFile, at: float, long_side: int) -> Hashable:
 def _timing_key(clip: Clip, settings: StylizeSettings) -> tuple[Hashable, ...]:
     """Return a cache key of the settings and the frame size that determine a preview's rendering time."""
     is_draft = settings.quality == "draft"
-    return settings.style, settings.paint, is_draft, settings.effects, *clip.array.shape[2:]
+    return settings.style, settings.inference_size, is_draft, settings.effects, *clip.array.shape[2:]
 
 
 def _cached(cache: OrderedDict[_K, _T], key: _K, render: Callable[[], _T], max_size: int) -> _T:
@@ -369,6 +369,6 @@ def _cached(cache: OrderedDict[_K, _T], key: _K, render: Callable[[], _T], max_s
 def _render_long_side(source: SourceFile, choices: Choices) -> int:
     """Return the longer side at which to stylize, so that strokes are as large as in the result."""
     long, short = max(source.width, source.height), min(source.width, source.height)
-    paint = "full" if choices.paint == "auto" and choices.quality == "best" else choices.paint
-    side = short if paint == "full" else min(paint, short) if isinstance(paint, int) else 0
+    wanted = "full" if choices.paint == "auto" and choices.quality == "best" else choices.paint
+    side = short if wanted == "full" else min(wanted, short) if isinstance(wanted, int) else 0
     return max(LONG_SIDE, min(_MAX_RENDER_LONG_SIDE, round(long * side / short)))

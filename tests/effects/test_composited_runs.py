@@ -22,6 +22,7 @@ from scenivid.effects.textures.parameters import TEXTURES
 from scenivid.engine import StylizeSettings, session, stylize
 from scenivid.engine.build import Request, build
 from scenivid.engine.run import fingerprint_of
+from scenivid.engine.run_settings import RunSettings
 from scenivid.errors import InputError
 from scenivid.imaging.canvas import Canvas
 from scenivid.pixels import Clip, Layout, StoredClip
@@ -139,7 +140,7 @@ def _assert_resume_and_workers_agree(pans, tmp_path, settings):
 def _by_planes_and_tensors(pans, settings, device):
     results = []
     for tensors in (False, True):
-        chain = build(Request(settings, (96, 160), device, tensors=tensors))
+        chain = build(Request(RunSettings.of(settings), (96, 160), device, tensors=tensors))
         with (
             open_video(pans) as reader,
             chain.running(chain.parts(reader.clips(chain.batch)), Stopwatch()) as parts,

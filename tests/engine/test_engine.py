@@ -15,6 +15,7 @@ from small_runs import FRAMES, IDENTITY, SMALL, Failing, random_style, read_arra
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine.build import Request, build
 from scenivid.engine.chain import Chain
+from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.session import expected_frames
 from scenivid.errors import OutputError
 from scenivid.machine.lazy import torch
@@ -192,7 +193,9 @@ def test_a_chain_resumes_from_the_state_of_another(clip: Path, style: str, tenso
 
     def chain() -> Chain:
         device, segments = torch.device("cpu") if tensors else "cpu", SegmentLengths(5)
-        return build(Request(settings, (64, 96), device, tensors=tensors, segment_lengths=segments))
+        return build(
+            Request(RunSettings.of(settings), (64, 96), device, tensors=tensors, segment_lengths=segments)
+        )
 
     whole = chain()
     with whole.running(whole.parts(clips), Stopwatch()) as results:
@@ -225,7 +228,7 @@ def test_the_tensor_path_matches_the_plane_path(clip: Path, paint: int | str, de
     results = []
     for tensors in (False, True):
         where = device if tensors else torch.device("cpu")
-        chain = build(Request(settings, (128, 192), where, stylizer=style, tensors=tensors))
+        chain = build(Request(RunSettings.of(settings), (128, 192), where, stylizer=style, tensors=tensors))
         source = clips if tensors else [one for part in clips for one in _singles(part)]
         with chain.running(chain.parts(source), Stopwatch()) as parts:
             results.append(np.concatenate([part.result.array for part in parts]))

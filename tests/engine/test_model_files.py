@@ -8,6 +8,7 @@ import pytest
 from scenivid.engine.build import Request, build
 from scenivid.engine.fingerprint import Fingerprint
 from scenivid.engine.model_files import identify_models
+from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.segments.journal import Journal, read_journal
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
@@ -24,7 +25,9 @@ from scenivid.weights import wheel
     ],
 )
 def test_a_chain_names_its_models(options, names):
-    assert set(build(Request(StylizeSettings(**options), (64, 96))).resolved["models"]) == names
+    assert (
+        set(build(Request(RunSettings.of(StylizeSettings(**options)), (64, 96))).resolved["models"]) == names
+    )
 
 
 @pytest.mark.parametrize("name", wheel.FACES.extras)
@@ -35,7 +38,11 @@ def test_an_optional_face_model_cannot_come_or_go_unnoticed(tmp_path, monkeypatc
     def resolve(installed):
         monkeypatch.setattr(wheel, "find_extras", lambda *_: {name: file} if installed else {})
         loaded = {"flow": "dis", "face_models": "loaded"}
-        return {"models": identify_models(StylizeSettings(faces="anime"), Stylizer(), loaded, True)}
+        return {
+            "models": identify_models(
+                RunSettings.of(StylizeSettings(faces="anime")), Stylizer(), loaded, True
+            )
+        }
 
     fingerprint = Fingerprint("a", "b", {})
     Journal(tmp_path, fingerprint, resolved=resolve(at_first)).write()
@@ -49,7 +56,8 @@ def test_a_resumed_run_ignores_an_optional_model_that_has_arrived_since(tmp_path
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path))
     extra = replace(wheel.EXTRAS["yunet"], sha256=hashlib.sha256(b"1").hexdigest())
     monkeypatch.setitem(wheel.EXTRAS, "yunet", extra)
-    run = StylizeSettings(faces="anime"), Stylizer(), {"flow": "dis", "face_models": "loaded"}, True
+    settings = RunSettings.of(StylizeSettings(faces="anime"))
+    run = settings, Stylizer(), {"flow": "dis", "face_models": "loaded"}, True
     at_first = identify_models(*run)
     extra.path.parent.mkdir(parents=True)
     extra.path.write_bytes(b"1")

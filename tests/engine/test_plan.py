@@ -11,6 +11,7 @@ import pytest
 
 from scenivid.engine.build import Request, build
 from scenivid.engine.plan import DeviceFacts, ModelFacts, Plan, SourceFacts, make_plan
+from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.motion.dis import Effort
 from scenivid.pixels import Layout
@@ -18,12 +19,12 @@ from scenivid.styles.card import ModelCard
 
 CARD = ModelCard(name="any", architecture="own")
 HD = SourceFacts((1080, 1920), layout=Layout("bt709", False))
-FAST = ModelFacts("model", CARD, paint_size=720, context=16, stateless=True, ink=0.5)
-RECURRENT = ModelFacts("model", CARD, paint_size=540, strength=0.8)
-GAPS = ModelFacts("prestylized", CARD, paint_size=480, has_gaps=True)
-KEYFRAMES = ModelFacts("keyframes", CARD, paint_size=540, stateless=True)
+FAST = ModelFacts("model", CARD, preferred_side=720, context=16, stateless=True, ink=0.5)
+RECURRENT = ModelFacts("model", CARD, preferred_side=540, strength=0.8)
+GAPS = ModelFacts("prestylized", CARD, preferred_side=480, has_gaps=True)
+KEYFRAMES = ModelFacts("keyframes", CARD, preferred_side=540, stateless=True)
 IDENTITY = ModelFacts("identity", CARD)
-DRAWN = ModelFacts("model", replace(CARD, flats=1.0), paint_size=540, stateless=True, ink=0.5)
+DRAWN = ModelFacts("model", replace(CARD, flats=1.0), preferred_side=540, stateless=True, ink=0.5)
 WEAK = replace(DRAWN, strength=0.25)
 CELS = {"layers": "on", "faces": "anime", "glow": 0.5}
 CPU, GPU = DeviceFacts("cpu", 8), DeviceFacts("cuda:0", 8)
@@ -126,22 +127,22 @@ def _summary(plan: Plan) -> dict[str, Any]:
 
 @pytest.mark.parametrize(("options", "source", "model", "device", "expected"), TABLE)
 def test_the_plan_follows_from_the_settings_and_the_facts(options, source, model, device, expected) -> None:
-    plan = make_plan(StylizeSettings(**options), source, model, device)
+    plan = make_plan(RunSettings.of(StylizeSettings(**options)), source, model, device)
     assert {name: _summary(plan)[name] for name in expected} == expected
-    assert plan == make_plan(StylizeSettings(**options), source, model, device)
+    assert plan == make_plan(RunSettings.of(StylizeSettings(**options)), source, model, device)
     if model is not None:
         assert {"inference size", "interpolation", "backend", "workers", "batch"} <= set(plan.reasons)
 
 
 def test_a_plan_is_frozen() -> None:
-    plan = make_plan(StylizeSettings(), HD, FAST, CPU)
+    plan = make_plan(RunSettings.of(StylizeSettings()), HD, FAST, CPU)
     with pytest.raises(FrozenInstanceError):
         plan.batch = 2  # type: ignore[misc]
 
 
 def test_build_logs_the_reasons_for_verbose(caplog: pytest.LogCaptureFixture) -> None:
     with caplog.at_level(logging.DEBUG, "scenivid"):
-        build(Request(StylizeSettings(style="none", glow=0.5), (64, 96)))
+        build(Request(RunSettings.of(StylizeSettings(style="none", glow=0.5)), (64, 96)))
     assert "backend: planes, which are faster on a CPU" in caplog.messages
     assert any(message.startswith("after loading: device cpu, flow none") for message in caplog.messages)
 
@@ -157,5 +158,8 @@ def test_build_logs_the_reasons_for_verbose(caplog: pytest.LogCaptureFixture) ->
     ],
 )
 def test_effects_share_the_flow_of_deflickering_if_it_links_the_frames_they_draw(options, model, expected):
-    assert make_plan(StylizeSettings(sky="day", **options), HD, model, CPU).step_motion == expected
-    assert not make_plan(StylizeSettings(glow=0.5, **options), HD, model, CPU).step_motion
+    assert (
+        make_plan(RunSettings.of(StylizeSettings(sky="day", **options)), HD, model, CPU).step_motion
+        == expected
+    )
+    assert not make_plan(RunSettings.of(StylizeSettings(glow=0.5, **options)), HD, model, CPU).step_motion

@@ -30,6 +30,7 @@ from scenivid.engine.prestylized.matching import (
     match_frames,
 )
 from scenivid.engine.prestylized.reader import PrestylizedReader
+from scenivid.engine.run_settings import PrestylizedSource, RunSettings
 from scenivid.errors import ConfigError, InputError, OutputError
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import SegmentLengths
@@ -285,9 +286,14 @@ def test_numbers_that_count_something_else_dont_matter() -> None:
 def test_the_tensor_backend_gives_the_same_result(video: Path) -> None:
     stylized = paint(video, "painted")
     settings = replace(ALONE, painted_film=stylized, batch=4)
-    with open_video(video) as reader, closing(PrestylizedReader(stylized, reader, settings)) as painting:
+    with (
+        open_video(video) as reader,
+        closing(PrestylizedReader(PrestylizedSource(stylized), reader, RunSettings.of(settings))) as painting,
+    ):
         size, notes = (64, 96), []
-        chain = build(Request(settings, size, "cpu", notes=notes, tensors=True, prestylized=painting))
+        chain = build(
+            Request(RunSettings.of(settings), size, "cpu", notes=notes, tensors=True, prestylized=painting)
+        )
         with chain.running(chain.parts(reader.clips(4)), Stopwatch()) as results:
             made = torch.cat([part.result.pixels for part in results])
     assert (made.int() - read(stylized)[0].int()).abs().max() <= 1

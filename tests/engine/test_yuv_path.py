@@ -15,6 +15,7 @@ from torch import Tensor
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine.build import Request, build
+from scenivid.engine.run_settings import RunSettings
 from scenivid.imaging import colour
 from scenivid.imaging.ink import compose
 from scenivid.pixels import Clip, Layout, StoredClip
@@ -138,7 +139,11 @@ def test_stylizing_yuv_equals_stylizing_rgb(
         plain, stored = list(reader.clips(1)), list(reader.stored_clips(1))
     images = []
     for clips, held in ((plain, None), (stored, layout)):
-        chain = build(Request(settings, (96, 160), torch.device("cpu"), stylizer=_Tinting(), stored=held))
+        chain = build(
+            Request(
+                RunSettings.of(settings), (96, 160), torch.device("cpu"), stylizer=_Tinting(), stored=held
+            )
+        )
         with chain.running(chain.parts(clips), Stopwatch()) as parts:
             done = [part.result for part in parts]
         if held is None:
@@ -192,7 +197,12 @@ def test_a_failed_frame_keeps_its_yuv_bytes(tmp_path: Path) -> None:
         stored = list(reader.stored_clips(1))
     chain = build(
         Request(
-            settings, (96, 160), torch.device("cpu"), stylizer=Failing(), notes=notes, stored=stored[0].layout
+            RunSettings.of(settings),
+            (96, 160),
+            torch.device("cpu"),
+            stylizer=Failing(),
+            notes=notes,
+            stored=stored[0].layout,
         )
     )
     with chain.running(chain.parts(stored), Stopwatch()) as parts:

@@ -17,6 +17,7 @@ from torch import Tensor
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine.build import Request, build
+from scenivid.engine.run_settings import RunSettings
 from scenivid.imaging import colour
 from scenivid.pixels import Clip, Layout, Pixels, StoredClip
 from scenivid.stages.pipeline import Stopwatch
@@ -71,7 +72,7 @@ def run_stages(
     stored, tensors = (LAYOUT if way == "stored" else None), way == "tensors"
     chain = build(
         Request(
-            asked,
+            RunSettings.of(asked),
             (HEIGHT, WIDTH),
             "cpu",
             stylizer=style,

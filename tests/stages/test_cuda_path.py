@@ -23,6 +23,7 @@ from torch import Tensor
 
 from scenivid import ModelCard, Stylizer, StylizeSettings, load_style, open_video
 from scenivid.engine.build import Request, build
+from scenivid.engine.run_settings import RunSettings
 from scenivid.pixels import Clip, to_pixels
 from scenivid.stages.batches import Batch
 from scenivid.stages.pipeline import Stopwatch
@@ -46,7 +47,9 @@ def _clips(count: int = 4) -> list[Clip]:
 def _run(
     settings: StylizeSettings, clips: list[Clip], device: torch.device | str, model: Stylizer | None = None
 ) -> np.ndarray:
-    chain = build(Request(settings, SIZE, device, stylizer=model or Flickering(), tensors=True))
+    chain = build(
+        Request(RunSettings.of(settings), SIZE, device, stylizer=model or Flickering(), tensors=True)
+    )
     with chain.running(chain.parts(clips), Stopwatch()) as results:
         return np.concatenate([part.result.array for part in results])
 
@@ -72,7 +75,7 @@ def test_decord_batches_and_raft_deflicker_a_pan_on_the_cpu(tmp_path: Path) -> N
         clips = list(reader.clips(3))
         assert reader.decoder.startswith("decord")
     settings = replace(SETTINGS, flow="raft-small", batch=3, ink=0.0, strength=1.0)
-    chain = build(Request(settings, SIZE, "cpu", stylizer=Flickering(), tensors=True))
+    chain = build(Request(RunSettings.of(settings), SIZE, "cpu", stylizer=Flickering(), tensors=True))
     with chain.running(chain.parts(clips), Stopwatch()) as results:
         parts = [part.result for part in results]
     assert chain.resolved["flow"] == "raft-small" and [len(part) for part in parts] == [3, 2]
@@ -168,7 +171,13 @@ def test_the_drawing_never_waits_for_the_host(cuda: SimulatedCuda) -> None:
     clips = _clips(4)
     with cuda.use():
         chain = build(
-            Request(replace(SETTINGS, layers="on"), SIZE, cuda.device, stylizer=model, tensors=True)
+            Request(
+                RunSettings.of(replace(SETTINGS, layers="on")),
+                SIZE,
+                cuda.device,
+                stylizer=model,
+                tensors=True,
+            )
         )
         for part in chain.parts(clips):
             waiting = set()

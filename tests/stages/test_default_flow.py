@@ -29,6 +29,7 @@ from scenivid.batch.jobs import find_jobs, run_jobs
 from scenivid.cluster.pool import InlinePool
 from scenivid.cluster.split import stylize_in_parts
 from scenivid.engine import build, session
+from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.errors import CheckpointError
 from scenivid.motion import raft
@@ -117,7 +118,7 @@ def source(tmp_path: Path) -> Path:
 
 def resolve(device: torch.device | str, settings: StylizeSettings = SETTINGS) -> tuple[str, list[str]]:
     """The flow of a chain, and its notes."""
-    request = build.Request(settings, (64, 96), device, stylizer=Halving())
+    request = build.Request(RunSettings.of(settings), (64, 96), device, stylizer=Halving())
     return build.build(request).resolved["flow"], request.notes
 
 

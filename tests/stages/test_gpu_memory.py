@@ -15,6 +15,7 @@ import scenivid
 from scenivid.engine import build as builder
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.plan import make_plan
+from scenivid.engine.run_settings import RunSettings
 from scenivid.imaging.trees import leaves
 from scenivid.motion import raft
 from scenivid.motion.handover import Handover
@@ -67,7 +68,9 @@ def worst_case(monkeypatch, style, size, card):
     with cuda.use():
         settings, model = choose_style(style, cuda.device)
         chain = builder.build(
-            builder.Request(settings, size, cuda.device, np.uint16, model, model_cache=ModelCache())
+            builder.Request(
+                RunSettings.of(settings), size, cuda.device, np.uint16, model, model_cache=ModelCache()
+            )
         )
         weights, count = cuda.memory.live, chain.batch
         on_device = [stage for stage in chain.stages if stage.name != "composite"]

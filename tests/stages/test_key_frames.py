@@ -19,6 +19,7 @@ from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
 from scenivid.engine.build import Request, build
 from scenivid.engine.fingerprint import Fingerprint
+from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.segments.journal import Journal
 from scenivid.engine.stream import frames
 from scenivid.errors import ConfigError
@@ -139,7 +140,7 @@ def test_frames_are_moved_to_the_device_of_the_model() -> None:
 def test_a_gpu_stylizes_every_frame_if_that_is_faster_or_the_flow_is_not_dis(tmp_path: Path) -> None:
     def way(style: Negative | None, **other: object) -> tuple[bool, object, list[str]]:
         settings, notes = replace(random_settings(tmp_path), **other), list[str]()
-        chain = build(Request(settings, (96, 128), "cpu:0", stylizer=style, notes=notes))
+        chain = build(Request(RunSettings.of(settings), (96, 128), "cpu:0", stylizer=style, notes=notes))
         return isinstance(chain.backend, PlaneBackend), chain.resolved.get("key_frames"), notes
 
     assert way(None) == (False, None, [])
@@ -153,7 +154,8 @@ def test_a_gpu_stylizes_every_frame_if_that_is_faster_or_the_flow_is_not_dis(tmp
 def test_a_run_that_had_tensors_is_not_resumed_with_planes(tmp_path: Path) -> None:
     settings = replace(random_settings(tmp_path), twos=True, flow="dis", batch=1)
     before, now = (
-        build(Request(settings, (96, 128), "cpu:0", tensors=tensors)).resolved for tensors in (True, None)
+        build(Request(RunSettings.of(settings), (96, 128), "cpu:0", tensors=tensors)).resolved
+        for tensors in (True, None)
     )
     with pytest.raises(ConfigError, match="planes was None, is now True"):
         Journal(tmp_path, Fingerprint("a", "b", {}), resolved=dict(before)).record_resolved(now)

@@ -11,6 +11,7 @@ from scenivid.effects.masks.only import Only
 from scenivid.effects.scene import Scene
 from scenivid.engine import StylizeSettings
 from scenivid.engine.build import Request, build
+from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.segments.states import load_states, save_states
 from scenivid.engine.stream import FrameStylizer
 from scenivid.imaging.canvas import Canvas
@@ -71,7 +72,7 @@ def iou(matte, left):
 def finished_parts(device="cpu", tensors=False, **options):
     """A person who walks two pixels in each frame, after all stages."""
     settings = replace(StylizeSettings(style="cel", only="people"), **options)
-    chain = build(Request(settings, SIZE, device, tensors=tensors))
+    chain = build(Request(RunSettings.of(settings), SIZE, device, tensors=tensors))
     clips = [frame(20 + 2 * number, number) for number in range(10)]
     with run_stages(
         chain.parts(clips), chain.stages, Stopwatch(), serial=chain.serial, wrap=chain.backend.wrap
@@ -95,7 +96,13 @@ def test_the_matte_follows_a_person_between_observations(parser, options):
 def test_the_parser_may_use_bf16_only_for_a_drawing(monkeypatch, parser, style, precision, allowed):
     asked = []
     monkeypatch.setattr(parts, "people_parser", lambda allow_bf16: asked.append(allow_bf16) or parser)
-    build(Request(StylizeSettings(style=style, glow=0.5, only="people", precision=precision), SIZE, "cpu"))
+    build(
+        Request(
+            RunSettings.of(StylizeSettings(style=style, glow=0.5, only="people", precision=precision)),
+            SIZE,
+            "cpu",
+        )
+    )
     assert asked == [allowed]
 
 

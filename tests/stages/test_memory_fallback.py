@@ -15,6 +15,7 @@ from simulated_cuda import SimulatedCuda
 
 from scenivid import InputError, StylizeSettings
 from scenivid.engine.build import Request, build
+from scenivid.engine.run_settings import RunSettings
 from scenivid.pixels import Clip, to_pixels
 from scenivid.stages.pipeline import Stage, Stopwatch
 from scenivid.stages.shots import SegmentLengths
@@ -51,7 +52,7 @@ def run(settings, failing=None, clips=None, wait=lambda: None, size=SIZE, capaci
     model.card = replace(model.card, flats=float(settings.layers == "on"))
     with pytest.MonkeyPatch.context() as monkeypatch:
         cuda = SimulatedCuda(monkeypatch)
-        request = Request(settings, size, cuda.device, **{"stylizer": model} | fields)
+        request = Request(RunSettings.of(settings), size, cuda.device, **{"stylizer": model} | fields)
         clips = clips or [footage()]
         with cuda.use():
             chain = build(request)

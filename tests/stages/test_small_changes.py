@@ -8,6 +8,7 @@ import pytest
 
 import scenivid
 from scenivid.engine.build import Request, build
+from scenivid.engine.run_settings import RunSettings
 from scenivid.imaging.planes import Planes, half_size
 from scenivid.machine.lazy import torch
 from scenivid.motion.changes import find_changes, find_plane_changes
@@ -82,7 +83,9 @@ def shot(seed, shares=None, height=SIZE[0]):
 
 def run(frames, tensors=False, **options):
     settings = scenivid.StylizeSettings(serial=True, **options)
-    chain = build(Request(settings, frames.shape[1:3], "cpu", stylizer=Copy(), tensors=tensors))
+    chain = build(
+        Request(RunSettings.of(settings), frames.shape[1:3], "cpu", stylizer=Copy(), tensors=tensors)
+    )
     clips = [
         Clip(frame.transpose(2, 0, 1)[None].copy(), (Fraction(t, 25),)) for t, frame in enumerate(frames)
     ]

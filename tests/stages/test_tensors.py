@@ -14,6 +14,7 @@ from torch.utils._python_dispatch import TorchDispatchMode
 
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine.build import Request, build
+from scenivid.engine.run_settings import RunSettings
 from scenivid.errors import InputError
 from scenivid.pixels import Clip, to_pixels
 from scenivid.stages.pipeline import Stopwatch
@@ -58,7 +59,7 @@ def test_the_host_waits_once_a_batch(style: str, flow: str) -> None:
         style=style, flow=flow, precision="fp32", batch=2, device="cpu", engine="torch"
     )
     size = (128, 144)
-    chain = build(Request(settings, size, "cpu", tensors=True))
+    chain = build(Request(RunSettings.of(settings), size, "cpu", tensors=True))
     waits: dict[str, list[str]] = {}
 
     def watched(stage: Callable[[Any], Any], name: str) -> Callable[[Any], Any]:
@@ -103,7 +104,7 @@ def test_lines_are_deflickered_and_drawn_at_full_size() -> None:
     results = []
     for tensors in (True, False):
         style: Any = _Lined(RuntimeError())
-        chain = build(Request(settings, (128, 192), "cpu", stylizer=style, tensors=tensors))
+        chain = build(Request(RunSettings.of(settings), (128, 192), "cpu", stylizer=style, tensors=tensors))
         source = clips if tensors else [clips[0].part(index, index + 1) for index in range(3)]
         with chain.running(chain.parts(source), Stopwatch()) as parts:
             results.append(torch.cat([part.result.pixels for part in parts]).float())

@@ -14,15 +14,15 @@ from scenivid.machine.cores import Threads
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.styles.interface import as_stylizer
 from scenivid.styles.lite.network import OldLite, OldLiteParams
-from scenivid.styles.stylizer import LiteStylizer, convert_to_openvino
+from scenivid.styles.stylizer import ConvolutionalStylizer, convert_to_openvino
 
 THREADS = Threads(2, 1, 1)
 
 
-def stylizer(dtype: torch.dtype = torch.float32) -> LiteStylizer:
+def stylizer(dtype: torch.dtype = torch.float32) -> ConvolutionalStylizer:
     torch.manual_seed(3)
     network = OldLite(OldLiteParams((16, 16, 16, 16))).eval().requires_grad_(False)
-    return LiteStylizer(ModelCard("random", "lite"), network.to(dtype), dtype)
+    return ConvolutionalStylizer(ModelCard("random", "lite"), network.to(dtype), dtype)
 
 
 @pytest.mark.parametrize("dtype", [torch.float32, torch.bfloat16])
@@ -64,7 +64,9 @@ def test_tiles_stay_with_torch() -> None:
         raise AssertionError("called")
 
     own = stylizer()
-    LiteStylizer(own.card, own.network, torch.float32, run=never).translate(texture(64, 96), [True], None, 64)
+    ConvolutionalStylizer(own.card, own.network, torch.float32, run=never).translate(
+        texture(64, 96), [True], None, 64
+    )
 
 
 def test_an_engine_that_a_model_lacks_is_refused() -> None:

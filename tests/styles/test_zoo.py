@@ -22,7 +22,7 @@ from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.styles.install import fetch, import_checkpoint
 from scenivid.styles.lite.network import Lite, LiteParams
 from scenivid.styles.paths import find_local, models_dir, resolve_style_file
-from scenivid.styles.stylizer import LiteStylizer
+from scenivid.styles.stylizer import ConvolutionalStylizer
 from scenivid.styles.translator.network import Translator
 from scenivid.styles.translator.stylizer import TranslatorStylizer
 from scenivid.styles.zoo import card_of
@@ -126,8 +126,8 @@ def test_names_cannot_leave_the_folder(official: Path, name: str) -> None:
 def test_our_own_files_are_imported_and_loaded(tmp_path: Path) -> None:
     save_checkpoint(tmp_path / "My Style.safetensors", Lite(PARAMS), CARD)
     assert import_checkpoint(tmp_path / "My Style.safetensors").name == "my-style"
-    assert isinstance(zoo.load_style("my-style", CPU), LiteStylizer)
-    assert isinstance(zoo.load_style(str(tmp_path / "My Style.safetensors"), CPU), LiteStylizer)
+    assert isinstance(zoo.load_style("my-style", CPU), ConvolutionalStylizer)
+    assert isinstance(zoo.load_style(str(tmp_path / "My Style.safetensors"), CPU), ConvolutionalStylizer)
     assert zoo.card_of("my-style").name == "my-style"
 
 

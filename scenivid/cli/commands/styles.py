@@ -104,16 +104,17 @@ def info(name: str, as_json: bool) -> None:
 def _default_inference_size(name: str, card: ModelCard) -> int | str | None:
     """The `--inference-size` of a run without options. A style file can change that of its model."""
     from scenivid.engine.plan import inference_side
+    from scenivid.engine.run_settings import RunSettings
     from scenivid.engine.settings import StylizeSettings
     from scenivid.errors import ConfigError
 
     try:
         settings = StylizeSettings(name)
     except ConfigError:  # a run reports the invalid value
-        return card.paint
-    if settings.paint != "auto":
-        return settings.paint
-    return inference_side(settings, card.paint, card.flats > 0)
+        return card.inference_size
+    if settings.inference_size != "auto":
+        return settings.inference_size
+    return inference_side(RunSettings.of(settings), card.inference_size, card)
 
 
 _CARD_FIELDS = (

@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 
 from scenivid.engine.prestylized.reader import PrestylizedReader, frame_times, to_sdr_image
 from scenivid.engine.run import Report, stylize
+from scenivid.engine.run_settings import PrestylizedSource, RunSettings
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
@@ -82,9 +83,10 @@ def deflicker_settings(
 def _check_same_scene(source: Path, stylized: Path, settings: StylizeSettings) -> None:
     """Compare a few frames, and raise `InputError` if the two videos show different scenes."""
     scores = []
+    frames = PrestylizedSource(stylized, settings.prestylized_fps)
     with (
         closing(IndexedReader(source, settings.reading)) as video,
-        closing(PrestylizedReader(stylized, video.reader, settings)) as prestylized,
+        closing(PrestylizedReader(frames, video.reader, RunSettings.of(settings))) as prestylized,
     ):
         times = frame_times(video.reader)
         assert times is not None, "the source is not a pipe"

@@ -12,7 +12,7 @@ import cv2
 import numpy as np
 
 from scenivid.engine.prestylized.matching import MAX_MISSING_FRAMES, FrameTimes, match_frames
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.run_settings import PrestylizedSource, RunSettings
 from scenivid.errors import ConfigError, InputError
 from scenivid.pixels import Clip, PlanarImage
 from scenivid.video.info import VideoInfo
@@ -35,13 +35,14 @@ _NOTED_STRETCH = 0.01
 class PrestylizedReader:
     """Provides the stylized frame for each frame of a source. It is not thread-safe."""
 
-    def __init__(self, path: Path, source: VideoReader, settings: StylizeSettings) -> None:
+    def __init__(self, stylized: PrestylizedSource, source: VideoReader, settings: RunSettings) -> None:
         """Open the stylized video and match its frames with those of `source`, which is not read.
 
         Raises:
             InputError: the video can't be read, ends long before the source, or has another aspect ratio.
             ConfigError: a frame rate is given for a pipe, whose frames are matched one by one.
         """
+        path = stylized.path
         self._path, self._source = path, source
         self._video = IndexedReader(path, replace(settings.reading, rate_hz=None))
         try:
@@ -49,13 +50,13 @@ class PrestylizedReader:
             self.notes = [f"{path.name}: {note}" for note in reader.notes]
             self.notes += _check_aspect_ratio(path, reader.info, source.info)
             source_times = frame_times(source)
-            times = frame_times(reader, settings.prestylized_fps, _MAX_STEP)
+            times = frame_times(reader, stylized.rate_hz, _MAX_STEP)
             self._match = None
             if source_times is not None and times is not None:
                 first, stop = source_times.frame_range(settings.start, settings.duration)
                 self._match = match_frames(source_times, first, stop, times)
                 self.notes += self._match.notes
-            elif settings.prestylized_fps is not None:
+            elif stylized.rate_hz is not None:
                 raise ConfigError("--painted-fps needs a file: frames from a pipe are matched one by one")
         except BaseException:
             self._video.close()
@@ -115,7 +116,7 @@ class PrestylizedReader:
 
 @contextmanager
 def open_prestylized(
-    settings: StylizeSettings, source: VideoReader, output: Path | None = None
+    settings: RunSettings, source: VideoReader, output: Path | None = None
 ) -> Iterator[PrestylizedReader | None]:
     """Open the video that another program has stylized, or yield None if the settings name none.
 
@@ -123,12 +124,12 @@ def open_prestylized(
         InputError, ConfigError: see `PrestylizedReader`.
         OutputError: writing the run's `output` would overwrite the stylized video.
     """
-    if settings.prestylized is None:
+    if not isinstance(settings.source, PrestylizedSource):
         yield None
         return
     if output is not None and not is_standard_output(output):
-        check_output(output, settings.prestylized, overwrite=True)
-    with closing(PrestylizedReader(settings.prestylized, source, settings)) as reader:
+        check_output(output, settings.source.path, overwrite=True)
+    with closing(PrestylizedReader(settings.source, source, settings)) as reader:
         yield reader
 
 

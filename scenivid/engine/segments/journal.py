@@ -101,8 +101,8 @@ class Journal:
         automatic = [name for name in _PINNED_SETTINGS if getattr(settings, name) == "auto"]
         # A custom stylizer has the engine and precision 'own', which isn't a valid setting.
         pinned = {name: self.resolved[name] for name in automatic if self.resolved.get(name, "own") != "own"}
-        if "key_frames" in self.resolved and settings.key_frames == 1:  # a draft chose to interpolate
-            pinned["key_frames"] = "auto"
+        if "key_frames" in self.resolved and settings.interpolate == 1:  # a draft chose to interpolate
+            pinned["interpolate"] = "auto"
         return replace(settings, **pinned)
 
     def record_resolved(self, resolved: Mapping[str, Any]) -> None:

@@ -19,6 +19,7 @@ from typing import Any
 import numpy as np
 
 from scenivid.engine.fingerprint import DRAWING_VERSION, Fingerprint, file_digest, weights_digest
+from scenivid.engine.run_settings import KeyframeSource, style_source, with_keyframes
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ScenividError
 from scenivid.stages.pipeline import CURRENT_NAMES
@@ -106,7 +107,7 @@ def adopt_settings(previous: Fingerprint, settings: StylizeSettings) -> StylizeS
     file, usable = _keyframe_cache(previous)
     index = settings.keyframe_cache
     if file and usable and index and file.stem == index.name.partition(".")[0]:
-        return replace(settings, style=str(file), keyframe_cache=file)  # it was made from the same keyframes
+        return with_keyframes(settings, file)  # it was made from the same keyframes
     settings = _adopt_index(previous, settings)
     return replace(settings, style=model_version_of(settings.style, previous))
 
@@ -171,7 +172,12 @@ def _changed_features(previous: Fingerprint) -> set[str]:
 
 
 def _has_weights(previous: Fingerprint, digest: str | None) -> bool:
-    return previous.settings.get("network") in (digest, _RELEASED_DIGESTS.get(str(digest), digest))
+    class_name = digest and digest.partition(" ")[0]  # all that releases up to 1.4 stored of a caller's model
+    return previous.settings.get("network") in (
+        digest,
+        class_name,
+        _RELEASED_DIGESTS.get(str(digest), digest),
+    )
 
 
 def _both_have_flats(previous: Fingerprint, current: Fingerprint) -> bool:
@@ -229,12 +235,12 @@ def _has_lost_its_index(before: Mapping[str, Any], now: Mapping[str, Any]) -> bo
 
 def _adopt_index(previous: Fingerprint, settings: StylizeSettings) -> StylizeSettings:
     """Return to the index of the same keyframes that was built by another method or other face models."""
-    if (index := settings.keyframe_cache) is None:
+    if not isinstance(source := style_source(settings), KeyframeSource):
         return settings
+    index = source.cache
     for file in (index, *sorted(index.parent.glob(f"{index.name.partition('.')[0]}.*.npz"))):
         if file.is_file() and file_digest(file) == previous.settings.get("carried"):
-            style = str(file) if settings.style == str(index) else settings.style
-            return replace(settings, style=style, keyframe_cache=file)
+            return with_keyframes(settings, file, source.background.style if source.background else None)
     return settings
 
 

@@ -119,7 +119,7 @@ def export_onnx(name_or_path: str, path: Path) -> float:
         _log.warning("%s holds only the model, its colours and its ink, without %s", path, ", ".join(keys))
     multiple = int(getattr(network, "multiple", 1))
     unit = WithFlats(network, card).eval()
-    numbers = {"paint": card.paint, "ink": card.ink}
+    numbers = {"paint": card.inference_size, "ink": card.ink}
     with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
         temporary = Path(scratch) / "model.onnx"
         trace(unit, multiple, temporary)

@@ -55,7 +55,7 @@ class OnnxStylizer(Stylizer):
 
     def __post_init__(self) -> None:
         self.multiple = self.geometry.multiple
-        self.paint_size = self.card.paint
+        self.paint_size = self.card.inference_size
         if fixed := [side for side in self.geometry.size if side]:
             self.tile = self.native_tile = max(*fixed, MIN_TILE)
         if self.lines:

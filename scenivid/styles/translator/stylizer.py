@@ -36,7 +36,7 @@ class TranslatorStylizer(Stylizer):
     """Time constant in frames; 0 normalises each frame on its own, as in training."""
 
     def __post_init__(self) -> None:
-        self.multiple, self.paint_size = self.network.multiple, self.card.paint
+        self.multiple, self.paint_size = self.network.multiple, self.card.inference_size
         self.precision, self.bytes_per_pixel = precision_name(self.dtype), 1200.0 * self.dtype.itemsize
         # The last convolution is 1 % of the work, and running it in float32 prevents banding.
         self.network.model[-2].float()

@@ -17,6 +17,7 @@ from scenivid.engine import StylizeSettings, stylize
 from scenivid.engine import session as session
 from scenivid.engine.build import Request, build
 from scenivid.engine.run import fingerprint_of
+from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.segments.journal import open_journal
 from scenivid.machine.lazy import torch
 from scenivid.stages.pipeline import Stopwatch
@@ -67,7 +68,9 @@ def _run_chain(
     settings: StylizeSettings, clips: list[Any], first: int, states: States, tensors: bool
 ) -> list[Any]:
     device, size = torch.device("cpu") if tensors else "cpu", (64, 96)
-    chain = build(Request(settings, size, device, tensors=tensors, segment_lengths=SEGMENT_LENGTHS))
+    chain = build(
+        Request(RunSettings.of(settings), size, device, tensors=tensors, segment_lengths=SEGMENT_LENGTHS)
+    )
     chain.restore(states)
     with chain.running(chain.parts(clips, first), Stopwatch()) as parts:
         return list(parts)
