@@ -23,8 +23,21 @@ SLOW_TESTS = ROOT / "tests" / "slow_tests.txt"
 SLOW_SECONDS = 0.3
 """A test function is slow if its cases average more processor time. This sets the length of `make check`."""
 END_TO_END = "tests/end_to_end/"
-ALWAYS_QUICK = "tests/effects/test_drawing_wiring.py", "tests/test_layers.py"
-"""Files that `make check` runs whatever they cost, because no cheaper test notices what they do."""
+ALWAYS_QUICK = (
+    "tests/effects/test_drawing_wiring.py",
+    "tests/engine/segments/test_resume.py",
+    "tests/project/test_release_snapshots.py::test_no_option_name_parameter_or_route_has_gone",
+    "tests/stages/test_deflicker.py",
+    "tests/stages/test_gpu_memory.py::test_raft_stays_within_the_limits_of_cudnn_on_square_frames",
+    "tests/stages/test_gpu_memory.py::test_the_default_at_4k_fits_8_gb",
+    "tests/test_layers.py",
+    "tests/training/test_cuda_programs.py::test_deeplab_takes_images_from_the_host",
+    "tests/training/test_cuda_programs.py::test_pairs_are_generated_and_selected",
+)
+"""Files and functions that `make test` runs whatever they cost, unless a case is marked `slow` by hand.
+
+They guard the central properties, or faults that no cheaper test notices.
+"""
 
 
 @dataclass
@@ -125,10 +138,11 @@ def select_slow(records: Iterable[Record], previous: set[str]) -> set[str]:
     """The IDs of the slow functions. One without a passed case keeps its previous mark, if it exists."""
     cases = defaultdict(list)
     for record in records:
-        if record.outcome == "passed" and not record.test.startswith((*ALWAYS_QUICK, END_TO_END)):
+        if record.outcome == "passed":
             cases[function_id(record.test)].append(record.seconds)
     measured = {function for function, seconds in cases.items() if fmean(seconds) > SLOW_SECONDS}
-    return measured | set(filter(_exists, previous.difference(cases)))
+    slow = measured | set(filter(_exists, previous.difference(cases)))
+    return {function for function in slow if not function.startswith((*ALWAYS_QUICK, END_TO_END))}
 
 
 def main() -> None:
