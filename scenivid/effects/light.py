@@ -21,6 +21,8 @@ _GLOW_SIDE = 192
 """Long side at which glow is computed, in pixels; it has no finer detail."""
 _ON_SUBJECTS = 0.25
 """Share of the glow that the cels of a drawing get; more would fade their lines."""
+_DRAWN_HIGHLIGHT = 0.75
+"""Luma from which a drawing blooms. Its midtones are bright, and their bloom would veil the shade."""
 NO_GLOW = f"{Note.NO_GLOW}: the input has no highlights"
 
 
@@ -32,12 +34,11 @@ class _Gradient:
     """Where it begins and where it is full; 1 is the corner of the light, and −1 the opposite one."""
     gain: tuple[float, float, float]
     """Relative change of the darker colours. It tints them, and keeps their contrast."""
-    screen: tuple[float, float, float]
 
 
 _GRADIENTS = (
-    _Gradient(reach=(-0.4, 1.15), gain=(0.9, 0.62, 0.15), screen=(0.16, 0.11, 0.04)),
-    _Gradient(reach=(0.1, -1.15), gain=(-0.5, -0.2, 0.55), screen=(0.0, 0.02, 0.1)),
+    _Gradient(reach=(-0.4, 1.15), gain=(0.8, 0.5, 0.0)),
+    _Gradient(reach=(0.1, -1.15), gain=(-0.35, -0.15, 0.4)),
 )
 
 
@@ -68,7 +69,8 @@ def regrade(canvas: Canvas, rgb: Plane, gain: Plane, offset: Plane) -> None:
 class Glow:
     """Bloom around highlights and a soft diffusion, as in anime, with a strength of 0..1.
 
-    A drawing, whose light has been metered, also gets a warm gradient from that side and a cool one opposite.
+    A drawing, whose light has been metered, gets a warm gradient from that side and a cool one opposite, in
+    place of the diffusion.
     """
 
     def __init__(self, strength: float) -> None:
@@ -77,15 +79,18 @@ class Glow:
     def __call__(self, scene: Scene) -> None:
         rgb = scene.result.read(size=working_size(*scene.display_size, _GLOW_SIDE))
         side = max(rgb.shape)
-        bright = rgb * smoothstep(luma_of(rgb), 0.5, 1.0)[..., None]
+        bright = (
+            rgb * smoothstep(luma_of(rgb), 0.5 if scene.light is None else _DRAWN_HIGHLIGHT, 1.0)[..., None]
+        )
         bloom = 0.24 * wide_blur(bright, side / 110) + 0.3 * wide_blur(bright, side / 26)
         bloom = np.maximum(bloom - 0.42 * bright, 0)  # bright areas keep their shading, and don't wash out
-        # Diffusion lets light spill into darker neighbours only, so even areas keep their tone.
-        spill = 0.3 * np.maximum(wide_blur(rgb * rgb, side / 70) - rgb * rgb, 0)
+        if scene.light is None:
+            # Diffusion lets light spill into darker neighbours only, so even areas keep their tone.
+            bloom += 0.3 * np.maximum(wide_blur(rgb * rgb, side / 70) - rgb * rgb, 0)
         spared = 1 - 0.7 * wide_blur(skin_likeness(rgb), side / 240)
         if scene.light is not None and scene.matte is not None:
             spared = 1 - (1 - _ON_SUBJECTS) * resize(scene.matte.subjects, rgb.shape[:2])
-        light = wide_blur(bloom + spill, side / 240) * (self._strength * spared)[..., None]
+        light = wide_blur(bloom, side / 240) * (self._strength * spared)[..., None]
         screened = light * (1 - rgb)
         added = cv.transform(screened, scene.result.from_rgb)
         change = added[..., 0].max()
@@ -93,10 +98,9 @@ class Glow:
             for plane, part in zip((scene.result.luma, *scene.result.chroma), cv.split(added), strict=True):
                 add_resized(plane, part, out=plane)
         else:
-            gain, offset = _gradients(scene.light, rgb, self._strength * wide_blur(spared, side / 26))
-            change = max(change, offset.max())
-            offset += screened
-            regrade(scene.result, rgb, gain, offset)
+            gain = _gradients(scene.light, rgb, self._strength * wide_blur(spared, side / 26))
+            change = max(change, (rgb * (gain - 1)).max())
+            regrade(scene.result, rgb, gain, screened)
         if change < 0.5 / 255:
             scene.skipped("glow", NO_GLOW)
         else:
@@ -104,18 +108,14 @@ class Glow:
         cv.threshold(scene.result.luma, 1, 1, cv2.THRESH_TRUNC, dst=scene.result.luma)
 
 
-def _gradients(light: Light, rgb: Plane, strength: Plane) -> tuple[Plane, Plane]:
-    """The gain and the offset of `rgb`, [h, w, 3]. Night and black-and-white footage get none."""
+def _gradients(light: Light, rgb: Plane, strength: Plane) -> Plane:
+    """The gain of `rgb`, [h, w, 3]. Night and black-and-white footage get none."""
     side, amount = (np.asarray(one).item() for one in (light.side, light.daylight * light.colour))
     down, across = (np.linspace(-1, 1, length, dtype=np.float32) for length in rgb.shape[:2])
     towards = (side * across - down[:, None]) / (1 + abs(side))
     headroom = 1 - wide_blur(cv.dilate(rgb, None), 1.5)  # so that whites don't clip
-    gain, offset = np.ones_like(rgb), np.zeros_like(rgb)
+    gain = np.ones_like(rgb)
     for gradient in _GRADIENTS:
         weight = amount * strength * smoothstep(towards, *gradient.reach)
-        tint, screen = (
-            cv.merge([weight * one for one in colour]) for colour in (gradient.gain, gradient.screen)
-        )
-        gain += headroom * tint - screen
-        offset += screen
-    return gain, offset
+        gain += headroom * cv.merge([weight * one for one in gradient.gain])
+    return gain

@@ -11,7 +11,7 @@ from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.drawing.steps import Analysis
 from scenivid.effects.scene import ANALYSIS_SIDE
 from scenivid.imaging.tensors import enlarge
-from scenivid.imaging.trees import leaves
+from scenivid.imaging.trees import leaves, with_leaves
 from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import Motion, working_size
 from scenivid.motion.frame_motion import PlaneMotion
@@ -98,7 +98,7 @@ class Batch:
         """Copy each frame's light to the host."""
         if self.light is None:
             return [None] * len(self.cuts)
-        return [Light(*fields) for fields in torch.stack(leaves(self.light), 1).cpu().numpy()]
+        return [with_leaves(self.light, one) for one in torch.stack(leaves(self.light), 1).cpu().numpy()]
 
     def download_motion(self) -> Sequence[PlaneMotion | None]:
         """Copy each frame's motion since the previous one to the host, at about its estimated size."""

@@ -1,4 +1,4 @@
-"""The stage that corrects exposure and white balance for a line-art model; see `anime.drawing.exposure`."""
+"""The stage that sets exposure, white balance and tone for a line-art model; see `anime.drawing`."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from scenivid.anime.drawing.exposure import Adaptation, Reading, expose, meter
+from scenivid.anime.drawing.tone import set_tone
 from scenivid.imaging.fields import resize_to
 from scenivid.imaging.trees import map_leaves
 from scenivid.stages.backend import Backend
@@ -20,7 +21,7 @@ class Expose(Stage):
     backend: Backend[Any]
     amount: float
     layered: bool
-    """Whether the metering uses the matte."""
+    """Whether the frames have a matte."""
     first: Adaptation | None = None
     """In a preview, the light that a whole run has at the first frame, as arrays."""
     automatic: bool = True
@@ -37,10 +38,9 @@ class Expose(Stage):
         if part.skipped:
             return replace(part, light=adaptation and adaptation.light)
         assert part.rgb is not None
-        skin = self.backend.upload([matte.skin[None] for matte in part.mattes]) if self.layered else None
         lights = []
         underexposure = part.paints.underexposure if part.paints else None
-        readings = self.backend.unstack(meter(part.rgb, skin, underexposure, self.automatic))
+        readings = self.backend.unstack(meter(part.rgb, underexposure, self.automatic))
         for reading, cut, handover, pts in zip(
             readings, part.cuts, part.handovers, part.source.pts, strict=True
         ):
@@ -58,7 +58,11 @@ class Expose(Stage):
         self._state = adaptation, time_s
         light = self.backend.stack(lights)
         if self.amount:
-            part = self.backend.with_stylized(part, [expose(part.rgb, light, self.amount)])
+            subjects = (
+                self.backend.upload([one.subjects[None] for one in part.mattes]) if self.layered else 0.0
+            )
+            image = set_tone(expose(part.rgb, light, self.amount), light.levels.weaken(self.amount), subjects)
+            part = self.backend.with_stylized(part, [image])
         return with_state(replace(part, light=light), self)
 
     def _adopt(self, first: Adaptation, reading: Reading) -> Adaptation:

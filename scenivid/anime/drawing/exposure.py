@@ -11,8 +11,10 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from scenivid.anime.drawing.colours import rgb_luma
+from scenivid.anime.drawing.tone import Levels, meter_levels
 from scenivid.imaging.fields import (
     Field,
+    Value,
     box_filter,
     dilate,
     gaussian_filter,
@@ -42,12 +44,11 @@ _DETAIL = (0.02, 0.12)
 """Local contrast, in log luma, over which a pixel gains its full weight in the metering."""
 _BLANK_WEIGHT = 0.01
 """Weight of a pixel without detail."""
-_WHITES_OF_SCENE = 0.64
-"""The level to which the whites are raised, as a power mean of the darkest channel."""
-_WHITES_OF_PORTRAIT = 0.41
-"""The same for a close-up of a person, which often contains nothing white."""
-_WHITES_WITHOUT_MATTE = 0.5
-"""The same for a frame that may be either."""
+_WHITES = 0.43
+"""The level to which the whites are raised, as a power mean of the darkest channel. It suits a close-up of a
+person, which often contains nothing white; `tone` brightens the scenery."""
+_BRIGHTEST = 0.72
+"""The same limit for the brightest channel, since saturated colours and warm light have no whites."""
 _TITLE_WHITE = (0.82, 0.9)
 """Level of the darkest channel over which a pixel may belong to a title, which says nothing of the light."""
 _PALE = (0.7, 0.8)
@@ -62,27 +63,21 @@ _TITLE_SOLID = (0.5, 0.8)
 """The least share of white in that square over which it is a surface instead."""
 _TITLE_DENSITY = (0.015, 0.04)
 """Its mean share of white over which it holds lettering, and not a glint."""
-_PORTRAIT = (0.04, 0.1)
-"""Share of skin over which a frame becomes a portrait."""
-_BRIGHTEST_PORTRAIT = 0.72
-"""The level to which the gain may raise the reds of a portrait. Warm light has no whites."""
 _FACE_METERING = 0.9
 """Share of the faces' underexposure, in stops, that the whole frame is taken to have."""
 _MAX_FACE_GAIN = 2.2
 _MAX_FACE_MEAN = 0.43
 """The gain and the mean luma that faces may call for. In a brighter frame, only they are in the shade."""
-_DULL = (0.66, 0.26)
-"""`Light.key` at which a scene is not dull, and fully so."""
 _MAX_GAIN = 1.6
 """1.5 stops. More would amplify noise, and undo low-key lighting."""
 _LONGER_SHOULDER = (_MAX_GAIN, 2.4)
 """Gain over which the shoulder reaches into the midtones, or the whites would lose their detail."""
-_MAX_MEAN = 0.62
-"""Mean luma that the gain may reach, since a bright frame of saturated colours has no whites either."""
 _NIGHT = (0.06, 0.17)
 """Mean luma over which a frame changes from night, which is left alone, to underexposure."""
 _DAYLIGHT = (0.1, 0.32)
 """Mean luma, after the correction, over which `Light.daylight` rises."""
+_DUSK = (0.25, 0.62)
+"""Level of the filmed highlights over which dusk and gloom become day, whose midtones are raised."""
 _FADED = (0.02, 0.25)
 """Level of the highlights over which a frame emerges from a fade to black."""
 _COOLEST = 1.1
@@ -122,10 +117,10 @@ class Light:
     """Logarithm of blue's gain divided by red's."""
     green: Field
     """Green's share of that. It follows the cast, so that skin that is mistaken for one keeps its hue."""
-    dullness: Field
-    """How far the midtones need a lift even after the correction, 0..1."""
+    levels: Levels
+    """They follow that correction."""
     key: Field
-    """Mean luma after the correction, with extra weight on details."""
+    """Mean luma after the levels, with extra weight on details."""
     daylight: Field
     """0 at night, and 1 by day or in a lit room."""
     colour: Field
@@ -180,13 +175,10 @@ class Adaptation:
         return replace(self.smoothed, daylight=self.smoothed.daylight * visible)
 
 
-def meter(
-    rgb: Field, skin: Field | None = None, underexposure: Field | None = None, automatic: bool = True
-) -> Reading:
+def meter(rgb: Field, underexposure: Field | None = None, automatic: bool = True) -> Reading:
     """Meter RGB in 0..1 at the inference size.
 
     Args:
-        skin: a matte of any size.
         underexposure: as in `Paints`.
         automatic: False describes the light, but corrects nothing.
     """
@@ -200,17 +192,13 @@ def meter(
     )
     whiteness = minimum(minimum(red, green), blue)
     mean = image_mean(luma) + 1e-6
-    peak = image_mean(_peak((red, green, blue)))
+    brightest = _peak((red, green, blue))
+    peak = image_mean(brightest)
     spread = peak - image_mean(whiteness)
     correction = automatic * rise(mean, _NIGHT) * rise(spread / (peak + _FLARE), _COLOURED_LIGHT)
 
-    whites = _soft_maximum(whiteness, detail)
-    if skin is None:
-        gain = _WHITES_WITHOUT_MATTE / whites
-    else:
-        portrait = minimum(_WHITES_OF_PORTRAIT / whites, _BRIGHTEST_PORTRAIT / _soft_maximum(red, detail))
-        gain = lerp(_WHITES_OF_SCENE / whites, portrait, rise(image_mean(skin), _PORTRAIT))
-    gain = clip(minimum(gain, _MAX_MEAN / mean), 1, _MAX_GAIN)
+    gain = minimum(_WHITES / _soft_maximum(whiteness, detail), _BRIGHTEST / _soft_maximum(brightest, detail))
+    gain = clip(gain, 1, _MAX_GAIN)
     if underexposure is not None:
         for_faces = minimum(exp(_FACE_METERING * underexposure), _MAX_FACE_MEAN / mean)
         gain = maximum(gain, minimum(for_faces, _MAX_FACE_GAIN))
@@ -223,14 +211,19 @@ def meter(
     thumbnail = shrink(luma, 2)
     top = resize_to(thumbnail, (16, 16))[..., :8, :]
     side = (image_mean(top[..., 8:]) - image_mean(top[..., :8])) / _SIDE_CONTRAST
-    key = clip(gain * (mean + image_mean(luma * detail) / image_mean(detail)) / 2)
+    weights = scenery + detail / image_mean(detail)
+    daylight = rise(gain * mean, _DAYLIGHT)
+    sunlight = daylight * rise(_soft_maximum(luma, weights), _DUSK)
+    levels = meter_levels(
+        rgb_luma(_apply_gains((red, green, blue), gain, (1.0,) * 3)), weights, daylight, sunlight
+    ).weaken(float(automatic))
     light = Light(
         gain=gain,
         cooling=_MAX_COOLING * correction * rise(cast, _CAST),
         green=clip(redness / maximum(cast, _CAST[0]), *_GREEN),
-        dullness=automatic * rise(key, _DULL),
-        key=key,
-        daylight=rise(gain * mean, _DAYLIGHT),
+        levels=levels,
+        key=levels.apply(clip(gain * image_mean(luma * weights) / image_mean(weights))),
+        daylight=daylight,
         colour=rise(spread, _MONOCHROME),
         side=clip(side + _USUAL_SIDE, -1, 1),
     )
@@ -271,7 +264,7 @@ def _peak(rgb: tuple[Field, ...]) -> Field:
 
 
 @pointwise
-def _apply_gains(rgb: tuple[Field, ...], gain: Field, balance: tuple[Field, ...]) -> Field:
+def _apply_gains(rgb: tuple[Field, ...], gain: Field, balance: tuple[Value, ...]) -> Field:
     before = _peak(rgb)
     shows = rise(before, _CAST_SHOWS)
     raised = tuple(

@@ -7,8 +7,19 @@ from dataclasses import dataclass
 from scenivid.anime.drawing.colours import Hue, to_lightness
 from scenivid.anime.drawing.exposure import Light
 from scenivid.anime.drawing.layers import ByLayer, Layers
+from scenivid.anime.drawing.tone import Levels
 from scenivid.imaging.fields import Field, close, shrink
-from scenivid.imaging.pointwise import falloff, lerp, maximum, pointwise, rise, smooth_rise, square
+from scenivid.imaging.pointwise import (
+    clip,
+    falloff,
+    lerp,
+    maximum,
+    pointwise,
+    rise,
+    smooth_rise,
+    sqrt,
+    square,
+)
 
 
 @dataclass(frozen=True)
@@ -24,13 +35,15 @@ _SHADOW = Tint(blue=0.08, red=0.0)
 """A flat shadow, for each unit of lightness that it takes away."""
 WARM_SHADOW = Tint(blue=0.005, red=0.05)
 """The same on skin and other warm colours of a cel, which blue would make grey."""
-_SHADE = Tint(blue=0.075, red=-0.042)
+_SHADE = Tint(blue=0.06, red=-0.022)
 """The darker parts of the background."""
+_GREEN_SHADE = Tint(blue=0.06, red=-0.06)
+"""The same on foliage, which turns teal; `_SHADE` would make olive grey."""
 _WARM_SHADE = Tint(blue=0.065, red=-0.004)
 """The same on warm colours, which turn violet; `_SHADE` would make wood olive."""
 _SUNLIGHT = Tint(blue=-0.008, red=0.008)
 """The brighter parts of the background, unless they are blue."""
-_SKYLIGHT = Tint(blue=0.032, red=-0.026)
+_SKYLIGHT = Tint(blue=0.02, red=-0.01)
 """Greys of the background, since anime has few neutral ones."""
 _BLACK = Tint(blue=0.45, red=-0.09)
 """Black, for each unit of luma that it gains."""
@@ -40,28 +53,25 @@ _BLACK_HAIR = Tint(blue=0.018, red=0.007)
 """Black hair, whose lit tone would otherwise be a muddy grey."""
 
 # Tone and saturation.
-_LIFT = ByLayer(plain=0.0, background=0.06, cel=0.2, skin=0.0, hair=0.3)
+_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.2, skin=0.0, hair=0.3)
 """Lift of the midtones in daylight, so that cels stand out."""
-_DULL_LIFT = ByLayer(plain=0.6, background=0.6, cel=0.4, skin=0.0, hair=0.1)
-"""Further lift in a dull scene."""
-_GLOOM_LIFT = 0.4
-"""Further lift of a very dull background, as under a white sky that limits the gain."""
-_SUN_LIFT = 0.4
-"""Further lift of the brighter parts of the background."""
 _WHITES_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.5, skin=0.0)
 """Further lift of pale clothes and fur, which are filmed grey and painted white."""
 _SKIN_LIFT = 0.22
 """Lift of light skin that has no paint of its own, since the flat colour removes its highlights."""
-_SPARED = ByLayer(plain=0.85, background=0.3, cel=0.3)
-"""Share of `_DULL_LIFT` that warm colours lose, since they may be skin that no matte has found."""
+_SPARED = ByLayer(plain=0.85, background=0.0, cel=0.5)
+"""Share of the levels that is undone on warm colours, since they may be skin that no matte has found."""
 _SATURATION = ByLayer(plain=0.15, background=0.3, cel=0.3, skin=0.0, hair=0.0)
 """Relative gain of saturation. Warm and vivid colours gain less."""
 _WARM_SATURATION = 0.2
+_LIMIT = ByLayer(plain=0.45, background=0.38, cel=0.8)
+_GREEN_LIMIT = ByLayer(plain=0.28, background=0.23, cel=0.4)
+"""The magnitude that a hue approaches, and the same for green and cyan, which would look fluorescent."""
 _PALER_SKIN = 0.33
 """Relative loss of saturation for each unit of the lift of skin, which would otherwise look tanned."""
 _RICHER_SHADOW = 0.35
 """Relative gain of saturation for each unit of lightness that a shadow takes away."""
-_AMBIENT = ByLayer(plain=0.08, background=0.075, cel=0.085, skin=0.1, hair=0.075)
+_AMBIENT = ByLayer(plain=0.08, background=0.05, cel=0.085, skin=0.1, hair=0.075)
 """Luma that black gains in daylight, so that lines show on it."""
 _CURVE = 1.4
 """Gain of a lift at black. It falls towards white, where it would bleach pale patterns."""
@@ -94,6 +104,8 @@ _REDDISH = (0.0, 0.02)
 """Red hue over which a colour in the skin's matte is skin, rather than an eye or a tooth."""
 _YELLOWISH = (0.0, -0.02)
 """Blue hue over which `_SUNLIGHT` begins."""
+_GREENISH = (0.1, 0.6)
+"""Cosine of the angle to green over which `_GREEN_LIMIT` begins."""
 _NEUTRAL = 0.04
 _GREYISH = 0.1
 _VIVID = 0.3
@@ -107,9 +119,20 @@ def relight(
 
     `shadow` is the lightness that shadows have taken.
     """
+    luma = _restore_people(luma, _find_people(hue, layers), light.levels.weaken(amount).invert())
     small = shrink(luma)
     lift, ambient, hue = _design(small, close(shrink(small), _FEATURE), hue, shadow, layers, light, amount)
     return _brighten(luma, lift, ambient), hue
+
+
+@pointwise
+def _find_people(hue: Hue, layers: Layers) -> Field:
+    return maximum(hue.warmth * _SPARED.at(layers), layers.skin + layers.hair)
+
+
+@pointwise
+def _restore_people(luma: Field, share: Field, inverse: Levels) -> Field:
+    return lerp(luma, inverse.apply(luma), share)
 
 
 @pointwise
@@ -120,25 +143,26 @@ def _design(
     warmth = hue.warmth
     saturation = hue.saturation
     greyness = falloff(saturation / _GREYISH)
-    scenery = layers.background * rise(luma, _BELOW_WHITE) * light.daylight
-    relative = to_lightness(luma) - to_lightness(light.key)
+    scenery = layers.background * rise(luma, _BELOW_WHITE) * maximum(light.daylight, clip(luma / _TOE))
+    relative = to_lightness(luma) - to_lightness(maximum(light.key, _DARK[0]))
     sun = scenery * smooth_rise(relative, _SUNLIT)
     shade = scenery * smooth_rise(relative, _SHADED)
 
-    dullness = light.dullness * (1 - _SPARED.at(layers) * warmth)
     whites = greyness * rise(luma, _PALE)
-    by_day = _LIFT.at(layers) + _WHITES_LIFT.at(layers) * whites + _DULL_LIFT.at(layers) * dullness
+    by_day = _LIFT.at(layers) + _WHITES_LIFT.at(layers) * whites
     paint = luma * (1 + _SHADOW_TO_LUMA * shadow)
     on_skin = layers.skin * _SKIN_LIFT * rise(paint, _LIGHT_SKIN)
-    lift = light.daylight * (by_day + on_skin) + _SUN_LIFT * sun + _GLOOM_LIFT * square(dullness) * scenery
+    lift = light.daylight * (by_day + on_skin)
     feature = rise(surroundings - luma, _FEATURE_CONTRAST) * (1 - layers.hair)
     ambient = light.daylight * _AMBIENT.at(layers) * square(rise(luma, _DARK)) * (1 - feature)
 
+    foliage = rise(hue.blue, _YELLOWISH)
     warm_cel = maximum(warmth * layers.cel, layers.skin)
     tints = (
         (_SHADOW, shadow * (1 - warm_cel)),
         (WARM_SHADOW, shadow * warm_cel),
-        (_SHADE, shade * (1 - warmth)),
+        (_SHADE, shade * (1 - warmth) * (1 - foliage)),
+        (_GREEN_SHADE, shade * (1 - warmth) * foliage),
         (_WARM_SHADE, shade * warmth * (1 + greyness) / 2),
         (_SUNLIGHT, sun * rise(hue.blue, _YELLOWISH)),
         (_SKYLIGHT, (scenery - shade) * falloff(saturation / _NEUTRAL)),
@@ -148,9 +172,19 @@ def _design(
     )
     clearer = _SATURATION.at(layers) * lerp(1, _WARM_SATURATION, warmth) * falloff(saturation / _VIVID)
     gain = 1 + amount * (clearer + _RICHER_SHADOW * shadow - _PALER_SKIN * on_skin * (1 - greyness))
+    gain = gain * lerp(1, _limit(Hue(gain * hue.blue, gain * hue.red), layers), amount)
     blue = gain * hue.blue + amount * light.colour * sum(tint.blue * weight for tint, weight in tints)
     red = gain * hue.red + amount * light.colour * sum(tint.red * weight for tint, weight in tints)
     return amount * lift, amount * ambient, Hue(blue, red)
+
+
+def _limit(hue: Hue, layers: Layers) -> Field:
+    """The factor that keeps a hue below its limit. It is close to 1 for all but the extremes."""
+    magnitude = sqrt(square(hue.blue) + square(hue.red) + 1e-8)
+    greenness = rise(-(hue.blue + hue.red) / (2**0.5 * magnitude), _GREENISH)
+    return sqrt(
+        sqrt(falloff(square(magnitude / lerp(_LIMIT.at(layers), _GREEN_LIMIT.at(layers), greenness))))
+    )
 
 
 @pointwise

@@ -13,6 +13,7 @@ from scenivid.anime.drawing.exposure import Light, expose
 from scenivid.anime.drawing.layers import Layers
 from scenivid.anime.drawing.lighting import WARM_SHADOW
 from scenivid.anime.drawing.surfaces import Surfaces
+from scenivid.anime.drawing.tone import set_levels
 from scenivid.imaging.fields import Field, join, shrink, split
 from scenivid.imaging.pointwise import (
     Range,
@@ -153,7 +154,7 @@ def repaint(flat: Tone, relit: Tone, surfaces: Surfaces, paints: Paints, light: 
     skin, hair = (
         (
             amount * one.opacity,
-            Tone.from_rgb(expose(clip(one.filmed), light, amount)),
+            Tone.from_rgb(set_levels(expose(clip(one.filmed), light, amount), light.levels.weaken(amount))),
             Tone.from_rgb(one.colour),
         )
         for one in (paints.skin, paints.hair)

@@ -17,6 +17,7 @@ from scenivid.anime.drawing.pen import draw_strokes, outline_alpha, press_pen
 from scenivid.anime.drawing.regions import find_regions
 from scenivid.anime.drawing.sketch import make_sketch
 from scenivid.anime.drawing.surfaces import Surfaces, find_surfaces
+from scenivid.anime.drawing.tone import set_tone
 from scenivid.imaging.fields import Field
 
 REFERENCE_SIDE = 720
@@ -106,7 +107,7 @@ def draw_images(model: Callable[[Any], Field], rgb: Field, amount: float) -> Fie
     if not amount:
         return model(rgb)
     light = meter(rgb).light
-    styled = model(expose(rgb, light, amount))
+    styled = model(set_tone(expose(rgb, light, amount), light.levels.weaken(amount)))
     if styled.shape[-3] == 3:
         return styled
     options = DrawingOptions(amount)

@@ -94,9 +94,9 @@ class SceneLight:
     """A factor of RGB, at most 1, with which the surroundings tint pale paints at night."""
 
     @classmethod
-    def meter(cls, rgb: Array, skin: Array) -> SceneLight:
-        """Meter a frame, [3, h, w], with the matte of its skin, [h, w]."""
-        light = meter(rgb, skin[None]).light
+    def meter(cls, rgb: Array) -> SceneLight:
+        """Meter a frame, [3, h, w]."""
+        light = meter(rgb).light
         gain, daylight, colour = (
             np.asarray(one).item() for one in (light.gain, light.daylight, light.colour)
         )

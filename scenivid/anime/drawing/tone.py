@@ -1,0 +1,134 @@
+"""The tone of a drawing: its levels and its local contrast, which are set before the model runs.
+
+A painted background has clear midtones, open shade, and more contrast within each shape than a photograph.
+The levels are a line in the log odds of the luma, so black and white stay where they are and nothing clips:
+
+    log odds′ = slope · log odds + offset
+
+They apply to the whole frame, since a coarse matte would leave halos. `lighting` undoes them on skin.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from scenivid.anime.drawing.colours import HUE_FLARE, rgb_luma
+from scenivid.imaging.fields import Field, Value, coarse_blur, gaussian_filter, image_mean, shrink, split
+from scenivid.imaging.pointwise import clip, exp, falloff, lerp, log, pointwise, sqrt, square, stack
+
+_MIDDLE = 0.3
+_APPROACH = 0.65
+"""The mean log odds of a painting, and the share of the way there that a shot goes. The rest is its mood."""
+_SPREAD = 1.1
+"""The standard deviation of a painting's log odds."""
+_SLOPE = (0.85, 1.45)
+_SHIFT = (-0.2, 0.8)
+"""Limits of the slope, and of the change of the mean. Beyond them, dusk would become day, and snow grey."""
+_TOE = 0.03
+"""Luma below which the levels fade, so that the noise in black isn't raised."""
+_BUSY = 0.1
+_BOOST = (1.2, 3.4)
+"""The local contrast, in luma, at which a shot gets the least boost, and the limits of the boost."""
+_SHAPE_SIGMA = 4.5
+"""The size up to which shapes gain contrast, in quarter-resolution pixels."""
+_EDGE = 0.17
+"""The difference in luma from which a neighbour belongs to another object. Raising it would draw a halo."""
+_NOISE = 0.012
+"""The difference below which it is noise, a compression block or a band in the sky."""
+_SAMPLES = tuple(step / 7 for step in range(8))
+"""The lumas for which the neighbourhood is filtered. Each pixel interpolates between two of them."""
+
+
+@dataclass(frozen=True, eq=False)
+class Levels:
+    """The tone of a shot. Each field has one pixel."""
+
+    slope: Field
+    offset: Field
+    boost: Field
+    """The relative gain of local contrast."""
+
+    def weaken(self, share: Value) -> Levels:
+        """A `share` of the change, 0..1."""
+        return Levels(lerp(1, self.slope, share), share * self.offset, share * self.boost)
+
+    def invert(self) -> Levels:
+        """The levels that undo these, except near black."""
+        return Levels(1 / self.slope, -self.offset / self.slope, 0 * self.boost)
+
+    def apply(self, luma: Field) -> Field:
+        """Map luma in 0..1."""
+        mapped = 1 / (1 + exp(-self.slope * _log_odds(luma, 1e-3) - self.offset))
+        return luma + (mapped - clip(luma, 1e-3, 1 - 1e-3)) * luma / (luma + _TOE)
+
+
+def meter_levels(luma: Field, weights: Field, daylight: Field, sunlight: Field) -> Levels:
+    """Meter the exposed luma at quarter resolution. Without `daylight`, only the local contrast is raised."""
+    total = image_mean(weights)
+    odds = _log_odds(luma, _TOE)
+    mean = image_mean(weights * odds) / total
+    spread = sqrt(image_mean(weights * square(odds - mean)) / total + 1e-6)
+    slope = lerp(1, clip(lerp(1, _SPREAD / spread, _APPROACH), *_SLOPE), daylight)
+    shift = sunlight * clip(_APPROACH * (_MIDDLE - mean), *_SHIFT)
+    contrast = image_mean(_weigh_contrast(luma, coarse_blur(luma, _SHAPE_SIGMA), weights)) / total
+    boost = lerp(_BOOST[1], _BOOST[0], clip(contrast / _BUSY))
+    return Levels(slope, mean + shift - slope * mean, boost)
+
+
+def set_levels(rgb: Field, levels: Levels) -> Field:
+    """Apply the levels alone to RGB in 0..1."""
+    return _retone(rgb_luma(rgb), tuple(split(rgb)), levels, 0.0)
+
+
+def set_tone(rgb: Field, levels: Levels, subjects: Value = 0.0) -> Field:
+    """Apply the levels, and raise the local contrast outside the matte of the `subjects`, which are flat.
+
+    The detail is that of an unnormalized bilateral filter, which is the local Laplacian filter at one scale
+    (Aubry et al. 2014).
+    """
+    luma = rgb_luma(rgb)
+    half = _level(gaussian_filter(shrink(luma), 0.6), levels)
+    around = coarse_blur(_sample_differences(shrink(half)), _SHAPE_SIGMA)
+    return _retone(luma, tuple(split(rgb)), levels, _find_detail(half, tuple(split(around)), subjects))
+
+
+def _log_odds(luma: Field, margin: float) -> Field:
+    luma = clip(luma, margin, 1 - margin)
+    return log(luma / (1 - luma))
+
+
+def _within_object(difference: Field) -> Field:
+    return difference * square(falloff(difference / _EDGE))
+
+
+@pointwise
+def _weigh_contrast(luma: Field, blurred: Field, weights: Field) -> Field:
+    return weights * abs(luma - blurred)
+
+
+@pointwise
+def _level(luma: Field, levels: Levels) -> Field:
+    return levels.apply(luma)
+
+
+@pointwise
+def _sample_differences(luma: Field) -> Field:
+    return stack(*(_within_object(luma - sample) for sample in _SAMPLES))
+
+
+@pointwise
+def _find_detail(luma: Field, around: tuple[Field, ...], subjects: Value) -> Field:
+    detail = 0 * luma
+    for sample, mean in zip(_SAMPLES, around, strict=True):
+        weight = clip(1 - abs(luma - sample) / _SAMPLES[1])
+        detail = detail + weight * (_within_object(luma - sample) - mean)
+    return detail * (1 - falloff(detail / _NOISE)) * (1 - subjects)
+
+
+@pointwise
+def _retone(luma: Field, rgb: tuple[Field, ...], levels: Levels, detail: Value) -> Field:
+    """The colours keep their `Hue`. The detail fades towards black and white, where it would clip."""
+    level = levels.apply(luma)
+    level = level + levels.boost * detail * sqrt(clip(4 * level * (1 - level)))
+    saturation = (level + HUE_FLARE) / (luma + HUE_FLARE)
+    return stack(*(clip(level + saturation * (channel - luma)) for channel in rgb))
