@@ -102,6 +102,8 @@ class Request:
     """For a preview, what a whole run has decided by its first frame."""
     first_models: Container[str] | None = None
     """For a resumed run, the names of the models with which it began. It ignores later optional downloads."""
+    still: bool = False
+    """Whether the source is a single image, rather than a video or a preview of one."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -132,7 +134,9 @@ def build(request: Request) -> Chain:
         if keyframes.transparent:  # they are composited over the style, or over the source if there is none
             keyframes, overlay = None, keyframes
     style, model = _open_style(request, keyframes)
-    source = SourceFacts(request.size, request.depth, request.stored, live=request.reader is None)
+    source = SourceFacts(
+        request.size, request.depth, request.stored, live=request.reader is None, still=request.still
+    )
     free = (
         None if model is None or str(request.device) == "cpu" else free_memory(torch.device(request.device))
     )
@@ -198,7 +202,7 @@ def select_device(name: str) -> torch.device | str:
 def plan_on_host(request: Request) -> Plan:
     """Plan a run for the plane backend, with the errors of `build`. Nothing is compiled."""
     _, model = _open_style(request, None)
-    source = SourceFacts(request.size, request.depth, request.stored)
+    source = SourceFacts(request.size, request.depth, request.stored, still=request.still)
     return make_plan(
         request.settings, source, model, DeviceFacts(str(request.device), available_cores(), False)
     )

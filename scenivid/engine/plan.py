@@ -35,6 +35,8 @@ _DRAFT_SIDE = 360
 """Largest shorter side at which a draft runs the model, in pixels."""
 _LAYERED_SIDES = {"draft": _DRAFT_SIDE, "standard": REFERENCE_SIDE, "best": 1080}
 """The shorter side at which a drawing with layers runs the model, by `--quality`."""
+_SCENE_SIDE = 540
+"""Replaces the standard side for a video without drawn faces or sky, whose fine details need more pixels."""
 _LAYERED_EFFORTS = {"draft": Effort.SPARSE, "standard": Effort.SHARP, "best": Effort.SHARP}
 """How thoroughly it estimates the flow."""
 _ENLARGED_SIDE = 540
@@ -74,6 +76,8 @@ class SourceFacts:
     layout: Layout | None = None
     live: bool = False
     """Whether each result is needed before the next frame arrives."""
+    still: bool = False
+    """Whether the source is a single image."""
 
 
 @dataclass(frozen=True)
@@ -180,7 +184,7 @@ def make_plan(
     consistency = settings.consistency
     if model.kind in ("keyframes", "identity"):
         consistency, reasons["deflickering"] = 0.0, "off, as no model causes flicker; it would only blur"
-    small, reasons["inference size"] = _choose_inference_size(settings, size, model)
+    small, reasons["inference size"] = _choose_inference_size(settings, source, model)
     may_upscale = settings.inference_size == "auto" and small == size
     upscaled = upscaled_size(model.card, size) if may_upscale else None
     if upscaled is not None:
@@ -295,9 +299,14 @@ def needs_planes(settings: RunSettings) -> bool:
     return _needs_planes(settings, settings.consistency, interval)
 
 
-def inference_side(settings: RunSettings, preferred: int | None, card: ModelCard | None) -> int | None:
+def inference_side(
+    settings: RunSettings, preferred: int | None, card: ModelCard | None, still: bool = False
+) -> int | None:
     """The shorter side for `--inference-size auto`, given the model's preference; None for the frame's."""
     if is_layered(settings, card):
+        effects = settings.effects
+        if settings.quality == "standard" and not (still or effects.faces or effects.sky):
+            return _SCENE_SIDE
         return _LAYERED_SIDES[settings.quality]
     return min(preferred or _DRAFT_SIDE, _DRAFT_SIDE) if settings.quality == "draft" else preferred
 
@@ -368,15 +377,16 @@ def _needs_planes(settings: RunSettings, consistency: float, interval: int) -> b
 
 
 def _choose_inference_size(
-    settings: RunSettings, size: tuple[int, int], model: ModelFacts
+    settings: RunSettings, source: SourceFacts, model: ModelFacts
 ) -> tuple[tuple[int, int], str]:
+    size = source.size
     if model.kind == "identity":
         return size, "the full size, as no model runs"
     side = model.preferred_side
     if model.kind == "model":
         if enlarged := enlarged_size(settings, size, model.card):
             return enlarged, f"{enlarged[1]}x{enlarged[0]}, enlarged for finer lines"
-        side = inference_side(settings, side, model.card)
+        side = inference_side(settings, side, model.card, source.still)
     height, width = inference_size(settings, size, side)
     origin = "the style" if side == model.preferred_side else f"--quality {settings.quality}"
     if settings.inference_size != "auto":

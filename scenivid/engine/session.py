@@ -145,6 +145,7 @@ class Session:
                 pixel_aspect=float(shape.sample_aspect),
                 outcomes=self._outcomes,
                 first_models=journal.resolved.get("models"),
+                still=is_still,
             )
             self._chain = build(request)
             self.resolved = {

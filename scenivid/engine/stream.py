@@ -115,7 +115,10 @@ def stylize_clips(
             width, height, _ = output_shape(settings, FrameShape(width, height))
             clips = map(Resizer((height, width)), clips)
         device, depth = select_device(settings.device), _DEPTHS[first.array.dtype]
-        request = Request(settings, (height, width), device, depth, stylizer, prestylized, reader=reader)
+        still = reader is not None and reader.info.frames == 1
+        request = Request(
+            settings, (height, width), device, depth, stylizer, prestylized, reader=reader, still=still
+        )
         chain = build(replace(request, pixel_aspect=pixel_aspect, origin=origin, shot=shot or ShotState()))
         batches = _batch_clips(clips, chain.batch)
         with use_threads(chain.threads), chain.running(chain.parts(batches), Stopwatch()) as results:

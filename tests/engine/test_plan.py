@@ -27,6 +27,7 @@ IDENTITY = ModelFacts("identity", CARD)
 DRAWN = ModelFacts("model", replace(CARD, flats=1.0), preferred_side=540, stateless=True, ink=0.5)
 WEAK = replace(DRAWN, strength=0.25)
 CELS = {"layers": "on", "faces": "anime", "glow": 0.5}
+SCENE = {"style": "scene"}
 CPU, GPU = DeviceFacts("cpu", 8), DeviceFacts("cuda:0", 8)
 TINY, LIVE = SourceFacts((144, 256)), replace(HD, live=True)
 
@@ -75,6 +76,13 @@ TABLE = [
     ({}, HD, None, GPU, dict(tensors=False, yuv=False, batch=1)),
     ({}, HD, DRAWN, CPU, dict(small=(540, 960), layered=False, matte=False, strokes=(1080, 1920), flats=1)),
     (CELS, HD, DRAWN, CPU, dict(small=(720, 1280), layered=True, matte=True, faces=1, glow=0.5, ink=0.5)),
+    (SCENE, HD, DRAWN, CPU, dict(small=(540, 960), layered=True, inbetweens=True, notes=0)),
+    (SCENE, HD, DRAWN, GPU, dict(small=(540, 960), layered=True, tensors=True, flow="auto")),
+    (SCENE, replace(HD, still=True), DRAWN, CPU, dict(small=(720, 1280))),
+    (SCENE, TINY, DRAWN, CPU, dict(small=(216, 384))),
+    (SCENE | {"sky": "day"}, HD, DRAWN, CPU, dict(small=(720, 1280))),
+    (SCENE | {"quality": "draft"}, HD, DRAWN, CPU, dict(small=(360, 640))),
+    (SCENE | {"quality": "best"}, HD, DRAWN, CPU, dict(small=(1080, 1920))),
     (CELS | {"quality": "best"}, HD, DRAWN, CPU, dict(small=(1080, 1920))),
     (CELS | {"quality": "draft"}, HD, DRAWN, CPU, dict(small=(360, 640), interval=1, inbetweens=True)),
     ({"quality": "draft"}, HD, DRAWN, CPU, dict(interval=4, strokes=(360, 640), inbetweens=False)),
