@@ -23,6 +23,9 @@ from scenivid.video.writing.encoding.codecs import CODECS, ENCODERS
 
 OptionKind = Literal["text", "flag", "file", "path", "number", "integer", "time", "rate", "size"]
 T = TypeVar("T")
+DEFAULT_STYLE = "scene"
+PLAIN_STYLE = "aozora"
+"""The default where nothing is drawn, as in `live`. It was the default everywhere up to release 1.4."""
 MAX_SUGGESTED = 100
 """Key poses that `frame --suggest` and the web UI export at most."""
 PROPAGATIONS = "auto", "cels", "flow"
@@ -104,7 +107,7 @@ def option(default: T, *args: Any, **kwargs: Any) -> T:
 class SettingsFields:
     """The fields of `StylizeSettings`. New ones go last, since callers and workflows rely on the order."""
 
-    style: str = option("aozora", "Style", metavar="NAME|FILE", used_in=LIVE,
+    style: str = option(DEFAULT_STYLE, "Style", metavar="NAME|FILE", used_in=LIVE,
         help="A name from `scenivid styles list`, none, or a .toml, .safetensors or .onnx file.")
     strength: float = option(1.0, "Style", "number", 0, 1, used_in=STYLE_FILES | LIVE, affects_analysis=False,
         help="Style strength; 0 is the source, 1 the full style.")
@@ -228,7 +231,8 @@ class SettingsFields:
         used_in=LIVE, affects_analysis=False,
         help="Matte as an image, image sequence or video; white, opaque or any class but 0 is stylized.")
     quality: str = option("standard", "Time and size", choices=("draft", "standard", "best"),
-        help="draft is fastest and at most 540p; with best, anime draws every frame, at up to 1080p.")
+        help="draft is fastest and at most 540p; with best, scene and anime draw every frame, at up to"
+             " 1080p.")
     size: str | None = option(None, "Time and size", "size", metavar="720p|WxH|50%|source",
         help="Output size, as the shorter side, a bounding box or a percentage; the aspect ratio is kept."
              " [default: source; at most 540p for video with --quality draft]")
@@ -240,10 +244,10 @@ class SettingsFields:
         help="eager also replaces a sky that the model is unsure of.")
     line_width: float = option(1.0, "Style", "number", 0.25, 3,
         used_in=STYLE_FILES | LIVE, affects_analysis=False,
-        help="Factor on the width of the lines of ink and anime.")
+        help="Factor on the width of the lines of scene, ink and anime.")
     layers: str | None = option(None, "Style", choices=("off", "on"), used_in=STYLE_FILES | LIVE,
-        help="Draw people and animals as cels in front of a painted background; for ink and anime. [default:"
-             " from the style]")
+        help="Draw people and animals as cels in front of a painted background; for scene, ink and anime."
+             " [default: from the style]")
     exposure: float = option(0.0, "Style", "number", -4, 4,
         used_in=STYLE_FILES | LIVE, affects_analysis=False, slider=(-1.5, 1.5),
         help="Brightness of the result, in stops; it is added to that of the style's grade.")
@@ -253,8 +257,8 @@ class SettingsFields:
     keep_face: tuple[str, ...] | None = None
     """Faces that `faces="anime"` leaves undrawn, each as `X%,Y%[@TIME]`."""
     auto_exposure: str = option("on", "Style", choices=("on", "off"), used_in=STYLE_FILES | LIVE,
-        help="Let ink and anime correct dull light and colour casts; off keeps the filmed light and people's"
-             " filmed colours, for graded footage.")
+        help="Let scene, ink and anime correct dull light and colour casts; off keeps the filmed light and"
+             " people's filmed colours, for graded footage.")
     character: tuple[str, ...] | None = None
     """Colours, eyes, beards and glasses for `faces="anime"`, each as `[X%,Y%[@TIME]:]KEY=VALUE,...`."""
 # fmt: on

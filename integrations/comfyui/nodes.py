@@ -43,7 +43,7 @@ _EFFECTS = _FIRST_EFFECTS | {
 def _styles() -> list[str]:
     from scenivid.styles.zoo import entries
 
-    return [entry.name for entry in entries() if entry.path is not None]
+    return [entry.name for entry in entries() if entry.is_ready]
 
 
 class ScenividStylizeFrames:

@@ -30,8 +30,10 @@ from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.segments import upgrade
 from scenivid.engine.segments.journal import interrupted_fingerprint
 from scenivid.engine.session import Progress, expected_frames
+from scenivid.engine.settings import settings_for_stylizer, with_plain_default
 from scenivid.errors import Cancelled, InputError, OutputError, is_user_error, one_line
 from scenivid.machine import atomic, locks
+from scenivid.options import DEFAULT_STYLE, PLAIN_STYLE
 from scenivid.styles.paths import earlier_versions
 from scenivid.video.open import probe
 
@@ -160,6 +162,7 @@ def run_jobs(
             job in which it occurs.
     """
     runner = JobRunner(partial(stylize_video, cache=ModelCache(), stylizer=stylizer), begun)
+    jobs = [replace(job, settings=settings_for_stylizer(job.settings, stylizer)) for job in jobs]
     locked = []
     for index, job in enumerate(pin_model_versions(jobs)):
         if (result := runner.run(index, job)) is None:
@@ -187,17 +190,14 @@ def retry_locked_jobs(
 
 
 def pin_model_versions(jobs: Sequence[Job]) -> list[Job]:
-    """Return the jobs with each style set to the model version that an earlier run of the batch used."""
+    """Return the jobs with the default style and the model versions that an earlier run of the batch used."""
+    jobs = _pin_default_style(jobs)
     versions = {job.settings.style: job.settings.style for job in jobs}
     for job in jobs:
         style = job.settings.style
         if versions[style] != style or not earlier_versions(style):
             continue
-        # An interrupted job rolls back its record, so the first job of a batch leaves only its journal.
-        previous = interrupted_fingerprint(job.output) if job.settings.resume else None
-        if previous is None and not job.settings.overwrite:
-            record = read_record(_record_file(job))
-            previous = record.done or record.begun
+        previous = _previous_fingerprint(job)
         if previous is not None and (version := upgrade.model_version_of(style, previous)) != style:
             versions[style] = version
             _log.warning(
@@ -357,6 +357,35 @@ def output_digest(output: Path) -> str:
     """Return a digest of an output's file sizes and modification times; empty if it doesn't exist yet."""
     exists = list_images(output) if output.is_dir() else os.path.lexists(output)
     return stat_digest(output) if exists else ""
+
+
+def _pin_default_style(jobs: Sequence[Job]) -> Sequence[Job]:
+    """Continue a batch that began with the former default style, except for jobs that recorded another."""
+    recorded = [_previous_fingerprint(job) if job.settings.look.is_default else None for job in jobs]
+    if not any(map(upgrade.has_former_default, filter(None, recorded))):
+        return jobs
+    _log.warning(
+        "this batch started with the style %s and continues with it: "
+        "for %s, pass --overwrite without --resume, or choose another folder",
+        PLAIN_STYLE,
+        DEFAULT_STYLE,
+    )
+    return [
+        replace(job, settings=with_plain_default(job.settings))
+        if previous is None or upgrade.has_former_default(previous)
+        else job
+        for job, previous in zip(jobs, recorded, strict=True)
+    ]
+
+
+def _previous_fingerprint(job: Job) -> Fingerprint | None:
+    """Return the fingerprint of the earlier work that a job would keep, if any."""
+    # An interrupted job rolls back its record, so the first job of a batch leaves only its journal.
+    previous = interrupted_fingerprint(job.output) if job.settings.resume else None
+    if previous is not None or job.settings.overwrite:
+        return previous
+    record = read_record(_record_file(job))
+    return record.done or record.begun
 
 
 def _record_file(job: Job) -> Path:

@@ -24,7 +24,7 @@ from scenivid.cli.parameters import (
 from scenivid.engine.resolved_style import STYLE_OPTIONS
 from scenivid.engine.settings import StylizeSettings
 from scenivid.machine.filenames import resolve_unicode_form
-from scenivid.options import LIVE, OPTIONS, Option, options_used_in
+from scenivid.options import LIVE, OPTIONS, PLAIN_STYLE, Option, options_used_in
 
 Decorator = Callable[[Callable[..., Any]], Callable[..., Any]]
 
@@ -63,7 +63,8 @@ def stylize_options(function: Callable[..., Any]) -> Callable[..., Any]:
 def live_options(function: Callable[..., Any]) -> Callable[..., Any]:
     """Add those of the `stylize_options` that apply to `live`."""
     names = [*(_FLAGS[name] for name in options_used_in(LIVE)), _EXTRA_OPTIONS["ONNX models"]]
-    return shared_options(" ".join(names))(function)
+    options = {name: _STYLIZE[name] for name in " ".join(names).split()}
+    return _add_shared(function, options | {"style": setting_option("style", PLAIN_STYLE)})
 
 
 def shared_options(names: str) -> Decorator:
@@ -90,14 +91,14 @@ def setting_option(name: str, default: object = None) -> Decorator:
 
 
 def without_style_defaults(values: Mapping[str, Any]) -> dict[str, Any]:
-    """Drop the style options that the user has not set, so that the style file's values apply."""
+    """Drop the style and its options unless the user has set them, so that the settings fill them in."""
     context = click.get_current_context(silent=True)
     return {
         name: value
         for name, value in values.items()
         if not (
             context
-            and name in STYLE_OPTIONS
+            and name in ("style", *STYLE_OPTIONS)
             and context.get_parameter_source(name) is ParameterSource.DEFAULT
         )
     }

@@ -19,6 +19,7 @@ from scenivid.engine.run import stylize, stylize_cached
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.settings import StylizeSettings
 from scenivid.notes import Note
+from scenivid.options import PLAIN_STYLE
 from scenivid.pixels import Clip, Pixels, interleave
 from scenivid.video.open import open_video, probe
 from scenivid.video.writing.writer import WriterSettings, open_writer
@@ -77,7 +78,8 @@ def _compare_devices(clip: Path, folder: Path, square: bool) -> list[str]:
     """Stylize the same frames with the defaults of the GPU and of the CPU, and compare the results."""
     source = folder / "source.mp4"
     _write_excerpt(clip, source, square)
-    settings = StylizeSettings(codec="ffv1", overwrite=True)
+    # The default style's frames differ by design: a CPU makes inbetweens, while a GPU draws every frame.
+    settings = StylizeSettings(PLAIN_STYLE, codec="ffv1", overwrite=True)
     gpu = stylize(source, folder / "gpu.mkv", settings, device="cuda")
     cpu = stylize(source, folder / "cpu.mkv", settings, device="cpu")
     setup = RunSetup.of(settings, gpu.settings)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Container
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -21,12 +21,13 @@ from scenivid.engine.plan import DeviceFacts, ModelFacts, Plan, SourceFacts, mak
 from scenivid.engine.run_settings import KeyframeSource, ModelSource, PrestylizedSource, RunSettings
 from scenivid.engine.shared_choices import read_choice, share_choice
 from scenivid.engine.shot_state import ShotState
-from scenivid.errors import CheckpointError, ConfigError
+from scenivid.errors import CheckpointError, ConfigError, DependencyError
 from scenivid.machine.cores import available_cores
 from scenivid.machine.devices import free_memory, is_cpu, resolve_device
 from scenivid.machine.lazy import torch
 from scenivid.motion.dis import Dis
 from scenivid.motion.estimators import FlowEstimator, defaults_to_raft, open_default_estimator, open_estimator
+from scenivid.options import DEFAULT_STYLE
 from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.stage import Analyse, EstimateFlow
 from scenivid.stages.backend import Backend
@@ -141,7 +142,7 @@ def build(request: Request) -> Chain:
         None if model is None or str(request.device) == "cpu" else free_memory(torch.device(request.device))
     )
     device = DeviceFacts(str(request.device), available_cores(), request.tensors, free)
-    plan = make_plan(settings, source, model, device)
+    plan = make_plan(_supported_settings(request), source, model, device)
     for choice, reason in plan.reasons.items():
         _log.debug("%s: %s", choice, reason)
 
@@ -204,7 +205,10 @@ def plan_on_host(request: Request) -> Plan:
     _, model = _open_style(request, None)
     source = SourceFacts(request.size, request.depth, request.stored, still=request.still)
     return make_plan(
-        request.settings, source, model, DeviceFacts(str(request.device), available_cores(), False)
+        _supported_settings(request),
+        source,
+        model,
+        DeviceFacts(str(request.device), available_cores(), False),
     )
 
 
@@ -327,6 +331,21 @@ def _check(request: Request) -> None:
     if request.stylizer is None and settings.onnx != OnnxOptions() and not is_onnx:
         name = model.style if has_style else "a painted keyframe"
         raise ConfigError(f"--onnx-* options apply only to ONNX models, and {name} is not one")
+
+
+def _supported_settings(request: Request) -> RunSettings:
+    """Turn off the default style's layers, with a note, if OpenVINO is missing, as on Windows on ARM."""
+    settings = request.settings
+    if settings.model.style != DEFAULT_STYLE or settings.layers != "on":
+        return settings
+    from scenivid.perception.segmenter import require_openvino
+
+    try:
+        require_openvino("separating people from the background")
+    except DependencyError as error:
+        request.notes.append(f"{DEFAULT_STYLE} is drawn with --layers off, because {error}")
+        return replace(settings, layers="off")
+    return settings
 
 
 def _open_style(request: Request, keyframes: KeyframeRenderer | None) -> tuple[Stylizer, ModelFacts | None]:

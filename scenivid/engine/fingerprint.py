@@ -17,7 +17,7 @@ from scenivid.video.container import is_pipe
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.patterns import is_pattern, match_pattern
 
-DRAWING_VERSION = 7
+DRAWING_VERSION = 8
 """Raise this when a feature's drawing or saved state changes, and enter the feature in `segments.upgrade`."""
 _IGNORED_SETTINGS = frozenset(
     (
@@ -92,7 +92,8 @@ class Fingerprint:
         if self.state != current.state and not (self.content and self.content == current.content):
             same = self.source == current.source
             changes.append("the source has changed" if same else f"it was made from {self.source}")
-        defaults = {name: _stored_value(value) for name, value in field_values(StylizeSettings()).items()}
+        unstyled = field_values(StylizeSettings("none"))  # for options that an earlier release didn't have
+        defaults = {name: _stored_value(value) for name, value in unstyled.items()}
         for name in sorted((self.settings.keys() | current.settings.keys()) - renamed):
             before, after = (side.settings.get(name, defaults.get(name)) for side in (self, current))
             if name == "network" and before != after and " " in str(after):  # it has no weights file

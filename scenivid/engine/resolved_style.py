@@ -46,6 +46,8 @@ class ResolvedStyle:
     """The `STYLE_OPTIONS` that the caller did not set, with the values that they got from the style."""
     preparation: PreparationTime = field(default_factory=PreparationTime, compare=False)
     """The time that painted keyframes took to track. It isn't a setting, since those identify the output."""
+    is_default: bool = field(default=False, compare=False)
+    """Whether the caller named no style."""
 
 
 def resolve_style(style: str, check: Callable[[str, Any], Any]) -> ResolvedStyle:

@@ -21,7 +21,7 @@ from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.segments.journal import Journal, interrupted_fingerprint, open_journal
 from scenivid.engine.segments.upgrade import adopt_settings
 from scenivid.engine.session import Progress, Session
-from scenivid.engine.settings import StylizeSettings, field_values, merge_settings
+from scenivid.engine.settings import StylizeSettings, field_values, merge_settings, settings_for_stylizer
 from scenivid.errors import ConfigError, InputError
 from scenivid.keyframe_rendering.coverage import Keyframes, read_keyframes
 from scenivid.machine import cloud
@@ -121,7 +121,7 @@ def stylize_cached(
     if settings.resume and (piped or str(source) == "-"):
         raise ConfigError("--resume needs files: a pipe can't be read or written again")
     target = output if piped else check_output(output, source, settings.overwrite)
-    settings = settings_for_resume(target, settings)
+    settings = settings_for_resume(target, settings_for_stylizer(settings, stylizer))
     fingerprint = fingerprint_of(source, settings, stylizer)
     unsaved = Journal(target, fingerprint)  # the standard output has no work folder
     opened = nullcontext(unsaved) if piped else open_journal(target, fingerprint, settings.resume, stylizer)
@@ -166,7 +166,7 @@ def make_report(session: Session, frames: int, output: Path, seconds: float = 0.
 
 
 def settings_for_resume(target: Path, settings: StylizeSettings) -> StylizeSettings:
-    """Adopt the model version, quality and keyframe cache with which an interrupted run of `target` began."""
+    """Apply `adopt_settings` if the run continues an interrupted one of `target`."""
     previous = interrupted_fingerprint(target) if settings.resume else None
     return settings if previous is None else adopt_settings(previous, settings)
 

@@ -17,13 +17,14 @@ from scenivid.effects.settings import SKIES, Effects, collect_effects
 from scenivid.engine.face_point import check_characters, check_face_points
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
 from scenivid.errors import ConfigError
-from scenivid.options import OPTIONS, SettingsFields
+from scenivid.options import DEFAULT_STYLE, OPTIONS, PLAIN_STYLE, SettingsFields
 from scenivid.styles.names import canonical_name
 from scenivid.styles.style_file import StyleFile
 from scenivid.video.reading.settings import ReadSettings
 
 if TYPE_CHECKING:
     from scenivid.styles.colour_grade import ColourGrade
+    from scenivid.styles.interface import Stylizer
 
 T = TypeVar("T")
 SPELLINGS = {
@@ -134,9 +135,10 @@ class StylizeSettings(SettingsFields):
             was_inherited = name in previous.inherited and value == previous.inherited[name]
             if (name not in passed and value == default) or value is None is default or was_inherited:
                 inherited[name] = style.options.get(name, default)
-        vars(self).update(
-            inherited, look=replace(style, inherited=inherited, preparation=previous.preparation)
-        )
+        is_unnamed = "style" not in passed if previous is _UNRESOLVED else previous.is_default
+        is_default = is_unnamed and self.style == DEFAULT_STYLE
+        look = replace(style, inherited=inherited, preparation=previous.preparation, is_default=is_default)
+        vars(self).update(inherited, look=look)
 
     @property
     def model(self) -> str:
@@ -208,7 +210,20 @@ def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any])
     # A keyword is the caller's choice even where it equals what the former style gave.
     passed = with_field_names(options)
     inherited = {name: value for name, value in settings.look.inherited.items() if name not in passed}
-    return replace(settings, look=replace(settings.look, inherited=inherited), **passed)
+    is_default = settings.look.is_default and "style" not in passed
+    look = replace(settings.look, inherited=inherited, is_default=is_default)
+    return replace(settings, look=look, **passed)
+
+
+def with_plain_default(settings: StylizeSettings) -> StylizeSettings:
+    """Return the settings with `PLAIN_STYLE`, unless they name a style."""
+    return replace(settings, style=PLAIN_STYLE) if settings.look.is_default else settings
+
+
+def settings_for_stylizer(settings: StylizeSettings, stylizer: Stylizer | None) -> StylizeSettings:
+    """Keep the default style's drawing and grade away from a caller's own model or stylized frames."""
+    is_replaced = stylizer is not None or settings.prestylized is not None
+    return with_plain_default(settings) if is_replaced else settings
 
 
 def field_values(settings: StylizeSettings) -> dict[str, Any]:

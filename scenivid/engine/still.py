@@ -28,13 +28,14 @@ def stylize_frame(
     pixel_aspect: float = 1.0,
     origin: VideoReader | None = None,
     shot: ShotState | None = None,
+    still: bool = True,
 ) -> Clip:
     """Stylize a clip of one frame, and return it with 8 bits per channel.
 
     Args:
         cache: keeps models loaded between calls.
         notes: messages for the user are appended to it.
-        pixel_aspect, origin, shot: as in `Request`.
+        pixel_aspect, origin, shot, still: as in `Request`.
 
     Raises:
         CheckpointError: the style can't be loaded.
@@ -49,6 +50,7 @@ def stylize_frame(
         pixel_aspect=pixel_aspect,
         origin=origin,
         shot=shot or ShotState(),
+        still=still,
     )
     chain = build(request)
     with use_threads(chain.threads), chain.running(chain.parts([frame]), Stopwatch()) as results:

@@ -19,7 +19,7 @@ from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.prestylized.reader import PrestylizedReader, open_prestylized
 from scenivid.engine.run_settings import RunSettings
-from scenivid.engine.settings import StylizeSettings, merge_settings
+from scenivid.engine.settings import StylizeSettings, merge_settings, settings_for_stylizer
 from scenivid.engine.shot_state import ShotState
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.cores import Threads, available_cores, use_threads
@@ -75,7 +75,7 @@ def frames(
         CheckpointError: the style or the flow weights can't be loaded.
         ConfigError: the settings are incompatible.
     """
-    run = RunSettings.of(merge_settings(settings, options))
+    run = RunSettings.of(settings_for_stylizer(merge_settings(settings, options), stylizer))
     if not isinstance(source, Path | str):
         clips = _arrays_to_clips(source, run.reading.rate_hz or RATE_HZ)
         yield from stylize_clips(clips, run, stylizer=stylizer)
@@ -160,7 +160,7 @@ class FrameStylizer:
         if not 0 < pixel_aspect < inf:
             raise ConfigError(f"pixel_aspect must be a number above 0, got {pixel_aspect}")
         shape = FrameShape(width, height)
-        run = RunSettings.of(settings)
+        run = RunSettings.of(settings_for_stylizer(settings, stylizer))
         if run.size is not None and output_shape(run, shape)[:2] != shape[:2]:
             raise ConfigError("frames that are stylized one by one keep their size: scale them first")
         self._shape, self._dtype = (height, width), np.dtype(np.uint16 if deep else np.uint8)

@@ -9,7 +9,7 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.settings import StylizeSettings, with_plain_default
 from scenivid.errors import ConfigError
 from scenivid.options import OPTIONS, Option
 from scenivid.pixels import Pixels
@@ -24,7 +24,7 @@ class LiveControls:
 
     def __init__(self, settings: StylizeSettings) -> None:
         self._lock = threading.Lock()
-        self.settings = settings
+        self.settings = settings = with_plain_default(settings)
         """`update` replaces them as a whole, so reading them needs no lock."""
         self._split = 0.0
         installed = [entry.name for entry in entries(plugins=False) if entry.path is not None]

@@ -109,7 +109,12 @@ class LeadIn:
             deadline: the `time.monotonic` at which to stop; None analyses nothing.
         """
         settings = _analysis_settings(settings, time_s)
-        request = Request(RunSettings.of(settings), (source.height, source.width), model_cache=self._models)
+        request = Request(
+            RunSettings.of(settings),
+            (source.height, source.width),
+            model_cache=self._models,
+            still=source.still,
+        )
         if settings.effects.sky is None and plan_on_host(request).drawing is None:
             return ShotState(), 1.0
         key = source.path, stat_digest(source.path), settings, settings.model

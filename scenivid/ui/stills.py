@@ -167,7 +167,8 @@ class StillRenderer:
             known = settings if is_tracked else replace(settings, keep_face=None, character=None)
             with _open_origin(source, known) as reader:
                 aspect = cached_probe(source.path).sample_aspect
-                still = self._render(clip, known, long_side if whole else LONG_SIDE, aspect, reader, shot)
+                shown_side = long_side if whole else LONG_SIDE
+                still = self._render(clip, known, shown_side, aspect, reader, shot, source.still)
             if not is_small:
                 release_memory()  # that of networks which another frame shape has replaced
             return still
@@ -192,7 +193,7 @@ class StillRenderer:
         aspect = float(cached_probe(source.path).sample_aspect)
         with self._lock.hold(), _without_folders(files), _open_origin(source, settings) as reader:
             clip = self._frame(source, at, _render_long_side(source, choices))
-            return stylize_frame(clip, settings, self._models, None, aspect, reader, shot)
+            return stylize_frame(clip, settings, self._models, None, aspect, reader, shot, source.still)
 
     def faces(self, source: SourceFile, at: float, choices: Choices) -> list[dict[str, Any]]:
         """As `describe_faces`, for the frame at `at` seconds."""
@@ -310,10 +311,11 @@ class StillRenderer:
         aspect: Fraction = Fraction(1),
         reader: VideoReader | None = None,
         shot: ShotState | None = None,
+        is_image: bool = False,
     ) -> Still:
         start = time.perf_counter()
         notes: list[str] = []
-        after = stylize_frame(clip, settings, self._models, notes, float(aspect), reader, shot)
+        after = stylize_frame(clip, settings, self._models, notes, float(aspect), reader, shot, is_image)
         key = _timing_key(clip, settings)  # the first run includes loading the style, and doesn't count
         self._seconds[key] = (
             min(self._seconds[key], time.perf_counter() - start) if key in self._seconds else inf

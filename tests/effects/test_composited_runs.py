@@ -68,7 +68,7 @@ def test_a_canvas_changes_only_what_is_drawn(kind):
 
 
 def test_presets_give_defaults_that_options_override():
-    assert not StylizeSettings().effects
+    assert not StylizeSettings("aozora").effects
     assert StylizeSettings(style="Anime").effects == Effects("auto", 0.5, 1.0)
     assert not StylizeSettings(style="anime", sky="keep", glow=0, faces="keep").effects
     assert StylizeSettings(style="night", sky="DAY").effects.sky == "day"
@@ -85,7 +85,7 @@ def test_a_users_style_keeps_a_name_that_a_preset_has_now(tmp_path, style, monke
 
 def test_a_run_is_not_resumed_under_another_preset_with_the_same_weights(clip):
     plain, dusk, spelled_out = (
-        fingerprint_of(clip, StylizeSettings(**options))
+        fingerprint_of(clip, StylizeSettings(**{"style": "aozora"} | options))
         for options in ({}, {"style": "dusk"}, {"sky": "dusk", "glow": 0.6})
     )
     assert any("sky" in change for change in plain.differences(dusk))

@@ -8,6 +8,7 @@ import numpy as np
 from footage import INPUTS, read_frames
 
 from scenivid import StylizeSettings
+from scenivid.options import DEFAULT_STYLE
 from scenivid.styles.presets import built_in
 from scenivid.ui.choices import FORMATS
 from scenivid.weights.wheel import FACES
@@ -84,7 +85,7 @@ class Case(NamedTuple):
         options = {"quality": self.quality} | TIMING[self.timing] | EXTRAS[self.extra]
         if self.style in PAINTED:
             options |= {"painted": source.keyframes, "propagation": self.style}
-        else:
+        elif self.style != DEFAULT_STYLE:
             options["style"] = self.style
         files = {"mask": source.mask, "like": source.keyframes[0].rpartition("@")[0]}
         if self.extra in files:
@@ -114,21 +115,21 @@ class Case(NamedTuple):
         """The `entry_points.STEPS` that must run on a CPU."""
         has_model = self.style not in PAINTED
         is_video = self.input != "photo"
-        is_anime = self.style == "anime"
+        is_layered = self.style in ("scene", "anime")
         effects = StylizeSettings(self.style if has_model else "none", **EXTRAS[self.extra]).effects
         may_skip = has_model and is_video and self.entry != "FrameStylizer"
         may_warp = self.input != "alpha" and self.extra not in ("only", "mask") and self.quality != "best"
         needed = {
             "stylize": has_model,
             "deflicker": has_model and is_video and self.timing != "no-deflicker",
-            "matte": is_anime or effects.only,
-            "paints": is_anime and FACES.is_cached,
-            "expose": self.style in ("anime", "ink"),
-            "drawing": self.style in ("anime", "ink"),
+            "matte": is_layered or effects.only,
+            "paints": is_layered and effects.faces and FACES.is_cached,
+            "expose": is_layered or self.style == "ink",
+            "drawing": is_layered or self.style == "ink",
             "guard": self.extra == "guard",
             "palette": self.extra == "like",
             "interpolation": may_skip and self.timing == "interpolate",
-            "inbetweens": may_skip and may_warp and is_anime and self.timing == "default",
+            "inbetweens": may_skip and may_warp and is_layered and self.timing == "default",
             "twos": may_skip and self.timing == "twos",
             "faces": effects.faces and FACES.is_cached,
             "sky": effects.sky,

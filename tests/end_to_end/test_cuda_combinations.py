@@ -13,7 +13,7 @@ FACTORS = {
     "entry": ["stylize", "resume"],
     "input": ["8-bit", "hlg"],
     "output": ["mp4", "folder"],
-    "style": ["aozora", "anime"],
+    "style": ["scene", "aozora", "anime"],
 }
 OPTIONS = {"device": "auto", "flow": "raft-small", "batch": 2, "encoder": "cpu"}
 

@@ -24,7 +24,7 @@ COMPARED = [4, 11]
 GRAIN = 3
 """In 8-bit levels. Two shots are moving photographs, which would hardly flicker without it."""
 BLOCK = 16, 16
-LIMITS = {"anime": (8, 0.165), "aozora": (5, 0.04), "painted": (8, 0.2)}
+LIMITS = {"anime": (8, 0.165), "scene": (8, 0.165), "aozora": (5, 0.04), "painted": (8, 0.2)}
 """The mean difference in the worst block, in 8-bit levels, and the popping, in percent.
 
 JPEG and another processor's rounding give a difference of 2. Without deflickering or the history of surfaces,
@@ -50,7 +50,8 @@ def keyframes(frames, folder):
 
 
 @pytest.mark.parametrize(
-    "name", [pytest.param("anime", marks=needs_faces), "aozora", pytest.param("painted", marks=needs_faces)]
+    "name",
+    [pytest.param("anime", marks=needs_faces), "scene", "aozora", pytest.param("painted", marks=needs_faces)],
 )
 def test_a_video_matches_its_reference_and_hardly_pops(name, source, run_in_base, tmp_path):
     filmed = read_frames(source)

@@ -2,10 +2,8 @@
 
 import pytest
 
-from scenivid.engine import StylizeSettings
-
 
 @pytest.fixture
 def style() -> str:
-    """The default style: a built-in model, which runs in OpenVINO."""
-    return StylizeSettings().style
+    """A fast built-in model, which runs in OpenVINO."""
+    return "aozora"

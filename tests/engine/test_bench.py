@@ -69,7 +69,7 @@ def test_a_slow_start_makes_no_run_endlessly_fast(monkeypatch: pytest.MonkeyPatc
     )  # warming up, one frame, all eleven
     monkeypatch.setattr(measure, "measure_command", lambda words: next(used))
     info = probe(make_clip(tmp_path / "in.mp4", 64, 96, 11))
-    whole = measure._time_run(info, StylizeSettings(), 11)
+    whole = measure._time_run(info, StylizeSettings("aozora"), 11)
     assert (whole.ms_per_frame, whole.frames_per_s) == (200, pytest.approx(10 / 6))
 
 

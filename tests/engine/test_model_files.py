@@ -26,7 +26,12 @@ from scenivid.weights import wheel
 )
 def test_a_chain_names_its_models(options, names):
     assert (
-        set(build(Request(RunSettings.of(StylizeSettings(**options)), (64, 96))).resolved["models"]) == names
+        set(
+            build(
+                Request(RunSettings.of(StylizeSettings(**{"style": "aozora"} | options)), (64, 96))
+            ).resolved["models"]
+        )
+        == names
     )
 
 
@@ -40,7 +45,7 @@ def test_an_optional_face_model_cannot_come_or_go_unnoticed(tmp_path, monkeypatc
         loaded = {"flow": "dis", "face_models": "loaded"}
         return {
             "models": identify_models(
-                RunSettings.of(StylizeSettings(faces="anime")), Stylizer(), loaded, True
+                RunSettings.of(StylizeSettings("aozora", faces="anime")), Stylizer(), loaded, True
             )
         }
 
@@ -56,7 +61,7 @@ def test_a_resumed_run_ignores_an_optional_model_that_has_arrived_since(tmp_path
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path))
     extra = replace(wheel.EXTRAS["yunet"], sha256=hashlib.sha256(b"1").hexdigest())
     monkeypatch.setitem(wheel.EXTRAS, "yunet", extra)
-    settings = RunSettings.of(StylizeSettings(faces="anime"))
+    settings = RunSettings.of(StylizeSettings("aozora", faces="anime"))
     run = settings, Stylizer(), {"flow": "dis", "face_models": "loaded"}, True
     at_first = identify_models(*run)
     extra.path.parent.mkdir(parents=True)

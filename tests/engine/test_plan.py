@@ -135,15 +135,17 @@ def _summary(plan: Plan) -> dict[str, Any]:
 
 @pytest.mark.parametrize(("options", "source", "model", "device", "expected"), TABLE)
 def test_the_plan_follows_from_the_settings_and_the_facts(options, source, model, device, expected) -> None:
-    plan = make_plan(RunSettings.of(StylizeSettings(**options)), source, model, device)
+    plan = make_plan(RunSettings.of(StylizeSettings(**{"style": "aozora"} | options)), source, model, device)
     assert {name: _summary(plan)[name] for name in expected} == expected
-    assert plan == make_plan(RunSettings.of(StylizeSettings(**options)), source, model, device)
+    assert plan == make_plan(
+        RunSettings.of(StylizeSettings(**{"style": "aozora"} | options)), source, model, device
+    )
     if model is not None:
         assert {"inference size", "interpolation", "backend", "workers", "batch"} <= set(plan.reasons)
 
 
 def test_a_plan_is_frozen() -> None:
-    plan = make_plan(RunSettings.of(StylizeSettings()), HD, FAST, CPU)
+    plan = make_plan(RunSettings.of(StylizeSettings("aozora")), HD, FAST, CPU)
     with pytest.raises(FrozenInstanceError):
         plan.batch = 2  # type: ignore[misc]
 
@@ -167,7 +169,11 @@ def test_build_logs_the_reasons_for_verbose(caplog: pytest.LogCaptureFixture) ->
 )
 def test_effects_share_the_flow_of_deflickering_if_it_links_the_frames_they_draw(options, model, expected):
     assert (
-        make_plan(RunSettings.of(StylizeSettings(sky="day", **options)), HD, model, CPU).step_motion
+        make_plan(
+            RunSettings.of(StylizeSettings(sky="day", **{"style": "aozora"} | options)), HD, model, CPU
+        ).step_motion
         == expected
     )
-    assert not make_plan(RunSettings.of(StylizeSettings(glow=0.5, **options)), HD, model, CPU).step_motion
+    assert not make_plan(
+        RunSettings.of(StylizeSettings(glow=0.5, **{"style": "aozora"} | options)), HD, model, CPU
+    ).step_motion

@@ -134,7 +134,9 @@ def test_stylizing_yuv_equals_stylizing_rgb(
     tmp_path: Path, consistency: float, paint: int | str, strength: float, layout: Layout
 ) -> None:
     path = _video(tmp_path / "in.mp4", "bt709", False)
-    settings = StylizeSettings(consistency=consistency, paint=paint, strength=strength, device="cpu")
+    settings = StylizeSettings(
+        "aozora", consistency=consistency, paint=paint, strength=strength, device="cpu"
+    )
     with open_video(path) as reader:
         plain, stored = list(reader.clips(1)), list(reader.stored_clips(1))
     images = []
@@ -192,7 +194,7 @@ def test_a_failed_frame_keeps_its_yuv_bytes(tmp_path: Path) -> None:
             return image * float("nan"), None
 
     notes: list[str] = []
-    settings = StylizeSettings(device="cpu", on_error="keep")
+    settings = StylizeSettings("aozora", device="cpu", on_error="keep")
     with open_video(path) as reader:
         stored = list(reader.stored_clips(1))
     chain = build(

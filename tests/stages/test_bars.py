@@ -68,7 +68,7 @@ def run_stages(
     frames: Sequence[Pixels], way: str, first: int = 0, states: States = (), **settings: Any
 ) -> list[Any]:
     """The parts that a run gives, with segments of three frames."""
-    asked, style = StylizeSettings(**{"flow": "none", "batch": 2, **settings}), Negative()
+    asked, style = StylizeSettings(**{"style": "aozora", "flow": "none", "batch": 2, **settings}), Negative()
     stored, tensors = (LAYOUT if way == "stored" else None), way == "tensors"
     chain = build(
         Request(

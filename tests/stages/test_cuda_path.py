@@ -32,7 +32,7 @@ from scenivid.styles.stylizer import make_stylizer
 from scenivid.styles.translator.network import Translator
 
 SIZE = (96, 128)
-SETTINGS = StylizeSettings(flow="none", batch=2, tile="none", ink=0.5, strength=0.9)
+SETTINGS = StylizeSettings("aozora", flow="none", batch=2, tile="none", ink=0.5, strength=0.9)
 
 
 @pytest.fixture

@@ -38,7 +38,9 @@ from scenivid.weights import download
 from scenivid.weights.catalogue import RAFT_LARGE, RAFT_SMALL
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*CUDA is not available")
-SETTINGS = StylizeSettings(device="cuda", decoder="pyav", codec="ffv1", batch=2, tile="none", serial=True)
+SETTINGS = StylizeSettings(
+    "aozora", device="cuda", decoder="pyav", codec="ffv1", batch=2, tile="none", serial=True
+)
 FALLBACK = "optical flow uses DIS on the CPU, because RAFT is unavailable"
 
 

@@ -34,7 +34,7 @@ def test_line_width_gets_a_note_where_it_has_no_effect():
     notes = []
     stylize_frame(
         Clip(disc().transpose(2, 0, 1)[None].copy(), (Fraction(0),)),
-        StylizeSettings(line_width=2),
+        StylizeSettings("aozora", line_width=2),
         notes=notes,
     )
     assert any("--line-width" in note for note in notes)

@@ -52,7 +52,7 @@ def choose_style(style, device):
     if style != "translator":
         return scenivid.StylizeSettings(style=style), None
     card = scenivid.ModelCard(name=style, architecture=style)
-    return scenivid.StylizeSettings(), make_stylizer(Translator(), card, device, "auto", smoothing=4)
+    return scenivid.StylizeSettings("aozora"), make_stylizer(Translator(), card, device, "auto", smoothing=4)
 
 
 def held_bytes(batch):

@@ -33,7 +33,7 @@ from scenivid.styles.interface import TensorAdapter
 
 CUTS = (0, 9, 27)
 """The cuts among the first frames of `make_video`."""
-KEYS = StylizeSettings(key_frames=3, device="cpu")
+KEYS = StylizeSettings("aozora", key_frames=3, device="cpu")
 NO_GPU = pytest.mark.skipif(not torch.cuda.is_available(), reason="needs a CUDA device")
 DEVICES = ["cpu:0", pytest.param("cuda", marks=[pytest.mark.gpu, NO_GPU])]
 """Devices on which only networks run; the first is the CPU under a name that is treated as a GPU's."""
@@ -106,7 +106,7 @@ def test_cuts_are_key_frames(tmp_path: Path) -> None:
 @pytest.mark.parametrize("wanted", [0, 5, "all"])
 def test_other_intervals_are_refused(wanted: int) -> None:
     with pytest.raises(ConfigError, match="key_frames must be auto or 1 to 4"):
-        StylizeSettings(key_frames=wanted)
+        StylizeSettings("aozora", key_frames=wanted)
 
 
 @pytest.mark.parametrize("device", DEVICES)

@@ -82,7 +82,7 @@ def shot(seed, shares=None, height=SIZE[0]):
 
 
 def run(frames, tensors=False, **options):
-    settings = scenivid.StylizeSettings(serial=True, **options)
+    settings = scenivid.StylizeSettings(serial=True, **{"style": "aozora"} | options)
     chain = build(
         Request(RunSettings.of(settings), frames.shape[1:3], "cpu", stylizer=Copy(), tensors=tensors)
     )

@@ -96,7 +96,7 @@ class _Lined(Failing):
 
 
 def test_lines_are_deflickered_and_drawn_at_full_size() -> None:
-    settings = StylizeSettings(flow="none", paint=64)
+    settings = StylizeSettings("aozora", flow="none", paint=64)
     y, x, t = torch.meshgrid(torch.arange(128), torch.arange(192), torch.arange(3), indexing="ij")
     bands = (127 + 90 * torch.sin((x + 2 * y + 5 * t) / 15)).to(torch.uint8)
     pts = tuple(Fraction(index, 25) for index in range(3))
@@ -125,5 +125,5 @@ def test_only_a_gpu_asks_for_frames_in_batches(monkeypatch, tmp_path, device, ba
     monkeypatch.setattr("scenivid.engine.session.open_video", opened)
     (tmp_path / "in.mp4").write_bytes(b"a film")
     with pytest.raises(InputError, match="seen enough"):
-        stylize(tmp_path / "in.mp4", tmp_path / "out.mp4", StylizeSettings(device=device))
+        stylize(tmp_path / "in.mp4", tmp_path / "out.mp4", StylizeSettings("aozora", device=device))
     assert asked == [batches]

@@ -22,7 +22,7 @@ from scenivid.errors import ConfigError
 from scenivid.stages.shots import SegmentLengths
 
 pytestmark = pytest.mark.torch
-TWOS = StylizeSettings(twos=True, device="cpu")
+TWOS = StylizeSettings("aozora", twos=True, device="cpu")
 PAN, WALK, SIDE, TOP = 3, 5, 40, 60
 
 
@@ -74,7 +74,7 @@ def test_resumed_and_distributed_runs_give_the_same_bytes(
 
 def test_a_record_of_an_earlier_release_counts_as_without_twos(tmp_path: Path) -> None:
     video = make_video(tmp_path / "in.mp4")
-    now = Fingerprint.of(video, StylizeSettings(), None)
+    now = Fingerprint.of(video, StylizeSettings("aozora"), None)
     before = replace(now, settings={name: value for name, value in now.settings.items() if name != "twos"})
     assert before.differences(now) == []
     assert before.differences(Fingerprint.of(video, TWOS, None)) == ["twos was False, is now True"]
@@ -89,7 +89,7 @@ def test_where_drawings_cannot_be_held_a_note_says_so(tmp_path: Path) -> None:
 
 def test_it_does_not_go_with_kept_hdr() -> None:
     with pytest.raises(ConfigError, match="--twos can't be combined with --hdr keep"):
-        StylizeSettings(twos=True, hdr="keep")
+        StylizeSettings("aozora", twos=True, hdr="keep")
 
 
 def test_subtitles_and_a_crosshair_stay_in_place_while_the_camera_pans() -> None:

@@ -317,4 +317,4 @@ def test_a_broken_installed_file_spoils_no_other_style(folder, clip, caplog):
     (models := folder.parent / "home" / "models").mkdir(parents=True)
     written("base = ", models / "broken.toml")
     assert "broken" not in [entry.name for entry in entries()] and "broken.toml" in caplog.text
-    assert stylize(clip, "out.mkv", StylizeSettings(duration=Fraction(1, 100))).frames == 1
+    assert stylize(clip, "out.mkv", StylizeSettings("aozora", duration=Fraction(1, 100))).frames == 1

@@ -25,7 +25,7 @@ def test_the_defaults_match_the_command_line_and_are_passed_explicitly() -> None
     assert Choices().settings() == StylizeSettings()
     assert (
         Choices().command("in.mp4", "out.mp4", False)
-        == "scenivid stylize in.mp4 out.mp4 --style aozora --strength 1 --consistency 0.7"
+        == "scenivid stylize in.mp4 out.mp4 --style scene --strength 1 --consistency 0.7"
         " --inference-size auto"
     )
 
@@ -72,7 +72,7 @@ def test_every_choice_is_on_the_command_line_which_understands_it() -> None:
 def test_on_windows_the_command_line_is_powershells(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "platform", "win32")
     line = Choices().command(r"C:\clips\it’s $(x) & 'y'.mp4", r"C:\out.mp4", False)
-    assert line.startswith(r"scenivid stylize 'C:\clips\it’’s $(x) & ''y''.mp4' C:\out.mp4 --style aozora ")
+    assert line.startswith(r"scenivid stylize 'C:\clips\it’’s $(x) & ''y''.mp4' C:\out.mp4 --style scene ")
 
 
 @pytest.mark.parametrize(

@@ -117,7 +117,11 @@ def test_a_resized_video_shows_the_same_image_at_the_same_times(tmp_path, make, 
 
 def test_hdr_is_kept_at_another_size(tmp_path):
     make_clips.hdr10(source := tmp_path / "in.mp4")
-    stylize(source, tmp_path / "out.mp4", StylizeSettings(hdr="keep", size="200%", duration=Fraction(1, 10)))
+    stylize(
+        source,
+        tmp_path / "out.mp4",
+        StylizeSettings("aozora", hdr="keep", size="200%", duration=Fraction(1, 10)),
+    )
     before, after = _read(source)[0], _read(tmp_path / "out.mp4")[0]
     assert after.color.hdr and after.width == 2 * before.width
 

@@ -23,7 +23,7 @@ from scenivid.cli.parameters import FiniteRange, NonEmptyPath
 from scenivid.cli.render import default_output, render_video
 from scenivid.cli.workers import worker_options
 from scenivid.errors import ConfigError
-from scenivid.options import PROPAGATIONS
+from scenivid.options import PLAIN_STYLE, PROPAGATIONS
 
 EXAMPLES = (
     "scenivid stylize examples/clip.mp4 --style anime",
@@ -31,7 +31,7 @@ EXAMPLES = (
     "scenivid stylize examples/clip.mp4 cel.mp4 --style cel --start 0.5",
     "scenivid stylize examples/clip.mp4 frames/ --duration 0.2 --strength 0.6",
 )
-_STYLE_HINT = "This is the default style. For line art, a painted sky and anime faces, pass --style anime."
+_STYLE_HINT = "This is the default style. For a painted sky and anime faces, pass --style anime."
 _COMMON = """style strength ink sky glow faces only consistency painted start duration quality size codec
     resume overwrite"""
 _HEADINGS = VIDEO_HEADINGS | {"Accepted for existing scripts": "minutes"}
@@ -97,14 +97,26 @@ def command(
     """
     settings = settings_from(options)
     if output is None:
-        output = default_output(source, "painted" if painted else settings.style, settings.codec)
+        output = (
+            default_output(source, "painted", settings.codec) if painted else _name_output(source, settings)
+        )
     if not painted and propagation != "auto":
         raise click.UsageError("--propagation needs keyframes: pass --painted too")
     prepare = partial(_with_keyframes, source, output, painted, propagation, settings) if painted else None
     render_video(source, output, settings, workers=workers, ray=ray, as_json=as_json, prepare=prepare)
-    is_default = click.get_current_context().get_parameter_source("style") is ParameterSource.DEFAULT
-    if is_default and not painted and not as_json and terminal.is_interactive():
+    if settings.look.is_default and not painted and not as_json and terminal.is_interactive():
         terminal.say(_STYLE_HINT)
+
+
+def _name_output(source: Path, settings: Any) -> Path:
+    """Return the default output. A stopped run that began with the former default style keeps its name."""
+    from scenivid.engine.segments.journal import interrupted_fingerprint
+
+    output = default_output(source, settings.style, settings.codec)
+    if not (settings.resume and settings.look.is_default) or interrupted_fingerprint(output):
+        return output
+    former = default_output(source, PLAIN_STYLE, settings.codec)
+    return former if interrupted_fingerprint(former) else output
 
 
 def _with_keyframes(

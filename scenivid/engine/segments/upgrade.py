@@ -20,8 +20,9 @@ import numpy as np
 
 from scenivid.engine.fingerprint import DRAWING_VERSION, Fingerprint, file_digest, weights_digest
 from scenivid.engine.run_settings import KeyframeSource, style_source, with_keyframes
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.settings import StylizeSettings, with_plain_default
 from scenivid.errors import ScenividError
+from scenivid.options import PLAIN_STYLE
 from scenivid.stages.pipeline import CURRENT_NAMES
 from scenivid.stages.shots import States
 from scenivid.stages.stylize.palette_transfer import PaletteState, ToneMap
@@ -31,11 +32,11 @@ from scenivid.styles.zoo import card_of
 from scenivid.video.open import probe
 
 _UNCHANGED_SINCE = {
-    "flats": 7,
+    "flats": 8,
     "faces": 7,
     "only": 7,
     "onnx": 6,
-    "sky": 4,
+    "sky": 8,
     "textures": 3,
 }
 """The `DRAWING_VERSION` since which each feature has been drawn, and its state stored, as it is now."""
@@ -101,7 +102,9 @@ def upgrade_fingerprint(previous: Fingerprint, current: Fingerprint) -> Fingerpr
 
 
 def adopt_settings(previous: Fingerprint, settings: StylizeSettings) -> StylizeSettings:
-    """Adopt the model version, quality and keyframe cache with which an interrupted run began."""
+    """Adopt the default style, model version, quality and keyframe cache with which a stopped run began."""
+    if has_former_default(previous):
+        settings = with_plain_default(settings)
     if settings.quality == "standard" and previous.settings.get("quality", "best") == "best":
         settings = replace(settings, quality="best")
     file, usable = _keyframe_cache(previous)
@@ -110,6 +113,11 @@ def adopt_settings(previous: Fingerprint, settings: StylizeSettings) -> StylizeS
         return with_keyframes(settings, file)  # it was made from the same keyframes
     settings = _adopt_index(previous, settings)
     return replace(settings, style=model_version_of(settings.style, previous))
+
+
+def has_former_default(previous: Fingerprint) -> bool:
+    """Whether a run has the default style of releases up to 1.4. No record says whether it was named."""
+    return previous.settings.get("style") in (PLAIN_STYLE, *earlier_versions(PLAIN_STYLE))
 
 
 def model_version_of(style: str, previous: Fingerprint) -> str:

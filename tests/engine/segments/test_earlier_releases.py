@@ -82,17 +82,17 @@ def _stop_in_release(folder, settings, drawing, **stored):
 @pytest.mark.parametrize(
     ("options", "since"),
     [
-        ({"style": "ink"}, 7),
-        ({"style": "anime"}, 7),
+        ({"style": "ink"}, 8),
+        ({"style": "anime"}, 8),
         ({"faces": "anime"}, 7),
         ({"only": "people"}, 7),
-        ({"sky": "day"}, 4),
+        ({"sky": "day"}, 8),
         ({"glow": 0.5}, 1),
         ({"style": "none"}, 1),
     ],
 )
 def test_only_what_is_drawn_differently_now_is_rendered_again(tmp_path, caplog, options, since, drawing):
-    settings = StylizeSettings(resume=True, **options)
+    settings = StylizeSettings(resume=True, **{"style": "aozora"} | options)
     _stop_in_release(tmp_path, settings, drawing)
     assert _continues(tmp_path, settings) == (drawing >= since)
     assert ("rendering again from the start" in caplog.text) == (drawing < since)
@@ -136,7 +136,7 @@ def test_an_onnx_model_begins_again_only_if_it_was_misread(tmp_path, gain, conti
 
 
 def test_models_that_were_not_recorded_are_recorded_from_now_on(tmp_path):
-    settings = StylizeSettings(resume=True, sky="day")
+    settings = StylizeSettings("aozora", resume=True)
     _stop_in_release(tmp_path, settings, 4)
     with open_journal(tmp_path / "out.mp4", fingerprint_of(tmp_path / "in.mp4", settings), True) as journal:
         journal.record_resolved({"begun": "earlier", "models": {"sky-segmenter": "a"}})
@@ -209,4 +209,4 @@ def test_a_run_that_reused_tiles_keeps_its_history_and_its_weights(history):
 
 def test_a_draft_that_began_with_interpolation_continues_with_it(tmp_path):
     journal = Journal(tmp_path, Fingerprint("a", "b", {}), resolved={"key_frames": 4})
-    assert journal.pin(StylizeSettings(quality="draft")).interpolate == "auto"
+    assert journal.pin(StylizeSettings("aozora", quality="draft")).interpolate == "auto"

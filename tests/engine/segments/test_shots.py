@@ -98,7 +98,7 @@ def test_after_a_segment_that_ends_at_a_cut_a_new_chain_gives_the_same_frames(
             assert np.array_equal(one.result.array, other.result.array)
 
 
-@pytest.mark.parametrize(("style", "found"), [(StylizeSettings().style, SPLITS), ("none", [10, 20])])
+@pytest.mark.parametrize(("style", "found"), [("aozora", SPLITS), ("none", [10, 20])])
 def test_a_scan_finds_where_the_video_can_be_split(
     video: Path, settings: StylizeSettings, found: list[int]
 ) -> None:

@@ -34,7 +34,7 @@ const SIZES = { thumbnail: { thumbnail: true }, draft: { small: true }, screen: 
 const WAIT_S = { first: 0.3, patient: 1 };
 
 /** The first is the default, and neighbours differ the most. Installed styles follow. */
-const ORDER = ["anime", "ink", "watercolor", "gouache", "night", "retro", "dusk", "cel", "gouache", "aozora"];
+const ORDER = ["anime", "ink", "watercolor", "gouache", "scene", "night", "retro", "dusk", "cel", "aozora"];
 const rank = ({ name }: ApiStyle) => (ORDER.includes(name) ? ORDER.indexOf(name) : ORDER.length);
 
 const exportFields = (what: Export) => ({ ...what, language: language.value });
