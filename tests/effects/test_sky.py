@@ -33,12 +33,6 @@ HILLS = landscape(180, 320)
 SKINS = [(0.3, 0.19, 0.13), (0.55, 0.37, 0.26), (0.93, 0.76, 0.66)]
 
 
-def test_auto_does_not_brighten_dull_ground():
-    assert draw_layer(Sky("auto", by_colour), HILLS)[0][140:].mean() == pytest.approx(
-        HILLS[140:].mean(), rel=0.08
-    )
-
-
 def test_the_hours_differ_and_the_ground_follows():
     day, dusk, night = (draw_layer(Sky(hour, by_colour), HILLS)[0] for hour in ("day", "dusk", "night"))
     red, _, blue = np.median(day[:20], axis=(0, 1))

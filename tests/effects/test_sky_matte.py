@@ -122,6 +122,28 @@ def test_the_matte_keeps_a_wire_that_the_segmenter_misses_and_leaves_no_fringe()
     assert (night[mixed].mean(axis=1) - above[mixed].mean(axis=1)).max() < 0.1
 
 
+def test_a_wire_stays_among_clouds_of_high_contrast():
+    rgb = landscape(360, 640)
+    probability = by_colour(rgb).sky
+    rgb[:170] *= 0.7 + 0.3 * np.sin(np.arange(170) / 8)[:, None, None]
+    wire = cv2.line(np.zeros((360, 640)), (0, 40), (640, 110), 1, 1) > 0
+    rgb[wire] = 0.05
+    assert matte_of(rgb, probability)[:150][wire[:150]].mean() < 0.2
+
+
+def test_auto_leaves_no_halo_of_old_sky_between_twigs():
+    rgb = landscape(360, 640)
+    found = by_colour(rgb)
+    found.sky[10:45, 50:70] = 0.5
+    rgb[40:180, 200:280] -= 0.04
+    rgb[40:180, 200:280:16] = 0.1
+    with_twigs = draw_layer(Sky("auto", lambda _: found, variation=1), rgb)[0]
+    without = draw_layer(Sky("auto", by_colour, variation=1), landscape(360, 640))[0]
+    gaps = np.s_[50:100, 208:270:16]
+    assert np.abs(with_twigs - without)[gaps].mean() < 0.5 * np.abs(rgb - without)[gaps].mean()
+    assert with_twigs[50:100, 232].mean() < 0.3
+
+
 def test_a_bird_and_a_faint_wire_stay():
     rgb, _ = blue_sky()
     probability = cv2.resize(by_colour(rgb).sky, (320, 180))

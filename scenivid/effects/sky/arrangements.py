@@ -359,5 +359,6 @@ ARRANGEMENTS: dict[str, tuple[Callable[[CloudCollector], None], ...]] = {
     "mackerel": (_sheet, _stream),
     "bands": (_bands, _fan),
     "overcast": (_deck, _rolls, _breaking, _squall, _veils),
+    "summer": (_tower, _range, _gateway, _scattered, _islands),
 }
 """For each kind of sky. A shot keeps one arrangement all round."""

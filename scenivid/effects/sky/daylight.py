@@ -1,4 +1,4 @@
-"""Reads the exposure, the time of day and the mood of footage. Colours are RGB in 0..1."""
+"""Reads the exposure and the time of day of footage. Colours are RGB in 0..1."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from scenivid.imaging.planes import Plane
 
 SAMPLES = np.s_[::4, ::4]
 """The pixels of `Scene.small` that suffice for statistics."""
-_SKY_FROM = 0.8
+SKY_FROM = 0.8
 """Probability from which a sample is pure sky."""
 _GROUND_UP_TO = 0.2
 """Probability up to which it is pure ground."""
@@ -31,8 +31,6 @@ class _Quantiles:
     """For warmth and rosiness, which only the sun's side has."""
     glow: float = 0.97
     """For the warmth of a narrow band on the horizon."""
-    chroma: float = 0.95
-    """A few coloured things show that footage isn't black and white."""
 
 
 @dataclass(frozen=True)
@@ -98,10 +96,10 @@ def read_midtone(rgb: Plane, sky: Plane) -> float:
     return float((luma_of(rgb[SAMPLES]) * ground).sum() / ground.sum())
 
 
-def read_sky(rgb: Plane, sky: Plane) -> tuple[str, Plane] | None:
-    """The results of `hour_of` and `read_mood`, given the probability of sky; None if no sky is certain."""
+def read_sky(rgb: Plane, sky: Plane) -> tuple[str, float] | None:
+    """The time of day and the lit ground's luma, given the probability of sky; None if none is certain."""
     samples = rgb[SAMPLES]
-    colours = samples[sky[SAMPLES] > _SKY_FROM]
+    colours = samples[sky[SAMPLES] > SKY_FROM]
     if not len(colours):
         return None
     ground = samples[sky[SAMPLES] < _GROUND_UP_TO]
@@ -109,7 +107,7 @@ def read_sky(rgb: Plane, sky: Plane) -> tuple[str, Plane] | None:
         highlights = float(np.quantile(luma_of(ground[None]), _QUANTILES.lit_ground))
     else:
         highlights = read_highlights(rgb)
-    return hour_of(colours, highlights), read_mood(colours, samples)
+    return hour_of(colours, highlights), highlights
 
 
 def hour_of(colours: Plane, highlights: float = 0.0) -> str:
@@ -139,14 +137,3 @@ def hour_of(colours: Plane, highlights: float = 0.0) -> str:
         return "dusk" if is_twilight else "overcast"
     is_grey = blueness < (_SKY.blue_if_dim if is_dim else _SKY.blue)
     return "overcast" if is_grey and brightness < _SKY.white else "day"
-
-
-def read_mood(colours: Plane, rgb: Plane) -> Plane:
-    """The sky's lower RGB, its upper RGB and the image's chroma, [7]. `colours`, [n, 3], run downwards."""
-    third = -(-len(colours) // 3)
-    upper = colours[:third]
-    blueness = upper[:, 2] - upper[:, 0]
-    clear = upper[blueness >= np.median(blueness)].mean(0)
-    smallest = -value_of(-rgb)
-    chroma = np.quantile(value_of(rgb) - smallest, _QUANTILES.chroma)
-    return np.array([*colours[-third:].mean(0), *clear, chroma], np.float32)

@@ -9,6 +9,7 @@ import numpy as np
 
 from scenivid.effects.sky.daylight import hour_of
 from scenivid.effects.sky.layout import SkyLayout
+from scenivid.effects.sky.mood import Mood
 from scenivid.effects.sky.pose import FLAT
 from scenivid.effects.sky.view import DENSEST, SkyView
 from scenivid.errors import InputError
@@ -86,7 +87,7 @@ class ImageSky:
         view: SkyView,
         like: Canvas,
         drift_s: float = 0.0,
-        mood: Plane | None = None,
+        mood: Mood | None = None,
     ) -> Canvas:
         """The image in the view's rows, in the format of `like`. It neither drifts nor changes colour."""
         aspect = self._image.shape[1] / self._image.shape[0]

@@ -51,6 +51,8 @@ class _Lines:
     """Mean slopes of the source's luma per pixel, from a clear sky to clouds of high contrast."""
     cloud_thresholds: tuple[float, ...] = (0.0, 0.15, 1.0)
     """What each of those slopes adds to the threshold, since a style outlines real clouds too."""
+    wire: Range = (0.18, 0.28)
+    """Darkness in the source from which a line stays among any clouds. A cloud's edge is a step there."""
     steepest: float = 0.012
     """The most that a pixel adds to the mean slope, so that one edge doesn't pass for clouds."""
     cloud_reach: float = 1 / 25
@@ -158,13 +160,14 @@ class SkyKey:
 
 
 def find_key(
-    filmed: Plane, drawn: Plane, lines: Plane, sky: Plane, side: int, from_rgb: Plane
+    filmed: Plane, drawn: Plane, lines: Plane, wires: Plane, sky: Plane, side: int, from_rgb: Plane
 ) -> SkyKey | None:
     """Analyse the upper rows of an image whose long side is `side`; None if they show no certain sky.
 
     Args:
         filmed, drawn: the source and the stylized image as RGB, [h, w, 3].
         lines: the relative darkness of the latter's thin structures, [h, w].
+        wires: the same of the source's.
         sky: the segmenter's probability, [h, w].
         from_rgb: as in `Canvas`.
     """
@@ -174,7 +177,7 @@ def find_key(
     shapes *= smoothstep(sky, *_SHAPES.possible) * (1 - find_poles(luma, sky, side))
     certain = smoothstep(shapes, *_SHAPES.certain)
 
-    line_threshold = _line_threshold(luma, lines, certain, side)
+    line_threshold = _line_threshold(luma, lines, wires, certain, side)
     outlines = smoothstep(lines - line_threshold, *_LINES.outline)
     outlined = cv.morphologyEx(outlines, cv2.MORPH_CLOSE, square(side * _LINES.band))
     free = _without_islands(certain * (1 - outlined))
@@ -204,10 +207,11 @@ def find_key(
     )
 
 
-def _line_threshold(luma: Plane, lines: Plane, certain: Plane, side: int) -> Plane:
+def _line_threshold(luma: Plane, lines: Plane, wires: Plane, certain: Plane, side: int) -> Plane:
     skyline = square(side * _LINES.skyline)
     open_sky = cv.erode(certain, skyline)
     clouds = np.interp(_cloud_slope(luma, open_sky, side), _LINES.cloud_slopes, _LINES.cloud_thresholds)
+    clouds *= 1 - smoothstep(wires, *_LINES.wire)
     threshold: Plane = _LINES.faintest + clouds.astype(np.float32) * cv.blur(open_sky, skyline.shape)
     threshold += _LINES.brushwork * np.median(np.append(lines[open_sky > 0.5], np.float32(0)))
     return threshold

@@ -12,11 +12,12 @@ from scenivid.effects.scene import Scene
 from scenivid.effects.sky.daylight import read_highlights, read_midtone, read_sky
 from scenivid.effects.sky.ground import relight, skylight
 from scenivid.effects.sky.image import ImageSky
-from scenivid.effects.sky.layout import SkyLayout, compose
+from scenivid.effects.sky.layout import SkyLayout, compose, restrain
 from scenivid.effects.sky.lights import add_lights
 from scenivid.effects.sky.matte import sky_matte
+from scenivid.effects.sky.mood import Mood, read_mood
 from scenivid.effects.sky.painted import PaintedSky
-from scenivid.effects.sky.palettes import HOURS, SkyPalette, match_mood, palette_at
+from scenivid.effects.sky.palettes import HOURS, SkyPalette, palette_at
 from scenivid.effects.sky.pose import CameraPose
 from scenivid.effects.sky.presence import Presence, Segmenter, eager, observe
 from scenivid.effects.sky.tracking import SIDE, Tracking, start_tracking, track
@@ -29,6 +30,7 @@ from scenivid.imaging.pointwise import Range
 from scenivid.imaging.resampling import resize
 from scenivid.jit.kernels import clamp, lerp
 from scenivid.motion.consistency import working_size
+from scenivid.motion.handover import Handover
 
 NO_SKY = "No sky was replaced: no sky was found, or it could not be identified with certainty"
 _HOUR_S = 1.5
@@ -37,6 +39,8 @@ _ADAPT_S = 3.0
 """Time constant with which the light adapts to the footage's exposure."""
 _CROSSFADE_S = 0.2
 """How long the clouds of one shot take to become those of the next, at the end of a transition."""
+_MISFIT_MARGIN = 2.0
+"""The factor by which `Mood.misfit` must pass its limit to reverse the decision within a shot."""
 _ELAPSED_S = (1e-3, 0.25)
 """Limits of the time between two frames, so that a gap in the timestamps switches nothing at once."""
 _DAYTIME = ("day", "overcast")
@@ -65,8 +69,6 @@ class _Relighting:
 
     exposure: Range = (0.15, 0.6)
     """Brightness of the highlights for none and for all of it; dark footage would turn black."""
-    own_hour: float = 0.3
-    """Its share in footage that was filmed at dusk or at night, and has that light already."""
     dull: Range = (0.58, 0.25)
     """Mean luma over which the ground is brightened to suit the sky."""
 
@@ -102,9 +104,13 @@ class SkyState:
     """Weight of each of `HOURS` in the palette."""
     doubt_s: float = 0.0
     """How long the footage has suggested another time of day."""
-    mood: Plane | None = None
+    mood: Mood | None = None
     """With `auto`, the result of `read_mood`, filtered over time."""
     outgoing: OutgoingSky | None = None
+    fits: bool = True
+    """Whether a painted sky fits the shot. If not, `auto` keeps the filmed one."""
+    painted: float = 1.0
+    """Follows `fits` in a crossfade, 0..1."""
 
 
 class Sky:
@@ -133,6 +139,7 @@ class Sky:
         self._outgoing_backdrop = self._backdrop if isinstance(sky, Path) else PaintedSky()
         self._hour = self._backdrop.hour if isinstance(self._backdrop, ImageSky) else str(sky)
         self._segmenter = eager(segmenter) if is_eager else segmenter
+        self._is_eager = is_eager
         self._shot: SkyState | None = None
         self._presence: Presence | None = None  # of the frame at `_time_s`, which may be ahead of `_shot`
         self._time_s = 0.0
@@ -159,14 +166,11 @@ class Sky:
     def __call__(self, scene: Scene) -> None:
         shot, highlights = self.follow(scene)
         assert shot.hours is not None
-        palette = match_mood(palette_at(shot.hours), shot.mood)
-        opacity = shot.presence.opacity
+        palette = palette_at(shot.hours)
+        opacity = shot.presence.opacity * shot.painted
         if self._hour != "auto":
             scene.skipped("sky", NO_SKY)  # `_replace` overrules this
         relit = float(smoothstep(shot.exposure, *_RELIGHTING.exposure))
-        if self._hour == "auto":
-            daytime = float(sum(shot.hours[HOURS.index(hour)] for hour in _DAYTIME))
-            relit *= lerp(_RELIGHTING.own_hour, 1, daytime)
         without = None
         if opacity < 1:
             without = scene.result.copy() if opacity > 0 else scene.result
@@ -174,7 +178,10 @@ class Sky:
                 relight(without, scene.display_size, palette, relit)
         if opacity > 0:
             levels = np.array([_FADES_BELOW[hour] for hour in HOURS], np.float32)
-            lit = max(float((shot.hours * levels).sum()), _FADES_BELOW_SHARE * shot.exposure)
+            level = float((shot.hours * levels).sum())
+            if shot.mood is not None:  # a sky in the footage's colours is dim already
+                level *= 1 - shot.mood.fidelity
+            lit = max(level, _FADES_BELOW_SHARE * shot.exposure, 1e-3)
             self._replace(scene, shot, palette, relit, min(1.0, highlights / lit))
             if without is not None:
                 scene.result.mix(without, 1 - opacity)
@@ -204,8 +211,11 @@ class Sky:
         grey, valid = _tracked_image(scene)
         seen = shot.hour
         if self._hour == "auto" and (reading := read_sky(scene.small, presence.probability)):
-            seen, mood = reading
-            shot = replace(shot, mood=mood if shot.mood is None else lerp(shot.mood, mood, rate))
+            seen, lit_ground = reading
+            mood = read_mood(scene.small, presence.probability, seen, lit_ground)
+            if not self._is_eager:
+                shot = _follow_fit(shot, mood, handover, elapsed_s)
+            shot = replace(shot, mood=shot.mood.approach(mood, rate) if shot.mood else mood)
         if shot.layout is None or shot.tracking is None or shot.hours is None:
             shot = replace(shot, hour=seen, hours=_only(seen))
             return self._compose(scene, shot, presence.probability, grey, valid)
@@ -226,6 +236,8 @@ class Sky:
         """Lay out new clouds for the probability of `sky`, and fix them to this frame."""
         inside = sky * _inside(scene, scene.small.shape)
         layout = compose(scene.small, inside, scene.time_s, shot.hour, self._variation)
+        if self._hour == "auto":
+            layout = restrain(layout, shot.hour)
         return replace(shot, layout=layout, tracking=start_tracking(grey, layout.horizon, valid))
 
     def _replace(
@@ -234,19 +246,24 @@ class Sky:
         assert shot.layout is not None and shot.tracking is not None and shot.hours is not None
         result = scene.result
         matte = sky_matte(scene, shot.presence.probability)
+        is_auto = self._hour == "auto"  # the sky then takes the ground's light, and casts none
         if matte is None:
-            relight(result, scene.display_size, palette, relit)
+            if not is_auto:
+                relight(result, scene.display_size, palette, relit)
             return
         scene.applied("sky")
         rows, hours = len(matte.alphas[0]), shot.hours
         water = shot.presence.water
         # Water also mirrors the sky below the matte, whose last row changes from frame to frame.
         painted_rows = rows if water is None else result.size[0]
+        mood = shot.mood
+        if mood is not None:
+            mood = mood.grade(scene.small, result.read(size=scene.small.shape[:2]), shot.presence.probability)
 
         def render(backdrop: ImageSky | PaintedSky, layout: SkyLayout, pose: CameraPose) -> Canvas:
             view = SkyView.of(pose, result.size, painted_rows, scene.pixel_aspect)
             drift_s = self._drift * (shot.time_s - layout.start_s)
-            return backdrop.render(layout, hours, view, result, drift_s, shot.mood)
+            return backdrop.render(layout, hours, view, result, drift_s, mood)
 
         sky = render(self._backdrop, shot.layout, shot.tracking.pose)
         if old := shot.outgoing:
@@ -255,9 +272,12 @@ class Sky:
             sky = Canvas(sky.luma * np.float32(brightness), sky.chroma * np.float32(brightness), sky.matrix)
         upper = Canvas(sky.luma[:rows], sky.chroma[:, : rows // sky.step], sky.matrix)
         matte.unmix(result)
-        # `auto` keeps the footage's exposure: a dim street under a bright sky is an evening.
-        dullness = 0.0 if self._hour == "auto" else float(smoothstep(shot.midtone, *_RELIGHTING.dull))
-        relight(result, scene.display_size, palette, relit, skylight(scene, matte, upper, dullness))
+        if is_auto:
+            matte.show_through(result, upper, shot.presence.probability)
+        else:
+            # A drawing has set its own levels.
+            dullness = 0.0 if scene.light else float(smoothstep(shot.midtone, *_RELIGHTING.dull))
+            relight(result, scene.display_size, palette, relit, skylight(scene, matte, upper, dullness))
         if water is not None:
             reflect(result, scene.small, sky, shot.presence.probability, water)
         matte.insert(result, upper)
@@ -269,6 +289,19 @@ def _fade_outgoing(shot: SkyState, elapsed_s: float) -> SkyState:
         return shot
     weight = float(shot.outgoing.weight - elapsed_s / _CROSSFADE_S)
     return replace(shot, outgoing=replace(shot.outgoing, weight=weight) if weight > 0 else None)
+
+
+def _follow_fit(shot: SkyState, seen: Mood, handover: Handover, elapsed_s: float) -> SkyState:
+    """Decide when a sky is first seen whether it is painted. Only lasting, clear evidence changes that."""
+    if shot.mood is None:
+        return replace(shot, fits=seen.misfit < 1, painted=float(seen.misfit < 1))
+    if handover.content:
+        fits = seen.misfit < 1
+    else:
+        fits = shot.mood.misfit < (_MISFIT_MARGIN if shot.fits else 1 / _MISFIT_MARGIN)
+        fits |= bool(handover.light) and seen.misfit < 1  # a fade-in begins in gloom
+    step = max(elapsed_s / _HOUR_S, handover.content_share(elapsed_s))
+    return replace(shot, fits=fits, painted=float(shot.painted + clamp(fits - shot.painted, -step, step)))
 
 
 def _follow_hour(shot: SkyState, seen: str, elapsed_s: float) -> SkyState:

@@ -23,7 +23,7 @@ from scenivid.imaging.resampling import resize
 Bounds = tuple[float, float, float, float]
 """Left, top, right and bottom on the sky's canvas (see `pose`)."""
 KINDS = tuple(ARRANGEMENTS)
-"""Wisps, fair-weather clouds, cumulus towers, a mackerel sky, long evening bands, and a deck of clouds."""
+"""Wisps, fair-weather clouds, towers, a mackerel sky, evening bands, a deck of clouds, and any cumulus."""
 _ROW = 0.3
 """Height of each row of cloud groups above the first, in canvas units."""
 _SEED_GRID = (3, 4)
@@ -180,6 +180,11 @@ def compose(rgb: Plane, sky: Plane, time_s: Fraction, hour: str = "day", variati
         start_s=float(time_s),
         rays=None if palette.stars else float(palette.sun_height[0]),
     )
+
+
+def restrain(layout: SkyLayout, hour: str) -> SkyLayout:
+    """The layout for `auto`: it invents no sunbeams, and a fine day gets cumulus."""
+    return replace(layout, rays=None, kind="summer" if hour == "day" else layout.kind)
 
 
 def _choose_blueness(rng: np.random.Generator, weather: Weather, hour: str) -> float:

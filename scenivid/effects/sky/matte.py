@@ -17,9 +17,9 @@ from scenivid.effects.scene import Scene
 from scenivid.effects.sky.key import CHROMA_WEIGHT, SkyKey, find_key
 from scenivid.effects.sky.titles import keep_titles
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import square, to_uint8
+from scenivid.imaging.filters import smoothstep, square, to_uint8
 from scenivid.imaging.planes import Grey, Plane, cv
-from scenivid.imaging.resampling import resize
+from scenivid.imaging.resampling import add_resized, resize
 from scenivid.imaging.rows import resized_row, resizer
 from scenivid.jit.kernels import clamp, kernel, lerp
 
@@ -43,6 +43,10 @@ _UNMIX_GAIN = 5.0
 """Unmixing fades in with this multiple of alpha, so that it leaves no step."""
 _MAX_CHROMA = 0.3
 """Limit of the unmixed Cb and Cr, whose errors grow as the foreground's share falls."""
+_SHEER_DISTANCE = (0.3, 0.08)
+"""Colour distances from the old sky over which the foreground comes to count as a mix with it."""
+_SHEER_PROBABILITY = (0.03, 0.4)
+"""The same for the probability of sky. The segmenter doubts twigs, but rules out a pale wall."""
 _CROSS = cv.getStructuringElement(cv2.MORPH_CROSS, (3, 3))
 
 
@@ -64,6 +68,24 @@ class SkyMatte:
         _unmix(result.luma, fine, self.colour[:1], 0.0, 1.0)
         for plane, sky in zip(result.chroma, self.colour[1:], strict=True):
             _unmix(plane, coarse, sky[None], -_MAX_CHROMA, _MAX_CHROMA)
+
+    def show_through(self, result: Canvas, sky: Canvas, probability: Plane) -> None:
+        """Change what is left of the old sky as the open sky changes, so that twigs stand in no halo.
+
+        Args:
+            sky: as for `insert`.
+            probability: that of sky in the whole frame, [h, w].
+        """
+        size = max(1, round(len(probability) * sky.size[0] / result.size[0])), probability.shape[1]
+        old = self.colour[:, : size[0]]
+        new = sky.luma, *sky.chroma
+        planes = [plane[: len(one)] for plane, one in zip((result.luma, *result.chroma), new, strict=True)]
+        left = np.stack([resize(plane, size) for plane in planes])
+        sheer = smoothstep(np.abs(left - old).sum(0), *_SHEER_DISTANCE)
+        sheer *= smoothstep(probability[: size[0]], *_SHEER_PROBABILITY)
+        # Twigs keep their contrast in luma, but their tint is mostly the old sky's.
+        for plane, before, after in zip(planes, (old[0], *left[1:]), new, strict=True):
+            plane += add_resized(after, -sheer * before, sheer)
 
     def insert(self, result: Canvas, sky: Canvas) -> None:
         """Blend in a sky that covers the matte's rows."""
@@ -114,13 +136,15 @@ def sky_matte(scene: Scene, probability: Plane) -> SkyMatte | None:
     levels = to_uint8(result.luma[: math.ceil(analysed * height / small_height)])
     line_radius = max(_LINE_RADIUS_PX, max(result.size) * _LINE_RADIUS)
     without_lines = cv.morphologyEx(levels, cv2.MORPH_CLOSE, square(line_radius))
+    filmed = to_uint8(scene.source.luma[: len(levels)])
+    without_wires = cv.morphologyEx(filmed, cv2.MORPH_CLOSE, square(line_radius / 2))
+    cell = math.ceil(height / small_height)
     drawn = result.read(size=(small_height, small_width))
     key = find_key(
         filmed=scene.small[:analysed],
         drawn=drawn[:analysed],
-        lines=_darkest_lines(
-            levels, without_lines, math.ceil(height / small_height), (analysed, small_width)
-        ),
+        lines=_darkest_lines(levels, without_lines, cell, (analysed, small_width)),
+        wires=_darkest_lines(filmed, without_wires, cell, (analysed, small_width)),
         sky=probability[:analysed],
         side=max(probability.shape),
         from_rgb=result.from_rgb,

@@ -11,7 +11,8 @@ from numpy.typing import NDArray
 
 from scenivid.effects.sky.clouds import Cloud
 from scenivid.effects.sky.layout import SkyLayout, clouds_in
-from scenivid.effects.sky.palettes import HOURS, SkyPalette, match_mood, palette_at, sample_ramp
+from scenivid.effects.sky.mood import Mood
+from scenivid.effects.sky.palettes import HOURS, SkyPalette, palette_at, sample_ramp
 from scenivid.effects.sky.plates import TILE, Plate, Window, window_of
 from scenivid.effects.sky.sprites import paint_cloud
 from scenivid.effects.sky.stars import paint_stars, twinkle
@@ -77,16 +78,19 @@ class PaintedSky:
         view: SkyView,
         like: Canvas,
         drift_s: float = 0.0,
-        mood: Plane | None = None,
+        mood: Mood | None = None,
     ) -> Canvas:
         """The sky in the view's rows, in the format of `like`.
 
         Args:
             hours: as for `palette_at`.
             drift_s: for how long the clouds have drifted at their usual speed.
-            mood: as for `match_mood`.
+            mood: the filmed sky, if its colours are followed.
         """
-        palette = match_mood(palette_at(hours).tinted(*layout.tint), mood)
+        palette = palette_at(hours).tinted(*layout.tint)
+        if mood is not None:
+            remaining = np.linspace(1, 1e-3, len(palette.air), dtype=np.float32)
+            palette = mood.recolour(palette, -np.log(remaining) * lerp(*_AIR.haze_height, layout.blueness))
         ramp = np.ascontiguousarray(cv.transform(palette.cloud[None], like.from_rgb)[0].T)
         # The air and the high clouds have no detail that needs the full resolution.
         step = 2 if view.size[0] % 2 == view.size[1] % 2 == 0 else 1

@@ -6,11 +6,9 @@ from dataclasses import dataclass, fields, replace
 
 import numpy as np
 
-from scenivid.imaging.colour import luma_of
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.pointwise import Range
-from scenivid.jit.kernels import lerp
 
 MOON_HEIGHT = 0.72
 """Height of the moon and its glow, in heights of the visible sky."""
@@ -36,38 +34,7 @@ class _Tint:
     cream_in_cloud: tuple[float, ...] = (0.3, 0.3, 0.3, 0.4, 0.5)
 
 
-@dataclass(frozen=True)
-class _Matching:
-    """How `--sky auto` moves a palette towards the real sky."""
-
-    exposure: float = 0.97
-    """Brightness of the real colours relative to the palette's, because a camera exposes for the ground."""
-    vividness: float = 1.5
-    """How much more colourful the painted air is than the real one."""
-    pale: Range = (0.5, 0.22)
-    """Saturations over which a real sky comes to be followed in full."""
-    least: float = 0.2
-    """How far a saturated one is followed."""
-    warm: Range = (0, 0.06)
-    """Red minus blue over which a pale sky is followed further, since blue would turn it grey."""
-    ramp_height: float = 1.6
-    """Height of the air's last stop, in heights of the real sky."""
-    air: tuple[float, ...] = (0.9, 0.8, 0.66, 0.58, 0.55, 0.55, 0.55)
-    """Share of a pale sky's colour in each stop. The zenith keeps some blue behind the clouds."""
-    cloud: tuple[float, ...] = (0.6, 0.5, 0.35, 0.15, 0)
-    """How far each stop of the clouds follows the air, which lights their shade."""
-    coloured: Range = (0.015, 0.09)
-    """The image's chroma over which the sky goes from grey to full colour."""
-
-
 _TINT = _Tint()
-_MATCHING = _Matching()
-_LOW_AIR = np.s_[:3]
-"""The stops near the horizon, which are the brightest."""
-_CLOUD_AIR = np.s_[1:4]
-"""The stops at the height of most clouds."""
-_BLACK = 0.02
-"""A darker sky has no colour to follow."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -207,34 +174,3 @@ def sample_ramp(ramp: Plane, position: Plane) -> Plane:
     """Colours of a ramp at positions in 0..1, [...] to [..., 3]."""
     stops = np.linspace(0, 1, len(ramp))
     return np.stack([np.interp(position, stops, part) for part in ramp.T], axis=-1).astype(np.float32)
-
-
-def match_mood(palette: SkyPalette, mood: Plane | None) -> SkyPalette:
-    """Move a palette towards the colours that `read_mood` found; the paler those are, the farther."""
-    if mood is None:
-        return palette
-    real = mood[:-1].reshape(2, 3)
-    chroma = mood[-1]
-    real = real * (_MATCHING.exposure * palette.air[_LOW_AIR].max() / max(float(real.max()), _BLACK))
-    pallor = smoothstep(np.ptp(real, axis=1).max() / max(float(real.max()), _BLACK), *_MATCHING.pale)
-    warmth = smoothstep(np.mean(real[:, 0] - real[:, 2]), *_MATCHING.warm) * pallor
-
-    heights = np.linspace(0, _MATCHING.ramp_height, len(palette.air), dtype=np.float32)
-    target = sample_ramp(_saturate(real, _MATCHING.vividness), heights)
-    shares = lerp(_MATCHING.least, 1, pallor) * _values(*_MATCHING.air) ** (1 - warmth / 2)
-    shift = shares[:, None] * (target - palette.air)
-    air = palette.air + shift
-    # A mix of two colours is duller than either, so it gets the brighter one's value.
-    air *= (np.maximum(air, pallor * np.minimum(target, 1)).max(1) / air.max(1))[:, None]
-    cloud = palette.cloud + _values(*_MATCHING.cloud)[:, None] * (1 + warmth / 2) * shift[_CLOUD_AIR].mean(0)
-    palette = replace(palette, air=air, cloud=cloud)
-
-    saturation = smoothstep(chroma, *_MATCHING.coloured)
-    parts = "air", "cloud", "sun", "light", "shade", "skin"
-    palette = replace(palette, **{name: _saturate(getattr(palette, name), saturation) for name in parts})
-    return replace(palette, air=palette.air.clip(0, 1), cloud=palette.cloud.clip(0, 1))
-
-
-def _saturate(rgb: Plane, factor: float | Plane) -> Plane:
-    grey = luma_of(rgb.reshape(1, -1, 3)).reshape(*rgb.shape[:-1], 1)
-    return np.asarray(grey + factor * (rgb - grey), np.float32)
