@@ -44,7 +44,7 @@ _DETAIL = (0.02, 0.12)
 """Local contrast, in log luma, over which a pixel gains its full weight in the metering."""
 _BLANK_WEIGHT = 0.01
 """Weight of a pixel without detail."""
-_WHITES = 0.43
+_WHITES = 0.46
 """The level to which the whites are raised, as a power mean of the darkest channel. It suits a close-up of a
 person, which often contains nothing white; `tone` brightens the scenery."""
 _BRIGHTEST = 0.72

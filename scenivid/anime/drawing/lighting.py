@@ -41,9 +41,9 @@ _GREEN_SHADE = Tint(blue=0.06, red=-0.06)
 """The same on foliage, which turns teal; `_SHADE` would make olive grey."""
 _WARM_SHADE = Tint(blue=0.065, red=-0.004)
 """The same on warm colours, which turn violet; `_SHADE` would make wood olive."""
-_SUNLIGHT = Tint(blue=-0.008, red=0.008)
+_SUNLIGHT = Tint(blue=-0.024, red=0.014)
 """The brighter parts of the background, unless they are blue."""
-_SKYLIGHT = Tint(blue=0.02, red=-0.01)
+_SKYLIGHT = Tint(blue=0.034, red=-0.013)
 """Greys of the background, since anime has few neutral ones."""
 _BLACK = Tint(blue=0.45, red=-0.09)
 """Black, for each unit of luma that it gains."""
@@ -61,9 +61,11 @@ _SKIN_LIFT = 0.22
 """Lift of light skin that has no paint of its own, since the flat colour removes its highlights."""
 _SPARED = ByLayer(plain=0.85, background=0.0, cel=0.5)
 """Share of the levels that is undone on warm colours, since they may be skin that no matte has found."""
-_SATURATION = ByLayer(plain=0.15, background=0.3, cel=0.3, skin=0.0, hair=0.0)
+_SATURATION = ByLayer(plain=0.15, background=0.55, cel=0.3, skin=0.0, hair=0.0)
 """Relative gain of saturation. Warm and vivid colours gain less."""
 _WARM_SATURATION = 0.2
+_WHITER = 1.25
+"""Relative loss of saturation of cool whites, such as snow and fog, which the colour grade tints cyan."""
 _LIMIT = ByLayer(plain=0.45, background=0.38, cel=0.8)
 _GREEN_LIMIT = ByLayer(plain=0.28, background=0.23, cel=0.4)
 """The magnitude that a hue approaches, and the same for green and cyan, which would look fluorescent."""
@@ -71,7 +73,7 @@ _PALER_SKIN = 0.33
 """Relative loss of saturation for each unit of the lift of skin, which would otherwise look tanned."""
 _RICHER_SHADOW = 0.35
 """Relative gain of saturation for each unit of lightness that a shadow takes away."""
-_AMBIENT = ByLayer(plain=0.08, background=0.05, cel=0.085, skin=0.1, hair=0.075)
+_AMBIENT = ByLayer(plain=0.08, background=0.04, cel=0.085, skin=0.1, hair=0.075)
 """Luma that black gains in daylight, so that lines show on it."""
 _CURVE = 1.4
 """Gain of a lift at black. It falls towards white, where it would bleach pale patterns."""
@@ -171,6 +173,9 @@ def _design(
         (_COMPLEXION, layers.skin * greyness * rise(hue.red, _REDDISH)),
     )
     clearer = _SATURATION.at(layers) * lerp(1, _WARM_SATURATION, warmth) * falloff(saturation / _VIVID)
+    clearer = clearer - _WHITER * greyness * square(1 - rise(luma, _BELOW_WHITE)) * (1 - warmth) * (
+        1 - layers.cel
+    )
     gain = 1 + amount * (clearer + _RICHER_SHADOW * shadow - _PALER_SKIN * on_skin * (1 - greyness))
     gain = gain * lerp(1, _limit(Hue(gain * hue.blue, gain * hue.red), layers), amount)
     blue = gain * hue.blue + amount * light.colour * sum(tint.blue * weight for tint, weight in tints)

@@ -43,6 +43,10 @@ from scenivid.imaging.pointwise import (
 # Artwork. Radii are in pixels of a frame of 720 lines.
 _SILHOUETTE_RADIUS = 1.8
 _SILHOUETTE_OPACITY = 1.2
+_FIGURE_SIGMA = 14.0
+_LARGE_FIGURE = (0.1, 0.4)
+"""A blur of the matte, in half-resolution pixels, and its level over which a silhouette gets that pen. It
+would blot a distant figure."""
 _RADIUS = ByLayer(plain=1.45, background=0.95, cel=1.15, hair=0.95)
 """Half the width of the other strokes, at full pressure."""
 _OPACITY = ByLayer(plain=0.95, background=0.92, cel=1.15, skin=1.05)
@@ -54,7 +58,7 @@ _THINNING = ByLayer(plain=0.45, background=0.5, cel=0.75, skin=0.4, hair=0.75)
 lines."""
 _OMITTED = ByLayer(plain=0.0, background=0.04, cel=0.05, skin=0.03, hair=0.0)
 """Pressure that light strokes lose, which leaves out cracks, creases and wrinkles."""
-_ON_BLUR = 0.28
+_ON_BLUR = 0.1
 """Share of its pressure that a line of the background keeps on blur and around soft shadows."""
 _ON_WHITE = 1.2
 """Gain of light strokes on white, where they are all that separates a pale object from a pale ground."""
@@ -117,7 +121,10 @@ def press_pen(sketch: Sketch, luma: Field, focus: Value, layers: Layers, width: 
         width: factor from the radii above to pixels of the sketch.
     """
     pressure = average_along(shrink(sketch.line), sketch.along, _PRESSURE_STEPS, block=2)
-    return _press(pressure, coarse_blur(pressure, _SURROUND), luma, focus, sketch.silhouette, layers, width)
+    is_large = rise(coarse_blur(layers.cel, _FIGURE_SIGMA), _LARGE_FIGURE) if layers.present else 0.0
+    return _press(
+        pressure, coarse_blur(pressure, _SURROUND), luma, focus, sketch.silhouette, is_large, layers, width
+    )
 
 
 def draw_strokes(line: Field, pen: StrokeField, width: float, size: Sequence[int]) -> Field:
@@ -153,6 +160,7 @@ def _press(
     luma: Field,
     focus: Value,
     silhouette: Value,
+    is_large: Value,
     layers: Layers,
     width: float,
 ) -> StrokeField:
@@ -165,8 +173,8 @@ def _press(
     weight = rise(pressure * lerp(1, _ON_BLUR, inner * layers.background * (1 - focus)), _PRESSURE)
     # Close to the square root, but with a finite slope at 0, so that no stroke appears suddenly.
     weight = lerp(3 * weight / (1 + 2 * weight), weight, _TAPER.at(layers))
-    radius = width * weight * lerp(_RADIUS.at(layers), _SILHOUETTE_RADIUS, silhouette)
-    opacity = lerp(_OPACITY.at(layers), _SILHOUETTE_OPACITY, silhouette)
+    radius = width * weight * lerp(_RADIUS.at(layers), _SILHOUETTE_RADIUS, silhouette * is_large)
+    opacity = lerp(_OPACITY.at(layers), _SILHOUETTE_OPACITY, silhouette * is_large)
     return StrokeField(maximum(radius, _THINNEST), opacity * clip(radius / _THINNEST, FLOOR))
 
 

@@ -16,24 +16,24 @@ from scenivid.anime.drawing.colours import HUE_FLARE, rgb_luma
 from scenivid.imaging.fields import Field, Value, coarse_blur, gaussian_filter, image_mean, shrink, split
 from scenivid.imaging.pointwise import clip, exp, falloff, lerp, log, pointwise, sqrt, square, stack
 
-_MIDDLE = 0.3
+_MIDDLE = 0.2
 _APPROACH = 0.65
 """The mean log odds of a painting, and the share of the way there that a shot goes. The rest is its mood."""
-_SPREAD = 1.1
+_SPREAD = 1.15
 """The standard deviation of a painting's log odds."""
-_SLOPE = (0.85, 1.45)
+_SLOPE = (0.88, 1.55)
 _SHIFT = (-0.2, 0.8)
 """Limits of the slope, and of the change of the mean. Beyond them, dusk would become day, and snow grey."""
 _TOE = 0.03
 """Luma below which the levels fade, so that the noise in black isn't raised."""
 _BUSY = 0.1
-_BOOST = (1.2, 3.4)
+_BOOST = (1.4, 3.6)
 """The local contrast, in luma, at which a shot gets the least boost, and the limits of the boost."""
-_SHAPE_SIGMA = 4.5
+_SHAPE_SIGMA = 2.8
 """The size up to which shapes gain contrast, in quarter-resolution pixels."""
 _EDGE = 0.17
 """The difference in luma from which a neighbour belongs to another object. Raising it would draw a halo."""
-_NOISE = 0.012
+_NOISE = 0.01
 """The difference below which it is noise, a compression block or a band in the sky."""
 _SAMPLES = tuple(step / 7 for step in range(8))
 """The lumas for which the neighbourhood is filtered. Each pixel interpolates between two of them."""

@@ -64,7 +64,7 @@ class SourceFrame:
 
     @cached_property
     def light(self) -> SceneLight:
-        return SceneLight.meter(read_rgb(self.clip, self.matte.size), self.matte.skin)
+        return SceneLight.meter(read_rgb(self.clip, self.matte.size))
 
 
 @dataclass(frozen=True, eq=False)
