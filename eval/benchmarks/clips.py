@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import subprocess
-from collections.abc import Sequence
+from collections.abc import Generator, Sequence
+from contextlib import closing
 from fractions import Fraction
 from itertools import cycle, islice
 from pathlib import Path
@@ -11,7 +12,8 @@ from pathlib import Path
 import av
 import imageio_ffmpeg
 
-from scenivid.video.open import probe
+from scenivid.pixels import interleave
+from scenivid.video.open import open_video, probe
 from scenivid.video.tonemap import REFERENCE_WHITE
 
 SAMPLE = Path(__file__).resolve().parents[2] / "examples" / "clip.mp4"
@@ -33,7 +35,7 @@ def excerpt(
     bounce: bool = False,
     keep_rate: bool = False,
 ) -> Path:
-    """Write the first `frames` frames of `source` as 8-bit 4:2:0 H.264.
+    """Write the first `frames` frames of `source` as 8-bit 4:2:0 H.264. HDR is tone-mapped.
 
     Args:
         size: width and height, both even.
@@ -41,14 +43,18 @@ def excerpt(
         bounce: extend a shorter source by playing it backwards and forwards, which adds no cuts.
         keep_rate: use the source's frame rate instead of `RATE_HZ`.
     """
-    with av.open(str(source)) as read, av.open(str(output), "w") as written:
+    with (
+        av.open(str(source)) as read,
+        av.open(str(output), "w") as written,
+        closing(_decode_sdr(source, read)) as sdr,
+    ):
         rate_hz = round(read.streams.video[0].guessed_rate or RATE_HZ) if keep_rate else RATE_HZ
         stream = written.add_stream("libx264", rate_hz, options={"preset": "veryfast", "crf": str(crf)})
         context = stream.codec_context
         (context.width, context.height), context.pix_fmt = size, "yuv420p"
         context.colorspace = context.color_primaries = context.color_trc = context.color_range = _BT709
         count = 0
-        decoded = islice(read.decode(video=0), frames)
+        decoded = islice(sdr, frames)
         if bounce:
             forwards = list(decoded)
             decoded = islice(cycle(forwards + forwards[-2:0:-1]), frames)
@@ -62,6 +68,16 @@ def excerpt(
     if count < frames:
         raise ValueError(f"{source} has {count} frames, but {frames} are needed")
     return output
+
+
+def _decode_sdr(source: Path, container: av.container.InputContainer) -> Generator[av.VideoFrame, None, None]:
+    if not probe(source).color.hdr:
+        yield from container.decode(video=0)
+        return
+    with open_video(source) as reader:
+        for clip in reader.sdr_clips(1):
+            rgb = av.VideoFrame.from_ndarray(interleave(clip.array[0]), "rgb24")
+            yield rgb.reformat(format="yuv444p", dst_colorspace="ITU709", dst_color_range="MPEG")
 
 
 def convert_to_hlg(source: Path) -> Path:

@@ -17,7 +17,7 @@ from benchmarks.results import Row
 from scenivid.evaluation.fidelity import sharpness
 from scenivid.evaluation.lockstep import Window, open_lockstep
 
-STYLES = "aozora", "ink", "anime", "cel", "gouache", "manga", "watercolor", "retro"
+STYLES = "scene", "aozora", "ink", "anime", "cel", "gouache", "manga", "watercolor", "retro"
 _HEIGHT = 360
 
 

@@ -13,6 +13,7 @@ from programs import START_FRAMES, Cost, Program, ffmpeg, stylize
 import scenivid
 from benchmarks.clips import CAMERA_CRF, Clips, convert_to_hlg
 from benchmarks.results import DEFAULT, Row
+from scenivid.options import DEFAULT_STYLE
 
 _FFMPEG = "FFmpeg alone"
 _OPTIONS = (
@@ -21,6 +22,7 @@ _OPTIONS = (
     "--quality draft",
     "--style anime",
     "--style anime --quality draft",
+    "--style aozora",
     "--style ink",
     "--style manga",
     "--style watercolor",
@@ -85,7 +87,7 @@ def _cost(
         whole, short = convert_to_hlg(whole), convert_to_hlg(short)
     if isinstance(program, str):
         _compile_kernels(program, short)
-        program = stylize("aozora", "standard", options=program.split())  # the last of an option counts
+        program = stylize(DEFAULT_STYLE, "standard", options=program.split())  # the last of an option counts
     return Cost.between(program.used(short), program.used(whole), frames)
 
 

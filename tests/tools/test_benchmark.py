@@ -6,7 +6,7 @@ import benchmark
 import programs
 import pytest
 from benchmarks import flicker, results, speed
-from benchmarks.clips import SAMPLE, SCENES, Clips, excerpt
+from benchmarks.clips import SAMPLE, SCENES, Clips, convert_to_hlg, excerpt
 
 import scenivid
 from scenivid.bench.baselines import ResourceUsage
@@ -22,6 +22,13 @@ def data(tmp_path_factory):
     for name in SCENES:
         (folder / f"my-{name}.mp4").write_bytes(clip)
     return folder
+
+
+def test_an_excerpt_of_hdr_is_tone_mapped(tmp_path):
+    hlg = convert_to_hlg(excerpt(SAMPLE, tmp_path / "in.mp4", (128, 72), 2))
+    sdr = excerpt(hlg, tmp_path / "out.mp4", (128, 72), 2, crf=0)
+    expected, result = (next(scenivid.frames(path, style="none")).pixels for path in (hlg, sdr))
+    assert abs(expected.astype(float) - result).mean() < 3  # chroma is subsampled again
 
 
 def test_only_missing_rounds_are_measured(data, tmp_path, monkeypatch):
@@ -58,7 +65,7 @@ def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_p
     def used(program, source, result=tmp_path / "out.mp4"):
         frames = probe(source).frames
         log = ""
-        frame_s = 0.125 if program == programs.ffmpeg() else 0.25 if "aozora" in program.words else 0.5
+        frame_s = 0.125 if program == programs.ffmpeg() else 0.25 if "scene" in program.words else 0.5
         if program.tree == other:
             frame_s = 1
             rendered.extend([source.stem] if frames > programs.START_FRAMES else [])
@@ -93,11 +100,11 @@ def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_p
     assert "| × FFmpeg | – | 2.0 (2.0-2.0) | 4.0 (4.0-4.0) | 8.0 (8.0-8.0) |" in out
     assert "| CPU, now / before | – | – | – | 0.50 (0.50-0.50) |" in out
     row = results.load(tmp_path / "results.json")["clips"][0].figures["clip"]
-    assert row["anime: E_warp / source"] == row["aozora: E_warp / source without deflickering"] == [1]
+    assert row["anime: E_warp / source"] == row["scene: E_warp / source without deflickering"] == [1]
     assert (
         row["source: Popping, %"] == row["anime: Popping, %"] < row["anime: Popping without deflickering, %"]
     )
-    for folder in "aozora", "anime", "before":  # the sources have only eight frames
+    for folder in "scene", "anime", "before":  # the sources have only eight frames
         assert [probe(file).frames for file in tmp_path.glob(f"kept/{folder}/*.mp4")] == [10] * 4
 
 
