@@ -51,8 +51,10 @@ class _Lines:
     """Mean slopes of the source's luma per pixel, from a clear sky to clouds of high contrast."""
     cloud_thresholds: tuple[float, ...] = (0.0, 0.15, 1.0)
     """What each of those slopes adds to the threshold, since a style outlines real clouds too."""
-    wire: Range = (0.18, 0.28)
+    wire: float = 0.14
     """Darkness in the source from which a line stays among any clouds. A cloud's edge is a step there."""
+    wire_length: Range = (1 / 16, 1 / 8)
+    """The extent of such a line. The gaps between clouds are shorter."""
     steepest: float = 0.012
     """The most that a pixel adds to the mean slope, so that one edge doesn't pass for clouds."""
     cloud_reach: float = 1 / 25
@@ -211,10 +213,17 @@ def _line_threshold(luma: Plane, lines: Plane, wires: Plane, certain: Plane, sid
     skyline = square(side * _LINES.skyline)
     open_sky = cv.erode(certain, skyline)
     clouds = np.interp(_cloud_slope(luma, open_sky, side), _LINES.cloud_slopes, _LINES.cloud_thresholds)
-    clouds *= 1 - smoothstep(wires, *_LINES.wire)
+    clouds *= 1 - _find_wires(wires, side)
     threshold: Plane = _LINES.faintest + clouds.astype(np.float32) * cv.blur(open_sky, skyline.shape)
     threshold += _LINES.brushwork * np.median(np.append(lines[open_sky > 0.5], np.float32(0)))
     return threshold
+
+
+def _find_wires(darkness: Plane, side: int) -> Plane:
+    _, regions, boxes, _ = cv.connectedComponentsWithStats((darkness > _LINES.wire).view(np.uint8))
+    extents = np.hypot(boxes[:, cv2.CC_STAT_WIDTH], boxes[:, cv2.CC_STAT_HEIGHT]) / side
+    extents[0] = 0  # the background
+    return np.asarray(cv.dilate(smoothstep(extents, *_LINES.wire_length).take(regions), None))
 
 
 def _cloud_slope(luma: Plane, open_sky: Plane, side: int) -> Plane:

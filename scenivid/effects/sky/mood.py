@@ -50,7 +50,7 @@ class _Painting:
 
     vividness: float = 1.15
     """How much more colourful they are painted."""
-    air: tuple[float, ...] = (0.8, 0.7, 0.57, 0.48, 0.42, 0.42, 0.42)
+    air: tuple[float, ...] = (0.8, 0.72, 0.59, 0.49, 0.42, 0.42, 0.42)
     """Their share in each stop of a fine day's air. The zenith keeps some blue behind the clouds."""
     shade: tuple[float, ...] = (0.7, 0.7, 0.82)
     """The deepest shade of a cloud, relative to the air."""
