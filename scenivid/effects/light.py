@@ -21,8 +21,8 @@ _GLOW_SIDE = 192
 """Long side at which glow is computed, in pixels; it has no finer detail."""
 _ON_SUBJECTS = 0.25
 """Share of the glow that the cels of a drawing get; more would fade their lines."""
-_DRAWN_HIGHLIGHT = 0.75
-"""Luma from which a drawing blooms. Its midtones are bright, and their bloom would veil the shade."""
+_HIGHLIGHT = (0.5, 0.8)
+"""Luma from which a frame blooms, and the same for a drawing by day, whose midtones would veil the shade."""
 NO_GLOW = f"{Note.NO_GLOW}: the input has no highlights"
 
 
@@ -37,7 +37,7 @@ class _Gradient:
 
 
 _GRADIENTS = (
-    _Gradient(reach=(-0.4, 1.15), gain=(0.8, 0.5, 0.0)),
+    _Gradient(reach=(-0.4, 1.15), gain=(0.55, 0.33, 0.03)),
     _Gradient(reach=(0.1, -1.15), gain=(-0.35, -0.15, 0.4)),
 )
 
@@ -79,8 +79,9 @@ class Glow:
     def __call__(self, scene: Scene) -> None:
         rgb = scene.result.read(size=working_size(*scene.display_size, _GLOW_SIDE))
         side = max(rgb.shape)
+        daylight = 0.0 if scene.light is None else np.asarray(scene.light.daylight).item()
         bright = (
-            rgb * smoothstep(luma_of(rgb), 0.5 if scene.light is None else _DRAWN_HIGHLIGHT, 1.0)[..., None]
+            rgb * smoothstep(luma_of(rgb), float(np.interp(daylight, (0, 1), _HIGHLIGHT)), 1.0)[..., None]
         )
         bloom = 0.24 * wide_blur(bright, side / 110) + 0.3 * wide_blur(bright, side / 26)
         bloom = np.maximum(bloom - 0.42 * bright, 0)  # bright areas keep their shading, and don't wash out

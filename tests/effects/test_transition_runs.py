@@ -18,6 +18,7 @@ from scenivid.engine import StylizeSettings, session
 from scenivid.engine.build import Request
 from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.shot_analyser import ShotAnalyser
+from scenivid.imaging.trees import leaves
 from scenivid.pixels import Clip
 from scenivid.stages.shots import SegmentLengths
 from scenivid.weights.wheel import FACES
@@ -47,8 +48,8 @@ def decide(frames):
 
 
 def assert_same_light(joined, alone):
-    for name, value in vars(alone.light.light).items():
-        assert getattr(joined.light.light, name).item() == pytest.approx(value.item(), abs=0.06), name
+    ours, expected = ([value.item() for value in leaves(one.light.light)] for one in (joined, alone))
+    assert ours == pytest.approx(expected, abs=0.06)
 
 
 def played(frames, **options):

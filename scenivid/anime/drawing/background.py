@@ -32,9 +32,11 @@ _INK_ON_FOLIAGE = 0.35
 """Share of its opacity that a stroke keeps in a texture of the background."""
 _INK_OFF_EDGES = 0.25
 """The same where it leaves the image's edges. The model rounds corners, which would make buildings melt."""
-_INK_ON_PALE = 0.3
-_PALE = (0.4, 0.7)
+_INK_ON_PALE = 0.25
+_PALE = (0.35, 0.6)
 """The same on clouds and distant hills, which have no outlines, and the luma over which they begin."""
+_FAINT = (0.05, 0.015)
+"""The squared slope of the lightness over which a pale edge becomes one of theirs, and not a building's."""
 _ALIGNED = (0.2, 0.7)
 """Cosine of twice the angle between a line and those edges, over which it comes to follow them."""
 _EDGE_WINDOW = 1.6
@@ -51,8 +53,9 @@ def paint_background(
     drawn = coarse_blur(_background_ink(image.line, focus, apart), _LINE_WINDOW)
     lit, depth, flatness = _airbrush(surfaces, smooth, drawn, focus, regions.texture, layers)
     edges = gaussian_filter(shrink(structure(image.lightness)), _EDGE_WINDOW / 2, tail=2.0)
+    xx, xy, yy = split(edges)
     opacity = _thin_ink(
-        surfaces.pen.opacity, _alignment(along, *split(edges)), apart, regions.texture, image.luma
+        surfaces.pen.opacity, _alignment(along, xx, xy, yy), apart, regions.texture, image.luma, xx + yy
     )
     return replace(
         surfaces, lit=lit, depth=depth, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity)
@@ -90,7 +93,9 @@ def _alignment(along: Direction, xx: Field, xy: Field, yy: Field) -> Field:
 
 
 @pointwise
-def _thin_ink(opacity: Field, alignment: Field, apart: Field, texture: TextureMask, luma: Field) -> Field:
+def _thin_ink(
+    opacity: Field, alignment: Field, apart: Field, texture: TextureMask, luma: Field, edge: Field
+) -> Field:
     kept = lerp(1, _INK_ON_FOLIAGE, texture.merging) * lerp(_INK_OFF_EDGES, 1, alignment)
-    kept = kept * lerp(1, _INK_ON_PALE, rise(luma, _PALE))
+    kept = kept * lerp(1, _INK_ON_PALE, rise(luma, _PALE) * rise(edge, _FAINT))
     return opacity * lerp(1, kept, apart)

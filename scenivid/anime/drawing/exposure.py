@@ -1,4 +1,4 @@
-"""Meters the light of a shot, and corrects exposure and white balance before a line-art model runs.
+"""Meters the light of a shot, and corrects exposure and white balance before `tone` and the model.
 
 The correction applies to the whole frame, skin included. Exposure is metered from the whitest details,
 because a dark subject is not underexposed, and a blank sky doesn't expose the ground. White titles are
@@ -76,7 +76,7 @@ _NIGHT = (0.06, 0.17)
 """Mean luma over which a frame changes from night, which is left alone, to underexposure."""
 _DAYLIGHT = (0.1, 0.32)
 """Mean luma, after the correction, over which `Light.daylight` rises."""
-_DUSK = (0.25, 0.62)
+_DUSK = (0.3, 0.68)
 """Level of the filmed highlights over which dusk and gloom become day, whose midtones are raised."""
 _FADED = (0.02, 0.25)
 """Level of the highlights over which a frame emerges from a fade to black."""
@@ -213,7 +213,7 @@ def meter(rgb: Field, underexposure: Field | None = None, automatic: bool = True
     side = (image_mean(top[..., 8:]) - image_mean(top[..., :8])) / _SIDE_CONTRAST
     weights = scenery + detail / image_mean(detail)
     daylight = rise(gain * mean, _DAYLIGHT)
-    sunlight = daylight * rise(_soft_maximum(luma, weights), _DUSK)
+    sunlight = correction * daylight * rise(_soft_maximum(luma, weights), _DUSK)
     levels = meter_levels(
         rgb_luma(_apply_gains((red, green, blue), gain, (1.0,) * 3)), weights, daylight, sunlight
     ).weaken(float(automatic))

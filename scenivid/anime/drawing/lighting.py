@@ -1,4 +1,4 @@
-"""Gives flat colours the light of anime: clear midtones, warm light, and blue shade in place of black."""
+"""Gives flat colours the light of anime: warm light, clear colours, and blue shade in place of black."""
 
 from __future__ import annotations
 
@@ -53,13 +53,13 @@ _BLACK_HAIR = Tint(blue=0.018, red=0.007)
 """Black hair, whose lit tone would otherwise be a muddy grey."""
 
 # Tone and saturation.
-_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.2, skin=0.0, hair=0.3)
+_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.27, skin=0.0, hair=0.3)
 """Lift of the midtones in daylight, so that cels stand out."""
 _WHITES_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.5, skin=0.0)
 """Further lift of pale clothes and fur, which are filmed grey and painted white."""
 _SKIN_LIFT = 0.22
 """Lift of light skin that has no paint of its own, since the flat colour removes its highlights."""
-_SPARED = ByLayer(plain=0.85, background=0.0, cel=0.5)
+_SPARED = ByLayer(plain=0.85, background=0.0, cel=0.3)
 """Share of the levels that is undone on warm colours, since they may be skin that no matte has found."""
 _SATURATION = ByLayer(plain=0.15, background=0.55, cel=0.3, skin=0.0, hair=0.0)
 """Relative gain of saturation. Warm and vivid colours gain less."""
@@ -73,7 +73,7 @@ _PALER_SKIN = 0.33
 """Relative loss of saturation for each unit of the lift of skin, which would otherwise look tanned."""
 _RICHER_SHADOW = 0.35
 """Relative gain of saturation for each unit of lightness that a shadow takes away."""
-_AMBIENT = ByLayer(plain=0.08, background=0.04, cel=0.085, skin=0.1, hair=0.075)
+_AMBIENT = ByLayer(plain=0.08, background=0.05, cel=0.085, skin=0.1, hair=0.075)
 """Luma that black gains in daylight, so that lines show on it."""
 _CURVE = 1.4
 """Gain of a lift at black. It falls towards white, where it would bleach pale patterns."""
@@ -146,7 +146,7 @@ def _design(
     saturation = hue.saturation
     greyness = falloff(saturation / _GREYISH)
     scenery = layers.background * rise(luma, _BELOW_WHITE) * maximum(light.daylight, clip(luma / _TOE))
-    relative = to_lightness(luma) - to_lightness(maximum(light.key, _DARK[0]))
+    relative = to_lightness(luma) - to_lightness(maximum(light.key, _DARK[0]))  # all of a night is shade
     sun = scenery * smooth_rise(relative, _SUNLIT)
     shade = scenery * smooth_rise(relative, _SHADED)
 

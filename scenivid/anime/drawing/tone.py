@@ -16,21 +16,21 @@ from scenivid.anime.drawing.colours import HUE_FLARE, rgb_luma
 from scenivid.imaging.fields import Field, Value, coarse_blur, gaussian_filter, image_mean, shrink, split
 from scenivid.imaging.pointwise import clip, exp, falloff, lerp, log, pointwise, sqrt, square, stack
 
-_MIDDLE = 0.2
-_APPROACH = 0.65
+_MIDDLE = 0.35
+_APPROACH = 0.75
 """The mean log odds of a painting, and the share of the way there that a shot goes. The rest is its mood."""
 _SPREAD = 1.15
 """The standard deviation of a painting's log odds."""
-_SLOPE = (0.88, 1.55)
-_SHIFT = (-0.2, 0.8)
+_SLOPE = (0.92, 1.7)
+_SHIFT = (-0.3, 0.85)
 """Limits of the slope, and of the change of the mean. Beyond them, dusk would become day, and snow grey."""
 _TOE = 0.03
 """Luma below which the levels fade, so that the noise in black isn't raised."""
-_BUSY = 0.1
-_BOOST = (1.4, 3.6)
+_BUSY = 0.09
+_BOOST = (0.6, 3.0)
 """The local contrast, in luma, at which a shot gets the least boost, and the limits of the boost."""
-_SHAPE_SIGMA = 2.8
-"""The size up to which shapes gain contrast, in quarter-resolution pixels."""
+_SHAPE_SIGMAS = (0.7, 3.4)
+"""The smallest shapes that gain contrast, at half resolution, and the largest, at a quarter."""
 _EDGE = 0.17
 """The difference in luma from which a neighbour belongs to another object. Raising it would draw a halo."""
 _NOISE = 0.01
@@ -53,24 +53,29 @@ class Levels:
         return Levels(lerp(1, self.slope, share), share * self.offset, share * self.boost)
 
     def invert(self) -> Levels:
-        """The levels that undo these, except near black."""
+        """The levels that approximately undo these."""
         return Levels(1 / self.slope, -self.offset / self.slope, 0 * self.boost)
 
     def apply(self, luma: Field) -> Field:
-        """Map luma in 0..1."""
-        mapped = 1 / (1 + exp(-self.slope * _log_odds(luma, 1e-3) - self.offset))
-        return luma + (mapped - clip(luma, 1e-3, 1 - 1e-3)) * luma / (luma + _TOE)
+        """Map luma in 0..1. The change fades towards white, so that skies keep their colour."""
+        change = 1 / (1 + exp(-self.slope * _log_odds(luma) - self.offset)) - clip(luma, _TOE, 1 - _TOE)
+        return luma + change * (1 - square(luma)) * luma / (luma + _TOE)
 
 
 def meter_levels(luma: Field, weights: Field, daylight: Field, sunlight: Field) -> Levels:
-    """Meter the exposed luma at quarter resolution. Without `daylight`, only the local contrast is raised."""
+    """Meter the exposed luma at quarter resolution.
+
+    Args:
+        daylight: the share of the slope's change that applies; 0 at night.
+        sunlight: the same for the change of the mean; 0 at dusk too.
+    """
     total = image_mean(weights)
-    odds = _log_odds(luma, _TOE)
+    odds = _log_odds(luma)
     mean = image_mean(weights * odds) / total
     spread = sqrt(image_mean(weights * square(odds - mean)) / total + 1e-6)
     slope = lerp(1, clip(lerp(1, _SPREAD / spread, _APPROACH), *_SLOPE), daylight)
     shift = sunlight * clip(_APPROACH * (_MIDDLE - mean), *_SHIFT)
-    contrast = image_mean(_weigh_contrast(luma, coarse_blur(luma, _SHAPE_SIGMA), weights)) / total
+    contrast = image_mean(_weigh_contrast(luma, coarse_blur(luma, _SHAPE_SIGMAS[1]), weights)) / total
     boost = lerp(_BOOST[1], _BOOST[0], clip(contrast / _BUSY))
     return Levels(slope, mean + shift - slope * mean, boost)
 
@@ -87,13 +92,13 @@ def set_tone(rgb: Field, levels: Levels, subjects: Value = 0.0) -> Field:
     (Aubry et al. 2014).
     """
     luma = rgb_luma(rgb)
-    half = _level(gaussian_filter(shrink(luma), 0.6), levels)
-    around = coarse_blur(_sample_differences(shrink(half)), _SHAPE_SIGMA)
+    half = _level(gaussian_filter(shrink(luma), _SHAPE_SIGMAS[0]), levels)
+    around = coarse_blur(_sample_differences(shrink(half)), _SHAPE_SIGMAS[1])
     return _retone(luma, tuple(split(rgb)), levels, _find_detail(half, tuple(split(around)), subjects))
 
 
-def _log_odds(luma: Field, margin: float) -> Field:
-    luma = clip(luma, margin, 1 - margin)
+def _log_odds(luma: Field) -> Field:
+    luma = clip(luma, _TOE, 1 - _TOE)
     return log(luma / (1 - luma))
 
 

@@ -5,6 +5,7 @@ import numpy as np
 import pytest
 
 from scenivid.anime.drawing.exposure import Adaptation, expose, meter
+from scenivid.anime.drawing.tone import set_tone
 
 DARK_SKIN = 0.36, 0.23, 0.17
 
@@ -41,13 +42,6 @@ def test_underexposure_and_tungsten_are_partly_corrected_on_skin_too(light):
     assert after < 0.75 * before
 
 
-def test_a_portrait_needs_less_white_than_a_scene():
-    gains = [
-        meter(0.6 * scene(), np.full((1, 4, 4), skin, np.float32)).light.gain.item() for skin in (0, 0.3)
-    ]
-    assert gains[0] > 1.3 and gains[1] < 1.05
-
-
 def test_night_stays_dark():
     assert np.allclose(correct(0.12 * scene()), 0.12 * scene())
 
@@ -63,7 +57,7 @@ def test_coloured_light_and_a_sunset_with_blue_shade_keep_their_colour():
 def test_whites_keep_their_detail_at_the_largest_gain(underexposure):
     faces = np.full((1, 1, 1), underexposure, np.float32)
     ramp = np.tile(np.linspace(0, 1, 256, dtype=np.float32), (3, 1, 1))
-    result = expose(ramp, meter(0.4 * scene(), np.zeros((1, 4, 4), np.float32), faces).light, 1.0)
+    result = expose(ramp, meter(np.minimum(0.45 * scene(), 0.3), faces).light, 1.0)
     assert result[0, 0, 50] > 1.5 * ramp[0, 0, 50] and result.max() <= 1 + 1e-6
     assert np.diff(result).min() > 0.2 / 255
 
@@ -119,12 +113,10 @@ def test_dim_faces_brighten_a_dull_frame_but_neither_a_bright_one_nor_the_night(
 def test_without_automatic_exposure_nothing_is_corrected():
     filmed = scene() * colour((0.5, 0.44, 0.34))
     light = meter(filmed, automatic=False).light
-    assert np.allclose(expose(filmed, light, 1.0), filmed) and light.dullness.item() == 0
+    assert np.allclose(set_tone(expose(filmed, light, 1.0), light.levels), filmed, atol=1e-4)
 
 
 def test_a_portrait_in_bright_warm_light_is_not_brightened():
     image = np.float32([0.8, 0.5, 0.25])[:, None, None] * np.ones((160, 240), np.float32)
-    gains = [
-        meter(level * image + 0.05, np.ones((1, 4, 4), np.float32)).light.gain.item() for level in (1, 0.5)
-    ]
+    gains = [meter(level * image + 0.05).light.gain.item() for level in (1, 0.5)]
     assert gains[0] == 1 and gains[1] > 1.2
