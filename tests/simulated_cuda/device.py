@@ -127,7 +127,7 @@ class SimulatedCuda(TorchFunctionMode):
         if special := getattr(self, f"_op_{name}", None):
             return special(*args, **kwargs)
         requested = None
-        if kwargs.get("device") is not None and name != "_parse_to":
+        if kwargs.get("device") is not None:
             requested = torch.device(kwargs["device"]).type == "cuda"
             kwargs["device"] = "cpu" if requested else kwargs["device"]
         implied = any(map(is_on_device, tensors_in((*args, *kwargs.values()))))
@@ -172,10 +172,14 @@ class SimulatedCuda(TorchFunctionMode):
     def _op_type_as(self, tensor, other):
         return self._op_to(tensor, other)
 
-    def _op_to(self, tensor, *args, copy=False, **kwargs):
-        device, dtype, non_blocking, layout = torch._C._nn._parse_to(*args, **kwargs)
+    def _op__parse_to(self, *args, **kwargs):
+        device, *rest = torch._C._nn._parse_to(*args, **kwargs)
         if args and isinstance(args[0], Tensor) and is_on_device(args[0]):
             device = self.device
+        return device, *rest
+
+    def _op_to(self, tensor, *args, copy=False, **kwargs):
+        device, dtype, non_blocking, layout = self._op__parse_to(*args, **kwargs)
         to_device = is_on_device(tensor) if device is None else device.type == "cuda"
         options = {"dtype": dtype or tensor.dtype, "memory_format": layout or torch.preserve_format}
         if to_device == is_on_device(tensor):
