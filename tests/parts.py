@@ -56,8 +56,9 @@ PART_BYTES = 2 * 10**9
 PROGRESS_S = 20
 """The longest time without a line of progress."""
 WARM_UP = [
-    ("yuv.mp4", "--inference-size", "360"),
+    ("yuv.mp4", "--style", "aozora", "--inference-size", "360"),
     ("rgb/", "--style", "watercolor", "--sky", "day", "--inference-size", "360", "--quality", "best"),
+    ("default.mp4", "--size", "180p"),
     ("full.mp4", "--style", "ink", "--quality", "best", "--guard", "on"),
 ]
 """An output and options for each of some runs that use most kernels."""

@@ -63,7 +63,7 @@ _MAX_COMPOSITORS = 6
 _DIS = ("auto", "dis")
 """The values of `--flow` that mean DIS for planes. Skipping frames needs it."""
 _NO_TWOS = "no frames are held: --twos needs a style other than none, --flow dis and --consistency above 0"
-_NO_DRAWING = "--line-width and --layers have no effect on this style: use --style ink or anime"
+_NO_DRAWING = "--line-width and --layers have no effect on this style: use --style scene, ink or anime"
 _NO_INTERPOLATION = "every frame is stylized: --interpolate needs --flow dis and --consistency above 0"
 
 

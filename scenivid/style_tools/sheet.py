@@ -78,13 +78,16 @@ def sheet(source: Path, output: Path, settings: SheetSettings | None = None) -> 
     at = settings.at or poster_time(source, common.reading)
     with open_video(source, common.decoder, at or None, None, common.reading) as reader:
         frame, size = next(reader.sdr_clips(1)), reader.info.square_size
+        still = reader.info.frames == 1
     height, width = frame.array.shape[2:]
     pixel_aspect = size[0] * height / (size[1] * width)
     styles = settings.styles or available_styles()
     images = [("source", _to_pillow(frame, size))]
     for index, name in enumerate(styles):
         try:
-            stylized = stylize_frame(frame, replace(common, style=name), pixel_aspect=pixel_aspect)
+            stylized = stylize_frame(
+                frame, replace(common, style=name), pixel_aspect=pixel_aspect, still=still
+            )
         except CheckpointError as exc:
             if index == len(styles) - 1 and len(images) == 1:  # all styles have failed
                 raise

@@ -35,7 +35,7 @@ def test_everything_is_measured_at_every_size(
     monkeypatch.setattr(measure, "measure_command", run_here)
     own = make_clip(tmp_path / "own.mp4", 72, 120, 9)
     with pytest.raises(SystemExit) as stopped:
-        main(["bench", "--quick", "--device", "cpu", "--precision", "bf16", "--json",
+        main(["bench", "--quick", "--style", "aozora", "--device", "cpu", "--precision", "bf16", "--json",
               "--plot", str(tmp_path / "curve.svg"), "--repeats", "1", "--clip", str(own)])  # fmt: skip
     printed = json.loads(capsys.readouterr().out.splitlines()[-1])
     assert stopped.value.code == 0

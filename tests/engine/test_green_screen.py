@@ -34,5 +34,5 @@ def test_the_note_comes_for_images_and_videos_that_are_stylized(tmp_path):
     image, video = tmp_path / "in.png", tmp_path / "in.mp4"
     Image.fromarray(_figure((0, 255, 0))).save(image)
     assert NOTE not in scenivid.stylize(image, video, scenivid.StylizeSettings(style="none")).notes
-    assert NOTE in scenivid.stylize(image, tmp_path / "out.png").notes
-    assert NOTE in scenivid.stylize(video, tmp_path / "out.mp4").notes
+    assert NOTE in scenivid.stylize(image, tmp_path / "out.png", style="aozora").notes
+    assert NOTE in scenivid.stylize(video, tmp_path / "out.mp4", style="aozora").notes

@@ -138,8 +138,8 @@ def grey_video(tmp_path_factory):
 @pytest.mark.parametrize(
     ("style", "size", "precision", "flow"),
     [
-        (DEFAULT, (1080, 1920), "fp16", "raft-small"),
-        (DEFAULT, (3840, 2160), "bf16", "raft-large"),
+        ("aozora", (1080, 1920), "fp16", "raft-small"),
+        ("aozora", (3840, 2160), "bf16", "raft-large"),
         (DEFAULT, (1080, 1080), "bf16", "raft-large"),
         ("anime", (2160, 3840), "bf16", "raft-large"),
         ("anime", (1920, 1080), "fp16", "raft-large"),

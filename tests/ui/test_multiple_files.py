@@ -75,4 +75,4 @@ def test_the_estimate_follows_quality_and_size(service, clip):
         estimate(service.queue, [source], Choices(**values))["seconds"]
         for values in ({"quality": "best"}, {}, {"size": "720p"}, {"quality": "draft"})
     )
-    assert best == standard > smaller > draft and draft < 0.4 * best
+    assert best > standard > smaller > draft and draft < 0.4 * best
