@@ -100,7 +100,7 @@ class Glow:
                 add_resized(plane, part, out=plane)
         else:
             gain = _gradients(scene.light, rgb, self._strength * wide_blur(spared, side / 26))
-            change = max(change, (rgb * (gain - 1)).max())
+            change = max(change, float(np.max(rgb * (gain - 1))))
             regrade(scene.result, rgb, gain, screened)
         if change < 0.5 / 255:
             scene.skipped("glow", NO_GLOW)

@@ -1,8 +1,10 @@
 """The real defaults at 1080p and 4K on the simulated device, with shapes but no data."""
 
+import re
 from dataclasses import replace
 from fractions import Fraction
 from functools import cache
+from pathlib import Path
 
 import av
 import numpy as np
@@ -60,18 +62,23 @@ def held_bytes(batch):
     return sum(buffer.size for buffer in set(map(buffer_of, tensors)))
 
 
+def build_chain(monkeypatch, cuda, style, size):
+    plans = []
+    monkeypatch.setattr(builder, "make_plan", lambda *facts: plans.append(make_plan(*facts)) or plans[-1])
+    settings, model = choose_style(style, cuda.device)
+    chain = builder.build(
+        builder.Request(
+            RunSettings.of(settings), size, cuda.device, np.uint16, model, model_cache=ModelCache()
+        )
+    )
+    return plans[0], chain
+
+
 def worst_case(monkeypatch, style, size, card):
     """The plan, and the bytes of a 16-bit run if every stage is at its peak while all queues are full."""
     cuda = SimulatedCuda(monkeypatch, card - RESERVED, shapes_only=True)
-    plans = []
-    monkeypatch.setattr(builder, "make_plan", lambda *facts: plans.append(make_plan(*facts)) or plans[-1])
     with cuda.use():
-        settings, model = choose_style(style, cuda.device)
-        chain = builder.build(
-            builder.Request(
-                RunSettings.of(settings), size, cuda.device, np.uint16, model, model_cache=ModelCache()
-            )
-        )
+        plan, chain = build_chain(monkeypatch, cuda, style, size)
         weights, count = cuda.memory.live, chain.batch
         on_device = [stage for stage in chain.stages if stage.name != "composite"]
         for first in (0, count):  # the second batch has a history
@@ -85,7 +92,7 @@ def worst_case(monkeypatch, style, size, card):
                 result = stage(batch)
                 batch = replace(result, stage_states=(*result.stage_states, stage.state()))
                 total += cuda.memory.peak - before + chain.queue_depth * held_bytes(batch)
-    return plans[0], total + held_bytes(batch)
+    return plan, total + held_bytes(batch)
 
 
 def test_the_default_at_4k_fits_8_gb(monkeypatch):
@@ -160,3 +167,14 @@ def test_stylize_fits_a_small_card(monkeypatch, tmp_path, grey_video, style, siz
     assert (report.frames, used["device"], used["precision"], used["flow"]) == (2, "cuda", precision, flow)
     assert used["decoder"].startswith("decord")
     assert not any("memory" in note for note in report.notes)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("style", ["scene", "anime", "ink", "aozora", "translator"])
+def test_the_manual_gives_the_estimate(monkeypatch, style):
+    manual = (Path(__file__).parents[2] / "docs" / "installation.md").read_text("utf-8")
+    row = re.search(rf"^\| [^|]*{style}[^|]*\| (\d.*) \|$", manual, re.MULTILINE)[1]
+    cuda = SimulatedCuda(monkeypatch, shapes_only=True)
+    with cuda.use():
+        estimates = [build_chain(monkeypatch, cuda, style, size)[0].memory for size in (HD, UHD)]
+    assert row == " | ".join(f"{one.for_batch(1) / GB:.1f} + {one.per_frame / GB:.1f}" for one in estimates)

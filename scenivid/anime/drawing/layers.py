@@ -43,7 +43,7 @@ _BLANK = 1.2e-5
 """Squared slope below which an area has no edge that could be sharp."""
 _SHARP = (0.28, 0.4)
 """Squared slope divided by that at half resolution. It is a quarter for blur and penumbrae."""
-_SOFT_FOOTAGE = (0.15, -0.03)
+_SOFT_FOOTAGE = (0.15, 0.0)
 """Share of sharp lines over which all lines return: footage that is soft throughout is still drawn."""
 
 
