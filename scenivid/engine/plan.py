@@ -355,7 +355,9 @@ def _plan_drawing(
 ) -> DrawingPlan | None:
     if not model.card.flats:
         return None
-    options = DrawingOptions(model.card.flats * model.strength, line_width, scale_for(small))
+    options = DrawingOptions(
+        model.card.flats * model.strength, line_width, scale_for(small), real_faces=not settings.effects.faces
+    )
     return DrawingPlan(options, is_layered(settings, model.card), stroke_size)
 
 

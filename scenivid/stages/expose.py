@@ -5,9 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Any
 
+import numpy as np
+
 from scenivid.anime.drawing.exposure import Adaptation, Reading, expose, meter
 from scenivid.anime.drawing.tone import set_tone
-from scenivid.imaging.fields import resize_to
+from scenivid.imaging.fields import Value, resize_to, split
 from scenivid.imaging.trees import map_leaves
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Part, with_state
@@ -38,9 +40,15 @@ class Expose(Stage):
         if part.skipped:
             return replace(part, light=adaptation and adaptation.light)
         assert part.rgb is not None
+        skin = None
+        subjects: Value = 0.0
+        if self.layered:
+            skin, subjects = split(
+                self.backend.upload([np.stack([one.skin, one.subjects]) for one in part.mattes])
+            )
         lights = []
         underexposure = part.paints.underexposure if part.paints else None
-        readings = self.backend.unstack(meter(part.rgb, underexposure, self.automatic))
+        readings = self.backend.unstack(meter(part.rgb, underexposure, self.automatic, skin))
         for reading, cut, handover, pts in zip(
             readings, part.cuts, part.handovers, part.source.pts, strict=True
         ):
@@ -58,9 +66,6 @@ class Expose(Stage):
         self._state = adaptation, time_s
         light = self.backend.stack(lights)
         if self.amount:
-            subjects = (
-                self.backend.upload([one.subjects[None] for one in part.mattes]) if self.layered else 0.0
-            )
             image = set_tone(expose(part.rgb, light, self.amount), light.levels.weaken(self.amount), subjects)
             part = self.backend.with_stylized(part, [image])
         return with_state(replace(part, light=light), self)

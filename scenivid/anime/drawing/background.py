@@ -28,18 +28,18 @@ _UNDRAWN = (0.02, 0.0)
 _CEL_WINDOW = 3.0
 _BESIDE_CEL = (0.2, 0.05)
 """A blur of the matte, and its levels at which a line belongs to a cel, and to the background."""
-_INK_ON_FOLIAGE = 0.35
+_INK_ON_FOLIAGE = 0.15
 """Share of its opacity that a stroke keeps in a texture of the background."""
-_INK_OFF_EDGES = 0.25
+_INK_OFF_EDGES = 0.1
 """The same where it leaves the image's edges. The model rounds corners, which would make buildings melt."""
-_INK_ON_PALE = 0.25
-_PALE = (0.35, 0.6)
+_INK_ON_PALE = 0.15
+_PALE = (0.35, 0.58)
 """The same on clouds and distant hills, which have no outlines, and the luma over which they begin."""
-_FAINT = (0.05, 0.015)
+_FAINT = (0.03, 0.01)
 """The squared slope of the lightness over which a pale edge becomes one of theirs, and not a building's."""
-_ALIGNED = (0.2, 0.7)
+_ALIGNED = (0.4, 0.85)
 """Cosine of twice the angle between a line and those edges, over which it comes to follow them."""
-_EDGE_WINDOW = 1.6
+_EDGE_WINDOW = 3.0
 _NO_EDGE = 1e-4
 """Sigma of the image's structure tensor, and the squared slope below which it contradicts no line."""
 

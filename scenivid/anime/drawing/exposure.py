@@ -45,8 +45,7 @@ _DETAIL = (0.02, 0.12)
 _BLANK_WEIGHT = 0.01
 """Weight of a pixel without detail."""
 _WHITES = 0.46
-"""The level to which the whites are raised, as a power mean of the darkest channel. It suits a close-up of a
-person, which often contains nothing white; `tone` brightens the scenery."""
+"""The level to which the whites are raised, as a power mean of the darkest channel. `tone` does the rest."""
 _BRIGHTEST = 0.72
 """The same limit for the brightest channel, since saturated colours and warm light have no whites."""
 _TITLE_WHITE = (0.82, 0.9)
@@ -63,6 +62,8 @@ _TITLE_SOLID = (0.5, 0.8)
 """The least share of white in that square over which it is a surface instead."""
 _TITLE_DENSITY = (0.015, 0.04)
 """Its mean share of white over which it holds lettering, and not a glint."""
+_PORTRAIT = (0.04, 0.1)
+"""Share of skin over which the whites stop counting. A close-up often has none, and dark skin isn't dim."""
 _FACE_METERING = 0.9
 """Share of the faces' underexposure, in stops, that the whole frame is taken to have."""
 _MAX_FACE_GAIN = 2.2
@@ -175,12 +176,15 @@ class Adaptation:
         return replace(self.smoothed, daylight=self.smoothed.daylight * visible)
 
 
-def meter(rgb: Field, underexposure: Field | None = None, automatic: bool = True) -> Reading:
+def meter(
+    rgb: Field, underexposure: Field | None = None, automatic: bool = True, skin: Field | None = None
+) -> Reading:
     """Meter RGB in 0..1 at the inference size.
 
     Args:
         underexposure: as in `Paints`.
         automatic: False describes the light, but corrects nothing.
+        skin: a matte of any size.
     """
     small = shrink(rgb, 2)
     red, green, blue = split(small)
@@ -199,6 +203,8 @@ def meter(rgb: Field, underexposure: Field | None = None, automatic: bool = True
 
     gain = minimum(_WHITES / _soft_maximum(whiteness, detail), _BRIGHTEST / _soft_maximum(brightest, detail))
     gain = clip(gain, 1, _MAX_GAIN)
+    if skin is not None:
+        gain = lerp(gain, 1, rise(image_mean(skin), _PORTRAIT))
     if underexposure is not None:
         for_faces = minimum(exp(_FACE_METERING * underexposure), _MAX_FACE_MEAN / mean)
         gain = maximum(gain, minimum(for_faces, _MAX_FACE_GAIN))

@@ -43,12 +43,12 @@ _WARM_SHADE = Tint(blue=0.065, red=-0.004)
 """The same on warm colours, which turn violet; `_SHADE` would make wood olive."""
 _SUNLIGHT = Tint(blue=-0.024, red=0.014)
 """The brighter parts of the background, unless they are blue."""
-_SKYLIGHT = Tint(blue=0.034, red=-0.013)
+_SKYLIGHT = Tint(blue=0.042, red=-0.018)
 """Greys of the background, since anime has few neutral ones."""
 _BLACK = Tint(blue=0.45, red=-0.09)
 """Black, for each unit of luma that it gains."""
 _COMPLEXION = Tint(blue=-0.034, red=0.014)
-"""Skin that dull light has made grey."""
+"""Skin that dull light has made grey. Dark skin would turn olive."""
 _BLACK_HAIR = Tint(blue=0.018, red=0.007)
 """Black hair, whose lit tone would otherwise be a muddy grey."""
 
@@ -73,8 +73,8 @@ _PALER_SKIN = 0.33
 """Relative loss of saturation for each unit of the lift of skin, which would otherwise look tanned."""
 _RICHER_SHADOW = 0.35
 """Relative gain of saturation for each unit of lightness that a shadow takes away."""
-_AMBIENT = ByLayer(plain=0.08, background=0.05, cel=0.085, skin=0.1, hair=0.075)
-"""Luma that black gains in daylight, so that lines show on it."""
+_AMBIENT = ByLayer(plain=0.08, background=0.07, cel=0.085, skin=0.07, hair=0.06)
+"""Luma that black gains in daylight, so that lines show on it. At night, the background gains half."""
 _CURVE = 1.4
 """Gain of a lift at black. It falls towards white, where it would bleach pale patterns."""
 _TOE = 0.09
@@ -121,7 +121,7 @@ def relight(
 
     `shadow` is the lightness that shadows have taken.
     """
-    luma = _restore_people(luma, _find_people(hue, layers), light.levels.weaken(amount).invert())
+    luma = _restore_people(luma, _find_people(hue, layers), light.levels.weaken(amount))
     small = shrink(luma)
     lift, ambient, hue = _design(small, close(shrink(small), _FEATURE), hue, shadow, layers, light, amount)
     return _brighten(luma, lift, ambient), hue
@@ -133,8 +133,8 @@ def _find_people(hue: Hue, layers: Layers) -> Field:
 
 
 @pointwise
-def _restore_people(luma: Field, share: Field, inverse: Levels) -> Field:
-    return lerp(luma, inverse.apply(luma), share)
+def _restore_people(luma: Field, share: Field, levels: Levels) -> Field:
+    return lerp(luma, levels.undo(luma), share)
 
 
 @pointwise
@@ -156,7 +156,9 @@ def _design(
     on_skin = layers.skin * _SKIN_LIFT * rise(paint, _LIGHT_SKIN)
     lift = light.daylight * (by_day + on_skin)
     feature = rise(surroundings - luma, _FEATURE_CONTRAST) * (1 - layers.hair)
-    ambient = light.daylight * _AMBIENT.at(layers) * square(rise(luma, _DARK)) * (1 - feature)
+    ambient = (
+        maximum(light.daylight, scenery / 2) * _AMBIENT.at(layers) * square(rise(luma, _DARK)) * (1 - feature)
+    )
 
     foliage = rise(hue.blue, _YELLOWISH)
     warm_cel = maximum(warmth * layers.cel, layers.skin)
@@ -170,7 +172,7 @@ def _design(
         (_SKYLIGHT, (scenery - shade) * falloff(saturation / _NEUTRAL)),
         (_BLACK, ambient * greyness * (1 - layers.skin) * rise(warmth, _BROWN)),
         (_BLACK_HAIR, layers.hair * greyness * (1 - warmth) * rise(luma, _DARK_HAIR)),
-        (_COMPLEXION, layers.skin * greyness * rise(hue.red, _REDDISH)),
+        (_COMPLEXION, layers.skin * greyness * rise(hue.red, _REDDISH) * (1 - rise(luma, _DARK))),
     )
     clearer = _SATURATION.at(layers) * lerp(1, _WARM_SATURATION, warmth) * falloff(saturation / _VIVID)
     clearer = clearer - _WHITER * greyness * square(1 - rise(luma, _BELOW_WHITE)) * (1 - warmth) * (

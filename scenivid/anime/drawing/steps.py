@@ -12,6 +12,7 @@ from scenivid.anime.drawing.exposure import Light, expose, meter
 from scenivid.anime.drawing.flats import fill
 from scenivid.anime.drawing.hair import find_locks
 from scenivid.anime.drawing.layers import PLAIN, find_layers, measure_focus
+from scenivid.anime.drawing.likeness import keep_features
 from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.drawing.pen import draw_strokes, outline_alpha, press_pen
 from scenivid.anime.drawing.regions import find_regions
@@ -38,6 +39,8 @@ class DrawingOptions:
     """Factor on the width of all strokes."""
     scale: float = _MIN_SCALE
     """From `scale_for`."""
+    real_faces: bool = False
+    """Whether a drawing with layers keeps the filmed features, since no anime face will cover them."""
 
     @property
     def pen_width(self) -> float:
@@ -83,6 +86,9 @@ def analyse(
     if locks is not None:
         surfaces = replace(surfaces, shadow=surfaces.shadow + locks.shade)
         surfaces = paint_background(surfaces, image, regions, sketch.along, focus, layers)
+    if options.real_faces and source is not None:
+        luma, surfaces = keep_features(drawing.luma, surfaces, source, focus, light, options.amount)
+        drawing = replace(drawing, luma=luma)
     return Analysis(replace(drawing, line=sketch.line), image, surfaces)
 
 

@@ -23,7 +23,7 @@ from scenivid.imaging.pointwise import clip, exp, falloff, lerp, pointwise, rise
 # Artwork.
 _LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=5.0, skin=1.7, hair=-0.5)
 """Growth of a pixel's log weight in `lit` with its lightness."""
-_FLATNESS = ByLayer(plain=1.0, background=0.65, cel=1.0)
+_FLATNESS = ByLayer(plain=1.0, background=0.5, cel=1.0)
 """The greatest `Surfaces.flatness`."""
 _DETAIL = ByLayer(plain=0.09, background=0.11, cel=0.17, skin=0.11, hair=0.55)
 """Contrast of small details at which flattening is halved."""

@@ -52,14 +52,17 @@ class Levels:
         """A `share` of the change, 0..1."""
         return Levels(lerp(1, self.slope, share), share * self.offset, share * self.boost)
 
-    def invert(self) -> Levels:
-        """The levels that approximately undo these."""
-        return Levels(1 / self.slope, -self.offset / self.slope, 0 * self.boost)
-
     def apply(self, luma: Field) -> Field:
         """Map luma in 0..1. The change fades towards white, so that skies keep their colour."""
         change = 1 / (1 + exp(-self.slope * _log_odds(luma) - self.offset)) - clip(luma, _TOE, 1 - _TOE)
         return luma + change * (1 - square(luma)) * luma / (luma + _TOE)
+
+    def undo(self, level: Field) -> Field:
+        """The inverse of `apply`, by a fixed-point iteration that is damped for steep curves."""
+        luma = level
+        for _ in range(3):
+            luma = luma + (level - self.apply(luma)) / _SLOPE[1]
+        return luma
 
 
 def meter_levels(luma: Field, weights: Field, daylight: Field, sunlight: Field) -> Levels:

@@ -31,8 +31,8 @@ def matte_of(subject):
     )
 
 
-def layered(image, matte, source=None):
-    light, options = meter(image[..., :3, :, :]).light, DrawingOptions(scale=1.0)
+def layered(image, matte, source=None, real_faces=False):
+    light, options = meter(image[..., :3, :, :]).light, DrawingOptions(scale=1.0, real_faces=real_faces)
     return draw(
         analyse(Drawing.from_rgb(image), light, options, matte, source), light, options, X.shape
     ).to_rgb()
@@ -71,6 +71,17 @@ def test_a_face_that_the_parser_imagines_in_hair_gets_no_outline():
     on_clothes = layered(image, matte)[3].sum()
     matte[2] = 1 - matte[1]
     assert layered(image, matte)[3].sum() < 0.1 * on_clothes
+
+
+def test_a_real_face_keeps_a_feature_that_the_model_lost_and_has_less_ink_inside():
+    image, matte = two_discs(), matte_of(FROM_LEFT < RADIUS)
+    matte[1] = matte[0]
+    source = Drawing.from_rgb(image).luma.copy()
+    source[:, 50:53, 44:50] = 0.1
+    drawn, real = (layered(image, matte, source, real_faces) for real_faces in (False, True))
+    assert real[1, 51, 47] < drawn[1, 51, 47] - 0.1
+    assert real[3, 64, 64] < 0.7 * drawn[3, 64, 64]
+    assert real[3, 64, 20] == pytest.approx(drawn[3, 64, 20], abs=0.05)
 
 
 def test_a_matte_that_is_too_large_leaves_no_halo():

@@ -42,6 +42,13 @@ def test_underexposure_and_tungsten_are_partly_corrected_on_skin_too(light):
     assert after < 0.75 * before
 
 
+def test_a_portrait_without_whites_is_not_underexposure():
+    gains = [
+        meter(0.45 * scene(), skin=np.full((1, 4, 4), one, np.float32)).light.gain.item() for one in (0, 0.3)
+    ]
+    assert gains[0] > 1.2 and gains[1] == 1
+
+
 def test_night_stays_dark():
     assert np.allclose(correct(0.12 * scene()), 0.12 * scene())
 

@@ -1,0 +1,59 @@
+"""Keeps the filmed features of faces that aren't redrawn. Lengths are in half-resolution pixels.
+
+The pen is as wide as a small eye, and it outlines shadows, while flat colours swallow beards and glasses.
+On and around skin, both therefore give way to the source's own detail. No face needs to be detected.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from scenivid.anime.drawing.exposure import Light
+from scenivid.anime.drawing.layers import Layers
+from scenivid.anime.drawing.surfaces import Surfaces
+from scenivid.imaging.fields import Field, Value, coarse_blur, gaussian_filter, shrink
+from scenivid.imaging.pointwise import clip, falloff, lerp, pointwise, rise
+
+_SURROUND = 4.0
+_NEAR_SKIN = (0.05, 0.35)
+"""A blur of the mattes, and the skin's level over which a pixel may be a feature, a beard or a rim."""
+_INSIDE_CEL = (0.7, 0.92)
+"""The cel's level over which a line stops being its silhouette, which keeps its ink."""
+_INK = (0.12, 0.6)
+"""Share of its opacity that a stroke keeps on a soft edge, such as a shadow's, and on a sharp one."""
+_FLATNESS = 0.4
+"""Share of the flattening that remains."""
+_FEATURE_SIGMA = 2.5
+_GRAIN = 0.018
+"""The size up to which lost detail returns, and the contrast in luma below which it is grain or pores."""
+
+
+def keep_features(
+    luma: Field, surfaces: Surfaces, source: Field, focus: Value, light: Light, amount: float
+) -> tuple[Field, Surfaces]:
+    """Return the model's `luma` with the features of the `source` luma, and surfaces that spare them."""
+    layers = Layers.of(surfaces.mattes)
+    near_skin = rise(coarse_blur(layers.skin, _SURROUND), _NEAR_SKIN)
+    inside = rise(coarse_blur(layers.cel, _SURROUND), _INSIDE_CEL)
+    flatness, opacity = _spare(surfaces.flatness, surfaces.pen.opacity, near_skin, inside, focus)
+    lost = _subtract(source, luma, light, amount)
+    luma = _restore(luma, lost, gaussian_filter(shrink(lost), _FEATURE_SIGMA), near_skin)
+    return luma, replace(surfaces, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity))
+
+
+@pointwise
+def _spare(
+    flatness: Field, opacity: Field, near_skin: Field, inside: Field, focus: Value
+) -> tuple[Field, Field]:
+    return flatness * lerp(1, _FLATNESS, near_skin), opacity * lerp(1, lerp(*_INK, focus), near_skin * inside)
+
+
+@pointwise
+def _subtract(source: Field, luma: Field, light: Light, amount: float) -> Field:
+    return light.levels.weaken(amount).apply(clip(source * lerp(1, light.gain, amount))) - luma
+
+
+@pointwise
+def _restore(luma: Field, lost: Field, coarse: Field, share: Field) -> Field:
+    detail = lost - coarse
+    return luma + share * detail * (1 - falloff(detail / _GRAIN))
