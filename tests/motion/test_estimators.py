@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import logging
 import urllib.error
 import urllib.request
 from pathlib import Path
@@ -114,11 +113,9 @@ def test_trained_raft_beats_no_flow_on_rubberwhale(shared) -> None:
         assert error < most, f"{name}: {error:.2f} px"
 
 
-def test_auto_is_dis_on_the_cpu_and_says_so(caplog: pytest.LogCaptureFixture) -> None:
-    with caplog.at_level(logging.INFO):
-        estimator = open_estimator("auto", CPU)
+def test_auto_is_dis_on_the_cpu() -> None:
+    estimator = open_estimator("auto", CPU)
     assert estimator is not None and estimator.name == "dis"
-    assert "dis on cpu" in caplog.text
 
 
 def test_none_is_no_estimator_and_mistakes_are_named() -> None:

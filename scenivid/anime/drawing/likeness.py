@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from scenivid.anime.drawing.colours import to_lightness
 from scenivid.anime.drawing.exposure import Light
 from scenivid.anime.drawing.layers import Layers
 from scenivid.anime.drawing.surfaces import Surfaces
@@ -19,10 +20,12 @@ _NEAR_SKIN = (0.05, 0.35)
 """A blur of the mattes, and the skin's level over which a pixel may be a feature, a beard or a rim."""
 _INSIDE_CEL = (0.7, 0.92)
 """The cel's level over which a line stops being its silhouette, which keeps its ink."""
-_INK = (0.12, 0.6)
+_INK = (0.12, 0.7)
 """Share of its opacity that a stroke keeps on a soft edge, such as a shadow's, and on a sharp one."""
-_FLATNESS = 0.4
-"""Share of the flattening that remains."""
+_FLATNESS = (0.85, 0.15)
+"""Share of the flattening that remains on blank skin, and on a feature."""
+_FEATURE = (0.015, 0.045)
+"""The source's local contrast, in lightness, over which skin becomes a feature."""
 _FEATURE_SIGMA = 2.5
 _GRAIN = 0.018
 """The size up to which lost detail returns, and the contrast in luma below which it is grain or pores."""
@@ -35,17 +38,23 @@ def keep_features(
     layers = Layers.of(surfaces.mattes)
     near_skin = rise(coarse_blur(layers.skin, _SURROUND), _NEAR_SKIN)
     inside = rise(coarse_blur(layers.cel, _SURROUND), _INSIDE_CEL)
-    flatness, opacity = _spare(surfaces.flatness, surfaces.pen.opacity, near_skin, inside, focus)
+    lightness = _lightness(shrink(source))
+    feature = rise(gaussian_filter(abs(lightness - gaussian_filter(lightness, 1.0)), 1.0), _FEATURE)
+    flatness, opacity = _spare(surfaces.flatness, surfaces.pen.opacity, near_skin, feature, inside, focus)
     lost = _subtract(source, luma, light, amount)
-    luma = _restore(luma, lost, gaussian_filter(shrink(lost), _FEATURE_SIGMA), near_skin)
+    luma = _restore(luma, lost, gaussian_filter(shrink(lost), _FEATURE_SIGMA), near_skin, feature)
     return luma, replace(surfaces, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity))
+
+
+_lightness = pointwise(to_lightness)
 
 
 @pointwise
 def _spare(
-    flatness: Field, opacity: Field, near_skin: Field, inside: Field, focus: Value
+    flatness: Field, opacity: Field, near_skin: Field, feature: Field, inside: Field, focus: Value
 ) -> tuple[Field, Field]:
-    return flatness * lerp(1, _FLATNESS, near_skin), opacity * lerp(1, lerp(*_INK, focus), near_skin * inside)
+    flatness = flatness * lerp(1, lerp(*_FLATNESS, feature), near_skin)
+    return flatness, opacity * lerp(1, lerp(*_INK, focus), near_skin * inside)
 
 
 @pointwise
@@ -54,6 +63,6 @@ def _subtract(source: Field, luma: Field, light: Light, amount: float) -> Field:
 
 
 @pointwise
-def _restore(luma: Field, lost: Field, coarse: Field, share: Field) -> Field:
+def _restore(luma: Field, lost: Field, coarse: Field, near_skin: Field, feature: Field) -> Field:
     detail = lost - coarse
-    return luma + share * detail * (1 - falloff(detail / _GRAIN))
+    return luma + near_skin * feature * detail * (1 - falloff(detail / _GRAIN))
