@@ -92,7 +92,7 @@ class Glow:
         if scene.light is not None and scene.matte is not None:
             spared = 1 - (1 - _ON_SUBJECTS) * resize(scene.matte.subjects, rgb.shape[:2])
         light = wide_blur(bloom, side / 240) * (self._strength * spared)[..., None]
-        screened = light * (1 - rgb)
+        screened: Plane = np.asarray(light * (1 - rgb))
         added = cv.transform(screened, scene.result.from_rgb)
         change = added[..., 0].max()
         if scene.light is None:

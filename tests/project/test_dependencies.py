@@ -17,7 +17,7 @@ import pytest
 from packaging.requirements import Requirement
 
 ROOT = Path(__file__).resolve().parents[2]
-ROOMS = {"train": ("training", "perception"), "eval": ("evaluation", "perception"), "onnx": ("styles",),
+ROOMS = {"train": ("training", "similarity"), "eval": ("evaluation", "similarity"), "onnx": ("styles",),
          "openvino": ("styles",), "torch": ("",),
          "pairs": ("training",), "cluster": ("cluster",)}  # fmt: skip
 """The rooms of the package whose code may use an extra."""
@@ -108,7 +108,7 @@ def test_stylizing_with_dis_loads_nothing_that_it_doesnt_use(tmp_path: Path) -> 
     code = (
         "import sys\nfrom scenivid.cli import _run\n"
         f"assert _run(['stylize', 'scenivid/training/learn/example.mp4', {str(tmp_path / 'out.mp4')!r},"
-        " '--duration', '0.08',"
+        " '--duration', '0.08', '--style', 'aozora',"
         " '--paint', '128', '--decoder', 'pyav', '--flow', 'dis', '--device', 'cpu', '--engine', 'torch'],"
         " debug=True) == 0\n"
         "print(*sys.modules)"

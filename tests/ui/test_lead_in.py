@@ -93,6 +93,7 @@ def test_a_still_has_the_clouds_and_the_exposure_of_the_render(source, start, fr
             repr(shot.tracking.pose),
             shot.hour,
             scene.light.gain.item(),
+            scene.light.levels.offset.item(),
         )
         replace_sky(layer, scene, shot, *more)
 
@@ -104,7 +105,9 @@ def test_a_still_has_the_clouds_and_the_exposure_of_the_render(source, start, fr
     assert provisional.lead_in < 1 and skies.pop(frame) != expected
     final = stills.still("me", source, frame / 10, choices, wait_s=1e3)
     assert final.lead_in == 1 and skies.pop(frame) == expected
-    assert (differences(final.after, image) < differences(provisional.after, image) / 2).all()
+    sky, ground = differences(final.after, image)
+    assert sky < differences(provisional.after, image)[0] / 2
+    assert ground < 2  # levels, from JPEG and deflickering
 
 
 def test_play_continues_the_shot_and_ends_at_the_trim_handle(source, service):

@@ -14,7 +14,6 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-import psutil
 
 from scenivid.errors import DependencyError, InputError
 from scenivid.machine.atomic import ffmpeg_url
@@ -35,6 +34,8 @@ class DecordProcess:
 
     def __init__(self, capacity: int) -> None:
         """`capacity` is the most bytes of pixels that one `read` may return."""
+        import psutil  # runs without decord don't load it
+
         self._capacity = capacity
         self._decord: psutil.Process | None = None
         with ExitStack() as stack:
@@ -69,6 +70,8 @@ class DecordProcess:
 
     def resident_bytes(self) -> int:
         """The memory of decord's process; 0 unless it is running."""
+        import psutil
+
         with suppress(psutil.Error):
             if self._decord is not None:
                 return int(self._decord.memory_info().rss)
@@ -82,6 +85,8 @@ class DecordProcess:
 
     def _kill_decord(self) -> None:
         """The supervisor then collects its exit status, and ends too."""
+        import psutil
+
         with suppress(psutil.Error):
             if self._decord is not None:
                 self._decord.kill()
@@ -94,6 +99,8 @@ class DecordProcess:
         self._supervisor.kill()
 
     def _ask(self, command: dict[str, Any]) -> dict[str, Any]:
+        import psutil
+
         commands, answers = self._supervisor.stdin, self._supervisor.stdout
         assert commands is not None and answers is not None
         watchdog = threading.Timer(TIMEOUT_S, self._abort)

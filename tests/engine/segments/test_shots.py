@@ -122,7 +122,7 @@ def test_a_run_that_is_resumed_begins_to_read_where_it_stopped(
         with pytest.raises(Stop):
             stylize(video, parts, resuming, _stopping_at(frame))
     read: list[int] = []
-    clips = VideoReader.stored_clips if suffix else VideoReader.clips
+    clips = VideoReader.stored_clips if suffix else VideoReader.sdr_clips
 
     def counted(self: VideoReader, batch: int) -> Iterator[Any]:
         for clip in clips(self, batch):
