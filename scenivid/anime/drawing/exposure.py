@@ -199,7 +199,7 @@ def meter(
     brightest = _peak((red, green, blue))
     peak = image_mean(brightest)
     spread = peak - image_mean(whiteness)
-    correction = automatic * rise(mean, _NIGHT) * rise(spread / (peak + _FLARE), _COLOURED_LIGHT)
+    correction = float(automatic) * rise(mean, _NIGHT) * rise(spread / (peak + _FLARE), _COLOURED_LIGHT)
 
     gain = minimum(_WHITES / _soft_maximum(whiteness, detail), _BRIGHTEST / _soft_maximum(brightest, detail))
     gain = clip(gain, 1, _MAX_GAIN)
