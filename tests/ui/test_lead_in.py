@@ -107,7 +107,7 @@ def test_a_still_has_the_clouds_and_the_exposure_of_the_render(source, start, fr
     assert final.lead_in == 1 and skies.pop(frame) == expected
     sky, ground = differences(final.after, image)
     assert sky < differences(provisional.after, image)[0] / 2
-    assert ground < 2  # levels, from JPEG and deflickering
+    assert ground < 3  # levels; unlike the render, a still has no history
 
 
 def test_play_continues_the_shot_and_ends_at_the_trim_handle(source, service):

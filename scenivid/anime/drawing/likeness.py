@@ -26,8 +26,10 @@ _FLATNESS = (0.85, 0.15)
 """Share of the flattening that remains on blank skin, and on a feature."""
 _FEATURE = (0.015, 0.045)
 """The source's local contrast, in lightness, over which skin becomes a feature."""
+_GRAIN_SIGMA = 0.9
+"""Blur of the lost detail, in full-resolution pixels. It isn't deflickered, so its grain would pop."""
 _FEATURE_SIGMA = 2.5
-_GRAIN = 0.018
+_GRAIN = 0.025
 """The size up to which lost detail returns, and the contrast in luma below which it is grain or pores."""
 
 
@@ -41,7 +43,7 @@ def keep_features(
     lightness = _lightness(shrink(source))
     feature = rise(gaussian_filter(abs(lightness - gaussian_filter(lightness, 1.0)), 1.0), _FEATURE)
     flatness, opacity = _spare(surfaces.flatness, surfaces.pen.opacity, near_skin, feature, inside, focus)
-    lost = _subtract(source, luma, light, amount)
+    lost = gaussian_filter(_subtract(source, luma, light, amount), _GRAIN_SIGMA)
     luma = _restore(luma, lost, gaussian_filter(shrink(lost), _FEATURE_SIGMA), near_skin, feature)
     return luma, replace(surfaces, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity))
 

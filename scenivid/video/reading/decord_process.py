@@ -18,7 +18,7 @@ import numpy as np
 from scenivid.errors import DependencyError, InputError
 from scenivid.machine.atomic import ffmpeg_url
 from scenivid.pixels import Pixels
-from scenivid.video.reading import decord_child, decord_supervisor
+from scenivid.video.reading import decord_child
 from scenivid.video.reading.decoding import decoder_threads
 
 TIMEOUT_S = 120.0
@@ -44,7 +44,12 @@ class DecordProcess:
             self._exchange.truncate(capacity)
             self._shared = mmap.mmap(self._exchange.fileno(), capacity)  # closed with its last view
             self._supervisor = subprocess.Popen(
-                [sys.executable, "-P", decord_supervisor.__file__, decord_child.__file__],
+                [
+                    sys.executable,
+                    "-P",
+                    str(Path(__file__).with_name("decord_supervisor.py")),
+                    decord_child.__file__,
+                ],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=self._exchange,  # only the standard streams are inherited alike on every system
