@@ -12,6 +12,7 @@ from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.drawing.colours import Drawing
 from scenivid.anime.drawing.exposure import expose, meter
 from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
+from scenivid.anime.drawing.tone import set_levels
 from scenivid.anime.paints.matte import doubt_torsos
 from scenivid.anime.paints.painting import PaintMixer
 from scenivid.imaging.colour import LUMA
@@ -100,7 +101,9 @@ class Shot:
     def draw(self, painted=True):
         """The latest frame as RGB, [H, W, 3], with a model that changes no colour."""
         light, options = meter(self.rgb).light, DrawingOptions()
-        drawing = Drawing.from_rgb(np.vstack([expose(self.rgb, light, 1.0), self.lines[None]]))
+        drawing = Drawing.from_rgb(
+            np.vstack([set_levels(expose(self.rgb, light, 1.0), light.levels), self.lines[None]])
+        )
         analysis = analyse(drawing, light, options, self.masks[1:])
         paints = self.frame.paints if painted else None
         return draw(analysis, light, options, SIZE, paints=paints).rgb().transpose(1, 2, 0)

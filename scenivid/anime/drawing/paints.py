@@ -94,7 +94,7 @@ _SKIN_LIKE_HUE = (0.07, 0.03)
 _SKIN_LIKE_LEVEL = (0.5, 0.3)
 """The same for its luma and the paint's, relative to the brighter of the two."""
 _CLOTH_DARKENING = 0.14
-_CLOTH_FADING = 0.22
+_CLOTH_FADING = 0.24
 """The shares of its luma and saturation that it then loses. On a missed hand, that is only a shadow."""
 
 
