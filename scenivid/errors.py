@@ -31,6 +31,11 @@ class OutputError(ScenividError):
 class CheckpointError(ScenividError):
     """A weights file is of the wrong kind, damaged or not available."""
 
+    def __init__(self, *args: object, summary: str = "") -> None:
+        super().__init__(*args)
+        self.summary = summary or str(self)
+        """The message without addresses and paths, for the note of a run that continues without the file."""
+
 
 class ConfigError(ScenividError):
     """A recipe, an option or a combination of options is invalid."""

@@ -89,7 +89,7 @@ def open_default_estimator(
         try:
             estimator = load_default_raft(torch.device(device), download)
         except CheckpointError as error:
-            note = f"optical flow uses DIS on the CPU, because RAFT is unavailable: {error}"
+            note = f"optical flow uses DIS on the CPU, because RAFT is unavailable: {error.summary}"
     return estimator, note
 
 

@@ -7,6 +7,8 @@ import re
 from collections.abc import Callable
 from typing import Any
 
+from scenivid.errors import CheckpointError
+
 Urlopen = Callable[..., Any]
 """`urllib.request.urlopen`, or the `open` of a custom opener."""
 _HUB = "https://huggingface.co/"
@@ -30,3 +32,8 @@ def failure_reason(error: Exception) -> str:
     if re.match(r"(HTTP Error|Tunnel connection failed:) 407", reason):
         return "the proxy requires authentication, HTTP 407: set HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT"
     return reason
+
+
+def download_error(message: str, reason: str) -> CheckpointError:
+    """The error for a download that failed for `reason`. Its summary leaves the details to `weights list`."""
+    return CheckpointError(message, summary=f"the download failed ({reason}); see `scenivid weights list`")

@@ -23,7 +23,7 @@ from urllib.parse import urlsplit
 
 from scenivid.errors import CheckpointError
 from scenivid.machine import locks
-from scenivid.weights.connection import Urlopen, failure_reason, mirror_url, offline
+from scenivid.weights.connection import Urlopen, download_error, failure_reason, mirror_url, offline
 from scenivid.weights.entry import PublishedWeights
 
 _log = logging.getLogger(__name__)
@@ -116,7 +116,7 @@ def _fetch_any_source(weights: PublishedWeights, download: bool) -> PublishedWei
         if source.is_cached:
             return source
     if not download:
-        raise CheckpointError(f"{weights.name} is not cached: {_advice(weights)}")
+        raise download_error(f"{weights.name} is not cached: {_advice(weights)}", "downloads are turned off")
     return _download_any(weights.sources)
 
 
@@ -131,18 +131,19 @@ def _download_any(sources: Sequence[PublishedWeights], replace: bool = False) ->
             return source
         except CheckpointError as error:
             errors.append(error)
-    raise CheckpointError("; alternatively, ".join(map(str, errors))) from errors[0]
+    raise CheckpointError("; alternatively, ".join(map(str, errors)), summary=errors[0].summary) from errors[
+        0
+    ]
 
 
 def _download(weights: PublishedWeights) -> None:
     host = "{0.scheme}://{0.netloc}".format(urlsplit(mirror_url(weights.url)))
     if offline():
-        raise CheckpointError(
-            f"{weights.name} is not downloaded, and HF_HUB_OFFLINE is set; {_advice(weights)}"
-        )
+        reason = "HF_HUB_OFFLINE is set"
+        raise download_error(f"{weights.name} is not downloaded, and {reason}; {_advice(weights)}", reason)
     if not reachable(host):
-        raise CheckpointError(f"{weights.name}: no connection to {host}; {_advice(weights)}")
-    _log.info("downloading %s from %s (%s)", weights.name, weights.url, weights.licence)
+        raise download_error(f"{weights.name}: no connection to {host}; {_advice(weights)}", "no connection")
+    _log.info("downloading %s from %s (%s)", weights.name, urlsplit(host).hostname, weights.licence)
     try:
         if weights.parts:
             for part in weights.parts:
@@ -150,9 +151,9 @@ def _download(weights: PublishedWeights) -> None:
         else:
             retrieve(weights.url, weights.path, weights.sha256)
     except (OSError, ValueError, HTTPException) as error:
-        raise CheckpointError(
-            f"{weights.name} could not be downloaded ({failure_reason(error)}); {_advice(weights)}"
-        ) from error
+        reason = failure_reason(error)
+        message = f"{weights.name} could not be downloaded ({reason}); {_advice(weights)}"
+        raise download_error(message, reason) from error
 
 
 def _fetch_first(choices: Sequence[tuple[str, Path]]) -> None:

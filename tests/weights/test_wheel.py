@@ -21,6 +21,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from scenivid.effects.layers import face_models
 from scenivid.errors import CheckpointError
 from scenivid.weights.download import PublishedWeights, fetch_published
 from scenivid.weights.extras import YUNET
@@ -249,6 +250,27 @@ def test_a_wheel_works_without_its_extra_and_does_not_ask_again_that_day(indexed
         ).read_bytes() == CONTENT
         assert find_extras(wheel) == {}
         (tmp_path / extra.file).write_bytes(b"1")
+
+
+def test_failed_extras_share_one_short_note(indexed, extra, monkeypatch, caplog):
+    other = replace(extra, name="other", file="other.task", alternative=extra)
+    monkeypatch.setattr("scenivid.weights.wheel.EXTRAS", {"more": extra, "other": other})
+    with caplog.at_level("INFO", "scenivid"):
+        fetch_wheel(replace(indexed, extras=("more", "other")))
+    assert "://" not in caplog.text
+    assert [message for message in caplog.messages if "failed" in message] == [
+        "continuing without optional face models (more, other) until tomorrow: "
+        "the download failed (HTTP Error 404: File not found); see `scenivid weights list`"
+    ]
+
+
+def test_the_note_on_missing_face_models_leaves_the_details_to_the_list(wheel, monkeypatch):
+    monkeypatch.setattr("scenivid.weights.wheel.FACES", wheel)
+    monkeypatch.setattr("scenivid.machine.openvino_import.core", lambda: None)
+    monkeypatch.setenv("HF_HUB_OFFLINE", "1")
+    assert face_models(notes := []) is None
+    (note,) = notes
+    assert note.endswith("missing: the download failed (HF_HUB_OFFLINE is set); see `scenivid weights list`")
 
 
 def test_a_missing_extra_is_tried_again_on_a_later_day(indexed, extra, tmp_path, monkeypatch):
