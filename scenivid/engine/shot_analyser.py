@@ -7,8 +7,9 @@ from typing import Any
 
 from scenivid.effects.layers import face_models, sky_layer
 from scenivid.effects.scene import Scene
-from scenivid.engine.build import Request, analysis_stages, persons_stage, plan_on_host
+from scenivid.engine.build import Request, plan_on_host
 from scenivid.engine.shot_state import ShotState
+from scenivid.engine.stage_list import analysis_stages, persons_stage
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.letterbox import Bars
 from scenivid.motion.dis import Dis

@@ -30,7 +30,7 @@ STEPS = {
     "expose": "stages.expose.expose",
     "drawing": "stages.flatten.draw",
     "guard": "stages.stylize.guard.Guard.__call__",
-    "palette": "engine.build.read_palette",
+    "palette": "engine.stage_list.read_palette",
     "interpolation": "stages.interpolate.stage.interpolate_frame",
     "inbetweens": "stages.interpolate.inbetween._draw",
     "twos": "stages.interpolate.hold._hold",

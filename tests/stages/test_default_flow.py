@@ -28,7 +28,8 @@ from scenivid import ModelCard, Stylizer, StylizeSettings, open_estimator, styli
 from scenivid.batch.jobs import find_jobs, run_jobs
 from scenivid.cluster.pool import InlinePool
 from scenivid.cluster.split import stylize_in_parts
-from scenivid.engine import build, session
+from scenivid.engine import build, loading, session
+from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.errors import CheckpointError
@@ -106,7 +107,7 @@ def cuda(publisher: Publisher, monkeypatch: pytest.MonkeyPatch) -> Iterator[Simu
     simulation = SimulatedCuda(monkeypatch)
     monkeypatch.setattr(session, "select_device", lambda name: "cpu" if name == "cpu" else simulation.device)
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(5, 2))
-    monkeypatch.setattr(build.ModelCache, "open", lambda *_: Halving())
+    monkeypatch.setattr(ModelCache, "open", lambda *_: Halving())
     with simulation.use():
         yield simulation
 
@@ -161,7 +162,8 @@ def test_published_weights_in_the_cache_spare_the_download(cuda, publisher) -> N
 def test_a_failed_download_gives_dis_and_a_note(cuda, publisher, weights, content, reason: str) -> None:
     publisher.content = content
     flow, (note,) = resolve(cuda.device)
-    assert flow == "dis" and note.startswith(FALLBACK) and reason in note and str(RAFT_LARGE.path) in note
+    assert flow == "dis" and note.startswith(FALLBACK) and reason in note
+    assert note.endswith("see `scenivid weights list`") and "://" not in note
     assert not RAFT_LARGE.is_cached
     with pytest.raises(CheckpointError, match=reason):  # an explicit choice is never replaced
         resolve(cuda.device, replace(SETTINGS, flow="raft-large"))
@@ -245,7 +247,7 @@ def test_the_jobs_of_a_batch_keep_the_flow_of_the_first(source, publisher, weigh
 
 def test_a_job_that_loses_the_race_follows_the_winner(cuda, tmp_path, monkeypatch) -> None:
     share_choice(tmp_path, "flow", "dis")
-    monkeypatch.setattr(build, "read_choice", lambda *_: None)  # the other job wrote it a moment later
+    monkeypatch.setattr(loading, "read_choice", lambda *_: None)  # the other job wrote it a moment later
     assert resolve(cuda.device, replace(SETTINGS, shared_choices=tmp_path))[0] == "dis"
 
 

@@ -172,7 +172,7 @@ def test_both_sides_of_a_segment_boundary_and_all_transparent_frames_are_drawn()
 def test_a_run_has_inbetweens_and_the_same_bytes_after_a_resume_and_with_workers(tmp_path, monkeypatch):
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(10, 6))
     draw = Mock(wraps=draw_inbetweens)
-    monkeypatch.setattr("scenivid.engine.build.draw_inbetweens", draw)
+    monkeypatch.setattr("scenivid.engine.stage_list.draw_inbetweens", draw)
     settings = StylizeSettings(style="ink", layers="on", quality="draft", device="cpu")
     check_resumed_and_split_runs(make_video(tmp_path / "in.mp4", size=(256, 144), shots=3), settings)
     assert draw.called

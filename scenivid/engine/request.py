@@ -1,0 +1,64 @@
+"""What a caller asks of `build`: the settings, the frames' format, and what the run shares with it."""
+
+from __future__ import annotations
+
+from collections.abc import Container
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from scenivid.effects.outcomes import Outcomes
+from scenivid.engine.model_cache import ModelCache, default_cache
+from scenivid.engine.run_settings import RunSettings
+from scenivid.engine.shot_state import ShotState
+from scenivid.machine.lazy import torch
+from scenivid.pixels import Depth, Layout
+from scenivid.stages.shots import SegmentLengths
+from scenivid.styles.interface import Stylizer
+
+if TYPE_CHECKING:
+    from scenivid.engine.prestylized.reader import PrestylizedReader
+    from scenivid.video.reading.reader import VideoReader
+
+
+@dataclass(frozen=True, eq=False)
+class Request:
+    """Everything from which `build` makes a chain."""
+
+    settings: RunSettings
+    size: tuple[int, int]
+    """Height and width of the frames."""
+    device: torch.device | str = "cpu"
+    """The string 'cpu' avoids importing PyTorch where possible."""
+    depth: Depth | None = np.uint8
+    """Bit depth of an RGB result; None keeps that of the source."""
+    stylizer: Stylizer | None = None
+    """Used in place of `settings.model`."""
+    prestylized: PrestylizedReader | None = None
+    """The frames of a `PrestylizedSource`."""
+    stored: Layout | None = None
+    """Layout of the result if the caller can pass YUV frames; `Chain.stored` says whether it must."""
+    tensors: bool | None = None
+    """Forces the tensor backend or the plane backend; None leaves the choice to the plan."""
+    segment_lengths: SegmentLengths | None = None
+    """None makes the whole run one segment."""
+    model_cache: ModelCache = field(default_factory=default_cache)
+    notes: list[str] = field(default_factory=list)
+    """Remarks for the user, to which stages append."""
+    reader: VideoReader | None = None
+    """The source's reader, to whose frames those of a mask are matched; None for live input."""
+    origin: VideoReader | None = None
+    """In place of `reader` for a preview, whose frames have that reader's timestamps; may be closed."""
+    layer_alone: bool = False
+    """Whether transparent keyframes are output with their alpha instead of being composited."""
+    pixel_aspect: float = 1.0
+    """Displayed width of one pixel of the frames divided by its height."""
+    outcomes: Outcomes = field(default_factory=Outcomes)
+    """Where compositing layers record whether they did anything."""
+    shot: ShotState = field(default_factory=ShotState)
+    """For a preview, what a whole run has decided by its first frame."""
+    first_models: Container[str] | None = None
+    """For a resumed run, the names of the models with which it began. It ignores later optional downloads."""
+    still: bool = False
+    """Whether the source is a single image, rather than a video or a preview of one."""

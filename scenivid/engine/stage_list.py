@@ -1,0 +1,172 @@
+"""Creates the stages that a plan calls for, and puts them in order."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from scenivid.engine.loading import Models
+from scenivid.engine.plan import Plan
+from scenivid.engine.request import Request
+from scenivid.motion.dis import Dis
+from scenivid.motion.estimators import FlowEstimator
+from scenivid.stages.analyse.stage import Analyse, EstimateFlow
+from scenivid.stages.backend import Backend
+from scenivid.stages.deflicker.stage import Deflicker
+from scenivid.stages.expose import Expose
+from scenivid.stages.finish.stage import Finish
+from scenivid.stages.flatten import flatten_stages
+from scenivid.stages.interpolate.hold import hold_drawing
+from scenivid.stages.interpolate.inbetween import draw_inbetweens
+from scenivid.stages.interpolate.stage import FillGaps, Interpolate
+from scenivid.stages.matte.stage import EstimateMatte
+from scenivid.stages.pipeline import Stage
+from scenivid.stages.stylize.fetch import Fetch, PropagateKeyframes
+from scenivid.stages.stylize.guard import Guard
+from scenivid.stages.stylize.palette_transfer import PaletteStylizer, read_palette
+from scenivid.stages.stylize.stage import FailurePolicy, Stylize
+from scenivid.styles.interface import UpscalingStylizer
+from scenivid.video.reading.images.stills import RATE_HZ
+
+if TYPE_CHECKING:
+    from scenivid.engine.chosen_faces import ChosenFaces
+    from scenivid.keyframe_rendering.renderer import KeyframeRenderer
+    from scenivid.perception.people import PeopleModels
+    from scenivid.stages.composite.stage import Composite
+    from scenivid.stages.persons.stage import FollowPersons
+
+
+def list_stages(
+    request: Request,
+    plan: Plan,
+    backend: Backend[Any],
+    models: Models,
+    keyframes: KeyframeRenderer | None,
+    persons: FollowPersons | None,
+    composite: Stage | None,
+) -> list[Stage]:
+    """The stages in the order in which frames pass them, for either backend."""
+    settings, prestylized, stylizer = request.settings, request.prestylized, models.stylizer
+    failures = FailurePolicy(settings.reading.on_error, request.notes)
+    workers = 1 if plan.tensors else plan.threads.workers
+    stages = analysis_stages(request, plan, backend, models.estimator, persons, workers)
+    if keyframes is not None:
+        assert not plan.tensors, "painted keyframes need the plane backend"
+        stages.append(PropagateKeyframes(keyframes, plan.format.size, workers))
+    if prestylized is not None:
+        stages.append(Fetch(backend, prestylized.stylized_frame))
+    if plan.upscaled_size is not None:
+        stylizer = UpscalingStylizer(stylizer, plan.upscaled_size)
+    if settings.like is not None:
+        stylizer = PaletteStylizer(stylizer, read_palette(settings.like))
+    stages.append(Stylize(backend, stylizer, failures, workers))
+    if plan.guard:
+        stages.append(Guard(backend))
+    if plan.consistency > 0:
+        stages.append(Deflicker(backend, plan.consistency, sensitive=plan.drawing is not None))
+    if plan.drawing:
+        stages += flatten_stages(backend, plan.drawing, workers)
+    if plan.motion and plan.motion.interval > 1:
+        stages.append(Interpolate(plan.format.inference_size))
+    stages.append(Finish(backend, plan.blend, plan.ink, workers))
+    if composite is not None:
+        stages.append(composite)
+    if plan.motion and plan.motion.twos:
+        stages.append(FillGaps("hold", hold_drawing))
+    if plan.motion and plan.motion.rates:
+        stages.append(FillGaps("interpolate", partial(draw_inbetweens, Dis(plan.effort))))
+    return stages
+
+
+def analysis_stages(
+    request: Request,
+    plan: Plan,
+    backend: Backend[Any],
+    estimator: FlowEstimator | None,
+    persons: FollowPersons | None,
+    workers: int = 1,
+) -> list[Stage]:
+    """The first stages, which look only at the source."""
+    prestylized = request.prestylized
+    is_prestylized = None if prestylized is None else prestylized.has_own_frame
+    stages: list[Stage] = [
+        Analyse(backend, plan.motion, estimator, plan.effort, is_prestylized, plan.step_motion)
+    ]
+    if plan.motion and not plan.tensors:
+        stages.append(EstimateFlow(workers))
+    if plan.matte:
+        precise = request.settings.effects.only is not None
+        allow_bf16 = _parses_in_bf16(request, plan)
+        stages.append(EstimateMatte(plan.format.size, request.pixel_aspect, precise, allow_bf16))
+    if persons:
+        stages.append(persons)
+    if drawing := plan.drawing:
+        automatic = request.settings.auto_exposure == "on"
+        stages.append(
+            Expose(backend, drawing.options.amount, drawing.layered, request.shot.light, automatic=automatic)
+        )
+    return stages
+
+
+def persons_stage(
+    request: Request,
+    plan: Plan,
+    backend: Backend[Any],
+    models: PeopleModels | None,
+    faces: ChosenFaces | None = None,
+) -> FollowPersons | None:
+    """The stage that follows people, if faces can be found. A drawing with layers also gets their paints."""
+    if models is None:
+        return None
+    from scenivid.anime.paints.painting import PaintMixer
+    from scenivid.perception.faces.colours import colour_estimator
+    from scenivid.perception.people_parser import people_parser
+    from scenivid.perception.people_tracker import PeopleTracker
+    from scenivid.stages.persons.stage import FollowPersons
+
+    automatic = request.settings.auto_exposure == "on"
+    has_paints = plan.layered and (automatic or faces)
+    return FollowPersons(
+        backend,
+        PeopleTracker(models, people_parser(_parses_in_bf16(request, plan))),
+        mixer=PaintMixer(colour_estimator(), automatic) if has_paints else None,
+        choose=faces.choose if faces else None,
+        pixel_aspect=request.pixel_aspect,
+        first=request.shot.persons,
+    )
+
+
+def composite_stage(request: Request, plan: Plan, keyframes: KeyframeRenderer | None) -> Composite | None:
+    """Create the compositing stage if the run has effects or transparent keyframes."""
+    settings = request.settings
+    if not (effects := plan.effects) and keyframes is None:
+        return None
+    from scenivid.effects.masks.layer import UserMask
+    from scenivid.stages.composite.stage import Composite, Overlay
+
+    mask = None
+    if effects.mask is not None:
+        source, preview = request.origin or request.reader, request.origin is not None
+        mask = UserMask(effects.mask, request.size, source, settings.reading.rate_hz or RATE_HZ)
+        if not preview:
+            mask.check(settings.start)
+        request.notes.extend(mask.notes)
+    overlay = None if keyframes is None else Overlay(keyframes, settings.strength, request.layer_alone)
+    return Composite(
+        effects,
+        settings.strength,
+        mask,
+        overlay,
+        settings.ink,
+        settings.consistency,
+        request.pixel_aspect,
+        request.outcomes,
+        workers=1 if plan.tensors else plan.compositors,
+        batch_workers=plan.compositors,
+        first_sky=request.shot.sky,
+    )
+
+
+def _parses_in_bf16(request: Request, plan: Plan) -> bool:
+    """A resumed run pins `auto` to the style's precision, which for other styles may be fp32 on any CPU."""
+    return plan.drawing is not None and request.settings.precision != "fp32"
