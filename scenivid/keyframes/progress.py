@@ -73,13 +73,18 @@ class KeyframeMeter:
         with self._lock:
             started = self._clock()
             self._step_started, self._state = started, None
+            announced = next(iter(self._pending.values())) - _SETUP_FRAMES if self._pending else None
         update = Meter(self.refresh, unit, clock=self._clock).begin(title)
-        update(0, None)
-        yield update
+        if announced:  # the bar moves while the step loads, before it reports its own total
+            update(0, announced)
+        yield lambda done, total: update(done, announced if total is None else total)
         with self._lock:
+            seconds = self._clock() - started
+            if self._state is not None and seconds > 0:
+                self._state = replace(self._state, rate=self._state.done / seconds)
             if self._pending:
                 name = next(iter(self._pending))
-                self._learn(name, self._pending.pop(name), self._clock() - started)
+                self._learn(name, self._pending.pop(name), seconds)
                 self._step_started = None
 
     def refresh(self, state: ProgressState | None = None) -> None:
@@ -104,7 +109,7 @@ class KeyframeMeter:
         """Show that the run has finished."""
         if self._state is not None:
             state = replace(self._state, fraction=1.0, seconds=self._clock() - self._started, finished=True)
-            self._show(replace(state, rate=None, eta_seconds=0.0, whole_eta_seconds=0.0))
+            self._show(replace(state, eta_seconds=0.0, whole_eta_seconds=0.0))
 
     def _estimate(self, state: ProgressState, spent_s: float, pending: Mapping[str, int]) -> float:
         """The seconds that this step and the later ones still need."""

@@ -38,6 +38,12 @@ def test_one_bar_only_advances_and_its_estimate_adapts_to_the_machine(slowness):
         assert state.seconds + state.eta_seconds == pytest.approx(last.seconds, rel=0.25)
 
 
+def test_every_state_has_a_total_and_the_last_has_the_rate_of_the_render():
+    states = simulate(1)
+    assert all(state.total for state in states)
+    assert (states[-1].done, states[-1].total, states[-1].rate) == (30, 30, 2)
+
+
 @pytest.fixture
 def inputs(tmp_path):
     return sequence([scene(1)] * 3, tmp_path / "frames"), save(repainted(scene(1)), tmp_path / "key.png")
@@ -53,6 +59,7 @@ def test_the_command_reports_the_tracking_too(inputs, tmp_path, capsys):
     (end,) = (event for event in events if event.get("finished"))
     assert 0 < report["keyframe_seconds"] < report["seconds"] == pytest.approx(end["seconds"], abs=1)
     assert end["done"] == 3 and "for the keyframes" in events[-1]["text"]
+    assert end["rate"] > 0 and all(event["total"] for event in events if event["event"] == "progress")
 
 
 @pytest.mark.slow
