@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
-import sys
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields, make_dataclass, replace
 from fractions import Fraction
@@ -18,6 +16,7 @@ from scenivid.engine import resolved_style
 from scenivid.engine.face_point import check_characters, check_face_points, list_points
 from scenivid.engine.settings import StylizeSettings, check_options, with_field_names
 from scenivid.errors import ConfigError
+from scenivid.machine.shell import format_command
 from scenivid.machine.text import parse_time
 from scenivid.options import OPTIONS, PROPAGATIONS
 from scenivid.styles.paths import installed_files
@@ -214,8 +213,7 @@ class Choices(_StyleOptions):
         """Return the shell command that gives the same result in a terminal."""
         names = [f"./{name}" if name.startswith("-") else name for name in (source, output)]
         titles = {name: Path(path.name) for name, path in files.items()}
-        words = ["scenivid", "stylize", *names, *self.arguments(still, files=titles)]
-        return " ".join(map(_powershell_quote, words)) if sys.platform == "win32" else shlex.join(words)
+        return format_command(["stylize", *names, *self.arguments(still, files=titles)])
 
     def settings(self, device: str = "auto", files: Files = NO_FILES) -> StylizeSettings:
         """Convert to the engine's settings, without the time range, the size and the format."""
@@ -261,13 +259,6 @@ def format_value(value: float | str) -> str:
 def exact_time(value: float | None) -> Fraction | None:
     """Round seconds to microseconds, as a Fraction, to match the time that a job's command line gets."""
     return None if value is None else Fraction(format_value(value))
-
-
-def _powershell_quote(word: str) -> str:
-    """Quote an argument for PowerShell, which also ends a quotation at typographic quotes."""
-    if re.fullmatch(r"[\w.:/\\-]+", word, re.ASCII):
-        return word
-    return "'" + re.sub("['‘’‚‛]", r"\g<0>\g<0>", word) + "'"
 
 
 def _is_upload(value: object) -> bool:
