@@ -55,13 +55,17 @@ class Raft:
         below = max(0, _SMALLEST - height) or -height % _MULTIPLE
         beside = max(0, _SMALLEST - width) or -width % _MULTIPLE
         frames = F.pad(torch.cat((now, before)).float(), (0, beside, 0, below), mode="replicate")
-        points_per_pair = 2 * frames[0, 0].numel() // _MULTIPLE**2
-        pairs_at_once = max(1, _MAX_POINTS // points_per_pair)
+        pairs_at_once = max(1, max_fields_at_once(frames) // 2)
         firsts, seconds = (torch.split(half, pairs_at_once) for half in to_signed(frames).chunk(2))
         pairs = zip(firsts, seconds, strict=True)
         fields = [bidirectional_flow(self._network, first, second, _UPDATES) for first, second in pairs]
         backward, forward = (torch.cat(some)[..., :height, :width] for some in zip(*fields, strict=True))
         return backward.contiguous(), forward.contiguous()
+
+
+def max_fields_at_once(frames: Tensor) -> int:
+    """The number of flow fields that cuDNN can compute in one call, for frames [N, 3, H, W]; at least 1."""
+    return max(1, _MAX_POINTS * _MULTIPLE**2 // frames.shape[-2:].numel())
 
 
 def load_default_raft(device: torch.device, download: bool = True) -> Raft:
