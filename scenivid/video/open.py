@@ -21,7 +21,6 @@ from scenivid.video.headers.heif import is_grid
 from scenivid.video.info import VideoInfo
 from scenivid.video.patterns import is_pattern
 from scenivid.video.reading.damage import FileState, report_changes, report_damage
-from scenivid.video.reading.decord_reader import checked_decord_reader, decord_reader, decord_supports
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.images import stills
 from scenivid.video.reading.images.grid_reader import describe_grid, grid_reader
@@ -129,7 +128,7 @@ def open_video(
             raise _empty_range_error(reader.info, start)
         return reader
     scan = _scan(path, how)
-    if decoder == "auto" and batches and decord_supports(scan.info, scan.timeline):
+    if decoder == "auto" and batches and _decord_supports(scan.info, scan.timeline):
         decoder = "checked decord"
     return open_scanned(scan, start, at, how, duration, decoder)
 
@@ -171,10 +170,14 @@ def open_scanned(
         info, profile = replace(info, profiles=True), b""
 
     source = PyavSource(info, timeline, settings)
-    if decoder == "decord":
-        reader = decord_reader(source, window, diagnostics)
-    elif decoder == "checked decord":
-        reader = checked_decord_reader(source, window, diagnostics, seeks)
+    if decoder in ("decord", "checked decord"):
+        # It imports psutil, which other runs don't need.
+        from scenivid.video.reading.decord_reader import checked_decord_reader, decord_reader
+
+        if decoder == "decord":
+            reader = decord_reader(source, window, diagnostics)
+        else:
+            reader = checked_decord_reader(source, window, diagnostics, seeks)
     else:
         name = "pyav (asked for)" if decoder == "pyav" else "pyav (auto)"
         frames = partial(source.frames, window)
@@ -232,6 +235,13 @@ def _image_window(info: VideoInfo, start: Fraction | None, duration: Fraction | 
     if first >= last:
         raise _empty_range_error(info, start)
     return range(first, last)
+
+
+def _decord_supports(info: VideoInfo, timeline: Timeline) -> bool:
+    """Whether decord can read this video without loss."""
+    return not (
+        info.bit_depth > 8 or info.alpha or info.color.hdr or timeline.from_decoding or timeline.open_gops
+    )
 
 
 def _empty_range_error(info: VideoInfo, start: Fraction | None) -> InputError:

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+import psutil
 
 from scenivid.errors import DependencyError, InputError
 from scenivid.machine.atomic import ffmpeg_url
@@ -34,8 +35,6 @@ class DecordProcess:
 
     def __init__(self, capacity: int) -> None:
         """`capacity` is the most bytes of pixels that one `read` may return."""
-        import psutil  # runs without decord don't load it
-
         self._capacity = capacity
         self._decord: psutil.Process | None = None
         with ExitStack() as stack:
@@ -75,8 +74,6 @@ class DecordProcess:
 
     def resident_bytes(self) -> int:
         """The memory of decord's process; 0 unless it is running."""
-        import psutil
-
         with suppress(psutil.Error):
             if self._decord is not None:
                 return int(self._decord.memory_info().rss)
@@ -90,8 +87,6 @@ class DecordProcess:
 
     def _kill_decord(self) -> None:
         """The supervisor then collects its exit status, and ends too."""
-        import psutil
-
         with suppress(psutil.Error):
             if self._decord is not None:
                 self._decord.kill()
@@ -104,8 +99,6 @@ class DecordProcess:
         self._supervisor.kill()
 
     def _ask(self, command: dict[str, Any]) -> dict[str, Any]:
-        import psutil
-
         commands, answers = self._supervisor.stdin, self._supervisor.stdout
         assert commands is not None and answers is not None
         watchdog = threading.Timer(TIMEOUT_S, self._abort)

@@ -64,13 +64,6 @@ def decord_reader(source: PyavSource, window: range, initial: ReadDiagnostics) -
     return VideoReader(info, "decord (requested)", len(window), produce, initial, initial.strict)
 
 
-def decord_supports(info: VideoInfo, timeline: Timeline) -> bool:
-    """Whether decord can read this video without loss."""
-    return not (
-        info.bit_depth > 8 or info.alpha or info.color.hdr or timeline.from_decoding or timeline.open_gops
-    )
-
-
 def checked_decord_reader(
     source: PyavSource, window: range, initial: ReadDiagnostics, seeks: bool
 ) -> VideoReader:
