@@ -193,6 +193,7 @@ def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any])
         TypeError: `settings` is something else, or a keyword is no field.
         ConfigError: a value is invalid.
     """
+    settings = settings or None  # callers also pass {} for the defaults
     if not isinstance(settings, StylizeSettings | None):
         raise TypeError(f'settings must be StylizeSettings, got {settings!r}; name a style as style="anime"')
     known = [*(item.name for item in fields(settings or StylizeSettings)), *SPELLINGS]

@@ -20,6 +20,11 @@ def test_stylize_and_frames_take_the_fields_as_keywords(clip, tmp_path):
     assert [frame.pixels.shape for frame in scenivid.frames(clip, **options)] == [(32, 48, 3)] * 5
 
 
+def test_empty_settings_are_the_defaults(clip):
+    assert merge_settings({}, {}) == StylizeSettings()
+    assert len(list(scenivid.frames(clip, {}, style="none", duration=0.2))) == 5
+
+
 def test_keywords_override_the_settings_and_the_style():
     merged = merge_settings(StylizeSettings(crf=20), {"style": "anime", "inference_size": 360})
     assert merged == StylizeSettings(style="anime", paint=360, crf=20)
