@@ -65,6 +65,7 @@ if TYPE_CHECKING:  # `as` marks a name as exported for type checkers
     from scenivid.evaluation.lockstep import Window as Window
     from scenivid.evaluation.results import FlickerReport as FlickerReport
     from scenivid.evaluation.results import Row as Row
+    from scenivid.evaluation.sync import SyncFault as SyncFault
     from scenivid.imaging.colour import Matrix as Matrix
     from scenivid.keyframe_rendering.coverage import Keyframe as Keyframe
     from scenivid.keyframe_rendering.coverage import Keyframes as Keyframes
@@ -141,6 +142,7 @@ _PUBLIC = {
     "scenivid.evaluation.lockstep": ["Window"],
     "scenivid.evaluation.hotspots": ["Hotspot"],
     "scenivid.evaluation.results": ["FlickerReport", "Row"],
+    "scenivid.evaluation.sync": ["SyncFault"],
     "scenivid.imaging.colour": ["Matrix"],
     "scenivid.keyframes.files": ["PaintedImage"],
     "scenivid.keyframes.prepare": ["keyframe_settings"],
