@@ -3,26 +3,31 @@
     python train/ablation.py data/ablation runs/ablation --sheet sheet.jpg --figure pipeline.jpg
 
 train/results/ablation/README.md has the commands that prepare the data and train the runs.
+`ablation.py prepare PHOTOS DATA` runs prepare_portraits.py, and `ablation.py measure` is the command above.
 """
 
 from __future__ import annotations
 
 import argparse
+import sys
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from statistics import fmean
 
 import numpy as np
+import prepare_portraits
 import torch
 import torch.nn.functional as F
 from PIL import Image, ImageDraw, ImageOps
-from torch import Tensor
+from torch import Tensor, nn
 
 from scenivid.similarity.perceptual import PairDistance, load_lpips
 from scenivid.styles.checkpoint import load_checkpoint
+from scenivid.styles.conversion import convert_checkpoint
 from scenivid.styles.lite.network import Lite
 from scenivid.styles.translator.network import Translator
 from scenivid.training.pairs.program import read_manifest
+from scenivid.training.run.checkpoint import read_checkpoint
 from scenivid.training.run.log import grid
 from scenivid.training.translator.run import STYLE_FILE
 from scenivid.training.translator.translation import FeatureGenerator
@@ -55,9 +60,8 @@ def score(images: Tensor, truth: Tensor, lpips: PairDistance) -> dict[str, float
     }
 
 
-def translate(style: Path, photos: Tensor) -> Tensor:
+def translate(network: nn.Module, photos: Tensor) -> Tensor:
     """Run a translator as in training. The engine would pad the images, which moves the aligned faces."""
-    network, _ = load_checkpoint(style)
     assert isinstance(network, Translator | Lite)
     output: Tensor = FeatureGenerator(network)(photos)[0]
     return output.clamp(0, 1)
@@ -70,7 +74,8 @@ def measure_translators(data: Path, runs: Path, lpips: PairDistance) -> dict[str
     print("| | Seeds | LPIPS | PSNR | Cast |\n|---|--:|--:|--:|--:|")
     print(_format_row("photo", [score(photos, truth, lpips)]))
     for arm in ARMS:
-        if outputs := [translate(style, photos) for style in sorted(runs.glob(f"{arm}*/{STYLE_FILE}"))]:
+        styles = sorted(runs.glob(f"{arm}*/{STYLE_FILE}"))
+        if outputs := [translate(load_checkpoint(style)[0], photos) for style in styles]:
             print(_format_row(arm, [score(output, truth, lpips) for output in outputs]), flush=True)
             rows[arm] = outputs[0]
     return rows
@@ -110,6 +115,29 @@ def write_sheet(rows: Mapping[str, Tensor], path: Path) -> None:
     sheet.save(path, quality=85)
 
 
+def measure_curve(run: Path, photos: Tensor, truth: Tensor, lpips: PairDistance) -> dict[int, float]:
+    """Return LPIPS by step, for a run's checkpoint.pt and any earlier copies named checkpoint-*.pt."""
+    curve = {}
+    for file in run.glob("checkpoint*.pt"):
+        network, _ = convert_checkpoint(file, run.name, pickled=True)
+        curve[read_checkpoint(file)["step"]] = score(translate(network.eval(), photos), truth, lpips)["lpips"]
+    return dict(sorted(curve.items()))
+
+
+def write_plot(runs: Path, photos: Tensor, truth: Tensor, lpips: PairDistance, path: Path) -> None:
+    """Plot each translator's LPIPS against its steps."""
+    from matplotlib.figure import Figure  # in the `dev` extra; the tables don't need it
+
+    figure = Figure()
+    axes = figure.add_subplot(xlabel="Training steps", ylabel="LPIPS to truth (lower is better)")
+    axes.axhline(score(photos, truth, lpips)["lpips"], color="grey", linestyle="--", label="untouched photo")
+    for style in sorted(runs.glob(f"*/{STYLE_FILE}")):
+        curve = measure_curve(style.parent, photos, truth, lpips)
+        axes.plot(list(curve), list(curve.values()), marker=".", label=style.parent.name)
+    axes.legend()
+    figure.savefig(path)
+
+
 def _format_row(name: str, seeds: Sequence[Mapping[str, float]]) -> str:
     """Format the mean of each metric, with its range if there are several seeds."""
     cells = [name, str(len(seeds))]
@@ -132,12 +160,22 @@ def _read(files: Iterable[Path]) -> Tensor:
 
 
 def main() -> None:
+    match sys.argv[1:]:
+        case ["prepare", *arguments]:
+            prepare_portraits.main(arguments)
+        case ["measure", *arguments] | [*arguments]:
+            measure(arguments)
+
+
+def measure(arguments: list[str]) -> None:
+    """Print the tables, and write the images that the command line's `arguments` ask for."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("data", type=Path, help="folder that prepare_portraits.py filled")
     parser.add_argument("runs", type=Path, help="folder of the runs")
     parser.add_argument("--sheet", type=Path, help="image file for the outputs of each arm")
     parser.add_argument("--figure", type=Path, help="image file for the stages of the pipeline")
-    args = parser.parse_args()
+    parser.add_argument("--plot", type=Path, help="image file for LPIPS against steps; needs matplotlib")
+    args = parser.parse_args(arguments)
     if not (args.data / "heldout").is_dir():
         parser.error(f"{args.data} has no held-out images: run train/prepare_portraits.py first")
     if args.figure and not (args.runs / "adapted" / STYLE_FILE).is_file():
@@ -146,6 +184,8 @@ def main() -> None:
     with torch.no_grad():
         rows = measure_translators(args.data, args.runs, lpips)
         measure_pairs(args.runs, lpips)
+        if args.plot:
+            write_plot(args.runs, rows["photo"], rows["truth"], lpips, args.plot)
     if args.sheet:
         write_sheet(rows, args.sheet)
     if args.figure:

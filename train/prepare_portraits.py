@@ -108,11 +108,11 @@ def _read(path: Path) -> Image.Image:
         return image.convert("RGB")
 
 
-def main() -> None:
+def main(arguments: list[str] | None = None) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("portraits", type=Path, help="folder of JPEG portraits")
     parser.add_argument("data", type=Path, help="folder to fill")
-    args = parser.parse_args()
+    args = parser.parse_args(arguments)
     prepare(find_frontal_faces(args.portraits), args.data)
 
 

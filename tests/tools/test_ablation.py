@@ -11,6 +11,7 @@ from scripts import load_script
 
 from scenivid.styles.checkpoint import save_checkpoint
 from scenivid.styles.translator.network import Translator, TranslatorParams
+from scenivid.training.run.saved_recipe import to_dict
 from scenivid.training.translator.recipe import Recipe
 from scenivid.training.translator.run import STYLE_FILE, model_card
 
@@ -75,6 +76,8 @@ def folder(tmp_path):
         torch.nn.init.zeros_(net.model[-2].weight)
         torch.nn.init.constant_(net.model[-2].bias, np.arctanh(2 * level - 1))
         save_checkpoint(tmp_path / name / STYLE_FILE, net, model_card(recipe, 1))
+        checkpoint = {"step": 7, "recipe": to_dict(recipe), "state": {"ema": net.state_dict()}, "rng": {}}
+        torch.save(checkpoint, tmp_path / name / "checkpoint.pt")
     for level in 0, 51:
         _save_flat(tmp_path / f"pairs/{level}.png", level)
     records = [
@@ -97,3 +100,25 @@ def test_the_tables_give_the_range_of_the_seeds_and_the_figure_has_every_stage(f
     rows = np.array_split(np.asarray(Image.open(figure))[:, -20, 0], 7)
     assert [np.median(row) for row in rows] == pytest.approx([0, 0, 0, 51, 255, 26, 0], abs=1)
     assert sheet.is_file()
+
+
+def test_prepare_runs_the_script_that_replaced_it(monkeypatch):
+    calls = []
+    monkeypatch.setattr(ablation.prepare_portraits, "find_frontal_faces", lambda folder: folder)
+    monkeypatch.setattr(ablation.prepare_portraits, "prepare", lambda *folders: calls.append(folders))
+    monkeypatch.setattr("sys.argv", ["ablation.py", "prepare", "photos", "data"])
+    ablation.main()
+    assert calls == [(Path("photos"), Path("data"))]
+
+
+@pytest.mark.slow  # matplotlib lists the fonts
+def test_measure_takes_its_former_arguments(folder, monkeypatch, capsys):
+    arguments = ["measure", folder, folder, "--sheet", folder / "sheet.png", "--plot", folder / "plot.png"]
+    monkeypatch.setattr(ablation, "load_lpips", lambda backbone: _l1)
+    monkeypatch.setattr("sys.argv", ["ablation.py", *map(str, arguments)])
+    ablation.main()
+    assert "| paper | 2 | 0.400" in capsys.readouterr().out
+    assert (folder / "sheet.png").is_file() and (folder / "plot.png").is_file()
+    black = torch.zeros(1, 3, 16, 16)
+    with torch.no_grad():
+        assert ablation.measure_curve(folder / "paper-1", black, black, _l1) == pytest.approx({7: 0.6})
