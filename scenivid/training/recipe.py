@@ -14,7 +14,7 @@ Only the fields that a program declares can be set:
     recipe = load_recipe(Recipe, Path("tiny.toml"), ["run.steps=500", "augment.flip=false"])
 
 Supported types: bool, int, float, str, Path, Literal, tuple[X, ...], X | None and dataclasses of these.
-TOML has no null, so write "none" for an optional value.
+TOML has no null, so write "none" for an optional value. A leading `~/` is the home folder.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from pathlib import Path
 from typing import Any, Literal, TypeVar
 
 from scenivid.errors import ConfigError
-from scenivid.machine.filenames import resolve_unicode_form
+from scenivid.machine.filenames import expand_home, resolve_unicode_form
 from scenivid.machine.toml import read_toml
 from scenivid.training.legacy_keys import upgrade_keys
 
@@ -225,6 +225,8 @@ def _convert(hint: Any, value: Any, key: str, default: Any = None) -> Any:
 
 
 def _convert_scalar(hint: Any, value: Any, key: str) -> Any:
+    if isinstance(value, str):  # some keys, such as `teacher`, take a name or a path
+        value = expand_home(value)
     is_integer = isinstance(value, int) and not isinstance(value, bool)
     if hint is float and (is_integer or isinstance(value, float)):
         return float(_check_range(value, key))

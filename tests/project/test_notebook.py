@@ -39,6 +39,7 @@ def test_its_commands_run_on_the_cpu(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr("scenivid.machine.devices._may_have_cuda", lambda: False)
     # The README's test covers the report of the same command.
     monkeypatch.setattr("scenivid.training.chain.run.evaluate_chain", lambda *_: None)
+    monkeypatch.setattr("scenivid.training.chain.run.summarize", lambda *_: [])
     with ZipFile("scenivid.zip", "w") as archive:
         for name in "pyproject.toml", "examples/colab.ipynb", "examples/posters.py":
             archive.write(ROOT / name, f"my copy/{name}")

@@ -21,10 +21,11 @@ from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.pyramid.network import Pyramid
 from scenivid.training.chain import evaluate
 from scenivid.training.chain import run as chain
-from scenivid.training.chain.evaluate import describe_lost_image, measure_contrast
+from scenivid.training.chain.evaluate import measure_contrast
 from scenivid.training.chain.recipe import STAGES, Recipe, preset, stage_recipes, table_of
 from scenivid.training.chain.report import line_chart
 from scenivid.training.chain.run import ChainState, run
+from scenivid.training.chain.summary import describe_lost_image, summarize
 from scenivid.training.programs import program_of
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.loop import Progress
@@ -53,6 +54,13 @@ TOY = (
 )  # fmt: skip
 
 
+@pytest.fixture(autouse=True)
+def small_report(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(evaluate, "CLIP_FRAMES", 2)
+    monkeypatch.setattr(evaluate, "_CLIP_SIZE", (96, 64))
+    monkeypatch.setattr(evaluate, "_SHEET_PHOTOS", 2)
+
+
 @pytest.fixture
 def toy(tmp_path: Path) -> Recipe:
     random = np.random.default_rng(0)
@@ -66,10 +74,8 @@ def toy(tmp_path: Path) -> Recipe:
 
 
 @pytest.mark.slow
-def test_it_ends_with_a_style_a_clip_and_a_report_and_does_nothing_twice(
-    toy: Recipe, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(evaluate, "CLIP_FRAMES", 6)
+def test_it_ends_with_a_style_a_clip_and_a_report_and_does_nothing_twice(toy: Recipe, tmp_path: Path) -> None:
+    (toy.photos / "cut.png").write_bytes((toy.photos / "0.png").read_bytes()[:500])
     out = tmp_path / "out"
     reported: list[int] = []
     report = run(toy, out, progress=lambda now: reported.append(now.step))
@@ -83,12 +89,17 @@ def test_it_ends_with_a_style_a_clip_and_a_report_and_does_nothing_twice(
     assert [row["name"] for row in rows][:3] == ["photographs", "translator", "lite"]
     assert rows[0]["agreement"] == pytest.approx(1, abs=1e-4)
     outputs = {stage: (out / stage / "log.jsonl").stat().st_mtime_ns for stage in toy.stages}
-    run(toy, out)
-    assert outputs == {stage: (out / stage / "log.jsonl").stat().st_mtime_ns for stage in toy.stages}
     more = replace(toy.stylegan, run=replace(toy.stylegan.run, steps=2000))
     run(replace(toy, stylegan=more), out)
+    assert outputs == {stage: (out / stage / "log.jsonl").stat().st_mtime_ns for stage in toy.stages}
     text = report.read_text(encoding="utf-8")
     assert "stylegan did 2 of 2,000 steps" in text and "The result" not in text
+    assert "cut short: stylegan (2 of 2,000 steps)" in summarize(toy, out)
+    with pytest.raises(ConfigError, match="another preset or name"):
+        run(replace(toy, name="other"), out)
+    (toy.anime / "0.png").unlink()
+    with pytest.raises(ConfigError, match="finetune was trained on other images"):
+        run(toy, out)
 
 
 @pytest.mark.slow
@@ -127,8 +138,7 @@ def test_an_interrupted_stage_is_resumed_and_the_ones_before_are_not(toy: Recipe
 
 
 @pytest.mark.slow
-def test_the_smoke_preset_keeps_the_image(toy, tmp_path, monkeypatch):
-    monkeypatch.setattr(evaluate, "CLIP_FRAMES", 2)
+def test_the_smoke_preset_keeps_the_image(toy, tmp_path):
     run(replace(load_recipe(Recipe, preset("smoke")), photos=toy.photos, anime=toy.anime), tmp_path / "out")
     rows = json.loads((tmp_path / "out" / "figures.json").read_text())["sets"]
     assert next(row["contrast"] for row in rows if row["name"] == "lite") > 0.6
@@ -136,8 +146,6 @@ def test_the_smoke_preset_keeps_the_image(toy, tmp_path, monkeypatch):
 
 @pytest.mark.slow
 def test_the_smoke_preset_ends_with_its_clip_on_a_gpu(toy, tmp_path, monkeypatch):
-    monkeypatch.setattr(evaluate, "CLIP_FRAMES", 2)
-    monkeypatch.setattr(evaluate, "_CLIP_SIZE", (96, 64))
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")  # or a GPU's first clip would download RAFT
     steps = [f"{table}.run.steps=1" for table in ("stylegan", "finetune", "translator", "style")]
     shorter = [*steps, "pairs.candidates=8", "crops=8"]
@@ -335,7 +343,8 @@ def test_the_translator_of_a_short_preset_starts_from_its_input(name):
 def test_a_translator_that_draws_grey_or_noise_is_reported():
     photos, noise = torch.rand(2, 4, 3, 32, 32, generator=torch.Generator().manual_seed(0))
     for result, is_lost in (0.1 * photos + 0.45, True), (noise, True), (0.6 * photos + 0.4, False):
-        message = describe_lost_image({"translator": measure_contrast(photos, result), "lite": 1.0})
+        contrasts = {"translator": measure_contrast(photos, result), "lite": 1.0}
+        message = describe_lost_image([{"name": name, "contrast": one} for name, one in contrasts.items()])
         assert ("translator has lost the image" in (message or "")) == is_lost
 
 
@@ -345,7 +354,30 @@ def test_the_command_shows_no_more_time_left_than_the_limit_allows(name, left, t
         progress(Progress(1, 1000, {}, 1.0, 90.0))  # without a limit, that time is only the stage's
 
     monkeypatch.setattr("scenivid.training.chain.run.run", run)
+    monkeypatch.setattr(chain, "summarize", lambda *_: ["the summary"])
     monkeypatch.setattr("scenivid.progress.RateEstimator.update", lambda *_: 1.0)
     with pytest.raises(SystemExit, match="0"):
         main(["train", "chain", "--preset", name, f"--photos={tmp_path}", f"--anime={tmp_path}"])
-    assert left in capsys.readouterr().err
+    messages = capsys.readouterr().err
+    assert left in messages and messages.endswith("\nthe summary\n")
+
+
+@pytest.mark.parametrize(
+    ("kd", "verdict"),
+    [
+        (0.11, "further from"),
+        (0.05, "not measurably closer"),
+        (0.015, "75 % closer"),
+        (-0.01, "100 % closer"),
+    ],
+)
+def test_the_summary_says_how_close_the_style_came_and_what_to_run(kd, verdict, tmp_path):
+    photos = {"name": "photographs", "kd": 0.06, "kd_error": 0.01, "colour": 0.1, "contrast": 1}
+    sets = [photos, photos | {"name": "translator"}, photos | {"name": "lite", "kd": kd, "colour": 0.04}]
+    stages = [{"name": "lite", "step": 50, "steps": 200, "seconds": 60}]
+    (tmp_path / "figures.json").write_text(json.dumps({"sets": sets, "stages": stages}))
+    text = "\n".join(summarize(Recipe(anime=Path("my art")), tmp_path))
+    assert "colours: 60 % closer" in text and f"overall look: {verdict}" in text
+    assert "cut short: lite (50 of 200 steps)" in text
+    assert "--minutes 6\n" in text  # four minutes, a fifth more for the report, and the spare time
+    assert ("scenivid styles learn 'my art'" in text) == ("%" not in verdict)

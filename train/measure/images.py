@@ -15,7 +15,7 @@ from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
 from scenivid.pixels import Clip, to_float, to_pixels
-from scenivid.training.data.images import ImageEntry, decode, scan
+from scenivid.training.data.images import decode, scan
 
 Apply = Callable[[Tensor], Tensor]
 """Stylizes images, [N, 3, H, W] in [0, 1]."""
@@ -37,7 +37,7 @@ def load_photos(
         min_side: files with a shorter side below this many pixels are skipped.
         count: how many to load, evenly spaced; None for all.
     """
-    entries = [entry for entry in scan(folder) if not min_side or _short_side(entry) >= min_side]
+    entries = scan(folder, min_side) if min_side else scan(folder)
     chosen = entries if count is None else entries[:: max(1, len(entries) // count)][:count]
     photos = []
     for entry in chosen:
@@ -47,8 +47,3 @@ def load_photos(
         pixels = torch.from_numpy(np.array(image))
         photos.append((entry.key, to_float(pixels.permute(2, 0, 1)[None])))
     return photos
-
-
-def _short_side(entry: ImageEntry) -> int:
-    with entry.open() as file, Image.open(file) as image:
-        return min(image.size)

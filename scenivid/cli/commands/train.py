@@ -14,7 +14,7 @@ from scenivid.cli import terminal
 from scenivid.cli.applicability import Rule, Rules, not_with
 from scenivid.cli.command import Command
 from scenivid.cli.options import LOGGING_HEADINGS, progress_options
-from scenivid.cli.parameters import FiniteRange
+from scenivid.cli.parameters import FiniteRange, NonEmptyPath
 from scenivid.cli.progress import show_progress
 
 if TYPE_CHECKING:
@@ -72,12 +72,12 @@ _RULES: Rules = {
 @click.argument("inputs", nargs=-1, type=click.Path(path_type=Path))
 @click.option(
     "--frames",
-    type=click.Path(path_type=Path, dir_okay=False),
+    type=NonEmptyPath(dir_okay=False),
     help="For data: JSON file with the frames to extract, as {video: [numbers]}.",
 )
 @click.option(
     "--recipe",
-    type=click.Path(path_type=Path, dir_okay=False),
+    type=NonEmptyPath(dir_okay=False),
     help="TOML file of settings. [default: the program's defaults]",
 )
 @click.option(
@@ -100,7 +100,7 @@ _RULES: Rules = {
     help="For chain: a built-in recipe for a check (smoke), ten minutes on a CPU (quick), hours on a CPU"
     " (tiny, evening) or GPUs (256, paper). [default: tiny]",
 )
-@click.option("--out", type=click.Path(path_type=Path), help="Output folder. [default: runs/PROGRAM]")
+@click.option("--out", type=NonEmptyPath(), help="Output folder. [default: runs/PROGRAM]")
 @click.option("--minutes", type=FiniteRange(0, min_open=True), help="Save and stop after this many minutes.")
 @click.option("--resume", is_flag=True, help="Fail if there is no run to resume.")
 @click.option(
@@ -131,6 +131,7 @@ def command(
     from scenivid.training.programs import program_of
     from scenivid.training.recipe import load_recipe
     from scenivid.training.run.checkpoint import CHECKPOINT
+    from scenivid.training.run.distributed import open_world
     from scenivid.training.run.out_of_memory import suggest_smaller_settings
 
     folder = out or Path("runs") / program
@@ -157,6 +158,9 @@ def command(
 
         with suggest_smaller_settings(settings):
             path = module.run(settings, folder, minutes=minutes, dry_run=dry_run, progress=progress)
+    if program == "chain" and not dry_run and open_world().rank == 0:
+        for line in module.summarize(settings, folder):  # here, so that they follow the progress bar
+            terminal.say(line, "summary")
     terminal.out("dry run: nothing was trained" if dry_run else str(path))
 
 

@@ -21,14 +21,16 @@ from scenivid.machine.devices import resolve_device
 from scenivid.pixels import luma
 from scenivid.similarity.distances import frechet_distance, kernel_distance, kernel_distance_error
 from scenivid.similarity.efficientnet import load_efficientnet
+from scenivid.similarity.transport import palette_distance
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.paths import find_local
 from scenivid.styles.stylizer import make_stylizer, stylize_images
 from scenivid.training.chain.recipe import DISTILLATION, Recipe
 from scenivid.training.chain.report import write_report
+from scenivid.training.chain.summary import FIGURES_FILE, PHOTOGRAPHS, describe_lost_image, read_stages
 from scenivid.training.data.augment import Augment
 from scenivid.training.data.datasets import InMemoryImageSet, stack_images
-from scenivid.training.data.images import decode, scan
+from scenivid.training.data.images import decode_without_bars, read_each, scan
 from scenivid.training.run.log import grid, save_png
 from scenivid.training.stylegan.realism import embed
 from scenivid.training.translator.run import STYLE_FILE
@@ -61,14 +63,8 @@ _SHEET_PHOTOS = 8
 _SHEET_COLUMNS = 4
 """Photographs in each row of the comparison sheet."""
 _BASELINE = "other crops of the style"
-_MIN_CONTRAST = 0.4
-"""A pale watercolour keeps more."""
 _FLAT = 1e-6
 """The variance of luma below which a photograph has no contrast to lose."""
-_ADVICE = {
-    "translator": "more steps, or with translator.generator=lite, which starts from the photograph",
-    DISTILLATION: "more steps in style.run.steps",
-}
 _CHUNK = 8
 """Images stylized at once, which bounds memory."""
 
@@ -88,6 +84,8 @@ class StyleMetrics:
     """Mean cosine of the features of a photograph's crop and of its translation, 0..1."""
     contrast: float
     """The luma contrast of the translations that follows the photographs, divided by the photographs' own."""
+    colour: float
+    """The `palette_distance` to the crops of the style, in Oklab units."""
 
 
 def measure(
@@ -107,7 +105,7 @@ def measure(
     crops = _crops(photos, augment, count)
     paintings = _crops(anime, augment, 2 * count)
     real = embed(paintings[:count], backbone, side)
-    sets = {"photographs": crops}
+    sets = {PHOTOGRAPHS: crops}
     sets |= {name: _stylize(path, crops) for name, path in styles.items()}
     sets[_BASELINE] = paintings[count:]
     source = embed(crops, backbone, side)
@@ -117,7 +115,8 @@ def measure(
         agreement = 0.0 if name == _BASELINE else float(F.cosine_similarity(vectors, source).mean())
         error = kernel_distance_error(vectors, real)
         fd, kd = frechet_distance(vectors, real), kernel_distance(vectors, real)
-        metrics.append(StyleMetrics(name, fd, kd, error, agreement, measure_contrast(crops, images)))
+        colour = palette_distance(torch.split(images, 1), torch.split(paintings[:count], 1))
+        metrics.append(StyleMetrics(name, fd, kd, error, agreement, measure_contrast(crops, images), colour))
     return metrics
 
 
@@ -125,17 +124,6 @@ def measure_contrast(photos: Tensor, images: Tensor) -> float:
     """Return `StyleMetrics.contrast` for [N, 3, H, W]. It is a regression, so it ignores added noise."""
     before, after = (one - one.mean((2, 3), keepdim=True) for one in (luma(photos), luma(images)))
     return float(((before * after).mean() + _FLAT) / (before.square().mean() + _FLAT))
-
-
-def describe_lost_image(contrasts: Mapping[str, float]) -> str | None:
-    """Say which stage has lost the image, if any, given each one's `StyleMetrics.contrast` by its name."""
-    for stage, advice in _ADVICE.items():
-        if contrasts[stage] < _MIN_CONTRAST:
-            return (
-                f"the stage {stage} has lost the image, and keeps {100 * max(contrasts[stage], 0):.0f} %"
-                f" of the photographs' contrast: train again in a new folder, with {advice}"
-            )
-    return None
 
 
 def comparison_sheet(photos: Path, styles: Iterable[Path], side: int) -> Tensor:
@@ -169,8 +157,8 @@ def make_clip(photos: Path, folder: Path) -> Path:
     """
     if len(list(folder.glob("*.png"))) == CLIP_FRAMES:
         return folder
-    entries = [decode(entry) for entry in scan(photos)[:40]]
-    photo = np.asarray(max(entries, key=lambda image: min(image.size[0] / 16, image.size[1] / 9)))
+    images = read_each(scan(photos)[:40], decode_without_bars)
+    photo = np.asarray(max(images, key=lambda image: min(image.size[0] / 16, image.size[1] / 9)))
     folder.mkdir(parents=True, exist_ok=True)
     height, width = photo.shape[:2]
     full_scale = min(width / _CLIP_SIZE[0], height / _CLIP_SIZE[1])
@@ -200,6 +188,7 @@ def evaluate_chain(recipe: Recipe, out: Path, style: Path, seconds: dict[str, fl
         style: the fast network's file.
         seconds: the time spent on each stage.
     """
+    _log.info("measuring the style and writing the report")
     trained = {"translator": out / "translator" / STYLE_FILE}
     if recipe.compare:
         trained[_PLAIN] = out / "plain" / STYLE_FILE
@@ -211,17 +200,15 @@ def evaluate_chain(recipe: Recipe, out: Path, style: Path, seconds: dict[str, fl
     metrics = [
         asdict(result) for result in measure(photos, recipe.anime, trained | others, augment, recipe.crops)
     ]
-    summary = {"crops": recipe.crops, "side": augment.size, "sets": metrics}
-    write_file(out / "figures.json", json.dumps(summary, indent=2) + "\n")
+    stages = read_stages(recipe, out, seconds)
+    summary = {"crops": recipe.crops, "side": augment.size, "sets": metrics, "stages": [*map(asdict, stages)]}
+    write_file(out / FIGURES_FILE, json.dumps(summary, indent=2) + "\n")
     side = max(_MIN_SHEET_SIDE, min(augment.size, 256) // 16 * 16)
     save_png(comparison_sheet(photos, trained.values(), recipe.side or side), out / "sheet.png")
     source = recipe.clip or make_clip(recipe.photos, out / "clip")
     settings = StylizeSettings(style=str(style), overwrite=True)
-    report = stylize(source, out / "styled.mp4", settings)
+    stylize(source, out / "styled.mp4", settings)
     compare(source, out / "styled.mp4", out / "compare.mp4", overwrite=True)
-    _log.info("stylized %d frames of %s", report.frames, source)
-    failure = describe_lost_image({row["name"]: row["contrast"] for row in metrics})
-    write_report(recipe, out, metrics, seconds, rows=("photographs", *trained), failure=failure)
-    _log.info("the trained style is %s", style)
-    if failure:
+    write_report(recipe, out, metrics, stages, rows=(PHOTOGRAPHS, *trained))
+    if failure := describe_lost_image(metrics):
         _log.warning("%s", failure)

@@ -9,7 +9,8 @@ from typing import Any
 
 from scenivid.machine.atomic import write_file
 from scenivid.reports import Axis, render_page, svg_chart
-from scenivid.training.chain.recipe import DISTILLATION, Recipe, stage_recipes, steps_of
+from scenivid.training.chain.recipe import DISTILLATION, Recipe
+from scenivid.training.chain.summary import Metrics, StageResult, compare_with_photos, describe_lost_image
 from scenivid.training.pairs.program import read_manifest
 from scenivid.training.run.log import read_log
 
@@ -72,25 +73,14 @@ _DESCRIPTIONS = {
 
 
 def write_report(
-    recipe: Recipe,
-    out: Path,
-    metrics: Sequence[Mapping[str, Any]],
-    seconds: Mapping[str, float],
-    rows: Sequence[str],
-    failure: str | None = None,
+    recipe: Recipe, out: Path, metrics: Metrics, results: Sequence[StageResult], rows: Sequence[str]
 ) -> None:
     """Write `out`/chain.html, which links to the images and the video in the same folder.
 
     Args:
-        metrics: a `StyleMetrics`, as a dict, for each set of images.
         rows: labels for the rows of the comparison sheet.
-        failure: why the style is unusable.
     """
-    planned = stage_recipes(recipe, out)
-    stages = [
-        _stage_context(name, out, seconds[name], steps_of(stage_recipe))
-        for name, stage_recipe in planned.items()
-    ]
+    stages = [_stage_context(result, out) for result in results]
     html = render_page(
         "training/chain/page.html",
         name=recipe.name,
@@ -100,28 +90,28 @@ def write_report(
         crops=recipe.crops,
         side=recipe.side or recipe.translator.augment.size,
         rows=rows,
-        failure=failure,
+        failure=describe_lost_image(metrics),
+        verdicts=[distance.describe() for distance in compare_with_photos(metrics)],
         stages=stages,
         short=[stage for stage in stages if stage["step"] < _MIN_COMPLETION * stage["steps"]],
-        hours=sum(seconds.values()) / 3600,
+        hours=sum(result.seconds for result in results) / 3600,
     )
     write_file(out / REPORT, html)
 
 
-def _stage_context(name: str, out: Path, seconds: float, steps: int) -> dict[str, Any]:
-    folder = out / name
+def _stage_context(stage: StageResult, out: Path) -> dict[str, Any]:
+    name, folder = stage.name, out / stage.name
     log = read_log(folder / "log.jsonl") if (folder / "log.jsonl").exists() else []
     sheets = sorted((folder / "samples").glob("*.png"))
     count = min(_SAMPLES, len(sheets))
     picked = [sheets[round(i * (len(sheets) - 1) / max(count - 1, 1))] for i in range(count)]
-    step = int(log[-1]["step"]) if log else 0
     return {
         "name": name,
         "about": _DESCRIPTIONS[name],
-        "step": step,
-        "steps": steps,
-        "minutes": seconds / 60,
-        "rate": step / seconds if seconds else 0.0,
+        "step": stage.step,
+        "steps": stage.steps,
+        "minutes": stage.seconds / 60,
+        "rate": stage.step / stage.seconds if stage.seconds else 0.0,
         "charts": [chart for names in _CHARTS[name] if (chart := line_chart(log, names))],
         "pairs": _pairs_context(folder, out) if name in ("pairs", "redraw") else None,
         "samples": [(int(sheet.stem), sheet.relative_to(out).as_posix()) for sheet in picked],

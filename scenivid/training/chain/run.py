@@ -15,6 +15,7 @@ import logging
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import asdict, dataclass
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -25,9 +26,18 @@ from scenivid.machine.atomic import write_file
 from scenivid.styles.paths import find_local
 from scenivid.training.chain.evaluate import evaluate_chain
 from scenivid.training.chain.recipe import DISTILLATION, Recipe, preset, stage_recipes, steps_of, table_of
+from scenivid.training.chain.summary import summarize
 from scenivid.training.data.images import scan
 from scenivid.training.programs import program_of
+from scenivid.training.recipe import load_recipe
 from scenivid.training.run.distributed import open_world
+from scenivid.training.run.image_record import (
+    fingerprint,
+    image_folders,
+    read_record,
+    write_record,
+)
+from scenivid.training.run.log import read_log
 from scenivid.training.run.loop import Progress
 from scenivid.training.run.out_of_memory import suggest_smaller_settings
 from scenivid.training.run.prerequisites import RequiredWeights, fetch_weights, open_if_present
@@ -38,7 +48,7 @@ from scenivid.training.translator.run import STYLE_FILE
 
 _log = logging.getLogger(__name__)
 
-__all__ = ["STATE_FILE", "Recipe", "preset", "run"]
+__all__ = ["STATE_FILE", "Recipe", "preset", "run", "summarize"]
 STATE_FILE = "chain.json"
 """File that marks a folder as holding a run."""
 VERSION = 1
@@ -134,25 +144,30 @@ def run(
         The path of the HTML report.
 
     Raises:
+        ConfigError: a stage in `out` was trained on other images.
         ScenividError: whatever a stage raises.
     """
     recipes, minutes = stage_recipes(recipe, out), minutes or recipe.minutes
     if dry_run:
+        _check_images(recipe, out, writes=False)
         _plan(recipe, recipes, out)
         return out / "chain.html"
     _check_report_inputs(recipe)
+    for folder in (recipe.photos, recipe.anime):  # the first stage reads only one of them
+        scan(folder)
     world = open_world()
+    _check_images(recipe, out, writes=world.rank == 0)
     if world.rank == 0:
         out.mkdir(parents=True, exist_ok=True)
     world.wait()
     state = ChainState(out, recipe.stages, writes=world.rank == 0)
-    unfinished = {
-        name: _resumed_recipe(name, recipes[name], out) for name in recipes if not state.finished(name)
-    }
-    recipes |= unfinished
-    if recipe.source is not None and "finetune" in unfinished:
-        scan(recipe.photos)  # No stage before the translator would notice that there are none.
-    fetch_weights(weights_of(unfinished))
+    style = out / f"{recipe.name}.safetensors"
+    if state.finished(DISTILLATION) and not (out / DISTILLATION / style.name).is_file():
+        raise ConfigError(
+            f"{out} contains a finished chain with another preset or name; choose another --out"
+        )
+    recipes = {name: _resumed_recipe(name, recipes[name], out) for name in recipes}
+    fetch_weights(weights_of({name: recipes[name] for name in recipes if not state.finished(name)}))
     shares = {name: share for name, share in asdict(recipe.shares).items() if name in (*recipes, "page")}
     steps = {stage: steps_of(stage_recipe) for stage, stage_recipe in recipes.items()}
     for number, (stage, stage_recipe) in enumerate(recipes.items()):
@@ -180,7 +195,6 @@ def run(
             torch.cuda.empty_cache()
         world.wait()  # what one process has written is read by all
     if world.rank == 0:
-        style = out / f"{recipe.name}.safetensors"
         write_file(style, (out / DISTILLATION / style.name).read_bytes())
         evaluate_chain(recipe, out, style, {name: entry.seconds for name, entry in state.entries.items()})
     world.wait()
@@ -199,12 +213,39 @@ def _check_report_inputs(recipe: Recipe) -> None:
             )
 
 
+def _check_images(recipe: Recipe, out: Path, writes: bool) -> None:
+    """Refuse photographs or paintings that differ from those on which a stage was trained.
+
+    A stage without a record is compared with the folders in its recipe.toml, and gets one if `writes` is set.
+    """
+    digest, unrecorded = cache(fingerprint), {}
+    for stage, current in stage_recipes(recipe, out).items():
+        saved, log = out / stage / "recipe.toml", out / stage / "log.jsonl"
+        folders = image_folders(current)
+        folders = {role: path for role, path in folders.items() if path in (recipe.photos, recipe.anime)}
+        if not (folders and saved.is_file() and log.is_file() and read_log(log)):
+            continue
+        if not (recorded := read_record(out / stage)):
+            earlier = folders | image_folders(load_recipe(type(current), saved))
+            recorded = unrecorded[stage] = {role: digest(earlier[role]) for role in folders}
+        for role, folder in folders.items():
+            if recorded.get(role) != digest(folder):
+                raise ConfigError(
+                    f"{out / stage} was trained on other images than those now in {folder}; choose another "
+                    "--out, or restore the images"
+                )
+    if unrecorded and writes:
+        _log.warning("%s has no record of its images, so they are assumed to be unchanged", out)
+        for stage, fingerprints in unrecorded.items():
+            write_record(out / stage, fingerprints)
+
+
 def _resumed_recipe(stage: str, recipe: Any, out: Path) -> Any:
     """Return a stage's recipe with its original settings, since presets change between releases."""
     saved = with_saved_settings(recipe, out / stage)
     if changed := differences(recipe, to_dict(saved)):
         _log.info(
-            "%s continues with its original settings, although the recipe has changed: %s",
+            "%s keeps its original settings, although the recipe has changed: %s",
             stage,
             "; ".join(changed),
         )

@@ -29,7 +29,8 @@ from scenivid.errors import ConfigError, DataError, count_noun
 from scenivid.machine.text import read_json_lines
 from scenivid.pixels import to_float
 from scenivid.training.data.augment import Augment, CropParams, apply_crop, draw_crop
-from scenivid.training.data.images import ImageEntry, decode, scan
+from scenivid.training.data.files import ImageEntry
+from scenivid.training.data.images import decode, decode_without_bars, read_each, report_skipped, scan
 from scenivid.training.run.distributed import World
 from scenivid.training.run.random_state import generator
 
@@ -72,7 +73,8 @@ class _CropSet(ABC, Generic[_Entry, _Item]):
             try:
                 return self._read(self.entries[int(order[offset])], crop)
             except DataError as exc:
-                _warn_once(problem := str(exc))
+                report_skipped(exc)
+                problem = str(exc)
         raise DataError(f"{_MAX_DECODE_FAILURES} images in a row can't be decoded, the last: {problem}")
 
     @abstractmethod
@@ -83,7 +85,7 @@ class ImageSet(_CropSet[ImageEntry, Tensor]):
     """Augmented crops of unpaired images from `images.scan`: uint8 RGB [3, size, size]."""
 
     def _read(self, entry: ImageEntry, crop: CropParams) -> Tensor:
-        return apply_crop(decode(entry), crop, self.augment.size)
+        return apply_crop(decode_without_bars(entry), crop, self.augment.size)
 
 
 class InMemoryImageSet(_CropSet[Image.Image, Tensor]):
@@ -97,14 +99,8 @@ class InMemoryImageSet(_CropSet[Image.Image, Tensor]):
     """
 
     def __init__(self, entries: Sequence[ImageEntry], augment: Augment, seed: int, salt: int = 0) -> None:
-        images = []
-        for entry in entries:
-            try:
-                images.append(_downscale(decode(entry), round(augment.size * augment.zoom_max)))
-            except DataError as exc:
-                _log.warning("%s; skipped", exc)
-        if not images:
-            raise DataError(f"none of {len(entries)} images can be decoded")
+        side = round(augment.size * augment.zoom_max)
+        images = [_downscale(image, side) for image in read_each(entries, decode_without_bars)]
         super().__init__(images, augment, seed, salt)
 
     def _read(self, entry: Image.Image, crop: CropParams) -> Tensor:
@@ -240,11 +236,6 @@ def _downscale(image: Image.Image, shorter: int) -> Image.Image:
 @lru_cache(maxsize=16)
 def _permutation(seed: int, salt: int, count: int, epoch: int) -> Tensor:
     return torch.randperm(count, generator=generator(seed, salt, 0, epoch))
-
-
-@lru_cache(maxsize=1000)
-def _warn_once(message: str) -> None:
-    _log.warning("%s; using another image instead", message)
 
 
 def _from_manifest(folder: Path) -> tuple[tuple[ImageEntry, ImageEntry], ...]:

@@ -1,151 +1,205 @@
-"""Finds, validates and decodes training images in folder trees and WebDataset shards (.tar)."""
+"""Finds and reads the images of every training program, and reports what it skips.
+
+`scan` reads only headers, so that a large data set opens quickly. Damage shows only when an image is
+decoded: `read_each` and `keep_decodable` skip such an image, and name it once.
+"""
 
 from __future__ import annotations
 
 import logging
 import tarfile
+import tempfile
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
-from dataclasses import dataclass
-from functools import partial
-from pathlib import Path, PurePosixPath
-from typing import IO, cast
+from functools import lru_cache, partial
+from pathlib import Path
+from typing import TypeVar
 
-from PIL import Image
+import numpy as np
+from PIL import Image, UnidentifiedImageError
 
-from scenivid.errors import DataError
+from scenivid.errors import DataError, InputError, count_noun
+from scenivid.imaging.letterbox import detect_bars, rgb_luma_sampler
+from scenivid.pixels import convert_depth, interleave
+from scenivid.training.data.files import HEIC_SUFFIXES, ImageEntry, list_files
+from scenivid.video.open import open_video, probe
 from scenivid.video.reading.images.profiles import DECODE_ERRORS, decode_srgb
 
 _log = logging.getLogger(__name__)
+T = TypeVar("T")
 
-_METADATA_SUFFIXES = frozenset((".json", ".jsonl", ".html", ".toml"))
-"""Suffixes of files that describe a data set: skipped without a warning."""
-_DECODE_ERRORS = (*DECODE_ERRORS, tarfile.TarError)
-
-
-@dataclass(frozen=True)
-class ImageEntry:
-    """One image: a file, or a member of a tar file."""
-
-    path: Path
-    """The image, or the tar file that holds it."""
-    name: str
-    """Path below the folder (or inside the tar file), with forward slashes."""
-    offset: int | None = None
-    """Position where its bytes begin in the tar file; None for a plain file."""
-    size: int = 0
-
-    @contextmanager
-    def open(self) -> Iterator[IO[bytes]]:
-        """Open the encoded image as a seekable file, without reading all of it."""
-        if self.offset is None:
-            with self.path.open("rb") as file:
-                yield file
-            return
-        member = tarfile.TarInfo(self.name)  # a lookup by name would scan the entire archive
-        member.offset_data, member.size = self.offset, self.size
-        with tarfile.open(self.path, "r:") as shard:
-            yield cast(IO[bytes], shard.extractfile(member))
-
-    def read(self) -> bytes:
-        """Read the encoded bytes."""
-        with self.open() as file:
-            return file.read()
-
-    @property
-    def key(self) -> str:
-        """The name without its suffix, which the two images of a pair share."""
-        return str(PurePosixPath(self.name).with_suffix(""))
+_MIN_SIDE = 32
+"""Shorter side, in pixels, of the smallest image that is worth training on."""
+_FFMPEG_SUFFIXES = (*HEIC_SUFFIXES, ".avif")
+"""Formats that the reader of `stylize` decodes if Pillow can't."""
+_DECODE_ERRORS = (*DECODE_ERRORS, tarfile.TarError, InputError, RuntimeError)
+"""Pillow's AVIF decoder raises the last one."""
 
 
-def scan(folder: Path, min_side: int = 32) -> tuple[ImageEntry, ...]:
-    """List the usable images below `folder`, including those inside *.tar files, sorted by name.
+def scan(folder: Path, min_side: int = _MIN_SIDE) -> tuple[ImageEntry, ...]:
+    """List the images among the `list_files` of a folder.
 
-    Only headers are read. Files that are not images, are animated or have a side below `min_side` pixels are
-    skipped. One warning counts them, and those that need conversion (CMYK, 16-bit, transparent).
+    Files that are not images, are animated or have a side below `min_side` pixels are skipped. One warning
+    names them, and counts those that need conversion (CMYK, 16-bit, transparent).
 
     Raises:
         DataError: the folder doesn't exist, or contains no usable image.
     """
     if not folder.is_dir():
         raise DataError(f"{folder} is not a folder; it should contain the training images")
-    candidates = [
-        entry for entry in list_files(folder) if PurePosixPath(entry.name).suffix not in _METADATA_SUFFIXES
-    ]
+    candidates, skipped = list_files(folder)
     with ThreadPoolExecutor(8) as pool:
         verdicts = list(pool.map(partial(_inspect, min_side=min_side), candidates))
-    usable = tuple(entry for entry, (skip, _) in zip(candidates, verdicts, strict=True) if skip is None)
-    skipped = Counter(skip for skip, _ in verdicts if skip is not None)
-    converted = Counter(
-        conversion for skip, conversion in verdicts if skip is None and conversion is not None
-    )
-    if not usable:
-        raise DataError(f"{folder} contains no usable image ({_summary(skipped) or 'it is empty'})")
-    if skipped or converted:
-        groups = {"skipped": skipped, "converted to 8-bit RGB": converted}
-        notes = [
-            f"{counts.total()} {label} ({_summary(counts)})" for label, counts in groups.items() if counts
-        ]
-        _log.warning("%s: %d images used, %s", folder, len(usable), ", ".join(notes))
-    return usable
-
-
-def list_files(folder: Path) -> Iterator[ImageEntry]:
-    """All files below `folder` and inside its tar files, sorted, hidden ones left out.
-
-    Raises:
-        DataError: a *.tar file is not an uncompressed tar archive.
-    """
-    for path in sorted(folder.rglob("*")):
-        name = path.relative_to(folder).as_posix()
-        if any(part.startswith(".") for part in name.split("/")) or not path.is_file():
-            continue
-        if path.suffix == ".tar":
-            yield from _members(path)
+    usable = []
+    for entry, (reason, _) in zip(candidates, verdicts, strict=True):
+        if reason is None:
+            usable.append(entry)
         else:
-            yield ImageEntry(path, name)
+            skipped.add(entry.name, reason)
+    if not usable:
+        raise DataError(f"{folder} contains no usable image ({skipped or 'it is empty'})")
+    notes = [f"{len(skipped)} skipped ({skipped})"] if skipped else []
+    if converted := Counter(conversion for _, conversion in verdicts if conversion):
+        kinds = ", ".join(f"{count} {kind}" for kind, count in converted.most_common())
+        notes.append(f"{converted.total()} converted to 8-bit RGB ({kinds})")
+    if notes:
+        _warn_once(f"{folder}: {count_noun(len(usable), 'image')} used, {', '.join(notes)}")
+    return tuple(usable)
 
 
 def decode(entry: ImageEntry) -> Image.Image:
-    """Decode an image to 8-bit sRGB, applying its EXIF orientation and compositing it over white.
+    """Decode an image to 8-bit sRGB, applying its orientation and compositing it over white.
 
     Raises:
         DataError: the bytes can't be decoded.
     """
     try:
-        return decode_srgb(entry.read())
+        return _decode(entry)
     except _DECODE_ERRORS as exc:
-        raise DataError(f"{entry.path} ({entry.name}) can't be decoded: {exc}") from exc
+        label = entry.path if entry.offset is None else f"{entry.path} ({entry.name})"
+        reason = "unknown format" if isinstance(exc, UnidentifiedImageError) else exc
+        raise DataError(f"{label} can't be decoded: {reason}") from exc
 
 
-def _members(path: Path) -> Iterator[ImageEntry]:
+def decode_without_bars(entry: ImageEntry) -> Image.Image:
+    """Like `decode`, but crop black bars and white margins, which would be learned as part of a style.
+
+    This is for unpaired images: the two images of a pair would no longer be aligned.
+    """
+    image = decode(entry)
+    if not (bars := detect_bars(rgb_luma_sampler(np.asarray(image).transpose(2, 0, 1)))):
+        return image
+    rows, columns = bars.content((image.height, image.width))
+    content = image.crop((columns.start, rows.start, columns.stop, rows.stop))
+    if min(content.size) < _MIN_SIDE:
+        return image
+    _warn_once(f"{entry.folder}: black bars or white margins around its images are left out")
+    return content
+
+
+def read_each(entries: Iterable[ImageEntry], read: Callable[[ImageEntry], T]) -> Iterator[T]:
+    """Yield `read(entry)` for each image that can be decoded, and warn of the others.
+
+    Raises:
+        DataError: there are images, but none can be decoded.
+    """
+    failed, any_read = None, False
+    for entry in entries:
+        try:
+            result = read(entry)
+        except DataError as exc:
+            report_skipped(exc)
+            failed = entry
+        else:
+            any_read = True
+            yield result
+    if failed is not None and not any_read:
+        raise DataError(f"{failed.folder} contains no usable image: replace the damaged files")
+
+
+def keep_decodable(entries: Iterable[ImageEntry]) -> list[ImageEntry]:
+    """Return the images that can be decoded, which may be none, and warn of the others."""
+    kept = []
+    for entry in entries:
+        try:
+            decode(entry)
+        except DataError as exc:
+            report_skipped(exc)
+        else:
+            kept.append(entry)
+    return kept
+
+
+def report_skipped(error: DataError) -> None:
+    """Warn that an image is skipped because `decode` raised `error`."""
+    _warn_once(f"{error}; it is skipped")
+
+
+@lru_cache(maxsize=1000)
+def _warn_once(message: str) -> None:
+    """Every epoch, and every stage of a chain, meets the same files again."""
+    _log.warning("%s", message)
+
+
+def _decode(entry: ImageEntry) -> Image.Image:
     try:
-        with tarfile.open(path, "r:") as shard:
-            for member in shard:
-                if member.isfile():
-                    yield ImageEntry(path, member.name, member.offset_data, member.size)
-    except tarfile.TarError as exc:
-        raise DataError(f"{path} is not an uncompressed tar file: {exc}") from exc
+        return decode_srgb(entry.read())
+    except UnidentifiedImageError:
+        if entry.suffix not in _FFMPEG_SUFFIXES:
+            raise
+    with _as_file(entry) as path, open_video(path) as reader:
+        planes = next(reader.sdr_clips(1)).array[0]
+    return Image.fromarray(interleave(convert_depth(planes, np.uint8)))
+
+
+@contextmanager
+def _as_file(entry: ImageEntry) -> Iterator[Path]:
+    """The path of an image, or of a temporary copy if it is inside a tar file."""
+    if entry.offset is None:
+        yield entry.path
+        return
+    with tempfile.TemporaryDirectory(prefix="scenivid-") as folder:
+        path = Path(folder, f"image{entry.suffix}")
+        path.write_bytes(entry.read())
+        yield path
 
 
 def _inspect(entry: ImageEntry, min_side: int) -> tuple[str | None, str | None]:
-    """Return the reason to skip an image, or None, and the conversion it needs, or None, from its header."""
+    """Return the reason to skip an image, or None, and the conversion it needs, or None."""
     try:
-        with entry.open() as file, Image.open(file) as image:
-            if getattr(image, "is_animated", False) and image.format != "MPO":
-                return "animated", None
-            if min(image.size) < min_side:
-                return f"smaller than {min_side} px", None
-            if image.mode == "CMYK":
-                return None, "CMYK"
-            if image.mode.startswith("I"):
-                return None, "16-bit"
-            return None, "transparent" if image.has_transparency_data else None
+        side, is_animated, conversion = _read_header(entry)
+    except PermissionError:
+        return "unreadable", None
+    except Image.DecompressionBombError:
+        return "too large", None
     except _DECODE_ERRORS:
         return "not an image", None
+    if is_animated:
+        return "animated", None
+    if side < min_side:
+        return f"smaller than {min_side} px", None
+    return None, conversion
 
 
-def _summary(counts: Counter[str]) -> str:
-    return ", ".join(f"{number} {reason}" for reason, number in counts.most_common())
+def _read_header(entry: ImageEntry) -> tuple[int, bool, str | None]:
+    """Return an image's shorter side, whether it is animated, and the conversion it needs."""
+    try:
+        with entry.open() as file, Image.open(file) as image:
+            is_animated = getattr(image, "is_animated", False) and image.format != "MPO"
+            return min(image.size), is_animated, _name_conversion(image)
+    except UnidentifiedImageError:
+        if entry.suffix not in _FFMPEG_SUFFIXES:
+            raise
+    with _as_file(entry) as path:
+        info = probe(path)
+    return min(info.width, info.height), (info.frames or 1) > 1, None
+
+
+def _name_conversion(image: Image.Image) -> str | None:
+    if image.mode == "CMYK":
+        return "CMYK"
+    if image.mode.startswith("I"):
+        return "16-bit"
+    return "transparent" if image.has_transparency_data else None

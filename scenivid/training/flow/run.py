@@ -23,10 +23,11 @@ from torchvision.models.optical_flow import raft_small
 from torchvision.models.optical_flow.raft import CorrBlock
 from torchvision.utils import flow_to_image
 
-from scenivid.errors import CheckpointError, DataError
+from scenivid.errors import CheckpointError
+from scenivid.motion.raft import max_fields_at_once
 from scenivid.styles.checkpoint import ModelCard, save_checkpoint
 from scenivid.training.data.datasets import BatchStream
-from scenivid.training.data.images import decode, scan
+from scenivid.training.data.images import decode, read_each, scan
 from scenivid.training.flow.motion import MotionRecipe, motion_pair
 from scenivid.training.recipe import RunSettings, changeable, reducible
 from scenivid.training.run.acceleration import MixedPrecision, Precision, compile_if
@@ -38,9 +39,6 @@ from scenivid.weights.torch_file import read_state
 
 _log = logging.getLogger(__name__)
 _MAX_GRADIENT_NORM = 1.0
-_MAX_PIXELS_AT_ONCE = 65_535 * 8 * 8
-"""RAFT gives `grid_sample` one batch item for each 8 × 8 pixels, and cuDNN takes at most 65,535:
-https://github.com/pytorch/pytorch/issues/88380."""
 
 
 @dataclass(frozen=True)
@@ -179,7 +177,7 @@ def estimate_flow(net: nn.Module, first: Tensor, second: Tensor, updates: int) -
 
     Large batches are split, which doesn't change the result: raft_small has no batch normalisation.
     """
-    count = max(1, _MAX_PIXELS_AT_ONCE // first.shape[-2:].numel())
+    count = max_fields_at_once(first)
     pairs = zip(torch.split(first * 2 - 1, count), torch.split(second * 2 - 1, count), strict=True)
     parts = [net(*pair, num_flow_updates=updates) for pair in pairs]
     return [torch.cat(update) for update in zip(*parts, strict=True)]
@@ -207,20 +205,12 @@ def load_photos(folder: Path, motion: MotionRecipe) -> list[NDArray[np.uint8]]:
         DataError: there are none.
     """
     images = []
-    for entry in scan(folder, motion.height):
-        try:
-            image = np.asarray(decode(entry))
-        except DataError as exc:
-            _log.warning("skipped: %s", exc)
-            continue
+    for photo in read_each(scan(folder, motion.height), decode):
+        image = np.asarray(photo)
         scale = 720 / max(image.shape[:2])
         if scale < 1:
             image = cv2.resize(image, None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA)
         images.append(np.ascontiguousarray(image, np.uint8))
-    if not images:
-        raise DataError(
-            f"{folder} contains no usable image: give photographs at least {motion.height} pixels high"
-        )
     return images
 
 

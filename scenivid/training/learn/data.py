@@ -15,13 +15,14 @@ from torch import Tensor
 from scenivid.errors import DataError, InputError
 from scenivid.imaging.tensors import resize_area
 from scenivid.keyframes.align import AlignedPair, align_pair
-from scenivid.keyframes.files import list_images, read_rgb
 from scenivid.keyframes.frame import resize_image, time_in_name
 from scenivid.pixels import to_float
 from scenivid.stages.finish.planes import size_for_inference
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
-from scenivid.training.data.images import ImageEntry, decode, scan
+from scenivid.training.data.files import HEIC_SUFFIXES, ImageEntry
+from scenivid.training.data.images import decode, decode_without_bars, keep_decodable, scan
 from scenivid.training.run.log import save_png
+from scenivid.training.style.examples import MAX_EXAMPLES
 from scenivid.video.open import open_video
 
 _MAX_EXAMPLES = 500
@@ -47,8 +48,10 @@ _SHORT_SIDE = 540
 class LearningData:
     """The example images (style) and photographs (content) of a run. Held-out ones are only measured."""
 
-    examples: tuple[Path, ...]
-    held_out_examples: tuple[Path, ...]
+    inputs: tuple[ImageEntry, ...]
+    """All example files, including damaged ones. They identify the run."""
+    examples: tuple[ImageEntry, ...]
+    held_out_examples: tuple[ImageEntry, ...]
     """The same as `examples` if there are too few to hold any out."""
     photos: tuple[ImageEntry, ...]
     held_out_photos: tuple[ImageEntry, ...]
@@ -76,31 +79,48 @@ def gather_data(paths: Sequence[Path], photos: Path | None, folder: Path) -> Lea
         DataError: there is no usable image.
     """
     notes: list[str] = []
-    examples = _find_examples(paths)
+    examples = inputs = _find_examples(paths)
     if len(examples) > _MAX_EXAMPLES:
         notes.append(f"the first {_MAX_EXAMPLES} of {len(examples)} images are used")
         examples = examples[:_MAX_EXAMPLES]
     held_out = examples[1::5] if len(examples) >= _MIN_FOR_HOLD_OUT else []
-    training = [path for path in examples if path not in held_out]
+    training = [entry for entry in examples if entry not in held_out]
+    if len(training) <= MAX_EXAMPLES:  # of more, most are never read
+        training = keep_decodable(training)
+    held_out = keep_decodable(held_out)
+    if not training:
+        raise DataError("the example images can't be decoded: replace the damaged files")
     if not held_out:
         notes.append("too few images to hold one out: metrics are measured on the training images")
     content, clip, origin = _find_content(photos, folder, notes)
     content = content[:: -(-len(content) // _MAX_PHOTOS) or 1]
     every = max(2, len(content) // _MAX_HELD_OUT)
-    held_out_photos = content[every // 2 :: every][:_MAX_HELD_OUT]
+    held_out_photos = keep_decodable(content[every // 2 :: every][:_MAX_HELD_OUT])
     training_photos = [entry for entry in content if entry not in held_out_photos] or content
-    example_entries = [ImageEntry(path, path.name) for path in training]
     if photos is None and len(training_photos) < 2 * _MAX_FRAMES + 1:
-        training_photos = training_photos + example_entries
+        training_photos = training_photos + training
     return LearningData(
+        tuple(inputs),
         tuple(training),
         tuple(held_out or training),
         tuple(training_photos),
-        tuple(held_out_photos or example_entries[:_MAX_HELD_OUT]),
+        tuple(held_out_photos or keep_decodable(training[:_MAX_HELD_OUT])),
         clip,
         origin,
         tuple(notes),
     )
+
+
+def list_earlier_inputs(inputs: Sequence[ImageEntry]) -> list[Path]:
+    """The files that identified a run up to release 1.4.0, which read no HEIC, shards or linked folders."""
+    files = [
+        entry.path
+        for entry in inputs
+        if entry.offset is None
+        and entry.suffix not in HEIC_SUFFIXES
+        and entry.path.parent.resolve().is_relative_to(entry.folder.resolve())
+    ]
+    return files[:_MAX_EXAMPLES] if len(files) >= _MIN_FOR_HOLD_OUT else 2 * files
 
 
 def read_tensor(entry: ImageEntry, multiple: int = 16) -> Tensor:
@@ -109,7 +129,7 @@ def read_tensor(entry: ImageEntry, multiple: int = 16) -> Tensor:
     Raises:
         DataError: it can't be decoded.
     """
-    image = to_float(torch.from_numpy(np.array(decode(entry))).permute(2, 0, 1)[None])
+    image = to_float(torch.from_numpy(np.array(decode_without_bars(entry))).permute(2, 0, 1)[None])
     scale = _SHORT_SIDE / min(image.shape[-2:])
     if scale < 1:
         size = [max(multiple, round(side * scale)) for side in image.shape[-2:]]
@@ -127,55 +147,76 @@ def gather_pairs(before: Path, after: Path) -> tuple[list[AlignedPair], list[str
         The pairs, at the inference size, and warnings for the user.
 
     Raises:
-        DataError: no pair is found, an image can't be read, or a painting doesn't match its frame.
+        DataError: no pair is found, or a painting doesn't match its frame.
     """
-    frames, paintings = list_images(before), list_images(after)
+    frames, paintings = list_side(before), list_side(after)
     notes, pairs = list[str](), list[AlignedPair]()
+    damage: DataError | None = None
     for painting in paintings:
-        frame = frames[0] if len(frames) == len(paintings) == 1 else _matching_frame(painting, frames)
+        frame = frames[0] if len(frames) == len(paintings) == 1 else _matching_frame(painting.path, frames)
         if frame is None:
-            notes.append(f"{painting} is left out: {before} has no image with the same name")
+            notes.append(f"{painting.path} is left out: {before} has no image with the same name")
             continue
-        original = read_rgb(frame)
+        try:
+            original, painted = np.array(decode(frame)), np.array(decode(painting))
+        except DataError as exc:
+            notes.append(f"{exc}; its pair is left out")
+            damage = exc
+            continue
         height, width = original.shape[:2]
         original = resize_image(original, size_for_inference(height, width, DEFAULT_INFERENCE_SIZE))
-        pair, area = align_pair(original, read_rgb(painting), str(painting), str(frame))
+        pair, area = align_pair(original, painted, str(painting.path), str(frame.path))
         pairs.append(pair)
         if area is not None:
-            notes.append(f"{painting} was aligned with {frame}")
+            notes.append(f"{painting.path} was aligned with {frame.path}")
     if not pairs:
-        raise DataError(f"no image in {after} has the name of one in {before}: pairs are matched by name")
+        raise damage or DataError(
+            f"no image in {after} has the name of one in {before}: pairs are matched by name"
+        )
     return pairs, notes
 
 
-def _matching_frame(painting: Path, frames: Sequence[Path]) -> Path | None:
+def list_side(path: Path) -> list[ImageEntry]:
+    """List one side of the pairs: a file, the images directly in a folder, or else those in its subfolders.
+
+    Raises:
+        DataError: there is no image.
+    """
+    entries = [entry for entry in _find_images(path) if entry.offset is None]
+    return [entry for entry in entries if entry.path.parent == path] or entries
+
+
+def _matching_frame(painting: Path, frames: Sequence[ImageEntry]) -> ImageEntry | None:
     """Find the frame that a painting is named after; tools add prefixes and suffixes to names."""
-    matches = [frame for frame in frames if frame.stem.lower() == painting.stem.lower()]
+    matches = [frame for frame in frames if frame.path.stem.lower() == painting.stem.lower()]
     if not matches and (time := time_in_name(painting.name)) is not None:
-        matches = [frame for frame in frames if time_in_name(frame.name) == time]
+        matches = [frame for frame in frames if time_in_name(frame.path.name) == time]
     if not matches:
         words = re.compile(r"[\W_]+")
         padded = f" {words.sub(' ', painting.stem.lower())} "
-        named = [(frame, f" {words.sub(' ', frame.stem.lower())} ") for frame in frames]
+        named = [(frame, f" {words.sub(' ', frame.path.stem.lower())} ") for frame in frames]
         matches = sorted(
-            (frame for frame, name in named if name in padded), key=lambda frame: -len(frame.stem)
+            (frame for frame, name in named if name in padded), key=lambda frame: -len(frame.path.stem)
         )
     return matches[0] if matches else None
 
 
-def _find_examples(paths: Sequence[Path]) -> list[Path]:
-    images: list[Path] = []
+def _find_images(path: Path) -> Sequence[ImageEntry]:
+    if path.is_dir():
+        return scan(path)
+    if not path.is_file():
+        raise DataError(f"{path}: no such image or folder")
+    return [ImageEntry(path, path.name)]
+
+
+def _find_examples(paths: Sequence[Path]) -> list[ImageEntry]:
+    unique: dict[tuple[Path, int | None], ImageEntry] = {}
     for path in paths:
-        if path.is_dir():
-            images += [entry.path for entry in scan(path) if entry.offset is None]
-        elif not path.is_file():
-            raise DataError(f"{path}: no such image")
-        else:
-            decode(ImageEntry(path, path.name))
-            images.append(path)
-    if not images:
+        for entry in _find_images(path):
+            unique.setdefault((entry.path.resolve(), entry.offset), entry)
+    if not unique:
         raise DataError("no images to learn from")
-    return list(dict.fromkeys(path.resolve() for path in images))
+    return list(unique.values())
 
 
 def _find_content(

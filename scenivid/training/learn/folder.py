@@ -6,7 +6,7 @@ import hashlib
 import json
 import logging
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -14,9 +14,10 @@ from typing import Any
 import torch
 from PIL import Image
 
-from scenivid.errors import ConfigError, DataError
+from scenivid.errors import ConfigError
 from scenivid.machine.atomic import atomic_write, write_file
-from scenivid.training.data.images import ImageEntry
+from scenivid.training.data.files import ImageEntry
+from scenivid.training.data.images import read_each
 from scenivid.training.learn.recipe import EXAMPLES, PAIRS, PHOTOS
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.checkpoint import CHECKPOINT, read_checkpoint, save_checkpoint
@@ -27,6 +28,8 @@ from scenivid.training.style.recipe import Recipe
 
 _log = logging.getLogger(__name__)
 _STATE = "learn.json"
+_VERSION = 2
+"""Version of that file; one without it has version 1."""
 _EARLIER = "earlier"
 """Subfolder that keeps the checkpoint and the style of a run that an earlier release started."""
 
@@ -37,21 +40,32 @@ class RunFolder:
     Args:
         inputs, options: identify the run. The files may have moved, but must not have changed.
         began: `time.monotonic()` when this command began.
+        list_earlier_inputs: returns the files that version 1 of learn.json had in place of `inputs`.
 
     Raises:
         ConfigError: the folder contains a run with other inputs or options.
     """
 
-    def __init__(self, path: Path, inputs: Sequence[Path], options: tuple[object, ...], began: float) -> None:
+    def __init__(
+        self,
+        path: Path,
+        inputs: Sequence[ImageEntry],
+        options: tuple[object, ...],
+        began: float,
+        list_earlier_inputs: Callable[[], Sequence[Path]],
+    ) -> None:
         self.path, self._began = path, began
-        contents = sorted(hashlib.sha256(file.read_bytes()).hexdigest() for file in inputs)
-        self._digest = hashlib.sha256(repr((contents, options)).encode()).hexdigest()[:20]
+        self._digest = _digest((entry.read() for entry in inputs), options)
         self._checkpoint = read_checkpoint(path / CHECKPOINT) if (path / CHECKPOINT).is_file() else None
         state: dict[str, Any] = {}
         if self._checkpoint is not None and self._checkpoint["recipe"].get("program") == "learn":
             state = self._keep_earlier(self._checkpoint, inputs)
         elif self._checkpoint is not None:
-            state = self._read_state()
+            state, expected = self._read_state(), self._digest
+            if "version" not in state:
+                expected = _digest((file.read_bytes() for file in list_earlier_inputs()), options)
+            if state.get("inputs") != expected:
+                raise self._other_run_error()
         self._spent_before = float(state.get("seconds", 0.0))
         self.minutes = float(state.get("minutes", 0.0))
         """The time limit of the last command."""
@@ -66,7 +80,7 @@ class RunFolder:
     def save(self, minutes: float) -> None:
         """Record the inputs, the time spent and the time limit."""
         state = {"inputs": self._digest, "seconds": round(self.spent(), 1), "minutes": minutes}
-        write_file(self.path / _STATE, json.dumps(state))
+        write_file(self.path / _STATE, json.dumps({"version": _VERSION, **state}))
 
     def clear(self, name: str) -> None:
         """Remove the numbered images that an earlier command has copied into a subfolder."""
@@ -83,12 +97,9 @@ class RunFolder:
         if self._resumes and folder.is_dir():
             return
         self.clear(name)
-        for number, entry in enumerate(entries[:: -(-len(entries) // limit)]):
-            try:
-                pixels = (255 * read_downscaled(entry, Recipe.paint) + 0.5).astype("uint8").transpose(1, 2, 0)
-            except DataError as exc:
-                _log.warning("%s; skipped", exc)
-                continue
+        chosen = entries[:: -(-len(entries) // limit)]
+        for number, image in enumerate(read_each(chosen, lambda entry: read_downscaled(entry, Recipe.paint))):
+            pixels = (255 * image + 0.5).astype("uint8").transpose(1, 2, 0)
             with atomic_write(folder / f"{number:04d}.jpg") as part:
                 Image.fromarray(pixels).save(part, "JPEG", quality=97, subsampling=0)
 
@@ -117,17 +128,14 @@ class RunFolder:
 
     def _read_state(self) -> dict[str, Any]:
         try:
-            state = dict(json.loads((self.path / _STATE).read_text(encoding="utf-8")))
+            return dict(json.loads((self.path / _STATE).read_text(encoding="utf-8")))
         except (OSError, ValueError, TypeError):
-            state = {}
-        if state.get("inputs") != self._digest:
-            raise self._other_run_error()
-        return state
+            return {}
 
-    def _keep_earlier(self, checkpoint: dict[str, Any], inputs: Sequence[Path]) -> dict[str, Any]:
+    def _keep_earlier(self, checkpoint: dict[str, Any], inputs: Sequence[ImageEntry]) -> dict[str, Any]:
         """Copy an earlier release's lite model to a subfolder, as the teacher; return the seconds spent."""
         names = {Path(name.replace("\\", "/")).name for name in checkpoint["recipe"]["pictures"]}
-        if not names <= {file.name for file in inputs}:
+        if not names <= {entry.path.resolve().name for entry in inputs}:
             raise self._other_run_error()
         if not (self.path / _EARLIER / CHECKPOINT).is_file():
             for file in (*self.path.glob("*.safetensors"), self.path / CHECKPOINT):
@@ -137,3 +145,8 @@ class RunFolder:
 
     def _other_run_error(self) -> ConfigError:
         return ConfigError(f"{self.path} contains a run with other images or options; choose another --out")
+
+
+def _digest(files: Iterable[bytes], options: tuple[object, ...]) -> str:
+    contents = sorted(hashlib.sha256(data).hexdigest() for data in files)
+    return hashlib.sha256(repr((contents, options)).encode()).hexdigest()[:20]

@@ -26,7 +26,6 @@ from scenivid.pixels import Bitmap, Clip, to_float, to_pixels
 from scenivid.similarity.distances import kernel_distance
 from scenivid.similarity.efficientnet import EfficientNetLite0
 from scenivid.similarity.transport import palette_distance
-from scenivid.training.data.images import ImageEntry
 from scenivid.training.learn.data import LearningData, read_tensor
 from scenivid.training.run.log import grid
 
@@ -66,7 +65,7 @@ def measure_styles(
     crops), content_ssim, and gradient (mean of |∂L|; lower is flatter).
     """
     photos = [read_tensor(entry) for entry in data.held_out_photos]
-    examples = [read_tensor(ImageEntry(path, path.name)) for path in data.held_out_examples]
+    examples = [read_tensor(entry) for entry in data.held_out_examples]
     example_features = _crop_features(examples, backbone)
     metrics, rows = {}, []
     for name, apply in styles.items():

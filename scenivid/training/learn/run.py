@@ -31,8 +31,13 @@ from scenivid.styles.checkpoint import load_checkpoint, read_card, save_checkpoi
 from scenivid.styles.names import canonical_name, check_name
 from scenivid.styles.paths import installed_file, models_dir
 from scenivid.styles.zoo import entries
-from scenivid.training.data.images import ImageEntry
-from scenivid.training.learn.data import LearningData, gather_data, gather_pairs
+from scenivid.training.learn.data import (
+    LearningData,
+    gather_data,
+    gather_pairs,
+    list_earlier_inputs,
+    list_side,
+)
 from scenivid.training.learn.folder import RunFolder
 from scenivid.training.learn.metrics import measure_flicker, measure_styles, style_function, stylize_image
 from scenivid.training.learn.recipe import EXAMPLES, PAIRS, PHOTOS, examples_recipe, pairs_recipe
@@ -132,11 +137,11 @@ def learn_style(
     for note in data.notes:
         _log.warning("%s", note)
     options = start, settings.ink, settings.skin, settings.seed, settings.photos and settings.photos.name
-    run = RunFolder(folder, (*data.examples, *data.held_out_examples), options, began)
-    run.copy_images(EXAMPLES, [ImageEntry(path, path.name) for path in data.examples], MAX_EXAMPLES)
+    run = RunFolder(folder, data.inputs, options, began, partial(list_earlier_inputs, data.inputs))
+    run.copy_images(EXAMPLES, data.examples, MAX_EXAMPLES)
     run.copy_images(PHOTOS, data.photos, _MAX_TRAINING_PHOTOS)
     recipe = run.recipe(lambda: examples_recipe(folder, run.teacher or start, settings.ink == "learn"))
-    count, names = len(data.examples), join_names([path.name for path in data.examples], 12)
+    count, names = len(data.examples), join_names([Path(entry.name).name for entry in data.examples], 12)
     recipe = replace(
         recipe,
         description=f"Learnt from {count} picture{'s' if count > 1 else ''}: {names}",
@@ -282,8 +287,10 @@ def learn_style_from_pairs(
     pairs, notes = gather_pairs(before, after)
     for note in notes:
         _log.warning("%s", note)
-    files = (*list_images(before), *list_images(after))
-    run = RunFolder(folder, files, (start, settings.seed), began)
+    files = (*list_side(before), *list_side(after))
+    run = RunFolder(
+        folder, files, (start, settings.seed), began, lambda: list_images(before) + list_images(after)
+    )
     run.clear(PAIRS)
     for number, pair in enumerate(pairs):
         _save_bitmap(pair.before, folder / PAIRS / "source" / f"{number:04d}.png")

@@ -18,12 +18,13 @@ import numpy as np
 import torch
 from torch import Tensor
 
+from scenivid.errors import DataError
 from scenivid.machine.atomic import atomic_write
 from scenivid.machine.devices import resolve_device
 from scenivid.pixels import to_float, to_pixels
 from scenivid.styles.paths import find_local
 from scenivid.styles.zoo import load_style
-from scenivid.training.data.images import decode, scan
+from scenivid.training.data.images import decode, keep_decodable, scan
 from scenivid.training.painter.painter import paint
 from scenivid.training.painter.styles import painter_style
 from scenivid.training.painter.views import BORDER, PairSettings, sample_view
@@ -79,7 +80,9 @@ class PairStore:
             DataError: no usable photographs.
             ConfigError: no such style.
         """
-        self.entries = scan(photos, min_side=64)
+        self.entries = keep_decodable(scan(photos, min_side=64))
+        if not self.entries:
+            raise DataError(f"{photos} contains no usable image: replace the damaged files")
         self.style, self.settings, self.seed, self.strength = painter_style(style), settings, seed, strength
         names = [entry.name for entry in self.entries]
         self.teacher, self.device = teacher, device

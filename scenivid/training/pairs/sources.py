@@ -20,7 +20,8 @@ from scenivid.machine.atomic import atomic_write
 from scenivid.pixels import from_signed, to_float
 from scenivid.training.data.augment import Augment
 from scenivid.training.data.datasets import ImageSet, PairSet, find_pairs, stack_images
-from scenivid.training.data.images import ImageEntry, decode
+from scenivid.training.data.files import ImageEntry
+from scenivid.training.data.images import decode
 from scenivid.training.run.log import save_png
 from scenivid.training.run.random_state import generator
 from scenivid.training.stylegan.network import Generator, mean_style, swap_layers, truncate

@@ -23,7 +23,7 @@ import numpy as np
 from scenivid.errors import Cancelled, ConfigError, DataError, InputError, OutputError
 from scenivid.imaging.letterbox import BarDetector
 from scenivid.machine import locks
-from scenivid.training.data.images import decode
+from scenivid.training.data.images import decode, report_skipped
 from scenivid.training.prepare.crops import CropBox, Image, analysis_copy, crop_squares, find_content_box
 from scenivid.training.prepare.filtering import (
     DuplicateIndex,
@@ -190,6 +190,7 @@ class DatasetBuilder:
         try:
             image = np.asarray(decode(source.entry))
         except DataError as exc:
+            report_skipped(exc)
             self._store.add_record(ImageRecord(source.name, None, reason="unreadable", detail=str(exc)))
         else:
             box = self._content_box(image, None, None)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import chain, count
@@ -9,10 +10,10 @@ from pathlib import Path
 
 from scenivid.errors import ConfigError, DataError
 from scenivid.machine.text import read_json
-from scenivid.training.data.images import ImageEntry, list_files
-from scenivid.video.formats import STILL_SUFFIXES, VIDEO_SUFFIXES
+from scenivid.training.data.files import PHOTO_SUFFIXES, ImageEntry, list_files
+from scenivid.video.formats import VIDEO_SUFFIXES
 
-_PHOTO_SUFFIXES = frozenset((*STILL_SUFFIXES, ".jp2", ".avif"))
+_log = logging.getLogger(__name__)
 
 
 @dataclass(frozen=True)
@@ -26,7 +27,7 @@ class DatasetSource:
 
     @property
     def is_video(self) -> bool:
-        return Path(self.entry.name).suffix.lower() not in _PHOTO_SUFFIXES
+        return self.entry.suffix not in PHOTO_SUFFIXES
 
     @property
     def key(self) -> str:
@@ -93,20 +94,22 @@ def read_frame_list(path: Path) -> dict[str, tuple[int, ...]]:
 
 
 def _media_entries(location: Path, exclude: Path) -> Iterator[ImageEntry]:
-    if location.is_file():
-        if location.suffix == ".tar":
-            yield from (entry for entry in list_files(location.parent) if entry.path == location)
-        else:
-            yield ImageEntry(location, location.name)
-        return
-    if not location.is_dir():
+    if not location.exists():
         raise DataError(f"{location} doesn't exist: give videos, photographs or folders of them")
+    entries, skipped = list_files(location)
+    if location.is_file():
+        yield from entries
+        return
     out = exclude.resolve()
-    for entry in list_files(location):
+    for entry in entries:
         if out in entry.path.resolve().parents:
             continue
-        if Path(entry.name).suffix.lower() in VIDEO_SUFFIXES | _PHOTO_SUFFIXES:
+        if entry.suffix in VIDEO_SUFFIXES | PHOTO_SUFFIXES:
             yield entry
+        else:
+            skipped.add(entry.name, "not a video or photograph")
+    if skipped:
+        _log.warning("%s: %d skipped (%s)", location, len(skipped), skipped)
 
 
 def _unique_name(name: str, taken: set[str]) -> str:

@@ -32,6 +32,7 @@ from scenivid.errors import Cancelled, DivergedError
 from scenivid.training.recipe import RunSettings
 from scenivid.training.run.checkpoint import CHECKPOINT, CheckpointRotation, resume
 from scenivid.training.run.distributed import World
+from scenivid.training.run.image_record import record_images
 from scenivid.training.run.log import RunLog
 from scenivid.training.run.program import Program
 from scenivid.training.run.random_state import rng_state, seed_all, set_rng_state
@@ -98,14 +99,14 @@ def train(
 ) -> Outcome:
     """Run `program` for `run.steps` steps or `minutes`, resuming from the checkpoint in `out`, if any.
 
-    Writes recipe.toml, checkpoint.pt, log.jsonl, tensorboard/ and samples/ into `out`.
+    Writes recipe.toml, images.json, checkpoint.pt, log.jsonl, tensorboard/ and samples/ into `out`.
 
     Args:
         criteria: criteria for a collapsed run. No checkpoint is written while one of them is met.
         export: called on rank 0 with the last step whenever the run stops, unless it has collapsed.
 
     Raises:
-        ConfigError: `out` holds a run with a different recipe; the message lists the differences.
+        ConfigError: `out` holds a run with a different recipe, or a finished one with other images.
         DivergedError: a loss is not finite, or the run has collapsed. The last confirmed checkpoint is kept.
         CheckpointError: the checkpoint is damaged or belongs to another program.
         Cancelled: Ctrl-C or SIGTERM, after saving. A second Ctrl-C doesn't wait for the step to end.
@@ -120,6 +121,7 @@ def train(
     first_step = resume(program, recipe, out, world)
     is_main = world.rank == 0
     if is_main:
+        record_images(recipe, out, first_step, run.steps)
         (out / "recipe.toml").write_text(to_toml(recipe), encoding="utf-8")
     means: dict[str, float] = {}
     sums: dict[str, Tensor | float] = {}
@@ -187,7 +189,9 @@ def _means(sums: Mapping[str, Tensor | float], counts: Mapping[str, int], step: 
             f"{', '.join(non_finite)} became NaN or infinite before step {step}; lower the learning rate or "
             "the loss weight (the last checkpoint is still good)"
         )
-    _log.info("step %d: %s", step, ", ".join(f"{name} {value:.4g}" for name, value in means.items()))
+    losses = ", ".join(f"{name} {value:.4g}" for name, value in means.items())
+    # The terminal has a progress bar, and shows this line only with --verbose. A log file always gets it.
+    _log.info("step %d: %s", step, losses, extra={"hidden": not _log.isEnabledFor(logging.DEBUG)})
     return means
 
 

@@ -11,11 +11,14 @@ import cv2
 import numpy as np
 from numpy.random import Generator
 from numpy.typing import NDArray
-from PIL import Image
+from PIL import ExifTags, Image, ImageOps
 
 from scenivid.errors import ConfigError, DataError
 from scenivid.imaging.planes import cv
 from scenivid.jit.kernels import ease
+from scenivid.training.data.files import ImageEntry
+from scenivid.training.data.images import decode, keep_decodable, scan
+from scenivid.video.formats import JPEG
 
 Pixels = NDArray[Any]
 Size = tuple[int, int]
@@ -236,22 +239,29 @@ def dye(rgb: Pixels, inside: Pixels, colour: Pixels, contrast: float) -> Pixels:
     return _blend(rgb, dyed.clip(0, 255).astype(np.uint8), inside)
 
 
-def _labelled_images(folder: Path) -> list[Path]:
-    images = sorted(folder.glob("*.jpg"))
+def _labelled_images(folder: Path) -> list[ImageEntry]:
+    """List the images directly in a folder. Its PNG files are their labels."""
+    entries = scan(folder, min_side=1)
+    images = keep_decodable(one for one in entries if one.path.parent == folder and one.suffix != ".png")
     if not images:
         raise DataError(f"{folder} contains no labelled image: expected NAME.jpg with its label NAME.png")
     for image in images:
-        if not image.with_suffix(".png").is_file():
-            raise DataError(f"{image} has no label: add {image.stem}.png, or remove the image")
+        if not image.path.with_suffix(".png").is_file():
+            raise DataError(f"{image.path} has no label: add {image.key}.png, or remove the image")
     return images
 
 
-def _read(path: Path, labels: int) -> tuple[Pixels, Pixels]:
+def _read(entry: ImageEntry, labels: int) -> tuple[Pixels, Pixels]:
+    rgb, path = np.asarray(decode(entry)), entry.path
     try:
-        with Image.open(path) as image, Image.open(path.with_suffix(".png")) as numbers:
-            rgb, label = np.asarray(image.convert("RGB")), np.asarray(numbers, np.uint8)
+        with Image.open(path.with_suffix(".png")) as numbers:
+            if entry.suffix in JPEG:  # a label describes the stored pixels, so it turns with them
+                with Image.open(path) as image:
+                    tag = ExifTags.Base.Orientation
+                    numbers.getexif()[tag] = image.getexif().get(tag, 1)
+            label = np.asarray(ImageOps.exif_transpose(numbers), np.uint8)
     except (OSError, ValueError) as exc:
-        raise DataError(f"{path} or its label can't be read ({exc}): remove both") from exc
+        raise DataError(f"the label of {path} can't be read ({exc}): remove both") from exc
     if label.shape != rgb.shape[:2] or (label + np.uint8(1)).max() > labels:  # UNKNOWN wraps around to 0
         raise DataError(
             f"{path.with_suffix('.png')} must have its image's size and one channel, with numbers from 0 to "

@@ -15,7 +15,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from scenivid.training.data.images import ImageEntry, decode, scan
+from scenivid.training.data.files import ImageEntry
+from scenivid.training.data.images import decode_without_bars, read_each, scan
 from scenivid.training.style.filters import Array, from_pixels
 from scenivid.training.style.losses import gradients
 
@@ -38,15 +39,16 @@ def read_examples(folder: Path, inference_size: int) -> list[Array]:
     """Up to `MAX_EXAMPLES` images of a folder, [3, h, w].
 
     Raises:
-        DataError: there are none, or one can't be decoded.
+        DataError: none can be decoded.
     """
     entries = scan(folder)
-    return [read_downscaled(entry, inference_size) for entry in entries[:: -(-len(entries) // MAX_EXAMPLES)]]
+    chosen = entries[:: -(-len(entries) // MAX_EXAMPLES)]
+    return list(read_each(chosen, lambda entry: read_downscaled(entry, inference_size)))
 
 
 def read_downscaled(entry: ImageEntry, short: int) -> Array:
-    """Read an image at a shorter side of at most `short`, [3, h, w] in [0, 1]."""
-    image = decode(entry)
+    """Read an image without its bars, at a shorter side of at most `short`, [3, h, w] in [0, 1]."""
+    image = decode_without_bars(entry)
     longer = round(short * max(image.size) / min(image.size))
     image.thumbnail((longer, longer))
     return from_pixels(np.asarray(image).transpose(2, 0, 1))

@@ -6,6 +6,7 @@ import hashlib
 import logging
 import time
 import zipfile
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
@@ -15,9 +16,11 @@ import cv2
 import numpy as np
 from PIL import ImageOps
 
+from scenivid.errors import DataError
 from scenivid.machine.atomic import atomic_write
 from scenivid.training.data.datasets import find_pairs
-from scenivid.training.data.images import ImageEntry, decode, scan
+from scenivid.training.data.files import ImageEntry
+from scenivid.training.data.images import decode, report_skipped, scan
 from scenivid.training.run.distributed import World
 from scenivid.training.style.filters import Pixels
 from scenivid.training.style.recipe import Recipe
@@ -82,20 +85,29 @@ def generate_pairs(
     Args:
         world: the processes of a machine share the work.
         until: `time.monotonic()` after which only the first pair of each kind is generated.
+
+    Raises:
+        DataError: no image of a kind can be decoded. Single damaged images are skipped.
     """
     folder.mkdir(parents=True, exist_ok=True)
     # Kinds are interleaved, so that a set that is cut short keeps their proportions.
     order = sorted((n / len(group), kind, n) for kind, group in jobs.items() for n in range(len(group)))
     paths = {(kind, number): folder / f"{kind}-{number:05d}.npz" for _, kind, number in order}
-    reported = time.monotonic()
+    reported, failures = time.monotonic(), Counter[str]()
     for index, ((kind, number), path) in enumerate(paths.items()):
         now = time.monotonic()
-        if index % world.local_size != world.local_rank or (number and now > until) or _is_intact(path):
+        is_late = now > until and number > failures[kind]
+        if index % world.local_size != world.local_rank or is_late or _is_intact(path):
             continue
         if now - reported > _REPORT_S:
             _log.info("generating training pair %d of %d", index + 1, len(paths))
             reported = now
-        pair = jobs[kind][number](np.random.default_rng((seed, number)))
+        try:
+            pair = jobs[kind][number](np.random.default_rng((seed, number)))
+        except DataError as exc:
+            report_skipped(exc)
+            failures[kind] += 1
+            continue
         with atomic_write(path) as part, part.open("wb") as file:
             np.savez(file, pair=pair)
     world.wait()
@@ -104,6 +116,8 @@ def generate_pairs(
         if path.exists():
             with np.load(path) as stored:
                 pairs.setdefault(kind, []).append(stored["pair"])
+    if any(group and kind not in pairs for kind, group in jobs.items()):
+        raise DataError("the training images can't be decoded: replace the damaged files")
     return pairs
 
 

@@ -16,7 +16,8 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.oklab import smooth_step
-from scenivid.training.data.images import ImageEntry, decode
+from scenivid.training.data.files import ImageEntry
+from scenivid.training.data.images import decode
 from scenivid.training.style.filters import Array, Pixels, blur, luma, warp
 from scenivid.training.style.teachers import LINE, TARGET, Teacher, make_pair
 

@@ -17,7 +17,8 @@ from PIL import Image
 from scenivid.errors import ConfigError, DataError
 from scenivid.training.data.augment import Augment, CropParams, apply_crop, draw_crop
 from scenivid.training.data.datasets import BatchStream, ImageSet, PairSet, find_pairs
-from scenivid.training.data.images import ImageEntry, decode, scan
+from scenivid.training.data.files import ImageEntry
+from scenivid.training.data.images import decode, scan
 from scenivid.training.run.distributed import World
 from scenivid.training.run.random_state import generator
 
@@ -94,7 +95,7 @@ def test_an_image_cut_short_is_replaced_by_the_next(folder: Path, caplog: pytest
     (folder / "deep" / "4.jpg").write_bytes(whole[: len(whole) - 60])
     items = ImageSet(scan(folder), Augment(size=16), seed=0)
     assert all(items[index].shape == (3, 16, 16) for index in range(10))
-    assert "using another image instead" in caplog.text
+    assert caplog.text.count("4.jpg can't be decoded") == 1
 
 
 def test_an_epoch_shows_each_image_once_and_the_next_in_another_order(folder: Path) -> None:

@@ -19,6 +19,7 @@ import torch
 from forked import start
 from torch import Tensor, nn
 
+from scenivid.cli import terminal
 from scenivid.errors import Cancelled, CheckpointError, ConfigError, DivergedError
 from scenivid.training.recipe import RunSettings, load_recipe
 from scenivid.training.run.checkpoint import read_checkpoint
@@ -203,3 +204,15 @@ def test_killed_and_run_again_gives_the_weights_of_an_uninterrupted_run(tmp_path
     main(str(tmp_path / "two"), "0")
     assert same(weights(tmp_path / "one"), weights(tmp_path / "two"))
     assert read_checkpoint(tmp_path / "one" / "checkpoint.pt")["step"] == 40
+
+
+@pytest.mark.parametrize("verbose", [True, False])
+def test_losses_are_always_logged_and_shown_only_if_verbose(verbose, tmp_path, capsys, caplog):
+    recipe = Recipe()
+    with caplog.at_level("INFO", "scenivid"):  # restores the level
+        terminal.configure(verbose=verbose)
+        try:
+            train(Toy(recipe), recipe, tmp_path, recipe.run)
+        finally:
+            terminal.close()
+    assert "step 12: loss" in caplog.text and ("step 12: loss" in capsys.readouterr().err) == verbose

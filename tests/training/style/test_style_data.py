@@ -10,7 +10,7 @@ import pytest
 import torch
 
 from scenivid.errors import CheckpointError
-from scenivid.training.data.images import ImageEntry
+from scenivid.training.data.files import ImageEntry
 from scenivid.training.run.distributed import World
 from scenivid.training.style import procedural, synthetic
 from scenivid.training.style.batches import StyleBatches

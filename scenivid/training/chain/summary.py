@@ -1,0 +1,139 @@
+"""A chain's closing lines: how close it came to the examples, what was cut short, and what to run next."""
+
+from __future__ import annotations
+
+import json
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from scenivid.machine.shell import format_command
+from scenivid.training.chain.recipe import DISTILLATION, Recipe, stage_recipes, steps_of
+from scenivid.training.run.log import read_log
+from scenivid.training.run.saved_recipe import with_saved_settings
+
+FIGURES_FILE = "figures.json"
+PHOTOGRAPHS = "photographs"
+"""The name of the untouched photographs among the measured sets."""
+Metrics = Sequence[Mapping[str, Any]]
+"""A `StyleMetrics`, as a dict, for each set of images."""
+_MIN_CONTRAST = 0.4
+"""A pale watercolour keeps more."""
+_ADVICE = {
+    "translator": "more steps, or with translator.generator=lite, which starts from the photograph",
+    DISTILLATION: "more steps in style.run.steps",
+}
+_STANDARD_ERRORS = 2
+"""A smaller change of the kernel distance may come from the choice of crops."""
+_COLOUR_TOLERANCE = 0.005
+"""A change of the colour distance that is too small to see: about one 8-bit level, in Oklab units."""
+_SPARE_TIME = 1.2
+"""Factor on a suggested time limit, since the speed of a machine varies."""
+
+
+@dataclass(frozen=True)
+class StageResult:
+    """A finished stage, which did `step` of its `steps` in `seconds`."""
+
+    name: str
+    step: int
+    steps: int
+    seconds: float
+
+
+@dataclass(frozen=True)
+class Distance:
+    """A distance to the examples, of the photographs `before` and `after` they were stylized."""
+
+    subject: str
+    metric: str
+    before: float
+    after: float
+    tolerance: float
+    """The largest difference that counts as no change."""
+
+    @property
+    def is_closer(self) -> bool:
+        return self.before - max(self.after, 0) > self.tolerance  # an unbiased estimate can be negative
+
+    def describe(self) -> str:
+        if self.is_closer:
+            verdict = f"{100 * (1 - max(self.after, 0) / self.before):.0f} % closer to"
+        elif self.after - self.before > self.tolerance:
+            verdict = "further from"
+        else:
+            verdict = "not measurably closer to"
+        figures = f"{self.metric} {self.after:.3f}, against {self.before:.3f}"
+        return f"{self.subject}: {verdict} the examples than the untouched photos ({figures})"
+
+
+def read_stages(recipe: Recipe, out: Path, seconds: Mapping[str, float]) -> list[StageResult]:
+    """Read from the logs how many steps each stage did, given the time spent on each."""
+    stages = []
+    for name, planned in stage_recipes(recipe, out).items():
+        path = out / name / "log.jsonl"
+        log = read_log(path) if path.exists() else []
+        steps = steps_of(with_saved_settings(planned, out / name))
+        stages.append(StageResult(name, int(log[-1]["step"]) if log else 0, steps, seconds[name]))
+    return stages
+
+
+def compare_with_photos(metrics: Metrics) -> tuple[Distance, Distance]:
+    """Return how the final style changed the distances of the colours, and of the network's features."""
+    rows = {row["name"]: row for row in metrics}
+    photos, result = rows[PHOTOGRAPHS], rows[DISTILLATION]
+    error = math.hypot(photos["kd_error"], result["kd_error"])
+    return (
+        Distance("colours", "distance", photos["colour"], result["colour"], _COLOUR_TOLERANCE),
+        Distance("overall look", "KD", photos["kd"], result["kd"], _STANDARD_ERRORS * error),
+    )
+
+
+def describe_lost_image(metrics: Metrics) -> str | None:
+    """Say which stage has lost the image, if any."""
+    contrasts = {row["name"]: row["contrast"] for row in metrics}
+    for stage, advice in _ADVICE.items():
+        if contrasts[stage] < _MIN_CONTRAST:
+            return (
+                f"the stage {stage} has lost the image, and keeps {100 * max(contrasts[stage], 0):.0f} %"
+                f" of the photographs' contrast: train again in a new folder, with {advice}"
+            )
+    return None
+
+
+def summarize(recipe: Recipe, out: Path) -> list[str]:
+    """Return the closing lines of the finished chain in `out`."""
+    figures = json.loads((out / FIGURES_FILE).read_text(encoding="utf-8"))
+    distances = compare_with_photos(figures["sets"])
+    stages = [StageResult(**stage) for stage in figures["stages"]]
+    style = out / f"{recipe.name}.safetensors"
+    lines = [f"the trained style is {style}", *(distance.describe() for distance in distances)]
+    if short := [stage for stage in stages if stage.step < stage.steps]:
+        counts = ", ".join(f"{stage.name} ({stage.step:,} of {stage.steps:,} steps)" for stage in short)
+        minutes = _estimate_minutes(recipe, stages)
+        lines.append(f"cut short: {counts}")
+        lines.append(f"to run every step, repeat the command with another --out and --minutes {minutes}")
+    else:
+        lines.append("every stage ran all of its steps")
+    if recipe.name == "smoke":
+        lines.append("`smoke` only checks the setup: to learn a style, use --preset quick and another --out")
+    elif not all(distance.is_closer for distance in distances):
+        learn = ["styles", "learn", str(recipe.anime), "--photos", str(recipe.photos), "--name", "mine"]
+        lines.append(f"for a closer match, try a larger --preset, or: {format_command(learn)}")
+    stylize = ["stylize", "in.mp4", "out.mp4", "--style", str(style)]
+    if describe_lost_image(figures["sets"]):
+        return [*lines, "the style is unusable: the warning above says why"]
+    return [*lines, f"to try the style: {format_command(stylize)}"]
+
+
+def _estimate_minutes(recipe: Recipe, stages: Sequence[StageResult]) -> int:
+    """The time limit at which each stage's share suffices for all its steps, at the measured speed."""
+    shares = vars(recipe.shares)
+    later_shares, needed_s = recipe.shares.page, 0.0
+    for stage in reversed(stages):  # each stage gets its share of what the earlier ones have left
+        full_s = stage.seconds * stage.steps / max(stage.step, 1)
+        later_shares += shares[stage.name]
+        needed_s = max(needed_s + full_s, full_s * later_shares / shares[stage.name])
+    return math.ceil(_SPARE_TIME * needed_s / 60)
