@@ -109,6 +109,8 @@ class MetricAccumulator:
         """Whether only E_warp, popping, lag and sharpness are measured."""
         self.times_s: dict[int, float] = {}
         """The time of each measured frame, by its index."""
+        self.changed_pixels: dict[int, int] = {}
+        """The number of pixels on which each measured frame's lag rests, by its index."""
         self.cuts: list[int] = []
         self.pairs = 0
         self.curves = {metric: {video: list[float | None]() for video in videos} for metric in _PAIR_METRICS}
@@ -159,6 +161,7 @@ class MetricAccumulator:
     def add(self, measurement: Measurement) -> None:
         """Include the next measurement."""
         self.times_s[measurement.index] = measurement.time_s
+        self.changed_pixels[measurement.index] = measurement.meter.lag[-1].tested
         self.pairs += "e_warp" in measurement.values
         self.meter.merge(measurement.meter)
         self.extend_curves(measurement.index + 1)

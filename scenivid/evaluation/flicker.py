@@ -23,6 +23,7 @@ from scenivid.evaluation.accumulator import FlowFunction, MetricAccumulator, Met
 from scenivid.evaluation.lockstep import FrameSet, LockstepReader, Window, open_lockstep
 from scenivid.evaluation.results import FlickerReport
 from scenivid.evaluation.summary import summarise
+from scenivid.evaluation.sync import SyncChecker
 from scenivid.evaluation.warping import Flow, to_flow
 from scenivid.machine.cores import Threads, available_cores, use_threads
 from scenivid.machine.devices import is_cpu, resolve_device
@@ -40,6 +41,8 @@ _QUICK_PIXELS = 32 * 1920 * 1080
 """A quick run measures as many pairs as have this many pixels, which two cores do in about 20 seconds."""
 _QUICK_PAIRS = 24, 96
 """The fewest and the most pairs that it measures."""
+_SYNC_FRAMES = 32
+"""Consecutive frames that it also reads at one and at two thirds of the video, to find an offset in time."""
 _LONG_RUN_PIXELS = 4 * _QUICK_PIXELS
 """From this many pixels in all frames, a full run takes minutes."""
 _GOLDEN_RATIO = (1 + 5**0.5) / 2
@@ -77,6 +80,8 @@ def evaluate_flicker(
 ) -> FlickerReport:
     """Measure the flicker of `styled`, which was stylized from `source`. Each is a video or image sequence.
 
+    Videos of different sizes are measured at the smallest.
+
     Args:
         per_frame: the same style without deflickering, as a baseline.
         progress: receives the number of frames done, and the total if it is known.
@@ -85,7 +90,7 @@ def evaluate_flicker(
 
     Raises:
         InputError: a video can't be read.
-        DataError: the videos differ in size or number of frames, or are too small or short to measure.
+        DataError: the videos differ in shape or number of frames, or are too small or short to measure.
         ConfigError: the flow estimator or the device is unknown, or `quick` is given a pipe.
         CheckpointError: the flow estimator's weights are not available.
     """
@@ -102,7 +107,8 @@ def evaluate_flicker(
                 "needed"
             )
         flow_name, flow = _open_flow(settings, device, exact)
-        frame_sets, total = _choose_frames(reader, settings.quick)
+        sync = SyncChecker()
+        frame_sets, total = _choose_frames(reader, sync, settings.quick)
         metrics = MetricAccumulator(tuple(paths), flow, _load_networks(settings, device), settings.quick)
         cores = available_cores()
         # A network uses all cores by itself, and a caller's function need not be thread-safe.
@@ -118,7 +124,7 @@ def evaluate_flicker(
         metrics.extend_curves(reader.length or 0)
     if metrics.frames < 2:
         raise DataError(f"{paths['output']} has only one frame: measuring flicker needs at least two")
-    return summarise(metrics, paths, reader.size, flow_name, window, time.perf_counter() - started)
+    return summarise(metrics, paths, reader, sync, flow_name, window, time.perf_counter() - started)
 
 
 def spread_pairs(frames: int, count: int) -> set[int]:
@@ -133,17 +139,22 @@ def spread_pairs(frames: int, count: int) -> set[int]:
     return {*starts, *(start + 1 for start in starts)}
 
 
-def _choose_frames(reader: LockstepReader, quick: bool) -> tuple[Iterable[FrameSet], int | None]:
-    """The frames to measure, and their number if it is known."""
+def _choose_frames(
+    reader: LockstepReader, sync: SyncChecker, quick: bool
+) -> tuple[Iterable[FrameSet], int | None]:
+    """The frames to measure, and their number if it is known. `sync` sees them as they are read."""
     pixels = prod(reader.size)
     if not quick:
         if pixels * (reader.length or 0) > _LONG_RUN_PIXELS:
             _log.info("measuring all %d frames; --quick gives the main figures much sooner", reader.length)
-        return reader, reader.length or reader.expected
+        return sync.watch(reader), reader.length or reader.expected
     if reader.length is None:
         raise ConfigError("--quick needs files, whose length is known: save the pipe first, or omit --quick")
     indices = spread_pairs(reader.length, int(np.clip(_QUICK_PIXELS // pixels, *_QUICK_PAIRS)))
-    return reader.select(indices), len(indices)
+    starts = (max(0, third * reader.length // 3 - _SYNC_FRAMES // 2) for third in (1, 2))
+    runs = (range(start, min(start + _SYNC_FRAMES, reader.length)) for start in starts)
+    frame_sets = sync.watch(reader.select(indices.union(*runs)))
+    return (one for one in frame_sets if one.index in indices), len(indices)
 
 
 def _load_networks(settings: FlickerSettings, device: torch.device | str) -> MetricNetworks:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from fractions import Fraction
 from functools import cached_property
 from itertools import islice, zip_longest
+from math import isclose
 from pathlib import Path
 
 import cv2
@@ -19,11 +20,14 @@ from scenivid.imaging.colour import LUMA_601
 from scenivid.imaging.planes import Grey
 from scenivid.motion.consistency import working_size
 from scenivid.pixels import Clip
+from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 from scenivid.video.reading.reader import VideoReader
 
 _BATCH = 4
 """Frames decoded at a time from each video, which bounds memory."""
+_SHAPE_TOLERANCE = 0.02
+"""Relative difference between two aspect ratios that rounding the sides of a scaled video explains."""
 
 
 @dataclass(frozen=True)
@@ -61,21 +65,21 @@ class FrameSet:
 
 @contextmanager
 def open_lockstep(videos: Sequence[Path], window: Window) -> Iterator[LockstepReader]:
-    """Open a source, which is the first path, and its stylized versions.
+    """Open a source, which is the first path, and its stylized versions, at the size of the smallest.
 
     Raises:
         InputError: a video can't be read.
-        DataError: their frames differ in size, or in number as far as that is known before they are read.
+        DataError: their frames differ in shape, or in number as far as that is known before they are read.
     """
     with ExitStack() as stack:
         readers = [stack.enter_context(open_video(videos[0], start=window.start, duration=window.duration))]
         readers += [stack.enter_context(open_video(path)) for path in videos[1:]]
         first = readers[0].info
         for reader in readers[1:]:
-            if (reader.info.width, reader.info.height) != (first.width, first.height):
+            if not _has_same_shape(first, reader.info):
                 raise DataError(
                     f"{reader.info.path} is {reader.info.width}×{reader.info.height} but {first.path} is "
-                    f"{first.width}×{first.height}: flicker is measured on videos of the same size"
+                    f"{first.width}×{first.height}: crop or scale one of them to the aspect ratio of the other"
                 )
         counts = [(reader.frames, reader.info.path) for reader in readers if reader.frames is not None]
         shortest, longest = min(counts, default=(0, Path())), max(counts, default=(0, Path()))
@@ -89,7 +93,10 @@ class LockstepReader:
 
     def __init__(self, readers: Sequence[VideoReader], window: Window) -> None:
         self._readers, self._max_frames = readers, window.max_frames
-        size = readers[0].info.height, readers[0].info.width
+        self.original_sizes = [(reader.info.height, reader.info.width) for reader in readers]
+        """Height and width of each video."""
+        heights, widths = zip(*self.original_sizes, strict=True)
+        size = min(heights), min(widths)
         self.size = size if window.long_side is None else working_size(*size, window.long_side)
         """Height and width of the frames that it yields."""
         counts = [*(reader.info.frames for reader in readers[1:]), window.max_frames]
@@ -124,6 +131,13 @@ class LockstepReader:
                 else:
                     cv2.resize(plane * unit, self.size[::-1], out, interpolation=cv2.INTER_AREA)
         return FrameSet(index, clips[0], frames, float(clips[-1].pts[0] - self._readers[-1].info.start))
+
+
+def _has_same_shape(first: VideoInfo, second: VideoInfo) -> bool:
+    """Whether the aspect ratios agree as stored or as displayed: `--size` gives square pixels."""
+    stored = Fraction(first.width, first.height) / Fraction(second.width, second.height)
+    displayed = stored * first.sample_aspect / second.sample_aspect
+    return any(isclose(ratio, 1, rel_tol=_SHAPE_TOLERANCE) for ratio in (stored, displayed))
 
 
 def _length_error(path: Path, count: int, contrast: str) -> DataError:

@@ -34,12 +34,13 @@ class Tally:
         self.worst = worst
         """None if nothing was found, and for the source."""
         self._found = 0
-        self._tested = 0
+        self.tested = 0
+        """The number of pixels on which `mean` rests."""
 
     @property
     def mean(self) -> float:
         """The share of the tested pixels that were found, 0 to 1; 0 if none was tested."""
-        return self._found / max(1, self._tested)
+        return self._found / max(1, self.tested)
 
     @property
     def peak(self) -> float:
@@ -51,13 +52,13 @@ class Tally:
         found_count = int(np.count_nonzero(found))
         tested_count = int(np.count_nonzero(tested))
         self._found += found_count
-        self._tested += tested_count
+        self.tested += tested_count
         return found_count / max(1, tested_count)
 
     def merge(self, later: Tally) -> None:
         """Include the pairs that another tally has counted."""
         self._found += later._found
-        self._tested += later._tested
+        self.tested += later.tested
         if later.peak > self.peak:
             self.worst = later.worst
 

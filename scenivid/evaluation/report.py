@@ -19,7 +19,8 @@ from PIL import Image
 
 from scenivid.errors import OutputError
 from scenivid.evaluation.lockstep import open_lockstep
-from scenivid.evaluation.results import COLUMNS, Curve, FlickerReport
+from scenivid.evaluation.results import COLUMNS, MIN_CHANGED_PIXELS, Curve, FlickerReport
+from scenivid.evaluation.verdict import list_findings
 from scenivid.evaluation.warping import Frames
 from scenivid.pixels import Bitmap, interleave
 from scenivid.reports import Axis, render_page, svg_chart
@@ -38,13 +39,12 @@ _CHARTS = (
     ("dino", "DINO consistency", "cosine", 1.0),
 )
 _HEADLINES = (
-    ("e_warp_over_per_frame", "of the per-frame flicker is left", "{:.0%}"),
-    ("excess_removed", "of the avoidable flicker is removed", "{:.0%}"),
-    ("e_warp_over_source", "times the source's own warping error", "{:.2f}×"),
-    ("popping", "of the pixels pop", "{:.2%}"),
-    ("lag", "of the source's changes are not followed", "{:.1%}"),
-    ("sharpness_ratio", "of the sharpness is kept", "{:.0%}"),
+    ("e_warp", "warping error × 1000", ""),
+    ("popping", "of the pixels pop", "%"),
+    ("lag", "of the source's changes are not followed", "%"),
+    ("sharpness", "sharpness × 1000", ""),
 )
+"""The key, caption and unit of the metrics that get a tile. Each has a value for every video."""
 _STRIP_FRAMES = 8
 _SLICE_FRAMES = 320
 _CROP_WIDTH = 220
@@ -159,6 +159,7 @@ def line_chart(curves: Mapping[str, Curve], unit: str, title: str, sampled: bool
 
 def _render(report: FlickerReport, figures: ReportFigures) -> str:
     videos = [video for video in COLUMNS if video != "per_frame" or report.per_frame]
+    rows = report.measured_rows
     return render_page(
         "evaluation/report.html",
         data_uri=_data_uri,
@@ -167,15 +168,16 @@ def _render(report: FlickerReport, figures: ReportFigures) -> str:
         columns=[
             {"key": video, "name": video.replace("_", "-"), "colour": _COLOURS[video]} for video in videos
         ],
+        findings=list_findings(report),
         tiles=[
-            {"value": pattern.format(value), "caption": caption}
-            for key, caption, pattern in _HEADLINES
-            if (value := report.value(key)) is not None and (key != "sharpness_ratio" or report.per_frame)
+            {"row": rows[key], "caption": caption, "unit": unit}
+            for key, caption, unit in _HEADLINES
+            if key in rows
         ],
         charts=[
-            {"title": title, "svg": line_chart(_scaled_curves(report, key, scale), unit, title, report.quick)}
+            {"title": title, "svg": svg}
             for key, title, unit, scale in _CHARTS
-            if key in report.curves
+            if (svg := line_chart(_scaled_curves(report, key, scale), unit, title, report.quick))
         ],
         json_file=_JSON_FILE,
     )
@@ -183,9 +185,13 @@ def _render(report: FlickerReport, figures: ReportFigures) -> str:
 
 def _scaled_curves(report: FlickerReport, key: str, scale: float) -> dict[str, Curve]:
     """Scale a metric's curves for display. The source's tOF and lag are always zero, and are left out."""
+    counts = report.changed_pixels if key == "lag" else ()
+    hidden = {pair for pair, count in enumerate(counts) if count < MIN_CHANGED_PIXELS}
     return {
-        video: [None if value is None else value * scale for value in curve]
-        for video, curve in report.curves[key].items()
+        video: [
+            None if value is None or pair in hidden else value * scale for pair, value in enumerate(curve)
+        ]
+        for video, curve in report.curves.get(key, {}).items()
         if not (key in ("tof", "lag") and video == "source")
     }
 

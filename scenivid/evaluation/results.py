@@ -4,16 +4,20 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
 from scenivid.evaluation.hotspots import Hotspot
 from scenivid.evaluation.lockstep import Window
+from scenivid.evaluation.sync import SyncFault
 
 Curve = Sequence[float | None]
 """One value for each pair of neighbouring frames; None where the pair was not measured."""
 NOT_AVAILABLE = "n/a (weights not available)"
+TOO_FEW_CHANGES = "n/a (too few pixels of the source change)"
+MIN_CHANGED_PIXELS = 200
+"""Pixels on which a figure for lag must rest. Among fewer, two specks of grain exceed a typical lag."""
 COLUMNS = ("source", "per_frame", "output")
 VERSION = 1
 """Version of the JSON format; reports without one have version 1. New keys don't change it."""
@@ -39,12 +43,12 @@ class Row:
 
     @property
     def measured(self) -> bool:
-        """Whether any column has a value."""
-        return any(value is not None for value in self.values.values())
+        """Whether any column has a value to show. The lag of a static source is 0 only by definition."""
+        return self.note != TOO_FEW_CHANGES and any(value is not None for value in self.values.values())
 
     def shown(self, column: str, missing: str = "") -> str:
         """Format a column's value for display; if it has none, return `missing` or '–'."""
-        value = self.values.get(column)
+        value = self.values.get(column) if self.measured else None
         return f"{value * self.scale:.{self.digits}f}" if value is not None else missing or "–"
 
     def to_dict(self, columns: Sequence[str]) -> dict[str, Any]:
@@ -90,6 +94,15 @@ class FlickerReport:
     """Whether those are a sample. `cuts` then lists only the cuts within it."""
     hotspot_times_s: dict[str, float] = field(default_factory=dict)
     """The time of each of `hotspots` in the output."""
+    changed_pixels: tuple[int, ...] = ()
+    """For each pair of neighbouring frames, the number of pixels on which its lag rests."""
+    fault: SyncFault | None = None
+    """Set if the output is blank, frozen or out of step. The metrics then say little about its flicker."""
+
+    @property
+    def measured_rows(self) -> dict[str, Row]:
+        """The rows that have a value to show, by their keys."""
+        return {row.key: row for row in self.rows if row.measured}
 
     def value(self, key: str, column: str = "output") -> float | None:
         """Return a metric, such as 'e_warp', of the video `column`: 'source', 'per_frame' or 'output'.
@@ -133,6 +146,8 @@ class FlickerReport:
             "cuts": list(self.cuts),
             "visible": self.visible,
             "gain": self.gain,
+            "changed_pixels": sum(self.changed_pixels),
+            "fault": asdict(self.fault) if self.fault else None,
             **{row.key: row.values.get("output") for row in self.rows},
             "metrics": {row.key: row.to_dict(COLUMNS) for row in self.rows},
             "curves": {

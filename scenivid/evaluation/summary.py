@@ -1,4 +1,4 @@
-"""Turns accumulated metrics into a report, as docs/metrics.md defines it, and a report into sentences."""
+"""Turns accumulated metrics into a report, as docs/metrics.md defines it."""
 
 from __future__ import annotations
 
@@ -8,21 +8,23 @@ from functools import partial
 from pathlib import Path
 
 from scenivid.evaluation.accumulator import MetricAccumulator
-from scenivid.evaluation.lockstep import Window
-from scenivid.evaluation.results import NOT_AVAILABLE, Curve, FlickerReport, Row
+from scenivid.evaluation.lockstep import LockstepReader, Window
+from scenivid.evaluation.results import (
+    MIN_CHANGED_PIXELS,
+    NOT_AVAILABLE,
+    TOO_FEW_CHANGES,
+    Curve,
+    FlickerReport,
+    Row,
+)
+from scenivid.evaluation.sync import SyncChecker
 
-_SHARPNESS_FLOOR = 0.97
+SHARPNESS_FLOOR = 0.97
 """Sharpness, relative to the per-frame result, below which the flicker metrics flatter the output."""
 _MIN_EXCESS = 0.1
 """Fraction of the per-frame result's flicker that must exceed the source's; with less, the ratio is noise."""
 _TRIM = 2
 """Frames that tOF and tLP leave out at both ends (Chu et al. 2020)."""
-_AS_STABLE = 1.1
-"""Warping error, relative to the source's, up to which a result is as stable."""
-_NEARLY_STABLE = 2.0
-"""Warping error, relative to the source's, up to which a result is nearly as stable."""
-_INVISIBLE = 1 / 255**2
-"""The square of one 8-bit level. A smaller warping error is invisible, whatever the source's is."""
 _NEEDS_PER_FRAME = "n/a (needs the per-frame result)"
 _SKIPPED = "n/a (with --quick)"
 _QUICK_ROWS = {
@@ -30,22 +32,18 @@ _QUICK_ROWS = {
     *("popping", "popping_worst", "lag", "lag_worst"),
     *("sharpness", "sharpness_ratio"),
 }
-_PLACES = (
-    ("top left", "top", "top right"),
-    ("left", "centre", "right"),
-    ("bottom left", "bottom", "bottom right"),
-)
 
 
 def summarise(
     metrics: MetricAccumulator,
     paths: Mapping[str, Path],
-    size: tuple[int, int],
+    reader: LockstepReader,
+    sync: SyncChecker,
     flow: str,
     window: Window,
     seconds: float,
 ) -> FlickerReport:
-    """Build the report. `paths` has the keys `metrics.videos`; `size` is the measured height and width."""
+    """Build the report. `paths` has the keys `metrics.videos`."""
     rows = (
         *_warping_rows(metrics),
         *_popping_rows(metrics),
@@ -56,6 +54,7 @@ def summarise(
         rows = tuple(
             row if row.key in _QUICK_ROWS else replace(row, values={}, note=_SKIPPED) for row in rows
         )
+    frames = len(metrics.curves["e_warp"]["source"]) + 1
     pairs = max(1, metrics.pairs)
     visible = metrics.sums["visible"] / pairs
     hotspots = {"popping": metrics.meter.popping[-1].worst, "lag": metrics.meter.lag[-1].worst}
@@ -63,9 +62,9 @@ def summarise(
         source=paths["source"],
         styled=paths["output"],
         per_frame=paths.get("per_frame"),
-        frames=len(metrics.curves["e_warp"]["source"]) + 1,
-        width=size[1],
-        height=size[0],
+        frames=frames,
+        width=reader.size[1],
+        height=reader.size[0],
         flow=flow,
         cuts=tuple(metrics.cuts),
         visible=visible,
@@ -78,85 +77,15 @@ def summarise(
         },
         window=window,
         heat=tuple(map(tuple, (metrics.sums["heat"] / pairs).tolist())),
-        warnings=tuple(_warnings(rows, metrics, visible)),
+        warnings=tuple(_warnings(rows, metrics, reader, visible)),
         seconds=seconds,
         hotspots={name: hotspot for name, hotspot in hotspots.items() if hotspot},
         pairs=metrics.pairs,
         quick=metrics.quick,
         hotspot_times_s={name: metrics.times_s[one.frame] for name, one in hotspots.items() if one},
+        changed_pixels=tuple(metrics.changed_pixels.get(index, 0) for index in range(1, frames)),
+        fault=sync.find_fault(frames),
     )
-
-
-def describe_flicker(report: FlickerReport) -> str:
-    """Return one sentence that rates the output's flicker, relative to the source, and its sharpness."""
-    stable, first = _rate_stability(report)
-    if (sharpness := _rate_sharpness(report)) is None:
-        return f"The result {first}."
-    sharp, second = sharpness
-    return f"The result {first}, {'and' if stable == sharp else 'but'} {'' if stable else 'it is '}{second}."
-
-
-def list_findings(report: FlickerReport) -> list[str]:
-    """Return three lines: how stable the output is, what that has cost, and where its worst moment is."""
-    if not report.pairs:
-        return ["No flicker was measured, because every pair of frames spans a scene cut."]
-    output, source = (report.value("popping", video) for video in ("output", "source"))
-    popping = f"{output:.2%} of its pixels pop, or change abruptly ({source:.2%} in the source)"
-    sharpness = f"is {rating[1]}, and " if (rating := _rate_sharpness(report)) else ""
-    return [
-        f"The result {_rate_stability(report)[1]}, and {popping}.",
-        f"It {sharpness}lags behind {report.value('lag'):.1%} of the source's large changes.",
-        _describe_worst_moment(report),
-    ]
-
-
-def advise(report: FlickerReport) -> str | None:
-    """Return how to look closer if the output is less stable than its source."""
-    is_stable, _ = _rate_stability(report)
-    if is_stable:
-        return None
-    return (
-        "outlines and drawn eyes raise the warping error, so judge line art by popping; "
-        "--report FOLDER shows pictures of the worst places"
-    )
-
-
-def _describe_worst_moment(report: FlickerReport) -> str:
-    moment = "measured moment" if report.quick else "moment"
-    if not report.hotspots:
-        return f"No {moment} pops more than the source, or lags behind it."
-    name, spot = max(report.hotspots.items(), key=lambda item: item[1].share)
-    place = _PLACES[3 * spot.y // report.height][3 * spot.x // report.width]
-    when = f"{report.hotspot_times_s[name]:.2f} s (frame {spot.frame})"
-    return f"The worst {moment} is at {when}, with {spot.share:.0%} {name} at the {place}."
-
-
-def _rate_stability(report: FlickerReport) -> tuple[bool, str]:
-    error, source = report.value("e_warp") or 0.0, report.value("e_warp", "source") or 0.0
-    stable = error <= max(_AS_STABLE * source, _INVISIBLE)
-    if source >= _INVISIBLE and error < source / _AS_STABLE:
-        rating = f"is more stable than the source ({error / source:.2f} times its warping error)"
-    elif stable:
-        rating = "is as stable as the source"
-    elif source < _INVISIBLE:
-        rating = "flickers where the source doesn't"
-    elif error <= _NEARLY_STABLE * source:
-        rating = f"is a little less stable than the source ({error / source:.1f} times its warping error)"
-    else:
-        rating = f"flickers: {error / source:.1f} times the source's warping error"
-    return stable, rating
-
-
-def _rate_sharpness(report: FlickerReport) -> tuple[bool, str] | None:
-    if (sharpness := report.value("sharpness_ratio")) is None:
-        return None
-    reference = "the same style frame by frame" if report.per_frame else "the source"
-    hint = "" if report.per_frame else "; --per-frame distinguishes stylization from blur"
-    if sharpness > 1 / _SHARPNESS_FLOOR:
-        return True, f"sharper than {reference} ({sharpness:.0%})"
-    if sharpness >= _SHARPNESS_FLOOR:
-        return True, f"as sharp as {reference}"
-    return False, f"less sharp than {reference} ({sharpness:.0%}{hint})"
 
 
 def _warping_rows(metrics: MetricAccumulator) -> list[Row]:
@@ -212,7 +141,11 @@ def _popping_rows(metrics: MetricAccumulator) -> Iterator[Row]:
     percent = partial(Row, note=note, scale=100)
     for key, tallies in ("popping", metrics.meter.popping), ("lag", metrics.meter.lag):
         measured = list(zip(metrics.videos, tallies, strict=True)) if metrics.pairs else []
-        yield percent(key, f"{key}, %", "lower", {video: tally.mean for video, tally in measured})
+        mean = percent(key, f"{key}, %", "lower", {video: tally.mean for video, tally in measured})
+        if key == "lag" and measured and (changed := tallies[-1].tested) < MIN_CHANGED_PIXELS:
+            # Scripts rely on a lag of 0 for a source that never changes.
+            mean = replace(mean, values={} if changed else mean.values, note=TOO_FEW_CHANGES)
+        yield mean
         peaks: dict[str, float | None] = {video: tally.peak for video, tally in measured[1:]}
         yield percent(f"{key}_worst", f"{key} at the worst place, % of its area", "lower", peaks, digits=1)
 
@@ -274,11 +207,16 @@ def _fidelity_rows(metrics: MetricAccumulator) -> list[Row]:
     ]
 
 
-def _warnings(rows: Sequence[Row], metrics: MetricAccumulator, visible: float) -> Iterator[str]:
+def _warnings(
+    rows: Sequence[Row], metrics: MetricAccumulator, reader: LockstepReader, visible: float
+) -> Iterator[str]:
+    if len(set(reader.original_sizes)) > 1:
+        *sizes, common = (f"{width}×{height}" for height, width in (*reader.original_sizes, reader.size))
+        yield f"the videos differ in size ({', '.join(sizes)}), so they were measured at {common}"
     ratio = next(row for row in rows if row.key == "sharpness_ratio").values["output"]
-    if metrics.has_per_frame and ratio is not None and ratio < _SHARPNESS_FLOOR:
+    if metrics.has_per_frame and ratio is not None and ratio < SHARPNESS_FLOOR:
         yield (
-            f"the output has {ratio:.0%} of the per-frame result's sharpness (floor {_SHARPNESS_FLOOR:.0%}): "
+            f"the output has {ratio:.0%} of the per-frame result's sharpness (floor {SHARPNESS_FLOOR:.0%}): "
             "blur lowers every flicker metric"
         )
     if metrics.pairs and visible < 0.5:

@@ -17,7 +17,7 @@ from scenivid.cli import main
 from scenivid.errors import ConfigError, DataError
 from scenivid.evaluation.accumulator import MetricNetworks
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
-from scenivid.evaluation.summary import describe_flicker
+from scenivid.evaluation.verdict import describe_flicker
 from scenivid.motion.dis import Dis
 
 QUICK = FlickerSettings(device="cpu", perceptual=False)

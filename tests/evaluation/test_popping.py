@@ -125,7 +125,8 @@ def test_the_command_reports_a_late_digit_as_lag_and_then_as_popping(tmp_path, c
     for name, at in ("source", EVENT), ("styled", EVENT + 2):
         (tmp_path / name).mkdir()
         for index, frame in enumerate(film(switch(digit("1"), digit("0"), at), (0, 0))):
-            cv2.imwrite(str(tmp_path / name / f"{index}.png"), frame)
+            close_up = frame[60:120, 110:190].repeat(3, 0).repeat(3, 1)  # enough pixels for a mean lag
+            cv2.imwrite(str(tmp_path / name / f"{index}.png"), close_up)
         words += [f"--{name}", str(tmp_path / name)]
     with pytest.raises(SystemExit, match="0"):
         main(words)

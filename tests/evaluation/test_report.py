@@ -1,9 +1,10 @@
-"""The HTML page: self-contained, complete, and honest about what is missing."""
+"""The HTML page: self-contained, and with every metric that was measured."""
 
 from __future__ import annotations
 
 import json
 import re
+from html import unescape
 from html.parser import HTMLParser
 from pathlib import Path
 
@@ -59,10 +60,10 @@ def test_the_page_is_self_contained_and_shows_every_metric(report: FlickerReport
     parsed.feed(text)
     assert parsed.addresses and all(address.startswith("data:image/") for address in parsed.addresses)
     assert not re.search(r"<script|https?://(?!www\.w3\.org/2000/svg)|@import|url\(", text)
-    for row in report.table():
-        assert f">{row[0].strip()}<" in text.replace("&#39;", "'"), row[0]
-        assert row[3] in text
-    assert "s&amp;s" in text and "n/a (weights not available)" in text
+    for row in report.rows:
+        assert (f"<td>{row.label.strip()}<" in unescape(text)) == row.measured, row.label
+        assert not row.measured or row.shown("output") in text
+    assert "s&amp;s" in text and "n/a (" not in text
     data = json.loads((page.parent / "flicker.json").read_text())
     assert data["excess_removed"] == pytest.approx(report.value("excess_removed"))
 

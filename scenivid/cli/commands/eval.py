@@ -104,11 +104,11 @@ def flicker(
 
 
 def _print_flicker(result: FlickerReport) -> None:
-    from scenivid.evaluation.summary import advise, list_findings
+    from scenivid.evaluation.verdict import advise, list_findings
 
     for line in list_findings(result):
         terminal.say(line, "verdict")
-    rows = replace(result, rows=tuple(row for row in result.rows if row.measured)).table()
+    rows = replace(result, rows=tuple(result.measured_rows.values())).table()
     titles = "metric", "source", "per-frame", "output", "better"
     shown = itemgetter(*(n for n, title in enumerate(titles) if result.per_frame or title != "per-frame"))
     terminal.table(shown(titles), list(map(shown, rows)), err=True)

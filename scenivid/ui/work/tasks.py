@@ -67,7 +67,7 @@ def send_event(event: str, **values: Any) -> None:
 def _flicker(values: Mapping[str, Any], meter: Meter) -> None:
     """Measure the flicker of a job's result and of its source, and write flicker.json."""
     from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
-    from scenivid.evaluation.summary import describe_flicker
+    from scenivid.evaluation.verdict import describe_flicker
 
     settings = FlickerSettings(
         device=values["device"],
@@ -82,8 +82,7 @@ def _flicker(values: Mapping[str, Any], meter: Meter) -> None:
     rows = [
         {"key": row.key, "label": row.label, "better": row.better,
          "source": row.shown("source"), "output": row.shown("output", row.note)}
-        for row in report.rows
-        if row.values.get("output") is not None
+        for row in report.measured_rows.values()
     ]  # fmt: skip
     figures = {row.key: row.values.get("output") for row in report.rows}
     summary = {
