@@ -51,7 +51,7 @@ class ShotAnalyser:
                 cut=frame.cut,
                 time_s=clip.pts[0],
                 bars=frame.letterboxed[0].bars if frame.letterboxed else Bars(),
-                motion=None if frame.cut else frame.step_motion or frame.motion,
+                motion=None if frame.cut else frame.tracking_motion,
                 pixel_aspect=self._pixel_aspect,
                 handover=frame.handover,
             )

@@ -8,8 +8,10 @@ from functools import cached_property
 import numpy as np
 
 from scenivid.imaging.planes import Plane, cv
-from scenivid.imaging.resampling import resize_linear
+from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.motion.camera import Homography, fit_camera
+from scenivid.motion.entering import Margins, find_entered
+from scenivid.motion.sampler import displace
 
 
 @dataclass(frozen=True, eq=False)
@@ -24,6 +26,19 @@ class PlaneMotion:
     """The share of the flow that is assumed (see `motion.grain`), 0..1, [h, w]; None for none."""
     fine: Plane | None = None
     """The flow as `Effort.FINE` estimated it, at its higher resolution and before any check, [H, W, 2]."""
+    margins: Margins = Margins()
+
+    @cached_property
+    def entered(self) -> Plane:
+        """The share of each pixel that has entered at the edges, where no history is valid, [h, w]."""
+        return np.asarray(find_entered(np.moveaxis(self.flow, 2, 0), self.margins)[0])
+
+    def add_entered(self, earlier: Plane | None, size: tuple[int, ...]) -> Plane:
+        """`entered` at a height and width, together with what had entered up to the previous frame."""
+        entered = resize(self.entered, size)
+        if earlier is None:
+            return entered
+        return np.asarray(entered + (1 - entered) * displace(earlier, self.flow_at(size)))
 
     @cached_property
     def camera(self) -> Homography:

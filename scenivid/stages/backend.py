@@ -97,6 +97,9 @@ class Backend(Protocol[P]):
     def warper(self, part: P, size: Sequence[int]) -> Warp:
         """For a part with motion: the warp of fields of this height and width."""
 
+    def entered(self, part: P, size: Sequence[int]) -> Field:
+        """For a part with motion: the result of `find_entered` at this height and width."""
+
     def with_deflickered(self, part: P, outputs: Sequence[Images | None]) -> P:
         """Store the outputs of `deflicker` in the part, as `with_stylized` does."""
 

@@ -10,6 +10,7 @@ import numpy as np
 
 from scenivid.imaging import colour
 from scenivid.imaging.letterbox import Bars, LumaSampler, rgb_luma_sampler
+from scenivid.motion.entering import Margins
 from scenivid.pixels import Clip, Pixels, StoredClip
 from scenivid.stages.formats import convert_format, convert_layout
 
@@ -20,6 +21,16 @@ class Letterboxed:
 
     source: Clip | StoredClip
     bars: Bars
+
+    @property
+    def margins(self) -> Margins:
+        """The parts of `filled` that are mirrored."""
+        source = self.source
+        height, width = (source.luma if isinstance(source, StoredClip) else source.array).shape[-2:]
+        rows, columns = self.bars.content((height, width))
+        return Margins(
+            rows.start / height, 1 - rows.stop / height, columns.start / width, 1 - columns.stop / width
+        )
 
     @property
     def filled(self) -> Clip | StoredClip:

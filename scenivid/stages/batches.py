@@ -14,6 +14,7 @@ from scenivid.imaging.tensors import enlarge
 from scenivid.imaging.trees import leaves, with_leaves
 from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import Motion, working_size
+from scenivid.motion.entering import Margins
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
 from scenivid.motion.warp import resize_flow
@@ -71,6 +72,11 @@ class Batch:
     """What `Fetch` has read, by frame number. All copies of a batch share it, as a reader can't go back."""
     skipped: ClassVar[bool] = False
 
+    @property
+    def margins(self) -> list[Margins]:
+        """The black bars of each frame."""
+        return [one.margins if one else Margins() for one in self.letterboxed or [None] * len(self.cuts)]
+
     def split(self, size: int) -> Iterator[Batch]:
         """Divide a batch that has passed no stage into batches of at most `size` frames."""
         count = len(self.cuts)
@@ -109,7 +115,10 @@ class Batch:
         flows = resize_flow(motion.flow, size).permute(0, 2, 3, 1).contiguous().cpu().numpy()
         confidences = enlarge(motion.confidence, size)[:, 0].cpu().numpy()
         assumed = unknown if motion.assumed is None else enlarge(motion.assumed, size)[:, 0].cpu().numpy()
-        return [PlaneMotion(*fields) for fields in zip(flows, confidences, assumed, strict=True)]
+        return [
+            PlaneMotion(flows[index], confidences[index], assumed[index], margins=margins)
+            for index, margins in enumerate(self.margins)
+        ]
 
 
 def group_frames(

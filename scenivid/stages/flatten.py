@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.anime.drawing.history import compare, stabilize
+from scenivid.anime.drawing.history import compare, stabilize, update_newness
 from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
 from scenivid.imaging.fields import resize_to
 from scenivid.stages.backend import Backend
@@ -69,20 +69,28 @@ class _Stabilize(Stage):
         backend = self.backend
         images = backend.unstack(part.analysis.image.lightness)
         frames = backend.unstack(part.analysis.surfaces)
-        last_image, history = self._state or (images[0], None)
+        last_image, history, newness = self._state or (images[0], None, None)
         if part.motion:
-            warp = backend.warper(part, last_image.shape[-2:])
+            size = last_image.shape[-2:]
+            warp = backend.warper(part, size)
             previous = backend.stack([last_image, *images[:-1]])
             batch = compare(part.analysis.image.lightness, previous, warp(previous, slice(None)))
+            entered = backend.unstack(backend.entered(part, size))
             for index, continuity in enumerate(backend.unstack(batch)):
-                if history is not None and not part.cuts[index]:
+                if history is None or part.cuts[index]:
+                    newness = 0 * images[index]
+                else:
+                    warped, newness = warp((history, newness), slice(index, index + 1))
+                    newness = update_newness(newness, entered[index])
+                    keep = continuity.keep * (1 - newness)
                     handover = part.handovers[index]
                     if pace := max(handover.light, handover.content):  # each frame changes too little to tell
-                        continuity = replace(continuity, keep=continuity.keep * (1 - _HANDED_OVER * pace))
-                    warped = warp(history, slice(index, index + 1))
-                    frames[index] = stabilize(frames[index], history, warped, continuity)
+                        keep = keep * (1 - _HANDED_OVER * pace)
+                    frames[index] = stabilize(frames[index], history, warped, replace(continuity, keep=keep))
                 history = None if index in part.failed else frames[index]
-        self._state = None if len(frames) - 1 in part.failed else (images[-1], frames[-1])
+        else:
+            newness = 0 * images[-1]
+        self._state = None if len(frames) - 1 in part.failed else (images[-1], frames[-1], newness)
         analysis = replace(part.analysis, surfaces=backend.stack(frames))
         return with_state(replace(part, analysis=analysis), self)
 

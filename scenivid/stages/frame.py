@@ -86,6 +86,16 @@ class Frame:
         """Whether the model skips this frame, which is interpolated or held instead."""
         return self.choice is not None and not self.choice.key
 
+    @property
+    def tracking_motion(self) -> PlaneMotion | None:
+        """The motion that mattes, people and effects follow."""
+        motion = self.step_motion or self.motion
+        return motion and self.with_margins(motion)
+
+    def with_margins(self, motion: PlaneMotion) -> PlaneMotion:
+        """Tell a motion where the frame's black bars are."""
+        return replace(motion, margins=self.letterboxed[0].margins) if self.letterboxed else motion
+
 
 Part: TypeAlias = Frame | Batch
 """The unit of work of a stage."""

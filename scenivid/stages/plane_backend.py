@@ -158,6 +158,10 @@ class PlaneBackend:
 
         return warp
 
+    def entered(self, part: Frame, size: Sequence[int]) -> Field:
+        assert part.motion is not None
+        return resize(part.with_margins(part.motion).entered, tuple(size))[None]
+
     def with_deflickered(self, part: Frame, outputs: Sequence[Planes | None]) -> Frame:
         return replace(part, stylized=outputs[0], planes=None)
 

@@ -23,6 +23,7 @@ from scenivid.imaging.tensors import resize_area, sample_border, sampling_grid
 from scenivid.imaging.trees import Tree, leaves, map_leaves, with_leaves
 from scenivid.motion.consistency import Motion, estimate_motion
 from scenivid.motion.dis import Dis, Effort
+from scenivid.motion.entering import find_entered
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.motion.warp import resize_flow
 from scenivid.pixels import Clip, PlanarImage, StoredClip, luma, to_float, to_pixels
@@ -151,6 +152,14 @@ class TensorBackend:
             return with_leaves(fields, split(sample_border(torch.cat(leaves(fields), 1), grid[frames])))
 
         return warp
+
+    def entered(self, part: Batch, size: Sequence[int]) -> Field:
+        assert part.motion is not None
+        flow = resize_flow(part.motion.flow, (size[0], size[1]))
+        margins = part.margins
+        if len(set(margins)) == 1:
+            return find_entered(flow, margins[0])
+        return torch.stack([find_entered(one, bars) for one, bars in zip(flow, margins, strict=True)])
 
     def save_history(self, history: DeflickerState | None) -> object:
         return history

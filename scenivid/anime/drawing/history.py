@@ -19,6 +19,10 @@ _CHANGED_HUE = 0.08
 """The same for a surface's hue. A hand before a wall of equal lightness would otherwise leave a trail."""
 _FADE_WINDOW = 12.0
 """Sigma of the area over which a change counts as one of the lighting."""
+_STAYS_NEW = 0.85
+"""Share of the newness that is left after a frame. A surface is misjudged until most of it is in view."""
+_LEAST_NEWNESS = 0.01
+"""Also subtracted in each frame, so that it ends at 0 and not in subnormal numbers."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -44,6 +48,12 @@ def compare(now: Field, previous: Field, warped: Field) -> Continuity:
     # A fade must not lag. What doesn't match, such as a new caption, is no part of it.
     weight, fade = split(coarse_blur(sums, _FADE_WINDOW))
     return Continuity(keep, fade / (weight + 1e-6), image_mean(abs(now - previous)))
+
+
+@pointwise
+def update_newness(warped: Field, entered: Field) -> Field:
+    """1 for what enters the frame, fading to 0 as it settles. That share of its history is dropped."""
+    return lerp(maximum(_STAYS_NEW * warped - _LEAST_NEWNESS, 0.0), 1.0, entered)
 
 
 @pointwise

@@ -81,9 +81,13 @@ class PaintMap:
         gains = np.array([1, *[filmed] * 3, *[paints] * 3] * len(_REACH) + [1], np.float32)
         return PaintMap(self.image, gains[:, None, None] * self.planes)
 
-    def update(self, persons: Sequence[PaintedPerson], matte: Matte, share: float) -> PaintMap:
-        """Replace a share of a map that was carried to this frame."""
-        return PaintMap(self.image, lerp(self.planes, _map_paints(persons, matte, self.image), share))
+    def update(
+        self, persons: Sequence[PaintedPerson], matte: Matte, share: float, motion: PlaneMotion | None
+    ) -> PaintMap:
+        """Replace a share of a map that was carried to this frame, and all that has entered the frame."""
+        entered = 0.0 if motion is None else resize(motion.entered, self.image.shape[1:])
+        shares = share + (1 - share) * entered
+        return PaintMap(self.image, lerp(self.planes, _map_paints(persons, matte, self.image), shares))
 
 
 def _map_paints(persons: Sequence[PaintedPerson], matte: Matte, image: Plane) -> Plane:

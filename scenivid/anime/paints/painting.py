@@ -118,7 +118,7 @@ class PaintMixer:
         elif handover.flash:
             return before, before.carry(frame, None)
         else:
-            state = self._advance(before.carry(frame, motion), cast, frame, handover)
+            state = self._advance(before, cast, frame, motion, handover)
         return state, state
 
     def _begin(self, previewed: PaintState, cast: Cast, frame: SourceFrame) -> PaintState:
@@ -129,7 +129,15 @@ class PaintMixer:
             persons[number] = replace(one, swatches=one.target)
         return _map_afresh(persons, frame, 0.0)
 
-    def _advance(self, moved: PaintState, cast: Cast, frame: SourceFrame, handover: Handover) -> PaintState:
+    def _advance(
+        self,
+        before: PaintState,
+        cast: Cast,
+        frame: SourceFrame,
+        motion: PlaneMotion | None,
+        handover: Handover,
+    ) -> PaintState:
+        moved = before.carry(frame, motion)
         elapsed_s = cast.people.elapsed_s
         persons = {
             one.number: moved.persons[one.number].follow(one)
@@ -145,7 +153,9 @@ class PaintMixer:
         if moved.map is None or not persons:
             return _map_afresh(persons, frame, waited_s)
         share = max(approach_share(elapsed_s, _MAP_S), handed_over)
-        return PaintState(persons, waited_s, moved.map.update([*persons.values()], frame.matte, share))
+        return PaintState(
+            persons, waited_s, moved.map.update([*persons.values()], frame.matte, share, motion)
+        )
 
     def _measure(
         self, known: Mapping[int, PaintedPerson], cast: Cast, frame: SourceFrame, only_new: bool = False

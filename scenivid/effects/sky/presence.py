@@ -42,6 +42,8 @@ class _Schedule:
     """Share of the frame in which the sky must change unexpectedly for an early run."""
     busy_area: float = 0.004
     """The same for things that move by themselves near the sky."""
+    unseen_area: float = 0.12
+    """The same for what has entered the frame."""
     near_px: int = 15
     """Side of the square that counts as near."""
 
@@ -158,6 +160,8 @@ class Presence:
     """As `latest`, for water."""
     seen: Plane | None = None
     """The image of the segmenter's last run, as RGB; None if a saved state lacks it."""
+    unseen: Plane | None = None
+    """1 for what has entered the frame since that run; None for nothing."""
 
 
 def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s: float) -> Presence:
@@ -240,6 +244,7 @@ def _carry(before: Presence, motion: PlaneMotion, changed: Plane) -> Presence:
         probability=warp(before.probability),
         latest=warp(before.latest),
         stirred=np.maximum(_DISTURBANCE.decay * before.stirred, disturbed),
+        unseen=motion.add_entered(before.unseen, changed.shape),
         age=before.age + 1,
         water=None if before.water is None else warp(before.water),
         latest_water=None if before.latest_water is None else warp(before.latest_water),
@@ -253,6 +258,8 @@ def _is_due(now: Presence, changed: Plane, rgb: Plane) -> bool:
         return True
     if not now.opacity:
         return False
+    if now.unseen is not None and now.unseen.mean() > _SCHEDULE.unseen_area:
+        return True
     changed = changed * now.probability
     busy = now.stirred * cv.blur(now.probability, (_SCHEDULE.near_px, _SCHEDULE.near_px))
     if now.seen is not None and now.age < _SCHEDULE.unchanged_interval:
@@ -276,7 +283,18 @@ def _merge(now: Presence, found: SkyDetection, rgb: Plane) -> Presence:
         else:
             sky = np.maximum(sky * cv.dilate(now.latest, square(_HOLDING.growth_px)), held)
             sure = now.accepted and is_found_again
-    return replace(now, latest=sky, latest_water=water, sure=sure, age=0, seen=rgb)
+    return _fill_unseen(replace(now, latest=sky, latest_water=water, sure=sure, age=0, seen=rgb))
+
+
+def _fill_unseen(now: Presence) -> Presence:
+    """Show the latest result at once in what has entered the frame. A new patch of sky still fades in."""
+    if now.unseen is None:
+        return now
+    share = now.unseen * ~_new_patches(now.latest, now.probability)
+    water = now.water
+    if water is not None and now.latest_water is not None:
+        water = lerp(water, np.minimum(now.latest_water, water.max()), now.unseen)
+    return replace(now, probability=lerp(now.probability, now.latest, share), water=water, unseen=None)
 
 
 def _smooth_sky(now: Presence) -> Plane:

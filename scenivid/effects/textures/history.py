@@ -33,6 +33,8 @@ class TextureMotion:
     """(u, v), [h, w, 2]."""
     pan: tuple[float, float]
     """The part of it that the camera causes, as one translation."""
+    entered: Plane | None = None
+    """As in `PlaneMotion`, at any size; None for nothing."""
 
     @classmethod
     def of(cls, motion: PlaneMotion | None, grey: Grey, previous: Grey) -> TextureMotion:
@@ -50,7 +52,7 @@ class TextureMotion:
             detail, smoothstep(wide_blur(detail, 8), 0.2, 0.5)
         )  # a plain cheek moves with its face
         share = near * _significance(np.sqrt(u * u + v * v))
-        return cls(camera + cv.merge([u * share, v * share]), (x, y))
+        return cls(camera + cv.merge([u * share, v * share]), (x, y), motion.entered)
 
 
 class History:
@@ -94,6 +96,8 @@ class History:
         speed = np.abs(self._flow).sum(0)
         limit = resize_linear(weight * (1 - 0.12 * np.minimum(speed / 2, 1)), luma.shape)
         self._weight = limit * np.maximum(1 - worst * worst, 0)
+        if self._motion.entered is not None:
+            self._weight *= 1 - resize(self._motion.entered, luma.shape)
         if "source luma" in past:  # optional in a restored state
             previous = Planes(self._warp(past["source luma"]), self._warp(past["source chroma"]))
             self._weight *= 1 - resize(find_plane_changes(source, previous), luma.shape)

@@ -160,7 +160,7 @@ class Composite(PooledStage):
                 cut=part.cut,
                 handover=part.handover,
                 number=part.number,
-                motion=part.step_motion or part.motion,
+                motion=part.tracking_motion,
                 matte=part.mattes[0] if part.mattes else None,
                 cast=part.casts[0] if part.casts else None,
                 light=part.light,

@@ -23,6 +23,7 @@ from scenivid.imaging.filters import blend_planes, box_blur, weighted_sum
 from scenivid.imaging.planes import Plane, Planes, cv
 from scenivid.imaging.resampling import add_resized
 from scenivid.motion.changes import find_plane_changes
+from scenivid.motion.entering import find_entered
 from scenivid.motion.planes import FlowMatch, MotionFrame
 from scenivid.stages.deflicker.weights import Warper
 
@@ -58,7 +59,7 @@ def interpolate_frame(frame: MotionFrame, neighbours: Sequence[Neighbour]) -> Pl
     warped = [Warper(key.match.flow).advance(key.stylized) for key in neighbours]
     out = warped[0]
     if last is not first:
-        before, after = (key.weight * (key.match.likeness + _MIN_WEIGHT) for key in neighbours)
+        before, after = map(_weigh, neighbours)
         weight = after / (before + after)
         residual += weight * (first.match.moved - last.match.moved)
         confidence = confidence + weight * (last.match.likeness - confidence)
@@ -70,6 +71,11 @@ def interpolate_frame(frame: MotionFrame, neighbours: Sequence[Neighbour]) -> Pl
     for plane in (out.luma, *out.arrays[2:]):
         np.clip(plane, 0, 1, out=plane)
     return out
+
+
+def _weigh(key: Neighbour) -> Plane:
+    shows = 1 - find_entered(key.match.flow)[0]
+    return np.asarray(key.weight * (shows * key.match.likeness + _MIN_WEIGHT))
 
 
 def _show_changes(

@@ -51,7 +51,7 @@ class EstimateMatte(Stage):
         elif part.skipped and part.step_motion is None:
             mattes = (self._hold(ages=bool(part.choice and part.choice.camera)),)
         else:
-            mattes = (self.step(part.source, part.cut, part.step_motion or part.motion, part.handover),)
+            mattes = (self.step(part.source, part.cut, part.tracking_motion, part.handover),)
         return with_state(replace(part, mattes=mattes), self)
 
     def step(

@@ -3,6 +3,7 @@
 Each observation is averaged into an estimate. The matte approaches that estimate in equal steps until the
 next observation, so it doesn't pulse with the parser. Where the flow fails to explain a frame, as behind a
 moving arm, both are refilled from nearby pixels of the same colour, and the next observation counts more.
+What enters the frame has no history: it is observed early, and takes that observation at once.
 """
 
 from __future__ import annotations
@@ -24,6 +25,10 @@ PRECISE_INTERVAL = 2
 """The same where the matte's border is visible in the result, as with `--only`."""
 _FAST_FROM = 0.3
 """Mean `MatteTrack.stale` of the subjects from which the interval is halved."""
+_MOST_UNSEEN = 0.12
+"""Share of the frame that may enter before the parser runs early."""
+_MOST_UNSEEN_SUBJECTS = 0.01
+"""The same for the part of it into which the subjects at the border are extended."""
 _OBSERVATION_WEIGHT = 0.4
 """Weight of an observation where nothing is stale. Below one half, a single error flips no pixel."""
 _MISMATCH = (0.03, 0.11)
@@ -50,6 +55,8 @@ class MatteTrack:
     """1 where the flow has failed since the last observation, [h, w]."""
     age: int = 0
     """Frames since that observation."""
+    unseen: Plane | None = None
+    """1 for what has entered the frame since then, [h, w]; None for nothing."""
 
     @property
     def matte(self) -> Matte:
@@ -59,6 +66,10 @@ class MatteTrack:
     def needs_observation(self, interval: int) -> bool:
         """Whether the parser should run on this frame."""
         subjects = Matte(*self.estimate).subjects
+        if self.unseen is not None and (
+            self.unseen.mean() > _MOST_UNSEEN or (self.unseen * subjects).mean() > _MOST_UNSEEN_SUBJECTS
+        ):
+            return True
         is_fast = (self.stale * subjects).sum() > _FAST_FROM * subjects.sum()
         return self.age >= (interval // 2 if is_fast else interval)
 
@@ -79,15 +90,20 @@ def advance(track: MatteTrack, image: Plane, motion: PlaneMotion) -> MatteTrack:
     planes += mismatch * (joint_bilateral(planes, expected, image, _REFILL_STEP) - planes)
     estimate, shown = np.split(planes.clip(0, 1), 2)
     around = fast_blur(cv.dilate(mismatch, square(1)), _MISMATCH_BLUR)
-    return MatteTrack(image, estimate, shown, np.maximum(sampler.linear(track.stale), around), track.age + 1)
+    stale = np.maximum(sampler.linear(track.stale), around)
+    unseen = motion.add_entered(track.unseen, stale.shape)
+    return MatteTrack(image, estimate, shown, stale, track.age + 1, unseen)
 
 
 def update(track: MatteTrack, observed: Plane | None, interval: int) -> MatteTrack:
     """Add this frame's observation, if it has one, and take a step towards the estimate."""
     if observed is not None:
-        weight = _OBSERVATION_WEIGHT + (1 - _OBSERVATION_WEIGHT) * track.stale
+        unseen = np.zeros_like(track.stale) if track.unseen is None else track.unseen
+        weight = _OBSERVATION_WEIGHT + (1 - _OBSERVATION_WEIGHT) * np.maximum(track.stale, unseen)
         estimate = track.estimate + weight * (_snap(observed, track.image) - track.estimate)
-        track = replace(track, estimate=estimate, stale=np.zeros_like(track.stale), age=0)
+        shown = track.shown + unseen * (estimate - track.shown)
+        # The parser often mistakes a sliver at the border, so the next observation replaces it too.
+        track = MatteTrack(track.image, estimate, shown, stale=unseen)
     frames_left = interval - track.age
     return replace(track, shown=track.shown + (track.estimate - track.shown) / frames_left)
 

@@ -64,7 +64,7 @@ class FollowPersons(Stage):
         elif part.skipped and part.step_motion is None:  # it is made from finished frames
             return part
         else:
-            sources, motions = [part.source], [part.step_motion or part.motion]
+            sources, motions = [part.source], [part.tracking_motion]
         mattes = part.mattes or [None] * len(sources)
         states, mattes = zip(
             *map(self._step, sources, mattes, part.cuts, motions, part.handovers), strict=True
