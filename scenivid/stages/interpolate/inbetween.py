@@ -24,6 +24,7 @@ from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import fast_blur, gradient, masked_means, mean3, ramps, square, to_uint8
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import add_resized, halve, resize
+from scenivid.imaging.row_band import RowBand
 from scenivid.jit.kernels import lerp
 from scenivid.motion.consistency import STILL_PX
 from scenivid.motion.dis import Dis
@@ -108,7 +109,8 @@ def _draw(frame: Frame, previous: Frame, later: _Later | None, position: float) 
         _blend_later(out, later, back, position)
     overlays = static_overlays_in_flow(frame.choice.luma, previous.choice.luma, back)
     if overlays is not None:
-        out.mix(earlier, np.divide(overlays, 255, dtype=np.float32))
+        band = RowBand.around(overlays, out.size[0])
+        band.crop_canvas(out).mix(band.crop_canvas(earlier), band.crop(overlays) / np.float32(255))
     return out
 
 
