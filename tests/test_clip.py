@@ -39,4 +39,5 @@ def test_replace_accepts_either_name_of_a_field(colours, alpha):
 def test_a_clip_that_a_release_pickled_opens_whole(colours, alpha, opacity):
     stored = object.__new__(Clip)
     vars(stored).update({colours: CLIP.array, "pts": CLIP.pts, "durations": None, alpha: opacity})
-    np.testing.assert_equal(vars(pickle.loads(pickle.dumps(stored))), vars(CLIP) | {"opacity": opacity})
+    opened = pickle.loads(pickle.dumps(stored))  # noqa: S301 (our own bytes)
+    np.testing.assert_equal(vars(opened), vars(CLIP) | {"opacity": opacity})

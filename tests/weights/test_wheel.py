@@ -268,7 +268,8 @@ def test_the_note_on_missing_face_models_leaves_the_details_to_the_list(wheel, m
     monkeypatch.setattr("scenivid.weights.wheel.FACES", wheel)
     monkeypatch.setattr("scenivid.machine.openvino_import.core", lambda: None)
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
-    assert face_models(notes := []) is None
+    notes = []
+    assert face_models(notes) is None
     (note,) = notes
     assert note.endswith("missing: the download failed (HF_HUB_OFFLINE is set); see `scenivid weights list`")
 
