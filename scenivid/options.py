@@ -17,6 +17,7 @@ from typing import Any, Literal, TypeVar
 
 from scenivid.errors import ConfigError
 from scenivid.styles.onnx.options import OnnxOptions
+from scenivid.video.formats import AUDIO_MODES
 from scenivid.video.reading.settings import DEINTERLACE, MAX_PIXELS, ON_ERROR
 from scenivid.video.size import OutputSize
 from scenivid.video.writing.encoding.codecs import CODECS, ENCODERS
@@ -261,6 +262,9 @@ class SettingsFields:
              " people's filmed colours, for graded footage.")
     character: tuple[str, ...] | None = None
     """Colours, eyes, beards and glasses for `faces="anime"`, each as `[X%,Y%[@TIME]:]KEY=VALUE,...`."""
+    audio: str = option("auto", "Output", choices=AUDIO_MODES,
+        help="auto converts the audio of an .mp4 to AAC unless it is AAC or MP3, so that it plays everywhere;"
+             " copy keeps every codec that the container can store.")
 # fmt: on
 
 

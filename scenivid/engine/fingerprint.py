@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import os
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from pathlib import Path
@@ -84,7 +84,7 @@ class Fingerprint:
         """
         return replace(self, content=_content_digest(source.absolute(), self.state))
 
-    def differences(self, current: Fingerprint) -> list[str]:
+    def differences(self, current: Fingerprint, ignored: Iterable[str] = ()) -> list[str]:
         """Describe each change for the user. Renaming the source or the style doesn't count as one."""
         changes = []
         weights = self.settings.get("network")
@@ -94,7 +94,7 @@ class Fingerprint:
             changes.append("the source has changed" if same else f"it was made from {self.source}")
         unstyled = field_values(StylizeSettings("none"))  # for options that an earlier release didn't have
         defaults = {name: _stored_value(value) for name, value in unstyled.items()}
-        for name in sorted((self.settings.keys() | current.settings.keys()) - renamed):
+        for name in sorted((self.settings.keys() | current.settings.keys()) - renamed - set(ignored)):
             before, after = (side.settings.get(name, defaults.get(name)) for side in (self, current))
             if name == "network" and before != after and " " in str(after):  # it has no weights file
                 changes.append("the model, its version or its card has changed")

@@ -116,6 +116,7 @@ class RunSettings:
     pixel_format: str | None
     stream: str | None
     encoder: str
+    audio: str
     strip_location: bool
     overwrite: bool
     resume: bool

@@ -105,6 +105,7 @@ class Session:
                 stream=settings.stream,
                 encoder=settings.encoder,
                 strip_location=settings.strip_location,
+                audio=settings.audio,
             )
             trimmed = settings.start is not None or settings.duration is not None
             to_image = output.suffix.lower() in STILL_SUFFIXES

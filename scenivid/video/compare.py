@@ -76,6 +76,7 @@ def compare(
     fps: Fraction | None = None,
     language: str = "en",
     full_width: bool = False,
+    audio: str = "auto",
 ) -> list[str]:
     """Write `first` and `second` into one video, scaled to the size of `first`.
 
@@ -102,6 +103,7 @@ def compare(
         fps: frame rate of image sequences; by default, they follow the other input.
         language: of the labels: en, de, es, ja or zh.
         full_width: make a cropped `shape` 1080 pixels wide, even from a smaller source.
+        audio: 'auto' or 'copy', as in `WriterSettings`.
 
     Returns:
         Notes for the user about the alignment, and about anything that could not be preserved.
@@ -136,7 +138,7 @@ def compare(
             alpha=False,
             sample_aspect=Fraction(1) if shape else info.sample_aspect,
         )
-        settings = WriterSettings(overwrite=overwrite, strip_location=strip_location)
+        settings = WriterSettings(overwrite=overwrite, strip_location=strip_location, audio=audio)
         with open_writer(
             output, output_info, settings, start=inputs.start, duration=inputs.duration
         ) as writer:

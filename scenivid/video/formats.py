@@ -22,6 +22,8 @@ JPEG = (".jpg", ".jpeg", ".jpe", ".jfif")
 STILL_SUFFIXES = (".png", *JPEG, ".webp", ".tif", ".tiff", ".bmp")
 """Suffixes of the images that can form an image sequence, in lower case."""
 ANIMATED_CODECS = ("apng", "gif", "webp")
+AUDIO_MODES = ("auto", "copy")
+"""The values of `--audio`."""
 MAX_TIMESCALE = 2**31 - 1
 """Ticks per second: FFmpeg's time bases are signed 32-bit integers."""
 
@@ -49,6 +51,8 @@ class ContainerFormat:
     """How cover art is stored: as a one-frame track, as an attachment, or as an atom added afterwards."""
     side_data: tuple[str, ...] = ()
     """The kinds of side data that it can store."""
+    playable_audio: tuple[str, ...] | None = None
+    """The audio codecs that all of its players support; None if any that it can store will do."""
 
 
 _SIDE_DATA = ("levels of HDR10", "360°", "3D")
@@ -62,11 +66,14 @@ _MP4_FILE = ContainerFormat(
     subtitle_encoder="mov_text",
     covers="track",
     side_data=_SIDE_DATA,
+    playable_audio=("aac", "mp3"),
 )
 CONTAINERS = (
     _MP4_FILE,
     replace(_MP4_FILE, suffix=".m4v"),
-    replace(_MP4_FILE, suffix=".mov", muxer="mov", covers="atom", side_data=_SIDE_DATA[:1]),
+    replace(
+        _MP4_FILE, suffix=".mov", muxer="mov", covers="atom", side_data=_SIDE_DATA[:1], playable_audio=None
+    ),
     ContainerFormat(
         ".mkv",
         "matroska",

@@ -251,10 +251,10 @@ def read_journal(folder: Path, fingerprint: Fingerprint) -> Journal | None:
         return None
     except (OSError, ValueError, TypeError, KeyError) as exc:
         raise OutputError(f"{folder} is damaged: begin again without --resume ({exc})") from exc
+    applied_at_end = ["audio"]
     if all(segment.sha256 for segment in segments):  # encoded segments hold no metadata, unlike image files
-        strip_location = fingerprint.settings.get("strip_location", False)
-        previous = replace(previous, settings={**previous.settings, "strip_location": strip_location})
-    if changes := previous.differences(fingerprint):
+        applied_at_end.append("strip_location")
+    if changes := previous.differences(fingerprint, ignored=applied_at_end):
         raise _cannot_resume(*changes)
     for segment in segments:
         if segment.sha256:  # report damage now, not after the rest has been stylized

@@ -33,6 +33,7 @@ from scenivid.video.writing.encoding.frames import (
 from scenivid.video.writing.interface import VideoWriter
 from scenivid.video.writing.muxing import Muxer
 from scenivid.video.writing.tracks.copied import TrimRange
+from scenivid.video.writing.tracks.selection import TrackOptions
 from scenivid.video.writing.tracks.tracks import SourceTracks
 from scenivid.video.writing.video_track.segments import Segment, WorkDirectory
 from scenivid.video.writing.video_track.stream_side_data import add_stream_with_side_data, supported_side_data
@@ -55,7 +56,7 @@ class FileWriter(VideoWriter):
         start: Fraction | None,
         duration: Fraction | None,
         work: WorkDirectory | None,
-        strip_location: bool,
+        track_options: TrackOptions,
     ) -> None:
         self._unit = unit = video_time_base(container, info.time_base)
         tags = output_tags(info.color, encoding.pix_fmt, encoding.codec.full_range)
@@ -73,7 +74,7 @@ class FileWriter(VideoWriter):
         )
         self._palette = FrameFilter(partial(gif_palette_graph, time_base=unit))
         with ExitStack() as cleanup:
-            self._tracks = SourceTracks(info, container, strip_location)
+            self._tracks = SourceTracks(info, container, track_options)
             cleanup.callback(self._tracks.close)
             origin = self._origin(self._tracks)
             self._ticks = TickCounter(unit, container.tick, origin, info.rate_hz)

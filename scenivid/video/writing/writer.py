@@ -8,7 +8,7 @@ from pathlib import Path
 
 from scenivid.errors import ConfigError, OutputError
 from scenivid.notes import Note
-from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES, codec_for, container_for
+from scenivid.video.formats import ANIMATED_CODECS, AUDIO_MODES, STILL_SUFFIXES, codec_for, container_for
 from scenivid.video.info import VideoInfo
 from scenivid.video.patterns import check_output, is_numbered
 from scenivid.video.writing.animation import MILLISECOND, AnimationWriter, WebpWriter
@@ -24,6 +24,7 @@ from scenivid.video.writing.stream_writer import (
     StandardOutput,
     Y4mWriter,
 )
+from scenivid.video.writing.tracks.selection import TrackOptions
 from scenivid.video.writing.video_track.segments import WorkDirectory
 
 
@@ -49,6 +50,8 @@ class WriterSettings:
     """'auto' uses the hardware encoder of `device` if it works, 'gpu' any hardware encoder, 'cpu' none."""
     strip_location: bool = False
     """Leave out the metadata that say where the source was recorded; otherwise a note says that they stay."""
+    audio: str = "auto"
+    """'auto' converts audio that some players of the container don't support; 'copy' keeps it if it fits."""
 
 
 def open_writer(
@@ -82,6 +85,8 @@ def open_writer(
         ConfigError: settings that make no sense together.
     """
     output = Path(output)
+    if settings.audio not in AUDIO_MODES:
+        raise ConfigError(f"audio must be one of {', '.join(AUDIO_MODES)}, got {settings.audio!r}")
     if settings.stream is not None and not is_standard_output(output):
         raise ConfigError(f"--stream applies only to standard output (-), not to {output}: omit it")
     if is_standard_output(output) or output.suffix.lower() == ".y4m":
@@ -134,7 +139,7 @@ def open_writer(
             start,
             duration,
             work,
-            settings.strip_location,
+            TrackOptions(settings.strip_location, copy_audio=settings.audio == "copy"),
         )
 
     if container.from_zero:

@@ -94,7 +94,7 @@ def test_audio_is_the_same_bytes_at_the_same_times(
     tmp_path: Path, codec: str, source: str, output: str
 ) -> None:
     made = write_clip(tmp_path / f"in{source}", audio_tracks=(AudioSpec(codec=codec),), matrix=1)
-    copy(made.path, tmp_path / f"out{output}")
+    copy(made.path, tmp_path / f"out{output}", audio="copy")
     (before,), (after,) = packets(made.path, "audio"), packets(tmp_path / f"out{output}", "audio")
     assert len(before) > 2
     if codec == "pcm_s16le":  # containers cut raw samples as they like
@@ -154,7 +154,7 @@ def test_matroska_keeps_fonts_covers_styled_subtitles_and_dispositions(tmp_path:
 
 def test_what_mp4_can_not_hold_is_left_out_with_a_note(tmp_path: Path) -> None:
     source = _with_extras(tmp_path / "in.mkv")
-    notes = copy(source, tmp_path / "out.mp4")
+    notes = copy(source, tmp_path / "out.mp4", audio="copy")
     assert any("subtitle track (ssa eng) was converted to mov_text, without its styles" in n for n in notes)
     assert any("1 attachment (a.ttf) omitted" in note for note in notes)
     assert _data(tmp_path / "out.mp4", "audio") == _data(source, "audio")

@@ -100,7 +100,7 @@ def test_where_there_is_no_place_for_a_cover_a_note_says_so(tmp_path: Path) -> N
 @pytest.fixture
 def clocked(tmp_path: Path) -> Path:
     """A QuickTime file with audio and a timecode track."""
-    audio = (AudioSpec(codec="pcm_s16le"),)
+    audio = (AudioSpec(),)
     made = write_clip(tmp_path / "plain.mov", ticks=tuple(range(30)), audio_tracks=audio, matrix=1)
     return remuxed(made.path, tmp_path / "in.mov", metadata={"timecode": "10:00:00:00"})
 

@@ -17,6 +17,8 @@ from make_clips import AudioSpec, write_clip
 from odd_clips import ffmpeg
 from remuxed import remuxed
 
+from scenivid.cli import main
+from scenivid.video.open import probe
 from scenivid.video.writing.tracks.copied import CopiedTrack, TrimRange
 
 
@@ -78,11 +80,70 @@ def test_audio_that_does_not_fit_is_encoded_in_step_with_the_video(
     assert f"was re-encoded as {'Opus' if becomes == 'opus' else 'AAC'}: {output} can't store" in said
     with av.open(str(tmp_path / f"out{output}")) as container:
         assert container.streams.audio[0].codec_context.codec.canonical_name == becomes
-    (before, rate, begin), (after, new_rate, start) = _tone(made), _tone(tmp_path / f"out{output}")
+    _assert_in_step(made, tmp_path / f"out{output}")
+
+
+def _assert_in_step(source: Path, output: Path) -> None:
+    (before, rate, begin), (after, new_rate, start) = _tone(source), _tone(output)
     where = begin + Fraction(int(np.abs(before[0]).argmax()), rate)
     actual = start + Fraction(int(np.abs(after[0]).argmax()), new_rate)
     assert abs(where - actual) < Fraction(5, 1000)
     assert abs(after.shape[1] / new_rate - before.shape[1] / rate) < 0.1
+
+
+@pytest.mark.parametrize("codec", ["libopus", "ac3", "flac", "pcm_s16le"])
+def test_an_mp4_gets_aac_in_place_of_audio_that_some_players_lack(tmp_path: Path, codec: str) -> None:
+    source, output = _click(tmp_path / "in.mkv", codec, ".mkv", rate_hz=48000), tmp_path / "out.mp4"
+    (note,) = (note for note in copy(source, output) if "audio" in note)
+    assert "re-encoded as AAC" in note and "--audio copy" in note
+    assert probe(output).audio[0].codec == "aac"
+    _assert_in_step(source, output)
+
+
+@pytest.mark.parametrize(
+    ("codec", "name"), [("mp3", "out.mp4"), ("pcm_s16le", "out.mov"), ("ac3", "out.mkv")]
+)
+def test_audio_that_is_usual_in_its_container_is_copied(tmp_path: Path, codec: str, name: str) -> None:
+    source = _click(tmp_path / "in.mov", codec, ".mov")
+    assert copy(source, tmp_path / name) == []
+    assert probe(tmp_path / name).audio[0].codec == probe(source).audio[0].codec
+
+
+def test_aac_has_a_standard_channel_configuration_and_rate(tmp_path: Path) -> None:
+    source = _click(tmp_path / "in.mkv", "flac", ".mkv", layout="5.1(side)", rate_hz=96000)
+    copy(source, tmp_path / "out.mp4", duration=Fraction(1, 10))
+    with av.open(str(tmp_path / "out.mp4")) as file:
+        # The AudioSpecificConfig: 5 bits for AAC-LC, 4 for 48 kHz, and 4 for the configuration 5.1.
+        assert int.from_bytes(file.streams.audio[0].codec_context.extradata[:2]) == 0b00010_0011_0110_000
+
+
+@pytest.mark.parametrize(("channels", "outcome"), [(10, "as AAC in stereo"), (11, "was copied, but")])
+def test_too_many_channels_are_mixed_down_or_else_copied(tmp_path: Path, channels: int, outcome: str) -> None:
+    """FFmpeg has a default layout for ten channels, but none for eleven."""
+    silence = "|".join("0" * channels)
+    inputs = f"-f lavfi -i color=s=32x32:d=0.08 -f lavfi -i aevalsrc={silence}:s=48000:d=0.08"
+    ffmpeg(*inputs.split(), "-c:a", "libopus", "-mapping_family", "255", str(tmp_path / "in.mkv"))
+    assert outcome in " ".join(copy(tmp_path / "in.mkv", tmp_path / "out.mp4"))
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "stylize in/a.mp4 a.mp4 --style none",
+        "batch in . --style none",
+        "deflicker in/a.mp4 in/a.mp4 a.mp4 --unchecked --consistency 0",
+        "compare in/a.mp4 in/a.mp4 a.mp4",
+        "compare in/a.mp4 in/a.mp4 a.mp4 --shape source",
+    ],
+)
+def test_each_command_converts_audio_unless_it_is_told_to_copy(tmp_path, monkeypatch, line: str) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("in").mkdir()
+    write_clip(Path("in/a.mp4"), ticks=(0, 1, 2), audio_tracks=(AudioSpec(codec="ac3"),), matrix=1)
+    for options, codec in ("", "aac"), ("--audio copy --overwrite", "ac3"):
+        with pytest.raises(SystemExit) as stopped:
+            main(f"{line} {options}".split())
+        assert (stopped.value.code, probe("a.mp4").audio[0].codec) == (0, codec)
 
 
 def test_encoded_audio_is_cut_with_the_video(tmp_path: Path) -> None:
@@ -128,8 +189,11 @@ def test_a_damaged_audio_packet_costs_only_itself(tmp_path: Path) -> None:
     audio_tracks = (AudioSpec(codec="eac3"),)
     made = write_clip(tmp_path / "plain.mkv", ticks=tuple(range(25)), audio_tracks=audio_tracks, matrix=1)
     source = _spoiled(made.path, tmp_path / "in.mkv", 5)
-    notes = copy(source, tmp_path / "out.mp4")
-    assert notes == ["audio track (eac3): 1 packet damaged and dropped"]
+    notes = copy(source, tmp_path / "out.mp4", audio="copy")
+    assert notes == [
+        "audio track (eac3) was copied, but some players can't play eac3 in .mp4",
+        "audio track (eac3): 1 packet damaged and dropped",
+    ]
     (before,), (after,) = packets(made.path, "audio"), packets(tmp_path / "out.mp4", "audio")
     kept = [*before[:5], *before[6:]]
     assert [data for data, _, _ in after] == [data for data, _, _ in kept]
@@ -251,7 +315,7 @@ def test_what_follows_a_part_is_not_read_to_the_end(tmp_path: Path, monkeypatch:
 
     opened = tracks.open_container
     monkeypatch.setattr(tracks, "open_container", lambda path, skip_decode: Counted(opened(path)))
-    copy(source, tmp_path / "out.mp4", duration=Fraction(3))
+    copy(source, tmp_path / "out.mp4", duration=Fraction(3), audio="copy")
     (before,), (after,) = packets(source, "audio"), packets(tmp_path / "out.mp4", "audio")
     assert next(taken) < len(before) / 2
     assert [data for data, _, _ in after] == [data for data, _, _ in before][: len(after)]

@@ -158,7 +158,7 @@ def test_times_below_zero_are_moved_on_with_the_audio(tmp_path: Path, suffix: st
     made = _wrapping(tmp_path / "in.ts")
     source, out = read(made.path), tmp_path / f"out{suffix}"
     assert len(source) == 50 and source.pts[0] < 0 < source.pts[-1]
-    notes = copy(made.path, out)
+    notes = copy(made.path, out, audio="copy")
     assert any("all timestamps are shifted by" in note for note in notes)
     moved = read(out).pts
     assert len(moved) == 50 and moved[0] >= 0

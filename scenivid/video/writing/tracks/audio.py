@@ -1,4 +1,4 @@
-"""Re-encoding audio that the container can't store, in sync with the video.
+"""Re-encoding audio that the container can't store or its players don't support, in sync with the video.
 
 Matroska stores ADPCM, A-law, µ-law and WMA only under their Windows format tags (`A_MS/ACM`). FFmpeg writes
 those only in its non-strict mode, which PyAV can't enable, so they are re-encoded too.
@@ -7,6 +7,7 @@ those only in its non-strict mode, which PyAV can't enable, so they are re-encod
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from fractions import Fraction
 from typing import Any, cast
 
@@ -22,11 +23,23 @@ from av.container import OutputContainer
 from av.error import FFmpegError
 from av.packet import Packet
 
-from scenivid.video.writing.tracks.copied import OutputTrack, TrimRange, clean_metadata, named_layout
+from scenivid.video.formats import ContainerFormat
+from scenivid.video.writing.tracks.copied import (
+    CopiedTrack,
+    OutputTrack,
+    TrimRange,
+    clean_metadata,
+    named_layout,
+)
 
 _BITS_PER_CHANNEL = 96_000
 """Bits per second for each channel: listening tests find no difference from the source at this rate."""
 _DEFAULT_LAYOUTS = {1: "mono", 2: "stereo", 3: "3.0", 4: "quad", 5: "5.0", 6: "5.1", 7: "6.1", 8: "7.1"}
+_AAC_LAYOUTS = {1: "mono", 2: "stereo", 3: "5.1", 4: "5.1", 5: "5.1", 6: "5.1", 7: "7.1", 8: "7.1"}
+"""Standard channel configurations that have room for each number of channels. FFmpeg describes most others,
+even the 5.1(side) of AC-3, in a program config element, which not all players support."""
+_MAX_AAC_RATE_HZ = 48_000
+"""Not all players support higher sample rates."""
 _OPUS_RATE_HZ = 48_000
 """Opus always decodes at this sample rate."""
 _MAX_DRIFT_S = Fraction(1, 10)
@@ -34,14 +47,48 @@ _MAX_DRIFT_S = Fraction(1, 10)
 _NAMES = {"aac": "AAC", "libopus": "Opus"}
 
 
+def make_audio_track(stream: AudioStream, container: ContainerFormat, fits: bool, copy: bool) -> OutputTrack:
+    """Copy or convert an audio track.
+
+    Args:
+        fits: whether the container can store its codec.
+        copy: whether to keep a codec that fits even if some players don't support it.
+
+    Raises:
+        FFmpegError, ValueError: it can be neither copied nor converted.
+    """
+    assert container.audio_encoder is not None
+    codec = stream.codec_context.codec.canonical_name
+    if not fits:
+        return TranscodedAudio(stream, container.audio_encoder, f"{container.suffix} can't store {codec}")
+    if container.playable_audio is None or codec in container.playable_audio:
+        return CopiedTrack(stream, container.muxer)
+    problem = f"some players can't play {codec} in {container.suffix}"
+    if not copy:
+        with suppress(FFmpegError, ValueError):  # a copy is still better than no audio
+            return TranscodedAudio(stream, container.audio_encoder, f"{problem} (--audio copy keeps it)")
+    return UncommonAudio(stream, container.muxer, problem)
+
+
+class UncommonAudio(CopiedTrack):
+    """An audio track that is copied, with a note on the `problem` that players may have with it."""
+
+    def __init__(self, stream: AudioStream, muxer: str, problem: str) -> None:
+        super().__init__(stream, muxer)
+        self._problem = problem
+
+    def notes(self) -> list[str]:
+        return [f"{self._label} was copied, but {self._problem}", *super().notes()]
+
+
 class TranscodedAudio(OutputTrack):
     """An audio track that is decoded and encoded with another codec."""
 
-    def __init__(self, stream: AudioStream, encoder: str, suffix: str) -> None:
+    def __init__(self, stream: AudioStream, encoder: str, reason: str) -> None:
         """
         Args:
             encoder: 'aac' or 'libopus'.
-            suffix: of the output, for the note.
+            reason: why it is converted, for the note.
 
         Raises:
             FFmpegError, ValueError: the source's codec can't be decoded, or its channels not encoded.
@@ -50,9 +97,10 @@ class TranscodedAudio(OutputTrack):
             raise ValueError("the audio format is unknown")
         super().__init__(stream)
         self._decoder = stream.codec_context
-        self._name, self._encoder, self._suffix = stream.codec_context.name, encoder, suffix
+        self._encoder, self._reason = encoder, reason
         self._rate_hz = _choose_rate(encoder, stream.codec_context.sample_rate)
         self._layout = _choose_layout(encoder, stream, self._rate_hz)
+        self._is_downmix = self._layout == "stereo" and stream.codec_context.channels > 2
         self._target: AudioStream | None = None
         self._resampler: AudioResampler | None = None
         self._input_format = ("", "", 0)
@@ -92,8 +140,8 @@ class TranscodedAudio(OutputTrack):
         yield from self._encode(self._resampler.resample(None), last=True)
 
     def notes(self) -> list[str]:
-        codec = _NAMES[self._encoder]
-        note = f"{self._label} was re-encoded as {codec}: {self._suffix} can't store {self._name}"
+        codec = _NAMES[self._encoder] + (" in stereo" if self._is_downmix else "")
+        note = f"{self._label} was re-encoded as {codec}: {self._reason}"
         return [note, *super().notes()]
 
     def _process_frame(self, frame: AudioFrame, window: TrimRange) -> Iterator[Packet[Any]]:
@@ -152,9 +200,10 @@ class TranscodedAudio(OutputTrack):
 
 
 def _choose_rate(encoder: str, rate_hz: int) -> int:
-    """The nearest rate that the encoder has, not below the source's if possible."""
+    """The nearest rate that the encoder and its players support, not below the source's if possible."""
     if encoder == "libopus":
         return _OPUS_RATE_HZ
+    rate_hz = min(rate_hz, _MAX_AAC_RATE_HZ)
     supported = sorted(av.Codec(encoder, "w").audio_rates or (rate_hz,))
     return next((rate for rate in supported if rate >= rate_hz), supported[-1])
 
@@ -162,7 +211,11 @@ def _choose_rate(encoder: str, rate_hz: int) -> int:
 def _choose_layout(encoder: str, stream: AudioStream, rate_hz: int) -> str:
     """The source's channel layout, or the nearest one that the encoder supports."""
     count = stream.codec_context.channels
-    for name in (named_layout(stream), _DEFAULT_LAYOUTS.get(count, "stereo"), "stereo"):
+    if encoder == "aac":
+        preferred = [_AAC_LAYOUTS.get(count, "stereo")]
+    else:
+        preferred = [named_layout(stream), _DEFAULT_LAYOUTS.get(count, "stereo")]
+    for name in (*preferred, "stereo"):
         context = av.CodecContext.create(encoder, "w")
         assert isinstance(context, AudioCodecContext)
         try:
@@ -170,10 +223,18 @@ def _choose_layout(encoder: str, stream: AudioStream, rate_hz: int) -> str:
             context.format = (av.Codec(encoder, "w").audio_formats or [AudioFormat("fltp")])[0]
             context.time_base = Fraction(1, rate_hz)
             context.open()
+            _check_remix(stream, name)
         except (FFmpegError, ValueError):
             continue
         return name
     raise ValueError(f"{encoder} doesn't support these {count} channels")
+
+
+def _check_remix(stream: AudioStream, layout: str) -> None:
+    """Raise now, and not after the video has been rendered, if FFmpeg can't remix the channels."""
+    frame = AudioFrame("s16", stream.codec_context.layout, samples=1)
+    frame.sample_rate = stream.codec_context.sample_rate
+    AudioResampler("s16", layout).resample(frame)
 
 
 def _interleave(frame: AudioFrame) -> AudioFrame:

@@ -31,7 +31,7 @@ from scenivid.video.info import VideoInfo
 from scenivid.video.reading.timestamps.clock import StreamClock
 from scenivid.video.side_data import SideData
 from scenivid.video.writing import location
-from scenivid.video.writing.tracks.audio import TranscodedAudio
+from scenivid.video.writing.tracks.audio import make_audio_track
 from scenivid.video.writing.tracks.captions import extract_captions
 from scenivid.video.writing.tracks.copied import (
     CopiedTrack,
@@ -62,6 +62,15 @@ _DEFAULT_LENGTH_MS = 4000
 """For subtitles without a duration."""
 
 
+@dataclass(frozen=True)
+class TrackOptions:
+    """The user's choices for the source's other tracks."""
+
+    strip_location: bool
+    copy_audio: bool
+    """Whether audio is copied even if some players of the container don't support its codec."""
+
+
 @dataclass
 class TrackSelection:
     """The source's tracks, covers and captions to write, each with how it is copied or converted."""
@@ -83,7 +92,7 @@ def select_tracks(
     info: VideoInfo,
     container: ContainerFormat,
     clock: StreamClock,
-    strip_location: bool,
+    options: TrackOptions,
 ) -> TrackSelection:
     """Decide how to write the closed captions and each track of `source` except the stylized video."""
     if container.from_zero:
@@ -97,11 +106,11 @@ def select_tracks(
 
     def omit_for_location(stream: Stream, warning: str | None) -> bool:
         """Whether to omit a track for its GPS data; `warning` is None if it has none."""
-        if warning is not None and strip_location:
+        if warning is not None and options.strip_location:
             omitted.setdefault("location", []).append(track_name(stream))
         elif warning is not None and warning not in selection.notes:
             selection.notes.append(warning)
-        return warning is not None and strip_location
+        return warning is not None and options.strip_location
 
     for stream in source.streams:
         if stream.index == info.stream_index:
@@ -126,7 +135,7 @@ def select_tracks(
             pass  # the mov family's chapter track, which the muxer recreates
         elif stream.type == "attachment" and container.covers != "attachment":  # WebM's muxer drops them
             omitted.setdefault("attachment", []).append(track_name(stream))
-        elif (track := _make_track(stream, first.get(stream.index), container)) is not None:
+        elif (track := _make_track(stream, first.get(stream.index), container, options)) is not None:
             if omit_for_location(stream, _location_note(info.path, stream)):
                 track.close()
             else:
@@ -139,7 +148,7 @@ def select_tracks(
             omitted.setdefault("closed caption", []).append("CTA-708")
             continue
         stream = captions.streams.subtitles[0]
-        if (track := _make_track(stream, None, container)) is not None:
+        if (track := _make_track(stream, None, container, options)) is not None:
             selection.captions.append((track, deque(p for p in packets_of(captions, stream) if p.size)))
             selection.notes.append(
                 "closed captions embedded in the video stream were converted to a subtitle track"
@@ -269,13 +278,16 @@ def _location_note(path: Path, stream: Stream) -> str | None:
     return location.LOCATION_NOTE if location.is_gps_log(path, stream) else None
 
 
-def _make_track(stream: Stream, first: Packet[Any] | None, container: ContainerFormat) -> OutputTrack | None:
-    """Copy the track if the container accepts it, or else convert it; None if neither works."""
+def _make_track(
+    stream: Stream, first: Packet[Any] | None, container: ContainerFormat, options: TrackOptions
+) -> OutputTrack | None:
+    """Copy the track if the container and its players accept it, or convert it; None if neither works."""
     with contextlib.suppress(FFmpegError, ValueError):
-        if CopiedTrack.fits(stream, container.muxer, first):
+        fits = CopiedTrack.fits(stream, container.muxer, first)
+        if isinstance(stream, AudioStream) and stream.codec_context:
+            return make_audio_track(stream, container, fits, options.copy_audio)
+        if fits:
             return CopiedTrack(stream, container.muxer)
-        if isinstance(stream, AudioStream) and container.audio_encoder and stream.codec_context:
-            return TranscodedAudio(stream, container.audio_encoder, container.suffix)
         if isinstance(stream, SubtitleStream) and container.subtitle_encoder and stream.codec_context:
             return ConvertedSubtitles(stream, container.subtitle_encoder, container.suffix)
     return None

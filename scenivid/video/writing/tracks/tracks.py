@@ -23,7 +23,7 @@ from scenivid.video.info import VideoInfo
 from scenivid.video.reading.timestamps.clock import StreamClock, make_continuous, may_restart, scan_clock
 from scenivid.video.writing import location
 from scenivid.video.writing.tracks.copied import OutputTrack, TrimRange, add_stream_copy, clean_metadata
-from scenivid.video.writing.tracks.selection import TrackSelection, select_tracks
+from scenivid.video.writing.tracks.selection import TrackOptions, TrackSelection, select_tracks
 from scenivid.video.writing.video_track.segments import AddVideoStream
 
 if TYPE_CHECKING:  # exists in PyAV's stubs only
@@ -74,13 +74,13 @@ _MAX_ERRORS = 20
 class SourceTracks:
     """The source's audio, subtitles, covers, chapters and metadata."""
 
-    def __init__(self, info: VideoInfo, container: ContainerFormat, strip_location: bool) -> None:
+    def __init__(self, info: VideoInfo, container: ContainerFormat, options: TrackOptions) -> None:
         """Open the source a second time and decide how each track is written.
 
         Raises:
             InputError: the source can't be opened.
         """
-        self._info, self._container, self._strip_location = info, container, strip_location
+        self._info, self._container, self._strip_location = info, container, options.strip_location
         self._source: InputContainer | None = None
         self._selection = TrackSelection()
         self._cover_targets: list[tuple[Stream, bytes]] = []
@@ -99,7 +99,7 @@ class SourceTracks:
             if may_restart(self._source):
                 with open_container(info.path) as second_pass:
                     self._clock = scan_clock(second_pass, info.stream_index)
-            self._selection = select_tracks(self._source, info, container, self._clock, strip_location)
+            self._selection = select_tracks(self._source, info, container, self._clock, options)
         except BaseException:
             self.close()
             raise
