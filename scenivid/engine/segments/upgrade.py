@@ -29,6 +29,7 @@ from scenivid.stages.stylize.palette_transfer import PaletteState, ToneMap
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.paths import earlier_versions, find_local
 from scenivid.styles.zoo import card_of
+from scenivid.video.container import is_pipe
 from scenivid.video.open import probe
 
 _UNCHANGED_SINCE = {
@@ -44,6 +45,8 @@ _TWO_RANGES_SINCE = 5
 """The `DRAWING_VERSION` since which an ONNX model's output has a range of its own, and keeps its border."""
 _MODELS_RECORDED_SINCE = 5
 """The `DRAWING_VERSION` since which journals identify all models."""
+_DEFAULTS_FILTERED_SINCE = 7
+"""The `DRAWING_VERSION` since which configured defaults that don't apply to a run aren't recorded."""
 _UNVERSIONED_RECORDS = 4
 """The last `DRAWING_VERSION` that batch records didn't state."""
 _RELEASED_DIGESTS = {
@@ -96,6 +99,11 @@ def upgrade_fingerprint(previous: Fingerprint, current: Fingerprint) -> Fingerpr
     # Before `--quality`, results had the best quality, which satisfies the standard one too.
     quality = current.settings.get("quality", "standard")
     settings.setdefault("quality", "best" if quality == "draft" else quality)
+    # Before `--audio`, it was always copied, which is no reason to render a finished output again.
+    settings.setdefault("audio", current.settings.get("audio", "auto"))
+    if previous.drawing < _DEFAULTS_FILTERED_SINCE:
+        unused = _unused_settings(previous, current)
+        settings |= {name: value for name, value in current.settings.items() if name in unused}
     if _has_weights(previous, weights := current.settings.get("network")):
         settings["network"] = weights
     return replace(previous, settings=settings)
@@ -171,6 +179,26 @@ def is_earlier_drawing(done: Fingerprint, current: Fingerprint, settings: Styliz
     updated = {name: value for name, value in current.settings.items() if name in of_style}
     done = upgrade_fingerprint(replace(done, settings={**done.settings, **updated}), current)
     return _has_flats(current) and not done.differences(current)
+
+
+def _unused_settings(previous: Fingerprint, current: Fingerprint) -> set[str]:
+    """The settings that a run may have recorded although they have no effect on it."""
+    before = previous.settings
+    now = current.settings
+    is_unused = {
+        "hdr": before.get("hdr") == "keep" and now.get("hdr") != "keep" and _is_sdr(Path(current.source)),
+        "character": not before.get("faces"),
+        "flow_weights": not str(before.get("flow")).startswith("raft"),
+        "start": before.get("start") == "0" and now.get("start") is None,
+    }
+    return {name for name, unused in is_unused.items() if unused}
+
+
+def _is_sdr(source: Path) -> bool:
+    try:
+        return not is_pipe(source) and not probe(source).color.hdr
+    except ScenividError:  # the run reports it
+        return False
 
 
 def _changed_features(previous: Fingerprint) -> set[str]:

@@ -210,3 +210,42 @@ def test_a_run_that_reused_tiles_keeps_its_history_and_its_weights(history):
 def test_a_draft_that_began_with_interpolation_continues_with_it(tmp_path):
     journal = Journal(tmp_path, Fingerprint("a", "b", {}), resolved={"key_frames": 4})
     assert journal.pin(StylizeSettings("aozora", quality="draft")).interpolate == "auto"
+
+
+def test_a_stopped_run_continues_with_another_audio_mode(tmp_path):
+    _stop(tmp_path, StylizeSettings("none", resume=True))
+    assert _continues(tmp_path, StylizeSettings("none", resume=True, audio="copy"))
+
+
+def _changes(stored, current):
+    """How the current settings differ from those that release 1.3 has stored."""
+    now = Fingerprint("in.mp4", "state", current)
+    return upgrade_fingerprint(replace(now, settings=stored, drawing=6), now).differences(now)
+
+
+@pytest.mark.parametrize("audio", ["auto", "copy"])
+def test_results_from_before_the_audio_option_stay_finished(audio):
+    assert not _changes({}, {"audio": audio})
+    assert bool(_changes({"audio": "auto"}, {"audio": audio})) == (audio == "copy")
+
+
+@pytest.mark.parametrize("is_hdr", [False, True])
+def test_a_recorded_hdr_keep_counts_only_for_an_hdr_source(monkeypatch, is_hdr):
+    info = SimpleNamespace(color=SimpleNamespace(hdr=is_hdr))
+    monkeypatch.setattr("scenivid.engine.segments.upgrade.probe", lambda _: info)
+    assert _changes({"hdr": "keep"}, {"hdr": "sdr"}) == ["hdr was keep, is now sdr"] * is_hdr
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "others", "counts"),
+    [
+        ("character", "('hair=teal',)", {"faces": None}, False),
+        ("character", "('hair=teal',)", {"faces": 1.0}, True),
+        ("flow_weights", DIGEST, {"flow": "auto"}, False),
+        ("flow_weights", DIGEST, {"flow": "raft-small"}, True),
+        ("start", "0", {}, False),
+        ("start", "1/2", {}, True),
+    ],
+)
+def test_a_recorded_default_counts_only_if_it_had_an_effect(name, value, others, counts):
+    assert bool(_changes({name: value, **others}, {name: None, **others})) == counts
