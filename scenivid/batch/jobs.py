@@ -22,7 +22,7 @@ from pathlib import Path
 from tempfile import TemporaryFile
 from typing import TYPE_CHECKING, Any, Literal
 
-from scenivid.batch.sources import SkippedPath, find_sources, outputs_for
+from scenivid.batch.sources import SkippedPath, find_sources, keep_separate_images, outputs_for
 from scenivid.dispatch import stylize_video
 from scenivid.engine import Report, StylizeSettings
 from scenivid.engine.fingerprint import Fingerprint, list_images, stat_digest, weights_digest
@@ -123,12 +123,14 @@ def find_jobs(
     if not sources:
         example = f" ({skipped[0].path.name}: {skipped[0].why})" if skipped else ""
         raise InputError(f"{source} contains no videos, image sequences or images{example}")
+    if kind == "auto" and not settings.overwrite:
+        sources = keep_separate_images(sources, source, output)
     for_video = replace(settings, shared_choices=output / RECORDS_FOLDER)
-    for_image = replace(
-        for_video, codec=None, crf=None, preset=None, pixel_format=None, hdr="sdr", encoder="auto"
-    )
+    for_sequence = replace(for_video, codec=None, crf=None, preset=None, pixel_format=None, audio="auto")
+    for_image = replace(for_sequence, hdr="sdr", encoder="auto")
+    by_kind = {"video": for_video, "sequence": for_sequence, "image": for_image}
     return [
-        Job(item.path, target, for_image if item.kind == "image" else for_video, output / RECORDS_FOLDER)
+        Job(item.path, target, by_kind[item.kind], output / RECORDS_FOLDER)
         for item, target in zip(sources, outputs_for(sources, source, output), strict=True)
     ]
 

@@ -71,8 +71,8 @@ def find_sources(source: Path, output: Path, kind: str) -> tuple[list[BatchSourc
     """Find every video, image sequence and image under `source`, in order, and log and return the rest.
 
     A file is classified by its suffix if that is a known one, and by its content otherwise. The images in a
-    folder are a sequence if they are numbered, have the same size, and the folder holds no video or
-    animation. Links are followed. Hidden files and folders, and `output` itself, are ignored.
+    folder are a sequence if they are numbered, have the same size, and don't look like a camera's photos
+    among its videos. Links are followed. Hidden files and folders, and `output` itself, are ignored.
 
     Args:
         kind: 'frames' treats images as sequences, 'pictures' as separate images; 'auto' decides as above.
@@ -163,18 +163,20 @@ class _Scanner:
         yield from (BatchSource(folder / name, "image") for name in sorted(standalone + sniffed_images))
         if not stills:
             return
-        may_be_sequence = self._kind == "auto" and not videos and not standalone
-        if self._kind == "frames" or (may_be_sequence and self._is_sequence(folder, stills)):
+        others = videos + standalone
+        if self._kind == "frames" or (self._kind == "auto" and self._is_sequence(folder, stills, others)):
             yield BatchSource(folder, "sequence")
         else:
             yield from (BatchSource(path, "image") for path in frame_paths(folder))
 
-    def _is_sequence(self, folder: Path, names: Sequence[str]) -> bool:
+    def _is_sequence(self, folder: Path, names: Sequence[str], others: Sequence[str]) -> bool:
         """Whether the images are the frames of one video. If several are not, the reason is recorded."""
         if not is_numbered_sequence(names):
             reason = "their names are not numbered consecutively"
             if len(sequences := find_sequences(names)) > 1:
                 reason = f"they are {describe_sequences(sequences)}"
+        elif others and _is_camera_roll(names, others):
+            reason = "they are numbered like a camera's photos among its other files"
         elif _sizes_differ([folder / name for name in names]):
             reason = "their sizes differ"
         else:
@@ -243,6 +245,22 @@ def is_numbered_sequence(names: Sequence[str]) -> bool:
     return 0 not in steps and (len(steps) == 1 or numbers[-1] - numbers[0] <= _MAX_MEAN_STEP * len(numbers))
 
 
+def _is_camera_roll(images: Sequence[str], others: Sequence[str]) -> bool:
+    """Whether numbered images are photos, given the videos, animations and HEIC photos next to them.
+
+    A camera numbers all its files with one counter. Its other files therefore leave gaps between the photos,
+    or are named like them.
+    """
+    numbers = sorted(int(re.findall(r"\d+", Path(name).stem)[-1]) for name in images)
+    is_evenly_spaced = len({after - before for before, after in pairwise(numbers)}) == 1
+    return not is_evenly_spaced or _mask_digits(images[0]) in map(_mask_digits, others)
+
+
+def _mask_digits(name: str) -> str:
+    """Turn IMG_0042.JPG into IMG_####."""
+    return re.sub(r"\d", "#", Path(name).stem)
+
+
 def _sizes_differ(paths: Sequence[Path]) -> bool:
     step = max(1, len(paths) // _SIZE_SAMPLES)
     sizes = {read_image_size(path) for path in [*paths[::step], paths[-1]]}
@@ -274,6 +292,27 @@ def outputs_for(sources: Sequence[BatchSource], source: Path, output: Path) -> l
             taken.add(target)
         targets.append(target)
     return targets
+
+
+def keep_separate_images(sources: Sequence[BatchSource], source: Path, output: Path) -> list[BatchSource]:
+    """Replace each sequence by its images if an earlier run of the batch has written them separately.
+
+    Releases up to 1.4 did so for all frames next to a video.
+    """
+    kept: list[BatchSource] = []
+    for item, target in zip(sources, outputs_for(sources, source, output), strict=True):
+        mirror = output / item.path.relative_to(source)
+        is_new_subfolder = item.kind == "sequence" and target != mirror and not target.exists()
+        images = frame_paths(item.path) if is_new_subfolder else []
+        if any((mirror / image.name).exists() for image in images):
+            kept += [BatchSource(image, "image") for image in images]
+            _log.info(
+                "%s: its frames stay separate images, as this batch began (--as frames deflickers them)",
+                item.path,
+            )
+        else:
+            kept.append(item)
+    return kept
 
 
 def _free_path(path: Path, suffix: str, taken: set[Path]) -> Path:

@@ -164,15 +164,49 @@ def test_frames_of_different_sizes_point_the_user_to_batch(tmp_path: Path) -> No
         stylize(tmp_path / "in", tmp_path / "out", SETTINGS)
 
 
-def test_images_next_to_a_video_are_separate_unless_declared_frames(tmp_path: Path) -> None:
-    video(tmp_path / "in" / "a.mp4")
-    frames(tmp_path / "in", "1.png", "2.png")
-    jobs = find_jobs(tmp_path / "in", tmp_path / "out", SETTINGS)
-    assert names(jobs, tmp_path / "out") == ["a.mp4", "1.png", "2.png"]
-    as_frames = find_jobs(tmp_path / "in", tmp_path / "other", SETTINGS, "frames")
-    assert names(as_frames, tmp_path / "other") == ["a.mp4", "frames"]
-    assert {result.status for result in run_jobs(as_frames)} == {"done"}
-    assert sorted(path.name for path in (tmp_path / "other" / "frames").iterdir()) == ["1.png", "2.png"]
+@pytest.mark.parametrize("kind", ["auto", "frames"])
+def test_frames_next_to_their_video_and_a_preview_are_a_sequence(tmp_path: Path, kind: str) -> None:
+    source, out = tmp_path / "in", tmp_path / "out"
+    video(source / "a.mp4")
+    write_animation(source / "preview.gif")
+    frames(source, "1.png", "2.png")
+    for status in "done", "skipped":
+        jobs = find_jobs(source, out, replace(SETTINGS, crf=20), kind)
+        assert names(jobs, out) == ["a.mp4", "preview.gif", "frames"]
+        assert {result.status for result in run_jobs(jobs)} == {status}
+    assert sorted(path.name for path in (out / "frames").iterdir()) == ["1.png", "2.png"]
+
+
+@pytest.mark.parametrize(
+    "listing",
+    [
+        "IMG_03.MOV IMG_01.jpg IMG_02.jpg",
+        "MVI_03.MOV IMG_01.jpg IMG_02.jpg IMG_04.jpg",
+        "a.mp4 1.jpg",
+    ],
+)
+def test_photos_among_the_videos_of_a_camera_stay_separate(tmp_path: Path, caplog, listing: str) -> None:
+    recording, *photos = listing.split()
+    frames(tmp_path / "in", *photos)
+    (tmp_path / "in" / recording).touch()
+    with caplog.at_level("INFO", "scenivid"):
+        assert names(find_jobs(tmp_path / "in", tmp_path, SETTINGS), tmp_path) == listing.split()
+    assert ("--as frames" in caplog.text) == (len(photos) > 1)
+
+
+def test_frames_that_a_batch_began_as_separate_images_stay_so_until_overwritten(tmp_path: Path) -> None:
+    source, out = tmp_path / "in", tmp_path / "out"
+    video(source / "a.mp4")
+    frames(source, "1.png", "2.png")
+
+    def run(**options: Any) -> dict[str, str]:
+        results = run_jobs(find_jobs(source, out, replace(SETTINGS, **options)))
+        return {result.output.name: result.status for result in results}
+
+    list(run_jobs(find_jobs(source, out, SETTINGS, "pictures")[:2]))
+    assert run() == {"a.mp4": "skipped", "1.png": "skipped", "2.png": "done"}
+    assert run(overwrite=True) == {"a.mp4": "done", "frames": "done"}
+    assert run() == {"a.mp4": "skipped", "frames": "skipped"}
 
 
 def test_a_codec_is_for_the_videos_among_images(tmp_path: Path) -> None:

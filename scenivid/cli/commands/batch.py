@@ -47,7 +47,7 @@ _MAX_SIMILAR_ROWS = 20
     default="auto",
     show_default=True,
     help="Treat the images of a folder as one image sequence (frames) or as separate images (pictures). auto"
-    " chooses frames if they are numbered, have one size and the folder holds no video.",
+    " chooses frames if they are numbered and have one size.",
 )
 @stylize_options
 @worker_options
