@@ -38,25 +38,27 @@ def find_entered(flow: Any, margins: Margins = Margins()) -> Any:
         flow: a `Field` of (u, v) in its own pixels, from this frame to the other one.
     """
     across = flow[..., :1, :, :].swapaxes(-1, -2)
-    vertical = _find_entered_rows(flow[..., 1:, :, :], margins.top, margins.bottom)
-    horizontal = _find_entered_rows(across, margins.left, margins.right).swapaxes(-1, -2)
-    return (vertical + horizontal).clip(0, 1)
+    vertical = _measure_depth(flow[..., 1:, :, :], margins.top, margins.bottom)
+    horizontal = _measure_depth(across, margins.left, margins.right).swapaxes(-1, -2)
+    return vertical.clip(horizontal, None).clip(0, 1)
 
 
-def _find_entered_rows(down: Any, top: float, bottom: float) -> Any:
-    """New content has no match, so its own flow is a guess. The fastest flow beside it gives its depth."""
+def _measure_depth(down: Any, top: float, bottom: float) -> Any:
+    """How many rows each pixel lies within what has entered from above or below; negative outside that.
+
+    New content has no match, so its own flow is a guess. The fastest flow beside it is used instead.
+    """
     height = down.shape[-2]
     side = max(down.shape[-2:])
     library: Any = np if isinstance(down, np.ndarray) else torch
     rows = library.ones_like(down[..., :1]).cumsum(-2) - 1
     reach = round(_SEARCHED * side)
-    shares = []
+    depths = []
     for edge, outwards in (int(top * height), -1), (height - 1 - int(bottom * height), 1):
         distance = abs(rows - edge)
         first, last = sorted((edge, edge - outwards * reach))
         strip = np.s_[..., max(first, 0) : last + 1, :]
         speed = outwards * down[strip]
         is_near = distance[strip] < speed + _UNRELIABLE * side
-        depth = library.amax(speed * is_near, -2)[..., None, :]
-        shares.append(depth - distance)
-    return library.maximum(*shares).clip(0, 1)
+        depths.append(library.amax(speed * is_near, -2)[..., None, :] - distance)
+    return library.maximum(*depths)

@@ -144,6 +144,19 @@ def test_a_wrong_flow_leaves_no_trail():
     assert min(iou(stage.step(frame(left), False, STILL), left) for left in range(20, 60, 3)) > 0.9
 
 
+@pytest.mark.parametrize(("step", "frames"), [(1, 2 * INTERVAL), (8, 1)])
+def test_a_person_at_the_border_is_not_extended_into_what_enters(parser, step, frames):
+    stage = EstimateMatte(SIZE)
+    stage.step(frame(0), True, None)
+    parser.blind = True  # although the new columns have the person's colour
+    pan = replace(STILL, flow=STILL.flow - np.float32([step, 0]))
+    for number in range(1, frames + 1):
+        shifted = frame(0).array[..., (np.arange(SIZE[1]) - step * number).clip(0)]
+        matte = stage.step(Clip(shifted, (Fraction(number),)), False, pan)
+    people = cv2.resize(matte.people, SIZE[::-1])
+    assert people[:, :3].max() < 0.01 and people[60, 25] > 0.4
+
+
 def test_a_lost_person_fades_in_every_frame_and_outlasts_one_miss(parser):
     stage = EstimateMatte(SIZE)
     stage.step(frame(20), True, None)

@@ -1,7 +1,9 @@
 """Each person's paints, from the stage that follows them to the drawing. The models are scripted."""
 
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from fractions import Fraction
+from itertools import count
 from types import SimpleNamespace
 
 import cv2
@@ -15,7 +17,11 @@ from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
 from scenivid.anime.drawing.tone import set_levels
 from scenivid.anime.paints.matte import doubt_torsos
 from scenivid.anime.paints.painting import PaintMixer
+from scenivid.engine.memory_fallback import MemoryFallback
 from scenivid.imaging.colour import LUMA
+from scenivid.imaging.trees import leaves
+from scenivid.machine.lazy import torch
+from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
 from scenivid.perception.faces.colours import Hair, PersonColours, skin_colour
 from scenivid.perception.faces.detection import FaceDetection
@@ -25,6 +31,7 @@ from scenivid.perception.matte import Matte
 from scenivid.perception.people_tracker import People
 from scenivid.perception.person import HeadPlace, Person, assign_heads
 from scenivid.pixels import Clip
+from scenivid.stages.batches import Batch
 from scenivid.stages.frame import Frame
 from scenivid.stages.persons.stage import FollowPersons
 
@@ -196,6 +203,15 @@ def test_a_broad_area_on_the_torso_is_skin_only_if_that_is_certain(width, level,
     assert doubt_torsos(matte, people, image).skin[64, 80] == pytest.approx(stays * level, abs=1e-4)
 
 
+def test_the_paints_at_the_border_are_not_extended_into_what_enters():
+    tilt = PlaneMotion(np.full((*SIZE, 2), (0, 12), np.float32), np.ones(SIZE, np.float32))
+    shot = Shot().film(Figure(80))
+    before = shot.stage.state().paints.map.planes[-1]
+    clothes = shot.film(Figure(240), motion=tilt).stage.state().paints.map.planes[-1]
+    column = 80 * clothes.shape[1] // SIZE[1]
+    assert before[-1, column] == 1 and clothes[-1, column] == 0 and clothes[-3, column] > 0.4
+
+
 def test_a_person_who_has_left_is_forgotten():
     assert Shot().film(Figure()).film(frames=6 * RATE_HZ).frame.paints is None
 
@@ -255,6 +271,34 @@ def test_two_heads_that_touch_keep_their_paints_between_searches():
     before = shot.draw()
     shot.film(*(replace(one, faces_camera=False) for one in figures), frames=RATE_HZ)
     assert np.abs(shot.draw() - before).max() < 0.01
+
+
+@pytest.mark.torch
+def test_a_frame_that_ran_out_of_memory_is_tracked_once_and_gets_the_same_paints():
+    def run(failing):
+        shot = Shot().film(Figure(faces_camera=False), frames=3).film(Figure())  # the paint is fading in
+        fields = {"cuts": (False,), "handovers": (Handover(),), "mattes": (Matte(*shot.masks),)}
+        batches = [
+            Batch(Clip(shot.frame.source.array, (Fraction(number, RATE_HZ),)), number, **fields)
+            for number in range(shot.number, shot.number + 4)
+        ]
+        uploads = count()
+
+        def upload(images):
+            if next(uploads) == failing:
+                raise torch.OutOfMemoryError("CUDA out of memory.")
+            return images[0]
+
+        def start(parts, serial, wrap):
+            return nullcontext(map(wrap(shot.stage), parts))
+
+        shot.stage.backend = SimpleNamespace(upload=upload, wrap=lambda stage: stage, batch_size=1, tile=None)
+        fallback = MemoryFallback(shot.stage.backend, False, [], [])
+        results = list(fallback.run(batches, [shot.stage, object()], start))
+        assert len(fallback.notes) == (failing is not None)
+        return [(one.casts[0].people.frames, leaves(one.paints)) for one in results]
+
+    np.testing.assert_equal(run(failing=2), run(failing=None))
 
 
 def test_a_flash_leaves_the_paint_as_it_was():

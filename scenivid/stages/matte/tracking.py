@@ -27,8 +27,10 @@ _FAST_FROM = 0.3
 """Mean `MatteTrack.stale` of the subjects from which the interval is halved."""
 _MOST_UNSEEN = 0.12
 """Share of the frame that may enter before the parser runs early."""
-_MOST_UNSEEN_SUBJECTS = 0.01
+_MOST_UNSEEN_SUBJECTS = 0.005
 """The same for the part of it into which the subjects at the border are extended."""
+_SLIVER = 3
+"""Pixels of its depth that don't count, so that a shaking camera costs no observations."""
 _OBSERVATION_WEIGHT = 0.4
 """Weight of an observation where nothing is stale. Below one half, a single error flips no pixel."""
 _MISMATCH = (0.03, 0.11)
@@ -66,10 +68,10 @@ class MatteTrack:
     def needs_observation(self, interval: int) -> bool:
         """Whether the parser should run on this frame."""
         subjects = Matte(*self.estimate).subjects
-        if self.unseen is not None and (
-            self.unseen.mean() > _MOST_UNSEEN or (self.unseen * subjects).mean() > _MOST_UNSEEN_SUBJECTS
-        ):
-            return True
+        if self.unseen is not None:
+            deep = cv.erode(self.unseen, square(_SLIVER))
+            if deep.mean() > _MOST_UNSEEN or (deep * subjects).mean() > _MOST_UNSEEN_SUBJECTS:
+                return True
         is_fast = (self.stale * subjects).sum() > _FAST_FROM * subjects.sum()
         return self.age >= (interval // 2 if is_fast else interval)
 
@@ -87,7 +89,8 @@ def advance(track: MatteTrack, image: Plane, motion: PlaneMotion) -> MatteTrack:
     expected += (image - expected).mean((1, 2), keepdims=True)  # a change of exposure is not other content
     errors = [abs(fast_blur(plane, _MISMATCH_BLUR)) for plane in image - expected]
     mismatch = ramps(np.maximum.reduce(errors), *_MISMATCH)
-    planes += mismatch * (joint_bilateral(planes, expected, image, _REFILL_STEP) - planes)
+    if mismatch.any():
+        planes += mismatch * (joint_bilateral(planes, expected, image, _REFILL_STEP) - planes)
     estimate, shown = np.split(planes.clip(0, 1), 2)
     around = fast_blur(cv.dilate(mismatch, square(1)), _MISMATCH_BLUR)
     stale = np.maximum(sampler.linear(track.stale), around)
