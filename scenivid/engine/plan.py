@@ -53,7 +53,7 @@ _DRAWING_RATES = {
 _MAX_BAND_CONTEXT = 16
 """With a wider margin, as for cel shading and patches, the overlap of bands costs too much time."""
 _LARGE_PLANES = 2**20
-"""Pixels in a frame above which only one frame waits between two stages, to save memory."""
+"""Pixels in a frame above which memory is saved, by shorter queues and by running the model in bands."""
 _DRAWING_STAGES_PER_THREAD = 3
 """On two cores. Each thread holds a frame, and a few are enough to keep both busy."""
 _LAYERED_STAGES_PER_THREAD = 5
@@ -369,6 +369,8 @@ def _is_fast(settings: RunSettings, model: ModelFacts) -> bool:
 
 def _choose_bands(settings: RunSettings, model: ModelFacts, size: tuple[int, int]) -> Bands | None:
     if settings.quality == "best" or not model.stateless or model.context is None:
+        return None
+    if prod(size) <= _LARGE_PLANES and not settings.effects:  # whole frames are faster, and memory suffices
         return None
     return plan_bands(size, model.context) if model.context <= _MAX_BAND_CONTEXT else None
 

@@ -19,7 +19,7 @@ _STRIDE = 16
 _MAX_OVERLAP = 0.1
 """The fraction of the frame that bands may cover twice."""
 _BAND_PIXELS = 1280 * 240
-"""Size of a band. At 720p, three bands are as fast as one call and need 70 MB less."""
+"""Size of a band. At 720p, three bands take a tenth longer than one call, and need about 50 MB less."""
 _FADE = 16
 """Rows over which one band fades into the next. A hard seam would show, as it stays in place during a pan."""
 

@@ -34,10 +34,11 @@ TINY, LIVE = SourceFacts((144, 256)), replace(HD, live=True)
 # fmt: off
 TABLE = [
     ({}, HD, FAST, CPU,
-     dict(small=(720, 1280), tensors=False, yuv=True, bands=3, interval=1, batch=1, workers=4, ink=0.5,
+     dict(small=(720, 1280), tensors=False, yuv=True, bands=None, interval=1, batch=1, workers=4, ink=0.5,
           queue_depth=1, flow="auto", reported={}, notes=0)),
-    ({}, HD, FAST, DeviceFacts("cpu", 2), dict(bands=3, workers=2)),
-    ({"quality": "best"}, HD, FAST, DeviceFacts("cpu", 2), dict(bands=None, workers=2)),
+    ({"glow": 0.5}, HD, FAST, DeviceFacts("cpu", 2), dict(bands=3, workers=2)),
+    ({"paint": "full"}, HD, FAST, CPU, dict(bands=4)),
+    ({"quality": "best", "glow": 0.5}, HD, FAST, DeviceFacts("cpu", 2), dict(bands=None, workers=2)),
     ({"quality": "draft"}, HD, FAST, CPU, dict(small=(360, 640), effort=Effort.ROUGH, interval=1)),
     ({"quality": "draft"}, HD, RECURRENT, CPU, dict(interval=4, reported={"key_frames": 4})),
     ({"quality": "draft"}, LIVE, RECURRENT, CPU, dict(interval=1, reported={})),

@@ -42,14 +42,16 @@ def test_bands_overlap_little_and_equal_the_whole_frame(size, context):
     assert all(map(np.array_equal, banded.paint_planes(image, None), model.paint_planes(image, None)))
 
 
-def test_a_run_has_bands_unless_the_quality_is_best():
+def test_a_run_with_effects_has_bands_unless_the_quality_is_best():
     model = Dilating(16)
     for quality in "standard", "best":
-        list(scenivid.frames([np.zeros((540, 960, 3), np.uint8)], stylizer=model, quality=quality))
+        list(scenivid.frames([np.zeros((540, 960, 3), np.uint8)], stylizer=model, quality=quality, glow=0.1))
     assert model.sizes == [(288, 960), (288, 960), (540, 960)]
 
 
 def test_the_bands_of_the_default_style_have_no_visible_seam():
     image = cv2.resize(np.random.default_rng(0).integers(0, 255, (27, 48, 3), np.uint8), (960, 540))
-    (banded,), (whole,) = (scenivid.frames([image], quality=quality) for quality in ("standard", "best"))
+    (banded,), (whole,) = (
+        scenivid.frames([image], quality=quality, glow=0.1) for quality in ("standard", "best")
+    )
     assert 0 < cv2.absdiff(banded.pixels, whole.pixels).mean((1, 2)).max() < 2
