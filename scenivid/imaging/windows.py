@@ -37,7 +37,7 @@ class FieldWindow:
         """The window that reaches `margin` pixels beyond a matte of one channel."""
         size = tuple(matte.shape[-2:])
         plane: Any = matte[0]
-        if not isinstance(plane, np.ndarray) or any(side % _ALIGNMENT for side in size):
+        if not isinstance(plane, np.ndarray):
             return cls(size)
         left, top, width, height = cv2.boundingRect((plane > _COVERED).view(np.uint8))
         rows = _align(top - margin, top + height + margin, size[0])
@@ -60,10 +60,14 @@ class FieldWindow:
 
     def _index(self, field: Field) -> tuple[slice, ...]:
         assert self.spans is not None
-        step = self.size[0] // field.shape[-2]
-        return slice(None), *(slice(span.start // step, span.stop // step) for span in self.spans)
+        index = [slice(None)]
+        for span, side, own in zip(self.spans, self.size, field.shape[-2:], strict=True):
+            index.append(slice(span.start * own // side, span.stop * own // side))
+        return tuple(index)
 
 
 def _align(start: int, stop: int, side: int) -> range:
+    if side % _ALIGNMENT:  # no part of this side has its quarters on those of the frame
+        return range(side)
     stop = min(max(stop + -stop % _ALIGNMENT, _SMALLEST), side)
     return range(max(min(start - start % _ALIGNMENT, stop - _SMALLEST), 0), stop)

@@ -9,16 +9,15 @@ from scenivid.anime.drawing.exposure import meter
 from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
 from scenivid.imaging.windows import FieldWindow
 
-SIZE = 240, 400
-
 
 @pytest.mark.parametrize(("centre", "radius"), [((200, 120), 45), ((390, 230), 50), ((-9, -9), 1)])
-def test_a_window_changes_no_pixel_visibly(centre, radius, monkeypatch):
+@pytest.mark.parametrize("size", [(240, 400), (236, 400)])
+def test_a_window_changes_no_pixel_visibly(size, centre, radius, monkeypatch):
     cells = np.random.default_rng(0).uniform(0.3, 0.6, (8, 60, 3)).astype(np.float32)
-    figure = cv2.circle(np.zeros(SIZE, np.float32), centre, radius, 1, -1)
-    rgb = cv2.resize(cells, SIZE[::-1]).transpose(2, 0, 1).copy() + 0.25 * figure
-    line = cv2.ellipse(np.zeros(SIZE, np.float32), centre, (radius, radius), 0, 0, 240, 1, 2)
-    above = np.arange(SIZE[0])[:, None] < centre[1]
+    figure = cv2.circle(np.zeros(size, np.float32), centre, radius, 1, -1)
+    rgb = cv2.resize(cells, size[::-1]).transpose(2, 0, 1).copy() + 0.25 * figure
+    line = cv2.ellipse(np.zeros(size, np.float32), centre, (radius, radius), 0, 0, 240, 1, 2)
+    above = np.arange(size[0])[:, None] < centre[1]
     matte = np.stack([figure, figure * ~above, figure * above])
     light = meter(rgb).light
 
@@ -26,7 +25,7 @@ def test_a_window_changes_no_pixel_visibly(centre, radius, monkeypatch):
         analysis = analyse(
             Drawing.from_rgb(np.concatenate([rgb, line[None]])), light, DrawingOptions(), matte
         )
-        return draw(analysis, light, DrawingOptions(), SIZE).to_rgb()
+        return draw(analysis, light, DrawingOptions(), size).to_rgb()
 
     assert FieldWindow.around(matte[:1, ::2, ::2], 20).spans is not None
     windowed = render()
