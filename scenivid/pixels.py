@@ -226,14 +226,6 @@ def pad(image: Tensor, multiple: int) -> tuple[Tensor, Padding]:
     return functional.pad(image, (0, padding.right, 0, padding.bottom), mode=mode), padding
 
 
-def resize_bilinear(planes: PlanarImage, size: tuple[int, int]) -> PlanarImage:
-    """Resize [C, H, W] to `size`, height and width. Shrinking by more than a factor of 2 aliases."""
-    result = np.empty((len(planes), *size), np.float32)
-    for plane, output in zip(planes, result, strict=True):
-        cv2.resize(plane, size[::-1], dst=output)
-    return result
-
-
 def pad_planes(planes: PlanarImage, multiple: int) -> PlanarImage:
     """Like `pad`, for a NumPy array of [C, H, W]."""
     _, height, width = planes.shape

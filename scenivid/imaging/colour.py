@@ -14,10 +14,11 @@ import cv2
 import numpy as np
 import numpy.typing as npt
 
+from scenivid.imaging.fields import Field, resize_to, split
 from scenivid.imaging.planes import cv, half_size
+from scenivid.imaging.pointwise import clip, pointwise, stack
 from scenivid.imaging.resampling import halve
-from scenivid.imaging.rows import resized_row, resizer
-from scenivid.jit.kernels import clamp, kernel
+from scenivid.jit.kernels import kernel
 
 Plane = npt.NDArray[Any]
 """One channel of an image, [H, W], or a stack of them."""
@@ -128,29 +129,21 @@ def to_rgb(luma: Plane, chroma: Plane, matrix: Matrix, clamped: bool = False) ->
     Returns:
         float32, [3, H, W].
     """
-    # With an odd frame size, the last sample of subsampled chroma lies half outside the frame.
-    is_half = chroma.shape[1:] == half_size(*luma.shape)
-    height, width = (2 * chroma.shape[1], 2 * chroma.shape[2]) if is_half else luma.shape
-    luma, chroma = (np.require(plane, np.float32, ["C", "W"]) for plane in (luma, chroma))
-    return _to_rgb(
-        luma, chroma, height, width, matrix.red, matrix.blue, *((0.0, 1.0) if clamped else (-1e9, 1e9))
-    )
+    height, width = luma.shape
+    chroma = np.asarray(chroma, np.float32)
+    if (height % 2 or width % 2) and chroma.shape[1:] == half_size(height, width):
+        # The last sample of the chroma lies half outside the frame.
+        chroma = resize_to(chroma, [2 * side for side in chroma.shape[1:]])[:, :height, :width]
+    limits = (0.0, 1.0) if clamped else (-np.inf, np.inf)
+    return np.asarray(_to_rgb(luma[None], tuple(split(chroma)), matrix, *limits), np.float32)
 
 
-@kernel
-def _to_rgb(
-    luma: Plane, chroma: Plane, height: int, width: int, red: float, blue: float, low: float, high: float
-) -> Plane:
-    rgb, resized = np.empty((3, len(luma), luma.shape[1]), np.float32), resizer(chroma, height, width)
-    for y in range(len(luma)):
-        row = resized_row(resized, y)
-        for x in range(luma.shape[1]):
-            more_blue, more_red = 2.0 * (1.0 - blue) * row[0, x], 2.0 * (1.0 - red) * row[1, x]
-            less_green = (red * more_red + blue * more_blue) * (1.0 / (1.0 - red - blue))
-            rgb[0, y, x] = clamp(luma[y, x] + more_red, low, high)
-            rgb[1, y, x] = clamp(luma[y, x] - less_green, low, high)
-            rgb[2, y, x] = clamp(luma[y, x] + more_blue, low, high)
-    return rgb
+@pointwise
+def _to_rgb(luma: Field, chroma: tuple[Field, ...], matrix: Matrix, low: float, high: float) -> Field:
+    more_blue = 2 * (1 - matrix.blue) * chroma[0]
+    more_red = 2 * (1 - matrix.red) * chroma[1]
+    more_green = (matrix.red * more_red + matrix.blue * more_blue) * (-1 / matrix.green)
+    return stack(*(clip(luma + more, low, high) for more in (more_red, more_green, more_blue)))
 
 
 RGB_TO_YCBCR = np.array(

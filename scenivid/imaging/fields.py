@@ -6,16 +6,16 @@ Borders are replicated.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any, Concatenate, ParamSpec, Protocol, TypeAlias, TypeVar, cast
 
 import cv2
 import numpy as np
 
 from scenivid.imaging.planes import cv
+from scenivid.imaging.resampling import resize_bilinear
 from scenivid.imaging.tensors import sample_border, sampling_grid
 from scenivid.machine.lazy import torch
-from scenivid.pixels import resize_bilinear
 
 
 class Field(Protocol):
@@ -145,8 +145,13 @@ def box_filter(x: _Field, side: int) -> _Field:
 
 def gaussian_filter(x: _Field, sigma: float, tail: float = 2.5) -> _Field:
     """Blur with a Gaussian that is truncated at `tail` times `sigma`."""
-    kernel = cv2.getGaussianKernel(2 * round(tail * sigma) + 1, sigma).ravel().tolist()
-    return separable_filter(x, kernel, kernel)
+    taps = _gaussian_taps(sigma, tail)
+    return separable_filter(x, taps, taps)
+
+
+@lru_cache
+def _gaussian_taps(sigma: float, tail: float) -> tuple[float, ...]:
+    return tuple(cv2.getGaussianKernel(2 * round(tail * sigma) + 1, sigma).ravel().tolist())
 
 
 @keeps_type

@@ -10,11 +10,12 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.fields import Field, split
 from scenivid.imaging.oklab import smooth_step
 from scenivid.imaging.planes import Grey, Plane, Planes, cv
+from scenivid.imaging.pointwise import lerp, pointwise, stack
 from scenivid.imaging.resampling import resize
-from scenivid.imaging.rows import resized_row, resizer
-from scenivid.jit.kernels import clamp, ease, kernel, lerp, pixelwise
+from scenivid.jit.kernels import clamp, ease, pixelwise
 
 
 def smoothstep(values: Any, low: Any, high: Any) -> Plane:
@@ -92,25 +93,20 @@ def blend(now: Plane, past: Plane, share: Plane, factor: float = 1.0) -> Plane:
         return now + np.float32(factor) * share * (past - now)
     assert now.shape == past.shape
     now, past, share = (np.ascontiguousarray(plane, np.float32) for plane in (now, past, share))
-    return _blend(now, past, share[None], float(factor))
+    return np.asarray(_blend((now[None],), (past[None],), share[None], float(factor))[0])
 
 
 def blend_planes(now: Planes, past: Planes, share: Plane) -> Planes:
     """`blend` each plane of two frames. The result has a line field only if both have one."""
-    chroma = np.stack([blend(one, other, share) for one, other in zip(now.chroma, past.chroma, strict=True)])
+    share = np.asarray(share, np.float32)
+    chroma = np.asarray(_blend(tuple(split(now.chroma)), tuple(split(past.chroma)), share[None], 1.0))
     line = None if now.line is None or past.line is None else blend(now.line, past.line, share)
     return Planes(blend(now.luma, past.luma, share), chroma, line)
 
 
-@kernel
-def _blend(now: Plane, past: Plane, shares: Plane, factor: float) -> Plane:
-    height, width = now.shape
-    out, resized = np.empty((height, width), np.float32), resizer(shares, height, width)
-    for y in range(height):
-        share = resized_row(resized, y)
-        for x in range(width):
-            out[y, x] = lerp(now[y, x], past[y, x], factor * share[0, x])
-    return out
+@pointwise
+def _blend(now: tuple[Field, ...], past: tuple[Field, ...], share: Field, factor: float) -> Field:
+    return stack(*(lerp(one, other, factor * share) for one, other in zip(now, past, strict=True)))
 
 
 def weighted_sum(planes: Sequence[Plane], weights: Plane) -> Plane:

@@ -19,7 +19,8 @@ from scenivid.imaging.tensors import array_module
 from scenivid.imaging.trees import leaves, with_leaves
 from scenivid.jit.expressions import Recording, Term
 from scenivid.jit.kernels import ease
-from scenivid.jit.vector_loop import LANES, MIN_ENLARGEMENT, VectorLoop, allocate
+from scenivid.jit.vector_loop import VectorLoop
+from scenivid.jit.vectors import LANES, MIN_ENLARGEMENT, allocate
 
 _Formula = TypeVar("_Formula", bound=Callable[..., Any])
 _Field = TypeVar("_Field", bound=Field)
@@ -169,8 +170,7 @@ class _Trace:
     def run(self, values: list[Any]) -> Any:
         size = values[0].shape[1:]
         results = [allocate((channels, *size)) for channels in self._channels]
-        planes = [plane[None] for result in results for plane in result]
-        self._loop([_for_loop(one, size) for one in values], planes)
+        self._loop([_for_loop(one, size) for one in values], results)
         return with_leaves(self._tree, results)
 
 
@@ -180,6 +180,10 @@ def _runs_as_written(first: Any) -> bool:
 
 def _for_loop(value: Any, size: tuple[int, ...]) -> Any:
     """Convert an argument, and resize it unless the loop enlarges it."""
+    if not isinstance(value, np.ndarray):
+        return value
+    if value.size == 1:
+        return value.item()
     image = np.array(value, np.float32, copy=None, order="C", ndmin=3)
     assert len(image) == 1, "a formula's fields have one channel"
     return image if MIN_ENLARGEMENT * image.shape[2] <= size[1] else resize_to(image, size)
@@ -194,7 +198,7 @@ def _record(operation: str, *operands: Any) -> Field:
 
 
 def _is_traced(*values: object) -> bool:
-    return any(isinstance(value, Term) for value in values)
+    return Term in map(type, values)
 
 
 def _is_image(value: object) -> bool:

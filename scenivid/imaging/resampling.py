@@ -39,6 +39,14 @@ def resize_linear(plane: Plane, size: tuple[int, ...]) -> Plane:
     return other
 
 
+def resize_bilinear(planes: Plane, size: tuple[int, int]) -> Plane:
+    """Resize [C, H, W] to `size`, height and width. Shrinking by more than a factor of 2 aliases."""
+    result = np.empty((len(planes), *size), np.float32)
+    for plane, output in zip(planes, result, strict=True):
+        cv2.resize(plane, size[::-1], dst=output)
+    return result
+
+
 def add_resized(plane: Plane, offset: Plane, gain: Plane | None = None, out: Plane | None = None) -> Plane:
     """plane · gain + offset, with two fields of one size that are resized linearly. `out` may be `plane`."""
     out = np.empty_like(plane) if out is None else out

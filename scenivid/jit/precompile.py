@@ -30,7 +30,6 @@ KERNELS = {
     "stages.deflicker.planes._amplify": "plane plane planes",
     "stages.deflicker.planes._regression_sums": "plane plane int",
     "imaging.resampling._add_resized": "plane planes plane",
-    "imaging.filters._blend": "plane plane planes float",
     "stages.deflicker.weights._history_weight": "plane plane plane float float",
     "motion.changes._compare_cells": "plane plane int",
     # Whether a run needs these depends on its size, its style and its footage.
@@ -47,8 +46,6 @@ KERNELS = {
     "styles.pyramid.compiled._mix": "planes planes planes",
     "styles.pyramid.compiled._interleave": "planes plane",
     "imaging.colour._to_planes": "planes float float",
-    "motion.sampler._warp_cubic": "planes planes planes int int",
-    "imaging.colour._to_rgb": "plane planes int int float float float float",
 }
 """Kernels and their argument types for an 8-bit video, in the order in which workers take them. The run
 compiles any other at its first call, such as those of the drawing, which is its share of the work."""

@@ -10,17 +10,23 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.colour import LUMA_601, YCBCR_TO_RGB
-from scenivid.imaging.filters import mean3, to_uint8, weighted_sum
+from scenivid.imaging.displacement import sample_planes
+from scenivid.imaging.fields import Field, split
+from scenivid.imaging.filters import to_uint8, weighted_sum
 from scenivid.imaging.planes import Grey, Plane, Planes, State, cv
+from scenivid.imaging.pointwise import convolve, exp, falloff, maximum, pointwise, sqrt, square
 from scenivid.imaging.resampling import resize
 from scenivid.motion.consistency import ERROR_SCALE, FLOW_ERROR_PX, STILL_PX, STILL_SIDE, working_size
 from scenivid.motion.dis import FINE_SIDE, Dis, Effort
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.grain import ASSUMED_CONFIDENCE
 from scenivid.motion.grain_planes import assume_motion
-from scenivid.motion.sampler import displace
 
 _TO_GREY = np.array(LUMA_601, np.float32) * 255
+_SAME = (1.0,)
+_FORWARD = (0.0, -1.0, 1.0)
+_THIRDS = (1 / 3, 1 / 3, 1 / 3)
+"""Taps along one axis."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -154,64 +160,57 @@ def _parts(flow: Plane) -> Plane:
 
 def _warp(planes: Plane, flow: Plane) -> Plane:
     """Warp [c, h, w] along a flow, [2, h, w], repeating the border."""
-    moved = np.empty_like(planes)
-    for plane, out in zip(planes, moved, strict=True):
-        displace(plane, (flow[0], flow[1]), out=out)
-    return moved
+    return sample_planes(list(planes), flow, planes.shape[1:])
 
 
 def _forward_backward_check(back: Plane, forth: Plane) -> Plane:
     """As `motion.consistency.forward_backward_check`, [2, h, w] to [h, w]."""
-    met = _warp(forth, back)
-    square = _sum_of_squares(back)
-    error = _sum_of_squares(back + met)
-    tolerance = cv.addWeighted(square, 0.01, _sum_of_squares(met), 0.01, 0.5)
-    edge = cv.divide(_gradient_square(back), cv.addWeighted(square, 0.05, square, 0, 0.05))
-    trust = cv.exp(cv.divide(error, tolerance, scale=-1))
-    edge *= edge
-    edge += 1
-    cv.divide(trust, edge, dst=trust)
-    trust *= ends_inside(back)
-    return np.asarray(trust, np.float32)
+    trust = _trust_round_trip(*split(back), *split(_warp(forth, back)))
+    return np.asarray(trust[0] * ends_inside(back))
+
+
+@pointwise
+def _trust_round_trip(u: Field, v: Field, met_u: Field, met_v: Field) -> Field:
+    length = square(u) + square(v)
+    error = square(u + met_u) + square(v + met_v)
+    tolerance = 0.01 * (length + square(met_u) + square(met_v)) + 0.5
+    edge = (_gradient_square(u) + _gradient_square(v)) / (0.05 * length + 0.05)
+    return exp(-error / tolerance) * falloff(edge)
 
 
 def zero_noise(flow: Plane, threshold_px: float) -> Plane:
     """As `motion.consistency.zero_noise`, [2, h, w]."""
-    speed = np.sqrt(_sum_of_squares(flow))
-    return flow * np.clip(speed * np.float32(1 / threshold_px) - 1, 0, 1)
+    speed = np.sqrt(np.einsum("chw,chw->hw", flow, flow))
+    return np.asarray(flow * np.clip(speed * np.float32(1 / threshold_px) - 1, 0, 1))
 
 
 def _similarity(image: Plane, other: Plane) -> Plane:
     """As `motion.consistency.similarity`, RGB [3, h, w] to [h, w]."""
-    difference = image - other
-    sample = [np.abs(plane[::5, ::5] - mean3(plane)[::5, ::5]) for plane in difference]
-    residue = np.mean(sample, axis=0).reshape(-1)
-    rank = max(1, residue.size // 3) - 1
-    noise = min(float(np.partition(residue, rank)[rank]) / 0.54, 0.03)
-    np.abs(difference, out=difference)
-    error = mean3(difference[0] + difference[1] + difference[2])
-    slope = mean3(np.sqrt(_gradient_square(image)))
-    share = FLOW_ERROR_PX / ERROR_SCALE / np.sqrt(3)
-    excess = cv.addWeighted(error, 1 / ERROR_SCALE / 3, slope, -share, -1.5 * noise / ERROR_SCALE)
-    np.maximum(excess, 0, out=excess)
-    return np.asarray(cv.exp(cv.multiply(excess, excess, scale=-1)), np.float32)
+    excess, residue = _compare(tuple(split(image)), tuple(split(image - other)))
+    sample = np.asarray(residue)[0, ::5, ::5].reshape(-1)
+    rank = max(1, sample.size // 3) - 1
+    noise = min(float(np.partition(sample, rank)[rank]) / 0.54, 0.03)
+    return np.asarray(_rate_excess(excess, noise)[0])
 
 
-def _gradient_square(image: Plane) -> Plane:
-    """|∇|² summed over channels, [c, h, w] to [h, w]; forward differences, 0 at the far border."""
-    square = np.zeros(image.shape[1:], np.float32)
-    step = np.zeros_like(square)
-    for plane in image:  # flattened, because NumPy is several times slower on rows with gaps
-        np.subtract(plane.reshape(-1)[1:], plane.reshape(-1)[:-1], out=step.reshape(-1)[:-1])
-        step[:, -1] = 0
-        cv.accumulateSquare(step, square)
-        np.subtract(plane[1:], plane[:-1], out=step[:-1])
-        step[-1] = 0
-        cv.accumulateSquare(step, square)
-    return square
+@pointwise
+def _compare(image: tuple[Field, ...], difference: tuple[Field, ...]) -> tuple[Field, Field]:
+    """The difference that no small error of the flow explains, and its finest detail, which is noise."""
+    error = _mean(*map(abs, difference))
+    slope = sqrt(_mean(*map(_gradient_square, image)))
+    residue = _mean(*(abs(one - convolve(one, _THIRDS, _THIRDS)) for one in difference))
+    return error - FLOW_ERROR_PX * slope, residue
 
 
-def _sum_of_squares(image: Plane) -> Plane:
-    """Sum the squares over the channels: [c, h, w] to [h, w]."""
-    square: Plane = np.einsum("chw,chw->hw", image, image)
-    return square
+@pointwise
+def _rate_excess(excess: Field, noise: float) -> Field:
+    return exp(-square(maximum(convolve(excess, _THIRDS, _THIRDS) - 1.5 * noise, 0) / ERROR_SCALE))
+
+
+def _gradient_square(plane: Field) -> Field:
+    """|∇|² from forward differences, which are 0 at the far border."""
+    return square(convolve(plane, _FORWARD, _SAME)) + square(convolve(plane, _SAME, _FORWARD))
+
+
+def _mean(red: Field, green: Field, blue: Field) -> Field:
+    return (red + green + blue) / 3

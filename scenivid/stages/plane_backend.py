@@ -16,7 +16,7 @@ from scenivid.imaging.fields import Field
 from scenivid.imaging.ink import TINT
 from scenivid.imaging.planes import Plane, Planes, State, copy_state, is_finite
 from scenivid.imaging.resampling import AREA_FACTOR, resize
-from scenivid.imaging.trees import Tree, leaves, map_leaves
+from scenivid.imaging.trees import Tree, leaves, with_leaves
 from scenivid.machine.cores import available_cores
 from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import estimate_motion, working_size
@@ -24,12 +24,12 @@ from scenivid.motion.dis import Effort
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.planes import MotionAnalyser
+from scenivid.motion.sampler import FlowSampler
 from scenivid.pixels import Clip, Pixels, PlanarImage, StoredClip
 from scenivid.stages.analyse.cuts import THUMBNAIL_SIDE, BgrThumbnail
 from scenivid.stages.backend import Warp
 from scenivid.stages.bars import Letterboxed, clip_luma
 from scenivid.stages.deflicker.planes import PlaneDeflicker
-from scenivid.stages.deflicker.weights import Warper
 from scenivid.stages.finish.planes import Ink, finish_plane, write_plane
 from scenivid.stages.formats import FrameFormat, convert_format, convert_layout, with_pixels
 from scenivid.stages.frame import Frame, rgb_to_planes
@@ -151,10 +151,10 @@ class PlaneBackend:
 
     def warper(self, part: Frame, size: Sequence[int]) -> Warp:
         assert part.motion is not None
-        warper = Warper(np.moveaxis(part.motion.flow, 2, 0))
+        sampler = FlowSampler(np.moveaxis(part.motion.flow, 2, 0), tuple(size))
 
         def warp(fields: Tree, frames: slice) -> Tree:
-            return map_leaves(lambda field: warper.linear(field[0])[None], fields)
+            return with_leaves(fields, sampler.linear_planes([one[0] for one in leaves(fields)])[:, None])
 
         return warp
 
@@ -197,7 +197,8 @@ class PlaneBackend:
         source_matrix, levels = colour.MATRICES[source.layout.matrix], colour.levels(source.layout.full_range)
         luma = colour.to_values(_resize_once(source.luma[0], size), levels[0])
         planes = Planes(luma, _chroma_at(source, (size[0] // 2, size[1] // 2)))
-        chroma = planes.chroma if source.luma.shape[1:] == size else _chroma_at(source, size)
+        stored = source.chroma.shape[2], source.chroma.shape[3]  # `to_rgb` enlarges it, if necessary
+        chroma = planes.chroma if source.luma.shape[1:] == size else _chroma_at(source, min(stored, size))
         rgb = colour.to_rgb(luma, chroma, source_matrix, clamped=True)
         return rgb, planes if matrix == source_matrix else rgb_to_planes(rgb, matrix), luma
 

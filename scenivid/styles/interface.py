@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 import numpy as np
 
 from scenivid.errors import ConfigError
+from scenivid.imaging.resampling import resize_bilinear
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
-from scenivid.pixels import PlanarImage, resize_bilinear
+from scenivid.pixels import PlanarImage
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -58,7 +58,9 @@ class Warper:
 
     def _sampler(self, size: tuple[int, ...]) -> FlowSampler:
         assert self._flow is not None
-        return self._samplers.setdefault(size, FlowSampler(self._flow, size))
+        if size not in self._samplers:
+            self._samplers[size] = FlowSampler(self._flow, size)
+        return self._samplers[size]
 
 
 @dataclass(frozen=True, eq=False)

@@ -208,10 +208,10 @@ def _local_range(rows: Plane, first: int, last: int, radius: int, ranges: Plane)
     )
     for x in range(width):
         low[x], high[x] = min(top[x], middle[x], bottom[x]), max(top[x], middle[x], bottom[x])
-    for y in range(first + 2, last):
-        row = rows[y % len(rows)]
+    for y in range(first + 2, last, 2):
+        upper, lower = rows[y % len(rows)], rows[(y + 1) % len(rows)]
         for x in range(width):
-            low[x], high[x] = min(low[x], row[x]), max(high[x], row[x])
+            low[x], high[x] = min(low[x], upper[x], lower[x]), max(high[x], upper[x], lower[x])
     repeat_ends(ranges[0], radius)
     repeat_ends(ranges[1], radius)
     for _ in range(radius - 1):
@@ -260,7 +260,8 @@ def _render(
                 for x in range(width):
                     values[x] = field[0, x]
             if len(line):
-                _ink_luma(values, resized_row(lines, y)[0], ink, tint, halves, y // 2)
+                strokes = line[0, y] if line.shape[1:] == out.shape else resized_row(lines, y)[0]
+                _ink_luma(values, strokes, ink, tint, halves, y // 2)
             elif len(halves):
                 for x in range(width):
                     amount, luma = halves[0, y, x], halves[1, y, x]
