@@ -88,9 +88,10 @@ class Glow:
         if scene.light is None:
             # Diffusion lets light spill into darker neighbours only, so even areas keep their tone.
             bloom += 0.3 * np.maximum(wide_blur(rgb * rgb, side / 70) - rgb * rgb, 0)
-        spared = 1 - 0.7 * wide_blur(skin_likeness(rgb), side / 240)
         if scene.light is not None and scene.matte is not None:
             spared = 1 - (1 - _ON_SUBJECTS) * resize(scene.matte.subjects, rgb.shape[:2])
+        else:
+            spared = 1 - 0.7 * wide_blur(skin_likeness(rgb), side / 240)
         light = wide_blur(bloom, side / 240) * (self._strength * spared)[..., None]
         screened: Plane = np.asarray(light * (1 - rgb))
         added = cv.transform(screened, scene.result.from_rgb)

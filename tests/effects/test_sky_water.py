@@ -13,7 +13,8 @@ from scenivid.effects.scene import Scene
 from scenivid.effects.sky.layer import Sky
 from scenivid.effects.sky.matte import sky_matte
 from scenivid.effects.sky.presence import observe
-from scenivid.effects.sky.water import whole_water
+from scenivid.effects.sky.water import find_mirror, whole_water
+from scenivid.imaging.row_band import RowBand
 from scenivid.perception.sky import SkyDetection
 
 
@@ -100,3 +101,18 @@ def test_the_last_row_of_an_image_leaves_no_streaks_in_the_water(tmp_path):
     rgb[40:120] = rgb[119].mean(0)  # a high bank
     contrast = draw_layer(Sky(tmp_path / "sky.png", segment), rgb)[0].mean(2).std(1)
     assert contrast[135] < 0.1 * contrast[225]
+
+
+def test_the_sky_is_painted_only_as_far_down_as_it_is_mirrored(monkeypatch):
+    bands = []
+
+    def with_all_rows(*arguments):
+        mirror = find_mirror(*arguments)
+        bands.append(mirror.sky_band)
+        return replace(mirror, sky_band=RowBand(0, 1, 1))
+
+    rgb, segment = lake(0.97)
+    short, _ = draw_layer(Sky("day", segment), rgb)
+    monkeypatch.setattr("scenivid.effects.sky.layer.find_mirror", with_all_rows)
+    whole, _ = draw_layer(Sky("day", segment), rgb)
+    assert np.abs(whole - short).max() < 0.5 / 255 and bands[0].stop < 0.7 * bands[0].count

@@ -22,7 +22,7 @@ from scenivid.effects.sky.pose import CameraPose
 from scenivid.effects.sky.presence import Presence, Segmenter, eager, observe
 from scenivid.effects.sky.tracking import SIDE, Tracking, start_tracking, track
 from scenivid.effects.sky.view import SkyView
-from scenivid.effects.sky.water import reflect
+from scenivid.effects.sky.water import find_mirror
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Grey, Plane, cv
@@ -254,11 +254,13 @@ class Sky:
         scene.applied("sky")
         rows, hours = len(matte.alphas[0]), shot.hours
         water = shot.presence.water
-        # Water also mirrors the sky below the matte, whose last row changes from frame to frame.
-        painted_rows = rows if water is None else result.size[0]
+        height = result.size[0]
+        mirror = None if water is None else find_mirror(scene.small, shot.presence.probability, water, height)
+        # Water also mirrors the sky behind the land, below the matte's last row.
+        painted_rows = max(rows, mirror.sky_band.rows(height).stop) if mirror else rows
         mood = shot.mood
         if mood is not None:
-            mood = mood.grade(scene.small, result.read(size=scene.small.shape[:2]), shot.presence.probability)
+            mood = mood.grade(scene.small, matte.drawn, shot.presence.probability)
 
         def render(backdrop: ImageSky | PaintedSky, layout: SkyLayout, pose: CameraPose) -> Canvas:
             view = SkyView.of(pose, result.size, painted_rows, scene.pixel_aspect)
@@ -278,8 +280,8 @@ class Sky:
             # A drawing has set its own levels.
             dullness = 0.0 if scene.light else float(smoothstep(shot.midtone, *_RELIGHTING.dull))
             relight(result, scene.display_size, palette, relit, skylight(scene, matte, upper, dullness))
-        if water is not None:
-            reflect(result, scene.small, sky, shot.presence.probability, water)
+        if mirror:
+            mirror.reflect(result, sky)
         matte.insert(result, upper)
         add_lights(scene, shot.presence.probability, shot.midtone)
 

@@ -58,6 +58,8 @@ class SkyMatte:
     """1 for sky, at the resolution of luma and of chroma: [rows, W] and [rows / step, W / step]."""
     colour: Plane
     """The stylized sky as Y, Cb and Cr, continued over the whole frame, [3, h, w]."""
+    drawn: Plane
+    """The stylized frame from which it was cut, as RGB, [h, w, 3]."""
 
     def unmix(self, result: Canvas) -> None:
         """Give partly transparent pixels the foreground's own colour, so that the old sky leaves no fringe.
@@ -162,7 +164,7 @@ def sky_matte(scene: Scene, probability: Plane) -> SkyMatte | None:
     fields = _extend(_pack(key), small_height)
     alpha = _alpha(result.luma[:rows], without_lines, tint[None], fields, height)
     keep_titles(alpha, scene.source)
-    return SkyMatte((alpha, resize(alpha, tint.shape)), colour)
+    return SkyMatte((alpha, resize(alpha, tint.shape)), colour, drawn)
 
 
 def _analysed_rows(probability: Plane) -> int:

@@ -14,6 +14,7 @@ from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
 from scenivid.imaging.regions import region_mean
 from scenivid.imaging.resampling import add_resized, resize
+from scenivid.imaging.row_band import RowBand
 from scenivid.jit.kernels import lerp
 
 
@@ -94,8 +95,39 @@ def whole_water(probability: Plane, rgb: Plane) -> Plane | None:
     return certainty * smoothstep(spread, *_WATER.edge) if certainty else None
 
 
-def reflect(result: Canvas, small: Plane, sky: Canvas, above: Plane, water: Plane) -> None:
-    """Mirror `sky`, which covers the whole frame, in the water.
+@dataclass(frozen=True, eq=False)
+class Mirror:
+    """How a frame's water mirrors the sky. Planes have the size of `Scene.small`."""
+
+    cover: Plane
+    """The weight of the reflection, 0..1."""
+    reflectance: float
+    across: Plane
+    down: Plane
+    """The column and the row of the sky that each pixel shows."""
+    sky_band: RowBand
+    """The upper rows of the frame, which hold all of the sky that is mirrored."""
+
+    def reflect(self, result: Canvas, sky: Canvas) -> None:
+        """Add the reflection of a sky that covers at least `sky_band`."""
+        rows = self.sky_band.rows(result.size[0]).stop
+        seen = Canvas(sky.luma[:rows], sky.chroma[:, : rows // sky.step], sky.matrix)
+        painted = cv.merge(_planes(seen, self.sky_band.crop(self.cover).shape))
+        smeared = cv.blur(painted, (1, _REFLECTION.smear_px))
+        band = RowBand.around(self.cover, result.size[0])
+        across, down, cover = map(band.crop, (self.across, self.down, self.cover))
+        mirrored = cv.remap(smeared, across, down, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT)
+        dimmed = cv.split(_dim(mirrored, self.reflectance))
+        size = self.cover.shape
+        own = masked_means(
+            _planes(result, size), self.cover * self.cover, max(size) * _REFLECTION.kept_detail
+        )
+        for plane, new, old in zip(map(band.crop, (result.luma, *result.chroma)), dimmed, own, strict=True):
+            add_resized(plane, _REFLECTION.opacity * cover * (new - band.crop(old)), out=plane)
+
+
+def find_mirror(small: Plane, above: Plane, water: Plane, height: int) -> Mirror | None:
+    """The mirror in a frame of this height; None if the water is too dark.
 
     Args:
         small: the source as RGB, [h, w, 3].
@@ -107,14 +139,12 @@ def reflect(result: Canvas, small: Plane, sky: Canvas, above: Plane, water: Plan
     reflectance = bright / (float(luma[above >= above.max() / 2].mean()) + _FLARE)
     cover = water * smoothstep(luma / bright, *_REFLECTION.shows)
     cover *= smoothstep(reflectance, *_WATER.reflectance)
-
-    painted = _planes(sky, water.shape)
-    mirrored = _dim(_mirror(cv.merge(painted), shape, _ripples(luma)), reflectance)
-    own = masked_means(
-        _planes(result, water.shape), cover * cover, max(water.shape) * _REFLECTION.kept_detail
-    )
-    for plane, new, old in zip((result.luma, *result.chroma), cv.split(mirrored), own, strict=True):
-        add_resized(plane, _REFLECTION.opacity * cover * (new - old), out=plane)
+    if not cover.any():
+        return None
+    across, down = _flip(shape, _ripples(luma))
+    lowest = abs(down[cover > 0]).max() + _REFLECTION.smear_px
+    is_mirrored = np.arange(len(cover))[:, None] <= lowest
+    return Mirror(cover, reflectance, across, down, RowBand.around(is_mirrored, height))
 
 
 def _ripples(luma: Plane) -> Plane:
@@ -125,8 +155,8 @@ def _ripples(luma: Plane) -> Plane:
     return np.asarray(_REFLECTION.ripple_shift * len(luma) * ripples.clip(-limit, limit))
 
 
-def _mirror(sky: Plane, water: Plane, ripples: Plane) -> Plane:
-    """Flip the sky about the water's far shore."""
+def _flip(water: Plane, ripples: Plane) -> tuple[Plane, Plane]:
+    """Each pixel's column and row when flipped about the water's far shore."""
     height, width = water.shape
     below_shore = np.maximum.accumulate(smoothstep(water.mean(1), *_WATER.far_shore))
     axis = height * (1 - float(below_shore.mean()))
@@ -134,8 +164,7 @@ def _mirror(sky: Plane, water: Plane, ripples: Plane) -> Plane:
     depth = (np.arange(height, dtype=np.float32) + 1 - axis) * min(1.0, axis / (height - axis + 1))
     across = np.arange(width, dtype=np.float32) + ripples
     down = (axis - depth)[:, None] + ripples
-    smeared = cv.blur(sky, (1, _REFLECTION.smear_px))
-    return np.asarray(cv.remap(smeared, across, down, cv2.INTER_LINEAR, borderMode=cv2.BORDER_REFLECT))
+    return across, down
 
 
 def _dim(mirrored: Plane, reflectance: float) -> Plane:
