@@ -138,8 +138,11 @@ def test_an_interrupted_stage_is_resumed_and_the_ones_before_are_not(toy: Recipe
 
 
 @pytest.mark.slow
-def test_the_smoke_preset_keeps_the_image(toy, tmp_path):
-    run(replace(load_recipe(Recipe, preset("smoke")), photos=toy.photos, anime=toy.anime), tmp_path / "out")
+def test_the_smoke_preset_keeps_the_image(toy, tmp_path, monkeypatch):
+    for name in "stylize", "compare":  # the other chains make the clip
+        monkeypatch.setattr(evaluate, name, lambda *_, **__: None)
+    recipe = load_recipe(Recipe, preset("smoke"), ["crops=8"])
+    run(replace(recipe, photos=toy.photos, anime=toy.anime), tmp_path / "out")
     rows = json.loads((tmp_path / "out" / "figures.json").read_text())["sets"]
     assert next(row["contrast"] for row in rows if row["name"] == "lite") > 0.6
 
@@ -379,5 +382,5 @@ def test_the_summary_says_how_close_the_style_came_and_what_to_run(kd, verdict, 
     text = "\n".join(summarize(Recipe(anime=Path("my art")), tmp_path))
     assert "colours: 60 % closer" in text and f"overall look: {verdict}" in text
     assert "cut short: lite (50 of 200 steps)" in text
-    assert "--minutes 6\n" in text  # four minutes, a fifth more for the report, and the spare time
+    assert "--set minutes=none" in text and not load_recipe(Recipe, preset("quick"), ["minutes=none"]).minutes
     assert ("scenivid styles learn 'my art'" in text) == ("%" not in verdict)

@@ -37,7 +37,7 @@ from scenivid.training.run.image_record import (
     read_record,
     write_record,
 )
-from scenivid.training.run.log import read_log
+from scenivid.training.run.log import last_step
 from scenivid.training.run.loop import Progress
 from scenivid.training.run.out_of_memory import suggest_smaller_settings
 from scenivid.training.run.prerequisites import RequiredWeights, fetch_weights, open_if_present
@@ -153,8 +153,6 @@ def run(
         _plan(recipe, recipes, out)
         return out / "chain.html"
     _check_report_inputs(recipe)
-    for folder in (recipe.photos, recipe.anime):  # the first stage reads only one of them
-        scan(folder)
     world = open_world()
     _check_images(recipe, out, writes=world.rank == 0)
     if world.rank == 0:
@@ -168,6 +166,8 @@ def run(
         )
     recipes = {name: _resumed_recipe(name, recipes[name], out) for name in recipes}
     fetch_weights(weights_of({name: recipes[name] for name in recipes if not state.finished(name)}))
+    for folder in (recipe.photos, recipe.anime):  # the first stage reads only one of them
+        scan(folder)
     shares = {name: share for name, share in asdict(recipe.shares).items() if name in (*recipes, "page")}
     steps = {stage: steps_of(stage_recipe) for stage, stage_recipe in recipes.items()}
     for number, (stage, stage_recipe) in enumerate(recipes.items()):
@@ -177,6 +177,7 @@ def run(
         left = None if minutes is None else state.minutes_left(stage, shares, minutes)
         limit = f", at most {left:.1f} minutes" if left is not None else ""
         _log.info("stage %d of %d: %s%s", number + 1, len(recipes), stage, limit)
+        steps |= {name: last_step(out / name) for name in recipes if state.finished(name)}
         state.begin()
         try:
             with suggest_smaller_settings(stage_recipe, f"{table_of(stage, stage_recipe)}."):
@@ -218,18 +219,19 @@ def _check_images(recipe: Recipe, out: Path, writes: bool) -> None:
 
     A stage without a record is compared with the folders in its recipe.toml, and gets one if `writes` is set.
     """
-    digest, unrecorded = cache(fingerprint), {}
+    digest = cache(fingerprint)
+    unrecorded: dict[str, dict[str, str]] = {}
     for stage, current in stage_recipes(recipe, out).items():
-        saved, log = out / stage / "recipe.toml", out / stage / "log.jsonl"
+        saved = out / stage / "recipe.toml"
         folders = image_folders(current)
         folders = {role: path for role, path in folders.items() if path in (recipe.photos, recipe.anime)}
-        if not (folders and saved.is_file() and log.is_file() and read_log(log)):
+        if not (folders and saved.is_file() and last_step(out / stage)):
             continue
         if not (recorded := read_record(out / stage)):
             earlier = folders | image_folders(load_recipe(type(current), saved))
             recorded = unrecorded[stage] = {role: digest(earlier[role]) for role in folders}
         for role, folder in folders.items():
-            if recorded.get(role) != digest(folder):
+            if role in recorded and recorded[role] != digest(folder):
                 raise ConfigError(
                     f"{out / stage} was trained on other images than those now in {folder}; choose another "
                     "--out, or restore the images"
@@ -280,7 +282,7 @@ def _stage_progress(
     minutes: float | None,
     progress: Callable[[Progress], None] | None,
 ) -> Callable[[Progress], None]:
-    """Wrap `progress` to report a stage as part of the chain. Steps skipped for time count as done."""
+    """Wrap `progress` to report a stage as part of the chain."""
     earlier_steps = sum(list(steps.values())[: list(steps).index(stage)])
 
     def report(update: Progress) -> None:

@@ -11,7 +11,7 @@ from typing import Any
 
 from scenivid.machine.shell import format_command
 from scenivid.training.chain.recipe import DISTILLATION, Recipe, stage_recipes, steps_of
-from scenivid.training.run.log import read_log
+from scenivid.training.run.log import last_step
 from scenivid.training.run.saved_recipe import with_saved_settings
 
 FIGURES_FILE = "figures.json"
@@ -29,8 +29,6 @@ _STANDARD_ERRORS = 2
 """A smaller change of the kernel distance may come from the choice of crops."""
 _COLOUR_TOLERANCE = 0.005
 """A change of the colour distance that is too small to see: about one 8-bit level, in Oklab units."""
-_SPARE_TIME = 1.2
-"""Factor on a suggested time limit, since the speed of a machine varies."""
 
 
 @dataclass(frozen=True)
@@ -73,10 +71,8 @@ def read_stages(recipe: Recipe, out: Path, seconds: Mapping[str, float]) -> list
     """Read from the logs how many steps each stage did, given the time spent on each."""
     stages = []
     for name, planned in stage_recipes(recipe, out).items():
-        path = out / name / "log.jsonl"
-        log = read_log(path) if path.exists() else []
         steps = steps_of(with_saved_settings(planned, out / name))
-        stages.append(StageResult(name, int(log[-1]["step"]) if log else 0, steps, seconds[name]))
+        stages.append(StageResult(name, last_step(out / name), steps, seconds[name]))
     return stages
 
 
@@ -112,28 +108,20 @@ def summarize(recipe: Recipe, out: Path) -> list[str]:
     lines = [f"the trained style is {style}", *(distance.describe() for distance in distances)]
     if short := [stage for stage in stages if stage.step < stage.steps]:
         counts = ", ".join(f"{stage.name} ({stage.step:,} of {stage.steps:,} steps)" for stage in short)
-        minutes = _estimate_minutes(recipe, stages)
         lines.append(f"cut short: {counts}")
-        lines.append(f"to run every step, repeat the command with another --out and --minutes {minutes}")
+        lines.append(
+            "to run every step, use another --out and no time limit: --set minutes=none, and no --minutes"
+        )
     else:
         lines.append("every stage ran all of its steps")
     if recipe.name == "smoke":
         lines.append("`smoke` only checks the setup: to learn a style, use --preset quick and another --out")
     elif not all(distance.is_closer for distance in distances):
         learn = ["styles", "learn", str(recipe.anime), "--photos", str(recipe.photos), "--name", "mine"]
-        lines.append(f"for a closer match, try a larger --preset, or: {format_command(learn)}")
+        if not short:
+            lines.append("to train for longer, use a larger --preset and another --out")
+        lines.append(f"to fit the palette and outlines directly: {format_command(learn)}")
     stylize = ["stylize", "in.mp4", "out.mp4", "--style", str(style)]
     if describe_lost_image(figures["sets"]):
         return [*lines, "the style is unusable: the warning above says why"]
     return [*lines, f"to try the style: {format_command(stylize)}"]
-
-
-def _estimate_minutes(recipe: Recipe, stages: Sequence[StageResult]) -> int:
-    """The time limit at which each stage's share suffices for all its steps, at the measured speed."""
-    shares = vars(recipe.shares)
-    later_shares, needed_s = recipe.shares.page, 0.0
-    for stage in reversed(stages):  # each stage gets its share of what the earlier ones have left
-        full_s = stage.seconds * stage.steps / max(stage.step, 1)
-        later_shares += shares[stage.name]
-        needed_s = max(needed_s + full_s, full_s * later_shares / shares[stage.name])
-    return math.ceil(_SPARE_TIME * needed_s / 60)

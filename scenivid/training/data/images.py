@@ -105,7 +105,8 @@ def read_each(entries: Iterable[ImageEntry], read: Callable[[ImageEntry], T]) ->
     Raises:
         DataError: there are images, but none can be decoded.
     """
-    failed, any_read = None, False
+    failed: ImageEntry | None = None
+    any_read = False
     for entry in entries:
         try:
             result = read(entry)

@@ -67,6 +67,12 @@ def read_log(path: Path) -> list[dict[str, float]]:
     return lines
 
 
+def last_step(out: Path) -> int:
+    """The last step that the run in `out` has logged; 0 if there is none."""
+    log = read_log(out / "log.jsonl") if (out / "log.jsonl").is_file() else []
+    return int(log[-1]["step"]) if log else 0
+
+
 def grid(rows: Sequence[Tensor], gap: int = 2) -> Tensor:
     """Arrange images of equal size on a white background, one tensor per row.
 
