@@ -79,7 +79,7 @@ def open_lockstep(videos: Sequence[Path], window: Window) -> Iterator[LockstepRe
             if not _has_same_shape(first, reader.info):
                 raise DataError(
                     f"{reader.info.path} is {reader.info.width}×{reader.info.height} but {first.path} is "
-                    f"{first.width}×{first.height}: crop or scale one of them to the aspect ratio of the other"
+                    f"{first.width}×{first.height}: crop or scale them to the same aspect ratio"
                 )
         counts = [(reader.frames, reader.info.path) for reader in readers if reader.frames is not None]
         shortest, longest = min(counts, default=(0, Path())), max(counts, default=(0, Path()))

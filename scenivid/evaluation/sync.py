@@ -45,6 +45,8 @@ _MAX_OFFSET = 24
 """Frames that are searched in each direction."""
 _MIN_GAIN = 0.02
 """Share of the mismatch between the videos' edges that an offset must remove."""
+_MIN_EVIDENCE = 1.5
+"""That share times the frames that agree. Over a few frames, most pans are steady enough to mislead."""
 _MIN_AGREEMENT = 0.85
 """Weighted share of the frames that must match best at the same offset."""
 _TIE = 0.99
@@ -126,16 +128,15 @@ class SyncChecker:
         best = np.nanmax(gains, 1)
         # Repeated frames have no weight: in animation on twos, they are late by design.
         changes = np.array([one.change for one in self._samples])
-        support = {}
+        support: dict[int, float] = {}
         for offset in range(1 - _MAX_OFFSET, _MAX_OFFSET):
             voters = (changes > 0) & np.isfinite(gains[:, [offset - 1, offset, offset + 1]]).all(1)
             weights, gain = changes[voters], gains[voters, offset]
             agrees = gain > _TIE * best[voters]
-            if (
-                agrees.sum() >= _MIN_FRAMES
-                and weights @ agrees >= _MIN_AGREEMENT * weights.sum()
-                and weights @ gain >= _MIN_GAIN * weights @ (1 - similarities[voters, 0])
-            ):
+            if agrees.sum() < _MIN_FRAMES or weights @ agrees < _MIN_AGREEMENT * weights.sum():
+                continue
+            mismatch = weights @ (1 - similarities[voters, 0]) + _EPSILON
+            if weights @ gain / mismatch >= max(_MIN_GAIN, _MIN_EVIDENCE / agrees.sum()):
                 support[offset] = weights @ agrees
         if not support:
             return None

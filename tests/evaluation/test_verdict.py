@@ -65,6 +65,7 @@ def test_a_frozen_or_blank_part_is_found_despite_codec_noise(kind, first, last):
         pytest.param(SOURCE, STYLED + 20 * NOISE, id="flickering"),
         pytest.param(SOURCE, STYLED[TIMES // 2 * 2], id="twos"),
         pytest.param(SOURCE, STYLED[TIMES // 4 * 4], id="fours"),
+        pytest.param(SOURCE, STYLED[np.maximum(TIMES - 1 - TIMES // 10, 0)], id="displaced in a slowing pan"),
         pytest.param(STILL + 2 * NOISE, STILL, id="static"),
         pytest.param(STILL * FADE, STILL * FADE, id="static fade"),
         pytest.param(SOURCE * FADE, 255 * (SOURCE * FADE > 128), id="clipped fade"),
