@@ -117,5 +117,7 @@ def violations(page: sync_api.Page) -> list[tuple[str, str]]:
     """What axe-core holds against the page, and where."""
     from axe_playwright_python.sync_playwright import Axe
 
+    # axe doesn't check the contrast of text over a gradient, such as the panel's scroll shadow.
+    page.locator(".options").evaluate_all("boxes => boxes.forEach(box => (box.style.background = 'none'))")
     found = Axe().run(page).response["violations"]
     return [(one["help"], node["html"]) for one in found for node in one["nodes"]]

@@ -142,7 +142,7 @@ def test_a_job_started_during_an_upload_uses_the_options_of_that_moment(
     page.get_by_role("radio", name="gouache").check()
     first(page, held).continue_()
     page.unroute("**/api/uploads/*")
-    expect(page.locator(".card")).to_contain_text("walk.mp4 cel")
+    expect(page.locator(".card")).to_contain_text("walk-cel.mp4 cel")
 
 
 def test_the_browsers_own_copy_may_load_later_than_its_upload(page: sync_api.Page, clip: Path) -> None:

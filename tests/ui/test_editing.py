@@ -87,11 +87,16 @@ def test_the_preview_comes_before_the_tiles_and_says_while_it_is_provisional(pag
     first(page, held)
     page.wait_for_timeout(3300)  # longer than tiles are delayed anyway
     assert not any(tiles)
+    waiting, status = page.locator(".tiles [aria-busy=true]"), page.locator(".field-tiles > .quiet")
+    expect(waiting).to_have_count(count := page.locator(".tiles canvas").count())
+    expect(status).to_have_text(f"Rendering previews: {count} left")
+    shot(page, f"waiting-tiles-{page.viewport_size['width']}")
     held[0].fulfill(response=held.pop().fetch(), headers={"Scenivid-Lead-In": "0.4"})
     expect(page.locator(".stage .status")).to_have_text("Sky and light are provisional · 40 %")
     first(page, held).continue_()
     page.locator(".stage .status").wait_for(state="detached")
-    page.locator(".tiles [data-ready]").first.wait_for()
+    expect(page.locator(".tiles [data-ready]")).to_have_count(count)
+    expect(waiting.or_(status)).to_have_count(0)
 
 
 def test_choices_for_tapped_faces_reach_the_preview_and_the_job(page, clip, monkeypatch):

@@ -43,7 +43,7 @@ def test_a_filmmaker_compares_two_styles_and_renders_a_part_with_one(
     paint(page)
     page.get_by_role("radio", name="gouache").check()
     expect(page.locator("#start")).to_be_visible()  # which isn't painted yet
-    page.get_by_role("button", name="Open: walk.mp4").click()
+    page.get_by_role("button", name="Open: walk-cel.mp4").click()
     expect(kept).to_be_checked()  # as it was painted
     expect(page.locator(".actions")).to_have_attribute("data-state", "done")
 

@@ -43,6 +43,16 @@ def test_a_job_is_a_run_of_the_command_line_that_can_be_resumed(
     )
 
 
+def test_each_result_of_a_user_has_its_own_name(
+    tmp_path: Path, source: SourceFile, children: FakeChildren
+) -> None:
+    queue = make_service(tmp_path, children).queue
+    jobs = [queue.submit(user, source, Choices("cel")) for user in ("other", "me", "me")]
+    queue.remove("me", jobs[-1].id, undo=True)
+    jobs.append(queue.submit("me", source, Choices("cel")))
+    assert [job.result for job in jobs] == ["in-cel.mp4", "in-cel.mp4", "in-cel-2.mp4", "in-cel-3.mp4"]
+
+
 def test_twenty_jobs_at_once_are_done_in_order_one_at_a_time(
     service: UiService, source: SourceFile, children: FakeChildren
 ) -> None:

@@ -6,7 +6,7 @@ from collections import defaultdict
 from urllib.parse import parse_qs
 
 import pytest
-from pages import SCREENS, bring, first, needs_browser, paint, saved, sync_api, until, violations
+from pages import SCREENS, bring, first, needs_browser, paint, saved, shot, sync_api, until, violations
 from PIL import Image
 from servers import h264_clip
 
@@ -94,6 +94,23 @@ def test_the_suggested_frame_is_copied_with_an_example_and_its_keyframe_can_be_m
     button(page, "Compare keyframe 1 with its frame").click()
     button(page, "Move it one frame earlier").click()
     assert propagated_times(page, requests) == [0.041, 0.25, 0.541, 0.833]
+
+
+def test_a_repair_is_offered_in_view_on_small_screens_and_gets_its_own_name(page, tmp_path):
+    open_panel(page, tmp_path)
+    bring_back(page)
+    paint(page)
+    for width, height in (390, 844), (844, 390), (1366, 768), (1366, 640):
+        page.set_viewport_size({"width": width, "height": height})
+        shot(page, f"repair-{width}x{height}")
+        for control in page.locator(".next"), page.get_by_role("link", name="Save video"):
+            expect(control).to_be_in_viewport(ratio=1)
+    page.locator(".next").click()
+    expect(button(page, "Copy frame")).to_be_in_viewport(ratio=1)
+    bring_back(page, "red", 0.375)
+    paint(page)
+    expect(page.locator(".card strong")).to_have_text(["in-painted-2.mp4", "in-painted.mp4"])
+    expect(page.locator(".card")).to_contain_text(["Keyframes: 3", "Keyframes: 2"])
 
 
 def test_a_stray_image_and_a_removal_are_undone_and_the_comparison_follows(page, tmp_path):

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.errors import ConfigError, InputError, ScenividError, one_line
+from scenivid.ui.archive import unique_names
 from scenivid.ui.choices import NO_FILES, PAINTED, Choices, Files
 from scenivid.ui.sources import SourceFile
 from scenivid.ui.storage import new_id, strip_folders
@@ -71,12 +72,14 @@ class Queue(ChildRunner):
             user_jobs = [job for job in self._jobs.values() if job.user == user]
             if sum(job.state == "queued" for job in user_jobs) >= MAX_QUEUED:
                 raise ConfigError(f"{MAX_QUEUED} jobs are waiting already: cancel some first")
-            number = max((job.number for job in [*user_jobs, *self.removed(user)]), default=0) + 1
+            earlier = [*user_jobs, *self.removed(user)]
+            number = max((job.number for job in earlier), default=0) + 1
             if source.duration is not None and (choices.start or 0) >= source.duration:
                 raise ConfigError(f"start is beyond the end of {source.title} ({source.duration:.1f} s)")
+            name = unique_names([*{job.result for job in earlier}, result_name(source, choices)])[-1]
             job = UiJob(
                 new_id(), user, number, source.name, source.path, source.title, source.still, choices,
-                result_name(source, choices), self._clock(), pictures=keyframes, files=dict(files),
+                name, self._clock(), pictures=keyframes, files=dict(files),
                 propagation_seconds=read_propagation_time(source.path, choices) if keyframes else 0.0,
             )  # fmt: skip
             return self._update(job)

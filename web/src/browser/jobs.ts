@@ -15,6 +15,7 @@ export class Jobs {
   private removed: Job | null = null;
   private running: { id: string; began: number; estimated: number | null; cancelled: boolean } | null = null;
   private count = 0;
+  private readonly names = new Set<string>();
   private readonly worker: () => Promise<Client>;
   private readonly estimate: (source: string, options: Options) => Promise<Required<Estimate>>;
 
@@ -72,7 +73,10 @@ export class Jobs {
       if (running.cancelled) throw new DOMException("cancelled", "AbortError");
       Object.assign(running, { began: performance.now(), estimated: seconds });
       const blob = await worker.render(id, source.id, { ...options, quality });
-      const name = `${source.title.replace(/\.[^.]*$/, "")}-${options.style}.${source.isImage ? "png" : "mp4"}`;
+      const name = this.claimName(
+        `${source.title.replace(/\.[^.]*$/, "")}-${options.style}`,
+        source.isImage ? "png" : "mp4",
+      );
       const url = URL.createObjectURL(new File([blob], name, { type: source.isImage ? "image/png" : "video/mp4" }));
       const notes = [`${width} × ${height}`, ...(source.isImage ? [] : [t(`quality_${quality}`)])].map(text => ({
         text,
@@ -87,6 +91,14 @@ export class Jobs {
     }
     this.running = null;
     this.update(id, running.cancelled ? {} : { ...outcome, latest: undefined });
+  }
+
+  /** Numbers the names that repeat: a.mp4, a-2.mp4. */
+  private claimName(stem: string, extension: string): string {
+    let name = `${stem}.${extension}`;
+    for (let n = 2; this.names.has(name); n++) name = `${stem}-${n}.${extension}`;
+    this.names.add(name);
+    return name;
   }
 
   private find(id: string): Job {

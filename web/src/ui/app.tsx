@@ -16,6 +16,7 @@ import { optionHint, sheetOpen, Sidebar } from "./options.tsx";
 import { choosingFaces, togglePlayback } from "./playback.ts";
 import { removed, Results } from "./results.tsx";
 import { RoundTripTasks } from "./round-trip.ts";
+import { NextKeyframe } from "./single-frame.tsx";
 import { aspectRatio, notes, Stage } from "./stage.tsx";
 import { backend, cameraOpen, clip, clips, connect, failure, jobs, options, report, source } from "./state.ts";
 import { load, store } from "./storage.ts";
@@ -145,6 +146,7 @@ function Editor() {
       </div>
       <div class="sidebar">
         <Sidebar />
+        <NextKeyframe />
         {cameraOpen.value ? <CameraActions /> : <Actions />}
       </div>
       {backend.keyframes && <RoundTripTasks />}

@@ -102,16 +102,19 @@ export function Choice({ class: kind = "chip", title, name, checked, onChange, c
 export function Group({
   label,
   class: kind = "row",
+  status,
   children,
 }: {
   label: string;
   class?: string;
+  status?: ComponentChildren;
   children: ComponentChildren;
 }) {
   const id = useId();
   return (
     <div class={`field field-${kind}`} role="group" aria-labelledby={id}>
       <strong id={id}>{label}</strong>
+      {status}
       <div class={kind}>{children}</div>
     </div>
   );

@@ -138,6 +138,12 @@ export function Sidebar() {
   );
 }
 
+const blankTiles = signal(0);
+
+function TileProgress() {
+  return blankTiles.value ? <span class="quiet">{t("previews_left", { n: blankTiles.value })}</span> : null;
+}
+
 function Styles() {
   const now = previewOptions.value,
     { sky, glow, faces, face_strength, only, mask, like } = now;
@@ -172,12 +178,12 @@ function Styles() {
   }, [now.style, preset?.id, source.value?.isImage]);
   const tile = (name: string, changes: Partial<Options>, checked: boolean, title = name, more = {}) => (
     <Choice class="tile" name="style" title={title} checked={checked} onChange={() => setOptions(changes)}>
-      <Thumbnail options={{ ...base, ...changes, ...more }} />
+      <Thumbnail options={{ ...base, ...changes, ...more }} counter={blankTiles} />
       <span>{name}</span>
     </Choice>
   );
   return (
-    <Group label={t("style")} class="tiles">
+    <Group label={t("style")} class="tiles" status={<TileProgress />}>
       {capabilities.value.styles.map(({ name, nonCommercial }, index, all) =>
         tile(
           styleName(name),

@@ -16,6 +16,7 @@ const MAIN_METRICS = ["e_warp", "e_warp_8", "e_warp_over_source", "tof", "sharpn
 /** The job that was deleted last, which can be restored. */
 export const removed = signal<Job | null>(null);
 const focus = (element: HTMLElement | null) => element?.focus();
+const titleOf = ({ result, source }: Job) => result?.name ?? source.title;
 
 export function Results() {
   const done = jobs.value.filter(({ state }) => state === "done"),
@@ -30,7 +31,7 @@ export function Results() {
       </div>
       {last && (
         <p key={last.id} role="status">
-          {t("deleted", { title: last.source.title })}{" "}
+          {t("deleted", { title: titleOf(last) })}{" "}
           <Button ref={focus} onClick={undo}>
             {t("undo")}
           </Button>
@@ -55,8 +56,10 @@ function Card({ job }: { job: Job }) {
     state,
     result,
     progress,
-    source: { title, isImage },
+    source: { isImage },
   } = job;
+  const title = titleOf(job),
+    keyframes = job.options.painted && t("keyframe_count", { n: job.options.painted.length });
   const error = useSignal<Failure | null>(null),
     measuring = useSignal<number | null>(null);
   /** Errors belong on the card: the stage may be out of sight. */
@@ -106,7 +109,7 @@ function Card({ job }: { job: Job }) {
       <div class="panel">
         <p>
           <strong>{title}</strong>{" "}
-          <span class="quiet">{[styleName(job.options.style), ...facts].filter(Boolean).join(" · ")}</span>
+          <span class="quiet">{[styleName(job.options.style), keyframes, ...facts].filter(Boolean).join(" · ")}</span>
         </p>
         {isBusy(job) && <ProgressLine progress={progressOf(job)} />}
         <Alert error={error.value ?? job.error} onOffer={changes => attempt(() => retryWith(job, changes))} />

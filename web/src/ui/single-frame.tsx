@@ -7,7 +7,7 @@ import { frameOf } from "./keyframe-edits.ts";
 import { restingFrame, seek, within } from "./playback.ts";
 import { openTrip } from "./round-trip.ts";
 import { SendImage } from "./send-image.tsx";
-import { backend, clip, frame, rangeOf, stageOptions, timeOf, trip, updateTrip } from "./state.ts";
+import { backend, clip, frame, rangeOf, source, stageOptions, timeOf, trip, updateTrip } from "./state.ts";
 import { Thumbnail } from "./thumbnail.tsx";
 
 /** Saved frames whose times are remembered. */
@@ -66,9 +66,18 @@ export function FrameStep({ of }: { of: Source }) {
   );
 }
 
+/** The suggested repair. It is shown with the main button, because the end of the panel may be out of view. */
+export function NextKeyframe() {
+  const next = trip.value.open ? frameOf({ time: clip.value!.painted?.keyframes?.next ?? null }) : null;
+  return next === null ? null : (
+    <Button class="link next" onClick={() => repairAt(next)}>
+      {t("mark_next", { time: timecode(next, source.value!.rate) })}
+    </Button>
+  );
+}
+
 export function SaveFrame({ of }: { of: Source }) {
   const index = frame.value,
-    next = frameOf({ time: clip.value!.painted?.keyframes?.next ?? null }),
     shown = stageOptions.value;
   const hasResult = !shown.painted || within(index, rangeOf(shown, of));
   const link = (text: string, style?: Options) => (
@@ -83,13 +92,7 @@ export function SaveFrame({ of }: { of: Source }) {
   );
   return (
     <div class="single-frame">
-      {next === null ? (
-        <p class="quiet">{t("keyframe_single")}</p>
-      ) : (
-        <Button class="link next" onClick={() => repairAt(next)}>
-          {t("mark_next", { time: timecode(next, of.rate) })}
-        </Button>
-      )}
+      {!trip.value.paintings.length && <p class="quiet">{t("keyframe_single")}</p>}
       <div class="row">
         {link(t("keyframe_save"))}
         {hasResult && link(t("keyframe_save_stylized"), shown)}

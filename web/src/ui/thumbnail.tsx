@@ -1,6 +1,6 @@
 /** Small pictures of the current frame. They are rendered one at a time, in the order of the page. */
-import { computed } from "@preact/signals";
-import { useRef } from "preact/hooks";
+import { computed, type Signal, useSignal } from "@preact/signals";
+import { useLayoutEffect, useRef } from "preact/hooks";
 import { sleep, useLatest } from "./async.ts";
 import type { Options, Source } from "./backend.ts";
 import { cameraFrame, stream } from "./camera.tsx";
@@ -33,16 +33,29 @@ export function Thumbnail({
   of,
   frame,
   label,
+  counter,
 }: {
   options?: Options | null;
   of?: Source;
   frame?: number;
   label?: string;
+  /** Counts the thumbnails that wait for their first image. */
+  counter?: Signal<number>;
 }) {
   const canvas = useRef<HTMLCanvasElement>(null),
     subject = of ?? source.value;
   const at = subject ? timeOf(frame ?? restingFrame.value, subject) : 0;
-  const key = JSON.stringify([subject?.id ?? stream.value?.id, at, options, options && revision.value]);
+  const id = subject?.id ?? stream.value?.id;
+  const key = JSON.stringify([id, at, options, options && revision.value]);
+  /** The source for which an attempt has ended, even in failure. */
+  const settled = useSignal<string | undefined>(undefined);
+  const isWaiting = id !== undefined && settled.value !== id;
+  useLayoutEffect(() => void (settled.value = undefined), [id]);
+  useLayoutEffect(() => {
+    if (!counter || !isWaiting) return;
+    counter.value++;
+    return () => void counter.value--;
+  }, [isWaiting]);
   useLatest(
     signal =>
       inBackground(signal, async () => {
@@ -65,7 +78,7 @@ export function Thumbnail({
         );
         target.dataset.ready = key;
         image.close();
-      }),
+      }).then(() => (!signal.aborted || canvas.current?.dataset.ready) && (settled.value = id)),
     [key, delayMs.value],
     delayMs.value,
   );
@@ -74,6 +87,7 @@ export function Thumbnail({
       key={subject?.id}
       class="thumbnail"
       ref={canvas}
+      aria-busy={isWaiting}
       {...(label ? { role: "img", "aria-label": label } : { "aria-hidden": true })}
     />
   );
