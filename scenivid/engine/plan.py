@@ -13,8 +13,9 @@ from typing import Any, Literal
 
 import numpy as np
 
-from scenivid.anime.drawing.steps import REFERENCE_SIDE, DrawingOptions, scale_for
+from scenivid.anime.drawing.steps import DrawingOptions, scale_for
 from scenivid.effects.settings import Effects
+from scenivid.engine.inference_sizes import enlarged_size, inference_side, inference_size, is_layered
 from scenivid.engine.memory_budget import MemoryEstimate, choose_batch, estimate_memory
 from scenivid.engine.run_settings import RunSettings
 from scenivid.machine.cores import Threads, allocate_threads
@@ -23,26 +24,15 @@ from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.drawings import DrawingRates
 from scenivid.stages.analyse.key_frames import MAX_INTERVAL
 from scenivid.stages.analyse.stage import MotionPlan
-from scenivid.stages.finish.planes import size_for_inference
 from scenivid.stages.flatten import DrawingPlan
 from scenivid.stages.formats import FrameFormat
 from scenivid.stages.pipeline import QUEUE_DEPTH
 from scenivid.styles.bands import Bands, plan_bands
-from scenivid.styles.card import RESIZE_THRESHOLD, ModelCard
+from scenivid.styles.card import ModelCard
 from scenivid.styles.families import upscaled_size
 
-_DRAFT_SIDE = 360
-"""Largest shorter side at which a draft runs the model, in pixels."""
-_LAYERED_SIDES = {"draft": _DRAFT_SIDE, "standard": REFERENCE_SIDE, "best": 1080}
-"""The shorter side at which a drawing with layers runs the model, by `--quality`."""
-_SCENE_SIDE = 540
-"""Replaces the standard side for a video without drawn faces or sky, whose fine details need more pixels."""
 _LAYERED_EFFORTS = {"draft": Effort.SPARSE, "standard": Effort.SHARP, "best": Effort.SHARP}
-"""How thoroughly it estimates the flow."""
-_ENLARGED_SIDE = 540
-"""The shorter side to which such a drawing enlarges a smaller frame, whose fingers its pen would merge."""
-_MAX_ENLARGEMENT = 1.5
-"""With a larger factor, lines would be thinner than a pixel of the result."""
+"""How thoroughly a drawing with layers estimates the flow."""
 _FACE_EXPONENT = 3
 """The faces of a drawing with layers have the style's strength to this power, so they weaken first."""
 _DRAWING_RATES = {
@@ -288,46 +278,10 @@ def make_plan(
     )
 
 
-def is_layered(settings: RunSettings, card: ModelCard | None) -> bool:
-    """Whether the run is a drawing with layers: subjects are drawn as cels in front of a background."""
-    return card is not None and card.flats > 0 and settings.layers == "on"
-
-
 def needs_planes(settings: RunSettings) -> bool:
     """Whether the settings ask for something that only the plane backend can do, on any device."""
     interval = settings.interpolate if isinstance(settings.interpolate, int) else 1
     return _needs_planes(settings, settings.consistency, interval)
-
-
-def inference_side(
-    settings: RunSettings, preferred: int | None, card: ModelCard | None, still: bool = False
-) -> int | None:
-    """The shorter side for `--inference-size auto`, given the model's preference; None for the frame's."""
-    if is_layered(settings, card):
-        effects = settings.effects
-        if settings.quality == "standard" and not (still or effects.faces or effects.sky):
-            return _SCENE_SIDE
-        return _LAYERED_SIDES[settings.quality]
-    return min(preferred or _DRAFT_SIDE, _DRAFT_SIDE) if settings.quality == "draft" else preferred
-
-
-def inference_size(settings: RunSettings, size: tuple[int, int], auto: int | None) -> tuple[int, int]:
-    """Height and width at which frames of this size are stylized; `auto` is from `inference_side`."""
-    side = settings.inference_size
-    return size_for_inference(*size, side if isinstance(side, int) else None if side == "full" else auto)
-
-
-def enlarged_size(
-    settings: RunSettings, size: tuple[int, int], card: ModelCard | None
-) -> tuple[int, int] | None:
-    """The inference size of frames that are too small for a drawing with layers; None for any others."""
-    if not is_layered(settings, card) or settings.inference_size != "auto" or settings.quality == "draft":
-        return None
-    factor = min(_ENLARGED_SIDE / min(size), _MAX_ENLARGEMENT)
-    if factor <= RESIZE_THRESHOLD:
-        return None
-    height, width = (2 * round(side * factor / 2) for side in size)
-    return height, width
 
 
 def _scale_with_strength(settings: RunSettings, model: ModelFacts) -> tuple[float, Effects]:

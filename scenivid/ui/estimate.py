@@ -10,8 +10,8 @@ from math import prod
 from pathlib import Path
 from typing import Any
 
+from scenivid.engine.inference_sizes import enlarged_size, inference_side, inference_size
 from scenivid.engine.output_size import output_shape
-from scenivid.engine.plan import enlarged_size, inference_side, inference_size
 from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ScenividError

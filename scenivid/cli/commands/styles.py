@@ -103,7 +103,7 @@ def info(name: str, as_json: bool) -> None:
 
 def _default_inference_size(name: str, card: ModelCard) -> int | str | None:
     """The `--inference-size` of a run without options. A style file can change that of its model."""
-    from scenivid.engine.plan import inference_side
+    from scenivid.engine.inference_sizes import inference_side
     from scenivid.engine.run_settings import RunSettings
     from scenivid.engine.settings import StylizeSettings
     from scenivid.errors import ConfigError
