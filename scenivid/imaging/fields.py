@@ -163,9 +163,9 @@ def dilate(x: Any, side: int) -> Any:
     return pool(pool(x, (side, 1), 1, (side // 2, 0)), (1, side), 1, (0, side // 2))
 
 
-def close(x: _Field, side: int) -> _Field:
-    """Morphological closing of one channel: fill the dips that are narrower than `side`, which is odd."""
-    return cast(_Field, -dilate(-dilate(x, side), side))
+def erode(x: _Field, side: int) -> _Field:
+    """The minimum, as `dilate`."""
+    return cast(_Field, -dilate(-x, side))
 
 
 @keeps_type

@@ -8,12 +8,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 from scenivid.anime.drawing.colours import Reduced
-from scenivid.anime.drawing.directions import Direction, structure
-from scenivid.anime.drawing.layers import Layers
+from scenivid.anime.drawing.directions import Direction, structure, tangent
+from scenivid.anime.drawing.layers import FLOOR, Layers
+from scenivid.anime.drawing.pencil import Edges
 from scenivid.anime.drawing.regions import HAZE, Regions, TextureMask
 from scenivid.anime.drawing.surfaces import Surfaces
-from scenivid.imaging.fields import Field, Value, coarse_blur, gaussian_filter, shrink, split
-from scenivid.imaging.pointwise import clip, lerp, pointwise, rise, smooth_rise
+from scenivid.imaging.fields import Field, Value, coarse_blur, dilate, erode, gaussian_filter, shrink, split
+from scenivid.imaging.pointwise import clip, lerp, maximum, minimum, pointwise, rise, smooth_rise, square
 
 _AIRBRUSH = 0.9
 """How far the blank and the blurred parts of the background become smooth gradients."""
@@ -22,44 +23,58 @@ _SHARP_AIRBRUSH = 0.4
 _AIRBRUSH_RANGES = (7.5,)
 _AIRBRUSH_BARRIER = 0.5
 """The blur that makes them."""
+_CRISP = 0.7
+"""The amount of sharpening."""
 _LINE_WINDOW = 7.0
 _UNDRAWN = (0.02, 0.0)
 """A sigma, and the coverage by sharp lines within it over which a part becomes blank."""
 _CEL_WINDOW = 3.0
 _BESIDE_CEL = (0.2, 0.05)
 """A blur of the matte, and its levels at which a line belongs to a cel, and to the background."""
-_INK_ON_FOLIAGE = 0.15
-"""Share of its opacity that a stroke keeps in a texture of the background."""
+_INK_ON_FOLIAGE = 0.35
+"""How far a texture of the background counts as solid. A stroke keeps the square of that."""
 _INK_OFF_EDGES = 0.1
-"""The same where it leaves the image's edges. The model rounds corners, which would make buildings melt."""
-_INK_ON_PALE = 0.15
-_PALE = (0.35, 0.58)
-"""The same on clouds and distant hills, which have no outlines, and the luma over which they begin."""
-_FAINT = (0.03, 0.01)
+"""What it keeps off the image's edges. The model rounds corners, which would make buildings melt."""
+_PALE = (0.3, 0.5)
+"""The least luma nearby over which clouds and distant hills begin, which have no outlines."""
+_FAINT = (0.035, 0.012)
 """The squared slope of the lightness over which a pale edge becomes one of theirs, and not a building's."""
 _ALIGNED = (0.4, 0.85)
 """Cosine of twice the angle between a line and those edges, over which it comes to follow them."""
-_EDGE_WINDOW = 3.0
+_PENCIL_ON_SOFT = 0.55
+"""Share of a pencil line that remains on foliage and pale things, for branches and white walls."""
+_STRAIGHT = (0.1, 0.5)
+"""The squared coherence over which edges get a pencil line."""
+_EDGE_WINDOW = 2.0
 _NO_EDGE = 1e-4
 """Sigma of the image's structure tensor, and the squared slope below which it contradicts no line."""
 
 
 def paint_background(
     surfaces: Surfaces, image: Reduced, regions: Regions, along: Direction, focus: Value, layers: Layers
-) -> Surfaces:
+) -> tuple[Surfaces, Edges]:
     """Change the surfaces of the background. `along` is the sketch's, and `focus` is from `measure_focus`."""
     smooth = regions.barriers.blur(image.lightness, _AIRBRUSH_RANGES, _AIRBRUSH_BARRIER)
     apart = rise(coarse_blur(layers.cel, _CEL_WINDOW), _BESIDE_CEL)
     drawn = coarse_blur(_background_ink(image.line, focus, apart), _LINE_WINDOW)
     lit, depth, flatness = _airbrush(surfaces, smooth, drawn, focus, regions.texture, layers)
-    edges = gaussian_filter(shrink(structure(image.lightness)), _EDGE_WINDOW / 2, tail=2.0)
-    xx, xy, yy = split(edges)
-    opacity = _thin_ink(
-        surfaces.pen.opacity, _alignment(along, xx, xy, yy), apart, regions.texture, image.luma, xx + yy
-    )
-    return replace(
-        surfaces, lit=lit, depth=depth, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity)
-    )
+    tensor = gaussian_filter(shrink(structure(image.lightness)), _EDGE_WINDOW / 2, tail=2.0)
+    xx, xy, yy = split(tensor)
+    solid = _find_solid(xx + yy, erode(shrink(image.luma), 3), regions.texture)
+    opacity = _thin_ink(surfaces.pen.opacity, _alignment(along, xx, xy, yy), apart, solid)
+    pen = replace(surfaces.pen, opacity=opacity)
+    painted = replace(surfaces, lit=lit, depth=depth, flatness=flatness, pen=pen)
+    return painted, _find_edges((xx, xy, yy), solid, focus)
+
+
+def sharpen_background(luma: Field, layers: Layers) -> Field:
+    """Narrow the edges of the paint. Each pixel stays within its neighbours' range, so no halo forms."""
+    return _steepen(luma, erode(luma, 3), dilate(luma, 3), layers.background)
+
+
+@pointwise
+def _steepen(luma: Field, low: Field, high: Field, share: Field) -> Field:
+    return minimum(maximum(luma + _CRISP * share * (luma - (low + high) / 2), low), high)
 
 
 @pointwise
@@ -93,9 +108,18 @@ def _alignment(along: Direction, xx: Field, xy: Field, yy: Field) -> Field:
 
 
 @pointwise
-def _thin_ink(
-    opacity: Field, alignment: Field, apart: Field, texture: TextureMask, luma: Field, edge: Field
-) -> Field:
-    kept = lerp(1, _INK_ON_FOLIAGE, texture.merging) * lerp(_INK_OFF_EDGES, 1, alignment)
-    kept = kept * lerp(1, _INK_ON_PALE, rise(luma, _PALE) * rise(edge, _FAINT))
-    return opacity * lerp(1, kept, apart)
+def _find_solid(slope: Field, darkest: Field, texture: TextureMask) -> Field:
+    """1 on things that have outlines, unlike foliage and clouds."""
+    return lerp(1, _INK_ON_FOLIAGE, texture.merging) * (1 - rise(darkest, _PALE) * rise(slope, _FAINT))
+
+
+@pointwise
+def _thin_ink(opacity: Field, alignment: Field, apart: Field, solid: Field) -> Field:
+    return opacity * lerp(1, square(solid) * lerp(_INK_OFF_EDGES, 1, alignment) + FLOOR, apart)
+
+
+@pointwise
+def _find_edges(tensor: tuple[Field, ...], solid: Field, focus: Value) -> Edges:
+    x, y = tangent(*tensor)
+    straight = rise(square(x) + square(y), _STRAIGHT)
+    return Edges((x, y), straight * lerp(_PENCIL_ON_SOFT, 1, solid) * focus)

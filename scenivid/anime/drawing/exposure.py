@@ -17,6 +17,7 @@ from scenivid.imaging.fields import (
     Value,
     box_filter,
     dilate,
+    erode,
     gaussian_filter,
     image_mean,
     resize_to,
@@ -250,7 +251,7 @@ def _find_titles(rgb: Field) -> Field:
     """1 around white lettering, at a coarse size: dense white strokes that belong to no larger white area."""
     levels = shrink(_grade_whites(tuple(split(rgb))), 2)
     cover, pale = split(resize_to(gaussian_filter(levels, 1.0), _TITLE_GRID))
-    solid = rise(-dilate(-cover, _TITLE_STROKE), _TITLE_SOLID)
+    solid = rise(erode(cover, _TITLE_STROKE), _TITLE_SOLID)
     strokes = cover * (1 - dilate(solid, 3 * _TITLE_STROKE))
     density = box_filter(strokes, _TITLE_STROKE)
     purity = box_filter(strokes, 3 * _TITLE_STROKE) / (box_filter(pale, 3 * _TITLE_STROKE) + 1e-4)

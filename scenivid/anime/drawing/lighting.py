@@ -8,7 +8,7 @@ from scenivid.anime.drawing.colours import Hue, to_lightness
 from scenivid.anime.drawing.exposure import Light
 from scenivid.anime.drawing.layers import ByLayer, Layers
 from scenivid.anime.drawing.tone import Levels
-from scenivid.imaging.fields import Field, close, shrink
+from scenivid.imaging.fields import Field, coarse_blur, dilate, erode, shrink
 from scenivid.imaging.pointwise import (
     clip,
     falloff,
@@ -35,25 +35,26 @@ _SHADOW = Tint(blue=0.08, red=0.0)
 """A flat shadow, for each unit of lightness that it takes away."""
 WARM_SHADOW = Tint(blue=0.005, red=0.05)
 """The same on skin and other warm colours of a cel, which blue would make grey."""
-_SHADE = Tint(blue=0.06, red=-0.022)
+_SHADE = Tint(blue=0.07, red=-0.03)
 """The darker parts of the background."""
-_GREEN_SHADE = Tint(blue=0.06, red=-0.06)
+_GREEN_SHADE = Tint(blue=0.09, red=-0.075)
 """The same on foliage, which turns teal; `_SHADE` would make olive grey."""
 _WARM_SHADE = Tint(blue=0.065, red=-0.004)
 """The same on warm colours, which turn violet; `_SHADE` would make wood olive."""
 _SUNLIGHT = Tint(blue=-0.024, red=0.014)
 """The brighter parts of the background, unless they are blue."""
 _SKYLIGHT = Tint(blue=0.042, red=-0.018)
-"""Greys of the background, since anime has few neutral ones."""
+"""Greys of the background and the shade of its whites, since anime has few neutral ones."""
 _BLACK = Tint(blue=0.45, red=-0.09)
-"""Black, for each unit of luma that it gains."""
+_BLUER_BLACK = 1.6
+"""Black, for each unit of luma that it gains, and the factor on that in the background."""
 _COMPLEXION = Tint(blue=-0.034, red=0.014)
 """Skin that dull light has made grey. Dark skin would turn olive."""
 _BLACK_HAIR = Tint(blue=0.018, red=0.007)
 """Black hair, whose lit tone would otherwise be a muddy grey."""
 
 # Tone and saturation.
-_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.27, skin=0.0, hair=0.3)
+_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.22, skin=0.0, hair=0.3)
 """Lift of the midtones in daylight, so that cels stand out."""
 _WHITES_LIFT = ByLayer(plain=0.0, background=0.0, cel=0.5, skin=0.0)
 """Further lift of pale clothes and fur, which are filmed grey and painted white."""
@@ -123,7 +124,11 @@ def relight(
     """
     luma = _restore_people(luma, _find_people(hue, layers), light.levels.weaken(amount))
     small = shrink(luma)
-    lift, ambient, hue = _design(small, close(shrink(small), _FEATURE), hue, shadow, layers, light, amount)
+    lights = dilate(shrink(small), _FEATURE)
+    surroundings = erode(lights, _FEATURE)
+    lift, ambient, hue = _design(
+        small, coarse_blur(lights, _FEATURE / 2), surroundings, hue, shadow, layers, light, amount
+    )
     return _brighten(luma, lift, ambient), hue
 
 
@@ -139,9 +144,19 @@ def _restore_people(luma: Field, share: Field, levels: Levels) -> Field:
 
 @pointwise
 def _design(
-    luma: Field, surroundings: Field, hue: Hue, shadow: Field, layers: Layers, light: Light, amount: float
+    luma: Field,
+    lights: Field,
+    surroundings: Field,
+    hue: Hue,
+    shadow: Field,
+    layers: Layers,
+    light: Light,
+    amount: float,
 ) -> tuple[Field, Field, Hue]:
-    """The lift of the midtones, the luma that is added, and the new hue."""
+    """The lift of the midtones, the luma that is added, and the new hue.
+
+    `lights` is the greatest luma nearby, and `surroundings` is the luma without narrow, dark features.
+    """
     warmth = hue.warmth
     saturation = hue.saturation
     greyness = falloff(saturation / _GREYISH)
@@ -162,6 +177,7 @@ def _design(
 
     foliage = rise(hue.blue, _YELLOWISH)
     warm_cel = maximum(warmth * layers.cel, layers.skin)
+    is_black = greyness * rise(warmth, _BROWN) * (1 - layers.skin)
     tints = (
         (_SHADOW, shadow * (1 - warm_cel)),
         (WARM_SHADOW, shadow * warm_cel),
@@ -170,7 +186,8 @@ def _design(
         (_WARM_SHADE, shade * warmth * (1 + greyness) / 2),
         (_SUNLIGHT, sun * rise(hue.blue, _YELLOWISH)),
         (_SKYLIGHT, (scenery - shade) * falloff(saturation / _NEUTRAL)),
-        (_BLACK, ambient * greyness * (1 - layers.skin) * rise(warmth, _BROWN)),
+        (_SKYLIGHT, layers.background * whites * rise(lights - luma, _FEATURE_CONTRAST)),
+        (_BLACK, ambient * lerp(is_black, _BLUER_BLACK, layers.background)),
         (_BLACK_HAIR, layers.hair * greyness * (1 - warmth) * rise(luma, _DARK_HAIR)),
         (_COMPLEXION, layers.skin * greyness * rise(hue.red, _REDDISH) * (1 - rise(luma, _DARK))),
     )

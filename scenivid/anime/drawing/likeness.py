@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from scenivid.anime.drawing.colours import to_lightness
+from scenivid.anime.drawing.colours import Hue, to_lightness
 from scenivid.anime.drawing.exposure import Light
 from scenivid.anime.drawing.layers import Layers
 from scenivid.anime.drawing.surfaces import Surfaces
-from scenivid.imaging.fields import Field, Value, coarse_blur, gaussian_filter, shrink
-from scenivid.imaging.pointwise import clip, falloff, lerp, pointwise, rise
+from scenivid.imaging.fields import Field, Value, coarse_blur, dilate, gaussian_filter, shrink
+from scenivid.imaging.pointwise import clip, falloff, lerp, pointwise, rise, square
 
 _SURROUND = 4.0
 _NEAR_SKIN = (0.05, 0.35)
@@ -31,6 +31,29 @@ _GRAIN_SIGMA = 0.9
 _FEATURE_SIGMA = 2.5
 _GRAIN = 0.025
 """The size up to which lost detail returns, and the contrast in luma below which it is grain or pores."""
+_FIGURE_SIGMA = 18.0
+_FIGURE_REACH = 9
+_NEAR_FIGURE = (0.45, 0.75)
+"""A blur of the cels, a window in the pixels of that blur, and its peak over which a figure is near."""
+_IN_FOCUS = (0.12, 0.35)
+"""Share of sharp lines within that blur over which it is in focus."""
+_OTHER_HUE = 0.035
+"""Distance from the hair's hue at which flattening is halved. The matte can take a cheek for hair."""
+
+
+def spare_indistinct(surfaces: Surfaces, hue: Hue, focus: Value) -> tuple[Surfaces, Field]:
+    """Leave distant and blurred figures as the model painted them, since the pen would invent their shapes.
+
+    Returns:
+        The surfaces, and the matte of the other cels.
+    """
+    layers = Layers.of(surfaces.mattes)
+    figures = shrink(layers.cel + layers.skin)  # a face is worth outlining at a smaller size than a body
+    ink = shrink(surfaces.pen.opacity * layers.cel)
+    size, lines, sharp_lines = (coarse_blur(one, _FIGURE_SIGMA / 2) for one in (figures, ink, ink * focus))
+    distinct = rise(dilate(size, _FIGURE_REACH), _NEAR_FIGURE) * rise(sharp_lines / (lines + 1e-4), _IN_FOCUS)
+    flatness, opacity, cels = _weaken(surfaces, hue, distinct, coarse_blur(layers.cel, _SURROUND))
+    return replace(surfaces, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity)), cels
 
 
 def keep_features(
@@ -57,6 +80,15 @@ def _spare(
 ) -> tuple[Field, Field]:
     flatness = flatness * lerp(1, lerp(*_FLATNESS, feature), near_skin)
     return flatness, opacity * lerp(1, lerp(*_INK, focus), near_skin * inside)
+
+
+@pointwise
+def _weaken(surfaces: Surfaces, hue: Hue, distinct: Field, around: Field) -> tuple[Field, Field, Field]:
+    layers = Layers.of(surfaces.mattes)
+    kept = lerp(1, lerp(_INK[0], 1, distinct), rise(around, _NEAR_SKIN))
+    distance = square(surfaces.hue.blue - hue.blue) + square(surfaces.hue.red - hue.red)
+    flatness = surfaces.flatness * lerp(1, falloff(distance / _OTHER_HUE**2), layers.hair * hue.warmth)
+    return flatness * kept, surfaces.pen.opacity * kept, layers.cel * distinct
 
 
 @pointwise

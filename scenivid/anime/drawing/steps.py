@@ -6,15 +6,16 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from scenivid.anime.drawing.background import paint_background
+from scenivid.anime.drawing.background import paint_background, sharpen_background
 from scenivid.anime.drawing.colours import Drawing, Reduced
 from scenivid.anime.drawing.exposure import Light, expose, meter
 from scenivid.anime.drawing.flats import fill
 from scenivid.anime.drawing.hair import find_locks
-from scenivid.anime.drawing.layers import PLAIN, find_layers, measure_focus
-from scenivid.anime.drawing.likeness import keep_features
+from scenivid.anime.drawing.layers import PLAIN, Layers, find_layers, measure_focus
+from scenivid.anime.drawing.likeness import keep_features, spare_indistinct
 from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.drawing.pen import draw_strokes, outline_alpha, press_pen
+from scenivid.anime.drawing.pencil import add_pencil_lines, find_pencil_lines
 from scenivid.anime.drawing.regions import find_regions
 from scenivid.anime.drawing.sketch import make_sketch
 from scenivid.anime.drawing.surfaces import Surfaces, find_surfaces
@@ -55,6 +56,8 @@ class Analysis:
     """The model's colours, with the sketch as their outline map."""
     image: Reduced
     surfaces: Surfaces
+    pencil: Field | None = None
+    """The thin lines of a background."""
 
 
 def scale_for(size: Sequence[int]) -> float:
@@ -83,13 +86,18 @@ def analyse(
     pen = press_pen(sketch, image.luma, focus, layers, options.pen_width)
     regions = find_regions(image, layers)
     surfaces = find_surfaces(image, regions, layers, sketch.grain, pen, light.side, options.scale)
+    pencil = None
     if locks is not None:
         surfaces = replace(surfaces, shadow=surfaces.shadow + locks.shade)
-        surfaces = paint_background(surfaces, image, regions, sketch.along, focus, layers)
-    if options.real_faces and source is not None:
-        luma, surfaces = keep_features(drawing.luma, surfaces, source, focus, light, options.amount)
-        drawing = replace(drawing, luma=luma)
-    return Analysis(replace(drawing, line=sketch.line), image, surfaces)
+        surfaces, edges = paint_background(surfaces, image, regions, sketch.along, focus, layers)
+        if source is not None:
+            cels = layers.cel
+            if options.real_faces:
+                surfaces, cels = spare_indistinct(surfaces, image.hue, focus)
+                luma, surfaces = keep_features(drawing.luma, surfaces, source, focus, light, options.amount)
+                drawing = replace(drawing, luma=luma)
+            pencil = find_pencil_lines(source, edges, cels, options.line_width)
+    return Analysis(replace(drawing, line=sketch.line), image, surfaces, pencil)
 
 
 def draw(
@@ -103,6 +111,10 @@ def draw(
     """Fill the colours, and draw the strokes at the height and width `size`. `alpha` has that size too."""
     luma, chroma = fill(analysis.drawing, analysis.image, analysis.surfaces, light, options.amount, paints)
     strokes = draw_strokes(analysis.drawing.line, analysis.surfaces.pen, options.pen_width, size)
+    if analysis.pencil is not None:
+        strokes = add_pencil_lines(strokes, analysis.pencil)
+        if size[0] <= luma.shape[-2]:  # a larger result is sharpened when it is upscaled
+            luma = sharpen_background(luma, Layers.of(analysis.surfaces.mattes))
     if alpha is not None:
         strokes = outline_alpha(strokes, alpha, options.pen_width * size[0] / luma.shape[-2])
     return Drawing(luma, chroma, strokes)

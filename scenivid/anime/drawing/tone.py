@@ -14,7 +14,18 @@ from dataclasses import dataclass
 
 from scenivid.anime.drawing.colours import HUE_FLARE, rgb_luma
 from scenivid.imaging.fields import Field, Value, coarse_blur, gaussian_filter, image_mean, shrink, split
-from scenivid.imaging.pointwise import clip, exp, falloff, lerp, log, pointwise, sqrt, square, stack
+from scenivid.imaging.pointwise import (
+    clip,
+    exp,
+    falloff,
+    lerp,
+    log,
+    pointwise,
+    sqrt,
+    square,
+    squared_slope,
+    stack,
+)
 
 _MIDDLE = 0.35
 _APPROACH = 0.75
@@ -24,6 +35,8 @@ _SPREAD = 1.15
 _SLOPE = (0.92, 1.7)
 _SHIFT = (-0.3, 0.85)
 """Limits of the slope, and of the change of the mean. Beyond them, dusk would become day, and snow grey."""
+_OPEN_SHADE = 0.9
+"""The gain of the darkest tones in sunlight. It falls quickly, and leaves the highlights alone."""
 _TOE = 0.03
 """Luma below which the levels fade, so that the noise in black isn't raised."""
 _BUSY = 0.09
@@ -31,6 +44,11 @@ _BOOST = (0.6, 3.0)
 """The local contrast, in luma, at which a shot gets the least boost, and the limits of the boost."""
 _SHAPE_SIGMAS = (0.7, 3.4)
 """The smallest shapes that gain contrast, at half resolution, and the largest, at a quarter."""
+_FINE_SIGMAS = (0.55, 1.7)
+_FINE_BOOST = 2.4
+"""The same for leaves and wires, at full resolution, and their gain. Without it, the model melts them."""
+_BOLD = 0.045
+"""Their contrast, in luma, at which that gain is halved. The model keeps bolder ones anyway."""
 _EDGE = 0.17
 """The difference in luma from which a neighbour belongs to another object. Raising it would draw a halo."""
 _NOISE = 0.01
@@ -47,21 +65,25 @@ class Levels:
     offset: Field
     boost: Field
     """The relative gain of local contrast."""
+    shade: Field
+    """The relative gain of the darkest tones."""
 
     def weaken(self, share: Value) -> Levels:
         """A `share` of the change, 0..1."""
-        return Levels(lerp(1, self.slope, share), share * self.offset, share * self.boost)
+        return Levels(lerp(1, self.slope, share), share * self.offset, share * self.boost, share * self.shade)
 
     def apply(self, luma: Field) -> Field:
         """Map luma in 0..1. The change fades towards white, so that skies keep their colour."""
         change = 1 / (1 + exp(-self.slope * _log_odds(luma) - self.offset)) - clip(luma, _TOE, 1 - _TOE)
-        return luma + change * (1 - square(luma)) * luma / (luma + _TOE)
+        above_black = luma / (luma + _TOE)
+        level = luma + change * (1 - square(luma)) * above_black
+        return level * (1 + self.shade * square(square(1 - level)) * above_black)
 
     def undo(self, level: Field) -> Field:
-        """The inverse of `apply`, by a fixed-point iteration that is damped for steep curves."""
+        """The inverse of `apply`, by a fixed-point iteration."""
         luma = level
         for _ in range(3):
-            luma = luma + (level - self.apply(luma)) / _SLOPE[1]
+            luma = luma * (level + _TOE) / (self.apply(luma) + _TOE)
         return luma
 
 
@@ -80,12 +102,13 @@ def meter_levels(luma: Field, weights: Field, daylight: Field, sunlight: Field) 
     shift = sunlight * clip(_APPROACH * (_MIDDLE - mean), *_SHIFT)
     contrast = image_mean(_weigh_contrast(luma, coarse_blur(luma, _SHAPE_SIGMAS[1]), weights)) / total
     boost = lerp(_BOOST[1], _BOOST[0], clip(contrast / _BUSY))
-    return Levels(slope, mean + shift - slope * mean, boost)
+    return Levels(slope, mean + shift - slope * mean, boost, _OPEN_SHADE * sunlight)
 
 
 def set_levels(rgb: Field, levels: Levels) -> Field:
     """Apply the levels alone to RGB in 0..1."""
-    return _retone(rgb_luma(rgb), tuple(split(rgb)), levels, 0.0)
+    luma = rgb_luma(rgb)
+    return _retone(luma, tuple(split(rgb)), _level(luma, levels), 0.0, 0.0)
 
 
 def set_tone(rgb: Field, levels: Levels, subjects: Value = 0.0) -> Field:
@@ -95,9 +118,13 @@ def set_tone(rgb: Field, levels: Levels, subjects: Value = 0.0) -> Field:
     (Aubry et al. 2014).
     """
     luma = rgb_luma(rgb)
-    half = _level(gaussian_filter(shrink(luma), _SHAPE_SIGMAS[0]), levels)
+    level = _level(luma, levels)
+    half = gaussian_filter(shrink(level), _SHAPE_SIGMAS[0])
     around = coarse_blur(_sample_differences(shrink(half)), _SHAPE_SIGMAS[1])
-    return _retone(luma, tuple(split(rgb)), levels, _find_detail(half, tuple(split(around)), subjects))
+    detail = _find_detail(half, tuple(split(around)), levels, subjects)
+    texture = _find_texture(gaussian_filter(shrink(squared_slope(half)), 1.0), levels, subjects)
+    fine = _find_fine_detail(*(gaussian_filter(level, sigma) for sigma in _FINE_SIGMAS), texture)
+    return _retone(luma, tuple(split(rgb)), level, detail, fine)
 
 
 def _log_odds(luma: Field) -> Field:
@@ -125,18 +152,29 @@ def _sample_differences(luma: Field) -> Field:
 
 
 @pointwise
-def _find_detail(luma: Field, around: tuple[Field, ...], subjects: Value) -> Field:
+def _find_detail(luma: Field, around: tuple[Field, ...], levels: Levels, subjects: Value) -> Field:
     detail = 0 * luma
     for sample, mean in zip(_SAMPLES, around, strict=True):
         weight = clip(1 - abs(luma - sample) / _SAMPLES[1])
         detail = detail + weight * (_within_object(luma - sample) - mean)
-    return detail * (1 - falloff(detail / _NOISE)) * (1 - subjects)
+    return levels.boost * detail * (1 - falloff(detail / _NOISE)) * (1 - subjects)
 
 
 @pointwise
-def _retone(luma: Field, rgb: tuple[Field, ...], levels: Levels, detail: Value) -> Field:
+def _find_texture(slope: Field, levels: Levels, subjects: Value) -> Field:
+    """The gain of fine detail. Unlike grain, a texture still has a squared `slope` at half resolution."""
+    is_texture = 1 - falloff(slope / (_NOISE / 2) ** 2)
+    return _FINE_BOOST * clip(levels.boost / _BOOST[0]) * is_texture * (1 - subjects)
+
+
+@pointwise
+def _find_fine_detail(narrow: Field, wide: Field, gain: Field) -> Field:
+    return gain * (narrow - wide) * falloff((narrow - wide) / _BOLD)
+
+
+@pointwise
+def _retone(luma: Field, rgb: tuple[Field, ...], level: Field, detail: Value, fine: Value) -> Field:
     """The colours keep their `Hue`. The detail fades towards black and white, where it would clip."""
-    level = levels.apply(luma)
-    level = level + levels.boost * detail * sqrt(clip(4 * level * (1 - level)))
+    level = level + (detail + fine) * sqrt(clip(4 * level * (1 - level)))
     saturation = (level + HUE_FLARE) / (luma + HUE_FLARE)
     return stack(*(clip(level + saturation * (channel - luma)) for channel in rgb))

@@ -11,7 +11,7 @@ from scenivid.anime.drawing.lighting import relight
 from scenivid.anime.drawing.tone import Levels, set_tone
 
 SIZE = (144, 256)
-ONLY_CONTRAST = Levels(1.0, 0.0, 3.0)
+ONLY_CONTRAST = Levels(*np.float32([1, 0, 3, 0]).reshape(4, 1, 1, 1))
 
 
 def foliage(mean, contrast, width=SIZE[1]):
@@ -64,6 +64,13 @@ def test_grain_and_compression_blocks_are_hardly_raised(block, levels):
     noise = np.random.default_rng(0).normal(0.4, levels / 255, (1, SIZE[0] // block, SIZE[1] // block))
     image = np.kron(noise, np.ones((3, block, block))).astype(np.float32)
     assert set_tone(image, ONLY_CONTRAST).std() < 1.2 * image.std()
+
+
+def test_a_faint_wire_gains_contrast():
+    image = np.full((3, *SIZE), 0.6, np.float32)
+    image[:, 72] -= 0.08
+    result = set_tone(image, ONLY_CONTRAST)
+    assert (result[:, 60] - result[:, 72]).mean() > 0.13
 
 
 def test_a_roof_before_the_sky_gets_no_halo():
