@@ -33,6 +33,7 @@ from scenivid.video.container import is_pipe
 from scenivid.video.open import probe
 
 _UNCHANGED_SINCE = {
+    "cels": 8,
     "flats": 8,
     "faces": 7,
     "only": 7,
@@ -63,6 +64,8 @@ _KEYFRAME_CACHE = re.compile(r"[0-9a-f]{16,}\.(?:safetensors|npz)")
 .npz files can still be used, unlike the .safetensors networks. Current names add a version to the digest."""
 _FLOW_INDEX = re.compile(r"[0-9a-f]{24}\.v8(?:\.[0-9a-f]{8})?\.npz")
 """The same for releases that had only optical flow, with or without face models."""
+_METHOD_INDEX = re.compile(r"[0-9a-f]{24}\.v8\.method-[0-9a-f]{8}\.npz")
+"""The same for releases that choose between optical flow and cels."""
 
 
 def upgrade_journal(values: Mapping[str, Any]) -> dict[str, Any]:
@@ -149,7 +152,7 @@ def find_outdated_feature(
     cache_file, usable = _keyframe_cache(previous)
     if cache_file and not usable and now.get("carried") and before.get("network") != now.get("network"):
         return "propagated keyframes"
-    if _has_lost_its_index(before, now):
+    if _has_lost_its_index(previous, current):
         return "propagated keyframes"
     changed = _changed_features(previous)
     if "flats" in changed and (stylizer.card.flats if stylizer else _both_have_flats(previous, current)):
@@ -262,11 +265,14 @@ def _keyframe_cache(previous: Fingerprint) -> tuple[Path | None, bool]:
     return file, exists and _has_weights(previous, weights_digest(str(file)))
 
 
-def _has_lost_its_index(before: Mapping[str, Any], now: Mapping[str, Any]) -> bool:
-    """Whether a run's index from before `--propagation` has left the cache, so that it can't be rebuilt."""
-    earlier, current = (Path(str(settings.get("style"))).name for settings in (before, now))
-    is_same_input = earlier.partition(".")[0] == current.partition(".")[0]
-    return bool(_FLOW_INDEX.fullmatch(earlier)) and is_same_input and earlier != current
+def _has_lost_its_index(previous: Fingerprint, current: Fingerprint) -> bool:
+    """Whether a run's keyframe index has left the cache, and this release can't rebuild it."""
+    before, now = (Path(str(run.settings.get("style"))).name for run in (previous, current))
+    if before == now or before.partition(".")[0] != now.partition(".")[0]:
+        return False
+    if _METHOD_INDEX.fullmatch(before) and "cels" in _changed_features(previous):
+        return previous.settings.get("carried") != current.settings.get("carried")
+    return bool(_FLOW_INDEX.fullmatch(before))
 
 
 def _adopt_index(previous: Fingerprint, settings: StylizeSettings) -> StylizeSettings:

@@ -26,9 +26,9 @@ def _settings(folder, style, carried=None):
     return StylizeSettings(style=str(folder / style), carried=folder / (carried or style), resume=True)
 
 
-def _stop(folder, settings):
+def _stop(folder, settings, **recorded):
     (folder / "in.mp4").write_bytes(b"a video")
-    fingerprint = fingerprint_of(folder / "in.mp4", settings)
+    fingerprint = replace(fingerprint_of(folder / "in.mp4", settings), **recorded)
     with (
         pytest.raises(KeyboardInterrupt),
         open_journal(folder / "out.mp4", fingerprint, resume=True) as journal,
@@ -193,10 +193,11 @@ def test_a_state_gets_the_current_layout_and_then_keeps_it(stored, current):
 
 
 @pytest.mark.parametrize("evicted", [False, True])
-def test_a_run_from_before_cels_continues_with_its_index_or_begins_again(tmp_path, caplog, evicted):
-    _stop(tmp_path, _settings(tmp_path, f"{DIGEST}.v8.0123abcd.npz"))
+@pytest.mark.parametrize("variant", ["0123abcd", "method-4567abcd"])
+def test_an_earlier_painted_run_continues_with_its_index_or_begins_again(tmp_path, caplog, evicted, variant):
+    _stop(tmp_path, _settings(tmp_path, f"{DIGEST}.v8.{variant}.npz"), drawing=7)
     if evicted:
-        (tmp_path / f"{DIGEST}.v8.0123abcd.npz").unlink()
+        (tmp_path / f"{DIGEST}.v8.{variant}.npz").unlink()
     assert _continues(tmp_path, _settings(tmp_path, f"{DIGEST}.v8.method-0123abcd.npz")) != evicted
     assert ("rendering again from the start" in caplog.text) == evicted
 
