@@ -26,7 +26,7 @@ _LARGEST_SHARE = 0.75
 
 @dataclass(frozen=True)
 class FieldWindow:
-    """A rectangle in fields of the height and width `size`, or of half that."""
+    """A rectangle in fields of the height and width `size`, or of half or twice that."""
 
     size: tuple[int, ...]
     spans: tuple[range, ...] | None = None
@@ -44,6 +44,12 @@ class FieldWindow:
         columns = _align(left - margin, left + width + margin, size[1])
         return cls(size, (rows, columns) if len(rows) * len(columns) < _LARGEST_SHARE * plane.size else None)
 
+    def for_double(self, field: Field) -> FieldWindow:
+        """The window for use on a field of twice the size too. An odd side needs the whole frame."""
+        if self.spans is None or all(side % 2 == 0 for side in field.shape[-2:]):
+            return self
+        return FieldWindow(self.size)
+
     def crop(self, fields: Tree) -> Tree:
         """Copy the window from each field. Numbers stay as they are."""
         if self.spans is None:
@@ -51,10 +57,10 @@ class FieldWindow:
         return map_leaves(lambda one: one[self._index(one)].copy() if np.ndim(one) else one, fields)
 
     def paste(self, field: Field, outside: Field | float) -> Field:
-        """Return a field of `size` that is `field` in the window, and `outside` elsewhere."""
+        """Return `field` in the window and `outside` elsewhere. A number stands for a field of `size`."""
         if self.spans is None:
             return field
-        whole: Any = np.full((1, *self.size), outside, np.float32)
+        whole: Any = np.full(getattr(outside, "shape", (1, *self.size)), outside, np.float32)
         whole[self._index(whole)] = field
         return cast(Field, whole)
 

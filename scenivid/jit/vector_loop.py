@@ -23,8 +23,8 @@ _SLOW_OPERATIONS = {"fdiv": 4, "sqrt": 5, "exp": 12, "log": 13}
 """Their latencies, in multiplications."""
 _LONG_CHAIN = 40
 """The latency from which a processor can't overlap consecutive iterations."""
-_LONGEST_INTERLEAVED = 100
-"""Instructions beyond which a program has enough independent work, and would run out of registers."""
+_MAX_BREADTH = 2
+"""Instructions per unit of that latency beyond which a program has enough independent work."""
 _INTERLEAVED = 4
 """Vectors that an iteration computes side by side in such a program."""
 
@@ -81,7 +81,7 @@ def _emit(
         size: (code.argument(next(slots)), code.argument(next(slots)), code.array(next(slots)))
         for size in range(_FULL + 1, max(sizes) + 1)
     }
-    is_chain = _latency(instructions) > _LONG_CHAIN and len(instructions) <= _LONGEST_INTERLEAVED
+    is_chain = _latency(instructions) > max(_LONG_CHAIN, len(instructions) / _MAX_BREADTH)
     vectors = _INTERLEAVED if is_chain else 1
     locate = cache(lambda pixels, size: pixels.locate(*shapes[size]))
 

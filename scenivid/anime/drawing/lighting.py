@@ -20,6 +20,7 @@ from scenivid.imaging.pointwise import (
     sqrt,
     square,
 )
+from scenivid.imaging.windows import FieldWindow
 
 
 @dataclass(frozen=True)
@@ -122,7 +123,9 @@ def relight(
 
     `shadow` is the lightness that shadows have taken.
     """
-    luma = _restore_people(luma, _find_people(hue, layers), light.levels.weaken(amount))
+    people = _find_people(hue, layers)
+    window = FieldWindow.around(people, 1).for_double(luma)
+    luma = window.paste(_restore_people(*window.crop((luma, people)), light.levels.weaken(amount)), luma)
     small = shrink(luma)
     lights = dilate(shrink(small), _FEATURE)
     surroundings = erode(lights, _FEATURE)

@@ -14,6 +14,7 @@ from scenivid.anime.drawing.layers import Layers
 from scenivid.anime.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, Value, coarse_blur, dilate, gaussian_filter, shrink
 from scenivid.imaging.pointwise import clip, falloff, lerp, pointwise, rise, square
+from scenivid.imaging.windows import FieldWindow
 
 _SURROUND = 4.0
 _NEAR_SKIN = (0.05, 0.35)
@@ -31,6 +32,8 @@ _GRAIN_SIGMA = 0.9
 _FEATURE_SIGMA = 2.5
 _GRAIN = 0.025
 """The size up to which lost detail returns, and the contrast in luma below which it is grain or pores."""
+_REACH = 20
+"""Distance around the skin that these filters read."""
 _FIGURE_SIGMA = 18.0
 _FIGURE_REACH = 9
 _NEAR_FIGURE = (0.45, 0.75)
@@ -61,14 +64,30 @@ def keep_features(
 ) -> tuple[Field, Surfaces]:
     """Return the model's `luma` with the features of the `source` luma, and surfaces that spare them."""
     layers = Layers.of(surfaces.mattes)
+    window = FieldWindow.around(layers.skin, _REACH).for_double(luma)
+    before = luma, surfaces.flatness, surfaces.pen.opacity
+    after = _keep_features(*window.crop((before, layers, source, focus)), light, amount)
+    luma, flatness, opacity = map(window.paste, after, before)
+    return luma, replace(surfaces, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity))
+
+
+def _keep_features(
+    drawn: tuple[Field, Field, Field],
+    layers: Layers,
+    source: Field,
+    focus: Value,
+    light: Light,
+    amount: float,
+) -> tuple[Field, Field, Field]:
+    luma, flatness, opacity = drawn
     near_skin = rise(coarse_blur(layers.skin, _SURROUND), _NEAR_SKIN)
     inside = rise(coarse_blur(layers.cel, _SURROUND), _INSIDE_CEL)
     lightness = _lightness(shrink(source))
     feature = rise(gaussian_filter(abs(lightness - gaussian_filter(lightness, 1.0)), 1.0), _FEATURE)
-    flatness, opacity = _spare(surfaces.flatness, surfaces.pen.opacity, near_skin, feature, inside, focus)
+    flatness, opacity = _spare(flatness, opacity, near_skin, feature, inside, focus)
     lost = gaussian_filter(_subtract(source, luma, light, amount), _GRAIN_SIGMA)
     luma = _restore(luma, lost, gaussian_filter(shrink(lost), _FEATURE_SIGMA), near_skin, feature)
-    return luma, replace(surfaces, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity))
+    return luma, flatness, opacity
 
 
 _lightness = pointwise(to_lightness)

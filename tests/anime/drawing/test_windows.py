@@ -11,7 +11,7 @@ from scenivid.imaging.windows import FieldWindow
 
 
 @pytest.mark.parametrize(("centre", "radius"), [((200, 120), 45), ((390, 230), 50), ((-9, -9), 1)])
-@pytest.mark.parametrize("size", [(240, 400), (236, 400)])
+@pytest.mark.parametrize("size", [(240, 400), (236, 400), (239, 399)])
 def test_a_window_changes_no_pixel_visibly(size, centre, radius, monkeypatch):
     cells = np.random.default_rng(0).uniform(0.3, 0.6, (8, 60, 3)).astype(np.float32)
     figure = cv2.circle(np.zeros(size, np.float32), centre, radius, 1, -1)
@@ -23,7 +23,11 @@ def test_a_window_changes_no_pixel_visibly(size, centre, radius, monkeypatch):
 
     def render():
         analysis = analyse(
-            Drawing.from_rgb(np.concatenate([rgb, line[None]])), light, DrawingOptions(), matte
+            Drawing.from_rgb(np.concatenate([rgb, line[None]])),
+            light,
+            DrawingOptions(real_faces=True),
+            matte,
+            rgb[:1],
         )
         return draw(analysis, light, DrawingOptions(), size).to_rgb()
 
