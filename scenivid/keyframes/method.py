@@ -1,7 +1,8 @@
 """Chooses for each shot whether its keyframes are animated as cels or follow the optical flow.
 
 Optical flow moves each pixel by itself. It tears a figure wherever it loses the filmed one, and wherever a
-painted outline lies beside the filmed one. So figures are cels, unless the flow is shown to keep them whole.
+painted outline lies beside the filmed one. So figures are cels, unless the flow is shown to keep them whole,
+or the keyframe is only a filtered frame: synthesis then repeats the filter wherever the flow is lost.
 """
 
 from __future__ import annotations
@@ -26,6 +27,7 @@ from scenivid.keyframes.cels.matching import (
     squared_length,
 )
 from scenivid.keyframes.cels.sightings import glance_at_figures
+from scenivid.keyframes.filtered import is_filtered
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.outlines import correlate_outlines
 from scenivid.keyframes.sampled import SampledKeyframe
@@ -43,6 +45,8 @@ _MAX_UNTOUCHED = 0.5
 """Fraction of the figures that may be the filmed ones, within that many levels. Those must move as filmed."""
 _PAINTING_SIDE = 512
 """Longer side at which a painting is examined, in pixels."""
+_SURROUNDINGS_PX = 8
+"""Margin around the figures that must be filtered too, at that size. Enlarged outlines lie there."""
 _MAX_REACH_S = 2.0
 """Longest time from a keyframe at which the flow is tried."""
 _WRONG_LEVELS = 10.0
@@ -106,13 +110,15 @@ def _find_farthest(
 
 
 def _measure_tearing(sampler: FrameSampler, keyframe: SampledKeyframe, distant: SampledFrame) -> float:
-    """The share of a keyframe's painted figures that the flow to a distant frame tears; 0 without any."""
+    """The share of a keyframe's redrawn figures that the flow to a distant frame tears; 0 without any."""
     example = keyframe.example
     size = working_size(*keyframe.size, _PAINTING_SIDE)
     source, painting = resize_image(example.source, size), resize_image(example.painting, size)
     figures = glance_at_figures(source)
     untouched = measure_difference(source, painting) <= _UNTOUCHED_LEVELS
     if figures.mean() < _MIN_FIGURES or untouched[figures].mean() > _MAX_UNTOUCHED:
+        return 0.0
+    if is_filtered(source, painting, grow(figures, _SURROUNDINGS_PX)):
         return 0.0
     first, second = sampler.load_image(keyframe.sample), sampler.load_image(distant)
     size = first.shape[0], first.shape[1]
