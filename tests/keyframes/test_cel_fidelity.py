@@ -3,7 +3,7 @@
 import cv2
 import numpy as np
 import pytest
-from keyframes.puppets import COAT, Puppet, draw_source, paint, where
+from keyframes.puppets import COAT, Puppet, draw_source, paint, parse, where
 from paintings import face, inked, repainted
 
 from scenivid.keyframes.cels.inpainting import inpaint
@@ -75,15 +75,39 @@ def test_auto_animates_an_outlined_figure_before_a_traced_texture_as_a_cel(anima
 
 
 @pytest.mark.slow
+def test_auto_takes_the_flow_for_a_posterized_figure_even_if_the_flow_loses_it(animate):
+    frames = [draw_source(Puppet(120 + 12 * step, pattern=step)) for step in range(6)]
+    assert animate(frames, {0: frames[0][..., ::-1] // 64 * 64}, "auto").keyframes.cel_shots == ()
+
+
+@pytest.mark.slow
+def test_keyframes_remove_and_restore_a_small_car_that_is_in_the_matte_but_has_no_cel(animate, monkeypatch):
+    def with_car(image, colour):
+        return cv2.rectangle(image, (200, 100), (224, 116), colour, -1)
+
+    def parse_with_car(rgb):
+        classes = parse(rgb)
+        classes[:, rgb[::2, ::2].max(2) < 0.1] = np.eye(10)[people_parser.OBJECT][:, None]
+        return classes
+
+    monkeypatch.setattr(people_parser, "people_parser", lambda *_: parse_with_car)
+    parked, painted = with_car(draw_source(WALK[0]), (0, 0, 0)), with_car(paint(WALK[0]), WHITE)
+    keyframes = {0: painted, 1: paint(WALK[0]), 2: painted}
+    frames = animate([parked, draw_source(WALK[0]), parked], keyframes).frames
+    for number, keyframe in keyframes.items():
+        assert np.array_equal(where(frames[number], WHITE), where(keyframe, WHITE))
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize("skin", [(224, 180, 150), (84, 54, 40)])
 def test_a_mouth_opens_in_time_without_the_face_mesh(animate, monkeypatch, skin):
-    def parse(rgb):
+    def parse_face(rgb):
         classes = np.zeros((15, rgb.shape[0] // 2, rgb.shape[1] // 2), np.float32)
         oval = cv2.ellipse(np.zeros((120, 160), np.float32), (80, 62), (32, 42), 0, 0, 360, 1, -1)
         classes[people_parser.FACE] = cv2.resize(oval, classes.shape[:0:-1])
         return classes
 
-    monkeypatch.setattr(people_parser, "people_parser", lambda *_: parse)
+    monkeypatch.setattr(people_parser, "people_parser", lambda *_: parse_face)
     talks = [False, False, True, True, False]
     keyframe = inked(face(skin=skin))
     frames = animate([face(talks=one, skin=skin) for one in talks], {0: keyframe}).frames

@@ -35,6 +35,8 @@ from scenivid.keyframes.frame import resize_image
 from scenivid.pixels import Bitmap
 
 _HANDOVER_S = 0.6
+_OBJECT_MARGIN_PX = 8
+"""Distance by which a painted object may exceed the filmed one."""
 _Pairs = list[tuple[Placement, Placement]]
 """The outgoing and the incoming plate in each frame."""
 
@@ -46,6 +48,7 @@ class _SmallPlate:
     paint: Bitmap
     source: Bitmap
     filmed: Bitmap
+    changed: Bitmap
     box: Points
 
 
@@ -154,7 +157,9 @@ class Background:
             shares = [np.full((1, 1), 255 * (index + 1) // (count + 1), np.uint8) for index in range(count)]
         else:
             drawings = [(self._view(old), self._view(new)) for old, new in pairs[window]]
-            shares = plan_shares(footage, frames[window], drawings, None)
+            # An object that has moved changes at once, or parts of it would show in both places.
+            moved = grow(self._view_changes(pairs[first + count // 2][1]), _OBJECT_MARGIN_PX)
+            shares = plan_shares(footage, frames[window], drawings, moved, joins_shapes=False)
         for number, (old, new), share in zip(frames[window], pairs[window], shares, strict=True):
             self.layers[number] = Layer([old], [new], share)
 
@@ -166,10 +171,15 @@ class Background:
         pixels = view_through(placement.points, Texture(plate.paint, plate.box), self._footage.size)
         return np.asarray(sample(plate.paint, pixels))
 
+    def _view_changes(self, placement: Placement) -> Mask:
+        plate = self._plate(placement.number)
+        pixels = view_through(placement.points, Texture(plate.changed, plate.box), self._footage.size)
+        return np.asarray(sample_inside(plate.changed, pixels) > 0)
+
     def _write_plate(self, number: int, plate: Plate) -> None:
         paint = resize_image(plate.paint.image, plate.filmed.shape)
         filmed = grow(plate.filmed, -2).view(np.uint8)  # seams are feathered
-        small = _SmallPlate(paint, plate.source, filmed, plate.paint.box)
+        small = _SmallPlate(paint, plate.source, filmed, plate.changed.view(np.uint8), plate.paint.box)
         np.savez(self._folder / f"plate-{number}.npz", **vars(small))
 
     def _read_plate(self, number: int) -> _SmallPlate:

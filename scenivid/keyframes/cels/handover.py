@@ -45,18 +45,25 @@ _COLOUR_DAMPING = np.array([600.0, 600.0, 600.0, 0.02])
 
 
 def plan_shares(
-    footage: Footage, frames: Sequence[int], drawings: Sequence[tuple[Bitmap, Bitmap]], whole: Mask | None
+    footage: Footage,
+    frames: Sequence[int],
+    drawings: Sequence[tuple[Bitmap, Bitmap]],
+    whole: Mask,
+    *,
+    joins_shapes: bool,
 ) -> list[Bitmap]:
     """Return the weight of the incoming drawing, 0 to 255, in each frame of a handover.
 
     Args:
         frames: adjacent ones, in the order of the handover.
         drawings: the outgoing and the incoming one in each frame, RGB at the planning size.
-        whole: areas of the middle frame that must change at once, such as faces. None for a background,
-            whose shapes needn't change together.
+        whole: areas of the middle frame that must change at once, such as faces.
+        joins_shapes: whether nearby shapes change together too. Those of a background needn't.
     """
     differences = [cv.blur(measure_difference(*pair).astype(np.float32), (3, 3)) for pair in drawings]
     middle = len(frames) // 2
+    if joins_shapes:
+        whole = whole | grow(grow(differences[middle] > _SHAPE_LEVELS, -_SHAPE_PX), _LIMB_PX)
     turns = {middle: _assign_turns(differences[middle], whole, len(frames))}
     for index in (*range(middle + 1, len(frames)), *range(middle - 1, -1, -1)):
         inner = index + (1 if index < middle else -1)
@@ -86,7 +93,7 @@ def fit_colours(image: Bitmap, target: Bitmap, mask: Mask) -> Plane:
     return np.asarray(SAME_COLOURS + change.T, np.float32)
 
 
-def _assign_turns(difference: Plane, whole: Mask | None, count: int) -> Plane:
+def _assign_turns(difference: Plane, whole: Mask, count: int) -> Plane:
     """The index of the frame in which each pixel changes, so that each frame has the same load."""
     labels = _divide(difference, whole)
     loads = np.bincount(labels.ravel(), (difference > _VISIBLE_LEVELS).ravel())
@@ -99,13 +106,11 @@ def _assign_turns(difference: Plane, whole: Mask | None, count: int) -> Plane:
     return np.asarray(turns[labels])
 
 
-def _divide(difference: Plane, whole: Mask | None) -> NDArray[np.int32]:
-    """Number the areas that change at once: the hills of the difference, joined along a figure's shapes."""
+def _divide(difference: Plane, whole: Mask) -> NDArray[np.int32]:
+    """Number the areas that change at once: the hills of the difference, joined within `whole`."""
     height = fast_blur(difference, _LINES_SIGMA)
     seeds = (height >= cv.dilate(height, square(2 * _LINES_SIGMA))) & (height > 1)
-    if whole is not None:
-        seeds |= whole | grow(grow(difference > _SHAPE_LEVELS, -_SHAPE_PX), _LIMB_PX)
-    labels = cv.connectedComponents(seeds.view(np.uint8))[1].astype(np.uint16)
+    labels = cv.connectedComponents((seeds | whole).view(np.uint8))[1].astype(np.uint16)
     # A watershed: the areas grow downhill, so their seams lie where the drawings differ least.
     for level in _FLOOD_LEVELS:
         is_above = height > level

@@ -129,7 +129,9 @@ class _Handover:
         drawings = [[self._draw(index, side, pairs[index][side]) for side in (0, 1)] for index in window]
         faces = np.maximum(*(drawing.heads for drawing in drawings[reach])) > FACE_LEVEL
         images = [(outgoing.image, incoming.image) for outgoing, incoming in drawings]
-        shares = plan_shares(self._footage, self._frames[window.start : window.stop], images, faces)
+        shares = plan_shares(
+            self._footage, self._frames[window.start : window.stop], images, faces, joins_shapes=True
+        )
         for index, share in zip(window, shares, strict=True):
             layers[index] = Layer(pairs[index][0], pairs[index][1], share)
         return layers

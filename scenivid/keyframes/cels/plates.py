@@ -18,8 +18,9 @@ from scenivid.keyframes.cels.handover import fit_colours
 from scenivid.keyframes.cels.inpainting import fill_smoothly, inpaint
 from scenivid.keyframes.cels.keys import Keys
 from scenivid.keyframes.cels.masks import grow, keep_touching
+from scenivid.keyframes.cels.matching import match_exposure
 from scenivid.keyframes.cels.mosaic import Mosaic, Patch, invert_grid
-from scenivid.keyframes.cels.spans import Span
+from scenivid.keyframes.cels.spans import Span, find_changes
 from scenivid.keyframes.frame import resize_image
 from scenivid.keyframes.synthesis import ExamplePair, KeyframeSynthesizer
 from scenivid.pixels import Bitmap
@@ -27,7 +28,7 @@ from scenivid.pixels import Bitmap
 _HOLE_PX = 8
 """Distance from a figure within which a keyframe fills no gap, in case its cut has missed a line."""
 _SURROUNDINGS_PX = 24
-"""Distance from its figures within which each keyframe repaints the plate."""
+"""Distance from its figures, and from changes of the scene, within which each keyframe repaints the plate."""
 _SAMPLING_S = 0.2
 """Time between the frames from which the filmed background is assembled."""
 _INPAINTED_PX = 20
@@ -54,6 +55,10 @@ class Plate:
     """The filmed background, brightened like the footage."""
     filmed: Mask
     """Where any frame shows that."""
+    depicted: Bitmap
+    """The filmed background that the paint shows. It is older than `source` where paint is inherited."""
+    changed: Mask
+    """Where a keyframe has revised the previous plate, because the scene has changed."""
 
 
 class PlatePainter:
@@ -88,14 +93,23 @@ class PlatePainter:
         if not mosaic.filled.any():  # the figures fill the frame
             mosaic.add(Patch(Texture.of_frame(painting, size), np.ones(size, np.bool_), mosaic.nodes))
         paint = replace(mosaic.texture, image=inpaint(mosaic.texture.image, ~mosaic.filled))
-        plate = Plate(paint, from_keyframes, source.texture.image, source.filled)
+        depicted = source.texture.image
+        if parent is not None and previous is not None and span.inherited is not None:
+            older = Patch(Texture(parent.depicted, parent.paint.box), parent.filmed, previous.grid)
+            depicted = _paste(depicted, *_view_filmed(older, paint.box, depicted))
+        elif span.anchor in self._keys.frames:
+            own = self._filmed_patch(nearest, self._keyframe_patch(nearest, span, mosaic, 0))
+            depicted = _paste(depicted, *_view_filmed(own, paint.box, depicted))
+        plate = Plate(
+            paint, from_keyframes, source.texture.image, source.filled, depicted, np.zeros_like(source.filled)
+        )
         is_patched = span.inherited is not None and span.anchor in self._keys.frames
         return self.revise(plate, span, span.anchor) if is_patched else plate
 
     def revise(self, plate: Plate, span: Span, number: int) -> Plate:
-        """Repaint the surroundings of the figures from the keyframe of a frame.
+        """Repaint what has changed in the scene, and the figures' surroundings, from the keyframe of a frame.
 
-        That brings their shadows and whatever its cut has missed, and removes those of the previous keyframe.
+        The latter brings their shadows and whatever its cut has missed, and removes the previous keyframe's.
         """
         box, keyframe = plate.paint.box, self._keys.frames.index(number)
         mosaic = Mosaic(box, to_xy(plate.paint.size) / (box[1] - box[0]))
@@ -106,8 +120,13 @@ class PlatePainter:
             if (frame := self._keys.frames[index]) in span.grids:
                 mask = Texture.of_frame(self._keys.cutout(index).painted, self._footage.size)
                 figures |= mosaic.project(mask, self._grid_to_frame(span, frame, mosaic))
-        mosaic.repaint(self._keyframe_patch(keyframe, span, mosaic, 0), grow(figures, _SURROUNDINGS_PX))
-        return replace(plate, paint=mosaic.texture, from_keyframes=mosaic.filled)
+        patch = self._keyframe_patch(keyframe, span, mosaic, 0)
+        current, seen = _view_filmed(self._filmed_patch(keyframe, patch), box, plate.depicted)
+        changed = find_changes(current, plate.depicted, seen & plate.filmed)
+        area = grow(figures | changed, _SURROUNDINGS_PX)
+        mosaic.repaint(patch, area)
+        source, depicted = (_paste(image, current, seen & area) for image in (plate.source, plate.depicted))
+        return Plate(mosaic.texture, mosaic.filled, source, plate.filmed, depicted, changed)
 
     def _add_keyframes(self, mosaic: Mosaic, span: Span, previous: Patch | None) -> None:
         """Add the keyframes in a span, the nearest first, and what the previous plate has of others."""
@@ -154,6 +173,12 @@ class PlatePainter:
         valid = grow(covered & ~self._keys.cutout(keyframe).painted, -margin_px)
         grid = self._grid_to_frame(span, self._keys.frames[keyframe], mosaic)
         return Patch(Texture.of_frame(example.painting, size), valid, grid)
+
+    def _filmed_patch(self, keyframe: int, painted: Patch) -> Patch:
+        """The source of a `_keyframe_patch`. The matte isn't used: it also covers cars that have no cel."""
+        image = self._footage.image(self._keys.frames[keyframe])
+        valid = painted.valid & ~grow(self._keys.cutout(keyframe).filmed, _HOLE_PX)
+        return Patch(Texture.of_frame(image, self._footage.size), valid, painted.grid)
 
     def _assemble_source(
         self, span: Span, box: Points, numbers: Iterable[int], read: Callable[[int], Bitmap]
@@ -204,6 +229,17 @@ class PlatePainter:
         source, painting = limit_detail(example.source), limit_detail(example.painting)
         valid = resize_image(clear.view(np.uint8), source.shape[:2])
         return KeyframeSynthesizer([ExamplePair(self._footage.brighten(source), painting, valid > 0)])
+
+
+def _view_filmed(patch: Patch, box: Points, background: Bitmap) -> tuple[Bitmap, Mask]:
+    """A filmed patch with the plane and the exposure of a plate's filmed background, and what it covers."""
+    view = Mosaic(box, np.ones(2, np.float32))
+    view.add(patch)
+    return match_exposure(view.texture.image, background, view.filled)[0], view.filled
+
+
+def _paste(image: Bitmap, other: Bitmap, mask: Mask) -> Bitmap:
+    return np.where(mask[..., None], other, image)
 
 
 def _adopt_colours(mosaic: Mosaic, previous: Patch) -> None:

@@ -24,6 +24,7 @@ from scenivid.keyframes.cels.camera import (
 from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import grow, remove_specks
 from scenivid.keyframes.cels.matching import measure_mismatch
+from scenivid.pixels import Bitmap
 
 _CHANGED_LEVELS = 11.0
 """Mismatch, in 8-bit levels, from which the filmed background has changed."""
@@ -108,6 +109,12 @@ def follow_spans(
             latest = number
 
 
+def find_changes(image: Bitmap, expected: Bitmap, compared: Mask) -> Mask:
+    """Return where two aligned views of the filmed background show different things, within a mask."""
+    mismatch = fast_blur(measure_mismatch(image, expected) * compared, _CHANGED_SIGMA)
+    return remove_specks(mismatch > _CHANGED_LEVELS)
+
+
 def _split(footage: Footage, key_frames: Sequence[int], first: int, last: int) -> Iterator[list[int]]:
     """Yield runs of frames that share their ends, which are the keyframes and the frames to register."""
     step = footage.count_frames(_REGISTRATION_S)
@@ -125,8 +132,7 @@ def _succeed_at_keyframe(footage: Footage, view: View, number: int) -> Span | No
     if max(view.gain, 1 / view.gain) > _LIGHT_CHANGE:
         return Span(number, {}, view.grid, is_relit=True)
     compared = grow(view.valid > 0.5, -2 * _CHANGED_SIGMA)
-    mismatch = fast_blur(measure_mismatch(footage.image(number), view.expected) * compared, _CHANGED_SIGMA)
-    changed = remove_specks(mismatch > _CHANGED_LEVELS)
+    changed = find_changes(footage.image(number), view.expected, compared)
     share = changed.sum() / max(compared.sum(), 1)
     # After the camera has moved, a mismatch is parallax, across which a seam would break every line.
     has_moved = measure_travel(view.grid, footage.size) > STILL_PX
