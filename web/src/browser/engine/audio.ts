@@ -7,7 +7,9 @@ import {
 } from "mediabunny";
 
 /** Codecs that players expect in an MP4; they are copied. */
-const COPIED: AudioCodec[] = ["aac", "mp3", "ac3", "eac3"];
+const COPIED: AudioCodec[] = ["aac", "mp3"];
+/** Codecs that only some players take; they are copied if this browser can't convert them. */
+const TOLERATED: AudioCodec[] = ["opus", "ac3", "eac3"];
 /** Codecs that other audio is encoded to, the most widely played first. */
 const ENCODED: AudioCodec[] = ["aac", "opus"];
 /** A layout that every encoder accepts. */
@@ -24,7 +26,7 @@ export async function audioOptions(track: InputAudioTrack): Promise<ConversionAu
       if (codec) return { codec, ...layout };
     }
   }
-  return source === "opus" ? {} : null;
+  return source && TOLERATED.includes(source) ? {} : null;
 }
 
 /** The track's codec as users know it. */
