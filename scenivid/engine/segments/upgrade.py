@@ -35,7 +35,7 @@ from scenivid.video.open import probe
 _UNCHANGED_SINCE = {
     "cels": 8,
     "flats": 8,
-    "faces": 7,
+    "faces": 8,
     "only": 7,
     "onnx": 6,
     "sky": 8,

@@ -84,7 +84,7 @@ def _stop_in_release(folder, settings, drawing, **stored):
     [
         ({"style": "ink"}, 8),
         ({"style": "anime"}, 8),
-        ({"faces": "anime"}, 7),
+        ({"faces": "anime"}, 8),
         ({"only": "people"}, 7),
         ({"sky": "day"}, 8),
         ({"glow": 0.5}, 1),
