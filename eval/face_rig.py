@@ -48,7 +48,7 @@ class FaceRig:
         return {number: self._layer.characters[number] for number in drawn}
 
     def state(self) -> object:
-        return self.people, self._layer.state()
+        return self.people.without_heads(), self._layer.state()
 
     def restore(self, state: Any) -> None:
         self.people, layer = state

@@ -63,14 +63,16 @@ class PeopleModels:
 
     def faces(self, image: Array, threshold: float = 0.55) -> Array:
         """Detections before non-maximum suppression: [n, 5] of centre x, y, width, roll in radians, score."""
-        boxes, logits = self._run("blazeface", image * 2 - 1)
-        scores = 1 / (1 + np.exp(-logits.ravel().clip(-30, 30)))
-        detected = np.flatnonzero(scores > threshold)
-        boxes = boxes[0, detected] / FACE_SIDE
+        boxes, anchors, scores = self._run_blazeface(image, threshold)
         # From the eyes to the mouth, since the eyes coincide in profile.
         down = boxes[:, 10:12] - (boxes[:, 4:6] + boxes[:, 6:8]) / 2
         roll = np.arctan2(-down[:, 0], down[:, 1])
-        return np.column_stack([boxes[:, :2] + _ANCHORS[detected], boxes[:, 2], roll, scores[detected]])
+        return np.column_stack([boxes[:, :2] + anchors, boxes[:, 2], roll, scores])
+
+    def eye_pairs(self, image: Array, threshold: float) -> tuple[Array, Array]:
+        """The eyes of the same detections, [n, 2, 2], and their scores. A hidden eye is guessed."""
+        boxes, anchors, scores = self._run_blazeface(image, threshold)
+        return boxes[:, 4:8].reshape(-1, 2, 2) + anchors[:, None], scores
 
     def yunet(self, image: Array, threshold: float = 0.6) -> tuple[Array, Array]:
         """YuNet's detections before non-maximum suppression: points, [n, 7, 2], and scores, [n].
@@ -109,6 +111,13 @@ class PeopleModels:
         """
         contour, iris = self._run("iris", image)
         return np.asarray(np.vstack([contour.reshape(-1, 3)[:16], iris.reshape(-1, 3)[:1]])[:, :2] / EYE_SIDE)
+
+    def _run_blazeface(self, image: Array, threshold: float) -> tuple[Array, Array, Array]:
+        """Each detection's box and points relative to its anchor, that anchor, and its score."""
+        boxes, logits = self._run("blazeface", image * 2 - 1)
+        scores = 1 / (1 + np.exp(-logits.ravel().clip(-30, 30)))
+        detected = np.flatnonzero(scores > threshold)
+        return boxes[0, detected] / FACE_SIDE, _ANCHORS[detected], scores[detected]
 
     def _run(self, name: str, image: Array) -> list[Array]:
         key = name, image.shape

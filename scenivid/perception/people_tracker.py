@@ -5,14 +5,17 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
+import numpy as np
+
 from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.geometry import Array
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import USUAL_INTERVAL_S, Handover
 from scenivid.perception.faces.detection import is_worth_searching, search_frame
 from scenivid.perception.faces.fader import HANDOVER_S
-from scenivid.perception.faces.head import FINE_GRID, parse_head
-from scenivid.perception.faces.observation import Observation, observe
+from scenivid.perception.faces.head import FINE_GRID, Head, parse_head
+from scenivid.perception.faces.observation import Observation, carry_observation, observe
 from scenivid.perception.faces.tracking import SMALLEST_UNIT, FaceTrack, FaceTracker
 from scenivid.perception.matte import Matte
 from scenivid.perception.people import PeopleModels
@@ -23,6 +26,8 @@ _LARGEST_STEP = 0.5
 """Of a `Fader` within a shot, however low the frame rate."""
 _JUMP = 1.0
 """The `FaceTrack.surprise` from which a lost track may have been found on a neighbour."""
+_NO_FRAME = Canvas(np.empty((0, 0), np.float32), np.empty((2, 0, 0), np.float32), RGB_MATRIX)
+"""Replaces the frame of a head that waits to be drawn, since a canvas takes up to 100 MB."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -39,6 +44,8 @@ class People:
     """Since the previous frame."""
     has_small_faces: bool = False
     """Whether faces were detected that are too small to track."""
+    heads: Mapping[int, Head] = field(default_factory=dict)
+    """What was sampled of each face in this frame; read it with `head`."""
 
     @property
     def step(self) -> float:
@@ -50,6 +57,14 @@ class People:
         """The persons whose faces are tracked, largest first."""
         owners = {person.track: person for person in self.persons}
         return [(owners[number], seen) for number, seen in self.faces.items() if number in owners]
+
+    def head(self, track: int, source: Canvas) -> Head:
+        """The head with this track's number, given the frame in which it was tracked."""
+        return self.heads[track].with_frame(source)
+
+    def without_heads(self) -> People:
+        """What the tracker needs for the next frame."""
+        return replace(self, heads={})
 
     def without_faces(self) -> People:
         """What holds at any frame size. A tracker that continues from it finds the faces again."""
@@ -90,19 +105,13 @@ class PeopleTracker:
             for one in before.faces.values()
         ]
         tracks = FaceTracker(self.models, source, motion, now.step).follow(tracks, detections)
-        parts = {one.number: self._parse(before, one, source) for one in tracks if one.needs_parsing}
-        faces = {
-            one.number: observe(
-                before.faces.get(one.number),
-                one,
-                parts.get(one.number),
-                source,
-                handover,
-                now.elapsed_s,
-                now.step,
-            )
-            for one in tracks
-        }
+        faces = {}
+        heads = {}
+        for track in tracks:
+            parts = self._parse(before, track, source) if track.needs_parsing else None
+            seen = carry_observation(before.faces.get(track.number), track, parts)
+            heads[track.number] = head = Head(track.face, source, seen.parts, track.grid)
+            faces[track.number] = observe(self.models, seen, head, handover, now.elapsed_s, now.step)
         places = {
             number: HeadPlace.of(one.track.face, source.size) if one.is_seen else None
             for number, one in faces.items()
@@ -111,11 +120,12 @@ class PeopleTracker:
         return replace(
             now,
             persons=tuple(
-                one if one.track is None else _check_accessories(one, faces[one.track], source, now)
+                one if one.track is None else _check_accessories(one, faces[one.track], heads[one.track], now)
                 for one in persons
             ),
             faces=faces,
             has_small_faces=any(one.unit < SMALLEST_UNIT for one in detections),
+            heads={number: head.with_frame(_NO_FRAME) for number, head in heads.items()},
         )
 
     def _parse(self, before: People, track: FaceTrack, source: Canvas) -> Array:
@@ -126,9 +136,9 @@ class PeopleTracker:
         return parse_head(self.parser, source, track.face, FINE_GRID if may_have_beard else track.grid)
 
 
-def _check_accessories(person: Person, seen: Observation, source: Canvas, now: People) -> Person:
+def _check_accessories(person: Person, seen: Observation, head: Head, now: People) -> Person:
     has_jumped = seen.track.slip is not None and seen.track.surprise > _JUMP
     known = person.accessories.forget(person.doubt).question(max(seen.replaced, has_jumped))
     if seen.is_seen and (seen.track.needs_parsing or not known.views.any()):
-        known = known.add_view(seen.head(source), seen.track.has_mesh, now.time_s)
+        known = known.add_view(head, seen.track.has_mesh, now.time_s)
     return replace(person, accessories=known.decide(now.step, afresh=seen.replaced > 0))

@@ -9,12 +9,12 @@ import numpy as np
 
 from scenivid.effects.scene import Scene
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.geometry import ellipse, rotation
+from scenivid.imaging.geometry import compose, ellipse, invert, map_points, rotation
 from scenivid.imaging.planes import Planes
 from scenivid.motion.planes import MotionAnalyser
 from scenivid.perception import people_parser as parts
 from scenivid.perception import people_tracker
-from scenivid.perception.faces import accessories, head, landmarks, placement, tracking
+from scenivid.perception.faces import accessories, eye_votes, head, landmarks, placement, tracking
 from scenivid.perception.faces import face as mesh
 from scenivid.perception.faces.detection import FaceDetection
 from scenivid.pixels import Clip
@@ -127,11 +127,14 @@ class Studio:
     def __init__(self, monkeypatch, size=(200, 200), noise=0.0):
         self.size, self.noise, self.actors = size, noise, ()
         self.sees_eyes = True
+        self.detects_eyes = True
         self.random = np.random.default_rng(0)
         self.parsed, self.light, self.analyser = 0, 1.0, MotionAnalyser(*size)
         monkeypatch.setattr(people_tracker, "search_frame", self.detect)
         monkeypatch.setattr(accessories, "classify_accessories", self.classify)
         monkeypatch.setattr(tracking, "search_nearby", self.detect)
+        monkeypatch.setattr(eye_votes, "detect_eyes", self.detect_eyes)
+        monkeypatch.setattr(people_tracker, "parse_head", self.parse_head)
         monkeypatch.setattr(head, "brighten", lambda crop: crop)  # `parser` knows exact colours
         monkeypatch.setattr(landmarks, "locate", self.locate)
         monkeypatch.setattr(placement, "locate", self.locate)
@@ -156,6 +159,21 @@ class Studio:
         return [
             FaceDetection(one.face.centre, one.unit, 0.0, 0.9) for one in self.actors if one.wears != "back"
         ]
+
+    def detect_eyes(self, models, source, face):
+        if self.detects_eyes and (actor := self.nearest(face.points[168, :2])):
+            yield actor.face.eyes[:, 16], 0.9
+
+    def parse_head(self, parser, source, face, grid):
+        """Add faint eyes for actors with a mesh: `parser` can't tell shut or small ones by their colour."""
+        planes = head.parse_head(parser, source, face, grid).copy()
+        to_planes = invert(compose(face.matrix, head.parser_view(planes.shape[1]).matrix))
+        for actor in self.actors:
+            for eye in actor.face.eyes[:, 16] if self.sees_eyes and actor.presence > 0 else ():
+                centre = np.int32(np.rint(map_points(to_planes, eye))).tolist()
+                spot = cv2.circle(np.zeros_like(planes[0]), centre, 1, 0.3, -1)
+                planes[parts.EYE] = np.maximum(planes[parts.EYE], spot)
+        return planes
 
     def locate(self, models, source, view, precise=False):
         actor = self.nearest(view.to_frame(np.array([0.5, 0.4])))

@@ -89,6 +89,18 @@ def test_lowered_eyes_look_down_where_a_blink_would_shut_them(film):
     assert not film(*with_lids(1, 0.33))[1].expression.eyes.any()
 
 
+@pytest.mark.parametrize("smile", [0, 0.4])
+def test_lowered_eyes_look_down_in_the_first_frame(film, smile):
+    assert film(replace(NEAR, opened=(0.6, 0.6), smile=smile))[1].expression.gaze[1] > 0.8 * LOWERED_GAZE
+
+
+@pytest.mark.parametrize(("opened", "has_whites"), [(1, True), (0.3, False)])
+def test_a_laugh_shuts_narrowed_eyes_in_the_first_frame(film, opened, has_whites):
+    image, character = film(replace(NEAR, opened=(opened, opened), smile=1, jaw=0.15))
+    assert character.expression.eyes.min() > SHUT  # it is no blink
+    assert (image[EYES][..., 2].max() > 0.75) == has_whites
+
+
 def test_lowered_eyes_still_blink(film):
     assert not film(*with_lids(0.45, 0.1))[1].expression.eyes.any()
 

@@ -9,7 +9,7 @@ import pytest
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.perception import people
-from scenivid.perception.faces.detection import search_frame
+from scenivid.perception.faces.detection import FaceDetection, detect_eyes, search_frame
 
 
 def blazeface(image):
@@ -65,6 +65,14 @@ def test_without_yunet_blazeface_finds_the_face_and_prefers_it_upright(monkeypat
     found = search_frame(models, frame_with_spot((200, 384), 100, 60), 0)
     assert found[0].centre == pytest.approx([100, 60], abs=8) and found[0].roll == 0
     assert len(found) == 4  # one for each orientation
+
+
+def test_blazeface_gives_the_eyes_of_a_tracked_face_and_not_those_of_its_neighbour(monkeypatch):
+    models = load(monkeypatch, face_detection_full_range_sparse=blazeface)
+    face = FaceDetection(np.array([100, 100]), 20, 0, 1)
+    own, other = (list(detect_eyes(models, frame_with_spot((200, 200), x, 100), face)) for x in (110, 160))
+    assert np.array([eyes.mean(0) for eyes, _ in own]) == pytest.approx(np.tile([110, 100], (2, 1)), abs=3)
+    assert not other
 
 
 @pytest.mark.parametrize(("extras", "points"), [([], 468), (["face-landmarker"], 478)])

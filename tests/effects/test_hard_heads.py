@@ -12,9 +12,13 @@ from face_rig import FaceRig
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.errors import ConfigError
 from scenivid.motion.handover import Handover
-from scenivid.perception.faces import accessories
+from scenivid.perception.faces import accessories, eye_votes, placement
+from scenivid.perception.faces.expression import LOWERED_GAZE
+from scenivid.perception.faces.landmarks import mesh_view
+from scenivid.perception.people_parser import EYE, SHUT_EYE
 
 LARGE = Actor(y=70, unit=55)
+MESHLESS = replace(LARGE, presence=-10)
 SKINS = [Actor.skin, (0.33, 0.21, 0.16)]
 
 
@@ -65,6 +69,78 @@ def test_a_profile_gets_a_rim_around_its_eye(rig, studio, yaw):
     darker = (bare - draw(rig, studio.scene(actor, retouch=without_far_eye(actor)))).mean(2) > 0.15
     x, y = np.int32(actor.face.eyes[actor.face.near_side, 16])
     assert darker[y + 10 :, x].any() and darker[y + 5, :x].any() and darker[y + 5, x:].any()
+
+
+def count_eyes(rig):
+    return sum(eye.on for eye in rig.people.faces[0].visibility.eyes)
+
+
+@pytest.mark.parametrize("skin", SKINS)
+@pytest.mark.parametrize(("actor", "blind"), [(LARGE, "sees_eyes"), (MESHLESS, "detects_eyes")])
+def test_an_eye_that_only_one_model_sees_stays_a_dark_shape(rig, studio, skin, actor, blind):
+    setattr(studio, blind, False)
+    scene = studio.scene(replace(actor, skin=skin))
+    scene.result.luma[55:85, 55:145] = flat = scene.result.luma[100, 70]  # the style lost the eyes
+    rig(scene)
+    assert count_eyes(rig) == 0
+    assert around(scene.result.luma, actor.face.eyes[0, 16], 1).max() < 0.6 * flat
+
+
+@pytest.mark.parametrize(("drop_px", "score", "eyes"), [(5, 0.7, 2), (40, 0.9, 0), (0, 0.3, 0)])
+def test_the_detector_must_be_sure_of_an_eye_in_the_same_place(
+    rig, studio, monkeypatch, drop_px, score, eyes
+):
+    detection = LARGE.face.eyes[:, 16] + (0, drop_px), score
+    monkeypatch.setattr(eye_votes, "detect_eyes", lambda *_: iter([detection]))
+    rig(studio.scene(MESHLESS))
+    assert count_eyes(rig) == eyes
+
+
+def test_a_blurred_head_gets_no_eyes_even_if_both_models_guess_them(rig, studio):
+    rig(studio.scene(MESHLESS))
+    blurred = FaceRig(lambda _: rig.people.faces[0].parts, studio)
+    blurred(studio.scene(MESHLESS, retouch=lambda image: cv2.GaussianBlur(image, (0, 0), 12)))
+    assert (count_eyes(rig), count_eyes(blurred)) == (2, 0)
+
+
+def test_an_eye_outlasts_a_short_doubt_of_the_detector_but_not_a_long_one(rig, studio):
+    counts = []
+    for frame, time_s in enumerate([0, 0.5, 3]):
+        studio.detects_eyes = frame == 0
+        rig(replace(studio.scene(replace(MESHLESS, x=100 + 2 * frame)), time_s=time_s))
+        counts.append(count_eyes(rig))
+    assert counts == [2, 2, 0]
+
+
+def test_an_eye_without_measured_lids_is_narrower(studio):
+    images = (draw(FaceRig(studio.parser, studio), studio.scene(actor)) for actor in (LARGE, MESHLESS))
+    sure, doubtful = ((image[55:90, 50:100, 2] > 0.75).any(1).sum() for image in images)
+    assert 0 < doubtful < 0.8 * sure
+
+
+def test_eyes_that_the_parser_sees_half_shut_are_lowered_in_the_first_frame(studio):
+    def parser(rgb):
+        parts = studio.parser(rgb)
+        parts[SHUT_EYE] = 0.7 * parts[EYE]
+        return parts
+
+    (rig := FaceRig(parser, studio))(studio.scene(MESHLESS))
+    assert rig.characters[0].expression.gaze[1] == pytest.approx(LOWERED_GAZE)
+
+
+def test_the_drawing_reuses_the_head_that_the_tracker_sampled(rig, studio):
+    rig(scene := studio.scene(LARGE))
+    assert rig.people.head(0, scene.source).source is rig.people.head(0, scene.source).source
+    assert not rig.people.heads[0].frame.luma.size
+
+
+def test_the_precise_mesh_sees_each_view_once(studio, monkeypatch):
+    calls = []
+    monkeypatch.setattr(placement, "locate", lambda *args, precise: calls.append(1) or studio.locate(*args))
+    placer = placement.FacePlacer(studio, studio.scene(replace(LARGE, presence=2)).source)
+    view = mesh_view(LARGE.face)
+    placer.reconsider(view, placer.place_directly(view) or placer.place(view, 1.0))
+    assert len(calls) == 1
 
 
 def test_a_head_keeps_its_eye_while_it_turns_beyond_the_mesh_and_back(rig, studio):

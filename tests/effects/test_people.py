@@ -218,6 +218,7 @@ def test_a_punch_that_takes_the_mesh_away_hides_the_eyes_at_once_and_only_while_
     studio.sees_eyes = False
     layer(scene := studio.scene(Actor(presence=-10), retouch=glove))
     assert not any(len(xs) for xs in whites(scene.result.read(), actor))
+    studio.sees_eyes = True
     assert has_eyes(drawn(layer, studio, actor), actor)
 
 
@@ -252,8 +253,8 @@ def test_a_track_outlasts_its_mesh_and_keeps_its_character(studio):
 
 @pytest.mark.parametrize("rate", [24, 60])
 @pytest.mark.usefixtures("no_coasting")
-def test_features_hand_over_in_a_quarter_of_a_second_and_never_in_one_frame(studio, rate):
-    studio.sees_eyes = False
+def test_features_hand_over_in_a_quarter_of_a_second_and_never_in_one_frame(studio, rate, monkeypatch):
+    monkeypatch.setattr("scenivid.perception.faces.eye_places.EYE", ANIMAL)  # no eyes without the mesh
     layer, amounts = people(studio), []
     for frame in range(rate // 4 + 3):
         scene = studio.scene(Actor(x=100 + frame % 2, y=70, unit=55, presence=-10 if frame else 20))

@@ -56,7 +56,7 @@ def test_the_built_in_models_find_the_eyes_and_tell_who_wears_glasses():
         head = Head(
             actor.face, source, parse_head(parts.people_parser(), source, actor.face, FINE_GRID), FINE_GRID
         )
-        eyes = find_eyes(head, None)
+        eyes = find_eyes(head, np.ones(1), None, had_both=False)
         assert (
             eyes.probabilities.min() > 0.5 and np.abs(eyes.places.centres - [(-0.5, 0), (0.5, 0)]).max() < 0.2
         )

@@ -10,7 +10,6 @@ from scenivid.anime.faces.attire import Attire
 from scenivid.anime.faces.casting import cast_design
 from scenivid.anime.faces.jaw import Jaw
 from scenivid.anime.faces.matte import SkinMatte, measure_matte
-from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.trees import blend_leaves
 from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.expression import Expression
@@ -61,7 +60,7 @@ def update_character(
     seen: Observation,
     accessories: Accessories,
     choices: CharacterChoices | None,
-    source: Canvas,
+    head: Head,
     step: float,
 ) -> Character:
     """The character after one more frame.
@@ -71,7 +70,6 @@ def update_character(
         step: how far a `Fader` moves in this frame.
     """
     track = seen.track
-    head = seen.head(source)
     redrawn = (before.redrawn if before else Fader()).follow(choices is not None, step if before else 1)
     known = (before.known if before else Fader()).follow(seen.traits is not None, step if before else 1)
     choices = choices or CharacterChoices()

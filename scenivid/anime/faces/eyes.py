@@ -36,6 +36,11 @@ _FAR_HEIGHT = 0.88  # the share of its height that it keeps
 _SIDE_VIEW = (0.7, 0.95)  # the near eye becomes a wedge that opens forwards
 _BRIDGE = [9, 8, 168, 6, 197, 195, 5]  # mesh points of the ridge behind which the far eye passes
 
+# An eye whose lids can't be measured, as in profile, is narrow and dark, because a wide one would stare.
+_DOUBTFUL_HEIGHT = 0.66  # a factor of its height
+_DOUBTFUL_IRIS = 1.1  # and of the width of its iris
+_WIDE_OPEN = (0.6, 1.0)  # a ramp of the opening to that height; a half-closed eye is narrow already
+
 # How the control points of the lids move, in the coordinates of `eye_designs.py`.
 _APEX = np.array([0, 0.7, 1.2, 2, 1.2, 0.7, 0])  # how far the upper lid follows the person's `eye_apex`
 _APEX_REACH = 0.04
@@ -50,9 +55,9 @@ _LAUGHING = (0.08, -0.21)
 _LAUGH = (0.2, 0.55)  # a ramp of the smile that arches closed eyes
 _LOWER_LID_SHUT = 0.45  # the share of its opening that the lower lid keeps in a blink
 # A lowered eye, in the same terms.
-_LOWERED_UPPER = (0.02, -0.01)
-_LOWERED_LOWER = (0.08, 0.24)
-_LOWERED_SHARE = 0.8  # the rest is the design's shape
+_LOWERED_UPPER = (0.0, 0.1)  # it sags, because a straight lid would glare
+_LOWERED_LOWER = (0.04, 0.26)
+_LOWERED_SHARE = 0.9  # the rest is the design's shape
 
 # Lines, in eye widths.
 _HEAVY_FROM = (0.3, 0.85)  # a ramp of `FaceTraits.lashes`; less is the shadow of the lid
@@ -92,7 +97,7 @@ _TURNED_GAZE = 1.6  # a factor of the gaze in a three-quarter view, whose narrow
 _LOWERED = (0.2 * LOWERED_GAZE, 0.8 * LOWERED_GAZE)  # a ramp of the downward gaze
 _LOWERED_IRIS = 0.25  # where the pupil then lies: on the lower lid
 _CONVERGENCE = 0.015  # towards the nose; parallel irises seem to diverge
-_SIDE_GAZE = -0.2
+_SIDE_GAZE = -0.25
 # Its parts: a centre and two radii, in radii of the iris.
 _IRIS = ellipse((0, 0), 1, 1)
 _IRIS_INSIDE = ellipse((0, 0), 0.9, 0.92)
@@ -167,6 +172,10 @@ def _shape_eye(cel: Cel, character: Character, design: EyeDesign, side: int, str
 
     radii = np.multiply(design.iris, (1, height)) * lerp(1, DISTANT.iris_gain, distance)
     radii = lerp(_FILMED_IRIS, np.maximum(radii, radii[0]), strength)
+    opened = float(character.expression.eyes[side]) * (1 - character.expression.squint)
+    doubt = max(sideways, 1 - character.visibility.mesh.level)
+    radii[0] *= lerp(1, _DOUBTFUL_IRIS, doubt)
+    height *= lerp(1, _DOUBTFUL_HEIGHT, doubt * strength * ramp(opened, *_WIDE_OPEN))
     right, drop = character.expression.gaze
     aside = np.clip(
         right * lerp(1, _TURNED_GAZE, ramp(abs(places.yaw), *_FAR_EYE)), -_GAZE_REACH, _GAZE_REACH
@@ -176,7 +185,6 @@ def _shape_eye(cel: Cel, character: Character, design: EyeDesign, side: int, str
         lerp(outwards * aside, _SIDE_GAZE, sideways**2) - _CONVERGENCE,
         lerp(np.clip(drop, -LOWERED_GAZE, 0) - design.iris_lift * height, _LOWERED_IRIS, lowered),
     )
-    opened = float(character.expression.eyes[side])
     boldness = max(float(lerp(1, DISTANT.line_gain, distance)), cel.pen / down[1] / max(design.upper_line))
     top, bottom = _shape_lids(character, design, height, opened, sideways, lowered)
     return _Eye(

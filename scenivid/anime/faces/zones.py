@@ -45,6 +45,8 @@ _TRACE_FROM = 0.25  # the share of that depth at which a line appears
 _FEATURE_REACH = 0.15  # an eye or a rim is traced relative to its deepest point within this distance
 _FEATURE_DEPTH = (0.4, 0.75)  # in shares of that point's
 _FAINTEST = 0.07  # the least depth that counts for it
+_TRACE_SIGMA = 0.02  # a blur that joins the pieces of a feature, and thins out pores and stubble
+_SOLID = (0.25, 0.65)  # of the darkness after it; what is fainter would be a smudge
 _BROW_OPACITY = 0.8
 _MOUTH_LINE = 0.015  # half of its width
 _MOUTH_SIGMA = 0.06  # a blur along it
@@ -106,11 +108,9 @@ def trace_features(head: Head, glasses: float) -> Array:
     valleys = head.valleys * ramps(head.plane(EYE) + glasses * head.plane(GLASSES), *_POSSIBLE)
     deepest = fast_blur(cv.dilate(valleys, square(_FEATURE_REACH * head.grid.unit)), FINE)
     shapes = ramps(valleys / np.maximum(deepest, _FAINTEST), *_FEATURE_DEPTH)
-    return np.asarray(
-        reduce(
-            np.maximum, [lines, shapes, _trace_mouth(head), _BROW_OPACITY * ramps(head.plane(BROW), *_LIKELY)]
-        )
-    )
+    solid = ramps(fast_blur(np.maximum(lines, shapes), _TRACE_SIGMA * head.grid.unit), *_SOLID)
+    brows = _BROW_OPACITY * ramps(head.plane(BROW), *_LIKELY)
+    return np.asarray(reduce(np.maximum, [solid, _trace_mouth(head), brows]))
 
 
 def border_of(head: Head) -> float:

@@ -73,8 +73,9 @@ class Faces:
                 continue
             number = seen.track.number
             choices = cast.choices[person.number]
+            head = people.head(number, scene.displayed)
             characters[number] = character = update_character(
-                characters.get(number), seen, person.accessories, choices, scene.displayed, people.step
+                characters.get(number), seen, person.accessories, choices, head, people.step
             )
             if character.redrawn.level or cast.has_paints:  # a kept face then needs its features traced
                 faces[number] = seen.track.face, character

@@ -21,7 +21,7 @@ from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
 from scenivid.perception.faces.face import Face
-from scenivid.perception.faces.head import regrid
+from scenivid.perception.faces.head import Head, regrid
 from scenivid.perception.faces.landmarks import locate, mesh_view
 from scenivid.perception.faces.observation import Observation
 from scenivid.perception.people import PeopleModels
@@ -72,9 +72,8 @@ class FaceCapture:
             people = tracker.track(people, source, time_s, motion, None, Handover())
             numbers = {track: numbers[track] if track in numbers else next(unused) for track in people.faces}
             for person, seen in reversed(people.with_faces):
-                yield _to_pose(
-                    time_s, numbers[seen.track.number], person, seen, source, index_thumbnail(grey)
-                )
+                head = people.head(seen.track.number, source)
+                yield _to_pose(time_s, numbers[seen.track.number], person, seen, head, index_thumbnail(grey))
             last_grey = grey
 
 
@@ -94,12 +93,11 @@ def anticipate_speech(poses: Iterable[Pose]) -> Iterator[Pose]:
 
 
 def _to_pose(
-    time_s: float, number: int, person: Person, seen: Observation, source: Canvas, thumbnail: Bitmap
+    time_s: float, number: int, person: Person, seen: Observation, head: Head, thumbnail: Bitmap
 ) -> Pose:
     track = seen.track
     visibility = seen.visibility
     expression = seen.expression
-    head = seen.head(source)
     # Sunglasses don't blink.
     trust = min(
         max(eye.level for eye in visibility.eyes),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 
 import cv2
@@ -9,6 +10,8 @@ import numpy as np
 
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.geometry import Array, View
+from scenivid.perception.faces.face import Face
+from scenivid.perception.faces.head import brighten
 from scenivid.perception.matte import Matte
 from scenivid.perception.people import FACE_SIDE, MESH_SIDE, YUNET_MULTIPLE, PeopleModels
 
@@ -22,6 +25,10 @@ _SMALL_TILE = 0.42  # side of BlazeFace's tiles for small faces, as a fraction o
 _TILE_OVERLAP = 1.1  # the tiles' total length divided by the frame's
 _NEARBY_UNITS = 6  # side of the square in which a lost face is looked for, in head units
 _NEARBY_PX = 128  # YuNet's input size for that square; with less, it loses dark profiles
+_PORTRAIT_UNITS = 11  # the side of that square for BlazeFace, which needs to see the shoulders of a profile
+_EYE_VIEWS = ((_PORTRAIT_UNITS, False), (8, True))  # each side, and whether it is mirrored
+_FAINT_SCORE = 0.25  # below this, its eyes are arbitrary
+_OWN_EYES = 1.4  # head units from the middle of a face beyond which they are a neighbour's
 
 _YUNET_BOX = 2.9  # the mean height of its boxes, in head units
 _BLAZEFACE_BOX = 2.5  # the same for BlazeFace
@@ -65,10 +72,20 @@ def search_frame(models: PeopleModels, source: Canvas, frames: int) -> list[Face
 
 def search_nearby(models: PeopleModels, source: Canvas, expected: FaceDetection) -> list[FaceDetection]:
     """The faces around the place where one is expected; best first."""
-    pixels = _NEARBY_PX if models.has_yunet else FACE_SIDE
-    view = View.square(expected.centre, _NEARBY_UNITS * expected.unit, pixels, expected.roll)
+    units, pixels = (_NEARBY_UNITS, _NEARBY_PX) if models.has_yunet else (_PORTRAIT_UNITS, FACE_SIDE)
+    view = View.square(expected.centre, units * expected.unit, pixels, expected.roll)
     run = _run_yunet if models.has_yunet else _run_blazeface
     return _suppress_duplicates(run(models, source, view))
+
+
+def detect_eyes(models: PeopleModels, source: Canvas, face: Face) -> Iterator[tuple[Array, float]]:
+    """BlazeFace's two eyes in pixels of the frame, and its score, for each view in which it finds a face."""
+    for units, mirror in _EYE_VIEWS:
+        view = View.square(face.centre, units * face.unit, FACE_SIDE, face.roll, mirror)
+        pairs, scores = models.eye_pairs(brighten(view.read(source, cv2.BORDER_CONSTANT)), _FAINT_SCORE)
+        scores = scores * (units * np.linalg.norm(pairs.mean(1) - 0.5, axis=1) < _OWN_EYES)
+        if scores.any():
+            yield view.to_frame(np.average(pairs, 0, scores**2)), float(scores.max())
 
 
 def search_tiles(models: PeopleModels, source: Canvas, tiles: list[View]) -> list[FaceDetection]:

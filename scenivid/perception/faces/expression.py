@@ -11,6 +11,7 @@ import numpy as np
 
 from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array, follow, follow_share, lerp
+from scenivid.perception.faces.eye_places import ParsedEyes
 from scenivid.perception.faces.face import LIP_BOTTOM, MOUTH_BOTTOM, MOUTH_TOP, Face
 from scenivid.perception.faces.head import Head
 from scenivid.perception.faces.traits import NARROWEST_EYE, FaceTraits
@@ -64,13 +65,24 @@ _PARSED_OPEN = 0.55  # and that at which it opens it again
 _DOUBTFUL_RATE = 0.15  # the weight of a new frame whose eyelids are in doubt
 _LID_NOISE = 5.0  # a change of the drawn opening that is only noise, times `Face.unit`
 _IRIS_AT_REST = (0, -0.075)  # from the middle of the eye's corners, in eye widths
-_LOWERED_LIDS = (0.15, 0.06)  # `Face.lid_height`; the landmark of a half-hidden iris hardly moves
-_LOWERING_RATE = 0.4  # the weight of a new frame, so that the start of a blink isn't a glance
-_NO_SQUINT = (0.8, 0.4)  # `Face.smile`; a laugh lowers the lids too, as a wink does
-_LIDS_YAW = (0.85, 0.65)  # the mesh flattens the lids of a profile
 _GAZE_SLACK = (0.03, 0.018)  # a change that is only noise, in eye widths: right and down
 
-_SLACK = 0.12  # the same for any amount in 0..1
+# Lowered and laughing eyes are known by their shape, because a shot may never show the person's usual eyes.
+_LOWERED_LIDS = (0.17, 0.125)  # `Face.lid_height`; the landmark of a half-hidden iris hardly moves
+_LOWERED_SHAPE = (0.6, 0.47)  # its share of the opening; an eye that is merely narrow keeps about two thirds
+_LOWERING_RATE = 0.4  # the weight of a new frame, so that the start of a blink isn't a glance
+_NO_LAUGH = (0.95, 0.6)  # `Face.smile`; a laugh lowers the lids too, as a wink does
+_LIDS_YAW = (0.85, 0.55)  # the mesh flattens the lids of a profile
+_PARSED_LOWERED = (0.25, 0.65)  # the parser's probability of shut eyes; lowered ones lie between its classes
+_BOWED = (0.2, 0.45)  # radians by which a profile leans forwards
+_SQUINTING = (0.25, 0.14)  # `Face.openings` in a smile
+_NARROWEST_SQUINT = 0.35  # the `Expression.squint` of an eye that stays open
+_LAUGH_SHUTS = (0.1, 0.15)  # the opening below which a laugh shuts eyes that are parsed as open, and as shut
+_LAUGH_REOPENS = 0.04  # added to that once it has
+_LAUGH_BEGINS = 0.7  # `Face.smile`
+_LAUGH_ENDS = 0.45
+
+_SLACK = 0.12  # a change of any amount in 0..1 that is only noise
 
 
 @dataclass(frozen=True, eq=False)
@@ -88,16 +100,19 @@ class Expression:
     pout: float
     frown: float
     surprise: float
+    squint: float = 0.0
+    """The share of `eyes` that a smile closes; 1 in a laugh that shuts them."""
 
 
 AT_REST = Expression(np.ones(2), np.zeros(2), parted=False, teeth=0, smile=0, pout=0, frown=0, surprise=0)
 
 
-def without_lids(before: Expression, shut: float, step: float) -> Expression:
-    """The expression of a face without a mesh, given `ParsedEyes.shut`. Its gaze relaxes by `step`."""
-    is_shut = shut > (_PARSED_OPEN if before.eyes.max() <= SHUT else _PARSED_SHUT)
+def without_lids(before: Expression, parsed: ParsedEyes, roll: float, step: float) -> Expression:
+    """The expression of a face without a mesh, which is tilted by `roll`. Its gaze moves by `step`."""
+    is_shut = parsed.shut > (_PARSED_OPEN if before.eyes.max() <= SHUT else _PARSED_SHUT)
     eyes = np.zeros(2) if is_shut else lerp(np.maximum(before.eyes, _DRAWN_OPENINGS[1]), 1, step)
-    return replace(before, eyes=eyes, gaze=(1 - step) * before.gaze)
+    gaze = 0, LOWERED_GAZE * _guess_lowering(parsed.shut, roll, parsed.places.yaw)
+    return replace(before, eyes=eyes, gaze=lerp(before.gaze, gaze, step), squint=(1 - step) * before.squint)
 
 
 def measure_expression(
@@ -124,7 +139,8 @@ def measure_expression(
     eyes = _openness(face, traits, before)
     if before is not None and not has_lids:
         eyes = lerp(before.eyes, eyes, _DOUBTFUL_RATE)
-    return Expression(eyes, _gaze(face, eyes, before, has_lids), parted, teeth, *amounts.tolist())
+    gaze = _gaze(head, eyes, before, has_lids)
+    return Expression(eyes, gaze, parted, teeth, *amounts.tolist(), _squint(head, before))
 
 
 def _furrow(head: Head) -> float:
@@ -153,20 +169,47 @@ def _openness(face: Face, traits: FaceTraits, before: Expression | None) -> Arra
     return np.where(opened % 1, follow(before.eyes, opened, slack), opened)
 
 
-def _gaze(face: Face, eyes: Array, before: Expression | None, has_lids: bool) -> Array:
+def _squint(head: Head, before: Expression | None) -> float:
+    face = head.face
+    opening = face.openings.max()
+    was_shut = before is not None and before.squint == 1
+    is_laughing = face.smile > (_LAUGH_ENDS if was_shut else _LAUGH_BEGINS)
+    if is_laughing and opening < lerp(*_LAUGH_SHUTS, head.parsed_shut) + was_shut * _LAUGH_REOPENS:
+        return 1.0
+    squint = _NARROWEST_SQUINT * face.smile * ramp(opening, *_SQUINTING)
+    return float(follow(before.squint, squint, _SLACK)) if before else squint
+
+
+def _guess_lowering(shut: float, roll: float, yaw: float) -> float:
+    """How far eyes look down whose lids have no reliable landmarks, 0..1. `shut` is the parser's."""
+    return max(ramp(shut, *_PARSED_LOWERED), ramp(roll * yaw, *_BOWED))
+
+
+def _measure_lowering(head: Head, has_lids: bool) -> float:
+    """The same for a face with a mesh."""
+    face = head.face
+    shape = face.lid_height / (face.openings.mean() + 1e-3)
+    lowered = min(ramp(face.lid_height, *_LOWERED_LIDS), ramp(shape, *_LOWERED_SHAPE))
+    frontal = ramp(abs(face.yaw), *_LIDS_YAW)
+    guessed = _guess_lowering(head.parsed_shut, face.roll, face.yaw)
+    return min(frontal * lowered + (1 - frontal * has_lids) * guessed, 1) * ramp(face.smile, *_NO_LAUGH)
+
+
+def _gaze(head: Head, eyes: Array, before: Expression | None, has_lids: bool) -> Array:
     """Drawn eyes hold their gaze until it has clearly changed, as an animator's do."""
     if eyes.max() <= SHUT:
         return before.gaze if before else np.zeros(2)
+    face = head.face
     lids = face.lids
     spans = abs(lids[:, 0, 0] - lids[:, 8, 0]) + 1e-3
     offsets = (lids[:, 16] - (lids[:, 0] + lids[:, 8]) / 2) / np.column_stack([spans, face.eye_widths])
     right, down = np.average(offsets, 0, face.openings**3 * spans + 1e-6) - _IRIS_AT_REST
-    lowered = ramp(face.lid_height, *_LOWERED_LIDS) * ramp(abs(face.yaw), *_LIDS_YAW)
-    lowered *= ramp(face.smile, *_NO_SQUINT) * (eyes.min() > SHUT)
+    lowered = _measure_lowering(head, has_lids) * (eyes.min() > SHUT)
     seen = np.array([right, lerp(min(down, 0), LOWERED_GAZE, lowered)])
     if before is None:
         return seen
-    rates = (1, _LOWERING_RATE if seen[1] > max(before.gaze[1], 0) else 1) if has_lids else _DOUBTFUL_RATE
+    is_lowering = seen[1] > max(before.gaze[1], 0)
+    rates = (1, _LOWERING_RATE if is_lowering else 1) if has_lids else (_DOUBTFUL_RATE, _LOWERING_RATE)
     return lerp(before.gaze, seen, follow_share(abs(seen - before.gaze) / _GAZE_SLACK, 1) * rates)
 
 

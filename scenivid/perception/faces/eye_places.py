@@ -1,4 +1,4 @@
-"""Where the eyes and brows are drawn: on the mesh or, as in profile, where the parser sees them.
+"""Where the eyes and brows are drawn: on the mesh or, as in profile, where the parser and the votes agree.
 
 Lengths are in head units.
 """
@@ -40,7 +40,9 @@ _YAW_PER_OFFSET = 1.2  # radians for each unit by which the eyes lie beside the 
 _PROFILE_YAW = 1.0  # as the mesh would give it
 _SINGLE_EYE_GAIN = 1.5  # a factor of the yaw if the other eye is out of sight
 _PERSISTENCE = 0.6  # the share of its last yaw that is then added, so that the eye stays on its side
+_MESH_SHARE = 0.5  # the same for the yaw of the lost mesh, which still knows the direction
 _SECOND_EYE = 0.35  # the least ratio of a second eye's probability to that of the first
+_SECOND_EYE_STAYS = 0.15  # the same once it is drawn
 
 _SLACK = 0.02  # a change that is only noise
 _LEAP = (0.1, 0.25)  # a ramp to one that is followed at once, since an eye must never lie beside its place
@@ -98,16 +100,18 @@ class ParsedEyes:
 
     places: EyePlaces
     probabilities: Array
-    """That each eye shows, [2]."""
+    """That each eye shows, times its votes, [2]."""
     shut: float
     """The probability that they are closed."""
 
 
-def find_eyes(head: Head, last: EyePlaces | None) -> ParsedEyes:
-    """Take the parser's two most certain eyes. A single one is the near eye of a profile.
+def find_eyes(head: Head, votes: Array, last: EyePlaces | None, had_both: bool) -> ParsedEyes:
+    """Take the parser's two most certain eyes that have votes. A single one is the near eye of a profile.
 
     Args:
+        votes: as in `eye_votes.py`.
         last: the eyes of the previous frame, if any were drawn.
+        had_both: whether both were.
     """
     head = replace(head, grid=COARSE_GRID)
     middle = head.probes.mean(0)
@@ -124,20 +128,21 @@ def find_eyes(head: Head, last: EyePlaces | None) -> ParsedEyes:
     expected_y = np.mean(
         [middle[1] + _EYE_OFFSET[1], *([last.centres[int(last.yaw < 0), 1]] if last else [])]
     )
+    agreed = plane * votes
     first = _find_peak(
-        plane * np.exp(-0.5 * ((head.grid.points[:, :1, 1] - expected_y) / _HEIGHT_SIGMA) ** 2)
+        agreed * np.exp(-0.5 * ((head.grid.points[:, :1, 1] - expected_y) / _HEIGHT_SIGMA) ** 2)
     )
-    rest = plane * _window(first, _OTHER_EYE) * (1 - _window(first, np.multiply(_ONE_EYE, _APART)))
+    beside = _window(first, _OTHER_EYE) * (1 - _window(first, np.multiply(_ONE_EYE, _APART)))
     blobs = [plane * _window(first, _ONE_EYE)]
-    if rest.max() > _SECOND_EYE * blobs[0].max():
-        blobs.append(rest * _window(_find_peak(rest), _ONE_EYE))
+    if (agreed * beside).max() > (_SECOND_EYE_STAYS if had_both else _SECOND_EYE) * agreed.max():
+        blobs.append(plane * beside * _window(_find_peak(agreed * beside), _ONE_EYE))
     blobs.sort(key=lambda blob: _find_peak(blob)[0])
     centres, spreads = np.swapaxes([head.grid.measure_blob(blob**2, middle) for blob in blobs], 0, 1)
 
     yaw = _YAW_PER_OFFSET * (centres[:, 0].mean() - skull_x)
-    probabilities = np.array([blob.max() for blob in blobs])
+    probabilities = np.array([(blob * votes).max() for blob in blobs])
     if len(blobs) == 1:
-        yaw = _SINGLE_EYE_GAIN * yaw + _PERSISTENCE * (last.yaw if last else 0)
+        yaw = _SINGLE_EYE_GAIN * yaw + _PERSISTENCE * (last.yaw if last else 0) + _MESH_SHARE * head.face.yaw
         probabilities = probabilities * (yaw >= 0, yaw < 0)
         centres, spreads = centres.repeat(2, 0), spreads.repeat(2, 0)
     yaw = float(np.clip(yaw, -_PROFILE_YAW, _PROFILE_YAW))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property, reduce
 
 import cv2
@@ -14,7 +14,7 @@ from scenivid.imaging.filters import blur_within, fast_blur, ramps, square, to_u
 from scenivid.imaging.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
 from scenivid.imaging.planes import cv
 from scenivid.perception.faces.face import LIPS, Face
-from scenivid.perception.people_parser import FACE, FACIAL_HAIR, GLASSES, MOUTH, Parser
+from scenivid.perception.people_parser import EYE, FACE, FACIAL_HAIR, GLASSES, MOUTH, SHUT_EYE, Parser
 
 FINE = 0.8
 """Standard deviation of a blur that removes noise and aliasing, in pixels of a head grid."""
@@ -23,6 +23,7 @@ FINE = 0.8
 _GRID_BOX = (-2.0, -1.9, 2.0, 2.9)  # holds the face, the ears and the neck
 _PARSER_BOX = (-2.8, -2.4, 2.8, 3.2)  # also holds the hair and the collar
 _LOWER_LENS = np.array([(-0.2, 0.2), (0, 0.25), (0.2, 0.2)])  # probes below the middle of an eye
+_ON_EYE = np.mgrid[-0.16:0.16:5j, -0.12:0.12:5j].reshape(2, -1).T  # and around it
 _EYE_MARGIN = 0.075  # how far the lashes reach beyond the lids' landmarks
 LIP_MARGIN = 0.05  # the same for the lips
 _PROBES = np.mgrid[-0.8:0.8:13j, -0.7:0.8:13j].reshape(2, -1).T  # around the centre of a face
@@ -133,6 +134,12 @@ class Head:
     """The result of `parse_head`."""
     grid: HeadGrid
 
+    def with_frame(self, frame: Canvas) -> Head:
+        """The same head with another copy of its frame. It keeps the planes that have been computed."""
+        head = replace(self)
+        vars(head).update(vars(self), frame=frame)
+        return head
+
     @cached_property
     def source(self) -> Array:
         """The frame on the grid, RGB."""
@@ -223,6 +230,21 @@ class Head:
         return float(self.probability(GLASSES, eyes + _LOWER_LENS).mean())
 
     @cached_property
+    def parsed_eyes(self) -> Array:
+        """The parser's probability of an eye at each of the mesh's, [2]."""
+        return np.asarray(self.probability(EYE, self._eye_probes).max(1))
+
+    @cached_property
+    def parsed_shut(self) -> float:
+        """Its probability that those are closed."""
+        shut, eyes = (self.probability(part, self._eye_probes).sum() for part in (SHUT_EYE, EYE))
+        return float(shut / (eyes + 1e-6))
+
+    def depth_of_eye(self, centre: Array) -> float:
+        """The deepest of `valleys` in an eye at this point."""
+        return float(self.at(self.valleys, centre + _ON_EYE).max())
+
+    @cached_property
     def skin(self) -> Array:
         """The colour of lit skin, without shadows and highlights."""
         colours = self.at(self.source, self.probes)
@@ -261,6 +283,10 @@ class Head:
     def lip_zone(self) -> Array:
         """1 on the filmed lips and between them."""
         return self.grid.zone(self.face.mesh[LIPS], margin=LIP_MARGIN)
+
+    @cached_property
+    def _eye_probes(self) -> Array:
+        return np.asarray(self.face.lids[:, :16].mean(1, keepdims=True) + _ON_EYE)
 
     @cached_property
     def _to_parts(self) -> Array:

@@ -6,17 +6,18 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.filters import ramps
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.motion.handover import Handover
 from scenivid.perception.faces.expression import AT_REST, Expression, measure_expression, without_lids
 from scenivid.perception.faces.eye_places import EyePlaces, find_eyes
+from scenivid.perception.faces.eye_votes import add_votes, carry_votes, vote_for
 from scenivid.perception.faces.head import Head, parser_view, regrid
 from scenivid.perception.faces.identity import Identity, read_appearance
 from scenivid.perception.faces.tracking import FaceTrack
 from scenivid.perception.faces.traits import FaceTraits, hand_over_traits, rate_view, update_traits
 from scenivid.perception.faces.visibility import Visibility, check_visibility, trusts_mesh
+from scenivid.perception.people import PeopleModels
 
 _CLEAR_VIEW = 0.6
 """The `rate_view` from which a face is compared with its earlier self."""
@@ -40,38 +41,33 @@ class Observation:
     """None until it has been seen clearly."""
     replaced: float = 0.0
     """The share of what is known that this frame replaces, because the face is becoming another."""
+    votes: Array | None = None
+    """As in `eye_votes.py`; None while the mesh is trusted."""
 
     @property
     def is_seen(self) -> bool:
         """Whether this frame shows it, and it is a person's."""
         return self.visibility.skin.on and not self.track.unseen
 
-    def head(self, source: Canvas) -> Head:
-        """The head in the frame, which must have square pixels."""
-        return Head(self.track.face, source, self.parts, self.track.grid)
+
+def carry_observation(before: Observation | None, track: FaceTrack, parts: Array | None) -> Observation:
+    """What is known at the start of a frame. `parts` is the result of `parse_head`, if the parser ran."""
+    if before is None:
+        assert parts is not None
+        return Observation(track, _regrid(parts, track, None), EyePlaces.on_mesh(track.face))
+    return replace(before, track=track, parts=_filter_parts(before.parts, parts, track))
 
 
 def observe(
-    before: Observation | None,
-    track: FaceTrack,
-    parts: Array | None,
-    source: Canvas,
-    handover: Handover,
-    elapsed_s: float,
-    step: float,
+    models: PeopleModels, seen: Observation, head: Head, handover: Handover, elapsed_s: float, step: float
 ) -> Observation:
-    """The observation after one more frame.
+    """Measure the head of a carried observation.
 
     Args:
-        parts: the result of `parse_head`, if the parser ran in this frame.
         step: how far a `Fader` moves in the `elapsed_s` since the previous frame.
     """
-    if before is None:
-        assert parts is not None
-        seen = Observation(track, _regrid(parts, track, None), EyePlaces.on_mesh(track.face))
-    else:
-        seen = replace(before, track=track, parts=_filter_parts(before.parts, parts, track))
-    head = seen.head(source)
+    track = seen.track
+    seen = replace(seen, votes=_update_votes(models, seen, head, elapsed_s))
     is_leaving = seen.visibility.skin.on and track.is_dormant
     if is_leaving or not (track.is_unchanged and seen.visibility.is_settled):
         seen = _locate_features(seen, head, step)
@@ -104,12 +100,24 @@ def _regrid(parts: Array, track: FaceTrack, slip: Array | None) -> Array:
     return np.array([regrid(plane, *views, slip) for plane in parts])
 
 
+def _update_votes(models: PeopleModels, seen: Observation, head: Head, elapsed_s: float) -> Array | None:
+    track = seen.track
+    if trusts_mesh(track, seen.visibility):
+        return None
+    if seen.votes is None:  # a mesh that was just lost votes for the eyes that it had
+        votes = vote_for(seen.eyes.slip(track.slip).centres[[eye.on for eye in seen.visibility.eyes]])
+    else:
+        votes = seen.votes if track.held else carry_votes(seen.votes, track.slip, elapsed_s)
+    return add_votes(votes, models, head, track.presence) if track.needs_parsing else votes
+
+
 def _locate_features(seen: Observation, head: Head, step: float) -> Observation:
     """Decide what can be drawn, and move the eyes to the mesh's or the parser's without a jump."""
     track = seen.track
     is_new = np.array([not eye.level for eye in seen.visibility.eyes])
     last = None if is_new.all() else seen.eyes.slip(track.slip)
-    parsed = None if trusts_mesh(track, seen.visibility) else find_eyes(head, last)
+    had_both = all(eye.on for eye in seen.visibility.eyes)
+    parsed = None if seen.votes is None else find_eyes(head, seen.votes, last, had_both)
     visibility = check_visibility(head, track, parsed, seen.visibility, step)
     target = parsed.places if parsed else EyePlaces.on_mesh(track.face)
     eyes = last.take(target, is_new) if last else target
@@ -124,7 +132,7 @@ def _locate_features(seen: Observation, head: Head, step: float) -> Observation:
         track=replace(track, unseen=0) if track.needs_parsing else track,
         visibility=visibility,
         eyes=eyes.approach(target.take(eyes, ~shows), 0.0),
-        expression=without_lids(seen.expression, parsed.shut, step),
+        expression=without_lids(seen.expression, parsed, track.face.roll, step if last else 1.0),
     )
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import math
 from dataclasses import dataclass, replace
+from functools import cached_property
 
 import numpy as np
 
@@ -21,7 +22,7 @@ from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.grid_flow import GridFlow
 from scenivid.perception.faces.head import COARSE_GRID, FINE_GRID, HeadGrid
 from scenivid.perception.faces.landmarks import advance, advance_rigidly, filter_face, mesh_view, transform
-from scenivid.perception.faces.placement import FOUND, LOST, place, place_directly, reconsider
+from scenivid.perception.faces.placement import FOUND, LOST, FacePlacer
 from scenivid.perception.faces.snapshot import any_change, covering_change, expression_change, snapshot_view
 from scenivid.perception.people import PeopleModels
 
@@ -152,15 +153,21 @@ class FaceTracker:
                 tracks.append(track)
         return [track if track.held else self._take_snapshot(track) for track in _distinct(tracks)]
 
+    @cached_property
+    def _placer(self) -> FacePlacer:
+        return FacePlacer(self.models, self.source)
+
     def _begin(self, detection: FaceDetection, number: int, is_largest: bool) -> FaceTrack | None:
         precise = Fader().follow(_needs_precision(detection.unit, is_largest), 1.0)
-        placed = place(self.models, self.source, detection.view)
+        placed = self._placer.place(detection.view)
         if placed.presence > LOST:
             # Once more, as the next frame will see it, or a still face would twitch.
-            placed = place(self.models, self.source, mesh_view(placed.face), precise.level)
-        placed = reconsider(self.models, self.source, detection.view, placed)
+            placed = self._placer.place(mesh_view(placed.face), precise.level)
+        placed = self._placer.reconsider(detection.view, placed)
         if placed.presence > FOUND:
-            return FaceTrack(number, placed.face, placed.presence, precise=precise)
+            return FaceTrack(
+                number, placed.face, placed.presence, precise=precise, is_precise=placed.is_precise
+            )
         if detection.score > _SURE_DETECTION:
             return FaceTrack(number, _pull(placed.face, detection, 1.0), precise=precise)
         return None
@@ -219,11 +226,9 @@ class FaceTracker:
             spread: the number of frames over which they move there.
         """
         view = mesh_view(predicted)
-        placed = (
-            place_directly(self.models, self.source, view) if track.is_precise and track.precise.on else None
-        )
-        placed = placed or place(self.models, self.source, view, track.precise.level)
-        placed = reconsider(self.models, self.source, view, placed)
+        placed = self._placer.place_directly(view) if track.is_precise and track.precise.on else None
+        placed = placed or self._placer.place(view, track.precise.level)
+        placed = self._placer.reconsider(view, placed)
         if placed.presence < LOST:
             return None
         track = replace(track, presence=placed.presence, is_precise=placed.is_precise)
@@ -245,9 +250,9 @@ class FaceTracker:
         if not found:
             return replace(track, presence=-np.inf, unseen=track.unseen + 1)
         detection = min(found, key=lambda one: _distance(one.centre, before))
-        placed = place(self.models, self.source, detection.view)
+        placed = self._placer.place(detection.view)
         if detections:  # only every few frames, since it rarely helps a profile
-            placed = reconsider(self.models, self.source, detection.view, placed)
+            placed = self._placer.reconsider(detection.view, placed)
         is_found = placed.presence > FOUND
         face = placed.face if is_found else _pull(before, detection, _PULL)
         return replace(

@@ -29,7 +29,12 @@ _HUMAN = (0.1, 0.3)  # over the whole face, minus an animal's; a profile fills o
 _UNCOVERED = (0.4, 0.7)  # on a feature
 _GLIMPSED = (0.15, 0.35)  # on the second eye, which must match the first even if only a part of it shows
 
-_PARSED_EYE = (0.08, 0.2)  # `ParsedEyes.probabilities`
+# An eye needs the parser and a second model.
+_PARSED_EYE = (0.04, 0.2)  # `ParsedEyes.probabilities`
+_CONFIRMED_EYE = (0.03, 0.15)  # `Head.parsed_eyes`, for the clearer eye of a trusted mesh
+_CONFIRMED_SECOND_EYE = (0.005, 0.03)
+_IN_FOCUS = 0.09  # the `Head.depth_of_eye` from which one without a mesh is taken up; a blur has half of it
+
 _FEATURED = 0.015  # the least RMS of `Head.valleys` in a face; a profile has about 0.04
 
 _PRESENCE = (0.5, 4.5)  # the mesh model's logit
@@ -133,22 +138,12 @@ def check_visibility(
     turn = abs(face.yaw)
     human = (head.at(head.visible, head.probes) - head.probability(ANIMAL, head.probes)).mean()
     found = min(ramp(human, *_HUMAN), ramp(track.unseen, *_UNSEEN), ramp(face.unit, *_SIZE))
-    if parsed and not before.skin.on and parsed.probabilities.max() < _PARSED_EYE[1] and _is_blank(head):
+    evidence = _rate_parsed_eyes(head, parsed, before) if parsed else _rate_mesh_eyes(head, before)
+    if parsed and not before.skin.on and max(evidence) < 1 and _is_blank(head):
         found = 0.0
     skin = before.skin.follow(found, step)
     placed = float(skin.on and not parsed)
-    if parsed:
-        evidence = [skin.on * ramp(one, *_PARSED_EYE) for one in parsed.probabilities]
-    else:
-        shares = head.at(head.visible, face.lids).mean(1)
-        pair = placed * ramp(shares.max(), *_UNCOVERED)
-        if pair and any(eye.on for eye in before.eyes):
-            pair = 1.0  # an eye that comes back into view joins the other
-        evidence = [
-            min(pair, ramp(share, *_GLIMPSED), ramp(outwards * face.yaw, *_FAR_EYE_YAW))
-            for share, outwards in zip(shares, OUTWARDS, strict=True)
-        ]
-    eyes = tuple(eye.follow(one, step) for eye, one in zip(before.eyes, evidence, strict=True))
+    eyes = tuple(eye.follow(skin.on * one, step) for eye, one in zip(before.eyes, evidence, strict=True))
     if not track.has_mesh and (track.unseen or track.surprise > _ADRIFT):
         step *= _HURRY
 
@@ -166,6 +161,33 @@ def check_visibility(
         mouth=Fader() if is_hidden else before.mouth.follow(min(form, mouth), step),
         is_interrupted=is_sudden or (before.is_interrupted and not placed and before.mesh.level > 0),
     )
+
+
+def _rate_parsed_eyes(head: Head, parsed: ParsedEyes, before: Visibility) -> list[float]:
+    """The evidence for each eye of a face without a mesh. Any model guesses eyes on a blurred head."""
+    ratings = [ramp(one, *_PARSED_EYE) for one in parsed.probabilities]
+    is_new = max(ratings) == 1 and not any(eye.on for eye in before.eyes)
+    if is_new and max(map(head.depth_of_eye, parsed.places.centres)) < _IN_FOCUS:
+        return [0.0, 0.0]
+    return ratings
+
+
+def _rate_mesh_eyes(head: Head, before: Visibility) -> list[float]:
+    """The same with a mesh, which also places covered eyes. Behind glasses, `Accessories` decides."""
+    shares = head.at(head.visible, head.face.lids).mean(1)
+    confirmed = np.maximum(head.parsed_eyes, head.lenses)
+    pair = min(ramp(shares.max(), *_UNCOVERED), ramp(confirmed.max(), *_CONFIRMED_EYE))
+    if pair and any(eye.on for eye in before.eyes):
+        pair = 1.0  # an eye that comes back into view joins the other
+    return [
+        min(
+            pair,
+            ramp(shares[side], *_GLIMPSED),
+            ramp(confirmed[side], *_CONFIRMED_SECOND_EYE),
+            ramp(outwards * head.face.yaw, *_FAR_EYE_YAW),
+        )
+        for side, outwards in enumerate(OUTWARDS)
+    ]
 
 
 def _is_blank(head: Head) -> bool:

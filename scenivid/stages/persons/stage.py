@@ -107,7 +107,7 @@ class FollowPersons(Stage):
             frame = SourceFrame.of(source, canvas, matte, people)
             matte = frame.matte
             kept, shown = self.mixer.step(before.paints, cast, frame, motion, handover)
-        self._state = PersonsState(cast, kept)
+        self._state = PersonsState(replace(cast, people=people.without_heads()), kept)
         return PersonsState(cast, shown), matte
 
     def _ask(self, pts: Fraction, place: HeadPlace) -> CharacterChoices | None:
