@@ -49,6 +49,8 @@ _SKYLIGHT = Tint(blue=0.042, red=-0.018)
 _BLACK = Tint(blue=0.45, red=-0.09)
 _BLUER_BLACK = 1.6
 """Black, for each unit of luma that it gains, and the factor on that in the background."""
+_SKIN_BLACK = Tint(blue=-0.6, red=0.9)
+"""The same on skin, whose deep shade would otherwise turn grey."""
 _COMPLEXION = Tint(blue=-0.034, red=0.014)
 """Skin that dull light has made grey. Dark skin would turn olive."""
 _BLACK_HAIR = Tint(blue=0.018, red=0.007)
@@ -75,7 +77,7 @@ _PALER_SKIN = 0.33
 """Relative loss of saturation for each unit of the lift of skin, which would otherwise look tanned."""
 _RICHER_SHADOW = 0.35
 """Relative gain of saturation for each unit of lightness that a shadow takes away."""
-_AMBIENT = ByLayer(plain=0.08, background=0.07, cel=0.085, skin=0.07, hair=0.06)
+_AMBIENT = ByLayer(plain=0.08, background=0.07, cel=0.07, skin=0.035, hair=0.045)
 """Luma that black gains in daylight, so that lines show on it. At night, the background gains half."""
 _CURVE = 1.4
 """Gain of a lift at black. It falls towards white, where it would bleach pale patterns."""
@@ -191,6 +193,7 @@ def _design(
         (_SKYLIGHT, (scenery - shade) * falloff(saturation / _NEUTRAL)),
         (_SKYLIGHT, layers.background * whites * rise(lights - luma, _FEATURE_CONTRAST)),
         (_BLACK, ambient * lerp(is_black, _BLUER_BLACK, layers.background)),
+        (_SKIN_BLACK, ambient * layers.skin),
         (_BLACK_HAIR, layers.hair * greyness * (1 - warmth) * rise(luma, _DARK_HAIR)),
         (_COMPLEXION, layers.skin * greyness * rise(hue.red, _REDDISH) * (1 - rise(luma, _DARK))),
     )

@@ -38,7 +38,7 @@ _FIGURE_SIGMA = 18.0
 _FIGURE_REACH = 9
 _NEAR_FIGURE = (0.45, 0.75)
 """A blur of the cels, a window in the pixels of that blur, and its peak over which a figure is near."""
-_IN_FOCUS = (0.12, 0.35)
+_IN_FOCUS = (0.2, 0.42)
 """Share of sharp lines within that blur over which it is in focus."""
 _OTHER_HUE = 0.035
 """Distance from the hair's hue at which flattening is halved. The matte can take a cheek for hair."""
