@@ -10,6 +10,7 @@ import hashlib
 import json
 import logging
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
@@ -18,7 +19,7 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from scenivid.errors import DataError
+from scenivid.errors import DataError, OutputError
 from scenivid.machine.atomic import atomic_write
 from scenivid.machine.devices import resolve_device
 from scenivid.pixels import to_float, to_pixels
@@ -28,6 +29,7 @@ from scenivid.training.data.images import decode, keep_decodable, scan
 from scenivid.training.painter.painter import paint
 from scenivid.training.painter.styles import painter_style
 from scenivid.training.painter.views import BORDER, PairSettings, sample_view
+from scenivid.training.run.image_record import fingerprint, read_record, write_record
 from scenivid.training.run.random_state import generator
 
 _log = logging.getLogger(__name__)
@@ -89,8 +91,7 @@ class PairStore:
         # Existing caches are keyed by the parameters with the prefix "Look".
         painter = repr(self.style).replace("PainterStyle", "Look") if teacher is None else teacher.key
         key = json.dumps([style, strength, painter, asdict(settings), seed, names, every])
-        self.folder = cache / f"{style}-{hashlib.sha256(key.encode()).hexdigest()[:12]}"
-        self.folder.mkdir(parents=True, exist_ok=True)
+        self.folder = _open_cache(cache / f"{style}-{hashlib.sha256(key.encode()).hexdigest()[:12]}", photos)
         jobs = [(n, v) for n, name in enumerate(names) for v in range(settings.views_of(name))]
         order = torch.randperm(len(jobs), generator=generator(seed, 30)).tolist()
         self.jobs = [jobs[index] for index in order][::every]
@@ -215,3 +216,16 @@ def apply_degradation(pixels: Tensor, degrade: Degradation, random: torch.Genera
         assert decoded is not None, "a JPEG just encoded can be decoded"
         image = np.ascontiguousarray(decoded[..., ::-1])
     return to_float(torch.from_numpy(np.ascontiguousarray(image)).permute(2, 0, 1).to(torch.uint8))
+
+
+def _open_cache(folder: Path, photos: Path) -> Path:
+    """Create and return `folder`, or another one if it was painted from other photos of the same names."""
+    current = {"photos": fingerprint(photos)}
+    recorded = read_record(folder)
+    if recorded and recorded != current:
+        folder = folder.with_name(f"{folder.name}-{current['photos'][:12]}")
+    folder.mkdir(parents=True, exist_ok=True)
+    if not recorded:
+        with suppress(OSError, OutputError):  # a finished cache may be read-only
+            write_record(folder, current)
+    return folder

@@ -51,6 +51,15 @@ def test_pairs_are_painted_once_and_read_back(photos: Path, tmp_path: Path) -> N
         first[10]
 
 
+def test_other_photos_of_the_same_names_get_their_own_cache(tmp_path: Path) -> None:
+    (photos := tmp_path / "photos").mkdir()
+    folders = []
+    for level in 50, 200, 50, 200:
+        cv2.imwrite(str(photos / "a.png"), np.full((64, 64, 3), level, np.uint8))
+        folders.append(PairStore(photos, "cel", SMALL, 3, tmp_path / "cache").folder)
+    assert folders[0] != folders[1] and folders[:2] == folders[2:]
+
+
 def test_pairs_end_at_the_first_missing_chunk(photos: Path, tmp_path: Path) -> None:
     store = PairStore(photos, "cel", SMALL, 3, tmp_path)
     store.paint(1)
