@@ -91,7 +91,7 @@ def sheet(source: Path, output: Path, settings: SheetSettings | None = None) -> 
         except CheckpointError as exc:
             if index == len(styles) - 1 and len(images) == 1:  # all styles have failed
                 raise
-            _log.warning("%s: skipped: %s", name, exc)
+            _log.warning("%s: skipped: %s", name, exc.summary)
         else:
             images.append((name, _to_pillow(stylized, size)))
     image = contact_sheet(images, settings.width, settings.columns, settings.labels)

@@ -23,7 +23,7 @@ from scenivid.styles.names import PUBLISHED_STYLES, check_name, download_path, i
 from scenivid.styles.openvino_stylizer import load_without_torch, read_arrays
 from scenivid.styles.paths import installed_file, models_dir
 from scenivid.video.headers.animation import read_header
-from scenivid.weights.connection import failure_reason
+from scenivid.weights.connection import download_error, failure_reason
 from scenivid.weights.download import download_lock, fetch_published, retrieve
 from scenivid.weights.entry import PublishedWeights
 
@@ -97,9 +97,11 @@ def _download(entry: PublishedWeights, path: Path) -> Path:
     try:
         retrieve(entry.url, path, max_bytes=_MAX_BYTES)
     except (HTTPException, OSError, ValueError) as exc:
-        raise CheckpointError(
-            f"can't download {entry.url} ({failure_reason(exc)}); download {entry.file} manually and put it "
-            f"at {download_path(entry)}"
+        reason = failure_reason(exc)
+        raise download_error(
+            f"can't download {entry.url} ({reason}); download {entry.file} manually and put it "
+            f"at {download_path(entry)}",
+            reason,
         ) from exc
     return path
 

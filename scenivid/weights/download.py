@@ -131,9 +131,8 @@ def _download_any(sources: Sequence[PublishedWeights], replace: bool = False) ->
             return source
         except CheckpointError as error:
             errors.append(error)
-    raise CheckpointError("; alternatively, ".join(map(str, errors)), summary=errors[0].summary) from errors[
-        0
-    ]
+    message = "; alternatively, ".join(map(str, errors))
+    raise CheckpointError(message, summary=errors[0].summary) from errors[0]
 
 
 def _download(weights: PublishedWeights) -> None:

@@ -115,3 +115,15 @@ def test_a_sheet_downloads_no_face_models_unasked(tmp_path: Path, monkeypatch: p
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path))
     assert "dusk" in available_styles()
     assert "anime" not in available_styles()
+
+
+def test_a_style_that_cant_be_downloaded_is_left_out_with_a_short_note(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    def refuse(*args: object, **kwargs: object) -> None:
+        raise OSError("no route")
+
+    monkeypatch.setattr("scenivid.styles.install.retrieve", refuse)
+    wanted = SheetSettings(("scenimefy-shinkai", "none"), width=64, look=CPU)
+    assert sheet(make_clip(tmp_path / "a.mkv"), tmp_path / "s.png", wanted) == ("none",)
+    assert "shinkai: skipped: the download failed (no route); see `scenivid weights list`" in caplog.text
