@@ -22,6 +22,8 @@ import scenivid
 from scenivid.batch.jobs import find_jobs, run_jobs
 from scenivid.machine.openvino_import import core
 from scenivid.perception.people import PeopleModels
+from scenivid.training.data.files import ImageEntry
+from scenivid.training.data.images import decode, read_each, scan
 from scenivid.weights.wheel import FACES, fetch_wheel, find_extras
 
 Points = NDArray[np.float32]
@@ -67,13 +69,14 @@ def prepare(faces: Mapping[Path, Points], out: Path) -> None:
 
 
 def find_frontal_faces(folder: Path) -> dict[Path, Points]:
-    """Return the eyes, [2, 2] as fractions of the size, of each JPEG file that shows a frontal face."""
+    """Return the eyes, [2, 2] as fractions of the size, of each image that shows a frontal face."""
     models = PeopleModels(core(), fetch_wheel(FACES), find_extras(FACES))
     if not models.has_yunet:
         raise SystemExit("the alignment needs YuNet: run `scenivid weights fetch yunet`")
     faces = {}
-    for file in folder.glob("*.jpg"):
-        small = _read(file).resize((_DETECTION_SIDE, _DETECTION_SIDE))
+    files = [entry for entry in scan(folder) if entry.offset is None]
+    for file, image in read_each(files, lambda entry: (entry.path, decode(entry))):
+        small = image.resize((_DETECTION_SIDE, _DETECTION_SIDE))
         points, scores = models.yunet(np.asarray(small, np.float32) / 255, _MIN_SCORE)
         if len(scores):
             best = points[scores.argmax()]
@@ -104,16 +107,18 @@ def stylize(files: list[Path]) -> Iterator[Image.Image]:
 
 
 def _read(path: Path) -> Image.Image:
-    with Image.open(path) as image:
-        return image.convert("RGB")
+    return decode(ImageEntry(path, path.name))
 
 
 def main(arguments: list[str] | None = None) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("portraits", type=Path, help="folder of JPEG portraits")
+    parser.add_argument("portraits", type=Path, help="folder of portraits")
     parser.add_argument("data", type=Path, help="folder to fill")
     args = parser.parse_args(arguments)
-    prepare(find_frontal_faces(args.portraits), args.data)
+    try:
+        prepare(find_frontal_faces(args.portraits), args.data)
+    except scenivid.ScenividError as error:
+        raise SystemExit(str(error)) from error
 
 
 if __name__ == "__main__":
