@@ -78,6 +78,10 @@ class KeyframeMeter:
         if announced:  # the bar moves while the step loads, before it reports its own total
             update(0, announced)
         yield lambda done, total: update(done, announced if total is None else total)
+        self._end_step(started)
+
+    def _end_step(self, started: float) -> None:
+        """Keep the step's mean rate for the last event, and its cost for later estimates."""
         with self._lock:
             seconds = self._clock() - started
             if self._state is not None and seconds > 0:

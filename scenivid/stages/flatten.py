@@ -69,7 +69,7 @@ class _Stabilize(Stage):
         backend = self.backend
         images = backend.unstack(part.analysis.image.lightness)
         frames = backend.unstack(part.analysis.surfaces)
-        last_image, history, newness = self._state or (images[0], None, None)
+        last_image, history, newness = self._state or (images[0], None, 0 * images[0])
         if part.motion:
             size = last_image.shape[-2:]
             warp = backend.warper(part, size)
