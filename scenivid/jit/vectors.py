@@ -46,7 +46,7 @@ def vector_kernel(emit: Callable[..., None], *parameters: object) -> Callable[..
 
 def address(array: Array) -> int:
     """The address of a contiguous array, which the caller must keep until the kernel has run."""
-    if array.flags.writeable and array.size:  # in a third of the time, for about a thousand calls a frame
+    if array.flags.writeable and array.size:  # in half the time, for hundreds of calls a frame
         return ctypes.addressof(ctypes.c_char.from_buffer(array.data))
     return array.ctypes.data
 
