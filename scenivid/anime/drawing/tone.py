@@ -123,7 +123,8 @@ def set_tone(rgb: Field, levels: Levels, subjects: Value = 0.0) -> Field:
     around = coarse_blur(_sample_differences(shrink(half)), _SHAPE_SIGMAS[1])
     detail = _find_detail(half, tuple(split(around)), levels, subjects)
     texture = _find_texture(gaussian_filter(shrink(squared_slope(half)), 1.0), levels, subjects)
-    fine = _find_fine_detail(*(gaussian_filter(level, sigma) for sigma in _FINE_SIGMAS), texture)
+    narrow, wide = (gaussian_filter(level, sigma) for sigma in _FINE_SIGMAS)
+    fine = _find_fine_detail(narrow, wide, texture)
     return _retone(luma, tuple(split(rgb)), level, detail, fine)
 
 
