@@ -82,7 +82,7 @@ def test_an_eye_that_only_one_model_sees_stays_a_dark_shape(rig, studio, skin, a
     scene = studio.scene(replace(actor, skin=skin))
     scene.result.luma[55:85, 55:145] = flat = scene.result.luma[100, 70]  # the style lost the eyes
     rig(scene)
-    assert count_eyes(rig) == 0
+    assert not rig.characters[0].visibility.has_features
     assert around(scene.result.luma, actor.face.eyes[0, 16], 1).max() < 0.6 * flat
 
 

@@ -75,6 +75,8 @@ _NO_LAUGH = (0.95, 0.6)  # `Face.smile`; a laugh lowers the lids too, as a wink 
 _LIDS_YAW = (0.85, 0.55)  # the mesh flattens the lids of a profile
 _PARSED_LOWERED = (0.25, 0.65)  # the parser's probability of shut eyes; lowered ones lie between its classes
 _BOWED = (0.2, 0.45)  # radians by which a profile leans forwards
+_NODDED = (0.1, 0.35)  # the same for `Face.pitch`
+_TWO_SIGNS = (1.0, 1.9)  # of rough lids, the parser and the pitch; any one alone makes a crowd look sleepy
 _SQUINTING = (0.25, 0.14)  # `Face.openings` in a smile
 _NARROWEST_SQUINT = 0.35  # the `Expression.squint` of an eye that stays open
 _LAUGH_SHUTS = (0.1, 0.15)  # the opening below which a laugh shuts eyes that are parsed as open, and as shut
@@ -140,7 +142,7 @@ def measure_expression(
     if before is not None and not has_lids:
         eyes = lerp(before.eyes, eyes, _DOUBTFUL_RATE)
     gaze = _gaze(head, eyes, before, has_lids)
-    return Expression(eyes, gaze, parted, teeth, *amounts.tolist(), _squint(head, before))
+    return Expression(eyes, gaze, parted, teeth, *amounts.tolist(), _squint(head, before, has_lids))
 
 
 def _furrow(head: Head) -> float:
@@ -169,14 +171,15 @@ def _openness(face: Face, traits: FaceTraits, before: Expression | None) -> Arra
     return np.where(opened % 1, follow(before.eyes, opened, slack), opened)
 
 
-def _squint(head: Head, before: Expression | None) -> float:
+def _squint(head: Head, before: Expression | None, has_lids: bool) -> float:
+    """The rough mesh leaves smiling eyes wide open, so the smile alone narrows those."""
     face = head.face
     opening = face.openings.max()
     was_shut = before is not None and before.squint == 1
     is_laughing = face.smile > (_LAUGH_ENDS if was_shut else _LAUGH_BEGINS)
     if is_laughing and opening < lerp(*_LAUGH_SHUTS, head.parsed_shut) + was_shut * _LAUGH_REOPENS:
         return 1.0
-    squint = _NARROWEST_SQUINT * face.smile * ramp(opening, *_SQUINTING)
+    squint = _NARROWEST_SQUINT * face.smile * (ramp(opening, *_SQUINTING) if has_lids else 1)
     return float(follow(before.squint, squint, _SLACK)) if before else squint
 
 
@@ -190,9 +193,10 @@ def _measure_lowering(head: Head, has_lids: bool) -> float:
     face = head.face
     shape = face.lid_height / (face.openings.mean() + 1e-3)
     lowered = min(ramp(face.lid_height, *_LOWERED_LIDS), ramp(shape, *_LOWERED_SHAPE))
-    frontal = ramp(abs(face.yaw), *_LIDS_YAW)
     guessed = _guess_lowering(head.parsed_shut, face.roll, face.yaw)
-    return min(frontal * lowered + (1 - frontal * has_lids) * guessed, 1) * ramp(face.smile, *_NO_LAUGH)
+    if not has_lids:
+        lowered = ramp(lowered + guessed + ramp(face.pitch, *_NODDED), *_TWO_SIGNS)
+    return float(lerp(guessed, lowered, ramp(abs(face.yaw), *_LIDS_YAW))) * ramp(face.smile, *_NO_LAUGH)
 
 
 def _gaze(head: Head, eyes: Array, before: Expression | None, has_lids: bool) -> Array:

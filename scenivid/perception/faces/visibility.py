@@ -142,7 +142,8 @@ def check_visibility(
     if parsed and not before.skin.on and max(evidence) < 1 and _is_blank(head):
         found = 0.0
     skin = before.skin.follow(found, step)
-    placed = float(skin.on and not parsed)
+    # A mesh is taken up only with an eye, because it can also fit a mouth to an ear.
+    placed = float(skin.on and not parsed and (before.mesh.on or max(evidence) == 1))
     eyes = tuple(eye.follow(skin.on * one, step) for eye, one in zip(before.eyes, evidence, strict=True))
     if not track.has_mesh and (track.unseen or track.surprise > _ADRIFT):
         step *= _HURRY
