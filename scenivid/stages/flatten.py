@@ -7,7 +7,7 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.anime.drawing.history import compare, stabilize, update_newness
+from scenivid.anime.drawing.history import compare, stabilize, stabilize_pencil, update_newness
 from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
 from scenivid.imaging.fields import resize_to
 from scenivid.stages.backend import Backend
@@ -69,10 +69,12 @@ class _Stabilize(Stage):
         backend = self.backend
         images = backend.unstack(part.analysis.image.lightness)
         frames = backend.unstack(part.analysis.surfaces)
-        last_image, history, newness = self._state or (images[0], None, 0 * images[0])
+        pencils = [] if part.analysis.pencil is None else backend.unstack(part.analysis.pencil)
+        last_image, history, newness, *last_pencil = self._state or (images[0], None, 0 * images[0])
         if part.motion:
             size = last_image.shape[-2:]
             warp = backend.warper(part, size)
+            warp_pencil = backend.warper(part, pencils[0].shape[-2:]) if pencils else None
             previous = backend.stack([last_image, *images[:-1]])
             batch = compare(part.analysis.image.lightness, previous, warp(previous, slice(None)))
             entered = backend.unstack(backend.entered(part, size))
@@ -80,18 +82,27 @@ class _Stabilize(Stage):
                 if history is None or part.cuts[index]:
                     newness = 0 * images[index]
                 else:
-                    warped, newness = warp((history, newness), slice(index, index + 1))
+                    frame = slice(index, index + 1)
+                    warped, newness = warp((history, newness), frame)
                     newness = update_newness(newness, entered[index])
                     keep = continuity.keep * (1 - newness)
                     handover = part.handovers[index]
                     if pace := max(handover.light, handover.content):  # each frame changes too little to tell
                         keep = keep * (1 - _HANDED_OVER * pace)
-                    frames[index] = stabilize(frames[index], history, warped, replace(continuity, keep=keep))
+                    kept = replace(continuity, keep=keep)
+                    frames[index] = stabilize(frames[index], history, warped, kept)
+                    if warp_pencil:
+                        last = pencils[index - 1] if index else last_pencil[0]
+                        pencils[index] = stabilize_pencil(
+                            pencils[index], last, warp_pencil(last, frame), kept
+                        )
                 history = None if index in part.failed else frames[index]
         else:
             newness = 0 * images[-1]
-        self._state = None if len(frames) - 1 in part.failed else (images[-1], frames[-1], newness)
-        analysis = replace(part.analysis, surfaces=backend.stack(frames))
+        state = images[-1], frames[-1], newness, *pencils[-1:]
+        self._state = None if len(frames) - 1 in part.failed else state
+        pencil = backend.stack(pencils) if pencils else None
+        analysis = replace(part.analysis, surfaces=backend.stack(frames), pencil=pencil)
         return with_state(replace(part, analysis=analysis), self)
 
 

@@ -13,6 +13,9 @@ _KEEP = 0.95
 """Weight of the previous frame."""
 _KEEP_STROKES = 0.63
 """Factor on it where a stroke grows. Warping dilutes thin strokes, so moving figures would lose theirs."""
+_KEEP_PENCIL = 0.7
+_CHANGED_PENCIL = 0.6
+"""The factor for pencil lines, and their change at which it is halved."""
 _CHANGED = 0.16
 """Change of lightness at which that weight is halved."""
 _CHANGED_HUE = 0.08
@@ -71,6 +74,14 @@ def stabilize(now: Surfaces, previous: Surfaces, warped: Surfaces, continuity: C
         pen=map_leaves(maximum, blended.pen, pen),
     )
     return map_leaves(lambda same, new: where_less(continuity.motion, 1e-12, same, new), previous, blended)
+
+
+@pointwise
+def stabilize_pencil(now: Field, previous: Field, warped: Field, continuity: Continuity) -> Field:
+    """The same for pencil lines. Only small changes are filtered, so a line never blurs or lingers."""
+    change = warped - now
+    blended = now + _KEEP_PENCIL * continuity.keep * change * falloff(square(change / _CHANGED_PENCIL))
+    return where_less(continuity.motion, 1e-12, previous, blended)
 
 
 def _blend(now: Tree, history: Tree, keep: Field) -> Tree:

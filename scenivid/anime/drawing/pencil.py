@@ -2,7 +2,7 @@
 
 The model rounds such shapes, so the lines come from the source, by a flow-based difference of Gaussians
 (Kang et al. 2007). They appear only where the deflickered colours have a straight edge too, and their
-threshold is soft, so grain draws none.
+threshold is soft, so grain draws none. In video, `history` filters them along the optical flow.
 """
 
 from __future__ import annotations

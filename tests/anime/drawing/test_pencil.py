@@ -6,6 +6,7 @@ import pytest
 
 from scenivid.anime.drawing.colours import Drawing
 from scenivid.anime.drawing.exposure import meter
+from scenivid.anime.drawing.history import Continuity, stabilize_pencil
 from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
 
 SIZE = (192, 384)
@@ -36,6 +37,13 @@ def test_a_straight_edge_gets_a_thin_line_that_follows_the_line_width():
 def test_grain_draws_no_lines():
     grain = np.random.default_rng(0).normal(0, 3 / 255, SIZE).astype(np.float32)
     assert lines(wall() + grain)[:, 120:].max() < 0.1
+
+
+def test_the_history_steadies_a_line_but_does_not_delay_one_that_appears_or_goes():
+    now, before = np.float32([[[[0.5, 1.0, -0.5]]], [[[0.7, -0.5, 1.0]]]])
+    one = np.ones((1, 1, 1), np.float32)
+    steady, new, gone = stabilize_pencil(now, before, before, Continuity(one, 0 * one, one)).ravel()
+    assert steady > 0.62 and new > 0.95 and gone < 0
 
 
 def test_a_cel_gets_no_pencil_lines():
