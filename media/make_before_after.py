@@ -1,6 +1,6 @@
 """Make the README's animation: python -m media.make_before_after docs/pictures
 
-A wipe reveals `--style anime` on each shot of examples/demo.mp4.
+A wipe reveals the default style on each shot of examples/demo.mp4.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ from PIL import Image, ImageDraw
 
 from media.make_demo_clip import ASTRONAUT, DEMO, DOG, LAKE, SHOT_FRAMES, read_frames
 from media.make_effect_images import save_animation
+from scenivid.options import DEFAULT_STYLE
 
 
 @dataclass(frozen=True)
@@ -57,7 +58,7 @@ def wipe(panel: Panel, pair: tuple[np.ndarray, np.ndarray], progress: float) -> 
 
 def main(folder: Path) -> None:
     """Write before-after.webp, a loop at the best quality that fits `MAX_BYTES`."""
-    pairs = list(zip(read_frames(DEMO, "none"), read_frames(DEMO, "anime"), strict=True))
+    pairs = list(zip(read_frames(DEMO, "none"), read_frames(DEMO, DEFAULT_STYLE), strict=True))
     animation = []
     for index in range(0, SHOT_FRAMES, FRAME_STEP):
         canvas = Image.new("RGB", CANVAS, "white")
