@@ -142,7 +142,9 @@ def measure_expression(
     if before is not None and not has_lids:
         eyes = lerp(before.eyes, eyes, _DOUBTFUL_RATE)
     gaze = _gaze(head, eyes, before, has_lids)
-    return Expression(eyes, gaze, parted, teeth, *amounts.tolist(), _squint(head, before, has_lids))
+    smile, pout, frown, surprise = amounts.tolist()
+    squint = _squint(head, before, has_lids)
+    return Expression(eyes, gaze, parted, teeth, smile, pout, frown, surprise, squint)
 
 
 def _furrow(head: Head) -> float:
