@@ -7,7 +7,7 @@ import pytest
 from scenivid.keyframe_rendering.cels.layout import recolour
 from scenivid.keyframe_rendering.cels.mesh import Texture, grid_nodes, rasterize, view_through
 from scenivid.keyframes.cels.camera import fit_flow, sample_grid
-from scenivid.keyframes.cels.handover import _assign_turns, fit_colours
+from scenivid.keyframes.cels.handover import _assign_turns, _join_shapes, fit_colours
 from scenivid.keyframes.cels.lattice import Lattice, Material
 from scenivid.keyframes.cels.mosaic import invert_grid
 
@@ -52,7 +52,7 @@ def test_connected_lines_take_turns_but_both_places_of_a_hand_change_together():
     difference[100:102] = 30
     difference[80:120, 10::30] = 90
     difference[20:34, 100:114] = difference[20:34, 122:136] = 90
-    turns = _assign_turns(difference, np.zeros(SIZE, np.bool_), 5)
+    turns = _assign_turns(difference, _join_shapes(difference), 5)
     assert len(np.unique(turns[20:34, 100:136])) == 1
     assert len(np.unique(turns[100])) >= 4
 

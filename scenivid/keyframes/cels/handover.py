@@ -63,7 +63,7 @@ def plan_shares(
     differences = [cv.blur(measure_difference(*pair).astype(np.float32), (3, 3)) for pair in drawings]
     middle = len(frames) // 2
     if joins_shapes:
-        whole = whole | grow(grow(differences[middle] > _SHAPE_LEVELS, -_SHAPE_PX), _LIMB_PX)
+        whole = whole | _join_shapes(differences[middle])
     turns = {middle: _assign_turns(differences[middle], whole, len(frames))}
     for index in (*range(middle + 1, len(frames)), *range(middle - 1, -1, -1)):
         inner = index + (1 if index < middle else -1)
@@ -91,6 +91,11 @@ def fit_colours(image: Bitmap, target: Bitmap, mask: Mask) -> Plane:
         weighted = inputs.T * (weights / weights.sum())
         change = np.linalg.solve(weighted @ inputs + np.diag(_COLOUR_DAMPING), weighted @ (theirs - ours))
     return np.asarray(SAME_COLOURS + change.T, np.float32)
+
+
+def _join_shapes(difference: Plane) -> Mask:
+    """Connect the broad differences that lie close together, such as both places of a hand."""
+    return grow(grow(difference > _SHAPE_LEVELS, -_SHAPE_PX), _LIMB_PX)
 
 
 def _assign_turns(difference: Plane, whole: Mask, count: int) -> Plane:
