@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from scenivid.anime.drawing.exposure import Light
+from scenivid.anime.drawing.likeness import Heads
 from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.drawing.steps import Analysis
 from scenivid.effects.scene import ANALYSIS_SIDE
@@ -58,6 +59,7 @@ class Batch:
     """Float RGB, [T, 3, h, w], with a fourth channel if there is a line field."""
     light: Light | None = None
     paints: Paints | None = None
+    heads: Heads | None = None
     analysis: Analysis | None = None
     strokes: Tensor | None = None
     failed: tuple[int, ...] = ()
@@ -96,7 +98,7 @@ class Batch:
 
     def tensors(self) -> Iterator[Tensor]:
         """All tensors on the device."""
-        nested = self.motion, self.step_motion, self.light, self.paints, self.analysis
+        nested = self.motion, self.step_motion, self.light, self.paints, self.heads, self.analysis
         values = *vars(self).values(), *leaves(nested)
         return (value for value in values if isinstance(value, torch.Tensor))
 

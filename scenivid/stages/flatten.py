@@ -49,8 +49,8 @@ class _FindSurfaces(Stage):
         if self.plan.layered:
             matte = self.backend.upload([np.stack([one.subjects, one.skin, one.hair]) for one in part.mattes])
             source = self.backend.source_luma(part)
-        analysis = analyse(drawing, part.light, self.plan.options, matte, source)
-        return replace(part, stylized=None, analysis=analysis)
+        analysis = analyse(drawing, part.light, self.plan.options, matte, source, part.heads)
+        return replace(part, stylized=None, heads=None, analysis=analysis)
 
 
 @dataclass(eq=False)

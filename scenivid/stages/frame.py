@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, TypeAlias, TypeVar
 
 from scenivid.anime.drawing.exposure import Light
+from scenivid.anime.drawing.likeness import Heads
 from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.drawing.steps import Analysis
 from scenivid.imaging import colour
@@ -62,6 +63,8 @@ class Frame:
     """The light of the shot, if the run has `Expose`."""
     paints: Paints | None = None
     """The paints of its people, if `FollowPersons` has found any."""
+    heads: Heads | None = None
+    """Where their heads are, if the run also has a matte."""
     analysis: Analysis | None = None
     """The stylized frame with its surfaces, between the stages of `stages.flatten`."""
     strokes: colour.Plane | None = None

@@ -6,10 +6,11 @@ from itertools import count
 import cv2
 import numpy as np
 import pytest
-from actors import Actor, Studio
+from actors import HAIR, Actor, Studio
 from face_rig import FaceRig
 
 from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.faces.coverage import map_heads
 from scenivid.errors import ConfigError
 from scenivid.motion.handover import Handover
 from scenivid.perception.faces import accessories, eye_votes, placement
@@ -96,10 +97,35 @@ def test_the_detector_must_be_sure_of_an_eye_in_the_same_place(
     assert count_eyes(rig) == eyes
 
 
-def test_a_blurred_head_gets_no_eyes_even_if_both_models_guess_them(rig, studio):
-    rig(studio.scene(MESHLESS))
+def test_a_head_becomes_doubtful_gradually_and_its_neighbour_does_not(rig, studio):
+    levels = []
+    for frame in range(12):
+        turning = Actor(x=55 + 2 * (frame % 2), unit=24, presence=-10 if frame else 20)
+        rig(studio.scene(turning, Actor(x=135, unit=24)))
+        doubtful, redrawn = map_heads(rig.people, (200, 200), (100, 100))
+        assert (doubtful[45, 60], redrawn[45, 60], doubtful[95, 27]) == (0, 1, 0)
+        levels.append(doubtful[45, 27])
+    assert (levels[0], levels[-1]) == (0, 1) and np.diff(levels).max() < 0.5
+
+
+def test_the_line_of_a_fringe_does_not_join_the_brows(rig, studio):
+    x, y = np.int32(LARGE.face.points[8, :2])
+
+    def fringe(image):
+        image[25 : y - 4, x - 15 : x + 15] = np.multiply(HAIR, 255)
+        return image
+
+    scene = studio.scene(LARGE, retouch=fringe)
+    scene.result.luma[y - 1 : y + 1, x - 15 : x + 15] = 0.1
+    rig(scene)
+    assert scene.result.luma[y - 1 : y + 1, x].min() > 0.5
+
+
+@pytest.mark.parametrize("actor", [LARGE, MESHLESS])
+def test_a_blurred_head_gets_no_eyes_even_if_both_models_guess_them(rig, studio, actor):
+    rig(studio.scene(actor))
     blurred = FaceRig(lambda _: rig.people.faces[0].parts, studio)
-    blurred(studio.scene(MESHLESS, retouch=lambda image: cv2.GaussianBlur(image, (0, 0), 12)))
+    blurred(studio.scene(actor, retouch=lambda image: cv2.GaussianBlur(image, (0, 0), 12)))
     assert (count_eyes(rig), count_eyes(blurred)) == (2, 0)
 
 

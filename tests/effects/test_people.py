@@ -137,11 +137,11 @@ def test_a_face_of_24_pixels_gets_eyes_where_the_style_left_a_smear(studio, skin
         assert scene.result.luma[y - 2 : y + 3, x - 2 : x + 3].min() < 0.6 * smear[y, x]
 
 
-def test_a_face_whose_eyes_no_model_finds_gets_flat_skin_and_keeps_its_own(studio):
+def test_a_face_whose_eyes_no_model_finds_keeps_its_own_and_is_not_painted_over(studio):
     studio.sees_eyes = False
     people(studio)(scene := studio.scene(actor := Actor(presence=-10), grain=3))
     cheek = np.s_[100:108, 76:84]
-    assert scene.result.luma[cheek].std() < 0.2 * scene.source.luma[cheek].std()
+    assert np.array_equal(scene.result.luma[cheek], scene.source.luma[cheek])
     for x, y in actor.face.eyes[:, 16].astype(int):
         assert scene.result.luma[y - 1 : y + 2, x - 3 : x + 4].max() < 0.3
 
@@ -182,14 +182,21 @@ def test_skin_between_two_highlights_is_not_traced_as_a_line(studio):
     assert character(layer).matte.traced.max() > 0.9
 
 
-def test_a_small_face_without_landmarks_keeps_the_lines_of_its_features_but_none_across_a_cheek(studio):
-    scene = studio.scene(actor := Actor(unit=24, presence=-10))
+def test_a_large_face_without_landmarks_keeps_the_lines_of_its_features_but_none_across_a_cheek(studio):
+    scene = studio.scene(actor := Actor(y=70, unit=55, presence=-10))
     mouth = round(actor.face.points[13, 1])
     scene.result.luma[mouth - 1 : mouth + 2, 92:108] = 0.1
-    scene.result.luma[95:98, 84:116] = 0.1
+    scene.result.luma[99:102, 64:136] = 0.1
     people(studio)(scene)
     assert scene.result.luma[mouth - 1 : mouth + 2, 95:105].max() < 0.2
-    assert scene.result.luma[96, 86:92].min() > 0.5
+    assert scene.result.luma[100, 68:80].min() > 0.5
+
+
+@pytest.mark.parametrize(("unit", "gets_eyes"), [(13, False), (24, True)])
+def test_a_small_face_without_landmarks_gets_at_most_its_eyes(studio, unit, gets_eyes):
+    (layer := people(studio))(scene := studio.scene(Actor(unit=unit, presence=-10), grain=3))
+    changed = scene.result.luma != scene.source.luma
+    assert observed(layer).is_seen and changed.any() == gets_eyes and not changed[94:].any()
 
 
 def test_the_back_of_a_head_is_not_painted_even_if_the_detector_and_the_parser_see_a_face(studio):

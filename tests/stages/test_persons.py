@@ -25,6 +25,7 @@ from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
 from scenivid.perception.faces.colours import Hair, PersonColours, skin_colour
 from scenivid.perception.faces.detection import FaceDetection
+from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.tracking import FaceTrack
 from scenivid.perception.faces.visibility import Visibility
 from scenivid.perception.matte import Matte
@@ -42,6 +43,7 @@ HAIR_Y = 30
 FACE_Y = 56
 HAND_Y = 150
 LIT_X = 95
+REDRAWN = Visibility(form=Fader(True, 1.0))
 
 
 @dataclass(frozen=True)
@@ -63,6 +65,7 @@ class Figure:
 class Shot:
     def __init__(self, margin=1.0, automatic=True, **options):
         self.margin, self.number = margin, 0
+        self.visibility = REDRAWN
         backend = SimpleNamespace(upload=lambda images: images[0])
         self.stage = FollowPersons(backend, self, PaintMixer(self.estimate, automatic), **options)
 
@@ -71,7 +74,7 @@ class Shot:
         found = {one.x: FaceDetection(np.array([one.x, FACE_Y]), UNIT, 0.0, 1.0) for one in self.found}
         places = {number: HeadPlace.of(face, SIZE) for number, face in found.items()}
         faces = {
-            number: SimpleNamespace(is_seen=True, visibility=Visibility(), track=FaceTrack(number, face))
+            number: SimpleNamespace(is_seen=True, visibility=self.visibility, track=FaceTrack(number, face))
             for number, face in found.items()
         }
         now = before.advance_clock(time_s)
@@ -137,6 +140,15 @@ def test_dark_skin_keeps_its_lightness_and_gains_colour(tone):
 def test_overexposed_dark_skin_does_not_get_a_pale_paint():
     figure = Figure(tone=7, shade=1.6)
     assert Shot().film(figure).face() @ LUMA < figure.skin @ LUMA + 0.01
+
+
+@pytest.mark.parametrize(("skin", "at_first"), [(None, 0), ((0.5, 0.3, 0.2), 1)])
+def test_an_estimated_paint_waits_for_a_redrawn_face_and_then_stays(skin, at_first):
+    shot = Shot(choose=lambda *_: CharacterChoices(skin=skin))
+    opacities = []
+    for shot.visibility in Visibility(), REDRAWN, Visibility():
+        opacities.append(shot.film(Figure(), frames=14).frame.paints.skin.opacity.max())
+    assert opacities == pytest.approx([at_first, 1, 1], abs=0.1)
 
 
 def test_an_unsure_estimate_keeps_the_filmed_lightness():

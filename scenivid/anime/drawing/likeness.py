@@ -2,11 +2,12 @@
 
 The pen is as wide as a small eye, and it outlines shadows, while flat colours swallow beards and glasses.
 On and around skin, both therefore give way to the source's own detail. No face needs to be detected.
+With anime faces, limbs stay flat, and only the heads that get too little of a drawing give way.
 """
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
 from scenivid.anime.drawing.colours import Hue, to_lightness
 from scenivid.anime.drawing.exposure import Light
@@ -40,8 +41,24 @@ _NEAR_FIGURE = (0.45, 0.75)
 """A blur of the cels, a window in the pixels of that blur, and its peak over which a figure is near."""
 _IN_FOCUS = (0.2, 0.42)
 """Share of sharp lines within that blur over which it is in focus."""
+_PRESUMED_SHARP = 0.004
+"""Added to those lines with anime faces, so that the blank middle of a garment stays flat."""
 _OTHER_HUE = 0.035
 """Distance from the hair's hue at which flattening is halved. The matte can take a cheek for hair."""
+_HEAD_FLATNESS = 0.15
+_HEAD_INK = 0.25
+"""Shares of the flattening and of the inner strokes that remain on a doubtful head."""
+_HEAD_SIGMA = 8.0
+"""The size up to which its lost detail returns, which includes a beard."""
+
+
+@dataclass(frozen=True, eq=False)
+class Heads:
+    """The tracked heads of a frame that gets anime faces, 0..1 at a low resolution."""
+
+    doubtful: Field
+    """Those on which too little is drawn to replace the filmed features."""
+    redrawn: Field
 
 
 def spare_indistinct(surfaces: Surfaces, hue: Hue, focus: Value) -> tuple[Surfaces, Field]:
@@ -52,9 +69,8 @@ def spare_indistinct(surfaces: Surfaces, hue: Hue, focus: Value) -> tuple[Surfac
     """
     layers = Layers.of(surfaces.mattes)
     figures = shrink(layers.cel + layers.skin)  # a face is worth outlining at a smaller size than a body
-    ink = shrink(surfaces.pen.opacity * layers.cel)
-    size, lines, sharp_lines = (coarse_blur(one, _FIGURE_SIGMA / 2) for one in (figures, ink, ink * focus))
-    distinct = rise(dilate(size, _FIGURE_REACH), _NEAR_FIGURE) * rise(sharp_lines / (lines + 1e-4), _IN_FOCUS)
+    size = coarse_blur(figures, _FIGURE_SIGMA / 2)
+    distinct = rise(dilate(size, _FIGURE_REACH), _NEAR_FIGURE) * _find_focused(surfaces, focus)
     flatness, opacity, cels = _weaken(surfaces, hue, distinct, coarse_blur(layers.cel, _SURROUND))
     return replace(surfaces, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity)), cels
 
@@ -69,6 +85,31 @@ def keep_features(
     after = _keep_features(*window.crop((before, layers, source, focus)), light, amount)
     luma, flatness, opacity = map(window.paste, after, before)
     return luma, replace(surfaces, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity))
+
+
+def keep_heads(
+    luma: Field, surfaces: Surfaces, heads: Heads, source: Field, focus: Value, light: Light, amount: float
+) -> tuple[Field, Surfaces]:
+    """As `keep_features`, but only for doubtful heads, with their hair. Blurred figures lose their ink."""
+    cel = coarse_blur(Layers.of(surfaces.mattes).cel, _SURROUND)
+    flatness, opacity, kept = _spare_heads(
+        surfaces.flatness, surfaces.pen.opacity, cel, heads, _find_focused(surfaces, focus, _PRESUMED_SHARP)
+    )
+    window = FieldWindow.around(kept, _REACH).for_double(luma)
+    luma = window.paste(_restore_heads(*window.crop((luma, source, kept)), light, amount), luma)
+    return luma, replace(surfaces, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity))
+
+
+def _find_focused(surfaces: Surfaces, focus: Value, presumed: float = 0.0) -> Field:
+    """1 around the figures that are in focus."""
+    ink = shrink(surfaces.pen.opacity * Layers.of(surfaces.mattes).cel)
+    lines, sharp_lines = (coarse_blur(one, _FIGURE_SIGMA / 2) for one in (ink, ink * focus))
+    return rise((sharp_lines + presumed) / (lines + 1e-4), _IN_FOCUS)
+
+
+def _restore_heads(luma: Field, source: Field, kept: Field, light: Light, amount: float) -> Field:
+    lost = gaussian_filter(_subtract(source, luma, light, amount), _GRAIN_SIGMA)
+    return _restore(luma, lost, coarse_blur(shrink(lost), _HEAD_SIGMA), kept, 1.0)
 
 
 def _keep_features(
@@ -102,6 +143,17 @@ def _spare(
 
 
 @pointwise
+def _spare_heads(
+    flatness: Field, opacity: Field, cel: Field, heads: Heads, focused: Field
+) -> tuple[Field, Field, Field]:
+    figure = rise(cel, _NEAR_SKIN)
+    sharp = lerp(1, _INK[0], figure * (1 - focused) * (1 - heads.redrawn))
+    kept = figure * heads.doubtful
+    ink = lerp(1, _HEAD_INK, kept * rise(cel, _INSIDE_CEL))
+    return sharp * flatness * lerp(1, _HEAD_FLATNESS, kept), sharp * opacity * ink, kept
+
+
+@pointwise
 def _weaken(surfaces: Surfaces, hue: Hue, distinct: Field, around: Field) -> tuple[Field, Field, Field]:
     layers = Layers.of(surfaces.mattes)
     kept = lerp(1, lerp(_INK[0], 1, distinct), rise(around, _NEAR_SKIN))
@@ -116,6 +168,6 @@ def _subtract(source: Field, luma: Field, light: Light, amount: float) -> Field:
 
 
 @pointwise
-def _restore(luma: Field, lost: Field, coarse: Field, near_skin: Field, feature: Field) -> Field:
+def _restore(luma: Field, lost: Field, coarse: Field, near_skin: Field, feature: Value) -> Field:
     detail = lost - coarse
     return luma + near_skin * feature * detail * (1 - falloff(detail / _GRAIN))

@@ -14,7 +14,7 @@ from scenivid.anime.drawing.layers import Layers
 from scenivid.anime.drawing.lighting import WARM_SHADOW
 from scenivid.anime.drawing.surfaces import Surfaces
 from scenivid.anime.drawing.tone import set_levels
-from scenivid.imaging.fields import Field, join, shrink, split
+from scenivid.imaging.fields import Field, Value, join, shrink, split
 from scenivid.imaging.pointwise import (
     Range,
     clip,
@@ -119,6 +119,8 @@ class Paints:
     """1 around clothes, which tells them from the other cels, such as animals."""
     underexposure: Field
     """The logarithm of the gain that would expose their faces well; one pixel."""
+    doubtful: Value = 0.0
+    """As in `Heads`. There, a paint merges no tones, since they are all that shows a beard or a smile."""
 
     @classmethod
     def of(cls, planes: Field, underexposure: Field) -> Paints:
@@ -162,8 +164,10 @@ def repaint(flat: Tone, relit: Tone, surfaces: Surfaces, paints: Paints, light: 
     small = replace(flat, luma=shrink(flat.luma))
     layers = Layers.of(surfaces.mattes)
     gain, hue = _dye_clothes(relit.hue, surfaces.lit, surfaces.hue, layers, skin, paints.clothes)
-    coats, hue = _mix_coats(small, hue, surfaces.lit, surfaces.hue, layers, skin, hair, light.colour)
-    return Tone(_apply_coats(flat.luma, relit.luma, gain, coats), hue)
+    coats, hue = _mix_coats(
+        small, hue, surfaces.lit, surfaces.hue, layers, skin, hair, light.colour, paints.doubtful
+    )
+    return Tone(_apply_coats(flat.luma, relit.luma, gain, coats, paints.doubtful), hue)
 
 
 @pointwise
@@ -191,6 +195,7 @@ def _mix_coats(
     skin: _Swatch,
     hair: _Swatch,
     coloured: Field,
+    doubtful: Value,
 ) -> tuple[tuple[_Coat, ...], Hue]:
     surface = to_luma(lit) + _FLARE
     coats = []
@@ -206,7 +211,7 @@ def _mix_coats(
         same_level = same_level * (1 - rise(surface / maximum(usual, paint.luma + _FLARE), material.paler))
         cover = opacity * rise(matte, _COVERED) * same_hue * same_level
 
-        base = usual * clip(surface / usual, *material.same_paint)
+        base = usual * lerp(clip(surface / usual, *material.same_paint), 1, doubtful)
         warmth = material.warmth * coloured * rise((flat.luma + _FLARE) / base, (1, material.shadow[1]))
         hue = Hue(
             lerp(hue.blue, paint.hue.blue + material.own_hue * blue + warmth * WARM_SHADOW.blue, cover),
@@ -217,7 +222,7 @@ def _mix_coats(
 
 
 @pointwise
-def _apply_coats(flat: Field, luma: Field, gain: Field, coats: tuple[_Coat, ...]) -> Field:
+def _apply_coats(flat: Field, luma: Field, gain: Field, coats: tuple[_Coat, ...], doubtful: Value) -> Field:
     luma = gain * luma
     for material, (cover, base, paint) in zip((_HAIR, _SKIN), coats, strict=True):
         level = (flat + _FLARE) / base
@@ -225,5 +230,6 @@ def _apply_coats(flat: Field, luma: Field, gain: Field, coats: tuple[_Coat, ...]
         floor = high - material.merged * (high - low)
         tone = floor * minimum(level / low, 1) + (high - floor) * rise(level, (low, high))
         tone = tone + clip(level, high, 1) - high + material.sheen * maximum(level - 1, 0)
+        tone = lerp(tone, minimum(level, tone), doubtful)
         luma = lerp(luma, clip(paint * tone - _FLARE), cover)
     return luma

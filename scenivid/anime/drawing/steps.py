@@ -12,7 +12,7 @@ from scenivid.anime.drawing.exposure import Light, expose, meter
 from scenivid.anime.drawing.flats import fill
 from scenivid.anime.drawing.hair import find_locks
 from scenivid.anime.drawing.layers import PLAIN, Layers, find_layers, measure_focus
-from scenivid.anime.drawing.likeness import keep_features, spare_indistinct
+from scenivid.anime.drawing.likeness import Heads, keep_features, keep_heads, spare_indistinct
 from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.drawing.pen import draw_strokes, outline_alpha, press_pen
 from scenivid.anime.drawing.pencil import add_pencil_lines, find_pencil_lines
@@ -71,12 +71,14 @@ def analyse(
     options: DrawingOptions,
     matte: Field | None = None,
     source: Field | None = None,
+    heads: Heads | None = None,
 ) -> Analysis:
     """Analyse a model's output.
 
     Args:
         matte: subjects, skin and hair, at any size; None draws no layers.
         source: the luma of the model's input, whose blur the background's lines avoid.
+        heads: where anime faces will be drawn, and where they won't.
     """
     image = Reduced.of(drawing)
     layers = PLAIN if matte is None else find_layers(image, matte)
@@ -95,6 +97,11 @@ def analyse(
             if options.real_faces:
                 surfaces, cels = spare_indistinct(surfaces, image.hue, focus)
                 luma, surfaces = keep_features(drawing.luma, surfaces, source, focus, light, options.amount)
+                drawing = replace(drawing, luma=luma)
+            elif heads is not None:
+                luma, surfaces = keep_heads(
+                    drawing.luma, surfaces, heads, source, focus, light, options.amount
+                )
                 drawing = replace(drawing, luma=luma)
             pencil = find_pencil_lines(source, edges, cels, options.line_width)
     return Analysis(replace(drawing, line=sketch.line), image, surfaces, pencil)

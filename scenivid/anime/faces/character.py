@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from scenivid.anime.character_choices import CharacterChoices, Design
 from scenivid.anime.faces.attire import Attire
 from scenivid.anime.faces.casting import cast_design
+from scenivid.anime.faces.coverage import redrawn_share
 from scenivid.anime.faces.jaw import Jaw
 from scenivid.anime.faces.matte import SkinMatte, measure_matte
+from scenivid.imaging.filters import ramp
 from scenivid.imaging.trees import blend_leaves
 from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.expression import Expression
@@ -23,6 +25,7 @@ from scenivid.perception.faces.visibility import Visibility
 
 _CLOSE_UP_FROM = 110  # `Face.unit`
 _CLOSE_UP_UNTIL = 90
+_LONE_EYE_UNITS = (15, 18)  # a ramp; on a smaller face, an eye without the form is only a blot
 _MATTE_FRAMES = 4  # the age at which a matte is measured again
 _MATTE_SLACK = 0.04  # or when a landmark has moved this far on its grid, in head units
 
@@ -32,7 +35,7 @@ class Character:
     """Everything from which a face is drawn, apart from the landmarks."""
 
     visibility: Visibility
-    """Without what the user keeps, and what filmed dark lenses hide."""
+    """Without what the user keeps, what filmed dark lenses hide, and the skin of a doubtful head."""
     redrawn: Fader
     """Off for `--keep-face`."""
     traits: FaceTraits
@@ -75,7 +78,10 @@ def update_character(
     choices = choices or CharacterChoices()
     attire = Attire.of(accessories, choices)
     shown = seen.visibility.shown
-    visibility = shown.limit(redrawn.level, max(1 - attire.dark_lenses, shown.form.level))
+    lone_eyes = min(1 - attire.dark_lenses, ramp(track.face.unit, *_LONE_EYE_UNITS))
+    visibility = shown.limit(redrawn.level, max(lone_eyes, shown.form.level))
+    painted = min(visibility.skin.level, redrawn_share(seen))
+    visibility = replace(visibility, skin=replace(visibility.skin, level=painted))
     traits = seen.traits or PLAIN_TRAITS
     is_changing = bool(seen.replaced or (before and before.known.on != known.on))
 

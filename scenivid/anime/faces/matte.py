@@ -15,6 +15,7 @@ import numpy as np
 
 from scenivid.anime.faces.attire import Attire
 from scenivid.anime.faces.cel import edge_distance
+from scenivid.anime.faces.coverage import traced_share
 from scenivid.anime.faces.jaw import Jaw, jaw_opacity, measure_jaw
 from scenivid.anime.faces.zones import BORDER, Zones, border_of, find_zones, trace_features
 from scenivid.imaging.colour import LUMA
@@ -208,7 +209,7 @@ def measure_matte(
     # What is erased is not filtered, or a filmed feature would show beside a drawn one.
     erased = _erase(head, visibility, zones, matte)
     undrawn = (1 - erasure_of(visibility.form)) * (1 - zones.features) + zones.features - zones.replaced
-    undrawn *= matte.opacity * (1 - erased) * (1 - matte.inner_beard)
+    undrawn *= traced_share(seen) * matte.opacity * (1 - erased) * (1 - matte.inner_beard)
     if not undrawn.any():
         return replace(matte, erased=erased)
     undrawn *= seen.visibility.skin.level * _extent(head, _TRACE_REACH) * ramps(matte.visible, *_LIKELY)

@@ -26,6 +26,7 @@ _BORDER_PX = 2.5  # at least this far, because those lines are no thinner on a s
 
 # A margin is how far a zone reaches beyond its points.
 _SOCKETS = [[193, 55, 52, 46, 35, 228, 231, 245], [417, 285, 282, 276, 265, 448, 451, 465]]
+_BETWEEN_BROWS = [107, 336, 285, 168, 55]
 _NOSE = [168, 245, 47, 142, 203, 98, 2, 327, 423, 371, 277, 465, 4]
 _FRAMES = [[8, 105, 162, 234, 50, 36, 197], [8, 334, 389, 454, 280, 266, 197]]  # where glasses usually lie
 _FOREHEAD = (0, -0.3)  # how far it reaches above the mesh
@@ -63,7 +64,7 @@ class Zones:
     replaced: Array
     """The same, as far as the drawn ones replace them, and on glasses that are redrawn."""
     eyes: Array
-    """The part of that which lies on the eyes."""
+    """The part of that which lies on the eyes, and between the brows."""
     rims: Array
     """Around filmed glasses that stay."""
 
@@ -83,6 +84,10 @@ def find_zones(head: Head, places: EyePlaces, visibility: Visibility, attire: At
     if visibility.form.level:
         zones.append((grid.zone(mesh[_NOSE], margin=_NOSE_MARGIN), erasure_of(visibility.nose)))
         zones.append((head.lip_zone, erasure_of(visibility.mouth)))
+        # Under a fringe, the style's line would stay there, and join the drawn brows.
+        eyes = grid.zone(mesh[_BETWEEN_BROWS], margin=_NOSE_MARGIN) * min(
+            form, *map(erasure_of, visibility.eyes)
+        )
     for side, opacity in enumerate(map(erasure_of, visibility.eyes)):
         if visibility.mesh.on:
             eye = head.eye_zones[side]

@@ -10,6 +10,7 @@ import numpy as np
 
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.faces.cast import Cast
+from scenivid.anime.faces.coverage import redrawn_share
 from scenivid.anime.paints.heads import FilmedHead, measure_head
 from scenivid.anime.paints.matte import add_faces, doubt_torsos
 from scenivid.anime.paints.ownership import PaintMap
@@ -38,6 +39,9 @@ _LATER_SHARE = 0.015
 light, and a paint must not."""
 _BLURRED = (16, 6)
 """Pixels per head unit over which the margin of a skin tone grows by one step."""
+_REDRAWN = 0.5
+"""The `redrawn_share` from which a person without a mesh gets estimated paints, and then keeps them.
+On a doubtful head, the skin that is measured may be hair or a hand."""
 _GRID_STEP = 3
 """Pixels of the matte for each pixel of the paints."""
 _MAP_S = 0.15
@@ -163,7 +167,12 @@ class PaintMixer:
         """The persons whose faces this frame shows."""
         return {
             person.number: self._observe(
-                known.get(person.number), head, person.place, frame.light, cast.choices[person.number]
+                known.get(person.number),
+                head,
+                person.place,
+                frame.light,
+                cast.choices[person.number],
+                seen.visibility.mesh.on or redrawn_share(seen) > _REDRAWN,
             )
             for person, seen in cast.people.with_faces
             if seen.is_seen and not (only_new and person.number in known)
@@ -177,6 +186,7 @@ class PaintMixer:
         place: HeadPlace,
         light: SceneLight,
         choices: CharacterChoices | None,
+        is_confirmed: bool,
     ) -> PaintedPerson:
         colours = self.estimate(head.crop)
         colours = replace(colours, tone_margin=colours.tone_margin + ramp(head.face.unit, *_BLURRED))
@@ -184,7 +194,10 @@ class PaintMixer:
         if known is not None:
             views += min(known.views, _SETTLED_VIEWS)
             colours = known.colours.blend(colours, 1 / views if views <= _SETTLED_VIEWS else _LATER_SHARE)
-        target = mix_paints(head.filmed, colours, light, choices or CharacterChoices(), self.automatic)
+        choices = choices or CharacterChoices()
+        target = mix_paints(head.filmed, colours, light, choices, self.automatic)
+        if not is_confirmed and not (known and known.target.opacity[0]):
+            target = replace(target, opacity=target.opacity * _find_chosen(choices))
         target = replace(target, opacity=target.opacity * (1, head.hair_shows))
         swatches = replace(target, presence=np.zeros(1)) if known is None else known.swatches
         return PaintedPerson(place, colours, views, target, swatches)
@@ -194,12 +207,17 @@ def _adopt(person: PaintedPerson, choices: CharacterChoices | None, frame: Sourc
     """Apply the user's choices to a person whom a preview takes over."""
     if choices is None or not (choices.skin or choices.hair):
         return person
-    is_chosen = np.array([choices.skin is not None, choices.hair is not None])
+    is_chosen = _find_chosen(choices)
     own = person.swatches
     mixed = mix_paints(own.filmed, person.colours, frame.light, choices)
     paints = np.where(is_chosen[:, None], mixed.paints, own.paints)
     swatches = replace(own, paints=paints, opacity=np.maximum(own.opacity, is_chosen))
     return replace(person, target=swatches, swatches=swatches)
+
+
+def _find_chosen(choices: CharacterChoices) -> Array:
+    """Whether the user has chosen the paint of the skin, and that of the hair."""
+    return np.array([choices.skin is not None, choices.hair is not None])
 
 
 def _map_afresh(persons: Mapping[int, PaintedPerson], frame: SourceFrame, waited_s: float) -> PaintState:

@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from scenivid.imaging.filters import ramp
+from scenivid.imaging.geometry import Array
 from scenivid.perception.faces.eye_places import ParsedEyes
 from scenivid.perception.faces.face import LIPS, OUTWARDS
 from scenivid.perception.faces.fader import Fader
@@ -33,7 +34,8 @@ _GLIMPSED = (0.15, 0.35)  # on the second eye, which must match the first even i
 _PARSED_EYE = (0.04, 0.2)  # `ParsedEyes.probabilities`
 _CONFIRMED_EYE = (0.03, 0.15)  # `Head.parsed_eyes`, for the clearer eye of a trusted mesh
 _CONFIRMED_SECOND_EYE = (0.005, 0.03)
-_IN_FOCUS = 0.09  # the `Head.depth_of_eye` from which one without a mesh is taken up; a blur has half of it
+_IN_FOCUS = 0.09  # the `Head.depth_of_eye` from which one is taken up; a blur has half of it
+_BEHIND_LENSES = 0.3  # the `Head.lenses` from which an eye may show no depth
 
 _FEATURED = 0.015  # the least RMS of `Head.valleys` in a face; a profile has about 0.04
 
@@ -165,10 +167,10 @@ def check_visibility(
 
 
 def _rate_parsed_eyes(head: Head, parsed: ParsedEyes, before: Visibility) -> list[float]:
-    """The evidence for each eye of a face without a mesh. Any model guesses eyes on a blurred head."""
+    """The evidence for each eye of a face without a mesh."""
     ratings = [ramp(one, *_PARSED_EYE) for one in parsed.probabilities]
     is_new = max(ratings) == 1 and not any(eye.on for eye in before.eyes)
-    if is_new and max(map(head.depth_of_eye, parsed.places.centres)) < _IN_FOCUS:
+    if is_new and _is_blurred(head, parsed.places.centres):
         return [0.0, 0.0]
     return ratings
 
@@ -180,6 +182,8 @@ def _rate_mesh_eyes(head: Head, before: Visibility) -> list[float]:
     pair = min(ramp(shares.max(), *_UNCOVERED), ramp(confirmed.max(), *_CONFIRMED_EYE))
     if pair and any(eye.on for eye in before.eyes):
         pair = 1.0  # an eye that comes back into view joins the other
+    elif head.lenses < _BEHIND_LENSES and _is_blurred(head, head.face.lids[:, :16].mean(1)):
+        pair = 0.0
     return [
         min(
             pair,
@@ -189,6 +193,11 @@ def _rate_mesh_eyes(head: Head, before: Visibility) -> list[float]:
         )
         for side, outwards in enumerate(OUTWARDS)
     ]
+
+
+def _is_blurred(head: Head, centres: Array) -> bool:
+    """Whether no eye shows at these points. Any model guesses eyes on a blurred head."""
+    return max(map(head.depth_of_eye, centres)) < _IN_FOCUS
 
 
 def _is_blank(head: Head) -> bool:

@@ -7,11 +7,17 @@ from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from typing import Any
 
+import numpy as np
+
 from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.drawing.likeness import Heads
 from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.faces.cast import Cast
+from scenivid.anime.faces.coverage import map_heads
 from scenivid.anime.paints.painting import PaintMixer, PaintState, SourceFrame
 from scenivid.imaging.canvas import Canvas
+from scenivid.imaging.fields import split
+from scenivid.imaging.planes import Plane
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
 from scenivid.perception.matte import Matte
@@ -40,7 +46,7 @@ class PersonsState:
 
 @dataclass(eq=False)
 class FollowPersons(Stage):
-    """Give each frame its `Cast` and, with a mixer, its `Paints`, which need `EstimateMatte`."""
+    """Give each frame its `Cast`. After `EstimateMatte`, it also gets `Heads` and, with a mixer, `Paints`."""
 
     backend: Backend[Any]
     tracker: PeopleTracker
@@ -66,14 +72,19 @@ class FollowPersons(Stage):
         else:
             sources, motions = [part.source], [part.tracking_motion]
         mattes = part.mattes or [None] * len(sources)
-        states, mattes = zip(
+        states, mattes, head_maps = zip(
             *map(self._step, sources, mattes, part.cuts, motions, part.handovers), strict=True
         )
         part = replace(part, casts=tuple(state.cast for state in states), mattes=tuple(filter(None, mattes)))
-        if not part.skipped and (maps := [state.paints.map for state in states if state.paints.map]):
+        if part.skipped or not part.mattes:
+            return with_state(part, self)
+        heads = Heads(*split(self.backend.upload(head_maps)))
+        part = replace(part, heads=heads)
+        if maps := [state.paints.map for state in states if state.paints.map]:
             planes = [state.paints.map.planes if state.paints.map else 0 * maps[0].planes for state in states]
             underexposure = [state.paints.underexposure for state in states]
-            part = replace(part, paints=Paints.of(*map(self.backend.upload, (planes, underexposure))))
+            paints = Paints.of(*map(self.backend.upload, (planes, underexposure)))
+            part = replace(part, paints=replace(paints, doubtful=heads.doubtful))
         return with_state(part, self)
 
     def _step(
@@ -83,7 +94,7 @@ class FollowPersons(Stage):
         cut: bool,
         motion: PlaneMotion | None,
         handover: Handover,
-    ) -> tuple[PersonsState, Matte | None]:
+    ) -> tuple[PersonsState, Matte | None, Plane | None]:
         before = self.state()
         if before is None or cut:
             before = self.first if before is None and self.first else PersonsState()
@@ -91,7 +102,7 @@ class FollowPersons(Stage):
         pts = source.pts[0]
         if before.cast.people.is_idle(matte):
             self._state = state = PersonsState(Cast(before.cast.people.advance_clock(float(pts))))
-            return state, matte
+            return state, matte, np.zeros((2, *matte.size), np.float32) if matte else None
         canvas = Canvas.of(source).with_square_pixels(self.pixel_aspect)
         people = self.tracker.track(before.cast.people, canvas, float(pts), motion, matte, handover)
         earlier = before.cast.choices
@@ -108,7 +119,7 @@ class FollowPersons(Stage):
             matte = frame.matte
             kept, shown = self.mixer.step(before.paints, cast, frame, motion, handover)
         self._state = PersonsState(replace(cast, people=people.without_heads()), kept)
-        return PersonsState(cast, shown), matte
+        return PersonsState(cast, shown), matte, map_heads(people, canvas.size, matte.size) if matte else None
 
     def _ask(self, pts: Fraction, place: HeadPlace) -> CharacterChoices | None:
         return self.choose(pts, place) if self.choose else CharacterChoices()

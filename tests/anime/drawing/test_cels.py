@@ -6,6 +6,7 @@ import pytest
 
 from scenivid.anime.drawing.colours import Drawing
 from scenivid.anime.drawing.exposure import meter
+from scenivid.anime.drawing.likeness import Heads
 from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
 from scenivid.machine.lazy import torch
 
@@ -31,10 +32,10 @@ def matte_of(subject):
     )
 
 
-def layered(image, matte, source=None, real_faces=False):
+def layered(image, matte, source=None, real_faces=False, heads=None):
     light, options = meter(image[..., :3, :, :]).light, DrawingOptions(scale=1.0, real_faces=real_faces)
     return draw(
-        analyse(Drawing.from_rgb(image), light, options, matte, source), light, options, X.shape
+        analyse(Drawing.from_rgb(image), light, options, matte, source, heads), light, options, X.shape
     ).to_rgb()
 
 
@@ -82,6 +83,25 @@ def test_a_real_face_keeps_a_feature_that_the_model_lost_and_has_less_ink_inside
     assert real[1, 51, 47] < drawn[1, 51, 47] - 0.1
     assert real[3, 64, 64] < 0.7 * drawn[3, 64, 64]
     assert real[3, 64, 20] == pytest.approx(drawn[3, 64, 20], abs=0.05)
+
+
+def test_only_a_doubtful_head_keeps_a_lost_feature_and_its_silhouette_stays_bold():
+    image, matte = two_discs(), matte_of(np.minimum(FROM_LEFT, FROM_RIGHT) < RADIUS)
+    source = Drawing.from_rgb(image).luma.copy()
+    source[:, 50:53, 44:50] = source[:, 50:53, 172:178] = 0.1
+    left = matte_of(X < 128)[:1]
+    plain, kept = (layered(image, matte, source, heads=one) for one in (None, Heads(left, 1 - left)))
+    assert kept[1, 51, 47] < plain[1, 51, 47] - 0.1 and kept[3, 64, 64] < 0.3 * plain[3, 64, 64]
+    assert kept[3, 64, 20] == pytest.approx(plain[3, 64, 20], abs=0.05)
+    assert abs(kept - plain)[..., 136:].max() < 1e-4
+
+
+def test_a_blurred_figure_has_ink_only_if_its_face_is_redrawn():
+    image, matte = two_discs(), matte_of(FROM_RIGHT < RADIUS)
+    source = np.where(X < 128, image[1], cv2.GaussianBlur(image[1], (0, 0), 5))[None]
+    nowhere = 0 * matte[:1]
+    faint, bold = (layered(image, matte, source, heads=Heads(nowhere, nowhere + one)) for one in (0, 1))
+    assert faint[3, 64, 236] < 0.25 and bold[3, 64, 236] > 0.9
 
 
 def test_a_matte_that_is_too_large_leaves_no_halo():

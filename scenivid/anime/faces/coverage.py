@@ -1,0 +1,50 @@
+"""How much of each tracked head is redrawn. The rest keeps its filmed features; see `drawing.likeness`."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from scenivid.imaging.filters import ramp, ramps
+from scenivid.imaging.geometry import Array, View, compose, invert, warp_affine
+from scenivid.perception.faces.observation import Observation
+from scenivid.perception.faces.visibility import erasure_of
+from scenivid.perception.people_tracker import People
+
+_LEGIBLE = (32, 48)
+"""A ramp of `Face.unit`. On a smaller face, neither the pen nor a trace resolves lips, rims or an ear."""
+_HEAD = (3.2, 2.2)
+"""The distance from the middle of a face, in head units, over which a pixel belongs to its head."""
+_FACE = (2.0, 1.4)
+"""The same for the face itself."""
+_DISC_PX = 32
+_DISC_UNITS = 7.0
+"""The side of the square on which those distances are tabulated, in pixels and in head units."""
+_RADIUS = (
+    np.hypot(*(np.indices((_DISC_PX, _DISC_PX), np.float32) - (_DISC_PX - 1) / 2)) * _DISC_UNITS / _DISC_PX
+)
+
+
+def traced_share(seen: Observation) -> float:
+    """How far the features that aren't drawn are traced, 0..1."""
+    return max(erasure_of(seen.visibility.form), ramp(seen.track.face.unit, *_LEGIBLE))
+
+
+def redrawn_share(seen: Observation) -> float:
+    """How far the skin is painted flat, 0..1. That needs the form, or an eye among traced features."""
+    return min(traced_share(seen), max(map(erasure_of, seen.visibility.features)))
+
+
+def map_heads(people: People, tracked_size: tuple[int, int], size: tuple[int, int]) -> Array:
+    """The planes of `Heads`, [2, *size], for people who were tracked at another height and width."""
+    to_frame = View.over((0, 0, *tracked_size[::-1]), size).matrix
+    doubtful, redrawn, faces = np.zeros((3, *size), np.float32)
+    for _, seen in people.with_faces:
+        face = seen.track.face
+        disc = View.square(face.centre, _DISC_UNITS * face.unit, _DISC_PX)
+        radius = warp_affine(_RADIUS, compose(invert(disc.matrix), to_frame), size)
+        head = ramps(radius, *_HEAD)
+        share = redrawn_share(seen)
+        np.maximum(doubtful, (seen.visibility.skin.level - share) * head, out=doubtful)
+        np.maximum(redrawn, share * head, out=redrawn)
+        np.maximum(faces, share * ramps(radius, *_FACE), out=faces)
+    return np.stack([np.minimum(doubtful, 1 - faces), redrawn])
