@@ -73,7 +73,7 @@ def test_the_command_begins_with_three_findings_and_has_no_empty_column(videos, 
         one for one in printed.err.splitlines() if not one.startswith("measuring")
     )
     assert "pixels pop" in stability
-    assert "sharp" in cost and "lags" in cost
+    assert "sharp" in cost and "Too few pixels" in cost
     assert "0.25 s (frame 6)" in worst and "top left" in worst
     assert "per-frame" not in "".join(rest)
     assert f"{json.loads(printed.out)['pairs']} of {FRAMES - 1} pairs" in "".join(rest)
