@@ -16,4 +16,4 @@ def test_the_drawing_of_a_still_but_noisy_clip_hardly_pops():
     rng, still = np.random.default_rng(0), portrait()
     drawn = render([np.uint8(rng.normal(still, 4).clip(0, 255)) for _ in range(8)])
     changes = np.abs(np.diff(np.float32(drawn[2:]), axis=0)).max(3)  # the history first has to build up
-    assert (changes > 4).mean() < 0.0033  # it is 0.002, and 0.005 if the surfaces aren't stabilized
+    assert (changes > 4).mean() < 0.0033  # it is 0.003, and 0.010 if the surfaces aren't stabilized

@@ -23,8 +23,8 @@ _SHARP_AIRBRUSH = 0.4
 _AIRBRUSH_RANGES = (7.5,)
 _AIRBRUSH_BARRIER = 0.5
 """The blur that makes them."""
-_CRISP = 0.7
-"""The amount of sharpening."""
+_CRISP = 0.5
+"""The amount of sharpening. More would amplify the grain that deflickering leaves."""
 _LINE_WINDOW = 7.0
 _UNDRAWN = (0.02, 0.0)
 """A sigma, and the coverage by sharp lines within it over which a part becomes blank."""

@@ -13,7 +13,7 @@ _KEEP = 0.95
 """Weight of the previous frame."""
 _KEEP_STROKES = 0.63
 """Factor on it where a stroke grows. Warping dilutes thin strokes, so moving figures would lose theirs."""
-_KEEP_PENCIL = 0.7
+_KEEP_PENCIL = 0.75
 _CHANGED_PENCIL = 0.6
 """The factor for pencil lines, and their change at which it is halved."""
 _CHANGED = 0.16
