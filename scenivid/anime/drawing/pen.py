@@ -14,6 +14,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from scenivid.anime.drawing.layers import FLOOR, ByLayer, Layers
+from scenivid.anime.drawing.pencil import add_pencil_lines
 from scenivid.anime.drawing.sketch import Sketch
 from scenivid.imaging.directional import average_along
 from scenivid.imaging.fields import (
@@ -127,8 +128,14 @@ def press_pen(sketch: Sketch, luma: Field, focus: Value, layers: Layers, width: 
     )
 
 
-def draw_strokes(line: Field, pen: StrokeField, width: float, size: Sequence[int]) -> Field:
-    """Return the outline map of the strokes along `Sketch.line`, at the height and width `size`."""
+def draw_strokes(
+    line: Field, pen: StrokeField, width: float, size: Sequence[int], pencil: Field | None = None
+) -> Field:
+    """Return the outline map of the strokes along `Sketch.line`, at the height and width `size`.
+
+    Args:
+        pencil: the result of `find_pencil_lines`, which is added in the same pass.
+    """
     radius, opacity = pen.radius, pen.opacity
     if width > 1:  # a broad pen needs broad ridges
         line = width * gaussian_filter(line, _SKETCH_SIGMA * (width**2 - 1) ** 0.5)
@@ -137,9 +144,13 @@ def draw_strokes(line: Field, pen: StrokeField, width: float, size: Sequence[int
     factor = int(size[0]) / int(line.shape[-2])
     if factor < 1:
         sigma = _ANTIALIAS * (factor**-2 - 1) ** 0.5
-        return resize_to(gaussian_filter(_cover(inside, opacity, 1.0), sigma), size)
+        strokes = resize_to(gaussian_filter(_cover(inside, opacity, 1.0), sigma), size)
+        return strokes if pencil is None else add_pencil_lines(strokes, pencil)
     sharpness = max(factor / _SHARPENED, 1.0) ** 0.5
-    return _cover(resize_cubic(inside, size), opacity, sharpness)
+    inside = resize_cubic(inside, size)
+    if pencil is None:
+        return _cover(inside, opacity, sharpness)
+    return _cover_with_pencil(inside, opacity, sharpness, pencil)
 
 
 def outline_alpha(strokes: Field, alpha: Field, width: float) -> Field:
@@ -201,3 +212,8 @@ def _inside(height: Field, radius: Field, gain: float) -> Field:
 @pointwise
 def _cover(inside: Field, opacity: Field, sharpness: float) -> Field:
     return opacity * rise(inside * sharpness, _EDGE)
+
+
+@pointwise
+def _cover_with_pencil(inside: Field, opacity: Field, sharpness: float, pencil: Field) -> Field:
+    return add_pencil_lines(_cover(inside, opacity, sharpness), pencil)

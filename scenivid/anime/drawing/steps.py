@@ -15,7 +15,7 @@ from scenivid.anime.drawing.layers import PLAIN, Layers, find_layers, measure_fo
 from scenivid.anime.drawing.likeness import Heads, keep_features, keep_heads, spare_indistinct
 from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.drawing.pen import draw_strokes, outline_alpha, press_pen
-from scenivid.anime.drawing.pencil import add_pencil_lines, find_pencil_lines
+from scenivid.anime.drawing.pencil import find_pencil_lines
 from scenivid.anime.drawing.regions import find_regions
 from scenivid.anime.drawing.sketch import make_sketch
 from scenivid.anime.drawing.surfaces import Surfaces, find_surfaces
@@ -88,23 +88,22 @@ def analyse(
     pen = press_pen(sketch, image.luma, focus, layers, options.pen_width)
     regions = find_regions(image, layers)
     surfaces = find_surfaces(image, regions, layers, sketch.grain, pen, light.side, options.scale)
-    pencil = None
-    if locks is not None:
-        surfaces = replace(surfaces, shadow=surfaces.shadow + locks.shade)
-        surfaces, edges = paint_background(surfaces, image, regions, sketch.along, focus, layers)
-        if source is not None:
-            cels = layers.cel
-            if options.real_faces:
-                surfaces, cels = spare_indistinct(surfaces, image.hue, focus)
-                luma, surfaces = keep_features(drawing.luma, surfaces, source, focus, light, options.amount)
-                drawing = replace(drawing, luma=luma)
-            elif heads is not None:
-                luma, surfaces = keep_heads(
-                    drawing.luma, surfaces, heads, source, focus, light, options.amount
-                )
-                drawing = replace(drawing, luma=luma)
-            pencil = find_pencil_lines(source, edges, cels, options.line_width)
-    return Analysis(replace(drawing, line=sketch.line), image, surfaces, pencil)
+    drawing = replace(drawing, line=sketch.line)
+    if locks is None:
+        return Analysis(drawing, image, surfaces)
+    surfaces = replace(surfaces, shadow=surfaces.shadow + locks.shade)
+    surfaces, edges = paint_background(surfaces, image, regions, sketch.along, focus, layers)
+    if source is None:
+        return Analysis(drawing, image, surfaces)
+    luma = drawing.luma
+    cels = layers.cel
+    if options.real_faces:
+        surfaces, cels = spare_indistinct(surfaces, image.hue, focus)
+        luma, surfaces = keep_features(luma, surfaces, source, focus, light, options.amount)
+    elif heads is not None:
+        luma, surfaces = keep_heads(luma, surfaces, heads, source, focus, light, options.amount)
+    pencil = find_pencil_lines(source, edges, cels, options.line_width)
+    return Analysis(replace(drawing, luma=luma), image, surfaces, pencil)
 
 
 def draw(
@@ -117,11 +116,12 @@ def draw(
 ) -> Drawing:
     """Fill the colours, and draw the strokes at the height and width `size`. `alpha` has that size too."""
     luma, chroma = fill(analysis.drawing, analysis.image, analysis.surfaces, light, options.amount, paints)
-    strokes = draw_strokes(analysis.drawing.line, analysis.surfaces.pen, options.pen_width, size)
-    if analysis.pencil is not None:
-        strokes = add_pencil_lines(strokes, analysis.pencil)
-        if size[0] <= luma.shape[-2]:  # a larger result is sharpened when it is upscaled
-            luma = sharpen_background(luma, Layers.of(analysis.surfaces.mattes))
+    strokes = draw_strokes(
+        analysis.drawing.line, analysis.surfaces.pen, options.pen_width, size, analysis.pencil
+    )
+    is_upscaled = size[0] > luma.shape[-2]  # upscaling sharpens too
+    if analysis.pencil is not None and not is_upscaled:
+        luma = sharpen_background(luma, Layers.of(analysis.surfaces.mattes))
     if alpha is not None:
         strokes = outline_alpha(strokes, alpha, options.pen_width * size[0] / luma.shape[-2])
     return Drawing(luma, chroma, strokes)
