@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
+from itertools import repeat
 from typing import Any
 
 import numpy as np
 
-from scenivid.anime.drawing.history import compare, stabilize, stabilize_pencil, update_newness
-from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
-from scenivid.imaging.fields import resize_to
+from scenivid.anime.drawing.history import Continuity, compare, stabilize, stabilize_pencil, update_newness
+from scenivid.anime.drawing.steps import Analysis, DrawingOptions, analyse, draw
+from scenivid.anime.drawing.surfaces import Surfaces
+from scenivid.imaging.fields import Field, resize_to
+from scenivid.motion.handover import Handover
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Part, with_state
 from scenivid.stages.pipeline import Stage
@@ -53,6 +57,17 @@ class _FindSurfaces(Stage):
         return replace(part, stylized=None, heads=None, analysis=analysis)
 
 
+@dataclass(frozen=True, eq=False)
+class DrawingHistory:
+    """What the next frame needs of a drawn one."""
+
+    lightness: Field
+    surfaces: Surfaces
+    pencil: Field | None
+    newness: Field
+    """From `update_newness`."""
+
+
 @dataclass(eq=False)
 class _Stabilize(Stage):
     """Blend each frame's surfaces with those of the previous one. A cut or a failed frame starts anew."""
@@ -66,44 +81,63 @@ class _Stabilize(Stage):
         if part.analysis is None:
             self._state = None
             return with_state(part, self)
-        backend = self.backend
-        images = backend.unstack(part.analysis.image.lightness)
-        frames = backend.unstack(part.analysis.surfaces)
-        pencils = [] if part.analysis.pencil is None else backend.unstack(part.analysis.pencil)
-        last_image, history, newness, *last_pencil = self._state or (images[0], None, 0 * images[0])
+        frames = self._unstack(part.analysis)
         if part.motion:
-            size = last_image.shape[-2:]
-            warp = backend.warper(part, size)
-            warp_pencil = backend.warper(part, pencils[0].shape[-2:]) if pencils else None
-            previous = backend.stack([last_image, *images[:-1]])
-            batch = compare(part.analysis.image.lightness, previous, warp(previous, slice(None)))
-            entered = backend.unstack(backend.entered(part, size))
-            for index, continuity in enumerate(backend.unstack(batch)):
-                if history is None or part.cuts[index]:
-                    newness = 0 * images[index]
-                else:
-                    frame = slice(index, index + 1)
-                    warped, newness = warp((history, newness), frame)
-                    newness = update_newness(newness, entered[index])
-                    keep = continuity.keep * (1 - newness)
-                    handover = part.handovers[index]
-                    if pace := max(handover.light, handover.content):  # each frame changes too little to tell
-                        keep = keep * (1 - _HANDED_OVER * pace)
-                    kept = replace(continuity, keep=keep)
-                    frames[index] = stabilize(frames[index], history, warped, kept)
-                    if warp_pencil:
-                        last = pencils[index - 1] if index else last_pencil[0]
-                        pencils[index] = stabilize_pencil(
-                            pencils[index], last, warp_pencil(last, frame), kept
-                        )
-                history = None if index in part.failed else frames[index]
-        else:
-            newness = 0 * images[-1]
-        state = images[-1], frames[-1], newness, *pencils[-1:]
-        self._state = None if len(frames) - 1 in part.failed else state
-        pencil = backend.stack(pencils) if pencils else None
-        analysis = replace(part.analysis, surfaces=backend.stack(frames), pencil=pencil)
+            frames = list(self._blend(part, part.analysis, frames))
+        self._state = None if len(frames) - 1 in part.failed else frames[-1]
+        surfaces = self.backend.stack([frame.surfaces for frame in frames])
+        pencils = [frame.pencil for frame in frames if frame.pencil is not None]
+        pencil = self.backend.stack(pencils) if pencils else None
+        analysis = replace(part.analysis, surfaces=surfaces, pencil=pencil)
         return with_state(replace(part, analysis=analysis), self)
+
+    def _unstack(self, analysis: Analysis) -> list[DrawingHistory]:
+        """Each frame as it is without a predecessor."""
+        images = self.backend.unstack(analysis.image.lightness)
+        surfaces = self.backend.unstack(analysis.surfaces)
+        pencils = repeat(None) if analysis.pencil is None else self.backend.unstack(analysis.pencil)
+        return list(map(DrawingHistory, images, surfaces, pencils, repeat(0 * images[0])))
+
+    def _blend(
+        self, part: Part, analysis: Analysis, frames: list[DrawingHistory]
+    ) -> Iterator[DrawingHistory]:
+        backend = self.backend
+        size = analysis.image.lightness.shape[-2:]
+        warp = backend.warper(part, size)
+        warp_pencil = None if analysis.pencil is None else backend.warper(part, analysis.pencil.shape[-2:])
+        last = self._state
+        previous = backend.stack([frame.lightness for frame in (last or frames[0], *frames[:-1])])
+        continuities = backend.unstack(
+            compare(analysis.image.lightness, previous, warp(previous, slice(None)))
+        )
+        entered = backend.unstack(backend.entered(part, size))
+
+        def follow(index: int, now: DrawingHistory, history: DrawingHistory) -> DrawingHistory:
+            place = slice(index, index + 1)
+            warped, newness = warp((history.surfaces, history.newness), place)
+            newness = update_newness(newness, entered[index])
+            continuity = _drop_history(continuities[index], newness, part.handovers[index])
+            surfaces = stabilize(now.surfaces, history.surfaces, warped, continuity)
+            pencil = now.pencil
+            if warp_pencil:
+                assert pencil is not None and history.pencil is not None
+                pencil = stabilize_pencil(
+                    pencil, history.pencil, warp_pencil(history.pencil, place), continuity
+                )
+            return DrawingHistory(now.lightness, surfaces, pencil, newness)
+
+        for index, frame in enumerate(frames):
+            blended = frame if last is None or part.cuts[index] else follow(index, frame, last)
+            last = None if index in part.failed else blended
+            yield blended
+
+
+def _drop_history(continuity: Continuity, newness: Field, handover: Handover) -> Continuity:
+    """Keep less of it where content is new, and in a transition, whose frames differ too little to tell."""
+    keep = continuity.keep * (1 - newness)
+    if pace := max(handover.light, handover.content):
+        keep = keep * (1 - _HANDED_OVER * pace)
+    return replace(continuity, keep=keep)
 
 
 @dataclass(eq=False)
