@@ -12,7 +12,8 @@ import pytest
 from fake_jobs import fake_engine, video
 
 from scenivid.batch import jobs as batch
-from scenivid.batch.jobs import Job, find_jobs, record_path, run_jobs
+from scenivid.batch.jobs import Job, find_jobs, run_jobs
+from scenivid.batch.records import record_path
 from scenivid.engine import StylizeSettings, stylize
 from scenivid.machine import locks
 

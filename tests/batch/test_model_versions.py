@@ -5,7 +5,8 @@ from dataclasses import replace
 
 import pytest
 
-from scenivid.batch.jobs import RECORDS_FOLDER, Job, JobRecord, pin_model_versions, record_path, write_record
+from scenivid.batch.jobs import Job, pin_model_versions
+from scenivid.batch.records import RECORDS_FOLDER, JobRecord, record_path, write_record
 from scenivid.engine.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.run import settings_for_resume
 from scenivid.engine.segments.journal import open_journal

@@ -16,7 +16,8 @@ from shots_clip import make_video
 
 from scenivid.batch import jobs as batch
 from scenivid.batch import shards
-from scenivid.batch.jobs import RECORDS_FOLDER, Result, find_jobs, record_path, run_jobs
+from scenivid.batch.jobs import Result, find_jobs, run_jobs
+from scenivid.batch.records import RECORDS_FOLDER, record_path
 from scenivid.batch.shards import Claims, Shard, run_shard
 from scenivid.engine import StylizeSettings
 from scenivid.engine import session as session

@@ -9,15 +9,8 @@ from small_runs import Stop, read_array
 
 import scenivid
 from scenivid import StylizeSettings
-from scenivid.batch.jobs import (
-    RECORDS_FOLDER,
-    Job,
-    JobRecord,
-    pin_model_versions,
-    record_path,
-    run_jobs,
-    write_record,
-)
+from scenivid.batch.jobs import Job, pin_model_versions, run_jobs
+from scenivid.batch.records import RECORDS_FOLDER, JobRecord, record_path, write_record
 from scenivid.cli.commands import live, stylize
 from scenivid.engine.run import fingerprint_of, settings_for_resume
 from scenivid.engine.segments.journal import open_journal

@@ -9,7 +9,8 @@ from pathlib import Path
 import pytest
 from small_runs import make_clip
 
-from scenivid.batch.jobs import RECORDS_FOLDER, find_jobs, run_jobs
+from scenivid.batch.jobs import find_jobs, run_jobs
+from scenivid.batch.records import RECORDS_FOLDER
 from scenivid.engine import StylizeSettings
 from scenivid.engine.fingerprint import Fingerprint
 from scenivid.engine.model_cache import ModelCache

@@ -16,7 +16,7 @@ from release_snapshot import FORMATS, unpack
 from small_runs import make_clip
 
 import scenivid
-from scenivid.batch.jobs import read_record
+from scenivid.batch.records import read_record
 from scenivid.cli import main
 from scenivid.engine import session as session
 from scenivid.engine.segments.journal import work_folder

@@ -7,7 +7,8 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
-from scenivid.batch.jobs import RECORDS_FOLDER, Job, JobRecord, record_path, run_jobs, write_record
+from scenivid.batch.jobs import Job, run_jobs
+from scenivid.batch.records import RECORDS_FOLDER, JobRecord, record_path, write_record
 from scenivid.engine.fingerprint import DRAWING_VERSION, Fingerprint, weights_digest
 from scenivid.engine.run import fingerprint_of, settings_for_resume
 from scenivid.engine.segments.journal import Journal, open_journal, work_folder

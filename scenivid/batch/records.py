@@ -1,0 +1,84 @@
+"""Records the source and the settings that each output of a batch was made from.
+
+Each job has a small JSON file in the hidden folder `.scenivid` of the output folder. It is written before the
+job starts and again when the output has its final name. After a crash in between, the output can therefore be
+distinguished from a file that someone else has put there.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+from scenivid.engine.fingerprint import Fingerprint, list_images, stat_digest
+from scenivid.engine.segments import upgrade
+from scenivid.errors import OutputError
+
+RECORDS_FOLDER = ".scenivid"
+VERSION = 1
+"""Version of the record format; a file without one has version 1."""
+
+
+@dataclass(frozen=True)
+class JobRecord:
+    """The record of one output. Its fields are the keys of the JSON file."""
+
+    done: Fingerprint | None = None
+    """Fingerprint of the finished output."""
+    frames: int = 0
+    size: int = 0
+    """Size of the finished output in bytes, if it is a file."""
+    begun: Fingerprint | None = None
+    """Fingerprint of a run that has started but not finished; it may have been killed."""
+    before: str = ""
+    """`output_digest` of the output path at the time when that run started."""
+
+    def is_intact(self, output: Path) -> bool:
+        """Whether `output` still has the recorded size, or for a folder, the recorded number of frames."""
+        if output.is_dir():
+            return len(list_images(output)) >= self.frames
+        return output.is_file() and output.stat().st_size == self.size
+
+
+def record_path(folder: Path, output: Path) -> Path:
+    """Return the path of the record of `output` in the records folder."""
+    # The whole tree may be moved, even to a system with another path separator.
+    relative = Path(os.path.relpath(output, folder.parent)).as_posix()
+    return folder / (hashlib.sha256(os.fsencode(relative)).hexdigest()[:20] + ".json")
+
+
+def read_record(path: Path) -> JobRecord:
+    """Read a record; a missing or damaged file gives an empty one.
+
+    Raises:
+        OutputError: a newer version of scenivid has written it.
+    """
+    try:
+        values = json.loads(path.read_text(encoding="utf-8"))
+        if values.pop("version", 1) > VERSION:
+            raise OutputError(f"{path} was written by a newer scenivid: update scenivid")
+        for name in ("done", "begun"):
+            values[name] = upgrade.read_recorded_fingerprint(values[name]) if values[name] else None
+        return JobRecord(**values)
+    except (OSError, ValueError, TypeError, KeyError, RecursionError):
+        return JobRecord()
+
+
+def write_record(path: Path, record: JobRecord) -> None:
+    """Write a record atomically, or raise `OSError`."""
+    path.parent.mkdir(parents=True, exist_ok=True)
+    temporary = path.with_suffix(f".{os.getpid()}.part")
+    try:
+        temporary.write_text(json.dumps({"version": VERSION, **asdict(record)}), encoding="utf-8")
+        temporary.replace(path)
+    finally:
+        temporary.unlink(missing_ok=True)
+
+
+def output_digest(output: Path) -> str:
+    """Return a digest of an output's file sizes and modification times; empty if it doesn't exist yet."""
+    exists = list_images(output) if output.is_dir() else os.path.lexists(output)
+    return stat_digest(output) if exists else ""
