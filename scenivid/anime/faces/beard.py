@@ -93,7 +93,7 @@ def draw_whiskers(cel: Cel, face: Face, character: Character, palette: FacePalet
     opacity = erasure_of(character.visibility.mouth) * character.attire.beard * detail_of(cel)
     if hair is None or not (opacity := opacity * max(ramp(hair.density, *_OUTLINED), hair.whiteness)):
         return
-    cel = cel.clipped(cel.through(matte.grid.view.matrix).region(matte.visible_edge))
+    cel = cel.behind(cel.through(matte.grid.view.matrix).region_stencil(matte.visible_edge))
     ink = _LINE * mix_beard(hair, matte, palette)
     edges = [edge for half in _shape_moustache(face, hair.density, hair.moustache_width) for edge in half]
     strands = [curve([root, bend, bend + _STRAND_END]) for root, bend in face.mesh[_STRANDS]]

@@ -11,12 +11,13 @@ import cv2
 import numpy as np
 from numpy.typing import ArrayLike
 
+from scenivid.anime.faces.stencil import Stencil
 from scenivid.imaging.canvas import Box, Canvas
+from scenivid.imaging.displacement import sample_planes
 from scenivid.imaging.filters import gradient
 from scenivid.imaging.geometry import Array, View, compose, invert, map_points, warp_affine
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import halve, resize
-from scenivid.motion.sampler import displace
 
 _LARGE = 24_000
 """Shapes get 16 samples a pixel, or 4 from this many pixels on. OpenCV's own anti-aliasing widens lines."""
@@ -29,6 +30,8 @@ _SHIFT = 4
 """Fractional bits of the coordinates given to OpenCV."""
 _FAR = 6  # the largest distance from an edge that matters, in pixels
 _INVISIBLE = 0.01  # paint of a lower opacity is skipped
+_NEGLIGIBLE = 1e-4  # a coverage that changes a pixel by a tenth of a 10-bit level at most
+_TRIM_MARGIN = 2  # the pixels that a trimmed mask keeps around its coverage, for interpolation
 _CHROMA_POWER = 0.6  # a shadow loses less chroma than luma
 _PEN = 0.019  # the width of an ordinary line, in head units
 _PEN_PX = 0.6  # added to it, so that smaller faces are bolder
@@ -49,7 +52,9 @@ class Mask:
         height, width = self.values.shape
         return slice(self.top, self.top + height), slice(self.left, self.left + width)
 
-    def __mul__(self, other: Mask) -> Mask:
+    def __mul__(self, other: Mask | Stencil) -> Mask:
+        if isinstance(other, Stencil):
+            return Mask(self.left, self.top, other.multiply(self.values, self.left, self.top))
         return Mask(max(self.left, other.left), max(self.top, other.top), np.multiply(*self._overlap(other)))
 
     def add(self, other: Mask, opacity: float = 1.0) -> None:
@@ -70,6 +75,16 @@ class Mask:
         mine, theirs = rest._overlap(part)
         mine[:] = (mine - theirs) / (1.0001 - theirs)
         return rest
+
+    def trim(self) -> Mask:
+        """The same coverage without its empty margins."""
+        x, y, width, height = cv.boundingRect((self.values > _NEGLIGIBLE).view(np.uint8))
+        if not width:
+            return Mask()
+        # Even offsets keep the chroma pixels whole.
+        left, top = (max(start - start % 2 - _TRIM_MARGIN, 0) for start in (x, y))
+        right, bottom = (end + end % 2 + _TRIM_MARGIN for end in (x + width, y + height))
+        return Mask(self.left + left, self.top + top, self.values[top:bottom, left:right])
 
     def scale(self, factor: int) -> Mask:
         """The same coverage on a frame that is `factor` times as large."""
@@ -95,7 +110,7 @@ class Cel:
     """Affine map from the coordinates of shapes, or the pixels of fields, to the canvas."""
     saturation: float = 1.0
     """Factor of every paint's chroma; 0 for a monochrome style."""
-    clip: Mask | None = None
+    clip: Mask | Stencil | None = None
     """Paint goes only there."""
     prominence: float = 0.0
     """1 for a face that is worth more time, such as the frame's largest, and 0 for one in a crowd."""
@@ -103,10 +118,17 @@ class Cel:
     """Factor of the lines that continue the style's outlines."""
     boldness: float = 1.0
     """Factor of all lines."""
+    reduction: int = 1
+    """Pixels of the canvas for each pixel of a mask, along a side. Above 1, the cel can't be drawn on."""
 
     def clipped(self, mask: Mask) -> Cel:
         """The same, with paint confined to a mask as well."""
         return replace(self, clip=mask if self.clip is None else mask * self.clip)
+
+    def behind(self, stencil: Stencil) -> Cel:
+        """The same, with paint confined to a stencil. The cel must have no clip yet."""
+        assert self.clip is None
+        return replace(self, clip=stencil)
 
     def within(self, points: Array, margin: float) -> Cel:
         """The same, confined to a rectangle around points, which saves computing masks elsewhere."""
@@ -136,8 +158,8 @@ class Cel:
 
     def halve(self) -> Cel:
         """A cel of half the size, on which masks are computed. The frame must have 4:2:0 chroma."""
-        half = replace(self.canvas, luma=halve(self.canvas.luma))
-        return Cel(half, compose(np.array([[0.5, 0, -0.25], [0, 0.5, -0.25]]), self.matrix))
+        to_half = np.array([[0.5, 0, -0.25], [0, 0.5, -0.25]])
+        return Cel(self.canvas, compose(to_half, self.matrix), reduction=2)
 
     @cached_property
     def pixel(self) -> float:
@@ -152,6 +174,11 @@ class Cel:
     def read(self, view: View) -> Array:
         """The frame as RGB on a grid that is given in the present coordinates."""
         return View(compose(self.matrix, view.matrix), view.size).read(self.canvas)
+
+    def read_luma(self, mask: Mask) -> Array:
+        """The frame's luma at the pixels of a mask that isn't empty."""
+        rows, columns = (slice(self.reduction * one.start, self.reduction * one.stop) for one in mask.window)
+        return resize(self.canvas.luma[rows, columns], mask.values.shape)
 
     def shape(self, *outlines: ArrayLike) -> Mask:
         """The coverage of the union of polygons."""
@@ -177,9 +204,21 @@ class Cel:
 
     def region(self, distance: Array) -> Mask:
         """The coverage of the area inside an `edge_distance`, with a crisp edge at any size."""
-        mask = self.image(0.5 + distance / (_RAMP * self.pixel))
+        mask = self.image(self._to_coverage(distance))
         np.clip(mask.values, 0, 1, out=mask.values)
         return mask
+
+    def image_stencil(self, plane: Array) -> Stencil:
+        """`image` as a stencil."""
+        left, top, right, bottom = self._box_of(plane > 0) or (0, 0, 0, 0)
+        padded = cv.copyMakeBorder(plane, 1, 1, 1, 1, cv2.BORDER_CONSTANT, value=0)
+        to_padded = invert(self.matrix)
+        to_padded[:, 2] += 1
+        return Stencil(padded, to_padded, (slice(top, bottom), slice(left, right)))
+
+    def region_stencil(self, distance: Array) -> Stencil:
+        """`region` as a stencil."""
+        return self.image_stencil(self._to_coverage(distance))
 
     def paint(self, mask: Mask, colour: ArrayLike, opacity: float = 1.0) -> None:
         """Lay an RGB colour over the frame."""
@@ -210,12 +249,14 @@ class Cel:
             return
         left, top, right, bottom = box
         in_pixels = np.tensordot(self.matrix[:, :2].astype(np.float32), shifts, 1)
-        flow = [self._resample(plane, box) for plane in in_pixels]
-        for planes, step in ([self.canvas.luma], 1), (self.canvas.chroma, self.canvas.step):
-            u, v = flow if step == 1 else (halve(plane) / step for plane in flow)
-            for plane in planes:
-                region = plane[top // step : bottom // step, left // step : right // step]
-                region[:] = displace(region, (u, v))
+        flow = np.array([self._resample(plane, box) for plane in in_pixels])
+        for planes, step in (self.canvas.luma[None], 1), (self.canvas.chroma, self.canvas.step):
+            offsets = flow if step == 1 else np.array([halve(plane) / step for plane in flow])
+            regions = planes[:, top // step : bottom // step, left // step : right // step]
+            regions[:] = sample_planes(list(regions), offsets, regions.shape[1:])
+
+    def _to_coverage(self, distance: Array) -> Array:
+        return 0.5 + distance / (_RAMP * self.pixel)
 
     def _resample(self, plane: Array, box: Box) -> Array:
         left, top, right, bottom = box
@@ -234,12 +275,16 @@ class Cel:
 
     def _box(self, points: Array) -> Box | None:
         x, y, width, height = cv.boundingRect(points.astype(np.float32))
-        rows, columns = self.clip.window if self.clip else (slice(0, side) for side in self.canvas.size)
+        frame = (slice(0, side // self.reduction) for side in self.canvas.size)
+        rows, columns = self.clip.window if self.clip else frame
         left = max(x - 1, columns.start)
         top = max(y - 1, rows.start)
         right = min(x + width + 2, columns.stop)
         bottom = min(y + height + 2, rows.stop)
-        return self.canvas.aligned((left, top, right, bottom)) if left < right and top < bottom else None
+        if left >= right or top >= bottom:
+            return None
+        box = left, top, right, bottom
+        return box if self.reduction > 1 else self.canvas.aligned(box)
 
 
 def edge_distance(plane: Array) -> Array:

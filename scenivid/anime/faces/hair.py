@@ -42,7 +42,7 @@ def draw_hair_shine(cel: Cel, face: Face, character: Character, palette: FacePal
         return
     marks = cel.shape(*_OUTLINES - _DEPTH * np.sin([face.yaw, face.pitch]))
     matte = character.matte
-    hair = cel.clipped(marks).through(matte.grid.view.matrix).image(matte.glossy)
+    hair = cel.through(matte.grid.view.matrix).image_stencil(matte.glossy)
     cel.paint(marks * hair, lerp(palette.white, palette.skin, _WARMTH), opacity)
 
 

@@ -11,7 +11,7 @@ from dataclasses import replace
 import numpy as np
 
 from scenivid.anime.faces.beard import draw_whiskers, mix_beard, shape_beard
-from scenivid.anime.faces.cel import Cel, Mask, between, edge_distance
+from scenivid.anime.faces.cel import Cel, Mask, between, edge_distance, stroke
 from scenivid.anime.faces.character import Character
 from scenivid.anime.faces.distance import detail_of
 from scenivid.anime.faces.ears import draw_ears
@@ -33,7 +33,6 @@ _BOLDNESS = (1.25, 1.0)  # of the lines on each
 # The jaw and the chin, from left to right.
 _JAW_WIDTHS = (0.1, 1.2, 1.2, 1.1, 1.2, 1.2, 0.1)  # in pens
 _JAW_OVERLAP = 0.06  # how far the line runs beyond the skin, to meet the style's contour
-_JAW_MARGIN = 0.15  # more than half of the widest line
 _HIDES_JAW = (0.2, 0.7)  # a ramp of `FacialHair.bulk`
 _CHIN_SHADOW = (0.05, 0.22, 0.32, 0.22, 0.05)  # how far it falls
 _CHIN_SPREAD = (-0.05, -0.06, 0, 0.06, 0.05)  # how far it spreads sideways
@@ -109,11 +108,11 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
     cover.add(_find_highlights(small, matte, palette))
     beard = shape_beard(small, face, character) * cover
     cover = cover.beneath(beard)
-    shadow = _shadow(small.clipped(cover), face, character, tone) * cover
-    cel.paint(cover.beneath(shadow).scale(factor), palette.skin)
-    cel.paint(shadow.scale(factor), palette.shade)
+    shadow = _shadow(small, cover, face, character, tone)
+    cel.paint(cover.beneath(shadow).trim().scale(factor), palette.skin)
+    cel.paint(shadow.trim().scale(factor), palette.shade)
     cover = cover.scale(factor)
-    beard = beard.scale(factor)
+    beard = beard.trim().scale(factor)
     _paint_key_light(grid.clipped(cover), character, palette)
     form = erasure_of(visibility.form)
     if form and matte.light.min() < _UNLIT[0]:
@@ -170,17 +169,18 @@ def _draw_jaw(
         return
     jaw = face.jaw + character.jaw.offsets
     fall = np.hstack([profile(_CHIN_SPREAD, len(jaw)), profile(_CHIN_SHADOW, len(jaw))]) * character.jaw.neck
-    cel = cel.within(np.vstack([jaw + fall, jaw]), _JAW_MARGIN)
-    if matte.facial_hair and cel.clip:
-        cel.clip.erase(beard, ramp(matte.facial_hair.bulk, *_HIDES_JAW))
     grid = cel.through(matte.grid.view.matrix)
     # On a neck that is darker than the shadow tone, that tone would be a bright band.
     neck = np.average(matte.grid.at(tone, jaw + fall), weights=fall[:, 1] ** 2 + 1e-6)
-    shadow = cel.shape(between(jaw, jaw + fall)) * grid.region(matte.bare_edge)
-    cel.paint(shadow, palette.shade * min(neck / _DEEP_SHADOW[1], 1), opacity)
+    shadow = cel.shape(between(jaw, jaw + fall)) * grid.region_stencil(matte.bare_edge)
     widths = profile(_JAW_WIDTHS, len(jaw)) * np.sqrt(character.jaw.neck.clip(0)) * cel.line_width
-    cel = cel.clipped(grid.region(matte.bare_edge + _JAW_OVERLAP * matte.grid.unit))
-    cel.line(jaw, widths.ravel().tolist(), palette.line, opacity)
+    near_skin = cel.behind(grid.region_stencil(matte.bare_edge + _JAW_OVERLAP * matte.grid.unit))
+    line = near_skin.shape(stroke(jaw, widths.ravel().tolist(), cel.pen))
+    if matte.facial_hair:
+        for mask in shadow, line:
+            mask.erase(beard, ramp(matte.facial_hair.bulk, *_HIDES_JAW))
+    cel.paint(shadow, palette.shade * min(neck / _DEEP_SHADOW[1], 1), opacity)
+    near_skin.paint(line, palette.line, opacity)
 
 
 def _cover(cel: Cel, character: Character, skin: Array, around: Array, tone: Array) -> Mask:
@@ -193,12 +193,11 @@ def _cover(cel: Cel, character: Character, skin: Array, around: Array, tone: Arr
     opacity = np.maximum(opacity, matte.whiskers)
     skin = np.maximum(skin, matte.whiskers)
     cover = grid.image(erased + np.float32(1e-6) * (opacity * skin > 0))
-    bare = grid.region(edge_distance(fast_blur(skin, FINE))) * grid.image(opacity)
+    painted = grid.clipped(cover).image(opacity).trim()
+    bare = (grid.clipped(painted).region(edge_distance(fast_blur(skin, FINE))) * painted).trim()
     if bare.values.size:
         median = grid.clipped(bare).image(around)
-        detail = replace(
-            median, values=(cel.canvas.luma[median.window] + _BLACK) / (median.values + 1e-6) - 1
-        )
+        detail = replace(median, values=(cel.read_luma(median) + _BLACK) / (median.values + 1e-6) - 1)
         delicate = matte.rims
         if undrawn := 1 - erasure_of(character.visibility.form):  # on a lit edge, faint details are gloss
             delicate = np.maximum(delicate, undrawn * matte.visible * (1 - ramps(matte.key, *_HARD_LIGHT)))
@@ -214,30 +213,30 @@ def _find_highlights(cel: Cel, matte: SkinMatte, palette: FacePalette) -> Mask:
     """What is brighter than the paint within `SkinMatte.dulled`. Gloss stands out most on dark skin."""
     dulled = cel.through(matte.grid.view.matrix).image(matte.dulled)
     if dulled.values.size:
-        dulled.values[:] *= ramps(cel.canvas.luma[dulled.window] / float(palette.skin @ LUMA + 1e-3), *_GLOSS)
+        dulled.values[:] *= ramps(cel.read_luma(dulled) / float(palette.skin @ LUMA + 1e-3), *_GLOSS)
     return dulled
 
 
-def _shadow(cel: Cel, face: Face, character: Character, tone: Array) -> Mask:
-    """The share of the shadow tone within a cel's clip. One mask holds all shadows, so they don't add up.
+def _shadow(cel: Cel, cover: Mask, face: Face, character: Character, tone: Array) -> Mask:
+    """The part of `cover` that has the shadow tone. One mask holds all shadows, so they don't add up.
 
     The ears, the neck and a face without landmarks keep the shape of the style's shadows.
     """
-    assert cel.clip is not None
     matte = character.matte
     form = erasure_of(character.visibility.form)
-    grid = cel.through(matte.grid.view.matrix)
+    painted = cover.trim()
+    grid = cel.clipped(painted).through(matte.grid.view.matrix)
     designed = form * np.maximum(matte.visible * matte.opacity, matte.erased)
-    shadow = replace(cel.clip, values=np.zeros_like(cel.clip.values))
+    shadow = replace(painted, values=np.zeros_like(painted.values))
     shadow.add(grid.image(ramps(tone, *_STYLE_SHADE) * (1 - designed)))
     if fringe := form * detail_of(cel):
-        lowered = cel.through(_FRINGE_SHADOW).through(matte.grid.view.matrix)
+        lowered = cel.clipped(painted).through(_FRINGE_SHADOW).through(matte.grid.view.matrix)
         shadow.add(lowered.region(matte.hair_edge), fringe)
     if form:
         for outline, depth in _side_shadows(face, matte):
             if depth:
-                shadow.add(cel.shape(outline), form * depth)
-    return shadow
+                shadow.add(cel.clipped(cover).shape(outline), form * depth)
+    return shadow * painted
 
 
 def _side_shadows(face: Face, matte: SkinMatte) -> Iterator[tuple[Array, float]]:

@@ -100,7 +100,7 @@ class Faces:
         draw_cheeks(skin, face, character)
         draw_creases(skin, face, character, palette)
         draw_nose(skin, face, character, palette, self._strength)
-        uncovered = cel.clipped(grid.region(matte.visible_edge))
+        uncovered = cel.behind(grid.region_stencil(matte.visible_edge))
         draw_mouth(uncovered, face, character, palette, self._strength)
         draw_eyes(uncovered, face, character, palette, self._strength)
         draw_glasses(cel, face, character, palette)
