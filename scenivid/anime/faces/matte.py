@@ -278,7 +278,7 @@ def _classify(
         beard=np.zeros_like(skin),
         unhidden=cv.dilate(ramps(head.visible + head.plane(BACKGROUND), *_SHOWS), border),
         make_up=find_make_up(head) if visibility.mesh.on else np.zeros_like(skin),
-        colours=head.divide_by_skin(head.source),
+        colours=head.divide_source_by_skin(),
         interior=interior,
         erased=np.zeros_like(skin),
         traced=np.zeros_like(skin),
@@ -390,7 +390,10 @@ def _extent(head: Head, radii: tuple[float, float]) -> Array:
 
 def _filter(old: Array, new: Array) -> Array:
     change = new - old
-    change *= follow_share(fast_blur(abs(change), FINE), _SLACK)
+    size = abs(change)
+    if size.max() <= _SLACK:  # the dead band would remove all of it
+        return old
+    change *= follow_share(fast_blur(size, FINE), _SLACK)
     return np.asarray(old + change)
 
 

@@ -18,6 +18,8 @@ from scenivid.perception.people_parser import EYE, FACE, FACIAL_HAIR, GLASSES, M
 
 FINE = 0.8
 """Standard deviation of a blur that removes noise and aliasing, in pixels of a head grid."""
+_FINE_REACH_PX = 3
+"""More than the radius of that blur."""
 
 # Lengths are in head units.
 _GRID_BOX = (-2.0, -1.9, 2.0, 2.9)  # holds the face, the ears and the neck
@@ -115,7 +117,10 @@ class HeadGrid:
             cv.fillConvexPoly(plane, hull, 255, cv2.LINE_AA, _SHIFT)
             if width := round(2 * abs(margin) * self.unit):
                 cv.polylines(plane, [hull], True, 255 if margin > 0 else 0, width, cv2.LINE_8, _SHIFT)
-        return fast_blur(plane / np.float32(255), FINE)
+        zone = np.zeros(self.view.size, np.float32)
+        window = find_window(plane, _FINE_REACH_PX)
+        zone[window] = fast_blur(plane[window] / np.float32(255), FINE)
+        return zone
 
 
 FINE_GRID = HeadGrid(unit=44, parser_side=192)
@@ -152,6 +157,11 @@ class Head:
     def divide_by_skin(self, rgb: Array) -> Array:
         """Colours as factors of the skin's, never 0."""
         return np.asarray((rgb + _BLACK) / (self.skin + _BLACK))
+
+    def divide_source_by_skin(self) -> Array:
+        """`divide_by_skin` of the whole `source`, for which NumPy's broadcasting is slow."""
+        gains = 1 / (self.skin + _BLACK)
+        return np.asarray(cv.transform(self.source, np.column_stack([np.diag(gains), _BLACK * gains])))
 
     def to_relative(self, rgb: Array) -> Array:
         """One colour in the units of `relative`."""
@@ -309,6 +319,12 @@ def brighten(crop: Array) -> Array:
     middle = slice(len(crop) // 3, -len(crop) // 3, 4)
     gain = min(_WELL_EXPOSED / float(crop[middle, middle].mean() + 1e-3), _LARGEST_GAIN)
     return np.asarray((crop * gain).clip(0, 1)) if gain > 1 else crop
+
+
+def find_window(marked: Array, margin: int) -> tuple[slice, slice]:
+    """The rows and columns around the nonzero pixels of a boolean or uint8 plane; a corner if it has none."""
+    x, y, width, height = cv.boundingRect(marked.view(np.uint8))
+    return slice(max(y - margin, 0), y + height + margin), slice(max(x - margin, 0), x + width + margin)
 
 
 def regrid(plane: Array, old: View, new: View, slip: Array | None) -> Array:

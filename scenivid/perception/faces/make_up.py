@@ -14,7 +14,7 @@ from scenivid.imaging.filters import fast_blur, ramp, ramps, square
 from scenivid.imaging.geometry import Array
 from scenivid.imaging.planes import cv
 from scenivid.perception.faces.face import BROWS
-from scenivid.perception.faces.head import FINE, FINE_GRID, LIP_MARGIN, Head
+from scenivid.perception.faces.head import FINE, FINE_GRID, LIP_MARGIN, Head, find_window
 from scenivid.perception.people_parser import FACE
 
 _BOLD = (0.2, 0.5)  # the difference in hue from skin in any light, in the units of `Head.relative`
@@ -28,6 +28,7 @@ _SKIN = (0.3, 0.7)  # the parser's probability
 _NOSTRILS = [4, 49, 98, 2, 327, 279]  # mesh points around them, where the skin glows red
 _MARGIN = 0.12  # within the silhouette, which the surroundings tint
 _RING_PX = (1, 4)  # the distances from a patch between which the skin around it is measured
+_SURROUND_PX = 8  # around the skin; it holds that ring and the blur of a patch
 _SHARP_EDGE = (0.38, 0.3)  # the tint there, divided by the patch's; paint ends, while coloured light fades
 _SPECK_PX = (12, 24)  # the area of a patch, in pixels of the grid
 _MOST_PATCHES = 12  # the largest are drawn
@@ -41,14 +42,16 @@ def find_make_up(head: Head) -> Array:
     sockets = np.hstack([face.lids, face.mesh[BROWS]])  # eye shadow is drawn with the eyes
     features = head.lip_zone + head.grid.zone(*sockets, face.mesh[_NOSTRILS], margin=LIP_MARGIN)
     skin = head.plane(FACE) * head.grid.zone(face.outline, margin=-_MARGIN) - features
-    lit = ramps(head.brightness, *_SUNLIT) * ramps(head.brightness, *_SHADED)
-    tint = _measure_tint(head, head.relative)
-    tinted = fast_blur(ramps(tint, *_BOLD) * ramps(skin, *_SKIN) * lit, FINE)
-    paint = np.zeros_like(tinted)
+    window = find_window(skin > _SKIN[0], _SURROUND_PX)
+    brightness = head.brightness[window]
+    lit = ramps(brightness, *_SUNLIT) * ramps(brightness, *_SHADED)
+    tint = _measure_tint(head, head.relative[window])
+    tinted = fast_blur(ramps(tint, *_BOLD) * ramps(skin[window], *_SKIN) * lit, FINE)
+    paint = np.zeros_like(skin)
     for inside in _list_patches(tinted):
         near, around = (cv.dilate(inside.view(np.uint8), square(radius)) for radius in _RING_PX)
         sharpness = ramp(np.median(tint[around > near]) / tint[inside].mean(), *_SHARP_EDGE)
-        np.maximum(paint, tinted * near * sharpness, out=paint)
+        paint[window] = np.maximum(paint[window], tinted * near * sharpness)
     return paint
 
 
