@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import cv2
 import numpy as np
 
 from scenivid.imaging.filters import ramp, ramps
@@ -41,7 +42,9 @@ def map_heads(people: People, tracked_size: tuple[int, int], size: tuple[int, in
     for _, seen in people.with_faces:
         face = seen.track.face
         disc = View.square(face.centre, _DISC_UNITS * face.unit, _DISC_PX)
-        radius = warp_affine(_RADIUS, compose(invert(disc.matrix), to_frame), size)
+        to_disc = compose(invert(disc.matrix), to_frame)
+        # Outside the disc, a border of zeros is far faster than a repeated one.
+        radius = _DISC_UNITS + warp_affine(_RADIUS - _DISC_UNITS, to_disc, size, cv2.BORDER_CONSTANT)
         head = ramps(radius, *_HEAD)
         share = redrawn_share(seen)
         np.maximum(doubtful, (seen.visibility.skin.level - share) * head, out=doubtful)

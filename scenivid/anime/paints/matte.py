@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import cv2
 import numpy as np
 
 from scenivid.imaging.filters import fast_blur, ramp, ramps
@@ -67,7 +68,8 @@ def add_faces(matte: Matte, people: People, size: tuple[int, int]) -> Matte:
         if level := seen.visibility.skin.level:
             plane = np.pad(level * ramps(seen.parts[FACE, 1:-1, 1:-1], *_CERTAIN), 1)
             to_plane = invert(compose(seen.track.face.matrix, parser_view(len(plane)).matrix))
-            np.maximum(faces, warp_affine(plane, compose(to_plane, to_frame), matte.size), out=faces)
+            face = warp_affine(plane, compose(to_plane, to_frame), matte.size, cv2.BORDER_CONSTANT)
+            np.maximum(faces, face, out=faces)
     subjects, everyone, skin = (np.maximum(one, faces) for one in (matte.subjects, matte.people, matte.skin))
     return Matte(subjects, everyone, skin, np.minimum(matte.hair, 1 - faces))
 
@@ -78,4 +80,4 @@ def _shape_torso(head: HeadPlace, size: tuple[int, ...]) -> Plane:
         ((np.arange(side) + 0.5) / side - centre) / radius
         for side, centre, radius in zip(size[::-1], middle, head.unit * _TORSO_RADII, strict=True)
     )
-    return ramps(((x**4 + y[:, None] ** 4) ** 0.25).astype(np.float32), *_TORSO_EDGE)
+    return ramps(np.sqrt(np.sqrt(np.add.outer(y**4, x**4, dtype=np.float32))), *_TORSO_EDGE)

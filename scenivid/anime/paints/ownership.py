@@ -72,7 +72,7 @@ class PaintMap:
         planes = np.array([self.image.mean(0), *self.planes])
         if motion is not None:
             sampler = FlowSampler(np.moveaxis(motion.flow, 2, 0), image.shape[1:])
-            planes = np.array([sampler.linear(plane) for plane in planes])
+            planes = sampler.linear_planes(list(planes))
         gain = float(follow(1.0, np.median((image.mean(0) + _BLACK) / (planes[0] + _BLACK)), _STEADY_LIGHT))
         return PaintMap(image, planes[1:]), gain
 
@@ -127,7 +127,8 @@ def _measure_distances(place: HeadPlace, cost: Plane) -> Array:
         (np.arange(side) + 0.5 - middle) / unit
         for side, middle, unit in zip(size, place.centre * size, place.unit * size, strict=True)
     )
-    distances = (_GAP * np.maximum(np.hypot(x, y[:, None]) - 1, 0)).astype(np.float32)
+    radii = np.sqrt(np.add.outer(y * y, x * x, dtype=np.float32))
+    distances = _GAP * np.maximum(radii - 1, 0)
     _shorten(distances, np.ascontiguousarray(cost / (place.unit * size).mean(), np.float32))
     return np.asarray(distances - distances.min())
 
