@@ -80,9 +80,8 @@ class Glow:
         rgb = scene.result.read(size=working_size(*scene.display_size, _GLOW_SIDE))
         side = max(rgb.shape)
         daylight = 0.0 if scene.light is None else np.asarray(scene.light.daylight).item()
-        bright = (
-            rgb * smoothstep(luma_of(rgb), float(np.interp(daylight, (0, 1), _HIGHLIGHT)), 1.0)[..., None]
-        )
+        highlights = smoothstep(luma_of(rgb), float(np.interp(daylight, (0, 1), _HIGHLIGHT)), 1.0)
+        bright = rgb * cv.merge([highlights] * 3)
         bloom = 0.24 * wide_blur(bright, side / 110) + 0.3 * wide_blur(bright, side / 26)
         bloom = np.maximum(bloom - 0.42 * bright, 0)  # bright areas keep their shading, and don't wash out
         if scene.light is None:
@@ -92,7 +91,7 @@ class Glow:
             spared = 1 - (1 - _ON_SUBJECTS) * resize(scene.matte.subjects, rgb.shape[:2])
         else:
             spared = 1 - 0.7 * wide_blur(skin_likeness(rgb), side / 240)
-        light = wide_blur(bloom, side / 240) * (self._strength * spared)[..., None]
+        light = wide_blur(bloom, side / 240) * cv.merge([self._strength * spared] * 3)
         screened: Plane = np.asarray(light * (1 - rgb))
         added = cv.transform(screened, scene.result.from_rgb)
         change = added[..., 0].max()
