@@ -24,7 +24,7 @@ from scenivid.keyframes.prepare import keyframe_settings
 from scenivid.style_tools.sheet import contact_sheet
 
 AT = Fraction(1)
-SHOWN = ("none", "anime", "ink", "aozora", "cel", "gouache")
+SHOWN = ("none", "scene", "anime", "ink", "aozora", "cel", "gouache")
 TEXTURED = ("manga", "watercolor", "retro")
 MOVING = StylizeSettings(style="aozora", duration=Fraction(3, 2))
 DETAIL = 400, 300
@@ -50,22 +50,21 @@ def main() -> None:
         flicker(clip, work_dir, pictures)
 
 
+def tile(shot: int, style: str) -> tuple[str, Image.Image]:
+    """The label and the cropped first frame of a shot of the demo clip."""
+    image = first_frame(shot, StylizeSettings(style=style))
+    return "source" if style == "none" else style, image.crop(STRIP_CROPS[shot])
+
+
 def strip(pictures: Path) -> None:
     """The first frame of each shot of the demo clip, in each style without textures."""
-    shown = []
-    for shot, box in zip(SHOTS, STRIP_CROPS, strict=True):
-        for style in SHOWN:
-            image = first_frame(shot, StylizeSettings(style=style))
-            shown.append(("source" if style == "none" else style, image.crop(box)))
-    save(contact_sheet(shown, 330, len(SHOWN)), pictures / "strip.jpg")
+    shown = [tile(shot, style) for shot in SHOTS for style in SHOWN]
+    save(contact_sheet(shown, 280, len(SHOWN)), pictures / "strip.jpg")
 
 
 def all_styles(pictures: Path) -> None:
     """The README's strip: the astronaut in each built-in style."""
-    shown = [
-        (style, first_frame(ASTRONAUT, StylizeSettings(style=style)).crop(STRIP_CROPS[ASTRONAUT]))
-        for style in (*SHOWN[1:], *TEXTURED, "dusk", "night")
-    ]
+    shown = [tile(ASTRONAUT, style) for style in (*SHOWN, *TEXTURED, "dusk", "night")]
     save(contact_sheet(shown, 200, len(shown) // 2), pictures / "styles.jpg")
 
 
