@@ -47,13 +47,13 @@ def list_findings(report: FlickerReport) -> list[str]:
 
 
 def advise(report: FlickerReport) -> str | None:
-    """Return how to look closer if the output is less stable than its source."""
+    """Return what to do next if the output is less stable than its source."""
     is_stable, _ = _rate_stability(report)
     if is_stable or report.fault:
         return None
     return (
-        "outlines and drawn eyes raise the warping error, so judge line art by popping; "
-        "--report FOLDER shows pictures of the worst places"
+        "outlines raise the warping error, so judge line art such as scene, ink and anime by popping; "
+        "`stylize --consistency 1` filters most, and --report FOLDER here shows the worst places"
     )
 
 
