@@ -10,8 +10,8 @@ from scenivid.imaging.geometry import Array, ellipse, rotation
 from scenivid.imaging.resampling import halve
 
 SIDE = 96
-TOLERANCE = 0.04
-"""OpenCV 4 rounds its samples to 1/32 of a pixel of the grid, which an edge amplifies."""
+TOLERANCE = 1e-4
+"""The positions of the samples are float32, and an edge amplifies their rounding."""
 
 
 def make_cel(roll: float = 0.0) -> Cel:
