@@ -47,7 +47,7 @@ def find_make_up(head: Head) -> Array:
     lit = ramps(brightness, *_SUNLIT) * ramps(brightness, *_SHADED)
     tint = _measure_tint(head, head.relative[window])
     tinted = fast_blur(ramps(tint, *_BOLD) * ramps(skin[window], *_SKIN) * lit, FINE)
-    paint = np.zeros_like(skin)
+    paint = np.zeros(skin.shape, np.float32)
     for inside in _list_patches(tinted):
         near, around = (cv.dilate(inside.view(np.uint8), square(radius)) for radius in _RING_PX)
         sharpness = ramp(np.median(tint[around > near]) / tint[inside].mean(), *_SHARP_EDGE)
