@@ -21,8 +21,6 @@ ALL_CLIPS = "clips"
 """The section with a row for each clip. A row is a flattened table of quantities by variant."""
 HEADLINE_STYLES = {DEFAULT_STYLE: DEFAULT, "anime": "`--style anime`"}
 """The variants that the README quotes, and their labels."""
-_LABELS = {"aozora": "`--style aozora`", **HEADLINE_STYLES}
-"""The same with the default style of the figures up to release 1.4."""
 SOURCE = "source"
 BEFORE = "before"
 """The variant for `anime` in the checkout of `--before`."""
@@ -225,16 +223,14 @@ def _all_clips_table(clips: Figures) -> str:
         for quantity, row in summary.items()
         if quantity.startswith(beginning)
     )
-    return _markdown([f"{len(clips)} clips", *(_LABELS.get(one, one) for one in variants)], rows)
+    return _markdown([f"{len(clips)} clips", *(HEADLINE_STYLES.get(one, one) for one in variants)], rows)
 
 
 def _headline(clips: Figures) -> str:
-    """The README's table, for the default style and the one that it pictures."""
+    """The README's table, for the default style and `anime`."""
     summary = _summarize(clips)
     rows = []
-    for style, label in _LABELS.items():
-        if style not in summary["fps"]:
-            continue
+    for style, label in HEADLINE_STYLES.items():
         middle = {quantity: row[style][0] for quantity, row in summary.items() if style in row}
         worst_error = summary["E_warp / source"][style][-1]
         cells = {

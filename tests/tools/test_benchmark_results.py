@@ -32,7 +32,7 @@ def clip_row(scale, error):
         "Popping without deflickering, %": scale / 5,
         "E_warp / source": error,
     }
-    figures = {name: {"aozora": [1], "anime": [value], "before": [777]} for name, value in values.items()}
+    figures = {name: {"scene": [1], "anime": [value], "before": [777]} for name, value in values.items()}
     figures["Popping, %"]["source"] = [scale / 20]
     return results.flatten(figures)
 
