@@ -10,6 +10,7 @@ from typing import Any, cast
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.imaging.fields import Field
 from scenivid.imaging.trees import Tree, map_leaves
@@ -22,6 +23,18 @@ _SMALLEST = 48
 """Side of the window of an empty matte. It is large enough for every filter."""
 _LARGEST_SHARE = 0.75
 """Share of the frame above which copying a window costs more than it saves."""
+
+
+def find_window(marked: NDArray[Any], margin: int = 0) -> tuple[slice, slice]:
+    """Return the rows and columns within `margin` of the bounding box of a plane's nonzero pixels.
+
+    Args:
+        marked: boolean or uint8, [H, W]. If it is all zero, the box is empty and lies at the top left.
+    """
+    left, top, width, height = cv2.boundingRect(marked.view(np.uint8))
+    rows = slice(max(top - margin, 0), top + height + margin)
+    columns = slice(max(left - margin, 0), left + width + margin)
+    return rows, columns
 
 
 @dataclass(frozen=True)

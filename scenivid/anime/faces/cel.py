@@ -18,6 +18,7 @@ from scenivid.imaging.filters import gradient
 from scenivid.imaging.geometry import Array, View, compose, invert, map_points, warp_affine
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import halve, resize
+from scenivid.imaging.windows import find_window
 
 _LARGE = 24_000
 """Shapes get 16 samples a pixel, or 4 from this many pixels on. OpenCV's own anti-aliasing widens lines."""
@@ -78,13 +79,15 @@ class Mask:
 
     def trim(self) -> Mask:
         """The same coverage without its empty margins."""
-        x, y, width, height = cv.boundingRect((self.values > _NEGLIGIBLE).view(np.uint8))
-        if not width:
+        covered = self.values > _NEGLIGIBLE
+        if not covered.any():
             return Mask()
         # Even offsets keep the chroma pixels whole.
-        left, top = (max(start - start % 2 - _TRIM_MARGIN, 0) for start in (x, y))
-        right, bottom = (end + end % 2 + _TRIM_MARGIN for end in (x + width, y + height))
-        return Mask(self.left + left, self.top + top, self.values[top:bottom, left:right])
+        rows, columns = (
+            slice(span.start - span.start % 2, span.stop + span.stop % 2)
+            for span in find_window(covered, _TRIM_MARGIN)
+        )
+        return Mask(self.left + columns.start, self.top + rows.start, self.values[rows, columns])
 
     def scale(self, factor: int) -> Mask:
         """The same coverage on a frame that is `factor` times as large."""

@@ -16,10 +16,11 @@ import numpy as np
 
 from scenivid.imaging.filters import square
 from scenivid.imaging.planes import cv
+from scenivid.imaging.windows import find_window
 from scenivid.keyframe_rendering.cels.layout import Caption
 from scenivid.keyframe_rendering.cels.mesh import Size
 from scenivid.keyframe_rendering.correspondences import Mask
-from scenivid.keyframes.cels.masks import find_window, grow, keep_touching
+from scenivid.keyframes.cels.masks import grow, keep_touching
 from scenivid.pixels import Bitmap
 
 _STROKE = 0.012

@@ -14,6 +14,7 @@ import numpy as np
 from scenivid.imaging.filters import fast_blur, ramps, square
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.regions import region_mean
+from scenivid.imaging.windows import find_window
 from scenivid.keyframe_rendering.cels.layout import MAX_FIGURES
 from scenivid.keyframe_rendering.cels.mesh import Points
 from scenivid.keyframe_rendering.correspondences import Mask
@@ -22,7 +23,6 @@ from scenivid.keyframes.cels.footage import Footage
 from scenivid.keyframes.cels.masks import (
     MIN_AREA_PX,
     find_nearest,
-    find_window,
     grow,
     keep_touching,
     measure_depth,

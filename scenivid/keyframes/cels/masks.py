@@ -25,12 +25,6 @@ def find_nearest(mask: Mask) -> NDArray[np.int32]:
     return np.asarray(labels - 1)
 
 
-def find_window(mask: Mask) -> tuple[slice, slice]:
-    """Return the rows and the columns of a mask's bounding box."""
-    left, top, width, height = cv.boundingRect(mask.view(np.uint8))
-    return slice(top, top + height), slice(left, left + width)
-
-
 def find_centre(mask: Mask | Plane) -> Plane:
     """Return the mean column and row of a mask, or of weights, which must not be empty."""
     return np.asarray(np.tensordot(np.indices(mask.shape)[::-1], mask) / mask.sum(), np.float32)

@@ -13,6 +13,7 @@ from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import blur_within, fast_blur, ramps, square, to_uint8
 from scenivid.imaging.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
 from scenivid.imaging.planes import cv
+from scenivid.imaging.windows import find_window
 from scenivid.perception.faces.face import LIPS, Face
 from scenivid.perception.people_parser import EYE, FACE, FACIAL_HAIR, GLASSES, MOUTH, SHUT_EYE, Parser
 
@@ -319,12 +320,6 @@ def brighten(crop: Array) -> Array:
     middle = slice(len(crop) // 3, -len(crop) // 3, 4)
     gain = min(_WELL_EXPOSED / float(crop[middle, middle].mean() + 1e-3), _LARGEST_GAIN)
     return np.asarray((crop * gain).clip(0, 1)) if gain > 1 else crop
-
-
-def find_window(marked: Array, margin: int) -> tuple[slice, slice]:
-    """The rows and columns around the nonzero pixels of a boolean or uint8 plane; a corner if it has none."""
-    x, y, width, height = cv.boundingRect(marked.view(np.uint8))
-    return slice(max(y - margin, 0), y + height + margin), slice(max(x - margin, 0), x + width + margin)
 
 
 def regrid(plane: Array, old: View, new: View, slip: Array | None) -> Array:

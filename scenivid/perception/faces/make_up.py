@@ -13,8 +13,9 @@ import numpy as np
 from scenivid.imaging.filters import fast_blur, ramp, ramps, square
 from scenivid.imaging.geometry import Array
 from scenivid.imaging.planes import cv
+from scenivid.imaging.windows import find_window
 from scenivid.perception.faces.face import BROWS
-from scenivid.perception.faces.head import FINE, FINE_GRID, LIP_MARGIN, Head, find_window
+from scenivid.perception.faces.head import FINE, FINE_GRID, LIP_MARGIN, Head
 from scenivid.perception.people_parser import FACE
 
 _BOLD = (0.2, 0.5)  # the difference in hue from skin in any light, in the units of `Head.relative`
