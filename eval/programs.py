@@ -15,6 +15,7 @@ from scenivid.bench.baselines import ResourceUsage, measure_command
 HERE = Path(__file__).resolve().parents[1]
 START_FRAMES = 3
 """Frames of the clip that measures start-up. A single one would be stylized as an image, with less set-up."""
+_LOG = "{result}.log"
 
 
 @dataclass(frozen=True)
@@ -30,7 +31,9 @@ class Program:
     def used(self, source: Path, result: Path | str = "out.mp4") -> ResourceUsage:
         """Run it on a clip, and write the result next to that, or to an absolute path."""
         words = [word.format(source=source, result=source.parent / result) for word in self.words]
-        return measure_command(words, os.environ | dict(self.variables, PYTHONPATH=str(self.tree)), self.tree)
+        # Without cached bytecode, which an installation has, start-up would include compiling every module.
+        variables = dict(self.variables, PYTHONPATH=str(self.tree), PYTHONDONTWRITEBYTECODE="")
+        return measure_command(words, os.environ | variables, self.tree)
 
 
 @dataclass(frozen=True)
@@ -60,7 +63,32 @@ def stylize(style: str, quality: str, tree: Path = HERE, options: Sequence[str] 
     return Program((sys.executable, *words, "--style", style, "--quality", quality, *options), tree.resolve())
 
 
+def timed_stylize(style: str, tree: Path = HERE, options: Sequence[str] = ()) -> Program:
+    """`scenivid stylize` with a log, from which `measure_cost` sees whether it has compiled kernels."""
+    return stylize(style, "standard", tree, [*options, "--verbose", "--log-file", _LOG])
+
+
 def draw_photos(tree: Path, *options: str) -> Program:
     """`scenivid batch` in `anime` on a folder of photographs, in a checkout."""
     words = "-m", "scenivid", "batch", "{source}", "{result}", "--style", "anime", "--as", "pictures"
     return Program((sys.executable, *words, *options), tree.resolve())
+
+
+def measure_cost(program: Program, whole: Path, short: Path, frames: int, result: Path) -> Cost:
+    """Time a program on clips of `frames` and of `START_FRAMES`. Its render of `whole` stays in `result`."""
+    result.parent.mkdir(exist_ok=True)
+    start, used = (_run_compiled(program, clip, result) for clip in (short, whole))
+    return Cost.between(start, used, frames)
+
+
+def _run_compiled(program: Program, clip: Path, result: Path) -> ResourceUsage:
+    """Run a program, and again if it had to compile kernels. A longer clip can need more of them."""
+    log = Path(_LOG.format(result=result))
+    for _ in range(2):
+        log.write_bytes(b"")
+        used = program.used(clip, result)
+        if "Compiling kernels" not in log.read_text(encoding="utf-8"):
+            return used
+    raise RuntimeError(
+        f"{program.tree} compiles kernels in every run: set NUMBA_CACHE_DIR to a writable folder"
+    )

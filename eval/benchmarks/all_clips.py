@@ -6,28 +6,25 @@ from collections.abc import Collection, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from programs import HERE, START_FRAMES, Cost, Program, ffmpeg, stylize
+from programs import START_FRAMES, Cost, ffmpeg, measure_cost, stylize, timed_stylize
 from shot_flicker import measure_videos
 
 from benchmarks.clips import Clips
 from benchmarks.results import BEFORE, HEADLINE_STYLES, PER_FRAME, SOURCE, Figures, Row, flatten
 from scenivid import Window, probe
-from scenivid.bench.baselines import ResourceUsage
 
 _SIDE = 1080
 """The shorter side of every clip, in pixels."""
 _MEASURED = Window(long_side=960)
-_LOG = "{result}.log"
-_LOGGED = "--verbose", "--log-file", _LOG
 
 
 def clip_rows(
     clips: Clips, frames: int, before: Path | None, done: Collection[str]
 ) -> Iterator[tuple[str, Row]]:
     """Measure each clip that isn't `done`, and also with the `anime` of the checkout `before`."""
-    programs = {style: stylize(style, "standard", HERE, _LOGGED) for style in HEADLINE_STYLES}
+    programs = {style: timed_stylize(style) for style in HEADLINE_STYLES}
     if before:
-        programs[BEFORE] = stylize("anime", "standard", before, _LOGGED)
+        programs[BEFORE] = timed_stylize("anime", before)
     warm_sizes = set()
     for name in (name for name in clips.everything if name not in done):
         whole = clips.extended(name, _SIDE, frames, clips.kept / SOURCE)
@@ -38,8 +35,8 @@ def clip_rows(
                 program.used(short)  # models are compiled and cached for each size
             warm_sizes.add(size)
         renders = {variant: clips.kept / variant / whole.name for variant in programs}
-        baseline = _frame_cost(ffmpeg(), whole, short, frames, clips.work / "ffmpeg.mp4")
-        costs = {one: _frame_cost(programs[one], whole, short, frames, renders[one]) for one in programs}
+        baseline = measure_cost(ffmpeg(), whole, short, frames, clips.work / "ffmpeg.mp4")
+        costs = {one: measure_cost(programs[one], whole, short, frames, renders[one]) for one in programs}
         flicker = _measure_flicker(whole, renders, _render_per_frame(whole, clips.work))
         yield name, flatten(flicker | _tabulate_costs(costs, baseline))
 
@@ -81,23 +78,3 @@ def _render_per_frame(source: Path, folder: Path) -> dict[str, Path]:
 
     with ThreadPoolExecutor() as pool:
         return dict(zip(HEADLINE_STYLES, pool.map(render, HEADLINE_STYLES), strict=True))
-
-
-def _frame_cost(program: Program, whole: Path, short: Path, frames: int, result: Path) -> Cost:
-    """Measure a program, and leave its render of `whole` in `result`."""
-    result.parent.mkdir(exist_ok=True)
-    start, used = (_run_compiled(program, clip, result) for clip in (short, whole))
-    return Cost.between(start, used, frames)
-
-
-def _run_compiled(program: Program, clip: Path, result: Path) -> ResourceUsage:
-    """Run a program, and again if it had to compile kernels."""
-    log = Path(_LOG.format(result=result))
-    for _ in range(2):
-        log.write_bytes(b"")
-        used = program.used(clip, result)
-        if "Compiling kernels" not in log.read_text(encoding="utf-8"):
-            return used
-    raise RuntimeError(
-        f"{program.tree} compiles kernels in every run: set NUMBA_CACHE_DIR to a writable folder"
-    )

@@ -6,9 +6,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
-from typing import Any
 
-from programs import START_FRAMES, Cost, Program, ffmpeg, stylize
+from programs import START_FRAMES, Cost, Program, ffmpeg, measure_cost, timed_stylize
 
 import scenivid
 from benchmarks.clips import CAMERA_CRF, Clips, convert_to_hlg
@@ -86,14 +85,12 @@ def _cost(
     if hlg:
         whole, short = convert_to_hlg(whole), convert_to_hlg(short)
     if isinstance(program, str):
-        _compile_kernels(program, short)
-        program = stylize(DEFAULT_STYLE, "standard", options=program.split())  # the last of an option counts
-    return Cost.between(program.used(short), program.used(whole), frames)
+        program = timed_stylize(DEFAULT_STYLE, options=program.split())  # the last of an option counts
+        _warm_up(program, short)
+    return measure_cost(program, whole, short, frames, clips.work / "out.mp4")
 
 
 @cache
-def _compile_kernels(options: str, clip: Path) -> None:
-    """Fill the kernel cache, so that the compiler isn't timed. This process saves a start-up for each."""
-    words = options.replace("--", "").split()
-    values: dict[str, Any] = dict(zip(words[::2], words[1::2], strict=True))
-    scenivid.stylize(clip, clip.with_name("warm-up.mp4"), scenivid.StylizeSettings(overwrite=True, **values))
+def _warm_up(program: Program, clip: Path) -> None:
+    """Fill the caches of bytecode, kernels and models, once for all rounds."""
+    program.used(clip)

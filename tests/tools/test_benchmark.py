@@ -1,6 +1,7 @@
 """The benchmark measures, resumes, and survives a section that fails."""
 
 import subprocess
+import sys
 
 import benchmark
 import programs
@@ -108,17 +109,30 @@ def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_p
         assert [probe(file).frames for file in tmp_path.glob(f"kept/{folder}/*.mp4")] == [10] * 4
 
 
-def test_start_up_is_subtracted(data, tmp_path, monkeypatch):
-    def used(program, source):
+def test_the_cost_of_a_frame_includes_neither_start_up_nor_compiling(data, tmp_path, monkeypatch):
+    compiled = set()
+
+    def used(program, source, result=tmp_path / "out.mp4"):
         seconds = 3 + probe(source).frames * (0.125 if program == programs.ffmpeg() else 0.5)
+        if "--log-file" in program.words and (program, source) not in compiled:
+            compiled.add((program, source))
+            result.with_suffix(".mp4.log").write_text("Compiling kernels")
+            seconds += 60
         return ResourceUsage(2 * seconds, seconds, 100)
 
     monkeypatch.setattr(programs.Program, "used", used)
-    monkeypatch.setattr(speed, "_compile_kernels", lambda *_: None)
     row = dict(speed.style_rows(Clips([data], tmp_path, 0.05), 8))[results.DEFAULT]
     assert row == {"fps": [2], "CPU, ms": [1000], "× FFmpeg": [4], "Start-up, s": [4.5], "MB": [100]}
     hlg = [probe(path) for path in tmp_path.glob("*-hlg.mp4")]
     assert [(info.color.transfer, info.bit_depth) for info in hlg] == [("arib-std-b67", 10)] * 2
+
+
+def test_a_timed_program_caches_its_bytecode(tmp_path, monkeypatch):
+    monkeypatch.setenv("PYTHONDONTWRITEBYTECODE", "1")
+    monkeypatch.delenv("PYTHONPYCACHEPREFIX", raising=False)
+    (tmp_path / "module.py").touch()
+    programs.Program((sys.executable, "-c", "import module"), tmp_path).used(tmp_path / "in.mp4")
+    assert list(tmp_path.glob("__pycache__/module.*.pyc"))
 
 
 def test_the_flicker_table_agrees_with_eval_flicker(data, tmp_path, monkeypatch):
