@@ -89,6 +89,25 @@ def test_a_painted_cloud_moves_steadily_over_a_blank_sky():
     assert centres == pytest.approx([100, 102, 104, 106], abs=0.5)
 
 
+@pytest.mark.parametrize("seed", range(3))
+@pytest.mark.parametrize("upright", [False, True], ids=["horizon", "wall"])
+def test_a_painted_cloud_does_not_slide_along_a_featureless_edge(upright, seed):
+    rng = np.random.default_rng(seed)
+    rows, columns = np.indices(SIZE)
+    across = columns - 70 if upright else rows
+    haze = np.interp(across, [55, 75], [190, 110])
+    images = pan([0] * 7)
+    drawings = []
+    for image in images:
+        sky = haze + cv2.GaussianBlur(rng.normal(0, 6, SIZE), (0, 0), 3)
+        image[across < 110] = sky[across < 110, None]
+        drawings.append(cv2.circle(image.copy(), (110, 40), 14, (250,) * 3, -1))
+    pattern, results = run(images, drawings)
+    centres = [np.argwhere(one[..., 0] > 220).mean(0) for one in results]
+    assert pattern == "D..D..D"
+    assert np.abs(np.subtract(centres, (40, 110))).max() < 0.3
+
+
 def test_a_tone_changes_in_even_steps():
     images = pan(range(4))
     _, results = run(images, [*images[:3], images[3] + 18])

@@ -136,10 +136,18 @@ def _flow_to_earlier(frame: Frame, later: _Later | None, position: float) -> Pla
 
 
 def _fill_blanks(flow: Plane, source: MotionFrame) -> Plane:
-    """Replace the flow of blank areas by that of their surroundings."""
-    slope = gradient(source.grey.astype(np.float32))
-    textured = mean3(cv.dilate(ramps(slope, *_TEXTURED), square(_TEXTURE_REACH)))
-    return _fill(flow, textured, _FILL_SIGMA)
+    """Replace each component of the flow by that of its surroundings where the source doesn't determine it.
+
+    An edge shows only the motion across it (the aperture problem). Along a hazy horizon, the flow is noise,
+    which would shake the painted clouds above it.
+    """
+    grey = source.grey.astype(np.float32)
+    components = []
+    for component, axis in zip(flow, ((1, 0), (0, 1)), strict=True):
+        slope = np.abs(cv.Sobel(grey, -1, *axis, scale=1 / 8))
+        textured = mean3(cv.dilate(ramps(slope, *_TEXTURED), square(_TEXTURE_REACH)))
+        components.append(_fill(component[None], textured, _FILL_SIGMA))
+    return np.concatenate(components)
 
 
 def _find_intact(flow: Plane) -> Plane:
