@@ -48,6 +48,18 @@ def test_no_photo_is_in_two_sets_and_held_out_targets_are_exact(tmp_path, monkey
     assert _levels(out / "identity/source") == _levels(out / "identity/target") == _levels(out / "photos")
 
 
+@pytest.mark.parametrize("count", [456, 600])
+def test_photos_without_faces_are_cropped_to_their_centre(tmp_path, monkeypatch, capsys, count):
+    photo = Image.new("RGB", (96, 32), "red")
+    photo.paste("blue", (24, 0, 72, 32))
+    for number in range(count):
+        photo.save(tmp_path / f"{number}.png")
+    monkeypatch.setattr(portraits, "find_frontal_faces", lambda files: {})
+    chosen = portraits.choose_photos(tmp_path)
+    assert list(chosen.values()) == [None] * count and "cropping" in capsys.readouterr().out
+    assert portraits.align(photo, None).getcolors() == [(64 * 64, (0, 0, 255))]
+
+
 def test_tilted_eyes_are_aligned():
     image, eyes = Image.new("RGB", (400, 300)), np.array([[170, 120], [220, 145]])
     for eye, colour in zip(eyes, ("red", "lime"), strict=True):
@@ -104,7 +116,7 @@ def test_the_tables_give_the_range_of_the_seeds_and_the_figure_has_every_stage(f
 
 def test_prepare_runs_the_script_that_replaced_it(monkeypatch):
     calls = []
-    monkeypatch.setattr(ablation.prepare_portraits, "find_frontal_faces", lambda folder: folder)
+    monkeypatch.setattr(ablation.prepare_portraits, "choose_photos", lambda folder: folder)
     monkeypatch.setattr(ablation.prepare_portraits, "prepare", lambda *folders: calls.append(folders))
     monkeypatch.setattr("sys.argv", ["ablation.py", "prepare", "photos", "data"])
     ablation.main()
