@@ -18,7 +18,7 @@ from typing import Any, Literal, TypeVar
 from scenivid.errors import ConfigError
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.video.formats import AUDIO_MODES
-from scenivid.video.reading.settings import DEINTERLACE, MAX_PIXELS, ON_ERROR
+from scenivid.video.reading.settings import DEINTERLACE, MAX_PIXELS, ON_ERROR, TONE_MAPS
 from scenivid.video.size import OutputSize
 from scenivid.video.writing.encoding.codecs import CODECS, ENCODERS
 
@@ -265,6 +265,9 @@ class SettingsFields:
     audio: str = option("auto", "Output", choices=AUDIO_MODES,
         help="auto converts the audio of an .mp4 to AAC unless it is AAC or MP3, so that it plays everywhere;"
              " copy keeps every codec that the container can store.")
+    tone_map: str = option("auto", "Input", choices=TONE_MAPS,
+        help="Curve from HDR to SDR. phone is darker and keeps more highlights; auto uses it for HLG with a"
+             " phone's metadata.")
 # fmt: on
 
 

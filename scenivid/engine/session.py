@@ -156,6 +156,8 @@ class Session:
             }
             if is_converted and self._chain.stored:
                 self.resolved[_CONVERTED_TO] = "yuv420p"
+            if info.color.tone_map != "standard":
+                self.resolved["tone_map"] = info.color.tone_map
             if self._size is not None:
                 self.resolved["output_size"] = f"{shape.width}x{shape.height}"
             self.expected = expected_frames(info, settings.start, settings.duration)

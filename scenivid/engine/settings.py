@@ -183,7 +183,9 @@ class StylizeSettings(SettingsFields):
     @property
     def reading(self) -> ReadSettings:
         """The settings for reading the source."""
-        return ReadSettings(self.max_pixels, self.deinterlace, self.on_error, self.strict, self.fps)
+        return ReadSettings(
+            self.max_pixels, self.deinterlace, self.on_error, self.strict, self.fps, tone_map=self.tone_map
+        )
 
 
 def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any]) -> StylizeSettings:

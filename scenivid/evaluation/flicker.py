@@ -68,6 +68,8 @@ class FlickerSettings:
     """Whether to download published weights that are not cached yet."""
     quick: bool = False
     """Measure only E_warp, popping, lag and sharpness, on evenly spread pairs of frames."""
+    tone_map: str = "auto"
+    """The curve from HDR to SDR, as given to stylize."""
 
 
 def evaluate_flicker(
@@ -98,7 +100,9 @@ def evaluate_flicker(
     device = "cpu" if is_cpu(settings.device) else resolve_device(settings.device)
     given = {"source": source, "per_frame": per_frame, "output": styled}
     paths = {name: Path(path) for name, path in given.items() if path is not None}
-    window = Window(settings.start, settings.duration, settings.max_frames, settings.long_side)
+    window = Window(
+        settings.start, settings.duration, settings.max_frames, settings.long_side, settings.tone_map
+    )
     with open_lockstep(list(paths.values()), window) as reader:
         height, width = reader.size
         if min(height, width) < _MIN_SIDE:

@@ -23,6 +23,7 @@ from scenivid.pixels import Clip
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 from scenivid.video.reading.reader import VideoReader
+from scenivid.video.reading.settings import ReadSettings
 
 _BATCH = 4
 """Frames decoded at a time from each video, which bounds memory."""
@@ -41,6 +42,8 @@ class Window:
     max_frames: int | None = None
     long_side: int | None = None
     """Frames whose longer side exceeds this many pixels are downscaled to it."""
+    tone_map: str = "auto"
+    """See `ReadSettings`."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -72,9 +75,12 @@ def open_lockstep(videos: Sequence[Path], window: Window) -> Iterator[LockstepRe
         DataError: their frames differ in shape, or in number as far as that is known before they are read.
     """
     with ExitStack() as stack:
-        readers = [stack.enter_context(open_video(videos[0], start=window.start, duration=window.duration))]
-        readers += [stack.enter_context(open_video(path)) for path in videos[1:]]
+        reading = ReadSettings(tone_map=window.tone_map)
+        readers = [stack.enter_context(open_video(videos[0], "auto", window.start, window.duration, reading))]
         first = readers[0].info
+        readers += [
+            stack.enter_context(open_video(path, how=reading.for_result_of(first))) for path in videos[1:]
+        ]
         for reader in readers[1:]:
             if not _has_same_shape(first, reader.info):
                 raise DataError(

@@ -9,11 +9,10 @@ from __future__ import annotations
 import hashlib
 import json
 import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import asdict, dataclass, replace
 from fractions import Fraction
-from functools import partial
 from itertools import chain
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -47,6 +46,8 @@ from scenivid.options import PROPAGATIONS
 from scenivid.perception.people import release_networks
 from scenivid.perception.people_parser import release_parser
 from scenivid.styles.card import DEFAULT_INFERENCE_SIZE
+from scenivid.video.container import is_pipe
+from scenivid.video.open import probe
 
 ProgressFactory = Callable[[str, str], AbstractContextManager[Progress]]
 """Opens a progress display, given its title and its unit."""
@@ -73,6 +74,12 @@ class _Request:
     """The inference sizes of the two methods. Optical flow is slower, so only `--quality best` raises it."""
     face_models: str | None
     """The result of `identify_face_models`."""
+    tone_map: tuple[str, ...]
+    """The curve from HDR to SDR, as part of cache keys; empty for the standard one, as in stored keys."""
+
+    def locate_part(self, key: Iterable[object]) -> Path:
+        """Return the cache file of a part of the index."""
+        return cache_path(self.source, replace(self.settings, paint=self.flow_side), [*key, *self.tone_map])
 
 
 def keyframe_settings(
@@ -113,10 +120,14 @@ def keyframe_settings(
     source, images = Path(source), list_painted(painted)
     cel_side = _choose_side([image.path for image in images], settings)
     flow_side = cel_side if settings.quality == "best" else settings.inference_size
-    request = _Request(source, images, settings, propagation, cel_side, flow_side, identify_face_models())
+    curve = "standard" if is_pipe(source) else probe(source, settings.reading).color.tone_map
+    tone_map = () if curve == "standard" else (curve,)
+    request = _Request(
+        source, images, settings, propagation, cel_side, flow_side, identify_face_models(), tone_map
+    )
     # All indices of the same images share a stem, by which a stopped run finds the one that it began with.
     stem = cache_path(source, settings, (part for image in images for part in image.identify()))
-    variant = repr((CELS_VERSION, propagation, cel_side, flow_side, request.face_models))
+    variant = repr((CELS_VERSION, propagation, cel_side, flow_side, request.face_models, *tone_map))
     index = stem.with_suffix(f".method-{hashlib.sha256(variant.encode()).hexdigest()[:8]}.npz")
     if manifest := load_manifest(index):
         _log_notes(manifest.warnings, logging.WARNING)
@@ -202,7 +213,7 @@ def _build_index(
     cel_frames = sum(len(scan.presentation_times(shot)) for shot in cel_shots)
     _announce_steps(open_progress, cel_frames, len(scan.times) - cel_frames, bool(request.face_models))
     # Parts are cached by what they depend on, so that a new keyframe leaves the others as they are.
-    part_path = partial(cache_path, source, replace(settings, paint=request.flow_side))
+    part_path = request.locate_part
     by_shot: dict[int, list[Path]] = {}
     if cel_shots:
         with open_progress(CELS, "steps") as progress:

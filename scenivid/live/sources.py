@@ -240,7 +240,7 @@ def _container_frames(container: InputContainer, name: Path, reading: ReadSettin
     first = next(frames, None)
     if first is None:
         raise InputError(f"{name}: no frame was received")
-    info = describe(container, stream, first, name)
+    info = describe(container, stream, first, name, reading.tone_map)
     timed = (_with_pts(frame, number) for number, frame in enumerate(chain([first], frames)))
     clips = frames_to_clips(timed, info, 1, ReadDiagnostics(name))
     yield from _live_frames((as_sdr(clip, info) for clip in clips), info, live)

@@ -77,6 +77,7 @@ def compare(
     language: str = "en",
     full_width: bool = False,
     audio: str = "auto",
+    tone_map: str = "auto",
 ) -> list[str]:
     """Write `first` and `second` into one video, scaled to the size of `first`.
 
@@ -104,6 +105,7 @@ def compare(
         language: of the labels: en, de, es, ja or zh.
         full_width: make a cropped `shape` 1080 pixels wide, even from a smaller source.
         audio: 'auto' or 'copy', as in `WriterSettings`.
+        tone_map: the curve from HDR to SDR, as in `ReadSettings`.
 
     Returns:
         Notes for the user about the alignment, and about anything that could not be preserved.
@@ -121,7 +123,7 @@ def compare(
     suffix = output.suffix.lower()
     is_image = suffix in STILL_SUFFIXES and not is_numbered(output) and not (wipe and suffix == ".webp")
     animate = bool(wipe or shape or duration) and not is_image
-    with open_pair(first, second, start, duration, fps, animate) as inputs:
+    with open_pair(first, second, start, duration, fps, animate, tone_map) as inputs:
         info = inputs.info
         length_s = float(info.duration or _WIPE_PERIOD_S)
         aspects = [float(one.info.sample_aspect) if shape else 1.0 for one in inputs.readers]

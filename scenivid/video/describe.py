@@ -89,7 +89,9 @@ _MICROSECOND = Fraction(1, 1_000_000)
 _CHROMA = {(1, 1): "444", (2, 1): "422", (2, 2): "420", (1, 2): "440", (4, 1): "411", (4, 4): "420"}
 
 
-def describe(container: InputContainer, stream: VideoStream, frame: VideoFrame, path: Path) -> VideoInfo:
+def describe(
+    container: InputContainer, stream: VideoStream, frame: VideoFrame, path: Path, tone_map: str = "auto"
+) -> VideoInfo:
     """Describe a video stream from its container and its first decoded frame.
 
     Raises:
@@ -100,6 +102,11 @@ def describe(container: InputContainer, stream: VideoStream, frame: VideoFrame, 
     if _is_dolby_vision_5(stream, frame, color):
         color = replace(color, remarks=(*color.remarks, _DOLBY_VISION_5))
     codec = stream.codec_context.codec.canonical_name
+    if color.hdr:
+        if tone_map == "auto":
+            is_hlg_video = color.transfer == "arib-std-b67" and codec not in _WITHOUT_SIDE_DATA
+            tone_map = "phone" if is_hlg_video and _has_phone_metadata(container, frame) else "standard"
+        color = replace(color, tone_map=tone_map)
     rotation, _ = orientation(frame, path, codec)
     unswapped = rotation in (0, 180)
     aspect = Fraction(stream.sample_aspect_ratio or 1)  # PyAV 19 has its own, limited rational type
@@ -183,6 +190,7 @@ _ORIENTATIONS = {
 }
 
 
+_DOLBY_VISION = (Type.DOVI_METADATA, Type.DOVI_RPU_BUFFER)
 _DOLBY_VISION_5 = (
     "Dolby Vision profile 5 has no HDR10 or SDR base layer, so its colours would be green and violet; "
     "convert it to HDR10 or SDR first"
@@ -194,8 +202,19 @@ def _is_dolby_vision_5(stream: VideoStream, frame: VideoFrame, color: ColorInfo)
     if color.tagged or color.hdr:
         return False
     side_data = frame_side_data(frame) or {}
-    has_metadata = any(side_data.get(kind) for kind in (Type.DOVI_METADATA, Type.DOVI_RPU_BUFFER))
+    has_metadata = any(side_data.get(kind) for kind in _DOLBY_VISION)
     return has_metadata or stream.codec_context.codec_tag in {"dvh1", "dvhe", "dav1"}
+
+
+def _has_phone_metadata(container: InputContainer, frame: VideoFrame) -> bool:
+    """Whether HLG has Dolby Vision (profile 8.4), an ambient viewing environment, or a phone maker's tags."""
+    side_data = frame_side_data(frame) or {}
+    tags = {name.lower(): value for name, value in container.metadata.items()}
+    return (
+        any(side_data.get(kind) for kind in (*_DOLBY_VISION, Type.AMBIENT_VIEWING_ENVIRONMENT))
+        or "Apple" in (tags.get("com.apple.quicktime.make"), tags.get("make"))
+        or any(name.startswith("com.android.") for name in tags)
+    )
 
 
 def _has_transparency(frame: VideoFrame) -> bool:

@@ -90,6 +90,7 @@ def open_pair(
     duration: Fraction | None,
     fps: Fraction | None,
     animate: bool,
+    tone_map: str = "auto",
 ) -> Iterator[VideoPair]:
     """Open and align the inputs of `compare`. With `animate`, two still images become a clip."""
     paths, notes = (first, second), []
@@ -98,12 +99,13 @@ def open_pair(
         raise ConfigError("--fps applies only to image sequences: omit it")
     with ExitStack() as stack:
         rate, alignment = fps, None
+        opened: dict[int, VideoReader] = {}
 
         def read(index: int, start: Fraction | None = None, duration: Fraction | None = None) -> VideoReader:
-            how = ReadSettings(rate_hz=rate if sequences[index] else None)
+            how = ReadSettings(rate_hz=rate if sequences[index] else None, tone_map=tone_map)
+            how = how.for_result_of(opened[0].info) if 0 in opened else how
             return stack.enter_context(open_video(paths[index], start=start, duration=duration, how=how))
 
-        opened = {}
         for index in (1, 0) if sequences[0] else (0, 1):  # a sequence takes the rate of a video
             opened[index] = read(0, start, duration) if index == 0 and is_pipe(first) else read(index)
             rate = rate or min(opened[index].info.rate_hz, Fraction(1000))

@@ -26,6 +26,8 @@ class ColorInfo:
     """Notes for the user about the guess."""
     kept: bool = False
     """Whether PQ or HLG is written as it is, without tone mapping."""
+    tone_map: str = "standard"
+    """The curve that converts HDR to SDR: 'standard' or 'phone'."""
 
     @property
     def hdr(self) -> bool:

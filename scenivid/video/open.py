@@ -207,7 +207,7 @@ def _probe(path: Path, settings: ReadSettings) -> tuple[VideoInfo, VideoFrame]:
         stream = video_stream(container, path)
         check_size(stream, path, settings.max_pixels)
         frame = first_frame(container, stream, path)
-        info = describe(container, stream, frame, path)
+        info = describe(container, stream, frame, path, settings.tone_map)
         return (replace(info, plays=read_play_count(path)) if info.codec in ANIMATED_CODECS else info), frame
 
 

@@ -5,6 +5,9 @@ BT.709 → BT.1886 gamma. The curve is fixed, so brightness never flickers with 
 203 cd/m² is the HDR reference white of ITU-R BT.2408. What is darker than 88 cd/m² keeps its light
 exactly; what is brighter is rolled off instead of clipped, so that diffuse white ends at 90 % signal.
 
+Phones expose ordinary walls above the reference white, where that curve has little contrast left. Their
+curve, `compress_phone_light`, spreads the compression over the whole range.
+
 `tonemap_reversibly` evaluates these formulas with NumPy, and is the reference for `tonemap_kernels`, which
 all other tone mapping uses.
 
@@ -14,6 +17,7 @@ that a style adds to a dark source don't glow.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
@@ -25,7 +29,7 @@ import numpy.typing as npt
 from scenivid.imaging.colour import LUMA_709
 from scenivid.pixels import Clip, StoredClip, convert_depth
 from scenivid.video.info import ColorInfo, VideoInfo
-from scenivid.video.tonemap_kernels import KNEE, LUMA_2020, fit_curve, map_planes, map_planes_to_rgb, map_rgb
+from scenivid.video.tonemap_kernels import LUMA_2020, fit_curve, map_planes, map_planes_to_rgb, map_rgb
 from scenivid.video.yuv import SDR_LAYOUT, DecodedClip
 
 REFERENCE_WHITE = 203.0
@@ -58,6 +62,14 @@ _CHROMATICITIES = {
 _D65 = (0.3127, 0.3290)
 _CELL = 16
 """Side, in pixels, of the cells in which the maximum gain is recorded."""
+_PHONE_SLOPE = 2.5
+"""Of the phone curve at black. Greys then lie between Apple's SDR export and ITU-R BT.2446, method A."""
+_PHONE_KNEE = 0.01
+"""The fraction of the peak up to which the phone curve is linear."""
+_STANDARD_KNEE = 0.08784
+"""The fraction of the peak up to which `roll_off` leaves light unchanged."""
+_BLACK = 1e-4
+"""cd/m² that stand for no light in a ratio."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -122,7 +134,7 @@ def tonemap_reversibly(clip: Clip, info: VideoInfo) -> tuple[Clip, list[HdrResid
     matrix = _to_bt709(info.color.primaries)
     frames, residuals = [], []
     for frame in clip.array:
-        linear, ratio = _sdr_light(frame, info.color.transfer)
+        linear, ratio = _sdr_light(frame, info.color)
         linear, saturation = _compress_gamut(_apply_matrix(matrix, linear))
         frames.append(_quantize(_power(linear, 1 / _SDR_GAMMA)))
         residuals.append(HdrResidual(_local_max_gain(1 / ratio), _quantize(saturation)))
@@ -141,7 +153,7 @@ def restore_hdr(clip: Clip, residuals: list[HdrResidual], info: VideoInfo) -> Cl
     """
     matrix = np.linalg.inv(_to_bt709(info.color.primaries)).astype(np.float32)
     frames = [
-        _restore_frame(frame, residual, info.color.transfer, matrix)
+        _restore_frame(frame, residual, info.color, matrix)
         for frame, residual in zip(clip.array, residuals, strict=True)
     ]
     return Clip(np.stack(frames), clip.pts, clip.durations, clip.opacity)
@@ -191,30 +203,60 @@ def roll_off(light: Array) -> Array:
     return np.where(signal < knee, light, pq_to_light(spline * peak))
 
 
+def compress_phone_light(light: Array) -> Array:
+    """Display light in [0, 10000] cd/m² to [0, 203] cd/m², by a Reinhard curve that reaches 203 at 1000."""
+    relative = np.minimum(light / PEAK, 1)
+    gain = _PHONE_SLOPE / (1 + (_PHONE_SLOPE - 1) * np.maximum(relative, _PHONE_KNEE))
+    return np.asarray(REFERENCE_WHITE * relative * gain)
+
+
+@dataclass(frozen=True)
+class _ToneCurve:
+    """Maps HDR light to SDR light, both in cd/m²."""
+
+    apply: Callable[[Array], Array]
+    knee: float
+    """The fraction of the peak up to which it is linear."""
+    emphasis: float = 0
+    """See `fit_curve`. A curve with a low knee needs a small relative error."""
+
+    def ratio(self, light: Array) -> Array:
+        """The factor by which light of this brightness is scaled, as float32."""
+        light = np.maximum(light, _BLACK)
+        return np.asarray(self.apply(light) / light, np.float32)
+
+
+_CURVES = {
+    "standard": _ToneCurve(roll_off, _STANDARD_KNEE),
+    "phone": _ToneCurve(compress_phone_light, _PHONE_KNEE, emphasis=-0.75),
+}
+
+
 def _require_hdr(color: ColorInfo) -> None:
     if not color.hdr:
         raise ValueError(f"{color.transfer} is not HDR")
 
 
 @lru_cache
-def _kernel_tables(color: ColorInfo) -> tuple[Array, Array, Array]:
-    """Return the arguments `light`, `curves` and `gamut` of `tonemap_kernels`."""
+def _kernel_tables(color: ColorInfo) -> tuple[Array, Array, float, Array]:
+    """Return the arguments `light`, `curves`, `knee` and `gamut` of `tonemap_kernels`."""
     _require_hdr(color)
     is_pq = color.transfer == "smpte2084"
     light = pq_to_light(_codes(True)) / PEAK if is_pq else hlg_to_scene(_codes(True))
+    tone = _CURVES[color.tone_map]
     curves = [
         fit_curve(lambda luminance: luminance ** (0 if is_pq else _HLG_GAMMA - 1), emphasis=1),
-        fit_curve(lambda brightest: roll_off(brightest * PEAK) / REFERENCE_WHITE, start=KNEE),
+        fit_curve(lambda brightest: tone.apply(brightest * PEAK) / REFERENCE_WHITE, tone.knee, tone.emphasis),
         fit_curve(lambda linear: linear ** (1 / _SDR_GAMMA)),
     ]
-    return light.astype(np.float32), np.array(curves, np.float32), _to_bt709(color.primaries)
+    return light.astype(np.float32), np.array(curves, np.float32), tone.knee, _to_bt709(color.primaries)
 
 
-def _sdr_light(codes: Array, transfer: str) -> tuple[Array, Array]:
+def _sdr_light(codes: Array, color: ColorInfo) -> tuple[Array, Array]:
     """Convert a PQ or HLG frame to tone-mapped linear light (1 is SDR white); also return the gain map."""
     is_16bit = codes.dtype == np.uint16
-    if transfer == "smpte2084":
-        light, curve = _pq_tables(is_16bit)
+    if color.transfer == "smpte2084":
+        light, curve = _pq_tables(is_16bit, color.tone_map)
         # The brightest component is rolled off and the others keep their ratio to it: hue stays.
         ratio = np.take(curve, codes.max(axis=0))
         return np.take(light, codes) * ratio, ratio
@@ -223,11 +265,11 @@ def _sdr_light(codes: Array, transfer: str) -> tuple[Array, Array]:
     display = PEAK * _power(brightness, _HLG_GAMMA - 1) * scene  # BT.2100 OOTF
     # The table is in steps of the square root of light, as fine for dark as the eye is.
     brightest = np.sqrt((display.max(axis=0) / PEAK).clip(0, 1))
-    ratio = np.take(_hlg_ratio(), (brightest * 65535).astype(np.uint16))
+    ratio = np.take(_hlg_ratio(color.tone_map), (brightest * 65535).astype(np.uint16))
     return display / REFERENCE_WHITE * ratio, ratio
 
 
-def _restore_frame(codes: Array, residual: HdrResidual, transfer: str, matrix: Array) -> Array:
+def _restore_frame(codes: Array, residual: HdrResidual, color: ColorInfo, matrix: Array) -> Array:
     """Convert one SDR frame, [3, H, W], to uint16 HDR."""
     linear = np.take(_sdr_table(codes.dtype == np.uint16), codes)
     grey = np.tensordot(_LUMA_709, linear, 1)
@@ -236,9 +278,9 @@ def _restore_frame(codes: Array, residual: HdrResidual, transfer: str, matrix: A
     brightest = np.sqrt(source.max(axis=0).clip(0, 1))
     height, width = brightest.shape
     local_gain = cv2.resize(residual.gain, (width, height), interpolation=cv2.INTER_LINEAR)
-    gain = np.minimum(np.take(_gain_table(), (brightest * 65535).astype(np.uint16)), local_gain)
+    gain = np.minimum(np.take(_gain_table(color.tone_map), (brightest * 65535).astype(np.uint16)), local_gain)
     source *= gain * REFERENCE_WHITE
-    if transfer == "smpte2084":
+    if color.transfer == "smpte2084":
         return _quantize(np.take(_pq_codes(), _fourth_root_index(source / 10000)))
     brightness = np.tensordot(_LUMA_2020, source, 1) / PEAK
     scene = source / PEAK * _power(np.maximum(brightness, 1e-9), 1 / _HLG_GAMMA - 1)
@@ -294,16 +336,11 @@ def _fourth_root_index(values: Array) -> npt.NDArray[np.uint16]:
     return indices
 
 
-def _roll_off_ratio(light: Array) -> Array:
-    """The factor by which the roll-off scales light of this brightness."""
-    return np.where(light > 1e-4, roll_off(light) / np.maximum(light, 1e-4), 1)
-
-
 @lru_cache
-def _pq_tables(is_16bit: bool) -> tuple[Array, Array]:
+def _pq_tables(is_16bit: bool, tone_map: str) -> tuple[Array, Array]:
     """Return two tables by PQ code value: linear light (1 is SDR white), and the tone mapping's gain."""
     light = pq_to_light(_codes(is_16bit))
-    return (light / REFERENCE_WHITE).astype(np.float32), _roll_off_ratio(light).astype(np.float32)
+    return (light / REFERENCE_WHITE).astype(np.float32), _CURVES[tone_map].ratio(light)
 
 
 @lru_cache
@@ -312,8 +349,8 @@ def _hlg_table(is_16bit: bool) -> Array:
 
 
 @lru_cache
-def _hlg_ratio() -> Array:
-    return _roll_off_ratio(_codes(True) ** 2 * PEAK).astype(np.float32)
+def _hlg_ratio(tone_map: str) -> Array:
+    return _CURVES[tone_map].ratio(_codes(True) ** 2 * PEAK)
 
 
 @lru_cache
@@ -323,12 +360,11 @@ def _sdr_table(is_16bit: bool) -> Array:
 
 
 @lru_cache
-def _gain_table() -> Array:
-    """The gain that inverts the roll-off, indexed by the square root of the rolled-off light."""
+def _gain_table(tone_map: str) -> Array:
+    """The gain that inverts a tone curve, indexed by the square root of the SDR light."""
     light = np.concatenate([[0], np.geomspace(1e-3, PEAK, 20_000)])
-    rolled = _codes(True) ** 2 * REFERENCE_WHITE
-    before = np.interp(rolled, roll_off(light), light)
-    return np.where(rolled > 1e-2, before / np.maximum(rolled, 1e-2), 1).astype(np.float32)
+    mapped = np.maximum(_codes(True) ** 2 * REFERENCE_WHITE, _BLACK)
+    return np.asarray(np.interp(mapped, _CURVES[tone_map].apply(light), light) / mapped, np.float32)
 
 
 @lru_cache

@@ -5,7 +5,8 @@ therefore evaluated one by one, mostly as polynomials, which vectorize. All kern
 
     light: float32, [65536]. The linear light of each 16-bit signal, where 1 is the peak.
     curves: float32, [3, 7], from `fit_curve`: the display's gain for a luminance (the OOTF), the SDR light
-        of a colour's brightest channel from `KNEE` on, and the SDR signal of a light.
+        of a colour's brightest channel from `knee` on, and the SDR signal of a light.
+    knee: the fraction of the peak up to which the tone curve is linear.
     gamut: float32, [3, 3]. The matrix from the source's primaries to those of BT.709.
 """
 
@@ -19,8 +20,6 @@ from scenivid.imaging.colour import LUMA_709, Plane
 from scenivid.jit.kernels import clamp, helper, kernel, subroutine
 from scenivid.video.yuv import read_row, to_code, weigh, write_rows
 
-KNEE = 0.08784
-"""The fraction of the peak up to which `tonemap.roll_off` leaves light unchanged."""
 LUMA_2020 = (0.2627, 0.6780, 0.0593)
 """The weights of R, G and B in luminance, by ITU-R BT.2020."""
 _TINY = 1e-9
@@ -51,31 +50,39 @@ def map_planes(
     sdr_chroma: Plane,
     light: Plane,
     curves: Plane,
+    knee: float,
     gamut: Plane,
 ) -> None:
     """Tone-map a frame of a `DecodedClip` into 8-bit planes of `SDR_LAYOUT`."""
     rows = np.empty((2, 3, luma.shape[1]), np.float32)
     for y in range(len(luma)):
         read_row(luma, chroma, matrix, y, rows[y % 2])
-        _map_row(rows[y % 2], light, curves, gamut)
+        _map_row(rows[y % 2], light, curves, knee, gamut)
         if y % 2:
             write_rows(rows, y - 1, sdr_luma, sdr_chroma)
 
 
 @kernel
 def map_planes_to_rgb(
-    luma: Plane, chroma: Plane, matrix: Plane, sdr: Plane, light: Plane, curves: Plane, gamut: Plane
+    luma: Plane,
+    chroma: Plane,
+    matrix: Plane,
+    sdr: Plane,
+    light: Plane,
+    curves: Plane,
+    knee: float,
+    gamut: Plane,
 ) -> None:
     """Tone-map a frame of a `DecodedClip` into uint8 RGB, [3, H, W]."""
     row = np.empty((3, luma.shape[1]), np.float32)
     for y in range(len(luma)):
         read_row(luma, chroma, matrix, y, row)
-        _map_row(row, light, curves, gamut)
+        _map_row(row, light, curves, knee, gamut)
         _write_rgb(row, y, sdr)
 
 
 @kernel
-def map_rgb(hdr: Plane, sdr: Plane, light: Plane, curves: Plane, gamut: Plane) -> None:
+def map_rgb(hdr: Plane, sdr: Plane, light: Plane, curves: Plane, knee: float, gamut: Plane) -> None:
     """Tone-map uint16 RGB into uint8 RGB, both [3, H, W]."""
     _, height, width = hdr.shape
     row = np.empty((3, width), np.float32)
@@ -83,12 +90,12 @@ def map_rgb(hdr: Plane, sdr: Plane, light: Plane, curves: Plane, gamut: Plane) -
         for c in range(3):
             for x in range(width):
                 row[c, x] = np.float32(hdr[c, y, x]) * (1 / 65535)
-        _map_row(row, light, curves, gamut)
+        _map_row(row, light, curves, knee, gamut)
         _write_rgb(row, y, sdr)
 
 
-@subroutine("f4[:, ::1], f4[::1], f4[:, ::1], f4[:, ::1]")
-def _map_row(rgb: Plane, light: Plane, curves: Plane, gamut: Plane) -> None:
+@subroutine("f4[:, ::1], f4[::1], f4[:, ::1], f4, f4[:, ::1]")
+def _map_row(rgb: Plane, light: Plane, curves: Plane, knee: float, gamut: Plane) -> None:
     """Replace a row of HDR signals, [3, W], by SDR signals in [0, 1]."""
     width = rgb.shape[1]
     red, green, blue = rgb[0], rgb[1], rgb[2]
@@ -104,7 +111,7 @@ def _map_row(rgb: Plane, light: Plane, curves: Plane, gamut: Plane) -> None:
     for x in range(width):
         gains[x] = _evaluate(ootf, weigh(LUMA_2020, red[x], green[x], blue[x]))
     for x in range(width):
-        brightest = max(gains[x] * max(red[x], green[x], blue[x]), KNEE)
+        brightest = max(gains[x] * max(red[x], green[x], blue[x]), knee)
         gains[x] *= _evaluate(roll_off, brightest) / brightest
 
     to_red = gamut[0, 0], gamut[0, 1], gamut[0, 2]

@@ -19,6 +19,7 @@ pytestmark = [
     pytest.mark.skipif(shutil.which("npm") is None, reason="no npm here: it builds the page"),
 ]
 HLG, PQ, BT2020 = 18, 16, 9
+ANDROID = {"com.android.version": "15"}
 """Code points of ITU-T H.273."""
 LOCATION = "+48.8577+002.2950/"
 HARDWARE_ADAPTER = "Object.defineProperty(GPUAdapterInfo.prototype, 'isFallbackAdapter', {get: () => false})"
@@ -72,12 +73,12 @@ def page(app):
     start_over(app)
 
 
-def clip(path, count=3, transfer=None, rotation=0, audio=None, rate_hz=44_100):
+def clip(path, count=3, transfer=None, rotation=0, audio=None, rate_hz=44_100, tags=None):
     """Four patches of colour, 64 x 48, with a location."""
     patches = np.array([[(150, 120, 90), (60, 110, 70)], [(190, 190, 200), (90, 100, 160)]], np.uint8)
     frame = av.VideoFrame.from_ndarray(patches.repeat(24, 0).repeat(32, 1), "rgb24")
-    with av.open(str(path), "w") as file:
-        file.metadata["location"] = LOCATION
+    with av.open(str(path), "w", options={"movflags": "use_metadata_tags"} if tags else {}) as file:
+        file.metadata.update({"location": LOCATION, **(tags or {})})
         video = file.add_stream("libx264", rate=10, options={"crf": "8"})
         video.width, video.height = 64, 48
         if transfer:
@@ -105,9 +106,11 @@ def colours(pixels):
     return pixels[height // 4 :: height // 2, width // 4 :: width // 2, :3].astype(float)
 
 
-@pytest.mark.parametrize(("transfer", "rotation"), [(HLG, 90), (PQ, 0)])
-def test_hdr_is_tone_mapped_as_stylize_does_in_preview_and_result(page, tmp_path, transfer, rotation):
-    source = clip(tmp_path / "hdr.mp4", transfer=transfer, rotation=rotation)
+@pytest.mark.parametrize(
+    ("transfer", "rotation", "tags"), [(HLG, 90, None), (HLG, 0, ANDROID), (PQ, 0, ANDROID)]
+)
+def test_hdr_is_tone_mapped_as_stylize_does_in_preview_and_result(page, tmp_path, transfer, rotation, tags):
+    source = clip(tmp_path / "hdr.mp4", transfer=transfer, rotation=rotation, tags=tags)
     expected = decoded(source)[0]
     choose(page, source)
     preview = page.locator("canvas.before").evaluate(

@@ -41,7 +41,7 @@ _RULES: Rules = {
         "Layout": "stacked wipe alone labels language",
         "Shape": "shape crop size vertical",
         "Time": "start duration fps",
-        "Output": "overwrite strip-location audio",
+        "Output": "overwrite strip-location audio tone-map",
         **LOGGING_HEADINGS,
     },
 )
@@ -91,7 +91,7 @@ _RULES: Rules = {
     "--fps", type=FrameRate(), help="Frame rate of an image sequence. [default: that of the other input]"
 )
 @setting_option("overwrite")
-@shared_options("strip-location audio")
+@shared_options("strip-location audio tone-map")
 def command(
     first: Path, second: Path, output: Path, shape: str | None, crop: str | None, size: str, **options: Any
 ) -> None:

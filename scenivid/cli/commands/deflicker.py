@@ -44,7 +44,7 @@ _HEADINGS = {"Stylized input": "finish painted-fps unchecked", **VIDEO_HEADINGS}
 )
 @click.option("--unchecked", is_flag=True, help="Skip the check that both videos show the same scene.")
 @shared_options(
-    "consistency flow flow-weights device hdr lut size codec crf preset pixel-format encoder decoder"
+    "consistency flow flow-weights device hdr tone-map lut size codec crf preset pixel-format encoder decoder"
     " deinterlace fps max-pixels on-error strict overwrite strip-location audio resume serial json"
 )
 @worker_options

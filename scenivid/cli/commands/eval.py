@@ -14,7 +14,7 @@ from click.core import ParameterSource
 from scenivid.cli import terminal
 from scenivid.cli.applicability import STYLE_RULES
 from scenivid.cli.command import Command
-from scenivid.cli.options import LOGGING_HEADINGS, json_option, setting_option
+from scenivid.cli.options import LOGGING_HEADINGS, json_option, setting_option, shared_options
 from scenivid.cli.parameters import NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
 from scenivid.machine.out_of_memory import explain_out_of_memory
@@ -37,7 +37,7 @@ _PATH = click.Path(path_type=Path)
 _SMALLER_SIDE = 960
 """The --long-side to suggest when memory runs out. RAFT's memory grows with its fourth power."""
 _HEADINGS = {
-    "Videos": "source styled per-frame start duration",
+    "Videos": "source styled per-frame start duration tone-map",
     "Measurement": "quick long-side flow flow-weights device",
     "Output": "report",
     **LOGGING_HEADINGS,
@@ -65,6 +65,7 @@ _HEADINGS = {
 @setting_option("flow_weights")
 @click.option("--start", type=Seconds(), help="The --start that was given to stylize.")
 @click.option("--duration", type=Seconds(), help="The --duration that was given to stylize.")
+@shared_options("tone-map")
 @click.option(
     "--quick",
     is_flag=True,

@@ -12,7 +12,13 @@ import click
 from scenivid.cli import terminal
 from scenivid.cli.applicability import not_with
 from scenivid.cli.command import Command, spellings
-from scenivid.cli.options import LOGGING_HEADINGS, json_option, progress_options, setting_option
+from scenivid.cli.options import (
+    LOGGING_HEADINGS,
+    json_option,
+    progress_options,
+    setting_option,
+    shared_options,
+)
 from scenivid.cli.parameters import CountOrWord, NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
 from scenivid.errors import count_noun
@@ -25,7 +31,7 @@ EXAMPLES = (
 )
 _HEADINGS = {
     "Frames": "at suggest sheet start duration",
-    "Output": "inference-size lut overwrite",
+    "Output": "inference-size lut tone-map overwrite",
     **LOGGING_HEADINGS,
 }
 _RULES = {"at": not_with("suggest", "sheet"), "suggest": not_with("at"), "sheet": not_with("at")}
@@ -58,6 +64,7 @@ _RULES = {"at": not_with("suggest", "sheet"), "suggest": not_with("at"), "sheet"
     help="Shorter side of the exported frame in pixels; auto is at most 540.",
 )
 @click.option("--lut", type=NonEmptyPath(), metavar="FILE.cube", help="Apply this LUT first, as in stylize.")
+@shared_options("tone-map")
 @setting_option("overwrite")
 @json_option
 @progress_options

@@ -70,6 +70,8 @@ def _rows(info: VideoInfo) -> Iterator[tuple[str, str]]:
     yield "colour range", "full" if colour.full_range else "limited"
     yield "colour primaries", colour.primaries
     yield "transfer function", f"{colour.transfer}{' (HDR)' if colour.hdr else ''}"
+    if colour.hdr:
+        yield "tone mapping", colour.tone_map
     yield from (("colour note", remark) for remark in colour.remarks)
     if levels := info.side_data.levels:
         (darkest, brightest), (max_cll, max_fall) = levels.luminance, levels.content

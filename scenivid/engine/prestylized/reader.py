@@ -44,7 +44,7 @@ class PrestylizedReader:
         """
         path = stylized.path
         self._path, self._source = path, source
-        self._video = IndexedReader(path, replace(settings.reading, rate_hz=None))
+        self._video = IndexedReader(path, replace(settings.reading, rate_hz=None).for_result_of(source.info))
         try:
             reader = self._video.reader
             self.notes = [f"{path.name}: {note}" for note in reader.notes]

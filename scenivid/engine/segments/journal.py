@@ -103,6 +103,8 @@ class Journal:
         pinned = {name: self.resolved[name] for name in automatic if self.resolved.get(name, "own") != "own"}
         if "key_frames" in self.resolved and settings.interpolate == 1:  # a draft chose to interpolate
             pinned["interpolate"] = "auto"
+        if self.resolved and settings.tone_map == "auto":
+            pinned["tone_map"] = self.resolved.get("tone_map", "standard")
         return replace(settings, **pinned)
 
     def record_resolved(self, resolved: Mapping[str, Any]) -> None:

@@ -57,7 +57,7 @@ def pipe_reader(
         head = next(frames, None)
         if head is None:
             raise InputError(f"{path}: no frame was received from this pipe")
-        info = replace(describe(container, stream, head, path), frames=None, duration=None)
+        info = replace(describe(container, stream, head, path, settings.tone_map), frames=None, duration=None)
         first = [head]
         if is_images:
             first += itertools.islice(frames, 1)

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from fractions import Fraction
 
 from scenivid.errors import ConfigError
+from scenivid.video.info import VideoInfo
 
 MAX_PIXELS = 200_000_000
 """The default limit on a frame's pixels. It exceeds any camera, and already needs gigabytes of memory."""
 DEINTERLACE = ("auto", "off")
 ON_ERROR = ("stop", "skip", "keep")
+TONE_MAPS = ("auto", "phone", "standard")
 
 
 @dataclass(frozen=True)
@@ -29,6 +31,8 @@ class ReadSettings:
     """Frame rate of an image sequence; None for 24."""
     keep_profiles: bool = False
     """Don't convert images from their ICC profile to sRGB, because the writer embeds the profile."""
+    tone_map: str = field(default="auto", repr=False)  # the repr is part of stored keys of the keyframe cache
+    """The curve that converts HDR to SDR; 'auto' is 'phone' for HLG with a phone's metadata."""
 
     def __post_init__(self) -> None:
         if self.max_pixels < 1:
@@ -39,5 +43,11 @@ class ReadSettings:
             )
         if self.on_error not in ON_ERROR:
             raise ConfigError(f"on_error must be one of {', '.join(ON_ERROR)}, got {self.on_error!r}")
+        if self.tone_map not in TONE_MAPS:
+            raise ConfigError(f"tone_map must be one of {', '.join(TONE_MAPS)}, got {self.tone_map!r}")
         if self.rate_hz is not None and not 0 < self.rate_hz <= 1000:
             raise ConfigError(f"fps must be above 0 and at most 1000, got {float(self.rate_hz):g}")
+
+    def for_result_of(self, source: VideoInfo) -> ReadSettings:
+        """Adopt the tone mapping of an HDR source, since a result may lack the metadata that chose it."""
+        return replace(self, tone_map=source.color.tone_map) if source.color.hdr else self

@@ -65,7 +65,7 @@ def _read_layout(path: Path, settings: ReadSettings) -> tuple[HeifGrid, VideoInf
     with open_container(path) as container:
         _, frame = next(_decode_tiles(container, grid, path, settings))
         stream = next(stream for stream in container.streams.video if stream.id == grid.tiles[0])
-        tile = replace(describe(container, stream, frame, path), rotation=0, alpha=False)
+        tile = replace(describe(container, stream, frame, path, settings.tone_map), rotation=0, alpha=False)
     if tile.width * grid.columns < grid.width or tile.height * grid.rows < grid.height:
         raise InputError(f"{path}: damaged: its tiles don't cover the image")
     quarters = sum(count for kind, count in grid.transforms if kind == "turn")

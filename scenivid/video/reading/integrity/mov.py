@@ -41,11 +41,17 @@ class Box:
 
 def check_mov(file: BinaryIO, length: int) -> ContainerIntegrity:
     """Check the index (moov box) of a file that FFmpeg was able to open."""
+    body = read_moov(file)
+    return _check_moov(body) if body else ContainerIntegrity()
+
+
+def read_moov(file: BinaryIO) -> bytes:
+    """Return the body of the moov box; empty if there is none, or it is too large."""
     pos, size = find_moov(file)
     if not 0 < size <= _MAX_MOOV_BYTES:
-        return ContainerIntegrity()
+        return b""
     file.seek(pos + 8)
-    return _check_moov(file.read(size - 8))
+    return file.read(size - 8)
 
 
 def find_moov(file: BinaryIO) -> tuple[int, int]:

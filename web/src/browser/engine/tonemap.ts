@@ -13,6 +13,7 @@ precision highp float;
 uniform highp sampler2D image;
 uniform vec2 size;
 uniform float hlg;
+uniform float phone;
 out vec4 result;
 const float WHITE = 203.0, PEAK = 1000.0; // cd/m²
 const float M1 = 2610.0 / 16384.0, M2 = 2523.0 / 32.0, C1 = 3424.0 / 4096.0, C2 = 2413.0 / 128.0, C3 = 2392.0 / 128.0;
@@ -35,17 +36,26 @@ float rollOff(float light) { // ITU-R BT.2390, section 5.4.1
   if (t <= 0.0) return light;
   return pqToLight(vec3(peak * (mix(knee, top, smoothstep(0.0, 1.0, t)) + t * (1.0 - t) * (1.0 - t) * (1.0 - knee)))).r;
 }
+float compressPhoneLight(float light) {
+  const float SLOPE = 2.5, KNEE = 0.01;
+  float relative = min(light / PEAK, 1.0);
+  return WHITE * relative * SLOPE / (1.0 + (SLOPE - 1.0) * max(relative, KNEE));
+}
 float largest(vec3 colour) { return max(colour.r, max(colour.g, colour.b)); }
 void main() {
   vec3 signal = texture(image, vec2(gl_FragCoord.x, size.y - gl_FragCoord.y) / size).rgb;
   vec3 light = hlg > 0.5 ? hlgToLight(signal) : pqToLight(signal);
   float brightest = max(largest(light), 1e-4);
-  vec3 linear = TO_BT709 * light * (rollOff(brightest) / brightest / WHITE);
+  float mapped = phone > 0.5 ? compressPhoneLight(brightest) : rollOff(brightest);
+  vec3 linear = TO_BT709 * light * (mapped / brightest / WHITE);
   // Colours outside the gamut are desaturated at constant luminance.
   float luma = clamp(dot(linear, vec3(0.2126, 0.7152, 0.0722)), 0.0, 1.0), low = -largest(-linear), high = largest(linear);
   float saturation = min(low < 0.0 ? luma / (luma - low) : 1.0, high > 1.0 ? (1.0 - luma) / (high - luma) : 1.0);
   result = vec4(pow(clamp(mix(vec3(luma), linear, saturation), 1e-9, 1.0), vec3(1.0 / 2.4)), 1);
 }`;
+
+/** Samples that a phone recorded. `transform` has no argument that could carry this to the transformer. */
+export const phoneSamples = new WeakSet<VideoSample>();
 
 class ToneMapper {
   readonly graphics = new Graphics();
@@ -69,7 +79,8 @@ class ToneMapper {
       { squarePixelWidth: width, squarePixelHeight: height } = sample;
     if (canvas.width !== width || canvas.height !== height) [canvas.width, canvas.height] = [width, height];
     this.upload(sample.toVideoFrame());
-    this.pass(null, { image: this.image, hlg: Number(String(sample.colorSpace.transfer) === "hlg") });
+    const isHlg = String(sample.colorSpace.transfer) === "hlg";
+    this.pass(null, { image: this.image, hlg: Number(isHlg), phone: Number(isHlg && phoneSamples.has(sample)) });
     this.graphics.check();
     return canvas;
   }

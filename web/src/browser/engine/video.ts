@@ -18,8 +18,9 @@ import {
 import { Trouble } from "../trouble.ts";
 import { audioName, audioOptions } from "./audio.ts";
 import { seeWhatIsEncoded } from "./encoder.ts";
+import { isFromPhone } from "./phone.ts";
 import type { Size } from "./styles.ts";
-import { isHdr } from "./tonemap.ts";
+import { isHdr, phoneSamples } from "./tonemap.ts";
 
 /** Codecs of results, the most widely played first. */
 const CODECS = ["avc", "vp9", "av1", "hevc"] as const;
@@ -53,6 +54,7 @@ export class Video {
   /** Timestamp of the first frame that is shown. */
   readonly first: number;
   private readonly track: InputVideoTrack;
+  private fromPhone?: Promise<boolean>;
 
   private constructor(properties: Properties, track: InputVideoTrack, first: number) {
     [this.properties, this.track, this.first] = [properties, track, first];
@@ -92,7 +94,7 @@ export class Video {
   async frame(time: number, size: Size): Promise<ImageBitmap> {
     const sample = await new VideoSampleSink(this.track).getSample(this.first + time + TOLERANCE_S);
     if (!sample) throw new Trouble("noFrame");
-    const upright = await sample.transform({ ...size, fit: "fill", alpha: "discard" }).finally(() => sample.close());
+    const upright = await this.convert(sample, size);
     return createImageBitmap(upright.toCanvasImageSource()).finally(() => upright.close());
   }
 
@@ -119,9 +121,7 @@ export class Video {
         !sample.rotation &&
         !sample.flip &&
         sizes.every(([width, height]) => width === size.width && height === size.height);
-      yield ready
-        ? sample
-        : await sample.transform({ ...size, fit: "fill", alpha: "discard" }).finally(() => sample.close());
+      yield ready ? sample : await this.convert(sample, size);
     }
     if (!Number.isFinite(end) && reached < this.first + this.properties.duration - MISSING_S)
       throw new Trouble("damaged");
@@ -135,6 +135,16 @@ export class Video {
     const written = writing.then(() => this.encode(...values));
     writing = written.catch(() => {});
     return written;
+  }
+
+  /** An upright SDR copy of a sample, which is closed. */
+  private async convert(sample: VideoSample, size: Size): Promise<VideoSample> {
+    try {
+      if (isHdr(sample) && (await (this.fromPhone ??= isFromPhone(this.track)))) phoneSamples.add(sample);
+      return await sample.transform({ ...size, fit: "fill", alpha: "discard" });
+    } finally {
+      sample.close();
+    }
   }
 
   private async encode(
