@@ -92,6 +92,7 @@ class Choices(_StyleOptions):
     propagation: str | None = None
     """One of `PROPAGATIONS`, for painted keyframes; None is auto."""
     character: tuple[str, ...] | None = None
+    audio: str | None = None
 
     def __post_init__(self) -> None:
         if self.painted is not None:

@@ -102,3 +102,9 @@ def test_an_image_becomes_an_image_and_a_video_a_video() -> None:
 def test_seconds_are_what_the_command_line_reads() -> None:
     assert [format_value(value) for value in (0.1, 2.0, 1 / 3, 10.0)] == ["0.1", "2", "0.333333", "10"]
     assert exact_time(0.1) == Fraction(1, 10) and exact_time(None) is None
+
+
+def test_the_audio_mode_is_checked_and_passed_on() -> None:
+    assert "--audio copy" in " ".join(Choices.from_json({"audio": "copy"}).arguments(still=False))
+    with pytest.raises(ConfigError, match="audio must be"):
+        Choices.from_json({"audio": "loud"})

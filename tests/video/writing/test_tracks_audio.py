@@ -117,15 +117,6 @@ def test_aac_has_a_standard_channel_configuration_and_rate(tmp_path: Path) -> No
         assert int.from_bytes(file.streams.audio[0].codec_context.extradata[:2]) == 0b00010_0011_0110_000
 
 
-@pytest.mark.parametrize(("channels", "outcome"), [(10, "as AAC in stereo"), (11, "was copied, but")])
-def test_too_many_channels_are_mixed_down_or_else_copied(tmp_path: Path, channels: int, outcome: str) -> None:
-    """FFmpeg has a default layout for ten channels, but none for eleven."""
-    silence = "|".join("0" * channels)
-    inputs = f"-f lavfi -i color=s=32x32:d=0.08 -f lavfi -i aevalsrc={silence}:s=48000:d=0.08"
-    ffmpeg(*inputs.split(), "-c:a", "libopus", "-mapping_family", "255", str(tmp_path / "in.mkv"))
-    assert outcome in " ".join(copy(tmp_path / "in.mkv", tmp_path / "out.mp4"))
-
-
 @pytest.mark.parametrize(
     "line",
     [
@@ -163,16 +154,31 @@ def test_encoded_audio_keeps_its_channels(tmp_path: Path, layout: str) -> None:
         assert after.channels == before.channels
 
 
-def test_a_gap_in_encoded_audio_becomes_silence(tmp_path: Path) -> None:
+@pytest.mark.parametrize("gap_s", [0.02, 0.08, 0.4])
+def test_a_gap_in_encoded_audio_becomes_silence(tmp_path: Path, gap_s: float) -> None:
     made = _click(tmp_path / "plain.mkv", "pcm_u8", ".mkv", at=0.9)
 
     def thin(packet: av.Packet[Any]) -> int:
         time = packet.pts * packet.time_base
-        return int(packet.stream.type == "video" or not Fraction(1, 5) < time < Fraction(3, 5))
+        return int(packet.stream.type == "video" or not 0.2 < time < 0.2 + gap_s)
 
     copy(remuxed(made, tmp_path / "in.mkv", thin), tmp_path / "out.mp4")
     samples, rate, start = _tone(tmp_path / "out.mp4")
-    assert abs(float(start) + np.abs(samples[0]).argmax() / rate - 0.9) < 0.02
+    assert abs(float(start) + np.abs(samples[0]).argmax() / rate - 0.9) < 0.005
+
+
+def test_jittering_timestamps_add_no_silence(tmp_path: Path) -> None:
+    plain = _click(tmp_path / "plain.mkv", "pcm_u8", ".mkv")
+    delays_ms = itertools.cycle([0, 15, 30, 15])
+
+    def delay(packet: av.Packet[Any]) -> int:
+        if packet.stream.type == "audio":
+            packet.pts = packet.dts = packet.pts + next(delays_ms)
+        return 1
+
+    copy(plain, tmp_path / "regular.mp4")
+    copy(remuxed(plain, tmp_path / "in.mkv", delay), tmp_path / "out.mp4")
+    assert packets(tmp_path / "out.mp4", "audio") == packets(tmp_path / "regular.mp4", "audio")
 
 
 def _spoiled(source: Path, path: Path, number: int) -> Path:

@@ -6,6 +6,7 @@ those only in its non-strict mode, which PyAV can't enable, so they are re-encod
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
 from fractions import Fraction
@@ -13,9 +14,7 @@ from typing import Any, cast
 
 import av
 import numpy as np
-from av.audio.codeccontext import AudioCodecContext
 from av.audio.fifo import AudioFifo
-from av.audio.format import AudioFormat
 from av.audio.frame import AudioFrame
 from av.audio.resampler import AudioResampler
 from av.audio.stream import AudioStream
@@ -24,26 +23,21 @@ from av.error import FFmpegError
 from av.packet import Packet
 
 from scenivid.video.formats import ContainerFormat
-from scenivid.video.writing.tracks.copied import (
-    CopiedTrack,
-    OutputTrack,
-    TrimRange,
-    clean_metadata,
-    named_layout,
-)
+from scenivid.video.writing.tracks.channels import is_unlabelled, label_channels, plan_channels
+from scenivid.video.writing.tracks.copied import CopiedTrack, OutputTrack, TrimRange, clean_metadata
 
 _BITS_PER_CHANNEL = 96_000
 """Bits per second for each channel: listening tests find no difference from the source at this rate."""
-_DEFAULT_LAYOUTS = {1: "mono", 2: "stereo", 3: "3.0", 4: "quad", 5: "5.0", 6: "5.1", 7: "6.1", 8: "7.1"}
-_AAC_LAYOUTS = {1: "mono", 2: "stereo", 3: "5.1", 4: "5.1", 5: "5.1", 6: "5.1", 7: "7.1", 8: "7.1"}
-"""Standard channel configurations that have room for each number of channels. FFmpeg describes most others,
-even the 5.1(side) of AC-3, in a program config element, which not all players support."""
 _MAX_AAC_RATE_HZ = 48_000
 """Not all players support higher sample rates."""
 _OPUS_RATE_HZ = 48_000
 """Opus always decodes at this sample rate."""
-_MAX_DRIFT_S = Fraction(1, 10)
-"""If the timestamps differ from the sample count by more than this, silence fills the gap."""
+_MAX_JITTER_S = Fraction(1, 10)
+"""A timestamp that differs from the sample count by more than this is always followed."""
+_MIN_GAP_S = Fraction(1, 100)
+"""Shorter delays may come from rounding or a codec's priming, and are left until they add up to this."""
+_LOOKAHEAD_S = Fraction(1, 2)
+"""A delay that lasts this long is a gap. One that passes is jitter, and filling it would be audible."""
 _NAMES = {"aac": "AAC", "libopus": "Opus"}
 
 
@@ -59,14 +53,17 @@ def make_audio_track(stream: AudioStream, container: ContainerFormat, fits: bool
     """
     assert container.audio_encoder is not None
     codec = stream.codec_context.codec.canonical_name
+    portable = container.playable_audio is not None and not copy
     if not fits:
-        return TranscodedAudio(stream, container.audio_encoder, f"{container.suffix} can't store {codec}")
+        reason = f"{container.suffix} can't store {codec}"
+        return TranscodedAudio(stream, container.audio_encoder, reason, portable)
     if container.playable_audio is None or codec in container.playable_audio:
         return CopiedTrack(stream, container.muxer)
     problem = f"some players can't play {codec} in {container.suffix}"
     if not copy:
         with suppress(FFmpegError, ValueError):  # a copy is still better than no audio
-            return TranscodedAudio(stream, container.audio_encoder, f"{problem} (--audio copy keeps it)")
+            reason = f"{problem} (--audio copy keeps it)"
+            return TranscodedAudio(stream, container.audio_encoder, reason, portable)
     return UncommonAudio(stream, container.muxer, problem)
 
 
@@ -84,11 +81,12 @@ class UncommonAudio(CopiedTrack):
 class TranscodedAudio(OutputTrack):
     """An audio track that is decoded and encoded with another codec."""
 
-    def __init__(self, stream: AudioStream, encoder: str, reason: str) -> None:
+    def __init__(self, stream: AudioStream, encoder: str, reason: str, portable: bool) -> None:
         """
         Args:
             encoder: 'aac' or 'libopus'.
             reason: why it is converted, for the note.
+            portable: as for `plan_channels`.
 
         Raises:
             FFmpegError, ValueError: the source's codec can't be decoded, or its channels not encoded.
@@ -99,19 +97,21 @@ class TranscodedAudio(OutputTrack):
         self._decoder = stream.codec_context
         self._encoder, self._reason = encoder, reason
         self._rate_hz = _choose_rate(encoder, stream.codec_context.sample_rate)
-        self._layout = _choose_layout(encoder, stream, self._rate_hz)
-        self._is_downmix = self._layout == "stereo" and stream.codec_context.channels > 2
+        self._channels = plan_channels(stream.codec_context.layout, encoder, self._rate_hz, portable)
         self._target: AudioStream | None = None
         self._resampler: AudioResampler | None = None
         self._input_format = ("", "", 0)
         """The sample format, channel layout and rate for which the resampler was made."""
+        self._pending: deque[tuple[AudioFrame, Fraction | None]] = deque()
+        """Decoded frames that wait for the lookahead, with their times in seconds."""
+        self._pending_s = Fraction(0)
         self._fifo = AudioFifo()
         self._begin: Fraction | None = None
         self._consumed_s = Fraction(0)
         self._written = 0
 
     def add(self, output: OutputContainer) -> None:
-        target = output.add_stream(self._encoder, rate=self._rate_hz, layout=self._layout)
+        target = output.add_stream(self._encoder, rate=self._rate_hz, layout=self._channels.layout)
         assert isinstance(target, AudioStream)
         count = target.codec_context.layout.nb_channels
         target.codec_context.bit_rate = count * min(_BITS_PER_CHANNEL, 5 * self._rate_hz)
@@ -126,32 +126,63 @@ class TranscodedAudio(OutputTrack):
         except FFmpegError:
             self.dropped += 1
             return
-        for frame in frames:
-            yield from self._process_frame(_interleave(frame), window)
+        self._enqueue(frames)
+        while self._pending_s > _LOOKAHEAD_S:
+            yield from self._process_next(window)
 
     def finish(self, window: TrimRange) -> Iterator[Packet[Any]]:
         try:
-            for frame in self._decoder.decode(None):
-                yield from self._process_frame(_interleave(frame), window)
+            self._enqueue(self._decoder.decode(None))
         except FFmpegError:
             self.dropped += 1
+        while self._pending:
+            yield from self._process_next(window)
         if self._resampler is None:  # not one frame
             return
         yield from self._encode(self._resampler.resample(None), last=True)
 
     def notes(self) -> list[str]:
-        codec = _NAMES[self._encoder] + (" in stereo" if self._is_downmix else "")
+        codec = _NAMES[self._encoder] + self._channels.remark
         note = f"{self._label} was re-encoded as {codec}: {self._reason}"
         return [note, *super().notes()]
 
-    def _process_frame(self, frame: AudioFrame, window: TrimRange) -> Iterator[Packet[Any]]:
-        """Trim a decoded frame to `window`, fill any gap before it with silence, and encode it."""
+    def _enqueue(self, frames: list[AudioFrame]) -> None:
+        for frame in frames:
+            time = None if frame.pts is None or frame.time_base is None else frame.pts * frame.time_base
+            packed = (
+                label_channels(frame, self._encoder) if is_unlabelled(frame.layout) else _interleave(frame)
+            )
+            self._pending.append((packed, time))
+            self._pending_s += _duration(packed)
+
+    def _next_time(self) -> Fraction:
+        """When the first pending frame begins, in seconds of the source and without jitter."""
+        time = self._pending[0][1]
+        if self._begin is None:
+            return time or Fraction(0)
+        expected = self._begin + self._consumed_s
+        if time is not None and abs(time - expected) > _MAX_JITTER_S:
+            return time
+        return expected + self._measure_gap(expected)
+
+    def _measure_gap(self, expected: Fraction) -> Fraction:
+        """The delay that all pending frames share, if the first is due at `expected` seconds."""
+        if self._pending_s < _MAX_JITTER_S:  # too little is left to tell a gap from jitter
+            return Fraction(0)
+        delays = []
+        for frame, time in self._pending:
+            if time is None or time - expected < _MIN_GAP_S:
+                return Fraction(0)
+            delays.append(time - expected)
+            expected += _duration(frame)
+        return min(delays)
+
+    def _process_next(self, window: TrimRange) -> Iterator[Packet[Any]]:
+        """Trim the first pending frame to `window`, fill any gap before it with silence, and encode it."""
+        time = self._next_time()
+        frame, _ = self._pending.popleft()
+        self._pending_s -= _duration(frame)
         rate = frame.sample_rate
-        time = None if frame.pts is None or frame.time_base is None else frame.pts * frame.time_base
-        if time is None or (
-            self._begin is not None and abs(time - self._begin - self._consumed_s) <= _MAX_DRIFT_S
-        ):
-            time = (self._begin or Fraction(0)) + self._consumed_s
         early = 0 if window.begin is None else max(0, round((window.begin - time) * rate))
         if self._begin is not None:
             overlap = self._begin + self._consumed_s - time  # with the samples already consumed
@@ -172,13 +203,15 @@ class TranscodedAudio(OutputTrack):
 
     def _resample(self, frame: AudioFrame) -> list[AudioFrame]:
         assert self._target is not None
-        self._consumed_s += Fraction(frame.samples, frame.sample_rate)
+        self._consumed_s += _duration(frame)
         flushed = []
         # The source may change these on the way. A resampler with nothing to convert wouldn't notice.
         input_format = frame.format.name, frame.layout.name, frame.sample_rate
         if self._resampler is None or input_format != self._input_format:
             flushed = self._resampler.resample(None) if self._resampler else []
-            self._resampler = AudioResampler(self._target.codec_context.format, self._layout, self._rate_hz)
+            self._resampler = AudioResampler(
+                self._target.codec_context.format, self._channels.layout, self._rate_hz
+            )
             self._input_format = input_format
         return flushed + self._resampler.resample(_clear_pts(frame))
 
@@ -208,44 +241,15 @@ def _choose_rate(encoder: str, rate_hz: int) -> int:
     return next((rate for rate in supported if rate >= rate_hz), supported[-1])
 
 
-def _choose_layout(encoder: str, stream: AudioStream, rate_hz: int) -> str:
-    """The source's channel layout, or the nearest one that the encoder supports."""
-    count = stream.codec_context.channels
-    if encoder == "aac":
-        preferred = [_AAC_LAYOUTS.get(count, "stereo")]
-    else:
-        preferred = [named_layout(stream), _DEFAULT_LAYOUTS.get(count, "stereo")]
-    for name in (*preferred, "stereo"):
-        context = av.CodecContext.create(encoder, "w")
-        assert isinstance(context, AudioCodecContext)
-        try:
-            context.layout, context.sample_rate = name, rate_hz
-            context.format = (av.Codec(encoder, "w").audio_formats or [AudioFormat("fltp")])[0]
-            context.time_base = Fraction(1, rate_hz)
-            context.open()
-            _check_remix(stream, name)
-        except (FFmpegError, ValueError):
-            continue
-        return name
-    raise ValueError(f"{encoder} doesn't support these {count} channels")
-
-
-def _check_remix(stream: AudioStream, layout: str) -> None:
-    """Raise now, and not after the video has been rendered, if FFmpeg can't remix the channels."""
-    frame = AudioFrame("s16", stream.codec_context.layout, samples=1)
-    frame.sample_rate = stream.codec_context.sample_rate
-    AudioResampler("s16", layout).resample(frame)
+def _duration(frame: AudioFrame) -> Fraction:
+    return Fraction(frame.samples, frame.sample_rate)
 
 
 def _interleave(frame: AudioFrame) -> AudioFrame:
     """Convert to a packed sample format, so that trimming and silence need to handle only one layout."""
     if not frame.format.is_planar:
         return frame
-    packed = AudioResampler(frame.format.packed.name).resample(frame)[0]
-    packed.pts = frame.pts
-    if frame.time_base is not None:
-        packed.time_base = frame.time_base
-    return packed
+    return AudioResampler(frame.format.packed.name).resample(frame)[0]
 
 
 def _clear_pts(frame: AudioFrame) -> AudioFrame:
