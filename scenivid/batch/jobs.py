@@ -35,6 +35,7 @@ from scenivid.machine import atomic, locks
 from scenivid.options import DEFAULT_STYLE, PLAIN_STYLE
 from scenivid.styles.paths import earlier_versions
 from scenivid.video.open import probe
+from scenivid.video.writing.location import log_kept_location
 
 if TYPE_CHECKING:
     from scenivid.styles.interface import Stylizer
@@ -159,6 +160,15 @@ def run_jobs(
         Cancelled, KeyboardInterrupt: immediately; finished outputs are kept. Any other error only fails the
             job in which it occurs.
     """
+    for result in run_in_order(jobs, stylizer, begun):
+        log_kept_location(result.output, result.message)
+        yield result
+
+
+def run_in_order(
+    jobs: list[Job], stylizer: Stylizer | None = None, begun: StartCallback | None = None
+) -> Iterator[Result]:
+    """As `run_jobs`, for a caller that shows the results' notes itself."""
     runner = JobRunner(partial(stylize_video, cache=ModelCache(), stylizer=stylizer), begun)
     jobs = [replace(job, settings=settings_for_stylizer(job.settings, stylizer)) for job in jobs]
     locked = []

@@ -30,6 +30,7 @@ from scenivid.styles.identity import identify_stylizer
 from scenivid.styles.interface import Stylizer
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.video.patterns import check_output
+from scenivid.video.writing.location import log_kept_location, put_location_first
 from scenivid.video.writing.writer import is_standard_output
 
 
@@ -58,6 +59,7 @@ class Report:
     def __post_init__(self) -> None:
         former = {FORMER_NAMES.get(name, name): seconds for name, seconds in self.stages.items()}
         object.__setattr__(self, "stages", former)
+        object.__setattr__(self, "notes", tuple(put_location_first(self.notes)))
 
     @property
     def timings(self) -> dict[str, float]:
@@ -104,7 +106,9 @@ def stylize(
         ConfigError: the settings are incompatible.
     """
     settings = merge_settings(settings, options)
-    return stylize_cached(ModelCache(), Path(source), Path(output), settings, progress, stylizer)
+    report = stylize_cached(ModelCache(), Path(source), Path(output), settings, progress, stylizer)
+    log_kept_location(report.output, report.notes)
+    return report
 
 
 def stylize_cached(

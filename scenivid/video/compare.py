@@ -22,6 +22,7 @@ from scenivid.video.frame_pairs import open_pair, synchronize
 from scenivid.video.labels import TEXTS, add_label
 from scenivid.video.patterns import is_numbered
 from scenivid.video.reading.reader import VideoReader
+from scenivid.video.writing.location import put_location_first
 from scenivid.video.writing.writer import WriterSettings, open_writer
 
 
@@ -161,7 +162,7 @@ def compare(
                 writer.write(Clip(layout.combine(parts, edge)[None], (info.start + time,), (length,)))
                 if progress is not None:
                     progress(count, info.frames and max(count, info.frames))
-    return [*inputs.notes, *writer.notes]
+    return put_location_first([*inputs.notes, *writer.notes])
 
 
 def compare_frames(

@@ -77,7 +77,7 @@ def command(
     Files that are already done are skipped, so repeating the command resumes an interrupted batch. If a file
     fails, the others are still processed and the exit status is 1.
     """
-    from scenivid.batch.jobs import find_jobs, prepare_output_folder, run_jobs
+    from scenivid.batch.jobs import find_jobs, prepare_output_folder, run_in_order
     from scenivid.batch.shards import Claims, Shard, run_shard
     from scenivid.cli.first_line import announce_runs
     from scenivid.jit.precompile import Precompiler
@@ -122,7 +122,7 @@ def command(
                 ordered = jobs if own_shard is None else own_shard.order(jobs)
                 outcomes = run_on_pool(ordered, pool, on_start, on_end, claims if own_shard else None)
             elif own_shard is None:
-                outcomes = run_jobs(jobs, begun=on_start)
+                outcomes = run_in_order(jobs, begun=on_start)
             else:
                 outcomes = run_shard(jobs, own_shard, claims, on_start)
             for result in outcomes:

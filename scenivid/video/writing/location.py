@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import contextlib
 import io
+import logging
 import re
-from collections.abc import Mapping
+from collections.abc import Container, Iterable, Mapping
 from itertools import islice
 from pathlib import Path
 
@@ -21,6 +22,7 @@ TIMED_METADATA_NOTE = (
     "the result keeps a timed metadata track, which may hold GPS positions: "
     "pass --strip-location before you share it"
 )
+_PRIVACY_NOTES = (LOCATION_NOTE, TIMED_METADATA_NOTE)
 
 _NAME = re.compile(
     r"location|gps|latitude|longitude|iso6709|(?<![a-z])(?:xyz|loci|geo(?![m]))", re.IGNORECASE
@@ -38,6 +40,19 @@ _PACKETS_SEARCHED = 50
 """Subtitles that are searched for a position; telemetry has the field in every one."""
 _VENDOR_BLOCKS = (ExifTags.Base.MakerNote, ExifTags.Base.IPTCNAA)
 """EXIF blocks in vendors' own formats, where some cameras store coordinates or a town's name."""
+_log = logging.getLogger(__name__)
+
+
+def put_location_first(notes: Iterable[str]) -> list[str]:
+    """Move the notes on a kept location to the front, since the user may have to act on them."""
+    return sorted(notes, key=lambda note: note not in _PRIVACY_NOTES)
+
+
+def log_kept_location(output: Path, notes: Container[str]) -> None:
+    """Warn if `notes` mention a kept location, for callers in Python, who may never read them."""
+    for note in _PRIVACY_NOTES:
+        if note in notes:
+            _log.warning("%s: %s", output, note.replace("--strip-location", "strip_location=True"))
 
 
 def without_location(metadata: Mapping[str, str]) -> dict[str, str]:

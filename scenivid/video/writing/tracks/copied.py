@@ -37,11 +37,13 @@ class TrimRange:
     """Seconds that are subtracted from every time."""
 
     def clip_packet(self, packet: Packet[Any]) -> bool:
-        """Whether the packet starts in the range; a subtitle that overlaps its start is trimmed in place."""
+        """Whether the packet is in the range. An early subtitle or overlong data is trimmed in place."""
         assert packet.pts is not None
         time = packet.pts * packet.time_base
         if self.end is not None and time >= self.end:
             return False
+        if self.end is not None and packet.stream.type == "data" and packet.duration:
+            packet.duration = min(packet.duration, math.ceil((self.end - time) / packet.time_base))
         if self.begin is None or time >= self.begin:
             return True
         length = (packet.duration or 0) * packet.time_base
@@ -65,19 +67,13 @@ def clean_metadata(metadata: dict[str, str]) -> dict[str, str]:
     return kept
 
 
-def named_layout(stream: AudioStream) -> str:
-    """Return FFmpeg's name of an audio stream's channel layout, turning '6 channels' into '5.1'."""
-    name = stream.codec_context.layout.name
-    return _UNNAMED_LAYOUTS.get(name, name)
-
-
 def add_stream_copy(output: OutputContainer, stream: Stream) -> Stream:
     """Add a stream like `stream`; raises FFmpegError or ValueError if the container can't store it."""
     target = output.add_stream_from_template(stream, opaque=True)
     target.metadata.update(clean_metadata(stream.metadata))
     target.disposition = stream.disposition
-    if isinstance(target, AudioStream) and target.codec_context.layout.name in _UNNAMED_LAYOUTS:
-        target.codec_context.layout = named_layout(target)  # MP4 needs one for raw samples
+    if isinstance(target, AudioStream) and (layout := _UNNAMED_LAYOUTS.get(target.codec_context.layout.name)):
+        target.codec_context.layout = layout  # MP4 needs one for raw samples
     return target
 
 

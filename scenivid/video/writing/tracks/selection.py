@@ -40,6 +40,12 @@ from scenivid.video.writing.tracks.copied import (
     clean_metadata,
     track_name,
 )
+from scenivid.video.writing.tracks.sample_formats import (
+    APPLE_METADATA,
+    GOPRO_METADATA,
+    SPATIAL_AUDIO,
+    read_sample_formats,
+)
 
 _MILLISECOND = Fraction(1, 1000)
 _DEFAULT_HEADER = b"""[Script Info]
@@ -103,6 +109,7 @@ def select_tracks(
     omitted: dict[str, list[str]] = {}
     chapters = bool(source.chapters())
     first = _first_packets(info.path)
+    formats = read_sample_formats(info.path) if "mov" in source.format.name.split(",") else {}
 
     def omit_for_location(stream: Stream, warning: str | None) -> bool:
         """Whether to omit a track for its GPS data; `warning` is None if it has none."""
@@ -129,10 +136,15 @@ def select_tracks(
             has_codec = stream.codec_context is not None  # else it has no size either
             size = f"{stream.codec_context.width}x{stream.codec_context.height}" if has_codec else "unknown"
             omitted.setdefault("other video", []).append(size)
+        elif formats.get(stream.id) in (SPATIAL_AUDIO, APPLE_METADATA):
+            pass  # FFmpeg can't write their sample descriptions; they share one note
         elif stream.type == "data" and "timecode" in stream.metadata:
             selection.timecode = stream.metadata["timecode"]
         elif stream.type == "data" and chapters and getattr(stream, "name", "") == "bin_data":
             pass  # the mov family's chapter track, which the muxer recreates
+        elif stream.type == "data" and formats.get(stream.id) != GOPRO_METADATA:
+            # The mov muxer accepts other data too, but writes no sample description for it, or GoPro's.
+            omitted.setdefault("data", []).append(track_name(stream))
         elif stream.type == "attachment" and container.covers != "attachment":  # WebM's muxer drops them
             omitted.setdefault("attachment", []).append(track_name(stream))
         elif (track := _make_track(stream, first.get(stream.index), container, options)) is not None:
@@ -165,6 +177,7 @@ def select_tracks(
         tracks = f"{count_noun(len(names), noun)} ({', '.join(names)})"
         reason = reasons.get(kind, f"can't be stored in {container.suffix}")
         selection.notes.append(f"{tracks} omitted: {reason}")
+    selection.notes += _apple_track_notes(Counter(formats.values()), selection)
     return selection
 
 
@@ -247,6 +260,21 @@ class ConvertedSubtitles(OutputTrack):
         lost = ", without its styles" if self._name in _STYLED else ""
         note = f"{self._label} was converted to {self._encoder}{lost}"
         return [f"{note}: {self._suffix} can't store {self._name}", *super().notes()]
+
+
+def _apple_track_notes(formats: Counter[bytes], selection: TrackSelection) -> list[str]:
+    """One note for all omitted tracks of an iPhone, which says whether the sound remains."""
+    nouns = {SPATIAL_AUDIO: "spatial audio track", APPLE_METADATA: "camera metadata track"}
+    tracks = " and ".join(count_noun(formats[name], noun) for name, noun in nouns.items() if formats[name])
+    if not tracks:
+        return []
+    if not formats[SPATIAL_AUDIO]:
+        return [f"{tracks} omitted: Apple's format can't be copied"]
+    kept = [track.stream for track in selection.tracks.values() if isinstance(track.stream, AudioStream)]
+    if not kept:
+        return [f"{tracks} omitted: the result has no audio, so export the source with a stereo track"]
+    kind = "stereo" if kept[0].codec_context.channels == 2 else "other"
+    return [f"{tracks} omitted; the {kind} audio is kept"]
 
 
 def _count_extras(info: VideoInfo) -> Counter[str]:
