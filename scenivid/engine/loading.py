@@ -13,6 +13,7 @@ from scenivid.machine.lazy import torch
 from scenivid.motion.estimators import FlowEstimator, defaults_to_raft, open_default_estimator, open_estimator
 from scenivid.stages.stylize.palette_transfer import IdentityStylizer
 from scenivid.styles.bands import BandedStylizer
+from scenivid.styles.checked import CheckedStylizer
 from scenivid.styles.interface import Stylizer, as_stylizer
 from scenivid.styles.tiling import auto_tile
 
@@ -43,6 +44,8 @@ def open_style(request: Request, keyframes: KeyframeRenderer | None) -> tuple[St
         return style, ModelFacts("prestylized", style.card, video.short_side, None, stateless, has_gaps=gaps)
     if request.stylizer is not None:
         style = as_stylizer(request.stylizer)
+        if style.engine == "own":  # the others come from `load_style`, and are cached by their identity
+            style = CheckedStylizer(style)
     elif settings.model.name != "none":
         needs_torch = str(request.device) != "cpu" or request.tensors or settings.engine == "torch"
         style = request.model_cache.open(settings, request.device if needs_torch else None)

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.errors import CheckpointError, ScenividError, first_line, is_out_of_memory
 from scenivid.styles.card import ModelCard
+from scenivid.styles.checked import CheckedStylizer
 from scenivid.styles.identity import card_digest, plain_values
 from scenivid.styles.interface import StyleState, Stylizer, StylizerWrapper
 from scenivid.styles.names import PUBLISHED_STYLES, is_valid_name
@@ -65,7 +66,7 @@ class Plugin:
     def load(self) -> Stylizer:
         """Create the model."""
         with self._loading():
-            return _PluginStylizer(self._import_class()(), self, self.read_card())
+            return CheckedStylizer(_PluginStylizer(self._import_class()(), self, self.read_card()))
 
     @contextmanager
     def translate_errors(self) -> Iterator[None]:
