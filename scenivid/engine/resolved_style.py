@@ -49,6 +49,10 @@ class ResolvedStyle:
     is_default: bool = field(default=False, compare=False)
     """Whether the caller named no style."""
 
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        """Give their defaults to the fields that the pickle of an earlier release lacks."""
+        vars(self).update(vars(ResolvedStyle(state["style"], state["file"])) | state)
+
 
 def resolve_style(style: str, check: Callable[[str, Any], Any]) -> ResolvedStyle:
     """Read and validate a style. An unknown name is reported only later, when its model is loaded.
