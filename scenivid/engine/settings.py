@@ -19,6 +19,7 @@ from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve
 from scenivid.errors import ConfigError
 from scenivid.options import DEFAULT_STYLE, OPTIONS, PLAIN_STYLE, SettingsFields
 from scenivid.styles.names import canonical_name
+from scenivid.styles.paths import unshadow_preset
 from scenivid.styles.style_file import StyleFile
 from scenivid.video.reading.settings import ReadSettings
 
@@ -128,6 +129,12 @@ class StylizeSettings(SettingsFields):
         """Fill in the options that weren't passed from the style. A subclass's defaults count as passed."""
         object.__setattr__(self, "style", canonical_name(os.fspath(self.style)))
         passed = vars(self).pop("_passed", STYLE_OPTIONS)
+        if previous is _UNRESOLVED:
+            is_default = "style" not in passed and self.style == DEFAULT_STYLE
+        else:
+            is_default = previous.is_default and self.style == previous.style
+        if is_default and previous is _UNRESOLVED:
+            object.__setattr__(self, "style", unshadow_preset(DEFAULT_STYLE))
         style = previous if previous.style == self.style else resolve_style(self.style, _check_toml_value)
         inherited = {}
         for name in STYLE_OPTIONS:
@@ -135,8 +142,6 @@ class StylizeSettings(SettingsFields):
             was_inherited = name in previous.inherited and value == previous.inherited[name]
             if (name not in passed and value == default) or value is None is default or was_inherited:
                 inherited[name] = style.options.get(name, default)
-        is_unnamed = "style" not in passed if previous is _UNRESOLVED else previous.is_default
-        is_default = is_unnamed and self.style == DEFAULT_STYLE
         look = replace(style, inherited=inherited, preparation=previous.preparation, is_default=is_default)
         vars(self).update(inherited, look=look)
 

@@ -17,7 +17,7 @@ from scenivid.errors import CheckpointError, ConfigError, OutputError
 from scenivid.machine import atomic
 from scenivid.styles.card import check_safetensors
 from scenivid.styles.names import check_name
-from scenivid.styles.paths import built_in_dir, models_dir, resolve_style_file
+from scenivid.styles.paths import built_in_dir, models_dir, names_file, resolve_style_file
 from scenivid.styles.plugins import find_plugin
 from scenivid.styles.style_file import OPTION_KEYS, REMOVABLE, as_toml, is_style_file
 from scenivid.styles.zoo import find, load_style, model_values
@@ -114,7 +114,7 @@ def _style_values(settings: StylizeSettings, description: str) -> dict[str, Any]
     """Return the keys and values of a style file whose base is the model itself; files are `Path` values."""
     style, model = settings.look, settings.model
     base: str | Path = model
-    if (Path(model).suffix or Path(model).exists()) and not find_plugin(model):
+    if (Path(model).suffix or Path(model).is_dir() or names_file(model)) and not find_plugin(model):
         base = Path(model) if model.lower().endswith(".onnx") else find(model)
         if not base.is_file():
             raise ConfigError(f"{model}: no such file")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from scenivid import weights
+from scenivid.errors import CheckpointError
 from scenivid.machine import paths
 from scenivid.styles.presets import built_in
 from scenivid.styles.style_file import StyleFile, is_style_file, read_style
@@ -80,11 +81,32 @@ def resolve_style_file(style: str) -> StyleFile:
     if is_style_file(style):
         return read_style(Path(style), _files_named)
     files = _files_named(style)
-    if not files or Path(style).is_file():
+    if not files or names_file(style):
         return StyleFile(style)
     if files[0].parent not in model_dirs() and find_weights(style) not in (None, _built_in_weights(style)):
         return StyleFile(style)  # the folder of a training run
     return read_style(files[0], _files_named)
+
+
+def names_file(style: str) -> bool:
+    """Whether `style` means an existing file. One that is named like a style must contain weights."""
+    if not Path(style).is_file():
+        return False
+    if not (_files_named(style) or _named_weights(style)):
+        return True
+    from scenivid.styles.card import check_safetensors
+
+    try:
+        check_safetensors(Path(style))
+    except CheckpointError:
+        return False
+    return True
+
+
+def unshadow_preset(name: str) -> str:
+    """Return a built-in style's name, or its file if weights in the current folder have taken that name."""
+    is_shadowed = names_file(name) or style_in_run_folder(Path(name))
+    return str(built_in()[name]) if is_shadowed else name
 
 
 def style_files(only: str | None = None) -> dict[str, Path]:
@@ -111,9 +133,15 @@ def _built_in_weights(name: str) -> Path:
 
 def find_weights(name_or_path: str) -> Path | None:
     """Like `find_local`, for a name or path that doesn't refer to a style file."""
+    if names_file(name_or_path):
+        return Path(name_or_path)
+    return _named_weights(name_or_path) or style_in_run_folder(Path(name_or_path))
+
+
+def _named_weights(name: str) -> Path | None:
     folders = (built_in_dir(), earlier_versions_dir(), *model_dirs())
-    paths = (Path(name_or_path), *(folder / f"{name_or_path}.safetensors" for folder in folders))
-    return next((path for path in paths if path.is_file()), None) or style_in_run_folder(Path(name_or_path))
+    paths = (folder / f"{name}.safetensors" for folder in folders)
+    return next((path for path in paths if path.is_file()), None)
 
 
 def style_in_run_folder(folder: Path) -> Path | None:

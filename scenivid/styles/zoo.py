@@ -198,7 +198,7 @@ def _find_model(name_or_path: str) -> Path:
     """Like `find`, for a name or path that doesn't refer to a style file."""
     name_or_path = canonical_name(name_or_path)
     path = Path(name_or_path)
-    if path.suffix == ".safetensors" or path.is_file():
+    if path.suffix == ".safetensors" or paths.names_file(name_or_path):
         return path
     known = _models()
     if name_or_path in known:

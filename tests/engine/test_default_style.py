@@ -16,6 +16,7 @@ from scenivid.engine.run import fingerprint_of, settings_for_resume
 from scenivid.engine.segments.journal import open_journal
 from scenivid.engine.settings import merge_settings
 from scenivid.live.controls import LiveControls
+from scenivid.styles.zoo import find
 
 IMAGE = np.random.default_rng(0).integers(0, 256, (64, 96, 3), np.uint8)
 
@@ -39,6 +40,26 @@ def test_the_default_is_a_drawing_without_effects():
     assert (settings.style, settings.layers) == ("scene", "on")
     assert not settings.effects
     assert replace(settings, style="aozora") == StylizeSettings("aozora")
+
+
+@pytest.mark.parametrize("name", ["scene", "ink"])
+def test_an_unrelated_file_does_not_hide_a_style_or_its_model(tmp_path, monkeypatch, name):
+    expected = StylizeSettings().look, find("scene")
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / name).write_text("Take 2")
+    assert (StylizeSettings().look, find("scene")) == expected
+    assert scenivid.load_style("scene").card.name == "ink"
+
+
+@pytest.mark.parametrize("name", ["scene", "scene/trained.safetensors"])
+def test_weights_that_are_named_like_the_default_apply_only_on_request(tmp_path, monkeypatch, name):
+    expected = StylizeSettings().look.file
+    (tmp_path / name).parent.mkdir(exist_ok=True)
+    (tmp_path / name).write_bytes(find("cel").read_bytes())
+    monkeypatch.chdir(tmp_path)
+    default = replace(StylizeSettings(), crf=20)
+    assert default.look.is_default and default.look.file == expected
+    assert find(replace(default, style="scene").style).samefile(name)
 
 
 def test_live_keeps_aozora():
