@@ -6,7 +6,7 @@ The first video is the source and the last is the output. With three, the second
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -23,16 +23,15 @@ from scenivid.evaluation.fidelity import (
     sharpness,
     ssim_luma,
 )
-from scenivid.evaluation.lockstep import FrameSet
+from scenivid.evaluation.lockstep import FlowFunction, FrameSet
 from scenivid.evaluation.popping import PoppingMeter
+from scenivid.evaluation.stability import CellChanges, StabilityMeter, compare_cells
 from scenivid.evaluation.warping import Flow, Frames, error_maps, pair_flow, warp_error
 from scenivid.imaging.filters import to_uint8
 from scenivid.stages.analyse.cuts import CutDetector
 
 Embeddings = NDArray[np.float32]
 """Unit vectors, [V, D]."""
-FlowFunction = Callable[[FrameSet, FrameSet], Flow]
-"""Returns the source's flow from one frame to another."""
 _HEAT_GRID = (18, 32)
 """Rows and columns of the heat map of the warping error."""
 _LONG_GAP = 8
@@ -64,7 +63,8 @@ class MetricNetworks:
 
 
 @dataclass(frozen=True, eq=False)
-class _EmbeddedFrames(FrameSet):
+class _EmbeddedFrames:
+    frame_set: FrameSet
     embeddings: Mapping[str, Embeddings]
     """By 'clip' and 'dino', for the networks that are available."""
 
@@ -76,6 +76,8 @@ class Moment:
     current: FrameSet
     previous: FrameSet | None
     """None at the start of a shot."""
+    earlier: FrameSet | None
+    """The frame before `previous`, if the shot has one."""
     oldest: FrameSet | None
     """`_LONG_GAP` frames earlier, if the shot is that old."""
     first: FrameSet
@@ -92,6 +94,7 @@ class Measurement:
     values: Mapping[str, Any]
     """By the names in `_PAIR_METRICS` and in `MetricAccumulator.sums`."""
     meter: PoppingMeter
+    cells: CellChanges | None
 
 
 class MetricAccumulator:
@@ -106,7 +109,7 @@ class MetricAccumulator:
         """`videos` are the names 'source', optionally 'per_frame', and 'output'."""
         self.videos, self.networks, self.has_per_frame = videos, networks, "per_frame" in videos
         self.quick = quick
-        """Whether only E_warp, popping, lag and sharpness are measured."""
+        """Whether only the main metrics are measured."""
         self.times_s: dict[int, float] = {}
         """The time of each measured frame, by its index."""
         self.changed_pixels: dict[int, int] = {}
@@ -123,6 +126,7 @@ class MetricAccumulator:
         """Sums of the fidelity metrics over frames. Over pairs, 'visible' sums the share of pixels that count
         in e_warp, and 'heat' the warping error maps of the second video."""
         self.meter = PoppingMeter(len(videos))
+        self.stability = StabilityMeter(len(videos))
         self._flow = flow
 
     @property
@@ -130,33 +134,50 @@ class MetricAccumulator:
         """The number of frames that were measured."""
         return len(self.times_s)
 
-    def pair_up(self, frame_sets: Iterable[FrameSet]) -> Iterator[Moment]:
-        """Join each frame with earlier ones. No pair spans a cut, or a gap between the frames' indices."""
+    def pair_up(
+        self, frame_sets: Iterable[FrameSet], chosen: Container[int] | None = None
+    ) -> Iterator[Moment]:
+        """Join each frame with earlier ones. No pair spans a cut, or a gap between the frames' indices.
+
+        Args:
+            chosen: the frames to measure, if not all. Any others serve only as `Moment.earlier`.
+        """
         encoders = {"clip": self.networks.clip, "dino": self.networks.dino}
-        recent = deque[_EmbeddedFrames](maxlen=1 if self.quick else _LONG_GAP)
+        recent = deque[FrameSet](maxlen=2 if self.quick else _LONG_GAP)
+        previous = None
         for frame_set in frame_sets:
             embeddings = {name: encode(frame_set.frames) for name, encode in encoders.items() if encode}
-            current = _EmbeddedFrames(**vars(frame_set), embeddings=embeddings)
-            follows = bool(recent) and recent[-1].index == current.index - 1
+            current = _EmbeddedFrames(frame_set, embeddings)
+            follows = bool(recent) and recent[-1].index == frame_set.index - 1
             if not follows:
                 detector = CutDetector()
-            if detector.cuts(current.original)[0]:
+            if detector.cuts(frame_set.original)[0]:
                 if follows:
-                    self.cuts.append(current.index)
-                first = current
+                    self.cuts.append(frame_set.index)
+                first, previous = current, None
                 recent.clear()
-            previous = recent[-1] if recent else None
-            oldest = recent[0] if len(recent) == _LONG_GAP else None
-            yield Moment(current, previous, oldest, first, self._run_networks(current, previous, first))
-            recent.append(current)
+            if is_chosen := chosen is None or frame_set.index in chosen:
+                yield Moment(
+                    current=frame_set,
+                    previous=recent[-1] if previous else None,
+                    earlier=recent[-2] if len(recent) > 1 else None,
+                    oldest=recent[0] if len(recent) == _LONG_GAP else None,
+                    first=first.frame_set,
+                    perceptual=self._run_networks(current, previous, first),
+                )
+            previous = current if is_chosen else None
+            recent.append(frame_set)
 
     def measure(self, moment: Moment) -> Measurement:
         """Compute the metrics of a moment. Calls may be concurrent."""
-        meter = self.meter.branch()
+        meter, cells = self.meter.branch(), None
         values = {**moment.perceptual, **self._measure_fidelity(moment.current.frames)}
         if moment.previous is not None:
-            values |= self._measure_pair(moment.previous, moment, meter)
-        return Measurement(moment.current.index, moment.current.time_s, values, meter)
+            forward = self._flow(moment.previous, moment.current)
+            values |= self._measure_pair(moment.previous, moment, forward, meter)
+            if moment.earlier is not None:
+                cells = compare_cells(moment.earlier, moment.previous, moment.current, forward)
+        return Measurement(moment.current.index, moment.current.time_s, values, meter, cells)
 
     def add(self, measurement: Measurement) -> None:
         """Include the next measurement."""
@@ -164,6 +185,8 @@ class MetricAccumulator:
         self.changed_pixels[measurement.index] = measurement.meter.lag[-1].tested
         self.pairs += "e_warp" in measurement.values
         self.meter.merge(measurement.meter)
+        if measurement.cells is not None:
+            self.stability.add(measurement.cells)
         self.extend_curves(measurement.index + 1)
         for name, values in measurement.values.items():
             if name in self.sums:
@@ -182,12 +205,12 @@ class MetricAccumulator:
         self, current: _EmbeddedFrames, previous: _EmbeddedFrames | None, first: _EmbeddedFrames
     ) -> dict[str, Any]:
         values: dict[str, Any] = {}
-        lpips = self.networks.lpips
+        lpips, frames = self.networks.lpips, current.frame_set.frames
         if lpips and self.has_per_frame:
-            values["lpips_to_per_frame"] = float(lpips(current.frames[-1:], current.frames[1:2])[0])
+            values["lpips_to_per_frame"] = float(lpips(frames[-1:], frames[1:2])[0])
         if previous is not None:
             if lpips:
-                values["lpips"] = lpips(previous.frames, current.frames)
+                values["lpips"] = lpips(previous.frame_set.frames, frames)
             for name, vectors in current.embeddings.items():
                 values[name] = consistency(vectors, previous.embeddings[name], first.embeddings[name])
         return values
@@ -205,10 +228,12 @@ class MetricAccumulator:
             values["colour_shift"] = float(np.abs(output.mean((2, 3)) - reference.mean((2, 3))).mean())
         return values
 
-    def _measure_pair(self, previous: FrameSet, moment: Moment, meter: PoppingMeter) -> dict[str, Any]:
+    def _measure_pair(
+        self, previous: FrameSet, moment: Moment, forward: Flow, meter: PoppingMeter
+    ) -> dict[str, Any]:
         flow, current = self._flow, moment.current
         before, now = previous.frames, current.frames
-        forward, backward = flow(previous, current), flow(current, previous)
+        backward = flow(current, previous)
         pair = pair_flow(forward, backward)
         maps = error_maps(before, now, pair)
         values: dict[str, Any] = {

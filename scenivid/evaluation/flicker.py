@@ -19,8 +19,9 @@ from typing import Any
 import numpy as np
 
 from scenivid.errors import ConfigError, DataError
-from scenivid.evaluation.accumulator import FlowFunction, MetricAccumulator, MetricNetworks
-from scenivid.evaluation.lockstep import FrameSet, LockstepReader, Window, open_lockstep
+from scenivid.evaluation.accumulator import MetricAccumulator, MetricNetworks
+from scenivid.evaluation.drift import DriftMeter
+from scenivid.evaluation.lockstep import FlowFunction, FrameSet, LockstepReader, Window, open_lockstep
 from scenivid.evaluation.results import FlickerReport
 from scenivid.evaluation.summary import summarise
 from scenivid.evaluation.sync import SyncChecker
@@ -67,7 +68,7 @@ class FlickerSettings:
     download: bool = True
     """Whether to download published weights that are not cached yet."""
     quick: bool = False
-    """Measure only E_warp, popping, lag and sharpness, on evenly spread pairs of frames."""
+    """Measure only the verdict's figures, E_warp, popping, lag and sharpness, on a sample of the frames."""
     tone_map: str = "auto"
     """The curve from HDR to SDR, as given to stylize."""
 
@@ -82,7 +83,7 @@ def evaluate_flicker(
 ) -> FlickerReport:
     """Measure the flicker of `styled`, which was stylized from `source`. Each is a video or image sequence.
 
-    Videos of different sizes are measured at the smallest.
+    Videos of different sizes are measured at the smallest, and frames are matched as in `deflicker_video`.
 
     Args:
         per_frame: the same style without deflickering, as a baseline.
@@ -92,7 +93,7 @@ def evaluate_flicker(
 
     Raises:
         InputError: a video can't be read.
-        DataError: the videos differ in shape or number of frames, or are too small or short to measure.
+        DataError: the videos differ much in shape or length, or are too small or short to measure.
         ConfigError: the flow estimator or the device is unknown, or `quick` is given a pipe.
         CheckpointError: the flow estimator's weights are not available.
     """
@@ -112,15 +113,17 @@ def evaluate_flicker(
             )
         flow_name, flow = _open_flow(settings, device, exact)
         sync = SyncChecker()
-        frame_sets, total = _choose_frames(reader, sync, settings.quick)
+        drift = DriftMeter(len(paths), reader.rate_hz, flow)
+        frame_sets, chosen = _choose_frames(reader, sync, drift, settings.quick)
+        total = len(chosen) if chosen else reader.length or reader.expected
         metrics = MetricAccumulator(tuple(paths), flow, _load_networks(settings, device), settings.quick)
         cores = available_cores()
         # A network uses all cores by itself, and a caller's function need not be thread-safe.
         workers = min(cores, ceil(_PIXELS_AT_ONCE / (height * width))) if flow_name == Dis.name else 1
-        with (
-            use_threads(Threads(workers, cores, 1)),
-            closing(parallel_map(metrics.measure, metrics.pair_up(frame_sets), workers)) as measurements,
-        ):
+        moments = metrics.pair_up(frame_sets, chosen)
+        serial = (metrics.measure(moment) for moment in moments)
+        measurements = parallel_map(metrics.measure, moments, workers) if workers > 1 else serial
+        with use_threads(Threads(workers, cores, 1)), closing(measurements):
             for measurement in measurements:
                 metrics.add(measurement)
                 if progress is not None:
@@ -128,7 +131,7 @@ def evaluate_flicker(
         metrics.extend_curves(reader.length or 0)
     if metrics.frames < 2:
         raise DataError(f"{paths['output']} has only one frame: measuring flicker needs at least two")
-    return summarise(metrics, paths, reader, sync, flow_name, window, time.perf_counter() - started)
+    return summarise(metrics, drift, paths, reader, sync, flow_name, window, time.perf_counter() - started)
 
 
 def spread_pairs(frames: int, count: int) -> set[int]:
@@ -144,21 +147,24 @@ def spread_pairs(frames: int, count: int) -> set[int]:
 
 
 def _choose_frames(
-    reader: LockstepReader, sync: SyncChecker, quick: bool
-) -> tuple[Iterable[FrameSet], int | None]:
-    """The frames to measure, and their number if it is known. `sync` sees them as they are read."""
+    reader: LockstepReader, sync: SyncChecker, drift: DriftMeter, quick: bool
+) -> tuple[Iterable[FrameSet], set[int] | None]:
+    """The arguments of `MetricAccumulator.pair_up`. `sync` and `drift` see the frames as they are read."""
     pixels = prod(reader.size)
     if not quick:
         if pixels * (reader.length or 0) > _LONG_RUN_PIXELS:
             _log.info("measuring all %d frames; --quick gives the main figures much sooner", reader.length)
-        return sync.watch(reader), reader.length or reader.expected
+        return drift.watch(sync.watch(reader)), None
     if reader.length is None:
         raise ConfigError("--quick needs files, whose length is known: save the pipe first, or omit --quick")
     indices = spread_pairs(reader.length, int(np.clip(_QUICK_PIXELS // pixels, *_QUICK_PAIRS)))
-    starts = (max(0, third * reader.length // 3 - _SYNC_FRAMES // 2) for third in (1, 2))
+    with_earlier = indices | {index - 1 for index in indices if index}
+    thirds = (1, 2, 3) if reader.surplus else (1, 2)  # lost frames show at the end
+    starts = (max(0, third * reader.length // 3 - _SYNC_FRAMES // 2) for third in thirds)
     runs = (range(start, min(start + _SYNC_FRAMES, reader.length)) for start in starts)
-    frame_sets = sync.watch(reader.select(indices.union(*runs)))
-    return (one for one in frame_sets if one.index in indices), len(indices)
+    samples = drift.choose_frames(reader.length)
+    frame_sets = drift.watch(sync.watch(reader.select(with_earlier.union(samples, *runs))), samples)
+    return (one for one in frame_sets if one.index in with_earlier), indices
 
 
 def _load_networks(settings: FlickerSettings, device: torch.device | str) -> MetricNetworks:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import cv2
 import numpy as np
@@ -13,7 +13,7 @@ from scenivid.pixels import Bitmap
 Mask = NDArray[np.bool_]
 """[H, W]."""
 FramePair = tuple[Bitmap, Bitmap]
-"""Two consecutive frames, as uint8 RGB, [H, W, 3]."""
+"""An earlier and a later frame, as uint8 RGB, [H, W, 3]."""
 
 _WINDOW = 1 / 10
 """Side of the window, as a fraction of the frame's shorter side: about a face in a wide shot."""
@@ -30,7 +30,7 @@ class Hotspot:
     """The square window, in one pair of frames, where a metric is highest."""
 
     share: float
-    """Fraction of the window's pixels, 0 to 1."""
+    """Fraction of the window's pixels, 0 to 1; for flicker, of their change."""
     frame: int
     """Number of the pair's second frame, counted from 0."""
     x: int
@@ -39,22 +39,29 @@ class Hotspot:
     side: int
     picture: Bitmap = field(repr=False, compare=False)
     """uint8 RGB. The source is above the output: both frames, then the first with the found pixels marked."""
+    gap: int = 1
+    """Frames from the pair's first to its second."""
+
+    def rescale(self, size: tuple[int, ...], new_size: tuple[int, ...]) -> Hotspot:
+        """Return the same window in frames of another height and width."""
+        down, across = np.divide(new_size, size)
+        return replace(self, x=int(self.x * across), y=int(self.y * down), side=round(self.side * down))
 
     def describe(self) -> str:
         """Say how much, where and when."""
         return (
-            f"{self.share:.1%} of the {self.side}×{self.side} pixels around x={self.x}, y={self.y}, "
-            f"from frame {self.frame - 1} to {self.frame}"
+            f"{self.share:.1%} in the {self.side}×{self.side} pixels around x={self.x}, y={self.y}, "
+            f"from frame {self.frame - self.gap} to {self.frame}"
         )
 
     def to_dict(self) -> dict[str, float]:
         """Return all but the picture, for JSON."""
-        return {"share": self.share, "frame": self.frame, "x": self.x, "y": self.y, "side": self.side}
+        return {name: value for name, value in vars(self).items() if name != "picture"}
 
 
 def local_share(found: Mask) -> NDArray[np.float32]:
     """Return the share of found pixels in the window around each pixel, [H, W]."""
-    side = _window_side(found)
+    side = window_side(found)
     shares = cv2.boxFilter(found.view(np.uint8), cv2.CV_32F, (side, side), borderType=cv2.BORDER_CONSTANT)
     return np.asarray(shares, np.float32)
 
@@ -78,16 +85,17 @@ def update_hotspot(
     # Many windows tie around a small fault; the innermost of them is centred on it.
     ties = np.pad(shares == share, 1).view(np.uint8)
     x, y = cv2.minMaxLoc(cv2.distanceTransform(ties, cv2.DIST_L1, 3)[1:-1, 1:-1])[3]
-    return Hotspot(share, frame, x, y, _window_side(found), _draw_picture(x, y, found, videos))
+    return Hotspot(share, frame, x, y, window_side(found), _draw_picture(x, y, found, videos))
 
 
-def _window_side(found: Mask) -> int:
+def window_side(found: Mask) -> int:
+    """The side of a hotspot's window, in the pixels of this mask."""
     return max(1, round(_WINDOW * int(min(found.shape))))
 
 
 def _draw_picture(x: int, y: int, found: Mask, videos: tuple[FramePair, FramePair]) -> Bitmap:
     height, width = found.shape
-    side = _CROP_WINDOWS * _window_side(found)
+    side = _CROP_WINDOWS * window_side(found)
     top = max(0, min(y - side // 2, height - side))
     left = max(0, min(x - side // 2, width - side))
     crop = np.s_[top : top + side, left : left + side]

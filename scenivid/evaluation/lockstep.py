@@ -2,33 +2,36 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Generator, Iterator, Sequence
+from collections.abc import Callable, Collection, Generator, Iterator, Sequence
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from fractions import Fraction
 from functools import cached_property
 from itertools import islice, zip_longest
-from math import isclose
 from pathlib import Path
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
-from scenivid.errors import DataError, count_noun
-from scenivid.evaluation.warping import Frames
+from scenivid.engine.prestylized.matching import MAX_MISSING_FRAMES, match_frames
+from scenivid.engine.prestylized.reader import MAX_STEP, check_aspect_ratio, frame_times
+from scenivid.errors import DataError, InputError, count_noun
+from scenivid.evaluation.warping import Flow, Frames, to_bitmap
 from scenivid.imaging.colour import LUMA_601
-from scenivid.imaging.planes import Grey
+from scenivid.imaging.planes import Grey, cv
 from scenivid.motion.consistency import working_size
-from scenivid.pixels import Clip
-from scenivid.video.info import VideoInfo
+from scenivid.pixels import Bitmap, Clip
 from scenivid.video.open import open_video
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 
 _BATCH = 4
 """Frames decoded at a time from each video, which bounds memory."""
-_SHAPE_TOLERANCE = 0.02
-"""Relative difference between two aspect ratios that rounding the sides of a scaled video explains."""
+_REDUCED_SIDE = 360
+"""The shorter side of `FrameSet.reduced`, which makes the verdict independent of the resolution."""
+CELL = 8
+"""The sides of `FrameSet.reduced` are multiples of this."""
 
 
 @dataclass(frozen=True)
@@ -51,7 +54,7 @@ class FrameSet:
     """The frame at the same index in each of the V videos that are compared."""
 
     index: int
-    """Frame number, counted from 0."""
+    """Frame number, counted from 0 among the frames that all videos have."""
     original: Clip
     """The source's frame as decoded (tone-mapped if HDR)."""
     frames: Frames
@@ -65,14 +68,28 @@ class FrameSet:
         red, green, blue = (weight * plane for weight, plane in zip(LUMA_601, self.frames[0], strict=True))
         return np.asarray(cv2.convertScaleAbs(red + green + blue, alpha=255), np.uint8)
 
+    @cached_property
+    def reduced(self) -> list[Bitmap]:
+        """Each video's frame as uint8 RGB, [h, w, 3], at 360p or less."""
+        height, width = self.frames.shape[2:]
+        scale = min(1, _REDUCED_SIDE / min(height, width))
+        size = [CELL * round(side * scale / CELL) for side in (width, height)]
+        return [cv.resize(to_bitmap(frame), size, interpolation=cv2.INTER_AREA) for frame in self.frames]
+
+
+FlowFunction = Callable[[FrameSet, FrameSet], Flow]
+"""Returns the source's flow from one frame to another."""
+
 
 @contextmanager
 def open_lockstep(videos: Sequence[Path], window: Window) -> Iterator[LockstepReader]:
     """Open a source, which is the first path, and its stylized versions, at the size of the smallest.
 
+    Shapes are checked and frames are matched as in `scenivid deflicker`.
+
     Raises:
         InputError: a video can't be read.
-        DataError: their frames differ in shape, or in number as far as that is known before they are read.
+        DataError: their frames differ in shape, or a stylized version ends much too early.
     """
     with ExitStack() as stack:
         reading = ReadSettings(tone_map=window.tone_map)
@@ -81,24 +98,21 @@ def open_lockstep(videos: Sequence[Path], window: Window) -> Iterator[LockstepRe
         readers += [
             stack.enter_context(open_video(path, how=reading.for_result_of(first))) for path in videos[1:]
         ]
-        for reader in readers[1:]:
-            if not _has_same_shape(first, reader.info):
-                raise DataError(
-                    f"{reader.info.path} is {reader.info.width}×{reader.info.height} but {first.path} is "
-                    f"{first.width}×{first.height}: crop or scale them to the same aspect ratio"
-                )
-        counts = [(reader.frames, reader.info.path) for reader in readers if reader.frames is not None]
-        shortest, longest = min(counts, default=(0, Path())), max(counts, default=(0, Path()))
-        if shortest[0] < longest[0] and (window.max_frames is None or shortest[0] < window.max_frames):
-            raise _length_error(shortest[1], shortest[0], f"{longest[1]} has {longest[0]}")
         yield LockstepReader(readers, window)
 
 
 class LockstepReader:
-    """Iterates over the frames of several videos. It raises `DataError` if one ends before the others."""
+    """Iterates over the frames of several videos. It raises `DataError` if one ends unexpectedly."""
 
     def __init__(self, readers: Sequence[VideoReader], window: Window) -> None:
         self._readers, self._max_frames = readers, window.max_frames
+        self.notes: list[str] = []
+        """Messages for the user about stretched and unmatched frames."""
+        for reader in readers[1:]:
+            try:
+                self.notes += check_aspect_ratio(reader.info.path, reader.info, readers[0].info)
+            except InputError as error:
+                raise DataError(str(error)) from error
         self.original_sizes = [(reader.info.height, reader.info.width) for reader in readers]
         """Height and width of each video."""
         heights, widths = zip(*self.original_sizes, strict=True)
@@ -108,24 +122,84 @@ class LockstepReader:
         counts = [*(reader.info.frames for reader in readers[1:]), window.max_frames]
         self.expected = min((count for count in counts if count is not None), default=None)
         """Number of frames that it will yield, if the containers state it."""
-        known = [reader.frames for reader in readers if reader.frames is not None]
-        self.length = min(*known, window.max_frames or known[0]) if len(known) == len(readers) else None
+        self._numbers = numbers = self._match_frames(window)
+        self.length = None if numbers is None else numbers.shape[1]
         """The same, if the frames of all videos were counted when they were opened. A pipe's are not."""
+        self.rate_hz = float(readers[0].info.rate_hz)
+        """The rate of the frames that it yields."""
+        self.surplus = 0
+        """Frames that the last video has left at the end, minus those that the source has left."""
+        if numbers is not None:
+            self.rate_hz *= numbers.shape[1] / int(numbers[0, -1] + 1)
+            left = np.array([reader.frames for reader in readers]) - numbers[:, -1]
+            self.surplus = int(left[-1] - left[0])
 
     def __iter__(self) -> Iterator[FrameSet]:
-        with ExitStack() as stack:
-            streams = [stack.enter_context(closing(_single_frames(reader))) for reader in self._readers]
-            for index, clips in enumerate(islice(zip_longest(*streams), self._max_frames)):
-                if any(ended := [clip is None for clip in clips]):
-                    shorter, longer = (self._readers[ended.index(flag)].info.path for flag in (True, False))
-                    raise _length_error(shorter, index, f"{longer} is longer")
-                yield self._join(index, clips)
+        return self._read_pipes() if self.length is None else self.select(range(self.length))
 
     def select(self, indices: Collection[int]) -> Iterator[FrameSet]:
         """Yield only these frames, all of which must be below `length`."""
-        streams = [reader.sdr_frames_at(indices) for reader in self._readers]
-        for index, clips in zip(sorted(indices), zip(*streams, strict=True), strict=False):
+        assert self._numbers is not None
+        ordered = sorted(indices)
+        streams = [
+            reader.sdr_frames_at(set(numbers[ordered].tolist()))
+            for reader, numbers in zip(self._readers, self._numbers, strict=True)
+        ]
+        for index in ordered:
+            clips = []
+            for reader, stream in zip(self._readers, streams, strict=True):
+                if (clip := next(stream, None)) is None:
+                    raise DataError(f"{reader.info.path} is damaged: frame {index} can't be read")
+                clips.append(clip)
             yield self._join(index, clips)
+
+    def _match_frames(self, window: Window) -> NDArray[np.int64] | None:
+        """Return each video's numbers of the frames that all have, [V, length]; None if one is a pipe."""
+        counts = [reader.frames for reader in self._readers if reader.frames is not None]
+        if len(counts) < len(self._readers):
+            return None
+        numbers = np.array(
+            [np.arange(counts[0]), *(self._match_result(one, window) for one in self._readers[1:])]
+        )
+        is_new = (np.diff(numbers, prepend=-1) > 0).all(0)
+        return numbers[:, is_new][:, : window.max_frames]
+
+    def _match_result(self, result: VideoReader, window: Window) -> NDArray[np.int64]:
+        """Return the result's frame for each frame of the source."""
+        source = self._readers[0]
+        assert source.frames is not None and result.frames is not None
+        source_times, times = frame_times(source), frame_times(result, max_step=MAX_STEP)
+        is_complete = result.frames == source.frames == source.info.frames
+        is_long_enough = window.max_frames is not None and result.frames >= window.max_frames
+        if is_complete or is_long_enough or source_times is None or times is None:
+            return np.minimum(np.arange(source.frames), result.frames - 1)
+        first, _ = source_times.frame_range(window.start, window.duration)
+        try:
+            match = match_frames(source_times, first, first + source.frames, times)
+        except InputError as error:
+            raise _length_error(
+                result.info.path, result.frames, f"{source.info.path} has {source.frames}"
+            ) from error
+        matched = int(match.is_new.sum())
+        if not matched == source.frames == result.frames:
+            self.notes.append(
+                f"{times.name} has {count_noun(result.frames, 'frame')}, and the source {source.frames}: "
+                f"{matched} were matched {'by time' if match.by_time else 'one by one'} and measured"
+            )
+        return match.indices
+
+    def _read_pipes(self) -> Iterator[FrameSet]:
+        with ExitStack() as stack:
+            streams = [stack.enter_context(closing(_single_frames(reader))) for reader in self._readers]
+            rows = islice(zip_longest(*streams), self._max_frames)
+            for index, clips in enumerate(rows):
+                if any(ended := [clip is None for clip in clips]):
+                    shorter, longer = (self._readers[ended.index(flag)].info.path for flag in (True, False))
+                    if next(islice(rows, MAX_MISSING_FRAMES - 1, None), None):
+                        raise _length_error(shorter, index, f"{longer} is longer")
+                    self.notes.append(f"{shorter} ends early, after {count_noun(index, 'frame')}")
+                    return
+                yield self._join(index, clips)
 
     def _join(self, index: int, clips: Sequence[Clip]) -> FrameSet:
         frames = np.empty((len(clips), 3, *self.size), np.float32)
@@ -137,13 +211,6 @@ class LockstepReader:
                 else:
                     cv2.resize(plane * unit, self.size[::-1], out, interpolation=cv2.INTER_AREA)
         return FrameSet(index, clips[0], frames, float(clips[-1].pts[0] - self._readers[-1].info.start))
-
-
-def _has_same_shape(first: VideoInfo, second: VideoInfo) -> bool:
-    """Whether the aspect ratios agree as stored or as displayed: `--size` gives square pixels."""
-    stored = Fraction(first.width, first.height) / Fraction(second.width, second.height)
-    displayed = stored * first.sample_aspect / second.sample_aspect
-    return any(isclose(ratio, 1, rel_tol=_SHAPE_TOLERANCE) for ratio in (stored, displayed))
 
 
 def _length_error(path: Path, count: int, contrast: str) -> DataError:

@@ -14,7 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.evaluation.hotspots import FramePair, Hotspot, Mask, local_share, update_hotspot
-from scenivid.evaluation.warping import Flow, Frames, PairFlow
+from scenivid.evaluation.warping import Flow, Frames, PairFlow, to_bitmap
 from scenivid.imaging.planes import Grey, cv
 from scenivid.pixels import Bitmap
 
@@ -108,7 +108,7 @@ class PoppingMeter:
 
 
 @dataclass(frozen=True, eq=False)
-class _Range:
+class LocalRange:
     """An image, with the least and the greatest value of each pixel's neighbourhood; each [H, W, 3]."""
 
     image: Bitmap
@@ -116,18 +116,21 @@ class _Range:
     high: Bitmap
 
     @classmethod
-    def from_frame(cls, frame: Frames) -> _Range:
-        image = np.asarray(cv2.merge([cv2.convertScaleAbs(plane, alpha=255) for plane in frame]))
-        low = np.asarray(cv2.erode(image, _NEIGHBOURHOOD), np.uint8)
-        return cls(image, low, np.asarray(cv2.dilate(image, _NEIGHBOURHOOD)))
+    def from_frame(cls, frame: Frames) -> LocalRange:
+        return cls.from_image(to_bitmap(frame), len(_NEIGHBOURHOOD))
 
-    def sample(self, targets: Flow) -> _Range:
+    @classmethod
+    def from_image(cls, image: Bitmap, side: int) -> LocalRange:
+        square = np.ones((side, side), np.uint8)
+        return cls(image, cv.erode(image, square), cv.dilate(image, square))
+
+    def sample(self, targets: Flow) -> LocalRange:
         parts = self.image, self.low, self.high
-        return _Range(
+        return LocalRange(
             *(cv.remap(one, targets, None, cv2.INTER_NEAREST, None, cv2.BORDER_REPLICATE) for one in parts)
         )
 
-    def distance_to(self, other: _Range) -> Grey:
+    def distance_to(self, other: LocalRange) -> Grey:
         """Return how many levels each pixel lies outside the other's range, in its worst channel."""
         outside = cv2.max(cv2.subtract(self.image, other.high), cv2.subtract(other.low, self.image))
         return np.asarray(reduce(np.maximum, cv2.split(outside)))
@@ -156,8 +159,8 @@ def _flow_targets(pair: PairFlow) -> tuple[Flow, Mask]:
 
 
 def _compare(before: Frames, now: Frames, targets: Flow, valid: Mask) -> _Change:
-    first = _Range.from_frame(before)
-    second = _Range.from_frame(now)
+    first = LocalRange.from_frame(before)
+    second = LocalRange.from_frame(now)
     warped = second.sample(targets)
     vanished = first.distance_to(warped)
     in_place = np.maximum(first.distance_to(second), second.distance_to(first))

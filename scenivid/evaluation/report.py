@@ -20,7 +20,7 @@ from PIL import Image
 from scenivid.errors import OutputError
 from scenivid.evaluation.lockstep import open_lockstep
 from scenivid.evaluation.results import COLUMNS, MIN_CHANGED_PIXELS, Curve, FlickerReport
-from scenivid.evaluation.verdict import list_findings
+from scenivid.evaluation.verdict import describe_limit, list_findings
 from scenivid.evaluation.warping import Frames
 from scenivid.pixels import Bitmap, interleave
 from scenivid.reports import Axis, render_page, svg_chart
@@ -39,10 +39,11 @@ _CHARTS = (
     ("dino", "DINO consistency", "cosine", 1.0),
 )
 _HEADLINES = (
-    ("e_warp", "warping error × 1000", ""),
+    ("flicker", "flicker ratio", ""),
+    ("drift", "of the unchanged pixels drift", "%"),
+    ("drift_worst", "of the worst place drifts", "%"),
+    ("trailing", "of the source's changes are trailed", "%"),
     ("popping", "of the pixels pop", "%"),
-    ("lag", "of the source's changes are not followed", "%"),
-    ("sharpness", "sharpness × 1000", ""),
 )
 """The key, caption and unit of the metrics that get a tile. Each has a value for every video."""
 _STRIP_FRAMES = 8
@@ -170,7 +171,7 @@ def _render(report: FlickerReport, figures: ReportFigures) -> str:
         ],
         findings=list_findings(report),
         tiles=[
-            {"row": rows[key], "caption": caption, "unit": unit}
+            {"row": rows[key], "caption": caption, "unit": unit, "limit": describe_limit(report, key)}
             for key, caption, unit in _HEADLINES
             if key in rows
         ],

@@ -87,7 +87,7 @@ class FlickerReport:
     seconds: float
     """Wall time of the measurement."""
     hotspots: dict[str, Hotspot] = field(default_factory=dict)
-    """The output's worst place and moment of 'popping' and of 'lag'; a key is absent if there is none."""
+    """The output's worst place and moment of 'flicker', 'drift', 'trailing', 'popping' and 'lag', if any."""
     pairs: int = 0
     """Number of pairs of frames that were measured."""
     quick: bool = False
@@ -98,6 +98,16 @@ class FlickerReport:
     """For each pair of neighbouring frames, the number of pixels on which its lag rests."""
     fault: SyncFault | None = None
     """Set if the output is blank, frozen or out of step. The metrics then say little about its flicker."""
+    verdict: str = ""
+    """One sentence that says whether the output is stable, and otherwise what is wrong, and where."""
+    instabilities: tuple[str, ...] = ()
+    """Those of 'flickers', 'drifts' and 'lags' that the verdict names; empty if there is a `fault`."""
+
+    def __str__(self) -> str:
+        return self.verdict
+
+    def __repr__(self) -> str:
+        return f"<FlickerReport of {self.styled.name}: {self.verdict}>"
 
     @property
     def measured_rows(self) -> dict[str, Row]:
@@ -148,6 +158,8 @@ class FlickerReport:
             "gain": self.gain,
             "changed_pixels": sum(self.changed_pixels),
             "fault": asdict(self.fault) if self.fault else None,
+            "verdict": self.verdict,
+            "instabilities": list(self.instabilities),
             **{row.key: row.values.get("output") for row in self.rows},
             "metrics": {row.key: row.to_dict(COLUMNS) for row in self.rows},
             "curves": {

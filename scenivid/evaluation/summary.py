@@ -8,6 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from scenivid.evaluation.accumulator import MetricAccumulator
+from scenivid.evaluation.drift import DriftMeter
 from scenivid.evaluation.lockstep import LockstepReader, Window
 from scenivid.evaluation.results import (
     MIN_CHANGED_PIXELS,
@@ -17,17 +18,20 @@ from scenivid.evaluation.results import (
     FlickerReport,
     Row,
 )
+from scenivid.evaluation.stability import StabilityMeter
 from scenivid.evaluation.sync import SyncChecker
+from scenivid.evaluation.verdict import SHARPNESS_FLOOR, add_verdict
 
-SHARPNESS_FLOOR = 0.97
-"""Sharpness, relative to the per-frame result, below which the flicker metrics flatter the output."""
 _MIN_EXCESS = 0.1
 """Fraction of the per-frame result's flicker that must exceed the source's; with less, the ratio is noise."""
 _TRIM = 2
 """Frames that tOF and tLP leave out at both ends (Chu et al. 2020)."""
 _NEEDS_PER_FRAME = "n/a (needs the per-frame result)"
+_TOO_SHORT = "n/a (too short)"
+_NO_DRIFT = "n/a (nothing in the source stays unchanged for long enough)"
 _SKIPPED = "n/a (with --quick)"
 _QUICK_ROWS = {
+    *("flicker", "drift", "drift_worst", "trailing"),
     *("e_warp", "e_warp_over_source", "e_warp_over_per_frame"),
     *("popping", "popping_worst", "lag", "lag_worst"),
     *("sharpness", "sharpness_ratio"),
@@ -36,6 +40,7 @@ _QUICK_ROWS = {
 
 def summarise(
     metrics: MetricAccumulator,
+    drift: DriftMeter,
     paths: Mapping[str, Path],
     reader: LockstepReader,
     sync: SyncChecker,
@@ -45,6 +50,7 @@ def summarise(
 ) -> FlickerReport:
     """Build the report. `paths` has the keys `metrics.videos`."""
     rows = (
+        *verdict_rows(metrics.videos, metrics.stability, drift),
         *_warping_rows(metrics),
         *_popping_rows(metrics),
         *_temporal_rows(metrics),
@@ -57,8 +63,15 @@ def summarise(
     frames = len(metrics.curves["e_warp"]["source"]) + 1
     pairs = max(1, metrics.pairs)
     visible = metrics.sums["visible"] / pairs
-    hotspots = {"popping": metrics.meter.popping[-1].worst, "lag": metrics.meter.lag[-1].worst}
-    return FlickerReport(
+    worst = {
+        "flicker": metrics.stability.worst_flicker,
+        "drift": drift.tallies[-1].worst,
+        "trailing": metrics.stability.worst_trailing,
+        "popping": metrics.meter.popping[-1].worst,
+        "lag": metrics.meter.lag[-1].worst,
+    }
+    hotspots = {name: hotspot for name, hotspot in worst.items() if hotspot}
+    report = FlickerReport(
         source=paths["source"],
         styled=paths["output"],
         per_frame=paths.get("per_frame"),
@@ -79,13 +92,36 @@ def summarise(
         heat=tuple(map(tuple, (metrics.sums["heat"] / pairs).tolist())),
         warnings=tuple(_warnings(rows, metrics, reader, visible)),
         seconds=seconds,
-        hotspots={name: hotspot for name, hotspot in hotspots.items() if hotspot},
+        hotspots=hotspots,
         pairs=metrics.pairs,
         quick=metrics.quick,
-        hotspot_times_s={name: metrics.times_s[one.frame] for name, one in hotspots.items() if one},
+        hotspot_times_s={
+            name: drift.worst_time_s if name == "drift" else metrics.times_s[one.frame]
+            for name, one in hotspots.items()
+        },
         changed_pixels=tuple(metrics.changed_pixels.get(index, 0) for index in range(1, frames)),
-        fault=sync.find_fault(frames),
+        fault=sync.find_fault(frames, reader.surplus),
     )
+    return add_verdict(report)
+
+
+def verdict_rows(videos: Sequence[str], stability: StabilityMeter, drift: DriftMeter) -> Iterator[Row]:
+    """Yield the figures on which the verdict rests."""
+
+    def row(
+        key: str, label: str, values: Sequence[float | None], missing: str, digits: int, scale: int = 100
+    ) -> Row:
+        by_video = dict(zip(videos, values, strict=True))
+        return Row(
+            key, label, "lower", by_video, missing if values[-1] is None else "", digits=digits, scale=scale
+        )
+
+    means = [one.mean if one.tested else None for one in drift.tallies]
+    peaks = [one.peak if one.tested else None for one in drift.tallies]
+    yield row("flicker", "flicker ratio", stability.flicker, _TOO_SHORT, digits=2, scale=1)
+    yield row("drift", "drift, %", means, _NO_DRIFT, digits=2)
+    yield row("drift_worst", "drift at the worst place, % of its area", peaks, _NO_DRIFT, digits=1)
+    yield row("trailing", "trailing, %", stability.trailing, TOO_FEW_CHANGES, digits=1)
 
 
 def _warping_rows(metrics: MetricAccumulator) -> list[Row]:
@@ -137,7 +173,7 @@ def _contrast_gain(metrics: MetricAccumulator) -> float:
 
 
 def _popping_rows(metrics: MetricAccumulator) -> Iterator[Row]:
-    note = "" if metrics.pairs else "n/a (too short)"
+    note = "" if metrics.pairs else _TOO_SHORT
     percent = partial(Row, note=note, scale=100)
     for key, tallies in ("popping", metrics.meter.popping), ("lag", metrics.meter.lag):
         measured = list(zip(metrics.videos, tallies, strict=True)) if metrics.pairs else []
@@ -210,6 +246,7 @@ def _fidelity_rows(metrics: MetricAccumulator) -> list[Row]:
 def _warnings(
     rows: Sequence[Row], metrics: MetricAccumulator, reader: LockstepReader, visible: float
 ) -> Iterator[str]:
+    yield from reader.notes
     if len(set(reader.original_sizes)) > 1:
         *sizes, common = (f"{width}×{height}" for height, width in (*reader.original_sizes, reader.size))
         yield f"the videos differ in size ({', '.join(sizes)}), so they were measured at {common}"
@@ -236,7 +273,7 @@ def _means(curves: Mapping[str, Curve], trim: int = 0) -> dict[str, float | None
 
 
 def _length_note(values: Mapping[str, float | None]) -> str:
-    return "n/a (too short)" if values["output"] is None else ""
+    return _TOO_SHORT if values["output"] is None else ""
 
 
 def _add(first: float | None, second: float | None) -> float | None:

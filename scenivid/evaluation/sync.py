@@ -68,7 +68,8 @@ class SyncFault:
         """Return one sentence, for a video of this many frames."""
         if self.kind == "out_of_step":
             amount = f"{count_noun(abs(self.offset), 'frame')} {'late' if self.offset > 0 else 'early'}"
-            return f"The result is out of step with the source: it runs {amount}."
+            since = f" from frame {self.first} on" if self.first else ""
+            return f"The result is out of step with the source: it runs {amount}{since}."
         when = (
             "" if (self.first, self.last) == (0, frames - 1) else f" from frame {self.first} to {self.last}"
         )
@@ -112,35 +113,44 @@ class SyncChecker:
                     earlier.similarities[-offset] = earlier.output.similarity_to(source)
             yield frame_set
 
-    def find_fault(self, frames: int) -> SyncFault | None:
-        """Return the main fault of a video of this many frames, if it has one."""
+    def find_fault(self, frames: int, surplus: int = 0) -> SyncFault | None:
+        """Return the main fault of a video of this many frames, if it has one.
+
+        Args:
+            surplus: see `LockstepReader`. That many frames may have been added or lost on the way.
+        """
         stall = self._find_blank(frames) or self._find_freeze(frames)
-        shift = self._find_offset(frames)
+        shift = self._find_offset(frames, surplus)
         # A shifted video is padded with blank or repeated frames.
         if stall and shift and stall.last - stall.first < abs(shift.offset) + _MIN_FRAMES:
             return shift
         return stall or shift
 
-    def _find_offset(self, frames: int) -> SyncFault | None:
+    def _find_offset(self, frames: int, surplus: int) -> SyncFault | None:
         """Let the frames vote. In a pan, a displaced drawing seems late too, but by a varying amount."""
         similarities = np.stack([one.similarities for one in self._samples])
         gains = similarities - similarities[:, :1]
         best = np.nanmax(gains, 1)
         # Repeated frames have no weight: in animation on twos, they are late by design.
         changes = np.array([one.change for one in self._samples])
-        support: dict[int, float] = {}
+        support: dict[SyncFault, float] = {}
         for offset in range(1 - _MAX_OFFSET, _MAX_OFFSET):
             voters = (changes > 0) & np.isfinite(gains[:, [offset - 1, offset, offset + 1]]).all(1)
+            first = 0
+            if offset * surplus > 0 and abs(offset) <= abs(surplus):
+                # Only the frames after the loss vote: those from where the most votes are in favour.
+                votes = voters * np.where(gains[:, offset] > _TIE * best, changes, -changes)
+                start = int(np.cumsum(votes[::-1])[::-1].argmax())
+                voters[:start] = False
+                first = self._samples[start].index if start else 0
             weights, gain = changes[voters], gains[voters, offset]
             agrees = gain > _TIE * best[voters]
             if agrees.sum() < _MIN_FRAMES or weights @ agrees < _MIN_AGREEMENT * weights.sum():
                 continue
             mismatch = weights @ (1 - similarities[voters, 0]) + _EPSILON
             if weights @ gain / mismatch >= max(_MIN_GAIN, _MIN_EVIDENCE / agrees.sum()):
-                support[offset] = weights @ agrees
-        if not support:
-            return None
-        return SyncFault("out_of_step", 0, frames - 1, max(support, key=support.__getitem__))
+                support[SyncFault("out_of_step", first, frames - 1, offset)] = weights @ agrees
+        return max(support, key=support.__getitem__, default=None)
 
     def _find_blank(self, frames: int) -> SyncFault | None:
         usual = median([one.source_contrast for one in self._samples if not one.is_blank] or [0.0])

@@ -1,16 +1,18 @@
-"""Puts a flicker measurement into sentences, for the terminal, the report page and the web UI."""
+"""Judges a flicker measurement, in sentences for the terminal, the report page and the web UI."""
 
 from __future__ import annotations
 
-from scenivid.evaluation.results import FlickerReport
-from scenivid.evaluation.summary import SHARPNESS_FLOOR
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
 
-_AS_STABLE = 1.1
-"""Warping error, relative to the source's, up to which a result is as stable."""
-_NEARLY_STABLE = 2.0
-"""Warping error, relative to the source's, up to which a result is nearly as stable."""
-_INVISIBLE = 1 / 255**2
-"""The square of one 8-bit level. A smaller warping error is invisible, whatever the source's is."""
+from scenivid.evaluation.results import FlickerReport
+from scenivid.evaluation.stability import FLICKER_LIMIT
+
+LIMITS = {"flicker": FLICKER_LIMIT, "drift": 0.01, "drift_worst": 0.4, "trailing": 0.2}
+"""Each lies near the geometric mean of the worst stable and the weakest plainly unstable control of
+eval/controls.py on twelve clips. Never fit them to a style."""
+SHARPNESS_FLOOR = 0.97
+"""Sharpness, relative to the per-frame result, below which the flicker metrics flatter the output."""
 _PLACES = (
     ("top left", "top", "top right"),
     ("left", "centre", "right"),
@@ -18,87 +20,99 @@ _PLACES = (
 )
 
 
-def describe_flicker(report: FlickerReport) -> str:
-    """Return one sentence that rates the output's flicker, relative to the source, and its sharpness."""
-    if report.fault:
-        return report.fault.describe(report.frames)
-    stable, first = _rate_stability(report)
-    if (sharpness := _rate_sharpness(report)) is None:
-        return f"The result {first}."
-    sharp, second = sharpness
-    return f"The result {first}, {'and' if stable == sharp else 'but'} {'' if stable else 'it is '}{second}."
+@dataclass(frozen=True)
+class _Instability:
+    keys: tuple[str, ...]
+    """The figures that reveal it. The first also names its hotspot."""
+    meaning: str
+    """Explains the figures, which replace their keys."""
 
 
-def list_findings(report: FlickerReport) -> list[str]:
-    """Say how stable the output is, what that has cost, and where its worst moment is; or else its fault."""
-    if report.fault:
-        is_offset = report.fault.kind == "out_of_step"
-        remedy = "Trim both videos to the same frames" if is_offset else "Check the file, or render it again"
-        return [describe_flicker(report), f"{remedy}; the figures below say little about its flicker."]
-    if not report.pairs:
-        return ["No flicker was measured, because every pair of frames spans a scene cut."]
-    output, source = (report.value("popping", video) for video in ("output", "source"))
-    popping = f"{output:.2%} of its pixels pop, or change abruptly ({source:.2%} in the source)"
-    return [
-        f"The result {_rate_stability(report)[1]}, and {popping}.",
-        _describe_cost(report),
-        _describe_worst_moment(report),
-    ]
+_INSTABILITIES = {
+    "flickers": _Instability(
+        ("flicker",), "From frame to frame, it changes {flicker:.1f} times as much as the source explains."
+    ),
+    "drifts": _Instability(
+        ("drift", "drift_worst"),
+        "Where the source stays the same, {drift:.1%} of the result looks different a second later, and "
+        "{drift_worst:.0%} of the worst place.",
+    ),
+    "lags": _Instability(("trailing",), "It trails behind {trailing:.0%} of the source's changes."),
+}
 
 
-def advise(report: FlickerReport) -> str | None:
-    """Return what to do next if the output is less stable than its source."""
-    is_stable, _ = _rate_stability(report)
-    if is_stable or report.fault:
-        return None
-    return (
-        "outlines raise the warping error, so judge line art such as scene, ink and anime by popping; "
-        "`stylize --consistency 1` filters most, and --report FOLDER here shows the worst places"
+def find_instabilities(figures: Mapping[str, float | None]) -> tuple[str, ...]:
+    """Return those of 'flickers', 'drifts' and 'lags' for which a figure exceeds its limit."""
+    exceeded = {key for key, limit in LIMITS.items() if (figures[key] or 0) > limit}
+    return tuple(
+        name for name, instability in _INSTABILITIES.items() if exceeded.intersection(instability.keys)
     )
 
 
-def _describe_cost(report: FlickerReport) -> str:
-    rating = _rate_sharpness(report)
-    if "lag" not in report.measured_rows:
-        sharpness = f"It is {rating[1]}. " if rating else ""
-        return f"{sharpness}Too few pixels of the source change to measure the mean lag."
-    sharpness = f"is {rating[1]}, and " if rating else ""
-    return f"It {sharpness}lags behind {report.value('lag'):.1%} of the source's large changes."
-
-
-def _describe_worst_moment(report: FlickerReport) -> str:
-    moment = "measured moment" if report.quick else "moment"
-    if not report.hotspots:
-        return f"No {moment} pops more than the source, or lags behind it."
-    name, spot = max(report.hotspots.items(), key=lambda item: item[1].share)
-    place = _PLACES[3 * spot.y // report.height][3 * spot.x // report.width]
-    when = f"{report.hotspot_times_s[name]:.2f} s (frame {spot.frame})"
-    return f"The worst {moment} is at {when}, with {spot.share:.0%} {name} at the {place}."
-
-
-def _rate_stability(report: FlickerReport) -> tuple[bool, str]:
-    error, source = report.value("e_warp") or 0.0, report.value("e_warp", "source") or 0.0
-    stable = error <= max(_AS_STABLE * source, _INVISIBLE)
-    if source >= _INVISIBLE and error < source / _AS_STABLE:
-        rating = f"is more stable than the source ({error / source:.2f} times its warping error)"
-    elif stable:
-        rating = "is as stable as the source"
-    elif source < _INVISIBLE:
-        rating = "flickers where the source doesn't"
-    elif error <= _NEARLY_STABLE * source:
-        rating = f"is a little less stable than the source ({error / source:.1f} times its warping error)"
+def add_verdict(report: FlickerReport) -> FlickerReport:
+    """Return the report with its `verdict` and `instabilities`."""
+    if report.fault:
+        return replace(report, verdict=report.fault.describe(report.frames))
+    figures = _read_figures(report)
+    if found := find_instabilities(figures):
+        rating = " and ".join(
+            f"{name} (most {_locate(report, _INSTABILITIES[name].keys[0])})" for name in found
+        )
+    elif figures["flicker"] is None:
+        rating = "can't be judged: that needs three consecutive frames of one shot"
+    elif figures["drift"] is None:
+        rating = "is stable from frame to frame; its shots are too short or too fast to show slow changes"
     else:
-        rating = f"flickers: {error / source:.1f} times the source's warping error"
-    return stable, rating
+        rating = "is stable"
+    return replace(report, verdict=f"The result {rating}.", instabilities=found)
 
 
-def _rate_sharpness(report: FlickerReport) -> tuple[bool, str] | None:
-    if (sharpness := report.value("sharpness_ratio")) is None:
+def list_findings(report: FlickerReport) -> list[str]:
+    """Return the verdict, the explanation of each fault, and a rating of the sharpness."""
+    if report.fault:
+        is_offset = report.fault.kind == "out_of_step"
+        remedy = "Trim both videos to the same frames" if is_offset else "Check the file, or render it again"
+        return [report.verdict, f"{remedy}; the figures below say little about its flicker."]
+    reasons = [
+        _INSTABILITIES[name].meaning.format_map(_read_figures(report)) for name in report.instabilities
+    ]
+    return [report.verdict, *reasons, *_rate_sharpness(report)]
+
+
+def advise(report: FlickerReport) -> str | None:
+    """Return what to do next if the output is unstable."""
+    if not report.instabilities:
         return None
+    remedy = (
+        "a lower --consistency lags less"
+        if "lags" in report.instabilities
+        else "--consistency 1 is the steadiest"
+    )
+    return f"--report FOLDER shows the worst places; in `stylize` and `deflicker`, {remedy}"
+
+
+def describe_limit(report: FlickerReport, key: str) -> str:
+    """Return a figure's limit in the unit of its row; empty if the verdict doesn't use it."""
+    return f"{LIMITS[key] * report.measured_rows[key].scale:g}" if key in LIMITS else ""
+
+
+def _read_figures(report: FlickerReport) -> dict[str, float | None]:
+    return {key: report.value(key) for key in LIMITS}
+
+
+def _locate(report: FlickerReport, key: str) -> str:
+    spot = report.hotspots[key]
+    place = _PLACES[3 * spot.y // report.height][3 * spot.x // report.width]
+    return f"at the {place}, at {report.hotspot_times_s[key]:.2f} s"
+
+
+def _rate_sharpness(report: FlickerReport) -> list[str]:
+    if (sharpness := report.value("sharpness_ratio")) is None:
+        return []
     reference = "the same style frame by frame" if report.per_frame else "the source"
     hint = "" if report.per_frame else "; --per-frame distinguishes stylization from blur"
     if sharpness > 1 / SHARPNESS_FLOOR:
-        return True, f"sharper than {reference} ({sharpness:.0%})"
+        return [f"It is sharper than {reference} ({sharpness:.0%})."]
     if sharpness >= SHARPNESS_FLOOR:
-        return True, f"as sharp as {reference}"
-    return False, f"less sharp than {reference} ({sharpness:.0%}{hint})"
+        return [f"It is as sharp as {reference}."]
+    return [f"It is less sharp than {reference} ({sharpness:.0%}{hint})."]

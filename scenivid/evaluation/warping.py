@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 
 from scenivid.imaging.planes import Grey, Plane
 from scenivid.jit.kernels import clamp, helper, kernel, lerp
+from scenivid.pixels import Bitmap
 
 Frames = NDArray[np.float32]
 """RGB in [0, 1], [N, 3, H, W]."""
@@ -81,6 +82,19 @@ def warp_error(first: Frames, second: Frames, pair: PairFlow, norm: Norm = "squa
 def to_flow(flow: Any) -> Flow:
     """Convert an estimator's result, an array or a CPU tensor, [1, 2, H, W], to `Flow`."""
     return np.ascontiguousarray(np.moveaxis(np.asarray(flow, np.float32)[0], 0, 2))
+
+
+def resize_flow(flow: Flow, size: tuple[int, ...]) -> Flow:
+    """Return a flow at another height and width, in its new pixels."""
+    if flow.shape[:2] == size:
+        return flow
+    scales = np.divide(size, flow.shape[:2])[::-1]
+    return np.asarray(cv2.transform(cv2.resize(flow, size[::-1]), np.diag(scales)), np.float32)
+
+
+def to_bitmap(frame: Frames) -> Bitmap:
+    """Convert one frame, [3, H, W], to uint8, [H, W, 3]."""
+    return np.asarray(cv2.merge([cv2.convertScaleAbs(plane, alpha=255) for plane in frame]), np.uint8)
 
 
 def _floats(array: NDArray[Any]) -> Plane:

@@ -17,7 +17,7 @@ from scenivid.cli import main
 from scenivid.errors import ConfigError, DataError
 from scenivid.evaluation.accumulator import MetricNetworks
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
-from scenivid.evaluation.verdict import describe_flicker
+from scenivid.evaluation.verdict import list_findings
 from scenivid.motion.dis import Dis
 
 QUICK = FlickerSettings(device="cpu", perceptual=False)
@@ -136,7 +136,7 @@ def test_json_is_strict_and_carries_every_metric(tmp_path: Path, monkeypatch: py
 
 
 def test_a_part_is_measured_from_the_command_line(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    source, part = save(tmp_path / "a", panning(6)), save(tmp_path / "b", panning(6)[2:5])
+    source, part = save(tmp_path / "a", panning(14)), save(tmp_path / "b", panning(14)[2:5])
     words = ["eval", "flicker", "--source", str(source), "--styled", str(part), "--json", "--device", "cpu"]
     with pytest.raises(SystemExit, match="0"):
         main([*words, "--start", "0.08", "--duration", "0.125"])
@@ -188,11 +188,11 @@ def test_any_other_number_of_videos_is_a_usage_error(
 
 
 def test_videos_that_do_not_fit_are_refused_in_one_line(tmp_path: Path) -> None:
-    a, short = save(tmp_path / "a", panning(5)), save(tmp_path / "b", panning(4))
+    a, short = save(tmp_path / "a", panning(13)), save(tmp_path / "b", panning(4))
     with pytest.raises(DataError, match="ends after 4 frames"):
         evaluate_flicker(a, short, None, QUICK)
-    other = save(tmp_path / "c", panning(5, width=66))
-    with pytest.raises(DataError, match="66×48"):
+    other = save(tmp_path / "c", panning(5, width=72))
+    with pytest.raises(DataError, match="72x48"):
         evaluate_flicker(a, other, None, QUICK)
     tiny = save(tmp_path / "d", panning(5, height=16, width=16))
     with pytest.raises(DataError, match="too small"):
@@ -205,9 +205,9 @@ def test_videos_that_do_not_fit_are_refused_in_one_line(tmp_path: Path) -> None:
 
 
 def test_lengths_are_compared_before_anything_is_measured(tmp_path: Path) -> None:
-    source, short = save(tmp_path / "a", panning(6)), save(tmp_path / "b", panning(4))
+    source, short = save(tmp_path / "a", panning(13)), save(tmp_path / "b", panning(4))
     told: list[int] = []
-    with pytest.raises(DataError, match=r"ends after 4 frames but .* has 6"):
+    with pytest.raises(DataError, match=r"ends after 4 frames but .* has 13"):
         evaluate_flicker(source, short, None, QUICK, lambda done, total: told.append(done))
     assert not told
     first = FlickerSettings(device="cpu", perceptual=False, max_frames=4)
@@ -218,13 +218,13 @@ def test_the_summary_says_whether_the_result_is_stable_and_sharp(tmp_path: Path)
     source = panning(6)
     a, flickering = save(tmp_path / "a", source), save(tmp_path / "b", _flickering(source))
     blurred = save(tmp_path / "c", torch.nn.functional.avg_pool2d(source, 7, 1, 3))
-    assert describe_flicker(evaluate_flicker(a, a, a, QUICK)) == (
-        "The result is as stable as the source, and as sharp as the same style frame by frame."
-    )
-    assert "The result flickers" in describe_flicker(evaluate_flicker(a, flickering, None, QUICK))
-    assert "more stable than the source (0." in describe_flicker(evaluate_flicker(flickering, a, None, QUICK))
-    assert "less sharp than the source" in describe_flicker(evaluate_flicker(a, blurred, None, QUICK))
-    assert "sharper than the source" in describe_flicker(evaluate_flicker(blurred, a, None, QUICK))
+    verdict, sharpness = list_findings(evaluate_flicker(a, a, a, QUICK))
+    assert verdict.startswith("The result is stable from frame to frame; its shots are too short")
+    assert sharpness == "It is as sharp as the same style frame by frame."
+    assert "The result flickers" in evaluate_flicker(a, flickering, None, QUICK).verdict
+    assert "is stable" in evaluate_flicker(flickering, a, None, QUICK).verdict
+    assert "less sharp than the source" in list_findings(evaluate_flicker(a, blurred, None, QUICK))[-1]
+    assert "sharper than the source" in list_findings(evaluate_flicker(blurred, a, None, QUICK))[-1]
 
 
 def test_limits_start_and_size_are_applied(tmp_path: Path) -> None:

@@ -132,7 +132,12 @@ def test_the_command_reports_a_late_digit_as_lag_and_then_as_popping(tmp_path, c
         main(words)
     printed = capsys.readouterr()
     data = json.loads(printed.out)
-    assert {name: spot["frame"] for name, spot in data["hotspots"].items()} == {"lag": 3, "popping": 5}
+    assert {name: spot["frame"] for name, spot in data["hotspots"].items()} == {
+        "lag": 3,
+        "trailing": 3,
+        "popping": 5,
+        "flicker": 5,
+    }
     assert data["lag"] > 0.9 and data["lag_worst"] == data["hotspots"]["lag"]["share"]
     assert data["curves"]["popping"]["output"][-1] > data["popping"] > 0
     page = (tmp_path / "flicker.html").read_text("utf-8")

@@ -65,17 +65,15 @@ def test_the_pairs_cover_the_video_and_every_phase_of_a_cycle(frames):
     assert len(set(starts % 4)) == min(4, frames - 1)
 
 
-def test_the_command_begins_with_three_findings_and_has_no_empty_column(videos, capsys, tmp_path):
+def test_the_command_begins_with_the_verdict_and_has_no_empty_column(videos, capsys, tmp_path):
     with pytest.raises(SystemExit, match="0"):
         main(["eval", "flicker", *videos, "--quick", "--json", "--device=cpu", f"--report={tmp_path}"])
     printed = capsys.readouterr()
-    stability, cost, worst, *rest = (
-        one for one in printed.err.splitlines() if not one.startswith("measuring")
-    )
-    assert "pixels pop" in stability
-    assert "sharp" in cost and "Too few pixels" in cost
-    assert "0.25 s (frame 6)" in worst and "top left" in worst
-    assert "per-frame" not in "".join(rest)
+    verdict, reason, *rest = (one for one in printed.err.splitlines() if not one.startswith("measuring"))
+    assert verdict.endswith(json.loads(printed.out)["verdict"])
+    assert "flickers (most at the top left, at 0.2" in verdict
+    assert "as much as the source explains" in reason
+    assert " per-frame" not in "".join(rest)
     assert f"{json.loads(printed.out)['pairs']} of {FRAMES - 1} pairs" in "".join(rest)
 
 

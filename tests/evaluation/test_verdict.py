@@ -14,7 +14,7 @@ from scenivid.evaluation import flicker
 from scenivid.evaluation.lockstep import FrameSet
 from scenivid.evaluation.report import write_report
 from scenivid.evaluation.sync import SyncChecker
-from scenivid.evaluation.verdict import advise, describe_flicker, list_findings
+from scenivid.evaluation.verdict import advise, list_findings
 
 FRAMES = 30
 TIMES = np.arange(FRAMES)
@@ -80,7 +80,7 @@ def test_a_sample_finds_an_offset_and_every_verdict_begins_with_it(tmp_path, mon
     monkeypatch.setattr(flicker, "_QUICK_PAIRS", (2, 2))
     report = measure(tmp_path, SOURCE[3:15], STYLED[:12])
     verdict = "The result is out of step with the source: it runs 3 frames late."
-    assert list_findings(report)[0] == describe_flicker(report) == verdict
+    assert list_findings(report)[0] == report.verdict == verdict
     assert advise(report) is None
     assert report.to_dict()["fault"] == {"kind": "out_of_step", "first": 0, "last": 11, "offset": 3}
     page = write_report(report, tmp_path).read_text("utf-8")
@@ -116,5 +116,5 @@ def test_lag_is_shown_only_if_enough_pixels_change(tmp_path, side, lag):
     assert report.to_dict()["lag"] == pytest.approx(lag, abs=0.05)
     page = unescape(write_report(report, tmp_path).read_text("utf-8"))
     assert all(line in page for line in list_findings(report))
-    for text in "large changes", "are not followed", "<td>lag, %", "<h3>Lag":
+    for text in "<td>lag, %", "<h3>Lag":
         assert (text in page) == bool(lag)

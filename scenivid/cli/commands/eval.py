@@ -69,7 +69,7 @@ _HEADINGS = {
 @click.option(
     "--quick",
     is_flag=True,
-    help="Measure only E_warp, popping, lag and sharpness, on a sample of the frames.",
+    help="Measure only the verdict and the main figures, on a sample of the frames.",
 )
 @click.option("--long-side", type=click.IntRange(64), help="Downscale frames to this size before measuring.")
 @setting_option("device")
@@ -105,12 +105,14 @@ def flicker(
 
 
 def _print_flicker(result: FlickerReport) -> None:
-    from scenivid.evaluation.verdict import advise, list_findings
+    from scenivid.evaluation.verdict import advise, describe_limit, list_findings
 
     for line in list_findings(result):
         terminal.say(line, "verdict")
-    rows = replace(result, rows=tuple(result.measured_rows.values())).table()
-    titles = "metric", "source", "per-frame", "output", "better"
+    measured = sorted(result.measured_rows.values(), key=lambda row: row.guard)
+    table = replace(result, rows=tuple(measured)).table()
+    rows = [(*cells, describe_limit(result, row.key)) for row, cells in zip(measured, table, strict=True)]
+    titles = "metric", "source", "per-frame", "output", "better", "limit"
     shown = itemgetter(*(n for n, title in enumerate(titles) if result.per_frame or title != "per-frame"))
     terminal.table(shown(titles), list(map(shown, rows)), err=True)
     for name, hotspot in result.hotspots.items():

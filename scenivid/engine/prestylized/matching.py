@@ -68,6 +68,8 @@ class FrameMatch:
     """For each source frame, whether its stylized frame differs from that of the previous one."""
     notes: tuple[str, ...]
     """Messages for the user about repeated and dropped frames."""
+    by_time: bool
+    """Whether frames were matched by their times, and not by their order."""
 
 
 def match_frames(source: FrameTimes, first: int, stop: int, stylized: FrameTimes) -> FrameMatch:
@@ -104,7 +106,9 @@ def match_frames(source: FrameTimes, first: int, stop: int, stylized: FrameTimes
         notes.append(f"{stylized.name} is assumed to cover only the requested part")
     reaches_end = stop == len(source.seconds) or covered is trimmed
     notes += _describe(indices, past_end, covered, stylized, by_time, reaches_end)
-    return FrameMatch(first, indices.astype(np.int64), np.diff(indices, prepend=-1) > 0, tuple(notes))
+    return FrameMatch(
+        first, indices.astype(np.int64), np.diff(indices, prepend=-1) > 0, tuple(notes), by_time
+    )
 
 
 def _match_times(stylized: NDArray[np.float64], targets: NDArray[np.float64]) -> NDArray[np.int64]:

@@ -24,7 +24,7 @@ from scenivid.video.sequences import sequence_positions
 from scenivid.video.tonemap import as_sdr
 from scenivid.video.writing.writer import is_standard_output
 
-_MAX_STEP = 16
+MAX_STEP = 16
 """In a numbered image sequence with gaps, at least one frame in this many must be stylized."""
 _MAX_STRETCH = 0.08
 """Relative difference in aspect ratio above which a video is refused."""
@@ -48,9 +48,9 @@ class PrestylizedReader:
         try:
             reader = self._video.reader
             self.notes = [f"{path.name}: {note}" for note in reader.notes]
-            self.notes += _check_aspect_ratio(path, reader.info, source.info)
+            self.notes += check_aspect_ratio(path, reader.info, source.info)
             source_times = frame_times(source)
-            times = frame_times(reader, stylized.rate_hz, _MAX_STEP)
+            times = frame_times(reader, stylized.rate_hz, MAX_STEP)
             self._match = None
             if source_times is not None and times is not None:
                 first, stop = source_times.frame_range(settings.start, settings.duration)
@@ -165,7 +165,7 @@ def to_sdr_image(clip: Clip, info: VideoInfo, size: tuple[int, int]) -> PlanarIm
     return image
 
 
-def _check_aspect_ratio(path: Path, stylized: VideoInfo, source: VideoInfo) -> list[str]:
+def check_aspect_ratio(path: Path, stylized: VideoInfo, source: VideoInfo) -> list[str]:
     """Return a note if the stylized video must be stretched a little, and raise `InputError` if too much.
 
     It may match the source either as stored or as displayed.

@@ -67,7 +67,7 @@ def send_event(event: str, **values: Any) -> None:
 def _flicker(values: Mapping[str, Any], meter: Meter) -> None:
     """Measure the flicker of a job's result and of its source, and write flicker.json."""
     from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
-    from scenivid.evaluation.verdict import describe_flicker
+    from scenivid.evaluation.verdict import describe_limit
 
     settings = FlickerSettings(
         device=values["device"],
@@ -80,13 +80,13 @@ def _flicker(values: Mapping[str, Any], meter: Meter) -> None:
     report = evaluate_flicker(Path(values["source"]), Path(values["result"]), None, settings, progress)
     meter.end()
     rows = [
-        {"key": row.key, "label": row.label, "better": row.better,
+        {"key": row.key, "label": row.label, "better": row.better, "limit": describe_limit(report, row.key),
          "source": row.shown("source"), "output": row.shown("output", row.note)}
         for row in report.measured_rows.values()
     ]  # fmt: skip
     figures = {row.key: row.values.get("output") for row in report.rows}
     summary = {
-        "frames": report.frames, "verdict": describe_flicker(report), "rows": rows, "figures": figures,
+        "frames": report.frames, "verdict": report.verdict, "rows": rows, "figures": figures,
         "warnings": list(report.warnings),
     }  # fmt: skip
     atomic.write_file(Path(values["folder"]) / "flicker.json", json.dumps(summary))

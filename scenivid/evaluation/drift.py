@@ -1,0 +1,162 @@
+"""Drift: pixels that look different about a second later, although the source doesn't.
+
+The source's flow is chained over a few samples a second. docs/metrics.md has the definition.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import reduce
+
+import cv2
+import numpy as np
+
+from scenivid.evaluation.hotspots import Mask, local_share, update_hotspot
+from scenivid.evaluation.lockstep import FlowFunction, FrameSet
+from scenivid.evaluation.popping import LocalRange, Tally
+from scenivid.evaluation.stability import contrast_gains
+from scenivid.evaluation.warping import Flow, resize_flow
+from scenivid.imaging.planes import Grey, cv
+from scenivid.motion.sampler import displace
+from scenivid.pixels import Bitmap
+from scenivid.stages.analyse.cuts import CutDetector, thumbnail
+
+_SHORT_SIDE = 270
+_SAMPLE_RATE_HZ = 8
+"""Chaining more flows takes longer, and adds up more of their errors."""
+_CHAIN_SPACING = 3
+"""Samples from the start of one chain to that of the next, and the steps of the shortest chain."""
+_QUICK_SAMPLES = 48
+"""A quick run reads at most this many samples, or about six seconds."""
+_GRAIN_SIGMA = 0.8
+_SOURCE_WINDOW = (7, 7)
+_SAME_LEVELS = 6
+"""Mean difference in that window below which the source is unchanged."""
+_CHANGED_LEVELS = 12
+"""Levels outside its neighbourhood's range from which a result has changed, at the source's contrast."""
+_NEIGHBOURHOOD = 5
+_MIN_GAIN = 0.5
+"""In a result of less contrast, codec noise would count as drift."""
+_MIN_TESTED_SHARE = 0.02
+"""If less of a frame is unchanged, it matches by chance."""
+
+
+@dataclass(frozen=True, eq=False)
+class _Sample:
+    """The frames of V videos at the size at which they are compared."""
+
+    source: FrameSet
+    """Only the source, for the flow estimator."""
+    images: Sequence[Bitmap]
+    gains: Sequence[float]
+    full_size: tuple[int, ...]
+
+    @property
+    def size(self) -> tuple[int, ...]:
+        return self.images[0].shape[:2]
+
+    @classmethod
+    def from_frames(cls, frames: FrameSet) -> _Sample:
+        scale = min(1, _SHORT_SIDE / min(frames.reduced[0].shape[:2]))
+        images = [cv.resize(one, None, fx=scale, fy=scale) for one in frames.reduced]
+        source = replace(frames, frames=np.array([cv2.split(images[0])], np.float32) / np.float32(255))
+        smooth = [cv.GaussianBlur(one, (0, 0), _GRAIN_SIGMA) for one in images]
+        return cls(source, smooth, contrast_gains(frames), frames.frames.shape[2:])
+
+
+@dataclass(eq=False)
+class _Chain:
+    start: _Sample
+    flow: Flow
+    """From `start` to the latest sample."""
+    steps: int = 0
+
+
+class DriftMeter:
+    """Measures the drift of V videos, of which the first is the source. It keeps at most five samples."""
+
+    def __init__(self, videos: int, rate_hz: float, flow: FlowFunction) -> None:
+        self.tallies = [Tally() for _ in range(videos)]
+        self.worst_time_s = 0.0
+        """The time of the later frame of the last video's hotspot."""
+        self._flow = flow
+        self._stride = max(1, round(rate_hz / _SAMPLE_RATE_HZ))
+        self._steps = max(_CHAIN_SPACING, round(rate_hz / self._stride))
+
+    def choose_frames(self, length: int) -> set[int]:
+        """The frames for a quick run: all samples of a short video, or else evenly spread chains."""
+        samples = range(0, length, self._stride)
+        if len(samples) <= _QUICK_SAMPLES:
+            return set(samples)
+        span = self._steps + 1
+        starts = np.linspace(0, len(samples) - span, _QUICK_SAMPLES // span, dtype=int)
+        return {index for start in starts for index in samples[start : start + span]}
+
+    def watch(self, frame_sets: Iterable[FrameSet], chosen: set[int] | None = None) -> Iterator[FrameSet]:
+        """Measure the samples among the frames, or only the `chosen` ones, and pass all frames on."""
+        chains = deque[_Chain]()
+        detector = CutDetector()
+        latest = None
+        for frames in frame_sets:
+            if frames.index % self._stride == 0 and (chosen is None or frames.index in chosen):
+                sample = _Sample.from_frames(frames)
+                is_cut = detector.is_cut(thumbnail(np.moveaxis(frames.reduced[0], 2, 0)))
+                if latest and not is_cut and latest.source.index + self._stride == frames.index:
+                    self._extend(chains, latest, sample)
+                else:
+                    self._end_shot(chains, latest)
+                if not chains or chains[-1].steps == _CHAIN_SPACING:
+                    chains.append(_Chain(sample, np.zeros((*sample.size, 2), np.float32)))
+                latest = sample
+            yield frames
+        self._end_shot(chains, latest)
+
+    def _extend(self, chains: deque[_Chain], latest: _Sample, sample: _Sample) -> None:
+        if chains[0].steps == self._steps:
+            self._compare(chains.popleft(), latest)
+        step = resize_flow(self._flow(latest.source, sample.source), sample.size)
+        for chain in chains:
+            chain.flow += displace(step, chain.flow)
+            chain.steps += 1
+
+    def _end_shot(self, chains: deque[_Chain], latest: _Sample | None) -> None:
+        """Measure the longest chain, which covers the end of the shot, and drop the others."""
+        if latest and chains[0].steps >= _CHAIN_SPACING:
+            self._compare(chains[0], latest)
+        chains.clear()
+
+    def _compare(self, chain: _Chain, end: _Sample) -> None:
+        start = chain.start
+        warped = [displace(image, chain.flow) for image in end.images]
+        inside = displace(np.ones(end.size, np.uint8), chain.flow, cv2.INTER_NEAREST, cv2.BORDER_CONSTANT)
+        tested = _is_same(start.images[0], warped[0]) & (inside > 0)
+        if tested.mean() < _MIN_TESTED_SHARE:
+            return
+        # The chain wanders on a flat wall, and is dragged along by what passes it.
+        may_be_still = _is_same(start.images[0], end.images[0])
+        for video, tally in enumerate(self.tallies):
+            first, last = start.images[video], end.images[video]
+            limit = _CHANGED_LEVELS * max(_MIN_GAIN, min(start.gains[video], end.gains[video]))
+            is_still = may_be_still & (_distance(first, last) <= limit)
+            found = tested & ~is_still & (_distance(first, warped[video]) > limit)
+            tally.add(found, tested)
+            shown = (start.images[0], warped[0]), (first, warped[video])
+            worst = update_hotspot(tally.worst, end.source.index, local_share(found), found, shown)
+            if worst and worst is not tally.worst:
+                tally.worst = replace(
+                    worst.rescale(end.size, end.full_size), gap=end.source.index - start.source.index
+                )
+                if tally is self.tallies[-1]:
+                    self.worst_time_s = end.source.time_s
+
+
+def _is_same(first: Bitmap, second: Bitmap) -> Mask:
+    difference = reduce(np.maximum, cv2.split(cv2.absdiff(first, second)))
+    return np.asarray(cv2.boxFilter(difference, cv2.CV_32F, _SOURCE_WINDOW) < _SAME_LEVELS)
+
+
+def _distance(first: Bitmap, second: Bitmap) -> Grey:
+    one, other = (LocalRange.from_image(image, _NEIGHBOURHOOD) for image in (first, second))
+    return np.maximum(one.distance_to(other), other.distance_to(one))
