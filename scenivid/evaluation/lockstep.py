@@ -128,11 +128,13 @@ class LockstepReader:
         self.rate_hz = float(readers[0].info.rate_hz)
         """The rate of the frames that it yields."""
         self.surplus = 0
-        """Frames that the last video has left at the end, minus those that the source has left."""
+        """Frames that the last video has left at the end, minus the source's, if they are few."""
         if numbers is not None:
             self.rate_hz *= numbers.shape[1] / int(numbers[0, -1] + 1)
-            left = np.array([reader.frames for reader in readers]) - numbers[:, -1]
-            self.surplus = int(left[-1] - left[0])
+            totals = [reader.frames if window.start else reader.info.frames for reader in readers]
+            left = np.array([total or 0 for total in totals]) - numbers[:, -1]
+            surplus = int(left[-1] - left[0])
+            self.surplus = surplus if abs(surplus) <= MAX_MISSING_FRAMES else 0
 
     def __iter__(self) -> Iterator[FrameSet]:
         return self._read_pipes() if self.length is None else self.select(range(self.length))

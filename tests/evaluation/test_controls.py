@@ -1,6 +1,7 @@
 """`eval flicker` gives the right verdict on results whose truth is known, whatever their timing and size."""
 
 import tracemalloc
+from fractions import Fraction
 from html import unescape
 
 import av
@@ -28,9 +29,11 @@ def write(path, frames, rate_hz=12):
     return path
 
 
-def measure(folder, source, result, rate_hz=12, quick=True):
+def measure(folder, source, result, rate_hz=12, quick=True, **options):
     paths = write(folder / "in.mkv", source), write(folder / "out.mkv", result, rate_hz)
-    return evaluate_flicker(*paths, settings=FlickerSettings(device="cpu", perceptual=False, quick=quick))
+    return evaluate_flicker(
+        *paths, settings=FlickerSettings(device="cpu", perceptual=False, quick=quick, **options)
+    )
 
 
 def test_stable_and_plainly_unstable_controls_get_the_right_verdict():
@@ -92,8 +95,16 @@ def test_what_deflicker_accepts_is_measured_with_a_note(tmp_path, result, rate_h
     assert note in report.warnings[0]
 
 
-def test_frames_that_were_lost_on_the_way_are_out_of_step(tmp_path):
-    assert measure(tmp_path, PAN, PAN[:14] + PAN[16:]).fault == SyncFault("out_of_step", 14, 27, -2)
+def test_the_last_frame_of_an_excerpt_is_not_matched_with_the_end_of_the_result(tmp_path):
+    report = measure(tmp_path, PAN, PAN[::2], 6, duration=Fraction(13, 10))
+    assert (report.frames, report.value("flicker")) == (8, pytest.approx(1))
+
+
+@pytest.mark.parametrize("duration", [None, Fraction(23, 10)])
+def test_frames_that_were_lost_on_the_way_are_out_of_step(tmp_path, duration):
+    assert measure(tmp_path, PAN, PAN[:14] + PAN[16:], duration=duration).fault == SyncFault(
+        "out_of_step", 14, 27, -2
+    )
 
 
 def test_another_shape_is_refused(tmp_path):

@@ -93,7 +93,7 @@ def match_frames(source: FrameTimes, first: int, stop: int, stylized: FrameTimes
     offset = 0 if covered is trimmed else first
     if by_time:
         targets = trimmed.seconds + float(covered.seconds[offset])
-        indices = _match_times(stylized.seconds, targets)
+        indices = _match_times(stylized.seconds, covered.seconds)[offset : offset + len(targets)]
         past_end = targets > stylized.duration_s - _END_TOLERANCE_S
     else:
         targets = trimmed.positions + covered.positions[offset]
@@ -116,7 +116,7 @@ def _match_times(stylized: NDArray[np.float64], targets: NDArray[np.float64]) ->
     owner, nearest = _nearest_index(targets, stylized), _nearest_index(stylized, targets)
     order = np.arange(len(targets))
     previous = np.maximum(np.searchsorted(owner, order, "right") - 1, 0)
-    return np.where(owner[nearest] == order, nearest, previous)
+    return np.where(owner[nearest] == order, nearest, np.minimum(previous, nearest))
 
 
 def _nearest_index(sorted_times: NDArray[np.float64], queries: NDArray[np.float64]) -> NDArray[np.int64]:
