@@ -15,8 +15,9 @@ from scenivid.errors import ConfigError
 from scenivid.motion.handover import Handover
 from scenivid.perception.faces import accessories, eye_votes, placement
 from scenivid.perception.faces.expression import LOWERED_GAZE
+from scenivid.perception.faces.head import parser_view
 from scenivid.perception.faces.landmarks import mesh_view
-from scenivid.perception.people_parser import EYE, SHUT_EYE
+from scenivid.perception.people_parser import EYE, FACE, MOUTH, SHUT_EYE, SKIN
 
 LARGE = Actor(y=70, unit=55)
 MESHLESS = replace(LARGE, presence=-10)
@@ -95,6 +96,40 @@ def test_the_detector_must_be_sure_of_an_eye_in_the_same_place(
     monkeypatch.setattr(eye_votes, "detect_eyes", lambda *_: iter([detection]))
     rig(studio.scene(MESHLESS))
     assert count_eyes(rig) == eyes
+
+
+@pytest.mark.parametrize(("drop", "lips", "eyes"), [(0, 0, 2), (0, 0.5, 0), (0.8, 0, 0)])
+def test_no_eye_is_drawn_on_lips_or_near_the_chin_even_if_both_models_agree(
+    studio, monkeypatch, drop, lips, eyes
+):
+    def parser(rgb):
+        parts = studio.parser(rgb)
+        parts[EYE] = np.roll(parts[EYE], round(drop / parser_view(len(parts[EYE])).scale), 0)
+        parts[MOUTH] = lips * np.roll(parts[EYE], 3, 0)
+        return parts
+
+    centres = LARGE.face.eyes[:, 16] + (0, drop * LARGE.unit)
+
+    def creases(image):
+        for x, y in np.int32(centres):
+            image[y - 1 : y + 2, x - 5 : x + 6] = np.multiply(LARGE.skin, 255 * 0.15)
+        return image
+
+    monkeypatch.setattr(eye_votes, "detect_eyes", lambda *_: iter([(centres, 0.9)]))
+    (rig := FaceRig(parser, studio))(studio.scene(MESHLESS, retouch=creases))
+    assert count_eyes(rig) == eyes
+
+
+@pytest.mark.parametrize("has_eyes", [False, True])
+def test_a_face_amid_skin_or_fur_is_a_person_only_with_an_eye(studio, has_eyes):
+    def parser(rgb):
+        parts = studio.parser(rgb)
+        parts[SKIN] = 1 - parts[FACE]
+        return parts
+
+    studio.detects_eyes = has_eyes
+    (rig := FaceRig(parser, studio))(studio.scene(MESHLESS))
+    assert len(rig.people.persons) == has_eyes
 
 
 def test_a_head_becomes_doubtful_gradually_and_its_neighbour_does_not(rig, studio):

@@ -14,7 +14,18 @@ from scenivid.imaging.geometry import Array, curve, follow, invert, lerp, map_po
 from scenivid.imaging.trees import map_leaves
 from scenivid.perception.faces.face import EYE_CORNERS, OUTWARDS, Face
 from scenivid.perception.faces.head import COARSE_GRID, FINE, Head
-from scenivid.perception.people_parser import BROW, EYE, FACE, FACIAL_HAIR, GLASSES, HAIR, HAT, SHUT_EYE, SKIN
+from scenivid.perception.people_parser import (
+    BROW,
+    EYE,
+    FACE,
+    FACIAL_HAIR,
+    GLASSES,
+    HAIR,
+    HAT,
+    MOUTH,
+    SHUT_EYE,
+    SKIN,
+)
 
 # Windows, as the radii of ellipses.
 _OWN_EYES = (1.6, 1.3)  # around the middle of the face; beyond it, an eye is a neighbour's
@@ -43,6 +54,12 @@ _PERSISTENCE = 0.6  # the share of its last yaw that is then added, so that the 
 _MESH_SHARE = 0.5  # the same for the yaw of the lost mesh, which still knows the direction
 _SECOND_EYE = 0.35  # the least ratio of a second eye's probability to that of the first
 _SECOND_EYE_STAYS = 0.15  # the same once it is drawn
+
+_AROUND_EYE = (0.4, 0.35)  # a window that holds no mouth
+_LIPS = (0.15, 0.35)  # a ramp of the parser's probability of one there
+_LOW = (-0.15, -0.03)  # a ramp of an eye's offset below the middle of the face
+_NEAR_CHIN = (1.45, 1.2)  # and of the height of the face below it, which is usually 1.9
+_CHIN_REACH = 0.8  # to either side of the eye
 
 _SLACK = 0.02  # a change that is only noise
 _LEAP = (0.1, 0.25)  # a ramp to one that is followed at once, since an eye must never lie beside its place
@@ -100,7 +117,7 @@ class ParsedEyes:
 
     places: EyePlaces
     probabilities: Array
-    """That each eye shows, times its votes, [2]."""
+    """That each eye shows, times its votes and the plausibility of its place, [2]."""
     shut: float
     """The probability that they are closed."""
 
@@ -141,6 +158,7 @@ def find_eyes(head: Head, votes: Array, last: EyePlaces | None, had_both: bool) 
 
     yaw = _YAW_PER_OFFSET * (centres[:, 0].mean() - skull_x)
     probabilities = np.array([(blob * votes).max() for blob in blobs])
+    probabilities *= [_rate_place(head, facial, centre) for centre in centres]
     if len(blobs) == 1:
         yaw = _SINGLE_EYE_GAIN * yaw + _PERSISTENCE * (last.yaw if last else 0) + _MESH_SHARE * head.face.yaw
         probabilities = probabilities * (yaw >= 0, yaw < 0)
@@ -157,6 +175,20 @@ def find_eyes(head: Head, votes: Array, last: EyePlaces | None, had_both: bool) 
     weights = np.sum(blobs, 0)
     shut = (weights * head.plane(SHUT_EYE)).sum() / ((weights * eyes).sum() + 1e-6)
     return ParsedEyes(EyePlaces(centres, widths, _EYE_SIZE, np.array(brows), yaw), probabilities, float(shut))
+
+
+def _rate_place(head: Head, facial: Array, centre: Array) -> float:
+    """1 where the head can have an eye, and 0 where it has its mouth.
+
+    If hair hides the eyes of a profile, the parser and BlazeFace both take the cheek for a forehead and the
+    corner of a smile for an eye. Being low proves nothing alone, since the track may have slipped, and
+    neither does a short face, whose chin may be covered.
+    """
+    lips = (head.plane(MOUTH) * _window(centre, _AROUND_EYE)).max()
+    x, y = np.moveaxis(head.grid.points - centre, 2, 0)
+    below = (facial * (abs(x) < _CHIN_REACH) * (y > 0)).max(1).sum() / head.grid.unit
+    too_low = ramp(centre[1] - head.probes[:, 1].mean(), *_LOW) * ramp(below, *_NEAR_CHIN)
+    return 1 - max(ramp(lips, *_LIPS), too_low)
 
 
 def _window(centre: Array, radii: Array | tuple[float, float]) -> Array:

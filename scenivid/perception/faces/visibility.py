@@ -12,13 +12,13 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from scenivid.imaging.filters import ramp
-from scenivid.imaging.geometry import Array
+from scenivid.imaging.geometry import Array, ellipse
 from scenivid.perception.faces.eye_places import ParsedEyes
 from scenivid.perception.faces.face import LIPS, OUTWARDS
 from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import Head
 from scenivid.perception.faces.tracking import SEARCH_FRAMES, SMALLEST_UNIT, FaceTrack
-from scenivid.perception.people_parser import ANIMAL
+from scenivid.perception.people_parser import ANIMAL, FACE, SKIN
 
 # Ramps of a part's level. They are staggered, so that the two drawings of a feature are never both faint.
 _APPEARS = (0.0, 0.4)
@@ -38,6 +38,8 @@ _IN_FOCUS = 0.09  # the `Head.depth_of_eye` from which one is taken up; a blur h
 _BEHIND_LENSES = 0.3  # the `Head.lenses` from which an eye may show no depth
 
 _FEATURED = 0.015  # the least RMS of `Head.valleys` in a face; a profile has about 0.04
+_AROUND_FACE = ellipse((0, 0), 1.8, 1.8)  # probes around its middle, in head units
+_MOST_SKIN_AROUND = 0.45  # their share on skin; a neck and an ear make about 0.2
 
 _PRESENCE = (0.5, 4.5)  # the mesh model's logit
 _ADRIFT = 0.4  # the `FaceTrack.surprise` from which a lost mesh no longer lies on the face
@@ -141,7 +143,7 @@ def check_visibility(
     human = (head.at(head.visible, head.probes) - head.probability(ANIMAL, head.probes)).mean()
     found = min(ramp(human, *_HUMAN), ramp(track.unseen, *_UNSEEN), ramp(face.unit, *_SIZE))
     evidence = _rate_parsed_eyes(head, parsed, before) if parsed else _rate_mesh_eyes(head, before)
-    if parsed and not before.skin.on and max(evidence) < 1 and _is_blank(head):
+    if parsed and not before.skin.on and max(evidence) < 1 and (_is_blank(head) or _is_amid_skin(head)):
         found = 0.0
     skin = before.skin.follow(found, step)
     # A mesh is taken up only with an eye, because it can also fit a mouth to an ear.
@@ -198,6 +200,12 @@ def _rate_mesh_eyes(head: Head, before: Visibility) -> list[float]:
 def _is_blurred(head: Head, centres: Array) -> bool:
     """Whether no eye shows at these points. Any model guesses eyes on a blurred head."""
     return max(map(head.depth_of_eye, centres)) < _IN_FOCUS
+
+
+def _is_amid_skin(head: Head) -> bool:
+    """Whether the skin is too wide for a head. Both the detector and the parser can take fur for a face."""
+    around = head.probes.mean(0) + _AROUND_FACE
+    return bool((head.probability(FACE, around) + head.probability(SKIN, around)).mean() > _MOST_SKIN_AROUND)
 
 
 def _is_blank(head: Head) -> bool:
