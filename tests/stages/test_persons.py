@@ -15,7 +15,7 @@ from scenivid.anime.drawing.colours import Drawing
 from scenivid.anime.drawing.exposure import expose, meter
 from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
 from scenivid.anime.drawing.tone import set_levels
-from scenivid.anime.paints.matte import doubt_torsos
+from scenivid.anime.paints.matte import doubt_torsos, remove_skin
 from scenivid.anime.paints.painting import PaintMixer
 from scenivid.engine.memory_fallback import MemoryFallback
 from scenivid.imaging.colour import LUMA
@@ -56,6 +56,8 @@ class Figure:
     hand: tuple | None = None
     faces_camera: bool = True
     shirt: tuple = (0.2, 0.3, 0.6)
+    sofa: tuple | None = None
+    """The colour of a wide area beside the shirt, which the matte also takes for skin."""
 
     @property
     def skin(self):
@@ -95,6 +97,9 @@ class Shot:
         for one in figures:
             hand = one.skin if one.hand is None else one.hand
             shapes = (140, 64, one.shirt, 1), (48, 32, (0.15,) * 3, 3), (60, 23, one.skin, 2)
+            if one.sofa is not None:
+                sofa = np.s_[90:180, one.x + 30 : one.x + 140]
+                image[sofa], parts[sofa] = one.sofa, 2
             for y, radius, colour, part in (*shapes, (HAND_Y, 20, hand, 2)):
                 cv2.circle(image, (one.x, y), radius, tuple(colour), -1)
                 cv2.circle(parts, (one.x, y), radius, part, -1)
@@ -174,6 +179,22 @@ def test_a_stranger_who_faces_away_gets_nobody_elses_paint():
 def test_a_shirt_or_a_handrail_in_the_matte_does_not_become_skin(tone, colour):
     shot = Shot().film(Figure(tone=tone, shade=0.9, hand=colour))
     assert np.abs(shot.draw() - shot.draw(painted=False))[HAND_Y, 80].max() < 0.01
+
+
+@pytest.mark.parametrize("tone", [2, 5, 8])
+def test_a_dark_sofa_leaves_the_skin_of_the_matte_and_the_hand_stays(tone):
+    figure = Figure(tone=tone, shade=1)
+    shot = Shot()
+    for _ in range(3):
+        skin = shot.film(replace(figure, sofa=0.4 * figure.skin)).frame.mattes[0].skin
+        assert skin[:, 75:].max() < 0.1 and skin[[FACE_Y // 2, HAND_Y // 2], 40].min() > 0.99
+
+
+def test_a_neck_stays_skin_whatever_its_colour():
+    people = People((Person(0, HeadPlace(np.array([0.5, 0.2]), 8 / np.array([160, 96]))),))
+    ones = np.ones((96, 160), np.float32)
+    skin = remove_skin(Matte(ones, ones, ones, 0 * ones), people, ones).skin
+    assert (skin[36, 80], skin[36, 92]) == (1, 0)
 
 
 def test_the_paint_holds_while_a_person_walks_away_with_their_back_turned():

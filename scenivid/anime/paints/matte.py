@@ -22,8 +22,11 @@ _CERTAIN = (0.6, 0.95)
 _TORSO_BELOW = 5.6
 _TORSO_RADII = (3.2, 3.7)
 """A rounded rectangle below the middle of a face, in head units."""
-_TORSO_EDGE = (1.05, 0.85)
-"""In its radii."""
+_NECK_BELOW = 0.9
+_NECK_RADII = (1.1, 2.3)
+"""The same for the face with the neck, which may lie in a deep shadow."""
+_EDGE = (1.05, 0.85)
+"""In the radii of either."""
 _BROAD_SIGMA = 0.9
 _BROAD = (0.2, 0.38)
 """A blur in head units, and the skin that remains of an area that is broader than a hand."""
@@ -44,7 +47,7 @@ def doubt_torsos(matte: Matte, people: People, image: Plane) -> Matte:
     levels = np.log(image + np.float32(_FLARE))
     doubtful, dressed = np.zeros((2, *size), np.float32)
     for person in people.persons:
-        torso = person.presence * _shape_torso(person.place, size)
+        torso = person.presence * _shape_box(person.place, _TORSO_BELOW, _TORSO_RADII, size)
         broad = torso * ramps(fast_blur(skin, _BROAD_SIGMA * person.place.unit[1] * size[0]), *_BROAD)
         colour = np.average(levels, (1, 2), broad * skin + 1e-9, keepdims=True)
         matching = clothes * ramps(abs(levels - colour).max(0), *_SAME_COLOUR)
@@ -74,10 +77,17 @@ def add_faces(matte: Matte, people: People, size: tuple[int, int]) -> Matte:
     return Matte(subjects, everyone, skin, np.minimum(matte.hair, 1 - faces))
 
 
-def _shape_torso(head: HeadPlace, size: tuple[int, ...]) -> Plane:
-    middle = head.centre + head.unit * (0, _TORSO_BELOW)
+def remove_skin(matte: Matte, people: People, share: Plane) -> Matte:
+    """The matte without a share of its skin, [h, w], except on heads and necks."""
+    for person in people.persons:
+        share = share * (1 - person.presence * _shape_box(person.place, _NECK_BELOW, _NECK_RADII, matte.size))
+    return replace(matte, skin=matte.skin * (1 - share))
+
+
+def _shape_box(head: HeadPlace, below: float, radii: tuple[float, float], size: tuple[int, ...]) -> Plane:
+    middle = head.centre + head.unit * (0, below)
     x, y = (
         ((np.arange(side) + 0.5) / side - centre) / radius
-        for side, centre, radius in zip(size[::-1], middle, head.unit * _TORSO_RADII, strict=True)
+        for side, centre, radius in zip(size[::-1], middle, head.unit * radii, strict=True)
     )
-    return ramps(np.sqrt(np.sqrt(np.add.outer(y**4, x**4, dtype=np.float32))), *_TORSO_EDGE)
+    return ramps(np.sqrt(np.sqrt(np.add.outer(y**4, x**4, dtype=np.float32))), *_EDGE)

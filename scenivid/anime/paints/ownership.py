@@ -67,6 +67,16 @@ class PaintMap:
         """Map a frame on its own."""
         return cls(image, _map_paints(persons, matte, image))
 
+    @property
+    def skin_opacity(self) -> Plane:
+        """[h, w]."""
+        return np.asarray(self.planes[0])
+
+    @property
+    def filmed_skin(self) -> Plane:
+        """The RGB of each owner's face, [3, h, w]."""
+        return self.planes[1:4]
+
     def carry(self, image: Plane, motion: PlaneMotion | None) -> tuple[PaintMap, float]:
         """Warp the map onto the next frame. Also return the factor by which most of that has brightened."""
         planes = np.array([self.image.mean(0), *self.planes])

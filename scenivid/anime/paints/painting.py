@@ -11,16 +11,18 @@ import numpy as np
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.faces.cast import Cast
 from scenivid.anime.faces.coverage import redrawn_share
+from scenivid.anime.paints.false_skin import FalseSkin
 from scenivid.anime.paints.heads import FilmedHead, measure_head
-from scenivid.anime.paints.matte import add_faces, doubt_torsos
+from scenivid.anime.paints.matte import add_faces, doubt_torsos, remove_skin
 from scenivid.anime.paints.ownership import PaintMap
 from scenivid.anime.paints.painted import PaintedPerson
 from scenivid.anime.paints.palette import SceneLight, mix_paints
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import ramp
+from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.reduced_rgb import read_rgb
+from scenivid.imaging.resampling import resize_linear
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover, approach_share
 from scenivid.perception.faces.colours import PersonColours
@@ -46,6 +48,10 @@ _GRID_STEP = 3
 """Pixels of the matte for each pixel of the paints."""
 _MAP_S = 0.15
 """Time constant with which a part of the frame passes from one person to another."""
+_FALSE_SKIN_S = 0.25
+"""The same with which it passes between skin and something else."""
+_PAINTED = (0.0, 0.2)
+"""A ramp of the paint's opacity. Without any, skin may be a stranger's, and isn't compared with a face."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -67,8 +73,13 @@ class SourceFrame:
         return cls(clip, canvas, add_faces(doubt_torsos(matte, people, coarse), people, canvas.size), coarse)
 
     @cached_property
+    def image(self) -> Plane:
+        """RGB at the size of the matte."""
+        return read_rgb(self.clip, self.matte.size)
+
+    @cached_property
     def light(self) -> SceneLight:
-        return SceneLight.meter(read_rgb(self.clip, self.matte.size))
+        return SceneLight.meter(self.image)
 
 
 @dataclass(frozen=True, eq=False)
@@ -80,7 +91,8 @@ class PaintState:
     waited_s: float = _INTERVAL_S
     """Since the faces were last measured."""
     map: PaintMap | None = None
-    """None if there are no persons."""
+    false_skin: FalseSkin | None = None
+    """Both are None if there are no persons."""
 
     @property
     def underexposure(self) -> Plane:
@@ -97,7 +109,27 @@ class PaintState:
         persons = {number: one.relight(gain) for number, one in self.persons.items()}
         first = next(iter(persons))
         paint_gain = persons[first].brightness / (self.persons[first].brightness + 1e-9)
-        return replace(self, persons=persons, map=carried.relight(gain, paint_gain))
+        false_skin = self.false_skin.carry(frame.image, motion, gain) if self.false_skin else None
+        return replace(self, persons=persons, map=carried.relight(gain, paint_gain), false_skin=false_skin)
+
+    def check_skin(self, frame: SourceFrame, share: float) -> PaintState:
+        """Compare the matte's skin with the faces. `share` is as in `FalseSkin.update`."""
+        if self.map is None:
+            return self
+        size = frame.matte.size
+        face = np.array([resize_linear(plane, size) for plane in self.map.filmed_skin])
+        # By the largest head, nobody's limbs are too wide.
+        unit_px = size[0] * max(float(one.place.unit[1]) for one in self.persons.values())
+        before = self.false_skin or FalseSkin.undecided(frame.image)
+        return replace(self, false_skin=before.update(frame.matte.skin, face, unit_px, share))
+
+    def correct_matte(self, frame: SourceFrame, people: People) -> Matte:
+        """The frame's matte without the false skin."""
+        if self.map is None or self.false_skin is None:
+            return frame.matte
+        painted = resize_linear(ramps(self.map.skin_opacity, *_PAINTED), frame.matte.size)
+        matte = remove_skin(frame.matte, people, painted * self.false_skin.rejected)
+        return add_faces(matte, people, frame.canvas.size)
 
 
 @dataclass(frozen=True, eq=False)
@@ -157,9 +189,9 @@ class PaintMixer:
         if moved.map is None or not persons:
             return _map_afresh(persons, frame, waited_s)
         share = max(approach_share(elapsed_s, _MAP_S), handed_over)
-        return PaintState(
-            persons, waited_s, moved.map.update([*persons.values()], frame.matte, share, motion)
-        )
+        paint_map = moved.map.update([*persons.values()], frame.matte, share, motion)
+        state = PaintState(persons, waited_s, paint_map, moved.false_skin)
+        return state.check_skin(frame, max(approach_share(elapsed_s, _FALSE_SKIN_S), handed_over))
 
     def _measure(
         self, known: Mapping[int, PaintedPerson], cast: Cast, frame: SourceFrame, only_new: bool = False
@@ -221,6 +253,5 @@ def _find_chosen(choices: CharacterChoices) -> Array:
 
 
 def _map_afresh(persons: Mapping[int, PaintedPerson], frame: SourceFrame, waited_s: float) -> PaintState:
-    return PaintState(
-        persons, waited_s, PaintMap.of([*persons.values()], frame.matte, frame.coarse) if persons else None
-    )
+    paint_map = PaintMap.of([*persons.values()], frame.matte, frame.coarse) if persons else None
+    return PaintState(persons, waited_s, paint_map).check_skin(frame, 1.0)

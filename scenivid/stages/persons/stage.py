@@ -116,8 +116,8 @@ class FollowPersons(Stage):
         kept = shown = PaintState()
         if self.mixer and matte and people.persons:
             frame = SourceFrame.of(source, canvas, matte, people)
-            matte = frame.matte
             kept, shown = self.mixer.step(before.paints, cast, frame, motion, handover)
+            matte = shown.correct_matte(frame, people)
         self._state = PersonsState(replace(cast, people=people.without_heads()), kept)
         return PersonsState(cast, shown), matte, map_heads(people, canvas.size, matte.size) if matte else None
 
