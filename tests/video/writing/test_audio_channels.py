@@ -48,3 +48,12 @@ def test_quad_is_widened_only_for_the_players_of_mp4(tmp_path, name, audio, expe
     assert layout == expected
     assert [tones for tones in heard if tones] == [{1}, {2}, {3}, {4}]
     assert ("in 5.1 instead of quad" in notes) == (expected == "5.1")
+
+
+@pytest.mark.parametrize("layout", ["3.0", "quad", "5.0", "5.0(side)", "5.1", "6.1", "7.0", "7.1"])
+def test_opus_keeps_each_channel_at_its_speaker(tmp_path, layout):
+    speakers = [channel.name for channel in av.AudioLayout(layout.removesuffix("(side)")).channels]
+    written, heard, _ = _convert(tmp_path, len(speakers), "flac", "out.webm", layout)
+    tones = dict(zip((channel.name for channel in av.AudioLayout(written).channels), heard, strict=True))
+    for number, speaker in enumerate(speakers, 1):
+        assert tones[speaker] == {number} or (speaker == "LFE" and not tones[speaker])  # its tone is no bass

@@ -23,7 +23,12 @@ from av.error import FFmpegError
 from av.packet import Packet
 
 from scenivid.video.formats import ContainerFormat
-from scenivid.video.writing.tracks.channels import is_unlabelled, label_channels, plan_channels
+from scenivid.video.writing.tracks.channels import (
+    is_unlabelled,
+    label_channels,
+    mapping_options,
+    plan_channels,
+)
 from scenivid.video.writing.tracks.copied import CopiedTrack, OutputTrack, TrimRange, clean_metadata
 
 _BITS_PER_CHANNEL = 96_000
@@ -113,6 +118,7 @@ class TranscodedAudio(OutputTrack):
     def add(self, output: OutputContainer) -> None:
         target = output.add_stream(self._encoder, rate=self._rate_hz, layout=self._channels.layout)
         assert isinstance(target, AudioStream)
+        target.codec_context.options = mapping_options(self._encoder, self._channels.layout)
         count = target.codec_context.layout.nb_channels
         target.codec_context.bit_rate = count * min(_BITS_PER_CHANNEL, 5 * self._rate_hz)
         target.codec_context.time_base = Fraction(1, self._rate_hz)

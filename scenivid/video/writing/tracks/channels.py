@@ -14,13 +14,17 @@ from av.audio.layout import AudioLayout
 from av.audio.resampler import AudioResampler
 from av.error import FFmpegError
 
-_OPUS_LAYOUTS = {1: "mono", 2: "stereo", 3: "3.0", 4: "quad", 5: "5.0", 6: "5.1", 7: "6.1", 8: "7.1"}
+_OPUS_LAYOUTS = {1: "mono", 2: "stereo", 3: "3.0", 4: "quad", 5: "5.0", 6: "5.1", 7: "7.1", 8: "7.1"}
+"""By the number of channels, for layouts that Opus lacks. 6.1 has no room for seven full-range channels."""
+_OPUS_SURROUND_LAYOUTS = ("5.0", "6.1")
+"""FFmpeg's default mapping permutes their channels. Mapping family 1 doesn't, but it keeps only the bass of
+an LFE channel, so it doesn't suit the layouts that are assumed for six or eight unlabelled channels."""
 _AAC_LAYOUTS = ("mono", "stereo", "3.0", "4.0", "5.0", "5.1", "7.1")
 """The standard channel configurations. FFmpeg describes others, even the 5.1(side) of AC-3, in a program
 config element, which not all players support."""
 _ASSUMED_LAYOUTS = {
     "aac": {1: "mono", 2: "stereo", 3: "3.0", 4: "4.0", 5: "5.0", 6: "6.0", 7: "7.0", 8: "octagonal"},
-    "libopus": _OPUS_LAYOUTS,
+    "libopus": _OPUS_LAYOUTS | {7: "7.0"},
 }
 """For unlabelled channels, which may each be a microphone. FFmpeg's own guesses include an LFE channel, of
 which its AAC encoder keeps only the bass. Its Opus encoder keeps the whole band."""
@@ -61,6 +65,11 @@ def plan_channels(source: AudioLayout, encoder: str, rate_hz: int, portable: boo
             return ChannelPlan(name, " in a channel layout that not all players support")
         return ChannelPlan(name, "")
     raise ValueError(f"{encoder} doesn't support these {source.nb_channels} channels")
+
+
+def mapping_options(encoder: str, layout: str) -> dict[str, str]:
+    """The encoder options that keep each channel of a layout at its speaker."""
+    return {"mapping_family": "1"} if encoder == "libopus" and layout in _OPUS_SURROUND_LAYOUTS else {}
 
 
 def is_unlabelled(layout: AudioLayout) -> bool:
