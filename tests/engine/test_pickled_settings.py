@@ -27,3 +27,11 @@ def test_they_can_be_replaced(style):
 
 def test_they_run(clip, tmp_path):
     assert scenivid.stylize(clip, tmp_path / "out.mp4", _pickled_by_1_3("none"), overwrite=True).frames
+
+
+@pytest.mark.filterwarnings("ignore:scenivid.engine.look is deprecated")
+def test_the_style_loads_under_its_former_class_name():
+    settings = StylizeSettings("retro", crf=20)
+    pickled = pickle.dumps(settings, 0).replace(b"resolved_style\nResolvedStyle", b"look\nLook")
+    assert b"Look" in pickled
+    assert pickle.loads(pickled) == settings  # noqa: S301 (our own bytes)
