@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.engine.fingerprint import Fingerprint, weights_digest
+from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import setup_observer
 from scenivid.engine.resolved_style import PreparationTime
@@ -105,8 +106,9 @@ def stylize(
         CheckpointError: the style or the flow weights can't be loaded.
         ConfigError: the settings are incompatible.
     """
-    settings = merge_settings(settings, options)
-    report = stylize_cached(ModelCache(), Path(source), Path(output), settings, progress, stylizer)
+    with keywords_in_errors():
+        settings = merge_settings(settings, options)
+        report = stylize_cached(ModelCache(), Path(source), Path(output), settings, progress, stylizer)
     log_kept_location(report.output, report.notes)
     return report
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Mapping
 from dataclasses import KW_ONLY, InitVar, dataclass, fields, replace
-from difflib import get_close_matches
 from fractions import Fraction
 from functools import wraps
 from inspect import signature
@@ -15,6 +14,7 @@ from typing import TYPE_CHECKING, Any, Literal, Self, TypeVar
 
 from scenivid.effects.settings import SKIES, Effects, collect_effects
 from scenivid.engine.face_point import check_characters, check_face_points
+from scenivid.engine.keywords import check_keywords, convert_rates, convert_times
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
 from scenivid.errors import ConfigError
 from scenivid.options import DEFAULT_STYLE, OPTIONS, PLAIN_STYLE, SettingsFields
@@ -112,6 +112,8 @@ class StylizeSettings(SettingsFields):
         for name, declared in OPTIONS.items():
             if declared.kind in ("file", "path") and (path := getattr(self, name)):
                 object.__setattr__(self, name, Path(path))
+        convert_times(self)
+        convert_rates(self)
         check_options(self)
         object.__setattr__(self, "keep_face", check_face_points(self.keep_face))
         object.__setattr__(self, "character", check_characters(self.character))
@@ -121,8 +123,6 @@ class StylizeSettings(SettingsFields):
             )
         if self.prestylized_fps is not None and not 0 < self.prestylized_fps <= 1000:
             raise ConfigError(f"painted_fps must be in (0, 1000], got {float(self.prestylized_fps):g}")
-        if self.duration == 0:
-            raise ConfigError("duration must be more than 0 seconds")
         _ = self.reading  # `ReadSettings` validates its own fields
 
     def _inherit(self, previous: ResolvedStyle) -> None:
@@ -204,13 +204,13 @@ def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any])
     if not isinstance(settings, StylizeSettings | None):
         raise TypeError(f'settings must be StylizeSettings, got {settings!r}; name a style as style="anime"')
     known = [*(item.name for item in fields(settings or StylizeSettings)), *SPELLINGS]
-    for name in options:
-        if name not in known:
-            similar = get_close_matches(name, known, n=1, cutoff=0.75)
-            advice = f"did you mean {similar[0]}?" if similar else "use the fields of StylizeSettings"
-            if name in ("painted", "propagation"):
-                advice = "pass the result of scenivid.keyframe_settings as the settings"
+    for name, value in options.items():
+        if name in ("painted", "propagation") and name not in known:
+            advice = "pass the result of scenivid.keyframe_settings as the settings"
             raise TypeError(f"unknown setting {name!r}; {advice}")
+        if SPELLINGS.get(name) in OPTIONS:  # the field's own check would use its former name
+            OPTIONS[SPELLINGS[name]].check(name, value)
+    check_keywords(options, known, "StylizeSettings")
     if settings is None:
         return StylizeSettings(**options)
     if not options:

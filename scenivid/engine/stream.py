@@ -16,6 +16,7 @@ import numpy as np
 import numpy.typing as npt
 
 from scenivid.engine.build import Request, build, select_device
+from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.prestylized.reader import PrestylizedReader, open_prestylized
 from scenivid.engine.run_settings import RunSettings
@@ -75,21 +76,22 @@ def frames(
         CheckpointError: the style or the flow weights can't be loaded.
         ConfigError: the settings are incompatible.
     """
-    run = RunSettings.of(settings_for_stylizer(merge_settings(settings, options), stylizer))
-    if not isinstance(source, Path | str):
-        clips = _arrays_to_clips(source, run.reading.rate_hz or RATE_HZ)
-        yield from stylize_clips(clips, run, stylizer=stylizer)
-        return
-    path = Path(source)
-    with (
-        open_video(path, run.decoder, run.start, run.duration, run.reading) as reader,
-        open_prestylized(run, reader) as prestylized,
-    ):
-        colour = ColourConversion(reader.info, lut=run.lut)
-        shape = output_shape(run, reader.info.shape, reader.info.frames == 1)
-        reader.size = shape.height, shape.width
-        converted, aspect = map(colour.before, reader.clips(1)), float(shape.sample_aspect)
-        yield from stylize_clips(converted, run, aspect, None, stylizer, prestylized, reader)
+    with keywords_in_errors():
+        run = RunSettings.of(settings_for_stylizer(merge_settings(settings, options), stylizer))
+        if not isinstance(source, Path | str):
+            clips = _arrays_to_clips(source, run.reading.rate_hz or RATE_HZ)
+            yield from stylize_clips(clips, run, stylizer=stylizer)
+            return
+        path = Path(source)
+        with (
+            open_video(path, run.decoder, run.start, run.duration, run.reading) as reader,
+            open_prestylized(run, reader) as prestylized,
+        ):
+            colour = ColourConversion(reader.info, lut=run.lut)
+            shape = output_shape(run, reader.info.shape, reader.info.frames == 1)
+            reader.size = shape.height, shape.width
+            converted, aspect = map(colour.before, reader.clips(1)), float(shape.sample_aspect)
+            yield from stylize_clips(converted, run, aspect, None, stylizer, prestylized, reader)
 
 
 def stylize_clips(

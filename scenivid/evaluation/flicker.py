@@ -9,7 +9,7 @@ import logging
 import time
 from collections.abc import Callable, Iterable
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, fields, replace
 from fractions import Fraction
 from importlib.util import find_spec
 from math import ceil, prod
@@ -18,10 +18,12 @@ from typing import Any
 
 import numpy as np
 
+from scenivid.engine.keywords import check_keywords, convert_times, keywords_in_errors
 from scenivid.errors import ConfigError, DataError
 from scenivid.evaluation.accumulator import MetricAccumulator, MetricNetworks
 from scenivid.evaluation.drift import DriftMeter
 from scenivid.evaluation.lockstep import FlowFunction, FrameSet, LockstepReader, Window, open_lockstep
+from scenivid.evaluation.report import write_report
 from scenivid.evaluation.results import FlickerReport
 from scenivid.evaluation.summary import summarise
 from scenivid.evaluation.sync import SyncChecker
@@ -31,6 +33,7 @@ from scenivid.machine.devices import is_cpu, resolve_device
 from scenivid.machine.lazy import torch
 from scenivid.motion.dis import Dis
 from scenivid.motion.estimators import open_estimator
+from scenivid.options import Option
 from scenivid.stages.pipeline import parallel_map
 
 _log = logging.getLogger(__name__)
@@ -72,6 +75,14 @@ class FlickerSettings:
     tone_map: str = "auto"
     """The curve from HDR to SDR, as given to stylize."""
 
+    def __post_init__(self) -> None:
+        convert_times(self)
+        if self.flow_weights:
+            object.__setattr__(self, "flow_weights", Path(self.flow_weights))
+        for name in "max_frames", "long_side":
+            if (value := getattr(self, name)) is not None:
+                object.__setattr__(self, name, Option("Measurement", "integer").check(name, value))
+
 
 def evaluate_flicker(
     source: Path | str,
@@ -80,6 +91,9 @@ def evaluate_flicker(
     settings: FlickerSettings | None = None,
     progress: Callable[[int, int | None], None] | None = None,
     exact: Callable[[int, int], Any] | None = None,
+    *,
+    report: Path | str | None = None,
+    **options: Any,
 ) -> FlickerReport:
     """Measure the flicker of `styled`, which was stylized from `source`. Each is a video or image sequence.
 
@@ -90,14 +104,35 @@ def evaluate_flicker(
         progress: receives the number of frames done, and the total if it is known.
         exact: returns the ground-truth flow from frame i to frame j of the source, as a tensor or an array,
             [1, 2, H, W] in pixels. It replaces `settings.flow`, for rendered clips.
+        report: a folder into which to write the HTML report.
+        **options: fields of `FlickerSettings`, such as `quick=True`; they override `settings`.
 
     Raises:
         InputError: a video can't be read.
         DataError: the videos differ much in shape or length, or are too small or short to measure.
         ConfigError: the flow estimator or the device is unknown, or `quick` is given a pipe.
         CheckpointError: the flow estimator's weights are not available.
+        OutputError: the report can't be written.
     """
-    settings, started = settings or FlickerSettings(), time.perf_counter()
+    settings = settings or FlickerSettings()
+    check_keywords(options, [item.name for item in fields(settings)], "FlickerSettings")
+    with keywords_in_errors():
+        result = measure_flicker(source, styled, per_frame, replace(settings, **options), progress, exact)
+    if report is not None:
+        write_report(result, Path(report))
+    return result
+
+
+def measure_flicker(
+    source: Path | str,
+    styled: Path | str,
+    per_frame: Path | str | None,
+    settings: FlickerSettings,
+    progress: Callable[[int, int | None], None] | None = None,
+    exact: Callable[[int, int], Any] | None = None,
+) -> FlickerReport:
+    """As `evaluate_flicker`, but its errors name the flags of the command line."""
+    started = time.perf_counter()
     device = "cpu" if is_cpu(settings.device) else resolve_device(settings.device)
     given = {"source": source, "per_frame": per_frame, "output": styled}
     paths = {name: Path(path) for name, path in given.items() if path is not None}

@@ -207,11 +207,11 @@ def test_a_character_is_parsed_whatever_its_case_and_spaces():
         ("", "expected choices"),
         ("40,30:design=soft", "expected a point"),
         ("5%,90%:design=soft", "no face at that point"),
-        ("hair=#000000", "use --style anime"),
+        ("hair=#000000", "use style anime"),
     ],
 )
 def test_a_wrong_character_is_refused_before_any_output(drawn, tmp_path, text, message):
-    with pytest.raises(ConfigError, match=f"^--character.*{message}"):
+    with pytest.raises(ConfigError, match=f"^(--)?character.*{message}"):
         drawn(character=text)
     assert not (tmp_path / "out.mkv").exists()
 

@@ -105,11 +105,9 @@ def test_ink_must_be_between_0_and_1() -> None:
 
 def test_options_that_mean_nothing_to_the_style_or_output_are_errors(clip: Path) -> None:
     before = set(clip.parent.iterdir())
-    with pytest.raises(
-        ConfigError, match=r"--onnx-\* options apply only to ONNX models, and none is not one"
-    ):
+    with pytest.raises(ConfigError, match=r"^onnx options apply only to ONNX models, and none is not one"):
         stylize(clip, clip.with_name("out.mkv"), replace(IDENTITY, onnx=OnnxOptions(layout="nhwc")))
     for name in ("out.mkv", "out.y4m", "out"):
-        with pytest.raises(ConfigError, match=f"--stream applies only to standard output .*{name}: omit it"):
+        with pytest.raises(ConfigError, match=f"^stream applies only to standard output .*{name}: omit it"):
             stylize(clip, clip.with_name(name), replace(IDENTITY, codec=None, stream="y4m"))
     assert set(clip.parent.iterdir()) == before

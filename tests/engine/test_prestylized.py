@@ -234,7 +234,7 @@ def test_implausible_input_is_reported(video: Path) -> None:
     with pytest.raises(InputError, match="aspect ratios differ"):
         scenivid.steady_film(video, paint(video, "square", (64, 64)), output, ALONE)
     stylized = paint(video, "third", every=3)
-    with pytest.raises(InputError, match=r"has 9 frames, and the source 27.*--duration.*--painted-fps"):
+    with pytest.raises(InputError, match=r"has 9 frames, and the source 27.* duration=.* painted_fps"):
         scenivid.steady_film(video, stylized, output, ALONE)
     timed = replace(ALONE, painted_fps=Fraction(25, 3), overwrite=True)
     scenivid.steady_film(video, stylized, output, timed)

@@ -75,7 +75,7 @@ def test_a_wrong_size_is_refused_with_the_forms(size):
 
 
 def test_too_many_pixels_are_refused_and_leave_nothing(clip):
-    with pytest.raises(ConfigError, match="--max-pixels"):
+    with pytest.raises(ConfigError, match="raise max_pixels"):
         stylize(clip, clip.with_name("out.mkv"), replace(IDENTITY, size="99999p"))
     assert list(clip.parent.iterdir()) == [clip]
 

@@ -89,14 +89,14 @@ def flicker(
     SOURCE is the original, and STYLIZED was made from it. Each is a video or an image sequence.
     """
     source, styled = _resolve_videos(videos, {"source": source, "styled": styled})
-    from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
+    from scenivid.evaluation.flicker import FlickerSettings, measure_flicker
     from scenivid.evaluation.report import write_report
 
     settings = FlickerSettings(**options)
     advice = f"use --long-side {settings.long_side // 2 if settings.long_side else _SMALLER_SIDE}"
     advice += ", or --quick" if settings.flow == "dis" else ", or --flow dis"
     with explain_out_of_memory(advice), show_progress("measuring") as progress:
-        result = evaluate_flicker(source, styled, per_frame, settings, progress)
+        result = measure_flicker(source, styled, per_frame, settings, progress)
     _print_flicker(result)
     if report is not None:
         terminal.say(str(write_report(result, report)), "done")

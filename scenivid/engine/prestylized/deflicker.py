@@ -9,16 +9,18 @@ from __future__ import annotations
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.prestylized.reader import PrestylizedReader, frame_times, to_sdr_image
 from scenivid.engine.run import Report, stylize
 from scenivid.engine.run_settings import PrestylizedSource, RunSettings
 from scenivid.engine.session import Progress
-from scenivid.engine.settings import StylizeSettings
+from scenivid.engine.settings import StylizeSettings, merge_settings
 from scenivid.errors import ConfigError, InputError
 from scenivid.pixels import PlanarImage
 from scenivid.video.container import is_pipe
@@ -43,6 +45,9 @@ def deflicker_video(
     progress: Progress | None = None,
     *,
     checked: bool = True,
+    unchecked: bool = False,
+    finish: bool = True,
+    **options: Any,
 ) -> Report:
     """Remove the flicker from a video that was stylized frame by frame, using the optical flow of its source.
 
@@ -51,16 +56,21 @@ def deflicker_video(
             timestamps are kept.
         painted: the stylized video, at any size, frame rate and codec.
         output: a file, a folder, or `-`.
-        settings: as for `stylize`, but those of the style are ignored. Stylized frames that are smaller than
-            the source are upscaled with the source as a guide, or with `paint='full'`, just resized.
+        settings: as for `stylize`, but those of the style are ignored.
         checked: first check that both videos show the same scene.
+        unchecked: skip that check, like `checked=False`.
+        finish: upscale stylized frames that are smaller than the source along its edges; False, like
+            `paint='full'`, only resizes them.
+        **options: fields of `StylizeSettings`, such as `consistency=1`; they override `settings`.
 
     Raises:
         InputError: one of the videos can't be read, or they don't show the same scene.
         OutputError: the output can't be written; an existing file is left untouched.
         ConfigError: the settings are incompatible.
     """
-    settings = deflicker_settings(Path(source), Path(painted), settings or StylizeSettings(), checked)
+    with keywords_in_errors():
+        settings = merge_settings(settings, options if finish else options | {"inference_size": "full"})
+        settings = deflicker_settings(Path(source), Path(painted), settings, checked and not unchecked)
     return stylize(source, output, settings, progress)
 
 

@@ -14,8 +14,11 @@ make a black-box stylization consistent follows Lai et al. 2018.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, TypeAlias
+from functools import wraps
+from os import PathLike
+from typing import TYPE_CHECKING, Any, ParamSpec, TypeAlias, TypeVar
 
 from scenivid.aliases import add_aliases
 from scenivid.imaging.colour import LUMA_709
@@ -31,6 +34,8 @@ if TYPE_CHECKING:
 
 add_aliases(__name__)
 
+_P = ParamSpec("_P")
+_T = TypeVar("_T")
 Array: TypeAlias = Any
 """A tensor or a NumPy array. The element-wise formulas that take one serve both backends."""
 DEFAULT_CONSISTENCY = 0.7
@@ -97,6 +102,21 @@ class DeflickerState:
     """The chroma of `mean_luma`, [1, 2, ⌈H/2⌉, ⌈W/2⌉]."""
 
 
+def _refuse_files(function: Callable[_P, _T]) -> Callable[_P, _T]:
+    """Refer a call with paths to `deflicker_video`, before Python reports its missing arguments."""
+
+    @wraps(function)
+    def checked(*args: _P.args, **kwargs: _P.kwargs) -> _T:
+        if any(isinstance(value, str | PathLike) for value in (*args, *kwargs.values())):
+            raise TypeError(
+                "deflicker takes the tensors of one frame; for files, use scenivid.deflicker_video"
+            )
+        return function(*args, **kwargs)
+
+    return checked
+
+
+@_refuse_files
 def deflicker(
     source: Tensor,
     styled: Tensor,

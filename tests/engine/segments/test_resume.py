@@ -191,7 +191,7 @@ def test_a_damaged_segment_is_reported(clip: Path) -> None:
     content = bytearray(data.read_bytes())
     content[len(content) // 2] ^= 1
     data.write_bytes(content)
-    with pytest.raises(OutputError, match=r"segment 1 has changed.*begin again without --resume"):
+    with pytest.raises(OutputError, match=r"segment 1 has changed.*begin again without resume=True"):
         stylize(clip, output, PLAIN)
     assert not output.exists()
 
@@ -201,7 +201,7 @@ def test_a_lost_segment_is_reported_before_anything_is_stylized(clip: Path) -> N
     stop(clip, output, PLAIN, 12)
     (work_folder(output) / "000001.data").write_bytes(b"")
     stylized: list[int] = []
-    with pytest.raises(OutputError, match=r"segment 1 is incomplete.*begin again without --resume"):
+    with pytest.raises(OutputError, match=r"segment 1 is incomplete.*begin again without resume=True"):
         stylize(clip, output, PLAIN, lambda done, total: stylized.append(done))
     assert not stylized
 
