@@ -7,6 +7,7 @@ therefore fill the cache from the end of the pipeline, while the run itself begi
 from __future__ import annotations
 
 import gc
+import itertools
 import logging
 import os
 import subprocess
@@ -76,6 +77,7 @@ class Precompiler:
         self._done: set[str] = set()
         self._workers: list[tuple[subprocess.Popen[str], threading.Thread]] = []
         self._due = 0.0
+        self._ended = itertools.count(1)
         self._is_stopped = False
 
     def __enter__(self) -> Precompiler:
@@ -120,14 +122,19 @@ class Precompiler:
                     env=os.environ | {"PYTHONPATH": os.pathsep.join(paths)},
                     text=True,
                 )
-                reader = threading.Thread(target=self._follow, args=(process,), daemon=True)
+                reader = threading.Thread(target=self._follow, args=(process, count), daemon=True)
                 reader.start()
                 self._workers.append((process, reader))
 
-    def _follow(self, process: subprocess.Popen[str]) -> None:
+    def _follow(self, process: subprocess.Popen[str], workers: int) -> None:
         with process:
             for line in process.stdout or ():
                 self._count(line.strip())
+        # After a server's count, no progress bar follows to show that it has ended.
+        if next(self._ended) == workers and self._everything and not self._is_stopped:
+            _log.info(
+                "Compiled %d of %d kernels", len(self._done), len(self._names), extra={"event": "begun"}
+            )
 
     def _count(self, name: str) -> None:
         if name in self._done or name not in self._names:

@@ -47,7 +47,7 @@ def test_a_worker_fills_the_cache_once_a_kernel_is_missing(tmp_path, monkeypatch
         ((_, reader),) = compiler._workers
         reader.join()
         assert compiler.progress is None
-    assert "1 of 1" in caplog.text
+    assert caplog.messages[-2:] == ["Compiling kernels: 1 of 1", "Compiled 1 of 1 kernels"]
     monkeypatch.setattr(kernels, "_announce", lambda _: pytest.fail("it is compiled again"))
     kernels.kernel(scenivid.aliases.load(f"scenivid.{SMALL}").__wrapped__).load(signature_of(SMALL))
 
