@@ -93,6 +93,7 @@ class Choices(_StyleOptions):
     """One of `PROPAGATIONS`, for painted keyframes; None is auto."""
     character: tuple[str, ...] | None = None
     audio: str | None = None
+    tone_map: str | None = None
 
     def __post_init__(self) -> None:
         if self.painted is not None:
@@ -219,7 +220,9 @@ class Choices(_StyleOptions):
     def settings(self, device: str = "auto", files: Files = NO_FILES) -> StylizeSettings:
         """Convert to the engine's settings, without the time range, the size and the format."""
         values: dict[str, Any] = {
-            name: value for name in (*STYLE_OPTIONS, "quality") if (value := getattr(self, name)) is not None
+            name: value
+            for name in (*STYLE_OPTIONS, "quality", "tone_map")
+            if (value := getattr(self, name)) is not None
         }
         values |= {name: files[name] for name in self.uploads}
         values["style"] = self.over or self.style

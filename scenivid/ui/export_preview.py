@@ -27,8 +27,8 @@ def preview_export(job: UiJob, result: Path, export: Export) -> bytes:
     at = 0.0 if job.still else poster_at(result)
     duration = None if job.still else min(at + _SEARCH_S, job.choices.duration or at + _SEARCH_S)
     focus = _focus(job.source_path, start, duration)(start + at) if export.follows else export.position
-    before = small_frame(job.source_path, start + at).array[0]
-    after = small_frame(result, at).array[0]
+    before = small_frame(job.source_path, start + at, job.choices.tone_map).array[0]
+    after = small_frame(result, at, job.choices.tone_map).array[0]
     image = compare_frames(before, after, export.shape, export.layout, focus, export.language)
     return encode_jpeg(Clip(image[None], (Fraction(0),)))
 

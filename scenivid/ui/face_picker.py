@@ -25,7 +25,7 @@ def describe_faces(
     """
     from scenivid.engine.face_paths import FaceSearch
 
-    reading = StylizeSettings("none").reading
+    reading = StylizeSettings("none", tone_map=choices.tone_map or "auto").reading
     places = FaceSearch(source, time_s, reading).places.values()
     sightings = {
         point: cache.face_path(source, FacePoint.parse(point), reading).at(time_s)

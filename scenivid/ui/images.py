@@ -14,7 +14,7 @@ from PIL import Image
 from scenivid.errors import ConfigError, InputError
 from scenivid.pixels import Clip, convert_depth, interleave
 from scenivid.ui.choices import exact_time
-from scenivid.ui.sources import SourceFile, cached_probe, open_at, poster_at
+from scenivid.ui.sources import SourceFile, cached_probe, open_at, poster_at, with_tone_map
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 from scenivid.video.seek import seek_frame
@@ -31,18 +31,18 @@ def poster(path: Path) -> bytes:
     return encode_jpeg(small_frame(path, 0.0 if is_image else poster_at(path)), quality=85)
 
 
-def small_frame(path: Path, at: float) -> Clip:
+def small_frame(path: Path, at: float, tone_map: str | None = None) -> Clip:
     """Read the frame at `at` seconds at the size of a poster, with square pixels."""
     info = cached_probe(path)
     return square_pixels(
-        read_frame(SourceFile.from_info("", path, info), at, _POSTER_LONG_SIDE), info.sample_aspect
+        read_frame(SourceFile.from_info("", path, info), at, _POSTER_LONG_SIDE, tone_map), info.sample_aspect
     )
 
 
-def image_as_jpeg(path: Path) -> bytes:
+def image_as_jpeg(path: Path, tone_map: str | None = None) -> bytes:
     """Convert an image to a JPEG for the browser; raise `InputError` if it can't be read."""
     with open_video(path) as reader:
-        clip = next(iter(reader.clips(1)))
+        clip = as_sdr(next(iter(reader.clips(1))), with_tone_map(reader.info, tone_map))
     return encode_jpeg(fit_clip(clip, 2 * LONG_SIDE))
 
 
@@ -58,7 +58,7 @@ def decode_camera_frame(image: bytes) -> Clip:
     return Clip(np.ascontiguousarray(np.moveaxis(pixels, 2, 0))[None], (Fraction(0),))
 
 
-def read_frame(source: SourceFile, at: float, long_side: int) -> Clip:
+def read_frame(source: SourceFile, at: float, long_side: int, tone_map: str | None = None) -> Clip:
     """Read the frame at `at` seconds as 8-bit SDR that fits `long_side`, with the source's timestamp."""
     last = max(0.0, (source.duration or 0.0) - 1 / max(source.rate_hz, 1.0))
     begin = exact_time(min(at, last)) or Fraction(0)
@@ -66,7 +66,7 @@ def read_frame(source: SourceFile, at: float, long_side: int) -> Clip:
     clip = seek_frame(info, begin)
     if clip is None:
         clip, info = _decode_frame(source, begin, last)
-    return fit_clip(as_sdr(clip, info), long_side)
+    return fit_clip(as_sdr(clip, with_tone_map(info, tone_map)), long_side)
 
 
 def fit_clip(clip: Clip, long_side: int) -> Clip:

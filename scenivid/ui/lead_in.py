@@ -23,7 +23,7 @@ from scenivid.engine.shot_analyser import ShotAnalyser
 from scenivid.engine.shot_state import ShotState
 from scenivid.options import OPTIONS
 from scenivid.pixels import Clip, Layout, StoredClip
-from scenivid.ui.sources import CUT_HISTORY, SourceFile, cuts_between, open_at
+from scenivid.ui.sources import CUT_HISTORY, SourceFile, cuts_between, open_at, with_tone_map
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.colour_tags import FULL, MATRIX_TAGS, output_tags
 from scenivid.video.reading.reader import VideoReader
@@ -189,7 +189,7 @@ def _read_as_run(
     width, height, aspect = output_shape(request.settings, reader.info.shape, is_image)
     reader.size = height, width
     request = replace(request, size=reader.size, pixel_aspect=float(aspect))
-    conversion = ColourConversion(reader.info)
+    conversion = ColourConversion(with_tone_map(reader.info, request.settings.reading.tone_map))
     if is_image or conversion.changes or width % 2 or height % 2 or not reader.stores:
         return request, map(conversion.before, reader.clips(1))
     tags = output_tags(reader.info.color, "yuv420p")

@@ -30,7 +30,7 @@ from scenivid.ui.sources import SourceFile, Sources
 from scenivid.ui.stills import StillRenderer
 from scenivid.ui.storage import UPLOAD, Storage, new_id, strip_folders
 from scenivid.ui.work.background import BackgroundTask, BackgroundTasks
-from scenivid.ui.work.jobs import JobStore, UiJob, result_name
+from scenivid.ui.work.jobs import FLICKER, JobStore, UiJob, result_name
 from scenivid.ui.work.preview import PREVIEW_S, SHOT_STATE, count_frames
 from scenivid.ui.work.propagation import (
     PROPAGATION_OPTIONS,
@@ -192,6 +192,7 @@ class UiService:
             "source": source.path, "start": choices.start, "duration": choices.duration, **fields,
             "images": dict(zip(choices.keyframe_uploads, self.keyframe_files(user, choices), strict=True)),
             "device": self.device, "home": self.storage.home, "user": user, "painted": choices.painted,
+            "tone_map": choices.tone_map or "auto",
         }  # fmt: skip
         key = new_id()  # an earlier result isn't reused, because its uploads may have been deleted
         return self.tasks.submit(user, kind, key, self.storage.previews(user), values)
@@ -218,9 +219,11 @@ class UiService:
         return values
 
     def start_job_task(
-        self, user: str, job_id: str, kind: str, export: Export | None = None
+        self, user: str, job_id: str, kind: str, export: Export | None = None, quick: bool = False
     ) -> BackgroundTask:
         """Start making a finished job's browser-playable copies, flicker metrics, comparison or `export`.
+
+        A `quick` flicker measurement is that of `eval flicker --quick`. A stored one is used in its place.
 
         Raises:
             InputError: there is no such job.
@@ -233,12 +236,16 @@ class UiService:
         if kind in LAYOUTS and job.still:
             raise ConfigError("a comparison video needs a video as its source")
         values: dict[str, Any] = {
-            "source": job.source_path, "result": folder / job.result,
+            "source": job.source_path, "result": folder / job.result, "quick": quick,
             "start": job.choices.start, "duration": job.choices.duration, "device": self.device,
+            "tone_map": job.choices.tone_map or "auto",
         }  # fmt: skip
         if export is not None:
             key, values = f"{job.id}/{export.name}", {**values, "export": asdict(export), "still": job.still}
             return self.tasks.submit(user, kind, key, folder, values)
+        if quick:
+            done = (folder / FLICKER).is_file()
+            return self.tasks.submit(user, kind, f"{job.id}/quick", folder, values, done=done)
         done = kind == "views" and reuse_originals(values, folder)
         return self.tasks.submit(user, kind, job.id, folder, values, done=done)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import shutil
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from fractions import Fraction
 from pathlib import Path
 from typing import Any
@@ -161,6 +161,13 @@ def poster_at(path: Path) -> float:
         return float(poster_time(path))
     except InputError:  # reported when the frame itself is requested
         return 0.0
+
+
+def with_tone_map(info: VideoInfo, tone_map: str | None) -> VideoInfo:
+    """Apply a job's `tone_map` to a cached description, which has the automatic curve."""
+    if tone_map is None or tone_map == "auto":
+        return info
+    return replace(info, color=replace(info.color, tone_map=tone_map))
 
 
 def open_at(source: SourceFile, start: Fraction | None) -> VideoReader:

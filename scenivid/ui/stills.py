@@ -160,7 +160,7 @@ class StillRenderer:
         is_small = thumbnail or small
 
         def render() -> Still:
-            clip = self._frame(source, at, long_side)
+            clip = self._frame(source, at, long_side, choices.tone_map)
             if is_small:
                 clip = downscale_clip(clip, THUMBNAIL_SHORT_SIDE / min(clip.array.shape[2:]))
             is_tracked = self._reach_faces(source, _time_of(clip, source), settings, 0.0)
@@ -192,14 +192,14 @@ class StillRenderer:
         shot, _ = self.follow_shot(source, at, choices, files, LEAD_IN_WAIT_S)
         aspect = float(cached_probe(source.path).sample_aspect)
         with self._lock.hold(), _without_folders(files), _open_origin(source, settings) as reader:
-            clip = self._frame(source, at, _render_long_side(source, choices))
+            clip = self._frame(source, at, _render_long_side(source, choices), choices.tone_map)
             return stylize_frame(clip, settings, self._models, None, aspect, reader, shot, source.still)
 
     def faces(self, source: SourceFile, at: float, choices: Choices) -> list[dict[str, Any]]:
         """As `describe_faces`, for the frame at `at` seconds."""
         self._download_models(StylizeSettings(faces="anime"))
         with self._lock.hold(), _without_folders({"source": source.path}):
-            time_s = _time_of(self._frame(source, at, LONG_SIDE), source)
+            time_s = _time_of(self._frame(source, at, LONG_SIDE, choices.tone_map), source)
             return describe_faces(source.path, time_s, choices, self._models)
 
     def live(self, image: bytes, choices: Choices, files: Files = NO_FILES) -> Future[bytes]:
@@ -273,7 +273,9 @@ class StillRenderer:
         settings = replace(settings, start=exact_time(choices.start), size=choices.size)
         while True:
             with self._lock.hold(low_priority), _without_folders(files):
-                time_s = _time_of(self._frame(source, at, _render_long_side(source, choices)), source)
+                time_s = _time_of(
+                    self._frame(source, at, _render_long_side(source, choices), choices.tone_map), source
+                )
                 began = time.monotonic()
                 shot, done = self._analyse(source, time_s, settings, min(wait_s, _LEAD_IN_SLICE_S))
                 wait_s -= time.monotonic() - began
@@ -293,9 +295,9 @@ class StillRenderer:
         except InputError:  # an earlier frame is damaged, so no run gets this far
             return ShotState(), 1.0
 
-    def _frame(self, source: SourceFile, at: float, long_side: int) -> Clip:
-        read = partial(read_frame, source, at, long_side)
-        return _cached(self._frames, _frame_key(source, at, long_side), read, _CACHED_FRAMES)
+    def _frame(self, source: SourceFile, at: float, long_side: int, tone_map: str | None) -> Clip:
+        read = partial(read_frame, source, at, long_side, tone_map)
+        return _cached(self._frames, (_frame_key(source, at, long_side), tone_map), read, _CACHED_FRAMES)
 
     def _reach_faces(
         self, source: SourceFile, time_s: Fraction, settings: StylizeSettings, deadline: float

@@ -178,8 +178,8 @@ def _add_results(router: APIRouter, service: UiService) -> None:
         return FileResponse(file, filename=f"{Path(job.result).stem}-{way}.mp4")
 
     @router.post("/jobs/{number}/flicker", status_code=202, summary="Measure how much the result flickers")
-    def flicker(number: str, user: User) -> dict[str, Any]:
-        return service.start_job_task(user, number, "flicker").as_json()
+    def flicker(number: str, user: User, quick: bool = False) -> dict[str, Any]:
+        return service.start_job_task(user, number, "flicker", quick=quick).as_json()
 
     @router.post(
         "/jobs/{number}/views",

@@ -56,7 +56,7 @@ def render_preview(values: Mapping[str, Any], meter: Meter) -> None:
     part = (exact_time(values["at"]), exact_time(values["seconds"]))
     shot = load_states(folder / SHOT_STATE) if (folder / SHOT_STATE).exists() else None
     progress, times = meter.begin("preview"), []
-    with open_video(Path(values["source"]), start=part[0], duration=part[1]) as reader:
+    with open_video(Path(values["source"]), "auto", *part, settings.reading) as reader:
         info, total = proxy_info(reader.info, SHORT_SIDE), reader.frames
         aspect = float(info.sample_aspect)
         with (

@@ -84,7 +84,9 @@ def read_result(folder: Path) -> dict[str, Any]:
 
 def _settings(values: Mapping[str, Any]) -> StylizeSettings:
     start, duration = exact_time(values["start"]), exact_time(values["duration"])
-    return StylizeSettings(device=values["device"], start=start, duration=duration)
+    return StylizeSettings(
+        device=values["device"], start=start, duration=duration, tone_map=values["tone_map"]
+    )
 
 
 def _store(values: Mapping[str, Any], file: Path) -> str:

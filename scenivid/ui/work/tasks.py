@@ -73,7 +73,8 @@ def _flicker(values: Mapping[str, Any], meter: Meter) -> None:
         device=values["device"],
         start=exact_time(values["start"]),
         duration=exact_time(values["duration"]),
-        long_side=640,
+        tone_map=values["tone_map"],
+        quick=values["quick"],
         perceptual=False,
     )
     progress = meter.begin("flicker")
@@ -103,6 +104,7 @@ def _export(values: Mapping[str, Any], meter: Meter) -> None:
         meter,
         start=exact_time(values["start"] or 0),
         duration=exact_time(values["duration"]),
+        tone_map=values["tone_map"],
         overwrite=True,
     )
 
@@ -124,6 +126,7 @@ def _comparison(layout: str, values: Mapping[str, Any], meter: Meter) -> None:
         upright=layout == "upright",
         start=start,
         duration=min(duration or _MAX_COMPARISON_S, _MAX_COMPARISON_S),
+        tone_map=values["tone_map"],
         overwrite=True,
         strip_location=True,
         progress=meter.begin(layout),

@@ -16,6 +16,7 @@ from scenivid.ui.choices import exact_time
 from scenivid.ui.images import image_as_jpeg, resize_clip
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video, probe
+from scenivid.video.reading.settings import ReadSettings
 from scenivid.video.writing.writer import WriterSettings, open_writer
 
 SHORT_SIDE = 720
@@ -48,10 +49,11 @@ def _transcode(
     output: Path,
     start: Fraction | None,
     duration: Fraction | None,
+    tone_map: str,
     progress: Callable[[int, int | None], None],
 ) -> None:
     """Write a part of a video as H.264 of at most `SHORT_SIDE`, with its audio."""
-    with open_video(source, start=start, duration=duration) as reader:
+    with open_video(source, "auto", start, duration, ReadSettings(tone_map=tone_map)) as reader:
         info = proxy_info(reader.info, SHORT_SIDE)
         with open_writer(output, info, FOR_BROWSERS, start=start, duration=duration) as writer:
             done = 0
@@ -82,10 +84,10 @@ def make_views(values: Mapping[str, Any], meter: Meter) -> None:
             info = reader.info
         if info.names and path.is_file():
             view = f"{name}.view.jpg"
-            (folder / view).write_bytes(image_as_jpeg(path))
+            (folder / view).write_bytes(image_as_jpeg(path, values["tone_map"]))
         else:
             view = f"{name}.view.mp4"
-            _transcode(path, folder / view, start, duration, meter.begin(name))
+            _transcode(path, folder / view, start, duration, values["tone_map"], meter.begin(name))
             meter.end()
         views[name] = {"file": view, "offset": 0.0}
     atomic.write_file(folder / VIEWS, json.dumps(views))
