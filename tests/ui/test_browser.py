@@ -288,8 +288,10 @@ def test_axe_finds_nothing_in_the_light_and_in_the_dark(
     bring(page, h264_clip(clip, frames=4))
     paint(page)
     page.get_by_role("button", name="Pause").click()
-    page.get_by_role("button", name="Measure flicker").click()
+    page.locator(".actions").get_by_role("button", name="Measure flicker").click()
     page.locator(".metrics summary").click()
+    assert violations(page) == []
+    page.keyboard.press("Escape")
     for panel in "Advanced", "Your styles":
         page.get_by_text(panel).click()
     page.get_by_role("button", name="Save as style").click()

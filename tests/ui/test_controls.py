@@ -87,13 +87,14 @@ def test_effects_reach_preview_tiles_preset_and_job(page, clip, tmp_path):
     assert all(settings[name].startswith("upload:") for name in ("sky", "mask", "like"))
 
 
-def test_face_models_are_downloaded_with_the_first_clip_and_a_failure_breaks_nothing(page, clip):
+def test_face_models_are_downloaded_for_anime_and_a_failure_breaks_nothing(page, clip):
     state = {"now": "downloading"}
     models(page, state)
     page.locator("#file").wait_for(state="attached")
-    assert not state["asked"]
     bring(page, clip)
-    expect(page.get_by_role("radio", name="anime", exact=True)).to_be_checked()
+    expect(page.get_by_role("radio", name="scene", exact=True)).to_be_checked()
+    assert not state["asked"]
+    page.get_by_role("radio", name="anime", exact=True).check()
     expect(page.locator(".messages")).to_contain_text("Downloading")
     state["now"] = "failed"
     expect(page.locator(".messages")).to_contain_text("could not be downloaded")

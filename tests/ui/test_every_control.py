@@ -94,6 +94,7 @@ def page(empty_page, clip):
     empty_page.route("**/api/models/faces", lambda route: route.fulfill(json={"state": "failed"}))
     empty_page.goto("./")
     bring(empty_page, clip)
+    empty_page.get_by_role("radio", name="anime", exact=True).check()
     empty_page.get_by_role("button", name="Turn off anime faces").click()
     return empty_page
 

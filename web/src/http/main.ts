@@ -33,8 +33,8 @@ const SIZES = { thumbnail: { thumbnail: true }, draft: { small: true }, screen: 
 /** Seconds for which a still waits for the analysis of its shot. */
 const WAIT_S = { first: 0.3, patient: 1 };
 
-/** The first is the default, and neighbours differ the most. Installed styles follow. */
-const ORDER = ["anime", "ink", "watercolor", "gouache", "scene", "night", "retro", "dusk", "cel", "aozora"];
+/** The first is the default. Installed styles follow. */
+const ORDER = ["scene", "anime", "ink", "watercolor", "gouache", "night", "retro", "dusk", "cel", "aozora"];
 const rank = ({ name }: ApiStyle) => (ORDER.includes(name) ? ORDER.indexOf(name) : ORDER.length);
 
 const exportFields = (what: Export) => ({ ...what, language: language.value });
@@ -148,7 +148,9 @@ const http: Backend = {
   exportPreviewUrl: ({ id }, what) =>
     `/api/jobs/${id}/exports/preview?${query(exportFields({ ...what, size: "auto" }))}`,
   measure: ({ id }, onProgress) =>
-    runTask(`jobs/${id}/flicker`, undefined, ({ progress }) => onProgress(toProgress(progress))).then(refreshJobs),
+    runTask(`jobs/${id}/flicker?quick=true`, undefined, ({ progress }) => onProgress(toProgress(progress))).then(
+      refreshJobs,
+    ),
   archiveUrl: jobs => `/api/results.zip?${jobs.map(({ id }) => `job=${id}`).join("&")}`,
 
   presets: {

@@ -6,6 +6,7 @@ import type { Estimate, Job, Options, Progress } from "./backend.ts";
 import { Button, download, Icon, ProgressLine } from "./controls.tsx";
 import { Alert } from "./errors.tsx";
 import { canExport, exporting, SaveExport, Share, SHAREABLE_BYTES, STORY } from "./exports.tsx";
+import { canMeasure, showFlicker } from "./flicker.tsx";
 import { fileSize, t } from "./i18n.ts";
 import { markSaved, NotifyOption } from "./notify.tsx";
 import { KeyframeProgress } from "./paintings.tsx";
@@ -198,6 +199,13 @@ export function Actions() {
         ) : (
           <SaveButtons key={found[0].id} job={found[0]} />
         ))}
+      {now === "done" && job.value && canMeasure(job.value) && (
+        <div class="row measure">
+          <Button class="button" icon="flicker" onClick={() => showFlicker(job.value!)}>
+            {t("measure")}
+          </Button>
+        </div>
+      )}
       {now !== "idle" && batchButton}
       <p class="hidden" role="status">
         {now === "done" && t("finished")}

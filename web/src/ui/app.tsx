@@ -9,6 +9,7 @@ import { Button, FileButton, Icon } from "./controls.tsx";
 import { Alert, noteText } from "./errors.tsx";
 import { ExportDialog } from "./exports.tsx";
 import { ACCEPT, acceptDrops, FileList } from "./files.tsx";
+import { FlickerDialog } from "./flicker.tsx";
 import { language, LANGUAGES, t } from "./i18n.ts";
 import { Landing } from "./landing.tsx";
 import { watchJobs } from "./notify.tsx";
@@ -125,6 +126,7 @@ function App() {
       <main>
         {editing ? <Editor /> : <Landing />}
         <ExportDialog />
+        <FlickerDialog />
         {(backend.persistent || jobs.value.length > 0 || removed.value) && <Results />}
       </main>
     </>

@@ -131,7 +131,7 @@ export interface Job {
   flicker?: {
     verdict: string;
     warnings: string[];
-    rows: Record<"key" | "label" | "source" | "output" | "better", string>[];
+    rows: (Record<"key" | "label" | "source" | "output" | "better", string> & { limit?: string })[];
   };
 }
 

@@ -24,6 +24,7 @@ const ICONS = {
   divider: "m9 7-5 5 5 5M15 7l5 5-5 5",
   share: "M12 15V4M8 8l4-4 4 4M5 13v7h14v-7",
   language: "M12 4a8 8 0 1 0 0 16 8 8 0 0 0 0-16c-4.5 4-4.5 12 0 16 4.5-4 4.5-12 0-16M4 12h16",
+  flicker: "M3 12h4l3-7 4 14 3-7h4",
   results: "M4 8h13v12H4zM8 4h13v12",
   options: "M4 7h16M4 17h16M9 4v6M15 14v6",
   crop: "M7 3v14h14M3 7h14v14",

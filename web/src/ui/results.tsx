@@ -6,12 +6,10 @@ import { openJob } from "./clips.ts";
 import { Button, CopyButton, ProgressLine } from "./controls.tsx";
 import { Alert, noteText } from "./errors.tsx";
 import { canExport, exporting } from "./exports.tsx";
+import { canMeasure, showFlicker } from "./flicker.tsx";
 import { clock, fileSize, styleName, t } from "./i18n.ts";
 import { markSaved } from "./notify.tsx";
 import { backend, isBusy, jobs } from "./state.ts";
-
-/** The metrics that are listed first. */
-const MAIN_METRICS = ["e_warp", "e_warp_8", "e_warp_over_source", "tof", "sharpness_ratio", "ssim"];
 
 /** The job that was deleted last, which can be restored. */
 export const removed = signal<Job | null>(null);
@@ -60,8 +58,7 @@ function Card({ job }: { job: Job }) {
   } = job;
   const title = titleOf(job),
     keyframes = job.options.painted && t("keyframe_count", { n: job.options.painted.length });
-  const error = useSignal<Failure | null>(null),
-    measuring = useSignal<number | null>(null);
+  const error = useSignal<Failure | null>(null);
   /** Errors belong on the card: the stage may be out of sight. */
   const attempt = (action: () => Promise<unknown>) => (
     (error.value = null),
@@ -74,12 +71,6 @@ function Card({ job }: { job: Job }) {
     await openJob(job);
     scrollTo(0, 0);
     document.querySelector<HTMLElement>(".transport button")?.focus();
-  }
-  async function measure() {
-    measuring.value = 0;
-    await backend.measure!(job, ({ fraction }) => (measuring.value = fraction ?? 0)).finally(
-      () => (measuring.value = null),
-    );
   }
   const took =
     result?.seconds &&
@@ -128,12 +119,9 @@ function Card({ job }: { job: Job }) {
           {result && canExport(job) && <Button onClick={() => (exporting.value = job)}>{t("export")}</Button>}
           {isBusy(job) && button(t("cancel"), () => backend.control(job, "cancel"))}
           {(state === "stopped" || state === "failed") && button(t("resume"), () => backend.control(job, "resume"))}
-          {result &&
-            backend.measure &&
-            !isImage &&
-            !job.flicker &&
-            measuring.value === null &&
-            button(t("measure"), measure)}
+          {canMeasure(job) && (
+            <Button onClick={() => showFlicker(job)}>{t(job.flicker ? "metrics" : "measure")}</Button>
+          )}
           {job.command && (
             <CopyButton text={job.command} title={job.command}>
               {t("copy_command")}
@@ -142,51 +130,8 @@ function Card({ job }: { job: Job }) {
           {state !== "running" &&
             button(t("delete"), () => backend.control(job, "remove").then(() => (removed.value = job)))}
         </div>
-        {job.flicker ? (
-          <Flicker {...job.flicker} />
-        ) : (
-          measuring.value !== null && <p role="status">{t("measuring", { n: Math.round(100 * measuring.value) })}</p>
-        )}
+        {job.flicker && <p lang="en">{job.flicker.verdict}</p>}
       </div>
     </li>
-  );
-}
-
-function Flicker({ verdict, rows, warnings }: NonNullable<Job["flicker"]>) {
-  const sorted = rows.toSorted(
-    (one, other) => Number(MAIN_METRICS.includes(other.key)) - Number(MAIN_METRICS.includes(one.key)),
-  );
-  return (
-    <div class="metrics">
-      <p lang="en">{verdict}</p>
-      <details>
-        <summary>{t("metrics")}</summary>
-        <table>
-          <thead>
-            <tr>
-              <td />
-              {[t("before"), t("after"), t("better")].map(text => (
-                <th scope="col">{text}</th>
-              ))}
-            </tr>
-          </thead>
-          <tbody lang="en">
-            {sorted.map(row => (
-              <tr>
-                <th scope="row">{row.label}</th>
-                <td>{row.source}</td>
-                <td>{row.output}</td>
-                <td>{row.better}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-        {warnings.map(text => (
-          <p class="quiet" lang="en">
-            {text}
-          </p>
-        ))}
-      </details>
-    </div>
   );
 }
