@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.effects.layers import face_models
 from scenivid.engine.chain import Chain
+from scenivid.engine.delay import Delay
 from scenivid.engine.face_point import parse_character
 from scenivid.engine.loading import Models, load_models, open_style
 from scenivid.engine.memory_fallback import MemoryFallback
@@ -57,8 +58,14 @@ def build(request: Request) -> Chain:
         if keyframes.transparent:  # they are composited over the style, or over the source if there is none
             keyframes, overlay = None, keyframes
     style, model = open_style(request, keyframes)
+    rate_hz = None if request.reader is None else float(request.reader.info.rate_hz)
     source = SourceFacts(
-        request.size, request.depth, request.stored, live=request.reader is None, still=request.still
+        request.size,
+        request.depth,
+        request.stored,
+        live=rate_hz is None,
+        still=request.still,
+        rate_hz=rate_hz,
     )
     free = (
         None if model is None or str(request.device) == "cpu" else free_memory(torch.device(request.device))
@@ -103,6 +110,7 @@ def build(request: Request) -> Chain:
     persons = persons_stage(request, plan, backend, landmarks, faces)
     stages = list_stages(request, plan, backend, models, keyframes, persons, composite)
     scan = [] if plan.tensors else [Analyse(backend)]  # batches get their cuts while they are grouped
+    block = plan.colour_memory.block if plan.colour_memory else 0
     return Chain(
         stages,
         backend,
@@ -114,6 +122,7 @@ def build(request: Request) -> Chain:
         plan.queue_depth,
         plan.stages_per_thread,
         fallback,
+        Delay(block, request.work_folder) if block else None,
     )
 
 

@@ -10,8 +10,10 @@ from collections.abc import Generator, Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import starmap
 from typing import Any
 
+from scenivid.engine.delay import Delay
 from scenivid.engine.memory_fallback import MemoryFallback
 from scenivid.engine.observer import serial_parts
 from scenivid.machine.cores import Threads
@@ -52,6 +54,8 @@ class Chain:
     stages_per_thread: int = 1
     fallback: MemoryFallback | None = None
     """For batches on a GPU."""
+    delay: Delay | None = None
+    """For a colour memory that looks ahead."""
 
     @property
     def stored(self) -> bool:
@@ -66,7 +70,7 @@ class Chain:
     @property
     def boundary_scan(self) -> Chain:
         """A chain that finds the same shots and segments, but stylizes nothing."""
-        return replace(self, stages=self.scan_stages)
+        return replace(self, stages=self.scan_stages, delay=None)
 
     def parts(self, clips: Iterable[Clip | StoredClip], first: int = 0) -> Generator[Part, None, None]:
         """Turn clips of `batch` frames into input for the stages, numbering the frames from `first`."""
@@ -93,7 +97,11 @@ class Chain:
             if self.fallback
             else start(parts, serial=self.serial, wrap=self.backend.wrap)
         ) as results:
-            yield map(self._collect, results)
+            if self.delay is None:
+                yield map(self._collect, results)
+            else:
+                with closing(self.delay.run(results, watch)) as corrected:
+                    yield starmap(FinishedFrames, corrected)
 
     def restore(self, states: Iterable[tuple[str, object]]) -> None:
         """Continue from the states that a chain with the same plan reported at the end of a segment."""

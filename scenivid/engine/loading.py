@@ -12,6 +12,7 @@ from scenivid.errors import CheckpointError
 from scenivid.machine.lazy import torch
 from scenivid.motion.estimators import FlowEstimator, defaults_to_raft, open_default_estimator, open_estimator
 from scenivid.stages.stylize.palette_transfer import IdentityStylizer
+from scenivid.styles import plugins
 from scenivid.styles.bands import BandedStylizer
 from scenivid.styles.checked import CheckedStylizer
 from scenivid.styles.interface import Stylizer, as_stylizer
@@ -19,6 +20,9 @@ from scenivid.styles.tiling import auto_tile
 
 if TYPE_CHECKING:
     from scenivid.keyframe_rendering.renderer import KeyframeRenderer
+
+_DRIFTING = ("translator", "onnx", plugins.ARCHITECTURE)
+"""The architectures that get a colour memory, as a caller's own model does."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -40,8 +44,14 @@ def open_style(request: Request, keyframes: KeyframeRenderer | None) -> tuple[St
     if keyframes is not None:
         return style, ModelFacts("keyframes", style.card, keyframes.short_side, stateless=True)
     if video is not None:
-        gaps, stateless = video.has_gaps, style.stateless
-        return style, ModelFacts("prestylized", style.card, video.short_side, None, stateless, has_gaps=gaps)
+        return style, ModelFacts(
+            "prestylized",
+            style.card,
+            video.short_side,
+            stateless=style.stateless,
+            has_gaps=video.has_gaps,
+            drifts=request.colour_memory,
+        )
     if request.stylizer is not None:
         style = as_stylizer(request.stylizer)
         if style.engine == "own":  # the others come from `load_style`, and are cached by their identity
@@ -54,7 +64,8 @@ def open_style(request: Request, keyframes: KeyframeRenderer | None) -> tuple[St
     else:
         return style, None
     facts = style.card, style.paint_size, style.context, style.stateless, style.strength, style.ink
-    return style, ModelFacts("model", *facts, style.bytes_per_pixel)
+    drifts = isinstance(style, CheckedStylizer) or style.card.architecture in _DRIFTING
+    return style, ModelFacts("model", *facts, style.bytes_per_pixel, drifts=drifts and request.colour_memory)
 
 
 def load_models(request: Request, plan: Plan, style: Stylizer) -> Models:

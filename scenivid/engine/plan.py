@@ -24,6 +24,9 @@ from scenivid.pixels import Depth, Layout
 from scenivid.stages.analyse.drawings import DrawingRates
 from scenivid.stages.analyse.key_frames import MAX_INTERVAL
 from scenivid.stages.analyse.stage import MotionPlan
+from scenivid.stages.colour_memory.history import memory_length_s
+from scenivid.stages.colour_memory.look_ahead import block_length
+from scenivid.stages.colour_memory.stage import ColourMemoryPlan
 from scenivid.stages.flatten import DrawingPlan
 from scenivid.stages.formats import FrameFormat
 from scenivid.stages.pipeline import QUEUE_DEPTH
@@ -31,6 +34,10 @@ from scenivid.styles.bands import Bands, plan_bands
 from scenivid.styles.card import ModelCard
 from scenivid.styles.families import upscaled_size
 
+COLOUR_MEMORY = "colour_memory"
+"""The resolved setting of a run with a colour memory. Runs that began up to release 1.5 lack it."""
+_MIN_MEMORY_S = 0.02
+"""A shorter colour memory doesn't reach the next frame."""
 _LAYERED_EFFORTS = {"draft": Effort.SPARSE, "standard": Effort.SHARP, "best": Effort.SHARP}
 """How thoroughly a drawing with layers estimates the flow."""
 _FACE_EXPONENT = 3
@@ -68,6 +75,8 @@ class SourceFacts:
     """Whether each result is needed before the next frame arrives."""
     still: bool = False
     """Whether the source is a single image."""
+    rate_hz: float | None = None
+    """None for live input."""
 
 
 @dataclass(frozen=True)
@@ -86,6 +95,8 @@ class ModelFacts:
     bytes_per_pixel: float = 0.0
     has_gaps: bool = False
     """Whether the video stylized elsewhere lacks some frames."""
+    drifts: bool = False
+    """Whether its colours may change slowly while the source doesn't, so that it gets a colour memory."""
 
 
 @dataclass(frozen=True)
@@ -133,6 +144,7 @@ class Plan:
     """Number of frames on which effects are drawn at once."""
     guard: bool = False
     consistency: float = 0.0
+    colour_memory: ColourMemoryPlan | None = None
     drawing: DrawingPlan | None = None
     """None for a model without flat colours."""
     blend: float = 1.0
@@ -247,6 +259,12 @@ def make_plan(
     reported: dict[str, Any] = {} if requested == 1 else {"key_frames": interval}
     if settings.twos:
         reported["twos"] = twos
+    colour_memory = _plan_colour_memory(settings, source, model)
+    if colour_memory:
+        reported[COLOUR_MEMORY] = "look-ahead" if colour_memory.block else "causal"
+        reasons["colour memory"] = (
+            f"{colour_memory.length_s:.1f} s, {reported[COLOUR_MEMORY]}, as the style isn't built in"
+        )
     if not (on_cpu or tensors):  # a GPU run can't change between tensors and planes when it resumes
         reported["planes"] = True
     return Plan(
@@ -268,6 +286,7 @@ def make_plan(
         compositors=compositors,
         guard=settings.guard == "on",
         consistency=consistency,
+        colour_memory=colour_memory,
         drawing=drawing,
         blend=min(settings.strength / model.strength, 1.0),
         ink=ink,
@@ -313,6 +332,19 @@ def _plan_drawing(
         model.card.flats * model.strength, line_width, scale_for(small), real_faces=not settings.effects.faces
     )
     return DrawingPlan(options, is_layered(settings, model.card), stroke_size)
+
+
+def _plan_colour_memory(
+    settings: RunSettings, source: SourceFacts, model: ModelFacts
+) -> ColourMemoryPlan | None:
+    length_s = memory_length_s(settings.consistency)
+    if not model.drifts or model.card.flats or source.still or length_s < _MIN_MEMORY_S:
+        return None
+    # Effects and kept highlights need the source after the correction, and only results can wait.
+    needs_source = settings.effects or settings.hdr == "keep"
+    if model.kind != "prestylized" or source.rate_hz is None or needs_source:
+        return ColourMemoryPlan(length_s)
+    return ColourMemoryPlan(length_s, block_length(settings.consistency, source.rate_hz))
 
 
 def _is_fast(settings: RunSettings, model: ModelFacts) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Container
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -62,3 +63,7 @@ class Request:
     """For a resumed run, the names of the models with which it began. It ignores later optional downloads."""
     still: bool = False
     """Whether the source is a single image, rather than a video or a preview of one."""
+    colour_memory: bool = True
+    """False for a resumed run that began without one."""
+    work_folder: Path | None = None
+    """Where frames may wait on the disk; None for the system's temporary folder."""

@@ -23,7 +23,7 @@ from scenivid.engine.chain import Chain, FinishedFrames
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import frame_observer
 from scenivid.engine.output_size import output_shape
-from scenivid.engine.plan import needs_planes
+from scenivid.engine.plan import COLOUR_MEMORY, needs_planes
 from scenivid.engine.prestylized.reader import open_prestylized
 from scenivid.engine.run_settings import KeyframeSource, RunSettings
 from scenivid.engine.segments.journal import Boundary, Journal, segment_lengths
@@ -147,6 +147,8 @@ class Session:
                 outcomes=self._outcomes,
                 first_models=journal.resolved.get("models"),
                 still=is_still,
+                colour_memory=not journal.resolved or COLOUR_MEMORY in journal.resolved,
+                work_folder=None if is_standard_output(output) else journal.folder,
             )
             self._chain = build(request)
             self.resolved = {

@@ -12,6 +12,7 @@ from scenivid.motion.dis import Dis
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.stages.analyse.stage import Analyse, EstimateFlow
 from scenivid.stages.backend import Backend
+from scenivid.stages.colour_memory.stage import DeriveStepMotion, RememberColour
 from scenivid.stages.deflicker.stage import Deflicker
 from scenivid.stages.expose import Expose
 from scenivid.stages.finish.stage import Finish
@@ -67,8 +68,12 @@ def list_stages(
     if plan.drawing:
         stages += flatten_stages(backend, plan.drawing, workers)
     if plan.motion and plan.motion.interval > 1:
+        if plan.colour_memory and not plan.step_motion:
+            stages.append(DeriveStepMotion())
         stages.append(Interpolate(plan.format.inference_size))
     stages.append(Finish(backend, plan.blend, plan.ink, workers))
+    if plan.colour_memory:
+        stages.append(RememberColour(backend, plan.colour_memory))
     if composite is not None:
         stages.append(composite)
     if plan.motion and plan.motion.twos:

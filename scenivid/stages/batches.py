@@ -23,6 +23,7 @@ from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip, PlanarImage, StoredClip
 from scenivid.stages.analyse.cuts import thumbnail
 from scenivid.stages.bars import Letterboxed, clip_luma
+from scenivid.stages.colour_memory.history import Observation
 from scenivid.stages.formats import concatenate_clips
 from scenivid.stages.shots import SegmentEdges, ShotStatus, ShotTracker, frame_checksum
 
@@ -68,6 +69,7 @@ class Batch:
     """The CUDA event that was recorded after the work of the latest stage."""
     result: Clip | None = None
     """The output frames, from `Finish` on. The host must wait for `ready` before it reads them."""
+    observations: tuple[Observation, ...] = ()
     stage_states: tuple[object, ...] = ()
     """Each stage's state after this batch, from which the run continues if the GPU runs out of memory."""
     fetched: dict[int, PlanarImage] = field(default_factory=dict)

@@ -19,6 +19,7 @@ from scenivid.pixels import Clip, PlanarImage, StoredClip
 from scenivid.stages.analyse.key_frames import FrameChoice
 from scenivid.stages.bars import Letterboxed
 from scenivid.stages.batches import Batch
+from scenivid.stages.colour_memory.history import Observation
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.shots import SegmentEdges
 
@@ -71,6 +72,8 @@ class Frame:
     """The line field at the output size, in place of that of `stylized`."""
     result: Clip | StoredClip | None = None
     """The output frame, from `Finish` on."""
+    observations: tuple[Observation, ...] = ()
+    """What `RememberColour` knows about the frame, if the run looks ahead."""
     pending_motion: Callable[[], PlaneMotion | None] | None = None
     """Computes `motion`, between `Analyse` and `EstimateFlow`."""
 
