@@ -76,7 +76,7 @@ def _add_along_edges(plane: colour.Plane, levels: colour.Levels, change: Plane, 
     guide = _reduce(plane, levels, change.shape)
     centre, mean = mean3(guide), mean3(change)
     variance = mean3(guide * guide) - centre * centre
-    slope = (mean3(guide * change) - centre * mean) / (variance + _EDGE_VARIANCE)
+    slope: Plane = np.divide(mean3(guide * change) - centre * mean, variance + _EDGE_VARIANCE)
     offset = np.subtract(levels.scale * (mean - slope * centre), levels.offset * slope)
     lowest = levels.offset + levels.scale * floor
     fields = plane.astype(np.float32)[None], mean3(slope)[None], mean3(offset)[None]
