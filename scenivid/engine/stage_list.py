@@ -102,7 +102,17 @@ def analysis_stages(
     if plan.matte:
         precise = request.settings.effects.only is not None
         allow_bf16 = _parses_in_bf16(request, plan)
-        stages.append(EstimateMatte(plan.format.size, request.pixel_aspect, precise, allow_bf16))
+        # A held mistake would show the filmed pixels with `--only`. Anime faces are metered by `persons`.
+        stages.append(
+            EstimateMatte(
+                plan.format.size,
+                request.pixel_aspect,
+                precise,
+                allow_bf16,
+                holds=not precise,
+                meters_faces=plan.layered and not persons and request.settings.auto_exposure == "on",
+            )
+        )
     if persons:
         stages.append(persons)
     if drawing := plan.drawing:

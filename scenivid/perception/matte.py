@@ -28,6 +28,8 @@ class Matte:
     """Faces included."""
     hair: Plane
     """Facial hair included."""
+    face_headroom: float | None = None
+    """The gain that the main face allows (`faces.headroom`); None if it wasn't measured."""
 
     @property
     def clothes(self) -> Plane:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -40,25 +41,28 @@ class Expose(Stage):
         if part.skipped:
             return replace(part, light=adaptation and adaptation.light)
         assert part.rgb is not None
-        skin = None
+        skin = headroom = None
         subjects: Value = 0.0
         if self.layered:
             skin, subjects = split(
                 self.backend.upload([np.stack([one.skin, one.subjects]) for one in part.mattes])
             )
+            headroom = self.backend.upload(
+                [np.full((1, 1, 1), one.face_headroom or 0, np.float32) for one in part.mattes]
+            )
         lights = []
         underexposure = part.paints.underexposure if part.paints else None
-        readings = self.backend.unstack(meter(part.rgb, underexposure, self.automatic, skin))
-        for reading, cut, handover, pts in zip(
-            readings, part.cuts, part.handovers, part.source.pts, strict=True
-        ):
+        readings = self.backend.unstack(meter(part.rgb, underexposure, self.automatic, skin, headroom))
+        follow = self._make_follower(part, readings[0].thumbnail.shape[-2:])
+        frames = zip(readings, part.cuts, part.handovers, part.source.pts, strict=True)
+        for index, (reading, cut, handover, pts) in enumerate(frames):
             if adaptation is None and self.first is not None:
                 adaptation = self._adopt(self.first, reading)
             elif cut or adaptation is None:
                 adaptation = Adaptation.begin(reading)
             elif not handover.flash:
                 elapsed_s = abs(float(pts) - time_s)
-                adaptation = adaptation.update(reading, elapsed_s)
+                adaptation = follow(adaptation, index).update(reading, elapsed_s)
                 if handover.light:
                     adaptation = adaptation.hand_over(reading, handover.light_share(elapsed_s))
             time_s = float(pts)
@@ -69,6 +73,16 @@ class Expose(Stage):
             image = set_tone(expose(part.rgb, light, self.amount), light.levels.weaken(self.amount), subjects)
             part = self.backend.with_stylized(part, [image])
         return with_state(replace(part, light=light), self)
+
+    def _make_follower(self, part: Part, size: Sequence[int]) -> Callable[[Adaptation, int], Adaptation]:
+        """Return a function that moves an adaptation onto the part's frame with an index."""
+        if not part.motion:
+            return lambda adaptation, _: adaptation
+        warp = self.backend.warper(part, size)
+        entered = self.backend.unstack(self.backend.entered(part, size))
+        return lambda adaptation, index: adaptation.follow(
+            warp(adaptation.target.thumbnail, slice(index, index + 1)), entered[index]
+        )
 
     def _adopt(self, first: Adaptation, reading: Reading) -> Adaptation:
         """Convert an adaptation to this backend, and to the size of the frame that gave `reading`."""

@@ -9,7 +9,15 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.anime.drawing.history import Continuity, compare, stabilize, stabilize_pencil, update_newness
+from scenivid.anime.drawing.history import (
+    Continuity,
+    compare,
+    find_new_cels,
+    review,
+    stabilize,
+    stabilize_pencil,
+    update_newness,
+)
 from scenivid.anime.drawing.steps import Analysis, DrawingOptions, analyse, draw
 from scenivid.anime.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, resize_to
@@ -66,6 +74,8 @@ class DrawingHistory:
     pencil: Field | None
     newness: Field
     """From `update_newness`."""
+    mean_lightness: Field
+    """The lightness, averaged like the surfaces, so that it has the content that they show."""
 
 
 @dataclass(eq=False)
@@ -96,7 +106,7 @@ class _Stabilize(Stage):
         images = self.backend.unstack(analysis.image.lightness)
         surfaces = self.backend.unstack(analysis.surfaces)
         pencils = repeat(None) if analysis.pencil is None else self.backend.unstack(analysis.pencil)
-        return list(map(DrawingHistory, images, surfaces, pencils, repeat(0 * images[0])))
+        return list(map(DrawingHistory, images, surfaces, pencils, repeat(0 * images[0]), images))
 
     def _blend(
         self, part: Part, analysis: Analysis, frames: list[DrawingHistory]
@@ -114,9 +124,12 @@ class _Stabilize(Stage):
 
         def follow(index: int, now: DrawingHistory, history: DrawingHistory) -> DrawingHistory:
             place = slice(index, index + 1)
-            warped, newness = warp((history.surfaces, history.newness), place)
-            newness = update_newness(newness, entered[index])
+            warped, newness, mean = warp((history.surfaces, history.newness, history.mean_lightness), place)
+            newness = update_newness(newness, entered[index], find_new_cels(now.surfaces, warped))
             continuity = _drop_history(continuities[index], newness, part.handovers[index])
+            continuity, mean = review(
+                continuity, now.lightness, history.lightness, mean, now.surfaces, warped
+            )
             surfaces = stabilize(now.surfaces, history.surfaces, warped, continuity)
             pencil = now.pencil
             if warp_pencil:
@@ -124,7 +137,7 @@ class _Stabilize(Stage):
                 pencil = stabilize_pencil(
                     pencil, history.pencil, warp_pencil(history.pencil, place), continuity
                 )
-            return DrawingHistory(now.lightness, surfaces, pencil, newness)
+            return DrawingHistory(now.lightness, surfaces, pencil, newness, mean)
 
         for index, frame in enumerate(frames):
             blended = frame if last is None or part.cuts[index] else follow(index, frame, last)

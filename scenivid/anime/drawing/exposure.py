@@ -36,6 +36,7 @@ from scenivid.imaging.pointwise import (
     sqrt,
     square,
     stack,
+    where_less,
 )
 from scenivid.imaging.trees import map_leaves
 
@@ -64,7 +65,7 @@ _TITLE_SOLID = (0.5, 0.8)
 _TITLE_DENSITY = (0.015, 0.04)
 """Its mean share of white over which it holds lettering, and not a glint."""
 _PORTRAIT = (0.04, 0.1)
-"""Share of skin over which the whites stop counting. A close-up often has none, and dark skin isn't dim."""
+"""Share of skin of an unknown tone over which the whites stop counting, since dark skin isn't dim."""
 _FACE_METERING = 0.9
 """Share of the faces' underexposure, in stops, that the whole frame is taken to have."""
 _MAX_FACE_GAIN = 2.2
@@ -102,9 +103,11 @@ _SIDE_CONTRAST = 0.06
 _USUAL_SIDE = -0.5
 """The side of even light; by convention it is the left."""
 _CHANGED_LEVEL = (0.01, 0.03)
-"""Change of luma over which a pixel counts as changed."""
+"""Distance of a pixel's metered luma from the range of its neighbours, over which it counts as changed."""
 _CHANGED_SHARE = (0.5, 0.65)
 """Share of changed pixels over which a shot is metered again. A caption or a passer-by covers less."""
+_UNMETERED = -0.1
+"""A luma that matches no frame."""
 _ADAPTATION_S = 1.5
 """Time constant with which the light follows the metering."""
 
@@ -155,10 +158,20 @@ class Adaptation:
         """Start a shot."""
         return cls(reading.light, reading, reading.thumbnail)
 
+    def follow(self, warped: Field, entered: Field) -> Adaptation:
+        """Move the metered image onto the next frame, so that motion alone doesn't change the light.
+
+        Args:
+            warped: `target.thumbnail` along the flow.
+            entered: 1 for what has come into view, which counts as changed.
+        """
+        return replace(self, target=replace(self.target, thumbnail=lerp(warped, _UNMETERED, entered)))
+
     def update(self, reading: Reading, elapsed_s: float) -> Adaptation:
         """Adapt to the next frame. A repeated frame changes nothing."""
         is_new = clip(1e9 * image_mean(abs(reading.thumbnail - self.thumbnail)))
-        changed = image_mean(rise(abs(reading.thumbnail - self.target.thumbnail), _CHANGED_LEVEL))
+        metered, now = self.target.thumbnail, reading.thumbnail
+        changed = image_mean(rise(maximum(metered - dilate(now, 3), erode(now, 3) - metered), _CHANGED_LEVEL))
         renewal = rise(changed, _CHANGED_SHARE)
         target = map_leaves(lambda old, new: lerp(old, new, renewal), self.target, reading)
         rate = is_new * (elapsed_s / (elapsed_s + _ADAPTATION_S))
@@ -178,7 +191,11 @@ class Adaptation:
 
 
 def meter(
-    rgb: Field, underexposure: Field | None = None, automatic: bool = True, skin: Field | None = None
+    rgb: Field,
+    underexposure: Field | None = None,
+    automatic: bool = True,
+    skin: Field | None = None,
+    headroom: Field | None = None,
 ) -> Reading:
     """Meter RGB in 0..1 at the inference size.
 
@@ -186,6 +203,8 @@ def meter(
         underexposure: as in `Paints`.
         automatic: False describes the light, but corrects nothing.
         skin: a matte of any size.
+        headroom: `Matte.face_headroom`, or 0 where that is unknown. Unlike the share of `skin`, it is
+            the same in a wide shot and in a close-up.
     """
     small = shrink(rgb, 2)
     red, green, blue = split(small)
@@ -204,8 +223,8 @@ def meter(
 
     gain = minimum(_WHITES / _soft_maximum(whiteness, detail), _BRIGHTEST / _soft_maximum(brightest, detail))
     gain = clip(gain, 1, _MAX_GAIN)
-    if skin is not None:
-        gain = lerp(gain, 1, rise(image_mean(skin), _PORTRAIT))
+    cautious = gain if skin is None else lerp(gain, 1, rise(image_mean(skin), _PORTRAIT))
+    gain = cautious if headroom is None else where_less(headroom, 1.0, cautious, minimum(gain, headroom))
     if underexposure is not None:
         for_faces = minimum(exp(_FACE_METERING * underexposure), _MAX_FACE_MEAN / mean)
         gain = maximum(gain, minimum(for_faces, _MAX_FACE_GAIN))

@@ -4,10 +4,33 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+from scenivid.anime.drawing.layers import Layers
 from scenivid.anime.drawing.surfaces import Surfaces
-from scenivid.imaging.fields import Field, coarse_blur, gaussian_filter, image_mean, split
-from scenivid.imaging.pointwise import falloff, lerp, maximum, pointwise, square, stack, where_less
+from scenivid.imaging.fields import (
+    Field,
+    Value,
+    coarse_blur,
+    dilate,
+    erode,
+    gaussian_filter,
+    image_mean,
+    shrink,
+    split,
+)
+from scenivid.imaging.pointwise import (
+    clip,
+    falloff,
+    lerp,
+    maximum,
+    minimum,
+    pointwise,
+    rise,
+    square,
+    stack,
+    where_less,
+)
 from scenivid.imaging.trees import Tree, map_leaves
+from scenivid.motion.ghosts import find_ghosts
 
 _KEEP = 0.95
 """Weight of the previous frame."""
@@ -26,6 +49,22 @@ _STAYS_NEW = 0.85
 """Share of the newness that is left after a frame. A surface is misjudged until most of it is in view."""
 _LEAST_NEWNESS = 0.01
 """Also subtracted in each frame, so that it ends at 0 and not in subnormal numbers."""
+_NEW_CEL = (0.8, 0.95)
+"""The rise of the cel's share over which a figure has just been found."""
+_NEW_CEL_SIDE = 5
+"""The least width of such a figure, in cells of four pixels."""
+_FAINTEST_GHOST = 0.02
+"""Slope of the lightness below which vanished detail is left to fade."""
+_GHOST_ON_CEL = 0.12
+"""Share of a cel's history that a ghost removes in each frame. Its shadows would pop with more."""
+_CEL_MARGIN = 9
+"""Side of the square around a cel to which that applies too, in cells of four pixels."""
+_UNCHANGED = (0.2, 0.08)
+"""Difference in lightness from the history over which a cel comes to keep its tones."""
+_HOLD_MATTES = 0.6
+"""Share of that hold that the mattes get, so that skin which was missed is still found."""
+_SHADOW_PLAY = 0.1
+"""Change of a cel's shade that doesn't move its shadow."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -38,6 +77,8 @@ class Continuity:
     """Change of the lighting, in lightness."""
     motion: Field
     """Mean change of the lightness, which is 0 for a repeated frame; one pixel."""
+    hold: Value = 0.0
+    """Further weight of the history's tones; see `review`."""
 
 
 def compare(now: Field, previous: Field, warped: Field) -> Continuity:
@@ -53,10 +94,38 @@ def compare(now: Field, previous: Field, warped: Field) -> Continuity:
     return Continuity(keep, fade / (weight + 1e-6), image_mean(abs(now - previous)))
 
 
+def find_new_cels(now: Surfaces, warped: Surfaces) -> Value:
+    """1 on a figure that the history took for background, at a coarse size."""
+    if not now.mattes:
+        return 0.0
+    risen = rise(shrink(Layers.of(now.mattes).cel - Layers.of(warped.mattes).cel, 2), _NEW_CEL)
+    return dilate(erode(risen, _NEW_CEL_SIDE), 2 * _NEW_CEL_SIDE + 1)
+
+
+def review(
+    continuity: Continuity, lightness: Field, previous: Field, mean: Field, now: Surfaces, warped: Surfaces
+) -> tuple[Continuity, Field]:
+    """Compare a frame with its whole history, and return the adjusted continuity and the new `mean`.
+
+    The history is dropped where it shows what has faded out. The unchanged parts of a cel keep their tones:
+    these depend on a whole surface, so they would waver whenever another part of it moves.
+
+    Args:
+        previous: the previous frame's lightness.
+        mean: the warped lightness that the history shows.
+    """
+    cels = Layers.of(now.mattes).cel, Layers.of(warped.mattes).cel
+    near_cel = dilate(shrink(maximum(*cels), 2), _CEL_MARGIN) if now.mattes else 0.0
+    ghosts = find_ghosts(lightness, previous, mean, _FAINTEST_GHOST)
+    difference = gaussian_filter(shrink(_differ(lightness, mean, continuity.fade)), 1.0)
+    keep, hold, mean = _review(lightness, mean, difference, ghosts, cels, near_cel, continuity)
+    return replace(continuity, keep=keep, hold=hold), mean
+
+
 @pointwise
-def update_newness(warped: Field, entered: Field) -> Field:
-    """1 for what enters the frame, fading to 0 as it settles. That share of its history is dropped."""
-    return lerp(maximum(_STAYS_NEW * warped - _LEAST_NEWNESS, 0.0), 1.0, entered)
+def update_newness(warped: Field, entered: Field, found: Value = 0.0) -> Field:
+    """1 for what enters the frame or is found, fading to 0. That share of its history is dropped."""
+    return lerp(maximum(_STAYS_NEW * warped - _LEAST_NEWNESS, 0.0), 1.0, maximum(entered, found))
 
 
 @pointwise
@@ -64,14 +133,16 @@ def stabilize(now: Surfaces, previous: Surfaces, warped: Surfaces, continuity: C
     """Blend surfaces with their warped history where the image matches it. A repeated frame repeats them."""
     history = replace(warped, lit=warped.lit + continuity.fade)
     other_hue = square(now.hue.blue - warped.hue.blue) + square(now.hue.red - warped.hue.red)
-    keep_colour = continuity.keep * falloff(other_hue / _CHANGED_HUE**2)
-    blended = _blend(now, history, continuity.keep)
-    pen = _blend(now.pen, warped.pen, _KEEP_STROKES * continuity.keep)
+    same_hue = falloff(other_hue / _CHANGED_HUE**2)
+    keep = continuity.keep
+    play = Layers.of(now.mattes).cel * keep * clip(now.shadow - warped.shadow, -_SHADOW_PLAY, _SHADOW_PLAY)
     blended = replace(
-        blended,
-        hue=_blend(now.hue, warped.hue, keep_colour),
-        mattes=_blend(now.mattes, warped.mattes, keep_colour),
-        pen=map_leaves(maximum, blended.pen, pen),
+        _blend(replace(now, shadow=now.shadow - play), history, keep + continuity.hold),
+        hue=_blend(now.hue, warped.hue, keep * same_hue),
+        mattes=_blend(now.mattes, warped.mattes, (keep + _HOLD_MATTES * continuity.hold) * same_hue),
+        pen=map_leaves(
+            maximum, _blend(now.pen, warped.pen, keep), _blend(now.pen, warped.pen, _KEEP_STROKES * keep)
+        ),
     )
     return map_leaves(lambda same, new: where_less(continuity.motion, 1e-12, same, new), previous, blended)
 
@@ -86,6 +157,27 @@ def stabilize_pencil(now: Field, previous: Field, warped: Field, continuity: Con
 
 def _blend(now: Tree, history: Tree, keep: Field) -> Tree:
     return map_leaves(lambda new, old: lerp(new, old, keep), now, history)
+
+
+@pointwise
+def _differ(lightness: Field, mean: Field, fade: Field) -> Field:
+    return abs(lightness - mean - fade)
+
+
+@pointwise
+def _review(
+    lightness: Field,
+    mean: Field,
+    difference: Field,
+    ghosts: Field,
+    cels: tuple[Value, Value],
+    near_cel: Value,
+    continuity: Continuity,
+) -> tuple[Field, Field, Field]:
+    unchanged = rise(difference, _UNCHANGED)
+    keep = continuity.keep * (1 - ghosts * lerp(1, _GHOST_ON_CEL * (1 - unchanged), near_cel))
+    hold = keep * (1 / _KEEP - 1) * minimum(minimum(unchanged, cels[0]), cels[1])
+    return keep, hold, lerp(lightness, mean + continuity.fade, keep + hold)
 
 
 @pointwise

@@ -16,6 +16,9 @@ _PAINT_S = 2.0
 """Time constant with which paints follow their measurements, so that they outlast a shadow."""
 _FILMED_S = 0.3
 """The same for the other `Swatches`."""
+_LIGHTENING_PER_S = 5 / 255
+"""The speed at which a paint may lighten unnoticed while its estimate converges. A paint that is too light is
+the worse error, so darkening has no limit."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -57,6 +60,10 @@ class PaintedPerson:
         )
         # The filmed hue keeps pace with the paint, or a passing cast would make other things look like skin.
         filmed = slow.filmed * (fast.filmed.mean(1) / (slow.filmed.mean(1) + 1e-6))[:, None]
-        return replace(
-            self, swatches=replace(fast, filmed=filmed, paints=slow.paints, brightness=slow.brightness)
+        step = slow.paints - self.swatches.paints
+        # A transition or a change of the filmed colour hides a faster step.
+        allowed = (
+            _LIGHTENING_PER_S * elapsed_s + handed_over + np.abs(filmed - self.swatches.filmed).max(1) + 1e-9
         )
+        paints = self.swatches.paints + step / np.maximum(step.mean(1) / allowed, 1)[:, None]
+        return replace(self, swatches=replace(fast, filmed=filmed, paints=paints, brightness=slow.brightness))

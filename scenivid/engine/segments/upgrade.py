@@ -34,8 +34,8 @@ from scenivid.video.open import probe
 
 _UNCHANGED_SINCE = {
     "cels": 8,
-    "flats": 8,
-    "faces": 8,
+    "flats": 9,
+    "faces": 9,
     "only": 7,
     "onnx": 6,
     "sky": 8,

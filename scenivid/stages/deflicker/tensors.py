@@ -7,7 +7,8 @@ A recursive mean m of the stylized frames y follows the optical flow of the sour
 
 The rate r is small where the flow is reliable. It is 1 where it isn't (disocclusion, wrong flow), where
 the lighting has changed by more than a gain explains, and where the source differs sharply from its own
-recursive mean (`motion.changes`). Subpixel motion blurs the history by resampling it, so moving pixels have a
+recursive mean (`motion.changes`) or lacks detail that this mean still has (`motion.ghosts`).
+Subpixel motion blurs the history by resampling it, so moving pixels have a
 shorter history. Blending along the flow follows Karis 2014 (temporal anti-aliasing), and using the source to
 make a black-box stylization consistent follows Lai et al. 2018.
 """
@@ -26,6 +27,7 @@ from scenivid.imaging.tensors import downsample, enlarge, mean3, slope
 from scenivid.machine.lazy import torch
 from scenivid.motion.changes import find_changes
 from scenivid.motion.consistency import Motion, estimate_motion
+from scenivid.motion.ghosts import find_ghosts
 from scenivid.motion.grain import drift_check
 from scenivid.motion.warp import resize_flow, warp
 
@@ -60,6 +62,9 @@ LIGHT_BLURS = 1
 """Number of 3×3 box blurs of the source's block colours, so that repeated warping changes them less."""
 GAIN_BLURS = 4
 """Number of further 3×3 box blurs for the gains, since lighting changes smoothly."""
+FAINTEST_GHOST = {False: 2.5 / 255, True: 1 / 255}
+"""Slope of the luma per half-size pixel below which faded detail is left in the history, by `sensitive`.
+Codecs drop faint detail too, and a restless model flickers wherever its history goes."""
 MIN_DETAIL = 1e-6
 """Mean square of detail in a block below which the block counts as flat."""
 
@@ -161,7 +166,8 @@ def deflicker(
     history = _relight(warp(memory.mean, motion.flow, "cubic"), gain)
     trust = confidence * enlarge(_light_agreement(light_now, light), half)
     flow, grey_now = resize_flow(motion.flow, half), downsample(_luma(now), 2)
-    grey = warp(downsample(_luma(memory.source), 2) if memory.grey is None else memory.grey, flow)
+    grey_before = downsample(_luma(memory.source), 2)
+    grey = warp(grey_before if memory.grey is None else memory.grey, flow)
     if motion.assumed is not None:
         trust = trust * drift_check(grey_now - grey, enlarge(motion.assumed, half))
     luma, chroma = _subsample(now)
@@ -169,6 +175,8 @@ def deflicker(
     mean_luma = warp(mean_luma, motion.flow, "cubic")
     mean_chroma = warp(mean_chroma, flow, "cubic")
     trust = trust * (1 - find_changes((luma, chroma), (mean_luma, mean_chroma), sensitive))
+    ghosts: Array = find_ghosts(grey_now, grey_before, downsample(mean_luma, 2), FAINTEST_GHOST[sensitive])
+    trust = trust * (1 - ghosts)
     trust = torch.minimum(trust, mean3(trust))
     age = (warp(memory.age, flow).clamp(min=1) * trust + 1).clamp(max=MAX_AGE)
     keep = trust * (1 - torch.maximum(1 / age, _rate(flow, consistency)))

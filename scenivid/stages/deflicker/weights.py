@@ -18,6 +18,7 @@ from scenivid.imaging.rows import mean3_row
 from scenivid.jit.kernels import exp, kernel
 from scenivid.motion.changes import find_plane_changes
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.ghosts import find_ghosts
 from scenivid.motion.grain_planes import drift_check
 from scenivid.motion.sampler import FlowSampler
 from scenivid.stages.deflicker import tensors as formulas
@@ -107,6 +108,7 @@ class HistoryWeights:
         if _equal(source.luma, state["source luma"]) and _equal(source.chroma, state["source chroma"]):
             return None
         grey_now = resize(source.luma, self._half)
+        grey_before = resize(state["source luma"], self._half)
         flow = np.ascontiguousarray(np.moveaxis(motion.flow, 2, 0))
         light, warper = self._light(grey_now, source.chroma), Warper(flow if flow.any() else None)
         reference, light_before = warper.linear(state["reference"]), warper.linear(state["light"])
@@ -116,11 +118,16 @@ class HistoryWeights:
         trust = confidence * resize_linear(_light_agreement(light, light_before), self._half)
         grey = state.pop("grey", None)  # the source's recursive mean, kept only while motion is assumed
         if motion.assumed is not None:
-            grey = resize(state["source luma"], self._half) if grey is None else grey
+            grey = grey_before if grey is None else grey
             grey = warper.linear(grey)
             trust *= drift_check(grey_now - grey, motion.assumed)
         mean = warper.advance(self._source_mean())
         trust *= 1 - find_plane_changes(source, mean, sensitive)
+        grey_mean = resize(mean.luma, self._half)
+        ghosts = find_ghosts(
+            grey_now[None], grey_before[None], grey_mean[None], formulas.FAINTEST_GHOST[sensitive]
+        )
+        trust *= 1 - np.asarray(ghosts[0])
         age, speed = warper.linear(state["age"]), warper.speed(self._half)
         still, moving = self._rates
         keep, state["age"] = _history_weight(trust, age, speed, still, math.log(moving / still))

@@ -11,6 +11,7 @@ from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
 from scenivid.perception import people_parser
+from scenivid.perception.faces.headroom import measure_headroom
 from scenivid.perception.matte import Matte, matte_planes, parser_input_size
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.frame import Frame, Part, with_state
@@ -30,16 +31,21 @@ class EstimateMatte(Stage):
         pixel_aspect: float = 1.0,
         precise: bool = False,
         allow_bf16: bool = False,
+        holds: bool = False,
+        meters_faces: bool = False,
     ) -> None:
         """`size` is the frames' height and width, and `pixel_aspect` is as in `Scene`.
 
         With `precise`, the parser runs twice as often, so the matte lags less behind fast limbs.
-        `allow_bf16` is as in `Segmenter`.
+        `allow_bf16` is as in `Segmenter`. `holds` keeps unsure decisions until the footage changes, and
+        `meters_faces` measures `Matte.face_headroom`.
 
         Raises:
             CheckpointError, DependencyError: the parser can't be loaded.
         """
         self._parser = people_parser.people_parser(allow_bf16)
+        self._holds = holds
+        self._meters_faces = meters_faces
         self._interval = PRECISE_INTERVAL if precise else INTERVAL
         self._input_size = parser_input_size(size[0], size[1] * pixel_aspect)
         self._matte_size = self._input_size[0] // 2, self._input_size[1] // 2
@@ -65,24 +71,35 @@ class EstimateMatte(Stage):
         image = read_rgb(source, self._matte_size)
         if cut or motion is None or self._state is None:
             # There is no history to average with, so the parser also sees the mirror image.
-            rgb = read_rgb(source, self._input_size)
-            self._state = start(image, (self._observe(rgb) + self._observe(rgb[..., ::-1])[..., ::-1]) / 2)
+            observed, headroom = self._observe(source, with_mirror_image=True)
+            self._state = replace(start(image, observed, self._holds), face_headroom=headroom)
         elif not (handover and handover.flash):
             track = advance(self._state, image, motion)
             if (
                 handover and handover.content
             ):  # a dissolve changes too little in each frame for the flow to fail
                 track = replace(track, stale=np.maximum(track.stale, np.float32(handover.content)))
-            is_due = track.needs_observation(self._interval)
-            observed = self._observe(read_rgb(source, self._input_size)) if is_due else None
-            self._state = update(track, observed, self._interval)
+            if track.needs_observation(self._interval):
+                observed, headroom = self._observe(source)
+                self._state = update(replace(track, face_headroom=headroom), observed, self._interval)
+            else:
+                self._state = update(track, None, self._interval)
         return self._state.matte
 
     def _hold(self, ages: bool) -> Matte:
         """Repeat the matte of the last drawing. It ages with `--twos`, which holds fast motion too."""
         assert self._state is not None
-        self._state = replace(self._state, age=self._state.age + ages)
+        self._state = replace(self._state, age=self._state.age + (ages or self._state.is_early))
         return self._state.matte
 
-    def _observe(self, rgb: Plane) -> Plane:
-        return matte_planes(self._parser(cv.merge(list(rgb))))
+    def _observe(
+        self, source: Clip | StoredClip, with_mirror_image: bool = False
+    ) -> tuple[Plane, float | None]:
+        """Return the parser's `matte_planes`, and the headroom of the main face."""
+        rgb = cv.merge(list(read_rgb(source, self._input_size)))
+        classes = self._parser(rgb)
+        planes = matte_planes(classes)
+        headroom = measure_headroom(rgb, classes[people_parser.FACE]) if self._meters_faces else None
+        if with_mirror_image:
+            planes = (planes + matte_planes(self._parser(cv.flip(rgb, 1)))[..., ::-1]) / 2
+        return planes, headroom

@@ -4,6 +4,7 @@ Each observation is averaged into an estimate. The matte approaches that estimat
 next observation, so it doesn't pulse with the parser. Where the flow fails to explain a frame, as behind a
 moving arm, both are refilled from nearby pixels of the same colour, and the next observation counts more.
 What enters the frame has no history: it is observed early, and takes that observation at once.
+A track with a `Backdrop` also resists the parser's doubts; see `hold`.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from scenivid.imaging.planes import Plane, cv
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.matte import Matte
+from scenivid.stages.matte.hold import Backdrop, rate_certainty
 
 INTERVAL = 4
 """Frames between two observations."""
@@ -33,6 +35,13 @@ _SLIVER = 3
 """Pixels of its depth that don't count, so that a shaking camera costs no observations."""
 _OBSERVATION_WEIGHT = 0.4
 """Weight of an observation where nothing is stale. Below one half, a single error flips no pixel."""
+_UNSURE_WEIGHT = 0.15
+"""The same for an unsure observation of something that moves, if the track has a backdrop."""
+_EARLY_OBSERVATIONS = 3
+"""A backdrop's first observations, which come sooner, and can add a person at once."""
+_FOUND = (0.5, 0.7)
+_FOUND_RADIUS = 2
+"""The rise in probability over which they do, and the half width of the smallest such area."""
 _MISMATCH = (0.03, 0.11)
 """Differences in RGB from the warped frame: up to the first is noise, and from the second, other content."""
 _MISMATCH_BLUR = 0.8
@@ -59,11 +68,20 @@ class MatteTrack:
     """Frames since that observation."""
     unseen: Plane | None = None
     """1 for what has entered the frame since then, [h, w]; None for nothing."""
+    backdrop: Backdrop | None = None
+    """As of the last observation; None if nothing is held."""
+    face_headroom: float | None = None
+    """As in `Matte`."""
+
+    @property
+    def is_early(self) -> bool:
+        """Whether somebody whom the first observation missed is still looked for."""
+        return self.backdrop is not None and self.backdrop.observations < _EARLY_OBSERVATIONS
 
     @property
     def matte(self) -> Matte:
         """The result for this frame."""
-        return Matte(*smoothstep(self.shown, *_CONTRAST))
+        return replace(Matte(*smoothstep(self.shown, *_CONTRAST)), face_headroom=self.face_headroom)
 
     def needs_observation(self, interval: int) -> bool:
         """Whether the parser should run on this frame."""
@@ -76,10 +94,11 @@ class MatteTrack:
         return self.age >= (interval // 2 if is_fast else interval)
 
 
-def start(image: Plane, observed: Plane) -> MatteTrack:
+def start(image: Plane, observed: Plane, holds: bool = False) -> MatteTrack:
     """Begin a shot with its first observation."""
     snapped = _snap(observed, image)
-    return MatteTrack(image, snapped, snapped, np.zeros_like(image[0]))
+    backdrop = Backdrop.of(image, snapped) if holds else None
+    return MatteTrack(image, snapped, snapped, np.zeros_like(image[0]), backdrop=backdrop)
 
 
 def advance(track: MatteTrack, image: Plane, motion: PlaneMotion) -> MatteTrack:
@@ -95,20 +114,60 @@ def advance(track: MatteTrack, image: Plane, motion: PlaneMotion) -> MatteTrack:
     around = fast_blur(cv.dilate(mismatch, square(1)), _MISMATCH_BLUR)
     stale = np.maximum(sampler.linear(track.stale), around)
     unseen = motion.add_entered(track.unseen, stale.shape)
-    return MatteTrack(image, estimate, shown, stale, track.age + 1, unseen)
+    return replace(
+        track, image=image, estimate=estimate, shown=shown, stale=stale, age=track.age + 1, unseen=unseen
+    )
 
 
 def update(track: MatteTrack, observed: Plane | None, interval: int) -> MatteTrack:
     """Add this frame's observation, if it has one, and take a step towards the estimate."""
     if observed is not None:
         unseen = np.zeros_like(track.stale) if track.unseen is None else track.unseen
-        weight = _OBSERVATION_WEIGHT + (1 - _OBSERVATION_WEIGHT) * np.maximum(track.stale, unseen)
-        estimate = track.estimate + weight * (_snap(observed, track.image) - track.estimate)
-        shown = track.shown + unseen * (estimate - track.shown)
+        observed = _snap(observed, track.image)
+        at_once = np.maximum(unseen, _find_missed(track, observed)) if track.is_early else unseen
+        estimate, backdrop = _estimate(track, observed, at_once)
+        shown = track.shown + at_once * (estimate - track.shown)
         # The parser often mistakes a sliver at the border, so the next observation replaces it too.
-        track = MatteTrack(track.image, estimate, shown, stale=unseen)
+        track = replace(
+            track, estimate=estimate, shown=shown, stale=unseen, age=0, unseen=None, backdrop=backdrop
+        )
     frames_left = interval - track.age
     return replace(track, shown=track.shown + (track.estimate - track.shown) / frames_left)
+
+
+def _find_missed(track: MatteTrack, observed: Plane) -> Plane:
+    """1 on subjects that the earlier observations have missed."""
+    risen = ramps(observed[0] - track.estimate[0], *_FOUND)
+    return np.asarray(cv.dilate(cv.erode(risen, square(_FOUND_RADIUS)), square(2 * _FOUND_RADIUS)))
+
+
+def _estimate(track: MatteTrack, observed: Plane, at_once: Plane) -> tuple[Plane, Backdrop | None]:
+    """Return the estimate and the backdrop after an observation."""
+    fresh = np.maximum(track.stale, at_once)
+
+    def approach(target: Plane, weight: Plane | float) -> Plane:
+        return np.asarray(track.estimate + (weight + (1 - weight) * fresh) * (target - track.estimate))
+
+    if track.backdrop is None:
+        return approach(observed, _OBSERVATION_WEIGHT), None
+    view = Backdrop.of(track.image, observed)
+    if track.backdrop.is_outdated_by(view):
+        return observed, view
+    backdrop = track.backdrop.align(view)
+    unchanged = backdrop.find_unchanged(view)
+    certain = np.maximum(rate_certainty(observed), at_once)
+    target = observed + unchanged * (1 - certain) * (backdrop.planes - observed)
+    weight = _UNSURE_WEIGHT + (_OBSERVATION_WEIGHT - _UNSURE_WEIGHT) * np.maximum(certain, unchanged)
+    estimate = _nest(approach(target, np.asarray(weight, np.float32)))
+    return estimate, backdrop.renew(view, estimate, (1 - unchanged) * (1 - fresh), unchanged * certain)
+
+
+def _nest(planes: Plane) -> Plane:
+    """Keep each part within its whole, since the planes are held separately."""
+    subjects, people, skin, hair = planes
+    people = np.minimum(people, subjects)
+    skin = np.minimum(skin, people)
+    return np.array([subjects, people, skin, np.minimum(hair, people - skin)])
 
 
 def _snap(observed: Plane, image: Plane) -> Plane:

@@ -49,6 +49,24 @@ def test_a_portrait_without_whites_is_not_underexposure():
     assert gains[0] > 1.2 and gains[1] == 1
 
 
+@pytest.mark.parametrize("headroom", [1.0, 1.15])
+def test_a_face_of_a_known_tone_has_one_gain_at_any_size(headroom):
+    for share in 0.01, 0.3:
+        skin, limit = np.full((1, 4, 4), share, np.float32), np.full((1, 1, 1), headroom, np.float32)
+        assert meter(0.45 * scene(), skin=skin, headroom=limit).light.gain.item() == pytest.approx(
+            headroom, abs=0.01
+        )
+
+
+@pytest.mark.parametrize(("entered", "is_metered_again"), [(0.0, False), (1.0, True)])
+def test_motion_changes_the_light_only_if_it_shows_something_new(entered, is_metered_again):
+    first = meter(0.45 * scene())
+    moved = np.roll(0.45 * scene(), 48, 2)
+    moved[:, :40, :60] = 0.95  # somebody in white
+    state = Adaptation.begin(first).follow(np.roll(first.thumbnail, 3, 2), 0 * first.thumbnail + entered)
+    assert (state.update(meter(moved), 1.0).light.gain < first.light.gain) == is_metered_again
+
+
 def test_night_stays_dark():
     assert np.allclose(correct(0.12 * scene()), 0.12 * scene())
 

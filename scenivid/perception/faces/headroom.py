@@ -1,0 +1,45 @@
+"""How much a frame may be brightened before its main face becomes lighter than that person is."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from scenivid.imaging.colour import LUMA
+from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.resampling import resize
+from scenivid.perception.faces.colours import CROP_PX, CROP_UNITS, colour_estimator, skin_colour
+
+_FACE_SIDE = 2.2
+"""The square root of a face's area, in head units."""
+_LEAST_UNIT_PX = 14
+"""The tone of a smaller face can't be estimated."""
+_LIT_PERCENTILE = 70
+_TONES = (4.0, 7.0)
+_ALLOWANCES = (1.3, 1.8)
+"""The factor by which a well-exposed face may be darker than its tone's reference colour, at these tones.
+Lightening dark skin is the worse error."""
+
+
+def measure_headroom(rgb: Plane, faces: Plane) -> float | None:
+    """Return the largest gain, from 1, that the largest face allows; None if no face is large enough.
+
+    Args:
+        rgb: the people parser's input, [h, w, 3].
+        faces: its probability of a face, [h/2, w/2].
+    """
+    count, labels, stats, centres = cv.connectedComponentsWithStats((faces > 0.5).view(np.uint8))
+    if count < 2:
+        return None
+    areas = stats[1:, cv.CC_STAT_AREA]
+    unit = 2 * np.sqrt(areas.max()) / _FACE_SIDE
+    if unit < _LEAST_UNIT_PX:
+        return None
+    largest = 1 + areas.argmax()
+    side = round(CROP_UNITS * unit)
+    colours = colour_estimator()(
+        resize(cv.getRectSubPix(rgb, (side, side), 2 * centres[largest]), (CROP_PX, CROP_PX))
+    )
+    darkest = colours.tone + colours.tone_margin
+    allowed = skin_colour(darkest) @ LUMA / np.interp(darkest, _TONES, _ALLOWANCES)
+    filmed = np.percentile(rgb[::2, ::2][labels == largest] @ LUMA, _LIT_PERCENTILE)
+    return max(float(allowed / (filmed + 1e-3)), 1.0)
