@@ -31,7 +31,7 @@ _FLARE = 0.02
 """Keeps the ratio of two dark pixels near 1."""
 _UNKNOWN = -1.0
 """The colour of what has entered the frame, which matches nothing."""
-_SEARCH = Dis(Effort.SPARSE)
+_SEARCH = Dis(Effort.ROUGH)
 
 
 @dataclass(frozen=True, eq=False)

@@ -1,0 +1,26 @@
+"""Real footage stays stable over seconds.
+
+Both clips are by Joao Eriberto Mota Filho (CC-BY-SA-4.0), from Debian's forensics-samples-files: the webcam
+of movie-hello.mp4, cropped, and VID_20191220_170832.mp4, reduced. Both have half their frame rate.
+"""
+
+from pathlib import Path
+
+import pytest
+
+from scenivid import evaluate_flicker
+
+REFERENCES = Path(__file__).with_name("references")
+LIMITS = {"flicker": 2, "drift": 0.01, "drift_worst": 0.4, "trailing": 0.2}
+"""Those of the verdict, which come from controls and not from our results. Never raise them."""
+
+
+@pytest.mark.parametrize("clip", ["fixed-camera", "hand-held"])
+def test_the_default_style_neither_flickers_nor_drifts_nor_lags(clip, run_in_base, tmp_path):
+    source, result = REFERENCES / f"{clip}.mp4", tmp_path / "out.mp4"
+    error, _ = run_in_base("stylize", source, result, {"precision": "fp32", "crf": 0})
+    assert error is None, error
+    report = evaluate_flicker(source, result, quick=True, device="cpu")
+    assert report.fault is None
+    for key, limit in LIMITS.items():
+        assert report.value(key) <= limit, report.verdict
