@@ -44,11 +44,12 @@ nav:
       - Training reference: repository/train/README.md
   - Research:
       - Benchmarks: benchmarks.md
+      - Other measurements: repository/eval/measurements.md
       - Metrics: metrics.md
       - The Scenimefy paper: paper.md
   - Development:
       - Architecture: design.md
-      - Drawing and tracking: internals.md
+      - Drawing and tracking: repository/scenivid/README.md
       - Contributing: repository/CONTRIBUTING.md
       - Evaluation tools: repository/eval/README.md
       - Pictures and clips: repository/media/README.md

@@ -17,10 +17,11 @@ _APP = _ROOT / "build" / "web"
 _OUTSIDE = (
     "CHANGELOG.md",
     "CONTRIBUTING.md",
-    "eval/README.md",
+    "eval/*.md",
     "media/README.md",
     "train/**/README.md",
     "integrations/*/README.md",
+    "scenivid/README.md",
     "scenivid/weights/*.md",
 )
 _PREFIX = "repository/"

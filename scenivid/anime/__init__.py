@@ -13,5 +13,5 @@
 `scene` omits the persons and step 7, and `ink` also the matte and its cels.
 
 This package holds no state: the stages and the compositing layers call it.
-docs/internals.md lists its modules.
+scenivid/README.md lists its modules.
 """

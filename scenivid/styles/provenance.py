@@ -1,4 +1,4 @@
-"""What isn't known about the training data of the models that a style runs. docs/faq.md says the same."""
+"""What isn't known about the training data of the models that a style runs. docs/licences.py tabulates it."""
 
 from __future__ import annotations
 

@@ -9,7 +9,7 @@ import runpy
 import subprocess
 import sys
 from collections.abc import Iterator
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import pairwise
 from pathlib import Path
 
@@ -68,6 +68,29 @@ def test_no_shell_takes_a_part_of_a_command_for_a_pattern() -> None:
 def test_the_page_of_commands_is_what_their_help_says() -> None:
     written = runpy.run_path(str(DOCS / "cli.py"))["page"]()
     assert (DOCS / "cli.md").read_text(encoding="utf-8") == written, "run `python docs/cli.py`"
+
+
+def test_the_licence_table_is_what_styles_info_says() -> None:
+    table = runpy.run_path(str(DOCS / "licences.py"))["table"]()
+    assert f"\n{table}\n" in (DOCS / "faq.md").read_text(encoding="utf-8"), "run `python docs/licences.py`"
+    assert re.search(r"`scene`.*ImageNet", table)
+
+
+@pytest.mark.torch
+def test_the_python_example_of_training_plans_its_stages(tmp_path, monkeypatch, caplog) -> None:
+    """A dry run suffices, because test_readme.py trains the same preset."""
+    from scenivid.training.chain import run as chain
+
+    blocks = re.findall(r"```python\n(.*?)```", (DOCS / "python.md").read_text(encoding="utf-8"), re.DOTALL)
+    (example,) = (block for block in blocks if "scenivid.training" in block)
+    for folder in tmp_path / "shots", tmp_path / "posters":
+        folder.mkdir()
+        Image.radial_gradient("L").convert("RGB").save(folder / "image.png")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(chain, "run", partial(chain.run, dry_run=True))
+    with caplog.at_level("INFO", logger="scenivid"):
+        exec(example, {"__name__": "__main__"})
+    assert {"finetune:", "pairs:", "translator:", "lite:"} <= set(caplog.messages)
 
 
 def test_pages_name_only_images_that_exist() -> None:

@@ -21,6 +21,7 @@ PAGES = sorted(
         "docs/*.md",
         "train/**/README.md",
         "eval/*.md",
+        "scenivid/README.md",
         "media/*.md",
         "integrations/*/*.md",
     )

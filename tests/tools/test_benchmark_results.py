@@ -17,8 +17,7 @@ def test_a_page_agrees_with_the_stored_figures(page):
 def test_the_page_shows_every_section_and_stored_sections_are_complete():
     text = results.RESULTS.with_suffix(".md").read_text(encoding="utf-8")
     assert all(f"<!-- generated: {name} -->" in text for name in results.SECTIONS)
-    measured_by_benchmark, _ = text.split("## Other measurements")
-    assert "--:|" not in results.render(measured_by_benchmark, {}), "a table of figures is not generated"
+    assert "--:|" not in results.render(text, {}), "a table of figures is not generated"
     for name, stored in results.load(results.RESULTS).items():
         section = results.SECTIONS[name]
         assert [one.frames for one in stored] == [section.frames] * section.rounds

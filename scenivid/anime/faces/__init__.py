@@ -1,1 +1,1 @@
-"""Anime faces: `--faces anime`. docs/internals.md lists the steps."""
+"""Anime faces: `--faces anime`. scenivid/README.md lists the steps."""

@@ -1,4 +1,4 @@
-"""The layer of `--faces anime`. docs/internals.md lists its steps."""
+"""The layer of `--faces anime`. scenivid/README.md lists its steps."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""Face detection, tracking and measurement. docs/internals.md lists the steps."""
+"""Face detection, tracking and measurement. scenivid/README.md lists the steps."""
