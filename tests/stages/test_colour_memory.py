@@ -61,11 +61,11 @@ def tint_of(result):
     return (result - pan())[:, 0, :, 20:-20].mean((1, 2))
 
 
-@pytest.mark.parametrize("every", [1, 3])
-def test_slow_flicker_is_removed(every):
+@pytest.mark.parametrize(("every", "remaining"), [(1, 1 / 3), (3, 0.6)])
+def test_slow_flicker_is_removed(every, remaining):
     before = tint_of(deflicker(pan(), pan() + TINT, every, colour_memory=False))
     after = tint_of(deflicker(pan(), pan() + TINT, every))
-    assert after.std() < min(0.6 * before.std(), TINT[:, 0].std() / 5)
+    assert after.std() < min(remaining * before.std(), TINT[:, 0].std() / 5)
 
 
 def test_a_later_change_comes_into_view_without_a_jump():

@@ -65,6 +65,12 @@ _HOLD_MATTES = 0.6
 """Share of that hold that the mattes get, so that skin which was missed is still found."""
 _SHADOW_PLAY = 0.1
 """Change of a cel's shade that doesn't move its shadow."""
+_SHADE_WINDOW = 4.0
+"""Sigma of the changes of shade that are held. Holding finer ones would let the flow fray a shadow's edge."""
+_KEEP_CONTOUR = 0.88
+"""Factor on the weight of the history for those finer changes."""
+_MOVING = (0.004, 0.015)
+"""Mean change of the lightness by warping over which an area counts as moving."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -77,8 +83,12 @@ class Continuity:
     """Change of the lighting, in lightness."""
     motion: Field
     """Mean change of the lightness, which is 0 for a repeated frame; one pixel."""
+    moving: Value = 0.0
+    """1 where the flow moves the history."""
     hold: Value = 0.0
     """Further weight of the history's tones; see `review`."""
+    shading: Value = 0.0
+    """The coarse part of the change of `Surfaces.shadow`."""
 
 
 def compare(now: Field, previous: Field, warped: Field) -> Continuity:
@@ -91,7 +101,8 @@ def compare(now: Field, previous: Field, warped: Field) -> Continuity:
     keep, sums = _match(gaussian_filter(square(change), 1.0), change)
     # A fade must not lag. What doesn't match, such as a new caption, is no part of it.
     weight, fade = split(coarse_blur(sums, _FADE_WINDOW))
-    return Continuity(keep, fade / (weight + 1e-6), image_mean(abs(now - previous)))
+    moving = rise(coarse_blur(abs(warped - previous), _SHADE_WINDOW), _MOVING)
+    return Continuity(keep, fade / (weight + 1e-6), image_mean(abs(now - previous)), moving)
 
 
 def find_new_cels(now: Surfaces, warped: Surfaces) -> Value:
@@ -119,7 +130,8 @@ def review(
     ghosts = find_ghosts(lightness, previous, mean, _FAINTEST_GHOST)
     difference = gaussian_filter(shrink(_differ(lightness, mean, continuity.fade)), 1.0)
     keep, hold, mean = _review(lightness, mean, difference, ghosts, cels, near_cel, continuity)
-    return replace(continuity, keep=keep, hold=hold), mean
+    shading = coarse_blur(now.shadow - warped.shadow, _SHADE_WINDOW) if now.mattes else 0.0
+    return replace(continuity, keep=keep, hold=hold, shading=shading), mean
 
 
 @pointwise
@@ -135,9 +147,9 @@ def stabilize(now: Surfaces, previous: Surfaces, warped: Surfaces, continuity: C
     other_hue = square(now.hue.blue - warped.hue.blue) + square(now.hue.red - warped.hue.red)
     same_hue = falloff(other_hue / _CHANGED_HUE**2)
     keep = continuity.keep
-    play = Layers.of(now.mattes).cel * keep * clip(now.shadow - warped.shadow, -_SHADOW_PLAY, _SHADOW_PLAY)
     blended = replace(
-        _blend(replace(now, shadow=now.shadow - play), history, keep + continuity.hold),
+        _blend(now, history, keep + continuity.hold),
+        shadow=_blend_shadow(now, warped.shadow, continuity),
         hue=_blend(now.hue, warped.hue, keep * same_hue),
         mattes=_blend(now.mattes, warped.mattes, (keep + _HOLD_MATTES * continuity.hold) * same_hue),
         pen=map_leaves(
@@ -153,6 +165,16 @@ def stabilize_pencil(now: Field, previous: Field, warped: Field, continuity: Con
     change = warped - now
     blended = now + _KEEP_PENCIL * continuity.keep * change * falloff(square(change / _CHANGED_PENCIL))
     return where_less(continuity.motion, 1e-12, previous, blended)
+
+
+def _blend_shadow(now: Surfaces, history: Field, continuity: Continuity) -> Field:
+    """On a cel, the extent of a shadow is held. Where the cel moves, its contour follows the frame."""
+    cel, keep = Layers.of(now.mattes).cel, continuity.keep
+    change = now.shadow - history
+    contour = continuity.moving * cel * (change - continuity.shading)
+    extent = change - contour
+    play = cel * keep * clip(extent, -_SHADOW_PLAY, _SHADOW_PLAY)
+    return history + (1 - _KEEP_CONTOUR * keep) * contour + (1 - keep - continuity.hold) * (extent - play)
 
 
 def _blend(now: Tree, history: Tree, keep: Field) -> Tree:
