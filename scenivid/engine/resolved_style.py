@@ -64,24 +64,24 @@ def resolve_style(style: str, check: Callable[[str, Any], Any]) -> ResolvedStyle
         ConfigError: the style file, one of its bases or its LUT is invalid.
     """
     from scenivid.styles.paths import resolve_style_file
+    from scenivid.styles.zoo import drawn_card, model_values, style_grade
 
     file = resolve_style_file(style)
-    if file.path is None:
+    card = drawn_card(file.base)
+    if file.path is None and card is None:
         return ResolvedStyle(style, file)
-    from scenivid.styles.colour_grade import parse_grade
-    from scenivid.styles.zoo import model_values
-
+    values = {**(card.drawing_options if card else {}), **file.values}
     try:
         card_values = model_values(file.base)
         options = {}
         for key, name in zip(OPTION_KEYS, STYLE_OPTIONS, strict=True):
             # Values that repeat the model card are omitted, so that such a file is equivalent to its model.
-            if key in file.values and file.values[key] != card_values.get(key):
-                options[name] = check(name, file.values[key])
-        grade = parse_grade(file.values, card_values.get("grade", {}))
+            if key in values and values[key] != card_values.get(key):
+                options[name] = check(name, values[key])
+        grade = style_grade(file)
         return ResolvedStyle(style, file, options, grade, _parse_textures(file.values.get("textures", {})))
     except ConfigError as exc:
-        raise ConfigError(f"{file.path}: {exc}") from exc
+        raise ConfigError(f"{file.path or style}: {exc}") from exc
 
 
 def _parse_textures(tables: object) -> Textures:

@@ -166,7 +166,7 @@ class StylizeSettings(SettingsFields):
         if grade is None or self.model == "none":
             return None, grade
         is_composited = is_adjusted or self.sky not in (None, "keep") or self.faces == "anime"
-        return grade.split() if is_composited else (grade, None)
+        return grade.split() if is_composited or grade.drawing else (grade, None)
 
     @property
     def changes_image(self) -> bool:

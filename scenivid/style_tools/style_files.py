@@ -125,7 +125,7 @@ def _style_values(settings: StylizeSettings, description: str) -> dict[str, Any]
         value = getattr(settings, name)
         if value != getattr(StylizeSettings, name):
             values[key] = Path(value) if key in ("like", "style-image") else value
-        elif key in values and value is not None:
+        elif (key in values or name in style.options) and value is not None:
             values[key] = value
     textures = {
         name: {key.replace("_", "-"): value for key, value in table.items()}

@@ -60,6 +60,10 @@ class ModelCard:
     notes: str = ""
     flats: float = 0.0
     """How far the engine flattens the colours between its outlines, 0..1; see `anime.drawing`."""
+    drawing_lut: str = field(default="", repr=False)
+    """A `LutModule.lut` that grades the finished drawing. A model that has one is drawn with layers."""
+    line_width: float = 1.0
+    """Default `--line-width` of a model with a `drawing_lut`."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "data", tuple(self.data))
@@ -71,6 +75,11 @@ class ModelCard:
             raise ConfigError(f"a style's flats must be between 0 and 1, got {self.flats}")
 
     @property
+    def drawing_options(self) -> dict[str, Any]:
+        """The defaults that the model sets for its drawing, by their keys in a style file."""
+        return {"layers": "on", "line-width": self.line_width} if self.drawing_lut else {}
+
+    @property
     def inference_size(self) -> int | None:
         """The current name of `paint`, which weights files store."""
         return self.paint
@@ -78,6 +87,7 @@ class ModelCard:
 
 _FIELD_TYPES: dict[str, Any] = {
     **dict.fromkeys(("name", "architecture", "description", "licence", "recipe", "limits", "notes"), str),
+    "drawing_lut": str,
     "params": Mapping,
     "figures": Mapping,
     "commercial_use": bool,

@@ -20,6 +20,7 @@ from scenivid.errors import ConfigError, InputError
 from scenivid.imaging.colour import LUMA_709
 from scenivid.imaging.oklab import linear_to_srgb, oklab_to_linear, rgb_to_oklab, to_gamut
 from scenivid.styles.colour_lut import NODES, Array, bake_lut, trilinear
+from scenivid.styles.pyramid.lut import LutModule
 from scenivid.styles.pyramid.palette import Palette
 from scenivid.styles.pyramid.params import GradeFunction
 from scenivid.styles.style_file import check_keys
@@ -106,6 +107,8 @@ class ColourGrade:
     lut: bytes = field(default=b"", repr=False)
     """The float32 bytes of the `bake_lut` result. Remote workers read it from here, so they don't need the
     file."""
+    drawing: LutModule | None = field(default=None, repr=False)
+    """The `drawing_lut` of the model's card, which precedes the adjustments. The weights identify it."""
 
     def __bool__(self) -> bool:
         return self != ColourGrade()
@@ -123,8 +126,9 @@ class ColourGrade:
 
     def split(self) -> tuple[ColourGrade | None, ColourGrade | None]:
         """Split into the curves, which replace a model's own, and the rest, which is applied after them."""
-        curves = replace(self, adjustments=Adjustments(), lut=b"")
-        return curves or None, ColourGrade(adjustments=self.adjustments, lut=self.lut) or None
+        curves = replace(self, adjustments=Adjustments(), lut=b"", drawing=None)
+        rest = ColourGrade(adjustments=self.adjustments, lut=self.lut, drawing=self.drawing)
+        return curves or None, rest or None
 
     def combine_with(self, model_grade: GradeFunction | None) -> GradeFunction:
         """Combine this grade with a model's own, which is None if its colours are baked into its weights."""
@@ -132,18 +136,21 @@ class ColourGrade:
         if model_grade is not None and not isinstance(model_grade, Palette):
             steps.append(model_grade.attenuate(1.0 if self.amount is None else self.amount))
         if isinstance(model_grade, Palette) or self.curve or self.hues:
-            steps.append(self._palette(model_grade if isinstance(model_grade, Palette) else Palette()))
+            steps.append(self.palette(model_grade if isinstance(model_grade, Palette) else Palette()))
         return _CombinedGrade(tuple(steps), self)
 
     def finish(self, rgb: Array) -> Array:
-        """Apply the adjustments and the LUT to an sRGB image, [3, h, w]."""
+        """Apply the adjustments and the LUTs to an sRGB image, [3, h, w]."""
+        if self.drawing is not None:
+            rgb = self.drawing(rgb)
         if self.adjustments != Adjustments():
             rgb = self.adjustments(rgb)
         if self.lut:
             rgb = trilinear(np.frombuffer(self.lut, np.float32).reshape(NODES, NODES, NODES, 3), rgb)
         return rgb
 
-    def _palette(self, base: Palette) -> Palette:
+    def palette(self, base: Palette) -> Palette:
+        """Return a model's tone and hue curves with the values of this grade."""
         curves: dict[str, Any] = {name: list(getattr(base, name)) for name, _, _ in _HUE_KEYS.values()}
         for name, index, value in self.hues:
             curves[name][index] = value
@@ -169,11 +176,14 @@ class _CombinedGrade:
         return np.asarray(rgb + self.strength * (self.grade.finish(rgb) - rgb), np.float32)
 
 
-def parse_grade(values: Mapping[str, Any], model_grade: Mapping[str, Any]) -> ColourGrade | None:
+def parse_grade(
+    values: Mapping[str, Any], model_grade: Mapping[str, Any], drawing_lut: str = ""
+) -> ColourGrade | None:
     """Parse the grade and the LUT of a style file; return None if they leave the model's colours unchanged.
 
     Args:
         model_grade: the model's own grade, from `model_grade_values`.
+        drawing_lut: that of the model's card.
 
     Raises:
         ConfigError: a key is unknown, a value is out of range, or the LUT can't be read.
@@ -199,6 +209,8 @@ def parse_grade(values: Mapping[str, Any], model_grade: Mapping[str, Any]) -> Co
         Adjustments(**adjustments),
         _lut(values["lut"]) if "lut" in values else b"",
     )
+    if drawing_lut:
+        grade = replace(grade, drawing=LutModule(drawing_lut, 1.0 if grade.amount is None else grade.amount))
     return grade or None
 
 

@@ -29,7 +29,7 @@ _CAVEATS = {
 def list_effect_models(style: StyleFile, card: ModelCard) -> list[str]:
     """Name the models that a style runs besides its own, which `card` describes."""
     sky, faces, only = (style.values.get(key, "keep") != "keep" for key in ("sky", "faces", "only"))
-    layered = card.flats > 0 and style.values.get("layers") == "on"
+    layered = card.flats > 0 and {**card.drawing_options, **style.values}.get("layers") == "on"
     used = {
         "the sky segmenter": sky,
         "the people parser": faces or only or layered,
@@ -40,5 +40,5 @@ def list_effect_models(style: StyleFile, card: ModelCard) -> list[str]:
 
 def list_caveats(style: StyleFile, card: ModelCard) -> tuple[str, ...]:
     """Return the caveats of all models that a style runs, each once."""
-    models = style.base, *list_effect_models(style, card)
+    models = "ink" if card.drawing_lut else style.base, *list_effect_models(style, card)
     return tuple(dict.fromkeys(caveat for model in models for caveat in _CAVEATS.get(model, ())))

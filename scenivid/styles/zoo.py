@@ -26,6 +26,7 @@ from scenivid.styles.style_file import StyleFile
 if TYPE_CHECKING:
     from torch import nn
 
+    from scenivid.styles.colour_grade import ColourGrade
     from scenivid.styles.interface import Stylizer
 
 STYLES = tuple(families())
@@ -167,6 +168,25 @@ def model_values(model: str) -> dict[str, Any]:
     return {key: value for key, value in values.items() if value is not None}
 
 
+def drawn_card(model: str) -> ModelCard | None:
+    """The card of a model on this machine that has a `drawing_lut`; None for any other name or path."""
+    try:
+        path = None if model == "none" else paths.find_weights(model)
+        card = read_card(path) if path else None
+    except (CheckpointError, OSError):  # loading the model reports it
+        return None
+    return card if card and card.drawing_lut else None
+
+
+def style_grade(style: StyleFile) -> ColourGrade | None:
+    """What a style adds to the colours of its network; ConfigError if that is invalid."""
+    from scenivid.styles.colour_grade import parse_grade
+
+    card = drawn_card(style.base)
+    own = model_values(style.base).get("grade", {})
+    return parse_grade(style.values, own, card.drawing_lut if card else "")
+
+
 def built_in_names() -> list[str]:
     """Names of the styles whose models come with the package."""
     return [entry.name for entry in entries(plugins=False) if entry.place == "embedded"]
@@ -286,14 +306,13 @@ def load_style(
         style = plugin.load()
     else:
         style = _load_model(file.base, device, precision, strength, smoothing)
-    if plain or file.path is None:
+    if plain or (file.path is None and not drawn_card(file.base)):
         return style
-    from scenivid.styles.colour_grade import parse_grade
     from scenivid.styles.graded import with_grade
 
     if style.ink is not None and "ink" in file.values:
         style.ink = card_of(name_or_path).ink
-    return with_grade(style, parse_grade(file.values, model_values(file.base).get("grade", {})))
+    return with_grade(style, style_grade(file))
 
 
 def _load_model(

@@ -264,7 +264,7 @@ _HEADINGS = {
     "--from",
     "start",
     metavar="NAME|FILE",
-    help="Any style to build on. [default: the built-in one that is closest to your images]",
+    help="Any style to build on; only scene keeps its drawing. [default: scene; with --pairs, aozora]",
 )
 @click.option(
     "--photos",

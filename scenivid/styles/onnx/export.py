@@ -25,7 +25,6 @@ from scenivid.machine.lazy import optional_import
 from scenivid.pixels import from_signed, to_signed
 from scenivid.styles.card import ModelCard
 from scenivid.styles.checkpoint import load_checkpoint
-from scenivid.styles.colour_grade import parse_grade
 from scenivid.styles.colour_lut import apply_to_tensor, bake_lut, lut_to_tensor
 from scenivid.styles.names import canonical_name
 from scenivid.styles.onnx.loading import VERSION
@@ -33,7 +32,7 @@ from scenivid.styles.onnx.session import open_session
 from scenivid.styles.paths import resolve_style_file
 from scenivid.styles.pyramid.network import Pyramid
 from scenivid.styles.translator.network import Translator
-from scenivid.styles.zoo import card_of, find, model_values
+from scenivid.styles.zoo import card_of, drawn_card, find, style_grade
 
 TOLERANCE = 1e-3
 """Maximum difference between the exported network and PyTorch, for values in [0, 1]."""
@@ -72,17 +71,21 @@ class WithFlats(nn.Module):
 
 def unexported_keys(name_or_path: str) -> list[str]:
     """The keys of a style's file that an export can't hold, such as `sky` and `textures`."""
-    return [key for key in resolve_style_file(canonical_name(name_or_path)).values if key not in _EXPORTED]
+    file = resolve_style_file(canonical_name(name_or_path))
+    card = drawn_card(file.base)
+    values = {**(card.drawing_options if card else {}), **file.values}
+    return [key for key in values if key not in _EXPORTED]
 
 
 def load_graded(name_or_path: str) -> tuple[nn.Module, ModelCard]:
     """A style's network, for [0, 1], and card, with the grade, LUT, ink and inference size of its file."""
     network, _ = load_checkpoint(find(name_or_path))
     file, card = resolve_style_file(canonical_name(name_or_path)), card_of(name_or_path)
+    card = replace(card, drawing_lut="")  # it becomes part of the network
     paint = file.values.get("paint", "auto")
     if paint != "auto":
         card = replace(card, paint=paint if isinstance(paint, int) else None)
-    grade = parse_grade(file.values, model_values(file.base).get("grade", {}))
+    grade = style_grade(file)
     if not isinstance(network, Pyramid):
         lut = None if grade is None else lut_to_tensor(bake_lut(grade.combine_with(None)))
         return _GradedNetwork(network, lut), card

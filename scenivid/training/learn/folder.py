@@ -66,12 +66,21 @@ class RunFolder:
                 expected = _digest((file.read_bytes() for file in list_earlier_inputs()), options)
             if state.get("inputs") != expected:
                 raise self._other_run_error()
+        elif any(path.glob("*.safetensors")):  # a drawn style has no checkpoint
+            recorded = self._read_state().get("inputs")
+            if recorded not in (None, self._digest):
+                raise self._other_run_error()
         self._spent_before = float(state.get("seconds", 0.0))
         self.minutes = float(state.get("minutes", 0.0))
         """The time limit of the last command."""
         earlier = sorted((path / _EARLIER).glob("*.safetensors")) if self._checkpoint else []
         self.teacher = str(earlier[0]) if earlier else None
         """The style that an earlier release has trained so far, if it started this run."""
+
+    @property
+    def has_checkpoint(self) -> bool:
+        """Whether an earlier command has begun to train a network here."""
+        return self._checkpoint is not None
 
     def spent(self) -> float:
         """Seconds spent on the run, over all commands."""

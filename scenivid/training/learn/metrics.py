@@ -4,30 +4,26 @@ from __future__ import annotations
 
 import logging
 import tempfile
-from collections.abc import Callable
 from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
-import numpy as np
 import torch
 import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.engine import StylizeSettings, stylize
-from scenivid.engine.model_cache import ModelCache
-from scenivid.engine.still import stylize_frame
 from scenivid.errors import ScenividError
 from scenivid.evaluation.fidelity import ssim_luma
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
 from scenivid.imaging.oklab import rgb_to_oklab
 from scenivid.imaging.tensors import resize_area
-from scenivid.pixels import Bitmap, Clip, to_float, to_pixels
 from scenivid.similarity.distances import kernel_distance
 from scenivid.similarity.efficientnet import EfficientNetLite0
 from scenivid.similarity.transport import palette_distance
 from scenivid.training.learn.data import LearningData, read_tensor
 from scenivid.training.run.log import grid
+from scenivid.training.style.stills import StyleFunction
 
 _log = logging.getLogger(__name__)
 
@@ -36,24 +32,6 @@ _CROPS = 24
 _SIDE = 224
 """Side of the crops, in pixels: what EfficientNet-Lite0 was trained on."""
 _FLICKER_S = Fraction(1)
-StyleFunction = Callable[[Tensor], Tensor]
-
-
-def style_function(style: str) -> StyleFunction:
-    """Load a style as a function of images, [1, 3, H, W] in [0, 1]."""
-    settings, models = StylizeSettings(style=style, sky="keep", glow=0.0, faces="keep"), ModelCache()
-
-    def apply(image: Tensor) -> Tensor:
-        result = stylize_image(settings, models, to_pixels(image)[0].permute(1, 2, 0).numpy())
-        return to_float(torch.from_numpy(result).permute(2, 0, 1)[None])
-
-    return apply
-
-
-def stylize_image(settings: StylizeSettings, models: ModelCache, pixels: Bitmap) -> Bitmap:
-    """Stylize an image, uint8 [H, W, 3], as `scenivid stylize` does."""
-    frame = Clip(np.ascontiguousarray(pixels.transpose(2, 0, 1))[None], (Fraction(0),))
-    return np.ascontiguousarray(stylize_frame(frame, settings, models).array[0].transpose(1, 2, 0), np.uint8)
 
 
 def measure_styles(

@@ -1,4 +1,4 @@
-"""Builds the `train style` recipe for `styles learn`, choosing the starting style and outline darkness."""
+"""Builds the `train style` recipe for `styles learn` with `--from` or `--pairs`."""
 
 from __future__ import annotations
 
@@ -13,9 +13,7 @@ from scenivid.styles.paths import find_local
 from scenivid.styles.pyramid.network import Pyramid
 from scenivid.training.data.images import scan
 from scenivid.training.recipe import RunSettings
-from scenivid.training.style.distillation import stylize_with_grade
-from scenivid.training.style.examples import estimate_ink, mean_texture, read_downscaled, read_examples
-from scenivid.training.style.filters import Array
+from scenivid.training.style.examples import estimate_ink, read_examples
 from scenivid.training.style.recipe import ANCHOR, Recipe, StyleLossWeights
 
 _log = logging.getLogger(__name__)
@@ -25,9 +23,6 @@ PHOTOS = "training-data/photos"
 EXAMPLES = "training-data/examples"
 PAIRS = "training-data/pairs"
 
-_STARTS = "aozora", "cel", "gouache"
-_SIDE = 288
-"""Side of the squares on which the built-in styles are compared with the examples, in pixels."""
 _MIN_PAIRS = 64
 """Minimum number of squares that are cut from the photographs."""
 _PAIR_INK = 0.8
@@ -49,11 +44,8 @@ _FROM_EXAMPLES = StyleLossWeights(
 """The targets are the starting style's own output, so these losses only preserve the content."""
 
 
-def examples_recipe(folder: Path, start: str | None, outlines: bool) -> Recipe:
+def examples_recipe(folder: Path, start: str, outlines: bool) -> Recipe:
     """The recipe for the unpaired examples and the photographs in a run's folder.
-
-    Args:
-        start: any style; None for the built-in one whose flatness and edges are nearest to the examples'.
 
     Raises:
         ConfigError: there is no such style.
@@ -62,21 +54,11 @@ def examples_recipe(folder: Path, start: str | None, outlines: bool) -> Recipe:
     recipe = replace(
         _BASE, photos=folder / PHOTOS, examples=folder / EXAMPLES, views=-(-_MIN_PAIRS // len(entries))
     )
-    networks = {name: network for name in ([start] if start else _STARTS) if (network := _load_pyramid(name))}
-    if not networks:
+    network = _load_pyramid(start)
+    if network is None:
         return replace(recipe, teacher=start, ink=_PAIR_INK * outlines, paint=DEFAULT_INFERENCE_SIZE)
-    examples = read_examples(folder / EXAMPLES, recipe.paint)
-    probes = entries[:: -(-len(entries) // 6)]
-    squares = [_centre_crop(read_downscaled(entry, recipe.paint)) for entry in probes]
-    ink, texture = estimate_ink(examples) * outlines, mean_texture(examples)
-
-    def distance(name: str) -> float:
-        network = networks[name]
-        results = [stylize_with_grade(network, square, ink, network.params.look) for square in squares]
-        return float((mean_texture(results) - texture).abs().sum())
-
-    name = start or min(networks, key=distance)
-    return replace(recipe, start=name, ink=ink, widths=networks[name].params.widths, weights=_FROM_EXAMPLES)
+    ink = estimate_ink(read_examples(folder / EXAMPLES, recipe.paint)) * outlines
+    return replace(recipe, start=start, ink=ink, widths=network.params.widths, weights=_FROM_EXAMPLES)
 
 
 def pairs_recipe(folder: Path, start: str | None) -> Recipe:
@@ -98,8 +80,3 @@ def _load_pyramid(style: str) -> Pyramid | None:
         return None
     network = load_checkpoint(path)[0]
     return network if isinstance(network, Pyramid) else None
-
-
-def _centre_crop(image: Array) -> Array:
-    top, left = (max(0, (side - _SIDE) // 2) for side in image.shape[1:])
-    return image[:, top : top + _SIDE, left : left + _SIDE]

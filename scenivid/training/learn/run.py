@@ -1,4 +1,4 @@
-"""`scenivid styles learn`: copies the inputs into the run's folder, chooses a recipe and runs `train style`.
+"""`scenivid styles learn`: copies the inputs into the run's folder, and fits or trains a style.
 
 style = learn_style([Path("a.jpg"), Path("b.jpg")], LearnSettings("mine", minutes=3))
 print(style.usage)
@@ -27,7 +27,9 @@ from scenivid.keyframes.files import list_images
 from scenivid.machine.atomic import atomic_write, write_file
 from scenivid.pixels import Bitmap
 from scenivid.similarity.efficientnet import load_efficientnet
+from scenivid.styles.card import ModelCard
 from scenivid.styles.checkpoint import load_checkpoint, read_card, save_checkpoint
+from scenivid.styles.licensing import licence_fields
 from scenivid.styles.names import canonical_name, check_name
 from scenivid.styles.paths import installed_file, models_dir
 from scenivid.styles.zoo import entries
@@ -39,14 +41,17 @@ from scenivid.training.learn.data import (
     list_side,
 )
 from scenivid.training.learn.folder import RunFolder
-from scenivid.training.learn.metrics import measure_flicker, measure_styles, style_function, stylize_image
+from scenivid.training.learn.metrics import measure_flicker, measure_styles
 from scenivid.training.learn.recipe import EXAMPLES, PAIRS, PHOTOS, examples_recipe, pairs_recipe
 from scenivid.training.run.checkpoint import CHECKPOINT, read_checkpoint
 from scenivid.training.run.log import save_png
 from scenivid.training.run.loop import Progress
-from scenivid.training.style.examples import MAX_EXAMPLES
+from scenivid.training.style import drawn
+from scenivid.training.style.examples import MAX_EXAMPLES, read_examples
+from scenivid.training.style.filters import Array
 from scenivid.training.style.recipe import ANCHOR, Recipe
 from scenivid.training.style.run import check_style, fit, prepare, write_style
+from scenivid.training.style.stills import style_function, stylize_image
 
 _log = logging.getLogger(__name__)
 
@@ -72,7 +77,7 @@ class LearnSettings:
     minutes: float = 3.0
     """Minutes for the whole run."""
     start: str | None = None
-    """The style to build on; None for the nearest built-in one."""
+    """The style to build on; None for `scene`, or with pairs `aozora`."""
     photos: Path | None = None
     """A folder of photographs, or a video; None uses the open data set or the example clip."""
     ink: Literal["learn", "off"] = "learn"
@@ -118,7 +123,8 @@ def learn_style(
 ) -> LearnedStyle:
     """Learn a style from 1 to 500 example images; the same call again resumes a stopped run.
 
-    OUT/sheet.png shows the progress every minute. However the run ends, the latest model is installed.
+    By default, the style keeps the drawing of `scene`. With another `start`, a network is trained:
+    OUT/sheet.png then shows the progress every minute, and however the run ends, the latest one is installed.
 
     Args:
         settings: `minutes` includes reading the images and measuring.
@@ -140,7 +146,13 @@ def learn_style(
     run = RunFolder(folder, data.inputs, options, began, partial(list_earlier_inputs, data.inputs))
     run.copy_images(EXAMPLES, data.examples, MAX_EXAMPLES)
     run.copy_images(PHOTOS, data.photos, _MAX_TRAINING_PHOTOS)
-    recipe = run.recipe(lambda: examples_recipe(folder, run.teacher or start, settings.ink == "learn"))
+    start = run.teacher or start or drawn.BASE
+    is_drawn = start == drawn.BASE and not run.has_checkpoint
+    if is_drawn:
+        recipe = Recipe(start=start)
+    else:
+        recipe = run.recipe(partial(examples_recipe, folder, start, settings.ink == "learn"))
+    start = recipe.teacher or recipe.start or ANCHOR
     count, names = len(data.examples), join_names([Path(entry.name).name for entry in data.examples], 12)
     recipe = replace(
         recipe,
@@ -151,7 +163,7 @@ def learn_style(
         ),
     )
     backbone, measuring = load_efficientnet(), time.monotonic()
-    baseline = style_function(recipe.teacher or recipe.start or ANCHOR)
+    baseline = style_function(drawn.base_file() if is_drawn else start)
     metrics, rows = measure_styles(data, {"photographs": lambda image: image, "start": baseline}, backbone)
     measure_s = time.monotonic() - measuring
     clip = data.clip if _FLICKER_COST * measure_s < _MAX_FLICKER_FRACTION * 60 * settings.minutes else None
@@ -165,9 +177,13 @@ def learn_style(
     limits = "Learnt in minutes: the palette, tone, flatness and lines of the images, not their brushwork."
     reserve_s = measure_s * (1 + _FLICKER_COST * (clip is not None))
     card = {"limits": limits, "notes": "; ".join(data.notes)}
-    style = train_style(run, recipe, settings, reserve_s, tell, card, evaluate)
+    if is_drawn:
+        style = _fit_drawn_style(run, recipe, settings, reserve_s, tell, card["notes"])
+    else:
+        style = train_style(run, recipe, settings, reserve_s, tell, card, evaluate)
     evaluate(style)
-    return finish_style(style, settings, _collect_metrics(metrics, data, clip, style), data.notes)
+    figures = {"start": Path(start).name} | _collect_metrics(metrics, data, clip, style)
+    return finish_style(style, settings, figures, data.notes)
 
 
 def check_settings(settings: LearnSettings) -> str | None:
@@ -315,6 +331,44 @@ def learn_style_from_pairs(
         "held_out": "nothing: the figures are measured on the training pairs",
     }
     return finish_style(style, settings, metrics, notes)
+
+
+def _fit_drawn_style(
+    run: RunFolder,
+    recipe: Recipe,
+    settings: LearnSettings,
+    reserve_s: float,
+    on_progress: TimeProgress | None,
+    notes: str,
+) -> Path:
+    """Draw photographs while more than `reserve_s` seconds are left; fit a style, and install it."""
+    total, drawings = 60 * settings.minutes, list[Array]()
+    for _, drawing in drawn.draw_photos(run.path / PHOTOS):
+        if drawings and run.spent() > total - reserve_s:
+            _log.warning("there was time for only %d of the photographs; raise --minutes", len(drawings))
+            break
+        drawings.append(drawing)
+        if on_progress is not None:
+            on_progress(min(run.spent(), total), total)
+    card = ModelCard(
+        settings.name,
+        "pyramid",
+        description=recipe.description,
+        **licence_fields(settings.licence, False, []),
+        data=recipe.data,
+        recipe=f"scenivid styles learn --name {settings.name}",
+        notes=notes,
+    )
+    style = run.path / f"{settings.name}.safetensors"
+    examples = read_examples(run.path / EXAMPLES, recipe.paint)
+    lines = examples if settings.ink == "learn" else None
+    skin = float(settings.skin == "keep")
+    drawn.write_drawn_style(
+        style, card, drawings, colours=examples, lines=lines, skin=skin, seed=settings.seed
+    )
+    install(style, settings.name)
+    run.save(settings.minutes)
+    return style
 
 
 def _collect_metrics(

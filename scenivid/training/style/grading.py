@@ -46,6 +46,20 @@ _SKIN_GAIN = (0.85, 1.25)
 """How much skin may change in chroma, as a factor."""
 _MONOCHROME = 0.006, 0.012
 """Distance of the examples' colours from one hue, in Oklab, below which they count as monochrome or sepia."""
+_DAYLIGHT = 0.58
+"""Mean Oklab lightness of a drawing in ordinary daylight."""
+_BRIGHTNESS_RANGE = 0.12
+"""How much further from the drawings' mean lightness than the nearest example another may be."""
+_MAX_GAIN = 8.0
+"""Largest factor on the values of a dark example. More would amplify the colours of its noise."""
+_GAIN_EXPONENT = 1.4
+"""sRGB values are roughly this power of Oklab lightness."""
+_MIN_HUE_KEPT = 0.4
+"""Fraction of its chroma that a clear colour keeps, or examples without blue would turn the sea brown."""
+_CLEAR_CHROMA = 0.02, 0.09
+"""Oklab chroma over which a tinted grey becomes a clear colour."""
+_LINE_TONES = 0.2, 0.45
+"""Oklab lightness over which the colour of the lines fades out."""
 
 
 def fit_grade(source: Array, target: Array) -> LutModule:
@@ -76,10 +90,29 @@ def transfer_grade(
     """
     generic = [_generic_colours(np.random.default_rng((seed, n))) for n in range(len(content))]
     current = [base(image) for image in (*content, *generic)]
-    source, target = ([torch.from_numpy(image)[None] for image in images] for images in (current, examples))
-    cube = fit_transport_lut(source, target, seed)
+    cube = _transport(current, examples, seed)
     graded = base(_nodes())
-    return _limit_nodes(graded, trilinear(cube.numpy(), graded), current, examples, skin, _SMOOTH)
+    return _limit_nodes(graded, trilinear(cube, graded), current, examples, skin, _SMOOTH)
+
+
+def drawing_grade(
+    drawings: Sequence[Array], examples: Sequence[Array], line: Array | None, skin: float, seed: int
+) -> LutModule:
+    """Return a LUT that gives finished drawings the palette of the examples of similar brightness.
+
+    Args:
+        line: the colour of the examples' outlines, [3, 1, 1], which the darkest tones take; None if unknown.
+        skin: as for `transfer_grade`.
+    """
+    matched = _match_brightness(examples, max(float(_sample_oklab(drawings)[0].mean()), _DAYLIGHT))
+    generic = [_generic_colours(np.random.default_rng((seed, n))) for n in range(len(drawings))]
+    current = [*drawings, *generic]
+    nodes = rgb_to_oklab(_nodes())
+    mapped = _keep_hues(nodes, rgb_to_oklab(trilinear(_transport(current, matched, seed), _nodes())))
+    if line is not None:
+        darkness = 1 - smooth_step(nodes[0], *_LINE_TONES)
+        mapped[1:] += darkness * (rgb_to_oklab(line)[1:] - mapped[1:])
+    return _limit_nodes(_nodes(), to_gamut(mapped), current, matched, skin, _SMOOTH)
 
 
 def limit_grade(grade: GradeFunction, source: Array, target: Array, skin: float) -> LutModule:
@@ -90,6 +123,28 @@ def limit_grade(grade: GradeFunction, source: Array, target: Array, skin: float)
 def compose_grades(first: GradeFunction, second: GradeFunction) -> LutModule:
     """One LUT that applies `first` and then `second`."""
     return LutModule.of(bake_lut(lambda rgb: second(first(rgb)))[::2, ::2, ::2])
+
+
+def _transport(current: Sequence[Array], examples: Sequence[Array], seed: int) -> Array:
+    source, target = ([torch.from_numpy(image)[None] for image in images] for images in (current, examples))
+    return np.asarray(fit_transport_lut(source, target, seed).numpy(), np.float32)
+
+
+def _match_brightness(examples: Sequence[Array], light: float) -> list[Array]:
+    """Choose the examples whose mean lightness is nearest to `light`, and brighten those below it."""
+    means = np.array([_sample_oklab([image])[0].mean() for image in examples])
+    distances = np.abs(means - light)
+    chosen = np.flatnonzero(distances <= distances.min() + _BRIGHTNESS_RANGE)
+    gains = ((light / means.clip(1e-3)) ** _GAIN_EXPONENT).clip(1, _MAX_GAIN)
+    return [(float(gains[index]) * examples[index]).clip(0, 1) for index in chosen]
+
+
+def _keep_hues(before: Array, after: Array) -> Array:
+    """Restore part of the hue of each clear colour that a mapping has removed or reversed, in Oklab."""
+    chroma = np.hypot(before[1], before[2]) + 1e-6
+    kept = (before[1:] * after[1:]).sum(0) / chroma**2
+    missing = (_MIN_HUE_KEPT - kept).clip(0) * smooth_step(chroma, *_CLEAR_CHROMA)
+    return np.concatenate([after[:1], after[1:] + missing * before[1:]]).astype(np.float32)
 
 
 def _limit_nodes(

@@ -53,6 +53,7 @@ def test_a_style_is_learned_and_kept_and_resumes_until_ctrl_c(
     inputs: tuple[list[Path], LearnSettings], caplog: pytest.LogCaptureFixture, tmp_path: Path
 ) -> None:
     examples, settings = inputs
+    settings = replace(settings, start="aozora")
     with pytest.MonkeyPatch.context() as patch, TrainingCuda(patch).use():  # it resumes on the CPU
         learned = learn_style(examples, settings)
     card = read_card(learned.path)
@@ -92,6 +93,17 @@ def test_a_run_of_an_earlier_release_continues_with_its_style_as_the_teacher(
     card = read_card(learn_style(examples, settings).path)
     assert card.architecture == "pyramid" and f"taught by {lite.name}" in card.recipe
     assert step_of(settings) == 41 and (settings.folder / "earlier" / lite.name).read_bytes() == before
+
+
+@pytest.mark.slow
+def test_the_default_keeps_the_drawing(inputs: tuple[list[Path], LearnSettings]) -> None:
+    examples, settings = inputs
+    with pytest.MonkeyPatch.context() as patch, TrainingCuda(patch).use():
+        figures = learn_style(examples, settings).figures
+    assert figures["start"] == "scene" and zoo.card_of("mine").drawing_lut
+    assert figures["colour_distance_learnt"] < figures["colour_distance_start"]
+    with pytest.raises(ConfigError, match="other images or options"):
+        learn_style(examples[:1], settings)
 
 
 def test_images_are_held_out_where_there_are_enough(tmp_path: Path) -> None:
