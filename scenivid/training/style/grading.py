@@ -134,7 +134,7 @@ def _match_brightness(examples: Sequence[Array], light: float) -> list[Array]:
     """Choose the examples whose mean lightness is nearest to `light`, and brighten those below it."""
     means = np.array([_sample_oklab([image])[0].mean() for image in examples])
     distances = np.abs(means - light)
-    chosen = np.flatnonzero(distances <= distances.min() + _BRIGHTNESS_RANGE)
+    chosen = np.flatnonzero(distances <= distances.min() + _BRIGHTNESS_RANGE).tolist()
     gains = ((light / means.clip(1e-3)) ** _GAIN_EXPONENT).clip(1, _MAX_GAIN)
     return [(float(gains[index]) * examples[index]).clip(0, 1) for index in chosen]
 
