@@ -127,10 +127,10 @@ class _Stabilize(Stage):
             warped, newness, mean = warp((history.surfaces, history.newness, history.mean_lightness), place)
             newness = update_newness(newness, entered[index], find_new_cels(now.surfaces, warped))
             continuity = _drop_history(continuities[index], newness, part.handovers[index])
-            continuity, mean = review(
+            continuity, hold, mean = review(
                 continuity, now.lightness, history.lightness, mean, now.surfaces, warped
             )
-            surfaces = stabilize(now.surfaces, history.surfaces, warped, continuity)
+            surfaces = stabilize(now.surfaces, history.surfaces, warped, continuity, hold)
             pencil = now.pencil
             if warp_pencil:
                 assert pencil is not None and history.pencil is not None

@@ -75,5 +75,5 @@ def test_precision_and_tile_are_pinned_for_a_resumed_run(tmp_path: Path) -> None
     pinned = work.pin(StylizeSettings())
     assert (pinned.engine, pinned.precision, pinned.tile) == ("torch", "bf16", 512)
     work.resolved = {"engine": "own", "precision": "own"}
-    assert work.pin(StylizeSettings()) == StylizeSettings()
+    assert work.pin(StylizeSettings()) == StylizeSettings(tone_map="standard")
     assert work.pin(replace(StylizeSettings(), precision="fp32")).precision == "fp32"

@@ -27,7 +27,7 @@ ROOT = Path(__file__).resolve().parents[2]
     ("settings", "says"),
     [
         ({"codec": "h264"}, "apply to"),
-        ({"resume": True}, "--resume needs files"),
+        ({"resume": True}, "resume=True needs files"),
         ({"stream": "png", "pixel_format": "yuv420p"}, "apply to"),
         ({"stream": "avi"}, "must be one of"),
     ],

@@ -83,12 +83,21 @@ class Continuity:
     """Change of the lighting, in lightness."""
     motion: Field
     """Mean change of the lightness, which is 0 for a repeated frame; one pixel."""
-    moving: Value = 0.0
+    moving: Field
     """1 where the flow moves the history."""
-    hold: Value = 0.0
-    """Further weight of the history's tones; see `review`."""
+
+
+@dataclass(frozen=True, eq=False)
+class Hold:
+    """How far a cel keeps its tones; see `review`."""
+
+    weight: Value = 0.0
+    """It is added to `Continuity.keep`."""
     shading: Value = 0.0
     """The coarse part of the change of `Surfaces.shadow`."""
+
+
+_NO_HOLD = Hold()
 
 
 def compare(now: Field, previous: Field, warped: Field) -> Continuity:
@@ -115,8 +124,8 @@ def find_new_cels(now: Surfaces, warped: Surfaces) -> Value:
 
 def review(
     continuity: Continuity, lightness: Field, previous: Field, mean: Field, now: Surfaces, warped: Surfaces
-) -> tuple[Continuity, Field]:
-    """Compare a frame with its whole history, and return the adjusted continuity and the new `mean`.
+) -> tuple[Continuity, Hold, Field]:
+    """Compare a frame with its history, and return the adjusted continuity, the hold and the new `mean`.
 
     The history is dropped where it shows what has faded out. The unchanged parts of a cel keep their tones:
     these depend on a whole surface, so they would waver whenever another part of it moves.
@@ -131,7 +140,7 @@ def review(
     difference = gaussian_filter(shrink(_differ(lightness, mean, continuity.fade)), 1.0)
     keep, hold, mean = _review(lightness, mean, difference, ghosts, cels, near_cel, continuity)
     shading = coarse_blur(now.shadow - warped.shadow, _SHADE_WINDOW) if now.mattes else 0.0
-    return replace(continuity, keep=keep, hold=hold, shading=shading), mean
+    return replace(continuity, keep=keep), Hold(hold, shading), mean
 
 
 @pointwise
@@ -141,17 +150,19 @@ def update_newness(warped: Field, entered: Field, found: Value = 0.0) -> Field:
 
 
 @pointwise
-def stabilize(now: Surfaces, previous: Surfaces, warped: Surfaces, continuity: Continuity) -> Surfaces:
+def stabilize(
+    now: Surfaces, previous: Surfaces, warped: Surfaces, continuity: Continuity, hold: Hold = _NO_HOLD
+) -> Surfaces:
     """Blend surfaces with their warped history where the image matches it. A repeated frame repeats them."""
     history = replace(warped, lit=warped.lit + continuity.fade)
     other_hue = square(now.hue.blue - warped.hue.blue) + square(now.hue.red - warped.hue.red)
     same_hue = falloff(other_hue / _CHANGED_HUE**2)
     keep = continuity.keep
     blended = replace(
-        _blend(now, history, keep + continuity.hold),
-        shadow=_blend_shadow(now, warped.shadow, continuity),
+        _blend(now, history, keep + hold.weight),
+        shadow=_blend_shadow(now, warped.shadow, continuity, hold),
         hue=_blend(now.hue, warped.hue, keep * same_hue),
-        mattes=_blend(now.mattes, warped.mattes, (keep + _HOLD_MATTES * continuity.hold) * same_hue),
+        mattes=_blend(now.mattes, warped.mattes, (keep + _HOLD_MATTES * hold.weight) * same_hue),
         pen=map_leaves(
             maximum, _blend(now.pen, warped.pen, keep), _blend(now.pen, warped.pen, _KEEP_STROKES * keep)
         ),
@@ -167,14 +178,14 @@ def stabilize_pencil(now: Field, previous: Field, warped: Field, continuity: Con
     return where_less(continuity.motion, 1e-12, previous, blended)
 
 
-def _blend_shadow(now: Surfaces, history: Field, continuity: Continuity) -> Field:
+def _blend_shadow(now: Surfaces, history: Field, continuity: Continuity, hold: Hold) -> Field:
     """On a cel, the extent of a shadow is held. Where the cel moves, its contour follows the frame."""
     cel, keep = Layers.of(now.mattes).cel, continuity.keep
     change = now.shadow - history
-    contour = continuity.moving * cel * (change - continuity.shading)
+    contour = continuity.moving * cel * (change - hold.shading)
     extent = change - contour
     play = cel * keep * clip(extent, -_SHADOW_PLAY, _SHADOW_PLAY)
-    return history + (1 - _KEEP_CONTOUR * keep) * contour + (1 - keep - continuity.hold) * (extent - play)
+    return history + (1 - _KEEP_CONTOUR * keep) * contour + (1 - keep - hold.weight) * (extent - play)
 
 
 def _blend(now: Tree, history: Tree, keep: Field) -> Tree:

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
+from typing import TYPE_CHECKING
 
 from scenivid.errors import ConfigError
-from scenivid.video.info import VideoInfo
+
+if TYPE_CHECKING:
+    from scenivid.video.info import VideoInfo
 
 MAX_PIXELS = 200_000_000
 """The default limit on a frame's pixels. It exceeds any camera, and already needs gigabytes of memory."""

@@ -83,9 +83,9 @@ def _stop_in_release(folder, settings, drawing, **stored):
 @pytest.mark.parametrize(
     ("options", "since"),
     [
-        ({"style": "ink"}, 8),
-        ({"style": "anime"}, 8),
-        ({"faces": "anime"}, 8),
+        ({"style": "ink"}, 9),
+        ({"style": "anime"}, 9),
+        ({"faces": "anime"}, 9),
         ({"only": "people"}, 7),
         ({"sky": "day"}, 8),
         ({"glow": 0.5}, 1),
