@@ -141,10 +141,9 @@ def test_the_simulation_fails_if_a_wait_or_a_record_is_left_out(
     cuda: SimulatedCuda, monkeypatch: pytest.MonkeyPatch, owner: type, method: str, message: str
 ) -> None:
     monkeypatch.setattr(owner, method, lambda *_: ())
-    # The colour memory's download of the flow would wait in place of the missing call.
-    monkeypatch.setattr(Batch, "download_motion", lambda batch: [None] * len(batch.cuts))
     with pytest.raises(DeviceError, match=message):
-        _simulate(cuda, replace(SETTINGS, serial=True))
+        # The colour memory would copy the result through NumPy, which the simulation doesn't watch.
+        _simulate(cuda, replace(SETTINGS, serial=True, consistency=0))
 
 
 def test_the_simulation_fails_on_mixed_devices(cuda: SimulatedCuda) -> None:
