@@ -53,7 +53,8 @@ def make_clip(path: Path, height: int, width: int, frames: int) -> Path:
     scene = _random_scene(height, width + step * frames)
     grain = np.random.default_rng(1).normal(0, 2, (height, width, 1)).astype(np.float32)
     with av.open(str(path), "w") as file:
-        stream = file.add_stream("libx264", rate=_RATE_HZ, options={"preset": "veryfast", "crf": "18"})
+        options = {"preset": "veryfast", "crf": "18", "x264-params": "cpu-independent=1"}  # reproducible
+        stream = file.add_stream("libx264", rate=_RATE_HZ, options=options)
         assert isinstance(stream, VideoStream)
         context = stream.codec_context
         context.width, context.height, context.pix_fmt = width, height, "yuv420p"
