@@ -11,6 +11,8 @@ from small_runs import read_array
 import scenivid
 
 RELEASES = sorted(path.stem for path in FORMATS.glob("*.txt"))
+REDRAWN = {"1.5.0"}
+"""Releases whose default style is drawn differently now, so that their stopped runs begin again."""
 
 
 @pytest.fixture(params=RELEASES)
@@ -37,11 +39,13 @@ def test_no_option_name_parameter_or_route_has_gone(release, tmp_path):
         assert set(offered) - list_interface(client) == set()
 
 
-def test_a_stopped_run_continues(release):
+def test_a_stopped_run_continues(release, caplog):
     counts = []
     with short_segments:
         scenivid.stylize("in.mp4", "stopped.mp4", RUN, lambda done, expected: counts.append(done))
-    assert counts == list(range(STOPPED_AT + 1, FRAMES + 1))
+    begins_again = release in REDRAWN
+    assert ("rendering again" in caplog.text) == begins_again
+    assert counts == list(range(1 if begins_again else STOPPED_AT + 1, FRAMES + 1))
     assert psnr("stopped.mp4", "whole.mp4") > 35  # both are lossy
 
 

@@ -100,7 +100,7 @@ def test_the_simulated_device_gives_the_bytes_of_the_cpu(
     settings = replace(SETTINGS, **options)
     assert np.array_equal(_simulate(cuda, settings, count), _run(settings, _clips(count), "cpu"))
     assert cuda.async_uploads == cuda.async_downloads == -(-count // settings.batch)
-    assert len(cuda.streams) == (6 if "guard" in options else 4)  # one for each stage
+    assert len(cuda.streams) == (7 if "guard" in options else 5)  # one for each stage
 
 
 def test_raft_in_half_precision_deflickers_as_on_the_cpu(cuda):
