@@ -83,7 +83,7 @@ class Continuity:
     """Change of the lighting, in lightness."""
     motion: Field
     """Mean change of the lightness, which is 0 for a repeated frame; one pixel."""
-    moving: Field
+    moving: Value = 0.0
     """1 where the flow moves the history."""
 
 
