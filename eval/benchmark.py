@@ -1,10 +1,11 @@
-"""Measure every table of docs/benchmarks.md, store the figures as JSON, and render the manual from them.
+"""Measure the tables of docs/benchmarks.md, store the figures as JSON, and render the manual from them.
 
     python eval/benchmark.py --data FOLDER… [--before CHECKOUT] [--keep FOLDER] [--only SECTION…] [--redo]
     python eval/benchmark.py --render
 
-Run it on an idle machine. eval/README.md lists the clips that the folders must hold. Figures are stored
-as they are measured, and only missing ones are measured, so the same command resumes a run.
+By default, it measures the README's figures: the section `clips`, which isn't timed, and `timing`, which
+needs an idle machine. eval/README.md lists the clips that the folders must hold. Figures are stored as they
+are measured, and only missing ones are measured, so the same command without --redo resumes a run.
 """
 
 from __future__ import annotations
@@ -12,20 +13,23 @@ from __future__ import annotations
 import argparse
 import os
 import platform
+import re
+import signal
 import subprocess
 import sys
 import tempfile
 import time
 import traceback
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from importlib.metadata import version
 from pathlib import Path
 
 import psutil
 from benchmarks import all_clips, flicker, results, speed
-from benchmarks.clips import Clips
-from benchmarks.results import ALL_CLIPS, RESULTS, ROOT, SECTIONS, Round, Row
+from benchmarks.clips import CHOSEN, SCENES, TIMED, Clips
+from benchmarks.results import ALL_CLIPS, DEFAULT_SECTIONS, RESULTS, ROOT, SECTIONS, TIMING, Round, Row
 
 import scenivid
 from scenivid.machine import cores
@@ -39,7 +43,8 @@ MEASURES: dict[str, Callable[[Clips, int], Iterator[tuple[str, Row]]]] = {
     "interpolation": flicker.interpolation_rows,
     "sizes": speed.size_rows,
 }
-"""For each section except `ALL_CLIPS`, a function of the clips and their number of frames."""
+"""For each optional section, a function of the clips and their number of frames."""
+_NEEDED_CLIPS = {ALL_CLIPS: CHOSEN, TIMING: TIMED} | dict.fromkeys(MEASURES, SCENES)
 _TOY_FRAMES = 10
 _TOY_SCALE = 0.15
 
@@ -48,9 +53,9 @@ def main(arguments: Sequence[str] | None = None) -> None:
     """Parse the command line and run the benchmark."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("--data", type=Path, nargs="+", default=[], help="folders with the clips")
-    parser.add_argument("--before", type=Path, help="another checkout, whose `anime` is measured too")
-    parser.add_argument("--keep", type=Path, help="a folder for every clip's excerpt and renders")
-    parser.add_argument("--only", nargs="+", choices=SECTIONS, default=list(SECTIONS))
+    parser.add_argument("--before", type=Path, help="another checkout, with which `timing` compares this one")
+    parser.add_argument("--keep", type=Path, help="a folder for the sources and their renders")
+    parser.add_argument("--only", nargs="+", choices=SECTIONS, default=DEFAULT_SECTIONS)
     parser.add_argument("--frames", type=int, help="the length of the clips, in place of each section's own")
     parser.add_argument("--redo", action="store_true", help="first discard the figures of those sections")
     parser.add_argument("--render", action="store_true", help="only rewrite the pages from the JSON file")
@@ -100,8 +105,8 @@ def _measure_missing(stored: results.Results, args: argparse.Namespace) -> list[
     """Measure and store the missing rounds, and return the sections that failed."""
     stored = {name: rounds for name, rounds in stored.items() if not (args.redo and name in args.only)}
     before = _commit(args.before) if args.before else ""
-    if ALL_CLIPS in args.only and any(one.before != before for one in stored.get(ALL_CLIPS, ())):
-        raise scenivid.ConfigError(f"`{ALL_CLIPS}` was measured with another --before: pass that, or --redo")
+    if TIMING in args.only and any(one.before != before for one in stored.get(TIMING, ())):
+        raise scenivid.ConfigError(f"`{TIMING}` was measured with another --before: pass that, or --redo")
     complete = results.completed(stored)
     missing = [
         (number, name)
@@ -112,9 +117,16 @@ def _measure_missing(stored: results.Results, args: argparse.Namespace) -> list[
     if not missing:
         _show("everything is measured; --redo measures it again")
         return []
+    release = _read_version()
+    for _, name in missing:
+        if any(one.version.split()[0] != release.split()[0] for one in stored.get(name, ())):
+            raise scenivid.ConfigError(f"`{name}` was begun with another version: pass --redo")
     failed = []
     with tempfile.TemporaryDirectory(prefix="scenivid-") as work:
         clips = Clips(args.data, Path(work), _TOY_SCALE if args.toy else 1, args.keep)
+        for _, name in missing:
+            for clip in _NEEDED_CLIPS[name]:
+                clips.find(clip)  # fails before anything is measured or discarded
         machine = describe_machine(clips)
         _show(machine)
         results.save(stored, args.results)
@@ -124,8 +136,9 @@ def _measure_missing(stored: results.Results, args: argparse.Namespace) -> list[
             _show(f"[{step}/{len(missing)}] {name}, round {number + 1}")
             rounds = stored.get(name, [])
             frames = _TOY_FRAMES if args.toy else args.frames or SECTIONS[name].frames
-            compared = before if name == ALL_CLIPS else ""
-            empty = Round(_commit(ROOT), machine, time.strftime("%Y-%m-%d"), frames, 0, 0, {}, compared)
+            compared = before if name == TIMING else ""
+            today = time.strftime("%Y-%m-%d")
+            empty = Round(_commit(ROOT), machine, today, frames, 0, 0, {}, compared, version=release)
             try:
                 for one in _measure(name, clips, args.before, [*rounds, empty][number]):
                     stored[name] = [*rounds[:number], one]
@@ -152,23 +165,36 @@ def _measure(name: str, clips: Clips, before: Path | None, begun: Round) -> Iter
         timed = replace(begun, commit=commits, seconds=round(seconds, 1), load=load)
         return replace(timed, figures=dict(figures), is_complete=is_complete)
 
-    if name == ALL_CLIPS:
-        rows = all_clips.clip_rows(clips, begun.frames, before, begun.figures)
-    else:
-        rows = MEASURES[name](clips, begun.frames)
-    for label, row in rows:
+    for label, row in _missing_rows(name, clips, before, begun):
         figures[label] = {column: [float(f"{one:.5g}") for one in cell] for column, cell in row.items()}
         _show(f"  {label}: {figures[label]}")
-        if name == ALL_CLIPS:
+        if name in DEFAULT_SECTIONS:
             yield current(is_complete=False)
     yield current(is_complete=True)
 
 
+def _missing_rows(name: str, clips: Clips, before: Path | None, begun: Round) -> Iterator[tuple[str, Row]]:
+    if name == ALL_CLIPS:
+        return all_clips.clip_rows(clips, begun.frames, begun.figures)
+    assert begun.frames is not None
+    if name == TIMING:
+        return speed.timing_rows(clips, begun.frames, before, begun.figures)
+    return MEASURES[name](clips, begun.frames)
+
+
 def _other_cpu_s() -> float:
-    """Processor time since the machine started, except that of this process and its finished children."""
+    """Processor time since the machine started, except that of this process and its children."""
     times = psutil.cpu_times()
     busy = sum(getattr(times, kind, 0.0) for kind in ("user", "nice", "system", "steal"))
+    for child in psutil.Process().children():  # `os.times` has only the finished ones
+        with suppress(psutil.NoSuchProcess):
+            busy -= sum(child.cpu_times()[:4])
     return float(busy) - sum(os.times()[:4])
+
+
+def _read_version() -> str:
+    """Unlike the package's version, the changelog tells a release from the work that follows it."""
+    return str(re.findall(r"^## (.+)", (ROOT / "CHANGELOG.md").read_text("utf-8"), re.MULTILINE)[0])
 
 
 def _commit(checkout: Path) -> str:
@@ -177,7 +203,7 @@ def _commit(checkout: Path) -> str:
             ["git", *words], cwd=checkout, capture_output=True, text=True, check=False
         ).stdout
 
-    modified = " (modified)" if git("status", "--porcelain", "scenivid", "eval") else ""
+    modified = " (modified)" if git("status", "--porcelain", "scenivid", "eval", ":!*.md") else ""
     return (git("rev-parse", "--short=8", "HEAD").strip() or "unknown") + modified
 
 
@@ -186,4 +212,6 @@ def _show(text: str) -> None:
 
 
 if __name__ == "__main__":
+    os.environ.pop("OMP_NUM_THREADS", None)  # it would limit the workers and the timed programs
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # or the workers would outlive the run
     main()

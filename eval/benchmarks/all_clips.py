@@ -1,80 +1,118 @@
-"""The cost and the flicker of the default style and of `anime` on every clip."""
+"""The figures of `scenivid eval flicker` for the default style and `anime`, on whole clips."""
 
 from __future__ import annotations
 
+import multiprocessing
+import os
+import shutil
 from collections.abc import Collection, Iterator, Mapping
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import Executor, ProcessPoolExecutor, as_completed
+from contextlib import contextmanager, suppress
 from pathlib import Path
+from typing import Any
+from unittest.mock import patch
 
-from programs import START_FRAMES, Cost, ffmpeg, measure_cost, stylize, timed_stylize
-from shot_flicker import measure_videos
+import scenivid
+from benchmarks.clips import CHOSEN, Clips
+from benchmarks.results import HEADLINE_STYLES, PER_FRAME, SOURCE, VERDICTS, Row, column_name
+from scenivid.evaluation.accumulator import MetricAccumulator, MetricNetworks
+from scenivid.evaluation.drift import DriftMeter
+from scenivid.evaluation.lockstep import FrameSet, Window, open_lockstep
+from scenivid.evaluation.summary import verdict_rows
+from scenivid.evaluation.verdict import find_instabilities
+from scenivid.evaluation.warping import Flow
+from scenivid.machine.cores import allocate_threads, available_cores, use_threads
+from scenivid.motion.dis import Dis
 
-from benchmarks.clips import Clips
-from benchmarks.results import BEFORE, HEADLINE_STYLES, PER_FRAME, SOURCE, Figures, Row, flatten
-from scenivid import Window, probe
-
-_SIDE = 1080
-"""The shorter side of every clip, in pixels."""
-_MEASURED = Window(long_side=960)
-
-
-def clip_rows(
-    clips: Clips, frames: int, before: Path | None, done: Collection[str]
-) -> Iterator[tuple[str, Row]]:
-    """Measure each clip that isn't `done`, and also with the `anime` of the checkout `before`."""
-    programs = {style: timed_stylize(style) for style in HEADLINE_STYLES}
-    if before:
-        programs[BEFORE] = timed_stylize("anime", before)
-    warm_sizes = set()
-    for name in (name for name in clips.everything if name not in done):
-        whole = clips.extended(name, _SIDE, frames, clips.kept / SOURCE)
-        short = clips.extended(name, _SIDE, START_FRAMES, clips.work / "short")
-        info = probe(short)
-        if (size := (info.width, info.height)) not in warm_sizes:
-            for program in programs.values():
-                program.used(short)  # models are compiled and cached for each size
-            warm_sizes.add(size)
-        renders = {variant: clips.kept / variant / whole.name for variant in programs}
-        baseline = measure_cost(ffmpeg(), whole, short, frames, clips.work / "ffmpeg.mp4")
-        costs = {one: measure_cost(programs[one], whole, short, frames, renders[one]) for one in programs}
-        flicker = _measure_flicker(whole, renders, _render_per_frame(whole, clips.work))
-        yield name, flatten(flicker | _tabulate_costs(costs, baseline))
+_MAX_WORKERS = 4
+"""Each needs the memory of a whole run."""
 
 
-def _tabulate_costs(costs: Mapping[str, Cost], baseline: Cost) -> Figures:
-    figures = {
-        "fps": {variant: [1 / cost.wall_s] for variant, cost in costs.items()},
-        "× FFmpeg": {variant: [cost.cpu_s / baseline.cpu_s] for variant, cost in costs.items()},
-        "Memory, MB": {variant: [cost.peak_mb] for variant, cost in costs.items()},
-    }
-    if BEFORE in costs:
-        figures["CPU, now / before"] = {BEFORE: [costs["anime"].cpu_s / costs[BEFORE].cpu_s]}
-    return figures
+def clip_rows(clips: Clips, frames: int | None, done: Collection[str]) -> Iterator[tuple[str, Row]]:
+    """Render and measure each clip that isn't `done`, one on each core.
+
+    Raises:
+        ExceptionGroup: some clips failed. All others have been yielded.
+    """
+    sources = {name: clips.original(name, frames) for name in CHOSEN if name not in done}
+    # With the small clips last, the workers finish at about the same time.
+    names = sorted(sources, key=lambda name: -_count_pixels(sources[name]))
+    errors = []
+    with open_workers() as workers:
+        jobs = {workers.submit(measure_clip, name, sources[name], clips.kept): name for name in names}
+        for job in as_completed(jobs):
+            if error := job.exception():
+                error.add_note(f"clip: {jobs[job]}")
+                errors.append(error)
+            else:
+                yield jobs[job], job.result()
+    if errors:
+        raise BaseExceptionGroup("some clips failed", errors)
 
 
-def _measure_flicker(source: Path, renders: Mapping[str, Path], per_frame: Mapping[str, Path]) -> Figures:
-    """Measure the renders with and without deflickering, all along one optical flow."""
-    videos = {(variant, ""): path for variant, path in {SOURCE: source, **renders}.items()}
-    videos |= {(style, PER_FRAME): path for style, path in per_frame.items()}
-    figures: Figures = {}
-    for (variant, suffix), one in zip(videos, measure_videos(list(videos.values()), _MEASURED), strict=True):
-        values = {f"Popping{suffix}, %": 100 * one.popping.mean}
-        if variant != SOURCE:  # the other metrics are relative to the source
-            values[f"Worst popping{suffix}, %"] = 100 * one.popping.peak
-            values[f"E_warp / source{suffix}"] = one.e_warp_over_source
-            values[f"Lag{suffix}, %"] = 100 * one.lag.mean
-        for quantity, value in values.items():
-            figures.setdefault(quantity, {})[variant] = [value]
-    return figures
+@contextmanager
+def open_workers() -> Iterator[Executor]:
+    """Single-threaded processes, which end with the block even if they are busy."""
+    others = set(multiprocessing.active_children())
+    pool = ProcessPoolExecutor(min(available_cores(), _MAX_WORKERS), multiprocessing.get_context("spawn"))
+    with patch.dict(os.environ, OMP_NUM_THREADS="1"), pool:
+        try:
+            yield pool
+        finally:
+            for worker in set(multiprocessing.active_children()) - others:
+                worker.kill()
 
 
-def _render_per_frame(source: Path, folder: Path) -> dict[str, Path]:
-    """Render each style without deflickering. These runs aren't timed, so they may overlap."""
+def measure_clip(name: str, source: Path, folder: Path) -> Row:
+    """Render a clip losslessly with and without deflickering, into a subfolder for each, and measure it."""
+    (folder / SOURCE).mkdir(parents=True, exist_ok=True)
+    with suppress(shutil.SameFileError):
+        shutil.copyfile(source, folder / SOURCE / f"{name}.mp4")
+    renders = {}
+    for style in HEADLINE_STYLES:
+        for variant, options in (style, {}), (style + PER_FRAME, {"consistency": 0}):
+            renders[variant] = _render(source, folder / variant / f"{name}.mkv", style, options)
+    return measure_renders(source, renders)
 
-    def render(style: str) -> Path:
-        result = folder / f"{style}-per-frame.mp4"
-        stylize(style, "standard", options=["--consistency", "0"]).used(source, result)
-        return result
 
-    with ThreadPoolExecutor() as pool:
-        return dict(zip(HEADLINE_STYLES, pool.map(render, HEADLINE_STYLES), strict=True))
+def measure_renders(source: Path, renders: Mapping[str, Path]) -> Row:
+    """Run the meters of `eval flicker` on every pair of frames, with one optical flow for all renders.
+
+    Shares range from 0 to 1, each verdict is 0 or 1, and a figure that can't be measured is omitted.
+    """
+    dis = Dis()
+
+    def flow(first: FrameSet, second: FrameSet) -> Flow:
+        return dis.between(first.grey, second.grey)
+
+    videos = SOURCE, *renders
+    metrics = MetricAccumulator(videos, flow, MetricNetworks(), quick=True)
+    threads = allocate_threads(stateless=False)
+    with open_lockstep([source, *renders.values()], Window()) as reader, use_threads(threads):
+        drift = DriftMeter(len(videos), reader.rate_hz, flow)
+        for moment in metrics.pair_up(drift.watch(reader)):
+            metrics.add(metrics.measure(moment))
+    errors = {video: sum(filter(None, curve)) for video, curve in metrics.curves["e_warp"].items()}
+    popping = {video: tally.mean for video, tally in zip(videos, metrics.meter.popping, strict=True)}
+    row: Row = {"frames": [metrics.frames]}
+    for variant in renders:
+        figures = {one.key: one.values[variant] for one in verdict_rows(videos, metrics.stability, drift)}
+        if figures["flicker"] is None:
+            raise scenivid.DataError(f"{source} has no shot of three frames: use a longer clip")
+        found = find_instabilities(figures) or ("stable",)
+        figures |= {verdict: verdict in found for verdict in VERDICTS}
+        for key, values in ("e_warp_over_source", errors), ("popping_over_source", popping):
+            figures[key] = values[variant] / values[SOURCE] if values[SOURCE] else None
+        row |= {column_name(variant, key): [value] for key, value in figures.items() if value is not None}
+    return row
+
+
+def _render(source: Path, result: Path, style: str, options: Mapping[str, Any]) -> Path:
+    result.parent.mkdir(exist_ok=True)
+    scenivid.stylize(source, result, style=style, codec="ffv1", overwrite=True, **options)
+    return result
+
+
+def _count_pixels(clip: Path) -> int:
+    info = scenivid.probe(clip)
+    return info.width * info.height * (info.frames or 0)

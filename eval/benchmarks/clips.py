@@ -6,7 +6,7 @@ import subprocess
 from collections.abc import Generator, Sequence
 from contextlib import closing
 from fractions import Fraction
-from itertools import cycle, islice
+from itertools import islice
 from pathlib import Path
 
 import av
@@ -17,8 +17,16 @@ from scenivid.video.open import open_video, probe
 from scenivid.video.tonemap import REFERENCE_WHITE
 
 SAMPLE = Path(__file__).resolve().parents[2] / "examples" / "clip.mp4"
+CHOSEN = (
+    *("sunset-haze-drone", "lawn-clouds", "autumn-trees-river-portrait", "night-city-aerial"),
+    *("brown-chair-man-falls", "beige-door-man-bag", "kitchen-wood-cabinets-man", "wood-room-man-sheep"),
+    *("couple-profiles", "taichi-older-man", "boxer-gloves-face", "d0"),
+)
+"""Scenery, rooms and people. eval/README.md gives the rule that chooses them, and all sources."""
+TIMED = "lawn-clouds", "beige-door-man-bag", "d0"
 SCENES = "crowd", "magician", "highway"
-"""The clips that single tables use. eval/README.md gives all sources."""
+"""The clips of the optional sections, by one word of their names."""
+_FULL_HD = 1920, 1080
 CAMERA_CRF = 18
 """The quality of the clips that are timed; decoding lossless ones would cost more than usual."""
 RATE_HZ = 25
@@ -32,7 +40,6 @@ def excerpt(
     size: tuple[int, int],
     frames: int,
     crf: int = CAMERA_CRF,
-    bounce: bool = False,
     keep_rate: bool = False,
 ) -> Path:
     """Write the first `frames` frames of `source` as 8-bit 4:2:0 H.264. HDR is tone-mapped.
@@ -40,7 +47,6 @@ def excerpt(
     Args:
         size: width and height, both even.
         crf: 0 is lossless.
-        bounce: extend a shorter source by playing it backwards and forwards, which adds no cuts.
         keep_rate: use the source's frame rate instead of `RATE_HZ`.
     """
     with (
@@ -54,11 +60,7 @@ def excerpt(
         (context.width, context.height), context.pix_fmt = size, "yuv420p"
         context.colorspace = context.color_primaries = context.color_trc = context.color_range = _BT709
         count = 0
-        decoded = islice(sdr, frames)
-        if bounce:
-            forwards = list(decoded)
-            decoded = islice(cycle(forwards + forwards[-2:0:-1]), frames)
-        for frame in decoded:
+        for frame in islice(sdr, frames):
             scaled = frame.reformat(*size, "yuv420p", interpolation="LANCZOS")
             scaled.pts, scaled.time_base = count, Fraction(1, rate_hz)
             scaled.pict_type = av.video.frame.PictureType.NONE
@@ -84,8 +86,12 @@ def convert_to_hlg(source: Path) -> Path:
     """Write a 10-bit HLG copy of an excerpt beside it, with the same codec and quality."""
     output = source.with_stem(f"{source.stem}-hlg")
     filters = f"zscale=t=arib-std-b67:p=bt2020:m=bt2020nc:npl={REFERENCE_WHITE},format=yuv420p10le"
-    options = f"-v error -y -vf {filters} -c:v libx264 -preset veryfast -crf {CAMERA_CRF}".split()
-    subprocess.run([imageio_ffmpeg.get_ffmpeg_exe(), "-i", source, *options, output], check=True)
+    return _encode(["-i", str(source), "-vf", filters], output)
+
+
+def _encode(words: Sequence[str], output: Path) -> Path:
+    options = f"-nostdin -v error -y -c:v libx264 -preset veryfast -crf {CAMERA_CRF}".split()
+    subprocess.run([imageio_ffmpeg.get_ffmpeg_exe(), *words, *options, output], check=True)
     return output
 
 
@@ -95,42 +101,65 @@ class Clips:
     def __init__(
         self, folders: Sequence[Path], work: Path, scale: float = 1, kept: Path | None = None
     ) -> None:
-        """`scale` shrinks every excerpt, for tests.
-
-        Raises:
-            OSError: a clip is missing from the folders, or several files have its name.
-        """
+        """`scale` shrinks every excerpt, for tests."""
         self.work = work
         self.kept = (kept or work).resolve()
-        """The folder for the excerpts and renders of every clip."""
+        """The folder for the sources and renders of the default sections."""
         self._scale = scale
-        self._sources = {"sample": SAMPLE}
-        files = {path.resolve(): path.stem.split("-") for one in folders for path in one.glob("*.mp4")}
-        self.everything = {"-".join(words): path for path, words in sorted(files.items())}
-        """Every clip in the folders, by the stem of its file."""
-        if len(self.everything) < len(files):
-            raise OSError("two clips in --data have the same name: rename one")
-        for name in SCENES:
-            found = [path for path, words in files.items() if name in words]
-            if len(found) != 1:
-                raise OSError(f"--data needs one {name}.mp4, but has {len(found)}: see eval/README.md")
-            self._sources[name] = found[0]
+        self._files = {
+            path.resolve()
+            for one in folders
+            for pattern in ("*.mp4", "*/*.mp4")
+            for path in one.glob(pattern)
+        }
+
+    def find(self, name: str) -> Path:
+        """The file of a clip, in the folders or their subfolders.
+
+        Raises:
+            OSError: it is missing, or several files have its name.
+        """
+        if name == "sample":
+            return SAMPLE
+        found = [path for path in self._files if name in (path.stem, *path.stem.split("-"))]
+        if len(found) != 1:
+            raise OSError(f"--data needs one {name}.mp4, but has {len(found)}: see eval/README.md")
+        return found[0]
 
     def scaled(self, name: str, height: int, frames: int, crf: int = 0) -> Path:
         """The first frames of a clip at this height; lossless by default."""
         path = self.work / f"{name}-{height}-{frames}-{crf}.mp4"
         if not path.exists():
-            info, half = probe(self._sources[name]), height * self._scale / 2
-            size = 2 * round(half * info.width / info.height), 2 * round(half)
-            excerpt(self._sources[name], self.work / "part.mp4", size, frames, crf).rename(path)
+            info = probe(self.find(name))
+            size = self._shrink(height * info.width / info.height, height)
+            excerpt(self.find(name), self.work / "part.mp4", size, frames, crf).rename(path)
         return path
 
-    def extended(self, stem: str, side: int, frames: int, folder: Path) -> Path:
-        """Write one of `everything` into a folder, with this shorter side and exactly this length."""
-        info = probe(self.everything[stem])
-        half = side * self._scale / min(info.width, info.height) / 2
-        size = 2 * round(half * info.width), 2 * round(half * info.height)
-        folder.mkdir(parents=True, exist_ok=True)
-        return excerpt(
-            self.everything[stem], folder / f"{stem}.mp4", size, frames, bounce=True, keep_rate=True
-        )
+    def original(self, name: str, frames: int | None) -> Path:
+        """A clip at its own size and frame rate: its file, or a lossless copy of at most `frames`."""
+        source = self.find(name)
+        if frames is None:
+            return source
+        info = probe(source)
+        size = self._shrink(info.width, info.height)
+        count = min(frames, info.frames or frames)
+        return excerpt(source, self.work / f"{name}.mp4", size, count, crf=0, keep_rate=True)
+
+    def join_timed(self, frames: int, output: Path) -> Path:
+        """Join this many frames of each of `TIMED`, enlarged and cropped to 1080p. A shorter clip loops."""
+        width, height = self._shrink(*_FULL_HD)
+        fill = f"scale={width}:{height}:force_original_aspect_ratio=increase:flags=lanczos"
+        shot = f"trim=end_frame={frames},{fill},crop={width}:{height},setsar=1"
+        numbers = range(len(TIMED))
+        graph = "".join(f"[{number}:v]{shot}[shot{number}];" for number in numbers)
+        graph += "".join(f"[shot{number}]" for number in numbers)
+        graph += f"concat={len(TIMED)},settb=1/{RATE_HZ},setpts=N,format=yuv420p"
+        rate = "-r", str(RATE_HZ)  # also for the inputs, or a slower clip's frame would be repeated
+        inputs = [
+            word for name in TIMED for word in (*rate, "-stream_loop", "-1", "-i", str(self.find(name)))
+        ]
+        output.parent.mkdir(parents=True, exist_ok=True)
+        return _encode([*inputs, "-filter_complex", graph, "-an", *rate], output)
+
+    def _shrink(self, width: float, height: float) -> tuple[int, int]:
+        return 2 * round(width * self._scale / 2), 2 * round(height * self._scale / 2)

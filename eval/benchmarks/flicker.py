@@ -11,7 +11,6 @@ import numpy as np
 from shot_flicker import measure_videos
 
 import scenivid
-from benchmarks import interpolation
 from benchmarks.clips import SCENES, Clips
 from benchmarks.results import Row
 from scenivid.evaluation.fidelity import sharpness
@@ -46,6 +45,8 @@ def style_rows(clips: Clips, frames: int, styles: Sequence[str] = STYLES) -> Ite
 
 def interpolation_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
     """How `--interpolate auto` compares with inference on every frame."""
+    from benchmarks import interpolation  # only this section needs PyTorch
+
     for name in "sample", *SCENES:
         decoded = scenivid.frames(clips.scaled(name, _HEIGHT, frames), scenivid.StylizeSettings("none"))
         yield name, interpolation.row(np.stack([pixels for pixels, _ in decoded]), "aozora")

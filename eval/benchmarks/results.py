@@ -6,7 +6,6 @@ import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
-from math import isnan, nan
 from pathlib import Path
 from statistics import median
 
@@ -18,14 +17,18 @@ RESULTS = ROOT / "docs" / "benchmarks.json"
 UNMEASURED = "not measured yet"
 DEFAULT = f"default (`{DEFAULT_STYLE}`)"
 ALL_CLIPS = "clips"
-"""The section with a row for each clip. A row is a flattened table of quantities by variant."""
+"""The section with a row for each clip, and a column for each variant and quantity."""
+TIMING = "timing"
+DEFAULT_SECTIONS = ALL_CLIPS, TIMING
+"""Those that the README quotes. They are stored after each row, and the others after each round."""
 HEADLINE_STYLES = {DEFAULT_STYLE: DEFAULT, "anime": "`--style anime`"}
-"""The variants that the README quotes, and their labels."""
+"""The styles that the README quotes, and their labels."""
 SOURCE = "source"
 BEFORE = "before"
-"""The variant for `anime` in the checkout of `--before`."""
-PER_FRAME = " without deflickering"
-_SEPARATOR = ": "
+"""Ends the names of the columns that compare with the checkout of `--before`."""
+PER_FRAME = "-per-frame"
+"""Ends the name of a style's variant without deflickering."""
+VERDICTS = "stable", "flickers", "drifts", "lags"
 _MARKED = re.compile(r"(<!-- generated: ([\w-]+) -->\s*).*?(\s*<!-- end -->)", re.DOTALL)
 
 Row = dict[str, list[float]]
@@ -38,28 +41,39 @@ Figures = dict[str, Row]
 class Section:
     """One table of the benchmark."""
 
-    frames: int
-    """Frames of each clip."""
+    frames: int | None
+    """Frames of each clip; None for all."""
     rounds: int
-    """3 for timings, and 1 for medians of many clips, and for figures that hardly vary between runs."""
+    """3 for short timings, which vary between runs, and otherwise 1."""
     formats: Mapping[str, str] = field(default_factory=dict)
     """Format strings of cells, by column; that of "" is for all other columns."""
 
 
-_TIMED = {"": "{:.0f}", "fps": "{:.1f}", "× FFmpeg": "{:.1f}", "Start-up, s": "{:.1f}"}
-_DECIMALS = {
-    "Popping": 2,
-    "Worst popping": 0,
-    "E_warp": 2,
-    "Lag": 1,
-    "fps": 1,
-    "× FFmpeg": 1,
-    "Memory": 0,
-    "CPU": 2,
+@dataclass(frozen=True)
+class _Quantity:
+    """How a figure of `ALL_CLIPS` is shown."""
+
+    label: str
+    decimals: int = 2
+    scale: int = 1
+
+    def format(self, value: float) -> str:
+        return f"{self.scale * value:.{self.decimals}f}"
+
+
+_QUANTITIES = {
+    "flicker": _Quantity("Flicker"),
+    "drift": _Quantity("Drift, %", scale=100),
+    "drift_worst": _Quantity("Worst drift, %", decimals=0, scale=100),
+    "trailing": _Quantity("Trailing, %", decimals=1, scale=100),
+    "e_warp_over_source": _Quantity("E_warp / source"),
+    "popping_over_source": _Quantity("Popping / source"),
 }
-"""For the quantities of `ALL_CLIPS` whose names begin so, in the order of the table."""
+_HEADLINE_QUANTITIES = "flicker", "drift", "e_warp_over_source"
+_TIMED = {"fps": "{:.1f}", "CPU, ms": "{:.0f}", "× FFmpeg": "{:.1f}", "Start-up, s": "{:.1f}", "MB": "{:.0f}"}
 SECTIONS = {
-    ALL_CLIPS: Section(33, 1),
+    ALL_CLIPS: Section(None, 1),
+    TIMING: Section(33, 1, _TIMED),
     "speed": Section(43, 3, _TIMED),
     "resolutions": Section(63, 3, {"": "{:.1f}", "540p, MB": "{:.0f}", "2160p, MB": "{:.0f}"}),
     "flicker": Section(
@@ -79,7 +93,7 @@ class Round:
     commit: str
     machine: str
     date: str
-    frames: int
+    frames: int | None
     seconds: float
     load: float
     """Mean number of cores that other processes kept busy."""
@@ -88,6 +102,8 @@ class Round:
     """The commit of the checkout with which it was compared, if any."""
     is_complete: bool = True
     """False if it was stopped after some of its rows."""
+    version: str = "unknown"
+    """The first heading of the changelog, such as "2.0.0" or "2.1.0 (unreleased)"."""
 
 
 Results = dict[str, list[Round]]
@@ -107,13 +123,9 @@ def save(results: Results, path: Path) -> None:
     write_file(path, re.sub(r"\{[^{}]*\}", lambda row: " ".join(row[0].split()), text) + "\n")
 
 
-def flatten(figures: Figures) -> Row:
-    """Store one clip's table of quantities by variant as a single row."""
-    return {
-        variant + _SEPARATOR + quantity: cell
-        for quantity, row in figures.items()
-        for variant, cell in row.items()
-    }
+def column_name(variant: str, quantity: str) -> str:
+    """The column of `ALL_CLIPS` for one figure of one render."""
+    return f"{variant}: {quantity}"
 
 
 def medians(rounds: Sequence[Round]) -> Figures:
@@ -129,19 +141,21 @@ def medians(rounds: Sequence[Round]) -> Figures:
     }
 
 
-def table(figures: Figures, formats: Mapping[str, str]) -> str:
+def table(figures: Figures, formats: Mapping[str, str], title: str = "") -> str:
     """Format figures as Markdown, with the `formats` of a `Section`."""
     columns = {name: formats.get(name, formats.get("", "{:.2f}")) for row in figures.values() for name in row}
     rows = (
         [label, *(form.format(*row[name]) if name in row else "–" for name, form in columns.items())]
         for label, row in figures.items()
     )
-    return _markdown(["", *columns], rows)
+    return _markdown([title, *columns], rows)
 
 
-def section_table(name: str, figures: Figures) -> str:
-    """Format a section's figures."""
-    return _all_clips_table(figures) if name == ALL_CLIPS else table(figures, SECTIONS[name].formats)
+def section_table(name: str, figures: Figures, title: str = "") -> str:
+    """Format a section's figures, with the title in the first cell."""
+    if name == ALL_CLIPS:
+        return _all_clips_table(figures, title)
+    return table(figures, SECTIONS[name].formats, title)
 
 
 def completed(results: Results) -> Results:
@@ -159,20 +173,21 @@ def pages() -> list[Path]:
 def render(page: str, results: Results) -> str:
     """Replace the text between each <!-- generated: NAME --> and the next <!-- end -->."""
     results = completed(results)
-    figures = {name: medians(rounds) for name, rounds in results.items()}
     texts = dict.fromkeys([*SECTIONS, "conditions", "headline"], UNMEASURED)
-    texts |= {name: section_table(name, _without_comparisons(one)) for name, one in figures.items()}
+    for name, rounds in results.items():
+        figures = _without_comparisons(medians(rounds))
+        texts[name] = section_table(name, figures, _name_versions(rounds))
     if results:
         texts["conditions"] = _conditions(results)
-    if ALL_CLIPS in figures:
-        texts["headline"] = _headline(figures[ALL_CLIPS])
+    if all(name in results for name in DEFAULT_SECTIONS):
+        texts["headline"] = _headline(results)
     return _MARKED.sub(lambda found: found[1] + texts[found[2]] + found[3], page)
 
 
 def _without_comparisons(figures: Figures) -> Figures:
-    """Leave out the figures of another checkout, since the manual describes only the current release."""
+    """Leave out the ratios to another checkout, since a table of the manual describes one version."""
     return {
-        label: {column: cell for column, cell in row.items() if not column.startswith(BEFORE)}
+        label: {column: cell for column, cell in row.items() if not column.endswith(BEFORE)}
         for label, row in figures.items()
     }
 
@@ -182,67 +197,51 @@ def _markdown(heading: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     return "\n".join([first, "|---|" + "--:|" * (len(heading) - 1), *body])
 
 
-def _popping_ratios(clip: Row) -> Row:
-    """A clip's popping divided by its source's.
-
-    Separate medians can't be compared, because each may come from another clip.
-    """
-    (source,) = clip[f"{SOURCE}{_SEPARATOR}Popping, %"]
-    names = {f"Popping{mode}, %": f"Popping / source{mode}" for mode in ("", PER_FRAME)}
-    ratios = {}
-    for column, cell in clip.items():
-        variant, quantity = column.split(_SEPARATOR)
-        if variant != SOURCE and quantity in names:
-            ratios[variant + _SEPARATOR + names[quantity]] = [cell[0] / source if source else nan]
-    return ratios
+def _name_versions(rounds: Iterable[Round]) -> str:
+    return "Version " + " and ".join(dict.fromkeys(one.version for one in rounds))
 
 
-def _summarize(clips: Figures) -> Figures:
-    """The median, the least and the greatest value of the clips, by quantity and variant."""
-    rows = [clip | _popping_ratios(clip) for clip in clips.values()]
-    summary: Figures = {}
-    for column in rows[0]:
-        variant, quantity = column.split(_SEPARATOR)
-        values = [row[column][0] for row in rows]
-        # There is no ratio to a perfectly still source.
-        values = [value for value in values if not isnan(value)] or values
-        summary.setdefault(quantity, {})[variant] = [median(values), min(values), max(values)]
-    return summary
+def _summarize(clips: Figures, variant: str, key: str, with_range: bool = False) -> str:
+    """The number of clips with a verdict, or the median of a quantity over the clips that have it."""
+    values = [value for row in clips.values() for value in row.get(column_name(variant, key), ())]
+    if not values:
+        return "–"
+    if key in VERDICTS:
+        return f"{sum(values):.0f}"
+    middle, least, greatest = (_QUANTITIES[key].format(choose(values)) for choose in (median, min, max))
+    return f"{middle} ({least}-{greatest})" if with_range else middle
 
 
-def _all_clips_table(clips: Figures) -> str:
-    summary = _summarize(clips)
-    variants = list(dict.fromkeys(variant for row in summary.values() for variant in row))
-
-    def cell(values: list[float] | None, decimals: int) -> str:
-        return "{} ({}-{})".format(*(f"{value:.{decimals}f}" for value in values)) if values else "–"
-
+def _all_clips_table(clips: Figures, title: str) -> str:
+    variants: dict[str, str] = {}
+    for style in HEADLINE_STYLES:
+        variants |= {style: f"`{style}`", style + PER_FRAME: "without deflickering"}
+    labels = {key: quantity.label for key, quantity in _QUANTITIES.items()}
+    labels |= {verdict: f"Verdict: {verdict}" for verdict in VERDICTS}
     rows = (
-        [quantity, *(cell(row.get(variant), decimals) for variant in variants)]
-        for beginning, decimals in _DECIMALS.items()
-        for quantity, row in summary.items()
-        if quantity.startswith(beginning)
+        [label, *(_summarize(clips, variant, key, with_range=True) for variant in variants)]
+        for key, label in labels.items()
     )
-    return _markdown([f"{len(clips)} clips", *(HEADLINE_STYLES.get(one, one) for one in variants)], rows)
+    return _markdown([title, *variants.values()], rows)
 
 
-def _headline(clips: Figures) -> str:
-    """The README's table, for the default style and `anime`."""
-    summary = _summarize(clips)
-    rows = []
-    for style, label in HEADLINE_STYLES.items():
-        middle = {quantity: row[style][0] for quantity, row in summary.items() if style in row}
-        worst_error = summary["E_warp / source"][style][-1]
-        cells = {
-            f"Median of {len(clips)} clips": label,
-            "fps": f"{middle['fps']:.1f}",
-            "Memory, MB": f"{middle['Memory, MB']:.0f}",
-            "Popping / source": f"{middle['Popping / source']:.2f}",
-            "Without deflickering": f"{middle[f'Popping / source{PER_FRAME}']:.2f}",
-            "E_warp / source (worst clip)": f"{middle['E_warp / source']:.1f} ({worst_error:.1f})",
-        }
-        rows.append(cells)
-    return _markdown(list(rows[0]), (list(row.values()) for row in rows))
+def _headline(results: Results) -> str:
+    """The README's table, with the figures without deflickering in brackets."""
+    clips, timing = medians(results[ALL_CLIPS]), medians(results[TIMING])
+    labels = {key: _QUANTITIES[key].label for key in _HEADLINE_QUANTITIES} | {"stable": "Stable clips"}
+    rows = (
+        [
+            label,
+            *(_TIMED[column].format(*timing[label][column]) for column in ("fps", "MB")),
+            *(
+                f"{_summarize(clips, style, key)} ({_summarize(clips, style + PER_FRAME, key)})"
+                for key in labels
+            ),
+        ]
+        for style, label in HEADLINE_STYLES.items()
+    )
+    versions = _name_versions(results[ALL_CLIPS] + results[TIMING])
+    return _markdown([versions, "fps", "Memory, MB", *labels.values()], rows)
 
 
 def _conditions(results: Results) -> str:
@@ -250,7 +249,7 @@ def _conditions(results: Results) -> str:
         [
             f"`{name}`",
             ", ".join(dict.fromkeys(one.commit for one in rounds)),
-            str(rounds[0].frames),
+            str(rounds[0].frames or "all"),
             str(len(rounds)),
             f"{100 * _spread(rounds):.0f} %" if len(rounds) > 1 else "–",
             f"{max(one.load for one in rounds):.2f}",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
@@ -10,8 +10,8 @@ from pathlib import Path
 from programs import START_FRAMES, Cost, Program, ffmpeg, measure_cost, timed_stylize
 
 import scenivid
-from benchmarks.clips import CAMERA_CRF, Clips, convert_to_hlg
-from benchmarks.results import DEFAULT, Row
+from benchmarks.clips import CAMERA_CRF, TIMED, Clips, convert_to_hlg
+from benchmarks.results import BEFORE, DEFAULT, HEADLINE_STYLES, SOURCE, Row
 from scenivid.options import DEFAULT_STYLE
 
 _FFMPEG = "FFmpeg alone"
@@ -29,23 +29,43 @@ _OPTIONS = (
 )
 
 
+def timing_rows(
+    clips: Clips, frames: int, before: Path | None, done: Collection[str]
+) -> Iterator[tuple[str, Row]]:
+    """Time each headline style that isn't `done`, and directly after it that of the checkout `before`.
+
+    The clips are joined, so that a program starts less often, and the noise of its start-up matters less.
+    """
+    whole = clips.join_timed(frames, clips.kept / SOURCE / "timed.mp4")
+    short = clips.join_timed(START_FRAMES // len(TIMED), clips.work / "start.mp4")
+
+    def measure(program: Program, result: Path) -> Cost:
+        _warm_up(program, short)
+        return measure_cost(program, whole, short, frames * len(TIMED), result)
+
+    baseline = measure(ffmpeg(), clips.work / "out.mp4")
+    for style, label in HEADLINE_STYLES.items():
+        if label in done:
+            continue
+        now = measure(timed_stylize(style), clips.kept / style / whole.name)
+        row = _tabulate(now, baseline)
+        if before:
+            old = measure(timed_stylize(style, before), clips.kept / BEFORE / f"timed-{style}.mp4")
+            row[f"fps / {BEFORE}"] = [old.wall_s / now.wall_s]
+            row[f"CPU / {BEFORE}"] = [now.cpu_s / old.cpu_s]
+            row[f"MB / {BEFORE}"] = [now.peak_mb / old.peak_mb]
+        yield label, row
+
+
 def style_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
     """The quality levels and the styles, on the clip that was filmed at 1080p."""
     baseline = _cost(ffmpeg(), clips, "crowd", 1080, frames)
-
-    def cells(cost: Cost) -> Row:
-        return {
-            "fps": [1 / cost.wall_s],
-            "CPU, ms": [1000 * cost.cpu_s],
-            "× FFmpeg": [cost.cpu_s / baseline.cpu_s],
-            "Start-up, s": [cost.start_s],
-            "MB": [cost.peak_mb],
-        }
-
-    yield _FFMPEG, cells(baseline)
+    yield _FFMPEG, _tabulate(baseline, baseline)
     for options in _OPTIONS:
-        yield f"`{options}`" if options else DEFAULT, cells(_cost(options, clips, "crowd", 1080, frames))
-    yield f"{DEFAULT}, from 10-bit HLG", cells(_cost("", clips, "crowd", 1080, frames, hlg=True))
+        cost = _cost(options, clips, "crowd", 1080, frames)
+        yield f"`{options}`" if options else DEFAULT, _tabulate(cost, baseline)
+    cost = _cost("", clips, "crowd", 1080, frames, hlg=True)
+    yield f"{DEFAULT}, from 10-bit HLG", _tabulate(cost, baseline)
 
 
 def resolution_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
@@ -75,6 +95,16 @@ def size_rows(clips: Clips, frames: int) -> Iterator[tuple[str, Row]]:
     }
     sizes = [scenivid.stylize(stylized, output, one).output.stat().st_size for one in variants.values()]
     yield "Relative size", {label: [size / sizes[0]] for label, size in zip(variants, sizes, strict=True)}
+
+
+def _tabulate(cost: Cost, baseline: Cost) -> Row:
+    return {
+        "fps": [1 / cost.wall_s],
+        "CPU, ms": [1000 * cost.cpu_s],
+        "× FFmpeg": [cost.cpu_s / baseline.cpu_s],
+        "Start-up, s": [cost.start_s],
+        "MB": [cost.peak_mb],
+    }
 
 
 def _cost(

@@ -2,18 +2,17 @@
 
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import benchmark
 import programs
 import pytest
-from benchmarks import flicker, results, speed
-from benchmarks.clips import SAMPLE, SCENES, Clips, convert_to_hlg, excerpt
+from benchmarks import all_clips, flicker, results, speed
+from benchmarks.clips import CHOSEN, SAMPLE, SCENES, TIMED, Clips, convert_to_hlg, excerpt
 
 import scenivid
 from scenivid.bench.baselines import ResourceUsage
 from scenivid.video.open import probe
-
-pytestmark = pytest.mark.torch
 
 
 @pytest.fixture(scope="module")
@@ -22,6 +21,9 @@ def data(tmp_path_factory):
     clip = excerpt(SAMPLE, folder / "clip.mp4", (128, 72), 8).read_bytes()
     for name in SCENES:
         (folder / f"my-{name}.mp4").write_bytes(clip)
+    (folder / "chosen").mkdir()
+    for name in CHOSEN:
+        (folder / "chosen" / f"{name}.mp4").write_bytes(clip)
     return folder
 
 
@@ -30,6 +32,15 @@ def test_an_excerpt_of_hdr_is_tone_mapped(tmp_path):
     sdr = excerpt(hlg, tmp_path / "out.mp4", (128, 72), 2, crf=0)
     expected, result = (next(scenivid.frames(path, style="none")).pixels for path in (hlg, sdr))
     assert abs(expected.astype(float) - result).mean() < 3  # chroma is subsampled again
+
+
+@pytest.mark.parametrize("frames", [1, 4])
+def test_clips_of_different_rates_are_joined_frame_for_frame(tmp_path, frames):
+    for name, rate_hz in zip(TIMED, (28, 16, 25), strict=True):
+        pattern = "-f", "lavfi", "-i", f"testsrc=s=64x64:r={rate_hz}:d=1", tmp_path / f"{name}.mp4"
+        subprocess.run([programs.ffmpeg().words[0], *pattern], check=True, capture_output=True)
+    info = probe(Clips([tmp_path], tmp_path, 0.05).join_timed(frames, tmp_path / "joined.mp4"))
+    assert (info.width, info.height, info.frames, info.rate_hz) == (96, 54, 3 * frames, 25)
 
 
 def test_only_missing_rounds_are_measured(data, tmp_path, monkeypatch):
@@ -57,7 +68,43 @@ def test_only_missing_rounds_are_measured(data, tmp_path, monkeypatch):
     assert run(*both) == [[1, 6, 7], [8, 9, 10]]
 
 
-def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_path, monkeypatch, capsys):
+def test_a_clip_that_fails_is_the_only_one_measured_again(data, tmp_path, monkeypatch, capsys):
+    measured = []
+
+    def measure_clip(name, *_):
+        measured.append(name)
+        if len(measured) == 1:
+            raise RuntimeError("the first clip")
+        return {"scene: stable": [1]}
+
+    words = ["--data", str(data), "--results", str(tmp_path / "results.json"), "--only", "clips"]
+    monkeypatch.setattr(all_clips, "measure_clip", measure_clip)
+    monkeypatch.setattr(all_clips, "open_workers", lambda: ThreadPoolExecutor(1))
+    monkeypatch.setattr(benchmark, "describe_machine", lambda _: "a machine")
+    with pytest.raises(SystemExit, match="1"):
+        benchmark.main(words)
+    with monkeypatch.context() as later, pytest.raises(SystemExit, match="1"):
+        later.setattr(benchmark, "_read_version", lambda: "99.0.0")
+        benchmark.main(words)
+    benchmark.main(words)
+    assert measured == [*CHOSEN, CHOSEN[0]]
+    out, messages = capsys.readouterr()
+    assert "| Verdict: stable | 12 |" in out and "another version" in messages
+
+
+def test_renders_that_share_a_flow_get_the_figures_of_eval_flicker(tmp_path):
+    source, noisy = excerpt(SAMPLE, tmp_path / "in.mp4", (128, 72), 10), tmp_path / "noisy.mp4"
+    noise = "-i", source, "-vf", "noise=alls=60:allf=t", noisy
+    subprocess.run([programs.ffmpeg().words[0], *noise], check=True, capture_output=True)
+    row = all_clips.measure_renders(source, {"noisy": noisy, "copy": source})
+    report = scenivid.evaluate_flicker(source, noisy, device="cpu", perceptual=False)
+    for key in "flicker", "drift", "drift_worst", "e_warp_over_source":
+        assert row[f"noisy: {key}"] == [pytest.approx(report.value(key))]
+    assert tuple(one for one in results.VERDICTS if row[f"noisy: {one}"] == [1]) == report.instabilities
+    assert row["copy: stable"] == row["copy: e_warp_over_source"] == [1]
+
+
+def test_a_comparison_resumes_at_the_next_style_and_keeps_its_renders(data, tmp_path, monkeypatch, capsys):
     other = tmp_path / "other"
     (other / "scenivid").mkdir(parents=True)
     (other / "scenivid" / "__main__.py").touch()
@@ -65,26 +112,19 @@ def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_p
 
     def used(program, source, result=tmp_path / "out.mp4"):
         frames = probe(source).frames
-        log = ""
         frame_s = 0.125 if program == programs.ffmpeg() else 0.25 if "scene" in program.words else 0.5
         if program.tree == other:
             frame_s = 1
-            rendered.extend([source.stem] if frames > programs.START_FRAMES else [])
-            if len(rendered) == 1 and frames > programs.START_FRAMES:
-                log, frame_s = "Compiling kernels", 9
-            if len(rendered) == 4 and frames > programs.START_FRAMES:
-                raise KeyboardInterrupt
-        if "--consistency" in program.words and "anime" in program.words:
-            noise = "-y", "-i", source, "-vf", "noise=alls=60:allf=t", result
-            subprocess.run([programs.ffmpeg().words[0], *noise], check=True, capture_output=True)
-        else:
-            result.write_bytes(source.read_bytes())
-        result.with_suffix(".mp4.log").write_text(log)
+            if frames > programs.START_FRAMES:
+                rendered.append(result.stem)
+                if len(rendered) == 2:
+                    raise KeyboardInterrupt
+        result.write_bytes(source.read_bytes())
         return ResourceUsage(3 + frames * frame_s, 3 + frames * frame_s, 100)
 
     def run(*words):
         paths = "--data", data, "--results", tmp_path / "results.json", "--keep", tmp_path / "kept"
-        benchmark.main([*map(str, (*paths, *words)), "--toy", "--only", "clips"])
+        benchmark.main([*map(str, (*paths, *words)), "--toy", "--only", "timing"])
 
     monkeypatch.setattr(programs.Program, "used", used)
     monkeypatch.setattr(benchmark, "describe_machine", lambda _: "a machine")
@@ -94,19 +134,12 @@ def test_a_comparison_resumes_at_the_next_clip_and_keeps_its_renders(data, tmp_p
     with pytest.raises(SystemExit, match="1"):
         run()
     run("--before", other)
-    assert rendered == ["clip", "clip", "my-crowd", "my-highway", "my-highway", "my-magician"]
+    assert rendered == ["timed-scene", "timed-anime", "timed-anime"]
     out, messages = capsys.readouterr()
     assert "another --before" in messages
-    assert "| fps | – | 4.0 (4.0-4.0) | 2.0 (2.0-2.0) | 1.0 (1.0-1.0) |" in out
-    assert "| × FFmpeg | – | 2.0 (2.0-2.0) | 4.0 (4.0-4.0) | 8.0 (8.0-8.0) |" in out
-    assert "| CPU, now / before | – | – | – | 0.50 (0.50-0.50) |" in out
-    row = results.load(tmp_path / "results.json")["clips"][0].figures["clip"]
-    assert row["anime: E_warp / source"] == row["scene: E_warp / source without deflickering"] == [1]
-    assert (
-        row["source: Popping, %"] == row["anime: Popping, %"] < row["anime: Popping without deflickering, %"]
-    )
-    for folder in "scene", "anime", "before":  # the sources have only eight frames
-        assert [probe(file).frames for file in tmp_path.glob(f"kept/{folder}/*.mp4")] == [10] * 4
+    assert "| `--style anime` | 2.0 | 500 | 4.0 | 4.5 | 100 | 2.00 | 0.50 | 1.00 |" in out
+    # The sources have only eight frames.
+    assert [probe(file).frames for file in tmp_path.glob("kept/*/*.mp4")] == [30] * 5
 
 
 def test_the_cost_of_a_frame_includes_neither_start_up_nor_compiling(data, tmp_path, monkeypatch):

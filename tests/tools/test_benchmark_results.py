@@ -2,10 +2,17 @@
 
 import pytest
 from benchmarks import results
+from benchmarks.clips import CHOSEN, TIMED
 
 
-def rounds(*tables):
-    return [results.Round("abc", "a machine", "2026-01-01", 10, 60, 0.1, figures) for figures in tables]
+def rounds(*tables, version="2.0.0"):
+    return [
+        results.Round("abc", "a machine", "2026-01-01", 10, 60, 0.1, one, version=version) for one in tables
+    ]
+
+
+def render(name, **stored):
+    return results.render(f"<!-- generated: {name} -->old<!-- end -->", stored)
 
 
 @pytest.mark.parametrize("page", results.pages(), ids=lambda page: page.name)
@@ -20,50 +27,55 @@ def test_the_page_shows_every_section_and_stored_sections_are_complete():
     assert "--:|" not in results.render(text, {}), "a table of figures is not generated"
     for name, stored in results.load(results.RESULTS).items():
         section = results.SECTIONS[name]
-        assert [one.frames for one in stored] == [section.frames] * section.rounds
+        assert [one.frames for one in stored if one.is_complete] == [section.frames] * section.rounds
 
 
-def clip_row(scale, error):
-    values = {
-        "fps": scale,
-        "Memory, MB": 100 * scale,
-        "Popping, %": scale / 10,
-        "Popping without deflickering, %": scale / 5,
-        "E_warp / source": error,
-    }
-    figures = {name: {"scene": [1], "anime": [value], "before": [777]} for name, value in values.items()}
-    figures["Popping, %"]["source"] = [scale / 20]
-    return results.flatten(figures)
+def clip_row(stable, **figures):
+    row = {"anime: stable": [stable], "anime-per-frame: stable": [0]}
+    for key, value in figures.items():
+        row |= {f"anime: {key}": [value], f"anime-per-frame: {key}": [2 * value]}
+    return row
 
 
-CLIPS = {"still": clip_row(9, float("nan")), "calm": clip_row(4, 2), "blinking": clip_row(5, 12)}
+CLIPS = {
+    "still": clip_row(1, flicker=1, drift=0.001),
+    "calm": clip_row(1, flicker=1.5, drift=0.002, e_warp_over_source=2),
+    "blinking": clip_row(0, flicker=9, drift=0.03, e_warp_over_source=12),
+}
+TIMING = {
+    label: {"fps": [5], "MB": [500], "CPU / before": [777]} for label in results.HEADLINE_STYLES.values()
+}
 
 
-def test_the_headline_has_the_medians_of_all_clips_and_the_worst_error():
-    text = results.render("<!-- generated: headline -->old<!-- end -->", {"clips": rounds(CLIPS)})
-    assert "| `--style anime` | 5.0 | 500 | 2.00 | 4.00 | 7.0 (12.0) |" in text
+def test_the_headline_has_the_medians_with_and_without_deflickering():
+    text = render("headline", clips=rounds(CLIPS), timing=rounds(TIMING))
+    assert "| `--style anime` | 5.0 | 500 | 1.50 (3.00) | 0.20 (0.40) | 7.00 (14.00) | 2 (0) |" in text
+    assert results.UNMEASURED in render("headline", clips=rounds(CLIPS))
 
 
-def test_popping_is_compared_with_the_source_clip_by_clip():
-    # The result's median is below the source's, although three of the four clips pop more.
-    clips = {
-        str(source): clip_row(1, 1) | {"source: Popping, %": [source], "anime: Popping, %": [result]}
-        for source, result in [(0, 1), (1, 2), (4, 1), (5, 15)]
-    }
-    (row,) = (row for row in results.section_table("clips", clips).split("\n") if "Popping / source |" in row)
-    assert "2.00 (0.25-3.00)" in row
+def test_the_table_of_all_clips_has_ranges_and_counts_the_verdicts():
+    text = render("clips", clips=rounds(CLIPS))
+    assert "| Drift, % | – | – | 0.20 (0.10-3.00) | 0.40 (0.20-6.00) |" in text
+    assert "| Verdict: stable | – | – | 2 | 0 |" in text
 
 
-def test_the_manual_shows_no_figure_of_another_release():
-    assert "777" in results.section_table("clips", CLIPS)
-    text = results.render("<!-- generated: clips -->old<!-- end -->", {"clips": rounds(CLIPS)})
-    assert "5.0 (4.0-9.0)" in text and "777" not in text
+def test_each_table_names_the_version_that_it_was_measured_on():
+    stored = {"clips": rounds(CLIPS), "timing": rounds(TIMING, version="1.0.0")}
+    assert "| Version 2.0.0 |" in render("clips", **stored)
+    assert "| Version 1.0.0 |" in render("timing", **stored)
+    assert "| Version 2.0.0 and 1.0.0 |" in render("headline", **stored)
+
+
+def test_the_manual_shows_no_ratio_to_another_release():
+    assert "777" in results.section_table("timing", TIMING)
+    text = render("timing", timing=rounds(TIMING))
+    assert "500" in text and "777" not in text
 
 
 def test_the_page_gives_the_source_of_every_clip():
     text = (results.ROOT / "eval" / "README.md").read_text(encoding="utf-8")
-    names = results.medians(results.load(results.RESULTS)["clips"])
-    assert [name for name in names if f"| {name} " not in text] == []
+    assert [name for name in CHOSEN if f"\n| {name} " not in text] == []
+    assert tuple(name for name in CHOSEN if f"**{name}**" in text) == TIMED
 
 
 def test_tables_have_medians_and_the_prose_is_kept(tmp_path):
@@ -71,7 +83,7 @@ def test_tables_have_medians_and_the_prose_is_kept(tmp_path):
     results.save(stored, tmp_path / "results.json")
     assert results.load(tmp_path / "results.json") == stored
     page = "Before\n<!-- generated: speed -->\n\nold\n\n<!-- end -->\nAfter"
-    table = "|  | fps | MB |\n|---|--:|--:|\n| a | 2.0 | – |\n| b | – | 7 |"
+    table = "| Version 2.0.0 | fps | MB |\n|---|--:|--:|\n| a | 2.0 | – |\n| b | – | 7 |"
     assert results.render(page, stored) == page.replace("old", table)
     conditions = results.render(page.replace("speed", "conditions"), stored)
     assert "| `speed` | abc | 10 | 3 | 400 % | 0.10 | 3.0 |" in conditions
