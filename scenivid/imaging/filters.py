@@ -15,7 +15,7 @@ from scenivid.imaging.oklab import smooth_step
 from scenivid.imaging.planes import Grey, Plane, Planes, cv
 from scenivid.imaging.pointwise import lerp, pointwise, stack
 from scenivid.imaging.resampling import resize
-from scenivid.jit.kernels import clamp, ease, pixelwise
+from scenivid.jit.kernels import clamp, ease, helper, pixelwise
 
 
 def smoothstep(values: Any, low: Any, high: Any) -> Plane:
@@ -125,6 +125,12 @@ def ramps(values: NDArray[Any], start: float, end: float) -> NDArray[Any]:
     if values.dtype == np.float32 and values.ndim:
         return _ramps(values, float(start), float(1 / (end - start)), 0.0)
     return np.asarray(((values - float(start)) * float(1 / (end - start))).clip(0, 1))
+
+
+@helper
+def sharpen(value: Any, low: Any, high: Any, amount: Any) -> Any:
+    """Move a number or a field away from the middle of its local range, to which the caller clamps it."""
+    return value + amount * (value - 0.5 * (low + high))
 
 
 def fast_blur(image: NDArray[Any], sigma: float) -> NDArray[Any]:

@@ -14,6 +14,7 @@ from scenivid.anime.drawing.pencil import Edges
 from scenivid.anime.drawing.regions import HAZE, Regions, TextureMask
 from scenivid.anime.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, Value, coarse_blur, dilate, erode, gaussian_filter, shrink, split
+from scenivid.imaging.filters import sharpen
 from scenivid.imaging.pointwise import clip, lerp, maximum, minimum, pointwise, rise, smooth_rise, square
 
 _AIRBRUSH = 0.9
@@ -74,7 +75,7 @@ def sharpen_background(luma: Field, layers: Layers) -> Field:
 
 @pointwise
 def _steepen(luma: Field, low: Field, high: Field, share: Field) -> Field:
-    return minimum(maximum(luma + _CRISP * share * (luma - (low + high) / 2), low), high)
+    return minimum(maximum(sharpen(luma, low, high, _CRISP * share), low), high)
 
 
 @pointwise

@@ -72,7 +72,7 @@ def spare_indistinct(surfaces: Surfaces, hue: Hue, focus: Value) -> tuple[Surfac
     size = coarse_blur(figures, _FIGURE_SIGMA / 2)
     distinct = rise(dilate(size, _FIGURE_REACH), _NEAR_FIGURE) * _find_focused(surfaces, focus)
     flatness, opacity, cels = _weaken(surfaces, hue, distinct, coarse_blur(layers.cel, _SURROUND))
-    return replace(surfaces, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity)), cels
+    return _with_strengths(surfaces, flatness, opacity), cels
 
 
 def keep_features(
@@ -84,7 +84,7 @@ def keep_features(
     before = luma, surfaces.flatness, surfaces.pen.opacity
     after = _keep_features(*window.crop((before, layers, source, focus)), light, amount)
     luma, flatness, opacity = map(window.paste, after, before)
-    return luma, replace(surfaces, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity))
+    return luma, _with_strengths(surfaces, flatness, opacity)
 
 
 def keep_heads(
@@ -97,7 +97,11 @@ def keep_heads(
     )
     window = FieldWindow.around(kept, _REACH).for_double(luma)
     luma = window.paste(_restore_heads(*window.crop((luma, source, kept)), light, amount), luma)
-    return luma, replace(surfaces, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity))
+    return luma, _with_strengths(surfaces, flatness, opacity)
+
+
+def _with_strengths(surfaces: Surfaces, flatness: Field, opacity: Field) -> Surfaces:
+    return replace(surfaces, flatness=flatness, pen=replace(surfaces.pen, opacity=opacity))
 
 
 def _find_focused(surfaces: Surfaces, focus: Value, presumed: float = 0.0) -> Field:
@@ -142,12 +146,17 @@ def _spare(
     return flatness, opacity * lerp(1, lerp(*_INK, focus), near_skin * inside)
 
 
+def _remaining_share(figure: Field, distinct: Value = 0.0) -> Field:
+    """The share of the flattening and of the ink that remains on a figure, which is 1 if that is distinct."""
+    return lerp(1, lerp(_INK[0], 1, distinct), figure)
+
+
 @pointwise
 def _spare_heads(
     flatness: Field, opacity: Field, cel: Field, heads: Heads, focused: Field
 ) -> tuple[Field, Field, Field]:
     figure = rise(cel, _NEAR_SKIN)
-    sharp = lerp(1, _INK[0], figure * (1 - focused) * (1 - heads.redrawn))
+    sharp = _remaining_share(figure * (1 - focused) * (1 - heads.redrawn))
     kept = figure * heads.doubtful
     ink = lerp(1, _HEAD_INK, kept * rise(cel, _INSIDE_CEL))
     return sharp * flatness * lerp(1, _HEAD_FLATNESS, kept), sharp * opacity * ink, kept
@@ -156,7 +165,7 @@ def _spare_heads(
 @pointwise
 def _weaken(surfaces: Surfaces, hue: Hue, distinct: Field, around: Field) -> tuple[Field, Field, Field]:
     layers = Layers.of(surfaces.mattes)
-    kept = lerp(1, lerp(_INK[0], 1, distinct), rise(around, _NEAR_SKIN))
+    kept = _remaining_share(rise(around, _NEAR_SKIN), distinct)
     distance = square(surfaces.hue.blue - hue.blue) + square(surfaces.hue.red - hue.red)
     flatness = surfaces.flatness * lerp(1, falloff(distance / _OTHER_HUE**2), layers.hair * hue.warmth)
     return flatness * kept, surfaces.pen.opacity * kept, layers.cel * distinct

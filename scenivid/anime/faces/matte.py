@@ -278,7 +278,7 @@ def _classify(
         beard=np.zeros_like(skin),
         unhidden=cv.dilate(ramps(head.visible + head.plane(BACKGROUND), *_SHOWS), border),
         make_up=find_make_up(head) if visibility.mesh.on else np.zeros_like(skin),
-        colours=head.divide_source_by_skin(),
+        colours=head.divide_by_skin(head.source),
         interior=interior,
         erased=np.zeros_like(skin),
         traced=np.zeros_like(skin),

@@ -157,12 +157,8 @@ class Head:
 
     def divide_by_skin(self, rgb: Array) -> Array:
         """Colours as factors of the skin's, never 0."""
-        return np.asarray((rgb + _BLACK) / (self.skin + _BLACK))
-
-    def divide_source_by_skin(self) -> Array:
-        """`divide_by_skin` of the whole `source`, for which NumPy's broadcasting is slow."""
-        gains = 1 / (self.skin + _BLACK)
-        return np.asarray(cv.transform(self.source, np.column_stack([np.diag(gains), _BLACK * gains])))
+        row = np.tile(self.skin + _BLACK, (*rgb.shape[-2:-1], 1))  # NumPy broadcasts one colour slowly
+        return np.asarray((rgb + _BLACK) / row)
 
     def to_relative(self, rgb: Array) -> Array:
         """One colour in the units of `relative`."""

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.imaging.colour import FLOATS, Levels, Matrix, Plane
+from scenivid.imaging.filters import sharpen
 from scenivid.imaging.ink import LOCAL, TINT
 from scenivid.imaging.resampling import pad_to_even
 from scenivid.imaging.rows import mean3_row, repeat_ends, resized_row, resizer
@@ -273,7 +274,7 @@ def _render(
             _local_range(window, max(y - 2 * radius, 0), min(y, height - 1), radius, ranges)
             for x in range(width):
                 low, high = _range3(ranges, x)
-                sharp = clamp(values[x] + CRISP * (values[x] - 0.5 * (low + high)), low, high)
+                sharp = clamp(sharpen(values[x], low, high, CRISP), low, high)
                 row[x] = clamp(sharp * scale + offset, lowest, highest)
         else:
             for x in range(width):
