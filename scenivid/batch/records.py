@@ -16,6 +16,7 @@ from pathlib import Path
 from scenivid.engine.fingerprint import Fingerprint, list_images, stat_digest
 from scenivid.engine.segments import upgrade
 from scenivid.errors import OutputError
+from scenivid.machine import atomic
 
 RECORDS_FOLDER = ".scenivid"
 VERSION = 1
@@ -70,12 +71,7 @@ def read_record(path: Path) -> JobRecord:
 def write_record(path: Path, record: JobRecord) -> None:
     """Write a record atomically, or raise `OSError`."""
     path.parent.mkdir(parents=True, exist_ok=True)
-    temporary = path.with_suffix(f".{os.getpid()}.part")
-    try:
-        temporary.write_text(json.dumps({"version": VERSION, **asdict(record)}), encoding="utf-8")
-        temporary.replace(path)
-    finally:
-        temporary.unlink(missing_ok=True)
+    atomic.write_json(path, {"version": VERSION, **asdict(record)})
 
 
 def output_digest(output: Path) -> str:

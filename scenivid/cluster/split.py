@@ -25,14 +25,7 @@ from scenivid.engine.fingerprint import Fingerprint
 from scenivid.engine.observer import setup_observer
 from scenivid.engine.run import Report, fingerprint_of, make_report, settings_for_resume
 from scenivid.engine.run_setup import RunSetup
-from scenivid.engine.segments.journal import (
-    SCAN_FOLDER,
-    Boundary,
-    Journal,
-    open_journal,
-    read_journal,
-    write_json,
-)
+from scenivid.engine.segments.journal import SCAN_FOLDER, Boundary, Journal, open_journal, read_journal
 from scenivid.engine.session import Progress, Session
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import OutputError
@@ -269,7 +262,7 @@ def scan(context: WorkerContext, job: SplitJob, done: int) -> SplitPlan | None:
     except _NotSplittable:
         return None
     with atomic.output_errors(job.work_folder):
-        write_json(job.work_folder / _PLAN_FILE, asdict(plan))
+        atomic.write_json(job.work_folder / _PLAN_FILE, asdict(plan))
     context.send(_PartEnd(end.frames, is_last=True))
     return plan
 

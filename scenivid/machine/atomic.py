@@ -5,6 +5,7 @@ from __future__ import annotations
 import atexit
 import contextlib
 import errno
+import json
 import os
 import secrets
 import shutil
@@ -131,6 +132,17 @@ def write_file(path: Path, content: str | bytes) -> None:
     """Write bytes, or text as UTF-8, with `atomic_write`."""
     with atomic_write(path) as part:
         part.write_bytes(content.encode() if isinstance(content, str) else content)
+
+
+def write_json(path: Path, values: object) -> None:
+    """Replace an internal JSON file in an existing folder. Unlike `write_file`, it raises `OSError`."""
+    part = path.with_name(f".{secrets.token_hex(4)}.part")  # short, since work folders have long paths
+    try:
+        part.write_text(json.dumps(values), encoding="utf-8")
+        sync(part)
+        part.replace(path)
+    finally:
+        discard(part)
 
 
 def sync(path: Path) -> None:

@@ -115,3 +115,11 @@ def test_a_path_too_long_for_windows_is_named(tmp_path: Path, monkeypatch: pytes
         monkeypatch.setattr(atomic, "_MAX_PATH", longest)
         with pytest.raises(OutputError, match=says), atomic.output_errors(output):
             (tmp_path / "nowhere" / "out.mp4").touch()
+
+
+def test_a_failed_json_write_raises_os_error_and_leaves_no_temporary_file(tmp_path: Path) -> None:
+    taken = tmp_path / "record.json"
+    taken.mkdir()
+    with pytest.raises(OSError, match=taken.stem):
+        atomic.write_json(taken, {})
+    assert list(tmp_path.iterdir()) == [taken]

@@ -159,7 +159,7 @@ class Journal:
             "pieces": [asdict(segment) for segment in self.segments],
             "at": None if self.boundary is None else asdict(self.boundary),
         }
-        write_json(self.folder / _JOURNAL_FILE, values)
+        atomic.write_json(self.folder / _JOURNAL_FILE, values)
 
     def _states_file(self, frames: int) -> Path:
         return self.folder / f"{frames:08d}.states"
@@ -262,14 +262,6 @@ def read_journal(folder: Path, fingerprint: Fingerprint) -> Journal | None:
         if segment.sha256:  # report damage now, not after the rest has been stylized
             read_index(folder, segment)
     return Journal(folder, fingerprint, segments, resolved, boundary)
-
-
-def write_json(path: Path, values: Mapping[str, Any]) -> None:
-    """Replace a JSON file of a locked work folder atomically, and flush it to the disk."""
-    temporary = path.with_name(f"{path.name}.part")
-    temporary.write_text(json.dumps(values), encoding="utf-8")
-    atomic.sync(temporary)
-    temporary.replace(path)
 
 
 def _is_outdated(target: Path, current: Fingerprint, stylizer: Stylizer | None) -> bool:
