@@ -16,9 +16,9 @@ import numpy as np
 from programs import HERE, stylize
 
 from scenivid.evaluation.drift import DriftMeter
-from scenivid.evaluation.lockstep import FrameSet, Window, open_lockstep
+from scenivid.evaluation.lockstep import Window, dis_flow, open_lockstep
 from scenivid.evaluation.popping import PoppingMeter
-from scenivid.evaluation.warping import Flow, pair_flow, to_bitmap
+from scenivid.evaluation.warping import pair_flow, to_bitmap
 from scenivid.motion.dis import Dis
 
 _STILL_LEVELS = 10
@@ -33,11 +33,7 @@ _COLUMNS = ("Still pixels that change", "Drift", "Worst drift", "Popping", "Lag"
 
 def measure(videos: Sequence[Path]) -> tuple[float, list[list[float]]]:
     """Return the source's share of still pixels, and the shares of `_COLUMNS` for each other video."""
-    dis = Dis()
-
-    def flow(first: FrameSet, second: FrameSet) -> Flow:
-        return dis.between(first.grey, second.grey)
-
+    flow = dis_flow(Dis())
     meter = PoppingMeter(len(videos))
     with open_lockstep(videos, Window()) as reader:
         drift = DriftMeter(len(videos), reader.rate_hz, flow)

@@ -20,11 +20,10 @@ import numpy as np
 from controls import Video, make_controls
 
 from scenivid.evaluation.drift import DriftMeter
-from scenivid.evaluation.lockstep import FrameSet, Window, open_lockstep
+from scenivid.evaluation.lockstep import FrameSet, Window, dis_flow, open_lockstep
 from scenivid.evaluation.stability import StabilityMeter, compare_cells
 from scenivid.evaluation.summary import verdict_rows
 from scenivid.evaluation.verdict import find_instabilities
-from scenivid.evaluation.warping import Flow
 from scenivid.motion.dis import Dis
 from scenivid.pixels import Clip
 
@@ -51,10 +50,7 @@ class Outcome:
 
 def measure(videos: Sequence[Video], rate_hz: float) -> list[dict[str, float | None]]:
     """Return the verdict's figures for each video after the first, which is the source of one shot."""
-    dis = Dis()
-
-    def flow(first: FrameSet, second: FrameSet) -> Flow:
-        return dis.between(first.grey, second.grey)
+    flow = dis_flow(Dis())
 
     def read() -> Iterator[FrameSet]:
         for index, images in enumerate(zip(*videos, strict=True)):

@@ -22,7 +22,14 @@ from scenivid.engine.keywords import check_keywords, convert_times, keywords_in_
 from scenivid.errors import ConfigError, DataError
 from scenivid.evaluation.accumulator import MetricAccumulator, MetricNetworks
 from scenivid.evaluation.drift import DriftMeter
-from scenivid.evaluation.lockstep import FlowFunction, FrameSet, LockstepReader, Window, open_lockstep
+from scenivid.evaluation.lockstep import (
+    FlowFunction,
+    FrameSet,
+    LockstepReader,
+    Window,
+    dis_flow,
+    open_lockstep,
+)
 from scenivid.evaluation.report import write_report
 from scenivid.evaluation.results import FlickerReport
 from scenivid.evaluation.summary import summarise
@@ -220,7 +227,7 @@ def _open_flow(
     if estimator is None:
         raise ConfigError("measuring flicker needs optical flow: choose dis, raft-small, raft-large or auto")
     if isinstance(estimator, Dis):
-        return estimator.name, lambda first, second: estimator.between(first.grey, second.grey)
+        return estimator.name, dis_flow(estimator)
 
     def estimate(first: FrameSet, second: FrameSet) -> Flow:
         pair = (torch.from_numpy(frame_set.frames[:1]).to(device) for frame_set in (first, second))

@@ -21,6 +21,7 @@ from scenivid.evaluation.warping import Flow, Frames, to_bitmap
 from scenivid.imaging.colour import LUMA_601
 from scenivid.imaging.planes import Grey, cv
 from scenivid.motion.consistency import working_size
+from scenivid.motion.dis import Dis
 from scenivid.pixels import Bitmap, Clip
 from scenivid.video.open import open_video
 from scenivid.video.reading.reader import VideoReader
@@ -79,6 +80,11 @@ class FrameSet:
 
 FlowFunction = Callable[[FrameSet, FrameSet], Flow]
 """Returns the source's flow from one frame to another."""
+
+
+def dis_flow(dis: Dis) -> FlowFunction:
+    """Return the function that runs DIS on the source's luma."""
+    return lambda first, second: dis.between(first.grey, second.grey)
 
 
 @contextmanager

@@ -39,17 +39,6 @@ class PairFlow:
         return np.array([cv2.mean(one, self.visible.view(np.uint8))[0] for one in maps])
 
 
-def warp_backward(image: NDArray[np.float32], flow: Flow) -> NDArray[np.float32]:
-    """Sample out[y, x] = image[y+v, x+u] bilinearly, clamped to the frame, as Lai et al. 2018 do.
-
-    The image is [C, H, W]. Integer flow gives exact copies, so a static video has an error of exactly zero.
-    """
-    _, height, width = image.shape
-    x = flow[..., 0] + np.arange(width, dtype=np.float32)
-    y = flow[..., 1] + np.arange(height, dtype=np.float32)[:, None]
-    return np.array([cv2.remap(one, x, y, cv2.INTER_LINEAR, None, cv2.BORDER_REPLICATE) for one in image])
-
-
 def pair_flow(forward: Flow, backward: Flow) -> PairFlow:
     """Return the forward flow f with the mask of valid pixels that Lai et al. 2018 use for E_warp.
 

@@ -9,7 +9,7 @@ from measure.warping import e_warp, motion_of
 from numpy.typing import NDArray
 from torch import Tensor
 
-from scenivid.evaluation.warping import Flow, Frames, pair_flow, to_flow, warp_backward, warp_error
+from scenivid.evaluation.warping import Flow, Frames, pair_flow, to_flow, warp_error
 
 Array = NDArray[np.float64]
 
@@ -110,12 +110,3 @@ def test_a_fully_occluded_pair_has_no_error() -> None:
     pair = pair_flow(np.full((8, 8, 2), 5, np.float32), np.full((8, 8, 2), 5, np.float32))
     assert pair.visible.mean() == 0
     assert warp_error(*_images(2, 1, 3, 8, 8), pair) == 0.0
-
-
-def test_warping_copies_at_integer_offsets_and_interpolates_between() -> None:
-    image, still = _images(3, 9, 12), np.zeros((9, 12, 2), np.float32)
-    assert np.array_equal(warp_backward(image, still), image)
-    shifted = warp_backward(image, still + np.float32([2, -1]))
-    assert np.array_equal(shifted[:, 1:, :-2], image[:, :-1, 2:])
-    half = warp_backward(image, still + np.float32([0.5, 0]))
-    np.testing.assert_allclose(half[..., :-1], (image[..., :-1] + image[..., 1:]) / 2, atol=1e-6)
