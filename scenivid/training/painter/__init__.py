@@ -1,1 +1,4 @@
-"""The procedural painter, which generates the training targets of the lite networks."""
+"""The procedural painter, which generates the training targets of the lite networks.
+
+This package is frozen: `train style` supersedes it, and it gets only fixes.
+"""
