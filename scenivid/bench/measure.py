@@ -48,6 +48,8 @@ class StageTiming:
     """The stage's name in earlier releases, which the JSON output keeps; `name` is the current one."""
     size: str
     ms_per_frame: float
+    serial_ms_per_frame: float = 0.0
+    """The time of its slowest step for each of its threads. No number of cores delivers frames faster."""
 
     @property
     def name(self) -> str:
@@ -101,6 +103,22 @@ class BenchReport:
         """Return the run at 1920x1080, or the first one if that size wasn't measured."""
         return next((run for run in self.runs if run.size == "1920x1080"), self.runs[0])
 
+    def describe_limit(self) -> str:
+        """Say which stage limits the speed of the reference run on this machine."""
+        size = self.reference_run().size
+        timings = {timing.name: timing for timing in self.timings if timing.size == size}.values()
+        total_ms = max(sum(timing.ms_per_frame for timing in timings), 1e-9)
+        available = self.machine["cores"]
+        slowest = max(timings, key=lambda timing: timing.serial_ms_per_frame)
+        if slowest.serial_ms_per_frame * available > total_ms:
+            usable = total_ms / slowest.serial_ms_per_frame
+            return f"the stage {slowest.name} limits the speed: {usable:.1f} of {available} cores can be busy"
+        costliest = max(timings, key=lambda timing: timing.ms_per_frame)
+        percent = 100 * costliest.ms_per_frame / total_ms
+        return (
+            f"all cores can be busy; the stage {costliest.name} limits the speed most, with {percent:.0f} %"
+        )
+
     def plane_copies(self, timing: StageTiming) -> float:
         """Return a stage's time as a multiple of the time to copy one float32 plane of the same size."""
         width, height = map(int, timing.size.split("x"))
@@ -109,6 +127,7 @@ class BenchReport:
 
     def as_json(self) -> dict[str, Any]:
         return asdict(self) | {
+            "limit": self.describe_limit(),
             "timings": [
                 {**asdict(stage), "plane_copies": self.plane_copies(stage)} for stage in self.timings
             ],
@@ -229,9 +248,8 @@ def _time_stages(
         info, writer_settings = reader.info, WriterSettings(overwrite=True, device=str(device))
         writer = stack.enter_context(open_writer(Path(scratch) / "out.mp4", info, writer_settings))
         stored = writer.stored if reader.stores and str(device) == "cpu" else None
-        chain = build(
-            Request(RunSettings.of(settings), (info.height, info.width), device, writer.depth, stored=stored)
-        )
+        request = Request(RunSettings.of(settings), (info.height, info.width), device, writer.depth)
+        chain = build(replace(request, stored=stored, reader=reader))
         with watch.stage("decode"):
             clips: list[Clip | StoredClip] = list(
                 reader.clips(chain.batch) if stored is None else reader.stored_clips(chain.batch)
@@ -247,8 +265,15 @@ def _time_stages(
                 writer.write(result)
             stack.close()  # this flushes the encoder
     size, frames = f"{info.width}x{info.height}", sum(map(len, clips))
+    # FFmpeg and the inference engine have threads of their own.
+    threads = dict.fromkeys(("decode", "encode"), cores.available_cores()) | {"stylize": chain.threads.each}
     timings = [
-        StageTiming(FORMER_NAMES.get(stage, stage), size, 1000 * seconds / frames)
+        StageTiming(
+            FORMER_NAMES.get(stage, stage),
+            size,
+            1000 * seconds / frames,
+            1000 * watch.per_worker(stage) / threads.get(stage, 1) / frames,
+        )
         for stage, seconds in watch.seconds().items()
     ]
     return timings, chain.resolved

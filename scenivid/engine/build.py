@@ -10,10 +10,11 @@ from scenivid.effects.layers import face_models
 from scenivid.engine.chain import Chain
 from scenivid.engine.delay import Delay
 from scenivid.engine.face_point import parse_character
+from scenivid.engine.facts import DeviceFacts, SourceFacts
 from scenivid.engine.loading import Models, load_models, open_style
 from scenivid.engine.memory_fallback import MemoryFallback
 from scenivid.engine.model_files import identify_models
-from scenivid.engine.plan import DeviceFacts, Plan, SourceFacts, make_plan
+from scenivid.engine.plan import Plan, make_plan
 from scenivid.engine.request import Request
 from scenivid.engine.run_settings import KeyframeSource, ModelSource, PrestylizedSource, RunSettings
 from scenivid.engine.stage_list import composite_stage, list_stages, persons_stage

@@ -5,7 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from scenivid.engine.plan import ModelFacts, Plan
+from scenivid.engine.facts import ModelFacts
+from scenivid.engine.plan import Plan
 from scenivid.engine.request import Request
 from scenivid.engine.shared_choices import read_choice, share_choice
 from scenivid.errors import CheckpointError
@@ -74,7 +75,7 @@ def load_models(request: Request, plan: Plan, style: Stylizer) -> Models:
     That is the flow estimator and the engine for 'auto', and the tile size, which depends on the free memory.
     """
     settings, device, cache = request.settings, request.device, request.model_cache
-    estimator = None if plan.motion is None else _open_estimator(plan.flow, request)
+    estimator = _open_estimator(plan.flow, request) if plan.consistency else None
     size, tile = plan.format.inference_size, settings.tile if isinstance(settings.tile, int) else None
     if settings.tile == "auto":
         gpu = None if str(device) == "cpu" else torch.device(device)

@@ -22,11 +22,13 @@ from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.chain import Chain, FinishedFrames
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import frame_observer
-from scenivid.engine.output_size import output_shape
-from scenivid.engine.plan import COLOUR_MEMORY, needs_planes
-from scenivid.engine.prestylized.reader import open_prestylized
+from scenivid.engine.output_size import output_format
+from scenivid.engine.plan import COLOUR_MEMORY
+from scenivid.engine.prestylized.reader import PrestylizedReader, open_prestylized
 from scenivid.engine.run_settings import KeyframeSource, RunSettings
+from scenivid.engine.schedule import needs_planes
 from scenivid.engine.segments.journal import Boundary, Journal, segment_lengths
+from scenivid.engine.segments.upgrade import CONVERTED_TO, began_in_rgb
 from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.shared_choices import share_choice
 from scenivid.engine.still import still_settings
@@ -39,19 +41,15 @@ from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import States, frame_checksum
 from scenivid.styles.interface import Stylizer
 from scenivid.video.colour_conversion import ColourConversion
-from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.info import VideoInfo
 from scenivid.video.open import open_video
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.writing.images.tags import keeps_profiles
-from scenivid.video.writing.writer import WriterSettings, is_standard_output, open_writer
+from scenivid.video.writing.writer import VideoWriter, WriterSettings, is_standard_output, open_writer
 
 AnyClip = Clip | StoredClip
 Progress = Callable[[int, int | None], None]
 """Called with the number of finished frames and the expected total, which is None if it is unknown."""
-_CONVERTED_TO = "converted_to"
-"""The resolved setting which records that the stages get planes after tone mapping, a LUT or rounding to 8
-bits. Releases up to 1.4 gave them RGB, and their stopped runs must continue so, to fit the saved states."""
 _log = logging.getLogger(__name__)
 
 
@@ -85,91 +83,22 @@ class Session:
             self._outcomes.merge(boundary.outcomes)
             self._earlier_notes = boundary.notes
         self._last_pts, self._last_checksum = Fraction(0), 0
-        self._size: tuple[int, int] | None = None
-        self._device = device = _choose_device(settings.device, settings.shared_choices)
+        self._device = _choose_device(settings.device, settings.shared_choices)
         with frame_memory(), ExitStack() as stack:
-            seek_to = Fraction(boundary.last) if boundary and boundary.seeks else None
-            self._reader = reader = self._open_reader(seek_to)
+            self._reader = self._open_reader(Fraction(boundary.last) if boundary and boundary.seeks else None)
             stack.callback(lambda: self._reader.close())  # `_remaining_clips` may replace the reader
             stylizes = stylizer is not None or settings.changes_image
-            self._colour = ColourConversion(reader.info, settings.hdr, settings.lut, stylizes)
+            self._colour = ColourConversion(self._reader.info, settings.hdr, settings.lut, stylizes)
             layer_alone, self._notes = _keyframe_alpha(settings, output)
-            info = replace(self._colour.info, alpha=True) if layer_alone else self._colour.info
-            writer_settings = WriterSettings(
-                settings.codec,
-                settings.crf,
-                settings.overwrite,
-                str(device),
-                preset=settings.preset,
-                pixel_format=settings.pixel_format,
-                stream=settings.stream,
-                encoder=settings.encoder,
-                strip_location=settings.strip_location,
-                audio=settings.audio,
-            )
-            trimmed = settings.start is not None or settings.duration is not None
-            to_image = output.suffix.lower() in STILL_SUFFIXES
-            is_still = info.frames == 1 or (trimmed and to_image and reader.frames == 1)
-            shape = output_shape(settings, info.shape, is_still and (to_image or not output.suffix))
-            if (shape.width, shape.height) != (info.width, info.height):
-                reader.size = self._size = shape.height, shape.width
-            info = replace(info, width=shape.width, height=shape.height, sample_aspect=shape.sample_aspect)
-            self._info = info
-            self.writer = stack.enter_context(
-                open_writer(
-                    output,
-                    replace(info, frames=1) if is_still else info,
-                    writer_settings,
-                    start=settings.start,
-                    duration=settings.duration,
-                    work=journal.for_writer(),
-                )
-            )
-            prestylized = stack.enter_context(open_prestylized(settings, reader, output))
+            self._format = output_format(settings, self._colour.info, self._reader, output, layer_alone)
+            self._reader.size = self._format.resized
+            self.writer = stack.enter_context(self._open_writer(output))
+            prestylized = stack.enter_context(open_prestylized(settings, self._reader, output))
             self._notes += prestylized.notes if prestylized is not None else []
-            is_converted = reader.info.color.hdr or reader.info.bit_depth > 8 or settings.lut is not None
-            began_in_rgb = is_converted and journal.resolved and _CONVERTED_TO not in journal.resolved
-            needs_rgb = info.color.kept or began_in_rgb or layer_alone or shape.width % 2 or shape.height % 2
-            request = Request(
-                still_settings(settings) if is_still else settings,
-                (info.height, info.width),
-                device,
-                self.writer.depth,
-                stylizer,
-                prestylized,
-                stored=self.writer.stored if reader.stores and not needs_rgb else None,
-                segment_lengths=segment_lengths(info.rate_hz),
-                model_cache=cache or ModelCache(),
-                notes=self._notes,
-                reader=reader,
-                layer_alone=layer_alone,
-                pixel_aspect=float(shape.sample_aspect),
-                outcomes=self._outcomes,
-                first_models=journal.resolved.get("models"),
-                still=is_still,
-                colour_memory=not journal.resolved or COLOUR_MEMORY in journal.resolved,
-                work_folder=None if is_standard_output(output) else journal.folder,
-            )
-            self._chain = build(request)
-            self.resolved = {
-                **self._chain.resolved,
-                "decoder": reader.decoder,
-                "encoder": self.writer.encoder,
-            }
-            if is_converted and self._chain.stored:
-                self.resolved[_CONVERTED_TO] = "yuv420p"
-            if info.color.tone_map != "standard":
-                self.resolved["tone_map"] = info.color.tone_map
-            if self._size is not None:
-                self.resolved["output_size"] = f"{shape.width}x{shape.height}"
-            self.expected = expected_frames(info, settings.start, settings.duration)
-            journal.record_resolved(self.resolved)
-            self._chain.restore(journal.load_states())
-            if settings.resume and not self.writer.restartable:
-                self._notes.append(
-                    f"{output.suffix} ({self.writer.encoder}) {Note.NOT_RESUMABLE}: an interrupted run "
-                    "starts from the beginning"
-                )
+            self._chain = build(self._make_request(output, stylizer, prestylized, cache or ModelCache()))
+            self.resolved = self._list_resolved()
+            self.expected = expected_frames(self._format.info, settings.start, settings.duration)
+            self._resume(output)
             self._resources = stack.pop_all()
 
     @property
@@ -194,7 +123,7 @@ class Session:
                         self._end_segment(done, batch.segment.before)
                     self.writer.write(result := self._colour.after(batch.result))
                     if observe := frame_observer.get():
-                        observe(result.part(0, 1), self._info)
+                        observe(result.part(0, 1), self._format.info)
                     done += len(batch.result)
                     self._last_pts, self._last_checksum = batch.result.pts[-1], batch.segment.mark
                     if batch.segment.ends:
@@ -252,6 +181,73 @@ class Session:
             batches=str(self._device).startswith("cuda") and not needs_planes(settings),
         )
 
+    def _open_writer(self, output: Path) -> VideoWriter:
+        settings = self._settings
+        options = WriterSettings(
+            settings.codec,
+            settings.crf,
+            settings.overwrite,
+            str(self._device),
+            preset=settings.preset,
+            pixel_format=settings.pixel_format,
+            stream=settings.stream,
+            encoder=settings.encoder,
+            strip_location=settings.strip_location,
+            audio=settings.audio,
+        )
+        info = replace(self._format.info, frames=1) if self._format.is_still else self._format.info
+        work = self._journal.for_writer()
+        return open_writer(output, info, options, start=settings.start, duration=settings.duration, work=work)
+
+    def _make_request(
+        self,
+        output: Path,
+        stylizer: Stylizer | None,
+        prestylized: PrestylizedReader | None,
+        cache: ModelCache,
+    ) -> Request:
+        format = self._format
+        earlier = self._journal.resolved
+        needs_rgb = format.needs_rgb or (format.is_converted and began_in_rgb(earlier))
+        return Request(
+            still_settings(self._settings) if format.is_still else self._settings,
+            (format.info.height, format.info.width),
+            self._device,
+            self.writer.depth,
+            stylizer,
+            prestylized,
+            stored=self.writer.stored if self._reader.stores and not needs_rgb else None,
+            segment_lengths=segment_lengths(format.info.rate_hz),
+            model_cache=cache,
+            notes=self._notes,
+            reader=self._reader,
+            layer_alone=format.layer_alone,
+            pixel_aspect=float(format.info.sample_aspect),
+            outcomes=self._outcomes,
+            first_models=earlier.get("models"),
+            still=format.is_still,
+            colour_memory=not earlier or COLOUR_MEMORY in earlier,
+            work_folder=None if is_standard_output(output) else self._journal.folder,
+        )
+
+    def _list_resolved(self) -> dict[str, Any]:
+        info = self._format.info
+        resolved = {**self._chain.resolved, "decoder": self._reader.decoder, "encoder": self.writer.encoder}
+        if self._format.is_converted and self._chain.stored:
+            resolved[CONVERTED_TO] = "yuv420p"
+        if info.color.tone_map != "standard":
+            resolved["tone_map"] = info.color.tone_map
+        if self._format.resized:
+            resolved["output_size"] = f"{info.width}x{info.height}"
+        return resolved
+
+    def _resume(self, output: Path) -> None:
+        self._journal.record_resolved(self.resolved)
+        self._chain.restore(self._journal.load_states())
+        if self._settings.resume and not self.writer.restartable:
+            kind = f"{output.suffix} ({self.writer.encoder})"
+            self._notes.append(f"{kind} {Note.NOT_RESUMABLE}: an interrupted run starts from the beginning")
+
     @contextmanager
     def _run_chain(self, chain: Chain, max_frames: int | None) -> Iterator[Iterator[FinishedFrames]]:
         clips = self._remaining_clips()
@@ -277,7 +273,7 @@ class Session:
             clips.close()  # seeking gave a different frame, so decode from the beginning instead
             self._reader.close()
             self._reader = self._open_reader(None)
-            self._reader.size = self._size
+            self._reader.size = self._format.resized
             clips = self._decode()
             clip = next(clips, None)
         with closing(clips):

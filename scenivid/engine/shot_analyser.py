@@ -11,7 +11,6 @@ from scenivid.engine.build import Request, plan_on_host
 from scenivid.engine.shot_state import ShotState
 from scenivid.engine.stage_list import analysis_stages, persons_stage
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.letterbox import Bars
 from scenivid.motion.dis import Dis
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.expose import Expose
@@ -35,7 +34,7 @@ class ShotAnalyser:
         self._expose = next((stage for stage in self._stages if isinstance(stage, Expose)), None)
         self._sky = sky_layer(request.settings.effects)
         self._stateful: list[Any] = [shots, *self._stages, *filter(None, [self._sky])]
-        self._skips_effects = bool(plan.motion and plan.motion.skips_effects)
+        self._skips_effects = plan.schedule.kind != "interpolation"
         self._pixel_aspect = request.pixel_aspect
 
     def step(self, clip: Clip | StoredClip) -> ShotState:
@@ -50,7 +49,7 @@ class ShotAnalyser:
                 source,
                 cut=frame.cut,
                 time_s=clip.pts[0],
-                bars=frame.letterboxed[0].bars if frame.letterboxed else Bars(),
+                bars=frame.bars,
                 motion=None if frame.cut else frame.tracking_motion,
                 pixel_aspect=self._pixel_aspect,
                 handover=frame.handover,

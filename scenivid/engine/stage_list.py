@@ -10,7 +10,7 @@ from scenivid.engine.plan import Plan
 from scenivid.engine.request import Request
 from scenivid.motion.dis import Dis
 from scenivid.motion.estimators import FlowEstimator
-from scenivid.stages.analyse.stage import Analyse, EstimateFlow
+from scenivid.stages.analyse.stage import Analyse
 from scenivid.stages.backend import Backend
 from scenivid.stages.colour_memory.stage import DeriveStepMotion, RememberColour
 from scenivid.stages.deflicker.stage import Deflicker
@@ -21,7 +21,7 @@ from scenivid.stages.interpolate.hold import hold_drawing
 from scenivid.stages.interpolate.inbetween import draw_inbetweens
 from scenivid.stages.interpolate.stage import FillGaps, Interpolate
 from scenivid.stages.matte.stage import EstimateMatte
-from scenivid.stages.pipeline import Stage
+from scenivid.stages.pipeline import Stage, check_order
 from scenivid.stages.stylize.fetch import Fetch, PropagateKeyframes
 from scenivid.stages.stylize.guard import Guard
 from scenivid.stages.stylize.palette_transfer import PaletteStylizer, read_palette
@@ -49,7 +49,7 @@ def list_stages(
     """The stages in the order in which frames pass them, for either backend."""
     settings, prestylized, stylizer = request.settings, request.prestylized, models.stylizer
     failures = FailurePolicy(settings.reading.on_error, request.notes)
-    workers = 1 if plan.tensors else plan.threads.workers
+    workers = plan.workers
     stages = analysis_stages(request, plan, backend, models.estimator, persons, workers)
     if keyframes is not None:
         assert not plan.tensors, "painted keyframes need the plane backend"
@@ -67,19 +67,20 @@ def list_stages(
         stages.append(Deflicker(backend, plan.consistency, sensitive=plan.drawing is not None))
     if plan.drawing:
         stages += flatten_stages(backend, plan.drawing, workers)
-    if plan.motion and plan.motion.interval > 1:
+    if plan.schedule.kind == "interpolation":
         if plan.colour_memory and not plan.step_motion:
             stages.append(DeriveStepMotion())
-        stages.append(Interpolate(plan.format.inference_size))
+        stages.append(Interpolate(plan.format.inference_size, workers))
     stages.append(Finish(backend, plan.blend, plan.ink, workers))
     if plan.colour_memory:
         stages.append(RememberColour(backend, plan.colour_memory))
     if composite is not None:
         stages.append(composite)
-    if plan.motion and plan.motion.twos:
-        stages.append(FillGaps("hold", hold_drawing))
-    if plan.motion and plan.motion.rates:
-        stages.append(FillGaps("interpolate", partial(draw_inbetweens, Dis(plan.effort))))
+    if plan.schedule.kind == "twos":
+        stages.append(FillGaps("hold", hold_drawing, workers))
+    if plan.schedule.kind == "inbetweens":
+        stages.append(FillGaps("interpolate", partial(draw_inbetweens, Dis(plan.effort)), workers))
+    check_order(stages)
     return stages
 
 
@@ -94,11 +95,10 @@ def analysis_stages(
     """The first stages, which look only at the source."""
     prestylized = request.prestylized
     is_prestylized = None if prestylized is None else prestylized.has_own_frame
-    stages: list[Stage] = [
-        Analyse(backend, plan.motion, estimator, plan.effort, is_prestylized, plan.step_motion)
-    ]
-    if plan.motion and not plan.tensors:
-        stages.append(EstimateFlow(workers))
+    schedule = plan.schedule if plan.consistency else None
+    automatic = request.settings.auto_exposure == "on"
+    analyse = Analyse(backend, schedule, estimator, plan.effort, is_prestylized, plan.step_motion, workers)
+    stages: list[Stage] = [analyse]
     if plan.matte:
         precise = request.settings.effects.only is not None
         allow_bf16 = _parses_in_bf16(request, plan)
@@ -110,16 +110,14 @@ def analysis_stages(
                 precise,
                 allow_bf16,
                 holds=not precise,
-                meters_faces=plan.layered and not persons and request.settings.auto_exposure == "on",
+                meters_faces=plan.layered and not persons and automatic,
             )
         )
     if persons:
         stages.append(persons)
-    if drawing := plan.drawing:
-        automatic = request.settings.auto_exposure == "on"
-        stages.append(
-            Expose(backend, drawing.options.amount, drawing.layered, request.shot.light, automatic=automatic)
-        )
+    if plan.drawing:
+        amount = plan.drawing.options.amount
+        stages.append(Expose(backend, amount, plan.layered, request.shot.light, automatic, workers))
     return stages
 
 
@@ -148,6 +146,7 @@ def persons_stage(
         choose=faces.choose if faces else None,
         pixel_aspect=request.pixel_aspect,
         first=request.shot.persons,
+        workers=plan.workers,
     )
 
 

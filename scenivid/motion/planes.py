@@ -126,9 +126,13 @@ class MotionAnalyser:
 
     def defer(self, source: Planes, cut: bool = False) -> Callable[[], PlaneMotion | None]:
         """Like `step`, but the estimate is left to the returned function, which any thread may call."""
-        matcher, now = self._matcher, self._matcher.frame(source)
-        before, self._last = None if cut else self._last, now
+        matcher, (now, before) = self._matcher, self._advance(source, cut)
         return lambda: None if before is None else matcher.motion(now, before, matcher.match(now, before))
+
+    def defer_match(self, source: Planes, cut: bool) -> Callable[[], FlowMatch | None]:
+        """Like `defer`, without the flow in the opposite direction."""
+        now, before = self._advance(source, cut)
+        return lambda: None if before is None else self._matcher.match(now, before)
 
     def state(self) -> State:
         """The state, as named arrays; empty before the first frame."""
@@ -142,6 +146,11 @@ class MotionAnalyser:
             return
         fine = np.array(state["fine"], np.uint8) if "fine" in state else None
         self._last = MotionFrame(np.array(state["last"], np.float32), fine)
+
+    def _advance(self, source: Planes, cut: bool) -> tuple[MotionFrame, MotionFrame | None]:
+        before = None if cut else self._last
+        self._last = self._matcher.frame(source)
+        return self._last, before
 
 
 def ends_inside(flow: Plane) -> NDArray[np.bool_]:

@@ -49,7 +49,7 @@ class Backend(Protocol[P]):
         """Block until the host may read the part's result."""
 
     def prepare(self, part: P) -> P:
-        """Return the part with its scene cuts and black bars marked, and its source at the inference size."""
+        """Return the part with its source at the inference size."""
 
     def motion_analyser(self, estimator: FlowEstimator | None, effort: Effort) -> Any:
         """Create the object that holds the previous frame for `estimate_motion`; it has state and restore."""

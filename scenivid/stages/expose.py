@@ -14,7 +14,7 @@ from scenivid.imaging.fields import Value, resize_to, split
 from scenivid.imaging.trees import map_leaves
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Part, with_state
-from scenivid.stages.pipeline import Stage
+from scenivid.stages.pipeline import Stage, Step
 
 
 @dataclass(eq=False)
@@ -29,17 +29,23 @@ class Expose(Stage):
     """In a preview, the light that a whole run has at the first frame, as arrays."""
     automatic: bool = True
     """False keeps the filmed light."""
-    name: str = "expose"
+    workers: int = 1
+    name = "expose"
+    provides = "light"
+    needs = ("analysis",)
+    uses = ("matte", "persons")
 
     @property
     def adaptation(self) -> Adaptation | None:
         """The light of the shot after the latest frame."""
         return self._state[0] if self._state else None
 
-    def __call__(self, part: Part) -> Part:
-        adaptation, time_s = self._state or (None, 0.0)
+    def steps(self) -> list[Step]:
+        return [Step(self._meter), Step(self._adapt, ordered=True), Step(self._correct)]
+
+    def _meter(self, part: Part) -> tuple[Part, Value, list[Reading]]:
         if part.skipped:
-            return replace(part, light=adaptation and adaptation.light)
+            return part, 0.0, []
         assert part.rgb is not None
         skin = headroom = None
         subjects: Value = 0.0
@@ -50,9 +56,16 @@ class Expose(Stage):
             headroom = self.backend.upload(
                 [np.full((1, 1, 1), one.face_headroom or 0, np.float32) for one in part.mattes]
             )
-        lights = []
         underexposure = part.paints.underexposure if part.paints else None
         readings = self.backend.unstack(meter(part.rgb, underexposure, self.automatic, skin, headroom))
+        return part, subjects, readings
+
+    def _adapt(self, metered: tuple[Part, Value, list[Reading]]) -> tuple[Part, Value]:
+        part, subjects, readings = metered
+        adaptation, time_s = self._state or (None, 0.0)
+        if part.skipped:
+            return replace(part, light=adaptation and adaptation.light), subjects
+        lights = []
         follow = self._make_follower(part, readings[0].thumbnail.shape[-2:])
         frames = zip(readings, part.cuts, part.handovers, part.source.pts, strict=True)
         for index, (reading, cut, handover, pts) in enumerate(frames):
@@ -68,11 +81,14 @@ class Expose(Stage):
             time_s = float(pts)
             lights.append(adaptation.light)
         self._state = adaptation, time_s
-        light = self.backend.stack(lights)
-        if self.amount:
+        return with_state(replace(part, light=self.backend.stack(lights)), self), subjects
+
+    def _correct(self, lit: tuple[Part, Value]) -> Part:
+        part, subjects = lit
+        if self.amount and part.rgb is not None and (light := part.light):
             image = set_tone(expose(part.rgb, light, self.amount), light.levels.weaken(self.amount), subjects)
             part = self.backend.with_stylized(part, [image])
-        return with_state(replace(part, light=light), self)
+        return part
 
     def _make_follower(self, part: Part, size: Sequence[int]) -> Callable[[Adaptation, int], Adaptation]:
         """Return a function that moves an adaptation onto the part's frame with an index."""

@@ -52,6 +52,9 @@ class _FindSurfaces(Stage):
     plan: DrawingPlan
     workers: int
     name: str = "surfaces"
+    provides = "surfaces"
+    needs = ("stylized", "light")
+    uses = ("guarded", "deflickered")
 
     def __call__(self, part: Part) -> Part:
         if part.skipped or len(part.failed) == len(part.cuts) or not (drawing := self.backend.drawing(part)):
@@ -84,6 +87,8 @@ class _Stabilize(Stage):
 
     backend: Backend[Any]
     name: str = "flatten"
+    provides = "stable surfaces"
+    needs = ("surfaces",)
 
     def __call__(self, part: Part) -> Part:
         if part.skipped:
@@ -159,6 +164,8 @@ class _Fill(Stage):
     plan: DrawingPlan
     workers: int
     name: str = "fill"
+    provides = "drawing"
+    needs = ("stable surfaces",)
 
     def __call__(self, part: Part) -> Part:
         if part.analysis is None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, TypeAlias, TypeVar
 
@@ -11,9 +10,11 @@ from scenivid.anime.drawing.likeness import Heads
 from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.drawing.steps import Analysis
 from scenivid.imaging import colour
+from scenivid.imaging.letterbox import Bars
 from scenivid.imaging.planes import Planes
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover
+from scenivid.motion.planes import FlowMatch
 from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip, PlanarImage, StoredClip
 from scenivid.stages.analyse.key_frames import FrameChoice
@@ -54,6 +55,8 @@ class Frame:
     """The frame's matte, if the run has `EstimateMatte`."""
     casts: tuple[Cast, ...] = ()
     """The same for the people, if it has `FollowPersons`."""
+    adjacent: FlowMatch | None = None
+    """Its match in the previous frame, with `Schedule.matches_ahead`."""
     choice: FrameChoice | None = None
     """Whether the model runs on this frame; None if it runs on all frames."""
     failed: tuple[int, ...] = ()
@@ -74,8 +77,6 @@ class Frame:
     """The output frame, from `Finish` on."""
     observations: tuple[Observation, ...] = ()
     """What `RememberColour` knows about the frame, if the run looks ahead."""
-    pending_motion: Callable[[], PlaneMotion | None] | None = None
-    """Computes `motion`, between `Analyse` and `EstimateFlow`."""
 
     @property
     def cuts(self) -> tuple[bool]:
@@ -86,6 +87,10 @@ class Frame:
     def handovers(self) -> tuple[Handover]:
         """`handover` in the form that a `Batch` has."""
         return (self.handover,)
+
+    @property
+    def bars(self) -> Bars:
+        return self.letterboxed[0].bars if self.letterboxed else Bars()
 
     @property
     def skipped(self) -> bool:

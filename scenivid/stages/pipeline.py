@@ -9,12 +9,12 @@ from __future__ import annotations
 import contextlib
 import threading
 import time
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Callable, Generator, Iterable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
 from itertools import chain, islice
-from typing import Any, Protocol, runtime_checkable
+from typing import Any, Literal, NamedTuple, Protocol, runtime_checkable
 
 from scenivid.machine.read_ahead import ReadAhead
 
@@ -27,20 +27,44 @@ QUEUE_DEPTH = 2
 _MAX_PENDING = 4
 """Parts in progress for each worker, including the frames that the model skips, which finish at once."""
 
-_Step = Callable[[Any], Any]
+_Function = Callable[[Any], Any]
+Product = (
+    Literal["analysis", "step motion", "matte", "persons", "light", "content"]
+    | Literal["stylized", "guarded", "deflickered", "surfaces", "stable surfaces", "drawing", "interpolated"]
+    | Literal["result", "corrected", "composited", "gaps"]
+)
+"""What a stage adds to a part."""
+
+
+class Step(NamedTuple):
+    """A section of a stage, which takes the result of the previous one."""
+
+    run: _Function
+    ordered: bool = False
+    """Whether it uses a state, so that it must get the parts one by one, in order."""
 
 
 class Stage(Protocol):
-    """One step of the pipeline. A subclass keeps its state in `_state`, or overrides both accessors."""
+    """A stage of the pipeline. A subclass keeps its state in `_state`, or overrides both accessors."""
 
     name: str
     """The key under which its time is reported and its state is saved."""
+    provides: Product = "result"
+    needs: tuple[Product, ...] = ()
+    uses: tuple[Product, ...] = ()
+    """What it also reads if the run has it."""
     workers: int = 1
-    """Parts that it may process at once; more than one only if it has no state, or is a `PooledStage`."""
+    """Parts that its unordered steps may process at once. With one, all steps run in one thread."""
     _state: Any = None
 
     def __call__(self, part: Any, /) -> Any:
-        """Process a part. Parts arrive in order if there is one worker."""
+        """Process a part. A subclass overrides either this or `steps`."""
+        for step in self.steps():
+            part = step.run(part)
+        return part
+
+    def steps(self) -> Sequence[Step]:
+        return [Step(self)]
 
     def state(self) -> object:
         """Return the state after the last part. Later parts must not modify it."""
@@ -82,22 +106,37 @@ class Stopwatch:
         """`clock` returns seconds; pass `time.process_time` if only one stage runs at a time."""
         self._clock = clock
         self._seconds = dict.fromkeys(STAGES, 0.0)
+        self._per_worker: dict[tuple[str, int], float] = defaultdict(float)
         self._lock = threading.Lock()
 
     @contextlib.contextmanager
-    def stage(self, name: str) -> Iterator[None]:
-        """Add the duration of the block to a stage."""
+    def stage(self, name: str, step: int = 0, workers: int = 1) -> Iterator[None]:
+        """Add the duration of the block to a stage, and to its step with this number."""
         start = self._clock()
         try:
             yield
         finally:
+            elapsed = self._clock() - start
             with self._lock:
-                self._seconds[name] = self._seconds.get(name, 0.0) + self._clock() - start
+                self._seconds[name] = self._seconds.get(name, 0.0) + elapsed
+                self._per_worker[name, step] += elapsed / workers
 
     def seconds(self) -> dict[str, float]:
         """Return the total of each stage."""
         with self._lock:
             return dict(self._seconds)
+
+    def per_worker(self, name: str) -> float:
+        """After a run, return the seconds for each worker of a stage's slowest step."""
+        return max((value for (stage, _), value in self._per_worker.items() if stage == name), default=0.0)
+
+
+def check_order(stages: Sequence[Stage]) -> None:
+    """Assert that each stage comes after all that it needs or uses."""
+    products = [stage.provides for stage in stages]
+    for index, stage in enumerate(stages):
+        missing = {*stage.needs} - {*products[:index]} | {*stage.uses} & {*products[index:]}
+        assert not missing, f"the stage {stage.name} must come after: {', '.join(sorted(missing))}"
 
 
 @contextlib.contextmanager
@@ -108,7 +147,7 @@ def run_stages(
     *,
     serial: bool = False,
     queue_depth: int = QUEUE_DEPTH,
-    wrap: Callable[[_Step], _Step] | None = None,
+    wrap: Callable[[_Function], _Function] | None = None,
     max_active: int | None = None,
     serial_parts: int = 0,
     stages_per_thread: int = 1,
@@ -131,34 +170,41 @@ def run_stages(
     """
     slots = contextlib.nullcontext() if serial or max_active is None else threading.Semaphore(max_active)
 
-    def timed(name: str, step: Callable[..., Any], *arguments: Any) -> Any:
-        with slots, watch.stage(name):
-            return step(*arguments)
+    def timed(name: str, index: int, workers: int, run: Callable[..., Any], *arguments: Any) -> Any:
+        with slots, watch.stage(name, index, workers):
+            return run(*arguments)
+
+    def split(stage: Stage) -> Iterator[Step]:
+        for index, (run, ordered) in enumerate(stage.steps() if stage.workers > 1 else [Step(stage, True)]):
+            workers = 1 if ordered else stage.workers
+            yield Step(partial(timed, stage.name, index, workers, wrap(run) if wrap else run), ordered)
 
     threads: list[ReadAhead[Any]] = []
     results: Iterator[Any] = iter(parts)
-    steps = [(stage, partial(timed, stage.name, stage if wrap is None else wrap(stage))) for stage in stages]
-
+    timed_stages = [(stage, list(split(stage))) for stage in stages]
     last_shared = len(stages) - (1 if stages and isinstance(stages[-1], BufferingStage) else 2)
 
     def connect() -> Iterator[Any]:
         nonlocal results
-        for number, (stage, step) in enumerate(steps, 1):
+        for number, (stage, steps) in enumerate(timed_stages, 1):
             workers = 1 if serial else stage.workers
             if workers > 1 and isinstance(stage, PooledStage):
                 results = _map(stage.admit, results, 1)
-            results = outputs = _map(step, results, workers)
-            if isinstance(stage, BufferingStage):
-                results = outputs = _flatten(outputs, partial(timed, stage.name, stage.flush))
-            ends_thread = number % stages_per_thread == 0 or number > last_shared
-            if ends_thread and not serial:
-                threads.append(ReadAhead(outputs, queue_depth, stage.name))
-                results = threads[-1]
+            for index, step in enumerate(steps):
+                results = outputs = _map(step.run, results, 1 if step.ordered else workers)
+                is_last = step is steps[-1]
+                if is_last and isinstance(stage, BufferingStage):
+                    flush = partial(timed, stage.name, index, stage.workers, stage.flush)
+                    results = outputs = _flatten(outputs, flush)
+                ends_group = number % stages_per_thread == 0 or number > last_shared
+                if not serial and (ends_group if is_last else step.ordered):
+                    threads.append(ReadAhead(outputs, queue_depth, stage.name))
+                    results = threads[-1]
         return results
 
     def start_serially() -> Iterator[Any]:
         for part in islice(results, serial_parts):
-            yield from _run_alone(part, steps)
+            yield from _run_alone(part, timed_stages)
         yield from connect()
 
     try:
@@ -175,16 +221,18 @@ def run_stages(
                 stage.close()
 
 
-def _run_alone(part: Any, steps: Sequence[tuple[Stage, _Step]]) -> list[Any]:
+def _run_alone(part: Any, stages: Sequence[tuple[Stage, list[Step]]]) -> list[Any]:
     """Send one part through all stages, and return the parts that are finished by that."""
     parts = [part]
-    for stage, step in steps:
-        outputs = map(step, parts)
-        parts = list(chain.from_iterable(outputs) if isinstance(stage, BufferingStage) else outputs)
+    for stage, steps in stages:
+        for step in steps:
+            parts = list(map(step.run, parts))
+        if isinstance(stage, BufferingStage):
+            parts = list(chain.from_iterable(parts))
     return parts
 
 
-def _map(step: _Step, parts: Iterator[Any], workers: int) -> Generator[Any, None, None]:
+def _map(step: _Function, parts: Iterator[Any], workers: int) -> Generator[Any, None, None]:
     try:
         yield from map(step, parts) if workers == 1 else parallel_map(step, parts, workers)
     finally:
@@ -200,7 +248,7 @@ def _flatten(
         yield from flush()
 
 
-def parallel_map(step: _Step, parts: Iterator[Any], workers: int) -> Generator[Any, None, None]:
+def parallel_map(step: _Function, parts: Iterator[Any], workers: int) -> Generator[Any, None, None]:
     """Like `map`, in threads. Unlike an executor, it reads only a few items ahead."""
     pool = ThreadPoolExecutor(workers, "scenivid-worker")
     pending: deque[Future[Any]] = deque()

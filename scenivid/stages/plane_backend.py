@@ -62,14 +62,17 @@ class PlaneBackend:
 
     def prepare(self, part: Frame) -> Frame:
         rgb, planes, guide = self._downscale(part.source)
-        thumbnail = _cut_thumbnail(planes, self.format.matrix)
+        return replace(part, rgb=rgb, planes=planes, guide=guide)
+
+    def mark_shot(self, part: Frame) -> Frame:
+        """Find the scene cuts and black bars of consecutive prepared frames."""
+        assert part.planes is not None
+        thumbnail = _cut_thumbnail(part.planes, self.format.matrix)
         status = self.shots.observe(thumbnail, clip_luma(part.source), part.source.pts[0], part.segment.mark)
         if status.bars:
             letterboxed = Letterboxed(part.source, status.bars)
-            part = replace(part, source=letterboxed.filled, letterboxed=(letterboxed,))
-            rgb, planes, guide = self._downscale(part.source)
-        part = replace(part, segment=status.segment, cut=status.cut, handover=status.handover)
-        return replace(part, rgb=rgb, planes=planes, guide=guide)
+            part = self.prepare(replace(part, source=letterboxed.filled, letterboxed=(letterboxed,)))
+        return replace(part, segment=status.segment, cut=status.cut, handover=status.handover)
 
     def motion_analyser(
         self, estimator: FlowEstimator | None, effort: Effort

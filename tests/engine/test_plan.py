@@ -10,7 +10,8 @@ from typing import Any
 import pytest
 
 from scenivid.engine.build import Request, build
-from scenivid.engine.plan import DeviceFacts, ModelFacts, Plan, SourceFacts, make_plan
+from scenivid.engine.facts import DeviceFacts, ModelFacts, SourceFacts
+from scenivid.engine.plan import Plan, make_plan
 from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.motion.dis import Effort
@@ -48,7 +49,7 @@ TABLE = [
     ({"paint": 200}, HD, FAST, CPU, dict(small=(200, 356))),
     ({"guard": "on"}, HD, FAST, CPU, dict(guard=True)),
     ({"like": Path("a.png")}, HD, FAST, CPU, dict(workers=1)),
-    ({"consistency": 0.0}, HD, FAST, CPU, dict(flow="none", motion=None)),
+    ({"consistency": 0.0}, HD, FAST, CPU, dict(flow="none", consistency=0)),
     ({"flow": "none"}, HD, FAST, CPU, dict(flow="none", interval=1)),
     ({"strength": 0.4}, HD, RECURRENT, CPU, dict(blend=0.5, workers=1)),
     ({}, HD, FAST, GPU, dict(tensors=True, yuv=False, batch=18, bands=None, flow="auto", queue_depth=1)),
@@ -67,13 +68,13 @@ TABLE = [
     ({"twos": True, "key_frames": 2}, HD, FAST, CPU,
      dict(twos=True, interval=1, notes=0, reported={"key_frames": 1, "twos": True})),
     ({"twos": True, "consistency": 0.0}, HD, FAST, CPU,
-     dict(motion=None, notes=1, reported={"twos": False})),
+     dict(consistency=0, notes=1, reported={"twos": False})),
     ({"twos": True}, HD, GAPS, CPU, dict(twos=False, interval=4, notes=1)),
     ({"quality": "draft"}, HD, GAPS, CPU, dict(small=(480, 854))),
     ({"carried": Path("keys")}, HD, KEYFRAMES, GPU,
-     dict(tensors=False, consistency=0.0, motion=None, reported={"planes": True})),
+     dict(tensors=False, consistency=0, reported={"planes": True})),
     ({"paint": 200}, HD, IDENTITY, CPU, dict(small=(1080, 1920), consistency=0.0, flow="none")),
-    ({"twos": True}, HD, None, CPU, dict(small=(1080, 1920), yuv=True, motion=None, notes=1)),
+    ({"twos": True}, HD, None, CPU, dict(small=(1080, 1920), yuv=True, consistency=0, notes=1)),
     ({}, HD, None, GPU, dict(tensors=False, yuv=False, batch=1)),
     ({}, HD, DRAWN, CPU, dict(small=(540, 960), layered=False, matte=False, strokes=(1080, 1920), flats=1)),
     (CELS, HD, DRAWN, CPU, dict(small=(720, 1280), layered=True, matte=True, faces=1, glow=0.5, ink=0.5)),
@@ -119,9 +120,9 @@ def _summary(plan: Plan) -> dict[str, Any]:
         "small": plan.format.inference_size,
         "yuv": plan.format.layout is not None,
         "bands": plan.bands and len(plan.bands.tops),
-        "interval": plan.motion and plan.motion.interval,
-        "twos": plan.motion and plan.motion.twos,
-        "inbetweens": bool(plan.motion and plan.motion.rates),
+        "interval": plan.schedule.interval,
+        "twos": plan.schedule.kind == "twos",
+        "inbetweens": plan.schedule.kind == "inbetweens",
         "workers": plan.threads.workers,
         "notes": len(plan.notes),
         "layered": plan.drawing and plan.drawing.layered,
@@ -142,7 +143,8 @@ def test_the_plan_follows_from_the_settings_and_the_facts(options, source, model
         RunSettings.of(StylizeSettings(**{"style": "aozora"} | options)), source, model, device
     )
     if model is not None:
-        assert {"inference size", "interpolation", "backend", "workers", "batch"} <= set(plan.reasons)
+        assert {"inference size", "backend", "workers", "batch"} <= set(plan.reasons)
+        assert plan.reasons["frame schedule"].startswith(plan.schedule.kind)
 
 
 def test_a_plan_is_frozen() -> None:

@@ -19,7 +19,7 @@ from scenivid.imaging import colour
 from scenivid.imaging.planes import Planes
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Clip, to_pixels
-from scenivid.stages.analyse.stage import Analyse, EstimateFlow, MotionPlan
+from scenivid.stages.analyse.stage import Analyse, Schedule
 from scenivid.stages.backend import Backend
 from scenivid.stages.deflicker.stage import Deflicker
 from scenivid.stages.expose import Expose
@@ -76,8 +76,7 @@ class Run:
 
     def stylized(self, model: Stylizer | None = None, *before: Any) -> Run:
         stylize = Stylize(self.backend, model or Tint(), FailurePolicy("keep", self.notes))
-        flow = [EstimateFlow()] if isinstance(self.backend, PlaneBackend) else []
-        return self.through(Analyse(self.backend, MotionPlan(), Dis(), Effort.BRISK), *flow, *before, stylize)
+        return self.through(Analyse(self.backend, Schedule(), Dis(), Effort.BRISK), *before, stylize)
 
     def images(self, field: str) -> np.ndarray:
         """A field of all frames, [T, C, h, w]."""

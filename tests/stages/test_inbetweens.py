@@ -15,7 +15,7 @@ from scenivid.engine import session
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Clip
 from scenivid.stages.analyse.drawings import DrawingRates
-from scenivid.stages.analyse.stage import Analyse, MotionPlan
+from scenivid.stages.analyse.stage import Analyse, Schedule
 from scenivid.stages.formats import FrameFormat
 from scenivid.stages.frame import Frame
 from scenivid.stages.interpolate.inbetween import draw_inbetweens
@@ -41,7 +41,7 @@ def with_ball(images):
 def run(images, drawings=None, rate_hz=24, lengths=None, alpha=None, rates=STANDARD):
     """Return D for each drawn frame and a dot for each inbetween, and the results. The style is a lookup."""
     backend = PlaneBackend(FrameFormat(SIZE, SIZE), ShotTracker(lengths))
-    analyse = Analyse(backend, MotionPlan(rates=rates), Dis(), Effort.SHARP)
+    analyse = Analyse(backend, Schedule("inbetweens", rates=rates), Dis(), Effort.SHARP)
     fill = FillGaps("interpolate", partial(draw_inbetweens, Dis(Effort.SHARP)))
     pattern = ""
     done = []

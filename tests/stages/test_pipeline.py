@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from scenivid.stages.pipeline import Stage, Stopwatch, run_stages
+from scenivid.stages.pipeline import Stage, Step, Stopwatch, run_stages
 
 
 class _Step(Stage):
@@ -114,3 +114,25 @@ def test_leaving_early_stops_everything_and_closes_the_source() -> None:
     with run_stages(source(), [_Step(), _Step(workers=2), _Step()], Stopwatch()) as results:
         next(results)
     assert closed and threading.active_count() == before
+
+
+def test_unordered_steps_overlap_around_an_ordered_one():
+    seen = []
+
+    def meet(barrier):
+        return Step(lambda part: (barrier.wait(30), part)[1])
+
+    stage = _Step(workers=2)
+    record = Step(lambda part: seen.append(part) or part, ordered=True)
+    stage.steps = lambda: [meet(threading.Barrier(2)), record, meet(threading.Barrier(2))]
+    with run_stages(range(8), [stage], Stopwatch()) as results:
+        assert list(results) == seen == list(range(8))
+
+
+def test_a_stage_is_limited_by_its_slowest_step_for_each_worker():
+    stage = _Step(workers=4)
+    stage.steps = lambda: [Step(abs), Step(abs, ordered=True)]
+    watch = Stopwatch(iter([0, 8, 8, 11]).__next__)
+    with run_stages([1], [stage], watch, serial=True) as results:
+        list(results)
+    assert (watch.seconds()["stylize"], watch.per_worker("stylize")) == (11, 3)

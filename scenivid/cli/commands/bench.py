@@ -91,6 +91,7 @@ def command(
     machine = dict(result.machine)
     terminal.out(str(Processor(machine.pop("processor"), machine.pop("instructions"))))
     terminal.out(", ".join(f"{key} {value}" for key, value in machine.items()))
+    terminal.out(result.describe_limit())
     reference = result.reference_run()
     minute = describe_duration(reference.minute_s)
     terminal.out(

@@ -32,6 +32,8 @@ from scenivid.styles.zoo import card_of
 from scenivid.video.container import is_pipe
 from scenivid.video.open import probe
 
+CONVERTED_TO = "converted_to"
+"""The resolved setting of a run whose stages get converted frames as planes."""
 _UNCHANGED_SINCE = {
     "cels": 8,
     "flats": 9,
@@ -77,6 +79,11 @@ def upgrade_journal(values: Mapping[str, Any]) -> dict[str, Any]:
     if resolved and fingerprint["drawing"] < _MODELS_RECORDED_SINCE:
         resolved["models"] = None
     return {**values, "made": fingerprint, "settled": resolved}
+
+
+def began_in_rgb(resolved: Mapping[str, Any]) -> bool:
+    """Whether a stopped run got converted frames as RGB, as up to 1.4. Its saved states then need RGB too."""
+    return bool(resolved) and CONVERTED_TO not in resolved
 
 
 def upgrade_states(states: States) -> States:

@@ -1,4 +1,4 @@
-"""Chooses the frames on which the model runs, for frame interpolation and for `--twos`, without look-ahead.
+"""Chooses the frames on which the model runs, without look-ahead.
 
 These are called key frames here; they are unrelated to the keyframes that a user paints.
 """
@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from fractions import Fraction
+from functools import cache, partial
 
 import numpy as np
 
@@ -55,75 +56,105 @@ class FrameChoice:
     is_calm: bool = False
     """For an inbetween, whether the flow explains all of its source."""
     luma: Plane | None = None
-    """In a run with inbetweens, the source at the inference size, in which they look for overlays."""
+    """The source at the inference size, in which inbetweens look for overlays."""
 
 
-class IntervalSelector(MotionAnalyser):
-    """Chooses key frames for frame interpolation. Not thread-safe."""
+@dataclass(frozen=True, eq=False)
+class FramePair:
+    """A frame and the last key frame of its shot."""
+
+    source: Planes
+    key_source: Planes | None
+    distance: int
+    time_s: Fraction
+    elapsed_s: Fraction
+    match: Callable[[], FlowMatch]
+    camera: Callable[[], Camera]
+    """Both are estimated on their first call, which a worker makes if the decision doesn't need them."""
+
+
+class FrameSelector(MotionAnalyser):
+    """Decides on consecutive frames, as a subclass's `_skip` allows. Not thread-safe."""
+
+    _keeps_sources = False
+    _distance = 0
+    _time_s = Fraction(0)
+    _source: Planes | None = None
+    """That of the last key frame; None after a required one, so that it needn't be saved."""
+
+    def choose(
+        self, source: Planes, cut: bool, required: bool, time_s: Fraction, adjacent: FlowMatch | None = None
+    ) -> Callable[[], FrameChoice]:
+        """Decide on the next frame. The returned function, which any thread may call, adds its motion."""
+        current = replace(self._matcher.frame(source), source=source if self._keeps_sources else None)
+        choice = FrameChoice(current, True, luma=source.luma)
+        complete = partial(replace, choice)
+        self._distance += 1
+        if (key := self._last) is not None and not cut:
+            known = adjacent if self._distance == 1 else None
+            match = cache(lambda: known or self._matcher.match(current, key))
+            camera = cache(lambda: fit_camera(match().found, match().likeness))
+            pair = FramePair(
+                source, self._source, self._distance, time_s, time_s - self._time_s, match, camera
+            )
+            if not required and (skipped := self._skip(pair, replace(choice, key=False))):
+                return lambda: replace(skipped, match=match())
+            complete = partial(self._complete, pair, choice, key)
+        self._last = current
+        self._distance = 0
+        self._time_s = time_s
+        self._source = None if required else source
+        return complete
+
+    def restore(self, state: State | None) -> None:
+        super().restore(state)
+        self._source = None
+        self._distance = 0
+
+    def _skip(self, pair: FramePair, choice: FrameChoice) -> FrameChoice | None:
+        """Return the choice for a frame that can be skipped, or None."""
+        raise NotImplementedError
+
+    def _complete(self, pair: FramePair, choice: FrameChoice, key: MotionFrame) -> FrameChoice:
+        match = pair.match()
+        return replace(choice, match=match, motion=self._matcher.motion(choice.frame, key, match))
+
+
+class IntervalSelector(FrameSelector):
+    """Chooses a key frame at least every `interval` frames, for frame interpolation."""
+
+    _keeps_sources = True
 
     def __init__(
         self, height: int, width: int, interval: int, is_prestylized: Callable[[Fraction], bool] | None = None
     ) -> None:
-        """Choose a key frame at least every `interval` frames.
-
-        Args:
-            is_prestylized: whether the frame at a timestamp was stylized elsewhere, which makes it a key
-                frame; None if a model can stylize any frame.
-        """
+        """`is_prestylized` makes key frames of the timestamps whose frames were stylized elsewhere."""
         super().__init__(height, width)
-        self._interval, self._is_prestylized, self._distance = interval, is_prestylized, 0
+        self._interval = interval
+        self._is_prestylized = is_prestylized
 
-    def choose(self, source: Planes, cut: bool, ends_segment: bool, time_s: Fraction) -> FrameChoice:
-        """Decide on the next source frame. The last frame of a segment is always a key frame."""
-        prestylized = None if self._is_prestylized is None else self._is_prestylized(time_s)
-        current = replace(self._matcher.frame(source), source=source)
-        previous = self._last
-        self._distance += 1
-        choice = FrameChoice(current, True)
-        if previous is not None and not cut:
-            match = self._matcher.match(current, previous)
-            if prestylized is None:
-                skip = self._distance < self._interval and _can_interpolate(match)
-            else:
-                skip = self._distance < _MAX_PRESTYLIZED_INTERVAL and not prestylized
-            if skip and not ends_segment:
-                return FrameChoice(current, False, match)
-            choice = FrameChoice(current, True, match, self._matcher.motion(current, previous, match))
-        self._last, self._distance = current, 0
-        return choice
+    def _skip(self, pair: FramePair, choice: FrameChoice) -> FrameChoice | None:
+        if self._is_prestylized is None:
+            skips = pair.distance < self._interval and _can_interpolate(pair.match())
+        else:
+            skips = pair.distance < _MAX_PRESTYLIZED_INTERVAL and not self._is_prestylized(pair.time_s)
+        return choice if skips else None
 
 
-class TwosSelector(MotionAnalyser):
-    """Chooses every second frame as a key frame, or every third if little moves. Not thread-safe."""
+class TwosSelector(FrameSelector):
+    """Chooses every second frame as a key frame, or every third if little moves."""
 
-    def __init__(self, height: int, width: int) -> None:
-        super().__init__(height, width)
-        self._distance, self._time_s, self._begins_segment = 0, Fraction(0), True
-        self._luma: Plane | None = None
-        """Luma of the last key frame. It isn't saved, since a resumed run starts with a key frame."""
+    def _skip(self, pair: FramePair, choice: FrameChoice) -> FrameChoice | None:
+        camera = pair.camera()
+        frames = 3 if camera.others_px < _SLOW_PX else 2
+        holds = pair.distance < frames or pair.elapsed_s < Fraction(frames, _MAX_RATE_HZ)
+        if pair.key_source is None or not holds:
+            return None
+        overlays = static_overlays(pair.source.luma, pair.key_source.luma, camera.view)
+        return replace(choice, camera=camera, overlays=overlays)
 
-    def choose(self, source: Planes, cut: bool, ends_segment: bool, time_s: Fraction) -> FrameChoice:
-        """Decide on the next source frame. The last frame of a segment and the next one are key frames."""
-        current, previous = self._matcher.frame(source), self._last
-        self._distance += 1
-        choice = FrameChoice(current, True)
-        if previous is not None and not cut:
-            match = self._matcher.match(current, previous)
-            camera = fit_camera(match.found, match.likeness)
-            frames = 3 if camera.others_px < _SLOW_PX else 2
-            hold = self._distance < frames or time_s - self._time_s < Fraction(frames, _MAX_RATE_HZ)
-            if hold and not ends_segment and not self._begins_segment:
-                assert self._luma is not None
-                overlays = static_overlays(source.luma, self._luma, camera.view)
-                return FrameChoice(current, False, camera=camera, overlays=overlays)
-            choice = FrameChoice(current, True, match, self._matcher.motion(current, previous, match), camera)
-        self._last, self._distance, self._time_s, self._begins_segment = current, 0, time_s, ends_segment
-        self._luma = source.luma.copy()
-        return choice
-
-    def restore(self, state: State | None) -> None:
-        super().restore(state)
-        self._begins_segment = True
+    def _complete(self, pair: FramePair, choice: FrameChoice, key: MotionFrame) -> FrameChoice:
+        return replace(super()._complete(pair, choice, key), camera=pair.camera())
 
 
 def unmatched_fraction(match: FlowMatch) -> float:

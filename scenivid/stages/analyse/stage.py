@@ -1,90 +1,84 @@
-"""The first stages: scene cuts, black bars, downscaling and optical flow."""
+"""The first stage: scene cuts, black bars, downscaling and optical flow."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from fractions import Fraction
-from typing import Any
+from operator import call
+from typing import Any, Literal
 
 from scenivid.imaging.planes import copy_state
 from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.motion.planes import MotionAnalyser
 from scenivid.stages.analyse.drawings import DrawingRates, DrawingSelector
-from scenivid.stages.analyse.key_frames import IntervalSelector, TwosSelector
+from scenivid.stages.analyse.key_frames import FrameSelector, IntervalSelector, TwosSelector
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Frame, Part, with_state
-from scenivid.stages.pipeline import Stage
+from scenivid.stages.pipeline import Stage, Step
+from scenivid.stages.plane_backend import PlaneBackend
+
+_Paired = tuple[Part, Callable[[], Any], Callable[[], Any]]
+"""A part, with the functions that estimate its motion or choice, and its `step_motion`."""
 
 
 @dataclass(frozen=True)
-class MotionPlan:
-    """Which frames the model runs on. Optical flow is estimated between those frames."""
+class Schedule:
+    """Which frames the model runs on, and how the others are made. Skipping frames needs planes."""
 
+    kind: Literal["every frame", "interpolation", "twos", "inbetweens"] = "every frame"
     interval: int = 1
-    """Largest distance between two of them; the others are interpolated. Above 1 it needs planes."""
-    twos: bool = False
-    """Whether each of them is held for two or three frames instead. It needs planes."""
+    """For interpolation, the largest distance between two key frames."""
     rates: DrawingRates | None = None
-    """In place of both, how many frames are drawn, with inbetweens for the others. It needs planes."""
-
-    @property
-    def skips_effects(self) -> bool:
-        """Whether skipped frames are made from finished ones, and are not composited."""
-        return self.twos or self.rates is not None
+    """For inbetweens."""
+    matches_ahead: bool = False
+    """Whether idle workers match each frame in the previous one, in case that is chosen as a drawing."""
 
 
 class Analyse(Stage):
-    """Prepare frames for the model, and pair them for optical flow. `EstimateFlow` must follow."""
+    """Prepare frames for the model, and estimate the optical flow between those on which it runs."""
 
     name = "analyse"
+    provides = "analysis"
 
     def __init__(
         self,
         backend: Backend[Any],
-        plan: MotionPlan | None = None,
+        schedule: Schedule | None = None,
         estimator: FlowEstimator | None = None,
         effort: Effort = Effort.BRISK,
         is_prestylized: Callable[[Fraction], bool] | None = None,
         step_motion: bool = False,
+        workers: int = 1,
     ) -> None:
-        """Without a `plan`, no flow is estimated for deflickering.
+        """Without a `schedule`, no flow is estimated for deflickering.
 
         `is_prestylized` is as in `IntervalSelector`, and `step_motion` asks for `Frame.step_motion`.
         """
+        self.workers = workers
         self._steps = backend.motion_analyser(Dis(), effort) if step_motion else None
         self._backend, size = backend, backend.format.inference_size
+        matches_ahead = schedule and schedule.matches_ahead and workers > 1
+        self._adjacent = MotionAnalyser(*size, effort=effort) if matches_ahead else None
         self._motion: Any
-        if plan is None:
+        if schedule is None:
             self._motion = None
-        elif plan.twos:
+        elif schedule.kind == "twos":
             self._motion = TwosSelector(*size)
-        elif plan.rates:
-            self._motion = DrawingSelector(*size, plan.rates, effort)
-        elif plan.interval > 1:
-            self._motion = IntervalSelector(*size, plan.interval, is_prestylized)
+        elif schedule.rates:
+            self._motion = DrawingSelector(*size, schedule.rates, effort)
+        elif schedule.kind == "interpolation":
+            self._motion = IntervalSelector(*size, schedule.interval, is_prestylized)
         else:
             self._motion = backend.motion_analyser(estimator, effort)
 
-    def __call__(self, part: Part) -> Part:
-        part = self._backend.prepare(part)
-        if self._steps is not None:
-            part = replace(part, step_motion=self._backend.estimate_motion(part, self._steps))
-        if isinstance(self._motion, IntervalSelector | TwosSelector | DrawingSelector):
-            assert isinstance(part, Frame) and part.planes is not None
-            has_inbetweens = isinstance(self._motion, DrawingSelector)
-            is_required = part.segment.ends or (has_inbetweens and _needs_drawing(part))
-            choice = self._motion.choose(part.planes, part.cut, is_required, part.source.pts[0])
-            part = replace(part, choice=choice, motion=choice.motion)
-            if part.skipped:
-                return replace(part, rgb=None, planes=None, guide=None if has_inbetweens else part.guide)
-        elif isinstance(self._motion, MotionAnalyser):
-            assert isinstance(part, Frame) and part.planes is not None
-            part = replace(part, pending_motion=self._motion.defer(part.planes, part.cut))
-        elif self._motion is not None:
-            part = replace(part, motion=self._backend.estimate_motion(part, self._motion))
-        return with_state(part, self)
+    def steps(self) -> list[Step]:
+        backend = self._backend
+        # Batches get their cuts while they are grouped.
+        shots = [Step(backend.mark_shot, ordered=True)] if isinstance(backend, PlaneBackend) else []
+        ahead = [Step(self._match_ahead, ordered=True), Step(call)] if self._adjacent else []
+        return [Step(backend.prepare), *shots, *ahead, Step(self._pair, ordered=True), Step(self._estimate)]
 
     def state(self) -> object:
         return _state(self._motion), _state(self._steps)
@@ -94,18 +88,34 @@ class Analyse(Stage):
             if analyser is not None:
                 analyser.restore(saved)
 
+    def _match_ahead(self, frame: Frame) -> Callable[[], Frame]:
+        assert self._adjacent and frame.planes
+        match = self._adjacent.defer_match(frame.planes, frame.cut)
+        return lambda: replace(frame, adjacent=match())
 
-@dataclass(eq=False)
-class EstimateFlow(Stage):
-    """Run DIS on the pairs of frames that `Analyse` has formed. It has no state, so it can use many cores."""
+    def _pair(self, part: Part) -> _Paired:
+        step_motion = self._defer(part, self._steps)
+        motion = self._defer(part, self._motion)
+        return with_state(part, self), motion, step_motion
 
-    workers: int = 1
-    name: str = "analyse"
+    def _defer(self, part: Part, analyser: Any) -> Callable[[], Any]:
+        """Advance an analyser, but leave DIS to the returned function where possible."""
+        if not isinstance(analyser, MotionAnalyser):
+            motion = analyser and self._backend.estimate_motion(part, analyser)
+            return lambda: motion
+        assert isinstance(part, Frame) and part.planes is not None
+        if not isinstance(analyser, FrameSelector):
+            return analyser.defer(part.planes, part.cut)
+        required = part.segment.ends or (isinstance(analyser, DrawingSelector) and _needs_drawing(part))
+        return analyser.choose(part.planes, part.cut, required, part.source.pts[0], part.adjacent)
 
-    def __call__(self, frame: Frame) -> Frame:
-        if frame.pending_motion is None:
-            return frame
-        return replace(frame, motion=frame.pending_motion(), pending_motion=None)
+    def _estimate(self, paired: _Paired) -> Part:
+        part, estimate, step_motion = paired
+        if not (isinstance(part, Frame) and isinstance(self._motion, FrameSelector)):
+            return replace(part, motion=estimate(), step_motion=step_motion())
+        choice = estimate()
+        part = replace(part, adjacent=None, choice=choice, motion=choice.motion, step_motion=step_motion())
+        return replace(part, rgb=None, planes=None) if part.skipped else part
 
 
 def _needs_drawing(frame: Frame) -> bool:

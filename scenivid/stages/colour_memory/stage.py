@@ -34,6 +34,8 @@ class RememberColour(Stage):
     """Correct finished frames by their past, or attach that for `LookAhead`."""
 
     name = NAME
+    provides = "corrected"
+    needs = ("result",)
 
     def __init__(self, backend: Backend[Any], plan: ColourMemoryPlan) -> None:
         self._backend, self._plan = backend, plan
@@ -76,6 +78,8 @@ class DeriveStepMotion(Stage):
     """
 
     name = "analyse"
+    provides = "step motion"
+    needs = ("analysis",)
 
     def __init__(self) -> None:
         self._previous: Plane | None = None

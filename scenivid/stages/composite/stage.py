@@ -3,26 +3,20 @@
 from __future__ import annotations
 
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from itertools import accumulate
 from typing import TYPE_CHECKING, Any
 
 import cv2
 import numpy as np
 
-from scenivid.anime.drawing.exposure import Light
 from scenivid.effects.layers import LayerContext, create_layers
 from scenivid.effects.outcomes import Outcomes
 from scenivid.effects.scene import Layer, Scene, StatefulLayer
 from scenivid.effects.settings import Effects, Phase
 from scenivid.effects.turns import Turn
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.letterbox import Bars
-from scenivid.motion.frame_motion import PlaneMotion
-from scenivid.motion.handover import Handover
-from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.bars import Letterboxed
 from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
 from scenivid.stages.finish.planes import size_for_inference
 from scenivid.stages.formats import concatenate_clips, convert_format
@@ -31,29 +25,12 @@ from scenivid.stages.pipeline import Closeable, PooledStage
 from scenivid.stages.stylize.fetch import render_within_bars
 
 if TYPE_CHECKING:
-    from scenivid.anime.faces.cast import Cast
     from scenivid.effects.sky.layer import SkyState
     from scenivid.keyframe_rendering.renderer import KeyframeRenderer
     from scenivid.stages.batches import Batch
 
 _FULL_FROM = 0.5
 """`--strength` from which skies, faces and glow are opaque. Textures fade over the whole range."""
-
-
-@dataclass(frozen=True, eq=False)
-class _HostFrame:
-    """One finished frame of either backend, with what the earlier stages found in it."""
-
-    source: Clip | StoredClip
-    styled: Clip | StoredClip
-    cut: bool
-    handover: Handover
-    number: int
-    motion: PlaneMotion | None
-    matte: Matte | None
-    cast: Cast | None
-    light: Light | None
-    letterboxed: Letterboxed | None
 
 
 class Overlay:
@@ -87,6 +64,9 @@ class Composite(PooledStage):
     """Apply the layers to finished frames, several at once. The result doesn't depend on how many."""
 
     name = "composite"
+    provides = "composited"
+    needs = ("result",)
+    uses = ("matte", "persons", "corrected")
 
     def __init__(
         self,
@@ -149,24 +129,11 @@ class Composite(PooledStage):
             return with_state(replace(part, result=self._batch(part)), self)
         if part.skipped:
             return part
-        assert part.result is not None
         turn, waits = self._turns.pop(part.number, (Turn(), False))
         try:
             if waits:
                 turn.wait_for_earlier_frames()
-            frame = _HostFrame(
-                source=part.source,
-                styled=part.result,
-                cut=part.cut,
-                handover=part.handover,
-                number=part.number,
-                motion=part.tracking_motion,
-                matte=part.mattes[0] if part.mattes else None,
-                cast=part.casts[0] if part.casts else None,
-                light=part.light,
-                letterboxed=part.letterboxed[0] if part.letterboxed else None,
-            )
-            return with_state(replace(part, result=self._frame(turn, frame)), self)
+            return with_state(replace(part, result=self._frame(turn, part)), self)
         finally:
             turn.end()
 
@@ -196,22 +163,21 @@ class Composite(PooledStage):
             batch.ready.synchronize()  # the finished pixels are copied to the host asynchronously
         count = len(batch.cuts)
         motions = batch.download_motion() if self._tracks else [None] * count
-        mattes = batch.mattes or [None] * count
         lights = batch.download_light()
 
         def composite(index: int, turn: Turn) -> Any:
             try:
-                frame = _HostFrame(
+                frame = Frame(
                     source=batch.source.part(index, index + 1),
-                    styled=result.part(index, index + 1),
+                    result=result.part(index, index + 1),
                     cut=batch.cuts[index],
                     handover=batch.handovers[index],
                     number=batch.number + index,
                     motion=motions[index],
-                    matte=mattes[index],
-                    cast=batch.casts[index] if batch.casts else None,
+                    mattes=batch.mattes[index : index + 1],
+                    casts=batch.casts[index : index + 1],
                     light=lights[index],
-                    letterboxed=batch.letterboxed[index],
+                    letterboxed=tuple(filter(None, [batch.letterboxed[index]])),
                 )
                 return self._frame(turn, frame)
             finally:
@@ -221,9 +187,10 @@ class Composite(PooledStage):
         with ThreadPoolExecutor(self._batch_workers, "scenivid-worker") as pool:
             return concatenate_clips(list(pool.map(composite, range(count), turns)))
 
-    def _frame(self, turn: Turn, frame: _HostFrame) -> Clip | StoredClip:
+    def _frame(self, turn: Turn, frame: Frame) -> Clip | StoredClip:
         source = frame.source
-        styled = frame.styled
+        styled = frame.result
+        assert styled is not None
         if self._masking and isinstance(styled, StoredClip):  # mixing needs one colour matrix
             source = convert_format(source, None, styled.layout)
         with turn.in_order("start"):
@@ -236,13 +203,13 @@ class Composite(PooledStage):
             cut=cut,
             time_s=source.pts[0],
             number=frame.number,
-            bars=frame.letterboxed.bars if frame.letterboxed else Bars(),
-            motion=None if cut else frame.motion,
+            bars=frame.bars,
+            motion=None if cut else frame.tracking_motion,
             pixel_aspect=self._pixel_aspect,
             outcomes=self._outcomes,
             turn=turn,
-            matte=frame.matte,
-            cast=frame.cast,
+            matte=frame.mattes[0] if frame.mattes else None,
+            cast=frame.casts[0] if frame.casts else None,
             light=frame.light,
             handover=frame.handover,
         )

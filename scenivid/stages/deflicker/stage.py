@@ -13,6 +13,9 @@ class Deflicker(Stage):
     """Blend each stylized frame with its history. A cut or a failed frame starts a new history."""
 
     name = "deflicker"
+    provides = "deflickered"
+    needs = ("stylized",)
+    uses = ("guarded",)
 
     def __init__(self, backend: Backend[Any], consistency: float, sensitive: bool = False) -> None:
         """`consistency` and `sensitive` are as in `tensors.deflicker`."""

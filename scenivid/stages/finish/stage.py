@@ -23,6 +23,9 @@ class Finish(Stage):
     """Darkness of the outlines, 0 to 1."""
     workers: int = 1
     name: str = "finish"
+    provides = "result"
+    needs = ("stylized",)
+    uses = ("guarded", "deflickered", "drawing", "interpolated")
 
     def __call__(self, part: Part) -> Part:
         if not part.skipped:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
+from operator import call
 from typing import Any
 
 from scenivid.imaging.planes import Planes
@@ -11,39 +13,81 @@ from scenivid.motion.planes import Matcher, MotionFrame
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.frame import Frame, with_state
 from scenivid.stages.interpolate.interpolator import Neighbour, interpolate_frame
-from scenivid.stages.pipeline import BufferingStage
+from scenivid.stages.pipeline import BufferingStage, Step
 
-_KeyFrame = tuple[MotionFrame, Planes]
-"""The source of a key frame, and its stylized version."""
+_KeyFrame = tuple[MotionFrame, Planes] | None
+"""The source of a key frame, and its stylized version; None if it has failed."""
 GapRenderer = Callable[[list[Frame], Frame, Frame | None], list[Clip | StoredClip]]
 """Returns the results of skipped frames, given the shot's drawing before them and any after them."""
 
 
-class Interpolate(BufferingStage):
-    """Buffer skipped frames until the next key frame arrives, and then interpolate them."""
+class _GapStage(BufferingStage):
+    """Buffer skipped frames until the next key frame arrives. Any worker may then render them."""
 
-    name = "interpolate"
+    def __init__(self, name: str, workers: int) -> None:
+        self.name = name
+        self.workers = workers
+        self.restore(None)
 
-    def __init__(self, size: tuple[int, int]) -> None:
-        self._matcher = Matcher(*size)
-        self._previous: _KeyFrame | None = None
+    def steps(self) -> list[Step]:
+        return [Step(self._collect, ordered=True), Step(call)]
+
+    def flush(self) -> list[Frame]:
+        return self._take_gap(None)()
+
+    def restore(self, state: Any) -> None:
+        self._previous: Any = None
         self._buffer: list[Frame] = []
 
-    def __call__(self, frame: Frame) -> list[Frame]:
-        assert frame.choice is not None
+    def _collect(self, frame: Frame) -> Callable[[], list[Frame]]:
         if frame.skipped:
             self._buffer.append(frame)
-            return []
-        key_frame = (frame.choice.frame, frame.stylized) if isinstance(frame.stylized, Planes) else None
-        interpolated = self.flush(None if frame.cut else key_frame)
-        self._previous = key_frame
+            return list
+        neighbour = self._as_neighbour(frame)
+        render = self._take_gap(None if frame.cut else neighbour)
+        self._previous = neighbour
         # The flow between key frames is of no use to the following stages, which get every frame.
-        return [*interpolated, with_state(replace(frame, choice=None, motion=None), self)]
+        key_frame = with_state(replace(frame, choice=None, motion=None), self)
+        return lambda: [*render(), key_frame]
 
-    def flush(self, following: _KeyFrame | None = None) -> list[Frame]:
-        """Interpolate the buffer. `following` is the next key frame, unless it is a cut or has failed."""
+    def _take_gap(self, following: Any) -> Callable[[], list[Frame]]:
         frames, self._buffer = self._buffer, []
-        return [self._draw(frame, following, (n + 1) / (len(frames) + 1)) for n, frame in enumerate(frames)]
+        return partial(self._fill, frames, self._previous, following) if frames else list
+
+    def _as_neighbour(self, frame: Frame) -> Any:
+        """What `_fill` needs of a key frame."""
+        return frame
+
+    def _fill(self, frames: list[Frame], previous: Any, following: Any) -> list[Frame]:
+        raise NotImplementedError
+
+
+class FillGaps(_GapStage):
+    """Render skipped frames from finished drawings. It saves no state, as a segment begins with a drawing."""
+
+    provides = "gaps"
+    needs = ("result",)
+    uses = ("corrected", "composited")
+
+    def __init__(self, name: str, render: GapRenderer, workers: int = 1) -> None:
+        super().__init__(name, workers)
+        self._render = render
+
+    def _fill(self, frames: list[Frame], previous: Frame, following: Frame | None) -> list[Frame]:
+        results = self._render(frames, previous, following)
+        return [replace(frame, result=one, choice=None) for frame, one in zip(frames, results, strict=True)]
+
+
+class Interpolate(_GapStage):
+    """Interpolate skipped frames from the stylized key frames, before they are finished."""
+
+    provides = "interpolated"
+    needs = ("deflickered",)
+    uses = ("drawing", "step motion")
+
+    def __init__(self, size: tuple[int, int], workers: int = 1) -> None:
+        super().__init__("interpolate", workers)
+        self._matcher = Matcher(*size)
 
     def state(self) -> object:
         if self._previous is None:
@@ -52,18 +96,25 @@ class Interpolate(BufferingStage):
         return frame.rgb, stylized, frame.source
 
     def restore(self, state: tuple[Any, ...] | None) -> None:
-        self._buffer = []
-        self._previous = None
+        super().restore(None)
         if state is not None:
             rgb, stylized, source = state
             self._previous = MotionFrame(rgb, None, source), stylized
 
-    def _draw(self, frame: Frame, following: _KeyFrame | None, position: float) -> Frame:
+    def _as_neighbour(self, frame: Frame) -> _KeyFrame:
+        assert frame.choice is not None
+        return (frame.choice.frame, frame.stylized) if isinstance(frame.stylized, Planes) else None
+
+    def _fill(self, frames: list[Frame], previous: _KeyFrame, following: _KeyFrame) -> list[Frame]:
+        steps = len(frames) + 1
+        return [self._draw(frame, previous, following, n / steps) for n, frame in enumerate(frames, 1)]
+
+    def _draw(self, frame: Frame, previous: _KeyFrame, following: _KeyFrame, position: float) -> Frame:
         """`position` runs from 0 at the previous key frame to 1 at the following one."""
         choice, neighbours = frame.choice, []
         assert choice is not None and choice.match is not None
-        if self._previous is not None:
-            key, stylized = self._previous
+        if previous is not None:
+            key, stylized = previous
             neighbours.append(Neighbour(choice.match, stylized, 1 - position, key.source))
         if following is not None:
             key, stylized = following
@@ -72,35 +123,3 @@ class Interpolate(BufferingStage):
         if not neighbours:
             return replace(frame, choice=None, failed=(0,))
         return replace(frame, choice=None, stylized=interpolate_frame(choice.frame, neighbours))
-
-
-class FillGaps(BufferingStage):
-    """Buffer skipped frames until the next finished drawing arrives, and then render them from both."""
-
-    def __init__(self, name: str, render: GapRenderer) -> None:
-        self.name = name
-        self._render = render
-        self._previous: Frame | None = None
-        self._buffer: list[Frame] = []
-
-    def __call__(self, frame: Frame) -> list[Frame]:
-        if frame.skipped:
-            self._buffer.append(frame)
-            return []
-        filled = self.flush(None if frame.cut else frame)
-        self._previous = frame
-        return [*filled, with_state(replace(frame, choice=None), self)]
-
-    def flush(self, following: Frame | None = None) -> list[Frame]:
-        """Render the buffer. `following` is the shot's next drawing."""
-        frames, self._buffer = self._buffer, []
-        if not frames:
-            return []
-        assert self._previous is not None
-        results = self._render(frames, self._previous, following)
-        return [replace(frame, result=one, choice=None) for frame, one in zip(frames, results, strict=True)]
-
-    def restore(self, state: None) -> None:
-        """Clear the buffer. No state is needed, since a segment begins with a drawing."""
-        self._previous = None
-        self._buffer = []

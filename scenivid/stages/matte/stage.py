@@ -23,6 +23,8 @@ class EstimateMatte(Stage):
     """Give each frame its `Matte`. The people parser sees the whole frame, at cuts and every few frames."""
 
     name = "matte"
+    provides = "matte"
+    needs = ("analysis",)
     _state: MatteTrack | None = None
 
     def __init__(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from typing import Any
@@ -17,19 +17,18 @@ from scenivid.anime.faces.coverage import map_heads
 from scenivid.anime.paints.painting import PaintMixer, PaintState, SourceFrame
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.fields import split
-from scenivid.imaging.planes import Plane
 from scenivid.motion.frame_motion import PlaneMotion
-from scenivid.motion.handover import Handover
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_tracker import PeopleTracker
 from scenivid.perception.person import HeadPlace
-from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Frame, Part, with_state
-from scenivid.stages.pipeline import Stage
+from scenivid.stages.pipeline import Stage, Step
 
 Chooser = Callable[[Fraction, HeadPlace], CharacterChoices | None]
 """Returns the user's choices for a head in the frame with this timestamp, as in `Cast`."""
+_Tracked = tuple[Cast, Canvas | None, PlaneMotion | None]
+"""The people of a frame, the frame unless nobody is there, and its motion within the shot."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -55,26 +54,37 @@ class FollowPersons(Stage):
     pixel_aspect: float = 1.0
     first: PersonsState | None = None
     """In a preview, what a whole run has at the first frame."""
-    name: str = "persons"
+    workers: int = 1
+    _cast: Cast | None = None
+    """Tracking runs ahead of the paints, which save both in `_state`."""
+    name = "persons"
+    provides = "persons"
+    needs = ("analysis",)
+    uses = ("matte",)
 
     def state(self) -> PersonsState | None:
         state: PersonsState | None = self._state
         return state
 
-    def __call__(self, part: Part) -> Part:
-        sources: Sequence[Clip | StoredClip]
-        motions: Sequence[PlaneMotion | None]
-        if not isinstance(part, Frame):
-            sources = [part.source.part(index, index + 1) for index in range(len(part.cuts))]
-            motions = part.download_motion()
-        elif part.skipped and part.step_motion is None:  # it is made from finished frames
+    def restore(self, state: PersonsState | None) -> None:
+        self._state = state
+        self._cast = state.cast if state else None
+
+    def steps(self) -> list[Step]:
+        return [Step(self._track_part, ordered=True), Step(self._paint_part, ordered=True)]
+
+    def _track_part(self, part: Part) -> tuple[Part, Iterable[_Tracked] | None]:
+        if not isinstance(part, Frame):  # lazily, so that only one canvas exists at a time
+            return part, (self._track(part, *numbered) for numbered in enumerate(part.download_motion()))
+        if part.skipped and part.step_motion is None:  # it is made from finished frames
+            return part, None
+        return part, [self._track(part, 0, part.tracking_motion)]
+
+    def _paint_part(self, followed: tuple[Part, Iterable[_Tracked] | None]) -> Part:
+        part, tracked = followed
+        if tracked is None:
             return part
-        else:
-            sources, motions = [part.source], [part.tracking_motion]
-        mattes = part.mattes or [None] * len(sources)
-        states, mattes, head_maps = zip(
-            *map(self._step, sources, mattes, part.cuts, motions, part.handovers), strict=True
-        )
+        states, mattes, head_maps = zip(*(self._paint(part, *one) for one in enumerate(tracked)), strict=True)
         part = replace(part, casts=tuple(state.cast for state in states), mattes=tuple(filter(None, mattes)))
         if part.skipped or not part.mattes:
             return with_state(part, self)
@@ -87,25 +97,19 @@ class FollowPersons(Stage):
             part = replace(part, paints=replace(paints, doubtful=heads.doubtful))
         return with_state(part, self)
 
-    def _step(
-        self,
-        source: Clip | StoredClip,
-        matte: Matte | None,
-        cut: bool,
-        motion: PlaneMotion | None,
-        handover: Handover,
-    ) -> tuple[PersonsState, Matte | None, Plane | None]:
-        before = self.state()
-        if before is None or cut:
-            before = self.first if before is None and self.first else PersonsState()
+    def _track(self, part: Part, index: int, motion: PlaneMotion | None) -> _Tracked:
+        before = self._cast
+        if before is None or part.cuts[index]:
+            before = self.first.cast if before is None and self.first else Cast()
             motion = None
-        pts = source.pts[0]
-        if before.cast.people.is_idle(matte):
-            self._state = state = PersonsState(Cast(before.cast.people.advance_clock(float(pts))))
-            return state, matte, np.zeros((2, *matte.size), np.float32) if matte else None
-        canvas = Canvas.of(source).with_square_pixels(self.pixel_aspect)
-        people = self.tracker.track(before.cast.people, canvas, float(pts), motion, matte, handover)
-        earlier = before.cast.choices
+        pts = part.source.pts[index]
+        matte = part.mattes[index] if part.mattes else None
+        if before.people.is_idle(matte):
+            self._cast = Cast(before.people.advance_clock(float(pts)))
+            return self._cast, None, None
+        canvas = Canvas.of(part.source.part(index, index + 1)).with_square_pixels(self.pixel_aspect)
+        people = self.tracker.track(before.people, canvas, float(pts), motion, matte, part.handovers[index])
+        earlier = before.choices
         choices = {
             one.number: earlier[one.number]
             if one.unseen_s and one.number in earlier
@@ -113,10 +117,23 @@ class FollowPersons(Stage):
             for one in people.persons
         }
         cast = Cast(people, choices, self.mixer is not None)
+        self._cast = replace(cast, people=people.without_heads())
+        return cast, canvas, motion
+
+    def _paint(self, part: Part, index: int, tracked: _Tracked) -> tuple[PersonsState, Matte | None, Any]:
+        cast, canvas, motion = tracked
+        people = cast.people
+        matte = part.mattes[index] if part.mattes else None
+        if canvas is None:
+            self._state = state = PersonsState(cast)
+            return state, matte, np.zeros((2, *matte.size), np.float32) if matte else None
+        before = self.state()
+        if before is None or part.cuts[index]:
+            before = self.first if before is None and self.first else PersonsState()
         kept = shown = PaintState()
         if self.mixer and matte and people.persons:
-            frame = SourceFrame.of(source, canvas, matte, people)
-            kept, shown = self.mixer.step(before.paints, cast, frame, motion, handover)
+            frame = SourceFrame.of(part.source.part(index, index + 1), canvas, matte, people)
+            kept, shown = self.mixer.step(before.paints, cast, frame, motion, part.handovers[index])
             matte = shown.correct_matte(frame, people)
         self._state = PersonsState(replace(cast, people=people.without_heads()), kept)
         return PersonsState(cast, shown), matte, map_heads(people, canvas.size, matte.size) if matte else None

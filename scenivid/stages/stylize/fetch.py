@@ -31,6 +31,8 @@ class Fetch(Stage):
     read: Callable[[int, Fraction, tuple[int, int], bool], PlanarImage]
     """Takes a frame's number, its timestamp, a height and width, and whether it is a cut; gives [3, h, w]."""
     name: str = "fetch"
+    provides = "content"
+    needs = ("analysis",)
 
     def __call__(self, part: Part) -> Part:
         if part.skipped:
@@ -56,13 +58,14 @@ class PropagateKeyframes(Stage):
     """Height and width of the source."""
     workers: int = 1
     name: str = "carry"
+    provides = "content"
+    needs = ("analysis",)
 
     def __call__(self, frame: Frame) -> Frame:
         if frame.skipped:
             return frame
         assert frame.rgb is not None
-        bars = frame.letterboxed[0].bars if frame.letterboxed else Bars()
-        image = render_within_bars(self.keyframes, frame.rgb, frame.source.pts[0], bars, self.size)
+        image = render_within_bars(self.keyframes, frame.rgb, frame.source.pts[0], frame.bars, self.size)
         return with_state(replace(frame, stylized=image), self)
 
 

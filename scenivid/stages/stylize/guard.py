@@ -56,6 +56,8 @@ class Guard(Stage):
     """Blend the source into the regions that the model got wrong."""
 
     name = "guard"
+    provides = "guarded"
+    needs = ("stylized",)
 
     def __init__(self, backend: Backend[Any]) -> None:
         self._backend, size = backend, backend.format.inference_size

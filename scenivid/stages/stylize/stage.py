@@ -35,6 +35,9 @@ class Stylize(Stage):
     """Run the model on the source, or on the images that an earlier stage has put in its place."""
 
     name = "stylize"
+    provides = "stylized"
+    needs = ("analysis",)
+    uses = ("light", "content")
 
     def __init__(
         self, backend: Backend[Any], stylizer: Stylizer, failures: FailurePolicy, workers: int = 1
