@@ -41,8 +41,9 @@ class NvidiaGpus:
         """How to install a torch build that uses these GPUs. On Windows, PyPI's build has no CUDA."""
         if self.build == "cpu":
             return f"its driver is too old for torch (CUDA {self.cuda[0]}.{self.cuda[1]}): update it first"
-        torch = _TORCH_FOR_CUDA_12 if self.build == "cu126" else "torch"
-        return _pip_install(f"--force-reinstall {torch} torchvision --index-url {_TORCH_INDEX}{self.build}")
+        return _pip_install(
+            f"--force-reinstall {_packages(self.build)} --index-url {_TORCH_INDEX}{self.build}"
+        )
 
     def why_unusable_without_torch(self) -> str:
         """Why an installation that has no torch can't use these GPUs, with the fix."""
@@ -74,7 +75,7 @@ class NvidiaGpus:
 
 
 def torch_install_command(extra: str = "torch") -> str:
-    """The command that installs torch. PyPI's build lacks CUDA on Windows, and adds gigabytes on Linux.
+    """The commands that install torch. PyPI's build lacks CUDA on Windows, and adds gigabytes on Linux.
 
     scenivid is not on PyPI, but pip reads the extra from the installed copy, in any working directory.
     """
@@ -83,9 +84,11 @@ def torch_install_command(extra: str = "torch") -> str:
         return command
     gpus = nvidia_gpus()
     build = gpus.build if gpus else "cpu"
-    if build == "cu126":
-        command += f" {_TORCH_FOR_CUDA_12}"
-    return f"{command} --extra-index-url {_TORCH_INDEX}{build}"
+    if build == "cpu":
+        return f"{command} --extra-index-url {_TORCH_INDEX}{build}"
+    # pip takes the highest version of all indexes, and PyPI's may be newer than that of a CUDA index.
+    first = _pip_install(f"--index-url {_TORCH_INDEX}{build} {_packages(build)}")
+    return f"{first}, then {command}"
 
 
 def onnxruntime_requirement(torch_cuda: str | None) -> str:
@@ -104,6 +107,11 @@ def nvidia_gpus() -> NvidiaGpus | None:
             continue
         return _query(driver)
     return None
+
+
+def _packages(build: str) -> str:
+    """The requirements that must come from the index of a CUDA build."""
+    return f"{_TORCH_FOR_CUDA_12 if build == 'cu126' else 'torch'} torchvision"
 
 
 def _pip_install(arguments: str) -> str:

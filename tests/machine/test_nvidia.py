@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -53,7 +54,8 @@ def pretend(monkeypatch: pytest.MonkeyPatch, driver: Driver | None) -> NvidiaGpu
             raise OSError(name)
         return driver
 
-    monkeypatch.setattr(nvidia.ctypes, "CDLL", load)
+    # Patching ctypes itself would break the first import of Numba.
+    monkeypatch.setattr(nvidia, "ctypes", SimpleNamespace(**vars(nvidia.ctypes) | {"CDLL": load}))
     monkeypatch.setattr(devices, "nvidia_gpus", nvidia_gpus.__wrapped__)
     monkeypatch.setattr(nvidia, "nvidia_gpus", nvidia_gpus.__wrapped__)
     return nvidia_gpus.__wrapped__()
@@ -83,7 +85,10 @@ def test_without_torch_the_extra_installs_a_build_for_the_driver(
 ) -> None:
     pretend(monkeypatch, Driver(cuda, ("GeForce", (8, 9))))
     monkeypatch.setattr(nvidia.sys, "platform", "linux")
-    assert ('"torch<2.15"' in torch_install_command()) == pinned
+    first, second = torch_install_command().split(", then ")
+    assert ('"torch<2.15"' in first) == pinned
+    assert " --index-url https://download.pytorch.org/whl/cu" in first and "extra-index" not in first
+    assert '"scenivid[torch]"' in second and "index" not in second
 
 
 @pytest.mark.parametrize(("built", "device"), [("13.2", "cpu"), ("12.6", "cuda")])
