@@ -10,7 +10,8 @@ add_aliases(__name__)
 
 _FAILED_ALLOCATION = (
     "out of memory",  # CUDA, MPS
-    "_status_alloc_failed",  # cuBLAS, cuDNN
+    "_status_alloc_failed",  # cuBLAS, cuDNN 8
+    "_allocation_failed",  # cuDNN 9, on the device or on the host
     "can't allocate memory",  # PyTorch's host allocator
     "not enough memory",  # the same on Windows
 )

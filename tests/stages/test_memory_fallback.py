@@ -86,6 +86,16 @@ def test_a_video_survives_a_failure_in_each_stage(stage, drawn):
     assert ["--batch 1" in note for note in result.notes] == [True]
 
 
+def test_a_run_continues_after_cudnn_9_fails_to_allocate():
+    class Cramped(Flickering):
+        def translate(self, image, cuts, state, tile):
+            if len(image) > 1:
+                raise RuntimeError("cuDNN error: CUDNN_STATUS_INTERNAL_ERROR_DEVICE_ALLOCATION_FAILED")
+            return image, None
+
+    assert "--batch 1" in run(PLAIN, clips=[footage(2)], stylizer=Cramped()).notes[0]
+
+
 def test_a_run_continues_in_the_memory_of_a_single_frame():
     clips = [footage(8)]
     single = run(replace(PLAIN, batch=1, serial=True), clips=clips)
