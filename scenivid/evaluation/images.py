@@ -244,11 +244,15 @@ def _pairwise_rows(
 
 
 def _artfid_row(rows: Sequence[Row]) -> Row:
-    """Compute (1 + LPIPS(content, generated))·(1 + FID(style, generated)) (Wright & Ommer 2022)."""
+    """Compute (1 + LPIPS(content, generated))·(1 + FID(style, generated)) (Wright & Ommer 2022).
+
+    Their FID uses an Inception network that was trained on artworks; ours uses the standard one.
+    """
+    label = "ArtFID (not comparable with published values)"
     value = {row.key: row.values.get("generated") for row in rows}
     if value["lpips"] is None or value["fid"] is None:
-        return Row("artfid", "ArtFID", "lower", {}, NOT_AVAILABLE)
-    return Row("artfid", "ArtFID", "lower", {"generated": (1 + value["lpips"]) * (1 + value["fid"])})
+        return Row("artfid", label, "lower", {}, NOT_AVAILABLE)
+    return Row("artfid", label, "lower", {"generated": (1 + value["lpips"]) * (1 + value["fid"])})
 
 
 def _embed(paths: Sequence[Path], encode: Features) -> Tensor:
