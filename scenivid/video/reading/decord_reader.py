@@ -12,6 +12,7 @@ count and times are checked.
 from __future__ import annotations
 
 import contextlib
+import logging
 from bisect import bisect_left, bisect_right
 from collections.abc import Generator
 
@@ -19,6 +20,7 @@ import av
 import numpy as np
 
 from scenivid.errors import DependencyError, InputError
+from scenivid.jit.kernels import helper, kernel
 from scenivid.notes import Note
 from scenivid.pixels import Clip, Pixels
 from scenivid.video.info import VideoInfo
@@ -39,6 +41,7 @@ _BLOCK_SIDE = 32
 differs."""
 _MAX_DIFFERENCE = 1.0
 """The mean difference allowed, in 8-bit levels; a wrong matrix gives 1.3 or more."""
+_log = logging.getLogger(__name__)
 
 
 def decord_reader(source: PyavSource, window: range, initial: ReadDiagnostics) -> VideoReader:
@@ -67,21 +70,27 @@ def decord_reader(source: PyavSource, window: range, initial: ReadDiagnostics) -
 def checked_decord_reader(
     source: PyavSource, window: range, initial: ReadDiagnostics, seeks: bool
 ) -> VideoReader:
-    """Read with decord, and continue with PyAV as soon as decord fails or disagrees with it."""
+    """Read with decord, and continue with PyAV and a note as soon as decord fails or disagrees with it."""
     info, timeline = source.info, source.timeline
 
     def produce(batch: int, diagnostics: ReadDiagnostics) -> Generator[Clip, None, None]:
         position = window.start
         clips = _read_clips(info, timeline, window, batch)
-        with contextlib.suppress(DependencyError, InputError), contextlib.closing(clips):
-            for clip in clips:
-                if position == window.start:
-                    with contextlib.closing(source.clips(window[:1], 1, diagnostics)) as exact:
-                        _check_colours(clip, next(exact, None), info)
-                    if diagnostics.stateful:
-                        raise InputError(f"{info.path}: decord doesn't deinterlace")
-                yield clip
-                position += len(clip)
+        try:
+            with contextlib.closing(clips):
+                for clip in clips:
+                    if position == window.start:
+                        with contextlib.closing(source.clips(window[:1], 1, diagnostics)) as exact:
+                            _check_colours(clip, next(exact, None), info)
+                        if diagnostics.stateful:
+                            raise InputError(f"{info.path}: decord doesn't deinterlace")
+                    yield clip
+                    position += len(clip)
+        except DependencyError as exc:
+            diagnostics.note(f"{exc}: {Note.DECODER_FALLBACK}")
+        except InputError as exc:
+            _log.debug("%s", exc)
+            diagnostics.note(f"decord can't read this video correctly: {Note.DECODER_FALLBACK}")
         if position < window.stop:
             yield from source.clips(range(position, window.stop), batch, diagnostics)
 
@@ -110,12 +119,12 @@ def _read_clips(
     if timeline.open_gops and (window.start or len(timeline) * _frame_bytes(info) > MAX_GROWTH_BYTES):
         # decord can't start midway: it counts frames from a keyframe on, and would count the lost ones too
         raise InputError(f"{info.path}: it has open GOPs; use --decoder pyav")
+    bias = np.array(_rounding_bias(info), np.uint8)
     with contextlib.closing(_read_frames(info, timeline, window)) as frames:
         for begin in window[::batch]:
-            pixels = np.empty((min(batch, window.stop - begin), info.height, info.width, 3), np.uint8)
+            pixels = np.empty((min(batch, window.stop - begin), 3, info.height, info.width), np.uint8)
             for image in pixels:
-                image[:] = next(frames)
-            _correct_rounding(pixels, _rounding_mode(info))
+                _copy_to_planes(next(frames).reshape(-1), bias, image.reshape(3, -1))
             yield _make_clip(pixels, begin, info, timeline)
 
 
@@ -192,34 +201,35 @@ def _frame_bytes(info: VideoInfo) -> int:
     return 3 * info.width * info.height
 
 
-def _rounding_mode(info: VideoInfo) -> int:
-    """Return the channels that decord rounds down when converting to RGB: 0 none, 1 green, 2 all."""
-    if info.chroma not in {"420", "422"} or (info.height if info.rotation in (0, 180) else info.width) % 2:
-        return 0  # the fast conversion isn't used
-    return 1 if info.color.full_range else 2
+def _rounding_bias(info: VideoInfo) -> tuple[int, int, int]:
+    """Return the levels of R, G and B that swscale's fast conversion from subsampled YUV loses.
 
-
-def _correct_rounding(pixels: Pixels, restore: int) -> None:
-    """Remove, in place, the bias of swscale's fast conversion from subsampled YUV to RGB.
-
-    It floors every term of the matrix: by -0.96, -1.50, -0.97 of 255 on average in R, G, B from
-    limited range, by -0.48, -0.93, -0.51 from full range. Black and white stay.
-
-    Args:
-        pixels: uint8, [T, H, W, 3].
-        restore: 0 nothing, 1 green only (full range), 2 all.
+    It floors every term of the matrix: by -0.96, -1.50, -0.97 of 255 on average from limited range, and by
+    -0.48, -0.93, -0.51 from full range.
     """
-    if not restore:
-        return
-    for frame in pixels:
-        floored = frame[..., 1] if restore == 1 else frame
-        inside = floored - np.uint8(1)  # 0 wraps to 255
-        np.less(inside, 254, out=inside.view(np.bool_))
-        floored += inside
+    if info.chroma not in {"420", "422"} or (info.height if info.rotation in (0, 180) else info.width) % 2:
+        return 0, 0, 0  # the fast conversion isn't used
+    return (0, 1, 0) if info.color.full_range else (1, 1, 1)
+
+
+@kernel
+def _copy_to_planes(interleaved: Pixels, bias: Pixels, planes: Pixels) -> None:
+    """Copy [3·N] to [3, N], and correct the rounding. OpenCV would copy a strided plane at every use."""
+    red, green, blue = bias[0], bias[1], bias[2]
+    for index in range(planes.shape[1]):
+        planes[0, index] = _correct_rounding(interleaved[3 * index], red)
+        planes[1, index] = _correct_rounding(interleaved[3 * index + 1], green)
+        planes[2, index] = _correct_rounding(interleaved[3 * index + 2], blue)
+
+
+@helper
+def _correct_rounding(value: np.uint8, bias: np.uint8) -> np.uint8:
+    """Black and white stay."""
+    return np.uint8(value + bias) if 0 < value < 255 else value
 
 
 def _make_clip(pixels: Pixels, begin: int, info: VideoInfo, timeline: Timeline) -> Clip:
     frames = slice(begin, begin + len(pixels))
     pts = tuple(time * info.time_base for time in timeline.pts[frames])
     durations = tuple(length * info.time_base if length else None for length in timeline.durations[frames])
-    return Clip(np.moveaxis(pixels, 3, 1), pts, durations)
+    return Clip(pixels, pts, durations)

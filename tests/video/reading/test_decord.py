@@ -17,6 +17,7 @@ import torch
 from clip_cache import ClipCache
 
 from scenivid.errors import InputError
+from scenivid.notes import Note
 from scenivid.video.open import open_video
 from scenivid.video.reading import decord_child, decord_process, decord_reader
 
@@ -178,6 +179,7 @@ def test_for_a_gpu_decord_reads_what_it_reads_as_pyav_does(
         clips = list(reader.clips(4))
     actual = torch.cat([clip.pixels for clip in clips])
     assert reader.decoder == "decord (auto)" and not torch.equal(actual, exact)
+    assert not reader.notes and clips[0].array.flags.c_contiguous
     assert (actual.float() - exact.float()).abs().mean() < 2
     patch_child(tmp_path, monkeypatch, "shared.write(pixels)", "shared.write(pixels[..., ::-1].tobytes())")
     for text in (
@@ -187,6 +189,7 @@ def test_for_a_gpu_decord_reads_what_it_reads_as_pyav_does(
         child(tmp_path, monkeypatch, text)
         with open_video(path, batches=True) as reader:
             assert torch.equal(torch.cat([clip.pixels for clip in reader.clips(4)]), exact)
+            assert Note.DECODER_FALLBACK in reader.notes[-1]
 
 
 def test_interlaced_frames_are_made_whole_for_a_gpu_too(tmp_path: Path) -> None:
@@ -204,6 +207,7 @@ def test_a_crash_midway_leaves_the_rest_to_pyav(
     crash_at_frame_4(made, tmp_path, monkeypatch)
     with open_video(made.path, batches=True) as reader:
         assert sum(map(len, reader.clips(2))) == make_clips.FRAMES
+        assert Note.DECODER_FALLBACK in reader.notes[-1]
 
 
 def test_what_decord_loses_is_pyavs_for_a_gpu_too(clip_cache: ClipCache) -> None:
