@@ -77,8 +77,8 @@ def _hide_module(name: str) -> Iterator[None]:
 
 
 def has_bf16() -> bool:
-    """Whether the processor computes in bf16 natively."""
-    return "BF16" in core().get_property("CPU", "OPTIMIZATION_CAPABILITIES")
+    """Whether the processor computes in bf16 natively. Lunar Lake lists that capability, but emulates it."""
+    return bool(core().get_property("CPU", "INFERENCE_PRECISION_HINT") == import_openvino().Type.bf16)
 
 
 def cpu_settings(bf16: bool, threads: Threads) -> dict[str, Any]:

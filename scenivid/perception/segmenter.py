@@ -19,7 +19,7 @@ from scenivid.machine.compiled_models import compile_cached
 from scenivid.machine.cores import Threads
 from scenivid.machine.openvino_import import core, cpu_settings, has_bf16, import_openvino
 from scenivid.perception import segmenter_network
-from scenivid.perception.segmenter_network import encode, locate, refine
+from scenivid.perception.segmenter_network import segment
 
 Image = NDArray[np.float32]
 _HEAD_AREA = 192 * 192
@@ -124,9 +124,7 @@ class Graph:
         """A model from RGB in -1..1, [1, H, W, 3], to `probabilities` and presence."""
         pixels = self._op.parameter([1, *size, 3], np.float32)
         image = self._op.transpose(pixels, np.array([0, 3, 1, 2]))
-        maps, half = encode(self, image), self.halve(image)
-        features, coarse, presence = locate(self, maps, half)
-        logits = refine(self, features, coarse, maps[0], half)
+        logits, _, presence = segment(self, image)
         outputs = [self.probabilities(logits), self._op.sigmoid(presence)]
         return import_openvino().Model(outputs, [pixels], "segmenter")
 
@@ -168,9 +166,8 @@ class Graph:
         return self._op.avg_pool(x, [2, 2], [0, 0], [0, 0], [2, 2], exclude_pad=True)
 
     def upsample(self, x: Any) -> Any:
-        return self._op.interpolate(
-            x, np.full(2, 2, np.float32), "linear_onnx", "scales", axes=np.array([2, 3])
-        )
+        size = np.array([2 * x.shape[2], 2 * x.shape[3]])  # on ARM, "scales" runs in slow reference code
+        return self._op.interpolate(x, size, "linear_onnx", "sizes", axes=np.array([2, 3]))
 
     def rows(self, x: Any) -> Any:
         height, width = x.shape[2], x.shape[3]

@@ -62,6 +62,13 @@ def blocks(stages: int = STAGE_COUNT) -> Iterator[tuple[int, int, int]]:
             yield stage, index, 1 if index else stride
 
 
+def segment(op: SegmenterOperations, image: Any) -> tuple[Any, Any, Any]:
+    """Map RGB in -1..1 to class logits at strides 2 and 8, and a logit that any foreground is present."""
+    maps, half = encode(op, image), op.halve(image)
+    features, coarse, presence = locate(op, maps, half)
+    return refine(op, features, coarse, maps[0], half), coarse, presence
+
+
 def encode(op: SegmenterOperations, image: Any, stages: int = STAGE_COUNT) -> list[Any]:
     """Feature maps with 24, 40, 112 and 192 channels at strides 4 to 32 of an RGB image in -1..1.
 

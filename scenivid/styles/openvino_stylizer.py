@@ -175,7 +175,8 @@ def upsample(x: Any) -> Any:
     """Add bilinear upsampling by 2, with half-pixel centres, to a graph."""
     from openvino import opset13 as op
 
-    return op.interpolate(x, np.full(2, 2, np.float32), "linear_onnx", "scales", axes=np.array([2, 3]))
+    size = np.array([2 * x.shape[2], 2 * x.shape[3]])  # on ARM, "scales" runs in slow reference code
+    return op.interpolate(x, size, "linear_onnx", "sizes", axes=np.array([2, 3]))
 
 
 @cache
