@@ -78,11 +78,12 @@ def open_stores(recipe: Recipe, out: Path) -> list[PairStore]:
     cache = recipe.cache or out / "pairs"
     teacher = None if recipe.teacher is None else StyleTeacher(recipe.teacher)
     photos, seed, device = recipe.photos, recipe.run.seed, resolve_device("auto")
+    open_store = partial(
+        PairStore, photos, recipe.style, recipe.pairs, seed, cache, teacher=teacher, device=device
+    )
+    full = open_store()
     # Every lower strength uses the same eighth of the views, so that only the strength differs.
-    return [
-        PairStore(photos, recipe.style, recipe.pairs, seed, cache, strength, every, teacher, device)
-        for strength, every in ((1.0, 1), *((strength, 8) for strength in recipe.strengths))
-    ]
+    return [full, *(open_store(strength, every=8, entries=full.entries) for strength in recipe.strengths)]
 
 
 def run(

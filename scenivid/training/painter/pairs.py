@@ -25,6 +25,7 @@ from scenivid.machine.devices import resolve_device
 from scenivid.pixels import to_float, to_pixels
 from scenivid.styles.paths import find_local
 from scenivid.styles.zoo import load_style
+from scenivid.training.data.files import ImageEntry
 from scenivid.training.data.images import decode, keep_decodable, scan
 from scenivid.training.painter.painter import paint
 from scenivid.training.painter.styles import painter_style
@@ -71,18 +72,20 @@ class PairStore:
         every: int = 1,
         teacher: StyleTeacher | None = None,
         device: torch.device | str = "cpu",
+        entries: Sequence[ImageEntry] = (),
     ) -> None:
         """Open or create the cache folder for these settings.
 
         Args:
             every: 2 paints every second view, and so on; 1 paints all of them.
             teacher: replaces the procedural painter; it works only at full strength.
+            entries: those of another store of these photographs, which saves decoding them again.
 
         Raises:
             DataError: no usable photographs.
             ConfigError: no such style.
         """
-        self.entries = keep_decodable(scan(photos, min_side=64))
+        self.entries = entries or keep_decodable(scan(photos, min_side=64))
         if not self.entries:
             raise DataError(f"{photos} contains no usable image: replace the damaged files")
         self.style, self.settings, self.seed, self.strength = painter_style(style), settings, seed, strength

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import patch
 
 import numpy as np
 import pytest
@@ -13,10 +14,11 @@ from small_photos import make_photos
 from scenivid.errors import ConfigError
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.lite.network import Lite, LiteParams
+from scenivid.training.data import images
 from scenivid.training.lite.losses import line_losses, reconstruction_losses
 from scenivid.training.lite.program import LiteProgram
 from scenivid.training.lite.recipe import LiteLossWeights, Recipe
-from scenivid.training.lite.run import model_card, run
+from scenivid.training.lite.run import model_card, open_stores, run
 from scenivid.training.painter.pairs import PairStore
 from scenivid.training.painter.styles import painter_style
 from scenivid.training.painter.views import PairSettings
@@ -136,6 +138,15 @@ def test_a_missed_line_costs_more_than_a_false_one_and_a_faint_one_shows_in_the_
     assert line_losses(none, drawn)["line"] > 1.5 * line_losses(drawn, none)["line"]
     faint = line_losses(torch.full_like(drawn, float(drawn.mean())), drawn)
     assert faint["line_amount"] > 0.8 * line_losses(none, drawn)["line_amount"]
+
+
+def test_all_strengths_share_one_check_of_the_photographs(recipe: Recipe, tmp_path: Path) -> None:
+    recipe = replace(recipe, network=replace(recipe.network, dial=True), strengths=(0.5, 0.7))
+    with patch.object(images, "decode", wraps=images.decode) as decode:
+        shared = open_stores(recipe, tmp_path)[1]
+    assert decode.call_count == 3
+    alone = PairStore(recipe.photos, "aozora", recipe.pairs, recipe.run.seed, tmp_path / "pairs", 0.5, 8)
+    assert (shared.folder, shared.entries, shared.jobs) == (alone.folder, alone.entries, alone.jobs)
 
 
 def test_a_run_that_starts_early_adds_the_pairs_painted_meanwhile(recipe: Recipe, tmp_path: Path) -> None:
