@@ -15,6 +15,8 @@ _SCENE_SIDE = 540
 """Replaces the standard side for a video without drawn faces or sky, whose fine details need more pixels."""
 _ENLARGED_SIDE = 540
 """The shorter side to which such a drawing enlarges a smaller frame, whose fingers its pen would merge."""
+_ENLARGED_SCENE_SIDE = 448
+"""The same without drawn faces or sky. At the source's size, a blind judge saw no gain from more."""
 _MAX_ENLARGEMENT = 1.5
 """With a larger factor, lines would be thinner than a pixel of the result."""
 
@@ -48,7 +50,8 @@ def enlarged_size(
     """The inference size of frames that are too small for a drawing with layers; None for any others."""
     if not is_layered(settings, card) or settings.inference_size != "auto" or settings.quality == "draft":
         return None
-    factor = min(_ENLARGED_SIDE / min(size), _MAX_ENLARGEMENT)
+    target = _ENLARGED_SIDE if settings.effects.faces or settings.effects.sky else _ENLARGED_SCENE_SIDE
+    factor = min(target / min(size), _MAX_ENLARGEMENT)
     if factor <= RESIZE_THRESHOLD:
         return None
     height, width = (2 * round(side * factor / 2) for side in size)
