@@ -62,7 +62,7 @@ class DrawingSelector(FrameSelector):
         return replace(choice, is_calm=is_calm) if may_skip else None
 
     def _complete(self, pair: FramePair, choice: FrameChoice, key: MotionFrame) -> FrameChoice:
-        changes = self._find_changes(pair) if pair.distance > 1 else None
+        changes = self._find_changes(pair) if pair.distance > 1 and pair.changes is None else pair.changes
         return replace(super()._complete(pair, choice, key), changes=changes)
 
     def _is_calm(self, pair: FramePair) -> bool:
@@ -70,7 +70,7 @@ class DrawingSelector(FrameSelector):
             return False
         if key_frames.worst_unmatched(pair.match(), _WINDOW) >= _MAX_UNMATCHED_IN_WINDOW:
             return False
-        changes = self._find_changes(pair)
+        pair.changes = changes = self._find_changes(pair)
         if self._rates.busy_hz is None:
             return float(changes.max()) < _CHANGED
         return float(box_blur(changes, _WINDOW).max()) < _MAX_CHANGED_IN_WINDOW

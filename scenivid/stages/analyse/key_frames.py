@@ -59,7 +59,7 @@ class FrameChoice:
     """The source at the inference size, in which inbetweens look for overlays."""
 
 
-@dataclass(frozen=True, eq=False)
+@dataclass(eq=False)
 class FramePair:
     """A frame and the last key frame of its shot."""
 
@@ -71,6 +71,8 @@ class FramePair:
     match: Callable[[], FlowMatch]
     camera: Callable[[], Camera]
     """Both are estimated on their first call, which a worker makes if the decision doesn't need them."""
+    changes: Plane | None = None
+    """As in `FrameChoice`, if the decision has needed them."""
 
 
 class FrameSelector(MotionAnalyser):
