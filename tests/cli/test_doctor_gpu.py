@@ -12,7 +12,7 @@ from scenivid.cli import main
 from scenivid.cluster.pool import InlinePool
 from scenivid.doctor import gpu, gpu_checks
 from scenivid.doctor.gpu_checks import Check, CheckIncomplete, list_checks
-from scenivid.errors import CheckpointError
+from scenivid.errors import CheckpointError, InputError
 from scenivid.machine.lazy import torch
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*CUDA is not available")
@@ -68,7 +68,7 @@ def test_without_a_gpu_one_line_says_what_to_do(monkeypatch, capsys):
 @pytest.mark.torch
 def test_all_checks_pass_on_a_working_device(doctor, checks):
     status, text = doctor(*checks)
-    assert status == 0 and text.endswith("8 of 8 checks passed\n"), text
+    assert status == 0 and text.endswith("9 of 9 checks passed\n"), text
     for fact in "Simulated GPU", "decord", "RAFT", "PSNR", "fps", "peak GPU memory":
         assert fact in text
 
@@ -79,15 +79,19 @@ def test_neither_a_fallback_nor_unstylized_frames_pass(doctor, checks, monkeypat
     monkeypatch.setattr(
         "scenivid.motion.raft.load_default_raft", Mock(side_effect=CheckpointError("offline"))
     )
+    monkeypatch.setattr("scenivid.video.reading.decord_reader._open", Mock(side_effect=InputError("crash")))
     status, text = doctor(checks[1])
-    assert status == 1 and "square video: incomplete" in text and "RAFT could not be tested" in text
+    assert (
+        status == 1 and "square video: incomplete" in text and "RAFT and decord could not be tested" in text
+    )
 
     def stylize_weakly(*arguments, device, stylize=gpu_checks.stylize):
         return stylize(*arguments, device=device, strength=1.0 if device == "cpu" else 0.01)
 
     monkeypatch.setattr(gpu_checks, "stylize", stylize_weakly)
-    status, text = doctor(checks[1])
-    assert status == 1 and "square video: FAILED" in text and "PSNR" in text
+    status, text = doctor(*checks[1:3])
+    assert status == 1 and "square video: FAILED" in text and "default style: FAILED" in text
+    assert text.count("PSNR") == 2
 
 
 @pytest.mark.torch
