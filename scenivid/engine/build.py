@@ -185,6 +185,7 @@ def _backend(
     backend = TensorBackend(plan.format, shots, torch.device(request.device), plan.batch, models.tile)
     if backend.device.type == "cpu":
         return backend, None
+    backend.output_layout = None if plan.effects or plan.colour_memory else request.output_layout
     may_tile = request.settings.tile == "auto" and models.stylizer.native_tile is None
     tiles = smaller_tiles(models.tile or max(plan.format.inference_size)) if may_tile else []
     return backend, MemoryFallback(backend, plan.serial, tiles, request.notes)

@@ -17,8 +17,8 @@ _MAX_BATCH = 32
 """Limit of `--batch auto` in frames. A larger batch costs memory and gains no speed."""
 _MAX_BATCH_PIXELS = 2**24
 """The same in pixels at the inference size."""
-_WEIGHTS = 64 * 2**20
-"""Bytes of RAFT and of a style."""
+_NETWORKS = 128 * 2**20
+"""Bytes of all weights, and of the people parser's features, which it computes for one frame at a time."""
 _RAFT = 120 * 2**20
 """Bytes for each frame, with the large model on a square video."""
 _FULL_SIZE_WORK = 155
@@ -58,7 +58,7 @@ def estimate_memory(format: FrameFormat, is_drawing: bool, model_bytes: float) -
     costs = _DRAWING if is_drawing else _PLAIN
     output, inference = prod(format.size), prod(format.inference_size)
     return MemoryEstimate(
-        fixed=_WEIGHTS + _FULL_SIZE_WORK * max(output, FULL_SIZE_PIXELS) + costs.history * inference,
+        fixed=_NETWORKS + _FULL_SIZE_WORK * max(output, FULL_SIZE_PIXELS) + costs.history * inference,
         per_frame=_RAFT + costs.output * output + costs.inference * inference + round(model_bytes),
     )
 

@@ -316,5 +316,5 @@ def _choose_backend(device: DeviceFacts, planes_only: bool) -> tuple[bool, str]:
         return False, f"planes, for skipped frames or painted keyframes; only networks run on {device.name}"
     return True, (
         f"tensors: the model, RAFT, deflickering, the drawing and finishing run on {device.name}; "
-        "cut detection, DIS, the matte and effects run on the CPU"
+        "cut detection, DIS, tracking and effects run on the CPU"
     )

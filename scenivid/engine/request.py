@@ -40,6 +40,8 @@ class Request:
     """The frames of a `PrestylizedSource`."""
     stored: Layout | None = None
     """Layout of the result if the caller can pass YUV frames; `Chain.stored` says whether it must."""
+    output_layout: Layout | None = None
+    """The same if the caller accepts YUV results for RGB frames, which a GPU may then return."""
     tensors: bool | None = None
     """Forces the tensor backend or the plane backend; None leaves the choice to the plan."""
     segment_lengths: SegmentLengths | None = None

@@ -217,6 +217,7 @@ class Session:
             stylizer,
             prestylized,
             stored=self.writer.stored if self._reader.stores and not needs_rgb else None,
+            output_layout=None if format.needs_rgb else self.writer.stored,
             segment_lengths=segment_lengths(format.info.rate_hz),
             model_cache=cache,
             notes=self._notes,

@@ -10,6 +10,7 @@ from scenivid.engine.plan import Plan
 from scenivid.engine.request import Request
 from scenivid.motion.dis import Dis
 from scenivid.motion.estimators import FlowEstimator
+from scenivid.perception import people_parser
 from scenivid.stages.analyse.stage import Analyse
 from scenivid.stages.backend import Backend
 from scenivid.stages.colour_memory.stage import DeriveStepMotion, RememberColour
@@ -101,16 +102,17 @@ def analysis_stages(
     stages: list[Stage] = [analyse]
     if plan.matte:
         precise = request.settings.effects.only is not None
-        allow_bf16 = _parses_in_bf16(request, plan)
+        on_cuda = plan.tensors and str(request.device).startswith("cuda")
         # A held mistake would show the filmed pixels with `--only`. Anime faces are metered by `persons`.
         stages.append(
             EstimateMatte(
                 plan.format.size,
                 request.pixel_aspect,
                 precise,
-                allow_bf16,
+                _parses_in_bf16(request, plan),
                 holds=not precise,
                 meters_faces=plan.layered and not persons and automatic,
+                parser=people_parser.cuda_parser(request.device) if on_cuda else None,
             )
         )
     if persons:
@@ -133,7 +135,6 @@ def persons_stage(
         return None
     from scenivid.anime.paints.painting import PaintMixer
     from scenivid.perception.faces.colours import colour_estimator
-    from scenivid.perception.people_parser import people_parser
     from scenivid.perception.people_tracker import PeopleTracker
     from scenivid.stages.persons.stage import FollowPersons
 
@@ -141,7 +142,7 @@ def persons_stage(
     has_paints = plan.layered and (automatic or faces)
     return FollowPersons(
         backend,
-        PeopleTracker(models, people_parser(_parses_in_bf16(request, plan))),
+        PeopleTracker(models, people_parser.people_parser(_parses_in_bf16(request, plan))),
         mixer=PaintMixer(colour_estimator(), automatic) if has_paints else None,
         choose=faces.choose if faces else None,
         pixel_aspect=request.pixel_aspect,

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from functools import cache
 from pathlib import Path
 
+from scenivid.machine.lazy import torch
 from scenivid.perception.segmenter import Image, Segmenter
 
 WEIGHTS = Path(__file__).parents[1] / "weights" / "people_parser.safetensors"
@@ -42,12 +43,7 @@ class PeopleParser(Segmenter):
     """The network's classes exclude each other; a call adds each to those that contain it."""
 
     def __call__(self, rgb: Image) -> Image:
-        parts = super().__call__(rgb)
-        parts[EYE] += parts[SHUT_EYE]
-        parts[FACE] += parts[EYE] + parts[BROW] + parts[MOUTH]
-        parts[GLASSES] += parts[EYE_BEHIND_LENS]
-        parts[EYE] += parts[EYE_BEHIND_LENS]
-        return parts
+        return _nest_classes(super().__call__(rgb))
 
 
 def people_parser(allow_bf16: bool = False) -> Segmenter:
@@ -55,9 +51,25 @@ def people_parser(allow_bf16: bool = False) -> Segmenter:
     return _load(allow_bf16)
 
 
+def cuda_parser(device: torch.device | str) -> Parser:
+    """The same parser on a GPU. It isn't kept, so its memory is freed with the run."""
+    from scenivid.perception.segmenter_tensors import CudaSegmenter
+
+    segmenter = CudaSegmenter(WEIGHTS, torch.device(device))
+    return lambda rgb: _nest_classes(segmenter(rgb))
+
+
 def release_parser() -> None:
     """Stop keeping the parser, so that its memory is freed once nobody uses it."""
     _load.cache_clear()
+
+
+def _nest_classes(parts: Image) -> Image:
+    parts[EYE] += parts[SHUT_EYE]
+    parts[FACE] += parts[EYE] + parts[BROW] + parts[MOUTH]
+    parts[GLASSES] += parts[EYE_BEHIND_LENS]
+    parts[EYE] += parts[EYE_BEHIND_LENS]
+    return parts
 
 
 @cache

@@ -11,6 +11,7 @@ from scenivid.anime.drawing.likeness import Heads
 from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.drawing.steps import Analysis
 from scenivid.effects.scene import ANALYSIS_SIDE
+from scenivid.imaging.reduced_rgb import resize_planes
 from scenivid.imaging.tensors import enlarge
 from scenivid.imaging.trees import leaves, with_leaves
 from scenivid.machine.lazy import torch
@@ -21,7 +22,7 @@ from scenivid.motion.handover import Handover
 from scenivid.motion.warp import resize_flow
 from scenivid.perception.matte import Matte
 from scenivid.pixels import Clip, PlanarImage, StoredClip
-from scenivid.stages.analyse.cuts import thumbnail
+from scenivid.stages.analyse.cuts import THUMBNAIL_SIDE, thumbnail
 from scenivid.stages.bars import Letterboxed, clip_luma
 from scenivid.stages.colour_memory.history import Observation
 from scenivid.stages.formats import concatenate_clips
@@ -67,7 +68,7 @@ class Batch:
     """Indices of the frames on which the model failed, so that the source is the result."""
     ready: Any = None
     """The CUDA event that was recorded after the work of the latest stage."""
-    result: Clip | None = None
+    result: Clip | StoredClip | None = None
     """The output frames, from `Finish` on. The host must wait for `ready` before it reads them."""
     observations: tuple[Observation, ...] = ()
     stage_states: tuple[object, ...] = ()
@@ -134,9 +135,11 @@ def group_frames(
     """
     pending = _BatchBuilder(first)
     for clip in map(_as_rgb, clips):
+        thumbnail_size = working_size(clip.array.shape[2], clip.array.shape[3], THUMBNAIL_SIDE)
         for index in range(len(clip)):
             frame = clip.part(index, index + 1)
-            status = shots.observe(thumbnail(frame.array[0]), clip_luma(frame), frame.pts[0])
+            small = thumbnail(resize_planes(frame.array[0], thumbnail_size))  # as the plane backend does
+            status = shots.observe(small, clip_luma(frame), frame.pts[0])
             if status.segment.begins and pending.cuts:
                 yield pending.take()
             pending.add(clip, index, status)

@@ -21,12 +21,13 @@ from scenivid.imaging.ink import compose
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.tensors import resize_area, sample_border, sampling_grid
 from scenivid.imaging.trees import Tree, leaves, map_leaves, with_leaves
+from scenivid.machine.transfers import download, record_event, upload
 from scenivid.motion.consistency import Motion, estimate_motion
 from scenivid.motion.dis import Dis, Effort
 from scenivid.motion.entering import find_entered
 from scenivid.motion.estimators import FlowEstimator
 from scenivid.motion.warp import resize_flow
-from scenivid.pixels import Clip, PlanarImage, StoredClip, luma, to_float, to_pixels
+from scenivid.pixels import Clip, Layout, PlanarImage, StoredClip, luma, to_float, to_pixels
 from scenivid.stages.backend import Warp
 from scenivid.stages.batches import Batch, group_frames
 from scenivid.stages.deflicker.tensors import DeflickerState, deflicker
@@ -34,6 +35,7 @@ from scenivid.stages.finish.tensors import downscale, finish
 from scenivid.stages.formats import FULL_SIZE_PIXELS, FrameFormat, with_pixels
 from scenivid.stages.shots import ShotTracker
 from scenivid.styles.interface import StyleState, Stylizer
+from scenivid.video.yuv_tensors import rgb_to_yuv420
 
 
 @dataclass(eq=False)
@@ -47,6 +49,8 @@ class TensorBackend:
     tile: int | None = None
     """Side of the tiles in which the model runs, in pixels; None for whole frames."""
     max_active: int | None = None
+    output_layout: Layout | None = None
+    """If set, results are converted to YUV on the device, unless the host must add bars or apply alpha."""
 
     def split(self, clips: Iterable[Clip | StoredClip], first: int) -> Generator[Batch, None, None]:
         return group_frames(clips, first, self.batch_size, self.shots)
@@ -60,7 +64,7 @@ class TensorBackend:
 
     @torch.inference_mode()
     def prepare(self, part: Batch) -> Batch:
-        pixels = _upload(part.source.pixels, self.device)  # `split` has found the cuts and bars
+        pixels = upload(part.source.pixels, self.device)  # `split` has found the cuts and bars
         small = [downscale(pixels[frames], self.format.inference_size) for frames in self._chunks(part)]
         return replace(part, pixels=pixels, rgb=torch.cat(small))
 
@@ -74,7 +78,7 @@ class TensorBackend:
         return analyser.step(part.rgb)
 
     def upload(self, images: Sequence[PlanarImage]) -> Tensor:
-        return _upload(torch.from_numpy(np.stack(images)), self.device)
+        return upload(torch.from_numpy(np.stack(images)), self.device)
 
     @torch.inference_mode()
     def stylize(
@@ -174,7 +178,12 @@ class TensorBackend:
         pixels = torch.empty((len(part.source), 3, *self.format.size), dtype=dtype, device=self.device)
         for frames in self._chunks(part):
             pixels[frames] = to_pixels(self._finish_frames(part, frames, blend, ink), dtype)
-        result = with_pixels(part.source, _download(pixels).numpy(), depth)
+        if self.output_layout is None or any(part.letterboxed) or part.source.opacity is not None:
+            result: Clip | StoredClip = with_pixels(part.source, download(pixels).numpy(), depth)
+        else:
+            chunks = [rgb_to_yuv420(pixels[frames], self.output_layout) for frames in self._chunks(part)]
+            y, cbcr = (download(torch.cat(planes)).numpy() for planes in zip(*chunks, strict=True))
+            result = StoredClip(y, cbcr, self.output_layout, part.source.pts, part.source.durations)
         return replace(part, pixels=None, rgb=None, stylized=None, strokes=None, result=result)
 
     def _chunks(self, part: Batch) -> list[slice]:
@@ -232,24 +241,6 @@ def _on_own_stream(stage: Callable[[Batch], Batch], device: torch.device) -> Cal
             for tensor in batch.tensors():
                 if tensor.is_cuda:  # or the allocator could reuse its memory while this stream still reads it
                     tensor.record_stream(stream)
-            result = stage(batch)
-            event = torch.cuda.Event(blocking=True)  # type: ignore[no-untyped-call]
-            event.record(stream)
-        return replace(result, ready=event)
+            return replace(stage(batch), ready=record_event(device))
 
     return run
-
-
-def _upload(pixels: Tensor, device: torch.device) -> Tensor:
-    """Copy a tensor to the device; on CUDA without blocking the host."""
-    if device.type == "cuda":
-        return pixels.pin_memory().to(device, non_blocking=True)
-    return pixels if device.type == "cpu" else pixels.to(device)
-
-
-def _download(pixels: Tensor) -> Tensor:
-    """Copy a tensor to the host. On CUDA, the copy is complete only after the stream's next event."""
-    if pixels.is_cuda:
-        host = torch.empty(pixels.shape, dtype=pixels.dtype, pin_memory=True)
-        return host.copy_(pixels, non_blocking=True)
-    return pixels.cpu()

@@ -24,12 +24,15 @@ from torch import Tensor
 from scenivid import ModelCard, Stylizer, StylizeSettings, load_style, open_video
 from scenivid.engine.build import Request, build
 from scenivid.engine.run_settings import RunSettings
-from scenivid.pixels import Clip, to_pixels
+from scenivid.machine.transfers import download, upload
+from scenivid.perception.people_parser import cuda_parser, people_parser
+from scenivid.pixels import Clip, StoredClip, to_pixels
 from scenivid.stages.batches import Batch
 from scenivid.stages.pipeline import Stopwatch
-from scenivid.stages.tensor_backend import TensorBackend, _download, _upload
+from scenivid.stages.tensor_backend import TensorBackend
 from scenivid.styles.stylizer import make_stylizer
 from scenivid.styles.translator.network import Translator
+from scenivid.video.yuv import SDR_LAYOUT
 
 SIZE = (96, 128)
 SETTINGS = StylizeSettings("aozora", flow="none", batch=2, tile="none", ink=0.5, strength=0.9)
@@ -115,11 +118,40 @@ def test_the_resampling_for_devices_is_close_to_that_for_the_cpu(cuda: Simulated
     assert np.abs(difference).mean() < 3  # of 255; a triangle filter blurs this fine texture more than a box
 
 
+def test_the_parser_on_the_device_agrees_with_openvino(cuda: SimulatedCuda) -> None:
+    rgb = pan(1, *SIZE, 2)[0].permute(1, 2, 0).contiguous().numpy()
+    with cuda.use():
+        classes = cuda_parser(cuda.device)(rgb)
+    np.testing.assert_allclose(classes, people_parser()(rgb), rtol=1e-2, atol=1e-6)  # rare classes count too
+
+
+@pytest.mark.parametrize("host_step", [None, "bars", "alpha", "glow", "colour memory"])
+def test_the_device_returns_yuv_unless_the_host_needs_rgb(cuda: SimulatedCuda, host_step: str | None) -> None:
+    (clip,) = _clips(2)
+    if host_step == "bars":
+        clip.array[:, :, :12] = clip.array[:, :, -12:] = 0
+    if host_step == "alpha":
+        clip = replace(clip, opacity=clip.array[:, :1])
+    request = Request(
+        RunSettings.of(replace(SETTINGS, glow=0.5 * (host_step == "glow"))),
+        SIZE,
+        cuda.device,
+        stylizer=Flickering(),
+        output_layout=SDR_LAYOUT,
+        colour_memory=host_step == "colour memory",
+    )
+    with cuda.use():
+        chain = build(request)
+        with chain.running(chain.parts([clip]), Stopwatch()) as results:
+            (part,) = results
+    assert isinstance(part.result, Clip if host_step else StoredClip) and part.result.pts == clip.pts
+
+
 def test_a_download_arrives_with_its_event(cuda: SimulatedCuda) -> None:
     pixels = torch.arange(6, dtype=torch.uint8)
     with cuda.use(stream := Stream()):
-        uploaded = _upload(pixels, cuda.device)
-        downloaded = _download(uploaded + 1)
+        uploaded = upload(pixels, cuda.device)
+        downloaded = download(uploaded + 1)
         assert uploaded.device == cuda.device and not downloaded.is_cuda
         with pytest.raises(DeviceError, match="before its event"):
             downloaded.sum()

@@ -17,10 +17,11 @@ from sky.dataset import WATER, Photo, read_marks
 from sky_segmenter import summary
 
 from scenivid.perception.segmenter import Segmenter, read_weights
+from scenivid.perception.segmenter_tensors import log_probabilities
 from scenivid.perception.sky import WEIGHTS
 from scenivid.similarity.efficientnet import load_efficientnet
 from scenivid.training.recipe import load_recipe
-from scenivid.training.segmenter.network import SegmenterNetwork, log_probabilities
+from scenivid.training.segmenter.network import SegmenterNetwork
 from scenivid.training.segmenter.run import Recipe, run
 
 

@@ -1,4 +1,4 @@
-"""The matte stage. It runs on the host for single frames and for CUDA batches alike."""
+"""The matte stage. It tracks on the host, for single frames and for CUDA batches alike."""
 
 from __future__ import annotations
 
@@ -35,17 +35,18 @@ class EstimateMatte(Stage):
         allow_bf16: bool = False,
         holds: bool = False,
         meters_faces: bool = False,
+        parser: people_parser.Parser | None = None,
     ) -> None:
         """`size` is the frames' height and width, and `pixel_aspect` is as in `Scene`.
 
         With `precise`, the parser runs twice as often, so the matte lags less behind fast limbs.
         `allow_bf16` is as in `Segmenter`. `holds` keeps unsure decisions until the footage changes, and
-        `meters_faces` measures `Matte.face_headroom`.
+        `meters_faces` measures `Matte.face_headroom`. `parser` replaces the one that runs on the CPU.
 
         Raises:
             CheckpointError, DependencyError: the parser can't be loaded.
         """
-        self._parser = people_parser.people_parser(allow_bf16)
+        self._parser = parser or people_parser.people_parser(allow_bf16)
         self._holds = holds
         self._meters_faces = meters_faces
         self._interval = PRECISE_INTERVAL if precise else INTERVAL
@@ -77,9 +78,8 @@ class EstimateMatte(Stage):
             self._state = replace(start(image, observed, self._holds), face_headroom=headroom)
         elif not (handover and handover.flash):
             track = advance(self._state, image, motion)
-            if (
-                handover and handover.content
-            ):  # a dissolve changes too little in each frame for the flow to fail
+            # A dissolve changes too little in each frame for the flow to fail.
+            if handover and handover.content:
                 track = replace(track, stale=np.maximum(track.stale, np.float32(handover.content)))
             if track.needs_observation(self._interval):
                 observed, headroom = self._observe(source)

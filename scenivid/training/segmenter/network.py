@@ -11,7 +11,8 @@ from torch import Tensor, nn
 from torch.nn import functional
 from torch.nn.utils.fusion import fuse_conv_bn_eval
 
-from scenivid.perception.segmenter_network import STAGE_COUNT, blocks, encode, locate, refine
+from scenivid.perception.segmenter_network import STAGE_COUNT, blocks, segment
+from scenivid.perception.segmenter_tensors import TensorOperations
 from scenivid.similarity.efficientnet import EfficientNetLite0
 from scenivid.styles.checkpoint import ModelCard, write_tensors
 
@@ -21,7 +22,7 @@ _INT8_FROM = 20_000
 """Pointwise encoder weights with this many values are stored as int8; that keeps the file below 4 MB."""
 
 
-class EncoderDecoder(nn.Module):
+class EncoderDecoder(nn.Module, TensorOperations):
     """An EfficientNet-Lite0 encoder and named convolutions after it: `SegmenterOperations` in PyTorch.
 
     Args:
@@ -76,37 +77,6 @@ class EncoderDecoder(nn.Module):
         x = functional.conv2d(x, layer.weight, layer.bias, stride, padding, dilation, layer.groups)
         return self.norms[name](x) if name in self.norms else x
 
-    def relu6(self, x: Tensor) -> Tensor:
-        return functional.relu6(x, inplace=True)
-
-    def sigmoid(self, x: Tensor) -> Tensor:
-        return x.sigmoid()
-
-    def first_class(self, logits: Tensor) -> Tensor:
-        # The class's mean colour is a statistic; no gradient flows through it.
-        return log_probabilities(logits.detach())[:, None, :, :, 1].exp()
-
-    def concatenate(self, parts: Sequence[Tensor]) -> Tensor:
-        if len(parts) == 1:
-            return parts[0]
-        return torch.cat([part.permute(0, 2, 3, 1) for part in parts], 3).permute(0, 3, 1, 2)
-
-    def mean(self, x: Tensor) -> Tensor:
-        return x.mean((2, 3), keepdim=True)
-
-    def halve(self, x: Tensor) -> Tensor:
-        return functional.avg_pool2d(x, 2)
-
-    def upsample(self, x: Tensor) -> Tensor:
-        return functional.interpolate(x, scale_factor=2, mode="bilinear")
-
-    def offset(self, x: Tensor, value: float) -> Tensor:
-        return x + value
-
-    def rows(self, x: Tensor) -> Tensor:
-        n, _, h, w = x.shape
-        return torch.linspace(-1, 1, h, device=x.device)[:, None].expand(n, 1, h, w)
-
 
 class SegmenterNetwork(EncoderDecoder):
     """The trainable segmenter: an EfficientNet-Lite0 encoder and a small decoder, in PyTorch.
@@ -121,10 +91,7 @@ class SegmenterNetwork(EncoderDecoder):
         super().__init__(backbone, _decoder_shapes(classes, widths), _NORMALISED)
 
     def forward(self, image: Tensor) -> tuple[Tensor, Tensor, Tensor]:
-        """Map RGB in -1..1 to class logits at strides 2 and 8, and a logit that any foreground is present."""
-        maps, half = encode(self, image), self.halve(image)
-        features, coarse, presence = locate(self, maps, half)
-        return refine(self, features, coarse, maps[0], half), coarse, presence
+        return segment(self, image)
 
     def start_from(self, arrays: Mapping[str, Any]) -> None:
         """Take over exported weights, whose batch normalisation is folded in. Added channels start inert.
@@ -169,10 +136,3 @@ def _decoder_shapes(classes: int, widths: Sequence[int]) -> dict[str, tuple[int,
         "coarse": (c8, classes - 1, 1),
         "presence": (c32, 1, 1),
     }
-
-
-def log_probabilities(logits: Tensor) -> Tensor:
-    """Return log-probabilities of K classes, [N, H, W, K], from logits without class 0, [N, K - 1, H, W]."""
-    # With a plane for each class, the softmax is vectorized over the pixels.
-    planes = functional.pad(logits.contiguous().float(), (0, 0, 0, 0, 1, 0))
-    return planes.log_softmax(1).permute(0, 2, 3, 1)

@@ -18,6 +18,7 @@ from torch.utils.data import default_collate
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.perception.segmenter import read_weights
 from scenivid.perception.segmenter_network import STRIDE
+from scenivid.perception.segmenter_tensors import log_probabilities
 from scenivid.similarity.efficientnet import load_efficientnet
 from scenivid.styles.checkpoint import ModelCard
 from scenivid.training.data.datasets import BatchStream
@@ -27,7 +28,7 @@ from scenivid.training.run.distributed import World, open_world
 from scenivid.training.run.log import grid
 from scenivid.training.run.loop import Progress, train
 from scenivid.training.run.program import Stateful, constant_then_linear
-from scenivid.training.segmenter.network import SegmenterNetwork, log_probabilities
+from scenivid.training.segmenter.network import SegmenterNetwork
 from scenivid.training.segmenter.samples import UNKNOWN, Augmentation, LabelledFolder, SegmentationSamples
 
 _log = logging.getLogger(__name__)

@@ -12,9 +12,10 @@ from subjects.labels import Label
 from scenivid.errors import ConfigError, DataError
 from scenivid.perception import people_parser
 from scenivid.perception.segmenter import Segmenter, read_weights
+from scenivid.perception.segmenter_tensors import log_probabilities
 from scenivid.similarity.efficientnet import load_efficientnet
 from scenivid.training.recipe import RunSettings, load_recipe
-from scenivid.training.segmenter.network import SegmenterNetwork, log_probabilities
+from scenivid.training.segmenter.network import SegmenterNetwork
 from scenivid.training.segmenter.run import Recipe, run, segmentation_loss
 from scenivid.training.segmenter.samples import Augmentation, Camouflage, LabelledFolder, SegmentationSamples
 
