@@ -21,13 +21,8 @@ demo: $(BASE)
 check: lint
 	$(MAKE) --no-print-directory --jobs=2 type quick
 
-# Python keeps what it compiles, also where the environment forbids it: the tests start it hundreds of times.
-TEST_TARGETS := quick test test-slow test-all references
-$(TEST_TARGETS): export PYTHONDONTWRITEBYTECODE =
-$(TEST_TARGETS): export OMP_NUM_THREADS = 1
-# The runner loads torch before conftest.py can set this.
-$(TEST_TARGETS): export OMP_WAIT_POLICY = PASSIVE
-RUN_TESTS = $(BIN)/python tests/parts.py $(TESTS) $(if $(STRICT_SKIPS),--strict-skips)
+# Python keeps what it compiles, also where the environment forbids it.
+RUN_TESTS = PYTHONDONTWRITEBYTECODE= $(BIN)/pytest $(TESTS)
 
 quick: $(READY)
 	$(RUN_TESTS) --tier quick
@@ -39,7 +34,7 @@ test-slow: $(READY)
 	$(RUN_TESTS) --tier slow
 
 test-all: $(READY)
-	$(RUN_TESTS)
+	$(RUN_TESTS) --tier end-to-end --tier quick --tier torch --tier slow
 
 # Renders the reference videos again, after an intended change of the picture.
 references: $(READY)
@@ -87,7 +82,9 @@ $(BASE): pyproject.toml constraints.txt
 # TORCH_INDEX selects another build of PyTorch. That for CPUs, https://download.pytorch.org/whl/cpu, saves 4 GB.
 $(READY): $(BASE)
 ifdef TORCH_INDEX
-	-$(PIP) --no-compile --retries 1 --index-url $(TORCH_INDEX) torch torchvision
+	curl --fail --silent --location --max-time 5 --output /dev/null $(TORCH_INDEX)/torch/ \
+	  && $(PIP) --no-compile --index-url $(TORCH_INDEX) torch torchvision \
+	  || echo "PyTorch can't be installed from $(TORCH_INDEX), so pip's own index is used"
 endif
 	$(INSTALL) ".[$(EXTRAS)]" --no-compile
 	touch $(READY)

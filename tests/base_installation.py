@@ -29,7 +29,7 @@ def create_base_installation(folder):
     (folder / "bin" / "scenivid").chmod(0o755)
     return os.environ | {
         "PATH": f"{folder / 'bin'}:{os.environ['PATH']}",
-        "PYTHONPATH": str(ROOT),
+        "PYTHONPATH": f"{ROOT}:{ROOT / 'tests'}",
         "HOME": str(folder),
         "SCENIVID_HOME": str(folder / "home"),
         "TORCH_HOME": str(folder / "torch"),

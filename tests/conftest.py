@@ -9,21 +9,28 @@ import re
 import signal
 import sys
 from collections.abc import Callable, Iterator
+from contextlib import nullcontext
 from dataclasses import replace
 from importlib import import_module
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
 os.environ.setdefault("OMP_WAIT_POLICY", "PASSIVE")  # as the command line does; read when torch loads
+os.environ.setdefault("OMP_NUM_THREADS", "1")  # each core has a worker
+os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # the tests start Python hundreds of times
 
-from durations import KERNELS
+import cv2
+from shared_networks import share_networks
 from small_runs import make_clip, random_style
+from tiers import names_tests, selected_tiers
+from warm_up import KERNELS, warm_up
 
 from scenivid.machine import cores
 from scenivid.machine.lazy import torch
 
-pytest_plugins = ["tiers"]
+pytest_plugins = ["tiers", "skips", "workers"]
 os.environ.setdefault("NUMBA_CACHE_DIR", str(KERNELS))
 
 # Ignored in the background and under nohup, but tested all the same.
@@ -37,7 +44,11 @@ SHARED = Path(os.environ.get("SCENIVID_TEST_DATA", Path(__file__).resolve().pare
 
 def pytest_configure(config: pytest.Config) -> None:
     gc.set_threshold(10_000)  # as the command line does
-    if config.option.tier != "quick":
+    if selected_tiers(config) == {"quick"} or config.option.help:
+        return
+    if not (names_tests(config) or hasattr(config, "workerinput") or config.option.collectonly):
+        warm_up()
+    if not config.getoption("numprocesses", None):
         import_module("torch")  # so that `_isolate` seeds it for the first test too
 
 
@@ -59,7 +70,7 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """Parametrize the `device` fixture, unless a test lists its own. With `--quick`, torch can't be asked."""
     explicit = [mark.args[0] for mark in metafunc.definition.iter_markers("parametrize")]
     if "device" in metafunc.fixturenames and "device" not in re.findall(r"\w+", str(explicit)):
-        is_quick = metafunc.config.option.tier == "quick"
+        is_quick = selected_tiers(metafunc.config) == {"quick"}
         metafunc.parametrize("device", ["cpu"] if is_quick else devices(), indirect=True)
 
 
@@ -125,9 +136,32 @@ def shared() -> Callable[[str], Path]:
 @pytest.fixture(scope="session", autouse=True)
 def _reuse_memory() -> Iterator[None]:
     """Keep the engine's allocator settings between runs. Otherwise every array is mapped and zeroed anew."""
-    with pytest.MonkeyPatch.context() as patch, cores.frame_memory():
-        patch.setattr(cores, "_DEFAULT_MEMORY", cores._FRAME_MEMORY)
+    with patch.object(cores, "_DEFAULT_MEMORY", cores._FRAME_MEMORY), cores.frame_memory():
         yield
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _share_networks(request: pytest.FixtureRequest) -> Iterator[None]:
+    """The tests of the models themselves compile their own networks."""
+    with nullcontext() if request.path.parent.name in ("styles", "perception") else share_networks():
+        yield
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _restore_process() -> Iterator[None]:
+    """Commands and scripts change settings of their process, which must not reach a worker's next file."""
+    threads = cv2.getNumThreads()
+    on_terminate = signal.getsignal(signal.SIGTERM)
+    environment = dict(os.environ)
+    yield
+    for name in os.environ.keys() - environment:
+        del os.environ[name]
+    os.environ.update(environment)
+    cv2.setNumThreads(threads)
+    signal.signal(signal.SIGTERM, on_terminate)
+    logging.getLogger("scenivid").setLevel(logging.NOTSET)
+    if accelerate := sys.modules.get("accelerate.state"):
+        accelerate.AcceleratorState._reset_state(True)  # there is no public way
 
 
 @pytest.fixture(autouse=True)

@@ -1,11 +1,12 @@
-"""The pytest plugin that selects one tier of the tests. Each test is in exactly one.
+"""The pytest plugin that selects tiers of the tests. Each test is in exactly one.
 
 end-to-end   tests/end_to_end, whatever it costs
 slow         marked `slow`, or listed in slow_tests.txt
 torch        marked `torch`, or in a file that imports torch at its top
 quick        all others; `import torch` fails in them, as in the base installation
 
-The runner imports this module before pytest can rewrite its assertions, hence PYTEST_DONT_REWRITE.
+Without `--tier`, the slow tier runs only if a path, `-k` or `-m` names the tests.
+conftest.py imports this module before pytest can rewrite its assertions, hence PYTEST_DONT_REWRITE.
 """
 
 from __future__ import annotations
@@ -26,19 +27,39 @@ _TORCH_FILE = re.compile(r"^((import|from) torch|pytestmark = .*mark\.torch)", r
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--tier", choices=TIERS, help="run only the tests of this tier")
-    parser.addoption("--quick", action="store_const", const="quick", dest="tier", help="--tier quick")
+    parser.addoption("--tier", action="append", default=[], choices=TIERS, help="run this tier; repeatable")
+    parser.addoption(
+        "--quick", action="append_const", const="quick", dest="tier", default=[], help="--tier quick"
+    )
+
+
+def names_tests(config: pytest.Config) -> bool:
+    """Whether the command line selects tests by a path, a keyword or a mark."""
+    return bool(config.option.file_or_dir or config.option.keyword or config.option.markexpr)
+
+
+def selected_tiers(config: pytest.Config) -> set[str]:
+    """The tiers that this process runs."""
+    default = TIERS if names_tests(config) else set(TIERS) - {"slow"}
+    return set(getattr(config, "workerinput", {}).get("tiers") or config.option.tier or default)
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    if config.option.tier == "quick":
+    if selected_tiers(config) == {"quick"}:
         assert "torch" not in sys.modules, "a conftest.py or a plugin has imported torch"
         sys.meta_path.insert(0, _TorchBlocker())
 
 
+def pytest_collection(session: pytest.Session) -> None:
+    """Drop the named files of other tiers, for which pytest doesn't ask `pytest_ignore_collect`."""
+    config = session.config
+    files = {name: Path(name.partition("::")[0]).resolve() for name in config.args}
+    config.args[:] = [name for name, file in files.items() if not pytest_ignore_collect(file, config)]
+
+
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    tier = config.option.tier
-    if tier and collection_path.match("test_*.py") and tier not in possible_tiers(collection_path):
+    is_test = collection_path.match("test_*.py") and collection_path.is_file()
+    if is_test and not selected_tiers(config) & possible_tiers(collection_path):
         return True
     return None
 
@@ -50,9 +71,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             item.add_marker(pytest.mark.slow)
         if _tier_of(item) not in possible_tiers(item.path):
             raise pytest.UsageError(f"no tier would run {item.nodeid}: write its marks in its own file")
-    if tier := config.option.tier:
-        config.hook.pytest_deselected(items=[item for item in items if _tier_of(item) != tier])
-        items[:] = [item for item in items if _tier_of(item) == tier]
+    tiers = selected_tiers(config)
+    config.hook.pytest_deselected(items=[item for item in items if _tier_of(item) not in tiers])
+    items[:] = [item for item in items if _tier_of(item) in tiers]
 
 
 @cache

@@ -58,6 +58,10 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.12"
+          cache: pip
+          cache-dependency-path: |
+            pyproject.toml
+            constraints.txt
       - run: make test-all TESTS="tests/imaging tests/stages"
         env:
           NUMBA_BOUNDSCHECK: "1"
@@ -83,6 +87,16 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.12"
+          cache: pip
+          cache-dependency-path: |
+            pyproject.toml
+            constraints.txt
+      # An entry's name covers its code and the processor, so those of other commits do no harm.
+      - uses: actions/cache@v4
+        with:
+          path: build/kernels
+          key: kernels-${{ strategy.job-index }}-${{ github.sha }}
+          restore-keys: kernels-${{ strategy.job-index }}-
       - run: .ci/fetch-clips build/data
       - run: make demo # which fetches the face models and compiles the kernels
         env:
@@ -97,6 +111,10 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version: "3.12"
+          cache: pip
+          cache-dependency-path: |
+            pyproject.toml
+            constraints.txt
       - run: make test-all EXTRAS=train,dev,cluster,pairs TESTS="tests/cluster tests/training/pairs"
         env:
           SCENIVID_NEVER_SKIP: could not import

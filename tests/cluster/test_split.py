@@ -183,9 +183,8 @@ class Death(BaseException):
 
 
 @pytest.mark.slow
-def test_two_processes_of_which_one_is_killed_give_the_same_bytes(
-    video: Path, settings: StylizeSettings
-) -> None:
+def test_two_processes_of_which_one_is_killed_give_the_same_bytes(video: Path) -> None:
+    settings = StylizeSettings("aozora", device="cpu")  # no process has to import torch
     # The processes write segments of the usual length, so the single run must too.
     video = make_video(video.with_name("long.mp4"), times=5)
     whole, parts = video.with_name("whole.mp4"), video.with_name("parts.mp4")

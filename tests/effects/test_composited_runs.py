@@ -137,16 +137,19 @@ def _assert_resume_and_workers_agree(pans, tmp_path, settings):
     return notes
 
 
+def _by_backend(pans, settings, device, tensors):
+    if tensors:  # as on a GPU; converting the module to OpenVINO would take seconds
+        settings = replace(settings, engine="torch")
+    chain = build(Request(RunSettings.of(settings), (96, 160), device, tensors=tensors))
+    with (
+        open_video(pans) as reader,
+        chain.running(chain.parts(reader.clips(chain.batch)), Stopwatch()) as parts,
+    ):
+        return np.concatenate([part.result.array for part in parts]).astype(int)
+
+
 def _by_planes_and_tensors(pans, settings, device):
-    results = []
-    for tensors in (False, True):
-        chain = build(Request(RunSettings.of(settings), (96, 160), device, tensors=tensors))
-        with (
-            open_video(pans) as reader,
-            chain.running(chain.parts(reader.clips(chain.batch)), Stopwatch()) as parts,
-        ):
-            results.append(np.concatenate([part.result.array for part in parts]).astype(int))
-    return results
+    return [_by_backend(pans, settings, device, tensors) for tensors in (False, True)]
 
 
 def test_the_tensor_pipeline_composites_like_the_planes(pans, segmenter, device):

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 import torch
 from small_runs import read
-from test_composited_runs import _assert_resume_and_workers_agree, _by_planes_and_tensors
+from test_composited_runs import _assert_resume_and_workers_agree, _by_backend
 from test_people_runs import pan  # noqa: F401
 
 from scenivid.effects.light import Glow
@@ -50,11 +50,11 @@ def test_any_number_of_threads_gives_the_same_bytes(pan, tmp_path, segmenter, co
     settings = StylizeSettings(str(style), faces="anime", sky="dusk", only="people", codec="ffv1", batch=5)
     stylize(pan, tmp_path / "serial.mkv", replace(settings, serial=True))
     cores(1)
-    batched = _by_planes_and_tensors(pan, settings, "cpu")[1]
+    batched = _by_backend(pan, settings, "cpu", tensors=True)
     cores(5)
     _assert_resume_and_workers_agree(pan, tmp_path, settings)
     assert torch.equal(read(tmp_path / "serial.mkv")[0], read(tmp_path / "whole.mkv")[0])
-    assert np.array_equal(_by_planes_and_tensors(pan, settings, "cpu")[1], batched)
+    assert np.array_equal(_by_backend(pan, settings, "cpu", tensors=True), batched)
 
 
 def test_an_error_in_one_frame_ends_the_run(pan, tmp_path, cores, monkeypatch):  # noqa: F811

@@ -38,6 +38,7 @@ def run_in_base(base_environment):
             return json.loads(process.stdout.readline())
 
         yield run
+        process.terminate()  # a process that a later test has forked may keep its stdin open
 
 
 @pytest.fixture(scope="session")

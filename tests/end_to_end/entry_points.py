@@ -15,6 +15,7 @@ from unittest.mock import patch
 
 import numpy as np
 from PIL import Image
+from shared_networks import share_networks
 
 import scenivid
 from scenivid.cli import main
@@ -153,6 +154,7 @@ ENTRY_POINTS = {
 
 if __name__ == "__main__":
     assert find_spec("torch") is None
-    for line in sys.stdin:
-        sys.stdout.write(json.dumps(run(*json.loads(line))) + "\n")
-        sys.stdout.flush()
+    with share_networks():
+        for line in sys.stdin:
+            sys.stdout.write(json.dumps(run(*json.loads(line))) + "\n")
+            sys.stdout.flush()

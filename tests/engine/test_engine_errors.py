@@ -87,7 +87,8 @@ def test_a_missing_input_is_named(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ["gpu", "cuda:99", "mps"])
-def test_a_device_that_isnt_there_is_a_clear_error(name: str) -> None:
+def test_a_device_that_isnt_there_is_a_clear_error(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("torch.backends.mps.is_available", lambda: False)
     with pytest.raises(ConfigError, match="device"):
         resolve_device(name)
 

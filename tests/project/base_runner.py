@@ -18,6 +18,8 @@ from dataclasses import replace
 from pathlib import Path
 from unittest.mock import patch
 
+from shared_networks import share_networks
+
 from scenivid.cli import main
 from scenivid.ui.server import ServerSettings, serve
 
@@ -55,6 +57,7 @@ def list_files() -> set[tuple[str, int]]:
 if __name__ == "__main__":
     results = []
     with (
+        share_networks(),
         patch("scenivid.ui.server.serve", serve_locally),
         patch("scenivid.bench.measure.SIZES", ((64, 96),)),
         patch("scenivid.bench.baselines._MATRIX_SIDE", 64),

@@ -53,7 +53,8 @@ def list_interface(client):
 
 def unpack(archive, folder):
     with tarfile.open(archive) as file:
-        file.extractall(folder, filter="data")
+        file.extraction_filter = getattr(tarfile, "data_filter", None)  # new in Python 3.11.4
+        file.extractall(folder)
     _replace_in_records(folder, "HERE", str(folder))
     _fix_times(folder)
 

@@ -77,6 +77,7 @@ def test_the_licence_table_is_what_styles_info_says() -> None:
 
 
 @pytest.mark.torch
+@pytest.mark.usefixtures("fixed_memory_estimate")
 def test_the_python_example_of_training_plans_its_stages(tmp_path, monkeypatch, caplog) -> None:
     """A dry run suffices, because test_readme.py trains the same preset."""
     from scenivid.training.chain import run as chain

@@ -9,13 +9,11 @@ import subprocess
 import sys
 from collections import Counter
 from pathlib import Path
-from unittest.mock import Mock
 
 import pytest
 from durations import ALWAYS_QUICK, Record, select_slow
-from parts import TESTS, Part, run_without_fork, split
 
-needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
+TESTS = Path(__file__).resolve().parents[1]
 MIXED = """
 import pytest
 
@@ -42,82 +40,72 @@ def test_second(costly): pass
 
 
 def _run_suite(root: Path, files: dict[str, str], *arguments: str) -> tuple[int, str]:
-    """Run a copy of the runner on `files`, and return its exit status and its last line."""
+    """Run pytest with a copy of the plugins on `files`, and return its exit status and its output."""
     support = {
-        "../pytest.ini": "[pytest]\nmarkers =\n slow\n torch",
-        "conftest.py": "pytest_plugins = ['tiers']",
+        "../pytest.ini": "[pytest]\naddopts = -q -p xdist.plugin -n auto --maxprocesses 2\n"
+        "markers =\n slow\n torch",
+        "conftest.py": "pytest_plugins = ['tiers', 'skips', 'workers']",
         "torch.py": "",
         "slow_tests.txt": "tests/a/test_a.py::test_listed\ntests/test_gone.py::test_gone",
     }
     for name, text in (support | files).items():
         (root / "tests" / name).parent.mkdir(parents=True, exist_ok=True)
         (root / "tests" / name).write_text(text)
-    for name in "parts.py", "tiers.py", "durations.py", "skips.py":
+    for name in "workers.py", "scheduler.py", "tiers.py", "durations.py", "skips.py":
         shutil.copy(TESTS / name, root / "tests")
-    command = [sys.executable, "tests/parts.py", "tests", *arguments]
+    command = [sys.executable, "-m", "pytest", *arguments]
     environment = os.environ | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     done = subprocess.run(command, cwd=root, env=environment, capture_output=True, text=True)
-    assert not done.stderr
-    return done.returncode, done.stdout.splitlines()[-1]
+    return done.returncode, done.stdout + done.stderr
 
 
-@needs_fork
+@pytest.mark.slow
 @pytest.mark.parametrize(
-    ("options", "total"),
+    ("arguments", "total", "has_workers"),
     [
-        ([], "4 passed, 2 failed"),
-        (["--tier=quick"], "1 passed, 2 failed"),
-        (["--tier=torch"], "2 passed, 0 failed"),
-        (["--tier=slow"], "1 passed, 0 failed"),
+        ("", "2 failed, 3 passed", True),
+        ("--tier=slow", "1 passed", True),
+        ("--tier=quick --tier=torch tests/b/test_b.py::test_tensor", "1 passed", True),
+        ("--quick tests/a/test_a.py tests/b/test_b.py", "2 failed, 1 passed", False),
+        ("tests/a/test_a.py", "1 failed, 4 passed", False),
     ],
 )
-def test_each_test_runs_in_one_tier_and_an_accidental_import_fails(
-    tmp_path: Path, options: list[str], total: str
-):
+def test_each_test_runs_in_one_tier_and_an_accidental_import_fails(tmp_path, arguments, total, has_workers):
     files = {"a/test_a.py": MIXED, "b/test_b.py": "import torch\ndef test_tensor(): pass"}
-    status, line = _run_suite(tmp_path, files, *options)
-    assert status == ("0 failed" not in total) and line.startswith(f"Total: {total}")
+    status, output = _run_suite(tmp_path, files, *arguments.split())
+    assert status == ("failed" in total) and output.splitlines()[-1].startswith(total), output
+    assert (tmp_path / "build" / "durations.json").exists() == has_workers
 
 
-@needs_fork
-@pytest.mark.parametrize(("reason", "status"), [("needs a CUDA device", 0), ("no browser here", 1)])
-def test_ci_fails_on_an_unexpected_skip(tmp_path, reason, status):
-    text = f"import pytest\ndef test_right(): pass\ndef test_skipped(): pytest.skip({reason!r})"
-    assert _run_suite(tmp_path, {"b/test_b.py": text}, "--strict-skips")[0] == status
-
-
-@pytest.mark.parametrize(("codes", "status"), [((0, 5), 0), ((0, 1), 1), ((5, 5), 1)])
-def test_without_fork_pytest_runs_each_part(monkeypatch, codes, status):
-    monkeypatch.setattr(subprocess, "call", call := Mock(side_effect=codes))
-    assert run_without_fork({Part("quick", "a"): ["a.py"], Part("slow", "a"): ["a.py"]}) == status
-    assert call.call_args.args[0][1:] == ["-m", "pytest", "--tier=slow", "a.py"]
-
-
-@needs_fork
+@pytest.mark.slow
 @pytest.mark.parametrize(
-    ("text", "problem"),
+    ("text", "status", "message"),
     [
-        ("import os\ndef test_crash(): os.kill(os.getpid(), 9)", "a (quick), exit status -9"),
-        ("import misspelled", "a (quick), exit status 2"),
-        ("import torch", "no test ran"),
+        ("def test_skip(): pytest.skip('needs a CUDA device')", 0, "1 passed, 1 skipped"),
+        ("def test_skip(): pytest.skip('no browser here')", 1, "UNEXPECTED SKIP"),
+        ("pytest.importorskip('misspelled')", 1, "UNEXPECTED SKIP"),
+        ("import misspelled", 1, "1 passed, 1 error"),
+        ("def test_crash(): os._exit(9)\ndef test_next(): import torch", 1, "2 failed, 1 passed"),
+        ("os._exit(9)", 1, "maximum crashed workers"),
     ],
 )
-def test_a_run_without_results_fails(tmp_path: Path, text: str, problem: str):
-    status, line = _run_suite(tmp_path, {"a/test_a.py": text}, "--tier=quick")
-    assert status == 1 and line.endswith(problem)
+def test_an_unexpected_skip_an_error_or_a_crash_fails_the_run(tmp_path, text, status, message):
+    files = {"b/test_b.py": f"import os, pytest\n{text}", "c/test_c.py": "def test_right(): pass"}
+    found, output = _run_suite(tmp_path, files, "--strict-skips", "--max-worker-restart=1", "-v")
+    assert found == status and message in output, output
 
 
-@needs_fork
+@pytest.mark.slow
+def test_a_run_without_tests_fails(tmp_path):
+    status, _ = _run_suite(tmp_path, {"a/test_a.py": "import torch"}, "--quick")
+    assert status == pytest.ExitCode.NO_TESTS_COLLECTED
+
+
+@pytest.mark.skipif(os.name == "nt", reason="Windows reports no times of child processes")
 def test_the_users_of_a_fixture_share_the_time_of_its_child_process(tmp_path: Path):
     status, _ = _run_suite(tmp_path, {"a/test_a.py": COSTLY_FIXTURE})
-    records = json.loads((tmp_path / "build" / "tests" / "quick" / "a.json").read_text())
+    records = json.loads((tmp_path / "build" / "durations.json").read_text())
     assert status == 0 and [record["seconds"] for record in records] == pytest.approx([0.3] * 2, abs=0.1)
-
-
-def test_every_file_is_in_a_part_and_in_no_tier_twice():
-    files = Counter((part.tier, Path(file)) for part, tests in split([TESTS]).items() for file in tests)
-    assert set(files.values()) == {1}
-    assert {file for _, file in files} == set(TESTS.rglob("test_*.py"))
 
 
 def test_file_names_are_unique():

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from functools import cache
 
+import numpy as np
 import torch
 from torch import Tensor
 from torch.utils._pytree import tree_map_only
@@ -21,6 +22,15 @@ class _Layout:
 
     def allocate(self, device="cpu"):
         return torch.empty_strided(self.shape, self.stride, dtype=self.dtype, device=device)
+
+    def sample(self):
+        """A single element, which is promoted to the same types."""
+        return torch.ones([1] * len(self.shape), dtype=self.dtype)
+
+    @property
+    def is_row_major(self):
+        strides = [stride for side, stride in zip(self.shape, self.stride, strict=True) if side > 1]
+        return strides == sorted(strides, reverse=True)
 
 
 def run_with_data(func, args, kwargs):
@@ -52,8 +62,27 @@ def _describe(value):
 @cache
 def _infer(func, args, keywords):
     """The layouts of an operation's results; None if it returns views, which cost nothing to compute."""
+    if not keywords and (layout := _infer_directly(func, args)):
+        return layout
     args, keywords = tree_map_only(_Layout, lambda layout: layout.allocate("meta"), (args, keywords))
     result = func(*args, **dict(keywords))
     known = set(map(buffer_of, tensors_in((args, keywords))))
     is_view = known.issuperset(map(buffer_of, tensors_in([result])))
     return None if is_view else tree_map_only(Tensor, _describe, result)
+
+
+def _infer_directly(func, args):
+    """The layout for frequent operations, whose `meta` kernels are slow Python; None for all others."""
+    inputs = [one for one in args if isinstance(one, _Layout)]
+    if func in (torch.ops.aten.grid_sampler.default, torch.ops.aten.grid_sampler_2d.default):
+        image, grid = inputs
+        shape = *image.shape[:2], *grid.shape[1:-1]
+        return _describe(torch.empty(shape, dtype=image.dtype, device="meta"))
+    if torch.Tag.pointwise not in func.tags or not all(one.is_row_major for one in inputs):
+        return None
+    samples = [one.sample() if isinstance(one, _Layout) else one for one in args]
+    result = func(*samples)
+    if not isinstance(result, Tensor) or any(result is one for one in samples):
+        return None
+    shape = np.broadcast_shapes(*(one.shape for one in inputs))
+    return _describe(torch.empty(shape, dtype=result.dtype, device="meta"))

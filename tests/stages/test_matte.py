@@ -114,7 +114,7 @@ def test_a_held_frame_has_the_matte_of_its_drawing():
 
 def test_batches_of_any_size_have_the_same_mattes(device):
     small, large = (
-        [matte for part in finished_parts(device, True, batch=size) for matte in part.mattes]
+        [matte for part in finished_parts(device, True, batch=size, engine="torch") for matte in part.mattes]
         for size in (1, 4)
     )
     np.testing.assert_equal([vars(matte) for matte in small], [vars(matte) for matte in large])

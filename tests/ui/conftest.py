@@ -61,9 +61,9 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
         yield server
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def quick(tmp_path_factory: pytest.TempPathFactory) -> Iterator[QuickServer]:
-    """One for all pages: it keeps users apart, and each page is a user."""
+    """Each page is a user of it. It ends with its module, since other tests count this process's threads."""
     with quick_server(tmp_path_factory.mktemp("quick"), multi_user=True) as server:
         yield server
 

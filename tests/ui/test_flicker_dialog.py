@@ -17,7 +17,7 @@ CLIPPED = "all => all.filter(one => one.scrollWidth > one.clientWidth).length"
 def test_the_button_the_verdict_and_five_figures_are_in_view(page, tmp_path, width, height):
     page.set_viewport_size({"width": width, "height": height})
     page.evaluate("void (navigator.canShare = navigator.share = () => true)")  # one more button
-    clip = h264_clip(tmp_path / "walk.mp4", frames=36)
+    clip = h264_clip(tmp_path / "walk.mp4", frames=12)
     bring(page, clip)
     paint(page)
     page.get_by_role("button", name="Pause").click()

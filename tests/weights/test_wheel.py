@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import gc
 import hashlib
 import os
 import re
@@ -49,6 +50,13 @@ def wheel(tmp_path, monkeypatch):
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
     digest = hashlib.sha256(CONTENT).hexdigest()
     return Wheel("some", "some-weights==1.0", {"some_weights/model.bin": digest}, "CC0", "a test")
+
+
+@pytest.fixture
+def refused_tunnel():
+    """Python 3.11.2 leaves its socket open, and the warning about that must not fail a later test."""
+    yield
+    gc.collect()
 
 
 def test_its_files_are_taken_out(wheel, monkeypatch):
@@ -167,6 +175,8 @@ def test_a_wrong_password_is_reported_but_not_shown(indexed, host, monkeypatch):
 
 
 @pytest.mark.parametrize("variable", ["https_proxy", "PIP_PROXY"])
+@pytest.mark.usefixtures("refused_tunnel")
+@pytest.mark.filterwarnings("ignore:unclosed <socket:ResourceWarning")
 def test_a_proxy_that_wants_a_password_is_named_as_the_cause(variable, indexed, host, monkeypatch):
     monkeypatch.setenv(variable, f"http://{host}")
     monkeypatch.setenv("PIP_INDEX_URL", f"https://{host}/simple")
@@ -175,6 +185,8 @@ def test_a_proxy_that_wants_a_password_is_named_as_the_cause(variable, indexed, 
         fetch_wheel(indexed)
 
 
+@pytest.mark.usefixtures("refused_tunnel")
+@pytest.mark.filterwarnings("ignore:unclosed <socket:ResourceWarning")
 def test_the_proxy_is_also_named_for_weights_outside_a_wheel(host, monkeypatch):
     monkeypatch.setenv("https_proxy", f"http://{host}")
     with pytest.raises(CheckpointError, match="HTTP 407"):
