@@ -170,7 +170,8 @@ class _Planner:
             self.reported["key_frames"] = schedule.interval
         if self.settings.twos:
             self.reported["twos"] = schedule.kind == "twos"
-            self.notes += [] if schedule.kind == "twos" else [_NO_TWOS]
+            if schedule.kind != "twos":
+                self.notes.append(_NO_TWOS)
         if self.settings.interpolate not in ("auto", 1) and (
             self.device.tensors or not can_skip(self.settings)
         ):
@@ -204,7 +205,8 @@ class _Planner:
         ink, effects = _scale_with_strength(settings, model)
         plan = replace(plan, ink=ink, effects=effects, blend=min(settings.strength / model.strength, 1.0))
         if not model.card.flats:
-            self.notes += [_NO_DRAWING] if settings.line_width != 1 or settings.layers == "on" else []
+            if settings.line_width != 1 or settings.layers == "on":
+                self.notes.append(_NO_DRAWING)
             return plan
         small = plan.format.inference_size
         amount = model.card.flats * model.strength

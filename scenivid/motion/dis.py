@@ -103,7 +103,8 @@ def _hold_still(flow: Field, first: Grey, second: Grey) -> Field:
     now, before = (gaussian_blur(one.astype(np.float32), _GRAIN_SIGMA) for one in (first, second))
     warped = displace(before, flow)
     still, moved = (box_blur(np.square(now - one), _GAIN_WINDOW) + _ROUNDING for one in (before, warped))
-    return np.asarray(flow * ramps(still / np.minimum(moved, _MOST_GRAIN), *_REAL_GAIN)[..., None])
+    share = ramps(still / np.minimum(moved, _MOST_GRAIN), *_REAL_GAIN)
+    return np.asarray(flow * cv2.merge([share, share]))  # broadcasting over so short an axis is slow
 
 
 def _create(effort: Effort) -> Any:

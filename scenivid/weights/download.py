@@ -215,7 +215,7 @@ def retrieve(
     """Download `url` to `path` atomically, checking its length and its checksum.
 
     `torch.hub.download_url_to_file` has no timeout and accepts a truncated file if there is no checksum, and
-    `huggingface_hub` isn't part of the base installation. `pooch` can't check a prefix of a checksum, which
+    `huggingface_hub` isn't part of the base installation. Pooch can't check a prefix of a checksum, which
     is all that torchvision publishes.
 
     Args:

@@ -24,6 +24,7 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
+from scenivid.imaging.filters import sharpen
 from scenivid.imaging.ink import DEFAULT_INK, TINT, compose
 from scenivid.imaging.oklab import smooth_step
 from scenivid.imaging.tensors import enlarge, mean3, range3
@@ -104,7 +105,7 @@ def _sharpen(image: Tensor, radius: int) -> Tensor:
     low, high = image, image
     for _ in range(radius):
         low, high = range3(low)[0], range3(high)[1]
-    return torch.minimum(torch.maximum(image + CRISP * (image - 0.5 * (low + high)), low), high)
+    return torch.minimum(torch.maximum(sharpen(image, low, high, CRISP), low), high)
 
 
 def _mean(image: Tensor) -> Tensor:
