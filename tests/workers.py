@@ -37,6 +37,20 @@ def pytest_configure(config):
         config.pluginmanager.register(_Controller(config))
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_report_to_serializable():
+    """A worker dies if it has to send text that isn't UTF-8, such as an undecodable file name in a log."""
+    return _escape_surrogates((yield))
+
+
+def _escape_surrogates(value):
+    if isinstance(value, str):
+        return value.encode(errors="backslashreplace").decode()
+    if isinstance(value, dict):
+        return {key: _escape_surrogates(item) for key, item in value.items()}
+    return type(value)(map(_escape_surrogates, value)) if type(value) in (list, tuple) else value
+
+
 class _Controller:
     """Gives each worker its tiers, and gathers their durations."""
 

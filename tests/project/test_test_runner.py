@@ -84,6 +84,7 @@ def test_each_test_runs_in_one_tier_and_an_accidental_import_fails(tmp_path, arg
         ("def test_skip(): pytest.skip('needs a CUDA device')", 0, "1 passed, 1 skipped"),
         ("def test_skip(): pytest.skip('no browser here')", 1, "UNEXPECTED SKIP"),
         ("pytest.importorskip('misspelled')", 1, "UNEXPECTED SKIP"),
+        ("def test_name(): raise OSError(chr(0xDCE9))", 1, "1 failed, 1 passed"),
         ("import misspelled", 1, "1 passed, 1 error"),
         ("def test_crash(): os._exit(9)\ndef test_next(): import torch", 1, "2 failed, 1 passed"),
         ("os._exit(9)", 1, "maximum crashed workers"),
