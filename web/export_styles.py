@@ -112,8 +112,11 @@ def trace_style(style: str, path: Path) -> tuple[ModelCard, int, PyramidParams |
         def forward(self, x: Tensor) -> Tensor:
             return super().forward(x)[:, :4].clamp(0, 1)
 
-    if keys := unexported_keys(style):
+    omitted = card_of(style).drawing_options  # they belong to the model, so the user can't remove them
+    if keys := [key for key in unexported_keys(style) if key not in omitted]:
         sys.exit(f"the browser app can't run {style}: remove {', '.join(keys)} from its style file")
+    if omitted:
+        sys.stderr.write(f"note: the browser app runs {style} without {', '.join(omitted)}\n")
     network, card = load_graded(style)
     params = network.params if isinstance(network, Pyramid) else None
     with tempfile.TemporaryDirectory() as scratch:
