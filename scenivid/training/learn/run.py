@@ -343,7 +343,7 @@ def _fit_drawn_style(
 ) -> Path:
     """Draw photographs while more than `reserve_s` seconds are left; fit a style, and install it."""
     total, drawings = 60 * settings.minutes, list[Array]()
-    for _, drawing in drawn.draw_photos(run.path / PHOTOS):
+    for drawing in drawn.draw_photos(run.path / PHOTOS):
         if drawings and run.spent() > total - reserve_s:
             _log.warning("there was time for only %d of the photographs; raise --minutes", len(drawings))
             break

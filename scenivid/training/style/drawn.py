@@ -20,7 +20,7 @@ from scenivid.styles.zoo import find
 from scenivid.training.data.images import read_each, scan
 from scenivid.training.style.examples import estimate_ink, read_downscaled
 from scenivid.training.style.filters import Array
-from scenivid.training.style.grading import drawing_grade
+from scenivid.training.style.grading import drawing_grade, teacher_grade
 from scenivid.training.style.stills import style_function
 from scenivid.training.style.strokes import measure_strokes
 
@@ -42,8 +42,8 @@ def base_file() -> str:
     return str(built_in()[BASE])
 
 
-def draw_photos(folder: Path, count: int = MAX_PHOTOS) -> Iterator[tuple[Array, Array]]:
-    """Yield up to `count` evenly spaced photographs of a folder, each with its drawing.
+def draw_photos(folder: Path, count: int = MAX_PHOTOS) -> Iterator[Array]:
+    """Yield the drawings of up to `count` evenly spaced photographs of a folder.
 
     Raises:
         DataError: none can be decoded.
@@ -51,7 +51,7 @@ def draw_photos(folder: Path, count: int = MAX_PHOTOS) -> Iterator[tuple[Array, 
     entries, draw = scan(folder), style_function(base_file())
     chosen = entries[:: -(-len(entries) // count)]
     for photo in read_each(chosen, lambda entry: read_downscaled(entry, _SIDE)):
-        yield photo, draw(torch.from_numpy(photo)[None])[0].numpy()
+        yield draw(torch.from_numpy(photo)[None])[0].numpy()
 
 
 def write_drawn_style(
@@ -63,6 +63,7 @@ def write_drawn_style(
     lines: Sequence[Array] | None,
     skin: float,
     seed: int,
+    aligned: bool = False,
 ) -> None:
     """Fit a drawn style, and write it as one weights file.
 
@@ -72,6 +73,7 @@ def write_drawn_style(
         colours: the images whose palette the style takes.
         lines: the images whose outlines it takes; None draws none.
         skin: how far skin tones are protected, 0..1.
+        aligned: whether `colours` are a teacher's results for the drawings.
     """
     network, base = load_checkpoint(find(base_file()))
     grade = StylizeSettings(base_file()).look.grade
@@ -83,6 +85,7 @@ def write_drawn_style(
         strokes = measure_strokes(lines) if amount >= _OUTLINED else None
     if strokes and (own := measure_strokes(drawings)):
         width = float(np.clip(strokes.width / own.width, *_LINE_WIDTHS))
+    fit = teacher_grade if aligned else drawing_grade
     card = replace(
         card,
         params={**base.params, "look": asdict(grade.palette(Palette(**base.params["look"])))},
@@ -90,7 +93,7 @@ def write_drawn_style(
         flats=base.flats,
         ink=round(ink, 2),
         line_width=round(width, 2),
-        drawing_lut=drawing_grade(drawings, colours, strokes.colour if strokes else None, skin, seed).lut,
+        drawing_lut=fit(drawings, colours, strokes.colour if strokes else None, skin, seed).lut,
         recipe=f"{card.recipe}, fitted to {len(drawings)} photographs drawn by {BASE}, seed {seed}",
         limits="It has the palette and the line weight of its examples, but not their shapes or brushwork.",
         notes=f"It runs the models of {BASE}; see `scenivid styles info {BASE}`. {card.notes}".strip(),

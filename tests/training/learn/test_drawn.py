@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import runpy
 from dataclasses import replace
+from pathlib import Path
 
 import numpy as np
 import pytest
 import torch
+from simulated_cuda import SimulatedCuda
 
+import scenivid
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.imaging.oklab import rgb_to_oklab
@@ -16,7 +20,7 @@ from scenivid.styles.checkpoint import ModelCard, load_checkpoint, read_card, sa
 from scenivid.styles.onnx.export import load_graded, unexported_keys
 from scenivid.styles.pyramid.lut import LutModule
 from scenivid.training.style.drawn import write_drawn_style
-from scenivid.training.style.grading import drawing_grade
+from scenivid.training.style.grading import drawing_grade, teacher_grade
 from scenivid.training.style.stills import style_function
 from scenivid.training.style.strokes import measure_strokes
 
@@ -29,6 +33,7 @@ def pixel(*rgb):
 
 DAY = np.random.default_rng(0).uniform(0.2, 0.8, (3, 4, 4)).astype(np.float32).repeat(16, 1).repeat(16, 2)
 GREEN = DAY * pixel(0.8, 1.2, 0.5)
+SKIN = np.hstack([pixel(0.3, 0.19, 0.14), pixel(0.63, 0.43, 0.32), pixel(0.93, 0.76, 0.66)])
 
 
 def ruled(width):
@@ -36,27 +41,58 @@ def ruled(width):
 
 
 @pytest.fixture
-def style(tmp_path):
+def short_fit(monkeypatch):
+    monkeypatch.setattr("scenivid.training.style.slopes._STEPS", 3)
+
+
+@pytest.fixture
+def style(tmp_path, short_fit):
     path, card = tmp_path / "mine.safetensors", ModelCard("mine", "pyramid")
     write_drawn_style(path, card, [ruled(2)], colours=[GREEN], lines=[ruled(3)], skin=1, seed=0)
     return str(path)
 
 
-def test_night_scenes_do_not_darken_daylight():
+def test_night_scenes_do_not_darken_daylight(short_fit):
     night = DAY * pixel(0.1, 0.1, 0.3)
     grade = drawing_grade([DAY], [night, DAY, night], None, 1, 0)
     assert grade == drawing_grade([DAY], [DAY], None, 1, 0)
     assert drawing_grade([DAY], [night], None, 1, 0)(DAY).mean() > 0.9 * DAY.mean()
 
 
+def test_darker_examples_do_not_brighten_pale_drawings(short_fit):
+    pale = 0.3 + 0.8 * DAY
+    assert drawing_grade([pale], [DAY], None, 1, 0)(pale).mean() < pale.mean()
+
+
 def test_green_examples_leave_skin_warm_and_the_sea_blue():
     grade = drawing_grade([DAY], [GREEN], None, 1, 0)
-    skin = np.hstack([pixel(0.3, 0.19, 0.14), pixel(0.63, 0.43, 0.32), pixel(0.93, 0.76, 0.66)])
-    red, green, blue = grade(skin)
+    red, green, blue = grade(SKIN)
     assert (red > green).all() and (green > blue).all()
-    assert np.abs(rgb_to_oklab(grade(skin)) - rgb_to_oklab(skin)).max() < 0.04
+    assert np.abs(rgb_to_oklab(grade(SKIN)) - rgb_to_oklab(SKIN)).max() < 0.04
     red, _, blue = grade(pixel(0.2, 0.5, 0.85))
     assert blue > red
+
+
+def test_a_palette_of_two_colours_shows_without_amplifying_a_change_of_light():
+    poster = np.where(DAY.mean(0) > 0.5, pixel(1, 0.5, 0.5), pixel(0.1, 0.5, 0.6))
+    grade, step = drawing_grade([DAY], [poster], None, 1, 0), 0.05
+    assert np.abs(grade(DAY + step) - grade(DAY)).max(0).mean() < 1.1 * step
+    assert np.abs(grade(DAY) - poster).mean() < np.abs(DAY - poster).mean()
+
+
+def test_grey_examples_give_a_grey_style():
+    grade = drawing_grade([DAY], [DAY[[0, 0, 0]]], None, 1, 0)
+    assert np.ptp(grade(DAY), axis=0).max() < 3 / 255
+
+
+def test_a_dark_green_teacher_tints_the_drawing_but_leaves_daylight_and_warm_skin():
+    grade = teacher_grade([DAY], [0.4 * GREEN], None, 1, 0)
+    _, green, blue = grade(DAY).mean((1, 2))
+    assert green > 1.2 * blue
+    assert rgb_to_oklab(grade(DAY))[0].mean() > 0.85 * rgb_to_oklab(DAY)[0].mean()
+    red, green, blue = grade(SKIN)
+    assert (red > green).all() and (green > blue).all()
+    assert np.abs(rgb_to_oklab(grade(SKIN)) - rgb_to_oklab(SKIN))[0, 0] < 0.04  # the darkest one's lightness
 
 
 def test_strokes_are_measured_where_there_are_any():
@@ -86,6 +122,24 @@ def test_an_export_has_the_colours_and_names_what_it_lacks(style):
     scene, learned = (load_graded(name)[0].params.look(DAY) for name in ("scene", style))
     assert np.allclose(learned, LutModule(read_card(style).drawing_lut)(scene), atol=1e-5)
     assert unexported_keys(style) == ["layers", "line-width"]
+
+
+def test_the_browser_app_is_built_with_a_note(style, tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr("scenivid.styles.onnx.export.trace", lambda network, multiple, path: path.touch())
+    script = runpy.run_path(str(Path(__file__).parents[3] / "web" / "export_styles.py"))
+    assert script["export_style"](style, tmp_path)["look"]
+    assert "without layers, line-width" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_cuda_gives_the_colours_of_the_cpu(style, clip, monkeypatch):
+    def mean_colour(device):
+        frames = scenivid.frames(clip, style=style, device=device, flow="dis", sky="day", duration=0.1)
+        return np.mean([frame.pixels for frame in frames], (0, 1, 2))
+
+    expected = mean_colour("cpu")
+    with SimulatedCuda(monkeypatch).use():
+        assert np.abs(mean_colour("cuda") - expected).max() < 3  # 8-bit levels; it computes in bf16
 
 
 def test_a_damaged_lut_is_named(style):
