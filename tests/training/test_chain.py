@@ -29,7 +29,7 @@ from scenivid.training.chain.summary import describe_lost_image, summarize
 from scenivid.training.programs import program_of
 from scenivid.training.recipe import load_recipe
 from scenivid.training.run.loop import Progress
-from scenivid.training.run.saved_recipe import differences, to_dict, to_toml
+from scenivid.training.run.saved_recipe import differences, to_dict, to_toml, with_saved_settings
 from scenivid.training.translator.recipe import build_networks
 
 pytestmark = pytest.mark.torch
@@ -87,6 +87,7 @@ def test_it_ends_with_a_style_a_clip_and_a_report_and_does_nothing_twice(toy: Re
     assert "8 of 8 pairs kept" in text and text.count("<svg") >= 5 and "The result" in text
     rows = json.loads((out / "figures.json").read_text())["sets"]
     assert [row["name"] for row in rows][:3] == ["photographs", "translator", "lite"]
+    assert load_checkpoint(out / "toy.safetensors")[1].drawing_lut and rows[3]["name"] == "untrained default"
     assert rows[0]["agreement"] == pytest.approx(1, abs=1e-4)
     outputs = {stage: (out / stage / "log.jsonl").stat().st_mtime_ns for stage in toy.stages}
     more = replace(toy.stylegan, run=replace(toy.stylegan.run, steps=2000))
@@ -316,7 +317,7 @@ def test_a_dry_run_names_what_is_missing_and_no_stage_makes(
     assert left.value.code == 0 and not out.exists()
     said = capsys.readouterr().err
     missing = [line.partition("missing: ")[2] for line in said.splitlines() if "missing: " in line]
-    assert {line.partition(":")[0] for line in missing} == {"images", "photos", "paintings"}
+    assert {line.partition(":")[0] for line in missing} == {"images", "photos", "paintings", "examples"}
     assert said.count("GB") >= 3 and said.count("images per process at 32 px") == 3  # as the first stage's
 
 
@@ -384,3 +385,20 @@ def test_the_summary_says_how_close_the_style_came_and_what_to_run(kd, verdict, 
     assert "cut short: lite (50 of 200 steps)" in text
     assert "--set minutes=none" in text and not load_recipe(Recipe, preset("quick"), ["minutes=none"]).minutes
     assert ("scenivid styles learn 'my art'" in text) == ("%" not in verdict)
+
+
+def test_a_drawn_style_that_only_beats_the_photos_has_not_helped(tmp_path):
+    row = {"kd": 0.06, "kd_error": 0.01, "colour": 0.04, "contrast": 1}
+    sets = [row | {"name": name} for name in ("translator", "lite", "untrained default")]
+    sets.append(row | {"name": "photographs", "colour": 0.1})
+    (tmp_path / "figures.json").write_text(json.dumps({"sets": sets, "stages": []}))
+    expected = "training did not help: the style is no closer than the untrained default"
+    assert expected in summarize(Recipe(), tmp_path)
+
+
+def test_a_distillation_that_has_begun_does_not_become_a_drawn_style(tmp_path):
+    (tmp_path / "lite").mkdir()
+    (tmp_path / "lite" / "recipe.toml").write_text('program = "style"')
+    planned = stage_recipes(load_recipe(Recipe, preset("quick")), tmp_path)["lite"]
+    resumed = with_saved_settings(planned, tmp_path / "lite")
+    assert not resumed.drawn and resumed.examples is None

@@ -25,13 +25,22 @@ from scenivid.similarity.transport import palette_distance
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.paths import find_local
 from scenivid.styles.stylizer import make_stylizer, stylize_images
+from scenivid.styles.zoo import drawn_card
 from scenivid.training.chain.recipe import DISTILLATION, Recipe
 from scenivid.training.chain.report import write_report
-from scenivid.training.chain.summary import FIGURES_FILE, PHOTOGRAPHS, describe_lost_image, read_stages
+from scenivid.training.chain.summary import (
+    DEFAULT,
+    FIGURES_FILE,
+    PHOTOGRAPHS,
+    describe_lost_image,
+    read_stages,
+)
 from scenivid.training.data.augment import Augment
 from scenivid.training.data.datasets import InMemoryImageSet, stack_images
 from scenivid.training.data.images import decode_without_bars, read_each, scan
 from scenivid.training.run.log import grid, save_png
+from scenivid.training.style.drawn import base_file
+from scenivid.training.style.stills import style_function
 from scenivid.training.stylegan.realism import embed
 from scenivid.training.translator.run import STYLE_FILE
 from scenivid.video.compare import compare
@@ -138,6 +147,8 @@ def comparison_sheet(photos: Path, styles: Iterable[Path], side: int) -> Tensor:
 
 def _stylize(style: Path, images: Tensor) -> Tensor:
     """Stylize images [N, 3, H, W] in [0, 1] with a style file, in chunks."""
+    if StylizeSettings(str(style)).layers == "on":  # only the engine draws layers
+        return torch.cat([*map(style_function(str(style)), torch.split(images, 1))])
     device = resolve_device("auto")
     stylizer = make_stylizer(*load_checkpoint(style), device, "auto", smoothing=0.0)
     return torch.cat(
@@ -185,7 +196,7 @@ def evaluate_chain(recipe: Recipe, out: Path, style: Path, seconds: dict[str, fl
     """Compute the metrics, stylize a clip and write the report. Repeating it gives the same result.
 
     Args:
-        style: the fast network's file.
+        style: the trained style's file.
         seconds: the time spent on each stage.
     """
     _log.info("measuring the style and writing the report")
@@ -194,6 +205,8 @@ def evaluate_chain(recipe: Recipe, out: Path, style: Path, seconds: dict[str, fl
         trained[_PLAIN] = out / "plain" / STYLE_FILE
     trained[DISTILLATION] = style
     others = {name: path for name in recipe.beside if (path := find_local(name)) is not None}
+    if drawn_card(str(style)):
+        others[DEFAULT] = Path(base_file())
     photos, augment = recipe.heldout or recipe.photos, recipe.translator.augment
     if recipe.side is not None:
         augment = Augment(recipe.side, 1.0, _MAX_CROP_ZOOM)

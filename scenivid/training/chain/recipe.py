@@ -15,6 +15,7 @@ from scenivid.training.lite import recipe as lite_recipe
 from scenivid.training.pairs import run as pairs
 from scenivid.training.recipe import changeable
 from scenivid.training.style import recipe as style_recipe
+from scenivid.training.style.run import count_steps
 from scenivid.training.stylegan import run as stylegan
 from scenivid.training.stylegan.run import NETWORKS_FILE
 from scenivid.training.translator import recipe as translator_recipe
@@ -137,7 +138,11 @@ def stage_recipes(recipe: Recipe, out: Path) -> dict[str, Any]:
         recipe.translator, photos=recipe.photos, paintings=recipe.anime, pairs=supervision, **card
     )
     recipes["plain"] = replace(translator, weights=replace(translator.weights, style_nce=0.0))
-    if (saved := out / DISTILLATION / "recipe.toml").is_file() and read_toml(saved).get("program") == "lite":
+    saved = out / DISTILLATION / "recipe.toml"
+    begun = read_toml(saved) if saved.is_file() else {"drawn": recipe.style.drawn}
+    if begun.get("drawn"):
+        recipes[DISTILLATION] = replace(recipes[DISTILLATION], examples=recipe.style.examples or recipe.anime)
+    if begun.get("program") == "lite":
         lite = replace(recipe.lite, run=recipe.style.run)
         recipes[DISTILLATION] = replace(
             lite, photos=recipe.photos, teacher=out / "translator" / STYLE_FILE, **card
@@ -147,6 +152,8 @@ def stage_recipes(recipe: Recipe, out: Path) -> dict[str, Any]:
 
 def steps_of(recipe: Any) -> int:
     """The number of steps of a stage. For `pairs`, it is the number of batches of candidates."""
+    if recipe.program == "style":
+        return count_steps(recipe)
     steps: int = -(-recipe.candidates // recipe.batch) if recipe.program == "pairs" else recipe.run.steps
     return steps
 

@@ -10,7 +10,7 @@ from typing import Any
 from scenivid.machine.atomic import write_file
 from scenivid.reports import Axis, render_page, svg_chart
 from scenivid.training.chain.recipe import DISTILLATION, Recipe
-from scenivid.training.chain.summary import Metrics, StageResult, compare_with_photos, describe_lost_image
+from scenivid.training.chain.summary import Metrics, StageResult, compare_with_baseline, describe_lost_image
 from scenivid.training.pairs.program import read_manifest
 from scenivid.training.run.log import read_log
 
@@ -67,7 +67,8 @@ _DESCRIPTIONS = {
     "translator": "Photographs to the style. Rows: photographs, translated; sources, targets, translated.",
     "plain": "The same without StylePatchNCE, for comparison.",
     DISTILLATION: (
-        "A small, fast network, distilled from the translator. Rows: photographs, translator, result."
+        "The fast style: the drawing of scene in the translator's colours, or a distilled network. Rows of "
+        "any samples: photographs, translator, result."
     ),
 }
 
@@ -91,7 +92,7 @@ def write_report(
         side=recipe.side or recipe.translator.augment.size,
         rows=rows,
         failure=describe_lost_image(metrics),
-        verdicts=[distance.describe() for distance in compare_with_photos(metrics)],
+        verdicts=[distance.describe() for distance in compare_with_baseline(metrics)],
         stages=stages,
         short=[stage for stage in stages if stage["step"] < _MIN_COMPLETION * stage["steps"]],
         hours=sum(result.seconds for result in results) / 3600,

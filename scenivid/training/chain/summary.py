@@ -17,6 +17,8 @@ from scenivid.training.run.saved_recipe import with_saved_settings
 FIGURES_FILE = "figures.json"
 PHOTOGRAPHS = "photographs"
 """The name of the untouched photographs among the measured sets."""
+DEFAULT = "untrained default"
+"""The name of their drawings by `scene`, which are measured if the trained style is drawn too."""
 Metrics = Sequence[Mapping[str, Any]]
 """A `StyleMetrics`, as a dict, for each set of images."""
 _MIN_CONTRAST = 0.4
@@ -43,7 +45,7 @@ class StageResult:
 
 @dataclass(frozen=True)
 class Distance:
-    """A distance to the examples, of the photographs `before` and `after` they were stylized."""
+    """A distance to the examples, of the `baseline` (`before`) and of the trained style (`after`)."""
 
     subject: str
     metric: str
@@ -51,6 +53,7 @@ class Distance:
     after: float
     tolerance: float
     """The largest difference that counts as no change."""
+    baseline: str
 
     @property
     def is_closer(self) -> bool:
@@ -64,7 +67,7 @@ class Distance:
         else:
             verdict = "not measurably closer to"
         figures = f"{self.metric} {self.after:.3f}, against {self.before:.3f}"
-        return f"{self.subject}: {verdict} the examples than the untouched photos ({figures})"
+        return f"{self.subject}: {verdict} the examples than the {self.baseline} ({figures})"
 
 
 def read_stages(recipe: Recipe, out: Path, seconds: Mapping[str, float]) -> list[StageResult]:
@@ -76,14 +79,15 @@ def read_stages(recipe: Recipe, out: Path, seconds: Mapping[str, float]) -> list
     return stages
 
 
-def compare_with_photos(metrics: Metrics) -> tuple[Distance, Distance]:
+def compare_with_baseline(metrics: Metrics) -> tuple[Distance, Distance]:
     """Return how the final style changed the distances of the colours, and of the network's features."""
     rows = {row["name"]: row for row in metrics}
-    photos, result = rows[PHOTOGRAPHS], rows[DISTILLATION]
-    error = math.hypot(photos["kd_error"], result["kd_error"])
+    start, result = rows.get(DEFAULT, rows[PHOTOGRAPHS]), rows[DISTILLATION]
+    baseline = DEFAULT if DEFAULT in rows else "untouched photos"
+    error = math.hypot(start["kd_error"], result["kd_error"])
     return (
-        Distance("colours", "distance", photos["colour"], result["colour"], _COLOUR_TOLERANCE),
-        Distance("overall look", "KD", photos["kd"], result["kd"], _STANDARD_ERRORS * error),
+        Distance("colours", "distance", start["colour"], result["colour"], _COLOUR_TOLERANCE, baseline),
+        Distance("overall look", "KD", start["kd"], result["kd"], _STANDARD_ERRORS * error, baseline),
     )
 
 
@@ -102,10 +106,12 @@ def describe_lost_image(metrics: Metrics) -> str | None:
 def summarize(recipe: Recipe, out: Path) -> list[str]:
     """Return the closing lines of the finished chain in `out`."""
     figures = json.loads((out / FIGURES_FILE).read_text(encoding="utf-8"))
-    distances = compare_with_photos(figures["sets"])
+    distances = compare_with_baseline(figures["sets"])
     stages = [StageResult(**stage) for stage in figures["stages"]]
     style = out / f"{recipe.name}.safetensors"
     lines = [f"the trained style is {style}", *(distance.describe() for distance in distances)]
+    if not any(distance.is_closer for distance in distances):
+        lines.append(f"training did not help: the style is no closer than the {distances[0].baseline}")
     if short := [stage for stage in stages if stage.step < stage.steps]:
         counts = ", ".join(f"{stage.name} ({stage.step:,} of {stage.steps:,} steps)" for stage in short)
         lines.append(f"cut short: {counts}")

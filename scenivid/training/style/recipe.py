@@ -88,6 +88,9 @@ class Recipe:
     """Aligned pairs instead of `photos` and a teacher; see `data.datasets.find_pairs` for the layouts."""
     examples: Path | None = None
     """Unpaired images whose colours and texture are added to those of the teacher, or else of `start`."""
+    drawn: bool = False
+    """Whether to keep the drawing of `scene` and train no network. The colours are fitted to the results of
+    `teacher`, and the lines to `examples`. A step draws one photograph."""
     limit_grade: bool = False
     """Whether the colours of `teacher` or `pairs` are limited like those of `examples`: smoothed, with tones
     in their order, and with `skin` protected. A briefly trained teacher otherwise gives blotches."""
@@ -167,6 +170,8 @@ class Recipe:
             raise ConfigError("teacher and pairs can't be combined: pairs are the targets already")
         if self.sketch is not None and self.distils:
             raise ConfigError("sketch can't be combined with teacher, pairs or examples: remove one of them")
+        if self.drawn and self.pairs is not None:
+            raise ConfigError("drawn can't be combined with pairs: remove one of them")
         if not self.name or Path(self.name).name != self.name:
             raise ConfigError(f"name must be a plain file name, got {self.name!r}")
 

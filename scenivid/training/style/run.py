@@ -10,10 +10,13 @@ from dataclasses import asdict
 from functools import partial
 from pathlib import Path
 
+import cv2
+import numpy as np
 import torch
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
+from scenivid.machine.atomic import write_file
 from scenivid.machine.devices import resolve_device
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, save_checkpoint
 from scenivid.styles.licensing import licence_fields, non_commercial
@@ -22,18 +25,25 @@ from scenivid.styles.pyramid.network import Pyramid, PyramidParams, UngradedPyra
 from scenivid.styles.zoo import card_of, find
 from scenivid.training.data.datasets import find_pairs
 from scenivid.training.data.images import scan
+from scenivid.training.run.checkpoint import CHECKPOINT
 from scenivid.training.run.distributed import open_world
+from scenivid.training.run.image_record import record_images
+from scenivid.training.run.log import RunLog
 from scenivid.training.run.loop import Progress, train
 from scenivid.training.run.memory import format_estimate, peak_bytes
 from scenivid.training.run.prerequisites import open_if_present
+from scenivid.training.run.saved_recipe import to_toml
+from scenivid.training.style import drawn
+from scenivid.training.style.examples import read_examples
+from scenivid.training.style.filters import Array
 from scenivid.training.style.losses import Reconstruction
 from scenivid.training.style.program import StyleProgram
 from scenivid.training.style.recipe import ANCHOR, Recipe
 from scenivid.training.style.samples import generate_pairs, plan_pairs
-from scenivid.training.style.teachers import open_teacher
+from scenivid.training.style.teachers import Teacher, open_teacher
 from scenivid.weights.wheel import REDRAW, is_intact
 
-__all__ = ["Recipe", "check_style", "fit", "plan", "prepare", "run", "write_style"]
+__all__ = ["Recipe", "check_style", "count_steps", "fit", "plan", "prepare", "run", "write_style"]
 _log = logging.getLogger(__name__)
 _MAX_GENERATION_FRACTION = 0.4
 """Largest fraction of a time limit that is spent on generating pairs."""
@@ -67,6 +77,9 @@ def plan(recipe: Recipe, pending: Container[Path] = ()) -> None:
         open_if_present("examples", partial(scan, recipe.examples), recipe.examples)
     if recipe.portraits is not None:
         open_if_present("portraits", partial(scan, recipe.portraits), recipe.portraits)
+    if recipe.drawn:
+        _log.info("up to %d photographs are drawn by %s", count_steps(recipe), drawn.BASE)
+        return
     _load_start(recipe)
     params = PyramidParams(widths=recipe.widths)
 
@@ -99,9 +112,18 @@ def run(
         plan(recipe)
         return path
     until = time.monotonic() + 60 * (minutes or math.inf)
+    if recipe.drawn:
+        if open_world().rank == 0:
+            _fit_drawn_style(recipe, path, until, progress)
+        return path
     program = prepare(recipe, out, until)
     fit(program, out, until, progress, partial(write_style, program, path))
     return path
+
+
+def count_steps(recipe: Recipe) -> int:
+    """The number of steps of a whole run."""
+    return min(recipe.run.steps, drawn.MAX_PHOTOS) if recipe.drawn else recipe.run.steps
 
 
 def prepare(recipe: Recipe, out: Path, until: float = math.inf) -> StyleProgram:
@@ -147,6 +169,64 @@ def check_style(style: str) -> None:
             raise ConfigError(f"{model}: no such file")
     else:
         card_of(model)
+
+
+def _fit_drawn_style(
+    recipe: Recipe, path: Path, until: float, progress: Callable[[Progress], None] | None
+) -> None:
+    """Fit a drawn style to the teacher's results. It takes seconds, so a stopped run begins again."""
+    if recipe.teacher is None or recipe.examples is None:
+        raise ConfigError(
+            "drawn needs a teacher and examples; without a teacher, use `scenivid styles learn`"
+        )
+    out, steps, began = path.parent, count_steps(recipe), time.monotonic()
+    if (out / CHECKPOINT).is_file():
+        raise ConfigError(f"{out} contains a run that trains a network; choose another --out")
+    write_file(out / "recipe.toml", to_toml(recipe))
+    record_images(recipe, out, 0, steps)
+    teacher, drawings, targets = open_teacher(recipe), [], []
+    for step, drawing in enumerate(drawn.draw_photos(recipe.photos, steps), 1):
+        drawings.append(drawing)
+        targets.append(_apply_teacher(teacher, drawing, recipe.paint))
+        rate = step / (time.monotonic() - began)
+        if progress is not None:
+            progress(Progress(step, steps, {}, rate, (steps - step) / rate))
+        if time.monotonic() > until:
+            steps = step
+            break
+    forbidden = non_commercial((), [find_local(recipe.teacher)])
+    card = ModelCard(
+        recipe.name,
+        "pyramid",
+        description=recipe.description,
+        **licence_fields(recipe.licence, recipe.commercial_use, forbidden),
+        data=recipe.data or (f"images of {recipe.photos.name}, licences not given",),
+        recipe=f"scenivid train style, taught by {Path(recipe.teacher).name}",
+    )
+    lines = read_examples(recipe.examples, Recipe.paint) if recipe.ink else None
+    drawn.write_drawn_style(
+        path,
+        card,
+        drawings,
+        colours=targets,
+        lines=lines,
+        skin=recipe.skin,
+        seed=recipe.run.seed,
+        aligned=True,
+    )
+    if progress is not None and len(drawings) < steps:  # the folder gave fewer photographs
+        progress(Progress(steps, steps, {}, rate, 0.0))
+    with RunLog(out, 0, tensorboard=False) as log:
+        log.scalars(steps, {"photographs": len(drawings)})
+
+
+def _apply_teacher(teacher: Teacher, image: Array, side: int) -> Array:
+    """Stylize an image, [3, h, w], at a shorter side of at most `side`, and restore its size."""
+    _, height, width = image.shape
+    scale = min(1.0, side / min(height, width))
+    small = cv2.resize(image.transpose(1, 2, 0), None, fx=scale, fy=scale, interpolation=cv2.INTER_AREA)
+    result = cv2.resize(teacher.paint(np.asarray(small, np.float32), None)[..., :3], (width, height))
+    return np.asarray(result.transpose(2, 0, 1), np.float32)
 
 
 def _load_start(recipe: Recipe) -> Pyramid | None:
