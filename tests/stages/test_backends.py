@@ -102,7 +102,7 @@ def _difference(runs: Sequence[Run], field: str) -> np.ndarray:
 
 
 def test_split_and_prepare_find_the_same_cuts_segments_and_images() -> None:
-    runs = [run.through(run.backend.prepare) for run in _both()]
+    runs = [run.through(Analyse(run.backend)) for run in _both()]
     for run in runs:
         assert [cut for part in run.parts for cut in part.cuts] == [n in (0, CUT) for n in range(FRAMES)]
         assert [part.number for part in run.parts if part.segment.begins] == [3]
