@@ -123,7 +123,7 @@ def command(
     """Prepare training data or train a model. Repeating the command resumes an interrupted run.
 
     `data` builds a data set from INPUTS (videos, images and folders). `stylegan`, `finetune`, `pairs` and
-    `translator` are the stages of the Scenimefy paper; `chain` runs them all and distils the result into a
+    `translator` are the stages of the Scenimefy paper; `chain` runs them all and turns the result into a
     fast model. `style` trains such a model from any teacher, `lite` trains its first generation, `flow`
     trains the optical flow model, and `segmenter` the people parser or the sky segmenter.
     """
