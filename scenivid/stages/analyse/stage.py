@@ -57,7 +57,7 @@ class Analyse(Stage):
         `is_prestylized` is as in `IntervalSelector`, and `step_motion` asks for `Frame.step_motion`.
         """
         self.workers = workers
-        self._steps = backend.motion_analyser(Dis(), effort) if step_motion else None
+        self._step_motion = backend.motion_analyser(Dis(), effort) if step_motion else None
         self._backend, size = backend, backend.format.inference_size
         matches_ahead = schedule and schedule.matches_ahead and workers > 1
         self._adjacent = MotionAnalyser(*size, effort=effort) if matches_ahead else None
@@ -81,10 +81,11 @@ class Analyse(Stage):
         return [Step(backend.prepare), *shots, *ahead, Step(self._pair, ordered=True), Step(self._estimate)]
 
     def state(self) -> object:
-        return _state(self._motion), _state(self._steps)
+        return _state(self._motion), _state(self._step_motion)
 
     def restore(self, state: tuple[Any, Any]) -> None:
-        for analyser, saved in zip((self._motion, self._steps), state, strict=True):
+        analysers = self._motion, self._step_motion, self._adjacent
+        for analyser, saved in zip(analysers, (*state, None), strict=True):
             if analyser is not None:
                 analyser.restore(saved)
 
@@ -94,7 +95,7 @@ class Analyse(Stage):
         return lambda: replace(frame, adjacent=match())
 
     def _pair(self, part: Part) -> _Paired:
-        step_motion = self._defer(part, self._steps)
+        step_motion = self._defer(part, self._step_motion)
         motion = self._defer(part, self._motion)
         return with_state(part, self), motion, step_motion
 
