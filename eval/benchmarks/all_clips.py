@@ -17,10 +17,9 @@ from benchmarks.clips import CHOSEN, Clips
 from benchmarks.results import HEADLINE_STYLES, PER_FRAME, SOURCE, VERDICTS, Row, column_name
 from scenivid.evaluation.accumulator import MetricAccumulator, MetricNetworks
 from scenivid.evaluation.drift import DriftMeter
-from scenivid.evaluation.lockstep import FrameSet, Window, open_lockstep
+from scenivid.evaluation.lockstep import Window, dis_flow, open_lockstep
 from scenivid.evaluation.summary import verdict_rows
 from scenivid.evaluation.verdict import find_instabilities
-from scenivid.evaluation.warping import Flow
 from scenivid.machine.cores import allocate_threads, available_cores, use_threads
 from scenivid.motion.dis import Dis
 
@@ -80,11 +79,7 @@ def measure_renders(source: Path, renders: Mapping[str, Path]) -> Row:
 
     Shares range from 0 to 1, each verdict is 0 or 1, and a figure that can't be measured is omitted.
     """
-    dis = Dis()
-
-    def flow(first: FrameSet, second: FrameSet) -> Flow:
-        return dis.between(first.grey, second.grey)
-
+    flow = dis_flow(Dis())
     videos = SOURCE, *renders
     metrics = MetricAccumulator(videos, flow, MetricNetworks(), quick=True)
     threads = allocate_threads(stateless=False)
