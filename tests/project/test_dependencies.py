@@ -21,8 +21,8 @@ ROOMS = {"train": ("training", "similarity"), "eval": ("evaluation", "similarity
          "openvino": ("styles",), "torch": ("",),
          "pairs": ("training",), "cluster": ("cluster",)}  # fmt: skip
 """The rooms of the package whose code may use an extra."""
-TOOLS = {"ruff", "mypy", "setuptools", "httpx2"}
-"""Commands, and what others import."""
+TOOLS = {"ruff", "mypy", "setuptools", "httpx2", "pytest-xdist"}
+"""Commands, plug-ins, and what others import."""
 NOT_FOR_DIS = {
     "torchvision",
     "scenedetect",

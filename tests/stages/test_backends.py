@@ -123,7 +123,7 @@ def test_upload_passes_the_same_images() -> None:
     def read(number: int, pts: Fraction, size: tuple[int, int], cut: bool) -> np.ndarray:
         return np.full((3, *size), number / 10 + cut / 100, np.float32)
 
-    runs = [run.through(run.backend.prepare, Fetch(run.backend, read)) for run in _both()]
+    runs = [run.through(Analyse(run.backend), Fetch(run.backend, read)) for run in _both()]
     assert _difference(runs, "stylized").max() == 0
 
 
