@@ -24,6 +24,7 @@ OPTIONS = {"device": "auto", "flow": "raft-small", "batch": 2, "encoder": "cpu"}
 def test_a_job_runs_in_batches_on_the_device(case, inputs, tmp_path, monkeypatch):
     cuda = SimulatedCuda(monkeypatch)
     monkeypatch.setenv("HF_HUB_OFFLINE", "1")
+    monkeypatch.setattr("scenivid.motion.raft._UPDATES", 2)  # further updates repeat the same operations
     monkeypatch.setattr(engine, "make_report", make_report := Mock(wraps=engine.make_report))
     monkeypatch.setattr(people_parser, "cuda_parser", parser := Mock(wraps=people_parser.cuda_parser))
     monkeypatch.setattr(tensor_backend, "rgb_to_yuv420", to_yuv := Mock(wraps=tensor_backend.rgb_to_yuv420))

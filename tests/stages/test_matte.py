@@ -48,6 +48,7 @@ class ColourParser:
 def parser(monkeypatch):
     parser = ColourParser()
     monkeypatch.setattr(parts, "people_parser", lambda *_: parser)
+    monkeypatch.setattr(parts, "cuda_parser", lambda *_: parser)
     return parser
 
 
