@@ -244,7 +244,8 @@ def _flatten(
 ) -> Generator[Any, None, None]:
     with contextlib.closing(lists):
         for parts in lists:
-            yield from parts
+            while parts:  # otherwise they would stay in memory until the next list is complete
+                yield parts.pop(0)
         yield from flush()
 
 

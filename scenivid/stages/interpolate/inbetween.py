@@ -103,14 +103,14 @@ def _draw(frame: Frame, previous: Frame, later: _Later | None, position: float) 
     assert frame.choice and frame.choice.luma is not None
     assert previous.choice and previous.choice.luma is not None and previous.result is not None
     back = _flow_to_earlier(frame, later, position)
-    earlier = Canvas.of(previous.result)
-    out = _warp(earlier, back)
+    out = _warp(Canvas.of(previous.result), back)
     if later is not None:
         _blend_later(out, later, back, position)
     overlays = static_overlays_in_flow(frame.choice.luma, previous.choice.luma, back)
     if overlays is not None:
         band = RowBand.around(overlays, out.size[0])
-        band.crop_canvas(out).mix(band.crop_canvas(earlier), band.crop(overlays) / np.float32(255))
+        earlier = band.crop_canvas(Canvas.of(previous.result))  # keeping it would raise the peak of memory
+        band.crop_canvas(out).mix(earlier, band.crop(overlays) / np.float32(255))
     return out
 
 
