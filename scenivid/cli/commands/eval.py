@@ -115,6 +115,8 @@ def _print_flicker(result: FlickerReport) -> None:
     titles = "metric", "source", "per-frame", "output", "better", "limit"
     shown = itemgetter(*(n for n, title in enumerate(titles) if result.per_frame or title != "per-frame"))
     terminal.table(shown(titles), list(map(shown, rows)), err=True)
+    if result.hotspots:
+        terminal.say("where to look, with the share of each small window that is affected:")
     for name, hotspot in result.hotspots.items():
         terminal.say(f"worst {name}: {hotspot.describe()}")
     if advice := advise(result):
