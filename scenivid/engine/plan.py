@@ -44,7 +44,7 @@ _LARGE_PLANES = 2**20
 """Pixels in a frame above which memory is saved, by shorter queues and by running the model in bands."""
 _DRAWING_STAGES_PER_THREAD = 3
 """On two cores. Each thread holds a frame, and a few are enough to keep both busy."""
-_LAYERED_STAGES_PER_THREAD = 4
+_LAYERED_STAGES_PER_THREAD = 5
 """The same for a drawing with layers, which has more stages."""
 _MAX_COMPOSITORS = 6
 """More would wait for the steps that run in order, and each needs the memory of a frame in floats."""
@@ -248,8 +248,10 @@ class _Planner:
         return replace(plan, serial=plan.serial or is_mps)
 
     def choose_buffers(self, plan: Plan) -> Plan:
+        if plan.stages_per_thread > 1 and plan.schedule.kind == "inbetweens" and not plan.effects:
+            self.reasons["queue depth"] = f"{QUEUE_DEPTH}, as the stages share only two threads"
         # The frames of a drawing carry many fields through many stages.
-        if plan.tensors or plan.drawing or prod(plan.format.size) > _LARGE_PLANES:
+        elif plan.tensors or plan.drawing or prod(plan.format.size) > _LARGE_PLANES:
             self.reasons["queue depth"] = "1, to save memory on batches, large frames and drawings"
             plan = replace(plan, queue_depth=1)
         if not plan.tensors:

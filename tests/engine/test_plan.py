@@ -82,6 +82,8 @@ TABLE = [
     (SCENE, HD, DRAWN, GPU, dict(small=(540, 960), layered=True, tensors=True, flow="auto")),
     (SCENE, replace(HD, still=True), DRAWN, CPU, dict(small=(720, 1280))),
     (SCENE, TINY, DRAWN, CPU, dict(small=(216, 384))),
+    (SCENE, HD, DRAWN, DeviceFacts("cpu", 2), dict(workers=1, queue_depth=2)),
+    (CELS, HD, DRAWN, DeviceFacts("cpu", 2), dict(workers=1, queue_depth=1)),
     (SCENE, SourceFacts((360, 640)), DRAWN, CPU, dict(small=(448, 796))),
     (SCENE | {"sky": "day"}, HD, DRAWN, CPU, dict(small=(720, 1280))),
     (SCENE | {"quality": "draft"}, HD, DRAWN, CPU, dict(small=(360, 640))),
