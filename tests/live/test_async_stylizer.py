@@ -62,8 +62,9 @@ def test_frames_continue_during_inference(following: tuple[AsyncStylizer, Darker
     style.may.clear()
     for frame in others:
         assert np.abs(follower(frame)[8:-8, 8:-12] - frame[8:-8, 8:-12] / 2).mean() < 3
-    assert style.calls == 2
     style.may.set()
+    follower.close()  # on a busy machine, the thread may not have begun yet
+    assert style.calls == 2
 
 
 def test_a_new_shot_and_unmatched_frames_wait_for_the_model(following: tuple[AsyncStylizer, Darker]) -> None:
