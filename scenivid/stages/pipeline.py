@@ -135,7 +135,8 @@ def check_order(stages: Sequence[Stage]) -> None:
     """Assert that each stage comes after all that it needs or uses."""
     products = [stage.provides for stage in stages]
     for index, stage in enumerate(stages):
-        missing = {*stage.needs} - {*products[:index]} | {*stage.uses} & {*products[index:]}
+        missing = set(stage.needs).difference(products[:index])
+        missing |= set(stage.uses).intersection(products[index:])
         assert not missing, f"the stage {stage.name} must come after: {', '.join(sorted(missing))}"
 
 

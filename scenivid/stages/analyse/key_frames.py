@@ -5,6 +5,7 @@ These are called key frames here; they are unrelated to the keyframes that a use
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from fractions import Fraction
@@ -75,7 +76,7 @@ class FramePair:
     """As in `FrameChoice`, if the decision has needed them."""
 
 
-class FrameSelector(MotionAnalyser):
+class FrameSelector(MotionAnalyser, ABC):
     """Decides on consecutive frames, as a subclass's `_skip` allows. Not thread-safe."""
 
     _keeps_sources = False
@@ -113,9 +114,9 @@ class FrameSelector(MotionAnalyser):
         self._source = None
         self._distance = 0
 
+    @abstractmethod
     def _skip(self, pair: FramePair, choice: FrameChoice) -> FrameChoice | None:
         """Return the choice for a frame that can be skipped, or None."""
-        raise NotImplementedError
 
     def _complete(self, pair: FramePair, choice: FrameChoice, key: MotionFrame) -> FrameChoice:
         match = pair.match()

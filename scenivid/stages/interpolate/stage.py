@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from abc import abstractmethod
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial
@@ -58,8 +59,9 @@ class _GapStage(BufferingStage):
         """What `_fill` needs of a key frame."""
         return frame
 
+    @abstractmethod
     def _fill(self, frames: list[Frame], previous: Any, following: Any) -> list[Frame]:
-        raise NotImplementedError
+        """Render skipped frames. `following` is None at the end of a shot."""
 
 
 class FillGaps(_GapStage):
