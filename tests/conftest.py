@@ -109,6 +109,7 @@ def short_learning(monkeypatch: pytest.MonkeyPatch, few_colours: None) -> None:
     small = replace(base, run=replace(base.run, steps=50), size=48, crop=48, batch=1, heads=1)
     monkeypatch.setattr(recipe, "_BASE", small)
     monkeypatch.setattr(recipe, "_MIN_PAIRS", 4)
+    monkeypatch.setattr("scenivid.training.style.palette_fit._STEPS", 20)
     monkeypatch.setattr("scenivid.training.learn.run._MAX_TRAINING_PHOTOS", 3)
     monkeypatch.setattr("scenivid.training.learn.metrics._SIDE", 64)
     monkeypatch.setattr("scenivid.training.learn.metrics._CROPS", 12)

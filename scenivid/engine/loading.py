@@ -66,6 +66,8 @@ def open_style(request: Request, keyframes: KeyframeRenderer | None) -> tuple[St
         return style, None
     facts = style.card, style.paint_size, style.context, style.stateless, style.strength, style.ink
     drifts = isinstance(style, CheckedStylizer) or style.card.architecture in _DRIFTING
+    # A drawing has its own history, but a learned palette amplifies the drift that this leaves.
+    drifts = bool(style.card.drawing_lut) if style.card.flats else drifts
     return style, ModelFacts("model", *facts, style.bytes_per_pixel, drifts=drifts and request.colour_memory)
 
 

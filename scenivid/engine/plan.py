@@ -267,7 +267,7 @@ class _Planner:
 
     def choose_colour_memory(self, plan: Plan) -> Plan:
         length_s = memory_length_s(plan.consistency)
-        if not self.model.drifts or plan.drawing or self.source.still or length_s < _MIN_MEMORY_S:
+        if not self.model.drifts or self.source.still or length_s < _MIN_MEMORY_S:
             return plan
         # Effects and kept highlights need the source after the correction, and only results can wait.
         may_wait = self.model.kind == "prestylized" and not plan.effects and self.settings.hdr != "keep"

@@ -361,11 +361,9 @@ def _fit_drawn_style(
     )
     style = run.path / f"{settings.name}.safetensors"
     examples = read_examples(run.path / EXAMPLES, recipe.paint)
-    lines = examples if settings.ink == "learn" else None
+    outlines = settings.ink == "learn"
     skin = float(settings.skin == "keep")
-    drawn.write_drawn_style(
-        style, card, drawings, colours=examples, lines=lines, skin=skin, seed=settings.seed
-    )
+    drawn.write_drawn_style(style, card, drawings, examples, outlines=outlines, skin=skin, seed=settings.seed)
     install(style, settings.name)
     run.save(settings.minutes)
     return style

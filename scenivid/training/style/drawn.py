@@ -20,7 +20,7 @@ from scenivid.styles.zoo import find
 from scenivid.training.data.images import read_each, scan
 from scenivid.training.style.examples import estimate_ink, read_downscaled
 from scenivid.training.style.filters import Array
-from scenivid.training.style.grading import drawing_grade, teacher_grade
+from scenivid.training.style.palette_fit import fit_palette
 from scenivid.training.style.stills import style_function
 from scenivid.training.style.strokes import measure_strokes
 
@@ -58,34 +58,33 @@ def write_drawn_style(
     path: Path,
     card: ModelCard,
     drawings: Sequence[Array],
+    examples: Sequence[Array],
     *,
-    colours: Sequence[Array],
-    lines: Sequence[Array] | None,
+    outlines: bool,
     skin: float,
     seed: int,
-    aligned: bool = False,
+    targets: Sequence[Array] | None = None,
 ) -> None:
     """Fit a drawn style, and write it as one weights file.
 
     Args:
         card: the style's name, description and provenance.
         drawings: from `draw_photos`.
-        colours: the images whose palette the style takes.
-        lines: the images whose outlines it takes; None draws none.
-        skin: how far skin tones are protected, 0..1.
-        aligned: whether `colours` are a teacher's results for the drawings.
+        examples: the images whose palette and lines the style takes.
+        outlines: whether it draws lines at all.
+        skin, targets: as for `fit_palette`.
     """
     network, base = load_checkpoint(find(base_file()))
     grade = StylizeSettings(base_file()).look.grade
     assert grade is not None and base.ink is not None
     ink, width, strokes = 0.0, 1.0, None
-    if lines is not None:
-        amount = estimate_ink(lines)
+    if outlines:
+        amount = estimate_ink(examples)
         ink = float(np.interp(amount, (0, _OUTLINED), (_MIN_INK, base.ink)))
-        strokes = measure_strokes(lines) if amount >= _OUTLINED else None
+        strokes = measure_strokes(examples) if amount >= _OUTLINED else None
     if strokes and (own := measure_strokes(drawings)):
         width = float(np.clip(strokes.width / own.width, *_LINE_WIDTHS))
-    fit = teacher_grade if aligned else drawing_grade
+    line = strokes.colour if strokes else None
     card = replace(
         card,
         params={**base.params, "look": asdict(grade.palette(Palette(**base.params["look"])))},
@@ -93,7 +92,7 @@ def write_drawn_style(
         flats=base.flats,
         ink=round(ink, 2),
         line_width=round(width, 2),
-        drawing_lut=fit(drawings, colours, strokes.colour if strokes else None, skin, seed).lut,
+        drawing_lut=fit_palette(drawings, examples, targets=targets, line=line, skin=skin, seed=seed).lut,
         recipe=f"{card.recipe}, fitted to {len(drawings)} photographs drawn by {BASE}, seed {seed}",
         limits="It has the palette and the line weight of its examples, but not their shapes or brushwork.",
         notes=f"It runs the models of {BASE}; see `scenivid styles info {BASE}`. {card.notes}".strip(),

@@ -203,16 +203,16 @@ def _fit_drawn_style(
         data=recipe.data or (f"images of {recipe.photos.name}, licences not given",),
         recipe=f"scenivid train style, taught by {Path(recipe.teacher).name}",
     )
-    lines = read_examples(recipe.examples, Recipe.paint) if recipe.ink else None
+    examples = read_examples(recipe.examples, Recipe.paint)
     drawn.write_drawn_style(
         path,
         card,
         drawings,
-        colours=targets,
-        lines=lines,
+        examples,
+        outlines=bool(recipe.ink),
         skin=recipe.skin,
         seed=recipe.run.seed,
-        aligned=True,
+        targets=targets,
     )
     if progress is not None and len(drawings) < steps:  # the folder gave fewer photographs
         progress(Progress(steps, steps, {}, rate, 0.0))

@@ -12,19 +12,22 @@ import torch
 from simulated_cuda import SimulatedCuda
 
 import scenivid
+from scenivid.engine.build import Request, build
+from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.imaging.oklab import rgb_to_oklab
+from scenivid.stages.colour_memory.stage import RememberColour
 from scenivid.style_tools.style_files import save_style
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, read_card, save_checkpoint
 from scenivid.styles.onnx.export import load_graded, unexported_keys
 from scenivid.styles.pyramid.lut import LutModule
 from scenivid.training.style.drawn import write_drawn_style
-from scenivid.training.style.grading import drawing_grade, teacher_grade
+from scenivid.training.style.palette_fit import fit_palette
 from scenivid.training.style.stills import style_function
 from scenivid.training.style.strokes import measure_strokes
 
-pytestmark = [pytest.mark.torch, pytest.mark.usefixtures("few_colours")]
+pytestmark = pytest.mark.torch
 
 
 def pixel(*rgb):
@@ -42,51 +45,69 @@ def ruled(width):
 
 @pytest.fixture
 def short_fit(monkeypatch):
-    monkeypatch.setattr("scenivid.training.style.slopes._STEPS", 3)
+    monkeypatch.setattr("scenivid.training.style.palette_fit._STEPS", 10)
 
 
 @pytest.fixture
 def style(tmp_path, short_fit):
     path, card = tmp_path / "mine.safetensors", ModelCard("mine", "pyramid")
-    write_drawn_style(path, card, [ruled(2)], colours=[GREEN], lines=[ruled(3)], skin=1, seed=0)
+    write_drawn_style(path, card, [ruled(2)], [ruled(3) * pixel(0.8, 1, 0.7)], outlines=True, skin=1, seed=0)
     return str(path)
 
 
 def test_night_scenes_do_not_darken_daylight(short_fit):
     night = DAY * pixel(0.1, 0.1, 0.3)
-    grade = drawing_grade([DAY], [night, DAY, night], None, 1, 0)
-    assert grade == drawing_grade([DAY], [DAY], None, 1, 0)
-    assert drawing_grade([DAY], [night], None, 1, 0)(DAY).mean() > 0.9 * DAY.mean()
+    grade = fit_palette([DAY], [night, DAY, night])
+    assert grade == fit_palette([DAY], [DAY])
+    assert fit_palette([DAY], [night])(DAY).mean() > 0.9 * DAY.mean()
 
 
 def test_darker_examples_do_not_brighten_pale_drawings(short_fit):
     pale = 0.3 + 0.8 * DAY
-    assert drawing_grade([pale], [DAY], None, 1, 0)(pale).mean() < pale.mean()
+    assert fit_palette([pale], [DAY])(pale).mean() < pale.mean()
 
 
-def test_green_examples_leave_skin_warm_and_the_sea_blue():
-    grade = drawing_grade([DAY], [GREEN], None, 1, 0)
+def test_green_examples_leave_skin_warm_the_sea_blue_and_hair_dull():
+    grade = fit_palette([DAY], [GREEN])
     red, green, blue = grade(SKIN)
     assert (red > green).all() and (green > blue).all()
     assert np.abs(rgb_to_oklab(grade(SKIN)) - rgb_to_oklab(SKIN)).max() < 0.04
     red, _, blue = grade(pixel(0.2, 0.5, 0.85))
     assert blue > red
+    hair, wall = rgb_to_oklab(grade(pixel(1, 1, 1) * np.float32([0.15, 0.6])))[1, 0]
+    assert wall < 2 * min(hair, -0.01)  # green has a negative a
 
 
+def test_the_darkest_tones_take_the_hue_of_the_lines(short_fit):
+    black = pixel(0.15, 0.15, 0.15)
+    lines = pixel(0.3, 0.1, 0), pixel(0, 0.1, 0.3)
+    brown, navy = (fit_palette([DAY**3], [DAY], line=line)(black) for line in lines)
+    assert brown[0] - brown[2] > navy[0] - navy[2] + 0.05
+
+
+@pytest.mark.parametrize("level", [0, 1])
+def test_blank_images_give_a_lut_that_keeps_the_order_of_tones(short_fit, level):
+    blank = np.full_like(DAY, level)
+    ramp = pixel(1, 1, 1) * np.float32([0.1, 0.5, 0.9])
+    assert (np.diff(fit_palette([blank], [blank])(ramp)) > 0.1).all()
+
+
+@pytest.mark.slow
 def test_a_palette_of_two_colours_shows_without_amplifying_a_change_of_light():
     poster = np.where(DAY.mean(0) > 0.5, pixel(1, 0.5, 0.5), pixel(0.1, 0.5, 0.6))
-    grade, step = drawing_grade([DAY], [poster], None, 1, 0), 0.05
+    grade, step = fit_palette([DAY], [poster]), 0.05
     assert np.abs(grade(DAY + step) - grade(DAY)).max(0).mean() < 1.1 * step
     assert np.abs(grade(DAY) - poster).mean() < np.abs(DAY - poster).mean()
 
 
-def test_grey_examples_give_a_grey_style():
-    grade = drawing_grade([DAY], [DAY[[0, 0, 0]]], None, 1, 0)
+def test_grey_examples_give_a_grey_style(short_fit):
+    grade = fit_palette([DAY], [DAY[[0, 0, 0]]])
     assert np.ptp(grade(DAY), axis=0).max() < 3 / 255
 
 
+@pytest.mark.slow
 def test_a_dark_green_teacher_tints_the_drawing_but_leaves_daylight_and_warm_skin():
-    grade = teacher_grade([DAY], [0.4 * GREEN], None, 1, 0)
+    grade = fit_palette([DAY], [DAY], targets=[0.4 * GREEN])
     _, green, blue = grade(DAY).mean((1, 2))
     assert green > 1.2 * blue
     assert rgb_to_oklab(grade(DAY))[0].mean() > 0.85 * rgb_to_oklab(DAY)[0].mean()
@@ -116,6 +137,16 @@ def test_the_card_sets_defaults_that_a_style_file_overrides(style, tmp_path):
     save_style(tmp_path / "thin.toml", StylizeSettings(style, line_width=1))
     saved = StylizeSettings(str(tmp_path / "thin.toml"))
     assert (saved.layers, saved.line_width, saved.look.grade) == ("on", 1, own.look.grade)
+
+
+@pytest.mark.slow
+def test_only_a_drawing_with_a_learned_palette_gets_the_colour_memory(style):
+    def has_memory(name):
+        chain = build(Request(RunSettings.of(StylizeSettings(name)), DAY.shape[1:]))
+        return any(isinstance(stage, RememberColour) for stage in chain.stages)
+
+    assert has_memory(style)
+    assert not has_memory("scene")
 
 
 def test_an_export_has_the_colours_and_names_what_it_lacks(style):

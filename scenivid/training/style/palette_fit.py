@@ -1,0 +1,146 @@
+"""Fits the LUT that gives a finished drawing the palette of example images.
+
+The LUT follows deflickering, so its slope multiplies whatever drift the drawing has left. Many mappings give
+the same palette, and that of optimal transport is steep; flattening it afterwards mixes the palette to grey.
+The palette is therefore fitted by gradient descent, with the predicted drift as a constraint.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+from math import exp
+
+import numpy as np
+import torch
+import torch.nn.functional as F
+from torch import Tensor
+
+from scenivid.imaging.oklab import rgb_to_oklab, to_gamut
+from scenivid.styles.pyramid.lut import LutModule
+from scenivid.training.style import palette_losses as losses
+from scenivid.training.style.colour_statistics import tint
+from scenivid.training.style.filters import Array
+from scenivid.training.style.palette_samples import ColourBatch, ColourSampler
+
+_STEPS = 200
+_LEARNING_RATES = {3: 0.02, 5: 0.015, 9: 0.01}
+"""By the nodes on each axis of the lattices whose sum is the LUT. Coarse ones move the unseen colours too."""
+_SIDE = max(_LEARNING_RATES)
+_DIRECTIONS = 12
+"""Of the sliced distance, in each step."""
+_WEIGHTS = {
+    "distribution": 2.0,
+    "teacher": 0.6,
+    "nearest": 0.7,
+    "tone": 1.2,
+    "hue": 0.55,
+    "green": 4.0,
+    "line": 0.3,
+    "shade": 0.15,
+    "contrast": 0.3,
+    "skin": 120.0,
+    "curvature": 0.45,
+    "gamut": 3.0,
+}
+_MAX_DRIFT = 0.95
+"""Limit of `predict_drift`. A higher one gives a more vivid palette."""
+_INITIAL_MULTIPLIER = 0.02
+"""The Lagrange multiplier of that limit. It ends near this value for most examples."""
+_MULTIPLIER_RATE = 0.15
+"""Largest change of its logarithm in one step."""
+
+
+def fit_palette(
+    drawings: Sequence[Array],
+    examples: Sequence[Array],
+    *,
+    targets: Sequence[Array] | None = None,
+    line: Array | None = None,
+    skin: float = 1.0,
+    seed: int = 0,
+) -> LutModule:
+    """Return a LUT that gives drawings the palette of the examples of similar brightness.
+
+    Args:
+        drawings, examples: sRGB in [0, 1], [3, h, w].
+        targets: a teacher's result for each drawing, at the same size. They then decide each colour, which
+            the examples only pull towards the nearest of theirs.
+        line: the colour of the examples' outlines, [3, 1, 1], which the darkest tones take.
+        skin: how far skin tones are protected, 0..1. In a monochrome style only their lightness is.
+    """
+    random = np.random.default_rng(seed)
+    sampler = ColourSampler(drawings, examples, targets, random)
+    line_lab = None if line is None else losses.to_oklab(torch.from_numpy(line))
+    levels = {side: torch.zeros(1, 3, side, side, side, requires_grad=True) for side in _LEARNING_RATES}
+    optimizer = torch.optim.Adam([{"params": levels[side], "lr": _LEARNING_RATES[side]} for side in levels])
+    schedule = torch.optim.lr_scheduler.LinearLR(optimizer, 1.0, 0.0, _STEPS)
+    multiplier = _INITIAL_MULTIPLIER
+    for _ in range(_STEPS):
+        lut = _sum_levels(list(levels.values()))
+        terms, drift = _evaluate(lut, sampler.sample(), line_lab, skin, sampler.colourfulness, random)
+        optimizer.zero_grad()
+        torch.autograd.backward(multiplier * drift + sum(_WEIGHTS[name] * terms[name] for name in terms))
+        optimizer.step()
+        schedule.step()
+        multiplier *= exp(_MULTIPLIER_RATE * min(drift.item() - _MAX_DRIFT, 1))
+    lab = rgb_to_oklab(_sum_levels(list(levels.values())).detach().clamp(0, 1).reshape(3, 1, -1).numpy())
+    # The fit leaves traces of rare colours, which a monochrome style can't have.
+    lab[1:] += (1 - sampler.colourfulness) * (tint(sampler.example_oklab, lab[0]) - lab[1:])
+    return LutModule.of(to_gamut(lab).T.reshape(_SIDE, _SIDE, _SIDE, 3))
+
+
+def _evaluate(
+    lut: Tensor,
+    batch: ColourBatch,
+    line: Tensor | None,
+    skin: float,
+    colourfulness: float,
+    random: np.random.Generator,
+) -> tuple[dict[str, Tensor], Tensor]:
+    """Return the losses by their names in `_WEIGHTS`, and the predicted drift."""
+    excess = lut - lut.clamp(0, 1)
+    grade = partial(_look_up, lut - excess.detach())  # a clipped node keeps its gradient
+    outputs = grade(batch.inputs)
+    gains = losses.contrast_gains(batch.inputs, outputs)
+    before, after = losses.to_oklab(batch.inputs), losses.to_oklab(outputs)
+    skins = losses.to_oklab(batch.skin), losses.to_oklab(grade(batch.skin))
+    terms = _palette_terms(after, batch, random) | {
+        "tone": F.mse_loss(after[:, 0], before[:, 0]),
+        "hue": colourfulness * losses.hue_loss(before, after),
+        "green": colourfulness * losses.green_loss(before, after),
+        "line": losses.line_loss(before, after, line),
+        "shade": losses.shade_loss(grade, batch.drifting),
+        "contrast": (1 - gains).relu().square().mean(),
+        "skin": skin * (losses.skin_tone_loss(*skins) + colourfulness * losses.skin_warmth_loss(*skins)),
+        "curvature": torch.stack([lut.diff(2, axis).square().mean() for axis in (2, 3, 4)]).sum(),
+        "gamut": excess.square().mean(),
+    }
+    return terms, losses.predict_drift(grade, batch.drifting, batch.changes, gains)
+
+
+def _palette_terms(lab: Tensor, batch: ColourBatch, random: np.random.Generator) -> dict[str, Tensor]:
+    """The losses that move the graded inputs, in Oklab, towards the palette."""
+    features = losses.palette_features(lab)
+    examples = losses.palette_features(losses.to_oklab(batch.examples))
+    terms = {"nearest": losses.nearest_distance(features, examples)}
+    if batch.targets is None:
+        directions = torch.from_numpy(random.standard_normal((_DIRECTIONS, features.shape[1]), np.float32))
+        return terms | {"distribution": losses.sliced_distance(features, examples, directions)}
+    targets = losses.palette_features(losses.to_oklab(batch.targets))
+    return terms | {"teacher": losses.mean_distance(features[: len(targets)], targets)}
+
+
+def _sum_levels(levels: Sequence[Tensor]) -> Tensor:
+    """Add lattices of changes to the identity LUT. All are [1, 3, blue, green, red]."""
+    lut = torch.from_numpy(np.indices((_SIDE,) * 3, np.float32)).flip(0)[None] / (_SIDE - 1)
+    for level in levels:
+        lut = lut + F.interpolate(level, _SIDE, mode="trilinear", align_corners=True)
+    return lut
+
+
+def _look_up(lut: Tensor, rgb: Tensor) -> Tensor:
+    """Map sRGB colours, [..., 3], through a result of `_sum_levels`."""
+    grid = (2 * rgb - 1).reshape(1, 1, 1, -1, 3)
+    mapped = F.grid_sample(lut, grid, padding_mode="border", align_corners=True)
+    return mapped.reshape(3, -1).T.reshape(rgb.shape)
