@@ -30,11 +30,12 @@ _SIDE = max(_LEARNING_RATES)
 _DIRECTIONS = 12
 """Of the sliced distance, in each step."""
 _WEIGHTS = {
-    "distribution": 2.0,
+    "distribution": 2.6,
+    "accent": 1.2,
     "teacher": 0.6,
-    "nearest": 0.7,
-    "tone": 1.2,
-    "hue": 0.55,
+    "nearest": 0.55,
+    "tone": 1.6,
+    "hue": 10.0,
     "green": 4.0,
     "line": 0.3,
     "shade": 0.15,
@@ -105,7 +106,7 @@ def _evaluate(
     gains = losses.contrast_gains(batch.inputs, outputs)
     before, after = losses.to_oklab(batch.inputs), losses.to_oklab(outputs)
     skins = losses.to_oklab(batch.skin), losses.to_oklab(grade(batch.skin))
-    terms = _palette_terms(after, batch, random) | {
+    terms = _palette_terms(before, after, batch, random) | {
         "tone": F.mse_loss(after[:, 0], before[:, 0]),
         "hue": colourfulness * losses.hue_loss(before, after),
         "green": colourfulness * losses.green_loss(before, after),
@@ -119,14 +120,19 @@ def _evaluate(
     return terms, losses.predict_drift(grade, batch.drifting, batch.changes, gains)
 
 
-def _palette_terms(lab: Tensor, batch: ColourBatch, random: np.random.Generator) -> dict[str, Tensor]:
-    """The losses that move the graded inputs, in Oklab, towards the palette."""
-    features = losses.palette_features(lab)
-    examples = losses.palette_features(losses.to_oklab(batch.examples))
-    terms = {"nearest": losses.nearest_distance(features, examples)}
+def _palette_terms(
+    before: Tensor, after: Tensor, batch: ColourBatch, random: np.random.Generator
+) -> dict[str, Tensor]:
+    """The losses that move the inputs, given in Oklab before and after the grade, towards the palette."""
+    examples = losses.to_oklab(batch.examples)
+    features, palette = losses.palette_features(after), losses.palette_features(examples)
+    terms = {"nearest": losses.nearest_distance(features, palette)}
     if batch.targets is None:
         directions = torch.from_numpy(random.standard_normal((_DIRECTIONS, features.shape[1]), np.float32))
-        return terms | {"distribution": losses.sliced_distance(features, examples, directions)}
+        return terms | {
+            "distribution": losses.sliced_distance(features, palette, directions),
+            "accent": losses.accent_loss(before, after, examples),
+        }
     targets = losses.palette_features(losses.to_oklab(batch.targets))
     return terms | {"teacher": losses.mean_distance(features[: len(targets)], targets)}
 

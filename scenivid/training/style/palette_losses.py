@@ -17,16 +17,18 @@ Grade = Callable[[Tensor], Tensor]
 
 _BLACK = 1 / 255
 """Darker values are raised to this one, since the gradient of Oklab is infinite at 0."""
-_LIGHTNESS_WEIGHT = 0.35
+_LIGHTNESS_WEIGHT = 0.45
 """Weight of lightness in a palette. Much of an image's lightness is subject rather than style."""
 _PALETTE_SIZE = 32
 """Example colours among which the nearest is found. More would include the mixed colours of edges."""
+_ACCENTS = 256
+"""The same for clear colours, whose counterparts may be rare."""
 _CLEAR_CHROMA = 0.02, 0.09
 """Oklab chroma over which a tinted grey becomes a clear colour."""
-_MIN_HUE_KEPT = 0.55
-"""Fraction of its chroma that a clear colour keeps, or examples without blue would turn the sea brown."""
+_MIN_HUE_KEPT = 0.04
+"""Chroma of its own hue that a clear colour keeps, or examples without blue would turn the sea brown."""
 _LEAF_HUE = radians(140)
-_LEAF_REACH = radians(60)
+_LEAF_REACH = radians(50)
 """Oklab hues within this angle of `_LEAF_HUE` are green; teal is not."""
 _HAIR_TONES = 0.35, 0.55
 """Oklab lightness over which a grey ceases to be that of dark hair or of dark skin in shadow."""
@@ -85,12 +87,22 @@ def nearest_distance(features: Tensor, examples: Tensor) -> Tensor:
     return mean_distance(features, palette[torch.cdist(features.detach(), palette).argmin(1)])
 
 
+def accent_loss(before: Tensor, after: Tensor, examples: Tensor) -> Tensor:
+    """Pull each clear Oklab colour towards the hue of the example that was nearest before the grade.
+
+    Without it, a fit may give the whole image the examples' commonest hue, or a mixture that they lack.
+    """
+    palette = examples[:_ACCENTS]
+    nearest = palette[torch.cdist(palette_features(before), palette_features(palette)).argmin(1)]
+    return torch.mean(_chroma(after - nearest) * smooth_step(_chroma(before), *_CLEAR_CHROMA))
+
+
 def hue_loss(before: Tensor, after: Tensor) -> Tensor:
     """Penalize clear Oklab colours whose hue is removed or reversed."""
     chroma = _chroma(before)
     kept = (before[:, 1:] * after[:, 1:]).sum(1) / chroma
-    missing = (_MIN_HUE_KEPT * (chroma - _CLEAR_CHROMA[0]) - kept).relu()
-    return torch.mean(missing * smooth_step(chroma, *_CLEAR_CHROMA))
+    clear = smooth_step(chroma, *_CLEAR_CHROMA)
+    return torch.mean(clear * (_MIN_HUE_KEPT * clear - kept).relu().square())
 
 
 def green_loss(before: Tensor, after: Tensor) -> Tensor:

@@ -20,8 +20,10 @@ _POOL = 4096
 _BATCH = 2048
 """Pixels of all drawings and generic images in a batch."""
 _SKIN_BATCH = 768
-_DRIFT_BATCH = 1024
-"""Pixels whose drift is tested, besides those at the edge of skin."""
+_DRIFT_BATCH = 512
+"""Pixels of the drawings whose drift is tested, and as many of the generic images."""
+_GENERIC_IMAGES = 32
+"""They outnumber the drawings, or a few vivid photographs would take up the whole palette."""
 _PALE_SATURATION = 0.4
 _PALE_GAMMA = 0.6
 """These two turn generic colours into those of a drawn room or street."""
@@ -64,7 +66,7 @@ class ColourBatch:
 
 
 class ColourSampler:
-    """Draws batches. Half of the inputs are generic colours, so that a LUT also suits other footage."""
+    """Draws batches. Most inputs are generic colours, so that a LUT also suits other footage."""
 
     def __init__(
         self,
@@ -74,7 +76,7 @@ class ColourSampler:
         random: np.random.Generator,
     ) -> None:
         self._random = random
-        generic = [generic_colours(random) for _ in drawings]
+        generic = [generic_colours(random) for _ in range(_GENERIC_IMAGES)]
         generic[1::2] = map(_make_pale, generic[1::2])
         positions = random.random(_POOL)
         self._inputs = _pick_pixels([*drawings, *generic], positions)
@@ -96,7 +98,9 @@ class ColourSampler:
         skin = _random_skin(random)
         greys = random.choice(pixels, len(skin)).mean(1, keepdims=True)
         skin_edges = skin + random.random(greys.shape) * (greys - skin)
-        drifting = np.concatenate([random.choice(pixels, _DRIFT_BATCH), skin_edges])
+        groups = np.split(inputs, [-_GENERIC_IMAGES])
+        tested = [random.choice(group.reshape(-1, 3), _DRIFT_BATCH) for group in groups]
+        drifting = np.concatenate([*tested, skin_edges])
         changes = random.normal(size=(len(drifting), len(_DRIFT_AXES))) @ _DRIFT_AXES
         return ColourBatch(
             inputs=_to_tensor(inputs),

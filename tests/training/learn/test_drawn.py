@@ -100,6 +100,14 @@ def test_a_palette_of_two_colours_shows_without_amplifying_a_change_of_light():
     assert np.abs(grade(DAY) - poster).mean() < np.abs(DAY - poster).mean()
 
 
+@pytest.mark.slow
+def test_the_sea_takes_the_rare_teal_of_orange_examples():
+    orange = DAY.mean(0) * pixel(1.3, 0.8, 0.1)
+    orange[:, :2] = pixel(0.1, 0.55, 0.6)
+    red, green, blue = fit_palette([DAY * pixel(0.5, 0.8, 1.2)], [orange])(pixel(0.2, 0.45, 0.8))
+    assert min(green, blue) - red > 2 * abs(blue - green)
+
+
 def test_grey_examples_give_a_grey_style(short_fit):
     grade = fit_palette([DAY], [DAY[[0, 0, 0]]])
     assert np.ptp(grade(DAY), axis=0).max() < 3 / 255
