@@ -32,7 +32,7 @@ from scenivid.training.run.log import grid
 from scenivid.training.translator.run import STYLE_FILE
 from scenivid.training.translator.translation import FeatureGenerator
 
-ARMS = ("paper", "unpaired", "l1", "unconstrained", "strict", "adapted")
+ARMS = ("paper", "unpaired", "l1", "unconstrained", "strict", "long", "adapted")
 """The runs of an arm are the folders ARM or ARM-SEED."""
 PAIR_SETS = ("pairs", "pairs-unconstrained")
 _DIGITS = {"lpips": 3, "psnr": 1, "cast": 0}
