@@ -27,11 +27,13 @@ _CLEAR_CHROMA = 0.02, 0.09
 """Oklab chroma over which a tinted grey becomes a clear colour."""
 _MIN_HUE_KEPT = 0.04
 """Chroma of its own hue that a clear colour keeps, or examples without blue would turn the sea brown."""
-_LEAF_HUE = radians(140)
-_LEAF_REACH = radians(50)
-"""Oklab hues within this angle of `_LEAF_HUE` are green; teal is not."""
+_LEAF_HUE = radians(145)
+_LEAF_REACH = radians(45)
+"""Oklab hues within this angle of `_LEAF_HUE` are green; yellow and teal are not."""
 _HAIR_TONES = 0.35, 0.55
 """Oklab lightness over which a grey ceases to be that of dark hair or of dark skin in shadow."""
+_CLOUD_TONES = 0.7, 0.85
+"""Oklab lightness over which a grey becomes that of a cloud."""
 _LINE_TONES = 0.2, 0.45
 """Oklab lightness over which a colour ceases to be that of a line."""
 _SHADE_STEP = 0.06
@@ -106,11 +108,12 @@ def hue_loss(before: Tensor, after: Tensor) -> Tensor:
 
 
 def green_loss(before: Tensor, after: Tensor) -> Tensor:
-    """Penalize Oklab colours of the sky, of hair or of shaded skin that become greener."""
+    """Penalize Oklab colours of sky, clouds, hair or shaded skin that become greener."""
     sky = smooth_step(-before[:, 2], *_CLEAR_CHROMA)
     dark = 1 - smooth_step(before[:, 0], *_HAIR_TONES)
+    pale = smooth_step(before[:, 0], *_CLOUD_TONES)
     grey = 1 - smooth_step(_chroma(before), *_CLEAR_CHROMA)
-    return torch.mean((sky + dark * grey) * (_greenness(after) - _greenness(before)).relu())
+    return torch.mean((sky + (dark + pale) * grey) * (_greenness(after) - _greenness(before)).relu())
 
 
 def line_loss(before: Tensor, after: Tensor, line: Tensor | None) -> Tensor:

@@ -90,7 +90,7 @@ class Recipe:
     """Unpaired images whose colours and texture are added to those of the teacher, or else of `start`."""
     drawn: bool = False
     """Whether to keep the drawing of `scene` and train no network. The colours are fitted to the results of
-    `teacher`, and the lines to `examples`. A step draws one photograph."""
+    `teacher`, near the palette of `examples`, which also give the lines. A step draws one photograph."""
     limit_grade: bool = False
     """Whether the colours of `teacher` or `pairs` are limited like those of `examples`: smoothed, with tones
     in their order, and with `skin` protected. A briefly trained teacher otherwise gives blotches."""

@@ -67,15 +67,15 @@ def test_darker_examples_do_not_brighten_pale_drawings(short_fit):
     assert fit_palette([pale], [DAY])(pale).mean() < pale.mean()
 
 
-def test_green_examples_leave_skin_warm_the_sea_blue_and_hair_dull():
+def test_green_examples_leave_skin_warm_the_sea_blue_and_hair_and_clouds_dull():
     grade = fit_palette([DAY], [GREEN])
     red, green, blue = grade(SKIN)
     assert (red > green).all() and (green > blue).all()
     assert np.abs(rgb_to_oklab(grade(SKIN)) - rgb_to_oklab(SKIN)).max() < 0.04
     red, _, blue = grade(pixel(0.2, 0.5, 0.85))
     assert blue > red
-    hair, wall = rgb_to_oklab(grade(pixel(1, 1, 1) * np.float32([0.15, 0.6])))[1, 0]
-    assert wall < 2 * min(hair, -0.01)  # green has a negative a
+    hair, wall, cloud = rgb_to_oklab(grade(pixel(1, 1, 1) * np.float32([0.15, 0.55, 0.9])))[1, 0]
+    assert wall < 2 * min(hair, cloud, -0.01)  # green has a negative a
 
 
 def test_the_darkest_tones_take_the_hue_of_the_lines(short_fit):
