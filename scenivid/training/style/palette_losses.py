@@ -55,7 +55,7 @@ _GAIN_RANGE = 0.5, 1.05
 _MIN_SLOPE = 0.8
 """Flatter slopes count as this one, since other footage may lack the colours that have them."""
 _DRIFT_EXPONENT = 3
-"""The drift that `scenivid metrics` reports grows roughly with this power of a LUT's slope."""
+"""The drift that `scenivid eval flicker` reports grows roughly with this power of a LUT's slope."""
 
 
 def to_oklab(rgb: Tensor) -> Tensor:
@@ -170,5 +170,5 @@ def _greenness(lab: Tensor) -> Tensor:
 
 
 def _chroma(lab: Tensor) -> Tensor:
-    """The offset gives grey a gradient."""
+    """The chroma of Oklab colours, with an offset that keeps the gradient finite at grey."""
     return (lab[:, 1:].square().sum(1) + 1e-5).sqrt()

@@ -44,7 +44,7 @@ _SKIN_HUES = 25.0, 62.0
 _DRIFT_AXES = np.array([[1.0, 1.0, 1.0], [0.4, 0.0, -0.4], *(0.15 * np.eye(3))])
 """The drift of `scene`, as measured on eight clips: mainly in brightness, and then between warm and cool."""
 _DRIFT_STEP = 0.05
-"""The change in sRGB from which `scenivid metrics` counts drift."""
+"""The change in sRGB from which `scenivid eval flicker` counts drift."""
 
 
 @dataclass(frozen=True, eq=False)
