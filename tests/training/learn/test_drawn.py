@@ -10,6 +10,7 @@ import numpy as np
 import pytest
 import torch
 from simulated_cuda import SimulatedCuda
+from small_runs import Stop, read_array
 
 import scenivid
 from scenivid.engine.build import Request, build
@@ -18,6 +19,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
 from scenivid.imaging.oklab import rgb_to_oklab
 from scenivid.stages.colour_memory.stage import RememberColour
+from scenivid.stages.shots import SegmentLengths
 from scenivid.style_tools.style_files import save_style
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, read_card, save_checkpoint
 from scenivid.styles.onnx.export import load_graded, unexported_keys
@@ -155,6 +157,25 @@ def test_only_a_drawing_with_a_learned_palette_gets_the_colour_memory(style):
 
     assert has_memory(style)
     assert not has_memory("scene")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("twos", [False, True])
+def test_a_resumed_run_is_exact(style, clip, tmp_path, monkeypatch, twos):
+    monkeypatch.setattr("scenivid.engine.session.segment_lengths", lambda rate: SegmentLengths(4))
+    settings = {"device": "cpu", "codec": "ffv1", "resume": True, "duration": 0.5, "twos": twos}
+
+    def stop(done, total):
+        if done > 7:
+            raise Stop
+
+    def render(name, progress=None):
+        scenivid.stylize(clip, tmp_path / name, style=style, progress=progress, **settings)
+        return read_array(tmp_path / name)[0]
+
+    with pytest.raises(Stop):
+        render("out.mkv", stop)
+    assert np.array_equal(render("out.mkv"), render("whole.mkv"))
 
 
 def test_an_export_has_the_colours_and_names_what_it_lacks(style):
