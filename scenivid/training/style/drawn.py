@@ -31,8 +31,6 @@ _SIDE = 540
 """Shorter side, in pixels, at which they are drawn."""
 _OUTLINED = 0.5
 """The `estimate_ink` from which the dark strokes of examples are outlines rather than texture."""
-_MIN_INK = 0.6
-"""Ink for examples without outlines. With less, cels look like a blurred photograph."""
 _LINE_WIDTHS = 0.8, 1.6
 """Range of `--line-width`. Thinner lines break up, and thicker ones cover small faces."""
 
@@ -71,17 +69,14 @@ def write_drawn_style(
         card: the style's name, description and provenance.
         drawings: from `draw_photos`.
         examples: the images whose palette and lines the style takes.
-        outlines: whether it draws lines at all.
+        outlines: whether it draws lines. If the examples have none, they are those of `BASE`.
         skin, targets: as for `fit_palette`.
     """
     network, base = load_checkpoint(find(base_file()))
     grade = StylizeSettings(base_file()).look.grade
-    assert grade is not None and base.ink is not None
-    ink, width, strokes = 0.0, 1.0, None
-    if outlines:
-        amount = estimate_ink(examples)
-        ink = float(np.interp(amount, (0, _OUTLINED), (_MIN_INK, base.ink)))
-        strokes = measure_strokes(examples) if amount >= _OUTLINED else None
+    assert grade is not None
+    strokes = measure_strokes(examples) if outlines and estimate_ink(examples) >= _OUTLINED else None
+    width = 1.0
     if strokes and (own := measure_strokes(drawings)):
         width = float(np.clip(strokes.width / own.width, *_LINE_WIDTHS))
     line = strokes.colour if strokes else None
@@ -90,7 +85,7 @@ def write_drawn_style(
         params={**base.params, "look": asdict(grade.palette(Palette(**base.params["look"])))},
         paint=base.paint,
         flats=base.flats,
-        ink=round(ink, 2),
+        ink=base.ink if outlines else 0.0,
         line_width=round(width, 2),
         drawing_lut=fit_palette(drawings, examples, targets=targets, line=line, skin=skin, seed=seed).lut,
         recipe=f"{card.recipe}, fitted to {len(drawings)} photographs drawn by {BASE}, seed {seed}",

@@ -32,19 +32,20 @@ _DIRECTIONS = 12
 _WEIGHTS = {
     "distribution": 2.6,
     "accent": 1.2,
-    "teacher": 0.6,
+    "teacher": 1.0,
     "nearest": 0.55,
     "tone": 1.6,
     "hue": 10.0,
     "green": 4.0,
+    "white": 0.6,
     "line": 0.3,
     "shade": 0.15,
-    "contrast": 0.3,
+    "contrast": 0.8,
     "skin": 120.0,
     "curvature": 0.45,
     "gamut": 3.0,
 }
-_MAX_DRIFT = 0.95
+_MAX_DRIFT = 0.9
 """Limit of `predict_drift`. A higher one gives a more vivid palette."""
 _INITIAL_MULTIPLIER = 0.02
 """The Lagrange multiplier of that limit. It ends near this value for most examples."""
@@ -106,18 +107,20 @@ def _evaluate(
     gains = losses.contrast_gains(batch.inputs, outputs)
     before, after = losses.to_oklab(batch.inputs), losses.to_oklab(outputs)
     skins = losses.to_oklab(batch.skin), losses.to_oklab(grade(batch.skin))
+    steady, drifted = grade(batch.drifting), grade(batch.drifting + batch.changes)
     terms = _palette_terms(before, after, batch, random) | {
         "tone": F.mse_loss(after[:, 0], before[:, 0]),
         "hue": colourfulness * losses.hue_loss(before, after),
         "green": colourfulness * losses.green_loss(before, after),
+        "white": losses.white_loss(grade),
         "line": losses.line_loss(before, after, line),
-        "shade": losses.shade_loss(grade, batch.drifting),
+        "shade": losses.shade_loss(grade, batch.drifting, steady),
         "contrast": (1 - gains).relu().square().mean(),
         "skin": skin * (losses.skin_tone_loss(*skins) + colourfulness * losses.skin_warmth_loss(*skins)),
         "curvature": torch.stack([lut.diff(2, axis).square().mean() for axis in (2, 3, 4)]).sum(),
         "gamut": excess.square().mean(),
     }
-    return terms, losses.predict_drift(grade, batch.drifting, batch.changes, gains)
+    return terms, losses.predict_drift(batch.changes, drifted - steady, gains)
 
 
 def _palette_terms(
@@ -126,13 +129,13 @@ def _palette_terms(
     """The losses that move the inputs, given in Oklab before and after the grade, towards the palette."""
     examples = losses.to_oklab(batch.examples)
     features, palette = losses.palette_features(after), losses.palette_features(examples)
-    terms = {"nearest": losses.nearest_distance(features, palette)}
+    terms = {
+        "nearest": losses.nearest_distance(features, palette),
+        "accent": losses.accent_loss(before, after, examples),
+    }
     if batch.targets is None:
         directions = torch.from_numpy(random.standard_normal((_DIRECTIONS, features.shape[1]), np.float32))
-        return terms | {
-            "distribution": losses.sliced_distance(features, palette, directions),
-            "accent": losses.accent_loss(before, after, examples),
-        }
+        return terms | {"distribution": losses.sliced_distance(features, palette, directions)}
     targets = losses.palette_features(losses.to_oklab(batch.targets))
     return terms | {"teacher": losses.mean_distance(features[: len(targets)], targets)}
 

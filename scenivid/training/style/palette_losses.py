@@ -34,6 +34,10 @@ _HAIR_TONES = 0.35, 0.55
 """Oklab lightness over which a grey ceases to be that of dark hair or of dark skin in shadow."""
 _CLOUD_TONES = 0.7, 0.85
 """Oklab lightness over which a grey becomes that of a cloud."""
+_WHITES = 0.9, 0.95, 1.0
+"""In sRGB. They span a cell of the LUT, which would otherwise bend sharply at its last node."""
+_MAX_WHITE_CHROMA = 0.055
+"""Oklab chroma of cream."""
 _LINE_TONES = 0.2, 0.45
 """Oklab lightness over which a colour ceases to be that of a line."""
 _SHADE_STEP = 0.06
@@ -116,6 +120,12 @@ def green_loss(before: Tensor, after: Tensor) -> Tensor:
     return torch.mean((sky + (dark + pale) * grey) * (_greenness(after) - _greenness(before)).relu())
 
 
+def white_loss(grade: Grade) -> Tensor:
+    """Penalize a grade that gives white a clear colour, which looks like a filter over the whole image."""
+    whites = grade(torch.tensor(_WHITES)[:, None].expand(-1, 3))
+    return (_chroma(to_oklab(whites)) - _MAX_WHITE_CHROMA).relu().mean()
+
+
 def line_loss(before: Tensor, after: Tensor, line: Tensor | None) -> Tensor:
     """Penalize the darkest Oklab colours if they fade, or differ in hue from any `line`, [1, 3]."""
     error = (after[:, 0] - before[:, 0]).relu()
@@ -124,10 +134,10 @@ def line_loss(before: Tensor, after: Tensor, line: Tensor | None) -> Tensor:
     return torch.mean(error * (1 - smooth_step(before[:, 0], *_LINE_TONES)))
 
 
-def shade_loss(grade: Grade, rgb: Tensor) -> Tensor:
-    """Penalize a grade that flattens the shadows on sRGB colours, [n, 3]."""
+def shade_loss(grade: Grade, rgb: Tensor, graded: Tensor) -> Tensor:
+    """Penalize a grade that flattens the shadows on sRGB colours, [n, 3], which it maps to `graded`."""
     shaded = (rgb - _SHADE_STEP).clamp(min=0)
-    missing = _MIN_SHADE_KEPT * (rgb - shaded) - (grade(rgb) - grade(shaded))
+    missing = _MIN_SHADE_KEPT * (rgb - shaded) - (graded - grade(shaded))
     return (luma(missing[..., None, None]) / _SHADE_STEP).relu().square().mean()
 
 
@@ -152,14 +162,14 @@ def contrast_gains(before: Tensor, after: Tensor) -> Tensor:
     return (new / old).sqrt()
 
 
-def predict_drift(grade: Grade, rgb: Tensor, changes: Tensor, gains: Tensor) -> Tensor:
+def predict_drift(changes: Tensor, graded_changes: Tensor, gains: Tensor) -> Tensor:
     """Estimate the factor by which a grade multiplies drift.
 
     Args:
-        rgb, changes: sRGB colours, and how they drift, [n, 3].
+        changes, graded_changes: how sRGB colours drift before and after the grade, [n, 3].
         gains: from `contrast_gains`, since a change shows more in a faded image.
     """
-    slopes = (grade(rgb + changes) - grade(rgb)).abs().amax(1) / changes.abs().amax(1)
+    slopes = graded_changes.abs().amax(1) / changes.abs().amax(1)
     gain = gains.clamp(*_GAIN_RANGE).pow(-_DRIFT_EXPONENT).mean().pow(-1 / _DRIFT_EXPONENT)
     return (slopes / gain).clamp(min=_MIN_SLOPE).pow(_DRIFT_EXPONENT).mean()
 

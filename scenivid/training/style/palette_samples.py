@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from itertools import cycle
 from typing import Any
 
 import numpy as np
@@ -37,14 +38,33 @@ _MAX_GAIN = 8.0
 """Largest factor on the values of a dark example. More would amplify the colours of its noise."""
 _GAIN_EXPONENT = 1.4
 """sRGB values are roughly this power of Oklab lightness."""
-_SKIN_LIGHTNESS = 0.22, 0.9
-_SKIN_CHROMA = 0.035, 0.1
-_SKIN_HUES = 25.0, 62.0
-"""With the two ranges above, the Oklab colours in which `scene` draws skin of every tone."""
+_CLOUD_GREYS = 0.75, 1.0
+"""In sRGB."""
 _DRIFT_AXES = np.array([[1.0, 1.0, 1.0], [0.4, 0.0, -0.4], *(0.15 * np.eye(3))])
 """The drift of `scene`, as measured on eight clips: mainly in brightness, and then between warm and cool."""
 _DRIFT_STEP = 0.05
 """The change in sRGB from which `scenivid eval flicker` counts drift."""
+
+
+@dataclass(frozen=True)
+class _ColourRange:
+    """The Oklab colours in which `scene` draws a material."""
+
+    lightness: tuple[float, float]
+    chroma: tuple[float, float]
+    hue_deg: tuple[float, float]
+
+    def sample(self, count: int, random: np.random.Generator) -> Array:
+        """Return random colours as an image, [3, 1, count]."""
+        ranges = self.lightness, self.chroma, np.radians(self.hue_deg)
+        light, chroma, hue = (random.uniform(low, high, (1, count)) for low, high in ranges)
+        lab = np.array([light, chroma * np.cos(hue), chroma * np.sin(hue)], np.float32)
+        return np.asarray(to_gamut(lab).clip(0, 1), np.float32)
+
+
+_SKIN = _ColourRange(lightness=(0.22, 0.9), chroma=(0.035, 0.1), hue_deg=(25, 62))
+_SKY = _ColourRange(lightness=(0.55, 0.8), chroma=(0.1, 0.16), hue_deg=(235, 260))
+_FOLIAGE = _ColourRange(lightness=(0.25, 0.8), chroma=(0.03, 0.13), hue_deg=(90, 145))
 
 
 @dataclass(frozen=True, eq=False)
@@ -76,8 +96,8 @@ class ColourSampler:
         random: np.random.Generator,
     ) -> None:
         self._random = random
-        generic = [generic_colours(random) for _ in range(_GENERIC_IMAGES)]
-        generic[1::2] = map(_make_pale, generic[1::2])
+        kinds = cycle([_landscape_colours, _pale_colours, generic_colours, _pale_colours])
+        generic = [next(kinds)(random) for _ in range(_GENERIC_IMAGES)]
         positions = random.random(_POOL)
         self._inputs = _pick_pixels([*drawings, *generic], positions)
         light = _MIN_BRIGHTNESS * _mean_lightness([*drawings, *generic])
@@ -95,7 +115,7 @@ class ColourSampler:
         chosen = random.integers(_POOL, size=_BATCH // len(self._inputs))
         inputs = self._inputs[:, chosen]
         pixels = inputs.reshape(-1, 3)
-        skin = _random_skin(random)
+        skin = _SKIN.sample(_SKIN_BATCH, random)[:, 0].T
         greys = random.choice(pixels, len(skin)).mean(1, keepdims=True)
         skin_edges = skin + random.random(greys.shape) * (greys - skin)
         groups = np.split(inputs, [-_GENERIC_IMAGES])
@@ -129,7 +149,16 @@ def _mean_lightness(images: Sequence[Array]) -> float:
     return float(sample_oklab(images)[0].mean())
 
 
-def _make_pale(image: Array) -> Array:
+def _landscape_colours(random: np.random.Generator) -> Array:
+    """Foliage under a partly cloudy sky. Much of its contrast is in hue, which a palette easily removes."""
+    count = _POOL // 2
+    sky = _SKY.sample(count, random)
+    sky += random.random(count) * (random.uniform(*_CLOUD_GREYS, count) - sky)
+    return np.hstack([sky, _FOLIAGE.sample(count, random)])
+
+
+def _pale_colours(random: np.random.Generator) -> Array:
+    image = generic_colours(random)
     grey = image.mean(0)
     return np.asarray((grey + _PALE_SATURATION * (image - grey)) ** _PALE_GAMMA, np.float32)
 
@@ -137,13 +166,6 @@ def _make_pale(image: Array) -> Array:
 def _pick_pixels(images: Sequence[Array], positions: NDArray[np.float64]) -> Array:
     """Return the pixels at fractions of each flattened image, [images, n, 3]."""
     return np.stack([image.reshape(3, -1).T[(positions * image[0].size).astype(int)] for image in images])
-
-
-def _random_skin(random: np.random.Generator) -> Array:
-    ranges = _SKIN_LIGHTNESS, _SKIN_CHROMA, np.radians(_SKIN_HUES)
-    light, chroma, hue = (random.uniform(low, high, (1, _SKIN_BATCH)) for low, high in ranges)
-    lab = np.array([light, chroma * np.cos(hue), chroma * np.sin(hue)], np.float32)
-    return np.asarray(to_gamut(lab)[:, 0].T, np.float32)
 
 
 def _to_tensor(array: NDArray[Any]) -> Tensor:

@@ -24,6 +24,7 @@ from scenivid.style_tools.style_files import save_style
 from scenivid.styles.checkpoint import ModelCard, load_checkpoint, read_card, save_checkpoint
 from scenivid.styles.onnx.export import load_graded, unexported_keys
 from scenivid.styles.pyramid.lut import LutModule
+from scenivid.styles.zoo import card_of
 from scenivid.training.style.drawn import write_drawn_style
 from scenivid.training.style.palette_fit import fit_palette
 from scenivid.training.style.stills import style_function
@@ -103,11 +104,13 @@ def test_a_palette_of_two_colours_shows_without_amplifying_a_change_of_light():
 
 
 @pytest.mark.slow
-def test_the_sea_takes_the_rare_teal_of_orange_examples():
+def test_orange_examples_give_the_sea_their_rare_teal_and_leave_snow_pale():
     orange = DAY.mean(0) * pixel(1.3, 0.8, 0.1)
     orange[:, :2] = pixel(0.1, 0.55, 0.6)
-    red, green, blue = fit_palette([DAY * pixel(0.5, 0.8, 1.2)], [orange])(pixel(0.2, 0.45, 0.8))
+    grade = fit_palette([DAY * pixel(0.5, 0.8, 1.2)], [orange])
+    red, green, blue = grade(pixel(0.2, 0.45, 0.8))
     assert min(green, blue) - red > 2 * abs(blue - green)
+    assert np.ptp(grade(pixel(0.97, 0.97, 0.97))) < 0.25
 
 
 def test_grey_examples_give_a_grey_style(short_fit):
@@ -130,6 +133,14 @@ def test_strokes_are_measured_where_there_are_any():
     strokes = measure_strokes([ruled(3)])
     assert strokes.width == 3 and np.allclose(strokes.colour, pixel(0.3, 0.1, 0))
     assert measure_strokes([DAY]) is None
+
+
+@pytest.mark.parametrize("outlines", [True, False])
+def test_examples_without_lines_keep_those_of_scene_unless_they_are_turned_off(tmp_path, short_fit, outlines):
+    path, card = tmp_path / "flat.safetensors", ModelCard("flat", "pyramid")
+    write_drawn_style(path, card, [ruled(2)], [np.full_like(DAY, 0.5)], outlines=outlines, skin=1, seed=0)
+    card = read_card(path)
+    assert (card.ink, card.line_width) == (outlines * card_of("scene").ink, 1)
 
 
 @pytest.mark.slow
