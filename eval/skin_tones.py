@@ -89,11 +89,15 @@ def find_portrait(detector: cv2.dnn.Net, pixels: Pixels) -> Portrait | None:
     )
 
 
-def report(style: str, before: Values, after: Values) -> bool:
-    """Print a row for each group of `Portrait.measure` results, [N, 5]; return whether all are acceptable."""
+def report(style: str, before: Values, after: Values, reference: Values | None = None) -> bool:
+    """Print a row for each group of `Portrait.measure` results, [N, 5]; return whether all are acceptable.
+
+    The groups are those of `before`, from which changes are measured unless there is a `reference`.
+    """
+    reference = before if reference is None else reference
     acceptable = True
     for number, group in enumerate(np.array_split(np.argsort(before[:, 0]), GROUPS), 1):
-        old, new = before[group], after[group]
+        old, new = reference[group], after[group]
         coloured = old[:, 1] >= _GREY
         light = np.abs(new[:, 0] - old[:, 0])
         hue = np.abs((new[:, 2] - old[:, 2] + 180) % 360 - 180)[coloured] if coloured.any() else np.zeros(1)
@@ -111,6 +115,10 @@ def _stylize(images: Iterable[Pixels], style: str) -> list[Pixels]:
     return [
         np.moveaxis(stylize_frame(clip, settings, cache).array[0], 0, 2).astype(np.uint8) for clip in clips
     ]
+
+
+def _measure(portraits: list[Portrait], images: list[Pixels]) -> Values:
+    return np.array([one.measure(pixels) for one, pixels in zip(portraits, images, strict=True)])
 
 
 def _bad_light_errors(portraits: list[Portrait], well_lit: list[Pixels], style: str) -> Iterator[str]:
@@ -133,6 +141,7 @@ def main() -> int:
     parser.add_argument("portraits", type=Path)
     parser.add_argument("--detector", type=Path, required=True, help="face_detection_full_range.tflite")
     parser.add_argument("--style", nargs="+", default=["aozora", "cel", "gouache"], help="names or files")
+    parser.add_argument("--against", help="measure changes from this style instead of from the photo")
     parser.add_argument("--every", type=int, default=1, help="measure only every Nth image")
     parser.add_argument("--bad-light", action="store_true", help="also measure underexposure and a cast")
     args = parser.parse_args()
@@ -153,12 +162,13 @@ def main() -> int:
         + "|---" * 8
         + "|"
     )
-    before, results = np.array([one.measure(one.pixels) for one in portraits]), []
+    photos = [one.pixels for one in portraits]
+    before, results = _measure(portraits, photos), []
+    reference = _measure(portraits, _stylize(photos, args.against)) if args.against else None
     errors: list[str] = []
     for style in args.style:
-        stylized = _stylize((one.pixels for one in portraits), style)
-        after = [one.measure(pixels) for one, pixels in zip(portraits, stylized, strict=True)]
-        results.append(report(style, before, np.array(after)))
+        stylized = _stylize(photos, style)
+        results.append(report(style, before, _measure(portraits, stylized), reference))
         if args.bad_light:
             errors += _bad_light_errors(portraits, stylized, style)
     print("", *errors, sep="\n")
