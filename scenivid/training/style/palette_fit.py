@@ -36,6 +36,7 @@ _WEIGHTS = {
     "nearest": 0.55,
     "tone": 1.6,
     "hue": 10.0,
+    "vivid": 30.0,
     "green": 4.0,
     "white": 0.6,
     "line": 0.3,
@@ -107,10 +108,12 @@ def _evaluate(
     gains = losses.contrast_gains(batch.inputs, outputs)
     before, after = losses.to_oklab(batch.inputs), losses.to_oklab(outputs)
     skins = losses.to_oklab(batch.skin), losses.to_oklab(grade(batch.skin))
+    nodes = _identity_lut().movedim(1, -1)
     steady, drifted = grade(batch.drifting), grade(batch.drifting + batch.changes)
     terms = _palette_terms(before, after, batch, random) | {
         "tone": F.mse_loss(after[:, 0], before[:, 0]),
         "hue": colourfulness * losses.hue_loss(before, after),
+        "vivid": colourfulness * losses.vivid_loss(losses.to_oklab(nodes), losses.to_oklab(grade(nodes))),
         "green": colourfulness * losses.green_loss(before, after),
         "white": losses.white_loss(grade),
         "line": losses.line_loss(before, after, line),
@@ -140,9 +143,13 @@ def _palette_terms(
     return terms | {"teacher": losses.mean_distance(features[: len(targets)], targets)}
 
 
+def _identity_lut() -> Tensor:
+    return torch.from_numpy(np.indices((_SIDE,) * 3, np.float32)).flip(0)[None] / (_SIDE - 1)
+
+
 def _sum_levels(levels: Sequence[Tensor]) -> Tensor:
     """Add lattices of changes to the identity LUT. All are [1, 3, blue, green, red]."""
-    lut = torch.from_numpy(np.indices((_SIDE,) * 3, np.float32)).flip(0)[None] / (_SIDE - 1)
+    lut = _identity_lut()
     for level in levels:
         lut = lut + F.interpolate(level, _SIDE, mode="trilinear", align_corners=True)
     return lut

@@ -27,6 +27,10 @@ _CLEAR_CHROMA = 0.02, 0.09
 """Oklab chroma over which a tinted grey becomes a clear colour."""
 _MIN_HUE_KEPT = 0.04
 """Chroma of its own hue that a clear colour keeps, or examples without blue would turn the sea brown."""
+_VIVID_CHROMA = 0.12, 0.2
+"""Oklab chroma over which a colour becomes that of a sign, a lamp or bright clothes."""
+_MIN_VIVID_KEPT = 0.6
+"""Fraction of its chroma that such a colour keeps in its own hue."""
 _LEAF_HUE = radians(145)
 _LEAF_REACH = radians(45)
 """Oklab hues within this angle of `_LEAF_HUE` are green; yellow and teal are not."""
@@ -105,10 +109,16 @@ def accent_loss(before: Tensor, after: Tensor, examples: Tensor) -> Tensor:
 
 def hue_loss(before: Tensor, after: Tensor) -> Tensor:
     """Penalize clear Oklab colours whose hue is removed or reversed."""
+    clear = smooth_step(_chroma(before), *_CLEAR_CHROMA)
+    return torch.mean(clear * (_MIN_HUE_KEPT * clear - _kept_chroma(before, after)).relu().square())
+
+
+def vivid_loss(before: Tensor, after: Tensor) -> Tensor:
+    """Penalize vivid Oklab colours that are bleached or darkened. Photographs have too few to show it."""
     chroma = _chroma(before)
-    kept = (before[:, 1:] * after[:, 1:]).sum(1) / chroma
-    clear = smooth_step(chroma, *_CLEAR_CHROMA)
-    return torch.mean(clear * (_MIN_HUE_KEPT * clear - kept).relu().square())
+    bleached = (_MIN_VIVID_KEPT * chroma - _kept_chroma(before, after)).relu()
+    error = bleached.square() + (_LIGHTNESS_WEIGHT * (after - before)[:, 0]).square()
+    return torch.mean(smooth_step(chroma, *_VIVID_CHROMA) * error)
 
 
 def green_loss(before: Tensor, after: Tensor) -> Tensor:
@@ -172,6 +182,11 @@ def predict_drift(changes: Tensor, graded_changes: Tensor, gains: Tensor) -> Ten
     slopes = graded_changes.abs().amax(1) / changes.abs().amax(1)
     gain = gains.clamp(*_GAIN_RANGE).pow(-_DRIFT_EXPONENT).mean().pow(-1 / _DRIFT_EXPONENT)
     return (slopes / gain).clamp(min=_MIN_SLOPE).pow(_DRIFT_EXPONENT).mean()
+
+
+def _kept_chroma(before: Tensor, after: Tensor) -> Tensor:
+    """The chroma that Oklab colours have after the grade, along their hue before it."""
+    return (before[:, 1:] * after[:, 1:]).sum(1) / _chroma(before)
 
 
 def _greenness(lab: Tensor) -> Tensor:

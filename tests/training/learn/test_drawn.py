@@ -104,13 +104,15 @@ def test_a_palette_of_two_colours_shows_without_amplifying_a_change_of_light():
 
 
 @pytest.mark.slow
-def test_orange_examples_give_the_sea_their_rare_teal_and_leave_snow_pale():
+def test_orange_examples_give_the_sea_their_rare_teal_and_leave_snow_pale_and_a_sign_violet():
     orange = DAY.mean(0) * pixel(1.3, 0.8, 0.1)
     orange[:, :2] = pixel(0.1, 0.55, 0.6)
     grade = fit_palette([DAY * pixel(0.5, 0.8, 1.2)], [orange])
     red, green, blue = grade(pixel(0.2, 0.45, 0.8))
     assert min(green, blue) - red > 2 * abs(blue - green)
     assert np.ptp(grade(pixel(0.97, 0.97, 0.97))) < 0.25
+    red, green, blue = grade(pixel(0.6, 0.1, 0.9))
+    assert min(red, blue) > 1.5 * green
 
 
 def test_grey_examples_give_a_grey_style(short_fit):
