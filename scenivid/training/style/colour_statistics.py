@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 import numpy as np
+from numpy.typing import NDArray
 
 from scenivid.imaging.oklab import rgb_to_oklab, smooth_step, to_gamut
 from scenivid.training.style.filters import Array
@@ -26,6 +27,11 @@ def generic_colours(random: np.random.Generator) -> Array:
     hue = random.choice([55, 55, 125, 250, 0], shape) + random.normal(0, 18, shape)
     hue = np.radians(np.where(random.random(shape) < 0.2, random.uniform(0, 360, shape), hue))
     light, chroma = 0.08 + 0.92 * random.beta(1.9, 1.7, shape), random.exponential(0.045, shape)
+    return oklch_to_rgb(light, chroma, hue)
+
+
+def oklch_to_rgb(light: NDArray[np.float64], chroma: NDArray[np.float64], hue: NDArray[np.float64]) -> Array:
+    """Build an image from planes of Oklab lightness, chroma and hue in radians."""
     lab = np.stack([light, chroma * np.cos(hue), chroma * np.sin(hue)]).astype(np.float32)
     return np.asarray(to_gamut(lab).clip(0, 1), np.float32)
 

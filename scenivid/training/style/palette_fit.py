@@ -27,6 +27,9 @@ _STEPS = 200
 _LEARNING_RATES = {3: 0.02, 5: 0.015, 9: 0.01}
 """By the nodes on each axis of the lattices whose sum is the LUT. Coarse ones move the unseen colours too."""
 _SIDE = max(_LEARNING_RATES)
+_IDENTITY_LUT = torch.from_numpy(np.indices((_SIDE,) * 3, np.float32)).flip(0)[None] / (_SIDE - 1)
+_NODES = _IDENTITY_LUT.movedim(1, -1)
+_NODES_OKLAB = losses.to_oklab(_NODES)
 _DIRECTIONS = 12
 """Of the sliced distance, in each step."""
 _WEIGHTS = {
@@ -108,12 +111,11 @@ def _evaluate(
     gains = losses.contrast_gains(batch.inputs, outputs)
     before, after = losses.to_oklab(batch.inputs), losses.to_oklab(outputs)
     skins = losses.to_oklab(batch.skin), losses.to_oklab(grade(batch.skin))
-    nodes = _identity_lut().movedim(1, -1)
     steady, drifted = grade(batch.drifting), grade(batch.drifting + batch.changes)
     terms = _palette_terms(before, after, batch, random) | {
         "tone": F.mse_loss(after[:, 0], before[:, 0]),
         "hue": colourfulness * losses.hue_loss(before, after),
-        "vivid": colourfulness * losses.vivid_loss(losses.to_oklab(nodes), losses.to_oklab(grade(nodes))),
+        "vivid": colourfulness * losses.vivid_loss(_NODES_OKLAB, losses.to_oklab(grade(_NODES))),
         "green": colourfulness * losses.green_loss(before, after),
         "white": losses.white_loss(grade),
         "line": losses.line_loss(before, after, line),
@@ -143,13 +145,9 @@ def _palette_terms(
     return terms | {"teacher": losses.mean_distance(features[: len(targets)], targets)}
 
 
-def _identity_lut() -> Tensor:
-    return torch.from_numpy(np.indices((_SIDE,) * 3, np.float32)).flip(0)[None] / (_SIDE - 1)
-
-
 def _sum_levels(levels: Sequence[Tensor]) -> Tensor:
     """Add lattices of changes to the identity LUT. All are [1, 3, blue, green, red]."""
-    lut = _identity_lut()
+    lut = _IDENTITY_LUT
     for level in levels:
         lut = lut + F.interpolate(level, _SIDE, mode="trilinear", align_corners=True)
     return lut

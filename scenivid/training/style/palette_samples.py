@@ -12,8 +12,12 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
-from scenivid.imaging.oklab import to_gamut
-from scenivid.training.style.colour_statistics import colourfulness, generic_colours, sample_oklab
+from scenivid.training.style.colour_statistics import (
+    colourfulness,
+    generic_colours,
+    oklch_to_rgb,
+    sample_oklab,
+)
 from scenivid.training.style.filters import Array
 
 _POOL = 4096
@@ -57,9 +61,7 @@ class _ColourRange:
     def sample(self, count: int, random: np.random.Generator) -> Array:
         """Return random colours as an image, [3, 1, count]."""
         ranges = self.lightness, self.chroma, np.radians(self.hue_deg)
-        light, chroma, hue = (random.uniform(low, high, (1, count)) for low, high in ranges)
-        lab = np.array([light, chroma * np.cos(hue), chroma * np.sin(hue)], np.float32)
-        return np.asarray(to_gamut(lab).clip(0, 1), np.float32)
+        return oklch_to_rgb(*(random.uniform(low, high, (1, count)) for low, high in ranges))
 
 
 _SKIN = _ColourRange(lightness=(0.22, 0.9), chroma=(0.035, 0.1), hue_deg=(25, 62))
