@@ -66,7 +66,7 @@ jobs:
         env:
           NUMBA_BOUNDSCHECK: "1"
 
-  # The steps of .ci/run side by side, with the real clips.
+  # Lint, types and every tier of the tests in parallel, with the real clips.
   suite:
     strategy:
       fail-fast: false
