@@ -115,7 +115,7 @@ def _reencode(frames: Video) -> Video:
     file = io.BytesIO()
     with av.open(file, "w", "matroska") as output:
         stream = output.add_stream("libx264", 24, {"crf": "23", "preset": "veryfast", "threads": "1"})
-        stream.height, stream.width = frames[0].shape[:2]
+        stream.codec_context.height, stream.codec_context.width = frames[0].shape[:2]
         for frame in frames:
             output.mux(stream.encode(av.VideoFrame.from_ndarray(frame, "rgb24")))
         output.mux(stream.encode())

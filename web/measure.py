@@ -77,8 +77,9 @@ def write_looped(clip: Path, path: Path, count: int, side: int) -> None:
     scale = side / min(frames[0].width, frames[0].height)
     width, height = (2 * round(length * scale / 2) for length in (frames[0].width, frames[0].height))
     with av.open(str(path), "w") as file:
-        video = file.add_stream("libx264", rate=RATE, options={"crf": "12", "preset": "superfast"})
-        video.width, video.height = width, height
+        video = file.add_stream(
+            "libx264", RATE, {"crf": "12", "preset": "superfast"}, width=width, height=height
+        )
         for index, frame in zip(range(count), itertools.cycle(frames + frames[-2:0:-1]), strict=False):
             pixels = frame.to_ndarray(width=width, height=height, format="yuv420p", interpolation="AREA")
             scaled = av.VideoFrame.from_ndarray(pixels, "yuv420p")
@@ -90,7 +91,8 @@ def write_looped(clip: Path, path: Path, count: int, side: int) -> None:
 def flicker(source: Path, result: Path, count: int) -> dict[str, float]:
     """E_warp and sharpness of a result, divided by those of the source at the same size."""
     with av.open(str(result)) as file:
-        side = min(file.streams.video[0].width, file.streams.video[0].height)
+        context = file.streams.video[0].codec_context
+        side = min(context.width, context.height)
     write_looped(source, same_size := source.with_name("same-size.mp4"), count, side)
     found = evaluate_flicker(same_size, result, settings=FlickerSettings(perceptual=False)).to_dict()
     return {key: round(found[key], 3) for key in ("e_warp_over_source", "sharpness_ratio")}

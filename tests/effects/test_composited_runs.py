@@ -34,8 +34,8 @@ from scenivid.video.open import open_video
 
 def write(path, frames, rate=25):
     with av.open(str(path), "w") as file:
-        stream = file.add_stream("ffv1", rate=rate)
-        (stream.height, stream.width), stream.pix_fmt = frames[0].shape[:2], "yuv420p"
+        stream = file.add_stream("ffv1", rate=rate, pix_fmt="yuv420p")
+        stream.codec_context.height, stream.codec_context.width = frames[0].shape[:2]
         for rgb in frames:
             file.mux(stream.encode(av.VideoFrame.from_ndarray(np.ascontiguousarray(rgb), "rgb24")))
         file.mux(stream.encode())

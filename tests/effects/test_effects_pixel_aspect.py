@@ -62,8 +62,8 @@ def test_the_engine_gives_layers_the_pixel_aspect_of_the_output(tmp_path, monkey
     seen, source = set(), tmp_path / "in.mp4"
     monkeypatch.setattr(Glow, "__call__", lambda _, scene: seen.add(scene.pixel_aspect))
     with av.open(str(source), "w") as file:
-        stream = file.add_stream("libx264", rate=25)
-        stream.height, stream.width, stream.codec_context.sample_aspect_ratio = 216, 192, Fraction(2)
+        stream = file.add_stream("libx264", rate=25, width=192, height=216)
+        stream.codec_context.sample_aspect_ratio = Fraction(2)
         for _ in range(2):
             file.mux(stream.encode(av.VideoFrame.from_ndarray(as_bytes(_squeezed(HILLS, 2)), "rgb24")))
         file.mux(stream.encode())

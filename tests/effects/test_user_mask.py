@@ -35,8 +35,7 @@ def coloured(background, colour, inside=None):
 
 def video(path, frames, rate=30, times_ms=None, codec="ffv1", pix_fmt="yuv420p"):
     with av.open(str(path), "w") as file:
-        stream = file.add_stream(codec, rate=rate)
-        stream.height, stream.width, stream.pix_fmt = HEIGHT, WIDTH, pix_fmt
+        stream = file.add_stream(codec, rate=rate, width=WIDTH, height=HEIGHT, pix_fmt=pix_fmt)
         if times_ms:
             stream.codec_context.time_base = Fraction(1, 1000)
         for number, pixels in enumerate(frames):

@@ -23,7 +23,7 @@ def video(path, frames, aspect=1):
     with av.open(str(path), "w") as file:
         file.metadata["location"] = "+48.1000+011.5000/"
         stream, audio = file.add_stream("libx264", 12, {"crf": "8"}), file.add_stream("aac", 8000)
-        stream.height, stream.width = frames[0].shape[:2]
+        stream.codec_context.height, stream.codec_context.width = frames[0].shape[:2]
         stream.codec_context.sample_aspect_ratio = Fraction(aspect)
         for pixels in frames:
             file.mux(stream.encode(av.VideoFrame.from_ndarray(np.uint8(pixels), "rgb24")))

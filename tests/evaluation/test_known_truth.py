@@ -23,7 +23,7 @@ PAN = [SCENE[:48, 2 * time : 2 * time + 64] for time in range(30)]
 def write(path, frames, rate_hz=12):
     with av.open(path, "w") as file:
         stream = file.add_stream("ffv1", rate_hz, pix_fmt="bgr0")
-        stream.height, stream.width = frames[0].shape[:2]
+        stream.codec_context.height, stream.codec_context.width = frames[0].shape[:2]
         for frame in (*map(av.VideoFrame.from_ndarray, frames), None):
             file.mux(stream.encode(frame))
     return path

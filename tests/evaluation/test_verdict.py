@@ -99,7 +99,7 @@ def test_an_anamorphic_source_matches_its_result_with_square_pixels(tmp_path):
     for name, size, aspect in ("source", (64, 64), 2), ("output", (96, 48), 1):
         with av.open(tmp_path / f"{name}.mp4", "w") as file:
             stream = file.add_stream("libx264", rate=24)
-            stream.width, stream.height = size
+            stream.codec_context.width, stream.codec_context.height = size
             stream.codec_context.sample_aspect_ratio = Fraction(aspect)
             for frame in (*map(av.VideoFrame.from_ndarray, SOURCE[:2]), None):
                 file.mux(stream.encode(frame))

@@ -110,9 +110,8 @@ def test_keyframes_of_anamorphic_video_are_accepted_in_either_aspect_ratio(
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
     video = tmp_path / "wide.mp4"
     with av.open(str(video), "w") as file:
-        stream = file.add_stream("libx264", rate=24, options={"crf": "10"})
-        stream.width, stream.height, stream.pix_fmt = 96, 128, "yuv420p"
-        stream.sample_aspect_ratio = Fraction(2)
+        stream = file.add_stream("libx264", rate=24, options={"crf": "10"}, width=96, height=128)
+        stream.codec_context.sample_aspect_ratio = Fraction(2)
         for step in range(4):
             pixels = cv2.resize(scene(1)[:128, 4 * step : 4 * step + 192], (96, 128))
             file.mux(stream.encode(av.VideoFrame.from_ndarray(np.ascontiguousarray(pixels), "rgb24")))

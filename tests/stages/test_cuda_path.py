@@ -70,7 +70,7 @@ def test_decord_batches_and_raft_deflicker_a_pan_on_the_cpu(tmp_path: Path) -> N
     path = tmp_path / "pan.mp4"
     with av.open(str(path), "w") as file:
         stream = file.add_stream("libx264", rate=25, options={"crf": "5"})
-        stream.height, stream.width = SIZE
+        stream.codec_context.height, stream.codec_context.width = SIZE
         for pixels in _clips(5)[0].array:
             file.mux(stream.encode(av.VideoFrame.from_ndarray(pixels.transpose(1, 2, 0).copy(), "rgb24")))
         file.mux(stream.encode())

@@ -131,7 +131,7 @@ def grey_video(tmp_path_factory):
         path = tmp_path_factory.mktemp("grey") / "in.mp4"
         with av.open(str(path), "w") as file:
             stream = file.add_stream("libx264", rate=25, options={"preset": "ultrafast"})
-            stream.height, stream.width = size
+            stream.codec_context.height, stream.codec_context.width = size
             planes = np.full((size[0] * 3 // 2, size[1]), 128, np.uint8)
             for _ in range(2):
                 file.mux(stream.encode(av.VideoFrame.from_ndarray(planes, "yuv420p")))

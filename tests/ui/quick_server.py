@@ -115,8 +115,8 @@ def write_inverted(source: Path, output: Path) -> int:
         stream: Any = created.add_stream("png" if output.suffix == ".png" else "libx264", rate=24)
         for frame in video.decode(video=0):
             if not count:
-                stream.width, stream.height = frame.width, frame.height
-                stream.pix_fmt = "rgb24" if output.suffix == ".png" else "yuv420p"
+                stream.codec_context.width, stream.codec_context.height = frame.width, frame.height
+                stream.codec_context.pix_fmt = "rgb24" if output.suffix == ".png" else "yuv420p"
             painted = av.VideoFrame.from_ndarray(_invert(frame.to_ndarray(format="rgb24")), "rgb24")
             created.mux(stream.encode(painted))
             count += 1

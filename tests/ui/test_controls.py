@@ -29,8 +29,7 @@ def clip(tmp_path):
 @pytest.fixture
 def counting(tmp_path):
     with av.open(str(tmp_path / "count.mp4"), "w") as file:
-        stream = file.add_stream("libx264", rate=24, options={"crf": "1"})
-        stream.width, stream.height = 64, 48
+        stream = file.add_stream("libx264", rate=24, options={"crf": "1"}, width=64, height=48)
         for index in range(36):
             pixels = np.full((48, 64, 3), STEP * index, np.uint8)
             file.mux(stream.encode(av.VideoFrame.from_ndarray(pixels, "rgb24")))

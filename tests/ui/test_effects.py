@@ -95,8 +95,7 @@ def test_a_video_is_no_sky(client, video):
 
 def greys(path, levels, dark_from=96):
     with av.open(str(path), "w") as file:
-        stream = file.add_stream("libx264", rate=10)
-        stream.width, stream.height = 96, 64
+        stream = file.add_stream("libx264", rate=10, width=96, height=64)
         for level in levels:
             pixels = np.full((64, 96, 3), level, np.uint8)
             pixels[:, dark_from:] = 0

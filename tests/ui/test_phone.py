@@ -33,7 +33,8 @@ def phone(page):
 
 def size_of(path):
     with av.open(str(path)) as file:
-        return file.streams.video[0].width, file.streams.video[0].height
+        context = file.streams.video[0].codec_context
+        return context.width, context.height
 
 
 def test_a_portrait_clip_fills_a_phone_and_two_more_taps_save_it_in_9_16(phone, clip, tmp_path):

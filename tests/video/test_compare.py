@@ -177,7 +177,7 @@ def _numbered(path, numbers, rate=10, delay=0):
         return path
     with av.open(str(path), "w") as file:
         video, audio = file.add_stream("ffv1", rate), file.add_stream("pcm_s16le", 8000, layout="mono")
-        video.width = video.height = 32
+        video.codec_context.width = video.codec_context.height = 32
         for index, number in enumerate(numbers, delay):
             frame = av.VideoFrame.from_ndarray(PATTERNS[number], "rgb24")
             level = av.AudioFrame.from_ndarray(np.full((1, 8000 // rate), number, np.int16), "s16", "mono")

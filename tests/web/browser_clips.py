@@ -28,7 +28,7 @@ def pan(path, count, cut=None, size=(160, 96)):
 def write(path, views):
     with av.open(str(path), "w", options={"movflags": "faststart"} if path.suffix == ".mp4" else {}) as file:
         video = file.add_stream("libx264", rate=30, options={"crf": "8"})
-        video.height, video.width, _ = views[0].shape
+        video.codec_context.height, video.codec_context.width, _ = views[0].shape
         for index, view in enumerate(views):
             frame = av.VideoFrame.from_ndarray(np.ascontiguousarray(view), "rgb24")
             frame.pts, frame.time_base = index, Fraction(1, 30)

@@ -68,7 +68,7 @@ def minute(path: Path) -> Path:
     tone = np.sin(np.arange(1024) * 2 * np.pi * 12 / 1024, dtype=np.float32)[None]
     with av.open(str(path), "w") as file:
         video, audio = file.add_stream("libx264", rate=30), file.add_stream("aac", rate=48_000, layout="mono")
-        video.width, video.height, video.pix_fmt = *SIZE, "yuv420p"
+        video.codec_context.width, video.codec_context.height = SIZE
         video.codec_context.time_base = Fraction(1, 1000)
         for index in range(90):
             bands = [127 + 100 * np.sin((x + k * y + 3 * index) / (9 + 4 * k)) for k in range(3)]

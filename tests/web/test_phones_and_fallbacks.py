@@ -79,10 +79,10 @@ def clip(path, count=3, transfer=None, rotation=0, audio=None, rate_hz=44_100, t
     frame = av.VideoFrame.from_ndarray(patches.repeat(24, 0).repeat(32, 1), "rgb24")
     with av.open(str(path), "w", options={"movflags": "use_metadata_tags"} if tags else {}) as file:
         file.metadata.update({"location": LOCATION, **(tags or {})})
-        video = file.add_stream("libx264", rate=10, options={"crf": "8"})
-        video.width, video.height = 64, 48
+        video = file.add_stream("libx264", rate=10, options={"crf": "8"}, width=64, height=48)
         if transfer:
-            video.pix_fmt, context = "yuv420p10le", video.codec_context
+            context = video.codec_context
+            context.pix_fmt = "yuv420p10le"
             context.color_trc, context.color_primaries, context.colorspace = transfer, BT2020, BT2020
             frame = frame.reformat(format="yuv420p10le", dst_colorspace=BT2020)
         if rotation:
