@@ -86,6 +86,9 @@ def one_line(error: BaseException) -> str:
         return "a name that is not valid UTF-8 is not supported: rename the file or the folder"
     if isinstance(error, ScenividError | OSError):
         return text
+    if isinstance(error, ImportError) and (error.name or "").partition(".")[0] != "scenivid":
+        remedy = "run `pip install scenivid` in this environment, and then `scenivid doctor`"
+        return f"{text} (a package is missing, damaged or of the wrong version: {remedy})"
     return f"{type(error).__name__}: {text} (a fault of scenivid: please report it; --debug shows where)"
 
 

@@ -102,10 +102,10 @@ def _packages(thorough: bool) -> Iterator[Finding]:
         if reason is None:
             working.append(f"{name} {metadata.version(name)}")
         else:
-            yield Finding(name, False, f"{reason}: pip install --force-reinstall {name}")
+            yield Finding(name, False, f"{reason}: {_reinstall_advice(name)}")
     yield Finding("packages", True, ", ".join(working))
     for conflict in filter(_is_installed, _CONFLICTING):
-        advice = f"pip uninstall {conflict}, then pip install --force-reinstall opencv-python-headless"
+        advice = _reinstall_advice(conflict, "opencv-python-headless")
         yield Finding(conflict, False, f"overwrites files of opencv-python-headless: {advice}")
     for group in sorted(extras.keys() - _DEVELOPER_EXTRAS):
         reasons = {name: _import_problem(name, thorough) for name in extras[group]}
@@ -113,6 +113,12 @@ def _packages(thorough: bool) -> Iterator[Finding]:
         text = f'{"; ".join(problems)}: pip install "scenivid[{group}]"' if problems else "installed"
         ok = all(why in (None, _ABSENT) for why in reasons.values())
         yield Finding(f"extra {group}", ok, text, missing=ok and bool(problems))
+
+
+def _reinstall_advice(*distributions: str) -> str:
+    """The commands that replace packages. Unlike `--force-reinstall`, they respect all packages' bounds."""
+    installed = " ".join(filter(_is_installed, distributions))
+    return f"pip uninstall {installed}, then pip install scenivid" if installed else "pip install scenivid"
 
 
 def _is_installed(distribution: str) -> bool:
@@ -205,7 +211,7 @@ def _encoders() -> tuple[bool, str]:
     names = [codec.encoders[0].name for codec in CODECS.values()]
     missing = [name for name in names if name not in av.codecs_available]
     if missing:
-        return False, f"no {', '.join(missing)}: pip install --force-reinstall av"
+        return False, f"no {', '.join(missing)}: {_reinstall_advice('av')}"
     return True, f"{', '.join(names)} (FFmpeg {av.ffmpeg_version_info})"
 
 

@@ -41,9 +41,8 @@ class NvidiaGpus:
         """How to install a torch build that uses these GPUs. On Windows, PyPI's build has no CUDA."""
         if self.build == "cpu":
             return f"its driver is too old for torch (CUDA {self.cuda[0]}.{self.cuda[1]}): update it first"
-        return _pip_install(
-            f"--force-reinstall {_packages(self.build)} --index-url {_TORCH_INDEX}{self.build}"
-        )
+        # `--force-reinstall` would also upgrade NumPy beyond Numba's limit, and `--no-deps` would omit CUDA.
+        return f"{_pip_command('uninstall torch torchvision')}, then {_install_cuda_build(self.build)}"
 
     def why_unusable_without_torch(self) -> str:
         """Why an installation that has no torch can't use these GPUs, with the fix."""
@@ -79,7 +78,7 @@ def torch_install_command(extra: str = "torch") -> str:
 
     scenivid is not on PyPI, but pip reads the extra from the installed copy, in any working directory.
     """
-    command = _pip_install(f'"scenivid[{extra}]"')
+    command = _pip_command(f'install "scenivid[{extra}]"')
     if sys.platform == "darwin":
         return command
     gpus = nvidia_gpus()
@@ -87,8 +86,7 @@ def torch_install_command(extra: str = "torch") -> str:
     if build == "cpu":
         return f"{command} --extra-index-url {_TORCH_INDEX}{build}"
     # pip takes the highest version of all indexes, and PyPI's may be newer than that of a CUDA index.
-    first = _pip_install(f"--index-url {_TORCH_INDEX}{build} {_packages(build)}")
-    return f"{first}, then {command}"
+    return f"{_install_cuda_build(build)}, then {command}"
 
 
 def onnxruntime_requirement(torch_cuda: str | None) -> str:
@@ -109,20 +107,21 @@ def nvidia_gpus() -> NvidiaGpus | None:
     return None
 
 
-def _packages(build: str) -> str:
-    """The requirements that must come from the index of a CUDA build."""
-    return f"{_TORCH_FOR_CUDA_12 if build == 'cu126' else 'torch'} torchvision"
+def _install_cuda_build(build: str) -> str:
+    """The command that installs torch and torchvision from the index of a CUDA build."""
+    torch = _TORCH_FOR_CUDA_12 if build == "cu126" else "torch"
+    return _pip_command(f"install {torch} torchvision --index-url {_TORCH_INDEX}{build}")
 
 
-def _pip_install(arguments: str) -> str:
-    """The command that installs into this environment, even if it isn't activated, as with pipx or uv."""
+def _pip_command(arguments: str) -> str:
+    """The command that runs pip in this environment, even if it isn't activated, as with pipx or uv."""
     pip = shutil.which("pip")
     if getattr(sys, "frozen", False) or (pip and Path(pip).parent == Path(sysconfig.get_path("scripts"))):
-        return f"pip install {arguments}"
+        return f"pip {arguments}"
     python = f'"{sys.executable}"' if " " in sys.executable else sys.executable
     if find_spec("pip") is None and shutil.which("uv"):
-        return f"uv pip install {arguments} --python {python}"
-    return f"{python} -m pip install {arguments}"
+        return f"uv pip {arguments} --python {python}"
+    return f"{python} -m pip {arguments}"
 
 
 def _query(driver: ctypes.CDLL) -> NvidiaGpus | None:

@@ -79,6 +79,15 @@ def test_the_command_installs_a_torch_for_the_driver_and_the_gpu(
     assert found is not None and found.names == ("GeForce",) and says in found.advice
 
 
+def test_the_command_replaces_only_the_packages_of_pytorch(monkeypatch: pytest.MonkeyPatch) -> None:
+    found = pretend(monkeypatch, Driver(13000, ("GeForce", (8, 9))))
+    assert found is not None
+    assert [command.rpartition("pip ")[2] for command in found.advice.split(", then ")] == [
+        "uninstall torch torchvision",
+        "install torch torchvision --index-url https://download.pytorch.org/whl/cu130",
+    ]
+
+
 @pytest.mark.parametrize(("cuda", "pinned"), [(12040, True), (13000, False)])
 def test_without_torch_the_extra_installs_a_build_for_the_driver(
     monkeypatch: pytest.MonkeyPatch, cuda: int, pinned: bool
