@@ -12,6 +12,8 @@ from pathlib import Path
 import pytest
 from packaging.requirements import Requirement
 
+from scenivid.errors import is_user_error
+
 ROOT = Path(__file__).resolve().parents[2]
 DAY = f"""
 stylize {ROOT}/scenivid/training/learn/example.mp4 in.mp4 --style none --duration 0.12
@@ -21,6 +23,11 @@ stylize frames/000001.png photo.webp --style cel
 compare in.mp4 out.mp4 beside.mp4
 eval flicker --source in.mp4 --styled out.mp4 --report report/
 """.strip().splitlines()
+GUARD = r"""
+import warnings
+warnings.filterwarnings("error", category=DeprecationWarning, module=r"scenivid(\.|$)")
+"""
+"""Makes our use of anything deprecated an error. A `-W` option can't, because it matches no submodule."""
 
 
 def _wanted(**platform: str) -> list[Requirement]:
@@ -34,6 +41,22 @@ def _lowest(requirement: Requirement) -> str:
     (least,) = (part.version for part in requirement.specifier if part.operator == ">=")
     parts = [*least.split("."), "0"][: max(2, least.count(".") + 1)]
     return f"{requirement.name}=={'.'.join(parts)}{'.*' if len(parts) == 2 else ''}"
+
+
+def _run_guarded(command: list[str], folder: Path) -> subprocess.CompletedProcess[str]:
+    """Run Python with `GUARD`, which its child processes inherit."""
+    (folder / "sitecustomize.py").write_text(GUARD)
+    environment = os.environ | {"PYTHONPATH": f"{ROOT}{os.pathsep}{folder}"}
+    return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, check=False)
+
+
+@pytest.mark.parametrize(
+    ("module", "status"), [("scenivid", 1), ("scenivid.video.open", 1), ("scenivid_plugin", 0), ("numba", 0)]
+)
+def test_the_guard_covers_our_modules_and_no_others(module: str, status: int, tmp_path: Path) -> None:
+    code = f"import warnings; __name__ = {module!r}; warnings.warn('old', DeprecationWarning)"
+    done = _run_guarded([sys.executable, "-c", code], tmp_path)
+    assert (done.returncode, "DeprecationWarning: old" in done.stderr) == (status, bool(status))
 
 
 @pytest.mark.slow
@@ -51,15 +74,19 @@ def test_both_ends_of_what_is_allowed_do_a_days_work(end: str, tmp_path: Path) -
     words = ["--python", str(python), "install", "--quiet", "--no-compile", *names]
     subprocess.run([sys.executable, "-m", "pip", *words], check=True)
     for line in DAY:
-        done = subprocess.run(
-            [python, "-W", "error::DeprecationWarning:scenivid", "-m", "scenivid", *line.split()],
-            cwd=tmp_path,
-            env=os.environ | {"PYTHONPATH": str(ROOT)},
-            capture_output=True,
-            text=True,
-            check=False,
-        )
+        done = _run_guarded([str(python), "-m", "scenivid", *line.split()], tmp_path)
         assert done.returncode == 0, f"{line}: {done.stderr[-1500:]}"
+
+
+def test_a_version_conflict_names_its_remedy(tmp_path: Path) -> None:
+    (tmp_path / "numba.py").write_text("raise ImportError('Numba needs NumPy 2.5 or less. Got NumPy 2.6.')")
+    done = _run_guarded([sys.executable, "-m", "scenivid", *DAY[0].split()], tmp_path)
+    assert done.returncode == 1 and "a fault of scenivid" not in done.stderr
+    assert "Got NumPy 2.6." in done.stderr and "`pip install scenivid`" in done.stderr
+
+
+def test_a_wrong_import_within_the_package_is_our_fault() -> None:
+    assert not is_user_error(ImportError("cannot import name 'gone'", name="scenivid.video"))
 
 
 @pytest.mark.parametrize(("machine", "newest"), [("x86_64", "0.62.1"), ("arm64", "0.63.0")])
