@@ -10,6 +10,7 @@ concurrency:
   cancel-in-progress: true
 env:
   STRICT_SKIPS: "1"
+  PYTEST_ADDOPTS: -W error -rfEs # as in .ci/run
   TORCH_INDEX: https://download.pytorch.org/whl/cpu
 
 jobs:

@@ -7,6 +7,7 @@ import os
 import shutil
 import subprocess
 import sys
+import tomllib
 from collections import Counter
 from pathlib import Path
 
@@ -37,6 +38,15 @@ def costly():
 def test_first(costly): pass
 def test_second(costly): pass
 """
+WARNINGS = """
+from warnings import warn
+
+def test_dependency(): warn("use another name", DeprecationWarning)
+def test_future(): warn("the default will change", FutureWarning)
+def test_other_category(): warn("Note:\\nthis is deprecated")
+def test_ours(): warn("scenivid.flow is deprecated", DeprecationWarning)
+def test_overflow(): warn("overflow", RuntimeWarning)
+"""
 
 
 def _run_suite(root: Path, files: dict[str, str], *arguments: str) -> tuple[int, str]:
@@ -54,7 +64,7 @@ def _run_suite(root: Path, files: dict[str, str], *arguments: str) -> tuple[int,
     for name in "workers.py", "scheduler.py", "tiers.py", "durations.py", "skips.py":
         shutil.copy(TESTS / name, root / "tests")
     command = [sys.executable, "-m", "pytest", *arguments]
-    environment = os.environ | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    environment = os.environ | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_ADDOPTS": ""}
     done = subprocess.run(command, cwd=root, env=environment, capture_output=True, text=True)
     return done.returncode, done.stdout + done.stderr
 
@@ -94,6 +104,15 @@ def test_an_unexpected_skip_an_error_or_a_crash_fails_the_run(tmp_path, text, st
     files = {"b/test_b.py": f"import os, pytest\n{text}", "c/test_c.py": "def test_right(): pass"}
     found, output = _run_suite(tmp_path, files, "--strict-skips", "--max-worker-restart=1", "-v")
     assert found == status and message in output, output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("option", "total"), [("-v", "2 failed, 3 passed"), ("-Werror", "5 failed")])
+def test_a_deprecation_in_a_dependency_fails_only_with_the_option_of_ci(tmp_path, option, total):
+    settings = tomllib.loads((TESTS.parent / "pyproject.toml").read_text("utf-8"))["tool"]["pytest"]
+    filters = "\n".join(settings["ini_options"]["filterwarnings"])
+    _, output = _run_suite(tmp_path, {"test_a.py": WARNINGS}, "-n0", f"-ofilterwarnings={filters}", option)
+    assert total in output and "FAILED tests/test_a.py::test_ours" in output, output
 
 
 @pytest.mark.slow
