@@ -63,9 +63,9 @@ def stylize(style: str, quality: str, tree: Path = HERE, options: Sequence[str] 
     return Program((sys.executable, *words, "--style", style, "--quality", quality, *options), tree.resolve())
 
 
-def timed_stylize(style: str, tree: Path = HERE, options: Sequence[str] = ()) -> Program:
+def timed_stylize(style: str, tree: Path = HERE) -> Program:
     """`scenivid stylize` with a log, from which `measure_cost` sees whether it has compiled kernels."""
-    return stylize(style, "standard", tree, [*options, "--verbose", "--log-file", _LOG])
+    return stylize(style, "standard", tree, ["--verbose", "--log-file", _LOG])
 
 
 def draw_photos(tree: Path, *options: str) -> Program:

@@ -1,4 +1,4 @@
-"""The figures of `scenivid eval flicker` for the default style and `anime`, on whole clips."""
+"""The figures of `scenivid eval flicker` for `scene` and `anime`, on whole clips."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from unittest.mock import patch
 
 import scenivid
 from benchmarks.clips import CHOSEN, Clips
-from benchmarks.results import HEADLINE_STYLES, PER_FRAME, SOURCE, VERDICTS, Row, column_name
+from benchmarks.results import PER_FRAME, SOURCE, STYLES, VERDICTS, Row, column_name
 from scenivid.evaluation.accumulator import MetricAccumulator, MetricNetworks
 from scenivid.evaluation.drift import DriftMeter
 from scenivid.evaluation.lockstep import Window, dis_flow, open_lockstep
@@ -68,7 +68,7 @@ def measure_clip(name: str, source: Path, folder: Path) -> Row:
     with suppress(shutil.SameFileError):
         shutil.copyfile(source, folder / SOURCE / f"{name}.mp4")
     renders = {}
-    for style in HEADLINE_STYLES:
+    for style in STYLES:
         for variant, options in (style, {}), (style + PER_FRAME, {"consistency": 0}):
             renders[variant] = _render(source, folder / variant / f"{name}.mkv", style, options)
     return measure_renders(source, renders)

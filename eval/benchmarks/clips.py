@@ -14,7 +14,6 @@ import imageio_ffmpeg
 
 from scenivid.pixels import interleave
 from scenivid.video.open import open_video, probe
-from scenivid.video.tonemap import REFERENCE_WHITE
 
 SAMPLE = Path(__file__).resolve().parents[2] / "examples" / "clip.mp4"
 CHOSEN = (
@@ -24,8 +23,6 @@ CHOSEN = (
 )
 """Scenery, rooms and people. eval/README.md gives the rule that chooses them, and all sources."""
 TIMED = "lawn-clouds", "beige-door-man-bag", "d0"
-SCENES = "crowd", "magician", "highway"
-"""The clips of the optional sections, by one word of their names."""
 _FULL_HD = 1920, 1080
 CAMERA_CRF = 18
 """The quality of the clips that are timed; decoding lossless ones would cost more than usual."""
@@ -82,13 +79,6 @@ def _decode_sdr(source: Path, container: av.container.InputContainer) -> Generat
             yield rgb.reformat(format="yuv444p", dst_colorspace="ITU709", dst_color_range="MPEG")
 
 
-def convert_to_hlg(source: Path) -> Path:
-    """Write a 10-bit HLG copy of an excerpt beside it, with the same codec and quality."""
-    output = source.with_stem(f"{source.stem}-hlg")
-    filters = f"zscale=t=arib-std-b67:p=bt2020:m=bt2020nc:npl={REFERENCE_WHITE},format=yuv420p10le"
-    return _encode(["-i", str(source), "-vf", filters], output)
-
-
 def _encode(words: Sequence[str], output: Path) -> Path:
     options = f"-nostdin -v error -y -c:v libx264 -preset veryfast -crf {CAMERA_CRF}".split()
     subprocess.run([imageio_ffmpeg.get_ffmpeg_exe(), *words, *options, output], check=True)
@@ -104,7 +94,7 @@ class Clips:
         """`scale` shrinks every excerpt, for tests."""
         self.work = work
         self.kept = (kept or work).resolve()
-        """The folder for the sources and renders of the default sections."""
+        """The folder for the sources and their renders."""
         self._scale = scale
         self._files = {
             path.resolve()
@@ -119,21 +109,16 @@ class Clips:
         Raises:
             OSError: it is missing, or several files have its name.
         """
-        if name == "sample":
-            return SAMPLE
-        found = [path for path in self._files if name in (path.stem, *path.stem.split("-"))]
+        found = [path for path in self._files if path.stem == name]
         if len(found) != 1:
             raise OSError(f"--data needs one {name}.mp4, but has {len(found)}: see eval/README.md")
         return found[0]
 
-    def scaled(self, name: str, height: int, frames: int, crf: int = 0) -> Path:
-        """The first frames of a clip at this height; lossless by default."""
-        path = self.work / f"{name}-{height}-{frames}-{crf}.mp4"
-        if not path.exists():
-            info = probe(self.find(name))
-            size = self._shrink(height * info.width / info.height, height)
-            excerpt(self.find(name), self.work / "part.mp4", size, frames, crf).rename(path)
-        return path
+    def sample(self, height: int, frames: int) -> Path:
+        """The first frames of the repository's sample clip at this height."""
+        info = probe(SAMPLE)
+        size = self._shrink(height * info.width / info.height, height)
+        return excerpt(SAMPLE, self.work / "sample.mp4", size, frames)
 
     def original(self, name: str, frames: int | None) -> Path:
         """A clip at its own size and frame rate: its file, or a lossless copy of at most `frames`."""

@@ -7,20 +7,19 @@ from concurrent.futures import ThreadPoolExecutor
 import benchmark
 import programs
 import pytest
-from benchmarks import all_clips, flicker, results, speed
-from benchmarks.clips import CHOSEN, SAMPLE, SCENES, TIMED, Clips, convert_to_hlg, excerpt
+from benchmarks import all_clips, results, speed
+from benchmarks.clips import CHOSEN, SAMPLE, TIMED, Clips, excerpt
 
 import scenivid
 from scenivid.bench.baselines import ResourceUsage
 from scenivid.video.open import probe
+from scenivid.video.tonemap import REFERENCE_WHITE
 
 
 @pytest.fixture(scope="module")
 def data(tmp_path_factory):
     folder = tmp_path_factory.mktemp("data")
     clip = excerpt(SAMPLE, folder / "clip.mp4", (128, 72), 8).read_bytes()
-    for name in SCENES:
-        (folder / f"my-{name}.mp4").write_bytes(clip)
     (folder / "chosen").mkdir()
     for name in CHOSEN:
         (folder / "chosen" / f"{name}.mp4").write_bytes(clip)
@@ -28,7 +27,11 @@ def data(tmp_path_factory):
 
 
 def test_an_excerpt_of_hdr_is_tone_mapped(tmp_path):
-    hlg = convert_to_hlg(excerpt(SAMPLE, tmp_path / "in.mp4", (128, 72), 2))
+    source, hlg = excerpt(SAMPLE, tmp_path / "in.mp4", (128, 72), 2), tmp_path / "hlg.mp4"
+    to_hlg = f"zscale=t=arib-std-b67:p=bt2020:m=bt2020nc:npl={REFERENCE_WHITE},format=yuv420p10le"
+    words = "-i", source, "-vf", to_hlg, hlg
+    subprocess.run([programs.ffmpeg().words[0], *words], check=True, capture_output=True)
+    assert probe(hlg).color.hdr
     sdr = excerpt(hlg, tmp_path / "out.mp4", (128, 72), 2, crf=0)
     expected, result = (next(scenivid.frames(path, style="none")).pixels for path in (hlg, sdr))
     assert abs(expected.astype(float) - result).mean() < 3  # chroma is subsampled again
@@ -43,29 +46,29 @@ def test_clips_of_different_rates_are_joined_frame_for_frame(tmp_path, frames):
     assert (info.width, info.height, info.frames, info.rate_hz) == (96, 54, 3 * frames, 25)
 
 
-def test_only_missing_rounds_are_measured(data, tmp_path, monkeypatch):
+def test_only_missing_sections_are_measured(data, tmp_path, monkeypatch):
     calls, path = [], tmp_path / "results.json"
 
     def measure(*_):
         calls.append(None)
-        if len(calls) == 3:
-            raise RuntimeError("the second round of speed")
+        if len(calls) == 1:
+            raise RuntimeError("the first section")
         yield "row", {"fps": [len(calls)]}
 
     def run(*words):
-        benchmark.main(["--data", str(data), "--results", str(path), "--only", *words])
-        return [[one.figures["row"]["fps"][0] for one in results.load(path)[name]] for name in both]
+        benchmark.main(["--data", str(data), "--results", str(path), *words])
+        return {name: one.figures["row"]["fps"][0] for name, one in results.load(path).items()}
 
-    both = "speed", "resolutions"
-    monkeypatch.setattr(benchmark, "MEASURES", dict.fromkeys(both, measure))
+    monkeypatch.setattr(all_clips, "clip_rows", measure)
+    monkeypatch.setattr(speed, "timing_rows", measure)
     monkeypatch.setattr(benchmark, "describe_machine", lambda _: "a machine")
     with pytest.raises(SystemExit, match="1"):
-        run(*both)
-    assert run(*both) == run(*both) == [[1, 6, 7], [2, 4, 5]]
-    assert run("resolutions", "--redo") == [[1, 6, 7], [8, 9, 10]]
+        run()
+    assert run() == run() == {"timing": 2, "clips": 3}
+    assert run("--only", "timing", "--redo") == {"timing": 4, "clips": 3}
     with pytest.raises(SystemExit, match="1"):  # without clips, nothing is discarded
-        run(*both, "--redo", "--data", str(tmp_path))
-    assert run(*both) == [[1, 6, 7], [8, 9, 10]]
+        run("--redo", "--data", str(tmp_path))
+    assert run() == {"timing": 4, "clips": 3}
 
 
 def test_a_clip_that_fails_is_the_only_one_measured_again(data, tmp_path, monkeypatch, capsys):
@@ -89,7 +92,7 @@ def test_a_clip_that_fails_is_the_only_one_measured_again(data, tmp_path, monkey
     benchmark.main(words)
     assert measured == [*CHOSEN, CHOSEN[0]]
     out, messages = capsys.readouterr()
-    assert "| Verdict: stable | 12 |" in out and "another version" in messages
+    assert "| Verdict: stable | 12 of 12 |" in out and "another version" in messages
 
 
 def test_renders_that_share_a_flow_get_the_figures_of_eval_flicker(tmp_path):
@@ -137,7 +140,7 @@ def test_a_comparison_resumes_at_the_next_style_and_keeps_its_renders(data, tmp_
     assert rendered == ["timed-scene", "timed-anime", "timed-anime"]
     out, messages = capsys.readouterr()
     assert "another --before" in messages
-    assert "| `--style anime` | 2.0 | 500 | 4.0 | 4.5 | 100 | 2.00 | 0.50 | 1.00 |" in out
+    assert " | 2.0 | 500 | 4.0 | 4.5 | 100 | 2.00 | 0.50 | 1.00 |" in out
     # The sources have only eight frames.
     assert [probe(file).frames for file in tmp_path.glob("kept/*/*.mp4")] == [30] * 5
 
@@ -147,17 +150,15 @@ def test_the_cost_of_a_frame_includes_neither_start_up_nor_compiling(data, tmp_p
 
     def used(program, source, result=tmp_path / "out.mp4"):
         seconds = 3 + probe(source).frames * (0.125 if program == programs.ffmpeg() else 0.5)
-        if "--log-file" in program.words and (program, source) not in compiled:
-            compiled.add((program, source))
+        if "--log-file" in program.words and (program, source, result) not in compiled:
+            compiled.add((program, source, result))
             result.with_suffix(".mp4.log").write_text("Compiling kernels")
             seconds += 60
         return ResourceUsage(2 * seconds, seconds, 100)
 
     monkeypatch.setattr(programs.Program, "used", used)
-    row = dict(speed.style_rows(Clips([data], tmp_path, 0.05), 8))[results.DEFAULT]
+    row = dict(speed.timing_rows(Clips([data], tmp_path, 0.05), 8, None, ()))["scene"]
     assert row == {"fps": [2], "CPU, ms": [1000], "× FFmpeg": [4], "Start-up, s": [4.5], "MB": [100]}
-    hlg = [probe(path) for path in tmp_path.glob("*-hlg.mp4")]
-    assert [(info.color.transfer, info.bit_depth) for info in hlg] == [("arib-std-b67", 10)] * 2
 
 
 def test_a_timed_program_caches_its_bytecode(tmp_path, monkeypatch):
@@ -166,16 +167,3 @@ def test_a_timed_program_caches_its_bytecode(tmp_path, monkeypatch):
     (tmp_path / "module.py").touch()
     programs.Program((sys.executable, "-c", "import module"), tmp_path).used(tmp_path / "in.mp4")
     assert list(tmp_path.glob("__pycache__/module.*.pyc"))
-
-
-def test_the_flicker_table_agrees_with_eval_flicker(data, tmp_path, monkeypatch):
-    monkeypatch.setattr(flicker, "SCENES", ["sample"])
-    clips = Clips([data], tmp_path, 0.2)
-    row = dict(flicker.style_rows(clips, 8, ["cel"]))["`cel`"]
-    stable, alone = row["sample"]
-    how = scenivid.FlickerSettings(device="cpu", perceptual=False)
-    report = scenivid.evaluate_flicker(clips.scaled("sample", 360, 8), tmp_path / "cel-alone.mkv", None, how)
-    assert 0 < stable < alone == pytest.approx(report.value("e_warp_over_source"), abs=0.02)
-    assert row["Popping, %"][1] == pytest.approx(100 * report.value("popping"), rel=0.1)
-    assert row["Lag, %"][1] == pytest.approx(100 * report.value("lag"), rel=0.1)
-    assert "Worst popping" in results.table({"cel": row}, results.SECTIONS["flicker"].formats)

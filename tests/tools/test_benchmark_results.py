@@ -5,10 +5,8 @@ from benchmarks import results
 from benchmarks.clips import CHOSEN, TIMED
 
 
-def rounds(*tables, version="2.0.0"):
-    return [
-        results.Round("abc", "a machine", "2026-01-01", 10, 60, 0.1, one, version=version) for one in tables
-    ]
+def measured(figures, version="2.0.0"):
+    return results.Measurement("abc", "a machine", "2026-01-01", 10, 60, 0.1, figures, version=version)
 
 
 def render(name, **stored):
@@ -23,11 +21,10 @@ def test_a_page_agrees_with_the_stored_figures(page):
 
 def test_the_page_shows_every_section_and_stored_sections_are_complete():
     text = results.RESULTS.with_suffix(".md").read_text(encoding="utf-8")
-    assert all(f"<!-- generated: {name} -->" in text for name in results.SECTIONS)
+    assert all(f"<!-- generated: {name} -->" in text for name in results.SECTION_FRAMES)
     assert "--:|" not in results.render(text, {}), "a table of figures is not generated"
-    for name, stored in results.load(results.RESULTS).items():
-        section = results.SECTIONS[name]
-        assert [one.frames for one in stored if one.is_complete] == [section.frames] * section.rounds
+    stored = results.completed(results.load(results.RESULTS))
+    assert {name: one.frames for name, one in stored.items()} == results.SECTION_FRAMES
 
 
 def clip_row(stable, **figures):
@@ -39,28 +36,30 @@ def clip_row(stable, **figures):
 
 CLIPS = {
     "still": clip_row(1, flicker=1, drift=0.001),
-    "calm": clip_row(1, flicker=1.5, drift=0.002, e_warp_over_source=2),
+    "calm": clip_row(1, flicker=1.5, drift=0.002, e_warp_over_source=2, popping_over_source=3),
     "blinking": clip_row(0, flicker=9, drift=0.03, e_warp_over_source=12),
 }
-TIMING = {
-    label: {"fps": [5], "MB": [500], "CPU / before": [777]} for label in results.HEADLINE_STYLES.values()
-}
+TIMING = {style: {"fps": [5], "MB": [500], "CPU / before": [777]} for style in results.STYLES}
 
 
 def test_the_headline_has_the_medians_with_and_without_deflickering():
-    text = render("headline", clips=rounds(CLIPS), timing=rounds(TIMING))
-    assert "| `--style anime` | 5.0 | 500 | 1.50 (3.00) | 0.20 (0.40) | 7.00 (14.00) | 2 (0) |" in text
-    assert results.UNMEASURED in render("headline", clips=rounds(CLIPS))
+    text = render("headline", clips=measured(CLIPS), timing=measured(TIMING))
+    assert "| `anime` without deflickering |\n" in text
+    assert "| Popping / source | – | – | 3.00 | 6.00 |" in text
+    assert "| E_warp / source | – | – | 7.00 | 14.00 |" in text
+    assert "| Stable clips | – | – | 2 of 3 | 0 of 3 |" in text
+    assert "| Frames per second at 1080p | 5.0 | – | 5.0 | – |" in text
+    assert results.UNMEASURED in render("headline", clips=measured(CLIPS))
 
 
 def test_the_table_of_all_clips_has_ranges_and_counts_the_verdicts():
-    text = render("clips", clips=rounds(CLIPS))
+    text = render("clips", clips=measured(CLIPS))
     assert "| Drift, % | – | – | 0.20 (0.10-3.00) | 0.40 (0.20-6.00) |" in text
-    assert "| Verdict: stable | – | – | 2 | 0 |" in text
+    assert "| Verdict: stable | – | – | 2 of 3 | 0 of 3 |" in text
 
 
 def test_each_table_names_the_version_that_it_was_measured_on():
-    stored = {"clips": rounds(CLIPS), "timing": rounds(TIMING, version="1.0.0")}
+    stored = {"clips": measured(CLIPS), "timing": measured(TIMING, version="1.0.0")}
     assert "| Version 2.0.0 |" in render("clips", **stored)
     assert "| Version 1.0.0 |" in render("timing", **stored)
     assert "| Version 2.0.0 and 1.0.0 |" in render("headline", **stored)
@@ -68,7 +67,7 @@ def test_each_table_names_the_version_that_it_was_measured_on():
 
 def test_the_manual_shows_no_ratio_to_another_release():
     assert "777" in results.section_table("timing", TIMING)
-    text = render("timing", timing=rounds(TIMING))
+    text = render("timing", timing=measured(TIMING))
     assert "500" in text and "777" not in text
 
 
@@ -78,12 +77,12 @@ def test_the_page_gives_the_source_of_every_clip():
     assert tuple(name for name in CHOSEN if f"**{name}**" in text) == TIMED
 
 
-def test_tables_have_medians_and_the_prose_is_kept(tmp_path):
-    stored = {"speed": rounds(*({"a": {"fps": [fps]}, "b": {"MB": [7]}} for fps in (9, 1, 2)))}
+def test_a_table_replaces_only_the_marked_text(tmp_path):
+    stored = {"timing": measured({"a": {"fps": [2]}, "b": {"MB": [7]}})}
     results.save(stored, tmp_path / "results.json")
     assert results.load(tmp_path / "results.json") == stored
-    page = "Before\n<!-- generated: speed -->\n\nold\n\n<!-- end -->\nAfter"
-    table = "| Version 2.0.0 | fps | MB |\n|---|--:|--:|\n| a | 2.0 | – |\n| b | – | 7 |"
+    page = "Before\n<!-- generated: timing -->\n\nold\n\n<!-- end -->\nAfter"
+    table = "| Version 2.0.0 | fps | MB |\n|---|--:|--:|\n| `a` | 2.0 | – |\n| `b` | – | 7 |"
     assert results.render(page, stored) == page.replace("old", table)
-    conditions = results.render(page.replace("speed", "conditions"), stored)
-    assert "| `speed` | abc | 10 | 3 | 400 % | 0.10 | 3.0 |" in conditions
+    conditions = results.render(page.replace("timing", "conditions"), stored)
+    assert "| `timing` | abc | 10 | 0.10 | 1.0 |" in conditions
