@@ -84,8 +84,9 @@ def _stop_in_release(folder, settings, drawing, **stored):
     ("options", "since"),
     [
         ({"style": "ink"}, 9),
-        ({"style": "anime"}, 9),
-        ({"faces": "anime"}, 9),
+        ({"style": "anime"}, 10),
+        ({"faces": "anime"}, 10),
+        ({"style": "anime", "faces": "keep"}, 9),
         ({"only": "people"}, 7),
         ({"sky": "day"}, 8),
         ({"glow": 0.5}, 1),
