@@ -54,6 +54,11 @@ class ContainerFormat:
     playable_audio: tuple[str, ...] | None = None
     """The audio codecs that all of its players support; None if any that it can store will do."""
 
+    @property
+    def marks_ambisonics(self) -> bool:
+        """Whether FFmpeg can write the SA3D box, by which players recognize ambisonic audio."""
+        return self.muxer == "mp4"
+
 
 _SIDE_DATA = ("levels of HDR10", "360°", "3D")
 _MP4_FILE = ContainerFormat(

@@ -9,7 +9,7 @@ from make_clips import AudioSpec, write_clip
 
 import scenivid
 from scenivid.video.writing.location import LOCATION_NOTE
-from scenivid.video.writing.tracks.sample_formats import read_sample_formats
+from scenivid.video.writing.tracks.sample_entries import read_sample_entries
 
 STEREO = AudioSpec(layout="stereo")
 SPATIAL = AudioSpec(codec="alac", layout="stereo")
@@ -37,11 +37,15 @@ def _recording(folder, data_format=b"mebx", audio=(STEREO, SPATIAL)):
     return path
 
 
+def _formats(path):
+    return [entry.format for entry in read_sample_entries(path).values()]
+
+
 @pytest.mark.parametrize("name", ["out.mov", "out.mp4"])
 @pytest.mark.parametrize(("data_format", "kept"), [(b"mebx", []), (b"camm", []), (b"gpmd", [b"gpmd"])])
 def test_a_data_track_is_whole_or_absent_and_ends_with_an_excerpt(tmp_path, name, data_format, kept):
     notes = copy(_recording(tmp_path, data_format, ()), tmp_path / name, duration=Fraction(1, 5))
-    assert list(read_sample_formats(tmp_path / name).values()) == [b"avc1", *kept]
+    assert _formats(tmp_path / name) == [b"avc1", *kept]
     assert any("omitted" in note for note in notes) == (not kept)
     with av.open(str(tmp_path / name)) as result:
         assert result.duration == av.time_base // 5
@@ -53,7 +57,7 @@ def test_the_location_comes_first_and_the_omitted_tracks_share_a_note(tmp_path, 
         LOCATION_NOTE,
         "1 spatial audio track and 1 camera metadata track omitted; the stereo audio is kept",
     )
-    assert list(read_sample_formats(tmp_path / name).values()) == [b"avc1", b"mp4a"]
+    assert _formats(tmp_path / name) == [b"avc1", b"mp4a"]
 
 
 def test_spatial_audio_alone_is_reported_as_lost(tmp_path):

@@ -7,8 +7,9 @@ those only in its non-strict mode, which PyAV can't enable, so they are re-encod
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from dataclasses import replace
 from fractions import Fraction
 from typing import Any, cast
 
@@ -16,20 +17,25 @@ import av
 import numpy as np
 from av.audio.fifo import AudioFifo
 from av.audio.frame import AudioFrame
+from av.audio.layout import AudioLayout
 from av.audio.resampler import AudioResampler
 from av.audio.stream import AudioStream
 from av.container import OutputContainer
 from av.error import FFmpegError
 from av.packet import Packet
+from numpy.typing import NDArray
 
-from scenivid.video.formats import ContainerFormat
+from scenivid.video.formats import MATROSKA, ContainerFormat
+from scenivid.video.writing.tracks.audio_source import AudioSource, DecodedAudio
 from scenivid.video.writing.tracks.channels import (
+    is_ambisonic,
     is_unlabelled,
     label_channels,
     mapping_options,
     plan_channels,
 )
 from scenivid.video.writing.tracks.copied import CopiedTrack, OutputTrack, TrimRange, clean_metadata
+from scenivid.video.writing.tracks.mixing import Samples, limit_peaks, mix_matrix
 
 _BITS_PER_CHANNEL = 96_000
 """Bits per second for each channel: listening tests find no difference from the source at this rate."""
@@ -44,9 +50,13 @@ _MIN_GAP_S = Fraction(1, 100)
 _LOOKAHEAD_S = Fraction(1, 2)
 """A delay that lasts this long is a gap. One that passes is jitter, and filling it would be audible."""
 _NAMES = {"aac": "AAC", "libopus": "Opus"}
+_GUESSED_LAYOUTS = ("mono", "stereo", "5.1", "5.1(side)", "7.1")
+"""The layouts that players infer from the number of channels."""
+_AMBISONICS_TAG = "SA3D"
+"""The tag of a track from which FFmpeg writes that box."""
 
 
-def make_audio_track(stream: AudioStream, container: ContainerFormat, fits: bool, copy: bool) -> OutputTrack:
+def make_audio_track(source: AudioSource, container: ContainerFormat, fits: bool, copy: bool) -> OutputTrack:
     """Copy or convert an audio track.
 
     Args:
@@ -56,59 +66,74 @@ def make_audio_track(stream: AudioStream, container: ContainerFormat, fits: bool
     Raises:
         FFmpegError, ValueError: it can be neither copied nor converted.
     """
-    assert container.audio_encoder is not None
-    codec = stream.codec_context.codec.canonical_name
+    codec = source.streams[0].codec_context.codec.canonical_name
     portable = container.playable_audio is not None and not copy
+    if len(source.streams) > 1:
+        return TranscodedAudio(source, container, "the substreams of IAMF can't be copied", portable)
     if not fits:
-        reason = f"{container.suffix} can't store {codec}"
-        return TranscodedAudio(stream, container.audio_encoder, reason, portable)
+        return TranscodedAudio(source, container, f"{container.suffix} can't store {codec}", portable)
     if container.playable_audio is None or codec in container.playable_audio:
-        return CopiedTrack(stream, container.muxer)
+        return CopiedAudio(source, container, [])
     problem = f"some players can't play {codec} in {container.suffix}"
     if not copy:
         with suppress(FFmpegError, ValueError):  # a copy is still better than no audio
-            reason = f"{problem} (--audio copy keeps it)"
-            return TranscodedAudio(stream, container.audio_encoder, reason, portable)
-    return UncommonAudio(stream, container.muxer, problem)
+            return TranscodedAudio(source, container, f"{problem} (--audio copy keeps it)", portable)
+    return CopiedAudio(source, container, [problem])
 
 
-class UncommonAudio(CopiedTrack):
-    """An audio track that is copied, with a note on the `problem` that players may have with it."""
+class CopiedAudio(CopiedTrack):
+    """An audio track that is copied, with notes on a lost channel layout and on other `problems`."""
 
-    def __init__(self, stream: AudioStream, muxer: str, problem: str) -> None:
-        super().__init__(stream, muxer)
-        self._problem = problem
+    def __init__(self, source: AudioSource, container: ContainerFormat, problems: list[str]) -> None:
+        super().__init__(source.streams[0], container.muxer)
+        self._tags = _ambisonics_tags(source.layout.name, container)
+        self._problems = list(problems)
+        if not self._tags and _loses_layout(source, container):
+            self._problems.append(f"{container.suffix} can't store its channel layout, {source.layout.name}")
+
+    def add(self, output: OutputContainer) -> None:
+        super().add(output)
+        assert self._target is not None
+        self._target.metadata.update(self._tags)
 
     def notes(self) -> list[str]:
-        return [f"{self._label} was copied, but {self._problem}", *super().notes()]
+        return [f"{self._label} was copied, but {problem}" for problem in self._problems] + super().notes()
 
 
 class TranscodedAudio(OutputTrack):
-    """An audio track that is decoded and encoded with another codec."""
+    """An audio track that is decoded and encoded with the container's codec."""
 
-    def __init__(self, stream: AudioStream, encoder: str, reason: str, portable: bool) -> None:
+    def __init__(self, source: AudioSource, container: ContainerFormat, reason: str, portable: bool) -> None:
         """
         Args:
-            encoder: 'aac' or 'libopus'.
             reason: why it is converted, for the note.
             portable: as for `plan_channels`.
 
         Raises:
             FFmpegError, ValueError: the source's codec can't be decoded, or its channels not encoded.
         """
-        if not stream.codec_context.sample_rate or not stream.codec_context.channels:
+        decoder = source.streams[0].codec_context
+        if not decoder.sample_rate or not decoder.channels:
             raise ValueError("the audio format is unknown")
-        super().__init__(stream)
-        self._decoder = stream.codec_context
-        self._encoder, self._reason = encoder, reason
-        self._rate_hz = _choose_rate(encoder, stream.codec_context.sample_rate)
-        self._channels = plan_channels(stream.codec_context.layout, encoder, self._rate_hz, portable)
+        super().__init__(source.streams[0])
+        assert container.audio_encoder is not None
+        self.streams = source.streams
+        self._source = source
+        self._encoder, self._reason = container.audio_encoder, reason
+        self._rate_hz = _choose_rate(self._encoder, decoder.sample_rate)
+        self._channels = plan_channels(source.layout, container, self._rate_hz, portable)
+        self._tags = _ambisonics_tags(self._channels.layout, container)
         self._target: AudioStream | None = None
+        self._decoded: dict[int, list[AudioFrame]] = {}
+        """The frames of each stream's packet, until all streams have one."""
+        self._matrices: dict[str, NDArray[np.float32]] = {}
+        """The `mix_matrix` for each layout, which the source may change on the way."""
+        self._peak_reduction = 0.0
         self._resampler: AudioResampler | None = None
-        self._input_format = ("", "", 0)
-        """The sample format, channel layout and rate for which the resampler was made."""
-        self._pending: deque[tuple[AudioFrame, Fraction | None]] = deque()
-        """Decoded frames that wait for the lookahead, with their times in seconds."""
+        self._input_rate_hz = 0
+        """The rate for which the resampler was made."""
+        self._pending: deque[DecodedAudio] = deque()
+        """Mixed frames that wait for the lookahead."""
         self._pending_s = Fraction(0)
         self._fifo = AudioFifo()
         self._begin: Fraction | None = None
@@ -116,30 +141,32 @@ class TranscodedAudio(OutputTrack):
         self._written = 0
 
     def add(self, output: OutputContainer) -> None:
-        target = output.add_stream(self._encoder, rate=self._rate_hz, layout=self._channels.layout)
+        target = output.add_stream(self._encoder, rate=self._rate_hz, layout=self._channels.coded_layout)
         assert isinstance(target, AudioStream)
         target.codec_context.options = mapping_options(self._encoder, self._channels.layout)
         count = target.codec_context.layout.nb_channels
         target.codec_context.bit_rate = count * min(_BITS_PER_CHANNEL, 5 * self._rate_hz)
         target.codec_context.time_base = Fraction(1, self._rate_hz)
-        target.metadata.update(clean_metadata(self.stream.metadata))
+        target.metadata.update(clean_metadata(self.stream.metadata) | self._tags)
         target.disposition = self.stream.disposition
         self._target = target
 
     def packets(self, packet: Packet[Any], window: TrimRange) -> Iterator[Packet[Any]]:
+        if packet.stream.index == self.stream.index:  # a new temporal unit begins
+            self._decoded.clear()
         try:
-            frames = cast("Packet[AudioStream]", packet).decode()
-        except FFmpegError:
+            self._decoded[packet.stream.index] = cast("Packet[AudioStream]", packet).decode()
+            if len(self._decoded) == len(self.streams):
+                self._enqueue(self._decoded[stream.index] for stream in self.streams)
+        except (FFmpegError, ValueError):
             self.dropped += 1
-            return
-        self._enqueue(frames)
         while self._pending_s > _LOOKAHEAD_S:
             yield from self._process_next(window)
 
     def finish(self, window: TrimRange) -> Iterator[Packet[Any]]:
         try:
-            self._enqueue(self._decoder.decode(None))
-        except FFmpegError:
+            self._enqueue(stream.codec_context.decode(None) for stream in self._source.streams)
+        except (FFmpegError, ValueError):
             self.dropped += 1
         while self._pending:
             yield from self._process_next(window)
@@ -152,18 +179,26 @@ class TranscodedAudio(OutputTrack):
         note = f"{self._label} was re-encoded as {codec}: {self._reason}"
         return [note, *super().notes()]
 
-    def _enqueue(self, frames: list[AudioFrame]) -> None:
-        for frame in frames:
-            time = None if frame.pts is None or frame.time_base is None else frame.pts * frame.time_base
-            packed = (
-                label_channels(frame, self._encoder) if is_unlabelled(frame.layout) else _interleave(frame)
-            )
-            self._pending.append((packed, time))
-            self._pending_s += _duration(packed)
+    def _enqueue(self, frames_of_streams: Iterable[list[AudioFrame]]) -> None:
+        for frames in zip(*frames_of_streams, strict=True):
+            if frames[0].samples:
+                self._pending.append(self._mix(self._source.join(frames)))
+                self._pending_s += self._pending[-1].duration
+
+    def _mix(self, audio: DecodedAudio) -> DecodedAudio:
+        """Convert to the planned layout."""
+        layout = AudioLayout(self._channels.layout)
+        if (matrix := self._matrices.get(audio.layout.name)) is None:
+            matrix = mix_matrix(label_channels(audio.layout, self._encoder), layout.channels)
+            self._matrices[audio.layout.name] = matrix
+        samples = audio.samples @ matrix
+        if np.count_nonzero(matrix, axis=0).max() > 1:  # only a sum can exceed the source's peaks
+            samples, self._peak_reduction = limit_peaks(samples, audio.rate_hz, self._peak_reduction)
+        return replace(audio, samples=samples, layout=layout)
 
     def _next_time(self) -> Fraction:
         """When the first pending frame begins, in seconds of the source and without jitter."""
-        time = self._pending[0][1]
+        time = self._pending[0].time
         if self._begin is None:
             return time or Fraction(0)
         expected = self._begin + self._consumed_s
@@ -176,56 +211,53 @@ class TranscodedAudio(OutputTrack):
         if self._pending_s < _MAX_JITTER_S:  # too little is left to tell a gap from jitter
             return Fraction(0)
         delays = []
-        for frame, time in self._pending:
-            if time is None or time - expected < _MIN_GAP_S:
+        for audio in self._pending:
+            if audio.time is None or audio.time - expected < _MIN_GAP_S:
                 return Fraction(0)
-            delays.append(time - expected)
-            expected += _duration(frame)
+            delays.append(audio.time - expected)
+            expected += audio.duration
         return min(delays)
 
     def _process_next(self, window: TrimRange) -> Iterator[Packet[Any]]:
         """Trim the first pending frame to `window`, fill any gap before it with silence, and encode it."""
         time = self._next_time()
-        frame, _ = self._pending.popleft()
-        self._pending_s -= _duration(frame)
-        rate = frame.sample_rate
+        audio = self._pending.popleft()
+        self._pending_s -= audio.duration
+        rate, (count, channels) = audio.rate_hz, audio.samples.shape
         early = 0 if window.begin is None else max(0, round((window.begin - time) * rate))
         if self._begin is not None:
             overlap = self._begin + self._consumed_s - time  # with the samples already consumed
             early = max(early, round(overlap * rate) if overlap > 0 else 0)
-        late = 0 if window.end is None else max(0, round((time - window.end) * rate) + frame.samples)
-        if early + late >= frame.samples:
+        late = 0 if window.end is None else max(0, round((time - window.end) * rate) + count)
+        if early + late >= count:
             return
-        if early or late:
-            frame = _slice_samples(frame, early, frame.samples - late)
         time += Fraction(early, rate)
         if self._begin is None:
             self._begin = time
             self._written = round((time - window.shift) * self._rate_hz)
         missing = round((time - self._begin - self._consumed_s) * rate)
         if missing > 0:
-            yield from self._encode(self._resample(_silence(frame, missing)))
-        yield from self._encode(self._resample(frame))
+            yield from self._encode(self._resample(np.zeros((missing, channels), np.float32), rate))
+        yield from self._encode(self._resample(audio.samples[early : count - late], rate))
 
-    def _resample(self, frame: AudioFrame) -> list[AudioFrame]:
+    def _resample(self, samples: Samples, rate_hz: int) -> list[AudioFrame]:
         assert self._target is not None
-        self._consumed_s += _duration(frame)
+        self._consumed_s += Fraction(len(samples), rate_hz)
         flushed = []
-        # The source may change these on the way. A resampler with nothing to convert wouldn't notice.
-        input_format = frame.format.name, frame.layout.name, frame.sample_rate
-        if self._resampler is None or input_format != self._input_format:
+        if self._resampler is None or rate_hz != self._input_rate_hz:  # the source may change it on the way
             flushed = self._resampler.resample(None) if self._resampler else []
-            self._resampler = AudioResampler(
-                self._target.codec_context.format, self._channels.layout, self._rate_hz
-            )
-            self._input_format = input_format
-        return flushed + self._resampler.resample(_clear_pts(frame))
+            self._resampler = AudioResampler(self._target.codec_context.format, rate=self._rate_hz)
+            self._input_rate_hz = rate_hz
+        frame = AudioFrame.from_ndarray(samples.reshape(1, -1), "flt", self._channels.coded_layout)
+        frame.sample_rate = rate_hz
+        return flushed + self._resampler.resample(frame)
 
     def _encode(self, resampled: list[AudioFrame], last: bool = False) -> Iterator[Packet[Any]]:
         assert self._target is not None
         for chunk in resampled:
             chunk.time_base = Fraction(1, self._rate_hz)  # the FIFO takes only one; resamplers differ
-            self._fifo.write(_clear_pts(chunk))
+            chunk.pts = None  # the FIFO might reject it; we count samples instead
+            self._fifo.write(chunk)
         size = self._target.codec_context.frame_size or 1024
         while self._fifo.samples >= size or (last and self._fifo.samples):
             frame = self._fifo.read(min(size, self._fifo.samples))
@@ -247,35 +279,15 @@ def _choose_rate(encoder: str, rate_hz: int) -> int:
     return next((rate for rate in supported if rate >= rate_hz), supported[-1])
 
 
-def _duration(frame: AudioFrame) -> Fraction:
-    return Fraction(frame.samples, frame.sample_rate)
+def _ambisonics_tags(layout: str, container: ContainerFormat) -> dict[str, str]:
+    """The tags that mark a track as ambisonic. FFmpeg can mark only channels in the standard order."""
+    return {_AMBISONICS_TAG: layout} if container.marks_ambisonics and layout.startswith("ambisonic") else {}
 
 
-def _interleave(frame: AudioFrame) -> AudioFrame:
-    """Convert to a packed sample format, so that trimming and silence need to handle only one layout."""
-    if not frame.format.is_planar:
-        return frame
-    return AudioResampler(frame.format.packed.name).resample(frame)[0]
-
-
-def _clear_pts(frame: AudioFrame) -> AudioFrame:
-    """Remove the pts, which the resampler and the FIFO might reject; we count samples instead."""
-    frame.pts = None
-    return frame
-
-
-def _slice_samples(frame: AudioFrame, first: int, last: int) -> AudioFrame:
-    count = frame.layout.nb_channels
-    return _frame_like(frame, np.ascontiguousarray(frame.to_ndarray()[:, first * count : last * count]))
-
-
-def _silence(frame: AudioFrame, samples: int) -> AudioFrame:
-    shape = (1, samples * frame.layout.nb_channels)
-    zeros = np.full(shape, 128 if frame.format.name == "u8" else 0, frame.to_ndarray().dtype)
-    return _frame_like(frame, zeros)
-
-
-def _frame_like(frame: AudioFrame, samples: np.ndarray[Any, Any]) -> AudioFrame:
-    result = AudioFrame.from_ndarray(samples, frame.format.name, frame.layout.name)
-    result.sample_rate = frame.sample_rate
-    return result
+def _loses_layout(source: AudioSource, container: ContainerFormat) -> bool:
+    """Whether only the source's container describes the channels, and an untagged copy can't."""
+    decoder = source.streams[0].codec_context
+    if is_ambisonic(source.layout):
+        return not (decoder.name == "opus" and is_ambisonic(decoder.layout))  # Opus has its own mapping
+    is_guessed = source.layout.name in _GUESSED_LAYOUTS or is_unlabelled(source.layout)
+    return container.muxer in MATROSKA and decoder.name.startswith("pcm_") and not is_guessed

@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import math
 from abc import ABC, abstractmethod
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from fractions import Fraction
 from typing import Any
@@ -83,6 +83,8 @@ class OutputTrack(ABC):
     def __init__(self, stream: Stream) -> None:
         self.stream = stream
         """The track in the source."""
+        self.streams: Sequence[Stream] = [stream]
+        """All streams whose packets it takes."""
         self._label = f"{stream.type} track ({track_name(stream)})"  # the source may close before `notes`
         self.dropped = 0
         """Number of damaged packets that were dropped."""

@@ -32,6 +32,7 @@ from scenivid.video.reading.timestamps.clock import StreamClock
 from scenivid.video.side_data import SideData
 from scenivid.video.writing import location
 from scenivid.video.writing.tracks.audio import make_audio_track
+from scenivid.video.writing.tracks.audio_source import AudioSource, find_audio_sources
 from scenivid.video.writing.tracks.captions import extract_captions
 from scenivid.video.writing.tracks.copied import (
     CopiedTrack,
@@ -40,11 +41,11 @@ from scenivid.video.writing.tracks.copied import (
     clean_metadata,
     track_name,
 )
-from scenivid.video.writing.tracks.sample_formats import (
+from scenivid.video.writing.tracks.sample_entries import (
     APPLE_METADATA,
     GOPRO_METADATA,
     SPATIAL_AUDIO,
-    read_sample_formats,
+    read_sample_entries,
 )
 
 _MILLISECOND = Fraction(1, 1000)
@@ -109,7 +110,9 @@ def select_tracks(
     omitted: dict[str, list[str]] = {}
     chapters = bool(source.chapters())
     first = _first_packets(info.path)
-    formats = read_sample_formats(info.path) if "mov" in source.format.name.split(",") else {}
+    entries = read_sample_entries(info.path) if "mov" in source.format.name.split(",") else {}
+    formats = {track_id: entry.format for track_id, entry in entries.items()}
+    audio = find_audio_sources(source, entries)
 
     def omit_for_location(stream: Stream, warning: str | None) -> bool:
         """Whether to omit a track for its GPS data; `warning` is None if it has none."""
@@ -122,8 +125,10 @@ def select_tracks(
     for stream in source.streams:
         if stream.index == info.stream_index:
             continue
-        if stream.disposition & Disposition.dependent:  # a tile of the image
+        if stream.type == "video" and stream.disposition & Disposition.dependent:  # a tile of the image
             continue
+        if stream.type == "audio" and stream.codec_context and stream.index not in audio:
+            continue  # a further substream of IAMF
         if stream.disposition & Disposition.attached_pic:
             data = _read_cover(info.path, stream.index)
             if data is None or container.covers == "none":
@@ -147,7 +152,7 @@ def select_tracks(
             omitted.setdefault("data", []).append(track_name(stream))
         elif stream.type == "attachment" and container.covers != "attachment":  # WebM's muxer drops them
             omitted.setdefault("attachment", []).append(track_name(stream))
-        elif (track := _make_track(stream, first.get(stream.index), container, options)) is not None:
+        elif (track := _make_track(stream, audio, first, container, options)) is not None:
             if omit_for_location(stream, _location_note(info.path, stream)):
                 track.close()
             else:
@@ -160,7 +165,7 @@ def select_tracks(
             omitted.setdefault("closed caption", []).append("CTA-708")
             continue
         stream = captions.streams.subtitles[0]
-        if (track := _make_track(stream, None, container, options)) is not None:
+        if (track := _make_track(stream, {}, {}, container, options)) is not None:
             selection.captions.append((track, deque(p for p in packets_of(captions, stream) if p.size)))
             selection.notes.append(
                 "closed captions embedded in the video stream were converted to a subtitle track"
@@ -177,6 +182,7 @@ def select_tracks(
         tracks = f"{count_noun(len(names), noun)} ({', '.join(names)})"
         reason = reasons.get(kind, f"can't be stored in {container.suffix}")
         selection.notes.append(f"{tracks} omitted: {reason}")
+    selection.notes += _incomplete_mix_notes([audio[index] for index in audio if index in selection.tracks])
     selection.notes += _apple_track_notes(Counter(formats.values()), selection)
     return selection
 
@@ -262,6 +268,20 @@ class ConvertedSubtitles(OutputTrack):
         return [f"{note}: {self._suffix} can't store {self._name}", *super().notes()]
 
 
+def _incomplete_mix_notes(kept: list[AudioSource]) -> list[str]:
+    """Notes on audio that players would have combined in the source, such as DVB's audio description."""
+    notes = [
+        f"audio track ({track_name(source.streams[0])}) supplements another, but players won't mix the two"
+        for source in kept[1:]
+        if source.streams[0].disposition & Disposition.dependent
+    ]
+    return notes + [
+        f"IAMF audio was reduced to its {source.layout.name} mix: its further layers can't be decoded"
+        for source in kept
+        if source.element and source.element.substreams > len(source.streams)
+    ]
+
+
 def _apple_track_notes(formats: Counter[bytes], selection: TrackSelection) -> list[str]:
     """One note for all omitted tracks of an iPhone, which says whether the sound remains."""
     nouns = {SPATIAL_AUDIO: "spatial audio track", APPLE_METADATA: "camera metadata track"}
@@ -307,13 +327,17 @@ def _location_note(path: Path, stream: Stream) -> str | None:
 
 
 def _make_track(
-    stream: Stream, first: Packet[Any] | None, container: ContainerFormat, options: TrackOptions
+    stream: Stream,
+    audio: dict[int, AudioSource],
+    first: dict[int, Packet[Any]],
+    container: ContainerFormat,
+    options: TrackOptions,
 ) -> OutputTrack | None:
     """Copy the track if the container and its players accept it, or convert it; None if neither works."""
     with contextlib.suppress(FFmpegError, ValueError):
-        fits = CopiedTrack.fits(stream, container.muxer, first)
-        if isinstance(stream, AudioStream) and stream.codec_context:
-            return make_audio_track(stream, container, fits, options.copy_audio)
+        fits = CopiedTrack.fits(stream, container.muxer, first.get(stream.index))
+        if stream.index in audio:
+            return make_audio_track(audio[stream.index], container, fits, options.copy_audio)
         if fits:
             return CopiedTrack(stream, container.muxer)
         if isinstance(stream, SubtitleStream) and container.subtitle_encoder and stream.codec_context:

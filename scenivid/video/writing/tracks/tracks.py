@@ -205,7 +205,7 @@ class SourceTracks:
             with contextlib.suppress(FFmpegError, OSError):  # else all before it is read and dropped
                 begin = max(begin - _SEEK_MARGIN_S, self._info.start)
                 self._source.seek(int(begin * av.time_base))
-        self._packets = self._demux([track.stream for track in self._tracks.values()])
+        self._packets = self._demux([stream for track in self._tracks.values() for stream in track.streams])
         self._waiting = next(self._packets, None)
 
     def packets(self, until: Fraction | None, window: TrimRange) -> Iterator[Packet[Any]]:
@@ -214,6 +214,7 @@ class SourceTracks:
             while waiting and (until is None or (waiting[0].pts or 0) * waiting[0].time_base < until):
                 yield from track.packets(waiting.popleft(), window)
         past = 0
+        by_stream = {stream.index: track for track in self._tracks.values() for stream in track.streams}
         while (packet := self._waiting) is not None:
             assert packet.dts is not None
             time = packet.dts * packet.time_base
@@ -222,7 +223,7 @@ class SourceTracks:
             past = past + 1 if window.end is not None and time >= window.end + _PAST_END_S else 0
             if past == _PAST_END_PACKETS:
                 break
-            yield from self._tracks[packet.stream.index].packets(packet, window)
+            yield from by_stream[packet.stream.index].packets(packet, window)
             self._waiting = next(self._packets, None)
         if until is None:
             for track in self._tracks.values():
