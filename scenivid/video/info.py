@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from fractions import Fraction
 from pathlib import Path
 
+from scenivid.notes import Note
 from scenivid.video.side_data import SideData
 
 
@@ -102,3 +103,13 @@ class VideoInfo:
         """Width and height after stretching the frame to square pixels; neither side shrinks."""
         aspect = self.sample_aspect
         return round(self.width * max(aspect, Fraction(1))), round(self.height / min(aspect, Fraction(1)))
+
+
+def tone_map_note(color: ColorInfo) -> str:
+    """The note on converting HDR to SDR. For HLG it names both curves, since the choice rests on metadata."""
+    note = f"HDR ({color.transfer}) {Note.TONE_MAPPED}, BT.709, 8 bits"
+    if color.tone_map == "phone":
+        return f"{note}, with the curve for phones (if it is too dark, use --tone-map standard)"
+    if color.transfer == "arib-std-b67":
+        return f"{note}, with the standard curve (if it is too bright, use --tone-map phone)"
+    return note

@@ -130,3 +130,13 @@ def test_the_clouds_of_an_iphone_original_are_not_overexposed(shared, tmp_path):
     result = stylize(shared("phone/roofs-clouds.mov"), tmp_path / "out.mp4", size="360p").output
     rgb = np.moveaxis(read_levels(result)[-1], 0, 2) / np.float32(255)
     assert (cv2.cvtColor(rgb, cv2.COLOR_RGB2Lab)[..., 0] > 92).mean() <= 0.2
+
+
+@pytest.mark.parametrize("name", ["out.mp4", "frames"])
+@pytest.mark.parametrize(
+    ("tags", "chosen", "other"),
+    [(APPLE, "the curve for phones", "standard"), ({}, "the standard curve", "phone")],
+)
+def test_the_note_on_hlg_names_its_curve_and_the_other_one(tmp_path, name, tags, chosen, other):
+    notes = stylize(write_wall(tmp_path / "in.mov", tags), tmp_path / name, style="none").notes
+    assert any(chosen in note and f"use --tone-map {other}" in note for note in notes)

@@ -15,7 +15,7 @@ from scenivid.errors import ConfigError, OutputError
 from scenivid.notes import Note
 from scenivid.pixels import Depth
 from scenivid.video.colour_tags import component_bits, has_alpha
-from scenivid.video.info import VideoInfo
+from scenivid.video.info import VideoInfo, tone_map_note
 from scenivid.video.writing.encoding import hardware
 from scenivid.video.writing.encoding.codecs import (
     ALL_CODECS,
@@ -92,9 +92,7 @@ def choose_encoding(
     resolved_preset = _resolve_preset(entry, preset)
     notes: list[str] = []
     if info.color.hdr:
-        notes.append(
-            f"HDR ({info.color.transfer}) {Note.TONE_MAPPED}, BT.709, 8 bits; use --hdr keep to preserve it"
-        )
+        notes.append(f"{tone_map_note(info.color)}; use --hdr keep to preserve HDR")
     source_depth = 8 if info.color.hdr else info.bit_depth
     depth = next((count for count in entry.depths if count >= source_depth), entry.depths[-1])
     chroma = _default_chroma(entry, info)

@@ -15,7 +15,7 @@ from scenivid.notes import Note
 from scenivid.pixels import Clip, Pixels, StoredClip, interleave
 from scenivid.video.formats import JPEG, STILL_SUFFIXES
 from scenivid.video.headers.pixel_aspect import PIXEL_ASPECT_SUFFIXES, add_pixel_aspect, tiff_options
-from scenivid.video.info import VideoInfo
+from scenivid.video.info import VideoInfo, tone_map_note
 from scenivid.video.patterns import numbered_name
 from scenivid.video.rgb import over_black
 from scenivid.video.writing import location
@@ -216,8 +216,7 @@ def pixel_aspect_notes(info: VideoInfo, suffix: str) -> list[str]:
 
 def frames_only_notes(info: VideoInfo, reason: str) -> list[str]:
     """Notes on what an output with only frames loses of the source: HDR, audio, subtitles and so on."""
-    hdr = f"HDR ({info.color.transfer}) {Note.TONE_MAPPED}, BT.709, 8 bits"
-    return [hdr] * info.color.hdr + omitted_track_notes(info, reason)
+    return [tone_map_note(info.color)] * info.color.hdr + omitted_track_notes(info, reason)
 
 
 def _output_tags(info: VideoInfo, source: Path, strip_location: bool) -> ImageTags:
