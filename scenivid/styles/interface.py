@@ -97,7 +97,7 @@ class Stylizer:
         frames = []
         for rgb, cut in zip(image.float().contiguous().cpu().numpy(), cuts, strict=True):
             styled, state = self.paint(rgb, cut, state)
-            frames.append(styled)
+            frames.append(to_numpy(styled))
         return torch.from_numpy(np.stack(frames)).to(image.device), state
 
     def paint_planes(
@@ -168,7 +168,7 @@ class TensorAdapter(StylizerWrapper):
         with self.lock, torch.inference_mode():
             image = torch.from_numpy(rgb)[None].to(self.device)
             styled, state = self.translate(image, [cut], state, self.tile)
-            return np.ascontiguousarray(styled[0].float().cpu().numpy()), state
+            return to_numpy(styled[0]), state
 
 
 class UpscalingStylizer(StylizerWrapper):
@@ -200,6 +200,12 @@ def as_stylizer(model: Any) -> Stylizer:
     adapted.stateless, adapted.engine = False, "own"  # its attributes of these names may mean anything
     adapted.precision = precision_name(getattr(model, "dtype", None))
     return adapted
+
+
+def to_numpy(image: Any) -> PlanarImage:
+    """Convert a model's result, an array or a tensor on any device, to contiguous float32."""
+    is_tensor = hasattr(image, "detach")  # without importing PyTorch
+    return np.ascontiguousarray(image.detach().float().cpu().numpy() if is_tensor else image, np.float32)
 
 
 def precision_name(dtype: object) -> str:

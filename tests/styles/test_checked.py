@@ -12,12 +12,13 @@ from scenivid.styles.plugins import Plugin
 
 RGB = np.random.default_rng(0).random((3, 32, 48), np.float32)
 FAULTS = {
-    "uint8 values from": lambda rgb: (rgb * 255).astype(np.uint8),
-    "float32 values from -": lambda rgb: rgb * 2 - 1,
+    "values from 0 to 255": lambda rgb: (rgb * 255).astype(np.uint8),
+    "values from -1 to 1": lambda rgb: rgb * 2 - 1,
     r"shape \[\d+, \d+, 3\]": lambda rgb: rgb.transpose(1, 2, 0),
     r"shape \[1, \d+, \d+\]": lambda rgb: rgb[:1],
     r"shape \[1, 3, ": lambda rgb: rgb[None],
 }
+OVERSHOOTS = [lambda rgb: (rgb - 0.5) * 3 + 0.5, lambda rgb: rgb * 8, lambda rgb: rgb - 0.6]
 
 
 def _model(function):
@@ -51,15 +52,45 @@ def test_batches_are_checked_too(fault):
         _plugin(FAULTS[fault]).translate(torch.from_numpy(RGB)[None], [True], None, None)
 
 
-def test_a_black_first_frame_does_not_hide_the_range_of_a_plugin():
-    style = _plugin(lambda rgb: rgb * 255)
-    style.paint(RGB * 0, True, None)
-    with pytest.raises(scenivid.CheckpointError, match="values from"):
-        style.paint(RGB, False, None)
+@pytest.mark.parametrize("level", [0, 0.01, 1])
+def test_the_range_is_refused_at_the_first_frame_even_if_that_is_black(level):
+    with pytest.raises(scenivid.CheckpointError, match="values from 0 to 255"):
+        _plugin(lambda rgb: rgb * 255).paint(RGB * level, True, None)
 
 
-@pytest.mark.parametrize("output", [RGB * 1.5 - 0.25, RGB.astype(float), RGB[:, ::2, ::2], RGB + np.inf])
+@pytest.mark.parametrize("function", OVERSHOOTS)
+@pytest.mark.parametrize("frames", [(RGB, RGB * 0, RGB * 0 + 1), (RGB * 0, RGB), (RGB * 0.2, RGB)])
+def test_overshoot_is_clipped_in_any_frame(function, frames):
+    style = _plugin(function)
+    for frame in frames:
+        assert np.array_equal(style.paint(frame, False, None)[0], function(frame).clip(0, 1))
+
+
+def test_a_later_frame_can_not_end_the_run():
+    style = _plugin(lambda rgb: rgb / rgb.mean() / 2)
+    spark = np.pad(np.ones((3, 4, 4), np.float32), ((0, 0), (0, 28), (0, 44)))
+    style.paint(RGB, True, None)
+    assert np.array_equal(style.paint(spark, False, None)[0], spark)
+
+
+def test_an_ordinary_model_sees_only_the_frames():
+    function = Mock(side_effect=lambda rgb: rgb)
+    style = _plugin(function)
+    for frame in RGB, RGB * 0:
+        style.paint(frame, False, None)
+    assert function.call_count == 2
+
+
+@pytest.mark.parametrize("output", [RGB.astype(float), RGB[:, ::2, ::2], RGB + np.inf])
 def test_what_later_stages_handle_is_passed_on(output):
     styled, _ = _plugin(lambda rgb: output).paint(RGB, True, None)
     assert styled.dtype == np.float32
     assert np.array_equal(styled, output)
+
+
+@pytest.mark.torch
+def test_paint_may_return_a_tensor():
+    style = _plugin(lambda rgb: OVERSHOOTS[0](torch.from_numpy(rgb).double().requires_grad_()))
+    expected = pytest.approx(OVERSHOOTS[0](RGB).clip(0, 1), abs=1e-6)
+    assert style.translate(torch.from_numpy(RGB)[None], [True], None, None)[0][0].numpy() == expected
+    assert style.paint(RGB, True, None)[0] == expected
