@@ -69,14 +69,14 @@ def scan(folder: Path, min_side: int = _MIN_SIDE) -> tuple[ImageEntry, ...]:
     return tuple(usable)
 
 
-def decode(entry: ImageEntry) -> Image.Image:
-    """Decode an image to 8-bit sRGB, applying its orientation and compositing it over white.
+def decode(entry: ImageEntry, fill: bool = False) -> Image.Image:
+    """Decode an image to 8-bit sRGB, applying its orientation. `fill` is as for `decode_srgb`.
 
     Raises:
         DataError: the bytes can't be decoded.
     """
     try:
-        return _decode(entry)
+        return _decode(entry, fill)
     except _DECODE_ERRORS as exc:
         label = entry.path if entry.offset is None else f"{entry.path} ({entry.name})"
         reason = "unknown format" if isinstance(exc, UnidentifiedImageError) else exc
@@ -84,11 +84,11 @@ def decode(entry: ImageEntry) -> Image.Image:
 
 
 def decode_without_bars(entry: ImageEntry) -> Image.Image:
-    """Like `decode`, but crop black bars and white margins, which would be learned as part of a style.
+    """Like `decode`, but without black bars, white margins or a transparent ground, which are no paint.
 
     This is for unpaired images: the two images of a pair would no longer be aligned.
     """
-    image = decode(entry)
+    image = decode(entry, fill=True)
     if not (bars := detect_bars(rgb_luma_sampler(np.asarray(image).transpose(2, 0, 1)))):
         return image
     rows, columns = bars.content((image.height, image.width))
@@ -121,11 +121,11 @@ def read_each(entries: Iterable[ImageEntry], read: Callable[[ImageEntry], T]) ->
 
 
 def keep_decodable(entries: Iterable[ImageEntry]) -> list[ImageEntry]:
-    """Return the images that can be decoded, which may be none, and warn of the others."""
+    """Return the images that can be decoded and show anything, which may be none, and warn of the others."""
     kept = []
     for entry in entries:
         try:
-            decode(entry)
+            decode(entry, fill=True)
         except DataError as exc:
             report_skipped(exc)
         else:
@@ -144,9 +144,9 @@ def _warn_once(message: str) -> None:
     _log.warning("%s", message)
 
 
-def _decode(entry: ImageEntry) -> Image.Image:
+def _decode(entry: ImageEntry, fill: bool) -> Image.Image:
     try:
-        return decode_srgb(entry.read())
+        return decode_srgb(entry.read(), fill)
     except UnidentifiedImageError:
         if entry.suffix not in _FFMPEG_SUFFIXES:
             raise

@@ -70,16 +70,13 @@ def test_sixteen_bits_stay(tmp_path: Path) -> None:
     assert np.array_equal(clip.pixels.numpy().transpose(0, 2, 3, 1), np.stack([image, image]))
 
 
-def test_grey_is_repeated_and_alpha_lies_over_black(tmp_path: Path) -> None:
+def test_grey_is_repeated_and_transparent_pixels_are_filled(tmp_path: Path) -> None:
     grey = np.arange(48, dtype=np.uint8).reshape(6, 8)
     assert (read_image(save(tmp_path / "grey.png", grey)) == grey[..., None]).all()
     colour = np.full((6, 8, 4), (200, 100, 50, 255), np.uint8)
     colour[:3, :, 3] = 0
     colour[3, :, 3] = 128
-    image = read_image(save(tmp_path / "alpha.png", colour))
-    assert (image[:3] == 0).all()
-    assert (image[3] == (100, 50, 25)).all()
-    assert (image[4:] == (200, 100, 50)).all()
+    assert (read_image(save(tmp_path / "alpha.png", colour)) == (200, 100, 50)).all()
 
 
 def test_a_tiff_keeps_the_colour_below_its_opacity(tmp_path: Path) -> None:

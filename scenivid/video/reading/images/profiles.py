@@ -16,6 +16,7 @@ from PIL import Image, ImageCms, ImageOps, UnidentifiedImageError
 
 from scenivid.pixels import Clip, Pixels, interleave
 from scenivid.video.headers.heif import heif_profile
+from scenivid.video.reading.images.cutouts import fill_transparent
 
 DECODE_ERRORS = (OSError, ValueError, SyntaxError, Image.DecompressionBombError)
 _SRGB_TOLERANCE = 2
@@ -60,11 +61,15 @@ def clip_to_srgb(clip: Clip, profile: bytes) -> Clip:
     return Clip(np.moveaxis(converted, 3, 1), clip.pts, clip.durations, clip.opacity)
 
 
-def decode_srgb(data: bytes) -> Image.Image:
-    """Decode an image to 8-bit sRGB, upright and over white, or raise one of `DECODE_ERRORS`."""
+def decode_srgb(data: bytes, fill: bool = False) -> Image.Image:
+    """Decode an image to upright 8-bit sRGB, or raise one of `DECODE_ERRORS`.
+
+    Args:
+        fill: whether transparent pixels are replaced by `fill_transparent`, rather than by white.
+    """
     with Image.open(io.BytesIO(data)) as image:
         profile = image.info.get("icc_profile") or b""
-        rgb = _to_rgb(ImageOps.exif_transpose(image))
+        rgb = _to_rgb(ImageOps.exif_transpose(image), fill)
     return Image.fromarray(to_srgb(np.asarray(rgb), profile)) if profile[16:20] == b"RGB " else rgb
 
 
@@ -174,12 +179,16 @@ def _srgb_encoding_table() -> npt.NDArray[np.uint16]:
     return table
 
 
-def _to_rgb(image: Image.Image) -> Image.Image:
+def _to_rgb(image: Image.Image, fill: bool) -> Image.Image:
     if image.mode.startswith("I"):  # 16-bit grey, as I;16 or as 32-bit integers
         grey = np.asarray(image).astype(np.float64) / 257
         return Image.fromarray(grey.round().clip(0, 255).astype(np.uint8)).convert("RGB")
     if image.has_transparency_data:
         layer = image.convert("RGBA")
+        if fill and layer.getbbox() is None:
+            raise ValueError("it is entirely transparent")
+        if fill:
+            return Image.fromarray(fill_transparent(np.asarray(layer)))
         white = Image.new("RGBA", layer.size, (255, 255, 255, 255))
         return Image.alpha_composite(white, layer).convert("RGB")
     return image.convert("RGB")

@@ -27,6 +27,7 @@ from scenivid.video.info import ColorInfo, VideoInfo
 from scenivid.video.patterns import is_pattern, match_pattern
 from scenivid.video.reading.clips import batched
 from scenivid.video.reading.diagnostics import ReadDiagnostics
+from scenivid.video.reading.images.cutouts import fill_transparent
 from scenivid.video.reading.images.profiles import DECODE_ERRORS, quiet_open, read_profile, to_srgb
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import MAX_PIXELS, ReadSettings
@@ -198,13 +199,13 @@ def read_image_size(path: Path) -> tuple[int, int] | None:
 
 
 def read_image(path: Path) -> npt.NDArray[Any]:
-    """Read an image as sRGB [H, W, 3], uint8 or uint16; grey is expanded, alpha composited over black.
+    """Read a reference image as sRGB [H, W, 3], uint8 or uint16, with `fill_transparent` applied.
 
     Raises:
         InputError: missing, not permitted, or not an image.
     """
     image = to_srgb(decode_image(path), read_profile(path))
-    return image if image.shape[2] == 3 else over_black(image[..., :3], image[..., 3:])
+    return image if image.shape[2] == 3 else fill_transparent(image)
 
 
 def decode_image(path: Path, max_pixels: int = MAX_PIXELS) -> npt.NDArray[Any]:
