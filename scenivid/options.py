@@ -11,11 +11,11 @@ from dataclasses import KW_ONLY, dataclass, field, fields
 from enum import Flag, auto
 from fractions import Fraction
 from math import inf
-from numbers import Real
 from pathlib import Path
 from typing import Any, Literal, TypeVar
 
 from scenivid.errors import ConfigError
+from scenivid.machine.arguments import ArgumentTypeError, describe_value, is_number
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.video.formats import AUDIO_MODES
 from scenivid.video.reading.settings import DEINTERLACE, MAX_PIXELS, ON_ERROR, TONE_MAPS
@@ -80,22 +80,23 @@ class Option:
         if self.kind == "size":
             OutputSize.parse(value)
         choices = ", ".join(self.choices)
-        if value in self.choices or not (choices or self.is_numeric):
+        is_word = isinstance(value, str) and bool(choices)
+        if (is_word and value in self.choices) or not (choices or self.is_numeric):
             return value
         allowed = f"one of {choices}"
         if self.is_numeric:
             low, high = self.minimum, self.maximum
-            if _is_number(value) and low <= value <= high and (self.kind != "integer" or value % 1 == 0):
+            if is_number(value) and low <= value <= high and (self.kind != "integer" or value % 1 == 0):
                 return (
                     int(value) if self.kind == "integer" else value if self.kind == "time" else float(value)
                 )
             limits = f"{low:g} to {high:.10g}" if high < inf else f"at least {low:g}"
             allowed = f"{choices} or {limits}" if choices else limits
-        raise ConfigError(f"{name} must be {allowed}, got {value if _is_number(value) else repr(value)}")
-
-
-def _is_number(value: object) -> bool:
-    return isinstance(value, Real) and not isinstance(value, bool)
+            if is_number(value):
+                raise ConfigError(f"{name} must be {allowed}, got {value}")
+        if is_word:
+            raise ConfigError(f"{name} must be {allowed}, got {value!r}")
+        raise ArgumentTypeError(f"{name} must be {allowed}, got {describe_value(value)}")
 
 
 def option(default: T, *args: Any, **kwargs: Any) -> T:

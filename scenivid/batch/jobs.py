@@ -32,6 +32,7 @@ from scenivid.engine.session import Progress, expected_frames
 from scenivid.engine.settings import settings_for_stylizer, with_plain_default
 from scenivid.errors import Cancelled, InputError, OutputError, is_user_error, one_line
 from scenivid.machine import atomic, locks
+from scenivid.machine.arguments import check_arguments, check_fields
 from scenivid.options import DEFAULT_STYLE, PLAIN_STYLE
 from scenivid.styles.paths import earlier_versions
 from scenivid.video.open import probe
@@ -56,6 +57,9 @@ class Job:
     settings: StylizeSettings
     records: Path | None = None
     """Folder of the records that say which outputs are done; None for `.scenivid` next to the output."""
+
+    def __post_init__(self) -> None:
+        check_fields(self, Job)
 
 
 @dataclass(frozen=True)
@@ -83,6 +87,7 @@ StartCallback = Callable[[int, Job], Progress | None]
 """Called with the index of a job and the job before it runs; may return a progress callback for it."""
 
 
+@check_arguments
 def find_jobs(
     source: Path | str,
     output: Path | str,
@@ -140,6 +145,7 @@ def prepare_output_folder(output: Path) -> None:
             pass
 
 
+@check_arguments
 def run_jobs(
     jobs: list[Job], stylizer: Stylizer | None = None, begun: StartCallback | None = None
 ) -> Iterator[Result]:

@@ -17,6 +17,7 @@ from scenivid.engine.face_point import check_characters, check_face_points
 from scenivid.engine.keywords import check_keywords, convert_rates, convert_times
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
 from scenivid.errors import ConfigError
+from scenivid.machine.arguments import check_fields, check_type
 from scenivid.options import DEFAULT_STYLE, OPTIONS, PLAIN_STYLE, SettingsFields
 from scenivid.styles.names import canonical_name
 from scenivid.styles.paths import unshadow_preset
@@ -106,17 +107,18 @@ class StylizeSettings(SettingsFields):
 
     def __post_init__(self, look: ResolvedStyle = _UNRESOLVED) -> None:  # noqa: RUF033 (no InitVar for mypy)
         self._inherit(self.look if look is _UNRESOLVED else look)
+        convert_times(self)
+        convert_rates(self)
+        check_options(self)
+        object.__setattr__(self, "keep_face", check_face_points(self.keep_face))
+        object.__setattr__(self, "character", check_characters(self.character))
+        check_fields(self, SettingsFields, size="str | int | None", onnx="OnnxOptions | None")
         if self.sky is not None:
             word = self.sky.lower() if isinstance(self.sky, str) else None
             object.__setattr__(self, "sky", word if word in SKIES else Path(self.sky))
         for name, declared in OPTIONS.items():
             if declared.kind in ("file", "path") and (path := getattr(self, name)):
                 object.__setattr__(self, name, Path(path))
-        convert_times(self)
-        convert_rates(self)
-        check_options(self)
-        object.__setattr__(self, "keep_face", check_face_points(self.keep_face))
-        object.__setattr__(self, "character", check_characters(self.character))
         if self.twos and self.hdr == "keep":
             raise ConfigError(
                 "--twos can't be combined with --hdr keep: each HDR frame has its own brightness"
@@ -127,6 +129,7 @@ class StylizeSettings(SettingsFields):
 
     def _inherit(self, previous: ResolvedStyle) -> None:
         """Fill in the options that weren't passed from the style. A subclass's defaults count as passed."""
+        check_type("style", self.style, "str | Path")
         object.__setattr__(self, "style", canonical_name(os.fspath(self.style)))
         passed = vars(self).pop("_passed", STYLE_OPTIONS)
         if previous is _UNRESOLVED:
@@ -197,12 +200,11 @@ def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any])
     """Return `settings`, or the defaults, with keyword arguments in place of their fields.
 
     Raises:
-        TypeError: `settings` is something else, or a keyword is no field.
+        TypeError: `settings` is something else, or a keyword is no field or has the wrong type.
         ConfigError: a value is invalid.
     """
+    check_type("settings", settings, "StylizeSettings | None", __name__)
     settings = settings or None  # callers also pass {} for the defaults
-    if not isinstance(settings, StylizeSettings | None):
-        raise TypeError(f'settings must be StylizeSettings, got {settings!r}; name a style as style="anime"')
     known = [*(item.name for item in fields(settings or StylizeSettings)), *SPELLINGS]
     for name, value in options.items():
         if name in ("painted", "propagation") and name not in known:

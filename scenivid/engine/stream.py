@@ -23,6 +23,7 @@ from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings, merge_settings, settings_for_stylizer
 from scenivid.engine.shot_state import ShotState
 from scenivid.errors import ConfigError, InputError
+from scenivid.machine.arguments import check_arguments
 from scenivid.machine.cores import Threads, available_cores, use_threads
 from scenivid.pixels import Clip, Depth, Pixels, StoredClip, interleave
 from scenivid.stages.formats import concatenate_clips
@@ -49,6 +50,7 @@ class StyledFrame(NamedTuple):
     """Presentation time, in seconds."""
 
 
+@check_arguments
 def frames(
     source: Path | str | Iterable[npt.NDArray[Any]],
     settings: StylizeSettings | None = None,
@@ -135,6 +137,7 @@ class FrameStylizer:
     in a `with` block, or call `close`. It may be called from any thread, but calls are serialized.
     """
 
+    @check_arguments
     def __init__(
         self,
         settings: StylizeSettings,

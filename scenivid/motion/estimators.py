@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
 from scenivid.errors import CheckpointError, ConfigError
+from scenivid.machine.arguments import check_arguments
 from scenivid.machine.lazy import torch
 from scenivid.motion.dis import Dis
 
@@ -42,6 +43,7 @@ class FlowEstimator(Protocol):
         ...
 
 
+@check_arguments
 def open_estimator(
     name: str, device: torch.device | str, weights: Path | None = None, *, download: bool = True
 ) -> FlowEstimator | None:

@@ -13,6 +13,7 @@ from typing import Any
 from safetensors import SafetensorError, safe_open
 
 from scenivid.errors import CheckpointError, ConfigError
+from scenivid.machine.arguments import check_arguments, check_type
 from scenivid.video.formats import STILL_SUFFIXES, VIDEO_SUFFIXES
 
 KEY = "scenivid"
@@ -66,6 +67,8 @@ class ModelCard:
     """Default `--line-width` of a model with a `drawing_lut`."""
 
     def __post_init__(self) -> None:
+        check_type("commercial_use", self.commercial_use, "bool")
+        check_type("data", self.data, "tuple[str, ...]")
         object.__setattr__(self, "data", tuple(self.data))
         if self.paint is not None and self.paint < 64:
             raise ConfigError(f"a style's inference size must be at least 64 pixels, got {self.paint}")
@@ -100,6 +103,7 @@ def has_card(path: Path) -> bool:
         return KEY in (file.metadata() or {})
 
 
+@check_arguments
 def read_card(path: Path | str) -> ModelCard:
     """The card of a weights file, without reading the weights.
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.aliases import add_aliases
 from scenivid.errors import CheckpointError, ConfigError
+from scenivid.machine.arguments import check_arguments
 from scenivid.machine.devices import check_cpu_precision
 from scenivid.machine.lazy import torch
 from scenivid.styles import paths
@@ -260,6 +261,7 @@ def card_of(name_or_path: str) -> ModelCard:
     return models[name_or_path].card if name_or_path in models else _card(_find_model(name_or_path))
 
 
+@check_arguments
 def load_style(
     name_or_path: str,
     device: torch.device | str | None = None,

@@ -13,6 +13,7 @@ import numpy as np
 from av.video.frame import VideoFrame
 
 from scenivid.errors import ConfigError, InputError
+from scenivid.machine.arguments import check_arguments
 from scenivid.video.container import check_size, is_pipe, open_container, video_stream
 from scenivid.video.describe import describe, first_frame
 from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES
@@ -37,6 +38,7 @@ DECODERS = ("auto", "decord", "pyav")
 """The values of `--decoder`."""
 
 
+@check_arguments
 def probe(path: Path | str, how: ReadSettings | None = None) -> VideoInfo:
     """Describe a video file, an image sequence or a still image.
 
@@ -76,6 +78,7 @@ def scan_video(path: Path, settings: ReadSettings | None = None) -> VideoScan | 
     return _scan(path, settings or ReadSettings())
 
 
+@check_arguments
 def open_video(
     path: Path | str,
     decoder: str = "auto",

@@ -68,7 +68,7 @@ def test_declared_limits_are_those_of_the_code_behind() -> None:
         ({"paint": 8}, "paint must be auto, full or at least 64, got 8"),
         ({"key_frames": 2.5}, "key_frames must be auto or 1 to 4, got 2.5"),
         ({"guard": "maybe"}, "guard must be one of off, on, got 'maybe'"),
-        ({"batch": True}, "batch must be auto or at least 1, got True"),
+        ({"batch": True}, "batch must be auto or at least 1, got True of type bool"),
     ],
 )
 def test_a_setting_that_makes_no_sense_is_one_line(values: dict[str, Any], says: str) -> None:

@@ -24,6 +24,7 @@ from typing import TYPE_CHECKING, Any, ParamSpec, TypeAlias, TypeVar
 from scenivid.aliases import add_aliases
 from scenivid.imaging.colour import LUMA_709
 from scenivid.imaging.tensors import downsample, enlarge, mean3, slope
+from scenivid.machine.arguments import check_arguments
 from scenivid.machine.lazy import torch
 from scenivid.motion.changes import find_changes
 from scenivid.motion.consistency import Motion, estimate_motion
@@ -122,6 +123,7 @@ def _refuse_files(function: Callable[_P, _T]) -> Callable[_P, _T]:
 
 
 @_refuse_files
+@check_arguments
 def deflicker(
     source: Tensor,
     styled: Tensor,
