@@ -47,6 +47,7 @@ if TYPE_CHECKING:  # `as` marks a name as exported for type checkers
     from scenivid.engine.stream import FrameStylizer as FrameStylizer
     from scenivid.engine.stream import StyledFrame as StyledFrame
     from scenivid.engine.stream import frames as frames
+    from scenivid.errors import ArgumentTypeError as ArgumentTypeError
     from scenivid.errors import Cancelled as Cancelled
     from scenivid.errors import CheckpointError as CheckpointError
     from scenivid.errors import ConfigError as ConfigError
@@ -127,6 +128,7 @@ _PUBLIC = {
     "scenivid.engine.prestylized.deflicker": ["deflicker_video"],
     "scenivid.engine.stream": ["FrameStylizer", "StyledFrame", "frames"],
     "scenivid.errors": [
+        "ArgumentTypeError",
         "Cancelled",
         "CheckpointError",
         "ConfigError",

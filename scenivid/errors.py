@@ -42,6 +42,10 @@ class ConfigError(ScenividError):
     """A recipe, an option or a combination of options is invalid."""
 
 
+class ArgumentTypeError(ConfigError, TypeError):
+    """An argument of the Python API has the wrong type."""
+
+
 class DataError(ScenividError):
     """A training or evaluation data set is empty, damaged or too small."""
 

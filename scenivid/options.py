@@ -14,8 +14,8 @@ from math import inf
 from pathlib import Path
 from typing import Any, Literal, TypeVar
 
-from scenivid.errors import ConfigError
-from scenivid.machine.arguments import ArgumentTypeError, describe_value, is_number
+from scenivid.errors import ArgumentTypeError, ConfigError
+from scenivid.machine.arguments import describe_value, is_number
 from scenivid.styles.onnx.options import OnnxOptions
 from scenivid.video.formats import AUDIO_MODES
 from scenivid.video.reading.settings import DEINTERLACE, MAX_PIXELS, ON_ERROR, TONE_MAPS

@@ -18,14 +18,10 @@ from numbers import Real
 from os import PathLike
 from typing import Any, ParamSpec, TypeVar, get_origin
 
-from scenivid.errors import ConfigError
+from scenivid.errors import ArgumentTypeError
 
 P = ParamSpec("P")
 T = TypeVar("T")
-
-
-class ArgumentTypeError(ConfigError, TypeError):
-    """An argument has the wrong type."""
 
 
 def check_arguments(function: Callable[P, T]) -> Callable[P, T]:

@@ -11,7 +11,6 @@ from PIL import Image
 
 import scenivid
 from scenivid import FlickerSettings, OnnxOptions, ReadSettings, StylizeSettings, WriterSettings
-from scenivid.machine.arguments import ArgumentTypeError
 
 _PARSED_FROM_TEXT = ("size", "keep_face", "character")
 """Their errors describe the form of the text."""
@@ -57,7 +56,7 @@ def test_every_flag_and_number_of_every_function_is_checked():
                 "Path",
                 "Fraction",
             ):
-                with pytest.raises(ArgumentTypeError, match=f"^{name} must be .* of type Unrelated"):
+                with pytest.raises(scenivid.ArgumentTypeError, match=f"^{name} must be .* of type Unrelated"):
                     function(**{name: Unrelated()})
 
 
