@@ -10,6 +10,7 @@ from actors import HAIR, Actor, Studio
 from face_rig import FaceRig
 
 from scenivid.engine.segments.states import load_states, save_states
+from scenivid.perception.people_parser import FACE, FACIAL_HAIR
 
 CHIN = np.s_[140:144, 96:104]
 EAR = np.s_[84:100, 141:149]
@@ -40,6 +41,62 @@ def test_a_grey_beard_under_dark_hair_stays_grey(studio, monkeypatch):
     monkeypatch.setattr(actors, "BEARD_COLOUR", (0.62, 0.62, 0.62))
     beard = draw(studio, studio.scene(Actor(wears="beard")))[CHIN]
     assert beard.min() > 0.4 and np.ptp(beard) < 0.08
+
+
+def test_a_beard_follows_the_filmed_hair_within_the_parsers_region(studio):
+    def shave_sides(image):
+        for side in image[100:150, :88], image[100:150, 112:]:
+            side[abs(side / 255 - actors.BEARD_COLOUR).max(2) < 0.3] = np.multiply(Actor.skin, 255)
+        return image
+
+    actor = Actor(wears="beard")
+    (rig := FaceRig(studio.parser, studio))(full := studio.scene(actor))
+    goatee = studio.scene(actor, retouch=shave_sides)
+    FaceRig(lambda _: rig.people.faces[0].parts, studio)(goatee)
+    x, y = np.int32(actor.face.points[135, :2])
+    assert full.result.luma[y, x] < 0.3 and goatee.result.luma[y, x] > 0.5
+    assert goatee.result.luma[CHIN].max() < 0.3
+
+
+@pytest.mark.parametrize(
+    ("doubt", "darkening", "stays"), [(0.01, 0.75, True), (0.01, 1, False), (0, 0.75, False)]
+)
+def test_a_thin_moustache_stays_if_it_was_filmed_and_the_parser_suspects_it(studio, doubt, darkening, stays):
+    actor = Actor(y=60, unit=60)
+    points = actor.face.points[:, :2]
+    path = np.int32(
+        0.65 * points[[185, 40, 37, 267, 270, 409]] + 0.35 * points[[206, 203, 97, 326, 423, 426]]
+    )
+
+    def parser(rgb):
+        parts = studio.parser(rgb)
+        parts[FACIAL_HAIR] += doubt * parts[FACE]
+        return parts
+
+    def moustache(image):
+        return cv2.polylines(image, [path], False, np.multiply(actor.skin, 255 * darkening).tolist(), 3)
+
+    (rig := FaceRig(parser, studio))(studio.scene(actor))
+    scene = replace(studio.scene(actor, retouch=moustache), result=studio.scene(actor).result)
+    FaceRig(lambda _: rig.people.faces[0].parts, studio)(scene)
+    x, y = np.int32(0.65 * points[39] + 0.35 * points[98])
+    assert (scene.result.luma[y, x] < 0.85 * scene.result.luma[y - 15, x - 15]) == stays
+
+
+@pytest.mark.parametrize("skin", [Actor.skin, DARK_SKIN])
+def test_both_lips_show_against_the_skin(studio, skin):
+    actor = Actor(y=40, unit=75, skin=skin)
+    image = draw(studio, studio.scene(actor))
+    top, bottom = np.int32(actor.face.points[[0, 17], 1])
+    differs = abs(image[top - 4 : bottom + 1, 96] / skin - 1).max(1) > 0.08
+    assert differs.sum() >= bottom - top
+
+
+def test_a_filmed_shadow_on_the_neck_does_not_shape_the_drawn_one(studio):
+    plain = draw(studio, studio.scene(Actor()))
+    scene = studio.scene(Actor())
+    scene.result.luma[150:168, 100:112] *= 0.8
+    assert abs(draw(studio, scene) - plain)[154:166, 102:110].max() < 0.03
 
 
 def test_an_ear_gets_an_inner_line_and_a_hand_does_not(studio):

@@ -101,6 +101,13 @@ def test_a_laugh_shuts_narrowed_eyes_in_the_first_frame(film, opened, has_whites
     assert (image[EYES][..., 2].max() > 0.75) == has_whites
 
 
+def test_lowered_eyes_keep_their_irises(film):
+    green = (0.1, 0.8, 0.1)
+    images = (film(*with_lids(opened), eyes=green)[0][EYES] for opened in (1, 0.5))
+    ahead, lowered = ((image[..., 1] > image[..., [0, 2]].max(2) + 0.1).sum() for image in images)
+    assert lowered > 0.2 * ahead
+
+
 def test_lowered_eyes_still_blink(film):
     assert not film(*with_lids(0.45, 0.1))[1].expression.eyes.any()
 

@@ -1,7 +1,7 @@
 """Profiles, kept faces, beards, glasses and face paint, with scripted landmarks and regions."""
 
 from dataclasses import replace
-from itertools import count
+from itertools import count, groupby
 
 import cv2
 import numpy as np
@@ -135,12 +135,44 @@ def test_a_face_amid_skin_or_fur_is_a_person_only_with_an_eye(studio, has_eyes):
 def test_a_head_becomes_doubtful_gradually_and_its_neighbour_does_not(rig, studio):
     levels = []
     for frame in range(12):
-        turning = Actor(x=55 + 2 * (frame % 2), unit=24, presence=-10 if frame else 20)
+        turning = Actor(x=55 + 2 * (frame % 2), unit=20, presence=-10 if frame else 20)
         rig(studio.scene(turning, Actor(x=135, unit=24)))
         doubtful, redrawn = map_heads(rig.people, (200, 200), (100, 100))
         assert (doubtful[45, 60], redrawn[45, 60], doubtful[95, 27]) == (0, 1, 0)
         levels.append(doubtful[45, 27])
     assert (levels[0], levels[-1]) == (0, 1) and np.diff(levels).max() < 0.5
+
+
+def lengths_of_runs(values):
+    """Without the first run and the last, which the shot cuts short."""
+    return [len(list(run)) for _, run in groupby(values)][1:-1]
+
+
+@pytest.mark.parametrize("seed", range(3))
+def test_a_head_keeps_each_treatment_and_each_eye_for_half_a_second(rig, studio, monkeypatch, seed):
+    monkeypatch.setattr("scenivid.perception.faces.tracking._COASTING_FRAMES", 0)
+    random = np.random.default_rng(seed)
+    states = []
+    for frame in range(45):
+        if frame % 2 == 0:
+            has_mesh, studio.sees_eyes = random.random(2) < (0.5, 0.7)
+        actor = Actor(x=100 + frame % 2, presence=20 if has_mesh else -10)
+        rig(replace(studio.scene(actor), time_s=frame / 12))
+        states.append(rig.people.faces[0].visibility)
+    treatments = lengths_of_runs((one.drawn.on, one.form.on) for one in states)
+    eyes = [length for side in (0, 1) for length in lengths_of_runs(one.eyes[side].on for one in states)]
+    assert treatments and min(treatments + eyes) >= 6
+    for one in states:
+        assert one.nose.on == one.mouth.on == one.form.on
+        assert one.drawn.on or not any(part.on for part in one.features)
+
+
+@pytest.mark.parametrize("yaw", [-0.95, 0.95])
+def test_a_profile_with_landmarks_is_a_drawn_face_without_the_far_half_of_its_jaw(rig, studio, yaw):
+    rig(studio.scene(replace(LARGE, yaw=yaw)))
+    character = rig.characters[0]
+    far_end = character.jaw.neck[:: -int(np.sign(yaw))][:10]
+    assert character.visibility.nose.on and character.visibility.mouth.on and far_end.max() < 0.01
 
 
 def test_the_line_of_a_fringe_does_not_join_the_brows(rig, studio):

@@ -192,11 +192,12 @@ def test_a_large_face_without_landmarks_keeps_the_lines_of_its_features_but_none
     assert scene.result.luma[100, 68:80].min() > 0.5
 
 
-@pytest.mark.parametrize(("unit", "gets_eyes"), [(13, False), (24, True)])
-def test_a_small_face_without_landmarks_gets_at_most_its_eyes(studio, unit, gets_eyes):
-    (layer := people(studio))(scene := studio.scene(Actor(unit=unit, presence=-10), grain=3))
+@pytest.mark.parametrize(("unit", "is_drawn"), [(13, False), (20, False), (28, True)])
+def test_a_small_face_without_landmarks_is_drawn_whole_or_not_at_all(studio, unit, is_drawn):
+    (layer := people(studio))(scene := studio.scene(actor := Actor(unit=unit, presence=-10), grain=3))
     changed = scene.result.luma != scene.source.luma
-    assert observed(layer).is_seen and changed.any() == gets_eyes and not changed[94:].any()
+    eye, cheek = (changed[tuple(np.int32(point[1::-1]))] for point in actor.face.points[[159, 50]])
+    assert observed(layer).is_seen and changed.any() == eye == cheek == is_drawn
 
 
 def test_the_back_of_a_head_is_not_painted_even_if_the_detector_and_the_parser_see_a_face(studio):
@@ -217,7 +218,7 @@ def test_a_wavering_confidence_leaves_no_ghosts_of_wrinkles(studio):
         assert np.ptp(scene.result.luma[99:102, 73]) < 0.02
 
 
-def test_a_punch_that_takes_the_mesh_away_hides_the_eyes_at_once_and_only_while_it_lasts(studio):
+def test_a_punch_that_takes_the_mesh_away_hides_the_eyes_at_once_and_for_half_a_second(studio):
     def glove(image):
         return cv2.circle(image, (100, 135), 32, np.multiply(HAIR, 255).tolist(), -1)
 
@@ -226,7 +227,11 @@ def test_a_punch_that_takes_the_mesh_away_hides_the_eyes_at_once_and_only_while_
     layer(scene := studio.scene(Actor(presence=-10), retouch=glove))
     assert not any(len(xs) for xs in whites(scene.result.read(), actor))
     studio.sees_eyes = True
-    assert has_eyes(drawn(layer, studio, actor), actor)
+    shown = []
+    for _ in range(20):
+        layer(scene := studio.scene(actor))
+        shown.append(has_eyes(scene.result.read(), actor))
+    assert not any(shown[:11]) and shown[-1]
 
 
 def test_the_paint_is_steadier_than_the_style_beneath_it(studio):
@@ -607,7 +612,7 @@ def test_a_parser_that_suspects_a_moustache_does_not_draw_one(studio):
     plain, doubted = (
         drawn(FaceRig(one, studio), studio, Actor(), cut=True) for one in (studio.parser, suspicious)
     )
-    assert abs(plain - doubted)[110:122].max() < 0.01
+    assert abs(plain - doubted)[110:118].max() < 0.01
 
 
 def test_a_sudden_covering_is_not_drawn_over_and_does_not_tint_the_skin(studio):

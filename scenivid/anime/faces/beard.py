@@ -16,18 +16,17 @@ from scenivid.anime.faces.features import TAPER
 from scenivid.anime.faces.matte import SkinMatte
 from scenivid.anime.faces.palette import FacePalette
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import ramp
+from scenivid.imaging.filters import fast_blur, ramp, ramps
 from scenivid.imaging.geometry import Array, curve, lerp, profile
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.facial_hair import FacialHair, beard_limits
 from scenivid.perception.faces.visibility import erasure_of
 
-# Each half of a beard, from the ear to the middle.
-_ON_CHIN = np.array([0, 0, 0, 0, 0, 0, 0, 0.7, 1, 0.9, 1.15])[:, None]  # the share of `FacialHair.chin`
-_TUFT_POINTS = 7  # the period of a sawtooth along its upper edge
-_TUFT = 0.08  # its depth
+# The beard.
+_SMOOTHING = 3.0  # a blur along its upper edge, in points
 _SHORT = 1.04  # a factor of the jaw's size within which a beard lies in front of the neck
 _LONG = 2.5  # the same where the matte ends it
+_HANGS = (0.1, 0.35)  # a ramp of its height on the face to that
 _BELOW_EARS = (0, 0, 1, 1, 1, 1, 1, 1, 1, 0, 0)  # where it may be long, from ear to ear
 _MARGIN = 0.06  # beyond the matte, so that no rim of skin remains
 _STRANDS = [[135, 136], [211, 149], [208, 148], [428, 377], [431, 378], [364, 365]]
@@ -41,9 +40,10 @@ _TOP = np.array([(0.4, 0.55, 0.42, 0.35, 0.25), (0.75, 0.95, 0.85, 0.8, 0.8)])[.
 _BOTTOM = np.array([(0.3, 0.05, 0.0, 0.0, 0.1), (0.15, -0.1, -0.05, 0.0, 0.1)])[..., None]
 """The edges of the thinnest and of the thickest, as shares of the way from the lip to the nose."""
 
-_APPEARS = (0.0, 0.3)  # a ramp of `FacialHair.chin` to the beard's opacity
-_STUBBLE = 0.2  # the least share of the hair's paint, of which the rest is the shadow tone
-_PALEST = 0.66  # the luma of any but a white beard, divided by the skin's, so that it shows
+_STUBBLE_OPACITY = 0.4  # of the beard's paint on sparse hair, and of a thin moustache
+_THIN_WIDTH = 0.3  # that moustache's, as `FacialHair.moustache_width`
+_SPARSEST = 0.15  # the least share of the hair's paint in a beard's, of which the rest is the shadow tone
+_PALEST = 0.74  # the luma of any but a white beard, divided by the skin's, so that it shows
 _WHITE = (0.15, 0.45)  # a ramp of `FacialHair.whiteness`
 _WHITENED = 0.4  # the share of white in the paint of a white beard
 _CONTINUES = (0.6, 1.0)  # a ramp of `FacialHair.length`
@@ -58,27 +58,37 @@ def shape_beard(cel: Cel, face: Face, character: Character) -> Mask:
     hair = matte.facial_hair
     if hair is None:
         return Mask()
-    mask = cel.through(matte.grid.view.matrix).region(matte.visible_edge + _MARGIN * matte.grid.unit)
+    grid = cel.through(matte.grid.view.matrix)
+    mask = grid.region(matte.visible_edge + _MARGIN * matte.grid.unit)
     shapes = replace(mask, values=np.zeros_like(mask.values))
-    if (form := erasure_of(character.visibility.form)) < 1:
-        parsed = cel.through(matte.grid.view.matrix).region(matte.beard_edge)
-        shapes.add(parsed, character.attire.beard * (1 - form**2))
-    if not (opacity := character.attire.beard * form):
-        return shapes
-    shapes.add(
-        cel.shape(_outline_beard(face, hair, character.jaw.neck, detail_of(cel))),
-        opacity * ramp(hair.chin, *_APPEARS),
-    )
-    halves = _shape_moustache(face, hair.density, hair.moustache_width)
-    shapes.add(cel.shape(*(between(*half) for half in halves)), opacity * hair.moustache)
+    form = erasure_of(character.visibility.form)
+    worn = character.attire.beard
+    if form < 1:
+        shapes.add(grid.region(matte.beard_edge), worn * (1 - form**2))
+    if opacity := worn * form:
+        shapes.add(cel.shape(_outline_beard(face, hair, hair.heights, character.jaw.neck)), opacity)
+        shapes.add(_cover_moustache(cel, face, hair.density, hair.moustache_width), opacity * hair.moustache)
     return shapes * mask
 
 
+def draw_stubble(cel: Cel, face: Face, character: Character, palette: FacePalette) -> None:
+    """Sparse hair as a translucent tone, on a cel that is clipped to the skin."""
+    matte = character.matte
+    attire = character.attire
+    hair = matte.facial_hair
+    form = erasure_of(character.visibility.form)
+    if hair and form:
+        stubble = cel.shape(_outline_beard(face, hair, hair.stubble, character.jaw.neck))
+        cel.paint(stubble, mix_beard(hair, matte, palette), _STUBBLE_OPACITY * attire.beard * form)
+    if attire.cut is None and (thin := character.traits.thin_moustache * (1 - attire.beard) * form):
+        cel.paint(_cover_moustache(cel, face, 0, _THIN_WIDTH), palette.ink, _STUBBLE_OPACITY * thin)
+
+
 def mix_beard(hair: FacialHair, matte: SkinMatte, palette: FacePalette) -> Array:
-    """The hair's paint, thinned with the skin's for stubble, or else the beard's own colour, RGB."""
+    """The hair's paint, thinned with the skin's if it is sparse, or else the beard's own colour, RGB."""
     paint = (hair.colour * (palette.shade @ LUMA)).clip(0, palette.white)
     if palette.hair is not None:
-        thinned = lerp(palette.shade, palette.hair, lerp(_STUBBLE, 1, hair.density))
+        thinned = lerp(palette.shade, palette.hair, lerp(_SPARSEST, 1, hair.density))
         paint = lerp(paint, thinned, (1 - hair.is_distinct) * ramp(matte.glossy.mean(), *_SOME_HAIR))
     darkened = paint * min(_PALEST * (palette.skin @ LUMA) / (paint @ LUMA + 1e-3), 1)
     if palette.beard is not None:  # a long beard continues in the style's paint
@@ -97,23 +107,23 @@ def draw_whiskers(cel: Cel, face: Face, character: Character, palette: FacePalet
     ink = _LINE * mix_beard(hair, matte, palette)
     edges = [edge for half in _shape_moustache(face, hair.density, hair.moustache_width) for edge in half]
     strands = [curve([root, bend, bend + _STRAND_END]) for root, bend in face.mesh[_STRANDS]]
-    for paths, share in (edges, hair.moustache), (strands, hair.length * hair.sides):
+    for paths, share in (edges, hair.moustache), (strands, hair.bulk * hair.heights.mean()):
         cel.paint(cel.shape(*(stroke(path, TAPER, cel.pen) for path in paths)), ink, opacity * share)
 
 
-def _outline_beard(face: Face, hair: FacialHair, neck: Array, detail: float) -> Array:
-    """`neck` is that of the `Jaw`."""
+def _outline_beard(face: Face, hair: FacialHair, half: Array, neck: Array) -> Array:
+    """`half` is as `FacialHair.heights`, and `neck` is that of the `Jaw`."""
     jaw, highest = (curve(_join(*halves)) for halves in beard_limits(face))
-    half = hair.sides * (1 - _ON_CHIN).clip(0) + hair.chin * _ON_CHIN
-    heights = curve(_join(half, half))
+    heights = fast_blur(curve(_join(half, half)[:, None]), _SMOOTHING)
     centre = (jaw[0] + jaw[-1]) / 2
     upper = lerp(lerp(centre, jaw, _SHORT), highest, heights)
-    tufts = abs(np.arange(len(jaw)) - (len(jaw) - 1) / 2) / _TUFT_POINTS % 1 - 0.5
-    upper[:, 1] += _TUFT * detail * heights[:, 0] * tufts
     is_free = np.maximum(hair.bulk, 1 - profile(neck[:, 0].tolist(), len(jaw)))
-    return between(
-        upper, lerp(centre, jaw, lerp(_SHORT, _LONG, is_free * heights * profile(_BELOW_EARS, len(jaw))))
-    )
+    hanging = is_free * ramps(heights, *_HANGS) * profile(_BELOW_EARS, len(jaw))
+    return between(upper, lerp(centre, jaw, lerp(_SHORT, _LONG, hanging)))
+
+
+def _cover_moustache(cel: Cel, face: Face, thickness: float, width: float) -> Mask:
+    return cel.shape(*(between(*half) for half in _shape_moustache(face, thickness, width)))
 
 
 def _shape_moustache(face: Face, thickness: float, width: float) -> list[list[Array]]:

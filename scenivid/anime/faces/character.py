@@ -11,7 +11,6 @@ from scenivid.anime.faces.casting import cast_design
 from scenivid.anime.faces.coverage import redrawn_share
 from scenivid.anime.faces.jaw import Jaw
 from scenivid.anime.faces.matte import SkinMatte, measure_matte
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.trees import blend_leaves
 from scenivid.perception.faces.accessories import Accessories
 from scenivid.perception.faces.expression import Expression
@@ -25,7 +24,6 @@ from scenivid.perception.faces.visibility import Visibility
 
 _CLOSE_UP_FROM = 110  # `Face.unit`
 _CLOSE_UP_UNTIL = 90
-_LONE_EYE_UNITS = (15, 18)  # a ramp; on a smaller face, an eye without the form is only a blot
 _MATTE_FRAMES = 4  # the age at which a matte is measured again
 _MATTE_SLACK = 0.04  # or when a landmark has moved this far on its grid, in head units
 
@@ -35,7 +33,7 @@ class Character:
     """Everything from which a face is drawn, apart from the landmarks."""
 
     visibility: Visibility
-    """Without what the user keeps, what filmed dark lenses hide, and the skin of a doubtful head."""
+    """Without what the user keeps, and without the skin of a head that keeps its filmed features."""
     redrawn: Fader
     """Off for `--keep-face`."""
     traits: FaceTraits
@@ -77,9 +75,7 @@ def update_character(
     known = (before.known if before else Fader()).follow(seen.traits is not None, step if before else 1)
     choices = choices or CharacterChoices()
     attire = Attire.of(accessories, choices)
-    shown = seen.visibility.shown
-    lone_eyes = min(1 - attire.dark_lenses, ramp(track.face.unit, *_LONE_EYE_UNITS))
-    visibility = shown.limit(redrawn.level, max(lone_eyes, shown.form.level))
+    visibility = seen.visibility.limit(redrawn.level)
     painted = min(visibility.skin.level, redrawn_share(seen))
     visibility = replace(visibility, skin=replace(visibility.skin, level=painted))
     traits = seen.traits or PLAIN_TRAITS

@@ -27,12 +27,12 @@ _RADIUS = (
 
 def traced_share(seen: Observation) -> float:
     """How far the features that aren't drawn are traced, 0..1."""
-    return max(erasure_of(seen.visibility.form), ramp(seen.track.face.unit, *_LEGIBLE))
+    return max(redrawn_share(seen), ramp(seen.track.face.unit, *_LEGIBLE))
 
 
 def redrawn_share(seen: Observation) -> float:
-    """How far the skin is painted flat, 0..1. That needs the form, or an eye among traced features."""
-    return min(traced_share(seen), max(map(erasure_of, seen.visibility.features)))
+    """How far the skin is painted flat, 0..1."""
+    return erasure_of(seen.visibility.drawn)
 
 
 def map_heads(people: People, tracked_size: tuple[int, int], size: tuple[int, int]) -> Array:

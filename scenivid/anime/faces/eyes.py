@@ -33,7 +33,8 @@ _ANIME_SHIFT = np.array([0.03, 0.085])  # anime's eyes lie farther apart and low
 # A turned head. Pairs are ramps of the yaw, in radians.
 _FAR_EYE = (0.2, 0.65)  # the far eye returns to its filmed width, and so stays inside the contour
 _FAR_HEIGHT = 0.88  # the share of its height that it keeps
-_SIDE_VIEW = (0.7, 0.95)  # the near eye becomes a wedge that opens forwards
+_SIDE_VIEW = (0.62, 0.88)  # the near eye becomes a wedge that opens forwards
+_SIDE_SIZE = 0.85  # a factor of its size
 _BRIDGE = [9, 8, 168, 6, 197, 195, 5]  # mesh points of the ridge behind which the far eye passes
 
 # An eye whose lids can't be measured, as in profile, is narrow and dark, because a wide one would stare.
@@ -55,8 +56,8 @@ _LAUGHING = (0.08, -0.21)
 _LAUGH = (0.2, 0.55)  # a ramp of the smile that arches closed eyes
 _LOWER_LID_SHUT = 0.45  # the share of its opening that the lower lid keeps in a blink
 # A lowered eye, in the same terms.
-_LOWERED_UPPER = (0.0, 0.1)  # it sags, because a straight lid would glare
-_LOWERED_LOWER = (0.04, 0.26)
+_LOWERED_UPPER = (0.0, 0.05)  # it sags, because a straight lid would glare
+_LOWERED_LOWER = (0.03, 0.27)
 _LOWERED_SHARE = 0.9  # the rest is the design's shape
 
 # Lines, in eye widths.
@@ -86,7 +87,7 @@ _BROW_INK = (0.6, 0.85)  # the ink that is mixed into the colour, close up and a
 _BROW_LIFT = np.array([
     (0.035, 0.03, 0.02, 0.01, 0.0),
     (-0.09, -0.08, -0.04, 0.0, 0.05),
-    (0.07, 0.07, 0.07, 0.05, 0.03),
+    (0.09, 0.11, 0.11, 0.07, 0.03),
 ])  # fmt: skip
 """How far a smile, a frown and surprise raise a brow, in head units."""
 
@@ -95,7 +96,8 @@ _FILMED_IRIS = (0.22, 0.24)  # its radii
 _GAZE_REACH = 0.24  # to either side
 _TURNED_GAZE = 1.6  # a factor of the gaze in a three-quarter view, whose narrow eyes would hide it
 _LOWERED = (0.2 * LOWERED_GAZE, 0.8 * LOWERED_GAZE)  # a ramp of the downward gaze
-_LOWERED_IRIS = 0.25  # where the pupil then lies: on the lower lid
+_LOWERED_IRIS = 0.16  # where the pupil then lies: near the lower lid
+_LOWERED_ASIDE = 0.45  # a factor of the sideways gaze, which would hide it in a corner
 _CONVERGENCE = 0.015  # towards the nose; parallel irises seem to diverge
 _SIDE_GAZE = -0.25
 # Its parts: a centre and two radii, in radii of the iris.
@@ -164,6 +166,7 @@ def _shape_eye(cel: Cel, character: Character, design: EyeDesign, side: int, str
     sideways = ramp(-outwards * places.yaw, *_SIDE_VIEW)
     distance = distance_of(cel)
     size, height = _proportion_eyes(character, design, strength, distance)
+    size *= lerp(1, _SIDE_SIZE, sideways * strength)
 
     down = np.array([0, places.size * size * lerp(1, _FAR_HEIGHT, far)])
     width = max(places.widths[side] * float(lerp(size, 1, far)), _FINE)
@@ -181,8 +184,10 @@ def _shape_eye(cel: Cel, character: Character, design: EyeDesign, side: int, str
         right * lerp(1, _TURNED_GAZE, ramp(abs(places.yaw), *_FAR_EYE)), -_GAZE_REACH, _GAZE_REACH
     )
     lowered = ramp(drop, *_LOWERED)
+    if opened > SHUT:  # the shape of a lowered eye is narrow already
+        opened = float(lerp(opened, 1, lowered))
     pupil = (
-        lerp(outwards * aside, _SIDE_GAZE, sideways**2) - _CONVERGENCE,
+        lerp(outwards * aside, _SIDE_GAZE, sideways**2) * lerp(1, _LOWERED_ASIDE, lowered) - _CONVERGENCE,
         lerp(np.clip(drop, -LOWERED_GAZE, 0) - design.iris_lift * height, _LOWERED_IRIS, lowered),
     )
     boldness = max(float(lerp(1, DISTANT.line_gain, distance)), cel.pen / down[1] / max(design.upper_line))

@@ -35,15 +35,13 @@ from scenivid.perception.people_parser import BACKGROUND, FACE, GLASSES, HAIR, H
 _BEARD_FROM = (0.05, 0.25)  # the y below which facial hair may grow
 _BEARD_SIGMA = 0.08  # a blur that joins its patches
 _BEARD_LIKENESS = (0.15, 0.7)  # a pixel's difference from the skin, divided by that of the beard
-_TUFT_WIDTH = 0.17
-_TUFT_DEPTH = 0.22  # of a sawtooth in its edge, as a probability
 _INNER_EAR = ellipse((0, -0.1), 0.85, 0.85)  # on the unit circle of an `Ear`, clear of an earring
 _STRAND = 0.05  # the width of a lock of hair
 
-_REACH = (1.8, 2.15)  # radii of the ellipse around a face in which there is paint
+_REACH = (1.8, 2.3)  # radii of the ellipse around a face in which there is paint
 _FACE_REACH = (1.5, 1.9)  # the same for the face itself
 _BEARD_REACH = (2.2, 2.3)  # and for a beard, which fades into the style's before the grid ends
-_REACH_FADE = (1.0, 0.75)  # in those radii
+_REACH_FADE = (1.0, 0.82)  # in those radii
 _GRID_FADE = (2.0, 1.7)  # the x at which the paint ends before the grid does
 
 # The parser's probabilities.
@@ -75,8 +73,6 @@ _PLAIN = (0.3, 0.1)  # the difference in log brightness from nearby skin; more i
 
 _TRACE_REACH = (1.3, 1.3)  # radii of the ellipse in which features are traced
 
-_BLANK_DEPTHS = (0.18, 0.1)  # of `Head.valleys`, over which skin has no feature
-_BLANK_MARGIN = 0.1  # around a feature
 _DULLED_UNITS = (60, 40)  # a ramp of `Face.unit`; the style draws a larger face well
 
 _SLACK = 0.15  # a change of a matte that is only noise
@@ -118,8 +114,6 @@ class SkinMatte:
     """1 where the style's lines and features are painted over."""
     traced: Array
     """The darkness of the filmed features, 0..1, where no drawn ones replace them."""
-    blank: Array
-    """1 on plain skin inside a face without landmarks. A line of the style there follows a shadow."""
     dulled: Array
     """1 on a small face with landmarks, where highlights would be blotches, and are painted over."""
     rims: Array
@@ -208,7 +202,7 @@ def measure_matte(
         matte = _filter_matte(before, matte)
     # What is erased is not filtered, or a filmed feature would show beside a drawn one.
     erased = _erase(head, visibility, zones, matte)
-    undrawn = (1 - erasure_of(visibility.form)) * (1 - zones.features) + zones.features - zones.replaced
+    undrawn = (1 - erasure_of(visibility.drawn)) * (1 - zones.features) + zones.features - zones.replaced
     undrawn *= traced_share(seen) * matte.opacity * (1 - erased) * (1 - matte.inner_beard)
     if not undrawn.any():
         return replace(matte, erased=erased)
@@ -263,9 +257,7 @@ def _classify(
     lit /= lit.sum() + 1e-6
     paint = (lit * light).sum()
     key = np.zeros_like(skin)
-    blank = np.zeros_like(skin)
     if erasure_of(visibility.form) < 1:
-        blank = _find_blank_skin(head, facial * in_gamut * skin)
         key = blur_within(head.brightness - paint + head.valleys, skin * in_gamut, _KEY_SIGMA * grid.unit)
     return SkinMatte(
         grid=grid,
@@ -282,7 +274,6 @@ def _classify(
         interior=interior,
         erased=np.zeros_like(skin),
         traced=np.zeros_like(skin),
-        blank=blank,
         dulled=_find_dulled_skin(head, visibility, zones),
         rims=zones.rims,
         hair=ramps(head.plane(HAIR, HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
@@ -304,7 +295,6 @@ def _filter_matte(before: SkinMatte, seen: SkinMatte) -> SkinMatte:
         opacity=lerp(before.opacity, seen.opacity, _SLOW),
         whiskers=_filter(before.whiskers, seen.whiskers),
         interior=_filter(before.interior, seen.interior),
-        blank=_filter(before.blank, seen.blank),
         dulled=_filter(before.dulled, seen.dulled) * seen.visible,
         make_up=lerp(before.make_up, _filter(before.make_up, seen.make_up), _SLOW) * seen.visible,
         beard=_filter(before.beard, seen.beard),
@@ -322,7 +312,7 @@ def _erase(head: Head, visibility: Visibility, zones: Zones, matte: SkinMatte) -
     if not visibility.has_features:
         return matte.erased
     interior = ramps(matte.interior, *_SATURATED)
-    plain = erasure_of(visibility.form) * (1 - zones.features)
+    plain = erasure_of(visibility.drawn) * (1 - zones.features)
     erased = (zones.replaced + plain) * interior * (1 - matte.rims)
     erased = np.maximum(erased, zones.eyes * ramps(matte.visible, *_SATURATED))
     # The style's line along the jaw would double the drawn one.
@@ -350,9 +340,8 @@ def _find_beard(head: Head, facial_hair: FacialHair) -> Array:
     beard = blur_within(
         head.beard * ramps(likeness, *_BEARD_LIKENESS), head.visible, _BEARD_SIGMA * grid.unit
     )
-    tufts = _TUFT_DEPTH * (grid.points[:1, :, 0] / _TUFT_WIDTH % 1 - 0.5)
     lips = cv.dilate(head.mouth, square(BORDER * grid.unit / 2))
-    return np.asarray(ramps(beard + tufts, *_HAIRY) * ramps(head.visible - lips, *_SHOWS))
+    return np.asarray(ramps(beard, *_HAIRY) * ramps(head.visible - lips, *_SHOWS))
 
 
 def _find_whiskers(head: Head, facial_hair: FacialHair, beard: Array, visibility: Visibility) -> Array:
@@ -364,12 +353,6 @@ def _find_whiskers(head: Head, facial_hair: FacialHair, beard: Array, visibility
         head, _BEARD_REACH
     )
     return np.asarray(np.minimum(whiskers, ramps(head.visible, *_SHOWS)))
-
-
-def _find_blank_skin(head: Head, facial: Array) -> Array:
-    inside = ramps(cv.erode(facial, square(border_of(head) * head.grid.unit)), *_SURE)
-    valleys = cv.dilate(head.valleys, square(_BLANK_MARGIN * head.grid.unit))
-    return np.asarray(inside * ramps(valleys, *_BLANK_DEPTHS))
 
 
 def _find_dulled_skin(head: Head, visibility: Visibility, zones: Zones) -> Array:

@@ -7,9 +7,10 @@ import numpy as np
 
 from scenivid.anime.faces.cel import Cel, between
 from scenivid.anime.faces.character import Character
-from scenivid.anime.faces.distance import detail_of, distance_of
+from scenivid.anime.faces.distance import detail_of
 from scenivid.anime.faces.features import TAPER
 from scenivid.anime.faces.palette import FacePalette
+from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, curve, ellipse, lerp
 from scenivid.perception.faces.expression import Expression
@@ -21,10 +22,9 @@ from scenivid.perception.faces.visibility import growth_of, opacity_of
 _EDGES = np.array([LIP_TOP, MOUTH_TOP, MOUTH_BOTTOM, LIP_BOTTOM])[:, [0, 1, 3, 4, 5, 6, 7, 9, 10]]
 _CORNERS = np.array([1, 0.65, 0.18, 0.05, 0, 0.05, 0.18, 0.65, 1])  # how far each point follows the corners
 _CORNER_LIFT = (0.01, 0.06, -0.04)  # at rest, in a smile and in a frown: a line lacks the cheeks' help
-_ANIME_WIDTH = 0.76  # a share of the filmed one
-_ANIME_GRIN = 0.8  # the same for a broad smile
-_ANIME_POUT = 0.62  # the same for pursed lips
-_ANIME_FULLNESS = 0.76  # lips shrink as the mouth does, which keeps their proportions
+_ANIME_WIDTH = 0.84  # a share of the filmed one
+_ANIME_GRIN = 0.86  # the same for a broad smile
+_ANIME_POUT = 0.72  # the same for pursed lips
 _ANIME_LIFT = 0.025  # towards the nose, as the lower face is shorter
 _GRIN_ROOM = (-0.5, -0.5, 0.7, 0.7)  # how far each edge moves, in pens, so that no line hides the teeth
 _GRIN_FROM = (0.2, 0.6)  # a ramp of the smile to that
@@ -34,17 +34,29 @@ _GRIN_GAP = (0.04, 0.12)  # the same for `Face.gap`, so that the lips part gradu
 _UPPER_WIDTHS = (0.7, 1.5, 1.0, 1.1, 0.8, 1.1, 1.0, 1.5, 0.7)
 _PLAIN_WIDTH = 0.8  # in their place on a face without fine strokes, whose pen is wide
 _LOWER_WIDTHS = (1.0, 0.7, 0.4, 0.7, 1.0)
-_FULL_LIPS = (0.16, 0.36)  # a ramp of `Face.lip_thickness` to the opacity of a line under the lower lip
+_FULL_LIPS = (0.2, 0.29)  # a ramp of `Face.lip_thickness` from thin lips to full ones
+_UNDER_LIP = 0.7  # the opacity of a line under those
 _POUT_LINE = np.array([(0.07, -0.09), (-0.02, 0.0), (0.07, 0.09)])  # from a corner
 _POUT_FROM = (0.5, 1.0)  # a ramp of `Expression.pout` to its opacity
 
 # Paint.
-_LIPSTICK = (1.3, 1.9)  # a ramp of the lips' red divided by their green
-_BOLD_LIPSTICK = (0.4, 0.7)  # a ramp of the difference from plain lips in log RGB; it keeps any colour
-_LIP_COVER = (0.4, 0.9)  # the opacity of bare lips and of lipstick
-_DISTANT_COVER = 0.5  # the share of their opacity that distant lips keep
-_PALEST_LIPS = (0.95, 0.78, 0.84)  # factors of the skin's RGB
-_DARKEST_LIPS = (0.72, 0.2, 0.2)  # anything darker was a moustache or a shadow
+_LIPSTICK = (1.65, 2.0)  # a ramp of the lips' red divided by their green
+_WITH_LASHES = 0.45  # added to that if the eyes are made up too
+_BOLD_LIPSTICK = (0.5, 0.8)  # a ramp of the difference from plain lips in log RGB; it keeps any colour
+_LIP_COVER = (0.4, 0.75)  # the opacity of thin bare lips and of full ones
+_DARK_SKIN = (0.55, 0.35)  # a ramp of the skin's luma over which lips become opaque, or they wouldn't show
+_LIP_LIMITS = np.array([
+    [(0.86, 0.66, 0.69), (1.0, 0.8, 0.86)],
+    [(1.0, 0.78, 0.9), (1.3, 0.9, 1.15)],
+])  # fmt: skip
+"""The darkest and the palest bare lower lip on light skin and on dark skin, as factors of its RGB."""
+_UPPER_LIP = (
+    (0.88, 0.84, 0.86),
+    (0.66, 0.68, 0.68),
+)
+"""Factors of that on each skin, because it faces away from the light."""
+_GLOSS = ellipse((0.06, 0), 0.06, 0.016)  # on the middle of the lower lip
+_GLOSS_OPACITY = 0.3
 _THROAT = (0.4, 0.12, 0.15)  # factors of white
 _TONGUE = (0.82, 0.42, 0.43)
 _TONGUE_RADII = (0.3, 0.45)  # shares of the opening's width and height
@@ -59,23 +71,34 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
     expression = character.expression
     detail = detail_of(cel)
     upper, top, bottom, lower = _shape_mouth(face, expression, strength, growth_of(confidence), cel.pen)
-    filmed = character.traits.lips
-    bold = ramp(np.ptp(np.log(filmed / PLAIN_TRAITS.lips)), *_BOLD_LIPSTICK) * (1 - character.attire.beard)
-    # A beard hides the filmed lips.
-    natural = lerp(filmed.clip(_DARKEST_LIPS, _PALEST_LIPS), PLAIN_TRAITS.lips, character.attire.beard)
-    lips = lerp(natural, filmed, bold)
-    lipstick = max(ramp(lips[0] / lips[1], *_LIPSTICK), bold, expression.pout)
-    cover = float(lerp(*_LIP_COVER, lipstick) * lerp(1, _DISTANT_COVER, distance_of(cel)))
+    dark = ramp(palette.skin @ LUMA, *_DARK_SKIN)
+    lips, lipstick = _mix_lips(character, palette, dark)
+    full = max(ramp(face.lip_thickness, *_FULL_LIPS), expression.pout)
+    bold = max(lipstick, character.attire.beard, dark)
+    cover = float(lerp(lerp(*_LIP_COVER, full), 1, bold))
     under_lip = lower[len(lower) // 3 : -(len(lower) // 3)]
+    gloss = _GLOSS + (bottom + lower)[len(lower) // 2] / 2
     with cel.group(opacity_of(confidence)):
-        cel.fill(between(upper, lower), palette.of(lips), cover)
-        cel.line(under_lip, TAPER, palette.line, detail * ramp(face.lip_thickness, *_FULL_LIPS))
+        cel.fill(between(top, lower), lips, cover)
+        cel.fill(between(upper, top), lips * lerp(*_UPPER_LIP, dark), cover)
+        cel.fill(gloss, palette.white, detail * _GLOSS_OPACITY * max(lipstick, full * bold))
+        cel.line(under_lip, TAPER, palette.line, detail * _UNDER_LIP * full)
         if expression.parted:
             draw_opening(cel, top, bottom, expression.teeth, palette.white, palette.line)
         cel.line(top, lerp(_PLAIN_WIDTH, _UPPER_WIDTHS, detail).tolist(), palette.line)
         for corner, outwards in zip(top[[0, -1]], OUTWARDS, strict=True):
             path = curve(corner + _POUT_LINE * (outwards, 1))
             cel.line(path, TAPER, palette.line, detail * ramp(expression.pout, *_POUT_FROM))
+
+
+def _mix_lips(character: Character, palette: FacePalette, dark: float) -> tuple[Array, float]:
+    """The paint of the lower lip, RGB, and 1 for lipstick. `dark` is 1 for dark skin."""
+    filmed = character.traits.lips
+    redness = ramp(filmed[0] / filmed[1] + _WITH_LASHES * character.traits.lashes, *_LIPSTICK)
+    boldness = ramp(np.ptp(np.log(filmed / PLAIN_TRAITS.lips)), *_BOLD_LIPSTICK)
+    lipstick = max(redness, boldness) * (1 - character.attire.beard)
+    natural = filmed.clip(*lerp(*_LIP_LIMITS, dark))
+    return palette.of(lerp(natural, filmed, lipstick)), lipstick
 
 
 def draw_opening(cel: Cel, top: Array, bottom: Array, teeth: float, white: Array, line: Array) -> None:
@@ -111,5 +134,4 @@ def _shape_mouth(
     top[[0, -1]] = bottom[[0, -1]] = upper[[0, -1]]
     if not expression.parted:
         top = bottom = (top + bottom) / 2
-    fullness = lerp(1, _ANIME_FULLNESS, strength * growth)
-    return [curve(edge) for edge in (lerp(top, upper, fullness), top, bottom, lerp(bottom, lower, fullness))]
+    return [curve(edge) for edge in (upper, top, bottom, lower)]

@@ -10,7 +10,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from scenivid.anime.faces.beard import draw_whiskers, mix_beard, shape_beard
+from scenivid.anime.faces.beard import draw_stubble, draw_whiskers, mix_beard, shape_beard
 from scenivid.anime.faces.cel import Cel, Mask, between, edge_distance, stroke
 from scenivid.anime.faces.character import Character
 from scenivid.anime.faces.distance import detail_of
@@ -31,20 +31,24 @@ _BOLD_LUMAS = (0.25, 0.5)  # of the skin
 _BOLDNESS = (1.25, 1.0)  # of the lines on each
 
 # The jaw and the chin, from left to right.
-_JAW_WIDTHS = (0.1, 1.2, 1.2, 1.1, 1.2, 1.2, 0.1)  # in pens
+_JAW_WIDTHS = (0.2, 1.0, 1.1, 1.1, 1.1, 1.0, 0.2)  # in pens
+_BEFORE_NECK = (0.1, 0.45)  # a ramp of `Jaw.neck` to that width; a thinner line would be a grey smudge
 _JAW_OVERLAP = 0.06  # how far the line runs beyond the skin, to meet the style's contour
-_HIDES_JAW = (0.2, 0.7)  # a ramp of `FacialHair.bulk`
-_CHIN_SHADOW = (0.05, 0.22, 0.32, 0.22, 0.05)  # how far it falls
+_CHIN_SHADOW = (0.06, 0.36, 0.46, 0.36, 0.06)  # how far it falls
+_DARKEST_NECK = 0.8  # a factor of the shadow tone, which would be a bright band on a dark neck
 _CHIN_SPREAD = (-0.05, -0.06, 0, 0.06, 0.05)  # how far it spreads sideways
 
 # The other designed shadows.
 _FRINGE_SHADOW = np.array([[1, 0, 0], [0, 1.1, 0.25]])
 """Affine map from the hair to its shadow, which is shorter under a high hairline."""
+_HEAD_SHADOW = np.array([[1, 0, 0], [0, 1, 0.38]])
+"""The same from a profile to its shadow on the neck."""
 _RIMS = [[103, 54, 162, 234, 93, 215, 136, 176], [332, 284, 389, 454, 323, 435, 365, 400]]
 _TERMINATORS = [[67, 104, 46, 35, 117, 207, 211, 148], [297, 333, 276, 265, 346, 427, 431, 377]]
 """The edges of the narrowest and of the widest shadow on each side."""
 _OUTSIDE = np.array([(0.5, 3), (2, 3), (2, -2), (0.5, -2)])  # closes the outline of that shadow
 _IN_VIEW = (0.5, 0.25)  # the yaw at which a side's shadow comes out from behind the cheek
+_FRONTAL = (0.9, 0.2)  # the yaw over which it gets its whole width; in profile, it would hide the cheek
 _AMBIENT = 0.8  # so much of what both sides share is ignored, or their shadows would frame a mask
 _EVEN = 0.7  # how far a shadow is evened out along its length, which makes its edge one sweep
 _UNLIT_SHADE = (0.5, 0.48, 0.52)  # a factor of RGB
@@ -54,15 +58,14 @@ _SHADED = (-0.05, -0.45)  # to the width of a cheek's shadow
 _UNLIT = (-1.0, -1.7)  # to a second shadow, for the dark side of a face in hard light
 
 # The lit edge of a face without landmarks.
-_KEY_WHITENESS = 0.5  # the neutral share of its light; without it, brown skin turns orange
+_KEY_WHITENESS = 0.3  # the neutral share of its light; without it, brown skin turns orange
 _HARD_LIGHT = (0.17, 0.26)  # a ramp of the mean `SkinMatte.key` of a lit edge; soft light would leave stains
 _KEY_CONTRAST = 1.45  # restores what the blur takes from a narrow edge
 _KEY_FROM = 0.02  # the `SkinMatte.key` at which the lighter tone begins
 
 # The style's own shading: its luma divided by the paint's.
 _TONE_SIGMA = 0.04  # a blur that removes its texture
-_STYLE_SHADE = (0.92, 0.76)  # what becomes the shadow tone
-_DEEP_SHADOW = (0.5, 0.72)
+_DEEP_SHADOW = (0.4, 0.6)
 """Darker skin around the face is left to the style, because paint would glow there."""
 _GLARING = (2.0, 1.5)  # anything brighter is an earring or an earphone
 _GLOSS = (0.85, 1.1)  # a highlight on the face itself
@@ -108,7 +111,7 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
     cover.add(_find_highlights(small, matte, palette))
     beard = shape_beard(small, face, character) * cover
     cover = cover.beneath(beard)
-    shadow = _shadow(small, cover, face, character, tone)
+    shadow = _shadow(small, cover, face, character)
     cel.paint(cover.beneath(shadow).trim().scale(factor), palette.skin)
     cel.paint(shadow.trim().scale(factor), palette.shade)
     cover = cover.scale(factor)
@@ -116,7 +119,8 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
     _paint_key_light(grid.clipped(cover), character, palette)
     form = erasure_of(visibility.form)
     if form and matte.light.min() < _UNLIT[0]:
-        cel.multiply(grid.image(ramps(matte.light, *_UNLIT)) * cover, _UNLIT_SHADE, form)
+        cel.multiply(grid.image(ramps(matte.light, *_UNLIT) * matte.interior) * cover, _UNLIT_SHADE, form)
+    draw_stubble(cel.clipped(cover), face, character, palette)
     if matte.facial_hair:
         cel.paint(beard, mix_beard(matte.facial_hair, matte, palette))
     _paint_make_up(grid, character, palette)
@@ -168,18 +172,18 @@ def _draw_jaw(
     if not (opacity := jaw_opacity(character.visibility)):
         return
     jaw = face.jaw + character.jaw.offsets
-    fall = np.hstack([profile(_CHIN_SPREAD, len(jaw)), profile(_CHIN_SHADOW, len(jaw))]) * character.jaw.neck
+    before_neck = ramps(character.jaw.neck, *_BEFORE_NECK)
+    fall = np.hstack([profile(_CHIN_SPREAD, len(jaw)), profile(_CHIN_SHADOW, len(jaw))]) * before_neck
     grid = cel.through(matte.grid.view.matrix)
-    # On a neck that is darker than the shadow tone, that tone would be a bright band.
     neck = np.average(matte.grid.at(tone, jaw + fall), weights=fall[:, 1] ** 2 + 1e-6)
     shadow = cel.shape(between(jaw, jaw + fall)) * grid.region_stencil(matte.bare_edge)
-    widths = profile(_JAW_WIDTHS, len(jaw)) * np.sqrt(character.jaw.neck.clip(0)) * cel.line_width
+    widths = profile(_JAW_WIDTHS, len(jaw)) * before_neck * cel.line_width
     near_skin = cel.behind(grid.region_stencil(matte.bare_edge + _JAW_OVERLAP * matte.grid.unit))
     line = near_skin.shape(stroke(jaw, widths.ravel().tolist(), cel.pen))
     if matte.facial_hair:
         for mask in shadow, line:
-            mask.erase(beard, ramp(matte.facial_hair.bulk, *_HIDES_JAW))
-    cel.paint(shadow, palette.shade * min(neck / _DEEP_SHADOW[1], 1), opacity)
+            mask.erase(beard, matte.facial_hair.bulk)
+    cel.paint(shadow, palette.shade * np.clip(neck / _DEEP_SHADOW[1], _DARKEST_NECK, 1), opacity)
     near_skin.paint(line, palette.line, opacity)
 
 
@@ -188,11 +192,10 @@ def _cover(cel: Cel, character: Character, skin: Array, around: Array, tone: Arr
     matte = character.matte
     grid = cel.through(matte.grid.view.matrix)
     opacity = matte.opacity * character.visibility.skin.level
-    erased = np.maximum(matte.erased, opacity * matte.blank * (1 - matte.rims))
     opacity *= ramps(tone, *_DEEP_SHADOW) * ramps(tone, *_GLARING)
     opacity = np.maximum(opacity, matte.whiskers)
     skin = np.maximum(skin, matte.whiskers)
-    cover = grid.image(erased + np.float32(1e-6) * (opacity * skin > 0))
+    cover = grid.image(matte.erased + np.float32(1e-6) * (opacity * skin > 0))
     painted = grid.clipped(cover).image(opacity).trim()
     bare = (grid.clipped(painted).region(edge_distance(fast_blur(skin, FINE))) * painted).trim()
     if bare.values.size:
@@ -217,21 +220,22 @@ def _find_highlights(cel: Cel, matte: SkinMatte, palette: FacePalette) -> Mask:
     return dulled
 
 
-def _shadow(cel: Cel, cover: Mask, face: Face, character: Character, tone: Array) -> Mask:
+def _shadow(cel: Cel, cover: Mask, face: Face, character: Character) -> Mask:
     """The part of `cover` that has the shadow tone. One mask holds all shadows, so they don't add up.
 
-    The ears, the neck and a face without landmarks keep the shape of the style's shadows.
+    All of them are designed, since filmed ones change their shapes from second to second.
     """
     matte = character.matte
     form = erasure_of(character.visibility.form)
     painted = cover.trim()
-    grid = cel.clipped(painted).through(matte.grid.view.matrix)
-    designed = form * np.maximum(matte.visible * matte.opacity, matte.erased)
+    within = cel.clipped(painted)
     shadow = replace(painted, values=np.zeros_like(painted.values))
-    shadow.add(grid.image(ramps(tone, *_STYLE_SHADE) * (1 - designed)))
-    if fringe := form * detail_of(cel):
-        lowered = cel.clipped(painted).through(_FRINGE_SHADOW).through(matte.grid.view.matrix)
-        shadow.add(lowered.region(matte.hair_edge), fringe)
+    to_grid = matte.grid.view.matrix
+    if form < 1:  # otherwise, the shadow on the neck is drawn with the jaw
+        shadow.add(within.through(_HEAD_SHADOW).through(to_grid).region(matte.visible_edge), 1 - form)
+        shadow.erase(within.through(to_grid).region(matte.visible_edge))
+    if fringe := detail_of(cel):
+        shadow.add(within.through(_FRINGE_SHADOW).through(to_grid).region(matte.hair_edge), fringe)
     if form:
         for outline, depth in _side_shadows(face, matte):
             if depth:
@@ -245,6 +249,7 @@ def _side_shadows(face: Face, matte: SkinMatte) -> Iterator[tuple[Array, float]]
     sides = matte.grid.at(matte.light, np.linspace(mesh[_RIMS], mesh[_TERMINATORS], 8))
     widths = ramps(sides - _AMBIENT * sides.max(1, keepdims=True), *_SHADED).mean(0)
     widths = lerp(widths, widths.mean(1, keepdims=True), _EVEN)[..., None]
+    widths *= ramp(abs(face.yaw), *_FRONTAL)
     for side, outwards in enumerate(OUTWARDS):
         edge = curve(lerp(mesh[_RIMS[side]], mesh[_TERMINATORS[side]], widths[side]))
         yield np.vstack([edge, _OUTSIDE * (outwards, 1)]), ramp(outwards * face.yaw, *_IN_VIEW)

@@ -29,7 +29,12 @@ _SOCKETS = [[193, 55, 52, 46, 35, 228, 231, 245], [417, 285, 282, 276, 265, 448,
 _BETWEEN_BROWS = [107, 336, 285, 168, 55]
 _NOSE = [168, 245, 47, 142, 203, 98, 2, 327, 423, 371, 277, 465, 4]
 _FRAMES = [[8, 105, 162, 234, 50, 36, 197], [8, 334, 389, 454, 280, 266, 197]]  # where glasses usually lie
+_MOUTH_OFFSET = (0, 0.6)  # from the middle of a face, if the parser sees no mouth
+_NOSE_AND_LIPS = np.array([(-0.3, -0.58), (0.3, -0.58), (0.42, 0.1), (0, 0.25), (-0.42, 0.1)])  # from there
 _FOREHEAD = (0, -0.3)  # how far it reaches above the mesh
+_OWN_FACE = (1.2, 1.6)  # the radii of an ellipse beyond which the parser's face may be a neighbour's
+_OWN_EDGE = (1.0, 0.9)  # in those radii
+_FROM_EYE = (-0.55, 0.45)  # to its centre, in a profile that faces right
 _BROW_MARGIN = 0.07
 _NOSE_MARGIN = 0.03
 _PARSED_MARGIN = 0.09  # around an eye or a brow that the parser has placed
@@ -74,13 +79,16 @@ def find_zones(head: Head, places: EyePlaces, visibility: Visibility, attire: At
     grid = head.grid
     mesh = head.face.mesh
     form = erasure_of(visibility.form)
-    inside = _find_inside(head, form)
+    inside = _find_inside(head, places, form)
     frames = eyes = nowhere = np.zeros_like(inside)
     if attire.filmed_glasses or attire.spared_rims:
         frames = ramps(cv.dilate(head.plane(GLASSES), square(BORDER * grid.unit)), *_POSSIBLE)
         # The parser misses parts of a wire frame.
         frames = np.maximum(frames, visibility.mesh.level * grid.zone(*mesh[_FRAMES]))
     zones = [(nowhere, 0.0)]
+    if visibility.drawn.level and form < 1:
+        mouth, _ = grid.measure_blob(head.mouth**2, head.probes.mean(0) + _MOUTH_OFFSET)
+        zones.append(((1 - form) * grid.zone(mouth + _NOSE_AND_LIPS), 0.0))
     if visibility.form.level:
         zones.append((grid.zone(mesh[_NOSE], margin=_NOSE_MARGIN), erasure_of(visibility.nose)))
         zones.append((head.lip_zone, erasure_of(visibility.mouth)))
@@ -138,12 +146,12 @@ def _trace_mouth(head: Head) -> Array:
     )
 
 
-def _find_inside(head: Head, form: float) -> Array:
+def _find_inside(head: Head, places: EyePlaces, form: float) -> Array:
     """The mesh's outline as far as the form is drawn, and otherwise the parser's."""
     outline = np.vstack([head.face.outline, head.face.mesh[CROWN[3:-3]] + _FOREHEAD])
     inside = head.grid.zone(outline, margin=-border_of(head))
     if form == 1:
         return inside
-    return lerp(
-        ramps(cv.erode(head.visible, square(border_of(head) * head.grid.unit / 2)), *_SURE), inside, form
-    )
+    parsed = ramps(cv.erode(head.visible, square(border_of(head) * head.grid.unit / 2)), *_SURE)
+    middle = places.centres[int(places.yaw < 0)] + np.multiply(_FROM_EYE, (places.yaw, 1))
+    return lerp(parsed * ramps(head.grid.distances(middle, _OWN_FACE), *_OWN_EDGE), inside, form)

@@ -24,7 +24,8 @@ _SKIN_PAINTS = np.array([
 """Lit skin for each of `TONES`. The eye judges light skin by its highlights, so its paint is lighter than in
 a photograph. Dark skin keeps its lightness, and gains saturation."""
 _HAIR_LIFT = 1.08
-_HAIR_SATURATION = 1.1
+"""It makes up for the lines and shadows that are drawn on hair."""
+_HAIR_SATURATION = 1.15
 _BLACK_HAIR = np.array([0.045, 0.045, 0.07])
 """Added to black hair by day, so that its lines show and it isn't a muddy grey."""
 _DARK_HAIR = (0.3, 0.08)
@@ -37,12 +38,10 @@ _MAYBE_DARK = (4.4, 6.0)
 _MOST_DOUBT = 0.7
 """The darkest likely tone over which skin keeps more of its filmed lightness, and the largest share of that.
 The model is least accurate for medium tones."""
-_HAIR_TRUST = 0.5
-"""The largest share of the estimate in the hair's paint; the rest is the filmed colour in good light."""
-_SURE_HAIR = (0.2, 0.08)
-"""`PersonColours.hair_spread` over which that share rises."""
-_HAIR_EXPOSURE = 0.6
-"""Share of the face's underexposure, in stops, that the hair has too. It catches more light from above."""
+_HAIR_GAINS = (1.0, 2.0)
+"""The range of the factor by which hair is lightened with its face. Backlit hair is bright already."""
+_LIGHTEST_HAIR = 0.92
+"""The level that this approaches, in the brightest channel."""
 
 # The light.
 _FLARE = 0.04
@@ -55,6 +54,8 @@ their filmed colours."""
 _KEPT_CAST = (0.45, 0.8)
 """The share of a poor white balance and of intended light that tints the paints. The first also keeps the
 person's undertone."""
+_HAIR_CAST = 0.6
+"""The share that is first removed from filmed hair. Much of a cast is the skin's own undertone."""
 _AMBIENT = 0.3
 _NIGHT = (1.0, 0.6)
 """The share of the frame's mean hue that tints the paints, and the `Light.daylight` over which it sets in."""
@@ -131,12 +132,10 @@ def mix_paints(
     cast_size = float(np.linalg.norm(cast - cast.mean()))
     intended = ramp(cast_size, *_COLOURED_LIGHT) * scene.colour
 
-    in_daylight = np.array(
-        [
-            choices.skin or [np.interp(tone, TONES, channel) for channel in _SKIN_PAINTS.T],
-            choices.hair or _mix_hair(hair * np.exp(-_KEPT_CAST[1] * cast), level, colours, scene.daylight),
-        ]
-    )
+    skin_paint = np.array([np.interp(tone, TONES, channel) for channel in _SKIN_PAINTS.T])
+    hair_paint = _mix_hair(hair, float(skin_paint @ LUMA / (skin @ LUMA + 1e-3)), scene.daylight)
+    hair_paint *= np.exp(-_HAIR_CAST * cast)
+    in_daylight = np.array([choices.skin or skin_paint, choices.hair or hair_paint])
     fill = lerp(*_FILL, scene.daylight * (1 - intended))
     paints = in_daylight * np.exp(lerp(*_KEPT_CAST, intended) * cast)
     paints /= np.maximum(paints.max(1, keepdims=True), 1)
@@ -162,11 +161,10 @@ def _choose_tone(filmed: Array, gain: float, colours: PersonColours) -> float:
     return max(guarded, restored, filled)
 
 
-def _mix_hair(filmed: Array, level: float, colours: PersonColours, daylight: float) -> Array:
-    """`level` is the face's filmed luma divided by its luma in good light."""
-    hair = filmed / np.clip(level, 1 / _FILL[1], 1) ** _HAIR_EXPOSURE
-    if (estimate := colours.hair) is not None:
-        hair = lerp(hair, estimate, _HAIR_TRUST * ramp(colours.hair_spread, *_SURE_HAIR))
+def _mix_hair(filmed: Array, gain: float, daylight: float) -> Array:
+    """The filmed hue, and the filmed lightness relative to a face that its paint lightens by `gain`."""
+    room = max(1 - filmed.max() / _LIGHTEST_HAIR, 0)
+    hair = filmed * np.clip(gain, *_HAIR_GAINS) ** np.sqrt(room)
     luma = hair @ LUMA
     paint = _HAIR_LIFT * lerp(luma, hair, _HAIR_SATURATION).clip(0)
     return np.asarray(paint + _BLACK_HAIR * daylight**2 * ramp(luma, *_DARK_HAIR))

@@ -46,13 +46,14 @@ _FURROW = (0.008, 0.032)  # a frown's depth there, in log brightness
 _BARE = (0.8, 0.95)  # the parser's probability that it is no strand of hair
 _NO_GLASSES = (0.5, 0.3)  # `Head.lenses`; the parser also takes a deep furrow for their bridge
 _LOW_BROWS = (0.27, 0.23)  # `Face.brow_height`
-_RAISED_BROWS = (0.02, 0.06)  # its excess over the usual
+_USUAL_BROWS = (0.23, 0.31)  # its range at rest; a shot may begin with raised brows
+_RAISED_BROWS = (0.015, 0.05)  # its excess over the usual
 _LOWERED = (-0.008, 0.025)  # a furrow counts in full only once the brows have come down
 
 # The eyes.
 _WINK_YAW = (0.5, 0.3)  # the eyes of a turned head differ anyway
 _WINK = (0.15, 0.3)  # the difference of the openings
-_WINK_OPEN = (0.55, 0.72)  # the wider of the two; in a blink, one eye may merely lead
+_WINK_OPEN = (0.66, 0.8)  # the wider of the two; in a blink, one eye may merely lead
 _WINK_UNIT_PX = (35, 45)  # smaller faces have false winks
 _SMILE_SQUINT = 0.3  # the share of the usual opening that a broad smile takes; the drawn smile shows that
 _FILMED_OPENINGS = (0.3, 0.5, 0.85, 1.1, 1.4)  # as shares of the usual
@@ -73,13 +74,14 @@ _LOWERED_SHAPE = (0.6, 0.47)  # its share of the opening; an eye that is merely 
 _LOWERING_RATE = 0.4  # the weight of a new frame, so that the start of a blink isn't a glance
 _NO_LAUGH = (0.95, 0.6)  # `Face.smile`; a laugh lowers the lids too, as a wink does
 _LIDS_YAW = (0.85, 0.55)  # the mesh flattens the lids of a profile
+_LOWERED_PROFILE = (0.21, 0.14)  # `Face.openings` there; an eye that is drawn too open stares
 _PARSED_LOWERED = (0.25, 0.65)  # the parser's probability of shut eyes; lowered ones lie between its classes
 _BOWED = (0.2, 0.45)  # radians by which a profile leans forwards
 _NODDED = (0.1, 0.35)  # the same for `Face.pitch`
 _TWO_SIGNS = (1.0, 1.9)  # of rough lids, the parser and the pitch; any one alone makes a crowd look sleepy
 _SQUINTING = (0.25, 0.14)  # `Face.openings` in a smile
 _NARROWEST_SQUINT = 0.35  # the `Expression.squint` of an eye that stays open
-_LAUGH_SHUTS = (0.1, 0.15)  # the opening below which a laugh shuts eyes that are parsed as open, and as shut
+_LAUGH_SHUTS = (0.14, 0.2)  # the opening below which a laugh shuts eyes that are parsed as open, and as shut
 _LAUGH_REOPENS = 0.04  # added to that once it has
 _LAUGH_BEGINS = 0.7  # `Face.smile`
 _LAUGH_ENDS = 0.45
@@ -132,7 +134,7 @@ def measure_expression(
     pout = ramp(face.mouth_width - face.lip_thickness + face.gap, *_POUT)
     lowered = ramp(traits.brow_height - face.brow_height, *_LOWERED) * ramp(face.brow_height, *_LOW_BROWS)
     frown = ramp(_furrow(head) * lowered, *_FURROW) * (1 - face.smile) * (1 - traits.age)
-    surprise = ramp(face.brow_height - max(traits.brow_height, _LOW_BROWS[1]), *_RAISED_BROWS)
+    surprise = ramp(face.brow_height - np.clip(traits.brow_height, *_USUAL_BROWS), *_RAISED_BROWS)
     amounts = np.array([face.smile, pout, frown, surprise])
     if before is not None:
         teeth = float(lerp(before.teeth, teeth, _TEETH_RATE)) if parted else before.teeth
@@ -198,6 +200,7 @@ def _measure_lowering(head: Head, has_lids: bool) -> float:
     guessed = _guess_lowering(head.parsed_shut, face.roll, face.yaw)
     if not has_lids:
         lowered = ramp(lowered + guessed + ramp(face.pitch, *_NODDED), *_TWO_SIGNS)
+    guessed = max(guessed, ramp(face.openings[face.near_side], *_LOWERED_PROFILE))
     return float(lerp(guessed, lowered, ramp(abs(face.yaw), *_LIDS_YAW))) * ramp(face.smile, *_NO_LAUGH)
 
 

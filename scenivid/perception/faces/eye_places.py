@@ -55,6 +55,7 @@ _MESH_SHARE = 0.5  # the same for the yaw of the lost mesh, which still knows th
 _SECOND_EYE = 0.35  # the least ratio of a second eye's probability to that of the first
 _SECOND_EYE_STAYS = 0.15  # the same once it is drawn
 
+_SEEN = (0.04, 0.2)  # the probability at which an eye is given up, and that at which it is taken up
 _AROUND_EYE = (0.4, 0.35)  # a window that holds no mouth
 _LIPS = (0.15, 0.35)  # a ramp of the parser's probability of one there
 _LOW = (-0.15, -0.03)  # a ramp of an eye's offset below the middle of the face
@@ -120,6 +121,11 @@ class ParsedEyes:
     """That each eye shows, times its votes and the plausibility of its place, [2]."""
     shut: float
     """The probability that they are closed."""
+
+    @property
+    def ratings(self) -> Array:
+        """The evidence for each eye, as a `Fader` takes it, [2]."""
+        return ramps(self.probabilities, *_SEEN)
 
 
 def find_eyes(head: Head, votes: Array, last: EyePlaces | None, had_both: bool) -> ParsedEyes:

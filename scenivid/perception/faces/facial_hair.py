@@ -1,6 +1,7 @@
-"""The cut and the colour of a beard, reduced to the few numbers from which it is drawn.
+"""The outline and the colour of a beard, reduced to the few numbers from which it is drawn.
 
-The cut is symmetrical, which weakens a shadow on one side that passes for hair.
+The parser marks only a rough region, within which the filmed colours give the outline.
+The outline is symmetrical, which weakens a shadow on one side that passes for hair.
 Lists of integers are mesh points, lengths are in head units, and a pair of thresholds is a ramp from 0 to 1.
 """
 
@@ -14,7 +15,7 @@ from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.trees import blend_leaves
-from scenivid.perception.faces.face import JAW, Face
+from scenivid.perception.faces.face import CHEEKS, JAW, Face
 from scenivid.perception.faces.head import Head
 from scenivid.perception.people_parser import FACIAL_HAIR, HAIR
 
@@ -23,24 +24,33 @@ _HIGHEST = [
     [447, 366, 376, 411, 427, 436, 287, 335, 406, 313, 18],
 ]
 """The upper edge of the fullest beard, from each ear to the middle."""
-_ACROSS = np.linspace(0.15, 0.85, 6)[:, None, None, None]  # samples between the jaw and that edge
+_ACROSS = np.linspace(0.1, 0.9, 8)[:, None, None, None]  # samples between the jaw and that edge
 _CHIN = slice(7, None)  # of the points along it
-_SIDES = slice(2, 6)
 _UPPER_LIP = [[167, 165, 92], [393, 391, 322]]
 _BESIDE_MOUTH = [[216, 212], [436, 432]]
 _BELOW_CHIN = np.array([[(-0.15, 0.2), (0, 0.25), (0.15, 0.2)], [(-0.1, 0.55), (0, 0.6), (0.1, 0.55)]])
 
-_CUTS = {"none": (0.0, 0.0), "moustache": (0.0, 0.0), "goatee": (0.9, 0.0), "full": (1.0, 0.85)}
-"""`FacialHair.chin` and `sides` of the cuts that a user can choose."""
+_CUTS = {
+    "none": np.zeros(11),
+    "moustache": np.zeros(11),
+    "goatee": np.array([0, 0, 0, 0, 0, 0, 0, 0.65, 0.9, 0.8, 1.0]),
+    "full": np.array([0.85, 0.85, 0.85, 0.85, 0.85, 0.85, 0.85, 0.95, 1.0, 0.9, 1.1]),
+}
+"""`FacialHair.heights` of the cuts that a user can choose."""
 _CHOSEN_DENSITY = 0.85
 _CHOSEN_COLOUR = (0.4, 0.33, 0.3)  # if no beard was filmed, and no hair shows
 
 _HAIRY = (0.35, 0.75)  # the parser's probability
 _HIDDEN = (0.15, 0.45)  # the yaw at which the far half no longer counts
 _ON_CHIN = (0.08, 0.22)  # the hairy share from which there is a beard on the chin
-_ON_SIDES = (0.25, 0.45)  # and along the jaw
+_OWN_RANK = 0.8  # the quantile of `contrast_of_hair` within the region that is this person's hair
+_OWN_CONTRASTS = (0.2, 1.0)  # the range of that contrast
+_COVERED = (0.35, 0.6)  # the share of it over which hair covers the skin
+_STUBBLED = (0.1, 0.3)  # and over which it shows as stubble
+_ABOVE_JAW = (0.18, 0.95)  # the covered share of the way up from the jaw, whose shading passes for hair
+_UNDER_CHIN = 0.4  # the log brightness that the shadow of the head takes
+_HANGING = (0.25, 0.4)  # `FacialHair.length`
 _ON_LIP = (0.0, 0.1)  # `Head.beard` from which there is a moustache, as on nearly every beard
-_LOWEST = 0.4  # the height of a beard that only lines the jaw
 _UNMIXING = 1.25  # a power of the hair's contrast with the skin, which shows through it
 _GREYNESS = 2.2  # the weight of lost redness in the contrast with the skin, beside lost brightness
 _DENSE = (-0.1, 1.0)  # that contrast from stubble to hair that hides the skin
@@ -59,9 +69,10 @@ _RATE = 0.06  # the least weight of a new measurement
 class FacialHair:
     """One person's beard and moustache. Numbers are in 0..1."""
 
-    chin: float
-    sides: float
-    """How far the beard reaches between its `beard_limits` there."""
+    heights: Array
+    """How far the beard reaches between its `beard_limits`, from an ear to the middle, [n]."""
+    stubble: Array
+    """The same for sparse hair."""
     length: float
     """1 if it hangs below the jaw."""
     moustache: float
@@ -82,13 +93,18 @@ class FacialHair:
     @property
     def bulk(self) -> float:
         """1 if the beard stands out from the jaw, and 0 if what grows below the jaw is stubble."""
-        return max(self.length, self.density * self.chin)
+        return ramp(self.length, *_HANGING)
 
 
 def beard_limits(face: Face) -> tuple[Array, Array]:
     """The jaw and the highest edge of a beard, each from both ears to the middle, [2, n, 2]."""
     jaw = face.outline[: len(JAW)]
     return np.array([jaw, jaw[::-1]])[:, : len(_HIGHEST[0])], face.mesh[_HIGHEST]
+
+
+def contrast_of_hair(relative: Array) -> Array:
+    """How much darker and greyer than the skin values of `Head.relative` are. A shadow stays red."""
+    return np.asarray(-relative[..., 0] - _GREYNESS * relative[..., 1])
 
 
 def update_facial_hair(
@@ -104,9 +120,9 @@ def update_facial_hair(
         return before
     seen = _measure(head, views=float(has_mesh))
     if cut in _CUTS:
-        chin, sides = _CUTS[cut]
-        density = max(seen.density, _CHOSEN_DENSITY)
-        seen = replace(seen, chin=chin, sides=sides, length=chin * seen.length, moustache=1, density=density)
+        heights = _CUTS[cut]
+        seen = replace(seen, heights=heights, stubble=0 * heights, length=heights.any() * seen.length)
+        seen = replace(seen, moustache=1, density=max(seen.density, _CHOSEN_DENSITY))
     if before is None:
         return seen
     weight = has_mesh * float(head.at(head.core, head.face.mesh[_HIGHEST[head.face.near_side][2:]]).min())
@@ -117,39 +133,52 @@ def update_facial_hair(
 
 def _measure(head: Head, views: float) -> FacialHair:
     mesh = head.face.mesh
-    jaw = _rate_hair(head, lerp(*beard_limits(head.face), _ACROSS))
+    points = lerp(*beard_limits(head.face), _ACROSS)
+    region = ramps(head.at(head.beard, points), *_HAIRY)
+    contrast = _measure_contrast(head, points, head.at(head.brightness, mesh[CHEEKS]).mean(1, keepdims=True))
+    own = np.quantile(contrast, _OWN_RANK, weights=region + 1e-6, method="inverted_cdf").clip(*_OWN_CONTRASTS)
+    heights, stubble = (
+        _merge_halves(head, region * ramps(contrast / own, *share)).mean(0) for share in (_COVERED, _STUBBLED)
+    )
+    below = mesh[152] + _BELOW_CHIN
+    hanging = ramps(head.probability(FACIAL_HAIR, below).mean(1), *_HAIRY)
+    length = float(hanging @ ramps(_measure_contrast(head, below, -_UNDER_CHIN).mean(1) / own, *_COVERED) / 2)
+    has_chin = max(ramp(_merge_halves(head, region)[:, _CHIN].mean(), *_ON_CHIN), length)
     lip = head.at(head.beard, mesh[_UPPER_LIP]).max()
-    chin, sides = (float(jaw[:, part].mean()) for part in (_CHIN, _SIDES))
-    length = float(ramps(head.probability(FACIAL_HAIR, mesh[152] + _BELOW_CHIN).mean(1), *_HAIRY).mean())
-    has_chin = max(ramp(chin, *_ON_CHIN), length)
+    beside_mouth = _merge_halves(head, ramps(head.at(head.beard, mesh[_BESIDE_MOUTH]), *_HAIRY))
 
     filmed = head.skin * head.divide_by_skin(_mean_colour(head, head.beard)) ** _UNMIXING
     shows = ramp(head.beard.max(), *_SOME_HAIR)
     colour = lerp(head.skin * _CHOSEN_COLOUR, filmed, shows)
-    darker, greyer, _ = (-head.to_relative(colour)).clip(0)
     relative = colour / (head.skin @ LUMA + 1e-3)
-    own, skin = (np.ptp(rgb) / (rgb.max() + _BLACK) + 1e-3 for rgb in (colour, head.skin))
+    saturation, skin = (np.ptp(rgb) / (rgb.max() + _BLACK) + 1e-3 for rgb in (colour, head.skin))
     has_colour = ramp(skin, *_COLOURED)
     redness = (1 - colour[1] / (colour[0] + 1e-3)) / max(
         1 - head.skin[1] / (head.skin[0] + 1e-3), _COLOURED[0]
     )
     return FacialHair(
-        chin=has_chin * float(lerp(_LOWEST, 1, max(chin, length))),
-        sides=has_chin * ramp(sides, *_ON_SIDES) * float(lerp(_LOWEST, 1, sides)),
+        heights=has_chin * ramps(heights, *_ABOVE_JAW),
+        stubble=has_chin * stubble,
         length=length,
         moustache=max(ramp(lip, *_ON_LIP), 1 - has_chin),
-        moustache_width=max(float(_rate_hair(head, mesh[_BESIDE_MOUTH]).max()), length),
-        density=max(ramp(darker + _GREYNESS * greyer, *_DENSE), length),
+        moustache_width=max(float(beside_mouth.max()), length),
+        density=max(ramp(contrast_of_hair(np.minimum(head.to_relative(colour), 0)), *_DENSE), length),
         colour=relative,
         whiteness=has_colour * ramp(redness, *_GREY) * ramp(head.divide_by_skin(colour)[2], *_WHITE),
-        is_distinct=shows * _differs_from_hair(head, colour, has_colour * own / skin),
+        is_distinct=shows * _differs_from_hair(head, colour, has_colour * saturation / skin),
         views=views,
     )
 
 
-def _rate_hair(head: Head, points: Array) -> Array:
-    """1 where the halves that show have hair, from points [..., 2, n, 2] to [..., n]."""
-    halves = ramps(head.at(head.beard, points), *_HAIRY)
+def _measure_contrast(head: Head, points: Array, light: Array | float) -> Array:
+    """`contrast_of_hair` at points whose bare skin would have the log brightness `light`."""
+    relative = head.at(head.relative, points)
+    relative[..., 0] -= light
+    return contrast_of_hair(np.minimum(relative, 0))
+
+
+def _merge_halves(head: Head, halves: Array) -> Array:
+    """The mean of the halves that show, from [..., 2, n] to [..., n]."""
     return lerp(halves.mean(-2), halves[..., head.face.near_side, :], ramp(abs(head.face.yaw), *_HIDDEN))
 
 

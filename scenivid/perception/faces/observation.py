@@ -123,7 +123,7 @@ def _locate_features(seen: Observation, head: Head, step: float) -> Observation:
     eyes = last.take(target, is_new) if last else target
     if parsed is None:
         return replace(seen, visibility=visibility, eyes=eyes.approach(target, visibility.mesh.level))
-    shows = np.array([eye.on for eye in visibility.eyes])
+    shows = np.array([eye.on for eye in visibility.eyes]) & (parsed.ratings > 0)
     if not shows.any():
         return replace(seen, visibility=visibility, eyes=eyes)
     return replace(

@@ -11,17 +11,17 @@ import numpy as np
 
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.filters import fast_blur, ramp
-from scenivid.imaging.geometry import Array, View, compose, curve
+from scenivid.imaging.geometry import Array, View, compose, curve, lerp
 from scenivid.imaging.trees import blend_leaves
-from scenivid.perception.faces.face import LIPS, MOUTH_BOTTOM, MOUTH_TOP
+from scenivid.perception.faces.face import CHEEKS, LIPS, MOUTH_BOTTOM, MOUTH_TOP
+from scenivid.perception.faces.facial_hair import contrast_of_hair
 from scenivid.perception.faces.head import FINE_GRID, Head
 from scenivid.perception.faces.make_up import measure_eye_shadow
 from scenivid.perception.people_parser import FACE, FACIAL_HAIR
 
 FOLDS = [[203, 206, 216, 212], [423, 426, 436, 432]]
 """Mesh points along the lines from the nose to the corners of the mouth."""
-FOREHEAD = [69, 108, 151, 337, 299]
-"""Mesh points across the forehead."""
+_FOREHEAD = [69, 108, 151, 337, 299]  # mesh points across it
 NARROWEST_EYE = 0.24
 """A smaller `Face.openings` is a squint or a blink, not the shape of the eye."""
 
@@ -40,7 +40,17 @@ _MOUSTACHE = [[92, 165, 167], [393, 391, 322]]
 _CHIN = [199, 175, 171, 396]
 _NO_BEARD = (-1.4, -2.3)  # `FaceTraits.whiskers`
 _CHIN_DOUBT = 0.7  # subtracted from the evidence on the chin, whose shadow can pass for a beard
-_LIP_SAMPLES = [3, 4, 6, 7, *range(13, 20)]  # indices into `LIPS`, without the corners
+_ACROSS_LIPS = np.linspace(0.25, 0.7, 4)[:, None, None]  # samples from their outer edge to the inner one
+_REDDEST = 0.3  # the share of those that is averaged; the others may be skin or teeth
+_NOT_RED = 0.7  # the ratio of red to green below which lips are painted blue or green
+_LIP_EDGES = [[37, 39, 40, 185], [267, 269, 270, 409]]
+_NOSE_BASES = [[97, 98, 203, 206], [326, 327, 423, 426]]
+_ABOVE_LIP = np.linspace(0.15, 0.85, 8)[:, None, None, None]  # samples from the first of those to the second
+_THIN_MOUSTACHE = (0.03, 0.14)  # its `contrast_of_hair` against the skin above it
+_MAY_HAVE_ONE = (-2.7, -2.2)  # `FaceTraits.whiskers`
+_EVEN_CHEEKS = (0.9, 0.55)  # their range of brightness; hard light casts such lines too
+_SMILE_DOUBT = 0.7  # a smile shades the upper lip
+_ONE_HALF = (0.15, 0.4)  # the yaw at which only the near half counts
 
 _BROW_PROFILE = np.linspace((0, -0.16), (0, 0.13), 30)  # offsets across a brow
 _BROW_CONTRAST = (-0.6, 0.9)  # a ramp to the share of its thickness that counts
@@ -51,7 +61,6 @@ _CREASE_SIGMAS = (2.0, 0.6)  # a difference of Gaussians, in pixels of the fine 
 _ACROSS_FOLD = (0.09, 0)  # how far a fold may lie from its landmarks
 _ACROSS_FURROW = (0, 0.14)  # the same on the forehead
 _BARE = (0.4, 0.8)  # the parser's probability that no hair lies on the forehead
-_FURROWS = (0.008, 0.024)  # their depth
 _AGE_WEIGHTS = (5.54, 5.78, -2.54, 2.72, -5.19)
 """Of the depths of the folds and the forehead's lines, the lips' thickness, their distance from the nose and
 the eyes' width: a least-squares fit to the model-labelled ages of the portraits of eval/faces.py."""
@@ -102,14 +111,14 @@ class FaceTraits:
     lips: Array
     age: float
     """0 for a young face and 1 for an old one."""
-    furrows: float
-    """Depth of the lines on the forehead, 0..1."""
     square_jaw: float
     """0 for a pointed jaw and 1 for a square one."""
     unit: float
     """The `Face.unit` at which the traits were measured."""
     evidence: float = 0.0
     """The number of good frames that were averaged."""
+    thin_moustache: float = 0.0
+    """How clearly a line of sparse hair shows on the upper lip, 0..1. `Accessories` misses those."""
 
 
 PLAIN_TRAITS = FaceTraits(
@@ -127,7 +136,6 @@ PLAIN_TRAITS = FaceTraits(
     whiskers=-3.0,
     lips=np.array([0.88, 0.72, 0.74]),
     age=0.0,
-    furrows=0.0,
     square_jaw=0.5,
     unit=0.0,
 )
@@ -174,8 +182,8 @@ def _measure(head: Head) -> FaceTraits:
     brow, thickness = _brows(head)
     whiskers = _facial_hair(head)
     folds = min(_crease(head, path, _ACROSS_FOLD) for path in mesh[FOLDS])
-    furrows = _crease(head, mesh[FOREHEAD[1:-1]], _ACROSS_FURROW)
-    furrows *= ramp(head.probability(FACE, mesh[[*FOREHEAD, 10]]).min(), *_BARE)
+    furrows = _crease(head, mesh[_FOREHEAD[1:-1]], _ACROSS_FURROW)
+    furrows *= ramp(head.probability(FACE, mesh[[*_FOREHEAD, 10]]).min(), *_BARE)
     signs = folds, furrows, face.lip_thickness, face.drop([2], [0]), face.eye_widths.mean()
     wrinkled = ramp(folds * (1 - face.smile) + furrows, *_WRINKLED)
     return FaceTraits(
@@ -192,14 +200,36 @@ def _measure(head: Head) -> FaceTraits:
         brow_thickness=thickness,
         brow_height=face.brow_height,
         whiskers=whiskers,
-        lips=np.median(head.colours((mesh[LIPS] + mesh[MOUTH_TOP + MOUTH_BOTTOM])[_LIP_SAMPLES] / 2), 0),
+        lips=_lips(head),
         age=ramp(np.dot(signs, _AGE_WEIGHTS), *_AGE) * wrinkled * resolved,
-        furrows=ramp(furrows, *_FURROWS),
         square_jaw=ramp(
             np.ptp(face.frontal[[172, 397], 0]) / np.ptp(face.frontal[[234, 454], 0]), *_SQUARE_JAW
         ),
         unit=face.unit,
+        thin_moustache=_thin_moustache(head) * ramp(whiskers, *_MAY_HAVE_ONE) * resolved,
     )
+
+
+def _lips(head: Head) -> Array:
+    """Their colour. Lipstick is taken where it is purest."""
+    mesh = head.face.mesh
+    colours = head.colours(lerp(mesh[LIPS], mesh[MOUTH_TOP + MOUTH_BOTTOM], _ACROSS_LIPS).reshape(-1, 2))
+    usual = np.median(colours, 0)
+    if usual[0] < _NOT_RED * usual[1]:
+        return np.asarray(usual)
+    order = np.argsort(colours[:, 1] - colours[:, 0], kind="stable")
+    return np.asarray(colours[order[: round(_REDDEST * len(order))]].mean(0))
+
+
+def _thin_moustache(head: Head) -> float:
+    """Both halves must have a dark line with paler skin above it, which the shadow of the nose hasn't."""
+    face = head.face
+    points = lerp(face.mesh[_LIP_EDGES], face.mesh[_NOSE_BASES], _ABOVE_LIP)
+    lower, upper = np.split(contrast_of_hair(head.at(head.relative, points)).mean(2), 2)
+    halves = lower.max(0) - upper.min(0).clip(0)
+    depth = lerp(halves.min(), halves[face.near_side], ramp(abs(face.yaw), *_ONE_HALF))
+    soft_light = ramp(np.ptp(head.at(head.brightness, face.mesh[CHEEKS])), *_EVEN_CHEEKS)
+    return ramp(depth, *_THIN_MOUSTACHE) * soft_light * (1 - _SMILE_DOUBT * face.smile)
 
 
 def _facial_hair(head: Head) -> float:

@@ -1,4 +1,10 @@
-"""How confidently each part of a tracked face can be drawn.
+"""Which treatment a tracked head gets, and how confidently each of its parts can be drawn.
+
+A head has one of three treatments, and keeps it for at least half a second:
+
+- A drawn face has all its features on the landmarks. In a turn, its nose merges with the silhouette.
+- A drawn profile has no landmarks. It gets flat skin and the parser's eye, and its nose and lips are traced.
+- Any other head keeps all its filmed features.
 
 Each part has a `Fader`. As its level falls, the feature first shrinks to the filmed one, and then dissolves
 into the style's drawing of it. What covers a face doesn't wait for that: the matte clips the drawing at once.
@@ -31,7 +37,6 @@ _UNCOVERED = (0.4, 0.7)  # on a feature
 _GLIMPSED = (0.15, 0.35)  # on the second eye, which must match the first even if only a part of it shows
 
 # An eye needs the parser and a second model.
-_PARSED_EYE = (0.04, 0.2)  # `ParsedEyes.probabilities`
 _CONFIRMED_EYE = (0.03, 0.15)  # `Head.parsed_eyes`, for the clearer eye of a trusted mesh
 _CONFIRMED_SECOND_EYE = (0.005, 0.03)
 _IN_FOCUS = 0.09  # the `Head.depth_of_eye` from which one is taken up; a blur has half of it
@@ -43,17 +48,15 @@ _MOST_SKIN_AROUND = 0.45  # their share on skin; a neck and an ear make about 0.
 
 _PRESENCE = (0.5, 4.5)  # the mesh model's logit
 _ADRIFT = 0.4  # the `FaceTrack.surprise` from which a lost mesh no longer lies on the face
-_HURRY = 1.6  # its features then leave this much faster
 _SUDDEN = 0.45  # the `FaceTrack.change` of a punch or a whip of hair; a turn has about 0.15
 _UNSEEN = (SEARCH_FRAMES, 0)  # frames; the rest of the track's life is left for the handover
 _SIZE = (0.85 * SMALLEST_UNIT, SMALLEST_UNIT)
+_PROFILE_SIZE = (21, 25)  # on a smaller head, the parser's eye and lips are only blots
 _PITCH = (0.8, 0.65)  # radians
 
 # Yaw in radians. The mesh underestimates it: a full profile has about 1.
-_NOSE_YAW = (0.66, 0.56)  # beyond this, the nose is a part of the silhouette
-_MOUTH_YAW = (0.88, 0.76)  # the same for the lips
-_SMALL_UNITS = (45, 65)
-_SMALL_YAWS = (0.1, 0.0)  # added to both at those sizes, where the style draws no nose or lips
+_FORM_YAW = (1.12, 1.02)  # beyond this, the landmarks no longer fit
+_HALF_HIDDEN = (0.3, 0.6)  # a ramp over which the far half of the nose and the lips stops counting
 _FAR_EYE_YAW = (0.9, 0.8)  # the eye is behind the nose
 
 _NOSE = [1, 4, 5, 195, 98, 327]  # mesh points
@@ -64,33 +67,26 @@ class Visibility:
     """The confidence in each part of a face's drawing."""
 
     skin: Fader = Fader()
-    """The flat paint, which needs no landmarks."""
+    """Whether this is a person's face, with skin to paint."""
     mesh: Fader = Fader()
-    """The landmarks. Without them, only the eyes and brows are drawn, where the parser sees them."""
+    """The landmarks. Without them, the parser places the eyes and brows."""
+    drawn: Fader = Fader()
+    """A drawn face or a drawn profile, whose flat skin replaces the style's lines and shadows."""
     form: Fader = Fader()
-    """The jaw, the creases and the designed shadows, which replace the style's lines inside the face."""
+    """A drawn face, with its jaw, its creases and the shadows of its cheeks."""
     eyes: tuple[Fader, ...] = (Fader(), Fader())
     """Each with its brow."""
     nose: Fader = Fader()
     mouth: Fader = Fader()
-    is_interrupted: bool = False
-    """Whether a sudden change took the mesh away. Fading features would lie beside the filmed ones."""
 
-    @property
-    def shown(self) -> Visibility:
-        """What is drawn. An interruption hides the mesh's features at once; they resume if it is brief."""
-        eyes = tuple(eye if eye.on else Fader() for eye in self.eyes)
-        return Visibility(skin=self.skin, eyes=eyes) if self.is_interrupted else self
+    def limit(self, level: float) -> Visibility:
+        """The same with no level above `level`."""
 
-    def limit(self, level: float, eye_level: float) -> Visibility:
-        """The same with no level above `level`, and none of an eye above `eye_level` either."""
+        def cap(part: Fader) -> Fader:
+            return Fader(part.on and level > 0, min(part.level, level))
 
-        def cap(part: Fader, most: float) -> Fader:
-            return Fader(part.on and most > 0, min(part.level, most))
-
-        skin, form, nose, mouth = (cap(one, level) for one in (self.skin, self.form, self.nose, self.mouth))
-        eyes = tuple(cap(eye, min(level, eye_level)) for eye in self.eyes)
-        return replace(self, skin=skin, form=form, eyes=eyes, nose=nose, mouth=mouth)
+        skin, drawn, form, nose, mouth = map(cap, (self.skin, self.drawn, self.form, self.nose, self.mouth))
+        return Visibility(skin, self.mesh, drawn, form, tuple(map(cap, self.eyes)), nose, mouth)
 
     @property
     def features(self) -> tuple[Fader, ...]:
@@ -109,7 +105,7 @@ class Visibility:
 
     @property
     def is_settled(self) -> bool:
-        return all(part.is_settled for part in (self.skin, self.mesh, *self.features))
+        return all(part.is_settled for part in (self.skin, self.mesh, self.drawn, *self.features))
 
 
 def opacity_of(part: Fader) -> float:
@@ -139,7 +135,6 @@ def check_visibility(
 ) -> Visibility:
     """The state after one more frame, in which each level moves by `step`. A trusted mesh has no `parsed`."""
     face = head.face
-    turn = abs(face.yaw)
     human = (head.at(head.visible, head.probes) - head.probability(ANIMAL, head.probes)).mean()
     found = min(ramp(human, *_HUMAN), ramp(track.unseen, *_UNSEEN), ramp(face.unit, *_SIZE))
     evidence = _rate_parsed_eyes(head, parsed, before) if parsed else _rate_mesh_eyes(head, before)
@@ -148,29 +143,57 @@ def check_visibility(
     skin = before.skin.follow(found, step)
     # A mesh is taken up only with an eye, because it can also fit a mouth to an ear.
     placed = float(skin.on and not parsed and (before.mesh.on or max(evidence) == 1))
-    eyes = tuple(eye.follow(skin.on * one, step) for eye, one in zip(before.eyes, evidence, strict=True))
-    if not track.has_mesh and (track.unseen or track.surprise > _ADRIFT):
-        step *= _HURRY
+    mesh = before.mesh.follow(placed, step)
+    if before.form.on and not track.has_mesh and track.change > _SUDDEN:
+        # Fading features would lie beside the filmed ones.
+        return Visibility(skin, mesh, drawn=before.drawn.drop())
 
-    turn -= np.interp(face.unit, _SMALL_UNITS, _SMALL_YAWS)
-    form = min(placed, ramp(turn, *_MOUTH_YAW))
-    nose, mouth = (ramp(head.at(head.visible, face.mesh[one]).mean(), *_UNCOVERED) for one in (_NOSE, LIPS))
+    as_face = min(placed, ramp(abs(face.yaw), *_FORM_YAW))
+    as_profile = min(skin.on, max(evidence), ramp(face.unit, *_PROFILE_SIZE))
+    is_adrift = not skin.on or (not track.has_mesh and track.surprise > _ADRIFT)
+    drawn, form = _choose_treatment(before, as_face, as_profile, is_adrift, step)
+    if not form.on and not max(evidence):  # a profile keeps its eye for as long as it is drawn
+        evidence = [eye.on for eye in before.eyes]
+    eyes = tuple(
+        eye.hold(one, step) if drawn.on else eye.follow(0, step)
+        for eye, one in zip(before.eyes, evidence, strict=True)
+    )
+    nose, mouth = (_rate_uncovered(head, points) for points in (_NOSE, LIPS))
     is_hidden = not placed and not mouth  # what is left of the mouth would lie on what covers it
-    is_sudden = before.mesh.on and not track.has_mesh and track.change > _SUDDEN
     return Visibility(
         skin=skin,
-        mesh=before.mesh.follow(placed, step),
-        form=before.form.follow(form, step),
+        mesh=mesh,
+        drawn=drawn,
+        form=form,
         eyes=eyes,
-        nose=before.nose.follow(min(placed, nose, ramp(turn, *_NOSE_YAW)), step),
-        mouth=Fader() if is_hidden else before.mouth.follow(min(form, mouth), step),
-        is_interrupted=is_sudden or (before.is_interrupted and not placed and before.mesh.level > 0),
+        nose=before.nose.follow(form.on * nose, step),
+        mouth=Fader() if is_hidden else before.mouth.follow(form.on * mouth, step),
     )
+
+
+def _choose_treatment(
+    before: Visibility, as_face: float, as_profile: float, is_adrift: bool, step: float
+) -> tuple[Fader, Fader]:
+    """`Visibility.drawn` and `form`, given the evidence for a drawn face and for a drawn profile.
+
+    A change of either holds both. Only landmarks that have left the face end a drawn face sooner.
+    """
+    wait_s = 0.0 if before.form.on and is_adrift else max(before.drawn.wait_s, before.form.wait_s)
+    form = replace(before.form, wait_s=wait_s).hold(as_face, step)
+    return replace(before.drawn, wait_s=wait_s).hold(max(form.on, as_profile), step), form
+
+
+def _rate_uncovered(head: Head, points: list[int]) -> float:
+    """The evidence that a feature shows. In profile, its far half lies beyond the silhouette."""
+    face = head.face
+    is_far = face.frontal[points, 0] * face.yaw > 0
+    weights = 1 - is_far * ramp(abs(face.yaw), *_HALF_HIDDEN) + 1e-6
+    return ramp(np.average(head.at(head.visible, face.mesh[points]), weights=weights), *_UNCOVERED)
 
 
 def _rate_parsed_eyes(head: Head, parsed: ParsedEyes, before: Visibility) -> list[float]:
     """The evidence for each eye of a face without a mesh."""
-    ratings = [ramp(one, *_PARSED_EYE) for one in parsed.probabilities]
+    ratings: list[float] = parsed.ratings.tolist()
     is_new = max(ratings) == 1 and not any(eye.on for eye in before.eyes)
     if is_new and _is_blurred(head, parsed.places.centres):
         return [0.0, 0.0]
