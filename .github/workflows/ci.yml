@@ -82,7 +82,7 @@ jobs:
     env:
       SCENIVID_TRY_VERSIONS: "1"
       SCENIVID_TEST_DATA: ${{ github.workspace }}/build/data
-      SCENIVID_NEVER_SKIP: videos/|face models
+      SCENIVID_NEVER_SKIP: needs (videos|clips|phone|flow|things)/|face models
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6

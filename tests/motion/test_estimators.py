@@ -8,6 +8,8 @@ import urllib.request
 from pathlib import Path
 from typing import Any, ClassVar
 
+import cv2
+import numpy as np
 import pytest
 import scenes
 import torch
@@ -92,12 +94,18 @@ def test_raft_takes_many_pairs_at_once_and_any_size(weights: Path, device: torch
     assert torch.allclose(together[1:], alone, atol=1e-2 * float(alone.abs().max()))
 
 
+def test_the_built_in_raft_finds_a_known_shift() -> None:
+    scene = scenes.texture(160, 192)
+    estimator = open_estimator("raft-small", CPU, raft.built_in_weights("raft-small"))
+    assert estimator is not None
+    flow = estimator(scene[..., 16:144, 16:176], scene[..., 19:147, 11:171])[..., 16:-16, 16:-16]
+    truth = torch.tensor([5, -3]).view(1, 2, 1, 1)
+    assert (flow - truth).norm(dim=1).mean() < 0.54  # the model card's error on synthetic motion
+
+
 @pytest.mark.slow
 def test_trained_raft_beats_no_flow_on_rubberwhale(shared) -> None:
-    path = shared("../weights/raft_small_init.pt")
-    import cv2
-    import numpy as np
-
+    path = raft.built_in_weights("raft-small")
     folder = shared("flow") / "rubberwhale"
     first, second = (
         torch.from_numpy(cv2.imread(str(folder / name))[:, :, ::-1].copy()).permute(2, 0, 1)[None] / 255
@@ -106,7 +114,7 @@ def test_trained_raft_beats_no_flow_on_rubberwhale(shared) -> None:
     raw = np.fromfile(folder / "flow_gt.flo", np.float32)[3:].reshape(*first.shape[-2:], 2)
     truth = torch.from_numpy(raw).permute(2, 0, 1)[None]
     known = (truth.abs() < 1e3).all(dim=1)
-    for name, file, most in (("dis", None, 0.3), ("raft-small", path, 1.05)):  # zero flow: 1.26
+    for name, file, most in (("dis", None, 0.3), ("raft-small", path, 0.7)):  # zero flow: 1.26
         estimator = open_estimator(name, CPU, file)
         assert estimator is not None
         error = (estimator(first, second) - truth).norm(dim=1)[known].mean()

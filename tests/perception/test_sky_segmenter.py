@@ -92,14 +92,14 @@ def test_damaged_weights_are_reported_in_one_line(tmp_path):
         SkySegmenter(tmp_path / "cut.safetensors")
 
 
-def test_held_out_portraits_and_things_before_walls_have_no_sky(segmenter, shared):
+@pytest.mark.parametrize(("folder", "fewest"), [("people/portraits", 30), ("things", 50)])
+def test_held_out_portraits_and_things_before_walls_have_no_sky(segmenter, shared, folder, fewest):
     corrections, accepted = Corrections.read(), []
-    for group, folder in (("portraits", shared("people") / "portraits"), ("things", shared("things"))):
-        for path in sorted(folder.glob("*.jpg")):
-            name = f"{group}-{path.stem}"
-            if is_held_out(name) and corrections.has_no_sky(name) and not corrections.is_unusable(name):
-                accepted.append(segmenter(cv2.imread(str(path))[..., ::-1] / np.float32(255)).sure)
-    assert len(accepted) > 50 and np.mean(accepted) <= 0.02
+    for path in sorted(shared(folder).glob("*.jpg")):
+        name = f"{path.parent.name}-{path.stem}"
+        if is_held_out(name) and corrections.has_no_sky(name) and not corrections.is_unusable(name):
+            accepted.append(segmenter(cv2.imread(str(path))[..., ::-1] / np.float32(255)).sure)
+    assert len(accepted) > fewest and np.mean(accepted) <= 0.02
 
 
 def test_only_the_latest_frame_shape_and_the_sizes_of_heads_stay_compiled(monkeypatch):
