@@ -35,7 +35,7 @@ _ALTERNATIVES = {"onnxruntime": ("onnxruntime-gpu", "onnxruntime-openvino", "onn
 _ABSENT = "is not installed"
 _CONFLICTING = ("opencv-python", "opencv-contrib-python", "opencv-contrib-python-headless")
 """Packages that overwrite the files of opencv-python-headless: the one installed last wins."""
-_DEVELOPER_EXTRAS = {"dev", "docs"}
+_DEVELOPER_EXTRAS = {"dev", "docs", "test"}
 _DAY_S = 24 * 3600.0
 _MAX_FOLDERS = 10_000
 """Limit on the folders searched for leftovers, so that searching a whole disk ends in reasonable time."""

@@ -99,7 +99,7 @@ def test_every_extra_holds_only_what_its_code_imports() -> None:
         assert declared[extra] <= _used(_files(*rooms)), extra
     assert declared["ffmpeg"] <= _used((ROOT / "integrations" / "ffmpeg").rglob("*.py"))
     own = [path for folder in ("tests", "train", "eval") for path in (ROOT / folder).rglob("*.py")]
-    assert declared["dev"] - TOOLS <= _used(own)
+    assert (declared["test"] | declared["dev"]) - TOOLS <= _used(own)
     assert special, "the rooms of the extras are empty"
 
 
