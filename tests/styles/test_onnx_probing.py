@@ -102,7 +102,8 @@ def test_a_size_that_is_fixed_but_not_declared_is_tiled_or_refused(network, capl
     frame = np.tile(FRAME, 2)
     np.testing.assert_allclose(paint(network(body.format(256)), frame), frame, atol=1e-5)
     assert "tiles of 256 x 256" in caplog.text
-    with pytest.raises(CheckpointError, match="export it with a fixed input size"):
+    unchecked = "for 32 x 32 pixels it returns 300 x 300"  # OpenVINO doesn't always check a Reshape's input
+    with pytest.raises(CheckpointError, match=f"export it with a fixed input size|{unchecked}"):
         paint(network(body.format(300)))
 
 
@@ -130,7 +131,8 @@ def test_the_output_may_have_another_layout(network):
 @pytest.mark.parametrize("gamma", [0.75, 1.0, 1.3])
 def test_input_and_output_ranges_are_detected_separately(network, takes, returns, gamma):
     scale, offset = RANGES[takes]
-    tone = f"c = HardSigmoid<alpha=1.0, beta=0.0>(u) e = Constant<value_float={gamma}>() t = Pow(c, e) "
+    clip = "lo = Constant<value_float=0.0>() hi = Constant<value_float=1.0>() c = Clip(u, lo, hi) "
+    tone = f"{clip} e = Constant<value_float={gamma}>() t = Pow(c, e) "
     path = network(affine(1 / scale, -offset / scale, "x", "u") + tone + affine(*RANGES[returns], "t"))
     np.testing.assert_allclose(paint(path), FRAME**gamma, atol=1e-4)
     if (takes, returns) != ("signed", "unit"):  # those values stay within the stated range
