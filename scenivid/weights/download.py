@@ -190,7 +190,8 @@ def reachable(host: str, urlopen: Urlopen | None = None) -> bool:
             request = urllib.request.Request(host, method="HEAD")
             with (urlopen or urllib.request.urlopen)(request, timeout=_CONNECT_TIMEOUT_S):
                 answered.set()
-        except urllib.error.HTTPError:
+        except urllib.error.HTTPError as error:
+            error.close()
             answered.set()  # an HTTP error is a response too
         except (OSError, ValueError, HTTPException) as error:
             # A proxy's refusal and a bad certificate also count; the download itself then reports them.

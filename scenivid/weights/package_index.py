@@ -15,6 +15,7 @@ import urllib.request
 from collections.abc import Callable, Mapping
 from http.client import HTTPException
 from pathlib import Path
+from urllib.error import HTTPError
 from urllib.parse import unquote, urljoin, urlsplit
 
 from scenivid.weights.connection import Urlopen, failure_reason
@@ -59,6 +60,8 @@ def download_wheel(filename: str, sha256: str, folder: Path, progress: Callable[
             retrieve(url, folder / filename, sha256, progress=progress, urlopen=urlopen)
             return folder / filename
         except (OSError, ValueError, HTTPException) as error:
+            if isinstance(error, HTTPError):
+                error.close()  # it holds the connection
             reasons.append(f"{host}: {failure_reason(error)}")
     raise OSError("; ".join(dict.fromkeys(reasons)) or "it is in none of the folders that pip is limited to")
 
