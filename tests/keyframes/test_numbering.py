@@ -1,9 +1,7 @@
 """Frame numbers in file names locate keyframes, and small differences distinguish similar frames."""
 
-import os
 from dataclasses import replace
 from fractions import Fraction
-from pathlib import Path
 
 import cv2
 import pytest
@@ -114,8 +112,6 @@ def test_one_small_stroke_counts_as_painted():
     ("case", "source", "keys", "frames"),
     [("numbered-keys", "talk.mp4", "keys", [0, 11, 22]), ("transparent-key", "in.mp4", "figure.png", [0])],
 )
-def test_the_reported_cases_are_placed(case, source, keys, frames):
-    folder = Path(os.environ.get("SCENIVID_TEST_DATA", "missing")) / "cases" / case
-    if not folder.is_dir():
-        pytest.skip("needs cases/ of the optional test data")
+def test_the_reported_cases_are_placed(shared, case, source, keys, frames):
+    folder = shared(f"cases/{case}")
     assert [number for number, _ in locate_all(folder / source, folder / keys)] == frames

@@ -111,6 +111,7 @@ def test_a_damaged_file_names_the_first_bad_frame(
     assert capfd.readouterr().err == ""
 
 
+@pytest.mark.torch  # decord is in the same extra
 def test_decord_makes_no_frame_up(clip_cache: ClipCache, capfd: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(InputError, match="decord can't decode"):
         read_all(clip_cache.take(make_clips.damaged).path, "decord")
