@@ -1,9 +1,10 @@
 """Draw held-out heads with two versions, for a blind comparison.
 
-    PYTHONPATH=train python eval/people_blind.py DATA --before CHECKOUT --out DIR [--clips CLIP...]
+    PYTHONPATH=train python eval/people_blind.py DATA --before CHECKOUT --out DIR [--clips CLIP... [--scene]]
 
 The heads are the fifth of FACES that no model was trained on or, with --clips, those that a detector finds
-in a late frame of each clip. DIR receives the whole results, which a later run reuses, and:
+in a late frame of each clip. With --scene, the other version is CHECKOUT's `scene` instead of its `anime`.
+DIR receives the whole results, which a later run reuses, and:
 
     blind-*.png   numbered groups of the source and then the two results, in random order
     key.json      for each number, that order and the head's file
@@ -71,7 +72,8 @@ def draw_clips(clips: list[Path], trees: dict[str, Path], out: Path) -> Iterator
         frames = {}
         for name, tree in trees.items():
             if not (result := out / f"{name}-{title}.mp4").exists():
-                stylize("anime", "standard", tree, ["--duration", str(_CLIP_S)]).used(clip.resolve(), result)
+                style = "scene" if name == "scene" else "anime"
+                stylize(style, "standard", tree, ["--duration", str(_CLIP_S)]).used(clip.resolve(), result)
             *earlier, frames[name] = read_frames(result)
         frames["source"] = next(islice(read_frames(clip), len(earlier), None))
         found = search_frame(models, to_canvas(frames["source"]), 0)
@@ -107,10 +109,13 @@ def main() -> None:
     parser.add_argument("--before", type=Path, required=True)
     parser.add_argument("--out", type=Path, required=True)
     parser.add_argument("--clips", type=Path, nargs="+")
+    parser.add_argument("--scene", action="store_true")
     options = parser.parse_args()
+    if options.scene and not options.clips:
+        parser.error("--scene needs --clips")
     out = options.out.resolve()
     out.mkdir(parents=True, exist_ok=True)
-    trees = {"before": options.before, "now": HERE}
+    trees = {"scene" if options.scene else "before": options.before, "now": HERE}
     heads = (
         draw_clips(options.clips, trees, out) if options.clips else draw_held_out(options.data, trees, out)
     )

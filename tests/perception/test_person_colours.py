@@ -108,19 +108,17 @@ def test_the_apparent_tone_inverts_the_skin_colour_and_stays_on_the_scale():
     assert (apparent_tone(np.ones(3)), apparent_tone(np.zeros(3))) == (1, 10)
 
 
-def test_hair_lies_between_its_probable_colours_and_spreads_with_their_distance():
+def test_hair_lies_between_its_probable_colours():
     certain = colours_of(red=0.8, hidden=0.2)
     assert certain.hair * 255 == pytest.approx(HAIR_COLOURS[Hair.RED])
-    assert certain.hair_spread == pytest.approx(0)
-    near, far = colours_of(black=0.5, dark_brown=0.5), colours_of(black=0.5, white=0.5)
+    far = colours_of(black=0.5, white=0.5)
     assert far.hair * 510 == pytest.approx(np.add(HAIR_COLOURS[Hair.BLACK], HAIR_COLOURS[Hair.WHITE]))
-    assert 0 < near.hair_spread < far.hair_spread
 
 
 @pytest.mark.parametrize("name", ["dyed", "hidden"])
 def test_dyed_or_hidden_hair_has_no_colour(name):
     colours = colours_of(brown=0.4, **{name: 0.6})
-    assert colours.hair is None and colours.hair_spread == np.inf
+    assert colours.hair is None
 
 
 def test_the_mean_of_estimates_keeps_their_margin():

@@ -43,7 +43,7 @@ HAIR_Y = 30
 FACE_Y = 56
 HAND_Y = 150
 LIT_X = 95
-REDRAWN = Visibility(form=Fader(True, 1.0))
+REDRAWN = Visibility(drawn=Fader(True, 1.0), form=Fader(True, 1.0))
 
 
 @dataclass(frozen=True)

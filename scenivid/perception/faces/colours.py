@@ -106,19 +106,7 @@ class PersonColours:
         """The expected colour, RGB in 0..1; None if the hair is probably dyed or hidden."""
         if self.hair_class not in HAIR_COLOURS:
             return None
-        return np.asarray(np.average(_NATURAL_HAIR, 0, self._natural_probabilities) / 255)
-
-    @property
-    def hair_spread(self) -> float:
-        """The uncertainty of `hair`: the RMS deviation of its channels, 0..1; infinite if it is None."""
-        if (hair := self.hair) is None:
-            return np.inf
-        squares = np.square(_NATURAL_HAIR / 255 - hair).mean(1)
-        return float(np.sqrt(np.average(squares, weights=self._natural_probabilities)))
-
-    @property
-    def _natural_probabilities(self) -> Array:
-        return self.hair_probabilities[: len(HAIR_COLOURS)]
+        return np.asarray(np.average(_NATURAL_HAIR, 0, self.hair_probabilities[: len(HAIR_COLOURS)]) / 255)
 
 
 _NATURAL_HAIR = np.array(list(HAIR_COLOURS.values()))

@@ -1,0 +1,22 @@
+"""The paint of hair keeps what was filmed, whatever the colour model takes the hair for."""
+
+import numpy as np
+import pytest
+
+from scenivid.anime.character_choices import CharacterChoices
+from scenivid.anime.paints.palette import SceneLight, mix_paints
+from scenivid.imaging.colour import LUMA
+from scenivid.perception.faces.colours import Hair, PersonColours, skin_colour
+
+DAYLIGHT = SceneLight(gain=1.0, daylight=1.0, colour=1.0, balance=np.ones(3), ambient=np.ones(3))
+BROWN_HAIRED = PersonColours(2, 0.5, np.eye(len(Hair))[list(Hair).index(Hair.BROWN)])
+
+
+@pytest.mark.parametrize("light", [1.0, 0.7])
+@pytest.mark.parametrize("hair", [(0.5, 0.2, 0.12), (0.68, 0.57, 0.38)], ids=["red", "blond"])
+def test_hair_keeps_its_hue_and_its_lightness_relative_to_the_face(hair, light):
+    filmed = light * np.array([skin_colour(2), hair])
+    paints = mix_paints(filmed, BROWN_HAIRED, DAYLIGHT, CharacterChoices()).paints
+    filmed_ratio, painted_ratio = (one[1] @ LUMA / (one[0] @ LUMA) for one in (filmed, paints))
+    assert paints[1] / paints[1].max() == pytest.approx(filmed[1] / filmed[1].max(), abs=0.1)
+    assert painted_ratio == pytest.approx(filmed_ratio, rel=0.15)
