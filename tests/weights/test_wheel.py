@@ -27,7 +27,7 @@ from scenivid.errors import CheckpointError
 from scenivid.weights.download import PublishedWeights, fetch_published
 from scenivid.weights.extras import YUNET
 from scenivid.weights.package_index import pip_options
-from scenivid.weights.wheel import Wheel, bundle, fetch_wheel, find_extras
+from scenivid.weights.wheel import Wheel, bundle, fetch_wheel, find_extras, find_optional
 
 CONTENT = b"numbers"
 
@@ -37,6 +37,7 @@ def wheel(tmp_path, monkeypatch):
     """A package in a folder that pip looks into, and into no other."""
     with zipfile.ZipFile(tmp_path / "some_weights-1.0-py3-none-any.whl", "w") as contents:
         contents.writestr("some_weights/model.bin", CONTENT)
+        contents.writestr("some_weights/later.bin", CONTENT)
         contents.writestr("some_weights/__init__.py", "raise SystemExit('never run')")
         contents.writestr("some_weights-1.0.dist-info/METADATA", "Name: some-weights\nVersion: 1.0\n")
         contents.writestr("some_weights-1.0.dist-info/WHEEL", "Wheel-Version: 1.0\n")
@@ -297,6 +298,39 @@ def test_a_missing_extra_is_tried_again_on_a_later_day(indexed, extra, tmp_path,
     monkeypatch.delenv("HF_HUB_OFFLINE")
     fetch_wheel(wheel)
     assert find_extras(wheel) == {"more": extra.path}
+
+
+@pytest.fixture
+def extended(indexed):
+    """The same wheel in a later release, which takes one more file from it."""
+    return replace(indexed, optional={"some_weights/later.bin": hashlib.sha256(CONTENT).hexdigest()})
+
+
+def test_an_optional_file_is_extracted_and_bundled_with_the_others(extended, tmp_path):
+    assert (bundle(extended, tmp_path / "bundled") / "later.bin").read_bytes() == CONTENT
+    assert list(find_optional(extended)) == ["later"] and not find_optional(extended, only=())
+    (extended.folder / "later.bin").write_bytes(b"num")
+    assert not find_optional(extended)
+
+
+def test_the_files_of_an_earlier_release_work_offline_and_are_completed_later(indexed, extended, monkeypatch):
+    folder = fetch_wheel(indexed)
+    monkeypatch.setenv("HF_HUB_OFFLINE", "1")
+    assert fetch_wheel(extended) == folder and extended.is_cached and not find_optional(extended)
+    monkeypatch.delenv("HF_HUB_OFFLINE")
+    fetch_wheel(extended)
+    assert find_optional(extended) == {"later": folder / "later.bin"}
+
+
+def test_a_failed_completion_is_repeated_that_day_only_on_request(indexed, extended, caplog):
+    folder = fetch_wheel(indexed)
+    with caplog.at_level("INFO", "scenivid"):
+        assert fetch_wheel(replace(extended, sha256="0" * 64)) == folder
+    assert "continuing without the optional models" in caplog.messages[-1]
+    fetch_wheel(extended)
+    assert not find_optional(extended)
+    fetch_wheel(extended, retry=True)
+    assert find_optional(extended)
 
 
 def test_yunet_comes_from_hugging_face_or_else_from_github_as_the_same_file():

@@ -111,7 +111,9 @@ def fetch(context: click.Context, names: tuple[str, ...], everything: bool) -> N
     )
     downloads = [(entry.name, partial(obtain, entry)) for entry in selected]
     downloads += [
-        (wheel.name, partial(fetch_wheel, wheel)) for wheel in WHEELS if everything or wheel.name in names
+        (wheel.name, partial(fetch_wheel, wheel, retry=True))
+        for wheel in WHEELS
+        if everything or wheel.name in names
     ]
     failed = False
     for name, download in downloads:
