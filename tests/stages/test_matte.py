@@ -145,6 +145,21 @@ def test_a_wrong_flow_leaves_no_trail():
     assert min(iou(stage.step(frame(left), False, STILL), left) for left in range(20, 60, 3)) > 0.9
 
 
+@pytest.mark.parametrize(("is_painted", "follows"), [(False, False), (True, True)])
+def test_painted_skin_keeps_up_with_a_fast_hand(is_painted, follows):
+    stage = EstimateMatte(SIZE, holds=True, is_painted=is_painted)
+    for _ in range(3 * INTERVAL):
+        stage.step(frame(10), False, STILL)
+    assert (min(iou(stage.step(frame(left), False, STILL), left) for left in (35, 60, 85)) > 0.9) == follows
+
+
+def test_painted_skin_that_the_flow_explains_costs_no_observations(parser):
+    stage = EstimateMatte(SIZE, is_painted=True)
+    for _ in range(2 * INTERVAL):
+        stage.step(frame(10), False, STILL)
+    assert len(parser.inputs) == 3
+
+
 @pytest.mark.parametrize(("step", "frames"), [(1, 2 * INTERVAL), (8, 1)])
 def test_a_person_at_the_border_is_not_extended_into_what_enters(parser, step, frames):
     stage = EstimateMatte(SIZE)

@@ -36,18 +36,21 @@ class EstimateMatte(Stage):
         holds: bool = False,
         meters_faces: bool = False,
         parser: people_parser.Parser | None = None,
+        is_painted: bool = False,
     ) -> None:
         """`size` is the frames' height and width, and `pixel_aspect` is as in `Scene`.
 
         With `precise`, the parser runs twice as often, so the matte lags less behind fast limbs.
         `allow_bf16` is as in `Segmenter`. `holds` keeps unsure decisions until the footage changes, and
         `meters_faces` measures `Matte.face_headroom`. `parser` replaces the one that runs on the CPU.
+        `is_painted` says that the skin gets a paint, so that the parser also runs whenever a hand is fast.
 
         Raises:
             CheckpointError, DependencyError: the parser can't be loaded.
         """
         self._parser = parser or people_parser.people_parser(allow_bf16)
         self._holds = holds
+        self._is_painted = is_painted
         self._meters_faces = meters_faces
         self._interval = PRECISE_INTERVAL if precise else INTERVAL
         self._input_size = parser_input_size(size[0], size[1] * pixel_aspect)
@@ -81,9 +84,10 @@ class EstimateMatte(Stage):
             # A dissolve changes too little in each frame for the flow to fail.
             if handover and handover.content:
                 track = replace(track, stale=np.maximum(track.stale, np.float32(handover.content)))
-            if track.needs_observation(self._interval):
+            if track.needs_observation(self._interval, self._is_painted):
                 observed, headroom = self._observe(source)
-                self._state = update(replace(track, face_headroom=headroom), observed, self._interval)
+                track = replace(track, face_headroom=headroom)
+                self._state = update(track, observed, self._interval, self._is_painted)
             else:
                 self._state = update(track, None, self._interval)
         return self._state.matte

@@ -5,6 +5,7 @@ next observation, so it doesn't pulse with the parser. Where the flow fails to e
 moving arm, both are refilled from nearby pixels of the same colour, and the next observation counts more.
 What enters the frame has no history: it is observed early, and takes that observation at once.
 A track with a `Backdrop` also resists the parser's doubts; see `hold`.
+Skin that gets a paint must not trail behind a fast hand, so it is treated like what enters.
 """
 
 from __future__ import annotations
@@ -27,6 +28,8 @@ PRECISE_INTERVAL = 2
 """The same where the matte's border is visible in the result, as with `--only`."""
 _FAST_FROM = 0.3
 """Mean `MatteTrack.stale` of the subjects from which the interval is halved."""
+_MOST_STALE_SKIN = 0.005
+"""Share of the frame that painted skin may cover where the flow has failed, before the parser runs early."""
 _MOST_UNSEEN = 0.12
 """Share of the frame that may enter before the parser runs early."""
 _MOST_UNSEEN_SUBJECTS = 0.005
@@ -42,6 +45,14 @@ _EARLY_OBSERVATIONS = 3
 _FOUND = (0.5, 0.7)
 _FOUND_RADIUS = 2
 """The rise in probability over which they do, and the half width of the smallest such area."""
+_TRAIL = (0.1, 0.4)
+"""The error of the skin over which it is corrected at once."""
+_BACKGROUND = (0.5, 0.2)
+_SURE_SKIN = (0.8, 0.95)
+"""The probabilities of a subject and of skin that allow that. Otherwise, a doubtful sleeve would blink."""
+_TRAIL_BLUR = 3.0
+_SOME_STALE = (0.05, 0.3)
+"""A blur of `MatteTrack.stale` in pixels, and what remains of it beside a hand that the flow has smeared."""
 _MISMATCH = (0.03, 0.11)
 """Differences in RGB from the warped frame: up to the first is noise, and from the second, other content."""
 _MISMATCH_BLUR = 0.8
@@ -83,9 +94,12 @@ class MatteTrack:
         """The result for this frame."""
         return replace(Matte(*smoothstep(self.shown, *_CONTRAST)), face_headroom=self.face_headroom)
 
-    def needs_observation(self, interval: int) -> bool:
-        """Whether the parser should run on this frame."""
-        subjects = Matte(*self.estimate).subjects
+    def needs_observation(self, interval: int, is_painted: bool = False) -> bool:
+        """Whether the parser should run on this frame. `is_painted` says that the skin gets a paint."""
+        estimate = Matte(*self.estimate)
+        subjects = estimate.subjects
+        if is_painted and (self.stale * estimate.skin).mean() > _MOST_STALE_SKIN:
+            return True
         if self.unseen is not None:
             deep = cv.erode(self.unseen, square(_SLIVER))
             if deep.mean() > _MOST_UNSEEN or (deep * subjects).mean() > _MOST_UNSEEN_SUBJECTS:
@@ -119,12 +133,14 @@ def advance(track: MatteTrack, image: Plane, motion: PlaneMotion) -> MatteTrack:
     )
 
 
-def update(track: MatteTrack, observed: Plane | None, interval: int) -> MatteTrack:
+def update(track: MatteTrack, observed: Plane | None, interval: int, is_painted: bool = False) -> MatteTrack:
     """Add this frame's observation, if it has one, and take a step towards the estimate."""
     if observed is not None:
         unseen = np.zeros_like(track.stale) if track.unseen is None else track.unseen
         observed = _snap(observed, track.image)
         at_once = np.maximum(unseen, _find_missed(track, observed)) if track.is_early else unseen
+        if is_painted:
+            at_once = np.maximum(at_once, _find_trails(track, observed))
         estimate, backdrop = _estimate(track, observed, at_once)
         shown = track.shown + at_once * (estimate - track.shown)
         # The parser often mistakes a sliver at the border, so the next observation replaces it too.
@@ -139,6 +155,15 @@ def _find_missed(track: MatteTrack, observed: Plane) -> Plane:
     """1 on subjects that the earlier observations have missed."""
     risen = ramps(observed[0] - track.estimate[0], *_FOUND)
     return np.asarray(cv.dilate(cv.erode(risen, square(_FOUND_RADIUS)), square(2 * _FOUND_RADIUS)))
+
+
+def _find_trails(track: MatteTrack, observed: Plane) -> Plane:
+    """1 where the flow has failed, and has certainly left skin behind or lost it."""
+    seen = Matte(*observed)
+    wrong = ramps(abs(Matte(*track.shown).skin - seen.skin), *_TRAIL)
+    is_sure = np.maximum(ramps(seen.subjects, *_BACKGROUND), ramps(seen.skin, *_SURE_SKIN))
+    failed = ramps(fast_blur(track.stale, _TRAIL_BLUR), *_SOME_STALE)
+    return np.asarray(wrong * failed * is_sure)
 
 
 def _estimate(track: MatteTrack, observed: Plane, at_once: Plane) -> tuple[Plane, Backdrop | None]:
