@@ -46,11 +46,11 @@ def identify_models(
     packages = {}
     if has_faces:
         from scenivid.perception.faces import accessory_model
-        from scenivid.weights.wheel import FACES, find_extras
+        from scenivid.weights.wheel import FACES, find_extras, find_optional
 
         files["accessories"] = accessory_model.WEIGHTS
         packages[FACES.name] = FACES.package  # loading verifies the checksums of its files
-        files |= find_extras(FACES, first_models)
+        files |= find_extras(FACES, first_models) | find_optional(FACES, first_models)
     return packages | {name: file_digest(path) for name, path in files.items()}
 
 

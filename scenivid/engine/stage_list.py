@@ -113,6 +113,7 @@ def analysis_stages(
                 holds=not precise,
                 meters_faces=plan.layered and not persons and automatic,
                 parser=people_parser.cuda_parser(request.device) if on_cuda else None,
+                is_painted=bool(persons and persons.mixer),
             )
         )
     if persons:
@@ -134,16 +135,18 @@ def persons_stage(
     if models is None:
         return None
     from scenivid.anime.paints.painting import PaintMixer
+    from scenivid.perception.bodies import BodyFinder
     from scenivid.perception.faces.colours import colour_estimator
     from scenivid.perception.people_tracker import PeopleTracker
     from scenivid.stages.persons.stage import FollowPersons
 
     automatic = request.settings.auto_exposure == "on"
     has_paints = plan.layered and (automatic or faces)
+    bodies = BodyFinder(models) if models.has_bodies else None
     return FollowPersons(
         backend,
         PeopleTracker(models, people_parser.people_parser(_parses_in_bf16(request, plan))),
-        mixer=PaintMixer(colour_estimator(), automatic) if has_paints else None,
+        mixer=PaintMixer(colour_estimator(), automatic, bodies) if has_paints else None,
         choose=faces.choose if faces else None,
         pixel_aspect=request.pixel_aspect,
         first=request.shot.persons,

@@ -1,9 +1,10 @@
-"""The pretrained models of faces, run with OpenVINO.
+"""The pretrained models of faces and bodies, run with OpenVINO.
 
 BlazeFace (Bazarevsky et al. 2019) finds faces, and Face Mesh (Kartynnik et al. 2019) and the iris model
 (Ablavatski et al. 2020) place landmarks. Two more are used where they are installed. Face Landmarker follows
 closed lids, closed lips and lopsided mouths more closely. YuNet (Wu et al. 2023) searches a whole frame in
-one call, and also finds small faces and profiles.
+one call, and also finds small faces and profiles. BlazePose (Bazarevsky et al. 2020) and MediaPipe's selfie
+segmenter outline bodies, and are optional too.
 Every image here is float32 RGB in 0..1, and every position is a fraction of its width and height.
 """
 
@@ -14,10 +15,11 @@ import threading
 import zipfile
 from collections.abc import Mapping
 from contextlib import ExitStack
-from functools import lru_cache
+from functools import cached_property, lru_cache
 from pathlib import Path
 from typing import Any
 
+import cv2
 import numpy as np
 from numpy.typing import NDArray
 
@@ -29,6 +31,7 @@ Array = NDArray[Any]
 FACE_SIDE = 192
 MESH_SIDE = 192
 EYE_SIDE = 64
+BODY_SIDE = 256
 _LANDMARKER_SIDE = 256
 
 YUNET_MULTIPLE = 32
@@ -36,7 +39,9 @@ YUNET_MULTIPLE = 32
 _YUNET_STRIDES = (8, 16, 32)
 _LANDMARKER_MEMBER = "face_landmarks_detector.tflite"
 """Face Landmarker's mesh model in its archive."""
-_KEPT_NETWORKS = 6
+_POSE = "pose_landmark_full"
+_SELFIE = "selfie_segmentation"
+_KEPT_NETWORKS = 7
 """Compiled networks that outlast a run. These are those of one run, since each frame shape adds a YuNet."""
 _ANCHORS = (np.indices((48, 48))[::-1].reshape(2, -1).T + 0.5) / 48
 """Centres of BlazeFace's anchors."""
@@ -56,6 +61,7 @@ class PeopleModels:
         }
         """The path of each model that is installed."""
         self.has_yunet = "yunet" in self.files
+        self.has_bodies = _POSE in self.files and _SELFIE in self.files
         self.mesh_side = _LANDMARKER_SIDE if "face-landmarker" in self.files else MESH_SIDE
         """The input size of the most accurate mesh model."""
         self._requests: dict[tuple[str, tuple[int, ...]], Any] = {}
@@ -112,10 +118,27 @@ class PeopleModels:
         contour, iris = self._run("iris", image)
         return np.asarray(np.vstack([contour.reshape(-1, 3)[:16], iris.reshape(-1, 3)[:1]])[:, :2] / EYE_SIDE)
 
+    def pose(self, image: Array) -> tuple[Array, float, Array]:
+        """The landmarks of the upright body in a square image, [39, 2], its score, and its mask, [h, w]."""
+        points, score, logits, *_ = self._run(_POSE, image)
+        mask = _sigmoid(logits.reshape(BODY_SIDE, BODY_SIDE))
+        return points.reshape(-1, 5)[:, :2] / BODY_SIDE, float(score.ravel()[0]), mask
+
+    def selfie(self, image: Array) -> Array:
+        """The mask of the people in a square image, [h, w]."""
+        with self._locks[_SELFIE]:
+            self._selfie_network.setInput(cv2.dnn.blobFromImage(image))
+            return np.array(self._selfie_network.forward()).reshape(BODY_SIDE, BODY_SIDE)
+
+    @cached_property
+    def _selfie_network(self) -> cv2.dnn.Net:
+        """OpenVINO lacks one of its operators."""
+        return cv2.dnn.readNetFromTFLite(np.fromfile(self.files[_SELFIE], np.uint8))
+
     def _run_blazeface(self, image: Array, threshold: float) -> tuple[Array, Array, Array]:
         """Each detection's box and points relative to its anchor, that anchor, and its score."""
         boxes, logits = self._run("blazeface", image * 2 - 1)
-        scores = 1 / (1 + np.exp(-logits.ravel().clip(-30, 30)))
+        scores = _sigmoid(logits.ravel())
         detected = np.flatnonzero(scores > threshold)
         return boxes[0, detected] / FACE_SIDE, _ANCHORS[detected], scores[detected]
 
@@ -132,6 +155,10 @@ class PeopleModels:
 def release_networks() -> None:
     """Stop keeping the compiled networks, so that their memory is freed once nobody uses them."""
     _compile.cache_clear()
+
+
+def _sigmoid(logits: Array) -> Array:
+    return np.asarray(1 / (1 + np.exp(-logits.clip(-30, 30))))
 
 
 @lru_cache(_KEPT_NETWORKS)

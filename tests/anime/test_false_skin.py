@@ -1,57 +1,109 @@
-"""Which areas of the matte's skin are rejected for their colour and width, and how steadily."""
+"""Which areas of the matte's skin the votes reject, and how steadily. The models are scripted."""
+
+from dataclasses import dataclass
 
 import numpy as np
 import pytest
 
-from scenivid.anime.paints.false_skin import FalseSkin
+from scenivid.anime.paints.false_skin import FalseSkin, take_vote
+from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.faces.colours import skin_colour
+from scenivid.perception.person import HeadPlace
 
 SIZE = 72, 96
-UNIT_PX = 8.0
-MIDDLE = 36, 48
+HEAD = HeadPlace(np.array([0.15, 0.2]), 8 / np.array([96, 72]))
+THING = np.s_[30:70, 50:80]
+MIDDLE = 50, 65
 WALL = 0.5, 0.7, 0.9
+WOOD = 0.5, 0.4, 0.3
+"""A factor of the face's RGB."""
 
 
-def judge(width, gains, tone=3, grain=0.0, before=None):
-    """Decide on a strip of this width in head units, whose colour is the face's times `gains`."""
-    skin = np.zeros(SIZE, np.float32)
-    skin[:, abs(np.arange(SIZE[1]) - MIDDLE[1]) < width * UNIT_PX / 2] = 1
-    face = np.full((*SIZE, 3), skin_colour(tone), np.float32)
-    noise = np.random.default_rng(0).lognormal(0, grain, face.shape)
-    image = np.float32(np.where(skin[..., None], face * gains * noise, WALL)).transpose(2, 0, 1).copy()
-    carried = before.carry(image, None, 1.0) if before else FalseSkin.undecided(image)
-    return carried.update(skin, face.transpose(2, 0, 1), UNIT_PX, 0.15)
+@dataclass
+class Finder:
+    """Whether each model's mask includes the thing; None if it misses the head."""
+
+    posed: bool | None
+    segmented: bool | None
+
+    def outline(self, source, head, size):
+        return None if self.posed is None else mask(self.posed)
+
+    def segment(self, source, size):
+        return mask(bool(self.segmented)) * np.float32(self.segmented is not None)
+
+
+def mask(with_thing):
+    plane = np.zeros(SIZE, np.float32)
+    plane[:, :30] = 1
+    plane[THING] = with_thing
+    return plane
+
+
+def film(gains, tone=3):
+    image = np.full((*SIZE, 3), WALL, np.float32)
+    image[THING] = skin_colour(tone) * gains
+    return image.transpose(2, 0, 1).copy()
+
+
+def vote(finder, gains, tone=3, before=None):
+    """Vote on a thing in the matte's skin whose colour is the face's times `gains`."""
+    image = film(gains, tone)
+    skin = mask(True) - mask(False)
+    face = np.full((*SIZE, 3), skin_colour(tone), np.float32).transpose(2, 0, 1)
+    state = before.carry(image, None, 1.0) if before else FalseSkin.undecided(image)
+    return state.add_vote(skin, take_vote(finder, None, [HEAD], skin, image, face)).settle(1.0)
 
 
 @pytest.mark.parametrize("tone", [1, 4, 6, 8])
 @pytest.mark.parametrize(
-    ("width", "gains", "grain", "rejected"),
+    ("posed", "segmented", "gains", "rejected"),
     [
-        pytest.param(6, 0.4, 0, 1, id="sofa"),
-        pytest.param(6, 0.4, 0.15, 1, id="noisy sofa"),
-        pytest.param(4, (0.75, 1, 0.9), 0, 1, id="wool"),
-        pytest.param(6, 0.8, 0, 0, id="bare chest"),
-        pytest.param(1.2, 0.6, 0, 0, id="shaded arm"),
-        pytest.param(1.5, (1.5, 1.6, 1.7), 0, 0, id="palm"),
+        pytest.param(False, False, 1, 1, id="sofa in the colour of the face"),
+        pytest.param(False, True, WOOD, 1, id="bedpost"),
+        pytest.param(None, False, WOOD, 1, id="sofa beside a person without a pose"),
+        pytest.param(False, True, 1, 0, id="stranger"),
+        pytest.param(False, True, 1.2, 0, id="missed hand in the light"),
+        pytest.param(True, False, WOOD, 0, id="shaded arm"),
+        pytest.param(None, False, 1, 0, id="arm of a person without a pose"),
+        pytest.param(False, None, 1, 0, id="missed hand of a distant person"),
+        pytest.param(None, None, WOOD, 0, id="both models fail"),
     ],
 )
-def test_a_wider_area_must_be_closer_to_the_colour_of_the_face(tone, width, gains, grain, rejected):
-    assert judge(width, gains, tone, grain).rejected[MIDDLE] == pytest.approx(rejected, abs=0.01)
+def test_a_rejection_needs_two_reasons(tone, posed, segmented, gains, rejected):
+    assert vote(Finder(posed, segmented), gains, tone).rejected[MIDDLE] == pytest.approx(rejected, abs=0.01)
 
 
-@pytest.mark.parametrize("gains", [(0.59, 0.67), (0.67, 0.59)])
-def test_a_colour_that_wavers_around_the_limit_keeps_its_first_decision(gains):
-    first, other = (judge(8, gain, tone=7) for gain in gains)
-    assert abs(first.rejected - other.rejected)[MIDDLE] > 0.7
-    state = first
-    for gain in np.repeat(2 * gains, 10):
-        state = judge(8, gain, tone=7, before=state)
-        assert abs(state.rejected - first.rejected.round())[MIDDLE] < 0.25
+def test_a_rejected_bedpost_outlasts_votes_for_it():
+    state = None
+    for posed in 3 * [False, False, True, True, True, True]:
+        state = vote(Finder(posed, True), WOOD, before=state)
+        assert state.rejected[MIDDLE] == 1
 
 
-def test_an_arm_that_moves_over_a_sofa_is_skin_at_once():
-    assert judge(1.2, 1, before=judge(6, 0.4)).rejected[MIDDLE] == 0
+def test_an_arm_outlasts_a_frame_in_which_both_models_miss_it():
+    state = None
+    for is_found in True, True, False, True:
+        state = vote(Finder(is_found, is_found), 1, before=state)
+        assert state.rejected[MIDDLE] == 0
 
 
-def test_a_sofa_that_enters_the_matte_is_rejected_at_once():
-    assert judge(6, 0.4, before=judge(0, 1)).rejected[MIDDLE] == 1
+def test_one_vote_restores_an_arm_that_looks_like_the_sofa_behind_it():
+    state = None
+    for _ in range(10):
+        state = vote(Finder(False, False), 1, before=state)
+    assert vote(Finder(True, True), 1, before=state).rejected[MIDDLE] == 0
+
+
+def test_a_hand_that_passes_a_sofa_is_skin_and_leaves_no_gap():
+    state = vote(Finder(False, False), WOOD)
+    still = PlaneMotion(np.zeros((*SIZE, 2), np.float32), np.ones(SIZE, np.float32))
+    for left in range(56, 74, 3):
+        image = film(WOOD)
+        image[:, 45:55, left : left + 6] = skin_colour(3)[:, None, None]
+        state = state.carry(image, still, 1.0).settle(0.3)
+        assert state.rejected[50, left : left + 6].max() == 0 and state.rejected[50, 52:left].min() > 0.9
+
+
+def test_a_dissolve_ends_a_rejection():
+    assert vote(Finder(False, False), WOOD).forget(0.9).settle(1.0).rejected[MIDDLE] == 0

@@ -8,19 +8,19 @@ import pytest
 from base_installation import create_base_installation
 from footage import write_inputs
 
-from scenivid.weights.wheel import FACES
+from scenivid.weights.wheel import FACES, find_optional
 
 pytest.register_assert_rewrite("combinations")
 
 
 @pytest.fixture(scope="session")
 def base_environment(tmp_path_factory):
-    """The optional face models are left out, so that results don't depend on what could be downloaded."""
+    """The models from other hosts are left out, so that results don't depend on what could be downloaded."""
     environment = create_base_installation(tmp_path_factory.mktemp("base"))
     models = Path(environment["SCENIVID_HOME"], "weights", FACES.folder.name)
     if FACES.is_cached:
         models.mkdir(parents=True)
-        for name in (Path(file).name for file in FACES.files):
+        for name in (Path(file).name for file in (*FACES.files, *find_optional(FACES).values())):
             (models / name).symlink_to(FACES.folder / name)
     return environment
 

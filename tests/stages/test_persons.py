@@ -18,6 +18,7 @@ from scenivid.anime.drawing.tone import set_levels
 from scenivid.anime.paints.matte import doubt_torsos, remove_skin
 from scenivid.anime.paints.painting import PaintMixer
 from scenivid.engine.memory_fallback import MemoryFallback
+from scenivid.engine.segments.states import load_states, save_states
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.trees import leaves
 from scenivid.machine.lazy import torch
@@ -69,7 +70,7 @@ class Shot:
         self.margin, self.number = margin, 0
         self.visibility = REDRAWN
         backend = SimpleNamespace(upload=lambda images: images[0])
-        self.stage = FollowPersons(backend, self, PaintMixer(self.estimate, automatic), **options)
+        self.stage = FollowPersons(backend, self, PaintMixer(self.estimate, automatic, self), **options)
 
     def track(self, before, canvas, time_s, motion, matte, handover):
         self.found = [one for one in self.figures if one.faces_camera and canvas.luma.any()]
@@ -89,17 +90,25 @@ class Shot:
     def estimate(self, crop):
         return PersonColours(self.found.pop(0).tone, self.margin, np.eye(len(Hair))[0])
 
+    def segment(self, source, size):
+        """Everybody, without the sofas."""
+        return self.masks[1] * (1 - self.sofas[::2, ::2])
+
+    def outline(self, source, head, size):
+        return self.segment(source, size)
+
     def film(self, *figures, light=1.0, frames=1, **fields):
         self.figures = figures
         image = np.full((*SIZE, 3), (0.55, 0.65, 0.7), np.float32)
         image[:, ::40] = 0.95
         parts = np.zeros(SIZE, np.uint8)
+        self.sofas = np.zeros(SIZE, np.float32)
         for one in figures:
             hand = one.skin if one.hand is None else one.hand
             shapes = (140, 64, one.shirt, 1), (48, 32, (0.15,) * 3, 3), (60, 23, one.skin, 2)
             if one.sofa is not None:
                 sofa = np.s_[90:180, one.x + 30 : one.x + 140]
-                image[sofa], parts[sofa] = one.sofa, 2
+                image[sofa], parts[sofa], self.sofas[sofa] = one.sofa, 2, 1
             for y, radius, colour, part in (*shapes, (HAND_Y, 20, hand, 2)):
                 cv2.circle(image, (one.x, y), radius, tuple(colour), -1)
                 cv2.circle(parts, (one.x, y), radius, part, -1)
@@ -188,6 +197,30 @@ def test_a_dark_sofa_leaves_the_skin_of_the_matte_and_the_hand_stays(tone):
     for _ in range(3):
         skin = shot.film(replace(figure, sofa=0.4 * figure.skin)).frame.mattes[0].skin
         assert skin[:, 75:].max() < 0.1 and skin[[FACE_Y // 2, HAND_Y // 2], 40].min() > 0.99
+
+
+def test_a_restored_stage_votes_in_the_same_frames(tmp_path):
+    figure = Figure(sofa=(0.3, 0.2, 0.1))
+    shot, restored = (Shot().film(figure, frames=3) for _ in range(2))
+    save_states(shot.stage.state().paints, tmp_path / "state")
+    restored.stage.restore(replace(shot.stage.state(), paints=load_states(tmp_path / "state")))
+    states = [vars(one.film(figure, frames=7).stage.state().paints.false_skin) for one in (shot, restored)]
+    np.testing.assert_equal(*states)
+    assert states[0]["against"].max() > 2
+
+
+def test_without_the_models_of_bodies_the_matte_is_trusted():
+    shot = Shot()
+    shot.stage.mixer = replace(shot.stage.mixer, bodies=None)
+    frame = shot.film(Figure(sofa=(0.3, 0.2, 0.1)), frames=2).frame
+    assert frame.mattes[0].skin[70, 100] == 1 and frame.paints.skin.opacity.max() == 1
+
+
+def test_a_sallow_hand_gets_the_hue_of_the_face():
+    figure = Figure(shade=0.9)
+    drawn = Shot().film(replace(figure, hand=figure.skin * (0.96, 1.01, 0.96))).draw()
+    face, hand = (np.diff(drawn[y, LIT_X - 5]) for y in (FACE_Y, HAND_Y))
+    assert np.abs(face - hand).max() < 0.01
 
 
 def test_a_neck_stays_skin_whatever_its_colour():

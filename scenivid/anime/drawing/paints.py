@@ -48,6 +48,8 @@ class _Material:
     """How far a pixel is judged by its surface's hue, so that a grey reflection is repainted too."""
     own_hue: float
     """The share that remains of a pixel's difference in hue, as of lips or a dyed strand."""
+    own_sallow_hue: float
+    """The same for a pixel that is less red than the filmed colour, as necks and arms are."""
     warmth: float
     """The tint of the shadow, in `WARM_SHADOW`."""
     darker: Range
@@ -64,6 +66,7 @@ _SKIN = _Material(
     sheen=0.3,
     glossy=0.55,
     own_hue=0.35,
+    own_sallow_hue=0.1,
     warmth=0.8,
     darker=(0.32, 0.12),
     brighter=(2.2, 3.2),
@@ -76,6 +79,7 @@ _HAIR = _Material(
     sheen=0.7,
     glossy=0.0,
     own_hue=0.6,
+    own_sallow_hue=0.6,
     warmth=0.1,
     darker=(0.3, 0.1),
     brighter=(2.2, 3.4),
@@ -87,6 +91,8 @@ _OTHER_HUE = (0.08, 0.14)
 """The difference from the filmed hue over which the paint ends."""
 _COVERED = (0.25, 0.75)
 """The matte's level over which the paint becomes opaque."""
+_REDDER = (0.0, 0.02)
+"""The difference in redness over which `own_hue` applies."""
 
 # Clothes in the colour of their wearer's skin would look bare.
 _SKIN_LIKE_HUE = (0.07, 0.03)
@@ -213,9 +219,10 @@ def _mix_coats(
 
         base = usual * lerp(clip(surface / usual, *material.same_paint), 1, doubtful)
         warmth = material.warmth * coloured * rise((flat.luma + _FLARE) / base, (1, material.shadow[1]))
+        own = lerp(material.own_sallow_hue, material.own_hue, rise(red, _REDDER))
         hue = Hue(
-            lerp(hue.blue, paint.hue.blue + material.own_hue * blue + warmth * WARM_SHADOW.blue, cover),
-            lerp(hue.red, paint.hue.red + material.own_hue * red + warmth * WARM_SHADOW.red, cover),
+            lerp(hue.blue, paint.hue.blue + own * blue + warmth * WARM_SHADOW.blue, cover),
+            lerp(hue.red, paint.hue.red + own * red + warmth * WARM_SHADOW.red, cover),
         )
         coats.append((cover, base, paint.luma + _FLARE))
     return tuple(coats), hue

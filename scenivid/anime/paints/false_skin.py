@@ -1,148 +1,161 @@
-"""Finds what the matte mistakes for skin, such as a sofa, a floor or a pet.
+"""Finds what the matte mistakes for skin, such as a bedpost, a sofa or a pet.
 
-Neither colour nor size tells that alone: a palm or a shadow differs from the face, and a bare chest is wide.
-So the wider a surface is, the closer it must be to the filmed colour of the face. Colours are compared as
-ratios, which treats all skin tones alike.
+No model is right in every frame, and colour alone can't tell wood from skin. So a vote against a surface
+needs two reasons: it lies outside the pose model's outlines, and the selfie segmenter rejects it too or its
+colour differs from the filmed face. The votes add up for as long as the surface stays in view. Colours are
+compared as ratios, which treats all skin tones alike.
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
 
+from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import fast_blur, ramps
+from scenivid.imaging.filters import blur_within, ramps
 from scenivid.imaging.geometry import lerp
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Plane
-from scenivid.imaging.recursive import recursive_blur
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.sampler import FlowSampler
+from scenivid.perception.bodies import BodyFinder, covers_head
+from scenivid.perception.person import HeadPlace
 
 _OPPONENTS = np.array([LUMA, [1, -1, 0], [0, 1, -1]], np.float32)
 """From log RGB to brightness, redness and yellowness."""
 _FLARE = 0.04
 """Added to colours before their logarithm is taken."""
-_NOISE_PX = 0.6
-"""A blur that keeps grain from dividing a surface."""
-_EDGE = np.array([0.08, 0.024, 0.048], np.float32)[:, None, None]
-"""The steps of `_OPPONENTS` between two pixels that weaken their link to 1 / e."""
-_STRONGEST_EDGE = 8.0
-"""In squares of such steps. More would lead to subnormal numbers, which are slow."""
-_RIM = 0.25
-"""In the same unit, the edge beside which a pixel counts a quarter for its surface."""
-_LEAST_WEIGHT = 1e-3
-_REACHES = (3.0, 1.5)
-"""Of the blurs within a surface, in head units. The second removes the streaks of the first."""
-_WIDE = 1.5
-"""The width, in head units, beyond which a surface becomes no more doubtful, since it may be a torso."""
-_DARK = (0.35, 0.55)
-"""A ramp of the log brightness by which a patch is darker than the face."""
-_PATCH_SIGMA = 0.8
-_PATCH_SHARE = (0.3, 0.6)
-"""A blur in head units, and what remains of a patch that is wider than the shaded side of an arm."""
-_PATCH_WIDTH = 0.8
-"""The width that it then counts as."""
 
 # The differences from the face that count as 1. Being brighter doesn't count, since a face is often shaded.
 _DARKER = 0.4
 _OTHER_REDNESS = 0.3
 _OTHER_HUE = 0.2
 """Of redness minus yellowness, which changes little from a face to a palm."""
+_OTHER_COLOUR = (0.5, 0.9)
+"""A ramp of that difference, over which the colour votes against a surface."""
 
-_IMPLAUSIBLE = (1.1, 1.4)
-"""A ramp of that difference times the root of the width. About 99 % of labelled arms lie below it."""
-_SPREAD = 0.25
-"""Head units between the samples from which a rim or a crease takes the rating of its surface."""
-_OWN_COLOUR = (0.5, 0.9)
-"""A ramp of one pixel's difference. Below it, a finger keeps its paint whatever lies behind it."""
-_HYSTERESIS = 0.4
-"""How far `_IMPLAUSIBLE` moves in favour of the previous decision."""
-_OTHER_CONTENT = (0.04, 0.12)
-"""The difference in RGB from the warped frame over which that decision is dropped."""
+_PRESENT = (0.3, 0.7)
+"""A ramp of a model's mask."""
 _SOME_SKIN = (0.05, 0.3)
 """A ramp of the matte's skin, over which a pixel is judged."""
+_SURFACE_SIGMA = 0.6
+"""The head units over which a surface's colour is averaged."""
+_SPREAD = 0.25
+"""Head units between the samples from which a finger or a rim takes the vote of its surface."""
+_UNLIKE_FAVOUR = 0.2
+"""The weight of a vote for a surface of another colour. The pose model may take a bedpost for an arm in half
+of the frames, but seldom misses a real one."""
+_CONVINCING = (0.5, 0.9)
+"""The favour that clears all earlier doubts, which a hand may have taken over from a sofa of its colour."""
+_PARSER_VOTES = 1.0
+"""The votes in favour with which each pixel begins."""
+_MOST_VOTES = 8
+"""Beyond this number, the earlier ones fade."""
+_REJECTED = (0.3, 0.42)
+"""A ramp of the share of votes against a pixel."""
+_OTHER_CONTENT = (0.04, 0.12)
+"""The difference in RGB from the warped frame over which the votes are dropped."""
+_REFILL_STEP = 3
+"""Pixels between the samples from which they are restored for what a hand uncovers."""
+_LEAST_WEIGHT = 1e-3
+
+
+@dataclass(frozen=True, eq=False)
+class Vote:
+    """How far one frame speaks for and against each pixel being a person's, 0..1, [h, w]."""
+
+    favour: Plane
+    against: Plane
 
 
 @dataclass(frozen=True, eq=False)
 class FalseSkin:
-    """The decision for one frame, at the size of its matte."""
+    """The votes up to one frame. All arrays have the size of its matte."""
 
     image: Plane
     """The source as RGB, [3, h, w]."""
-    known: Plane
-    """1 where a decision has been made, [h, w]."""
+    favour: Plane
+    against: Plane
+    """The sums of the recent `Vote`s, [h, w]."""
     rejected: Plane
-    """The share of the matte's skin that is something else, [h, w]."""
+    """The share of the matte's skin that is removed. It follows the votes gradually."""
 
     @classmethod
     def undecided(cls, image: Plane) -> FalseSkin:
-        return cls(image, np.zeros_like(image[0]), np.zeros_like(image[0]))
+        return cls(image, *np.zeros_like(image))
 
     def carry(self, image: Plane, motion: PlaneMotion | None, gain: float) -> FalseSkin:
-        """Warp the decision onto the next frame, which is brighter by `gain`."""
-        planes = np.array([self.known, self.known * self.rejected, *self.image])
+        """Warp the votes onto the next frame, which is brighter by `gain`."""
+        planes = np.array([self.favour, self.against, self.rejected, *(np.float32(gain) * self.image)])
         if motion is not None:
             planes = FlowSampler(np.moveaxis(motion.flow, 2, 0), image.shape[1:]).linear_planes(list(planes))
-        known, rejected = planes[:2]
-        rejected[rejected < _LEAST_WEIGHT] = 0  # it would decay into subnormal numbers
-        changed = ramps(abs(image - gain * planes[2:]).max(0), *_OTHER_CONTENT)
-        return FalseSkin(image, known * (1 - changed), rejected / np.maximum(known, _LEAST_WEIGHT))
+        kept = _match_content(image, planes[3:])
+        votes = kept * planes[:3]
+        if self.rejected.any():
+            nearby = joint_bilateral(planes, planes[3:], image, _REFILL_STEP)
+            votes += (1 - kept) * _match_content(image, nearby[3:]) * nearby[:3]
+        votes[votes < _LEAST_WEIGHT] = 0  # they would decay into subnormal numbers
+        return FalseSkin(image, *votes)
 
-    def update(self, skin: Plane, face: Plane, unit_px: float, share: float) -> FalseSkin:
-        """Replace a share of a carried decision, and decide the rest of the frame at once.
+    def add_vote(self, skin: Plane, vote: Vote) -> FalseSkin:
+        """Count a vote on the matte's skin, and on what it has mistaken for skin before."""
+        judged = np.maximum(ramps(skin, *_SOME_SKIN), np.minimum(self.against, 1))
+        favour = self.favour + judged * vote.favour
+        against = self.against * (1 - ramps(vote.favour, *_CONVINCING)) + judged * vote.against
+        kept = _MOST_VOTES / np.maximum(favour + against, _MOST_VOTES)
+        return replace(self, favour=kept * favour, against=kept * against)
 
-        Args:
-            skin: that of the matte.
-            face: the filmed RGB of each pixel's owner, [3, h, w].
-            unit_px: pixels per head unit.
-        """
-        judged = ramps(skin, *_SOME_SKIN)
-        colours = np.array([fast_blur(plane, _NOISE_PX) for plane in _to_opponents(self.image)])
-        face = _to_opponents(face)
-        means, widths = _measure_surfaces(colours, unit_px)
-        widths = widths.clip(_measure_dark_patches(judged, face[0] - colours[0], unit_px), _WIDE)
-        doubt = _rate_difference(means - face) * np.sqrt(widths)
-        weights = judged * widths + _LEAST_WEIGHT
-        sums, weights = joint_bilateral(
-            np.array([weights * doubt, weights]), self.image, self.image, max(round(_SPREAD * unit_px), 1)
-        )
-        bias = _HYSTERESIS * self.known * (2 * self.rejected - 1)
-        rejected = ramps(sums / weights + bias, *_IMPLAUSIBLE)
-        rejected *= ramps(_rate_difference(colours - face), *_OWN_COLOUR)
-        return replace(self, known=judged, rejected=lerp(rejected, self.rejected, (1 - share) * self.known))
+    def forget(self, share: float) -> FalseSkin:
+        """Drop a share of the votes, since a dissolve changes too little in each frame for `carry`."""
+        return replace(self, favour=(1 - share) * self.favour, against=(1 - share) * self.against)
+
+    def settle(self, share: float) -> FalseSkin:
+        """Move `rejected` towards the votes by a share of the way."""
+        target = ramps(self.against / (self.favour + self.against + _PARSER_VOTES), *_REJECTED)
+        return replace(self, rejected=lerp(self.rejected, target, share))
+
+
+def take_vote(
+    finder: BodyFinder, source: Canvas, heads: Sequence[HeadPlace], skin: Plane, image: Plane, face: Plane
+) -> Vote:
+    """Ask both models about a frame. One that misses any of the heads has no say.
+
+    Args:
+        image: the source as RGB at the size of `skin`, [3, h, w].
+        face: the filmed RGB of each pixel's owner, [3, h, w].
+    """
+    size = skin.shape[0], skin.shape[1]
+    unit_px = size[0] * max(float(head.unit[1]) for head in heads)
+    bodies = [body for head in heads if (body := finder.outline(source, head, size)) is not None]
+    posed = ramps(np.max([np.zeros_like(skin), *bodies], 0), *_PRESENT)
+    anybody = finder.segment(source, size)
+    unsegmented = all(covers_head(anybody, head) for head in heads) * (1 - ramps(anybody, *_PRESENT))
+    weights = skin + _LEAST_WEIGHT
+    differences = _to_opponents(image) - _to_opponents(face)
+    means = (blur_within(one, weights, _SURFACE_SIGMA * unit_px) for one in differences)
+    unlike = ramps(_rate_difference(*means), *_OTHER_COLOUR)
+    seconded = np.maximum(unsegmented, unlike) if len(bodies) == len(heads) else unsegmented * unlike
+    against = (1 - posed) * seconded
+    favour = posed * lerp(1, _UNLIKE_FAVOUR, unlike)
+    step = max(round(_SPREAD * unit_px), 1)
+    *sums, total = joint_bilateral(
+        np.array([weights * favour, weights * against, weights]), image, image, step
+    )
+    return Vote(*(one / total for one in sums))
+
+
+def _match_content(image: Plane, expected: Plane) -> Plane:
+    return np.asarray(1 - ramps(abs(image - expected).max(0), *_OTHER_CONTENT))
 
 
 def _to_opponents(rgb: Plane) -> Plane:
     return np.asarray(np.einsum("oc,chw->ohw", _OPPONENTS, np.log(rgb + np.float32(_FLARE))))
 
 
-def _rate_difference(difference: Plane) -> Plane:
-    brighter, redder, yellower = difference
+def _rate_difference(brighter: Plane, redder: Plane, yellower: Plane) -> Plane:
     darker = np.minimum(brighter, 0) / _DARKER
     hue = (redder - yellower) / _OTHER_HUE
     return np.asarray(np.sqrt(darker**2 + hue**2 + (redder / _OTHER_REDNESS) ** 2))
-
-
-def _measure_dark_patches(skin: Plane, darker: Plane, unit_px: float) -> Plane:
-    """The least width of each pixel's surface, since noise and creases break up a dark one."""
-    share = fast_blur(skin * ramps(darker, *_DARK), _PATCH_SIGMA * unit_px)
-    return np.asarray(_PATCH_WIDTH * ramps(share, *_PATCH_SHARE))
-
-
-def _measure_surfaces(colours: Plane, unit_px: float) -> tuple[Plane, Plane]:
-    """The mean colour of the smooth area around each pixel, and its width in head units."""
-    steps = (np.diff(colours, axis=axis, append=colours.take([-1], axis)) / _EDGE for axis in (1, 2))
-    edges = np.array([np.minimum((step**2).sum(0), _STRONGEST_EDGE) for step in steps])
-    weights = 1 / (1 + fast_blur(edges.sum(0), 1.0) / _RIM) ** 2 + _LEAST_WEIGHT
-    y, x = np.indices(weights.shape, np.float32) / unit_px
-    planes = weights * np.array([np.ones_like(x), x, y, x * x, y * y, x * y, *colours])
-    for reach in _REACHES:
-        down, right = np.exp(-1 / (reach * unit_px) - edges[:, None])
-        planes = recursive_blur(planes, down, right, reach * unit_px)
-    x, y, xx, yy, xy, *means = planes[1:] / planes[0]
-    xx, yy, xy = xx - x * x, yy - y * y, xy - x * y
-    # The smaller eigenvalue of the covariance. A strip of width w has w² / 12.
-    variance = (xx + yy) / 2 - np.sqrt(((xx - yy) / 2) ** 2 + xy**2)
-    return np.array(means), np.sqrt(12 * variance.clip(0))

@@ -11,7 +11,7 @@ import numpy as np
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.faces.cast import Cast
 from scenivid.anime.faces.coverage import redrawn_share
-from scenivid.anime.paints.false_skin import FalseSkin
+from scenivid.anime.paints.false_skin import FalseSkin, take_vote
 from scenivid.anime.paints.heads import FilmedHead, measure_head
 from scenivid.anime.paints.matte import add_faces, doubt_torsos, remove_skin
 from scenivid.anime.paints.ownership import PaintMap
@@ -25,6 +25,7 @@ from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.imaging.resampling import resize_linear
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover, approach_share
+from scenivid.perception.bodies import BodyFinder
 from scenivid.perception.faces.colours import PersonColours
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_tracker import People
@@ -48,8 +49,10 @@ _GRID_STEP = 3
 """Pixels of the matte for each pixel of the paints."""
 _MAP_S = 0.15
 """Time constant with which a part of the frame passes from one person to another."""
-_FALSE_SKIN_S = 0.25
+_FALSE_SKIN_S = 0.15
 """The same with which it passes between skin and something else."""
+_VOTE_S = 0.4
+"""Time between two votes on false skin, for each person, since the pose model sees one at a time."""
 _PAINTED = (0.0, 0.2)
 """A ramp of the paint's opacity. Without any, skin may be a stranger's, and isn't compared with a face."""
 
@@ -91,8 +94,11 @@ class PaintState:
     waited_s: float = _INTERVAL_S
     """Since the faces were last measured."""
     map: PaintMap | None = None
+    """None if there are no persons."""
     false_skin: FalseSkin | None = None
-    """Both are None if there are no persons."""
+    """None then too, and without the models of bodies."""
+    unvoted_s: float = 0.0
+    """Since the last vote on it."""
 
     @property
     def underexposure(self) -> Plane:
@@ -112,17 +118,6 @@ class PaintState:
         false_skin = self.false_skin.carry(frame.image, motion, gain) if self.false_skin else None
         return replace(self, persons=persons, map=carried.relight(gain, paint_gain), false_skin=false_skin)
 
-    def check_skin(self, frame: SourceFrame, share: float) -> PaintState:
-        """Compare the matte's skin with the faces. `share` is as in `FalseSkin.update`."""
-        if self.map is None:
-            return self
-        size = frame.matte.size
-        face = np.array([resize_linear(plane, size) for plane in self.map.filmed_skin])
-        # By the largest head, nobody's limbs are too wide.
-        unit_px = size[0] * max(float(one.place.unit[1]) for one in self.persons.values())
-        before = self.false_skin or FalseSkin.undecided(frame.image)
-        return replace(self, false_skin=before.update(frame.matte.skin, face, unit_px, share))
-
     def correct_matte(self, frame: SourceFrame, people: People) -> Matte:
         """The frame's matte without the false skin."""
         if self.map is None or self.false_skin is None:
@@ -134,11 +129,13 @@ class PaintState:
 
 @dataclass(frozen=True, eq=False)
 class PaintMixer:
-    """Runs the colour model. It has no state."""
+    """Runs the models of colours and of bodies. It has no state."""
 
     estimate: Callable[[Array], PersonColours]
     automatic: bool = True
     """As in `mix_paints`."""
+    bodies: BodyFinder | None = None
+    """None trusts the matte."""
 
     def step(
         self,
@@ -163,7 +160,7 @@ class PaintMixer:
         }
         for number, one in self._measure(persons, cast, frame, only_new=True).items():
             persons[number] = replace(one, swatches=one.target)
-        return _map_afresh(persons, frame, 0.0)
+        return self._map_afresh(persons, frame, 0.0)
 
     def _advance(
         self,
@@ -187,11 +184,32 @@ class PaintMixer:
         handed_over = max(handover.light_share(elapsed_s), handover.content_share(elapsed_s))
         persons = {number: one.settle(elapsed_s, handed_over) for number, one in persons.items()}
         if moved.map is None or not persons:
-            return _map_afresh(persons, frame, waited_s)
+            return self._map_afresh(persons, frame, waited_s)
         share = max(approach_share(elapsed_s, _MAP_S), handed_over)
         paint_map = moved.map.update([*persons.values()], frame.matte, share, motion)
-        state = PaintState(persons, waited_s, paint_map, moved.false_skin)
-        return state.check_skin(frame, max(approach_share(elapsed_s, _FALSE_SKIN_S), handed_over))
+        false_skin = moved.false_skin and moved.false_skin.forget(handover.content_share(elapsed_s))
+        state = PaintState(persons, waited_s, paint_map, false_skin, moved.unvoted_s + elapsed_s)
+        return self._check_skin(state, frame, approach_share(elapsed_s, _FALSE_SKIN_S))
+
+    def _map_afresh(
+        self, persons: Mapping[int, PaintedPerson], frame: SourceFrame, waited_s: float
+    ) -> PaintState:
+        paint_map = PaintMap.of([*persons.values()], frame.matte, frame.coarse) if persons else None
+        return self._check_skin(PaintState(persons, waited_s, paint_map), frame, 1.0)
+
+    def _check_skin(self, state: PaintState, frame: SourceFrame, share: float) -> PaintState:
+        """Vote on the matte's skin if that is due. `share` is as in `FalseSkin.settle`."""
+        if state.map is None or self.bodies is None:
+            return state
+        false_skin = state.false_skin or FalseSkin.undecided(frame.image)
+        if state.false_skin is None or state.unvoted_s >= _VOTE_S * len(state.persons):
+            skin = frame.matte.skin
+            heads = [one.place for one in state.persons.values()]
+            face = np.array([resize_linear(plane, skin.shape) for plane in state.map.filmed_skin])
+            vote = take_vote(self.bodies, frame.canvas, heads, skin, frame.image, face)
+            false_skin = false_skin.add_vote(skin, vote)
+            state = replace(state, unvoted_s=0.0)
+        return replace(state, false_skin=false_skin.settle(share))
 
     def _measure(
         self, known: Mapping[int, PaintedPerson], cast: Cast, frame: SourceFrame, only_new: bool = False
@@ -250,8 +268,3 @@ def _adopt(person: PaintedPerson, choices: CharacterChoices | None, frame: Sourc
 def _find_chosen(choices: CharacterChoices) -> Array:
     """Whether the user has chosen the paint of the skin, and that of the hair."""
     return np.array([choices.skin is not None, choices.hair is not None])
-
-
-def _map_afresh(persons: Mapping[int, PaintedPerson], frame: SourceFrame, waited_s: float) -> PaintState:
-    paint_map = PaintMap.of([*persons.values()], frame.matte, frame.coarse) if persons else None
-    return PaintState(persons, waited_s, paint_map).check_skin(frame, 1.0)
