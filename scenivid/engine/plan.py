@@ -32,6 +32,8 @@ from scenivid.styles.families import upscaled_size
 
 COLOUR_MEMORY = "colour_memory"
 """The resolved setting of a run with a colour memory. Runs that began up to release 1.5 lack it."""
+OWN_FLICKER = "own flicker"
+"""Its value for a single video."""
 _MIN_MEMORY_S = 0.02
 """A shorter colour memory doesn't reach the next frame."""
 _LAYERED_EFFORTS = {"draft": Effort.SPARSE, "standard": Effort.SHARP, "best": Effort.SHARP}
@@ -213,7 +215,8 @@ class _Planner:
         options = DrawingOptions(amount, effects.line_width, scale_for(small), not settings.effects.faces)
         # Interpolation warps the strokes together with the colours.
         stroke_size = small if plan.schedule.kind == "interpolation" else plan.format.size
-        return replace(plan, drawing=DrawingPlan(options, is_layered(settings, model.card), stroke_size))
+        drawing = DrawingPlan(options, is_layered(settings, model.card), stroke_size, plan.consistency)
+        return replace(plan, drawing=drawing)
 
     def choose_motion(self, plan: Plan) -> Plan:
         interpolates = plan.schedule.kind == "interpolation"

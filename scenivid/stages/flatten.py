@@ -13,6 +13,7 @@ from scenivid.anime.drawing.history import (
     Continuity,
     compare,
     find_new_cels,
+    history_weight,
     review,
     stabilize,
     stabilize_pencil,
@@ -23,6 +24,7 @@ from scenivid.anime.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, resize_to
 from scenivid.motion.handover import Handover
 from scenivid.stages.backend import Backend
+from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
 from scenivid.stages.frame import Part, with_state
 from scenivid.stages.pipeline import Stage
 
@@ -39,11 +41,13 @@ class DrawingPlan:
     """Whether the matte separates cels from the background."""
     stroke_size: tuple[int, int]
     """Height and width at which strokes are drawn."""
+    consistency: float = DEFAULT_CONSISTENCY
 
 
 def flatten_stages(backend: Backend[Any], plan: DrawingPlan, workers: int = 1) -> list[Stage]:
     """The stages that flatten and light the colours, and draw the strokes. They need `Expose`."""
-    return [_FindSurfaces(backend, plan, workers), _Stabilize(backend), _Fill(backend, plan, workers)]
+    blend = _Stabilize(backend, history_weight(plan.consistency / DEFAULT_CONSISTENCY))
+    return [_FindSurfaces(backend, plan, workers), blend, _Fill(backend, plan, workers)]
 
 
 @dataclass(eq=False)
@@ -86,6 +90,8 @@ class _Stabilize(Stage):
     """Blend each frame's surfaces with those of the previous one. A cut or a failed frame starts anew."""
 
     backend: Backend[Any]
+    weight: float
+    """From `history_weight`."""
     name: str = "flatten"
     provides = "stable surfaces"
     needs = ("surfaces",)
@@ -123,7 +129,7 @@ class _Stabilize(Stage):
         last = self._state
         previous = backend.stack([frame.lightness for frame in (last or frames[0], *frames[:-1])])
         continuities = backend.unstack(
-            compare(analysis.image.lightness, previous, warp(previous, slice(None)))
+            compare(analysis.image.lightness, previous, warp(previous, slice(None)), self.weight)
         )
         entered = backend.unstack(backend.entered(part, size))
 
@@ -133,7 +139,7 @@ class _Stabilize(Stage):
             newness = update_newness(newness, entered[index], find_new_cels(now.surfaces, warped))
             continuity = _drop_history(continuities[index], newness, part.handovers[index])
             continuity, hold, mean = review(
-                continuity, now.lightness, history.lightness, mean, now.surfaces, warped
+                continuity, now.lightness, history.lightness, mean, now.surfaces, warped, self.weight
             )
             surfaces = stabilize(now.surfaces, history.surfaces, warped, continuity, hold)
             pencil = now.pencil

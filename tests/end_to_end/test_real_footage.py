@@ -24,3 +24,15 @@ def test_the_default_style_neither_flickers_nor_drifts_nor_lags(clip, run_in_bas
     assert report.fault is None
     for key, limit in LIMITS.items():
         assert report.value(key) <= limit, report.verdict
+
+
+def test_most_popping_is_removed_when_every_frame_is_drawn(run_in_base, tmp_path):
+    """The drawing's own filter leaves more than half of it, so this fails without the main filter."""
+    source, popping = REFERENCES / "hand-held.mp4", []
+    for consistency in 0, 0.7:
+        result = tmp_path / f"{consistency}.mp4"
+        options = {"precision": "fp32", "crf": 0, "quality": "best", "consistency": consistency}
+        error, _ = run_in_base("stylize", source, result, options)
+        assert error is None, error
+        popping.append(evaluate_flicker(source, result, quick=True, device="cpu").value("popping"))
+    assert popping[1] < popping[0] / 4

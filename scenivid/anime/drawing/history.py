@@ -33,7 +33,9 @@ from scenivid.imaging.trees import Tree, map_leaves
 from scenivid.motion.ghosts import find_ghosts
 
 _KEEP = 0.95
-"""Weight of the previous frame."""
+"""Weight of the previous frame at the default consistency."""
+_CONSISTENCY_POWER = 0.75
+"""Makes that weight 0.02 at a consistency of 0.001, 0.8 at 0.3, and 0.98 at 1."""
 _KEEP_STROKES = 0.63
 """Factor on it where a stroke grows. Warping dilutes thin strokes, so moving figures would lose theirs."""
 _KEEP_PENCIL = 0.75
@@ -100,18 +102,24 @@ class Hold:
 _NO_HOLD = Hold()
 
 
-def compare(now: Field, previous: Field, warped: Field) -> Continuity:
+def history_weight(relative_consistency: float) -> float:
+    """The weight of the previous frame, given `--consistency` divided by its default."""
+    return float(1 - (1 - _KEEP) ** relative_consistency**_CONSISTENCY_POWER)
+
+
+def compare(now: Field, previous: Field, warped: Field, weight: float = _KEEP) -> Continuity:
     """Compare the lightness of consecutive frames. Where it matches, a tone fits whatever the flow.
 
     Args:
         warped: `previous`, warped onto the current frame.
+        weight: from `history_weight`.
     """
     change = now - warped
-    keep, sums = _match(gaussian_filter(square(change), 1.0), change)
+    keep, sums = _match(gaussian_filter(square(change), 1.0), change, weight)
     # A fade must not lag. What doesn't match, such as a new caption, is no part of it.
-    weight, fade = split(coarse_blur(sums, _FADE_WINDOW))
+    matched, fade = split(coarse_blur(sums, _FADE_WINDOW))
     moving = rise(coarse_blur(abs(warped - previous), _SHADE_WINDOW), _MOVING)
-    return Continuity(keep, fade / (weight + 1e-6), image_mean(abs(now - previous)), moving)
+    return Continuity(keep, fade / (matched + 1e-6), image_mean(abs(now - previous)), moving)
 
 
 def find_new_cels(now: Surfaces, warped: Surfaces) -> Value:
@@ -123,7 +131,13 @@ def find_new_cels(now: Surfaces, warped: Surfaces) -> Value:
 
 
 def review(
-    continuity: Continuity, lightness: Field, previous: Field, mean: Field, now: Surfaces, warped: Surfaces
+    continuity: Continuity,
+    lightness: Field,
+    previous: Field,
+    mean: Field,
+    now: Surfaces,
+    warped: Surfaces,
+    weight: float,
 ) -> tuple[Continuity, Hold, Field]:
     """Compare a frame with its history, and return the adjusted continuity, the hold and the new `mean`.
 
@@ -133,12 +147,14 @@ def review(
     Args:
         previous: the previous frame's lightness.
         mean: the warped lightness that the history shows.
+        weight: as in `compare`. From its default on, the hold raises it to 1.
     """
     cels = Layers.of(now.mattes).cel, Layers.of(warped.mattes).cel
     near_cel = dilate(shrink(maximum(*cels), 2), _CEL_MARGIN) if now.mattes else 0.0
     ghosts = find_ghosts(lightness, previous, mean, _FAINTEST_GHOST)
     difference = gaussian_filter(shrink(_differ(lightness, mean, continuity.fade)), 1.0)
-    keep, hold, mean = _review(lightness, mean, difference, ghosts, cels, near_cel, continuity)
+    most_hold = 1 / max(weight, _KEEP) - 1
+    keep, hold, mean = _review(lightness, mean, difference, ghosts, cels, near_cel, continuity, most_hold)
     shading = coarse_blur(now.shadow - warped.shadow, _SHADE_WINDOW) if now.mattes else 0.0
     return replace(continuity, keep=keep), Hold(hold, shading), mean
 
@@ -206,15 +222,16 @@ def _review(
     cels: tuple[Value, Value],
     near_cel: Value,
     continuity: Continuity,
+    most_hold: float,
 ) -> tuple[Field, Field, Field]:
     unchanged = rise(difference, _UNCHANGED)
     keep = continuity.keep * (1 - ghosts * lerp(1, _GHOST_ON_CEL * (1 - unchanged), near_cel))
-    hold = keep * (1 / _KEEP - 1) * minimum(minimum(unchanged, cels[0]), cels[1])
+    hold = keep * most_hold * minimum(minimum(unchanged, cels[0]), cels[1])
     return keep, hold, lerp(lightness, mean + continuity.fade, keep + hold)
 
 
 @pointwise
-def _match(error: Field, change: Field) -> tuple[Field, Field]:
+def _match(error: Field, change: Field, weight: float) -> tuple[Field, Field]:
     """`Continuity.keep`; and how well the frames match, with the change weighted by that."""
     match = falloff(error / _CHANGED**2)
-    return _KEEP * match, stack(match, match * change)
+    return weight * match, stack(match, match * change)

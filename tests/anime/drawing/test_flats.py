@@ -8,7 +8,7 @@ import pytest
 
 from scenivid.anime.drawing.colours import Drawing
 from scenivid.anime.drawing.exposure import meter
-from scenivid.anime.drawing.history import compare, stabilize
+from scenivid.anime.drawing.history import compare, history_weight, stabilize
 from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
 
 SKIN = np.float32([0.85, 0.64, 0.52])[:, None, None]
@@ -123,3 +123,11 @@ def test_a_caption_shows_at_once_and_changes_nothing_else():
 def test_any_size_gives_valid_colours(size):
     result = flat(np.random.default_rng(0).uniform(-0.1, 1.1, (4, *size)).astype(np.float32))
     assert result.shape == (4, *size) and result.dtype == np.float32 and np.isfinite(result).all()
+
+
+def test_the_consistency_governs_the_weight_of_the_history():
+    off, faint, usual, most = (history_weight(value / 0.7) for value in (0, 0.001, 0.7, 1))
+    assert (off, usual) == (0, 0.95)
+    assert faint < 0.05 and usual < most < 1
+    still = np.full((1, 16, 16), 0.5, np.float32)
+    assert np.asarray(compare(still, still, still, faint).keep) == pytest.approx(faint)
