@@ -5,6 +5,7 @@
 Δx and Δy lead from the frame's source and result to their means, and g is the style's gain. How a style
 answers a change of the source is known only roughly, so whatever a slope of ±k could explain is left alone.
 Fades and lamps therefore pass at once, and colour that a wrong flow has dragged along is ignored.
+A change of the exposure explains one of luma and of saturation, but none of hue.
 """
 
 from __future__ import annotations
@@ -15,12 +16,10 @@ import numpy as np
 
 from scenivid.imaging.filters import box_blur
 from scenivid.imaging.planes import Plane
-from scenivid.stages.colour_memory.history import History, Sample
+from scenivid.stages.colour_memory.history import DARK_OFFSET, History, Sample, find_pumping
 
 _CURVATURE = 0.4
 """In a fade, Δx of earlier and later frames cancel, but Δy of a curved style don't. This share remains."""
-_DARK_OFFSET = 0.04
-"""Added to the luma in a ratio, so that dark pixels don't inflate it."""
 _DETAIL_WINDOW = (5, 5)
 """What a box blur of this size removes from a thumbnail is detail."""
 _CONTRAST_WINDOW = (21, 21)
@@ -41,10 +40,13 @@ def find_correction(sample: Sample, histories: Sequence[tuple[History, float]]) 
     shift, spread = _mean_shift(sample, histories)
     residue = shift[3:] - sample.gain * shift[:3]
     change = np.maximum(np.abs(shift[:3]), _CURVATURE * spread)
-    slopes = np.abs(_local_slopes(residue, shift[0]))
+    luma, chroma = sample.colours[0], sample.colours[4:]
+    mixed = np.abs(_local_slopes(residue, shift[0])) * change[0]
+    pumping = abs(find_pumping(luma, luma + shift[0])) * luma
+    mixed[1:] *= np.maximum(1 - pumping / np.maximum(change[0], _MIN_DOUBT), 0)
     # Chroma scales with the light, even if the source has none.
-    slopes[1:] += np.abs(sample.colours[4:]) / (np.abs(sample.colours[0]) + _DARK_OFFSET)
-    doubt = np.maximum(sample.sensitivity * change, slopes * change[0])
+    mixed[1:] += np.abs(chroma) / (np.abs(luma) + DARK_OFFSET) * change[0]
+    doubt = np.maximum(sample.sensitivity * change, mixed)
     correction = np.stack([_shrink(*planes) for planes in zip(residue, doubt, strict=True)])
     correction[0] += _lost_detail(correction[0], sample.colours[3])
     return correction

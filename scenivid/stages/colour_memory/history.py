@@ -16,6 +16,7 @@ from scenivid.imaging.fields import Field, erode, split
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.pointwise import falloff, lerp, maximum, pointwise, square, stack
 from scenivid.imaging.resampling import resize_bilinear, resize_linear
+from scenivid.motion.consistency import ERROR_SCALE
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.planes import ends_inside
 from scenivid.motion.warp import CUBIC
@@ -40,6 +41,10 @@ _FLAT_VARIANCE = (0.5 / 255) ** 2
 _CONTRAST_STEP = 0.1
 """Relative change of the source's contrast in one frame that halves the weight of a history. At the end of
 a fade, the source hardly changes in levels, but a network that normalizes its input does."""
+DARK_OFFSET = 0.04
+"""Added to the luma in a ratio, so that dark pixels don't inflate it."""
+_MAX_PUMPING = 0.15
+"""Relative change of the source's exposure up to which it is still the same scene in the same colours."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -79,11 +84,18 @@ class Link:
     """The weight that the frame adds to it, [h, w]. It is low beside a moving object."""
 
     @classmethod
-    def of(cls, motion: PlaneMotion, size: tuple[int, int], decay: float) -> Link:
+    def of(cls, motion: PlaneMotion, sample: Sample, previous: Sample, decay: float) -> Link:
         """Reduce a frame's motion. `decay` is `keep` where the flow is reliable."""
+        luma = sample.colours[0]
+        size = luma.shape[0], luma.shape[1]
         scales = np.divide(size, motion.flow.shape[:2], dtype=np.float32)[::-1, None, None]
         flow = resize_bilinear(np.moveaxis(motion.flow, 2, 0), size) * scales
-        confidence = resize_linear(motion.confidence, size)
+        before = sample_planes([previous.colours[0]], flow, size)[0]
+        # The flow's confidence falls if the exposure pumps. The thumbnails decide on the share that is lost.
+        pumping = find_pumping(luma, before) * luma
+        lost = 1 - np.exp(-np.square(pumping / np.float32(ERROR_SCALE)))
+        likeness = np.exp(-np.square((before - luma - pumping) / np.float32(ERROR_SCALE)))
+        confidence = resize_linear(motion.confidence, size) + lost * likeness
         trust = np.minimum(confidence / np.float32(_FULL_CONFIDENCE), 1)
         purity = np.square(erode(confidence[None], _FRINGE)[0] / np.float32(_PURE_CONFIDENCE))
         return cls(flow, trust * np.float32(decay) * ends_inside(flow), purity.clip(_MIN_PURITY, 1))
@@ -123,9 +135,20 @@ def memory_length_s(consistency: float) -> float:
     return float(_LONGEST_S * consistency**_CONSISTENCY_POWER)
 
 
+def find_pumping(luma: Plane, other: Plane) -> float:
+    """The fraction by which the exposure of `other` is higher, as far as that may be pumping.
+
+    It is a median, so neither moving objects nor a local light change it.
+    """
+    here, there = luma[::4, ::4], other[::4, ::4]
+    change = float(np.median((there - here) / np.maximum(here, DARK_OFFSET)))
+    return min(max(change, -_MAX_PUMPING), _MAX_PUMPING)
+
+
 def decay_since(previous: Observation, sample: Sample, time_s: float, length_s: float) -> float:
     """The share of a history's weight that survives the step from the previous frame."""
-    fading = log(sample.contrast / previous.sample.contrast) / _CONTRAST_STEP
+    pumping = find_pumping(sample.colours[0], previous.sample.colours[0])
+    fading = log((1 + pumping) * sample.contrast / previous.sample.contrast) / _CONTRAST_STEP
     return exp(-max(time_s - previous.time_s, 0) / length_s) / (1 + fading**4)
 
 
@@ -137,15 +160,21 @@ def extend_history(history: History | None, link: Link | None, sample: Sample) -
     *mean, weight = split(sample_planes([*history.mean, *history.weight], link.flow, link.keep.shape, CUBIC))
     strictness = (sample.sensitivity / _TOLERANCE) ** 2
     colours = tuple(split(sample.colours))
-    fields = _accumulate(colours, link.purity[None], tuple(mean), weight * link.keep, strictness)
+    exposure = 1 + find_pumping(sample.colours[0], np.asarray(mean[0])[0])
+    fields = _accumulate(colours, link.purity[None], tuple(mean), weight * link.keep, strictness, exposure)
     return History(*map(np.asarray, fields))
 
 
 @pointwise
 def _accumulate(
-    colours: tuple[Field, ...], purity: Field, mean: tuple[Field, ...], weight: Field, strictness: float
+    colours: tuple[Field, ...],
+    purity: Field,
+    mean: tuple[Field, ...],
+    weight: Field,
+    strictness: float,
+    exposure: float,
 ) -> tuple[Field, Field]:
-    luma, blue, red = (square(colours[index] - mean[index]) for index in range(3))
+    luma, blue, red = (square(exposure * colours[index] - mean[index]) for index in range(3))
     mismatch = strictness * (luma + _CHROMA_SCALE**2 * (blue + red))
     weight = purity + maximum(weight, 0) * falloff(mismatch)
     rate = purity / weight

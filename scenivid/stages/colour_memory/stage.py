@@ -65,7 +65,8 @@ class RememberColour(Stage):
         elif np.array_equal(sample.colours, previous.sample.colours):
             observation = replace(previous, time_s=time_s, repeats=True)
         else:
-            link = Link.of(motion, self._size, decay_since(previous, sample, time_s, self._plan.length_s))
+            decay = decay_since(previous, sample, time_s, self._plan.length_s)
+            link = Link.of(motion, sample, previous.sample, decay)
             observation = Observation(sample, extend_history(previous.past, link, sample), time_s, link)
         self._state = None if has_failed else observation
         return observation
