@@ -71,7 +71,7 @@ class ScenividSteadyPainted:
                 f"{round(len(images) / len(painted))} if they are spread evenly"
             )
         with _folders(images[..., :3], painted[..., :3], painted_every) as (source, stylized):
-            options = scenivid.StylizeSettings(consistency=consistency, device=device)
+            options = scenivid.StylizeSettings(consistency=consistency, device=device, size="source")
             settings = deflicker_settings(source, stylized, options, checked=True)
             return (_render(source, settings, images[..., :3]),)
 

@@ -93,7 +93,8 @@ def render_video(
     frames = count_noun(report.frames, "frame")
     rate = f" ({report.fps:.1f} fps)" if report.frames > 1 else ""
     size = f" at {resized}" if (resized := report.settings.get("output_size")) else ""
-    draft = "; a draft is at most 540p unless you pass --size" if size and settings.size is None else ""
+    is_reduced = size and settings.size is None and settings.quality == "draft"
+    draft = "; a draft is at most 540p unless you pass --size" if is_reduced else ""
     tracking = f", including {report.keyframe_seconds:.1f} s for the keyframes" if prepare else ""
     hints = tracking + draft + _keyframe_hint(report)
     terminal.say(f"{destination}: {frames}{size} in {report.seconds:.1f} s{rate}{hints}", "done")

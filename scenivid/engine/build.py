@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from scenivid.effects.layers import face_models
@@ -14,7 +15,7 @@ from scenivid.engine.facts import DeviceFacts, SourceFacts
 from scenivid.engine.loading import Models, load_models, open_style
 from scenivid.engine.memory_fallback import MemoryFallback
 from scenivid.engine.model_files import identify_models
-from scenivid.engine.plan import Plan, make_plan
+from scenivid.engine.plan import COLOUR_MEMORY, OWN_FLICKER, Plan, make_plan
 from scenivid.engine.request import Request
 from scenivid.engine.run_settings import KeyframeSource, ModelSource, PrestylizedSource, RunSettings
 from scenivid.engine.stage_list import composite_stage, list_stages, persons_stage
@@ -25,6 +26,8 @@ from scenivid.machine.lazy import torch
 from scenivid.options import DEFAULT_STYLE
 from scenivid.stages.analyse.stage import Analyse
 from scenivid.stages.backend import Backend
+from scenivid.stages.colour_memory.look_ahead import LookAhead
+from scenivid.stages.colour_memory.own_flicker import LightQueue, MeasureLight, own_flicker_reach
 from scenivid.stages.finish.stage import PassThrough
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.plane_backend import PlaneBackend
@@ -86,9 +89,7 @@ def build(request: Request) -> Chain:
     resolved = {"device": device.name, "flow": "none", "batch": plan.batch, "tile": "none", "paint": "none"}
     if model is None:
         request.notes.extend(plan.notes)
-        stages: list[Stage] = [PassThrough(shots, plan.format)]
-        scan: list[Stage] = [PassThrough(shots, name="analyse")]
-        return Chain(stages, PlaneBackend(plan.format, shots), scan, plan.threads, resolved, plan.serial)
+        return _chain_without_model(request, plan, shots, resolved, rate_hz)
 
     faces = _chosen_faces(request, plan)
     composite = composite_stage(request, plan, overlay)
@@ -110,7 +111,9 @@ def build(request: Request) -> Chain:
     backend, fallback = _backend(request, plan, models, shots)
     persons = persons_stage(request, plan, backend, landmarks, faces)
     stages = list_stages(request, plan, backend, models, keyframes, persons, composite)
-    scan = [] if plan.tensors else [Analyse(backend)]  # batches get their cuts while they are grouped
+    scan: list[Stage] = (
+        [] if plan.tensors else [Analyse(backend)]
+    )  # batches get their cuts while they are grouped
     block = plan.colour_memory.block if plan.colour_memory else 0
     return Chain(
         stages,
@@ -123,7 +126,7 @@ def build(request: Request) -> Chain:
         plan.queue_depth,
         plan.stages_per_thread,
         fallback,
-        Delay(block, request.work_folder) if block else None,
+        Delay(partial(LookAhead, block), request.work_folder) if block else None,
     )
 
 
@@ -144,11 +147,28 @@ def plan_on_host(request: Request) -> Plan:
     )
 
 
+def _chain_without_model(
+    request: Request, plan: Plan, shots: ShotTracker, resolved: dict[str, Any], rate_hz: float | None
+) -> Chain:
+    """Pass the frames through, or remove their own flicker. Both run on the host."""
+    backend = PlaneBackend(plan.format, shots)
+    reach = own_flicker_reach(request.settings.consistency, rate_hz or 0) if request.own_flicker else 0
+    if not reach:
+        stages: list[Stage] = [PassThrough(shots, plan.format)]
+        return Chain(
+            stages, backend, [PassThrough(shots, name="analyse")], plan.threads, resolved, plan.serial
+        )
+    stages = [Analyse(backend), MeasureLight(plan.format, reach)]
+    resolved = resolved | {"flow": "dis", COLOUR_MEMORY: OWN_FLICKER}
+    delay = Delay(partial(LightQueue, reach), request.work_folder)
+    return Chain(stages, backend, [Analyse(backend)], plan.threads, resolved, plan.serial, delay=delay)
+
+
 def _check(request: Request) -> None:
     settings = request.settings
     source, model = settings.source, settings.model
     if isinstance(source, PrestylizedSource):  # the options of the style are ignored
-        if request.prestylized is None:
+        if request.prestylized is None and not request.own_flicker:
             raise ConfigError("painted_film applies only to whole videos: use scenivid.deflicker_video")
         return
     has_style = isinstance(source, ModelSource) or source.background is not None

@@ -7,24 +7,34 @@ of the GPU. Each frame keeps the states of its segment, which are therefore save
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any, Protocol
 
 from scenivid.engine.spool import Spool
 from scenivid.imaging.letterbox import Bars
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.bars import Letterboxed, restore_bars
-from scenivid.stages.colour_memory.look_ahead import LookAhead
 from scenivid.stages.colour_memory.stage import NAME
-from scenivid.stages.colour_memory.thumbnails import apply_corrections
 from scenivid.stages.frame import Part
 from scenivid.stages.pipeline import Stopwatch
 from scenivid.stages.shots import SegmentEdges
 
 _Finished = tuple[Clip | StoredClip, int, SegmentEdges]
 """The fields of `FinishedFrames`."""
+
+
+class Future(Protocol):
+    """The queue of observations from which waiting frames are corrected; see `LookAhead`."""
+
+    @property
+    def ready(self) -> int: ...
+
+    def add(self, first: int, observations: Sequence[Any]) -> None: ...
+
+    def correct(self, clip: Clip | StoredClip) -> Clip | StoredClip: ...
 
 
 @dataclass(frozen=True, eq=False)
@@ -39,16 +49,15 @@ class _Waiting:
 
 @dataclass(frozen=True)
 class Delay:
-    """Completes the work of a `RememberColour` that looks ahead."""
+    """Completes the work of a `RememberColour` that looks ahead, or of `MeasureLight`."""
 
-    block: int
-    """As in `LookAhead`."""
+    new_future: Callable[[], Future]
     folder: Path | None
     """As in `Spool`."""
 
     def run(self, parts: Iterator[Part], watch: Stopwatch) -> Generator[_Finished, None, None]:
         """Yield the corrected frames. An error discards those that wait, as their future is incomplete."""
-        future, queue = LookAhead(self.block), deque[_Waiting]()
+        future, queue = self.new_future(), deque[_Waiting]()
         with closing(Spool(self.folder)) as spool:
             for part in parts:
                 with watch.stage(NAME):
@@ -66,10 +75,10 @@ def _hold(part: Part, spool: Spool) -> _Waiting:
     return _Waiting(spool.put(restore_bars(part.result, part.letterboxed)), part.number, part.segment, bars)
 
 
-def _release(waiting: _Waiting, future: LookAhead, watch: Stopwatch) -> _Finished:
+def _release(waiting: _Waiting, future: Future, watch: Stopwatch) -> _Finished:
     with watch.stage(NAME):
         clip = waiting.take()
-        corrected = apply_corrections(clip, [future.take() for _ in range(len(clip))])
+        corrected = future.correct(clip)
         originals = [
             Letterboxed(clip.part(index, index + 1), bars) if bars else None
             for index, bars in enumerate(waiting.bars)

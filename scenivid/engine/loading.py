@@ -40,7 +40,7 @@ def open_style(request: Request, keyframes: KeyframeRenderer | None) -> tuple[St
     """Open the stylizer, not yet compiled, and describe it. The facts are None if no image is changed."""
     settings, video = request.settings, request.prestylized
     style: Stylizer = IdentityStylizer(stateless=settings.has_keyframes)
-    if settings.strength == 0:
+    if settings.strength == 0 or request.own_flicker:
         return style, None
     if keyframes is not None:
         return style, ModelFacts("keyframes", style.card, keyframes.short_side, stateless=True)

@@ -67,5 +67,7 @@ class Request:
     """Whether the source is a single image, rather than a video or a preview of one."""
     colour_memory: bool = True
     """False for a resumed run that began without one."""
+    own_flicker: bool = False
+    """Whether a `PrestylizedSource` is the source itself, whose own flicker is to be removed."""
     work_folder: Path | None = None
     """Where frames may wait on the disk; None for the system's temporary folder."""

@@ -24,7 +24,7 @@ from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.observer import frame_observer
 from scenivid.engine.output_size import output_format
 from scenivid.engine.plan import COLOUR_MEMORY
-from scenivid.engine.prestylized.reader import PrestylizedReader, open_prestylized
+from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
 from scenivid.engine.run_settings import KeyframeSource, RunSettings
 from scenivid.engine.schedule import needs_planes
 from scenivid.engine.segments.journal import Boundary, Journal, segment_lengths
@@ -84,17 +84,23 @@ class Session:
             self._earlier_notes = boundary.notes
         self._last_pts, self._last_checksum = Fraction(0), 0
         self._device = _choose_device(settings.device, settings.shared_choices)
+        # A run that began up to 1.6 treats a single video as two. Only such a run has an engine.
+        began_as_two = "engine" in journal.resolved
+        self._own_flicker = has_own_flicker(settings, source) and not began_as_two
         with frame_memory(), ExitStack() as stack:
             self._reader = self._open_reader(Fraction(boundary.last) if boundary and boundary.seeks else None)
             stack.callback(lambda: self._reader.close())  # `_remaining_clips` may replace the reader
             stylizes = stylizer is not None or settings.changes_image
             self._colour = ColourConversion(self._reader.info, settings.hdr, settings.lut, stylizes)
             layer_alone, self._notes = _keyframe_alpha(settings, output)
+            opening = open_prestylized(settings, self._reader, output, self._notes)
+            prestylized = None if self._own_flicker else stack.enter_context(opening)
+            # A run that began at the source's size, as all did up to 1.6, continues at it.
+            if prestylized and (not journal.resolved or "output_size" in journal.resolved):
+                settings = prestylized.keep_size(settings)
             self._format = output_format(settings, self._colour.info, self._reader, output, layer_alone)
             self._reader.size = self._format.resized
             self.writer = stack.enter_context(self._open_writer(output))
-            prestylized = stack.enter_context(open_prestylized(settings, self._reader, output))
-            self._notes += prestylized.notes if prestylized is not None else []
             self._chain = build(self._make_request(output, stylizer, prestylized, cache or ModelCache()))
             self.resolved = self._list_resolved()
             self.expected = expected_frames(self._format.info, settings.start, settings.duration)
@@ -228,6 +234,7 @@ class Session:
             first_models=earlier.get("models"),
             still=format.is_still,
             colour_memory=not earlier or COLOUR_MEMORY in earlier,
+            own_flicker=self._own_flicker,
             work_folder=None if is_standard_output(output) else self._journal.folder,
         )
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 import threading
 from collections.abc import Generator, Iterable, Iterator
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, nullcontext
 from dataclasses import replace
 from fractions import Fraction
 from math import inf
@@ -18,7 +18,7 @@ import numpy.typing as npt
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.output_size import output_shape
-from scenivid.engine.prestylized.reader import PrestylizedReader, open_prestylized
+from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
 from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings, merge_settings, settings_for_stylizer
 from scenivid.engine.shot_state import ShotState
@@ -87,9 +87,10 @@ def frames(
         path = Path(source)
         with (
             open_video(path, run.decoder, run.start, run.duration, run.reading) as reader,
-            open_prestylized(run, reader) as prestylized,
+            nullcontext() if has_own_flicker(run, path) else open_prestylized(run, reader) as prestylized,
         ):
             colour = ColourConversion(reader.info, lut=run.lut)
+            run = prestylized.keep_size(run) if prestylized else run
             shape = output_shape(run, reader.info.shape, reader.info.frames == 1)
             reader.size = shape.height, shape.width
             converted, aspect = map(colour.before, reader.clips(1)), float(shape.sample_aspect)
@@ -123,7 +124,9 @@ def stylize_clips(
         request = Request(
             settings, (height, width), device, depth, stylizer, prestylized, reader=reader, still=still
         )
-        chain = build(replace(request, pixel_aspect=pixel_aspect, origin=origin, shot=shot or ShotState()))
+        own_flicker = reader is not None and has_own_flicker(settings, reader.info.path)
+        request = replace(request, pixel_aspect=pixel_aspect, origin=origin, own_flicker=own_flicker)
+        chain = build(replace(request, shot=shot or ShotState()))
         batches = _batch_clips(clips, chain.batch)
         with use_threads(chain.threads), chain.running(chain.parts(batches), Stopwatch()) as results:
             for batch in results:

@@ -14,6 +14,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.engine.prestylized.agreement import PairingJudge
 from scenivid.engine.prestylized.matching import MAX_MISSING_FRAMES, match_frames
 from scenivid.engine.prestylized.reader import MAX_STEP, check_aspect_ratio, frame_times
 from scenivid.errors import DataError, InputError, count_noun
@@ -31,6 +32,8 @@ _BATCH = 4
 """Frames decoded at a time from each video, which bounds memory."""
 _REDUCED_SIDE = 360
 """The shorter side of `FrameSet.reduced`, which makes the verdict independent of the resolution."""
+_JITTER_S = 0.003
+"""Difference between the durations of frames that rounded timestamps explain."""
 CELL = 8
 """The sides of `FrameSet.reduced` are multiples of this."""
 
@@ -182,8 +185,12 @@ class LockstepReader:
         if is_complete or is_long_enough or source_times is None or times is None:
             return np.minimum(np.arange(source.frames), result.frames - 1)
         first, _ = source_times.frame_range(window.start, window.duration)
+        # At a constant rate, frames that were added or lost are a fault of the result, which `sync` reports.
+        is_variable = np.ptp(np.diff(source_times.seconds, append=source_times.duration_s)) > _JITTER_S
+        reading = ReadSettings(tone_map=window.tone_map)
+        judge = PairingJudge(source.info, result.info, reading) if is_variable else None
         try:
-            match = match_frames(source_times, first, first + source.frames, times)
+            match = match_frames(source_times, first, first + source.frames, times, judge)
         except InputError as error:
             raise _length_error(
                 result.info.path, result.frames, f"{source.info.path} has {source.frames}"

@@ -17,12 +17,12 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.engine.prestylized.agreement import MIN_AGREEMENT, MIN_GAIN, THUMBNAIL_SIDE, edge_vector
 from scenivid.errors import count_noun
 from scenivid.evaluation.lockstep import FrameSet
 from scenivid.evaluation.warping import Frames
 from scenivid.motion.consistency import working_size
 
-_THUMBNAIL_SIDE = 192
 _FLAT = 1 / 255
 """Contrast below which a frame is blank."""
 _VISIBLE = 8 / 255
@@ -43,12 +43,8 @@ _MIN_SECONDS = 0.5
 """Duration from which a part of a video counts as blank or frozen."""
 _MAX_OFFSET = 24
 """Frames that are searched in each direction."""
-_MIN_GAIN = 0.02
-"""Share of the mismatch between the videos' edges that an offset must remove."""
 _MIN_EVIDENCE = 1.5
-"""That share times the frames that agree. Over a few frames, most pans are steady enough to mislead."""
-_MIN_AGREEMENT = 0.85
-"""Weighted share of the frames that must match best at the same offset."""
+"""An offset's gain times the frames that agree. Over a few frames, most pans are steady enough to mislead."""
 _TIE = 0.99
 """Fraction of a frame's best gain that counts as equal to it, for sources that repeat frames."""
 _EPSILON = 1e-6
@@ -145,10 +141,10 @@ class SyncChecker:
                 first = self._samples[start].index if start else 0
             weights, gain = changes[voters], gains[voters, offset]
             agrees = gain > _TIE * best[voters]
-            if agrees.sum() < _MIN_FRAMES or weights @ agrees < _MIN_AGREEMENT * weights.sum():
+            if agrees.sum() < _MIN_FRAMES or weights @ agrees < MIN_AGREEMENT * weights.sum():
                 continue
             mismatch = weights @ (1 - similarities[voters, 0]) + _EPSILON
-            if weights @ gain / mismatch >= max(_MIN_GAIN, _MIN_EVIDENCE / agrees.sum()):
+            if weights @ gain / mismatch >= max(MIN_GAIN, _MIN_EVIDENCE / agrees.sum()):
                 support[SyncFault("out_of_step", first, frames - 1, offset)] = weights @ agrees
         return max(support, key=support.__getitem__, default=None)
 
@@ -182,19 +178,17 @@ class _Thumbnail:
     pixels: NDArray[np.float32]
     """[3, H, W], without the mean colour and divided by the contrast, so that a fade is no motion."""
     edges: NDArray[np.float32]
-    """A unit vector of the gradients. Their angles are doubled, so it doesn't matter which side is darker."""
+    """From `edge_vector`."""
 
     @classmethod
     def from_frame(cls, frame: Frames) -> _Thumbnail:
-        height, width = working_size(frame.shape[1], frame.shape[2], _THUMBNAIL_SIDE)
+        height, width = working_size(frame.shape[1], frame.shape[2], THUMBNAIL_SIDE)
         planes = [cv2.resize(plane, (width, height), interpolation=cv2.INTER_AREA) for plane in frame]
         pixels = np.array(planes, np.float32)
         pixels -= pixels.mean((1, 2), keepdims=True)
         contrast = float(pixels.std())
         pixels /= max(contrast, _VISIBLE)
-        dy, dx = np.gradient(pixels.mean(0))
-        edges = np.stack([dx * dx - dy * dy, 2 * dx * dy]) / (np.hypot(dx, dy) + _EPSILON)
-        return cls(contrast, pixels, edges.ravel() / (np.linalg.norm(edges) + _EPSILON))
+        return cls(contrast, pixels, edge_vector(pixels.mean(0)))
 
     def changed_share(self, other: _Thumbnail, step: float) -> float:
         return float((np.abs(self.pixels - other.pixels) > step).mean())

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
+from scenivid.engine.prestylized.reader import is_same_video
 from scenivid.evaluation.results import FlickerReport
 from scenivid.evaluation.stability import FLICKER_LIMIT
 
@@ -13,6 +14,10 @@ LIMITS = {"flicker": FLICKER_LIMIT, "drift": 0.01, "drift_worst": 0.4, "trailing
 eval/controls.py on twelve clips. Never fit them to a style."""
 SHARPNESS_FLOOR = 0.97
 """Sharpness, relative to the per-frame result, below which the flicker metrics flatter the output."""
+_SAME_VIDEO = (
+    "The result is as stable as its source, as both are the same video: only added flicker can be judged. "
+    "`scenivid deflicker VIDEO -o OUTPUT` removes a video's own flicker."
+)
 _PLACES = (
     ("top left", "top", "top right"),
     ("left", "centre", "right"),
@@ -53,6 +58,8 @@ def add_verdict(report: FlickerReport) -> FlickerReport:
     """Return the report with its `verdict` and `instabilities`."""
     if report.fault:
         return replace(report, verdict=report.fault.describe(report.frames))
+    if is_same_video(report.source, report.styled):
+        return replace(report, verdict=_SAME_VIDEO)
     figures = _read_figures(report)
     if found := find_instabilities(figures):
         rating = " and ".join(

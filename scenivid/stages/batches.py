@@ -73,7 +73,7 @@ class Batch:
     observations: tuple[Observation, ...] = ()
     stage_states: tuple[object, ...] = ()
     """Each stage's state after this batch, from which the run continues if the GPU runs out of memory."""
-    fetched: dict[int, PlanarImage] = field(default_factory=dict)
+    fetched: dict[int, tuple[PlanarImage, bool]] = field(default_factory=dict)
     """What `Fetch` has read, by frame number. All copies of a batch share it, as a reader can't go back."""
     skipped: ClassVar[bool] = False
 

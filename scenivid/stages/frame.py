@@ -21,6 +21,7 @@ from scenivid.stages.analyse.key_frames import FrameChoice
 from scenivid.stages.bars import Letterboxed
 from scenivid.stages.batches import Batch
 from scenivid.stages.colour_memory.history import Observation
+from scenivid.stages.colour_memory.light_steps import RecentLight
 from scenivid.stages.pipeline import Stage
 from scenivid.stages.shots import SegmentEdges
 
@@ -75,8 +76,8 @@ class Frame:
     """The line field at the output size, in place of that of `stylized`."""
     result: Clip | StoredClip | None = None
     """The output frame, from `Finish` on."""
-    observations: tuple[Observation, ...] = ()
-    """What `RememberColour` knows about the frame, if the run looks ahead."""
+    observations: tuple[Observation | RecentLight, ...] = ()
+    """What the colour memory knows about the frame, if the run looks ahead."""
 
     @property
     def cuts(self) -> tuple[bool]:

@@ -233,18 +233,20 @@ def test_implausible_input_is_reported(video: Path) -> None:
     output = video.with_name("out.mkv")
     with pytest.raises(InputError, match="aspect ratios differ"):
         scenivid.steady_film(video, paint(video, "square", (64, 64)), output, ALONE)
-    stylized = paint(video, "third", every=3)
+    stylized = paint(video, "third")
+    for path in sorted(stylized.iterdir())[9:]:
+        path.unlink()
     with pytest.raises(InputError, match=r"has 9 frames, and the source 27.* duration=.* painted_fps"):
         scenivid.steady_film(video, stylized, output, ALONE)
     timed = replace(ALONE, painted_fps=Fraction(25, 3), overwrite=True)
-    scenivid.steady_film(video, stylized, output, timed)
+    scenivid.steady_film(video, paint(video, "spread", every=3), output, timed)
     with pytest.raises(OutputError, match="is the input itself"):
         scenivid.steady_film(video, whole := paint(video, "whole.mkv"), whole, replace(ALONE, overwrite=True))
     for films in ((video, video.with_name("none")), (video.with_name("none.mp4"), stylized)):
         with pytest.raises(InputError, match="no such"):
             scenivid.steady_film(*films, output, ALONE)
     with pytest.raises(ConfigError, match="one pipe"):
-        scenivid.steady_film("-", "-", output, ALONE)
+        scenivid.steady_film("-", "-", output, replace(ALONE, glow=0.5))
 
 
 def test_frames_are_matched_by_order_or_by_time() -> None:

@@ -120,8 +120,8 @@ def test_estimate_motion_finds_the_same_flow() -> None:
 
 
 def test_upload_passes_the_same_images() -> None:
-    def read(number: int, pts: Fraction, size: tuple[int, int], cut: bool) -> np.ndarray:
-        return np.full((3, *size), number / 10 + cut / 100, np.float32)
+    def read(number: int, pts: Fraction, size: tuple[int, int], cut: bool) -> tuple[np.ndarray, bool]:
+        return np.full((3, *size), number / 10 + cut / 100, np.float32), cut
 
     runs = [run.through(Analyse(run.backend), Fetch(run.backend, read)) for run in _both()]
     assert _difference(runs, "stylized").max() == 0

@@ -47,7 +47,7 @@ def deflicker(source, styled, every=1, options=(), **fields):
         short_side=SIZE[0],
         has_gaps=every > 1,
         has_own_frame=lambda pts: pts * RATE % every == 0,
-        stylized_frame=lambda number, *_: to_bytes(styled[number]) / np.float32(255),
+        stylized_frame=lambda number, pts, size, cut: (to_bytes(styled[number]) / np.float32(255), cut),
     )
     settings = RunSettings.of(scenivid.StylizeSettings(style="none", flow="dis", **dict(options)))
     fields = {"reader": SimpleNamespace(info=SimpleNamespace(rate_hz=RATE))} | fields

@@ -130,7 +130,7 @@ def test_a_video_stylized_elsewhere_is_read_once():
 
     def read(number, pts, size, cut):
         numbers.append(number)
-        return np.full((3, *size), 0.5, np.float32)
+        return np.full((3, *size), 0.5, np.float32), cut
 
     video = SimpleNamespace(stylized_frame=read, has_gaps=False, has_own_frame=None, short_side=None)
     assert len(run(PLAIN, "fetch", prestylized=video).parts) == 3

@@ -1,4 +1,4 @@
-"""scenivid deflicker: deflicker a video that another program has stylized."""
+"""scenivid deflicker: remove the flicker of one video, or of a video that another program has stylized."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import click
+from click.core import ParameterSource
 
 from scenivid.cli.applicability import FILE_RULES, STYLE_RULES
 from scenivid.cli.command import Command
@@ -15,8 +16,8 @@ from scenivid.cli.parameters import FrameRate, NonEmptyPath
 from scenivid.cli.render import render_video
 from scenivid.cli.workers import worker_options
 
-EXAMPLES = ("scenivid deflicker examples/clip.mp4 examples/clip.mp4 out.mp4",)
-_COMMON = "consistency painted-fps finish unchecked start duration codec crf resume overwrite"
+EXAMPLES = ("scenivid deflicker examples/clip.mp4 -o out.mp4",)
+_COMMON = "output consistency painted-fps finish unchecked start duration codec crf resume overwrite"
 _HEADINGS = {"Stylized input": "finish painted-fps unchecked", **VIDEO_HEADINGS}
 
 
@@ -29,8 +30,9 @@ _HEADINGS = {"Stylized input": "finish painted-fps unchecked", **VIDEO_HEADINGS}
     rules=(FILE_RULES, STYLE_RULES),
 )
 @click.argument("source", metavar="SOURCE", type=NonEmptyPath())
-@click.argument("stylized", metavar="STYLIZED", type=NonEmptyPath())
-@click.argument("output", metavar="OUTPUT", type=NonEmptyPath())
+@click.argument("stylized", metavar="[STYLIZED]", type=NonEmptyPath(), required=False)
+@click.argument("output", metavar="[OUTPUT]", type=NonEmptyPath(), required=False)
+@click.option("--output", "-o", "named_output", type=NonEmptyPath(), help="The result, in place of OUTPUT.")
 @click.option(
     "--finish/--no-finish",
     default=True,
@@ -54,8 +56,9 @@ _HEADINGS = {"Stylized input": "finish painted-fps unchecked", **VIDEO_HEADINGS}
 @setting_option("stream")
 def command(
     source: Path,
-    stylized: Path,
-    output: Path,
+    stylized: Path | None,
+    output: Path | None,
+    named_output: Path | None,
     finish: bool,
     painted_fps: Fraction | None,
     unchecked: bool,
@@ -64,14 +67,28 @@ def command(
     as_json: bool,
     **options: Any,
 ) -> None:
-    """Deflicker STYLIZED, a version of SOURCE that another program has stylized frame by frame.
+    """Remove the flicker of a video, or of a version of it that another program has stylized.
 
-    STYLIZED is a video or an image sequence of any size and frame rate. SOURCE provides the optical flow, and
-    the audio and timestamps of OUTPUT.
+    With SOURCE alone and -o, this removes the pumping of a time-lapse and the rolling bands of LED lamps.
+
+    With STYLIZED, it removes the flicker that was added to SOURCE frame by frame. STYLIZED is a video or an
+    image sequence of any size and frame rate. SOURCE provides the optical flow, the audio and the timestamps.
     """
+    stylized, output = stylized or source, _choose_output(stylized, output, named_output)
     from scenivid.engine import StylizeSettings
     from scenivid.engine.prestylized.deflicker import deflicker_settings
 
     settings = StylizeSettings(**options, paint="auto" if finish else "full", prestylized_fps=painted_fps)
     settings = deflicker_settings(source, stylized, settings, checked=not unchecked)
     render_video(source, output, settings, workers=workers, ray=ray, as_json=as_json)
+
+
+def _choose_output(second: Path | None, third: Path | None, named: Path | None) -> Path:
+    """The second of two paths is never taken for the output, since it may be the user's stylized video."""
+    is_typed = click.get_current_context().get_parameter_source("named_output") is ParameterSource.COMMANDLINE
+    if third and named and is_typed:
+        raise click.UsageError("the output is given twice: omit either the third path or -o")
+    if output := third or named:
+        return output
+    advice = f"write -o before {second} if that is the output, or else add" if second else "add"
+    raise click.UsageError(f"the output is missing: {advice} -o OUTPUT")

@@ -16,7 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.engine.keywords import keywords_in_errors
-from scenivid.engine.prestylized.reader import PrestylizedReader, frame_times, to_sdr_image
+from scenivid.engine.prestylized.reader import PrestylizedReader, frame_times, is_same_video, to_sdr_image
 from scenivid.engine.run import Report, stylize
 from scenivid.engine.run_settings import PrestylizedSource, RunSettings
 from scenivid.engine.session import Progress
@@ -54,7 +54,8 @@ def deflicker_video(
     Args:
         source: the original video: a file, a folder, a named pipe, or `-`. Its audio, other tracks and
             timestamps are kept.
-        painted: the stylized video, at any size, frame rate and codec.
+        painted: the stylized video, at any size, frame rate and codec. If it is `source` itself, that video's
+            own flicker is removed: the pumping of a time-lapse, or the rolling bands of lamps.
         output: a file, a folder, or `-`.
         settings: as for `stylize`, but those of the style are ignored.
         checked: first check that both videos show the same scene.
@@ -78,14 +79,15 @@ def deflicker_settings(
     source: Path, painted: Path, settings: StylizeSettings, checked: bool
 ) -> StylizeSettings:
     """Return the settings with which `stylize` does what `deflicker_video` does; see there for the errors."""
-    if is_pipe(source) and source == painted:
+    is_single = is_same_video(source, painted)
+    if is_single and is_pipe(source) and (settings.effects or settings.like):
         raise ConfigError(
-            "the source and the stylized video can't both be read from one pipe: save one of them first"
+            "with effects, the video is read twice, so it can't come from one pipe: save it first"
         )
     has_pipe = is_pipe(source) or is_pipe(painted)
     if settings.resume and has_pipe:
         raise ConfigError("--resume needs files: a pipe can't be read or written again")
-    if checked and not has_pipe:
+    if checked and not has_pipe and not is_single:
         _check_same_scene(source, painted, settings)
     return replace(settings, style="none", prestylized=painted if is_pipe(painted) else painted.absolute())
 
@@ -104,7 +106,9 @@ def _check_same_scene(source: Path, stylized: Path, settings: StylizeSettings) -
         for number in sorted({first + int((i + 0.5) / _SAMPLES * (stop - first)) for i in range(_SAMPLES)}):
             clip = video.frame(number)
             original = to_sdr_image(clip, video.reader.info, _SAMPLE_SIZE)
-            if score := _similarity(original, prestylized.stylized_frame(number, clip.pts[0], _SAMPLE_SIZE)):
+            if score := _similarity(
+                original, prestylized.unscreened_frame(number, clip.pts[0], _SAMPLE_SIZE)
+            ):
                 scores.append(score)
     if scores and max(abs(np.mean(scores, axis=0))) < _MIN_SIMILARITY:
         raise InputError(

@@ -11,8 +11,10 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from scenivid.imaging.planes import Plane
+from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.colour_memory.correction import find_correction
 from scenivid.stages.colour_memory.history import History, Observation, extend_history
+from scenivid.stages.colour_memory.thumbnails import apply_corrections
 
 _BLOCKS = 3
 """The blocks on which a frame depends, including its own. On average, it sees two blocks ahead."""
@@ -47,6 +49,10 @@ class LookAhead:
         """Append frames, of which the first has the number `first`."""
         for number, one in enumerate(observations, first):
             self._waiting[number] = replace(one, link=one.link and one.link.invert())
+
+    def correct(self, clip: Clip | StoredClip) -> Clip | StoredClip:
+        """Remove the oldest frames, which are those of this clip, and return it with their corrections."""
+        return apply_corrections(clip, [self.take() for _ in range(len(clip))])
 
     def take(self) -> Plane:
         """Remove the oldest frame, and return its correction."""

@@ -25,11 +25,11 @@ if TYPE_CHECKING:
 
 @dataclass(eq=False)
 class Fetch(Stage):
-    """Read the stylized version of each frame."""
+    """Read the stylized version of each frame. For the later stages, a change of its style is a cut."""
 
     backend: Backend[Any]
-    read: Callable[[int, Fraction, tuple[int, int], bool], PlanarImage]
-    """Takes a frame's number, its timestamp, a height and width, and whether it is a cut; gives [3, h, w]."""
+    read: Callable[[int, Fraction, tuple[int, int], bool], tuple[PlanarImage, bool]]
+    """As `PrestylizedReader.stylized_frame`."""
     name: str = "fetch"
     provides = "content"
     needs = ("analysis",)
@@ -37,15 +37,17 @@ class Fetch(Stage):
     def __call__(self, part: Part) -> Part:
         if part.skipped:
             return part
-        images, format = [], self.backend.format
+        images, cuts, format = [], [], self.backend.format
         fetched = {} if isinstance(part, Frame) else part.fetched
         for index, (pts, cut) in enumerate(zip(part.source.pts, part.cuts, strict=True)):
             if (number := part.number + index) not in fetched:
                 fetched[number] = self.read(number, pts, format.inference_size, cut)
-            image = fetched[number]
+            image, begins = fetched[number]
+            cuts.append(begins)
             if part.letterboxed and (letterboxed := part.letterboxed[index]):
                 image = mirror_into_bars(image, letterboxed.bars, format.size)
             images.append(image)
+        part = replace(part, cut=cuts[0]) if isinstance(part, Frame) else replace(part, cuts=tuple(cuts))
         return with_state(replace(part, stylized=self.backend.upload(images)), self)
 
 

@@ -1,0 +1,223 @@
+"""`deflicker` takes what people give it: extracted frames, upscales, failed frames and a single video."""
+
+from __future__ import annotations
+
+from fractions import Fraction
+
+import av
+import cv2
+import numpy as np
+import pytest
+from small_runs import Stop, read_array
+
+import scenivid
+from scenivid.cli import main
+from scenivid.engine import session
+from scenivid.engine.prestylized.reader import PrestylizedReader
+from scenivid.stages.shots import SegmentLengths
+
+COUNT = 30
+TIMES = np.arange(COUNT)[:, None, None, None]
+ROWS = np.arange(48)[:, None, None]
+NOISE = np.random.default_rng(0).normal(size=TIMES.shape)
+WARM, COLD = np.array([30, 0, -30]), np.array([-30, 0, 30])
+
+
+def pan(seed=0):
+    """A texture that moves by one pixel in each frame, in levels, [T, H, W, 3]."""
+    noise = np.random.default_rng(seed).normal(size=(48, 64 + COUNT, 3))
+    scene = 120 + 130 * cv2.GaussianBlur(noise, (0, 0), 1.5)
+    return np.stack([scene[:, time : time + 64] for time in range(COUNT)])
+
+
+def write(path, frames, ticks=None):
+    """Write a lossless video, or an image sequence. `ticks` are the frames' times in 24ths of a second."""
+    frames = np.uint8(np.rint(frames).clip(0, 255))
+    if not path.suffix:
+        path.mkdir()
+        for number, frame in enumerate(frames):
+            cv2.imwrite(str(path / f"{number:04d}.png"), frame[..., ::-1])
+        return path
+    with av.open(path, "w") as file:
+        stream = file.add_stream("ffv1", 24)
+        stream.codec_context.height, stream.codec_context.width = frames.shape[1:3]
+        stream.codec_context.pix_fmt = "bgr0"
+        for index, pixels in enumerate(frames):
+            frame = av.VideoFrame.from_ndarray(np.ascontiguousarray(pixels))
+            frame.pts, frame.time_base = index if ticks is None else int(ticks[index]), Fraction(1, 24)
+            file.mux(stream.encode(frame))
+        file.mux(stream.encode())
+    return path
+
+
+def run(source, stylized, progress=None, **options):
+    output = source.with_name("out.mkv")
+    options |= {"device": "cpu", "codec": "ffv1", "overwrite": True}
+    report = scenivid.deflicker_video(source, stylized, output, progress=progress, **options)
+    return np.moveaxis(read_array(output)[0], 1, 3).astype(float), " ".join(report.notes)
+
+
+def errors(result, expected):
+    return np.abs(result - expected).mean((1, 2, 3))
+
+
+@pytest.fixture
+def source(tmp_path):
+    return write(tmp_path / "in.mkv", pan())
+
+
+@pytest.mark.parametrize("name", ["frames", "frames.mkv"])
+def test_frames_that_ffmpeg_has_repeated_are_paired_by_time(tmp_path, name):
+    repeats = np.where(np.isin(np.arange(COUNT), (3, 4, 9, 11)), 2, 1)
+    source = write(tmp_path / "in.mkv", pan(), np.cumsum(repeats) - repeats)
+    stylized = write(tmp_path / name, (255 - pan()).repeat(repeats, 0))
+    result, notes = run(source, stylized, consistency=0)
+    assert errors(result, 255 - pan()).max() < 1 and "by time" in notes
+    assert scenivid.evaluate_flicker(source, stylized, quick=True, device="cpu").fault is None
+
+
+@pytest.mark.parametrize("padding", [(3, 0), (0, 3)])
+def test_extra_frames_are_left_out_at_the_end_where_they_are(source, padding):
+    stylized = write(source.with_name("frames"), np.pad(255 - pan(), (padding, *[(0, 0)] * 3), "edge"))
+    result, notes = run(source, stylized, consistency=0)
+    assert errors(result, 255 - pan()).max() < 1 and "3 stylized frames left out" in notes
+
+
+@pytest.mark.parametrize(("size", "expected"), [(None, (96, 128)), ("source", (48, 64))])
+def test_an_upscale_keeps_its_size(source, size, expected):
+    stylized = write(source.with_name("large.mkv"), pan().repeat(2, 1).repeat(2, 2))
+    assert run(source, stylized, size=size, duration=0.2)[0].shape[1:3] == expected
+
+
+@pytest.mark.parametrize(("frames", "gain", "level"), [([14, 15], 0, 0), ([0, 29], 0, 255), ([9], 0.2, 0)])
+def test_failed_frames_are_interpolated_with_a_note(source, frames, gain, level):
+    failing = pan() + WARM
+    failing[frames] = gain * failing[frames] + level
+    result, notes = run(source, write(source.with_name("styled.mkv"), failing))
+    assert errors(result, pan() + WARM).max() < 2
+    assert f"failed frames, such as frame {frames[0]}" in notes
+
+
+@pytest.mark.parametrize("gain", [0, 0.3])
+def test_a_frame_that_is_dark_in_the_source_too_has_not_failed(tmp_path, gain):
+    video = pan() * np.where(TIMES == 14, gain, 1)
+    result, notes = run(write(tmp_path / "in.mkv", video), write(tmp_path / "styled.mkv", 0.9 * video))
+    assert errors(result, 0.9 * video)[14] < 2 and "failed" not in notes
+
+
+def test_a_failed_frame_takes_nothing_from_another_shot(tmp_path):
+    video = np.concatenate([pan()[:15], 0.6 * pan(1)[15:]])
+    stylized = write(tmp_path / "styled.mkv", video * (TIMES != 15))
+    assert errors(run(write(tmp_path / "in.mkv", video), stylized)[0], video).max() < 2
+
+
+def test_each_side_of_a_change_of_style_keeps_its_colours(source):
+    styled = pan() + np.where(TIMES < 17, WARM, COLD)
+    result, _ = run(source, write(source.with_name("styled.mkv"), styled + 3 * NOISE))
+    assert errors(result, styled).max() < 2
+
+
+@pytest.mark.parametrize(
+    "tint", [np.where(TIMES < 15, 4, -4), 20 * (-1) ** TIMES], ids=["batches", "flicker"]
+)
+def test_small_steps_and_strong_flicker_are_still_smoothed(source, tint):
+    result, notes = run(source, write(source.with_name("styled.mkv"), pan() + tint * [1, 0, -1]))
+    steps = np.diff((result - pan())[..., 0].mean((1, 2)))
+    assert np.abs(steps[5:]).max() < np.ptp(tint) / 4 and "failed" not in notes
+
+
+def test_false_tints_are_removed_although_the_source_pumps(tmp_path):
+    grey = pan().mean(3, keepdims=True).repeat(3, 3)
+    tints = 8 * np.random.default_rng(1).normal(size=TIMES.shape) * np.cos(ROWS / 10) * [1, -0.5, 0]
+    remaining = []
+    for pumping in 0, 0.05:
+        film = grey * (1 + pumping * NOISE)
+        result, _ = run(write(tmp_path / "in.mkv", film), write(tmp_path / "styled.mkv", film + tints))
+        remaining.append(np.abs(result[..., 0] - result[..., 1]).mean())
+    assert remaining[1] < 1.3 * remaining[0]
+
+
+OWN_FLICKER = {
+    "pumping": (lambda video: video * (1 + 0.05 * NOISE), 0.2),
+    "alternating": (lambda video: video * (1 + 0.05 * (-1) ** TIMES), 0.2),
+    "offset": (lambda video: video + 6 * NOISE, 0.2),
+    "white balance": (lambda video: video * (1 + 0.04 * NOISE * [1, 0, -1]), 0.2),
+    "bands": (lambda video: video * (1 + 0.1 * np.sin(ROWS / 3 + TIMES)), 0.5),
+}
+LIGHTS = {
+    "steady": np.ones(TIMES.shape),
+    "lamp": np.where(TIMES < 14, 0.6, 1),
+    "fade": np.clip(2 - TIMES / 14, 0, 1),
+}
+
+
+@pytest.mark.parametrize("kind", OWN_FLICKER)
+def test_a_single_video_loses_its_own_flicker(tmp_path, kind):
+    disturb, remaining = OWN_FLICKER[kind]
+    video = write(tmp_path / "in.mkv", disturb(pan()))
+    before, after = (np.diff((one - pan()).mean(2), axis=0) for one in (disturb(pan()), run(video, video)[0]))
+    assert np.abs(after).mean() < remaining * np.abs(before).mean()
+
+
+@pytest.mark.parametrize("light", LIGHTS)
+def test_lasting_changes_of_a_single_video_pass(tmp_path, light):
+    video = write(tmp_path / "in.mkv", pan() * LIGHTS[light])
+    assert errors(run(video, video)[0], pan() * LIGHTS[light]).max() < 1
+
+
+def test_a_lamp_passes_at_once_amid_pumping(tmp_path):
+    video = write(tmp_path / "in.mkv", pan() * LIGHTS["lamp"] * (1 + 0.03 * NOISE))
+    assert errors(run(video, video)[0], pan() * LIGHTS["lamp"]).max() < 4
+
+
+def test_clipped_highlights_stay_white(tmp_path):
+    video = write(tmp_path / "in.mkv", np.where(ROWS < 20, 255, pan() * (1 + 0.05 * NOISE)))
+    assert run(video, video)[0][:, :20].min() == 255
+
+
+def stop(done, total):
+    if done > 15:
+        raise Stop
+
+
+@pytest.mark.parametrize("is_single", [True, False])
+def test_resuming_is_exact_beside_failed_frames_and_for_a_single_video(source, monkeypatch, is_single):
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(7))
+    styled = (pan() + np.where(TIMES < 21, WARM, COLD) + 3 * NOISE) * ~np.isin(TIMES, (13, 14))
+    stylized = write(source.with_name("styled.mkv"), styled)
+    videos = stylized if is_single else source, stylized
+    whole, _ = run(*videos, resume=True)
+    source.with_name("out.mkv").unlink()
+    with pytest.raises(Stop):
+        run(*videos, stop, resume=True)
+    counts = []
+    assert np.array_equal(run(*videos, lambda done, _: counts.append(done), resume=True)[0], whole)
+    assert counts[0] == 15
+
+
+@pytest.mark.parametrize("is_single", [True, False])
+def test_a_stopped_run_of_an_earlier_release_continues_as_it_began(source, monkeypatch, is_single):
+    monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(7))
+    stylized = source if is_single else write(source.with_name("large.mkv"), pan().repeat(2, 1).repeat(2, 2))
+    with monkeypatch.context() as earlier, pytest.raises(Stop):
+        earlier.setattr(session, "has_own_flicker", lambda *_: False)
+        earlier.setattr(PrestylizedReader, "keep_size", lambda self, settings: settings)
+        run(source, stylized, stop, resume=True)
+    assert run(source, stylized, resume=True)[0].shape == pan().shape
+
+
+def test_the_command_takes_one_video_and_never_guesses_the_output(source, capsys):
+    output = source.with_name("out.mp4")
+    for wrong in [output], [], [source, output, "-o", output]:
+        with pytest.raises(SystemExit, match="2"):
+            main(["deflicker", str(source), *map(str, wrong)])
+        assert "-o" in capsys.readouterr().err and not output.exists()
+    with pytest.raises(SystemExit, match="0"):
+        main(["deflicker", str(source), "-o", str(output), "--device=cpu"])
+    with pytest.raises(scenivid.OutputError, match="input itself"):
+        scenivid.deflicker_video(output, output, output, overwrite=True)
+
+
+def test_a_video_against_itself_is_not_simply_called_stable(source):
+    report = scenivid.evaluate_flicker(source, source, quick=True, device="cpu", max_frames=4)
+    assert "only added flicker can be judged" in report.verdict
