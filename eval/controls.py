@@ -24,6 +24,8 @@ Image = NDArray[Any]
 """float32 RGB from 0 to 255, [H, W, 3]."""
 Video = Sequence[Bitmap]
 _NOMINAL_SIDE = 360
+_UNCLIPPED_PERCENT = 65
+_BLANK_SHARE = 0.45
 _RED_CHROMA = np.array([1, -0.509, 0], np.float32)
 """A change of colour that keeps the luma."""
 
@@ -57,10 +59,40 @@ def make_controls(frames: Video, rate_hz: float, seed: int = 0) -> Iterator[Cont
         yield Control(f"{name} in the source too", "stable", source, partial(_apply, _grade, source))
     pumping = _add_fault(frames, rate_hz, seed, _FAULTS["pumping"], 0.05, is_dim=False)
     yield Control("pumping only in the source", "stable", pumping, lambda: frames)
+    gain = np.float32(255 / np.percentile(frames[0], _UNCLIPPED_PERCENT))
+    gains = gain * np.random.default_rng(seed).uniform(0.9, 1.1, len(frames)).astype(np.float32)
+    clipped = _quantize(map(np.multiply, frames, gains))
+    steady = partial(_apply, lambda image: gain * image, frames)
+    yield Control("pumping only in a clipped source", "stable", clipped, steady)
+    yield Control("bands only in the source", "stable", _quantize(_roll_bands(frames)), lambda: frames)
     still = frames[0].astype(np.float32)
     yield Control(
         "moved drawing", "stable", _move(still, len(frames)), lambda: _move(_draw(still), len(frames))
     )
+    yield from _blank_controls(still, len(frames), rate_hz, seed)
+
+
+def _blank_controls(still: Image, count: int, rate_hz: float, seed: int) -> Iterator[Control]:
+    """In a pan, the upper part of the source has nothing but grain, so its flow is noise."""
+    shot = _Shot([still], rate_hz, np.random.default_rng(seed))
+    is_blank = np.indices(still.shape)[0] < _BLANK_SHARE * len(still)
+    blank = np.where(is_blank, np.float32(190), still)
+    clouds = 45 * np.tanh(4 * shot.draw_noise(30))[..., None]
+    source = _quantize(frame + shot.draw_noise(3)[..., None] for frame in _move(blank, count))
+    yield Control("painted sky", "stable", source, lambda: _move(blank + is_blank * clouds, count))
+    area = np.array(_move(255 * is_blank.astype(np.float32), count), np.float32) / 255
+    times = np.arange(count, dtype=np.float32)[:, None, None, None]
+    flickering = source + area * 8 * (-1) ** times
+    yield Control("flicker on a blank wall", "flickers", source, lambda: _quantize(flickering))
+    drifting = source + area * np.float32([1, -0.3, -1]) * (40 * times / rate_hz)
+    yield Control("drift on a blank wall", "drifts", source, lambda: _quantize(drifting))
+
+
+def _roll_bands(frames: Video) -> Iterator[Image]:
+    """The bands of a rolling shutter, which lie along the longer side."""
+    height, width = frames[0].shape[:2]
+    across = np.indices((height, width, 1), np.float32)[int(height > width)] / min(height, width)
+    return (one * (1 + 0.1 * np.sin(20 * across + index)) for index, one in enumerate(frames))
 
 
 def _quantize(images: Iterable[Image]) -> Video:

@@ -9,16 +9,20 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import reduce
+from typing import Any
 
 import cv2
 import numpy as np
+from numpy.typing import NDArray
 
+from scenivid.evaluation.blank_areas import backdrop_flow, camera_flow
 from scenivid.evaluation.hotspots import Mask, local_share, update_hotspot
 from scenivid.evaluation.lockstep import FlowFunction, FrameSet
 from scenivid.evaluation.popping import LocalRange, Tally
-from scenivid.evaluation.stability import contrast_gains
+from scenivid.evaluation.stability import change_without_exposure, contrast_gains
 from scenivid.evaluation.warping import Flow, resize_flow
 from scenivid.imaging.planes import Grey, cv
+from scenivid.motion.planes import ends_inside
 from scenivid.motion.sampler import displace
 from scenivid.pixels import Bitmap
 from scenivid.stages.analyse.cuts import CutDetector, thumbnail
@@ -130,17 +134,23 @@ class DriftMeter:
     def _compare(self, chain: _Chain, end: _Sample) -> None:
         start = chain.start
         warped = [displace(image, chain.flow) for image in end.images]
-        inside = displace(np.ones(end.size, np.uint8), chain.flow, cv2.INTER_NEAREST, cv2.BORDER_CONSTANT)
-        tested = _is_same(start.images[0], warped[0]) & (inside > 0)
+        tested = _is_same(start.images[0], warped[0]) & _stays_inside(chain.flow)
         if tested.mean() < _MIN_TESTED_SHARE:
             return
-        # The chain wanders on a flat wall, and is dragged along by what passes it.
-        may_be_still = _is_same(start.images[0], end.images[0])
+        # The chain wanders on a flat wall, and is dragged along by what passes it, or by rolling bands.
+        change = change_without_exposure(start.images[0].astype(np.float32), end.images[0].astype(np.float32))
+        may_be_still = _is_small(np.abs(change))
+        camera = camera_flow(chain.flow, start.images[0])
         for video, tally in enumerate(self.tallies):
             first, last = start.images[video], end.images[video]
             limit = _CHANGED_LEVELS * max(_MIN_GAIN, min(start.gains[video], end.gains[video]))
             is_still = may_be_still & (_distance(first, last) <= limit)
             found = tested & ~is_still & (_distance(first, warped[video]) > limit)
+            if found.any():
+                backdrop = backdrop_flow(camera, start.images[0], first, last)
+                may_follow = _is_same(start.images[0], displace(end.images[0], backdrop))
+                follows = (_distance(first, displace(last, backdrop)) <= limit) | ~_stays_inside(backdrop)
+                found &= ~(may_follow & follows)
             tally.add(found, tested)
             shown = (start.images[0], warped[0]), (first, warped[video])
             worst = update_hotspot(tally.worst, end.source.index, local_share(found), found, shown)
@@ -152,8 +162,16 @@ class DriftMeter:
                     self.worst_time_s = end.source.time_s
 
 
+def _stays_inside(flow: Flow) -> Mask:
+    return ends_inside(np.moveaxis(flow, 2, 0))
+
+
 def _is_same(first: Bitmap, second: Bitmap) -> Mask:
-    difference = reduce(np.maximum, cv2.split(cv2.absdiff(first, second)))
+    return _is_small(cv2.absdiff(first, second))
+
+
+def _is_small(differences: NDArray[Any]) -> Mask:
+    difference = reduce(np.maximum, cv2.split(differences))
     return np.asarray(cv2.boxFilter(difference, cv2.CV_32F, _SOURCE_WINDOW) < _SAME_LEVELS)
 
 

@@ -14,6 +14,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.evaluation.blank_areas import camera_flow
 from scenivid.evaluation.hotspots import FramePair, Hotspot, Mask, update_hotspot, window_side
 from scenivid.evaluation.lockstep import CELL, FrameSet
 from scenivid.evaluation.popping import Tally
@@ -33,6 +34,10 @@ FLICKER_LIMIT = 2.0
 """Flicker ratio above which a cell, or on average a video, flickers; see `verdict`."""
 _SOURCE_CHANGE = 6.0**2
 """Coarse change of a cell of the source that a result must follow."""
+_WHITE = 235
+"""Level from which a cell may contain clipped pixels."""
+_EXPOSURE_SLACK = 2
+"""Factor by which a cell may exceed the change of the exposure, which darker clipped cells understate."""
 _MIN_RESPONSE = 0.5**2
 """Fraction of that change below which the result trails."""
 _MIN_CHANGED_CELLS = 100
@@ -66,7 +71,7 @@ class _Energies:
     """One video at one scale. Each plane has a value for each cell."""
 
     compensated: Plane
-    """The change to the next frame along the flow, or in place if that is less."""
+    """The change to the next frame along the flow, in place or with the camera, whichever is least."""
     unsteady: Plane
     """The same, or its difference from the previous change if that is less: a steady change is drift."""
     gradient: Plane
@@ -125,10 +130,9 @@ class StabilityMeter:
 def compare_cells(earlier: FrameSet, previous: FrameSet, current: FrameSet, flow: Flow) -> CellChanges:
     """Measure three consecutive frames. `flow` is the source's from `previous` to `current`, at any size."""
     flow = resize_flow(flow, previous.reduced[0].shape[:2])
-    videos = [
-        _measure_scales(first.astype(np.float32), second.astype(np.float32), third.astype(np.float32), flow)
-        for first, second, third in zip(earlier.reduced, previous.reduced, current.reduced, strict=True)
-    ]
+    camera = camera_flow(flow, previous.reduced[0])
+    triples = zip(earlier.reduced, previous.reduced, current.reduced, strict=True)
+    videos = [_measure_scales(triple, flow, camera) for triple in triples]
     source_fine, source_coarse = videos[0]
     responses = list(map(_measure_response, previous.reduced, current.reduced))
     changed = responses[0] > _SOURCE_CHANGE
@@ -152,6 +156,23 @@ def contrast_gains(frames: FrameSet) -> list[float]:
     return [float(np.sqrt(variance / variances[0])) for variance in variances]
 
 
+def change_without_exposure(before: Plane, after: Plane) -> Plane:
+    """The part of the change between two images, [h, w, 3] in levels, that their exposure can't explain.
+
+    The exposure may change for the whole frame, or in bands along its longer side. A cell with clipped
+    highlights shows only a part of that change, so any part of it is accepted.
+    """
+    change = after - before
+    is_unclipped = np.maximum(before, after) < _WHITE
+    lowest = highest = np.zeros_like(change)
+    long_axis = int(before.shape[1] >= before.shape[0])
+    for axes, slack in ((0, 1), _EXPOSURE_SLACK), (long_axis, 1):
+        moved, light = (np.sum(one, axes, keepdims=True, where=is_unclipped) for one in (change, before))
+        explained = before * (slack * moved / (light + 1))
+        lowest, highest = np.minimum(lowest, explained), np.maximum(highest, explained)
+    return np.asarray(change - np.clip(change, lowest, highest))
+
+
 def _update(worst: Hotspot | None, values: Plane, found: Mask, changes: CellChanges) -> Hotspot | None:
     """Like `update_hotspot`, for the values of cells."""
     side = window_side(found) | 1
@@ -164,17 +185,18 @@ def _update(worst: Hotspot | None, values: Plane, found: Mask, changes: CellChan
     return spot and spot.rescale(found.shape, changes.size)
 
 
-def _measure_scales(first: Plane, second: Plane, third: Plane, flow: Flow) -> tuple[_Energies, _Energies]:
-    images = displace(first, -flow), second, displace(third, flow), third
+def _measure_scales(frames: Sequence[Bitmap], flow: Flow, camera: Flow) -> tuple[_Energies, _Energies]:
+    first, second, third = (frame.astype(np.float32) for frame in frames)
+    images = displace(first, -flow), second, displace(third, flow), third, displace(third, camera)
     coarse = [_coarsen(image) for image in images]
     return _measure_energies(images, CELL), _measure_energies(coarse, 1)
 
 
 def _measure_energies(images: Sequence[Plane], cell: int) -> _Energies:
-    before, image, after, after_in_place = images
+    before, image, after, *alternatives = images
     pool = partial(_pool, cell=cell)
     step = after - image
-    compensated = np.minimum(pool(np.square(after_in_place - image)), pool(np.square(step)))
+    compensated = np.minimum.reduce([pool(np.square(one - image)) for one in (after, *alternatives)])
     unsteady = np.minimum(compensated, pool(np.square(step - image + before)))
     across, down = (
         cv.Sobel(image, -1, *axis, ksize=1) * cv.Sobel(after, -1, *axis, ksize=1) for axis in ((1, 0), (0, 1))
@@ -185,9 +207,7 @@ def _measure_energies(images: Sequence[Plane], cell: int) -> _Energies:
 
 def _measure_response(first: Bitmap, second: Bitmap) -> Plane:
     """The coarse change in place, without that of the exposure: removing a source's pumping isn't lag."""
-    before, after = _coarsen(first), _coarsen(second)
-    exposed = before * ((after.mean() + 1) / (before.mean() + 1))
-    return np.minimum(_pool(np.square(after - before)), _pool(np.square(after - exposed)))
+    return _pool(np.square(change_without_exposure(_coarsen(first), _coarsen(second))))
 
 
 def _pool(products: Plane, cell: int = 1) -> Plane:

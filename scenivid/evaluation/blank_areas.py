@@ -1,0 +1,76 @@
+"""The motion of areas where the source is blank, such as a sky. Their optical flow is noise."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import cv2
+import numpy as np
+
+from scenivid.evaluation.warping import Flow, resize_flow
+from scenivid.imaging.filters import box_blur, gaussian_blur, ramps
+from scenivid.imaging.planes import Grey, Plane
+from scenivid.imaging.resampling import resize
+from scenivid.motion.camera import fit_camera, in_pixels
+from scenivid.motion.dis import Dis, Effort
+from scenivid.pixels import Bitmap
+
+_CELL = 2
+"""Side of the cells to which a camera is fitted, in pixels."""
+_DETAIL_WINDOW = (7, 7)
+_BLANK_LEVELS = (1.5, 4.0)
+"""Deviation of a cell from that window's mean, over which the cell ceases to be blank."""
+_SKYLINE_CELLS = 8.0
+"""Sigma of the distance from a blank area within which detail counts most."""
+_LEAST_WEIGHT = 0.01
+_SAMPLE_STEP = 3
+_MIN_SAMPLES = 12
+"""One in so many cells of a painted backdrop is a sample of its motion, and a fit needs this many."""
+_INLIER_PX = 1.5
+
+
+def camera_flow(flow: Flow, source: Bitmap) -> Flow:
+    """Return the camera's share of the flow from an image. The skyline, which is far away, counts most."""
+    detail = _find_detail(source)
+    weight = detail * (np.square(gaussian_blur(1 - detail, _SKYLINE_CELLS)) + _LEAST_WEIGHT)
+    view = fit_camera(np.moveaxis(resize_flow(flow, weight.shape), 2, 0), weight).view
+    return _to_flow(in_pixels(view, *flow.shape[:2]), flow.shape)
+
+
+def backdrop_flow(camera: Flow, source: Bitmap, first: Bitmap, last: Bitmap) -> Flow:
+    """Refine the camera's flow for what a result shows in the blank areas of its source.
+
+    Their depth is unknown, so they may move differently: as one plane, and by no more than the camera does.
+
+    Args:
+        first, last: the result at both ends of the flow. `source` belongs to the first.
+    """
+    is_painted = _find_detail(first) * (1 - _find_detail(source)) > 0.5
+    cells = np.argwhere(is_painted)[::_SAMPLE_STEP]
+    if len(cells) < _MIN_SAMPLES:
+        return camera
+    rows, columns = _CELL * cells.T
+    points = np.stack([columns, rows], 1).astype(np.float32)
+    flow = Dis(Effort.SPARSE).between(_grey(first), _grey(last))
+    view, _ = cv2.findHomography(points, points + flow[rows, columns], cv2.RANSAC, _INLIER_PX)
+    if view is None:
+        return camera
+    limit = np.abs(camera).max()
+    return np.asarray(camera + (_to_flow(view, camera.shape) - camera).clip(-limit, limit))
+
+
+def _grey(image: Bitmap) -> Grey:
+    return np.asarray(cv2.cvtColor(image, cv2.COLOR_RGB2GRAY), np.uint8)
+
+
+def _find_detail(image: Bitmap) -> Plane:
+    """1 for the cells that have detail, and 0 for the blank ones."""
+    grey = _grey(image).astype(np.float32)
+    cells = grey.shape[0] // _CELL, grey.shape[1] // _CELL
+    return ramps(resize(np.abs(grey - box_blur(grey, _DETAIL_WINDOW)), cells), *_BLANK_LEVELS)
+
+
+def _to_flow(view: Any, shape: tuple[int, ...]) -> Flow:
+    """The flow of a homography in pixels."""
+    points = np.dstack(np.indices(shape[:2], np.float32)[::-1])
+    return np.asarray(cv2.perspectiveTransform(points, view) - points)
