@@ -34,6 +34,7 @@ nav:
   - Help:
       - FAQ and glossary: faq.md
       - Troubleshooting: troubleshooting.md
+      - My result still flickers: still-flickers.md
       - Changelog: repository/CHANGELOG.md    # docs/site_hooks.py adds the pages under repository/
   - Reference:
       - Command line: cli.md
