@@ -122,6 +122,7 @@ class Actor:
 class Studio:
     """Films actors, and takes the place of the models."""
 
+    has_bodies = False
     mesh_side = 256
 
     def __init__(self, monkeypatch, size=(200, 200), noise=0.0):
