@@ -8,6 +8,7 @@ import pytest
 from scenivid.anime.paints.false_skin import FalseSkin, take_vote
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.faces.colours import skin_colour
+from scenivid.perception.matte import Matte
 from scenivid.perception.person import HeadPlace
 
 SIZE = 72, 96
@@ -46,13 +47,16 @@ def film(gains, tone=3):
     return image.transpose(2, 0, 1).copy()
 
 
-def vote(finder, gains, tone=3, before=None):
+def vote(finder, gains, tone=3, before=None, has_hair=False):
     """Vote on a thing in the matte's skin whose colour is the face's times `gains`."""
     image = film(gains, tone)
     skin = mask(True) - mask(False)
     face = np.full((*SIZE, 3), skin_colour(tone), np.float32).transpose(2, 0, 1)
     state = before.carry(image, None, 1.0) if before else FalseSkin.undecided(image)
-    return state.add_vote(skin, take_vote(finder, None, [HEAD], skin, image, face)).settle(1.0)
+    hair = np.zeros_like(skin)
+    hair[16:28, 55:75] = has_hair
+    matte = Matte(skin + hair, skin + hair, skin, hair)
+    return state.add_vote(skin, take_vote(finder, None, [HEAD], matte, image, face)).settle(1.0)
 
 
 @pytest.mark.parametrize("tone", [1, 4, 6, 8])
@@ -72,6 +76,11 @@ def vote(finder, gains, tone=3, before=None):
 )
 def test_a_rejection_needs_two_reasons(tone, posed, segmented, gains, rejected):
     assert vote(Finder(posed, segmented), gains, tone).rejected[MIDDLE] == pytest.approx(rejected, abs=0.01)
+
+
+@pytest.mark.parametrize("segmented", [False, True])
+def test_a_companion_whose_face_is_not_tracked_stays_skin_in_another_light(segmented):
+    assert vote(Finder(False, segmented), WOOD, has_hair=True).rejected[MIDDLE] == 0
 
 
 def test_a_rejected_bedpost_outlasts_votes_for_it():

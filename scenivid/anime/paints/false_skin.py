@@ -22,6 +22,7 @@ from scenivid.imaging.planes import Plane
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.bodies import BodyFinder, covers_head
+from scenivid.perception.matte import Matte
 from scenivid.perception.person import HeadPlace
 
 _OPPONENTS = np.array([LUMA, [1, -1, 0], [0, 1, -1]], np.float32)
@@ -39,6 +40,8 @@ _OTHER_COLOUR = (0.5, 0.9)
 
 _PRESENT = (0.3, 0.7)
 """A ramp of a model's mask."""
+_ANOTHER_HEAD = 1.5
+"""The area of hair outside a mask, in square head units, that is more than loose strands."""
 _SOME_SKIN = (0.05, 0.3)
 """A ramp of the matte's skin, over which a pixel is judged."""
 _SURFACE_SIGMA = 0.6
@@ -119,25 +122,30 @@ class FalseSkin:
 
 
 def take_vote(
-    finder: BodyFinder, source: Canvas, heads: Sequence[HeadPlace], skin: Plane, image: Plane, face: Plane
+    finder: BodyFinder, source: Canvas, heads: Sequence[HeadPlace], matte: Matte, image: Plane, face: Plane
 ) -> Vote:
-    """Ask both models about a frame. One that misses any of the heads has no say.
+    """Ask both models about a frame. One that misses a head, tracked or not, has no say.
 
     Args:
-        image: the source as RGB at the size of `skin`, [3, h, w].
+        image: the source as RGB at the size of the matte, [3, h, w].
         face: the filmed RGB of each pixel's owner, [3, h, w].
     """
-    size = skin.shape[0], skin.shape[1]
+    skin, size = matte.skin, matte.size
     unit_px = size[0] * max(float(head.unit[1]) for head in heads)
     bodies = [body for head in heads if (body := finder.outline(source, head, size)) is not None]
     posed = ramps(np.max([np.zeros_like(skin), *bodies], 0), *_PRESENT)
     anybody = finder.segment(source, size)
-    unsegmented = all(covers_head(anybody, head) for head in heads) * (1 - ramps(anybody, *_PRESENT))
+    segmented = ramps(anybody, *_PRESENT)
+    poses_all = len(bodies) == len(heads) and _covers_hair(posed, matte, unit_px)
+    segments_all = all(covers_head(anybody, head) for head in heads) and _covers_hair(
+        segmented, matte, unit_px
+    )
+    unsegmented = segments_all * (1 - segmented)
     weights = skin + _LEAST_WEIGHT
     differences = _to_opponents(image) - _to_opponents(face)
     means = (blur_within(one, weights, _SURFACE_SIGMA * unit_px) for one in differences)
     unlike = ramps(_rate_difference(*means), *_OTHER_COLOUR)
-    seconded = np.maximum(unsegmented, unlike) if len(bodies) == len(heads) else unsegmented * unlike
+    seconded = np.maximum(unsegmented, unlike) if poses_all else unsegmented * unlike
     against = (1 - posed) * seconded
     favour = posed * lerp(1, _UNLIKE_FAVOUR, unlike)
     step = max(round(_SPREAD * unit_px), 1)
@@ -145,6 +153,11 @@ def take_vote(
         np.array([weights * favour, weights * against, weights]), image, image, step
     )
     return Vote(*(one / total for one in sums))
+
+
+def _covers_hair(mask: Plane, matte: Matte, unit_px: float) -> bool:
+    """Whether a mask includes the companions whose faces aren't tracked."""
+    return bool((matte.hair * (1 - mask)).sum() < _ANOTHER_HEAD * unit_px**2)
 
 
 def _match_content(image: Plane, expected: Plane) -> Plane:

@@ -206,7 +206,7 @@ class PaintMixer:
             skin = frame.matte.skin
             heads = [one.place for one in state.persons.values()]
             face = np.array([resize_linear(plane, skin.shape) for plane in state.map.filmed_skin])
-            vote = take_vote(self.bodies, frame.canvas, heads, skin, frame.image, face)
+            vote = take_vote(self.bodies, frame.canvas, heads, frame.matte, frame.image, face)
             false_skin = false_skin.add_vote(skin, vote)
             state = replace(state, unvoted_s=0.0)
         return replace(state, false_skin=false_skin.settle(share))
