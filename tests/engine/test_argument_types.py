@@ -14,8 +14,6 @@ from scenivid import FlickerSettings, OnnxOptions, ReadSettings, StylizeSettings
 
 _PARSED_FROM_TEXT = ("size", "keep_face", "character")
 """Their errors describe the form of the text."""
-_WITHOUT_CHECK = ("deflicker_video", "steady_film")
-"""Only its settings and their keywords are checked."""
 
 
 class Unrelated:
@@ -45,7 +43,7 @@ def test_every_field_is_checked(settings):
 
 @pytest.mark.torch
 def test_every_flag_and_number_of_every_function_is_checked():
-    public = {name: getattr(scenivid, name) for name in scenivid.__all__ if name not in _WITHOUT_CHECK}
+    public = {name: getattr(scenivid, name) for name in scenivid.__all__}
     for function in (*filter(isfunction, public.values()), scenivid.FrameStylizer):
         for name, parameter in signature(function).parameters.items():
             if str(parameter.annotation).partition(" | ")[0] in (

@@ -22,6 +22,7 @@ from scenivid.engine.run_settings import PrestylizedSource, RunSettings
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings, merge_settings
 from scenivid.errors import ConfigError, InputError
+from scenivid.machine.arguments import check_arguments
 from scenivid.pixels import PlanarImage
 from scenivid.video.container import is_pipe
 from scenivid.video.random_access import IndexedReader
@@ -37,6 +38,7 @@ _MIN_CONTRAST = 0.004
 """Standard deviation of band-passed luma below which a frame counts as blank and isn't compared."""
 
 
+@check_arguments
 def deflicker_video(
     source: Path | str,
     painted: Path | str,
