@@ -57,9 +57,10 @@ def count_pixels(folder: Path, results: Sequence[Path]) -> Iterator[tuple[str, l
         images = [read_frame(one, path) for one in results]
         size = images[0].shape[1::-1]
         source = cv2.resize(read_frame(folder / "source", path), size, interpolation=cv2.INTER_AREA)
-        people = np.uint8(cv2.resize(np.float32(np.asarray(cv2.imread(str(path))).any(2)), size) > 0.5)
+        mask = np.asarray(np.asarray(cv2.imread(str(path))).any(2), np.float32)
+        people = (cv2.resize(mask, size) > 0.5).astype(np.uint8)
         outside = cv2.dilate(people, square(_BORDER * min(size))) == 0
-        small = cv2.resize(source / np.float32(255), parser_input_size(*size[::-1])[::-1])
+        small = cv2.resize(source, parser_input_size(*size[::-1])[::-1]).astype(np.float32) / np.float32(255)
         limbs = (cv2.resize(people_parser()(small)[SKIN], size) > 0.5) & (people > 0)
         before, now = (find_paint(one, source) for one in images)
         parts = outside, outside & before, outside & now, limbs & before, limbs & now, limbs & before & now
