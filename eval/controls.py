@@ -26,6 +26,7 @@ Video = Sequence[Bitmap]
 _NOMINAL_SIDE = 360
 _UNCLIPPED_PERCENT = 65
 _BLANK_SHARE = 0.45
+_DRIFT_COLOUR = np.array([1, -0.3, -1], np.float32)
 _RED_CHROMA = np.array([1, -0.509, 0], np.float32)
 """A change of colour that keeps the luma."""
 
@@ -84,7 +85,7 @@ def _blank_controls(still: Image, count: int, rate_hz: float, seed: int) -> Iter
     times = np.arange(count, dtype=np.float32)[:, None, None, None]
     flickering = source + area * 8 * (-1) ** times
     yield Control("flicker on a blank wall", "flickers", source, lambda: _quantize(flickering))
-    drifting = source + area * np.float32([1, -0.3, -1]) * (40 * times / rate_hz)
+    drifting = source + area * _DRIFT_COLOUR * (40 * times / rate_hz)
     yield Control("drift on a blank wall", "drifts", source, lambda: _quantize(drifting))
 
 
@@ -231,7 +232,7 @@ def _flicker_chroma(shot: _Shot, levels: float) -> Iterator[Image]:
 
 
 def _drift(shot: _Shot, levels_per_s: float) -> Iterator[Image]:
-    step = shot.choose_area(2 / 5) * np.array([1, -0.3, -1], np.float32) * (levels_per_s / shot.rate_hz)
+    step = shot.choose_area(2 / 5) * _DRIFT_COLOUR * (levels_per_s / shot.rate_hz)
     return (image + index * step for index, image in enumerate(shot.images))
 
 

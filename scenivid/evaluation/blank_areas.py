@@ -32,7 +32,8 @@ _INLIER_PX = 1.5
 def camera_flow(flow: Flow, source: Bitmap) -> Flow:
     """Return the camera's share of the flow from an image. The skyline, which is far away, counts most."""
     detail = _find_detail(source)
-    weight = detail * (np.square(gaussian_blur(1 - detail, _SKYLINE_CELLS)) + _LEAST_WEIGHT)
+    near_blank = np.square(gaussian_blur(1 - detail, _SKYLINE_CELLS))
+    weight = np.asarray(detail * (near_blank + _LEAST_WEIGHT), np.float32)
     view = fit_camera(np.moveaxis(resize_flow(flow, weight.shape), 2, 0), weight).view
     return _to_flow(in_pixels(view, *flow.shape[:2]), flow.shape)
 
@@ -52,7 +53,7 @@ def backdrop_flow(camera: Flow, source: Bitmap, first: Bitmap, last: Bitmap) -> 
     rows, columns = _CELL * cells.T
     points = np.stack([columns, rows], 1).astype(np.float32)
     flow = Dis(Effort.SPARSE).between(_grey(first), _grey(last))
-    view, _ = cv2.findHomography(points, points + flow[rows, columns], cv2.RANSAC, _INLIER_PX)
+    view: Any = cv2.findHomography(points, points + flow[rows, columns], cv2.RANSAC, _INLIER_PX)[0]
     if view is None:
         return camera
     limit = np.abs(camera).max()
@@ -72,5 +73,5 @@ def _find_detail(image: Bitmap) -> Plane:
 
 def _to_flow(view: Any, shape: tuple[int, ...]) -> Flow:
     """The flow of a homography in pixels."""
-    points = np.dstack(np.indices(shape[:2], np.float32)[::-1])
+    points = np.dstack(list(np.indices(shape[:2], np.float32)[::-1]))
     return np.asarray(cv2.perspectiveTransform(points, view) - points)

@@ -9,6 +9,7 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import reduce
+from itertools import product
 from typing import Any
 
 import cv2
@@ -19,7 +20,7 @@ from scenivid.evaluation.blank_areas import backdrop_flow, camera_flow
 from scenivid.evaluation.hotspots import Mask, local_share, update_hotspot
 from scenivid.evaluation.lockstep import FlowFunction, FrameSet
 from scenivid.evaluation.popping import LocalRange, Tally
-from scenivid.evaluation.stability import change_without_exposure, contrast_gains
+from scenivid.evaluation.stability import WHITE_LEVEL, change_without_exposure, contrast_gains
 from scenivid.evaluation.warping import Flow, resize_flow
 from scenivid.imaging.planes import Grey, cv
 from scenivid.motion.planes import ends_inside
@@ -135,6 +136,7 @@ class DriftMeter:
         start = chain.start
         warped = [displace(image, chain.flow) for image in end.images]
         tested = _is_same(start.images[0], warped[0]) & _stays_inside(chain.flow)
+        tested &= _has_same_exposure(start.images[0], warped[0])
         if tested.mean() < _MIN_TESTED_SHARE:
             return
         # The chain wanders on a flat wall, and is dragged along by what passes it, or by rolling bands.
@@ -164,6 +166,18 @@ class DriftMeter:
 
 def _stays_inside(flow: Flow) -> Mask:
     return ends_inside(np.moveaxis(flow, 2, 0))
+
+
+def _has_same_exposure(first: Bitmap, second: Bitmap) -> Mask:
+    """Of the frame, and of each line along its longer side. Otherwise, a pixel is the same only by chance."""
+    before, after = (image.max(2).astype(np.float32) for image in (first, second))
+    is_unclipped = np.maximum(before, after) < WHITE_LEVEL
+    # The median change is too large if most pixels exceed the limit in one direction.
+    signs = [is_unclipped & (sign * (after - before) > _SAME_LEVELS) for sign in (1, -1)]
+    is_same = np.ones(before.shape, bool)
+    for axes, exceeds in product([(0, 1), int(before.shape[1] >= before.shape[0])], signs):
+        is_same &= 2 * exceeds.sum(axes, keepdims=True) <= is_unclipped.sum(axes, keepdims=True)
+    return is_same
 
 
 def _is_same(first: Bitmap, second: Bitmap) -> Mask:

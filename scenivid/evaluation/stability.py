@@ -34,7 +34,7 @@ FLICKER_LIMIT = 2.0
 """Flicker ratio above which a cell, or on average a video, flickers; see `verdict`."""
 _SOURCE_CHANGE = 6.0**2
 """Coarse change of a cell of the source that a result must follow."""
-_WHITE = 235
+WHITE_LEVEL = 235
 """Level from which a cell may contain clipped pixels."""
 _EXPOSURE_SLACK = 2
 """Factor by which a cell may exceed the change of the exposure, which darker clipped cells understate."""
@@ -163,7 +163,7 @@ def change_without_exposure(before: Plane, after: Plane) -> Plane:
     highlights shows only a part of that change, so any part of it is accepted.
     """
     change = after - before
-    is_unclipped = np.maximum(before, after) < _WHITE
+    is_unclipped = np.maximum(before, after) < WHITE_LEVEL
     lowest = highest = np.zeros_like(change)
     long_axis = int(before.shape[1] >= before.shape[0])
     for axes, slack in ((0, 1), _EXPOSURE_SLACK), (long_axis, 1):
