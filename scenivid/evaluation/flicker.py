@@ -49,13 +49,13 @@ _MIN_SIDE = 32
 """The smallest side, in pixels, that DIS and SSIM accept."""
 _PIXELS_AT_ONCE = 16 * 1920 * 1080
 """Limits the frames that are measured at the same time, and so the memory, on a machine with many cores."""
-_QUICK_PIXELS = 8 * 1920 * 1080
-"""A quick run measures as many pairs as have this many pixels: 32 at 540p."""
+_QUICK_PIXELS = 6 * 1920 * 1080
+"""A quick run measures as many pairs as have this many pixels: 24 at 540p."""
 _QUICK_PAIRS = 16, 96
 """The fewest and the most pairs that it measures."""
 _SYNC_FRAMES = 32
 """Consecutive frames that it also reads at one and at two thirds of the video, to find an offset in time."""
-_LONG_RUN_PIXELS = 16 * _QUICK_PIXELS
+_LONG_RUN_PIXELS = 20 * _QUICK_PIXELS
 """From this many pixels in all frames, a full run takes minutes."""
 _GOLDEN_RATIO = (1 + 5**0.5) / 2
 
