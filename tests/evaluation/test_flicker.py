@@ -218,7 +218,7 @@ def test_the_summary_says_whether_the_result_is_stable_and_sharp(tmp_path: Path)
     source = panning(6)
     a, flickering = save(tmp_path / "a", source), save(tmp_path / "b", _flickering(source))
     blurred = save(tmp_path / "c", torch.nn.functional.avg_pool2d(source, 7, 1, 3))
-    verdict, sharpness = list_findings(evaluate_flicker(a, a, a, QUICK))
+    verdict, sharpness = list_findings(evaluate_flicker(a, save(tmp_path / "copy", source), a, QUICK))
     assert verdict.startswith("The result is stable from frame to frame; its shots are too short")
     assert sharpness == "It is as sharp as the same style frame by frame."
     assert "The result flickers" in evaluate_flicker(a, flickering, None, QUICK).verdict

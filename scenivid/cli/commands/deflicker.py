@@ -18,7 +18,7 @@ from scenivid.cli.workers import worker_options
 
 EXAMPLES = ("scenivid deflicker examples/clip.mp4 -o out.mp4",)
 _COMMON = "output consistency painted-fps finish unchecked start duration codec crf resume overwrite"
-_HEADINGS = {"Stylized input": "finish painted-fps unchecked", **VIDEO_HEADINGS}
+_HEADINGS = {"Result": "output", "Stylized input": "finish painted-fps unchecked", **VIDEO_HEADINGS}
 
 
 @click.command(
@@ -73,6 +73,7 @@ def command(
 
     With STYLIZED, it removes the flicker that was added to SOURCE frame by frame. STYLIZED is a video or an
     image sequence of any size and frame rate. SOURCE provides the optical flow, the audio and the timestamps.
+    If STYLIZED is the larger one, the result keeps its size.
     """
     stylized, output = stylized or source, _choose_output(stylized, output, named_output)
     from scenivid.engine import StylizeSettings
