@@ -16,6 +16,7 @@ OUTSIDE = {
     *keyword.kwlist,
     *("nohup", "pythonw", "Origin"),  # programs, and a header of HTTP
     *("get_timesteps", "is_bf16_supported", "download_url_to_file"),  # of diffusers and torch
+    "--force-reinstall",  # of pip
     *("get_batch", "asnumpy"),  # of decord
     *("evaluate_WarpError.py", "utils.py"),  # of Lai et al. 2018
 }
