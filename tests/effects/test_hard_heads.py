@@ -221,6 +221,15 @@ def test_eyes_that_the_parser_sees_half_shut_are_lowered_in_the_first_frame(stud
     assert rig.characters[0].expression.gaze[1] == pytest.approx(LOWERED_GAZE)
 
 
+@pytest.mark.parametrize(("shut", "winks"), [(0.0, True), (0.9, False)])
+def test_there_is_no_wink_if_the_parser_sees_the_wider_eye_shut_too(studio, shut, winks):
+    (rig := FaceRig(studio.parser, studio))(studio.scene(LARGE))
+    parts = rig.people.faces[0].parts.copy()
+    parts[SHUT_EYE] = shut * parts[EYE]
+    (rig := FaceRig(lambda _: parts, studio))(studio.scene(replace(LARGE, opened=(1, 0.1))))
+    assert (np.ptp(rig.characters[0].expression.eyes) > 0.5) == winks
+
+
 def test_the_drawing_reuses_the_head_that_the_tracker_sampled(rig, studio):
     rig(scene := studio.scene(LARGE))
     assert rig.people.head(0, scene.source).source is rig.people.head(0, scene.source).source

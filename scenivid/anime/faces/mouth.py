@@ -45,15 +45,10 @@ _WITH_LASHES = 0.45  # added to that if the eyes are made up too
 _BOLD_LIPSTICK = (0.5, 0.8)  # a ramp of the difference from plain lips in log RGB; it keeps any colour
 _LIP_COVER = (0.4, 0.75)  # the opacity of thin bare lips and of full ones
 _DARK_SKIN = (0.55, 0.35)  # a ramp of the skin's luma over which lips become opaque, or they wouldn't show
-_LIP_LIMITS = np.array([
-    [(0.86, 0.66, 0.69), (1.0, 0.8, 0.86)],
-    [(1.0, 0.78, 0.9), (1.3, 0.9, 1.15)],
-])  # fmt: skip
+_LIGHT_LIPS = ((0.86, 0.66, 0.69), (1.0, 0.8, 0.86))
+_DARK_LIPS = ((1.0, 0.78, 0.9), (1.3, 0.9, 1.15))
 """The darkest and the palest bare lower lip on light skin and on dark skin, as factors of its RGB."""
-_UPPER_LIP = (
-    (0.88, 0.84, 0.86),
-    (0.66, 0.68, 0.68),
-)
+_UPPER_LIP = ((0.88, 0.84, 0.86), (0.66, 0.68, 0.68))
 """Factors of that on each skin, because it faces away from the light."""
 _GLOSS = ellipse((0.06, 0), 0.06, 0.016)  # on the middle of the lower lip
 _GLOSS_OPACITY = 0.3
@@ -97,7 +92,7 @@ def _mix_lips(character: Character, palette: FacePalette, dark: float) -> tuple[
     redness = ramp(filmed[0] / filmed[1] + _WITH_LASHES * character.traits.lashes, *_LIPSTICK)
     boldness = ramp(np.ptp(np.log(filmed / PLAIN_TRAITS.lips)), *_BOLD_LIPSTICK)
     lipstick = max(redness, boldness) * (1 - character.attire.beard)
-    natural = filmed.clip(*lerp(*_LIP_LIMITS, dark))
+    natural = filmed.clip(*lerp(_LIGHT_LIPS, _DARK_LIPS, dark))
     return palette.of(lerp(natural, filmed, lipstick)), lipstick
 
 

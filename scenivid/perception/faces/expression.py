@@ -12,7 +12,7 @@ import numpy as np
 from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array, follow, follow_share, lerp
 from scenivid.perception.faces.eye_places import ParsedEyes
-from scenivid.perception.faces.face import LIP_BOTTOM, MOUTH_BOTTOM, MOUTH_TOP, Face
+from scenivid.perception.faces.face import LIP_BOTTOM, MOUTH_BOTTOM, MOUTH_TOP
 from scenivid.perception.faces.head import Head
 from scenivid.perception.faces.traits import NARROWEST_EYE, FaceTraits
 from scenivid.perception.people_parser import FACE, GLASSES
@@ -140,7 +140,7 @@ def measure_expression(
         teeth = float(lerp(before.teeth, teeth, _TEETH_RATE)) if parted else before.teeth
         last = before.smile, before.pout, before.frown, before.surprise
         amounts = follow(last, amounts, _SLACK)
-    eyes = _openness(face, traits, before)
+    eyes = _openness(head, traits, before)
     if before is not None and not has_lids:
         eyes = lerp(before.eyes, eyes, _DOUBTFUL_RATE)
     gaze = _gaze(head, eyes, before, has_lids)
@@ -159,12 +159,15 @@ def _furrow(head: Head) -> float:
     return float(depth) * ramp(bare.min(), *_BARE)
 
 
-def _openness(face: Face, traits: FaceTraits, before: Expression | None) -> Array:
+def _openness(head: Head, traits: FaceTraits, before: Expression | None) -> Array:
     """Both eyes move together unless they clearly differ. Shut and open, 0 and 1, are reached exactly."""
+    face = head.face
     ratios = face.openings / max(traits.eye_opening, NARROWEST_EYE)
     ratios = np.maximum(ratios, np.minimum(ratios / (1 - _SMILE_SQUINT * face.smile), 1))
     wink = ramp(np.ptp(ratios), *_WINK) * ramp(ratios.max(), *_WINK_OPEN)
     wink *= ramp(face.unit, *_WINK_UNIT_PX) * ramp(abs(face.yaw), *_WINK_YAW)
+    if wink:  # the landmarks also take one of two closed eyes for open
+        wink *= 1 - ramp(head.rate_shut(int(ratios.argmax())), *_PARSED_LOWERED)
     ratios = lerp(ratios.mean(), ratios, wink)
     opened = np.interp(ratios, _FILMED_OPENINGS, _DRAWN_OPENINGS)
     if before is None:

@@ -244,8 +244,12 @@ class Head:
     @cached_property
     def parsed_shut(self) -> float:
         """Its probability that those are closed."""
-        shut, eyes = (self.probability(part, self._eye_probes).sum() for part in (SHUT_EYE, EYE))
-        return float(shut / (eyes + 1e-6))
+        return self.rate_shut(slice(None))
+
+    def rate_shut(self, sides: int | slice) -> float:
+        """The same for one eye, or for both."""
+        shut, eye = (self.probability(part, self._eye_probes[sides]).sum() for part in (SHUT_EYE, EYE))
+        return float(shut / (eye + 1e-6))
 
     def depth_of_eye(self, centre: Array) -> float:
         """The deepest of `valleys` in an eye at this point."""

@@ -65,7 +65,7 @@ def measure_step(now: Plane, before: Plane, dis: Dis) -> LightStep:
     before = sample_planes(list(before), flow, now.shape[1:])
     ratio = np.log((now + _BLACK) / (before + _BLACK))
     level = (now + before) / 2 + _BLACK
-    darkness = PIVOT / level - 1
+    darkness: Plane = np.asarray(PIVOT / level - 1)
     grey_ratio, grey_level, grey_darkness = (one.mean(0, keepdims=True) for one in (ratio, level, darkness))
     precision = np.square(grey_level) * ends_inside(flow)
     is_unclipped = np.maximum(now, before) < _WHITE
@@ -87,7 +87,7 @@ def _fit(ratio: Plane, darkness: Plane, weight: Plane) -> tuple[Plane, ...]:
     """Return the gain, offset, rows and columns, each of which broadcasts to [c, h, w], and the residue."""
     centred = darkness - _mean(darkness, weight)
     offset = _mean(centred * ratio, weight) / (_mean(centred * centred, weight) + _OFFSET_RIDGE)
-    residue = ratio - offset * darkness
+    residue: Plane = np.asarray(ratio - offset * darkness)
     residue -= (gain := _mean(residue, weight))
     residue -= (rows := _profile(residue, weight, 2))
     residue -= (columns := _profile(residue, weight, 1))
