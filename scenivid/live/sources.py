@@ -9,6 +9,7 @@ import re
 import ssl
 import threading
 import time
+import warnings
 from collections.abc import Callable, Generator, Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass
@@ -211,10 +212,13 @@ def _url(url: str, reading: ReadSettings) -> Generator[LiveFrame, None, None]:
     else:
         options |= _tls_options()
     try:
-        container = av.open(
-            url, "r", options=decoder_limits(reading.max_pixels), container_options=options,
-            timeout=_TIMEOUT_S, **TEXT_ERRORS,
-        )  # fmt: skip
+        with warnings.catch_warnings():
+            # An address without TLS leaves its options unused, but may redirect to one with TLS.
+            warnings.filterwarnings("ignore", "The demuxer did not use these options")
+            container = av.open(
+                url, "r", options=decoder_limits(reading.max_pixels), container_options=options,
+                timeout=_TIMEOUT_S, **TEXT_ERRORS,
+            )  # fmt: skip
     except (av.FFmpegError, OSError, ValueError) as exc:
         reason = getattr(exc, "strerror", None) or exc
         hint = "; a self-signed certificate must be given in SSL_CERT_FILE" if scheme == "https" else ""
