@@ -3,7 +3,7 @@
     PYTHONPATH=train python eval/people_blind.py DATA --before CHECKOUT --out DIR [--clips CLIP... [--scene]]
 
 The heads are the fifth of FACES that no model was trained on or, with --clips, those that a detector finds
-in a late frame of each clip. With --scene, the other version is CHECKOUT's `scene` instead of its `anime`.
+in the last second of a clip. With --scene, the other version is CHECKOUT's `scene` instead of its `anime`.
 DIR receives the whole results, which a later run reuses, and:
 
     blind-*.png   numbered groups of the source and then the two results, in random order
@@ -16,10 +16,11 @@ import argparse
 import json
 import random
 import shutil
+from collections import deque
 from collections.abc import Iterator
-from itertools import islice
 from pathlib import Path
 
+import numpy as np
 from faces import read_frames
 from PIL import Image, ImageDraw
 from programs import HERE, draw_photos, stylize
@@ -30,8 +31,8 @@ from scenivid.keyframes.faces.capture import to_canvas
 from scenivid.perception.faces.detection import search_frame
 from scenivid.perception.faces.tracking import SMALLEST_UNIT
 
-_CLIP_S = 1.6
-"""How much of a clip is drawn. Its last frame is compared."""
+_BEFORE_END = 6
+"""The compared frame, counted from the end of a clip."""
 _HEADS_PER_CLIP = 4
 _LEAST_SCORE = 0.7
 """Of a detection."""
@@ -73,9 +74,9 @@ def draw_clips(clips: list[Path], trees: dict[str, Path], out: Path) -> Iterator
         for name, tree in trees.items():
             if not (result := out / f"{name}-{title}.mp4").exists():
                 style = "scene" if name == "scene" else "anime"
-                stylize(style, "standard", tree, ["--duration", str(_CLIP_S)]).used(clip.resolve(), result)
-            *earlier, frames[name] = read_frames(result)
-        frames["source"] = next(islice(read_frames(clip), len(earlier), None))
+                stylize(style, "standard", tree).used(clip.resolve(), result)
+            frames[name] = _read_late_frame(result)
+        frames["source"] = _read_late_frame(clip)
         found = search_frame(models, to_canvas(frames["source"]), 0)
         for head in [one for one in found if one.score > _LEAST_SCORE and one.unit >= SMALLEST_UNIT][
             :_HEADS_PER_CLIP
@@ -83,6 +84,10 @@ def draw_clips(clips: list[Path], trees: dict[str, Path], out: Path) -> Iterator
             (x, y), radius = head.centre, _CROP_UNITS * head.unit
             box = x - radius, y - radius, x + radius, y + radius
             yield title, {name: Image.fromarray(frame).crop(box) for name, frame in frames.items()}
+
+
+def _read_late_frame(video: Path) -> np.ndarray:
+    return deque(read_frames(video), _BEFORE_END)[0]
 
 
 def write_sheets(heads: list[tuple[str, Panels]], versions: list[str], out: Path) -> None:

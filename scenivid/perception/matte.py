@@ -30,6 +30,8 @@ class Matte:
     """Facial hair included."""
     face_headroom: float | None = None
     """The gain that the main face allows (`faces.headroom`); None if it wasn't measured."""
+    faces: Plane | None = None
+    """The parser's faces, including those that no detector finds. None unless the skin gets a paint."""
 
     @property
     def clothes(self) -> Plane:

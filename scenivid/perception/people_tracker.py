@@ -14,7 +14,7 @@ from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import USUAL_INTERVAL_S, Handover
 from scenivid.perception.faces.detection import is_worth_searching, search_frame
 from scenivid.perception.faces.fader import HANDOVER_S
-from scenivid.perception.faces.head import FINE_GRID, Head, parse_head
+from scenivid.perception.faces.head import FINE_GRID, Head, exclude_faces, parse_head
 from scenivid.perception.faces.observation import Observation, carry_observation, observe
 from scenivid.perception.faces.tracking import SMALLEST_UNIT, FaceTrack, FaceTracker
 from scenivid.perception.matte import Matte
@@ -109,6 +109,8 @@ class PeopleTracker:
         heads = {}
         for track in tracks:
             parts = self._parse(before, track, source) if track.needs_parsing else None
+            if parts is not None and not track.has_mesh:  # it has no outline that would keep it off them
+                parts = exclude_faces(parts, track.face, (one.face for one in tracks if one.has_mesh))
             seen = carry_observation(before.faces.get(track.number), track, parts)
             heads[track.number] = head = Head(track.face, source, seen.parts, track.grid)
             faces[track.number] = observe(self.models, seen, head, handover, now.elapsed_s, now.step)

@@ -15,12 +15,14 @@ from scenivid.errors import ConfigError
 from scenivid.motion.handover import Handover
 from scenivid.perception.faces import accessories, eye_votes, placement
 from scenivid.perception.faces.expression import LOWERED_GAZE
-from scenivid.perception.faces.head import parser_view
+from scenivid.perception.faces.head import exclude_faces, parser_view
 from scenivid.perception.faces.landmarks import mesh_view
+from scenivid.perception.matte import Matte
 from scenivid.perception.people_parser import EYE, FACE, MOUTH, SHUT_EYE, SKIN
 
 LARGE = Actor(y=70, unit=55)
 MESHLESS = replace(LARGE, presence=-10)
+NOBODY = Matte(*np.zeros((4, 100, 100), np.float32))
 SKINS = [Actor.skin, (0.33, 0.21, 0.16)]
 
 
@@ -137,10 +139,52 @@ def test_a_head_becomes_doubtful_gradually_and_its_neighbour_does_not(rig, studi
     for frame in range(12):
         turning = Actor(x=55 + 2 * (frame % 2), unit=20, presence=-10 if frame else 20)
         rig(studio.scene(turning, Actor(x=135, unit=24)))
-        doubtful, redrawn = map_heads(rig.people, (200, 200), (100, 100))
+        doubtful, redrawn = map_heads(rig.people, (200, 200), NOBODY)
         assert (doubtful[45, 60], redrawn[45, 60], doubtful[95, 27]) == (0, 1, 0)
         levels.append(doubtful[45, 27])
     assert (levels[0], levels[-1]) == (0, 1) and np.diff(levels).max() < 0.5
+
+
+def test_a_face_that_only_the_parser_finds_keeps_its_filmed_features(rig, studio):
+    rig(studio.scene(Actor(x=135, unit=24)))
+    faces = np.zeros(NOBODY.size, np.float32)
+    faces[35:55, 15:30] = faces[38:55, 60:75] = 1
+    doubtful, _ = map_heads(rig.people, (200, 200), replace(NOBODY, faces=faces))
+    assert (doubtful[45, 22], doubtful[45, 67], doubtful[90, 22]) == (1, 0, 0)
+
+
+@pytest.mark.parametrize("yaw", [-1.1, 1.1])
+def test_a_profile_against_other_skin_keeps_its_filmed_features(studio, yaw):
+    def parser(rgb):
+        parts = studio.parser(rgb)
+        middle = len(parts[FACE]) // 2
+        ahead = np.s_[:, middle:] if yaw > 0 else np.s_[:, :middle]
+        parts[SKIN][ahead] = 1 - parts[FACE][ahead]
+        return parts
+
+    actor = replace(MESHLESS, yaw=yaw)
+    (rig := FaceRig(parser, studio))(studio.scene(actor, retouch=without_far_eye(actor)))
+    visibility = rig.people.faces[0].visibility
+    assert visibility.skin.on and not visibility.drawn.on and not visibility.has_features
+
+
+def test_a_mesh_that_is_squeezed_into_the_frame_invents_no_mouth(studio):
+    def parser(rgb):
+        parts = studio.parser(rgb)
+        parts[MOUTH] = 0
+        return parts
+
+    (rig := FaceRig(parser, studio))(studio.scene(replace(LARGE, y=100)))
+    visibility = rig.people.faces[0].visibility
+    assert visibility.skin.on and not (visibility.drawn.on or visibility.has_features)
+
+
+def test_a_neighbours_face_is_plain_skin_without_eyes():
+    parts = np.zeros((MOUTH + 1, 48, 48), np.float32)
+    parts[[FACE, EYE]] = 1
+    own = exclude_faces(parts, LARGE.face, [replace(LARGE, x=LARGE.x + 2 * LARGE.unit).face])
+    assert own[[FACE, EYE, SKIN], 22, 41].tolist() == [0, 0, 1]
+    assert own[[FACE, EYE, SKIN], 22, 20].tolist() == [1, 1, 0]
 
 
 def lengths_of_runs(values):

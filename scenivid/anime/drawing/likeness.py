@@ -54,7 +54,7 @@ _HEAD_SIGMA = 8.0
 
 @dataclass(frozen=True, eq=False)
 class Heads:
-    """The tracked heads of a frame that gets anime faces, 0..1 at a low resolution."""
+    """The heads of a frame that gets anime faces, 0..1 at a low resolution."""
 
     doubtful: Field
     """Those on which too little is drawn to replace the filmed features."""

@@ -1,14 +1,15 @@
-"""How much of each tracked head is redrawn. The rest keeps its filmed features; see `drawing.likeness`."""
+"""How much of each head is redrawn. The rest keeps its filmed features; see `drawing.likeness`."""
 
 from __future__ import annotations
 
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import ramp, ramps
+from scenivid.imaging.filters import fast_blur, ramp, ramps
 from scenivid.imaging.geometry import Array, View, compose, invert, warp_affine
 from scenivid.perception.faces.observation import Observation
 from scenivid.perception.faces.visibility import erasure_of
+from scenivid.perception.matte import Matte
 from scenivid.perception.people_tracker import People
 
 _LEGIBLE = (32, 48)
@@ -17,6 +18,9 @@ _HEAD = (3.2, 2.2)
 """The distance from the middle of a face, in head units, over which a pixel belongs to its head."""
 _FACE = (2.0, 1.4)
 """The same for the face itself."""
+_UNTRACKED_SIGMA = 2.0
+_UNTRACKED = (0.05, 0.25)
+"""A blur of `Matte.faces` in its pixels, and a ramp that widens the result to the chin and the ears."""
 _DISC_PX = 32
 _DISC_UNITS = 7.0
 """The side of the square on which those distances are tabulated, in pixels and in head units."""
@@ -35,8 +39,9 @@ def redrawn_share(seen: Observation) -> float:
     return erasure_of(seen.visibility.drawn)
 
 
-def map_heads(people: People, tracked_size: tuple[int, int], size: tuple[int, int]) -> Array:
-    """The planes of `Heads`, [2, *size], for people who were tracked at another height and width."""
+def map_heads(people: People, tracked_size: tuple[int, int], matte: Matte) -> Array:
+    """The planes of `Heads`, [2, *matte.size], for people who were tracked at another height and width."""
+    size = matte.size
     to_frame = View.over((0, 0, *tracked_size[::-1]), size).matrix
     doubtful, redrawn, faces = np.zeros((3, *size), np.float32)
     for _, seen in people.with_faces:
@@ -50,4 +55,7 @@ def map_heads(people: People, tracked_size: tuple[int, int], size: tuple[int, in
         np.maximum(doubtful, (seen.visibility.skin.level - share) * head, out=doubtful)
         np.maximum(redrawn, share * head, out=redrawn)
         np.maximum(faces, share * ramps(radius, *_FACE), out=faces)
+    if matte.faces is not None:
+        others = fast_blur(matte.faces * (1 - faces), _UNTRACKED_SIGMA)
+        np.maximum(doubtful, ramps(others, *_UNTRACKED), out=doubtful)
     return np.stack([np.minimum(doubtful, 1 - faces), redrawn])

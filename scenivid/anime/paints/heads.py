@@ -19,8 +19,7 @@ _RADIUS = np.hypot(*(np.indices((CROP_PX, CROP_PX)) - (CROP_PX - 1) / 2)) * CROP
 _FACE = _RADIUS < 0.9
 _AROUND_FACE = (_RADIUS > 1.0) & (np.indices(_RADIUS.shape)[0] < 0.7 * CROP_PX)
 """Where hair is measured. A beard lies below that."""
-_LIT_SKIN = (0.4, 0.85)
-_LIT_HAIR = (0.3, 0.8)
+_LIT = (0.4, 0.85)
 """The quantiles of luma between which colours are averaged: above the shadows and below the highlights."""
 _LEAST_SKIN = 0.2
 """The matte's mean on a face. With less, there is nothing to paint."""
@@ -58,18 +57,18 @@ def measure_head(source: Canvas, matte: Matte, face: Face) -> FilmedHead | None:
         return None
     crop = view.read(source)
     filmed = [
-        _average_between(crop[_FACE], skin[_FACE], _LIT_SKIN),
-        _average_between(crop[_AROUND_FACE], hair[_AROUND_FACE], _LIT_HAIR),
+        _average_lit(crop[_FACE], skin[_FACE]),
+        _average_lit(crop[_AROUND_FACE], hair[_AROUND_FACE]),
     ]
     return FilmedHead(face, crop, np.array(filmed), ramp(hair[_AROUND_FACE].mean(), *_SOME_HAIR))
 
 
-def _average_between(colours: Array, matte: Array, quantiles: tuple[float, float]) -> Array:
+def _average_lit(colours: Array, matte: Array) -> Array:
     purity = matte.astype(float) ** _PURITY + 1e-9
     hues = np.diff(np.log(colours + _FLARE))
     usual = np.quantile(hues, 0.5, axis=0, weights=purity, method="inverted_cdf")
     purity *= ramps(np.hypot(*(hues - usual).T), *_OTHER_HUE) + 1e-3
     order = np.argsort(colours @ LUMA, kind="stable")
     ranks = np.cumsum(purity[order])
-    weights = np.diff((ranks / ranks[-1]).clip(*quantiles), prepend=quantiles[0])
+    weights = np.diff((ranks / ranks[-1]).clip(*_LIT), prepend=_LIT[0])
     return np.asarray(np.average(colours[order], 0, weights))

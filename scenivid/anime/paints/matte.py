@@ -74,7 +74,9 @@ def add_faces(matte: Matte, people: People, size: tuple[int, int]) -> Matte:
             face = warp_affine(plane, compose(to_plane, to_frame), matte.size, cv2.BORDER_CONSTANT)
             np.maximum(faces, face, out=faces)
     subjects, everyone, skin = (np.maximum(one, faces) for one in (matte.subjects, matte.people, matte.skin))
-    return Matte(subjects, everyone, skin, np.minimum(matte.hair, 1 - faces))
+    return replace(
+        matte, subjects=subjects, people=everyone, skin=skin, hair=np.minimum(matte.hair, 1 - faces)
+    )
 
 
 def remove_skin(matte: Matte, people: People, share: Plane) -> Matte:

@@ -54,8 +54,6 @@ their filmed colours."""
 _KEPT_CAST = (0.45, 0.8)
 """The share of a poor white balance and of intended light that tints the paints. The first also keeps the
 person's undertone."""
-_HAIR_CAST = 0.6
-"""The share that is first removed from filmed hair. Much of a cast is the skin's own undertone."""
 _AMBIENT = 0.3
 _NIGHT = (1.0, 0.6)
 """The share of the frame's mean hue that tints the paints, and the `Light.daylight` over which it sets in."""
@@ -134,7 +132,7 @@ def mix_paints(
 
     skin_paint = np.array([np.interp(tone, TONES, channel) for channel in _SKIN_PAINTS.T])
     hair_paint = _mix_hair(hair, float(skin_paint @ LUMA / (skin @ LUMA + 1e-3)), scene.daylight)
-    hair_paint *= np.exp(-_HAIR_CAST * cast)
+    hair_paint *= np.exp(-_KEPT_CAST[0] * cast)  # it was filmed with that cast, and gets it again below
     in_daylight = np.array([choices.skin or skin_paint, choices.hair or hair_paint])
     fill = lerp(*_FILL, scene.daylight * (1 - intended))
     paints = in_daylight * np.exp(lerp(*_KEPT_CAST, intended) * cast)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from functools import cached_property, reduce
 
@@ -15,7 +16,17 @@ from scenivid.imaging.geometry import Array, View, compose, invert, map_points, 
 from scenivid.imaging.planes import cv
 from scenivid.imaging.windows import find_window
 from scenivid.perception.faces.face import LIPS, Face
-from scenivid.perception.people_parser import EYE, FACE, FACIAL_HAIR, GLASSES, MOUTH, SHUT_EYE, Parser
+from scenivid.perception.people_parser import (
+    BROW,
+    EYE,
+    FACE,
+    FACIAL_HAIR,
+    GLASSES,
+    MOUTH,
+    SHUT_EYE,
+    SKIN,
+    Parser,
+)
 
 FINE = 0.8
 """Standard deviation of a blur that removes noise and aliasing, in pixels of a head grid."""
@@ -313,6 +324,20 @@ def parse_head(parser: Parser, source: Canvas, face: Face, grid: HeadGrid) -> Ar
     """The probabilities of the parser's classes in a crop that moves with the head, [classes, h, w]."""
     crop = parser_view(grid.parser_side)
     return parser(brighten(View(compose(face.matrix, crop.matrix), crop.size).read(source)))
+
+
+def exclude_faces(parts: Array, face: Face, others: Iterable[Face]) -> Array:
+    """The result of `parse_head` with other people's faces as plain skin, which has no features."""
+    to_parts = invert(compose(face.matrix, parser_view(parts.shape[1]).matrix))
+    theirs = np.zeros_like(parts[FACE])
+    for other in others:
+        cv.fillConvexPoly(
+            theirs, cv.convexHull(map_points(to_parts, other.points[:, :2]).astype(np.int32)), 1.0
+        )
+    own = parts.copy()
+    own[SKIN] += theirs * parts[FACE]
+    own[[FACE, EYE, SHUT_EYE, BROW, MOUTH]] *= 1 - theirs
+    return own
 
 
 def brighten(crop: Array) -> Array:

@@ -42,6 +42,8 @@ _NO_BEARD = (-1.4, -2.3)  # `FaceTraits.whiskers`
 _CHIN_DOUBT = 0.7  # subtracted from the evidence on the chin, whose shadow can pass for a beard
 _ACROSS_LIPS = np.linspace(0.25, 0.7, 4)[:, None, None]  # samples from their outer edge to the inner one
 _REDDEST = 0.3  # the share of those that is averaged; the others may be skin or teeth
+_LIPS_YAWS = (0.3, 0.8)
+_LIPS_IN_VIEW = (1.0, 0.4)  # the share of their points that shows at each of those
 _NOT_RED = 0.7  # the ratio of red to green below which lips are painted blue or green
 _LIP_EDGES = [[37, 39, 40, 185], [267, 269, 270, 409]]
 _NOSE_BASES = [[97, 98, 203, 206], [326, 327, 423, 426]]
@@ -211,9 +213,12 @@ def _measure(head: Head) -> FaceTraits:
 
 
 def _lips(head: Head) -> Array:
-    """Their colour. Lipstick is taken where it is purest."""
-    mesh = head.face.mesh
-    colours = head.colours(lerp(mesh[LIPS], mesh[MOUTH_TOP + MOUTH_BOTTOM], _ACROSS_LIPS).reshape(-1, 2))
+    """Their colour. Lipstick is taken where it is purest. In a turn, their far half shows the background."""
+    face = head.face
+    across = face.frontal[LIPS, 0] * np.sign(face.yaw)
+    is_near = across <= np.quantile(across, np.interp(abs(face.yaw), _LIPS_YAWS, _LIPS_IN_VIEW))
+    points = lerp(face.mesh[LIPS], face.mesh[MOUTH_TOP + MOUTH_BOTTOM], _ACROSS_LIPS)[:, is_near]
+    colours = head.colours(points.reshape(-1, 2))
     usual = np.median(colours, 0)
     if usual[0] < _NOT_RED * usual[1]:
         return np.asarray(usual)

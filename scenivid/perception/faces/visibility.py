@@ -4,6 +4,7 @@ A head has one of three treatments, and keeps it for at least half a second:
 
 - A drawn face has all its features on the landmarks. In a turn, its nose merges with the silhouette.
 - A drawn profile has no landmarks. It gets flat skin and the parser's eye, and its nose and lips are traced.
+  They are legible only on a silhouette, so no skin may lie in front of it.
 - Any other head keeps all its filmed features.
 
 Each part has a `Fader`. As its level falls, the feature first shrinks to the filmed one, and then dissolves
@@ -19,12 +20,12 @@ import numpy as np
 
 from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, ellipse
-from scenivid.perception.faces.eye_places import ParsedEyes
+from scenivid.perception.faces.eye_places import EyePlaces, ParsedEyes
 from scenivid.perception.faces.face import LIPS, OUTWARDS
 from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import Head
 from scenivid.perception.faces.tracking import SEARCH_FRAMES, SMALLEST_UNIT, FaceTrack
-from scenivid.perception.people_parser import ANIMAL, FACE, SKIN
+from scenivid.perception.people_parser import ANIMAL, FACE, MOUTH, SKIN
 
 # Ramps of a part's level. They are staggered, so that the two drawings of a feature are never both faint.
 _APPEARS = (0.0, 0.4)
@@ -45,6 +46,10 @@ _BEHIND_LENSES = 0.3  # the `Head.lenses` from which an eye may show no depth
 _FEATURED = 0.015  # the least RMS of `Head.valleys` in a face; a profile has about 0.04
 _AROUND_FACE = ellipse((0, 0), 1.8, 1.8)  # probes around its middle, in head units
 _MOST_SKIN_AROUND = 0.45  # their share on skin; a neck and an ear make about 0.2
+_AHEAD = np.linspace((1.0, -0.3), (1.0, 1.3), 9)  # probes from the leading eye of a head that faces right
+_FREE = (0.6, 0.35)  # their share on skin, which is a hand's or a companion's
+_CUT_OFF = 1.0  # head units below the lips within which the frame cuts off the chin or the neck
+_ON_CHEEK = (0.9, 0.7)  # the probability of the face at the mesh's lips, minus the highest one of a mouth
 
 _PRESENCE = (0.5, 4.5)  # the mesh model's logit
 _ADRIFT = 0.4  # the `FaceTrack.surprise` from which a lost mesh no longer lies on the face
@@ -52,7 +57,7 @@ _SUDDEN = 0.45  # the `FaceTrack.change` of a punch or a whip of hair; a turn ha
 _UNSEEN = (SEARCH_FRAMES, 0)  # frames; the rest of the track's life is left for the handover
 _SIZE = (0.85 * SMALLEST_UNIT, SMALLEST_UNIT)
 _PROFILE_SIZE = (21, 25)  # on a smaller head, the parser's eye and lips are only blots
-_PITCH = (0.8, 0.65)  # radians
+_PITCH = (0.95, 0.8)  # radians
 
 # Yaw in radians. The mesh underestimates it: a full profile has about 1.
 _FORM_YAW = (1.12, 1.02)  # beyond this, the landmarks no longer fit
@@ -148,8 +153,10 @@ def check_visibility(
         # Fading features would lie beside the filmed ones.
         return Visibility(skin, mesh, drawn=before.drawn.drop())
 
-    as_face = min(placed, ramp(abs(face.yaw), *_FORM_YAW))
-    as_profile = min(skin.on, max(evidence), ramp(face.unit, *_PROFILE_SIZE))
+    fit = 1.0 if parsed else _rate_fit(head)
+    as_face = min(placed, ramp(abs(face.yaw), *_FORM_YAW), fit)
+    silhouette = _rate_silhouette(head, parsed.places if parsed else EyePlaces.on_mesh(face))
+    as_profile = min(skin.on, max(evidence), fit, silhouette, ramp(face.unit, *_PROFILE_SIZE))
     is_adrift = not skin.on or (not track.has_mesh and track.surprise > _ADRIFT)
     drawn, form = _choose_treatment(before, as_face, as_profile, is_adrift, step)
     if not form.on and not max(evidence):  # a profile keeps its eye for as long as it is drawn
@@ -181,6 +188,21 @@ def _choose_treatment(
     wait_s = 0.0 if before.form.on and is_adrift else max(before.drawn.wait_s, before.form.wait_s)
     form = replace(before.form, wait_s=wait_s).hold(as_face, step)
     return replace(before.drawn, wait_s=wait_s).hold(max(form.on, as_profile), step), form
+
+
+def _rate_fit(head: Head) -> float:
+    """0 if the mesh has squeezed a face into the frame, which ends below lips that lie on plain skin."""
+    face = head.face
+    if not 0 < head.frame.size[0] - face.points[LIPS, 1].max() < _CUT_OFF * face.unit:
+        return 1.0
+    lips = face.mesh[LIPS]
+    return ramp(head.probability(FACE, lips).mean() - head.probability(MOUTH, lips).max(), *_ON_CHEEK)
+
+
+def _rate_silhouette(head: Head, eyes: EyePlaces) -> float:
+    """The evidence that the nose and the lips stand out against something other than skin."""
+    ahead = eyes.centres[int(eyes.yaw >= 0)] + _AHEAD * (np.copysign(1, eyes.yaw), 1)
+    return ramp(_share_on_skin(head, ahead), *_FREE)
 
 
 def _rate_uncovered(head: Head, points: list[int]) -> float:
@@ -227,8 +249,11 @@ def _is_blurred(head: Head, centres: Array) -> bool:
 
 def _is_amid_skin(head: Head) -> bool:
     """Whether the skin is too wide for a head. Both the detector and the parser can take fur for a face."""
-    around = head.probes.mean(0) + _AROUND_FACE
-    return bool((head.probability(FACE, around) + head.probability(SKIN, around)).mean() > _MOST_SKIN_AROUND)
+    return _share_on_skin(head, head.probes.mean(0) + _AROUND_FACE) > _MOST_SKIN_AROUND
+
+
+def _share_on_skin(head: Head, points: Array) -> float:
+    return float((head.probability(FACE, points) + head.probability(SKIN, points)).mean())
 
 
 def _is_blank(head: Head) -> bool:

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import numpy as np
 
+from scenivid.imaging.geometry import lerp
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.motion.frame_motion import PlaneMotion
@@ -17,6 +18,9 @@ from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.frame import Frame, Part, with_state
 from scenivid.stages.matte.tracking import INTERVAL, PRECISE_INTERVAL, MatteTrack, advance, start, update
 from scenivid.stages.pipeline import Stage
+
+_FACES_WEIGHT = 0.3
+"""The weight of an observation in `Matte.faces`."""
 
 
 class EstimateMatte(Stage):
@@ -77,16 +81,18 @@ class EstimateMatte(Stage):
         image = read_rgb(source, self._matte_size)
         if cut or motion is None or self._state is None:
             # There is no history to average with, so the parser also sees the mirror image.
-            observed, headroom = self._observe(source, with_mirror_image=True)
-            self._state = replace(start(image, observed, self._holds), face_headroom=headroom)
+            observed, headroom, faces = self._observe(source, with_mirror_image=True)
+            self._state = replace(start(image, observed, self._holds), face_headroom=headroom, faces=faces)
         elif not (handover and handover.flash):
             track = advance(self._state, image, motion)
             # A dissolve changes too little in each frame for the flow to fail.
             if handover and handover.content:
                 track = replace(track, stale=np.maximum(track.stale, np.float32(handover.content)))
             if track.needs_observation(self._interval, self._is_painted):
-                observed, headroom = self._observe(source)
-                track = replace(track, face_headroom=headroom)
+                observed, headroom, faces = self._observe(source)
+                if faces is not None and track.faces is not None:
+                    faces = lerp(track.faces, faces, _FACES_WEIGHT)
+                track = replace(track, face_headroom=headroom, faces=faces)
                 self._state = update(track, observed, self._interval, self._is_painted)
             else:
                 self._state = update(track, None, self._interval)
@@ -100,12 +106,12 @@ class EstimateMatte(Stage):
 
     def _observe(
         self, source: Clip | StoredClip, with_mirror_image: bool = False
-    ) -> tuple[Plane, float | None]:
-        """Return the parser's `matte_planes`, and the headroom of the main face."""
+    ) -> tuple[Plane, float | None, Plane | None]:
+        """Return the parser's `matte_planes`, and `face_headroom` and `faces` as in `Matte`."""
         rgb = cv.merge(list(read_rgb(source, self._input_size)))
         classes = self._parser(rgb)
         planes = matte_planes(classes)
         headroom = measure_headroom(rgb, classes[people_parser.FACE]) if self._meters_faces else None
         if with_mirror_image:
             planes = (planes + matte_planes(self._parser(cv.flip(rgb, 1)))[..., ::-1]) / 2
-        return planes, headroom
+        return planes, headroom, classes[people_parser.FACE].copy() if self._is_painted else None

@@ -82,7 +82,8 @@ class MatteTrack:
     backdrop: Backdrop | None = None
     """As of the last observation; None if nothing is held."""
     face_headroom: float | None = None
-    """As in `Matte`."""
+    faces: Plane | None = None
+    """Both are as in `Matte`."""
 
     @property
     def is_early(self) -> bool:
@@ -92,7 +93,9 @@ class MatteTrack:
     @property
     def matte(self) -> Matte:
         """The result for this frame."""
-        return replace(Matte(*smoothstep(self.shown, *_CONTRAST)), face_headroom=self.face_headroom)
+        return replace(
+            Matte(*smoothstep(self.shown, *_CONTRAST)), face_headroom=self.face_headroom, faces=self.faces
+        )
 
     def needs_observation(self, interval: int, is_painted: bool = False) -> bool:
         """Whether the parser should run on this frame. `is_painted` says that the skin gets a paint."""
@@ -128,8 +131,16 @@ def advance(track: MatteTrack, image: Plane, motion: PlaneMotion) -> MatteTrack:
     around = fast_blur(cv.dilate(mismatch, square(1)), _MISMATCH_BLUR)
     stale = np.maximum(sampler.linear(track.stale), around)
     unseen = motion.add_entered(track.unseen, stale.shape)
+    faces = None if track.faces is None else sampler.linear(track.faces)
     return replace(
-        track, image=image, estimate=estimate, shown=shown, stale=stale, age=track.age + 1, unseen=unseen
+        track,
+        image=image,
+        estimate=estimate,
+        shown=shown,
+        stale=stale,
+        age=track.age + 1,
+        unseen=unseen,
+        faces=faces,
     )
 
 

@@ -7,8 +7,6 @@ from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from typing import Any
 
-import numpy as np
-
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.drawing.likeness import Heads
 from scenivid.anime.drawing.paints import Paints
@@ -126,7 +124,7 @@ class FollowPersons(Stage):
         matte = part.mattes[index] if part.mattes else None
         if canvas is None:
             self._state = state = PersonsState(cast)
-            return state, matte, np.zeros((2, *matte.size), np.float32) if matte else None
+            return state, matte, map_heads(people, matte.size, matte) if matte else None
         before = self.state()
         if before is None or part.cuts[index]:
             before = self.first if before is None and self.first else PersonsState()
@@ -136,7 +134,7 @@ class FollowPersons(Stage):
             kept, shown = self.mixer.step(before.paints, cast, frame, motion, part.handovers[index])
             matte = shown.correct_matte(frame, people)
         self._state = PersonsState(replace(cast, people=people.without_heads()), kept)
-        return PersonsState(cast, shown), matte, map_heads(people, canvas.size, matte.size) if matte else None
+        return PersonsState(cast, shown), matte, map_heads(people, canvas.size, matte) if matte else None
 
     def _ask(self, pts: Fraction, place: HeadPlace) -> CharacterChoices | None:
         return self.choose(pts, place) if self.choose else CharacterChoices()
