@@ -24,7 +24,9 @@ from scenivid.video.writing.encoding.codecs import CODECS, ENCODERS
 
 OptionKind = Literal["text", "flag", "file", "path", "number", "integer", "time", "rate", "size"]
 T = TypeVar("T")
-DEFAULT_STYLE = "scene"
+DEFAULT_STYLE = "anime"
+SCENE_STYLE = "scene"
+"""The default where `anime` can't serve. It was the default in releases 1.5 and 1.6."""
 PLAIN_STYLE = "aozora"
 """The default where nothing is drawn, as in `live`. It was the default everywhere up to release 1.4."""
 MAX_SUGGESTED = 100
@@ -110,7 +112,8 @@ class SettingsFields:
     """The fields of `StylizeSettings`. New ones go last, since callers and workflows rely on the order."""
 
     style: str = option(DEFAULT_STYLE, "Style", metavar="NAME|FILE", used_in=LIVE,
-        help="A name from `scenivid styles list`, none, or a .toml, .safetensors or .onnx file.")
+        help="A name from `scenivid styles list`, none, or a .toml, .safetensors or .onnx file. scene keeps"
+        " the real faces and sky.")
     strength: float = option(1.0, "Style", "number", 0, 1, used_in=STYLE_FILES | LIVE, affects_analysis=False,
         help="Style strength; 0 is the source, 1 the full style.")
     """A model with a strength input uses smaller brushes and gentler colour, down to 0.25. Below that, and

@@ -24,16 +24,15 @@ from scenivid.batch.records import (
 from scenivid.batch.sources import SkippedPath, find_sources, keep_separate_images, outputs_for
 from scenivid.dispatch import stylize_video
 from scenivid.engine import Report, StylizeSettings
+from scenivid.engine.default_style import resolve_default, with_default
 from scenivid.engine.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.model_cache import ModelCache
 from scenivid.engine.segments import upgrade
 from scenivid.engine.segments.journal import interrupted_fingerprint
 from scenivid.engine.session import Progress, expected_frames
-from scenivid.engine.settings import settings_for_stylizer, with_plain_default
 from scenivid.errors import Cancelled, InputError, OutputError, is_user_error, one_line
 from scenivid.machine import atomic, locks
 from scenivid.machine.arguments import check_arguments, check_fields
-from scenivid.options import DEFAULT_STYLE, PLAIN_STYLE
 from scenivid.styles.paths import earlier_versions
 from scenivid.video.open import probe
 from scenivid.video.writing.location import log_kept_location
@@ -176,9 +175,8 @@ def run_in_order(
 ) -> Iterator[Result]:
     """As `run_jobs`, for a caller that shows the results' notes itself."""
     runner = JobRunner(partial(stylize_video, cache=ModelCache(), stylizer=stylizer), begun)
-    jobs = [replace(job, settings=settings_for_stylizer(job.settings, stylizer)) for job in jobs]
     locked = []
-    for index, job in enumerate(pin_model_versions(jobs)):
+    for index, job in enumerate(pin_model_versions(jobs, stylizer)):
         if (result := runner.run(index, job)) is None:
             locked.append((index, job))
         else:
@@ -203,9 +201,9 @@ def retry_locked_jobs(
             time.sleep(poll_s)
 
 
-def pin_model_versions(jobs: Sequence[Job]) -> list[Job]:
+def pin_model_versions(jobs: Sequence[Job], stylizer: Stylizer | None = None) -> list[Job]:
     """Return the jobs with the default style and the model versions that an earlier run of the batch used."""
-    jobs = _pin_default_style(jobs)
+    jobs = _pin_default_style(jobs, stylizer)
     versions = {job.settings.style: job.settings.style for job in jobs}
     for job in jobs:
         style = job.settings.style
@@ -311,23 +309,23 @@ class JobRunner:
         return current
 
 
-def _pin_default_style(jobs: Sequence[Job]) -> Sequence[Job]:
-    """Continue a batch that began with the former default style, except for jobs that recorded another."""
+def _pin_default_style(jobs: Sequence[Job], stylizer: Stylizer | None) -> list[Job]:
+    """Resolve the default style. New jobs of a batch that began with a former default get that one."""
     recorded = [_previous_fingerprint(job) if job.settings.look.is_default else None for job in jobs]
-    if not any(map(upgrade.has_former_default, filter(None, recorded))):
-        return jobs
-    _log.warning(
-        "this batch started with the style %s and continues with it: "
-        "for %s, pass --overwrite without --resume, or choose another folder",
-        PLAIN_STYLE,
-        DEFAULT_STYLE,
-    )
-    return [
-        replace(job, settings=with_plain_default(job.settings))
-        if previous is None or upgrade.has_former_default(previous)
-        else job
-        for job, previous in zip(jobs, recorded, strict=True)
+    formers = [previous and upgrade.former_default(previous) for previous in recorded]
+    first = next(filter(None, formers), None)
+    current = [resolve_default(job.settings, stylizer) for job in jobs]
+    pinned = [
+        with_default(job.settings, style) if (style := former if previous else first) else settings
+        for job, settings, previous, former in zip(jobs, current, recorded, formers, strict=True)
     ]
+    if pinned != current:
+        _log.warning(
+            "this batch started with the style %s and continues with it: "
+            "for the current default, pass --overwrite without --resume, or choose another folder",
+            first,
+        )
+    return [replace(job, settings=settings) for job, settings in zip(jobs, pinned, strict=True)]
 
 
 def _previous_fingerprint(job: Job) -> Fingerprint | None:

@@ -27,6 +27,10 @@ if TYPE_CHECKING:
     from scenivid.keyframes.prepare import ProgressFactory
 
 _DRAFT_ADVICE = "--quality draft can make this faster, at a lower resolution"
+_REAL_HINTS = {
+    "faces": "To keep the real faces, pass --faces keep.",
+    "sky": "To keep the real sky, pass --sky keep.",
+}
 _MIN_S = 5.0
 """Seconds after the first progress report that make the rate reliable enough for a forecast."""
 _MIN_FRAMES = 4
@@ -89,6 +93,8 @@ def render_video(
         report = stylize_video(source, output, settings, progress, pool=pool)
     for note in report.notes:
         terminal.say(note)
+    if settings.look.is_default and (hint := _real_hint(report, settings)):
+        terminal.say(hint)
     destination = "standard output" if str(output) == "-" else report.output
     frames = count_noun(report.frames, "frame")
     rate = f" ({report.fps:.1f} fps)" if report.frames > 1 else ""
@@ -100,6 +106,12 @@ def render_video(
     terminal.say(f"{destination}: {frames}{size} in {report.seconds:.1f} s{rate}{hints}", "done")
     if as_json:
         click.echo(json.dumps(report.as_json()))
+
+
+def _real_hint(report: Report, settings: StylizeSettings) -> str:
+    """Tell how to keep what the default style has replaced without being asked to."""
+    replaced = settings.effects.optional.intersection(report.effects)
+    return " ".join(hint for effect, hint in _REAL_HINTS.items() if effect in replaced)
 
 
 @contextmanager

@@ -121,6 +121,7 @@ def stylize_in_parts(
         tuple(dict.fromkeys([*coordinator.notes, *(note for report in reports for note in report.notes)])),
         frames_expected=last.frames + lost,
         frames_lost=lost,
+        effects=last.effects,
     )
 
 

@@ -19,7 +19,7 @@ from scenivid.engine.run import stylize, stylize_cached
 from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.settings import StylizeSettings
 from scenivid.notes import Note
-from scenivid.options import DEFAULT_STYLE, PLAIN_STYLE
+from scenivid.options import PLAIN_STYLE, SCENE_STYLE
 from scenivid.pixels import Clip, Pixels, interleave
 from scenivid.video.open import open_video, probe
 from scenivid.video.writing.writer import WriterSettings, open_writer
@@ -72,12 +72,13 @@ _PLAIN = _Comparison(
     min_psnr_db=27.0,  # one run follows RAFT and the other DIS; unstylized frames have 24 dB
 )
 _DEFAULT = _Comparison(
-    StylizeSettings(DEFAULT_STYLE, quality="best", flow="dis", batch=2, codec="h264", crf=0, encoder="cpu"),
+    StylizeSettings(SCENE_STYLE, quality="best", flow="dis", batch=2, codec="h264", crf=0, encoder="cpu"),
     frames=6,  # enough for a second run of the people parser
     min_first_psnr_db=35.0,  # the simulated device has 45 dB
     min_psnr_db=30.0,  # it has 36 dB, and unstylized frames have 20 dB
 )
-"""Only the best quality has no inbetweens on a CPU. Both runs use DIS, since strokes slip with the flow.
+"""The part of the default style that runs on a GPU; its faces and its sky are drawn by the CPU.
+Only the best quality has no inbetweens on a CPU. Both runs use DIS, since strokes slip with the flow.
 Lossless H.264 includes the GPU's conversion to YUV."""
 
 

@@ -68,6 +68,8 @@ class Scene:
     """In a gradual transition, how fast layers must replace what they have decided for the shot."""
     cast: Cast | None = None
     """The people, if faces are drawn and their models are installed."""
+    optional: frozenset[str] = frozenset()
+    """As in `Effects`."""
 
     @property
     def display_size(self) -> tuple[int, int]:
@@ -111,7 +113,8 @@ class Scene:
             rank: of several notes, the one with the highest rank is shown. Rank a reason by how far the
                 layer got: "too small" above "none was found".
         """
-        self.outcomes.record(effect, (rank, note))
+        if effect not in self.optional:
+            self.outcomes.record(effect, (rank, note))
 
 
 class Layer(Protocol):

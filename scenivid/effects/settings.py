@@ -6,7 +6,7 @@ A new effect gets a row in `EFFECTS` and a field in `Effects`; see "Adding an ef
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, field, fields
 from enum import Enum, auto
 from pathlib import Path
 from typing import Any
@@ -93,6 +93,9 @@ class Effects:
     """Whether a doubtful sky is replaced too."""
     line_width: float = 1.0
     """The relative width of the style's outlines, which a drawn jaw matches."""
+    optional: frozenset[str] = field(default=frozenset(), compare=False)
+    """The names of those that come with the default style or a learned one. Finding nothing to draw is worth
+    no note, and a failed download of their models isn't repeated on the same day."""
 
     @property
     def _active(self) -> list[Effect]:

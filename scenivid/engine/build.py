@@ -23,7 +23,7 @@ from scenivid.errors import ConfigError, DependencyError
 from scenivid.machine.cores import available_cores
 from scenivid.machine.devices import free_memory, is_cpu, resolve_device
 from scenivid.machine.lazy import torch
-from scenivid.options import DEFAULT_STYLE
+from scenivid.options import SCENE_STYLE
 from scenivid.stages.analyse.stage import Analyse
 from scenivid.stages.backend import Backend
 from scenivid.stages.colour_memory.look_ahead import LookAhead
@@ -39,6 +39,7 @@ from scenivid.styles.tiling import smaller_tiles
 if TYPE_CHECKING:
     from scenivid.engine.chosen_faces import ChosenFaces
     from scenivid.keyframe_rendering.renderer import KeyframeRenderer
+    from scenivid.perception.people import PeopleModels
 
 __all__ = ["Request", "build", "plan_on_host", "select_device"]
 _log = logging.getLogger(__name__)
@@ -75,6 +76,10 @@ def build(request: Request) -> Chain:
         None if model is None or str(request.device) == "cpu" else free_memory(torch.device(request.device))
     )
     device = DeviceFacts(str(request.device), available_cores(), request.tensors, free)
+    landmarks = None
+    if model is not None and settings.effects.faces > 0:
+        landmarks = _load_face_models(request)
+        model = replace(model, has_face_models=landmarks is not None)
     plan = make_plan(_supported_settings(request), source, model, device)
     for choice, reason in plan.reasons.items():
         _log.debug("%s: %s", choice, reason)
@@ -93,7 +98,6 @@ def build(request: Request) -> Chain:
 
     faces = _chosen_faces(request, plan)
     composite = composite_stage(request, plan, overlay)
-    landmarks = face_models(request.notes, request.first_models) if plan.effects.faces > 0 else None
     request.notes.extend(plan.notes)
     models = load_models(request, plan, style)
     resolved |= {
@@ -180,17 +184,29 @@ def _check(request: Request) -> None:
         raise ConfigError(f"--onnx-* options apply only to ONNX models, and {name} is not one")
 
 
+def _load_face_models(request: Request) -> PeopleModels | None:
+    """None if they are missing, or were missing when a resumed run began."""
+    from scenivid.weights.wheel import FACES
+
+    settings, first_models = request.settings, request.first_models
+    is_optional = "faces" in settings.effects.optional
+    if is_optional and first_models is not None and FACES.name not in first_models:
+        return None
+    waits_for_face = is_optional and settings.layers == "on"  # the layer then has the note
+    return face_models([] if waits_for_face else request.notes, first_models, daily=is_optional)
+
+
 def _supported_settings(request: Request) -> RunSettings:
-    """Turn off the default style's layers, with a note, if OpenVINO is missing, as on Windows on ARM."""
+    """Turn off the layers of `scene`, with a note, if OpenVINO is missing, as on Windows on ARM."""
     settings = request.settings
-    if settings.model.style != DEFAULT_STYLE or settings.layers != "on":
+    if settings.model.style != SCENE_STYLE or settings.layers != "on":
         return settings
     from scenivid.perception.segmenter import require_openvino
 
     try:
         require_openvino("separating people from the background")
     except DependencyError as error:
-        request.notes.append(f"{DEFAULT_STYLE} is drawn with --layers off, because {error}")
+        request.notes.append(f"{SCENE_STYLE} is drawn with --layers off, because {error}")
         return replace(settings, layers="off")
     return settings
 

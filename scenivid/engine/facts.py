@@ -44,6 +44,8 @@ class ModelFacts:
     """Whether the video stylized elsewhere lacks some frames."""
     drifts: bool = False
     """Whether its colours may change slowly while the source doesn't, so that it gets a colour memory."""
+    has_face_models: bool = True
+    """False if drawn faces are wanted, but their models are missing."""
 
 
 @dataclass(frozen=True)

@@ -11,8 +11,8 @@ _DRAFT_SIDE = 360
 """Largest shorter side at which a draft runs the model, in pixels."""
 _LAYERED_SIDES = {"draft": _DRAFT_SIDE, "standard": REFERENCE_SIDE, "best": 1080}
 """The shorter side at which a drawing with layers runs the model, by `--quality`."""
-_SCENE_SIDE = 540
-"""Replaces the standard side for a video without drawn faces or sky, whose fine details need more pixels."""
+VIDEO_SIDE = 540
+"""Replaces the standard side for a video."""
 _ENLARGED_SIDE = 540
 """The shorter side to which such a drawing enlarges a smaller frame, whose fingers its pen would merge."""
 _ENLARGED_SCENE_SIDE = 448
@@ -31,9 +31,8 @@ def inference_side(
 ) -> int | None:
     """The shorter side for `--inference-size auto`, given the model's preference; None for the frame's."""
     if is_layered(settings, card):
-        effects = settings.effects
-        if settings.quality == "standard" and not (still or effects.faces or effects.sky):
-            return _SCENE_SIDE
+        if settings.quality == "standard" and not still:
+            return VIDEO_SIDE
         return _LAYERED_SIDES[settings.quality]
     return min(preferred or _DRAFT_SIDE, _DRAFT_SIDE) if settings.quality == "draft" else preferred
 

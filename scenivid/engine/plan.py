@@ -212,7 +212,8 @@ class _Planner:
             return plan
         small = plan.format.inference_size
         amount = model.card.flats * model.strength
-        options = DrawingOptions(amount, effects.line_width, scale_for(small), not settings.effects.faces)
+        real_faces = not (settings.effects.faces and model.has_face_models)
+        options = DrawingOptions(amount, effects.line_width, scale_for(small), real_faces)
         # Interpolation warps the strokes together with the colours.
         stroke_size = small if plan.schedule.kind == "interpolation" else plan.format.size
         drawing = DrawingPlan(options, is_layered(settings, model.card), stroke_size, plan.consistency)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.effects.textures.parameters import TEXTURES, Textures
 from scenivid.errors import ConfigError
-from scenivid.options import STYLE_FILES, options_used_in
+from scenivid.options import DEFAULT_STYLE, STYLE_FILES, options_used_in
 from scenivid.styles.style_file import OPTION_KEYS, StyleFile, check_keys
 
 if TYPE_CHECKING:
@@ -48,6 +48,8 @@ class ResolvedStyle:
     """The time that painted keyframes took to track. It isn't a setting, since those identify the output."""
     is_default: bool = field(default=False, compare=False)
     """Whether the caller named no style."""
+    optional: frozenset[str] = field(default=frozenset(), compare=False)
+    """The effects that the user didn't ask for by choosing this style; see `Effects.optional`."""
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         """Give their defaults to the fields that the pickle of an earlier release lacks."""
@@ -64,6 +66,7 @@ def resolve_style(style: str, check: Callable[[str, Any], Any]) -> ResolvedStyle
         ConfigError: the style file, one of its bases or its LUT is invalid.
     """
     from scenivid.styles.paths import resolve_style_file
+    from scenivid.styles.presets import built_in
     from scenivid.styles.zoo import drawn_card, model_values, style_grade
 
     file = resolve_style_file(style)
@@ -79,7 +82,11 @@ def resolve_style(style: str, check: Callable[[str, Any], Any]) -> ResolvedStyle
             if key in values and values[key] != card_values.get(key):
                 options[name] = check(name, values[key])
         grade = style_grade(file)
-        return ResolvedStyle(style, file, options, grade, _parse_textures(file.values.get("textures", {})))
+        textures = _parse_textures(file.values.get("textures", {}))
+        optional = (
+            file.values if file.path == built_in()[DEFAULT_STYLE] else values.keys() - file.values.keys()
+        )
+        return ResolvedStyle(style, file, options, grade, textures, optional=frozenset(optional))
     except ConfigError as exc:
         raise ConfigError(f"{file.path or style}: {exc}") from exc
 

@@ -13,6 +13,7 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
+from scenivid.engine.default_style import resolve_default
 from scenivid.engine.fingerprint import Fingerprint, weights_digest
 from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.model_cache import ModelCache
@@ -22,7 +23,7 @@ from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.segments.journal import Journal, interrupted_fingerprint, open_journal
 from scenivid.engine.segments.upgrade import adopt_settings
 from scenivid.engine.session import Progress, Session
-from scenivid.engine.settings import StylizeSettings, field_values, merge_settings, settings_for_stylizer
+from scenivid.engine.settings import StylizeSettings, field_values, merge_settings
 from scenivid.errors import ConfigError, InputError
 from scenivid.keyframe_rendering.coverage import Keyframes, read_keyframes
 from scenivid.machine import cloud
@@ -57,6 +58,8 @@ class Report:
     """Number of frames lost to damage in the source, as far as that can be known."""
     keyframe_seconds: float = 0.0
     """Time taken to locate and track painted keyframes before the first frame was rendered."""
+    effects: tuple[str, ...] = ()
+    """The effects that found something to draw, such as "faces" and "sky"."""
 
     def __post_init__(self) -> None:
         former = {FORMER_NAMES.get(name, name): seconds for name, seconds in self.stages.items()}
@@ -79,6 +82,7 @@ class Report:
         values = asdict(self) | {
             "output": str(self.output),
             "notes": list(self.notes),
+            "effects": list(self.effects),
             "timings": self.timings,
         }
         return values | ({"keyframes": keyframes.as_json()} if (keyframes := self.keyframes) else {})
@@ -129,7 +133,7 @@ def stylize_cached(
     if settings.resume and (piped or str(source) == "-"):
         raise ConfigError("--resume needs files: a pipe can't be read or written again")
     target = output if piped else check_output(output, source, settings.overwrite)
-    settings = settings_for_resume(target, settings_for_stylizer(settings, stylizer))
+    settings = settings_for_resume(target, settings, stylizer)
     fingerprint = fingerprint_of(source, settings, stylizer)
     unsaved = Journal(target, fingerprint)  # the standard output has no work folder
     opened = nullcontext(unsaved) if piped else open_journal(target, fingerprint, settings.resume, stylizer)
@@ -170,13 +174,18 @@ def make_report(session: Session, frames: int, output: Path, seconds: float = 0.
         tuple(session.notes),
         frames_expected=frames + session.frames_lost,
         frames_lost=session.frames_lost,
+        effects=session.applied_effects,
     )
 
 
-def settings_for_resume(target: Path, settings: StylizeSettings) -> StylizeSettings:
-    """Apply `adopt_settings` if the run continues an interrupted one of `target`."""
+def settings_for_resume(
+    target: Path, settings: StylizeSettings, stylizer: Stylizer | None = None
+) -> StylizeSettings:
+    """Resolve the default style, after `adopt_settings` if the run continues a stopped one of `target`."""
     previous = interrupted_fingerprint(target) if settings.resume else None
-    return settings if previous is None else adopt_settings(previous, settings)
+    if previous is not None:
+        settings = adopt_settings(previous, settings)
+    return resolve_default(settings, stylizer)
 
 
 def fingerprint_of(source: Path, settings: StylizeSettings, stylizer: Stylizer | None = None) -> Fingerprint:

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.effects.outcomes import Outcomes
+from scenivid.effects.settings import EFFECTS
 from scenivid.engine import green_screen
 from scenivid.engine.build import Request, build, select_device
 from scenivid.engine.chain import Chain, FinishedFrames
@@ -114,6 +115,10 @@ class Session:
         # Only the pass that completes the output can know that an effect never did anything.
         idle = self._outcomes.notes if self._journal.finalize else []
         return list(dict.fromkeys([*earlier, *self._reader.notes, *self.writer.notes, *self._notes, *idle]))
+
+    @property
+    def applied_effects(self) -> tuple[str, ...]:
+        return tuple(effect.name for effect in EFFECTS if effect.name in self._outcomes.applied)
 
     @property
     def frames_lost(self) -> int:

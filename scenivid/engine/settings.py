@@ -18,7 +18,7 @@ from scenivid.engine.keywords import check_keywords, convert_rates, convert_time
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
 from scenivid.errors import ConfigError
 from scenivid.machine.arguments import check_fields, check_type
-from scenivid.options import DEFAULT_STYLE, OPTIONS, PLAIN_STYLE, SettingsFields
+from scenivid.options import DEFAULT_STYLE, OPTIONS, SettingsFields
 from scenivid.styles.names import canonical_name
 from scenivid.styles.paths import unshadow_preset
 from scenivid.styles.style_file import StyleFile
@@ -26,7 +26,6 @@ from scenivid.video.reading.settings import ReadSettings
 
 if TYPE_CHECKING:
     from scenivid.styles.colour_grade import ColourGrade
-    from scenivid.styles.interface import Stylizer
 
 T = TypeVar("T")
 SPELLINGS = {
@@ -186,7 +185,10 @@ class StylizeSettings(SettingsFields):
     def effects(self) -> Effects:
         """The compositing options."""
         _, grade = self._grades
-        return collect_effects(self, self.look.textures, None if grade is None else grade.combine_with(None))
+        effects = collect_effects(
+            self, self.look.textures, None if grade is None else grade.combine_with(None)
+        )
+        return replace(effects, optional=self.look.optional.intersection(self.look.inherited))
 
     @property
     def reading(self) -> ReadSettings:
@@ -223,17 +225,6 @@ def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any])
     is_default = settings.look.is_default and "style" not in passed
     look = replace(settings.look, inherited=inherited, is_default=is_default)
     return replace(settings, look=look, **passed)
-
-
-def with_plain_default(settings: StylizeSettings) -> StylizeSettings:
-    """Return the settings with `PLAIN_STYLE`, unless they name a style."""
-    return replace(settings, style=PLAIN_STYLE) if settings.look.is_default else settings
-
-
-def settings_for_stylizer(settings: StylizeSettings, stylizer: Stylizer | None) -> StylizeSettings:
-    """Keep the default style's drawing and grade away from a caller's own model or stylized frames."""
-    is_replaced = stylizer is not None or settings.prestylized is not None
-    return with_plain_default(settings) if is_replaced else settings
 
 
 def field_values(settings: StylizeSettings) -> dict[str, Any]:

@@ -114,6 +114,7 @@ def analysis_stages(
                 meters_faces=plan.layered and not persons and automatic,
                 parser=people_parser.cuda_parser(request.device) if on_cuda else None,
                 is_painted=bool(persons and persons.mixer),
+                marks_faces=plan.layered and plan.effects.faces > 0,
             )
         )
     if persons:

@@ -16,11 +16,12 @@ import numpy as np
 import numpy.typing as npt
 
 from scenivid.engine.build import Request, build, select_device
+from scenivid.engine.default_style import resolve_default
 from scenivid.engine.keywords import keywords_in_errors
 from scenivid.engine.output_size import output_shape
 from scenivid.engine.prestylized.reader import PrestylizedReader, has_own_flicker, open_prestylized
 from scenivid.engine.run_settings import RunSettings
-from scenivid.engine.settings import StylizeSettings, merge_settings, settings_for_stylizer
+from scenivid.engine.settings import StylizeSettings, merge_settings
 from scenivid.engine.shot_state import ShotState
 from scenivid.errors import ConfigError, InputError
 from scenivid.machine.arguments import check_arguments
@@ -79,7 +80,7 @@ def frames(
         ConfigError: the settings are incompatible.
     """
     with keywords_in_errors():
-        run = RunSettings.of(settings_for_stylizer(merge_settings(settings, options), stylizer))
+        run = RunSettings.of(resolve_default(merge_settings(settings, options), stylizer))
         if not isinstance(source, Path | str):
             clips = _arrays_to_clips(source, run.reading.rate_hz or RATE_HZ)
             yield from stylize_clips(clips, run, stylizer=stylizer)
@@ -168,7 +169,7 @@ class FrameStylizer:
         if not 0 < pixel_aspect < inf:
             raise ConfigError(f"pixel_aspect must be a number above 0, got {pixel_aspect}")
         shape = FrameShape(width, height)
-        run = RunSettings.of(settings_for_stylizer(settings, stylizer))
+        run = RunSettings.of(resolve_default(settings, stylizer))
         if run.size is not None and output_shape(run, shape)[:2] != shape[:2]:
             raise ConfigError("frames that are stylized one by one keep their size: scale them first")
         self._shape, self._dtype = (height, width), np.dtype(np.uint16 if deep else np.uint8)

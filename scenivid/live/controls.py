@@ -9,9 +9,10 @@ from typing import Any
 
 import numpy as np
 
-from scenivid.engine.settings import StylizeSettings, with_plain_default
+from scenivid.engine.default_style import with_default
+from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError
-from scenivid.options import OPTIONS, Option
+from scenivid.options import OPTIONS, PLAIN_STYLE, Option
 from scenivid.pixels import Pixels
 from scenivid.styles.zoo import entries
 
@@ -24,7 +25,7 @@ class LiveControls:
 
     def __init__(self, settings: StylizeSettings) -> None:
         self._lock = threading.Lock()
-        self.settings = settings = with_plain_default(settings)
+        self.settings = settings = with_default(settings, PLAIN_STYLE)
         """`update` replaces them as a whole, so reading them needs no lock."""
         self._split = 0.0
         installed = [entry.name for entry in entries(plugins=False) if entry.path is not None]

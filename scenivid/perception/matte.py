@@ -15,6 +15,9 @@ _INPUT_AREA = 512 * 288
 """Pixels in which the parser sees a whole frame. Its time is proportional to this."""
 _MAX_UPSCALE = 1.5
 """Factor by which a small frame is enlarged for the parser, at most; more would add no detail."""
+_SURE = 0.8
+_SMALLEST_FACE = 20
+"""A probability, and the pixels of a matte that must have it."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -31,12 +34,17 @@ class Matte:
     face_headroom: float | None = None
     """The gain that the main face allows (`faces.headroom`); None if it wasn't measured."""
     faces: Plane | None = None
-    """The parser's faces, including those that no detector finds. None unless the skin gets a paint."""
+    """The parser's faces, including those that no detector finds. None unless faces are redrawn."""
 
     @property
     def clothes(self) -> Plane:
         """Hats and glasses included."""
         return np.asarray(self.people - self.skin - self.hair)
+
+    @property
+    def shows_face(self) -> bool:
+        """Whether `faces` has one that is large enough to be redrawn."""
+        return self.faces is not None and np.count_nonzero(self.faces > _SURE) >= _SMALLEST_FACE
 
     @property
     def size(self) -> tuple[int, int]:

@@ -65,6 +65,8 @@ class ModelCard:
     """A `LutModule.lut` that grades the finished drawing. A model that has one is drawn with layers."""
     line_width: float = 1.0
     """Default `--line-width` of a model with a `drawing_lut`."""
+    draws_faces: bool = False
+    """Whether such a model has `--faces anime` by default."""
 
     def __post_init__(self) -> None:
         check_type("commercial_use", self.commercial_use, "bool")
@@ -80,7 +82,11 @@ class ModelCard:
     @property
     def drawing_options(self) -> dict[str, Any]:
         """The defaults that the model sets for its drawing, by their keys in a style file."""
-        return {"layers": "on", "line-width": self.line_width} if self.drawing_lut else {}
+        if not self.drawing_lut:
+            return {}
+        return {"layers": "on", "line-width": self.line_width} | (
+            {"faces": "anime"} if self.draws_faces else {}
+        )
 
     @property
     def inference_size(self) -> int | None:
@@ -94,6 +100,7 @@ _FIELD_TYPES: dict[str, Any] = {
     "params": Mapping,
     "figures": Mapping,
     "commercial_use": bool,
+    "draws_faces": bool,
 }
 
 

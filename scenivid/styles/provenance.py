@@ -28,8 +28,9 @@ _CAVEATS = {
 
 def list_effect_models(style: StyleFile, card: ModelCard) -> list[str]:
     """Name the models that a style runs besides its own, which `card` describes."""
-    sky, faces, only = (style.values.get(key, "keep") != "keep" for key in ("sky", "faces", "only"))
-    layered = card.flats > 0 and {**card.drawing_options, **style.values}.get("layers") == "on"
+    values = {**card.drawing_options, **style.values}
+    sky, faces, only = (values.get(key, "keep") != "keep" for key in ("sky", "faces", "only"))
+    layered = card.flats > 0 and values.get("layers") == "on"
     used = {
         "the sky segmenter": sky,
         "the people parser": faces or only or layered,

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.effects.settings import SKIES
 from scenivid.engine import resolved_style
+from scenivid.engine.default_style import default_style
 from scenivid.engine.face_point import check_characters, check_face_points, list_points
 from scenivid.engine.settings import StylizeSettings, check_options, with_field_names
 from scenivid.errors import ConfigError
@@ -137,7 +138,7 @@ class Choices(_StyleOptions):
         for name in values:
             if name not in known:
                 raise ConfigError(f"unknown option {name!r}; known options: {', '.join(known)}")
-        choices = cls(**values)
+        choices = cls(**values) if "style" in values else cls(style=default_style(), **values)
         has_style = choices.painted is None or choices.over is not None
         defaults = _style_options(choices.over or choices.style, _styles_version()) if has_style else {}
         return replace(

@@ -13,6 +13,7 @@ from math import inf
 from pathlib import Path
 from typing import Any
 
+from scenivid.engine.default_style import default_style
 from scenivid.engine.segments.states import save_states
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ConfigError, InputError
@@ -309,6 +310,7 @@ def open_service(home: Path, folders: tuple[Path, ...], at_once: int, device: st
 def style_cards() -> list[dict[str, Any]]:
     """Describe the installed styles for the front end's style tiles."""
     items = []
+    default = default_style()
     for entry in entries():
         if not entry.is_ready:
             continue
@@ -331,12 +333,13 @@ def style_cards() -> list[dict[str, Any]]:
         items.append(
             {
                 "name": entry.name,
+                "default": entry.name == default,
                 "about": card.description,
                 "ink": bool(card.params.get("line")) if card.params else False,
                 "lines": DEFAULT_INK if card.ink is None else card.ink,
                 "licence": card.licence,
                 "commercial_use": card.commercial_use,
-                "effects": {"sky": sky, "glow": preset.glow, "faces": preset.faces},
+                "effects": {"sky": sky, "glow": preset.glow, "faces": options.get("faces", preset.faces)},
                 "inert": [name for name, has_effect in effective.items() if not has_effect],
                 "defaults": {name: options[name] for name in names},
             }

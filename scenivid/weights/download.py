@@ -10,6 +10,7 @@ import logging
 import secrets
 import ssl
 import threading
+import time
 import urllib.error
 import urllib.request
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -25,12 +26,13 @@ from scenivid.errors import CheckpointError
 from scenivid.machine import locks
 from scenivid.weights.connection import Urlopen, download_error, failure_reason, mirror_url, offline
 from scenivid.weights.entry import PublishedWeights
+from scenivid.weights.extras import EXTRAS
 
 _log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
-_CONNECT_TIMEOUT_S = 5.0
+_CONNECT_TIMEOUT_S = 4.5
 """A host counts as unreachable after this: enough for a slow connection, yet a tolerable wait."""
 _CHUNK_BYTES = 1 << 20
 _MAX_BYTES = 4 << 30
@@ -136,13 +138,14 @@ def _download_any(sources: Sequence[PublishedWeights], replace: bool = False) ->
 
 
 def _download(weights: PublishedWeights) -> None:
-    host = "{0.scheme}://{0.netloc}".format(urlsplit(mirror_url(weights.url)))
+    host = host_of(weights)
     if offline():
         reason = "HF_HUB_OFFLINE is set"
         raise download_error(f"{weights.name} is not downloaded, and {reason}; {_advice(weights)}", reason)
     if not reachable(host):
         raise download_error(f"{weights.name}: no connection to {host}; {_advice(weights)}", "no connection")
-    _log.info("downloading %s from %s (%s)", weights.name, urlsplit(host).hostname, weights.licence)
+    level = logging.DEBUG if weights.name in EXTRAS else logging.INFO  # their wheel announces them
+    _log.log(level, "downloading %s from %s (%s)", weights.name, urlsplit(host).hostname, weights.licence)
     try:
         if weights.parts:
             for part in weights.parts:
@@ -180,9 +183,19 @@ def _sha256(path: Path) -> str:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
 
-@cache
+def host_of(weights: PublishedWeights) -> str:
+    return "{0.scheme}://{0.netloc}".format(urlsplit(mirror_url(weights.url)))
+
+
 def reachable(host: str, urlopen: Urlopen | None = None) -> bool:
     """Whether anything answers at `host` within five seconds, name resolution and proxies included."""
+    return start_probe(host, urlopen)()
+
+
+@cache
+def start_probe(host: str, urlopen: Urlopen | None) -> Callable[[], bool]:
+    """Begin to find out whether a host is `reachable`, so that the waits for several hosts overlap."""
+    deadline = time.monotonic() + _CONNECT_TIMEOUT_S
     answered = threading.Event()
 
     def probe() -> None:
@@ -201,8 +214,12 @@ def reachable(host: str, urlopen: Urlopen | None = None) -> bool:
     # This is a daemon thread because getaddrinfo blocks uninterruptibly if the name server doesn't respond.
     thread = threading.Thread(target=probe, name="reach", daemon=True)
     thread.start()
-    thread.join(_CONNECT_TIMEOUT_S + 1)
-    return answered.is_set()
+
+    def wait() -> bool:
+        thread.join(max(deadline - time.monotonic(), 0))
+        return answered.is_set()
+
+    return wait
 
 
 def retrieve(
@@ -210,7 +227,6 @@ def retrieve(
     path: Path,
     sha256: str = "",
     max_bytes: int = _MAX_BYTES,
-    progress: Callable[[int, int], None] | None = None,
     urlopen: Urlopen | None = None,
 ) -> None:
     """Download `url` to `path` atomically, checking its length and its checksum.
@@ -222,7 +238,6 @@ def retrieve(
     Args:
         sha256: prefix of the expected SHA-256.
         max_bytes: size beyond which the download is aborted.
-        progress: called with the bytes received and the bytes expected (0 if unknown).
         urlopen: replaces urllib's, for another proxy or a password.
 
     Raises:
@@ -245,8 +260,6 @@ def retrieve(
                     raise ValueError(f"more than {max_bytes} bytes")
                 digest.update(chunk)
                 file.write(chunk)
-                if progress:
-                    progress(size, expected)
         if not size or (expected and size != expected):
             raise ValueError(f"only {size} of {expected or 'some'} bytes were received")
         if not digest.hexdigest().startswith(sha256):

@@ -19,7 +19,7 @@ from urllib.error import HTTPError
 from urllib.parse import unquote, urljoin, urlsplit
 
 from scenivid.weights.connection import Urlopen, failure_reason
-from scenivid.weights.download import reachable, retrieve
+from scenivid.weights.download import retrieve, start_probe
 
 _PYPI = "https://pypi.org/simple/"
 _VARIABLES = {"UV_INDEX_URL": "index-url", "UV_DEFAULT_INDEX": "index-url"} | {
@@ -31,10 +31,13 @@ _MAX_PAGE_BYTES = 1 << 24
 """Limit on the size of a project's index page; that of a large project is about a megabyte."""
 
 
-def download_wheel(filename: str, sha256: str, folder: Path, progress: Callable[[int, int], None]) -> Path:
+def download_wheel(filename: str, sha256: str, folder: Path, announce: Callable[[], None]) -> Path:
     """Find a wheel in the configured locations (PEP 503), and download it into `folder` unless it is local.
 
+    `announce` is called before a download begins.
+
     Raises:
+        ConnectionError: no server has answered.
         OSError: no location has it. The message gives the reasons, without passwords or query strings.
     """
     options = pip_options()
@@ -43,27 +46,31 @@ def download_wheel(filename: str, sha256: str, folder: Path, progress: Callable[
         project = filename.partition("-")[0].replace("_", "-").lower()
         indexes = [options.get("index-url", _PYPI), *options.get("extra-index-url", "").split()]
         locations += [f"{index.rstrip('/')}/{project}/" for index in indexes]
+    servers = {location: _open_server(location, options) for location in locations if _is_remote(location)}
     reasons = []
     for location in locations:
         address = urlsplit(location)
-        if address.scheme not in ("http", "https"):
+        if location not in servers:
             local = urllib.request.url2pathname(address.path) if address.scheme == "file" else location
             if (file := Path(local, filename).expanduser()).is_file():
                 return file
             continue
         host = address.netloc.rpartition("@")[2]
+        urlopen, is_reachable = servers[location]
         try:
-            urlopen = _opener(location, options)
-            if not reachable(f"{address.scheme}://{host}", urlopen):
+            if not is_reachable():
                 raise OSError("no connection")
             url = _find_link(address._replace(netloc=host).geturl(), filename, urlopen)
-            retrieve(url, folder / filename, sha256, progress=progress, urlopen=urlopen)
+            announce()
+            retrieve(url, folder / filename, sha256, urlopen=urlopen)
             return folder / filename
         except (OSError, ValueError, HTTPException) as error:
             if isinstance(error, HTTPError):
                 error.close()  # it holds the connection
             reasons.append(f"{host}: {failure_reason(error)}")
-    raise OSError("; ".join(dict.fromkeys(reasons)) or "it is in none of the folders that pip is limited to")
+    is_silent = servers and not any(is_reachable() for _, is_reachable in servers.values())
+    failure = ConnectionError if is_silent else OSError
+    raise failure("; ".join(dict.fromkeys(reasons)) or "it is in none of the folders that pip is limited to")
 
 
 def pip_options() -> dict[str, str]:
@@ -100,6 +107,16 @@ def _config_files() -> list[str]:
     # Path.expanduser raises for a user without a home directory.
     files = [os.path.expanduser(os.path.expandvars(Path(folder, name))) for folder in folders]  # noqa: PTH111
     return [*files, explicit]
+
+
+def _is_remote(location: str) -> bool:
+    return urlsplit(location).scheme in ("http", "https")
+
+
+def _open_server(location: str, options: Mapping[str, str]) -> tuple[Urlopen, Callable[[], bool]]:
+    """What opens the URLs of a location, and the result of `start_probe`."""
+    address, urlopen = urlsplit(location), _opener(location, options)
+    return urlopen, start_probe(f"{address.scheme}://{address.netloc.rpartition('@')[2]}", urlopen)
 
 
 def _opener(location: str, options: Mapping[str, str]) -> Urlopen:

@@ -23,15 +23,14 @@ from scenivid.cli.parameters import FiniteRange, NonEmptyPath
 from scenivid.cli.render import default_output, render_video
 from scenivid.cli.workers import worker_options
 from scenivid.errors import ConfigError
-from scenivid.options import PLAIN_STYLE, PROPAGATIONS
+from scenivid.options import PLAIN_STYLE, PROPAGATIONS, SCENE_STYLE
 
 EXAMPLES = (
-    "scenivid stylize examples/clip.mp4 --style anime",
-    "scenivid stylize examples/clip.mp4 sky.mp4 --sky day --glow 0.5",
+    "scenivid stylize examples/clip.mp4",
+    "scenivid stylize examples/clip.mp4 real.mp4 --faces keep --sky keep",
     "scenivid stylize examples/clip.mp4 cel.mp4 --style cel --start 0.5",
     "scenivid stylize examples/clip.mp4 frames/ --duration 0.2 --strength 0.6",
 )
-_STYLE_HINT = "This is the default style. For a painted sky and anime faces, pass --style anime."
 _COMMON = """style strength ink sky glow faces only consistency painted start duration quality size codec
     resume overwrite"""
 _HEADINGS = VIDEO_HEADINGS | {"Accepted for existing scripts": "minutes"}
@@ -93,7 +92,8 @@ def command(
     """Stylize a video, an image or an image sequence.
 
     INPUT and OUTPUT are each a file, a folder of frames, or - for a pipe. OUTPUT defaults to NAME-STYLE.mp4
-    next to INPUT, or to an image if INPUT is one. Audio, subtitles, chapters and timestamps are preserved.
+    next to INPUT, or to an image if INPUT is one; without --style, that is NAME-scene.mp4. Audio, subtitles,
+    chapters and timestamps are preserved.
     """
     settings = settings_from(options)
     if output is None:
@@ -104,15 +104,15 @@ def command(
         raise click.UsageError("--propagation needs keyframes: pass --painted too")
     prepare = partial(_with_keyframes, source, output, painted, propagation, settings) if painted else None
     render_video(source, output, settings, workers=workers, ray=ray, as_json=as_json, prepare=prepare)
-    if settings.look.is_default and not painted and not as_json and terminal.is_interactive():
-        terminal.say(_STYLE_HINT)
 
 
 def _name_output(source: Path, settings: Any) -> Path:
-    """Return the default output. A stopped run that began with the former default style keeps its name."""
+    """Without a style, the output has the name on which scripts rely, or that of a stopped run."""
     from scenivid.engine.segments.journal import interrupted_fingerprint
 
-    output = default_output(source, settings.style, settings.codec)
+    output = default_output(
+        source, SCENE_STYLE if settings.look.is_default else settings.style, settings.codec
+    )
     if not (settings.resume and settings.look.is_default) or interrupted_fingerprint(output):
         return output
     former = default_output(source, PLAIN_STYLE, settings.codec)

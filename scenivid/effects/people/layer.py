@@ -18,7 +18,10 @@ from scenivid.anime.faces.palette import filter_skin, measure_skin, mix_palette
 from scenivid.anime.faces.skin import choose_boldness, paint_skin
 from scenivid.effects.scene import Scene
 from scenivid.imaging.geometry import Array, View, invert
+from scenivid.notes import Note
 from scenivid.perception.faces.face import Face
+
+_NO_MODELS = f"Faces are not redrawn, because {Note.NO_FACE_MODELS}: run `scenivid weights fetch faces`"
 
 
 class Faces:
@@ -34,6 +37,8 @@ class Faces:
 
     def __call__(self, scene: Scene, /) -> None:
         if scene.cast is None:
+            if "faces" in scene.optional and scene.matte and scene.matte.shows_face:
+                scene.skipped("face models", _NO_MODELS)
             return
         _report_absence(scene, scene.cast)
         with scene.turn.in_order("face character"):

@@ -105,6 +105,8 @@ class Journal:
             pinned["interpolate"] = "auto"
         if self.resolved and settings.tone_map == "auto":
             pinned["tone_map"] = self.resolved.get("tone_map", "standard")
+        if settings.inference_size == "auto" and settings.layers == "on" and settings.effects.sky:
+            pinned["inference_size"] = upgrade.kept_inference_size(self.resolved)
         return replace(settings, **pinned)
 
     def record_resolved(self, resolved: Mapping[str, Any]) -> None:

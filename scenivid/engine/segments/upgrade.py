@@ -18,16 +18,18 @@ from typing import Any
 
 import numpy as np
 
+from scenivid.engine.default_style import with_default
 from scenivid.engine.fingerprint import DRAWING_VERSION, Fingerprint, file_digest, weights_digest
+from scenivid.engine.inference_sizes import VIDEO_SIDE
 from scenivid.engine.run_settings import KeyframeSource, style_source, with_keyframes
-from scenivid.engine.settings import StylizeSettings, with_plain_default
+from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import ScenividError
-from scenivid.options import PLAIN_STYLE
+from scenivid.options import PLAIN_STYLE, SCENE_STYLE
 from scenivid.stages.pipeline import CURRENT_NAMES
 from scenivid.stages.shots import States
 from scenivid.stages.stylize.palette_transfer import PaletteState, ToneMap
 from scenivid.styles.interface import Stylizer
-from scenivid.styles.paths import earlier_versions, find_local
+from scenivid.styles.paths import earlier_versions, find_local, unshadow_preset
 from scenivid.styles.zoo import card_of
 from scenivid.video.container import is_pipe
 from scenivid.video.open import probe
@@ -86,6 +88,12 @@ def began_in_rgb(resolved: Mapping[str, Any]) -> bool:
     return bool(resolved) and CONVERTED_TO not in resolved
 
 
+def kept_inference_size(resolved: Mapping[str, Any]) -> int | str:
+    """`--inference-size` for a stopped drawing with a painted sky, which had more pixels up to 1.6."""
+    side = min(map(int, re.findall(r"\d+", resolved.get("paint", ""))), default=0)
+    return side if side > VIDEO_SIDE else "auto"
+
+
 def upgrade_states(states: States) -> States:
     """Convert the saved state of the stages."""
     renamed = {CURRENT_NAMES.get(name, name): state for name, state in states}
@@ -121,8 +129,8 @@ def upgrade_fingerprint(previous: Fingerprint, current: Fingerprint) -> Fingerpr
 
 def adopt_settings(previous: Fingerprint, settings: StylizeSettings) -> StylizeSettings:
     """Adopt the default style, model version, quality and keyframe cache with which a stopped run began."""
-    if has_former_default(previous):
-        settings = with_plain_default(settings)
+    if former := former_default(previous):
+        settings = with_default(settings, former)
     if settings.quality == "standard" and previous.settings.get("quality", "best") == "best":
         settings = replace(settings, quality="best")
     file, usable = _keyframe_cache(previous)
@@ -133,9 +141,12 @@ def adopt_settings(previous: Fingerprint, settings: StylizeSettings) -> StylizeS
     return replace(settings, style=model_version_of(settings.style, previous))
 
 
-def has_former_default(previous: Fingerprint) -> bool:
-    """Whether a run has the default style of releases up to 1.4. No record says whether it was named."""
-    return previous.settings.get("style") in (PLAIN_STYLE, *earlier_versions(PLAIN_STYLE))
+def former_default(previous: Fingerprint) -> str | None:
+    """The style of a run, if that was an earlier release's default. No record says whether it was named."""
+    style = previous.settings.get("style")
+    if style in (PLAIN_STYLE, *earlier_versions(PLAIN_STYLE)):
+        return PLAIN_STYLE
+    return SCENE_STYLE if style in (SCENE_STYLE, unshadow_preset(SCENE_STYLE)) else None
 
 
 def model_version_of(style: str, previous: Fingerprint) -> str:

@@ -104,6 +104,7 @@ class Composite(PooledStage):
         if mask is not None:
             self._masking.append(mask)
         self._strength = strength
+        self._optional = effects.optional
         self._tracks = effects.follow_motion
         self._reads_source = self._tracks or mask is not None or overlay is not None
         self._overlay = overlay
@@ -212,6 +213,7 @@ class Composite(PooledStage):
             cast=frame.casts[0] if frame.casts else None,
             light=frame.light,
             handover=frame.handover,
+            optional=self._optional,
         )
         _draw(scene, self._drawing, min(1.0, self._strength / _FULL_FROM))
         _draw(scene, self._textures, self._strength)

@@ -41,6 +41,7 @@ class EstimateMatte(Stage):
         meters_faces: bool = False,
         parser: people_parser.Parser | None = None,
         is_painted: bool = False,
+        marks_faces: bool = False,
     ) -> None:
         """`size` is the frames' height and width, and `pixel_aspect` is as in `Scene`.
 
@@ -48,6 +49,7 @@ class EstimateMatte(Stage):
         `allow_bf16` is as in `Segmenter`. `holds` keeps unsure decisions until the footage changes, and
         `meters_faces` measures `Matte.face_headroom`. `parser` replaces the one that runs on the CPU.
         `is_painted` says that the skin gets a paint, so that the parser also runs whenever a hand is fast.
+        `marks_faces` adds `Matte.faces`.
 
         Raises:
             CheckpointError, DependencyError: the parser can't be loaded.
@@ -55,6 +57,7 @@ class EstimateMatte(Stage):
         self._parser = parser or people_parser.people_parser(allow_bf16)
         self._holds = holds
         self._is_painted = is_painted
+        self._marks_faces = marks_faces
         self._meters_faces = meters_faces
         self._interval = PRECISE_INTERVAL if precise else INTERVAL
         self._input_size = parser_input_size(size[0], size[1] * pixel_aspect)
@@ -114,4 +117,4 @@ class EstimateMatte(Stage):
         headroom = measure_headroom(rgb, classes[people_parser.FACE]) if self._meters_faces else None
         if with_mirror_image:
             planes = (planes + matte_planes(self._parser(cv.flip(rgb, 1)))[..., ::-1]) / 2
-        return planes, headroom, classes[people_parser.FACE].copy() if self._is_painted else None
+        return planes, headroom, classes[people_parser.FACE].copy() if self._marks_faces else None

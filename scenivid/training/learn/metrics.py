@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 import tempfile
-from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
@@ -66,7 +65,7 @@ def measure_flicker(clip: Path, style: Path) -> float | None:
     """E_warp of one second of stylized video, divided by the source's; None if it can't be measured."""
     with tempfile.TemporaryDirectory(prefix="scenivid-") as scratch:
         styled = Path(scratch) / "styled.mkv"
-        settings = replace(StylizeSettings(), style=str(style), codec="ffv1", duration=_FLICKER_S)
+        settings = StylizeSettings(str(style), faces="keep", codec="ffv1", duration=_FLICKER_S)
         try:
             stylize(clip, styled, settings)
             options = FlickerSettings(duration=_FLICKER_S, long_side=640, perceptual=False, download=False)

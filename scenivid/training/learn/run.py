@@ -388,7 +388,7 @@ def _collect_metrics(
 
 def _evaluate_pairs(pairs: Sequence[AlignedPair], sheet: Path, style: str | Path) -> float:
     """Write a contact sheet of original, painting and result; return the PSNR to the paintings, in dB."""
-    settings, models, rows, errors = StylizeSettings(style=str(style)), ModelCache(), [], []
+    settings, models, rows, errors = StylizeSettings(str(style), faces="keep"), ModelCache(), [], []
     width = 3 * max(pair.before.shape[1] for pair in pairs)
     for pair in pairs:
         result = stylize_image(settings, models, pair.before)

@@ -87,9 +87,10 @@ def write_drawn_style(
         flats=base.flats,
         ink=base.ink if outlines else 0.0,
         line_width=round(width, 2),
+        draws_faces=True,
         drawing_lut=fit_palette(drawings, examples, targets=targets, line=line, skin=skin, seed=seed).lut,
         recipe=f"{card.recipe}, fitted to {len(drawings)} photographs drawn by {BASE}, seed {seed}",
         limits="It has the palette and the line weight of its examples, but not their shapes or brushwork.",
-        notes=f"It runs the models of {BASE}; see `scenivid styles info {BASE}`. {card.notes}".strip(),
+        notes=f"It finds people as anime does; see `scenivid styles info anime`. {card.notes}".strip(),
     )
     save_checkpoint(path, network, card, torch.float16)

@@ -13,6 +13,7 @@ import { upload } from "./upload.ts";
 
 type ApiStyle = {
   name: string;
+  default: boolean;
   about: string;
   lines: number;
   commercial_use: boolean;
@@ -33,9 +34,9 @@ const SIZES = { thumbnail: { thumbnail: true }, draft: { small: true }, screen: 
 /** Seconds for which a still waits for the analysis of its shot. */
 const WAIT_S = { first: 0.3, patient: 1 };
 
-/** The first is the default. Installed styles follow. */
-const ORDER = ["scene", "anime", "ink", "watercolor", "gouache", "night", "retro", "dusk", "cel", "aozora"];
-const rank = ({ name }: ApiStyle) => (ORDER.includes(name) ? ORDER.indexOf(name) : ORDER.length);
+/** The default comes before these, and installed styles follow. */
+const ORDER = ["anime", "scene", "ink", "watercolor", "gouache", "night", "retro", "dusk", "cel", "aozora"];
+const rank = (style: ApiStyle) => (style.default ? -1 : [...ORDER, style.name].indexOf(style.name));
 
 const exportFields = (what: Export) => ({ ...what, language: language.value });
 

@@ -1,0 +1,48 @@
+"""Chooses the style of a run that names none."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from scenivid.engine.settings import StylizeSettings, merge_settings
+from scenivid.errors import DependencyError
+from scenivid.options import DEFAULT_STYLE, PLAIN_STYLE, SCENE_STYLE
+from scenivid.styles.paths import unshadow_preset
+
+if TYPE_CHECKING:
+    from scenivid.styles.interface import Stylizer
+
+_HIDDEN_BY_ONLY: dict[str | None, str] = {"people": "sky", "subjects": "sky", "background": "faces"}
+"""The effect that lies in the part that `--only` leaves as filmed."""
+
+
+def default_style() -> str:
+    """The default of this installation. Without OpenVINO, neither faces nor skies can be found."""
+    from scenivid.perception.segmenter import require_openvino
+
+    try:
+        require_openvino(DEFAULT_STYLE)
+    except DependencyError:
+        return SCENE_STYLE
+    return DEFAULT_STYLE
+
+
+def with_default(settings: StylizeSettings, style: str) -> StylizeSettings:
+    """Return the settings with a built-in style, unless they name one."""
+    return replace(settings, style=unshadow_preset(style)) if settings.look.is_default else settings
+
+
+def resolve_default(settings: StylizeSettings, stylizer: Stylizer | None = None) -> StylizeSettings:
+    """Replace the default style where it can't do what the other settings ask for."""
+    if not settings.look.is_default:
+        return settings
+    if stylizer is not None or settings.prestylized is not None:  # these get no drawing and no grade
+        return with_default(settings, PLAIN_STYLE)
+    # The source's highlights would show through a painted sky, and paints don't follow another palette.
+    conflicts = settings.hdr == "keep" or settings.like is not None
+    if (conflicts and not settings.character) or default_style() != DEFAULT_STYLE:
+        return with_default(settings, SCENE_STYLE)
+    if (hidden := _HIDDEN_BY_ONLY.get(settings.only)) in settings.look.inherited:
+        return merge_settings(settings, {str(hidden): "keep"})
+    return settings
