@@ -20,7 +20,7 @@ import cv2
 import numpy as np
 from programs import HERE, draw_photos
 
-from scenivid.imaging.filters import square
+from scenivid.imaging.filters import square_kernel
 from scenivid.perception.matte import parser_input_size
 from scenivid.perception.people_parser import SKIN, people_parser
 
@@ -59,7 +59,7 @@ def count_pixels(folder: Path, results: Sequence[Path]) -> Iterator[tuple[str, l
         source = cv2.resize(read_frame(folder / "source", path), size, interpolation=cv2.INTER_AREA)
         mask = np.asarray(np.asarray(cv2.imread(str(path))).any(2), np.float32)
         people = (cv2.resize(mask, size) > 0.5).astype(np.uint8)
-        outside = cv2.dilate(people, square(_BORDER * min(size))) == 0
+        outside = cv2.dilate(people, square_kernel(_BORDER * min(size))) == 0
         small = cv2.resize(source, parser_input_size(*size[::-1])[::-1]).astype(np.float32) / np.float32(255)
         limbs = (cv2.resize(people_parser()(small)[SKIN], size) > 0.5) & (people > 0)
         before, now = (find_paint(one, source) for one in images)

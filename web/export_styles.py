@@ -23,8 +23,8 @@ from PIL import Image
 
 from scenivid import StylizeSettings, frames
 from scenivid.imaging import ink
-from scenivid.stages.deflicker.tensors import MAX_AGE, MOVING_PX, blend_rates
-from scenivid.stages.finish import planes as finish_planes
+from scenivid.stages.deflicker.formulas import MAX_AGE, MOVING_PX, blend_rates
+from scenivid.stages.finish import guided
 from scenivid.styles.card import MIN_MODEL_STRENGTH, RESIZE_THRESHOLD, ModelCard
 from scenivid.styles.colour_lut import NODES, bake_lut
 from scenivid.styles.pyramid.params import MULTIPLE, PyramidParams
@@ -60,7 +60,7 @@ def export_styles(styles: list[str], folder: Path) -> None:
         "finish": {
             "nearly": RESIZE_THRESHOLD,
             **{
-                name.lower(): getattr(finish_planes, name)
+                name.lower(): getattr(guided, name)
                 for name in ("NOISE", "FOLLOWS", "MOST", "BOOST", "STEEPEN", "CRISP", "AROUND")
             },
         },

@@ -11,8 +11,9 @@ from scenivid.anime.drawing.exposure import Light
 from scenivid.effects.scene import Scene
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import luma_of
-from scenivid.imaging.filters import smoothstep, wide_blur
+from scenivid.imaging.filters import wide_blur
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import add_resized, resize
 from scenivid.motion.consistency import working_size
 from scenivid.notes import Note

@@ -8,8 +8,9 @@ import cv2
 import numpy as np
 
 from scenivid.evaluation.warping import Flow, resize_flow
-from scenivid.imaging.filters import box_blur, gaussian_blur, ramps
+from scenivid.imaging.filters import box_blur, gaussian_blur
 from scenivid.imaging.planes import Grey, Plane
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
 from scenivid.motion.camera import fit_camera, in_pixels
 from scenivid.motion.dis import Dis, Effort
@@ -68,7 +69,7 @@ def _find_detail(image: Bitmap) -> Plane:
     """1 for the cells that have detail, and 0 for the blank ones."""
     grey = _grey(image).astype(np.float32)
     cells = grey.shape[0] // _CELL, grey.shape[1] // _CELL
-    return ramps(resize(np.abs(grey - box_blur(grey, _DETAIL_WINDOW)), cells), *_BLANK_LEVELS)
+    return ramp(resize(np.abs(grey - box_blur(grey, _DETAIL_WINDOW)), cells), *_BLANK_LEVELS)
 
 
 def _to_flow(view: Any, shape: tuple[int, ...]) -> Flow:

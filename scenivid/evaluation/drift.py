@@ -23,8 +23,7 @@ from scenivid.evaluation.popping import LocalRange, Tally
 from scenivid.evaluation.stability import WHITE_LEVEL, change_without_exposure, contrast_gains
 from scenivid.evaluation.warping import Flow, resize_flow
 from scenivid.imaging.planes import Grey, cv
-from scenivid.motion.planes import ends_inside
-from scenivid.motion.sampler import displace
+from scenivid.motion.sampler import displace, ends_inside
 from scenivid.pixels import Bitmap
 from scenivid.stages.analyse.cuts import CutDetector, thumbnail
 

@@ -158,16 +158,6 @@ RGB_TO_YCBCR = np.array(
 YCBCR_TO_RGB = np.linalg.inv(RGB_TO_YCBCR.astype(np.float64)).astype(np.float32)
 
 
-def rgb_to_ycbcr(image: Plane) -> Plane:
-    """RGB to luma, Cb and Cr of BT.709, [h, w, 3]."""
-    return np.asarray(cv.transform(image, RGB_TO_YCBCR))
-
-
-def ycbcr_to_rgb(planes: Plane) -> Plane:
-    """The inverse of `rgb_to_ycbcr`."""
-    return np.asarray(cv.transform(planes, YCBCR_TO_RGB))
-
-
 LUMA = RGB_TO_YCBCR[0]
 """Weights of R, G and B in luma (BT.709)."""
 

@@ -7,14 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import cache, lru_cache
-from typing import Any, Concatenate, ParamSpec, Protocol, TypeAlias, TypeVar, cast
+from typing import Any, Concatenate, ParamSpec, Protocol, TypeAlias, TypeVar
 
 import cv2
 import numpy as np
 
-from scenivid.imaging.planes import cv
-from scenivid.imaging.resampling import resize_bilinear
-from scenivid.imaging.tensors import sample_border, sampling_grid
+from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.resampling import resize, resize_bilinear
+from scenivid.imaging.tensors import resize_area, sample_border, sampling_grid
 from scenivid.machine.lazy import torch
 
 
@@ -60,6 +60,11 @@ def split(x: Field) -> list[Field]:
     return [x[..., index : index + 1, :, :] for index in range(int(x.shape[-3]))]
 
 
+def is_blank(x: Any) -> bool:
+    """Whether an array is 0 everywhere. A tensor never counts as that, since the host would wait for it."""
+    return isinstance(x, np.ndarray) and not x.any()
+
+
 @keeps_type
 def image_mean(x: Any) -> Any:
     """The mean of each channel, keeping all axes."""
@@ -75,6 +80,11 @@ def mix_channels(x: Any, weights: tuple[float, float, float], bias: float) -> An
         total = cv2.addWeighted(x[0], weights[0], x[1], weights[1], bias)
         return cv2.scaleAdd(x[2], weights[2], total, total)[None]
     return sum((weight * x[:, index : index + 1] for index, weight in enumerate(weights)), bias)
+
+
+def transform_channels(x: _Field, matrix: Plane) -> _Field:
+    """Multiply the first three channels by a matrix, [3, 3]."""
+    return join(*(mix_channels(x, tuple(row), 0.0) for row in matrix.tolist()))
 
 
 @keeps_type
@@ -108,6 +118,38 @@ def resize_to(x: Any, size: Sequence[int]) -> Any:
     if x.shape[2:] == tuple(size):
         return x
     return torch.nn.functional.interpolate(x, tuple(size), mode="bilinear", align_corners=False)
+
+
+@keeps_type
+def resample(x: Any, size: Sequence[int]) -> Any:
+    """As `resize_to`, but it averages areas where that would alias."""
+    if x.shape[-2:] == tuple(size) or x.shape[-1] < size[1]:
+        return resize_to(x, size)
+    if isinstance(x, np.ndarray):
+        return np.array([resize(plane, tuple(size)) for plane in x])
+    return resize_area(x, size)
+
+
+def downsample(x: _Field, factor: int) -> _Field:
+    """`resample` by a whole factor. Sides are rounded up."""
+    return resample(x, [-(-side // factor) for side in x.shape[-2:]])
+
+
+@keeps_type
+def max_pool(x: Any, side: int) -> Any:
+    """The maximum of one channel in blocks of `side` pixels a side. Sides are rounded up."""
+    if isinstance(x, np.ndarray):
+        return cv2.dilate(x[0], np.ones((side, side), np.uint8), anchor=(0, 0))[None, ::side, ::side]
+    return torch.nn.functional.max_pool2d(x, side, ceil_mode=True)
+
+
+@keeps_type
+def image_quantile(x: Any, share: float) -> Any:
+    """The value that this share of the pixels of one channel doesn't exceed, keeping all axes."""
+    rank = max(int(share * x.shape[-2] * x.shape[-1]), 1)
+    if isinstance(x, np.ndarray):
+        return np.partition(x, rank - 1, None)[rank - 1].reshape(1, 1, 1)
+    return x.flatten(1).kthvalue(rank, 1).values.view(-1, 1, 1, 1)
 
 
 @keeps_type
@@ -163,9 +205,12 @@ def dilate(x: Any, side: int) -> Any:
     return pool(pool(x, (side, 1), 1, (side // 2, 0)), (1, side), 1, (0, side // 2))
 
 
-def erode(x: _Field, side: int) -> _Field:
+@keeps_type
+def erode(x: Any, side: int) -> Any:
     """The minimum, as `dilate`."""
-    return cast(_Field, -dilate(-x, side))
+    if isinstance(x, np.ndarray):
+        return cv2.erode(x[0], np.ones((side, side), np.uint8))[None]
+    return -dilate(-x, side)
 
 
 @keeps_type

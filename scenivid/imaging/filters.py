@@ -1,4 +1,4 @@
-"""Blurs, gradients, blends and soft thresholds of NumPy images."""
+"""Blurs, gradients and blends of NumPy images."""
 
 from __future__ import annotations
 
@@ -11,27 +11,14 @@ import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.fields import Field, split
-from scenivid.imaging.oklab import smooth_step
 from scenivid.imaging.planes import Grey, Plane, Planes, cv
 from scenivid.imaging.pointwise import lerp, pointwise, stack
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
-from scenivid.jit.kernels import clamp, ease, helper, pixelwise
+from scenivid.jit.kernels import helper
 
-
-def smoothstep(values: Any, low: Any, high: Any) -> Plane:
-    """0 at `low`, 1 at `high` and smooth in between; `low` may be the larger one."""
-    if np.ndim(values) and not (np.ndim(low) or np.ndim(high)):
-        return _ramps(values, float(low), float(1 / (high - low)), 1.0)
-    return np.asarray(smooth_step(np.asarray(values, np.float32), low, high), np.float32)
-
-
-@pixelwise
-def _ramps(values: Plane, start: float, slope: float, smooth: float) -> Plane:
-    out = np.empty_like(values)
-    for i in range(len(out)):
-        share = clamp((values[i] - start) * slope, 0.0, 1.0)
-        out[i] = ease(share) if smooth else share
-    return out
+_WIDEST_KERNEL = 2.5
+"""The sigma from which box filters are faster."""
 
 
 def wide_blur(image: Plane, sigma: float) -> Plane:
@@ -42,8 +29,11 @@ def wide_blur(image: Plane, sigma: float) -> Plane:
     return resize(small, image.shape[:2])
 
 
-def gaussian_blur(image: Plane, sigma: float) -> Plane:
-    """Gaussian blur at full resolution, with a short kernel; for a `sigma` of a few pixels."""
+def gaussian_blur(image: NDArray[Any], sigma: float) -> NDArray[Any]:
+    """Gaussian blur at full resolution, the border repeated. Two box filters approximate a wide one."""
+    if sigma > _WIDEST_KERNEL:
+        side = 2 * round(1.22 * sigma - 0.4) + 1  # twice that box has the variance sigma²
+        return box_blur(box_blur(image, (side, side)), (side, side))
     side = 2 * math.ceil(2.5 * sigma) + 1
     return np.asarray(cv.GaussianBlur(image, (side, side), sigma, borderType=cv2.BORDER_REPLICATE))
 
@@ -93,19 +83,20 @@ def blend(now: Plane, past: Plane, share: Plane, factor: float = 1.0) -> Plane:
         return now + np.float32(factor) * share * (past - now)
     assert now.shape == past.shape
     now, past, share = (np.ascontiguousarray(plane, np.float32) for plane in (now, past, share))
-    return np.asarray(_blend((now[None],), (past[None],), share[None], float(factor))[0])
+    return np.asarray(blend_channels((now[None],), (past[None],), share[None], float(factor))[0])
 
 
 def blend_planes(now: Planes, past: Planes, share: Plane) -> Planes:
     """`blend` each plane of two frames. The result has a line field only if both have one."""
     share = np.asarray(share, np.float32)
-    chroma = np.asarray(_blend(tuple(split(now.chroma)), tuple(split(past.chroma)), share[None], 1.0))
+    chroma = np.asarray(blend_channels(tuple(split(now.chroma)), tuple(split(past.chroma)), share[None], 1.0))
     line = None if now.line is None or past.line is None else blend(now.line, past.line, share)
     return Planes(blend(now.luma, past.luma, share), chroma, line)
 
 
 @pointwise
-def _blend(now: tuple[Field, ...], past: tuple[Field, ...], share: Field, factor: float) -> Field:
+def blend_channels(now: tuple[Field, ...], past: tuple[Field, ...], share: Field, factor: float) -> Field:
+    """`blend` for fields of one channel each; the result has them as its channels."""
     return stack(*(lerp(one, other, factor * share) for one, other in zip(now, past, strict=True)))
 
 
@@ -115,34 +106,13 @@ def weighted_sum(planes: Sequence[Plane], weights: Plane) -> Plane:
     return np.asarray(cv.addWeighted(total, 1, planes[2], float(weights[2]), 0, dst=total), np.float32)
 
 
-def ramp(value: float | NDArray[Any], start: float, end: float) -> float:
-    """0 at `start` and 1 at `end`, linear between them and constant beyond."""
-    return min(max(float((value - start) / (end - start)), 0.0), 1.0)
-
-
-def ramps(values: NDArray[Any], start: float, end: float) -> NDArray[Any]:
-    """Apply `ramp` to each element of an array."""
-    if values.dtype == np.float32 and values.ndim:
-        return _ramps(values, float(start), float(1 / (end - start)), 0.0)
-    return np.asarray(((values - float(start)) * float(1 / (end - start))).clip(0, 1))
-
-
 @helper
 def sharpen(value: Any, low: Any, high: Any, amount: Any) -> Any:
     """Move a number or a field away from the middle of its local range, to which the caller clamps it."""
     return value + amount * (value - 0.5 * (low + high))
 
 
-def fast_blur(image: NDArray[Any], sigma: float) -> NDArray[Any]:
-    """A Gaussian blur for small grids; wide ones are two box filters, which is faster than resampling."""
-    if sigma > 2.5:
-        side = 2 * round(1.22 * sigma - 0.4) + 1
-        return np.asarray(cv.blur(cv.blur(image, (side, side)), (side, side)))
-    side = 2 * int(2.5 * sigma + 0.5) + 1
-    return np.asarray(cv.GaussianBlur(image, (side, side), sigma))
-
-
-def gradient(image: NDArray[Any]) -> NDArray[Any]:
+def gradient_magnitude(image: NDArray[Any]) -> NDArray[Any]:
     """The magnitude of the gradient, per pixel."""
     across, down = (cv.Sobel(image, -1, *order, scale=1 / 8) for order in ((1, 0), (0, 1)))
     # The last bit of cv2.magnitude depends on where the arrays lie in memory, which --resume would show.
@@ -151,7 +121,7 @@ def gradient(image: NDArray[Any]) -> NDArray[Any]:
 
 def blur_within(image: NDArray[Any], weight: NDArray[Any], sigma: float) -> NDArray[Any]:
     """A blur of [h, w] that takes only from where `weight` is, and extends a little beyond it."""
-    return np.asarray(fast_blur(image * weight, sigma) / (fast_blur(weight, sigma) + 1e-5))
+    return np.asarray(gaussian_blur(image * weight, sigma) / (gaussian_blur(weight, sigma) + 1e-5))
 
 
 _MEAN_SCALES = (12, 1e-4), (4, 3e-3), (1, 2e-2)
@@ -179,6 +149,6 @@ def masked_means(planes: Sequence[Plane], weight: Plane, sigma: float) -> list[P
     return [resize(mean, weight.shape) for mean in means]
 
 
-def square(radius: float) -> Grey:
+def square_kernel(radius: float) -> Grey:
     """A square structuring element; its radius is at least one pixel."""
     return np.ones((2 * max(1, round(radius)) + 1,) * 2, np.uint8)

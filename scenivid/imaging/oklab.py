@@ -12,7 +12,6 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.tensors import array_module
-from scenivid.jit.kernels import ease
 
 Image = Any
 Rows = tuple[tuple[float, ...], ...]
@@ -98,11 +97,6 @@ def exp(image: Image) -> Image:
 def cube(image: Image) -> Image:
     """`image ** 3`, for which NumPy takes ten times as long."""
     return image * image * image
-
-
-def smooth_step(value: Image, low: float, high: float) -> Image:
-    """0 below `low`, 1 above `high`, smooth between."""
-    return ease(((value - low) / (high - low)).clip(0, 1))
 
 
 def _transform(image: Image, rows: Rows) -> Image:

@@ -6,7 +6,7 @@ matter, as long as source and stylised frames share it.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -40,6 +40,16 @@ class Planes:
     def arrays(self) -> list[Plane]:
         """All arrays of the frame."""
         return [self.luma, self.chroma] + ([] if self.line is None else [self.line])
+
+    def to_fields(self) -> tuple[Plane, ...]:
+        """The same with an axis of channels each, as `imaging.fields` takes them."""
+        return tuple(one if one.ndim == 3 else one[None] for one in self.arrays)
+
+    @classmethod
+    def from_fields(cls, fields: Sequence[Any]) -> Planes:
+        """The inverse of `to_fields`."""
+        luma, chroma, *line = fields
+        return cls(luma[0], chroma, *(one[0] for one in line))
 
     def __post_init__(self) -> None:
         height, width = self.luma.shape

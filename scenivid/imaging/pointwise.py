@@ -7,24 +7,23 @@ formula as it is written is the reference: it serves tensors, tiny images and th
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from functools import wraps
-from itertools import count
+from functools import reduce, wraps
+from itertools import count, product
 from math import prod
 from typing import Any, TypeVar, cast
 
 import numpy as np
 
-from scenivid.imaging.fields import Field, Value, join, resize_to, separable_filter
+from scenivid.imaging.fields import Field, Value, dilate, erode, join, resize_to, separable_filter
 from scenivid.imaging.tensors import array_module
 from scenivid.imaging.trees import leaves, with_leaves
 from scenivid.jit.expressions import Recording, Term
-from scenivid.jit.kernels import ease
 from scenivid.jit.vector_loop import VectorLoop
 from scenivid.jit.vectors import LANES, MIN_ENLARGEMENT, allocate
 
 _Formula = TypeVar("_Formula", bound=Callable[..., Any])
-_Field = TypeVar("_Field", bound=Field)
 Range = tuple[float, float]
+_THIRDS = 1 / 3, 1 / 3, 1 / 3
 _DERIVATIVES = (1.0,), (-0.5, 0.0, 0.5), (1.0, -2.0, 1.0)
 
 
@@ -67,6 +66,20 @@ def convolve(x: Field, horizontal: Sequence[float], vertical: Sequence[float]) -
         if across and along
     )
     return cast(Field, sum(parts))
+
+
+def local_mean(x: Field) -> Field:
+    """The mean of each 3×3 neighbourhood; see `convolve`."""
+    return convolve(x, _THIRDS, _THIRDS)
+
+
+def local_range(x: Field) -> tuple[Field, Field]:
+    """The smallest and the largest value of each 3×3 neighbourhood; see `convolve`."""
+    term: Any = x
+    if not _is_traced(x):
+        return erode(x, 3), dilate(x, 3)
+    neighbours = [term.neighbour(*place) for place in product((-1, 0, 1), repeat=2)]
+    return reduce(minimum, neighbours), reduce(maximum, neighbours)
 
 
 def derivative(x: Field, horizontal: int, vertical: int) -> Field:
@@ -139,17 +152,6 @@ def lerp(start: Value, end: Value, share: Value) -> Field:
     if _is_traced(start, end, share):
         return _record("lerp", start, end, share)
     return cast(Field, start + share * (end - start))
-
-
-def rise(x: _Field, between: Range) -> _Field:
-    """A linear ramp from 0 at the first value to 1 at the second, which may be the smaller one."""
-    start, end = between
-    return cast(_Field, clip((x - start) / (end - start)))
-
-
-def smooth_rise(x: Field, between: Range) -> Field:
-    """As `rise`, with a smoothstep."""
-    return ease(rise(x, between))
 
 
 def falloff(x: Field) -> Field:

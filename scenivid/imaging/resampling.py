@@ -16,11 +16,6 @@ AREA_FACTOR = 2.0
 """Downscaling factor from which area averaging is used. Below it, linear sampling is alike and far faster."""
 
 
-def block_means(plane: Plane) -> Plane:
-    """Average blocks of 8×8 pixels: [h, w] to [⌈h/8⌉, ⌈w/8⌉]."""
-    return resize(plane, (-(-plane.shape[0] // 8), -(-plane.shape[1] // 8)))
-
-
 def resize(plane: Plane, size: tuple[int, ...]) -> Plane:
     """Resize [h, w] or [h, w, c] to `size` (height, width), by area averaging or linear interpolation."""
     while all(now % 2 == 0 and now >= 2 * then for now, then in zip(plane.shape[:2], size, strict=True)):

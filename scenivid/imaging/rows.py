@@ -83,14 +83,3 @@ def repeat_ends(row: Plane, margin: int) -> None:
     """Fill the first and the last `margin` elements of a row with their neighbours."""
     for x in range(margin):
         row[x], row[-1 - x] = row[margin], row[-1 - margin]
-
-
-@helper
-def mean3_row(plane: Plane, y: int, padded: Plane, out: Plane) -> None:
-    """Write row y of the 3×3 means of a plane, with its border repeated. `padded` is scratch, [w + 2]."""
-    above, row, below = plane[max(y - 1, 0)], plane[y], plane[min(y + 1, len(plane) - 1)]
-    for x in range(len(out)):
-        padded[x + 1] = above[x] + row[x] + below[x]
-    repeat_ends(padded, 1)
-    for x in range(len(out)):
-        out[x] = (padded[x] + padded[x + 1] + padded[x + 2]) * (1 / 9)

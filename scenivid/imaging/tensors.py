@@ -19,46 +19,6 @@ def array_module(x: Any) -> Any:
     return np if isinstance(x, np.ndarray | np.generic) else torch
 
 
-def mean3(image: Tensor) -> Tensor:
-    """Mean of each 3×3 neighbourhood, the border repeated; sums of views, since pooling is far slower."""
-    wide = F.pad(image, (1, 1, 1, 1), mode="replicate")
-    rows = wide[..., :-2, :] + wide[..., 1:-1, :] + wide[..., 2:, :]
-    return (rows[..., :-2] + rows[..., 1:-1] + rows[..., 2:]) / 9
-
-
-def range3(image: Tensor) -> tuple[Tensor, Tensor]:
-    """Smallest and largest value of each 3×3 neighbourhood, the border repeated."""
-    wide = F.pad(image, (1, 1, 1, 1), mode="replicate")
-    bounds = []
-    for pick in (torch.minimum, torch.maximum):
-        rows = pick(pick(wide[..., :-2, :], wide[..., 1:-1, :]), wide[..., 2:, :])
-        bounds.append(pick(pick(rows[..., :-2], rows[..., 1:-1]), rows[..., 2:]))
-    return bounds[0], bounds[1]
-
-
-def gradient_square(field: Tensor) -> Tensor:
-    """|∇|² summed over the channels, forward differences, 0 at the far border: [N, 1, H, W]."""
-    dx = F.pad(field[..., :, 1:] - field[..., :, :-1], (0, 1, 0, 0))
-    dy = F.pad(field[..., 1:, :] - field[..., :-1, :], (0, 0, 0, 1))
-    return (dx.square() + dy.square()).sum(dim=1, keepdim=True)
-
-
-def slope(image: Tensor) -> Tensor:
-    """Typical change from pixel to pixel, averaged over channels and 3×3 pixels: [N, 1, H, W]."""
-    return mean3((gradient_square(image) / image.shape[1]).sqrt())
-
-
-def downsample(image: Tensor, factor: int) -> Tensor:
-    """Downscale by `factor` with area averaging. Sides are rounded up."""
-    height, width = image.shape[-2:]
-    return resize_area(image, (-(-height // factor), -(-width // factor)))
-
-
-def enlarge(image: Tensor, size: tuple[int, int]) -> Tensor:
-    """Linear resampling to `size` (height, width)."""
-    return F.interpolate(image, size, mode="bilinear", align_corners=False)
-
-
 def resize_area(image: Tensor, size: Sequence[int]) -> Tensor:
     """Resize [N, C, H, W] to (height, width) by area averaging. MPS needs sizes that divide evenly."""
     return _with_fallback(lambda x: F.interpolate(x, tuple(size), mode="area"), image)

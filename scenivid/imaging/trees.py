@@ -5,14 +5,22 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any, TypeVar, cast
 
+import numpy as np
+
 Tree = TypeVar("Tree")
 """A value, or nested tuples and dataclasses of values."""
+_PLAIN_LEAVES = np.ndarray, float
+"""The usual ones, which are recognized without a call."""
 
 
 def leaves(tree: object) -> list[Any]:
     """The values of a tree, in their order."""
-    branches = _branches(tree)
-    return [tree] if branches is None else [leaf for branch in branches for leaf in leaves(branch)]
+    if (branches := _branches(tree)) is None:
+        return [tree]
+    found = []
+    for branch in branches:
+        found += [branch] if type(branch) in _PLAIN_LEAVES else leaves(branch)
+    return found
 
 
 def with_leaves(tree: Tree, values: Iterable[Any]) -> Tree:

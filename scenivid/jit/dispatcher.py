@@ -24,7 +24,6 @@ from typing import Any
 from zipfile import ZipFile
 
 import numba
-import numpy as np
 from llvmlite import binding
 
 from scenivid.jit.compiler import OPTIONS, parameter_types
@@ -35,7 +34,7 @@ _RUNTIME_OPTIONS = ("NUMBA_CACHE_DIR", "NUMBA_NUM_THREADS")
 
 
 class CompiledFunction:
-    """A function's machine code for one signature. A call releases the GIL.
+    """A function's machine code for one signature. `call` releases the GIL, and converts floats to float32.
 
     Args:
         entry: the `new_entry` of an earlier compilation; None to compile.
@@ -47,20 +46,17 @@ class CompiledFunction:
         """What to store in the cache, if the function was compiled rather than loaded."""
         try:
             with _temporary_folder(entry) as folder:
-                self._dispatcher = _create_caching_dispatcher(function, folder)
-                self._dispatcher.compile(parameters)
-                if self._dispatcher.stats.cache_misses:
+                self.call = _create_caching_dispatcher(function, folder)
+                self.call.compile(parameters)
+                if self.call.stats.cache_misses:
                     self.new_entry = _pack(folder)
         except OSError:  # the temporary folder is full or read-only
-            self._dispatcher = numba.njit(function, nogil=True, **OPTIONS)
-            self._dispatcher.compile(parameters)
-        self._dispatcher.disable_compile()  # or it would compile again for an array in Fortran order
-        compiled = self._dispatcher.overloads[parameters]
+            self.call = numba.njit(function, nogil=True, **OPTIONS)
+            self.call.compile(parameters)
+        self.call.disable_compile()  # or it would compile again for an array in Fortran order
+        compiled = self.call.overloads[parameters]
         self.address: int = compiled.library.get_pointer_to_function(compiled.fndesc.llvm_func_name)
         self.return_type = compiled.signature.return_type
-
-    def __call__(self, *arguments: Any) -> Any:
-        return self._dispatcher(*(np.float32(one) if isinstance(one, float) else one for one in arguments))
 
 
 @dataclass(frozen=True)

@@ -93,7 +93,7 @@ class _Kernel(_Helper):
 
     def __call__(self, *arguments: Any) -> Any:
         kinds = tuple(map(kind_of, arguments))
-        return (self._loaded.get(kinds) or self.load(kinds))(*arguments)
+        return (self._loaded.get(kinds) or self.load(kinds)).call(*arguments)
 
     def load(self, signature: Signature) -> CompiledFunction:
         """Load or compile the code for these argument types."""
@@ -171,6 +171,13 @@ class _Generated(_Kernel):
         return entry_name(
             file_checksum(self._function.__code__.co_filename), self._function.__name__, self._parameters
         )
+
+    def __call__(self, *arguments: Any) -> Any:
+        return self._call(*arguments)
+
+    @cached_property
+    def _call(self) -> Any:
+        return self.load((kind_of(np.empty(1, np.uintp)), kind_of(0))).call
 
     def _report(self, is_kept: bool) -> None:
         """This is too quick for a message or for workers."""

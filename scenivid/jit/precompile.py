@@ -28,14 +28,8 @@ KERNELS = {
     # Most runs need these late, and in the opposite order, so that neither process waits for the other.
     "stages.finish.planes._render": "planes grey planes planes float float float int"
     " float float float float grey",
-    "stages.deflicker.planes._amplify": "plane plane planes",
-    "stages.deflicker.planes._regression_sums": "plane plane int",
     "imaging.resampling._add_resized": "plane planes plane",
-    "stages.deflicker.weights._history_weight": "plane plane plane float float",
-    "motion.changes._compare_cells": "plane plane int",
     # Whether a run needs these depends on its size, its style and its footage.
-    "stages.finish.planes._fit": "plane plane planes float float",
-    "stages.finish.planes._gains": "plane plane",
     "effects.sky.matte._unmix": "plane plane planes float float",
     "effects.sky.plates._draw_clouds": "plane planes planes int int int int planes grey int plane",
     "effects.sky.cumulus._draw_discs": "plane int int",

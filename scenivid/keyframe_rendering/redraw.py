@@ -13,6 +13,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
+from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframe_rendering.correspondences import (
     Correspondences,
@@ -65,11 +66,6 @@ class Exemplar:
     """Labels of the connected areas of paint that the source doesn't explain, [H, W]; 0 elsewhere."""
 
 
-def square(side: int) -> Bitmap:
-    """Return a square structuring element for morphological filters."""
-    return np.ones((side, side), np.uint8)
-
-
 def detect_change(image: Bitmap, expected: Bitmap) -> Bitmap:
     """Return how clearly two RGB images differ, 0 to 255, [H, W], ignoring lighting and one-pixel shifts."""
     height, width = image.shape[:2]
@@ -87,7 +83,8 @@ def detect_change(image: Bitmap, expected: Bitmap) -> Bitmap:
 
 def grow_mask(mask: Bitmap, diameter: int = _GROW_PX) -> Bitmap:
     """Close the gaps of a soft mask, 0 to 255, dilate it and feather its border."""
-    wide = cv2.dilate(cv2.morphologyEx(mask, cv2.MORPH_CLOSE, square(diameter)), square(diameter - 4))
+    closed = cv2.morphologyEx(mask, cv2.MORPH_CLOSE, square_kernel(diameter // 2))
+    wide = cv2.dilate(closed, np.ones((diameter - 4, diameter - 4), np.uint8))
     return np.asarray(cv2.blur(cv2.dilate(wide, _CROSS, iterations=2), (3, 3)), np.uint8)
 
 
@@ -113,9 +110,9 @@ def redraw(
     if paint.shape[2] == 4:  # what moves behind a transparent layer leaves its paint alone
         paint[~inside], change[~inside] = 0, 255
         tracked, alpha = paint.copy(), np.ascontiguousarray(paint[..., 3])
-        near_paint = cv2.dilate(alpha, square(2 * round(_LAYER_MARGIN * max(alpha.shape)) + 1)) > 127
+        near_paint = cv2.dilate(alpha, square_kernel(_LAYER_MARGIN * max(alpha.shape))) > 127
         extension = grow_mask(change * near_paint) * (alpha < 128)
-        change *= cv2.erode(alpha, square(5)) > 127
+        change *= cv2.erode(alpha, square_kernel(2)) > 127
     weight = grow_mask(np.maximum(change, _stretch_near(change, mapping))) if change.any() else change
     if tracked is not None:
         weight = np.maximum(weight, extension)
@@ -151,7 +148,7 @@ def context_box(left: int, top: int, width: int, height: int) -> tuple[slice, sl
 
 def outside_range(image: Bitmap, reference: Bitmap) -> Bitmap:
     """Return by how much each value lies outside the range of its 3 × 3 neighbours in `reference`."""
-    low, high = cv2.erode(reference, square(3)), cv2.dilate(reference, square(3))
+    low, high = cv2.erode(reference, square_kernel(1)), cv2.dilate(reference, square_kernel(1))
     return np.asarray(cv2.max(cv2.subtract(image, high), cv2.subtract(low, image)), np.uint8)
 
 
@@ -164,7 +161,7 @@ def _stretch_near(change: Bitmap, mapping: Correspondences) -> Bitmap:
             gradient = cv.Sobel(coarse, -1, *axis, scale=1 / 24)
             gradients.append(cv2.convertScaleAbs(gradient - np.mean(gradient), alpha=255 / _MAX_STRETCH))
     stretch = cv2.resize(np.maximum.reduce(gradients), change.shape[::-1])
-    near = cv2.dilate(cv2.blur(change, (7, 7)), square(2 * _GROW_PX + 1))
+    near = cv2.dilate(cv2.blur(change, (7, 7)), square_kernel(_GROW_PX))
     return np.asarray(cv2.addWeighted(cv2.min(stretch, near), 2, near, 0, -255), np.uint8)
 
 
@@ -172,8 +169,8 @@ def _despeckle(paint: Bitmap, tracked: Bitmap) -> Bitmap:
     """Restore the tracked paint where the per-pixel prediction left specks or cracks in a layer's alpha."""
     added = paint[..., 3].astype(np.int16) - tracked[..., 3]
     differs = (added > 16) | ((added < -16) & (figure_mask(tracked[..., 3]) > 0))
-    solid = cv2.morphologyEx((np.abs(added) > 127).view(np.uint8), cv2.MORPH_OPEN, square(5))
-    speck = differs & (cv2.dilate(solid, square(7)) == 0)
+    solid = cv2.morphologyEx((np.abs(added) > 127).view(np.uint8), cv2.MORPH_OPEN, square_kernel(2))
+    speck = differs & (cv2.dilate(solid, square_kernel(3)) == 0)
     paint[speck] = tracked[speck]
     return paint
 
@@ -198,7 +195,7 @@ def _keep_strokes_intact(weight: Bitmap, change: Bitmap, labels: Bitmap, inside:
 
 def _regions(weight: Bitmap) -> Iterator[tuple[tuple[slice, slice], Mask]]:
     """Yield a padded bounding box for each connected area to redraw, and the area's dilated mask in it."""
-    with_ring = cv2.dilate((weight > 0).view(np.uint8), square(2 * _RING_PX + 1))
+    with_ring = cv2.dilate((weight > 0).view(np.uint8), square_kernel(_RING_PX))
     count, labels, stats, _ = cv2.connectedComponentsWithStats(with_ring)
     for label in range(1, count):
         box = context_box(*stats[label, :4])

@@ -16,6 +16,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
+from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.resampling import resize
 from scenivid.keyframe_rendering import storage
@@ -43,7 +44,7 @@ from scenivid.keyframe_rendering.flow import (
     texture_confidence,
     to_grey,
 )
-from scenivid.keyframe_rendering.redraw import redraw, square
+from scenivid.keyframe_rendering.redraw import redraw
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Bitmap
 
@@ -212,7 +213,7 @@ def override_by_error(use_second: Mask, advantage: Plane) -> Mask:
     Args:
         advantage: the error of the first candidate minus that of the second.
     """
-    for_second, for_first = cv2.dilate(advantage, square(9)), -cv2.erode(advantage, square(9))
+    for_second, for_first = cv2.dilate(advantage, square_kernel(4)), -cv2.erode(advantage, square_kernel(4))
     return np.where(np.maximum(for_second, for_first) > _DECISIVE_ERROR, for_second > for_first, use_second)
 
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframe_rendering.correspondences import Mask
 from scenivid.keyframe_rendering.flow import to_grey
@@ -68,7 +68,7 @@ def _compare_edges(frame: Bitmap, painting: Bitmap, mask: Mask, scale: _Scale) -
 def _predict_detail(frame: Bitmap, painting: Bitmap, mask: Mask) -> float:
     """R² of the painted detail as a sum of sketch, edge and emboss filters, which change level lines."""
     luma = to_grey(frame).astype(np.float32)
-    contrast = (luma + _FLARE) / (fast_blur(luma, _CONTRAST_SIGMA) + _FLARE)
+    contrast = (luma + _FLARE) / (gaussian_blur(luma, _CONTRAST_SIGMA) + _FLARE)
     dx, dy = _differentiate(luma)
     slope = np.hypot(dx, dy)
     filters = np.dstack(
@@ -76,7 +76,7 @@ def _predict_detail(frame: Bitmap, painting: Bitmap, mask: Mask) -> float:
     )
     fine, coarse = _DETAIL_SIGMAS
     inputs, detail = (
-        (fast_blur(image, fine) - fast_blur(image, coarse))[mask].astype(np.float64)
+        (gaussian_blur(image, fine) - gaussian_blur(image, coarse))[mask].astype(np.float64)
         for image in (filters, painting.astype(np.float32))
     )
     predicted = inputs @ np.linalg.lstsq(inputs, detail, rcond=None)[0]
@@ -85,10 +85,10 @@ def _predict_detail(frame: Bitmap, painting: Bitmap, mask: Mask) -> float:
 
 def _structure_tensor(image: Bitmap, scale: _Scale) -> Plane:
     """The squared gradient as a vector of twice its angle, and its energy, [h, w, 3]."""
-    dx, dy = _differentiate(fast_blur(image.astype(np.float32), scale.image_sigma))
+    dx, dy = _differentiate(gaussian_blur(image.astype(np.float32), scale.image_sigma))
     mean = np.full((1, 3), 1 / 3)
     xx, yy, xy = (cv.transform(product, mean) for product in (dx * dx, dy * dy, dx * dy))
-    return fast_blur(cv.merge([xx - yy, 2 * xy, xx + yy]), scale.tensor_sigma)
+    return gaussian_blur(cv.merge([xx - yy, 2 * xy, xx + yy]), scale.tensor_sigma)
 
 
 def _differentiate(image: Plane) -> tuple[Plane, Plane]:

@@ -14,8 +14,8 @@ from itertools import groupby
 import numpy as np
 
 from scenivid.errors import ConfigError, DependencyError
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import cv
+from scenivid.imaging.ramps import ramp
 from scenivid.keyframe_rendering.cels.mesh import grid_nodes
 from scenivid.keyframes.cels.camera import fit_flow
 from scenivid.keyframes.cels.masks import grow

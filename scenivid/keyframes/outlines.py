@@ -8,7 +8,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.imaging.filters import fast_blur
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframes.frame import resize_image
 from scenivid.pixels import Bitmap
@@ -73,7 +73,7 @@ def outline_map(image: Bitmap, size: tuple[int, ...]) -> Plane:
     The dot product of two maps is their correlation, which is about 0 for unrelated images.
     """
     vectors = cv.merge(list(EdgeOrientations(resize_image(image, size)).vectors))
-    band = fast_blur(vectors, _LINE_SIGMA) - fast_blur(vectors, _TEXTURE_SIGMA)
+    band = gaussian_blur(vectors, _LINE_SIGMA) - gaussian_blur(vectors, _TEXTURE_SIGMA)
     return np.asarray(band / (np.linalg.norm(band) + np.float32(1e-3)))
 
 

@@ -17,11 +17,12 @@ from pathlib import Path
 import cv2
 import numpy as np
 
+from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import cv
 from scenivid.keyframe_rendering.correspondences import Mask, identity_map, in_bounds, sample_exemplars, warp
 from scenivid.keyframe_rendering.fades import Fades
 from scenivid.keyframe_rendering.flow import figure_mask, texture_confidence
-from scenivid.keyframe_rendering.redraw import OPAQUE_LABEL, Exemplar, detect_change, grow_mask, square
+from scenivid.keyframe_rendering.redraw import OPAQUE_LABEL, Exemplar, detect_change, grow_mask
 from scenivid.keyframe_rendering.renderer import override_by_error, transition_order
 from scenivid.keyframe_rendering.storage import TrackedFrame, open_archive, save_interval, tracking_size
 from scenivid.keyframes.frame import resize_image
@@ -178,7 +179,7 @@ class IntervalPropagator:
         yield from self._synthesizer.exemplars
         size = self._synthesizer.exemplars[0].paint.shape[:2]
         for sample, used in self._requests.values():
-            mask = cv2.dilate(used.view(np.uint8), square(_MARGIN_PX)) > 0
+            mask = cv2.dilate(used.view(np.uint8), square_kernel(_MARGIN_PX // 2)) > 0
             image = resize_image(self._sampler.load_full_image(sample), size)
             yield self._synthesizer.synthesize(image, mask & self._opaque)
 
@@ -316,4 +317,4 @@ def _stroke_mask(exemplar: Exemplar, size: tuple[int, int]) -> Mask:
     if exemplar.labels is None:
         return np.zeros(size, np.bool_)
     strokes = resize_image(255 * (exemplar.labels >= OPAQUE_LABEL).view(np.uint8), size)
-    return np.asarray(cv2.dilate(strokes, square(5)) > 0)
+    return np.asarray(cv2.dilate(strokes, square_kernel(2)) > 0)

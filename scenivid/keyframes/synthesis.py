@@ -17,6 +17,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframe_rendering.correspondences import Correspondences, Mask, sample_points
 from scenivid.keyframe_rendering.flow import figure_mask
@@ -26,7 +27,6 @@ from scenivid.keyframe_rendering.redraw import (
     Exemplar,
     add_brush_texture,
     context_box,
-    square,
 )
 from scenivid.keyframe_rendering.regression import EDGE_FEATURE, ColourRegressor, pixel_features
 from scenivid.keyframe_rendering.storage import tracking_size
@@ -137,7 +137,7 @@ class KeyframeSynthesizer:
         painted = paint[..., 3] > 127 if paint.shape[2] == 4 else example.valid
         median = float(np.median(np.abs(texture[painted]))) if painted.any() else 0
         limit = min(_MAX_TEXTURE * median, NEUTRAL_TEXTURE - 1)
-        texture[(labels > 0) | (cv2.dilate(labels, square(13)) >= OPAQUE_LABEL)] = 0
+        texture[(labels > 0) | (cv2.dilate(labels, square_kernel(6)) >= OPAQUE_LABEL)] = 0
         channel = np.rint(np.clip(texture, -limit, limit) + NEUTRAL_TEXTURE).astype(np.uint8)
         return Exemplar(paint, np.dstack([example.source, channel]), labels if labels.any() else None)
 
@@ -197,7 +197,7 @@ def _training_pixels(example: ExamplePair, count: int) -> tuple[Plane, Plane]:
 
 def _label_strokes(paint: Bitmap, unexplained: Mask) -> Bitmap:
     """Label the largest connected areas of paint that the source doesn't explain, [H, W]; 0 elsewhere."""
-    solid = cv.morphologyEx(unexplained.any(axis=2).view(np.uint8), cv2.MORPH_OPEN, square(3))
+    solid = cv.morphologyEx(unexplained.any(axis=2).view(np.uint8), cv2.MORPH_OPEN, square_kernel(1))
     if paint.shape[2] == 4:  # on a transparent layer, even a thin line is a stroke
         solid |= unexplained[..., 3] & (paint[..., 3] > 0)
     _, components, stats, _ = cv2.connectedComponentsWithStats(solid)
@@ -210,7 +210,7 @@ def _label_strokes(paint: Bitmap, unexplained: Mask) -> Bitmap:
             colours = paint[box][stroke]
             uniform = np.abs(colours - np.median(colours, axis=0)).max(axis=1) < _OPAQUE_DISTANCE
             labels[box][stroke] = label + OPAQUE_LABEL * (uniform.mean() > _OPAQUE_FRACTION)
-    return np.asarray(cv2.dilate(labels, square(3)), np.uint8)
+    return np.asarray(cv2.dilate(labels, square_kernel(1)), np.uint8)
 
 
 def _guide_channels(image: Bitmap) -> Plane:

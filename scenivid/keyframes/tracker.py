@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
+from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframe_rendering.correspondences import (
     Correspondences,
@@ -35,7 +36,7 @@ from scenivid.keyframe_rendering.flow import (
     texture_confidence,
     to_grey,
 )
-from scenivid.keyframe_rendering.redraw import detect_change, grow_mask, square
+from scenivid.keyframe_rendering.redraw import detect_change, grow_mask
 from scenivid.motion.dis import Dis, Effort
 from scenivid.pixels import Bitmap
 
@@ -233,7 +234,9 @@ class Tracker:
 
 def large_areas(mask: Mask) -> Mask:
     """Remove the areas of a mask that are too small to be worth synthesizing a keyframe for."""
-    return np.asarray(cv2.morphologyEx(mask.view(np.uint8), cv2.MORPH_OPEN, square(_MIN_SYNTHESIS_PX)) > 0)
+    return np.asarray(
+        cv2.morphologyEx(mask.view(np.uint8), cv2.MORPH_OPEN, square_kernel(_MIN_SYNTHESIS_PX // 2)) > 0
+    )
 
 
 def camera_offsets(offset: Plane, mask: Mask) -> Plane | None:
@@ -302,7 +305,7 @@ def _fast_blur(plane: Plane, sigma: float) -> Plane:
 def _is_distorted(mapping: Correspondences) -> Mask:
     """Return where the mapping's Jacobian stretches or compresses paint too much to look like strokes."""
     # Offsets into different exemplars can't be compared.
-    seam = cv2.morphologyEx(mapping.index, cv2.MORPH_GRADIENT, square(3)) > 0
+    seam = cv2.morphologyEx(mapping.index, cv2.MORPH_GRADIENT, square_kernel(1)) > 0
     ux, uy, vx, vy = (
         _fast_blur(cv.Sobel(plane, -1, *axis, scale=1 / 8) * ~seam, 3.0)
         for plane in mapping.offset

@@ -3,13 +3,27 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, cast
 
-from scenivid.imaging.tensors import enlarge, gradient_square, mean3, slope
+from scenivid.imaging.fields import Field, image_quantile, keeps_type, resize_to, split, sum_channels
+from scenivid.imaging.pointwise import (
+    clip,
+    convolve,
+    exp,
+    falloff,
+    lerp,
+    local_mean,
+    maximum,
+    minimum,
+    pointwise,
+    sqrt,
+    square,
+)
 from scenivid.machine.lazy import functional as F
 from scenivid.machine.lazy import torch
 from scenivid.motion.grain import ASSUMED_CONFIDENCE, assume_motion
-from scenivid.motion.warp import inside, resize_flow, warp
+from scenivid.motion.sampler import ends_inside, warp_fields
+from scenivid.motion.warp import resize_flow, warp
 
 if TYPE_CHECKING:
     from torch import Tensor
@@ -24,6 +38,16 @@ ERROR_SCALE = 0.03
 """Unexplained difference, in [0, 1], at which confidence has fallen to 1/e."""
 FLOW_ERROR_PX = 0.35
 """Error of the flow, in pixels, that the photometric check (`similarity`) tolerates."""
+_QUIET_SHARE = 1 / 3
+_QUIET_LEVEL = 0.54
+"""Most images have a third of their pixels with nothing but noise. The lower third of |x|, for a Gaussian x,
+ends at this share of its mean."""
+_MOST_NOISE = 0.03
+_NOISE_STRIDE = 5
+"""Pixels between the samples from which it is measured."""
+_SAME = (1.0,)
+_FORWARD = (0.0, -1.0, 1.0)
+"""Taps along one axis."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -58,20 +82,18 @@ def estimate_motion(estimator: FlowEstimator | None, current: Tensor, previous: 
     """
     count, _, height, width = current.shape
     size = working_size(height, width, estimator.long_side if estimator else STILL_SIDE)
-    now, before = shrink(current, size), shrink(previous, size)
+    now, before = _downscale(current, size), _downscale(previous, size)
+    flow: Any = now.new_zeros(count, 2, *size)
     assumed = None
     if estimator is None:
-        backward = now.new_zeros(count, 2, *size)
-        confidence = similarity(now, warp(before, backward), FLOW_ERROR_PX)
+        confidence = similarity(now, before)
     else:
         backward, forward = _both(estimator, now, before)
-        backward = zero_noise(backward, STILL_PX * max(size) / max(height, width))
-        trip = forward_backward_check(backward, forward)
-        confidence = similarity(now, warp(before, backward), FLOW_ERROR_PX) * trip
-        backward, assumed = assume_motion(now, before, backward, trip)
-        confidence = confidence + assumed * (ASSUMED_CONFIDENCE - confidence)
-    confidence = enlarge(confidence, (height, width))
-    return Motion(resize_flow(backward, (height, width)), confidence, assumed)
+        flow = zero_noise(backward, STILL_PX * max(size) / max(height, width))
+        moved = warp(before, flow)
+        flow, confidence, assumed = check_flow(now, before, moved, similarity(now, moved), flow, forward)
+    enlarged = cast("Tensor", resize_to(confidence, (height, width)))
+    return Motion(resize_flow(flow, (height, width)), enlarged, cast("Tensor | None", assumed))
 
 
 def _both(estimator: FlowEstimator, now: Tensor, before: Tensor) -> tuple[Tensor, Tensor]:
@@ -89,7 +111,7 @@ def working_size(height: int, width: int, long_side: int) -> tuple[int, int]:
     return max(1, round(height * scale)), max(1, round(width * scale))
 
 
-def shrink(image: Tensor, size: tuple[int, int]) -> Tensor:
+def _downscale(image: Tensor, size: tuple[int, int]) -> Tensor:
     """Resample [N, C, H, W] to `size` (height, width) without aliasing, in float32."""
     image = image.float()
     if image.shape[-2:] == size:
@@ -97,66 +119,83 @@ def shrink(image: Tensor, size: tuple[int, int]) -> Tensor:
     return F.interpolate(image, size, mode="bilinear", antialias=True, align_corners=False)
 
 
-def zero_noise(flow: Tensor, threshold_px: float) -> Tensor:
+@keeps_type
+def zero_noise(flow: Any, threshold_px: float) -> Any:
     """Zero flow where it is below `threshold_px`, leave it above twice that, with a ramp between."""
-    speed = flow.square().sum(dim=1, keepdim=True).sqrt()
-    settled: Tensor = flow * (speed / threshold_px - 1).clamp(0, 1)
-    return settled
+    return flow * clip(sqrt(sum_channels(square(flow))) / threshold_px - 1)
 
 
-def forward_backward_check(backward: Tensor, forward: Tensor) -> Tensor:
-    """Soft forward–backward check with soft motion boundaries, after Sundaram et al. 2010.
-
-    e² = |b + f∘b|² against the tolerance 0.01(|b|² + |f∘b|²) + 0.5; boundary |∇b|² against 0.01|b|² + 0.002,
-    as in Lai et al. 2018 (docs/metrics.md), but as Gaussian and rational weights instead of thresholds.
+def check_flow(
+    now: Field, before: Field, moved: Field, likeness: Field, flow: Field, forward: Field
+) -> tuple[Field, Field, Field | None]:
+    """Return the flow, its confidence and its assumed share; see `assume_motion` for that and the images.
 
     Args:
-        backward, forward: [N, 2, H, W], current → previous and previous → current, in pixels.
-
-    Returns:
-        [N, 1, H, W], 1 where the two flows undo each other.
+        likeness: the `similarity` of `now` and `moved`.
+        flow, forward: from `now` to `before` and back, in pixels.
     """
-    there = warp(forward, backward)
-    square = backward.square().sum(dim=1, keepdim=True)
-    error = (backward + there).square().sum(dim=1, keepdim=True)
-    tolerance = 0.01 * (square + there.square().sum(dim=1, keepdim=True)) + 0.5
-    edge = gradient_square(backward)
-    smooth = 1 / (1 + (edge / (0.05 * square + 0.05)).square())
-    return torch.exp(-error / tolerance) * smooth * inside(backward)
+    (met,) = warp_fields(flow, forward)
+    round_trip = _trust_round_trip(*split(flow), *split(met)) * ends_inside(flow)[..., None, :, :]
+    flow, assumed = assume_motion(now, before, moved, flow, round_trip)
+    confidence = likeness * round_trip
+    return flow, confidence if assumed is None else lerp(confidence, ASSUMED_CONFIDENCE, assumed), assumed
 
 
-def similarity(image: Tensor, other: Tensor, flow_error_px: float) -> Tensor:
-    """1 where two images agree as far as sensor noise and a small misplacement explain, falling to 0.
+def similarity(image: Field, other: Field, flow_error_px: float = FLOW_ERROR_PX) -> Field:
+    """1 where two RGB images agree as far as sensor noise and a small misplacement explain, falling to 0.
 
     The noise is measured on the images themselves, from what a 3×3 mean leaves over, so that a change of
-    light is never taken for noise. What a misplacement explains follows from the local gradient.
-
-    Args:
-        image, other: [N, C, H, W], in [0, 1].
-        flow_error_px: misplacement to forgive, in pixels of these images.
-
-    Returns:
-        [N, 1, H, W].
+    light is never taken for noise. What a misplacement of `flow_error_px` explains follows from the gradient.
     """
-    difference = image - other
-    error = mean3(difference.abs().mean(dim=1, keepdim=True))
-    noise = noise_level(difference - mean3(difference))
-    excess = (error - 1.5 * noise - flow_error_px * slope(image)).clamp(min=0)
-    return torch.exp(-(excess / ERROR_SCALE).square())
+    excess, residue = _compare(tuple(split(image)), tuple(split(image - other)), flow_error_px)
+    return _rate_excess(excess, noise_level(residue))
 
 
-def noise_level(residue: Tensor) -> Tensor:
-    """Mean absolute noise, from the quieter part of a sample of the frame; at most 0.03.
+def noise_level(residue: Field) -> Field:
+    """The mean absolute noise of each image, given the size of its finest detail in one channel."""
+    sample = residue[..., ::_NOISE_STRIDE, ::_NOISE_STRIDE]
+    return minimum(image_quantile(sample, _QUIET_SHARE) / _QUIET_LEVEL, _MOST_NOISE)
 
-    The lower third of |x| for Gaussian x with mean absolute value m is 0.54 m, and most images are quiet
-    enough for a third of their pixels to hold nothing but noise.
 
-    Args:
-        residue: [N, C, H, W], high frequencies in [-1, 1].
+@pointwise
+def slope_of(*rgb: Field) -> Field:
+    """The root mean square of the change from pixel to pixel."""
+    return sqrt(_mean(*map(_squared_steps, rgb)))
 
-    Returns:
-        [N, 1, 1, 1].
+
+@pointwise
+def _trust_round_trip(u: Field, v: Field, met_u: Field, met_v: Field) -> Field:
+    """The forward–backward check of Sundaram et al. 2010, for the flow b and the forward flow f∘b it meets.
+
+    e² = |b + f∘b|² against the tolerance 0.01(|b|² + |f∘b|²) + 0.5, and a motion boundary by |∇b|², as in
+    Lai et al. 2018 (docs/metrics.md), but as Gaussian and rational weights instead of thresholds.
     """
-    sample = residue[..., ::5, ::5].abs().mean(dim=1).flatten(1)
-    rank = max(1, sample.shape[1] // 3)
-    return (sample.kthvalue(rank, dim=1).values / 0.54).clamp(max=0.03).view(-1, 1, 1, 1)
+    length = square(u) + square(v)
+    error = square(u + met_u) + square(v + met_v)
+    tolerance = 0.01 * (length + square(met_u) + square(met_v)) + 0.5
+    edge = (_squared_steps(u) + _squared_steps(v)) / (0.05 * length + 0.05)
+    return exp(-error / tolerance) * falloff(edge)
+
+
+@pointwise
+def _compare(
+    image: tuple[Field, ...], difference: tuple[Field, ...], flow_error_px: float
+) -> tuple[Field, Field]:
+    """The difference that no small error of the flow explains, and its finest detail, which is noise."""
+    error = _mean(*map(abs, difference))
+    residue = _mean(*(abs(one - local_mean(one)) for one in difference))
+    return error - flow_error_px * slope_of(*image), residue
+
+
+@pointwise
+def _rate_excess(excess: Field, noise: Field) -> Field:
+    return exp(-square(maximum(local_mean(excess) - 1.5 * noise, 0) / ERROR_SCALE))
+
+
+def _squared_steps(plane: Field) -> Field:
+    """|∇|² from forward differences, which are 0 at the far border."""
+    return square(convolve(plane, _FORWARD, _SAME)) + square(convolve(plane, _SAME, _FORWARD))
+
+
+def _mean(red: Field, green: Field, blue: Field) -> Field:
+    return (red + green + blue) / 3

@@ -11,8 +11,9 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.imaging.filters import box_blur, gaussian_blur, ramps
+from scenivid.imaging.filters import box_blur, gaussian_blur
 from scenivid.imaging.planes import Grey
+from scenivid.imaging.ramps import ramp
 from scenivid.machine import cores
 from scenivid.machine.lazy import torch
 from scenivid.motion.sampler import displace
@@ -103,7 +104,7 @@ def _hold_still(flow: Field, first: Grey, second: Grey) -> Field:
     now, before = (gaussian_blur(one.astype(np.float32), _GRAIN_SIGMA) for one in (first, second))
     warped = displace(before, flow)
     still, moved = (box_blur(np.square(now - one), _GAIN_WINDOW) + _ROUNDING for one in (before, warped))
-    share = ramps(still / np.minimum(moved, _MOST_GRAIN), *_REAL_GAIN)
+    share = ramp(still / np.minimum(moved, _MOST_GRAIN), *_REAL_GAIN)
     return np.asarray(flow * cv2.merge([share, share]))  # broadcasting over so short an axis is slow
 
 

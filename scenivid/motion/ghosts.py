@@ -10,7 +10,8 @@ moving object uncovers doesn't, but it differs as much in the last step, s = pre
 from __future__ import annotations
 
 from scenivid.imaging.fields import Field, box_filter, dilate, resize_to, shrink, split
-from scenivid.imaging.pointwise import derivative, pointwise, rise, stack
+from scenivid.imaging.pointwise import derivative, pointwise, stack
+from scenivid.imaging.ramps import ramp
 
 _HALVINGS = 2
 _WINDOW = 5
@@ -33,8 +34,8 @@ def find_ghosts(frame: Field, previous: Field, mean: Field, faintest: float) -> 
     products = shrink(_multiply_slopes(frame, previous, mean), _HALVINGS)
     energy, correlation, step, detail = split(box_filter(products, _WINDOW))
     energy_floor = energy + faintest**2
-    sudden = _SUDDEN * rise(detail / energy_floor, _BLANK)
-    ghosts = rise((energy - 2 * abs(correlation) - sudden * step) / energy_floor, _GHOST)
+    sudden = _SUDDEN * ramp(detail / energy_floor, *_BLANK)
+    ghosts = ramp((energy - 2 * abs(correlation) - sudden * step) / energy_floor, *_GHOST)
     return resize_to(dilate(ghosts, _WINDOW), frame.shape[-2:])
 
 

@@ -7,22 +7,26 @@ wherever that explains the frame as well as the estimate does.
 Two frames can't tell a faint, slow object from grain. The difference between a frame and the mean of its
 predecessors can, because a wrong assumption adds up in it while the grain averages out: `drift_check` is the
 motion detector of a recursive noise reducer, and withdraws the trust before such an object smears.
-
-These are the reference formulas; `motion/grain_planes.py` has the same for planes on a CPU.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import Any
 
-from scenivid.imaging.pointwise import rise
-from scenivid.imaging.tensors import downsample, enlarge, mean3
-from scenivid.machine.lazy import functional as F
-from scenivid.machine.lazy import torch
-from scenivid.motion.warp import inside, warp
-
-if TYPE_CHECKING:
-    from torch import Tensor
+from scenivid.imaging.fields import (
+    Field,
+    box_filter,
+    downsample,
+    image_mean,
+    is_blank,
+    resample,
+    resize_to,
+    split,
+    sum_channels,
+)
+from scenivid.imaging.pointwise import clip, lerp, maximum, minimum, pointwise, square, stack, where_less
+from scenivid.imaging.ramps import ramp
+from scenivid.motion.sampler import ends_inside, warp_fields
 
 CELL = 4
 """Side, in pixels, of the cells in which the statistics are kept."""
@@ -52,65 +56,79 @@ LEAST_NOISE = 0.1 / 255
 """Added to every noise level: rounding to 8 bits leaves as much."""
 
 
-def assume_motion(now: Tensor, before: Tensor, flow: Tensor, round_trip: Tensor) -> tuple[Tensor, Tensor]:
+def assume_motion(
+    now: Field, before: Field, moved: Field, flow: Field, round_trip: Field
+) -> tuple[Field, Field | None]:
     """Replace unreliable flow where no motion, or a pan, explains the frame up to its grain.
 
     Args:
-        now, before: RGB in [0, 1], [N, 3, H, W].
-        flow: from `now` to `before`, in pixels, [N, 2, H, W].
-        round_trip: its forward–backward check, 0..1, [N, 1, H, W].
+        now, before: RGB in [0, 1].
+        moved: `before`, warped along the flow.
+        flow: from `now` to `before`, in pixels.
+        round_trip: its forward–backward check, 0..1.
 
     Returns:
-        The flow, and the share of it that is assumed, 0..1, [N, 1, H, W].
+        The flow, and the share of it that is assumed, 0..1; None if that is known to be blank.
     """
     passed = downsample(round_trip, CELL)
-    lost = 1 - rise(torch.minimum(window_mean(passed), mean3(passed)), RELIABLE)
+    lost = 1 - ramp(minimum(box_filter(passed, WINDOW), box_filter(passed, 3)), *RELIABLE)
+    if is_blank(ramp(box_filter(lost, WINDOW), *EXTENT)):
+        return flow, None
     cells = downsample(now, CELL)
 
-    def difference(other: Tensor) -> Tensor:
-        return mean3(cells - downsample(other, CELL)).abs().mean(dim=1, keepdim=True)
+    def difference(other: Field) -> Field:
+        return sum_channels(abs(box_filter(cells - downsample(other, CELL), 3))) / 3
 
-    noise = window_mean(difference(warp(before, flow)).clamp(max=MOST_NOISE[2])) + LEAST_NOISE
-    weight = (1 - lost).square() + LEAST_WEIGHT
-    # Whole pixels, because interpolation would smooth the grain and favour any pan.
-    pan = (_sum(downsample(flow, CELL) * weight) / _sum(weight)).round()
-    still, panned = (difference(other) / noise for other in (before, warp(before, pan.expand_as(flow))))
-    even = lost * (torch.minimum(still, panned) < FIT_LIMIT)
-    pans = _sum(panned.clamp(max=FIT_LIMIT) * even) < PAN_GAIN * _sum(still.clamp(max=FIT_LIMIT) * even)
-    fits = (FIT_LIMIT + 1 - torch.where(pans, panned, still)).clamp(0, 1)
-    fits = lost * torch.minimum(fits, mean3(fits))
-    assumed = enlarge(fits * rise(window_mean(fits), EXTENT), (now.shape[-2], now.shape[-1]))
-    guess = (pan * pans).expand_as(flow)
-    assumed = assumed * inside(guess)
-    return flow + assumed * (guess - flow), assumed
+    noise = box_filter(minimum(difference(moved), MOST_NOISE[2]), WINDOW) + LEAST_NOISE
+    weight = square(1 - lost) + LEAST_WEIGHT
+    mean_flow: Any = image_mean(downsample(flow, CELL) * weight) / image_mean(weight)
+    pan = mean_flow.round()  # interpolation would smooth the grain, and favour any pan
+    change = difference(before) / noise
+    if not is_blank(pan):
+        panned = difference(*warp_fields(pan + 0 * flow, before)) / noise
+        even = where_less(minimum(change, panned), FIT_LIMIT, lost, 0 * lost)
+        if_panned, if_still = (image_mean(minimum(one, FIT_LIMIT) * even) for one in (panned, change))
+        change = where_less(if_panned, PAN_GAIN * if_still, panned, change)
+        pan = where_less(if_panned, PAN_GAIN * if_still, pan, 0 * pan)
+    fits = clip(FIT_LIMIT + 1 - change)
+    fits = lost * minimum(fits, box_filter(fits, 3))
+    fits = fits * ramp(box_filter(fits, WINDOW), *EXTENT)
+    if is_blank(fits):
+        return flow, None
+    assumed = resize_to(fits, flow.shape[-2:])
+    if not is_blank(pan):  # what it brings in has no past
+        assumed = assumed * ends_inside(pan + 0 * flow)[..., None, :, :]
+    return _replace_flow(*split(flow), *split(pan), assumed), assumed
 
 
-def drift_check(drift: Tensor, assumed: Tensor) -> Tensor:
+def drift_check(drift: Field, assumed: Field) -> Field:
     """1 where the source differs from its history by grain only or the flow was measured, falling to 0.
 
     Args:
-        drift: the source's luma minus its recursive mean along the flow, [N, 1, H, W].
-        assumed: as from `assume_motion`, of the same shape.
+        drift: the source's luma minus its recursive mean along the flow.
+        assumed: as from `assume_motion`, of any size.
     """
-    quarter = downsample(drift, 2)
-    errors = [scale.abs() for scale in (drift, mean3(drift), mean3(quarter), mean3(downsample(quarter, 2)))]
-    weight = downsample(assumed, CELL)
-    total = window_mean(weight) + 1e-3
-    worst = torch.zeros_like(weight)
-    for level, factor in ((3, 1), (2, 2), (1, CELL), (0, CELL)):
-        error, size = errors[level], (errors[level].shape[-2], errors[level].shape[-1])
-        noise = (
-            window_mean(downsample(error, factor).clamp(max=MOST_NOISE[level]) * weight) / total + LEAST_NOISE
-        )
-        worst = torch.maximum(enlarge(worst, size), error * enlarge(1 / noise, size) - DRIFT_LIMITS[level])
-    return 1 - assumed * (worst / DRIFT_RAMP).clamp(max=1)
+    half = downsample(drift, 2)
+    errors = abs(drift), *(abs(box_filter(one, 3)) for one in (drift, half, downsample(half, 2)))
+    weight = resample(assumed, errors[-1].shape[-2:])
+    total = box_filter(weight, WINDOW) + 1e-3
+    worst = 0 * weight
+    for error, most, limit in reversed(list(zip(errors, MOST_NOISE, DRIFT_LIMITS, strict=True))):
+        noise = box_filter(minimum(resample(error, weight.shape[-2:]), most) * weight, WINDOW) / total
+        worst = _exceed(error, 1 / (noise + LEAST_NOISE), limit, worst)
+    return _withdraw_trust(worst, resample(assumed, drift.shape[-2:]))
 
 
-def window_mean(cells: Tensor, side: int = WINDOW) -> Tensor:
-    """The mean of a square window around each cell, [N, C, h, w]. The border is repeated."""
-    padded = F.pad(cells, (side // 2,) * 4, mode="replicate")
-    return F.avg_pool2d(F.avg_pool2d(padded, (side, 1), stride=1), (1, side), stride=1)
+@pointwise
+def _replace_flow(u: Field, v: Field, pan_u: Field, pan_v: Field, assumed: Field) -> Field:
+    return stack(lerp(u, pan_u, assumed), lerp(v, pan_v, assumed))
 
 
-def _sum(cells: Tensor) -> Tensor:
-    return cells.sum(dim=(2, 3), keepdim=True)
+@pointwise
+def _exceed(error: Field, per_noise: Field, limit: float, worst: Field) -> Field:
+    return maximum(error * per_noise - limit, worst)
+
+
+@pointwise
+def _withdraw_trust(worst: Field, assumed: Field) -> Field:
+    return 1 - assumed * minimum(worst / DRIFT_RAMP, 1)

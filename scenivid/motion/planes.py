@@ -5,28 +5,21 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cached_property
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.imaging.colour import LUMA_601, YCBCR_TO_RGB
 from scenivid.imaging.displacement import sample_planes
-from scenivid.imaging.fields import Field, split
 from scenivid.imaging.filters import to_uint8, weighted_sum
 from scenivid.imaging.planes import Grey, Plane, Planes, State, cv
-from scenivid.imaging.pointwise import convolve, exp, falloff, maximum, pointwise, sqrt, square
 from scenivid.imaging.resampling import resize
-from scenivid.motion.consistency import ERROR_SCALE, FLOW_ERROR_PX, STILL_PX, STILL_SIDE, working_size
+from scenivid.motion.consistency import STILL_PX, STILL_SIDE, check_flow, similarity, working_size, zero_noise
 from scenivid.motion.dis import FINE_SIDE, Dis, Effort
 from scenivid.motion.frame_motion import PlaneMotion
-from scenivid.motion.grain import ASSUMED_CONFIDENCE
-from scenivid.motion.grain_planes import assume_motion
 
 _TO_GREY = np.array(LUMA_601, np.float32) * 255
-_SAME = (1.0,)
-_FORWARD = (0.0, -1.0, 1.0)
-_THIRDS = (1 / 3, 1 / 3, 1 / 3)
-"""Taps along one axis."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -87,7 +80,7 @@ class Matcher:
         """Estimate the flow from `one` to `other`."""
         if self._search is None:
             flow = np.zeros((2, *self._size), np.float32)
-            return FlowMatch(flow, other.rgb, _similarity(one.rgb, other.rgb), flow)
+            return FlowMatch(flow, other.rgb, np.asarray(similarity(one.rgb, other.rgb)[0]), flow)
         if one.fine is None or other.fine is None:
             fine, found = None, _parts(self._search.between(one.grey, other.grey))
         else:
@@ -95,20 +88,19 @@ class Matcher:
             scales = np.divide(self._size, one.fine.shape, dtype=np.float32)[::-1, None, None]
             found = _parts(resize(fine, self._size)) * scales
         flow = zero_noise(found, self._still_px)
-        moved = _warp(other.rgb, flow)
-        return FlowMatch(flow, moved, _similarity(one.rgb, moved), found, fine)
+        moved = sample_planes(list(other.rgb), flow, self._size)
+        return FlowMatch(flow, moved, np.asarray(similarity(one.rgb, moved)[0]), found, fine)
 
     def motion(self, one: MotionFrame, other: MotionFrame, match: FlowMatch) -> PlaneMotion:
         """Add a confidence to the match of `one` in `other`, using the flow in the opposite direction."""
-        flow, confidence, assumed = match.flow, match.likeness, None
-        if self._search is not None:
-            forth = _parts(self._check.between(other.grey, one.grey))
-            trip = _forward_backward_check(flow, forth)
-            flow, assumed = assume_motion(one.rgb, other.rgb, match.moved, flow, trip)
-            confidence = confidence * trip
-            if assumed is not None:
-                confidence += assumed * (ASSUMED_CONFIDENCE - confidence)
-        return PlaneMotion(np.moveaxis(flow, 0, 2), confidence, assumed, match.fine)
+        if self._search is None:
+            return PlaneMotion(np.moveaxis(match.flow, 0, 2), match.likeness)
+        forward = _parts(self._check.between(other.grey, one.grey))
+        checked: Any = check_flow(one.rgb, other.rgb, match.moved, match.likeness[None], match.flow, forward)
+        flow, confidence, assumed = checked
+        return PlaneMotion(
+            np.moveaxis(flow, 0, 2), confidence[0], None if assumed is None else assumed[0], match.fine
+        )
 
 
 class MotionAnalyser:
@@ -153,73 +145,6 @@ class MotionAnalyser:
         return self._last, before
 
 
-def ends_inside(flow: Plane) -> NDArray[np.bool_]:
-    """Where a flow, [2, h, w], stays within the frame."""
-    _, height, width = flow.shape
-    across = flow[0] + np.arange(width, dtype=np.float32)
-    down = flow[1] + np.arange(height, dtype=np.float32)[:, None]
-    inside = cv.bitwise_and(cv.inRange(across, -0.5, width - 0.5), cv.inRange(down, -0.5, height - 0.5))
-    return np.asarray(inside != 0)
-
-
 def _parts(flow: Plane) -> Plane:
     """[h, w, 2] as [2, h, w]: filters take half as long on planes of their own."""
     return np.ascontiguousarray(flow.transpose(2, 0, 1))
-
-
-def _warp(planes: Plane, flow: Plane) -> Plane:
-    """Warp [c, h, w] along a flow, [2, h, w], repeating the border."""
-    return sample_planes(list(planes), flow, planes.shape[1:])
-
-
-def _forward_backward_check(back: Plane, forth: Plane) -> Plane:
-    """As `motion.consistency.forward_backward_check`, [2, h, w] to [h, w]."""
-    trust = _trust_round_trip(*split(back), *split(_warp(forth, back)))
-    return np.asarray(trust[0] * ends_inside(back))
-
-
-@pointwise
-def _trust_round_trip(u: Field, v: Field, met_u: Field, met_v: Field) -> Field:
-    length = square(u) + square(v)
-    error = square(u + met_u) + square(v + met_v)
-    tolerance = 0.01 * (length + square(met_u) + square(met_v)) + 0.5
-    edge = (_gradient_square(u) + _gradient_square(v)) / (0.05 * length + 0.05)
-    return exp(-error / tolerance) * falloff(edge)
-
-
-def zero_noise(flow: Plane, threshold_px: float) -> Plane:
-    """As `motion.consistency.zero_noise`, [2, h, w]."""
-    speed = np.sqrt(np.einsum("chw,chw->hw", flow, flow))
-    return np.asarray(flow * np.clip(speed * np.float32(1 / threshold_px) - 1, 0, 1))
-
-
-def _similarity(image: Plane, other: Plane) -> Plane:
-    """As `motion.consistency.similarity`, RGB [3, h, w] to [h, w]."""
-    excess, residue = _compare(tuple(split(image)), tuple(split(image - other)))
-    sample = np.asarray(residue)[0, ::5, ::5].reshape(-1)
-    rank = max(1, sample.size // 3) - 1
-    noise = min(float(np.partition(sample, rank)[rank]) / 0.54, 0.03)
-    return np.asarray(_rate_excess(excess, noise)[0])
-
-
-@pointwise
-def _compare(image: tuple[Field, ...], difference: tuple[Field, ...]) -> tuple[Field, Field]:
-    """The difference that no small error of the flow explains, and its finest detail, which is noise."""
-    error = _mean(*map(abs, difference))
-    slope = sqrt(_mean(*map(_gradient_square, image)))
-    residue = _mean(*(abs(one - convolve(one, _THIRDS, _THIRDS)) for one in difference))
-    return error - FLOW_ERROR_PX * slope, residue
-
-
-@pointwise
-def _rate_excess(excess: Field, noise: float) -> Field:
-    return exp(-square(maximum(convolve(excess, _THIRDS, _THIRDS) - 1.5 * noise, 0) / ERROR_SCALE))
-
-
-def _gradient_square(plane: Field) -> Field:
-    """|∇|² from forward differences, which are 0 at the far border."""
-    return square(convolve(plane, _FORWARD, _SAME)) + square(convolve(plane, _SAME, _FORWARD))
-
-
-def _mean(red: Field, green: Field, blue: Field) -> Field:
-    return (red + green + blue) / 3

@@ -59,15 +59,6 @@ def resize_flow(flow: Tensor, size: tuple[int, int]) -> Tensor:
     return torch.stack((u * (size[1] / width), v * (size[0] / height)), dim=1)
 
 
-def inside(flow: Tensor) -> Tensor:
-    """1 where `flow` points into the frame, 0 where it points outside. [N, 2, H, W] → [N, 1, H, W]."""
-    height, width = flow.shape[-2:]
-    x = flow[:, :1] + torch.arange(width, device=flow.device, dtype=flow.dtype)
-    y = flow[:, 1:] + torch.arange(height, device=flow.device, dtype=flow.dtype)[:, None]
-    ok = (x >= -0.5) & (x <= width - 0.5) & (y >= -0.5) & (y <= height - 0.5)
-    return ok.to(flow.dtype)
-
-
 def _sample(image: Tensor, x: Tensor, y: Tensor, mode: str) -> Tensor:
     """Sample at pixel coordinates [N, H, W]; pixel x of an image spanning [-1, 1] is at (2x + 1) / W - 1."""
     height, width = image.shape[-2:]

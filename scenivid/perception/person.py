@@ -9,8 +9,8 @@ from itertools import count
 
 import numpy as np
 
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, lerp, sample_at
+from scenivid.imaging.ramps import ramp
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.handover import Handover, approach_share
 from scenivid.perception.faces.accessories import Accessories

@@ -11,8 +11,8 @@ from scenivid.anime.drawing.likeness import Heads
 from scenivid.anime.drawing.paints import Paints
 from scenivid.anime.drawing.steps import Analysis
 from scenivid.effects.scene import ANALYSIS_SIDE
+from scenivid.imaging.fields import resize_to
 from scenivid.imaging.reduced_rgb import resize_planes
-from scenivid.imaging.tensors import enlarge
 from scenivid.imaging.trees import leaves, with_leaves
 from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import Motion, working_size
@@ -118,8 +118,8 @@ class Batch:
             return unknown
         size = working_size(motion.flow.shape[2], motion.flow.shape[3], ANALYSIS_SIDE)
         flows = resize_flow(motion.flow, size).permute(0, 2, 3, 1).contiguous().cpu().numpy()
-        confidences = enlarge(motion.confidence, size)[:, 0].cpu().numpy()
-        assumed = unknown if motion.assumed is None else enlarge(motion.assumed, size)[:, 0].cpu().numpy()
+        confidences = resize_to(motion.confidence, size)[:, 0].cpu().numpy()
+        assumed = unknown if motion.assumed is None else resize_to(motion.assumed, size)[:, 0].cpu().numpy()
         return [
             PlaneMotion(flows[index], confidences[index], assumed[index], margins=margins)
             for index, margins in enumerate(self.margins)

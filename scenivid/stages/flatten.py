@@ -24,7 +24,7 @@ from scenivid.anime.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, resize_to
 from scenivid.motion.handover import Handover
 from scenivid.stages.backend import Backend
-from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
+from scenivid.stages.deflicker.formulas import DEFAULT_CONSISTENCY
 from scenivid.stages.frame import Part, with_state
 from scenivid.stages.pipeline import Stage
 

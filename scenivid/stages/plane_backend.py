@@ -128,7 +128,7 @@ class PlaneBackend:
         self, part: Frame, index: int, history: PlaneDeflicker | None, consistency: float, sensitive: bool
     ) -> tuple[Planes, PlaneDeflicker]:
         assert part.planes is not None
-        history = history or PlaneDeflicker(*self.format.inference_size, consistency)
+        history = history or PlaneDeflicker(consistency)
         stylized = self._stylized_planes(part)
         return history.step(part.planes, stylized, part.motion, part.cut, sensitive), history
 
@@ -175,7 +175,7 @@ class PlaneBackend:
         is_reset, arrays = saved
         if is_reset:
             return None
-        history = PlaneDeflicker(*self.format.inference_size, consistency)
+        history = PlaneDeflicker(consistency)
         history.restore(arrays)
         return history
 

@@ -12,8 +12,8 @@ import cv2
 import numpy as np
 
 from scenivid.errors import ConfigError
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import cv
+from scenivid.imaging.ramps import ramp
 from scenivid.jit.kernels import ease
 from scenivid.machine import atomic
 from scenivid.pixels import Clip, Pixels

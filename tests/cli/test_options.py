@@ -21,7 +21,7 @@ from scenivid.errors import ConfigError
 from scenivid.motion.estimators import ESTIMATORS
 from scenivid.options import OPTIONS
 from scenivid.stages.analyse.key_frames import MAX_INTERVAL
-from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
+from scenivid.stages.deflicker.formulas import DEFAULT_CONSISTENCY
 from scenivid.style_tools.style_files import style_text
 from scenivid.ui.choices import Choices
 from scenivid.video.open import DECODERS

@@ -14,7 +14,7 @@ from scenivid.evaluation.fidelity import (
     sharpness,
     ssim_luma,
 )
-from scenivid.imaging.tensors import mean3
+from scenivid.imaging.pointwise import local_mean
 from scenivid.pixels import luma
 
 
@@ -61,6 +61,6 @@ def test_gain_is_the_contrast_of_what_follows_the_source() -> None:
 
 def test_high_frequencies_fall_with_blur_and_scale_with_contrast() -> None:
     image = torch.rand(1, 3, 32, 48)
-    assert fine_energy(mean3(image).numpy()) < 0.5 * fine_energy(image.numpy())
+    assert fine_energy(local_mean(image).numpy()) < 0.5 * fine_energy(image.numpy())
     np.testing.assert_allclose(fine_energy(0.5 * image.numpy()), 0.25 * fine_energy(image.numpy()), rtol=1e-5)
     assert fine_energy(np.full((1, 3, 32, 48), 0.3, np.float32)) == pytest.approx(0, abs=1e-12)

@@ -9,7 +9,8 @@ from scenivid.effects.sky import matte
 from scenivid.effects.textures.anchors import Anchor
 from scenivid.imaging import colour
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import blend, ramps, smoothstep
+from scenivid.imaging.filters import blend
+from scenivid.imaging.ramps import ramp, smoothstep
 from scenivid.imaging.resampling import add_resized, halve, resize_linear
 from scenivid.styles.colour_lut import NODES, apply_to_planes, pack_lut, trilinear
 
@@ -38,7 +39,7 @@ def test_fields_are_resized_as_by_opencv(small, size):
 def test_ramps_run_in_either_direction():
     values = 3 * noise(7, 33) - 1
     share = ((values - 0.8) / -0.6).clip(0, 1)
-    close(ramps(values, 0.8, 0.2), share)
+    close(ramp(values, 0.8, 0.2), share)
     close(smoothstep(values, 0.8, 0.2), share * share * (3 - 2 * share))
 
 

@@ -15,11 +15,11 @@ from scenivid.imaging.pointwise import (
     maximum,
     minimum,
     pointwise,
-    smooth_rise,
     sqrt,
     stack,
     where_less,
 )
+from scenivid.imaging.ramps import smoothstep
 from scenivid.machine.lazy import torch
 
 
@@ -33,7 +33,7 @@ def formula(pair, factor):
     a, b = pair.one, pair.other
     ratio = (2 - a) / (1 + abs(b)) + 3 / (a * a + 1) - b / 7 + lerp(a, b, factor) * log(a * a + 1e-3)
     return ratio * factor, Pair(
-        where_less(a, b, exp(a), -sqrt(clip(b))), minimum(a, b) + maximum(a, 0.5) + smooth_rise(b, (2, -1))
+        where_less(a, b, exp(a), -sqrt(clip(b))), minimum(a, b) + maximum(a, 0.5) + smoothstep(b, 2, -1)
     )
 
 

@@ -3,7 +3,8 @@
 import pytest
 import torch
 
-from scenivid.imaging.tensors import downsample, resize_area
+from scenivid.imaging.fields import downsample
+from scenivid.imaging.tensors import resize_area
 from scenivid.machine.lazy import functional
 from scenivid.styles.pyramid.network import UngradedPyramid
 

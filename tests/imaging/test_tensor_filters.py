@@ -5,14 +5,16 @@ from __future__ import annotations
 import torch
 import torch.nn.functional as F
 
-from scenivid.imaging.tensors import downsample, gradient_square, mean3, range3
+from scenivid.imaging.fields import downsample
+from scenivid.imaging.pointwise import local_mean, local_range
+from scenivid.motion.consistency import slope_of
 from scenivid.pixels import luma
 
 
-def test_mean3_and_range3_equal_pooling_inside(device: torch.device) -> None:
+def test_the_local_mean_and_range_equal_pooling_inside(device: torch.device) -> None:
     image = torch.rand(2, 3, 9, 11, device=device)
-    assert torch.allclose(mean3(image)[..., 1:-1, 1:-1], F.avg_pool2d(image, 3, 1), atol=1e-6)
-    least, most = range3(image)
+    assert torch.allclose(local_mean(image)[..., 1:-1, 1:-1], F.avg_pool2d(image, 3, 1), atol=1e-6)
+    least, most = local_range(image)
     assert torch.equal(most, F.max_pool2d(image, 3, 1, 1))
     assert torch.equal(least, -F.max_pool2d(-image, 3, 1, 1))
 
@@ -26,4 +28,4 @@ def test_average_keeps_the_mean_and_rounds_sizes_up() -> None:
 def test_luma_of_grey_is_grey_and_gradients_of_a_ramp_are_its_slope() -> None:
     ramp = (torch.arange(10.0) * 0.05).view(1, 1, 1, 10).expand(1, 3, 6, 10)
     assert torch.allclose(luma(ramp), ramp[:, :1])
-    assert torch.allclose(gradient_square(ramp)[..., :-1], torch.full((1, 1, 6, 9), 3 * 0.05**2))
+    assert torch.allclose(slope_of(*ramp.split(1, 1))[..., :-1], torch.full((1, 1, 6, 9), 0.05))

@@ -111,7 +111,7 @@ def test_deflickering_shows_the_new_rows_as_they_were_stylized(kind):
     scene = cv2.resize(np.random.default_rng(0).random((16, 24), np.float32), SIZE[::-1])
     sources = scene, np.pad(scene, ((STEP, 0), (0, 0)), "edge")[:-STEP]
     if kind == "planes":
-        analyser, stage = MotionAnalyser(*SIZE), PlaneDeflicker(*SIZE, 0.7)
+        analyser, stage = MotionAnalyser(*SIZE), PlaneDeflicker(0.7)
         for source, level in zip(map(grey, sources), (0.6, 0.4), strict=True):
             luma = stage.step(source, grey(level * ONES), analyser.step(source), False).luma
     else:

@@ -10,7 +10,8 @@ from torch import Tensor
 from torch.nn import functional
 
 from scenivid.motion import warp as warp_module
-from scenivid.motion.warp import inside, resize_flow, warp
+from scenivid.motion.sampler import ends_inside
+from scenivid.motion.warp import resize_flow, warp
 
 MODES = ("nearest", "bilinear", "bicubic", "cubic")
 
@@ -85,9 +86,9 @@ def test_resizing_a_flow_scales_its_vectors_with_the_image() -> None:
 
 
 def test_inside_tells_where_the_flow_leaves_the_frame() -> None:
-    ok = inside(_constant(3, 0, 4, 10))
+    ok = ends_inside(_constant(3, 0, 4, 10))
     assert ok[..., :7].all() and not ok[..., 7:].any()
-    assert inside(_constant(0, -1, 4, 10))[..., 1:, :].all()
+    assert ends_inside(_constant(0, -1, 4, 10))[..., 1:, :].all()
 
 
 def test_half_precision_images_keep_their_type(device: torch.device) -> None:

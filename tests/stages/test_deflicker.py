@@ -9,16 +9,12 @@ import scenes
 import torch
 from torch import Tensor
 
-from scenivid.imaging.tensors import mean3
+from scenivid.imaging.pointwise import local_mean
 from scenivid.motion.consistency import Motion, estimate_motion
 from scenivid.motion.dis import Dis
 from scenivid.motion.warp import warp
-from scenivid.stages.deflicker.tensors import (
-    DEFAULT_CONSISTENCY,
-    DeflickerState,
-    blend_rates,
-    deflicker,
-)
+from scenivid.stages.deflicker.formulas import DEFAULT_CONSISTENCY, blend_rates
+from scenivid.stages.deflicker.tensors import DeflickerState, deflicker
 
 
 def _run(source: Tensor, styled: Tensor, consistency: float = DEFAULT_CONSISTENCY) -> Tensor:
@@ -38,7 +34,7 @@ def _flickering(source: Tensor, seed: int = 5) -> Tensor:
     """A style that pumps: each frame its own gain for each channel, and its own fine texture."""
     generator = torch.Generator().manual_seed(seed)
     gain = 1 + 0.05 * torch.randn(len(source), 3, 1, 1, generator=generator)
-    grain = mean3(0.1 * torch.randn(len(source), 1, *source.shape[-2:], generator=generator))
+    grain = local_mean(0.1 * torch.randn(len(source), 1, *source.shape[-2:], generator=generator))
     return (0.15 + 0.6 * source * gain + grain).clamp(0, 1)
 
 

@@ -13,8 +13,8 @@ from torch import Tensor
 
 import scenivid
 from scenivid.errors import InputError
+from scenivid.imaging.fields import resize_to
 from scenivid.imaging.planes import Planes
-from scenivid.imaging.tensors import enlarge
 from scenivid.motion.consistency import estimate_motion
 from scenivid.motion.dis import Dis
 from scenivid.motion.frame_motion import PlaneMotion
@@ -44,7 +44,7 @@ def _shot(count: int, size: tuple[int, int] = (64, 96)) -> tuple[list[Planes], l
 
 def _run(source: list[Planes], styled: list[Planes], cut: int = 0) -> list[np.ndarray]:
     size = source[0].luma.shape
-    motion, steadied = MotionAnalyser(*size), PlaneDeflicker(*size, 0.7)
+    motion, steadied = MotionAnalyser(*size), PlaneDeflicker(0.7)
     frames = []
     for t, (now, frame) in enumerate(zip(source, styled, strict=True)):
         frame = Planes(frame.luma.copy(), frame.chroma.copy())
@@ -69,12 +69,12 @@ def test_a_restored_state_continues_exactly() -> None:
     source, styled = _shot(6)
     whole = _run(source, [Planes(f.luma.copy(), f.chroma.copy()) for f in styled])
     size = source[0].luma.shape
-    motion, steadied = MotionAnalyser(*size), PlaneDeflicker(*size, 0.7)
+    motion, steadied = MotionAnalyser(*size), PlaneDeflicker(0.7)
     for t in range(6):
         if t == 3:
             kept = {name: array.copy() for name, array in steadied.state().items()}
             moved = {name: array.copy() for name, array in motion.state().items()}
-            motion, steadied = MotionAnalyser(*size), PlaneDeflicker(*size, 0.7)
+            motion, steadied = MotionAnalyser(*size), PlaneDeflicker(0.7)
             motion.restore(moved)
             steadied.restore(kept)
         out = steadied.step(source[t], styled[t], motion.step(source[t], t == 0), t == 0)
@@ -83,7 +83,7 @@ def test_a_restored_state_continues_exactly() -> None:
 
 def test_a_frame_with_nan_is_refused_and_leaves_the_state() -> None:
     source, styled = _shot(3)
-    motion, steadied = MotionAnalyser(64, 96), PlaneDeflicker(64, 96, 0.7)
+    motion, steadied = MotionAnalyser(64, 96), PlaneDeflicker(0.7)
     steadied.step(source[0], styled[0], motion.step(source[0], True), True)
     broken = Planes(styled[1].luma.copy(), styled[1].chroma.copy())
     broken.luma[3, 4] = np.nan
@@ -103,7 +103,7 @@ def _checks(count: int, height: int, width: int) -> Tensor:
 def test_colour_finer_than_half_size_is_deflickered_where_it_is_given() -> None:
     source = scenes.pan(8, 64, 96, 1) * 0.5 + 0.25
     styled = [_planes(frame[None], whole=True) for frame in source + _checks(8, 64, 96)]
-    steadied, motion = PlaneDeflicker(64, 96, 0.7), MotionAnalyser(64, 96, "dis")
+    steadied, motion = PlaneDeflicker(0.7), MotionAnalyser(64, 96, "dis")
     for t in range(8):
         now = _planes(source[t : t + 1])
         plain = _planes(source[t : t + 1], whole=True).chroma
@@ -114,7 +114,7 @@ def test_colour_finer_than_half_size_is_deflickered_where_it_is_given() -> None:
 
 def test_chroma_of_another_size_resets_the_history() -> None:
     source, styled = _shot(2)
-    steadied, motion = PlaneDeflicker(64, 96, 0.7), MotionAnalyser(64, 96, "dis")
+    steadied, motion = PlaneDeflicker(0.7), MotionAnalyser(64, 96, "dis")
     steadied.step(source[0], styled[0], motion.step(source[0], True), True)
     image = scenes.texture(64, 96)
     whole, wanted = _planes(image, whole=True), _planes(image, whole=True)
@@ -130,7 +130,7 @@ def test_planes_equal_the_reference_formulas(whole: bool) -> None:
     source = scenes.pan(count, *size, 1) * torch.linspace(1, 0.9, count).view(-1, 1, 1, 1)
     styled = (source + 0.05 * torch.randn(count, 3, 1, 1, generator=generator)).clamp(0, 1)
     ink = torch.rand(count, 1, *size, generator=generator)
-    motion, steadied, memory = Dis(), PlaneDeflicker(*size, 0.7), None
+    motion, steadied, memory = Dis(), PlaneDeflicker(0.7), None
     for t in range(count):
         now, frame = source[t : t + 1], torch.cat((styled[t : t + 1], ink[t : t + 1]), 1)
         field = estimate_motion(motion, now, source[t - 1 : t]) if t else None
@@ -173,7 +173,7 @@ def test_motion_of_planes_equals_that_of_tensors(estimator: str, size: tuple[int
     flow = resize_flow(torch.from_numpy(given.flow).permute(2, 0, 1)[None], size)
     assert (flow - wanted.flow).abs().mean() < 0.05
     confidence = torch.from_numpy(given.confidence)[None, None]
-    assert (enlarge(confidence, size) - wanted.confidence).abs().mean() < 0.03
+    assert (resize_to(confidence, size) - wanted.confidence).abs().mean() < 0.03
 
 
 def test_no_filter_is_used_whose_result_depends_on_memory_alignment() -> None:

@@ -10,10 +10,10 @@ from scenes import texture
 from torch import Tensor
 
 from scenivid.imaging import colour
-from scenivid.imaging.ink import compose
-from scenivid.imaging.tensors import enlarge
+from scenivid.imaging.fields import resize_to
+from scenivid.imaging.ink import TINT, compose
 from scenivid.pixels import luma
-from scenivid.stages.finish import planes, tensors
+from scenivid.stages.finish import planes
 from scenivid.stages.finish.planes import finish_plane, size_for_inference
 from scenivid.stages.finish.tensors import downscale, finish
 
@@ -93,14 +93,19 @@ def test_downscaling_the_result_gives_the_stylized_image() -> None:
         assert (back - painted).abs().mean() < most / 255
 
 
-def test_the_cpu_version_equals_the_formula(monkeypatch: pytest.MonkeyPatch) -> None:
+def _finish_planes(painted, guide, full, line=None, ink=0.0):
+    out = np.empty((1, 3, *full.shape[-2:]), np.float32)
+    for plane, result, tint in zip(painted[0].numpy(), out[0], TINT, strict=True):
+        pen = planes.Ink() if line is None else planes.Ink(ink, tint, line[0, 0].numpy())
+        finish_plane(plane, guide[0, 0].numpy(), full[0, 0].numpy(), result, ink=pen)
+    return torch.from_numpy(out).clamp(0, 1)
+
+
+def test_the_cpu_version_equals_the_formula() -> None:
     full = _scene(90, 162)
     small = downscale((full * 255).to(torch.uint8), (45, 81))
     painted = _painted(small)
-    gain, base = tensors._fit(painted, luma(small))
-    size = (90, 162)
-    large = tensors.enlarge(gain, size) * luma(full) + tensors.enlarge(base, size)
-    wanted = tensors._sharpen(large, planes.sharpening_radius(2)).clamp(0, 1)
+    wanted = _finish_planes(painted, luma(small), luma(full))
     assert (finish(painted, luma(small), luma(full)) - wanted).abs().max() < 0.5 / 255
 
 
@@ -139,8 +144,6 @@ def test_downscaling_averages_areas() -> None:
 @pytest.mark.parametrize("size", [(90, 160), (180, 320), (101, 181), (68, 120), (135, 240)])
 def test_lines_of_planes_are_the_lines_of_tensors(size: tuple[int, int]) -> None:
     painted, line = texture(45, 80, grain=4), (texture(45, 80, grain=4)[:, :1] * 3 - 1.5).clamp(0, 1)
-    guide, full = luma(painted), enlarge(luma(painted), size)
-    gain, base = tensors._fit(painted, guide)
-    large = compose(enlarge(gain, size) * full + enlarge(base, size), enlarge(line, size), 0.8)
-    wanted = tensors._sharpen(large, planes.sharpening_radius(size[0] / 45)).clamp(0, 1)
+    guide, full = luma(painted), resize_to(luma(painted), size)
+    wanted = _finish_planes(painted, guide, full, line, 0.8)
     assert (finish(painted, guide, full, line, 0.8) - wanted).abs().max() < 1 / 255

@@ -9,8 +9,9 @@ from scenivid.imaging.planes import Planes, half_size
 from scenivid.motion.consistency import estimate_motion
 from scenivid.motion.dis import Dis
 from scenivid.motion.planes import MotionAnalyser
+from scenivid.stages.deflicker.formulas import DEFAULT_CONSISTENCY
 from scenivid.stages.deflicker.planes import PlaneDeflicker
-from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY, deflicker
+from scenivid.stages.deflicker.tensors import deflicker
 
 HEIGHT, WIDTH, FRAMES, SETTLED = 112, 160, 16, 8
 ROWS, COLUMNS = np.mgrid[:HEIGHT, :WIDTH].astype(np.float32)
@@ -43,10 +44,10 @@ def _planes(frame):
 
 
 def _by_planes(frames, restore_at=None):
-    motion, stage, out = MotionAnalyser(HEIGHT, WIDTH), PlaneDeflicker(HEIGHT, WIDTH, DEFAULT_CONSISTENCY), []
+    motion, stage, out = MotionAnalyser(HEIGHT, WIDTH), PlaneDeflicker(DEFAULT_CONSISTENCY), []
     for t, frame in enumerate(frames):
         if t == restore_at:
-            state, stage = stage.state(), PlaneDeflicker(HEIGHT, WIDTH, DEFAULT_CONSISTENCY)
+            state, stage = stage.state(), PlaneDeflicker(DEFAULT_CONSISTENCY)
             stage.restore(state)
         out.append(255 * stage.step(_planes(frame), _planes(frame), motion.step(_planes(frame)), t == 0).luma)
     return np.stack(out)

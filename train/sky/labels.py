@@ -21,7 +21,8 @@ import cv2
 import numpy as np
 from people.labels import read_rgb
 
-from scenivid.imaging.filters import masked_mean, smoothstep
+from scenivid.imaging.filters import masked_mean
+from scenivid.imaging.ramps import smoothstep
 from scenivid.perception.sky import SkySegmenter
 from sky.corrections import EVERYDAY, Corrections, is_held_out
 from sky.dataset import read_marks

@@ -15,7 +15,8 @@ from scenivid.anime.drawing.regions import HAZE, Regions, TextureMask
 from scenivid.anime.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, Value, coarse_blur, dilate, erode, gaussian_filter, shrink, split
 from scenivid.imaging.filters import sharpen
-from scenivid.imaging.pointwise import clip, lerp, maximum, minimum, pointwise, rise, smooth_rise, square
+from scenivid.imaging.pointwise import clip, lerp, maximum, minimum, pointwise, square
+from scenivid.imaging.ramps import ramp, smoothstep
 
 _AIRBRUSH = 0.9
 """How far the blank and the blurred parts of the background become smooth gradients."""
@@ -56,7 +57,7 @@ def paint_background(
 ) -> tuple[Surfaces, Edges]:
     """Change the surfaces of the background. `along` is the sketch's, and `focus` is from `measure_focus`."""
     smooth = regions.barriers.blur(image.lightness, _AIRBRUSH_RANGES, _AIRBRUSH_BARRIER)
-    apart = rise(coarse_blur(layers.cel, _CEL_WINDOW), _BESIDE_CEL)
+    apart = ramp(coarse_blur(layers.cel, _CEL_WINDOW), *_BESIDE_CEL)
     drawn = coarse_blur(_background_ink(image.line, focus, apart), _LINE_WINDOW)
     lit, depth, flatness = _airbrush(surfaces, smooth, drawn, focus, regions.texture, layers)
     tensor = gaussian_filter(shrink(structure(image.lightness)), _EDGE_WINDOW / 2, tail=2.0)
@@ -93,7 +94,7 @@ def _airbrush(
     texture: TextureMask,
     layers: Layers,
 ) -> tuple[Field, Field, Field]:
-    share = _AIRBRUSH * layers.background * smooth_rise(drawn, _UNDRAWN) * (1 - texture.dense)
+    share = _AIRBRUSH * layers.background * smoothstep(drawn, *_UNDRAWN) * (1 - texture.dense)
     lit = lerp(surfaces.lit, smooth, share)
     depth = surfaces.depth * (1 - share)
     flatness = lerp(surfaces.flatness, lerp(_AIRBRUSH, _SHARP_AIRBRUSH, focus), share)
@@ -105,13 +106,13 @@ def _alignment(along: Direction, xx: Field, xy: Field, yy: Field) -> Field:
     """1 where the lines follow the edges that have this structure tensor, and 0 at corners."""
     x, y = along
     agreement = (xx - yy) * (y * y - x * x) - 4 * xy * x * y
-    return rise((agreement + _NO_EDGE) / (xx + yy + _NO_EDGE), _ALIGNED)
+    return ramp((agreement + _NO_EDGE) / (xx + yy + _NO_EDGE), *_ALIGNED)
 
 
 @pointwise
 def _find_solid(slope: Field, darkest: Field, texture: TextureMask) -> Field:
     """1 on things that have outlines, unlike foliage and clouds."""
-    return lerp(1, _INK_ON_FOLIAGE, texture.merging) * (1 - rise(darkest, _PALE) * rise(slope, _FAINT))
+    return lerp(1, _INK_ON_FOLIAGE, texture.merging) * (1 - ramp(darkest, *_PALE) * ramp(slope, *_FAINT))
 
 
 @pointwise
@@ -122,5 +123,5 @@ def _thin_ink(opacity: Field, alignment: Field, apart: Field, solid: Field) -> F
 @pointwise
 def _find_edges(tensor: tuple[Field, ...], solid: Field, focus: Value) -> Edges:
     x, y = tangent(*tensor)
-    straight = rise(square(x) + square(y), _STRAIGHT)
+    straight = ramp(square(x) + square(y), *_STRAIGHT)
     return Edges((x, y), straight * lerp(_PENCIL_ON_SOFT, 1, solid) * focus)

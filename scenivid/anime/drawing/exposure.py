@@ -32,12 +32,12 @@ from scenivid.imaging.pointwise import (
     maximum,
     minimum,
     pointwise,
-    rise,
     sqrt,
     square,
     stack,
     where_less,
 )
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.trees import map_leaves
 
 _FLARE = 0.02
@@ -171,8 +171,10 @@ class Adaptation:
         """Adapt to the next frame. A repeated frame changes nothing."""
         is_new = clip(1e9 * image_mean(abs(reading.thumbnail - self.thumbnail)))
         metered, now = self.target.thumbnail, reading.thumbnail
-        changed = image_mean(rise(maximum(metered - dilate(now, 3), erode(now, 3) - metered), _CHANGED_LEVEL))
-        renewal = rise(changed, _CHANGED_SHARE)
+        changed = image_mean(
+            ramp(maximum(metered - dilate(now, 3), erode(now, 3) - metered), *_CHANGED_LEVEL)
+        )
+        renewal = ramp(changed, *_CHANGED_SHARE)
         target = map_leaves(lambda old, new: lerp(old, new, renewal), self.target, reading)
         rate = is_new * (elapsed_s / (elapsed_s + _ADAPTATION_S))
         smoothed = map_leaves(lambda old, new: lerp(old, new, rate), self.smoothed, target.light)
@@ -186,7 +188,7 @@ class Adaptation:
     @property
     def light(self) -> Light:
         """The light of the latest frame. Its daylight follows a fade at once, so that black is reached."""
-        visible = rise(_soft_maximum(self.thumbnail, self.thumbnail + 1e-6), _FADED)
+        visible = ramp(_soft_maximum(self.thumbnail, self.thumbnail + 1e-6), *_FADED)
         return replace(self.smoothed, daylight=self.smoothed.daylight * visible)
 
 
@@ -212,18 +214,18 @@ def meter(
     level = log(luma + _FLARE)
     scenery = 1 - resize_to(_find_titles(rgb), luma.shape[-2:])
     detail = (
-        rise(abs(level - gaussian_filter(level, 1.0)), _DETAIL) * scenery + _BLANK_WEIGHT * scenery + 1e-6
+        ramp(abs(level - gaussian_filter(level, 1.0)), *_DETAIL) * scenery + _BLANK_WEIGHT * scenery + 1e-6
     )
     whiteness = minimum(minimum(red, green), blue)
     mean = image_mean(luma) + 1e-6
     brightest = _peak((red, green, blue))
     peak = image_mean(brightest)
     spread = peak - image_mean(whiteness)
-    correction = float(automatic) * rise(mean, _NIGHT) * rise(spread / (peak + _FLARE), _COLOURED_LIGHT)
+    correction = float(automatic) * ramp(mean, *_NIGHT) * ramp(spread / (peak + _FLARE), *_COLOURED_LIGHT)
 
     gain = minimum(_WHITES / _soft_maximum(whiteness, detail), _BRIGHTEST / _soft_maximum(brightest, detail))
     gain = clip(gain, 1, _MAX_GAIN)
-    cautious = gain if skin is None else lerp(gain, 1, rise(image_mean(skin), _PORTRAIT))
+    cautious = gain if skin is None else lerp(gain, 1, ramp(image_mean(skin), *_PORTRAIT))
     gain = cautious if headroom is None else where_less(headroom, 1.0, cautious, minimum(gain, headroom))
     if underexposure is not None:
         for_faces = minimum(exp(_FACE_METERING * underexposure), _MAX_FACE_MEAN / mean)
@@ -238,19 +240,19 @@ def meter(
     top = resize_to(thumbnail, (16, 16))[..., :8, :]
     side = (image_mean(top[..., 8:]) - image_mean(top[..., :8])) / _SIDE_CONTRAST
     weights = scenery + detail / image_mean(detail)
-    daylight = rise(gain * mean, _DAYLIGHT)
-    sunlight = correction * daylight * rise(_soft_maximum(luma, weights), _DUSK)
+    daylight = ramp(gain * mean, *_DAYLIGHT)
+    sunlight = correction * daylight * ramp(_soft_maximum(luma, weights), *_DUSK)
     levels = meter_levels(
         rgb_luma(_apply_gains((red, green, blue), gain, (1.0,) * 3)), weights, daylight, sunlight
     ).weaken(float(automatic))
     light = Light(
         gain=gain,
-        cooling=_MAX_COOLING * correction * rise(cast, _CAST),
+        cooling=_MAX_COOLING * correction * ramp(cast, *_CAST),
         green=clip(redness / maximum(cast, _CAST[0]), *_GREEN),
         levels=levels,
         key=levels.apply(clip(gain * image_mean(luma * weights) / image_mean(weights))),
         daylight=daylight,
-        colour=rise(spread, _MONOCHROME),
+        colour=ramp(spread, *_MONOCHROME),
         side=clip(side + _USUAL_SIDE, -1, 1),
     )
     return Reading(light, thumbnail)
@@ -270,18 +272,18 @@ def _find_titles(rgb: Field) -> Field:
     """1 around white lettering, at a coarse size: dense white strokes that belong to no larger white area."""
     levels = shrink(_grade_whites(tuple(split(rgb))), 2)
     cover, pale = split(resize_to(gaussian_filter(levels, 1.0), _TITLE_GRID))
-    solid = rise(erode(cover, _TITLE_STROKE), _TITLE_SOLID)
+    solid = ramp(erode(cover, _TITLE_STROKE), *_TITLE_SOLID)
     strokes = cover * (1 - dilate(solid, 3 * _TITLE_STROKE))
     density = box_filter(strokes, _TITLE_STROKE)
     purity = box_filter(strokes, 3 * _TITLE_STROKE) / (box_filter(pale, 3 * _TITLE_STROKE) + 1e-4)
-    return dilate(rise(density, _TITLE_DENSITY) * rise(purity, _TITLE_PURITY), _TITLE_STROKE)
+    return dilate(ramp(density, *_TITLE_DENSITY) * ramp(purity, *_TITLE_PURITY), _TITLE_STROKE)
 
 
 @pointwise
 def _grade_whites(rgb: tuple[Field, ...]) -> Field:
     red, green, blue = rgb
     whiteness = minimum(minimum(red, green), blue)
-    return stack(rise(whiteness, _TITLE_WHITE), rise(whiteness, _PALE))
+    return stack(ramp(whiteness, *_TITLE_WHITE), ramp(whiteness, *_PALE))
 
 
 def _peak(rgb: tuple[Field, ...]) -> Field:
@@ -292,12 +294,12 @@ def _peak(rgb: tuple[Field, ...]) -> Field:
 @pointwise
 def _apply_gains(rgb: tuple[Field, ...], gain: Field, balance: tuple[Value, ...]) -> Field:
     before = _peak(rgb)
-    shows = rise(before, _CAST_SHOWS)
+    shows = ramp(before, *_CAST_SHOWS)
     raised = tuple(
         channel * gain * lerp(1, factor, shows) for channel, factor in zip(rgb, balance, strict=True)
     )
     after = _peak(raised)
-    shoulder = 1 / (1 + (after - before) * lerp(before, 1, rise(gain, _LONGER_SHOULDER)))
+    shoulder = 1 / (1 + (after - before) * lerp(before, 1, ramp(gain, *_LONGER_SHOULDER)))
     return stack(*(channel * shoulder for channel in raised))
 
 

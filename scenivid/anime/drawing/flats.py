@@ -14,18 +14,8 @@ from scenivid.anime.drawing.lighting import relight
 from scenivid.anime.drawing.paints import Paints, Tone, repaint
 from scenivid.anime.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, coarse_blur, split
-from scenivid.imaging.pointwise import (
-    clip,
-    falloff,
-    lerp,
-    pointwise,
-    rise,
-    smooth_rise,
-    sqrt,
-    square,
-    squared_slope,
-    stack,
-)
+from scenivid.imaging.pointwise import clip, falloff, lerp, pointwise, sqrt, square, squared_slope, stack
+from scenivid.imaging.ramps import ramp, smoothstep
 
 _SECOND_SHADOW = ByLayer(plain=1.3, background=1.3, cel=1.6, skin=1.8, hair=3.0)
 """How far beyond the first shadow's start the second one begins, in depths of a shadow."""
@@ -81,7 +71,7 @@ def _shadow_edges(
     shadows = (
         surfaces.shadow,
         surfaces.shadow - _SECOND_SHADOW.at(layers) * surfaces.depth,
-        -surfaces.shadow - _SHEEN.at(layers) + _EARLIER_SHEEN * layers.skin * rise(surfaces.lit, _DARK_SKIN),
+        -surfaces.shadow - _SHEEN.at(layers) + _EARLIER_SHEEN * layers.skin * ramp(surfaces.lit, *_DARK_SKIN),
     )
     edges = tuple(clip(shadow / width, -_REACH, _REACH) for shadow in shadows)
     return edges, _TOLERANCE.at(layers) + 0 * slope
@@ -100,7 +90,7 @@ def _flatten_luma(
     first, second, sheen = (depth * clip(edge + 0.5) for edge in edges)
     tone = lit - first - second + sheen
     error = (to_lightness(luma) - tone) / tolerance
-    weight = amount * flatness * (1 - smooth_rise(error, _BRIGHTER) - smooth_rise(error, _DARKER))
+    weight = amount * flatness * (1 - smoothstep(error, *_BRIGHTER) - smoothstep(error, *_DARKER))
     return lerp(clip(luma), to_luma(tone), weight)
 
 

@@ -13,7 +13,8 @@ from scenivid.anime.drawing.colours import Reduced
 from scenivid.anime.drawing.directions import Direction, structure, tangent
 from scenivid.imaging.directional import average_along
 from scenivid.imaging.fields import Field, coarse_blur, gaussian_filter, shrink, split
-from scenivid.imaging.pointwise import clip, lerp, pointwise, rise, sqrt, square
+from scenivid.imaging.pointwise import clip, lerp, pointwise, sqrt, square
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.windows import FieldWindow
 
 # Artwork.
@@ -87,12 +88,12 @@ def _comb(hair: Field, *tensor: Field) -> tuple[Direction, Field]:
     """The direction of straight hair, and its share of each pixel."""
     x, y = tangent(*tensor)
     coherence = sqrt(square(x) + square(y) + 1e-12)
-    straight = hair * rise(coherence, _STRAIGHT)
+    straight = hair * ramp(coherence, *_STRAIGHT)
     factor = straight / coherence
     return (factor * x, factor * y), straight
 
 
 @pointwise
 def _to_locks(depth: Field, straight: Field, blank_hair: Field) -> Locks:
-    strands = straight * rise(blank_hair, _ROOM) * rise(depth, _STRAND)
+    strands = straight * ramp(blank_hair, *_ROOM) * ramp(depth, *_STRAND)
     return Locks(strands, lerp(_CURLS, _POINTS, straight) * depth)

@@ -24,11 +24,11 @@ from scenivid.imaging.pointwise import (
     maximum,
     minimum,
     pointwise,
-    rise,
     square,
     stack,
     where_less,
 )
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.trees import Tree, map_leaves
 from scenivid.motion.ghosts import find_ghosts
 
@@ -118,7 +118,7 @@ def compare(now: Field, previous: Field, warped: Field, weight: float = _KEEP) -
     keep, sums = _match(gaussian_filter(square(change), 1.0), change, weight)
     # A fade must not lag. What doesn't match, such as a new caption, is no part of it.
     matched, fade = split(coarse_blur(sums, _FADE_WINDOW))
-    moving = rise(coarse_blur(abs(warped - previous), _SHADE_WINDOW), _MOVING)
+    moving = ramp(coarse_blur(abs(warped - previous), _SHADE_WINDOW), *_MOVING)
     return Continuity(keep, fade / (matched + 1e-6), image_mean(abs(now - previous)), moving)
 
 
@@ -126,7 +126,7 @@ def find_new_cels(now: Surfaces, warped: Surfaces) -> Value:
     """1 on a figure that the history took for background, at a coarse size."""
     if not now.mattes:
         return 0.0
-    risen = rise(shrink(Layers.of(now.mattes).cel - Layers.of(warped.mattes).cel, 2), _NEW_CEL)
+    risen = ramp(shrink(Layers.of(now.mattes).cel - Layers.of(warped.mattes).cel, 2), *_NEW_CEL)
     return dilate(erode(risen, _NEW_CEL_SIDE), 2 * _NEW_CEL_SIDE + 1)
 
 
@@ -224,7 +224,7 @@ def _review(
     continuity: Continuity,
     most_hold: float,
 ) -> tuple[Field, Field, Field]:
-    unchanged = rise(difference, _UNCHANGED)
+    unchanged = ramp(difference, *_UNCHANGED)
     keep = continuity.keep * (1 - ghosts * lerp(1, _GHOST_ON_CEL * (1 - unchanged), near_cel))
     hold = keep * most_hold * minimum(minimum(unchanged, cels[0]), cels[1])
     return keep, hold, lerp(lightness, mean + continuity.fade, keep + hold)

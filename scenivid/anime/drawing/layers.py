@@ -12,16 +12,8 @@ from typing import cast
 from scenivid.anime.drawing.barriers import Barriers, Resistance
 from scenivid.anime.drawing.colours import Reduced
 from scenivid.imaging.fields import Field, gaussian_filter, image_mean, join, resize_to, shrink, split
-from scenivid.imaging.pointwise import (
-    lerp,
-    maximum,
-    minimum,
-    pointwise,
-    rise,
-    smooth_rise,
-    squared_slope,
-    stack,
-)
+from scenivid.imaging.pointwise import lerp, maximum, minimum, pointwise, squared_slope, stack
+from scenivid.imaging.ramps import ramp, smoothstep
 from scenivid.imaging.windows import FieldWindow
 
 FLOOR = 1e-7
@@ -100,7 +92,7 @@ class ByLayer:
 
 def find_layers(image: Reduced, matte: Field) -> Layers:
     """Fit a matte of any size, whose channels are subjects, skin and hair, to the drawing's lines."""
-    mattes = tuple(split(resize_to(smooth_rise(matte, _LIKELY), image.luma.shape[-2:])))
+    mattes = tuple(split(resize_to(smoothstep(matte, *_LIKELY), image.luma.shape[-2:])))
     window = FieldWindow.around(mattes[0], _SPREAD_MARGIN)
     barriers = Barriers.of(window.crop(image), Resistance())
     weighted = _weigh(barriers, *window.crop(mattes))
@@ -117,10 +109,10 @@ def measure_focus(source: Field, line: Field) -> Field:
     fine = shrink(squared_slope(source), 2)
     coarse = shrink(squared_slope(gaussian_filter(shrink(source), 1.0)))
     fine, coarse = split(gaussian_filter(join(fine, coarse), _FOCUS_WINDOW))
-    focus = rise(fine / (coarse + _BLANK), _SHARP)
+    focus = ramp(fine / (coarse + _BLANK), *_SHARP)
     line = shrink(line)
     sharp_lines = image_mean(focus * line) / (image_mean(line) + 1e-6)
-    return maximum(focus, rise(sharp_lines, _SOFT_FOOTAGE))
+    return maximum(focus, ramp(sharp_lines, *_SOFT_FOOTAGE))
 
 
 @pointwise
@@ -131,6 +123,6 @@ def _weigh(barriers: Barriers, *mattes: Field) -> Field:
 
 @pointwise
 def _to_shares(weight: Field, *sums: Field) -> tuple[Field, Field, Field]:
-    cel, skin, hair = (smooth_rise(one / weight, _COVERED) for one in sums)
+    cel, skin, hair = (smoothstep(one / weight, *_COVERED) for one in sums)
     skin = minimum(skin, cel)
     return cel + 2 * FLOOR, skin + FLOOR, minimum(hair, cel - skin) + FLOOR

@@ -9,17 +9,8 @@ from scenivid.anime.drawing.exposure import Light
 from scenivid.anime.drawing.layers import ByLayer, Layers
 from scenivid.anime.drawing.tone import Levels
 from scenivid.imaging.fields import Field, coarse_blur, dilate, erode, shrink
-from scenivid.imaging.pointwise import (
-    clip,
-    falloff,
-    lerp,
-    maximum,
-    pointwise,
-    rise,
-    smooth_rise,
-    sqrt,
-    square,
-)
+from scenivid.imaging.pointwise import clip, falloff, lerp, maximum, pointwise, sqrt, square
+from scenivid.imaging.ramps import ramp, smoothstep
 from scenivid.imaging.windows import FieldWindow
 
 
@@ -165,40 +156,43 @@ def _design(
     warmth = hue.warmth
     saturation = hue.saturation
     greyness = falloff(saturation / _GREYISH)
-    scenery = layers.background * rise(luma, _BELOW_WHITE) * maximum(light.daylight, clip(luma / _TOE))
+    scenery = layers.background * ramp(luma, *_BELOW_WHITE) * maximum(light.daylight, clip(luma / _TOE))
     relative = to_lightness(luma) - to_lightness(maximum(light.key, _DARK[0]))  # all of a night is shade
-    sun = scenery * smooth_rise(relative, _SUNLIT)
-    shade = scenery * smooth_rise(relative, _SHADED)
+    sun = scenery * smoothstep(relative, *_SUNLIT)
+    shade = scenery * smoothstep(relative, *_SHADED)
 
-    whites = greyness * rise(luma, _PALE)
+    whites = greyness * ramp(luma, *_PALE)
     by_day = _LIFT.at(layers) + _WHITES_LIFT.at(layers) * whites
     paint = luma * (1 + _SHADOW_TO_LUMA * shadow)
-    on_skin = layers.skin * _SKIN_LIFT * rise(paint, _LIGHT_SKIN)
+    on_skin = layers.skin * _SKIN_LIFT * ramp(paint, *_LIGHT_SKIN)
     lift = light.daylight * (by_day + on_skin)
-    feature = rise(surroundings - luma, _FEATURE_CONTRAST) * (1 - layers.hair)
+    feature = ramp(surroundings - luma, *_FEATURE_CONTRAST) * (1 - layers.hair)
     ambient = (
-        maximum(light.daylight, scenery / 2) * _AMBIENT.at(layers) * square(rise(luma, _DARK)) * (1 - feature)
+        maximum(light.daylight, scenery / 2)
+        * _AMBIENT.at(layers)
+        * square(ramp(luma, *_DARK))
+        * (1 - feature)
     )
 
-    foliage = rise(hue.blue, _YELLOWISH)
+    foliage = ramp(hue.blue, *_YELLOWISH)
     warm_cel = maximum(warmth * layers.cel, layers.skin)
-    is_black = greyness * rise(warmth, _BROWN) * (1 - layers.skin)
+    is_black = greyness * ramp(warmth, *_BROWN) * (1 - layers.skin)
     tints = (
         (_SHADOW, shadow * (1 - warm_cel)),
         (WARM_SHADOW, shadow * warm_cel),
         (_SHADE, shade * (1 - warmth) * (1 - foliage)),
         (_GREEN_SHADE, shade * (1 - warmth) * foliage),
         (_WARM_SHADE, shade * warmth * (1 + greyness) / 2),
-        (_SUNLIGHT, sun * rise(hue.blue, _YELLOWISH)),
+        (_SUNLIGHT, sun * ramp(hue.blue, *_YELLOWISH)),
         (_SKYLIGHT, (scenery - shade) * falloff(saturation / _NEUTRAL)),
-        (_SKYLIGHT, layers.background * whites * rise(lights - luma, _FEATURE_CONTRAST)),
+        (_SKYLIGHT, layers.background * whites * ramp(lights - luma, *_FEATURE_CONTRAST)),
         (_BLACK, ambient * lerp(is_black, _BLUER_BLACK, layers.background)),
         (_SKIN_BLACK, ambient * layers.skin),
-        (_BLACK_HAIR, layers.hair * greyness * (1 - warmth) * rise(luma, _DARK_HAIR)),
-        (_COMPLEXION, layers.skin * greyness * rise(hue.red, _REDDISH) * (1 - rise(luma, _DARK))),
+        (_BLACK_HAIR, layers.hair * greyness * (1 - warmth) * ramp(luma, *_DARK_HAIR)),
+        (_COMPLEXION, layers.skin * greyness * ramp(hue.red, *_REDDISH) * (1 - ramp(luma, *_DARK))),
     )
     clearer = _SATURATION.at(layers) * lerp(1, _WARM_SATURATION, warmth) * falloff(saturation / _VIVID)
-    clearer = clearer - _WHITER * greyness * square(1 - rise(luma, _BELOW_WHITE)) * (1 - warmth) * (
+    clearer = clearer - _WHITER * greyness * square(1 - ramp(luma, *_BELOW_WHITE)) * (1 - warmth) * (
         1 - layers.cel
     )
     gain = 1 + amount * (clearer + _RICHER_SHADOW * shadow - _PALER_SKIN * on_skin * (1 - greyness))
@@ -211,7 +205,7 @@ def _design(
 def _limit(hue: Hue, layers: Layers) -> Field:
     """The factor that keeps a hue below its limit. It is close to 1 for all but the extremes."""
     magnitude = sqrt(square(hue.blue) + square(hue.red) + 1e-8)
-    greenness = rise(-(hue.blue + hue.red) / (2**0.5 * magnitude), _GREENISH)
+    greenness = ramp(-(hue.blue + hue.red) / (2**0.5 * magnitude), *_GREENISH)
     return sqrt(
         sqrt(falloff(square(magnitude / lerp(_LIMIT.at(layers), _GREEN_LIMIT.at(layers), greenness))))
     )

@@ -14,7 +14,8 @@ from scenivid.anime.drawing.exposure import Light
 from scenivid.anime.drawing.layers import Layers
 from scenivid.anime.drawing.surfaces import Surfaces
 from scenivid.imaging.fields import Field, Value, coarse_blur, dilate, gaussian_filter, shrink
-from scenivid.imaging.pointwise import clip, falloff, lerp, pointwise, rise, square
+from scenivid.imaging.pointwise import clip, falloff, lerp, pointwise, square
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.windows import FieldWindow
 
 _SURROUND = 4.0
@@ -70,7 +71,7 @@ def spare_indistinct(surfaces: Surfaces, hue: Hue, focus: Value) -> tuple[Surfac
     layers = Layers.of(surfaces.mattes)
     figures = shrink(layers.cel + layers.skin)  # a face is worth outlining at a smaller size than a body
     size = coarse_blur(figures, _FIGURE_SIGMA / 2)
-    distinct = rise(dilate(size, _FIGURE_REACH), _NEAR_FIGURE) * _find_focused(surfaces, focus)
+    distinct = ramp(dilate(size, _FIGURE_REACH), *_NEAR_FIGURE) * _find_focused(surfaces, focus)
     flatness, opacity, cels = _weaken(surfaces, hue, distinct, coarse_blur(layers.cel, _SURROUND))
     return _with_strengths(surfaces, flatness, opacity), cels
 
@@ -108,7 +109,7 @@ def _find_focused(surfaces: Surfaces, focus: Value, presumed: float = 0.0) -> Fi
     """1 around the figures that are in focus."""
     ink = shrink(surfaces.pen.opacity * Layers.of(surfaces.mattes).cel)
     lines, sharp_lines = (coarse_blur(one, _FIGURE_SIGMA / 2) for one in (ink, ink * focus))
-    return rise((sharp_lines + presumed) / (lines + 1e-4), _IN_FOCUS)
+    return ramp((sharp_lines + presumed) / (lines + 1e-4), *_IN_FOCUS)
 
 
 def _restore_heads(luma: Field, source: Field, kept: Field, light: Light, amount: float) -> Field:
@@ -125,10 +126,10 @@ def _keep_features(
     amount: float,
 ) -> tuple[Field, Field, Field]:
     luma, flatness, opacity = drawn
-    near_skin = rise(coarse_blur(layers.skin, _SURROUND), _NEAR_SKIN)
-    inside = rise(coarse_blur(layers.cel, _SURROUND), _INSIDE_CEL)
+    near_skin = ramp(coarse_blur(layers.skin, _SURROUND), *_NEAR_SKIN)
+    inside = ramp(coarse_blur(layers.cel, _SURROUND), *_INSIDE_CEL)
     lightness = _lightness(shrink(source))
-    feature = rise(gaussian_filter(abs(lightness - gaussian_filter(lightness, 1.0)), 1.0), _FEATURE)
+    feature = ramp(gaussian_filter(abs(lightness - gaussian_filter(lightness, 1.0)), 1.0), *_FEATURE)
     flatness, opacity = _spare(flatness, opacity, near_skin, feature, inside, focus)
     lost = gaussian_filter(_subtract(source, luma, light, amount), _GRAIN_SIGMA)
     luma = _restore(luma, lost, gaussian_filter(shrink(lost), _FEATURE_SIGMA), near_skin, feature)
@@ -155,17 +156,17 @@ def _remaining_share(figure: Field, distinct: Value = 0.0) -> Field:
 def _spare_heads(
     flatness: Field, opacity: Field, cel: Field, heads: Heads, focused: Field
 ) -> tuple[Field, Field, Field]:
-    figure = rise(cel, _NEAR_SKIN)
+    figure = ramp(cel, *_NEAR_SKIN)
     sharp = _remaining_share(figure * (1 - focused) * (1 - heads.redrawn))
     kept = figure * heads.doubtful
-    ink = lerp(1, _HEAD_INK, kept * rise(cel, _INSIDE_CEL))
+    ink = lerp(1, _HEAD_INK, kept * ramp(cel, *_INSIDE_CEL))
     return sharp * flatness * lerp(1, _HEAD_FLATNESS, kept), sharp * opacity * ink, kept
 
 
 @pointwise
 def _weaken(surfaces: Surfaces, hue: Hue, distinct: Field, around: Field) -> tuple[Field, Field, Field]:
     layers = Layers.of(surfaces.mattes)
-    kept = _remaining_share(rise(around, _NEAR_SKIN), distinct)
+    kept = _remaining_share(ramp(around, *_NEAR_SKIN), distinct)
     distance = square(surfaces.hue.blue - hue.blue) + square(surfaces.hue.red - hue.red)
     flatness = surfaces.flatness * lerp(1, falloff(distance / _OTHER_HUE**2), layers.hair * hue.warmth)
     return flatness * kept, surfaces.pen.opacity * kept, layers.cel * distinct

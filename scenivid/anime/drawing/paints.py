@@ -15,18 +15,8 @@ from scenivid.anime.drawing.lighting import WARM_SHADOW
 from scenivid.anime.drawing.surfaces import Surfaces
 from scenivid.anime.drawing.tone import set_levels
 from scenivid.imaging.fields import Field, Value, join, shrink, split
-from scenivid.imaging.pointwise import (
-    Range,
-    clip,
-    lerp,
-    maximum,
-    minimum,
-    pointwise,
-    rise,
-    smooth_rise,
-    sqrt,
-    square,
-)
+from scenivid.imaging.pointwise import Range, clip, lerp, maximum, minimum, pointwise, sqrt, square
+from scenivid.imaging.ramps import ramp, smoothstep
 
 _PAINT_PLANES = 7
 """The opacity, the filmed RGB and the paint's RGB."""
@@ -185,8 +175,8 @@ def _dye_clothes(
     distance = sqrt(square(around.blue - filmed.hue.blue) + square(around.red - filmed.hue.red) + 1e-12)
     surface = to_luma(lit)
     contrast = abs(surface - paint.luma) / (maximum(surface, paint.luma) + _FLARE)
-    worn = opacity * clothes * rise(layers.cel - layers.skin - layers.hair, _COVERED)
-    share = worn * smooth_rise(distance, _SKIN_LIKE_HUE) * rise(contrast, _SKIN_LIKE_LEVEL) * around.warmth
+    worn = opacity * clothes * ramp(layers.cel - layers.skin - layers.hair, *_COVERED)
+    share = worn * smoothstep(distance, *_SKIN_LIKE_HUE) * ramp(contrast, *_SKIN_LIKE_LEVEL) * around.warmth
     saturation = 1 - _CLOTH_FADING * share
     return 1 - _CLOTH_DARKENING * share, Hue(saturation * hue.blue, saturation * hue.red)
 
@@ -212,14 +202,14 @@ def _mix_coats(
         red = lerp(flat.hue.red, around.red, material.glossy) - filmed.hue.red
         # Skin and hair are paler where they are brighter. What gains in both is dyed, as an orange shirt is.
         dyed = maximum(flat.hue.saturation - filmed.hue.saturation, 0) * maximum(level - 1, 0)
-        same_hue = 1 - smooth_rise(sqrt(square(blue) + square(red) + 1e-12) + dyed, _OTHER_HUE)
-        same_level = 1 - rise(level, material.darker) - rise(level, material.brighter)
-        same_level = same_level * (1 - rise(surface / maximum(usual, paint.luma + _FLARE), material.paler))
-        cover = opacity * rise(matte, _COVERED) * same_hue * same_level
+        same_hue = 1 - smoothstep(sqrt(square(blue) + square(red) + 1e-12) + dyed, *_OTHER_HUE)
+        same_level = 1 - ramp(level, *material.darker) - ramp(level, *material.brighter)
+        same_level = same_level * (1 - ramp(surface / maximum(usual, paint.luma + _FLARE), *material.paler))
+        cover = opacity * ramp(matte, *_COVERED) * same_hue * same_level
 
         base = usual * lerp(clip(surface / usual, *material.same_paint), 1, doubtful)
-        warmth = material.warmth * coloured * rise((flat.luma + _FLARE) / base, (1, material.shadow[1]))
-        own = lerp(material.own_sallow_hue, material.own_hue, rise(red, _REDDER))
+        warmth = material.warmth * coloured * ramp((flat.luma + _FLARE) / base, 1, material.shadow[1])
+        own = lerp(material.own_sallow_hue, material.own_hue, ramp(red, *_REDDER))
         hue = Hue(
             lerp(hue.blue, paint.hue.blue + own * blue + warmth * WARM_SHADOW.blue, cover),
             lerp(hue.red, paint.hue.red + own * red + warmth * WARM_SHADOW.red, cover),
@@ -235,7 +225,7 @@ def _apply_coats(flat: Field, luma: Field, gain: Field, coats: tuple[_Coat, ...]
         level = (flat + _FLARE) / base
         low, high = material.shadow
         floor = high - material.merged * (high - low)
-        tone = floor * minimum(level / low, 1) + (high - floor) * rise(level, (low, high))
+        tone = floor * minimum(level / low, 1) + (high - floor) * ramp(level, low, high)
         tone = tone + clip(level, high, 1) - high + material.sheen * maximum(level - 1, 0)
         tone = lerp(tone, minimum(level, tone), doubtful)
         luma = lerp(luma, clip(paint * tone - _FLARE), cover)

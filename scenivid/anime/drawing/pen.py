@@ -35,11 +35,11 @@ from scenivid.imaging.pointwise import (
     log,
     maximum,
     pointwise,
-    rise,
     sqrt,
     square,
     squared_gradient,
 )
+from scenivid.imaging.ramps import ramp
 
 # Artwork. Radii are in pixels of a frame of 720 lines.
 _SILHOUETTE_RADIUS = 1.8
@@ -122,7 +122,7 @@ def press_pen(sketch: Sketch, luma: Field, focus: Value, layers: Layers, width: 
         width: factor from the radii above to pixels of the sketch.
     """
     pressure = average_along(shrink(sketch.line), sketch.along, _PRESSURE_STEPS, block=2)
-    is_large = rise(coarse_blur(layers.cel, _FIGURE_SIGMA), _LARGE_FIGURE) if layers.present else 0.0
+    is_large = ramp(coarse_blur(layers.cel, _FIGURE_SIGMA), *_LARGE_FIGURE) if layers.present else 0.0
     return _press(
         pressure, coarse_blur(pressure, _SURROUND), luma, focus, sketch.silhouette, is_large, layers, width
     )
@@ -161,7 +161,7 @@ def outline_alpha(strokes: Field, alpha: Field, width: float) -> Field:
 
 @pointwise
 def _outline(strokes: Field, alpha: Field, sigma: float) -> Field:
-    return maximum(strokes, rise(sigma * sqrt(squared_gradient(alpha)), _ALPHA_EDGE))
+    return maximum(strokes, ramp(sigma * sqrt(squared_gradient(alpha)), *_ALPHA_EDGE))
 
 
 @pointwise
@@ -178,10 +178,10 @@ def _press(
     inner = 1 - silhouette
     pressure = pressure - inner * _THINNING.at(layers) * clip(surround - _UNCROWDED)
     pressure = pressure - inner * _OMITTED.at(layers) * clip(1 - pressure / _PRESSURE[1])
-    dark_skin = layers.skin * rise(luma, _DARK)
+    dark_skin = layers.skin * ramp(luma, *_DARK)
     gain = _ON_WHITE * square(luma) + _ON_DARK_SKIN * dark_skin + _ON_SILHOUETTE * silhouette
     pressure = pressure * (1 + gain * clip(1 - pressure / _PRESSURE[1]))
-    weight = rise(pressure * lerp(1, _ON_BLUR, inner * layers.background * (1 - focus)), _PRESSURE)
+    weight = ramp(pressure * lerp(1, _ON_BLUR, inner * layers.background * (1 - focus)), *_PRESSURE)
     # Close to the square root, but with a finite slope at 0, so that no stroke appears suddenly.
     weight = lerp(3 * weight / (1 + 2 * weight), weight, _TAPER.at(layers))
     radius = width * weight * lerp(_RADIUS.at(layers), _SILHOUETTE_RADIUS, silhouette * is_large)
@@ -206,12 +206,12 @@ def _inside(height: Field, radius: Field, gain: float) -> Field:
     slope = (across * x - 2 * xy * y) * x + (spread + skew) * y * y  # squared, and times 2 · spread
     squared_distance = (slope + 2e-5) / (2 * spread * square(curvature))
     inside = maximum((square(radius) - squared_distance) / (2 * radius), _OUTSIDE)
-    return lerp(_OUTSIDE, inside, rise(height, _RIDGE))
+    return lerp(_OUTSIDE, inside, ramp(height, *_RIDGE))
 
 
 @pointwise
 def _cover(inside: Field, opacity: Field, sharpness: float) -> Field:
-    return opacity * rise(inside * sharpness, _EDGE)
+    return opacity * ramp(inside * sharpness, *_EDGE)
 
 
 @pointwise

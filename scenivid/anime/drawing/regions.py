@@ -11,7 +11,8 @@ from scenivid.anime.drawing.barriers import Barriers, Resistance
 from scenivid.anime.drawing.colours import Reduced
 from scenivid.anime.drawing.layers import ByLayer, Layers
 from scenivid.imaging.fields import Field, coarse_blur, gaussian_filter, split
-from scenivid.imaging.pointwise import clip, pointwise, rise, stack
+from scenivid.imaging.pointwise import clip, pointwise, stack
+from scenivid.imaging.ramps import ramp
 
 _LIGHTNESS_BARRIER = ByLayer(plain=1.0, background=0.8, cel=0.35, hair=0.03)
 _HUE_BARRIER = ByLayer(plain=1.0, background=1.0, cel=0.55, skin=0.45, hair=0.1)
@@ -70,8 +71,8 @@ def _find_traits(image: Reduced, blurred: Field) -> Field:
 
 @pointwise
 def _find_texture(saturation: Field, busy: Field, cel: Field) -> TextureMask:
-    dense = rise(busy, _BUSY) * (1 - cel)
-    return TextureMask(dense, dense * rise(saturation, _COLOURED))
+    dense = ramp(busy, *_BUSY) * (1 - cel)
+    return TextureMask(dense, dense * ramp(saturation, *_COLOURED))
 
 
 @pointwise

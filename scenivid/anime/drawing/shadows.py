@@ -9,7 +9,8 @@ from scenivid.anime.drawing.directions import Direction
 from scenivid.anime.drawing.layers import ByLayer, Layers
 from scenivid.imaging.directional import average_along
 from scenivid.imaging.fields import Field, coarse_blur, gaussian_filter
-from scenivid.imaging.pointwise import clip, derivative, lerp, minimum, pointwise, rise
+from scenivid.imaging.pointwise import clip, derivative, lerp, minimum, pointwise
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.windows import FieldWindow
 
 _SHADOW_START = ByLayer(plain=0.05, background=0.08, cel=0.1, skin=0.08, hair=0.05)
@@ -71,13 +72,13 @@ def cast_shadow(shade: Field, lit: Field, relief: Field, ink: Field, layers: Lay
     """`Surfaces.shadow` and `Surfaces.depth`. `relief` is the mean shade of the surface."""
     relief = minimum(relief + _BOLDER.at(layers) * ink, _MAX_RELIEF)
     start = _SHADOW_START.at(layers) + _START_BY_RELIEF.at(layers) * relief
-    start = start + _START_ON_BLACK * layers.cel * rise(lit, _NEAR_BLACK)
+    start = start + _START_ON_BLACK * layers.cel * ramp(lit, *_NEAR_BLACK)
     return shade - start, _SHADOW_DEPTH.at(layers) + _DEPTH_BY_RELIEF.at(layers) * relief
 
 
 @pointwise
 def _simplify(shade: Field, streaks: Field, broad: Field, form: Field, ink: Field, layers: Layers) -> Field:
-    near_line = rise(ink, _NEAR_LINE)
+    near_line = ramp(ink, *_NEAR_LINE)
     share = lerp(_STREAKS.at(layers), _STREAKS_NEAR_LINES.at(layers), near_line)
     simple = lerp(broad, streaks + _FOLD_SHADOW, share) + _FORM_SHADOW * form
     return shade + layers.cel * (simple - clip(shade, *_CEL_SHADE))

@@ -14,17 +14,8 @@ from scenivid.anime.drawing.directions import Direction, structure, tangent
 from scenivid.anime.drawing.layers import PLAIN, ByLayer, Layers
 from scenivid.imaging.directional import average_along
 from scenivid.imaging.fields import Field, Value, coarse_blur, dilate, gaussian_filter, shrink, split
-from scenivid.imaging.pointwise import (
-    clip,
-    convolve,
-    gradient,
-    lerp,
-    maximum,
-    pointwise,
-    rise,
-    sqrt,
-    square,
-)
+from scenivid.imaging.pointwise import clip, convolve, gradient, lerp, maximum, pointwise, sqrt, square
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.windows import FieldWindow
 
 _STRAIGHTENING = ByLayer(plain=0.6, background=1.3, cel=1.0, skin=0.65, hair=1.4)
@@ -156,11 +147,11 @@ def _find_guides(
         *(one + _BORDER_PULL * pull for one, pull in zip(tensor, (x * x, x * y, y * y), strict=True))
     )
     slope = sqrt(square(x) + square(y) + 1e-8)
-    border = rise(slope, _BORDER)
+    border = ramp(slope, *_BORDER)
     return _Guides(
         along=along,
         grain=tangent(*(_FAINT_GAIN * clip(outlined) * one for one in wide)),
-        silhouette=border * rise(abs(along[0] * y - along[1] * x) / slope, _PARALLEL),
+        silhouette=border * ramp(abs(along[0] * y - along[1] * x) / slope, *_PARALLEL),
         steps=_lengthen(along, layers),
         normal=(x, y),
         border=border,
@@ -183,12 +174,12 @@ def _edge_slope(colours: tuple[Field, ...], normal: Direction) -> Field:
 def _close_gaps(
     edge: Field, strongest: Field, ink: Field, normal: Direction, luma: Field, skin: Field, clothes: Field
 ) -> Field:
-    gain = 1 + _FAINT_EDGE_GAIN * rise(luma, _WHITE)
-    border = rise(gain * sqrt(square(normal[0]) + square(normal[1])), _NEAR_BORDER)
-    crest = rise(edge / (strongest + 1e-6), _STRONGEST)
+    gain = 1 + _FAINT_EDGE_GAIN * ramp(luma, *_WHITE)
+    border = ramp(gain * sqrt(square(normal[0]) + square(normal[1])), *_NEAR_BORDER)
+    crest = ramp(edge / (strongest + 1e-6), *_STRONGEST)
     # Clothes in the skin's colour have no edge, so their neckline follows the matte.
-    neckline = rise(4 * skin * clothes, _HEM) * rise(gradient(clothes)[1], _BELOW_SKIN)
-    return _FILLER * maximum(border * rise(gain * edge, _EDGE) * crest, neckline) * rise(ink, _GAP)
+    neckline = ramp(4 * skin * clothes, *_HEM) * ramp(gradient(clothes)[1], *_BELOW_SKIN)
+    return _FILLER * maximum(border * ramp(gain * edge, *_EDGE) * crest, neckline) * ramp(ink, *_GAP)
 
 
 @pointwise

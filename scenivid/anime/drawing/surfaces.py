@@ -18,7 +18,8 @@ from scenivid.anime.drawing.pen import StrokeField
 from scenivid.anime.drawing.regions import Regions, TextureMask
 from scenivid.anime.drawing.shadows import cast_shadow, simplify_shade
 from scenivid.imaging.fields import Field, gaussian_filter, split
-from scenivid.imaging.pointwise import clip, exp, falloff, lerp, pointwise, rise, square, stack
+from scenivid.imaging.pointwise import clip, exp, falloff, lerp, pointwise, square, stack
+from scenivid.imaging.ramps import ramp
 
 # Artwork.
 _LIT_BIAS = ByLayer(plain=4.0, background=4.0, cel=5.0, skin=1.7, hair=-0.5)
@@ -122,7 +123,7 @@ def _lost_detail(image: Reduced, lit: Field, shade: Field) -> Field:
 
 @pointwise
 def _flatness(coverage: Field, lit: Field, lost: Field, texture: TextureMask, layers: Layers) -> Field:
-    outlined = rise(coverage, _DRAWN) * lerp(_PALE_FLATNESS, 1, rise(lit, _PALE))
+    outlined = ramp(coverage, *_DRAWN) * lerp(_PALE_FLATNESS, 1, ramp(lit, *_PALE))
     brushwork = _BRUSHWORK * (2 * texture.dense - texture.merging)
     detail = lost / square(_DETAIL.at(layers) * (1 + _COARSER * texture.merging))
     return _FLATNESS.at(layers) * lerp(outlined, 1, layers.cel) * (1 - brushwork) * falloff(detail)

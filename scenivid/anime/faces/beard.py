@@ -16,8 +16,9 @@ from scenivid.anime.faces.features import TAPER
 from scenivid.anime.faces.matte import SkinMatte
 from scenivid.anime.faces.palette import FacePalette
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import fast_blur, ramp, ramps
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.geometry import Array, curve, lerp, profile
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.facial_hair import FacialHair, beard_limits
 from scenivid.perception.faces.visibility import erasure_of
@@ -114,11 +115,11 @@ def draw_whiskers(cel: Cel, face: Face, character: Character, palette: FacePalet
 def _outline_beard(face: Face, hair: FacialHair, half: Array, neck: Array) -> Array:
     """`half` is as `FacialHair.heights`, and `neck` is that of the `Jaw`."""
     jaw, highest = (curve(_join(*halves)) for halves in beard_limits(face))
-    heights = fast_blur(curve(_join(half, half)[:, None]), _SMOOTHING)
+    heights = gaussian_blur(curve(_join(half, half)[:, None]), _SMOOTHING)
     centre = (jaw[0] + jaw[-1]) / 2
     upper = lerp(lerp(centre, jaw, _SHORT), highest, heights)
     is_free = np.maximum(hair.bulk, 1 - profile(neck[:, 0].tolist(), len(jaw)))
-    hanging = is_free * ramps(heights, *_HANGS) * profile(_BELOW_EARS, len(jaw))
+    hanging = is_free * ramp(heights, *_HANGS) * profile(_BELOW_EARS, len(jaw))
     return between(upper, lerp(centre, jaw, lerp(_SHORT, _LONG, hanging)))
 
 

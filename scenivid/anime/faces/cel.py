@@ -14,7 +14,7 @@ from numpy.typing import ArrayLike
 from scenivid.anime.faces.stencil import Stencil
 from scenivid.imaging.canvas import Box, Canvas
 from scenivid.imaging.displacement import sample_planes
-from scenivid.imaging.filters import gradient
+from scenivid.imaging.filters import gradient_magnitude
 from scenivid.imaging.geometry import Array, View, compose, invert, map_points, warp_affine
 from scenivid.imaging.planes import cv
 from scenivid.imaging.resampling import halve, resize
@@ -292,7 +292,7 @@ class Cel:
 
 def edge_distance(plane: Array) -> Array:
     """The signed distance from where a smooth plane crosses one half, in its pixels."""
-    return np.asarray(((plane - 0.5) / (gradient(plane) + 1e-4)).clip(-_FAR, _FAR))
+    return np.asarray(((plane - 0.5) / (gradient_magnitude(plane) + 1e-4)).clip(-_FAR, _FAR))
 
 
 def stroke(path: Array, widths: Sequence[float], scale: float = 1.0) -> Array:

@@ -5,8 +5,9 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur, ramp, ramps
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.geometry import Array, View, compose, invert, warp_affine
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.observation import Observation
 from scenivid.perception.faces.visibility import erasure_of
 from scenivid.perception.matte import Matte
@@ -50,12 +51,12 @@ def map_heads(people: People, tracked_size: tuple[int, int], matte: Matte) -> Ar
         to_disc = compose(invert(disc.matrix), to_frame)
         # Outside the disc, a border of zeros is far faster than a repeated one.
         radius = _DISC_UNITS + warp_affine(_RADIUS - _DISC_UNITS, to_disc, size, cv2.BORDER_CONSTANT)
-        head = ramps(radius, *_HEAD)
+        head = ramp(radius, *_HEAD)
         share = redrawn_share(seen)
         np.maximum(doubtful, (seen.visibility.skin.level - share) * head, out=doubtful)
         np.maximum(redrawn, share * head, out=redrawn)
-        np.maximum(faces, share * ramps(radius, *_FACE), out=faces)
+        np.maximum(faces, share * ramp(radius, *_FACE), out=faces)
     if matte.faces is not None:
-        others = fast_blur(matte.faces * (1 - faces), _UNTRACKED_SIGMA)
-        np.maximum(doubtful, ramps(others, *_UNTRACKED), out=doubtful)
+        others = gaussian_blur(matte.faces * (1 - faces), _UNTRACKED_SIGMA)
+        np.maximum(doubtful, ramp(others, *_UNTRACKED), out=doubtful)
     return np.stack([np.minimum(doubtful, 1 - faces), redrawn])

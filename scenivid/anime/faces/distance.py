@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from scenivid.anime.faces.cel import Cel
-from scenivid.imaging.filters import ramp
+from scenivid.imaging.ramps import ramp
 
 
 @dataclass(frozen=True)

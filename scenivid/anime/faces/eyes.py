@@ -12,8 +12,8 @@ from scenivid.anime.faces.character import Character
 from scenivid.anime.faces.distance import DISTANT, detail_of, distance_of, finish_of
 from scenivid.anime.faces.eye_designs import EyeDesign, Oval, mix_designs
 from scenivid.anime.faces.palette import FacePalette, iris_colour
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, curve, ellipse, lerp
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.expression import LOWERED_GAZE, SHUT, Expression
 from scenivid.perception.faces.face import OUTWARDS, Face
 from scenivid.perception.faces.traits import NARROWEST_EYE, FaceTraits

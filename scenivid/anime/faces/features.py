@@ -11,8 +11,8 @@ from scenivid.anime.faces.cel import Cel
 from scenivid.anime.faces.character import Character
 from scenivid.anime.faces.distance import detail_of, finish_of
 from scenivid.anime.faces.palette import FacePalette
-from scenivid.imaging.filters import ramp, smoothstep
 from scenivid.imaging.geometry import curve, lerp
+from scenivid.imaging.ramps import ramp, smoothstep
 from scenivid.perception.faces.face import OUTWARDS, Face
 from scenivid.perception.faces.traits import FOLDS
 from scenivid.perception.faces.visibility import growth_of, opacity_of

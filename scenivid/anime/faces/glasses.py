@@ -12,8 +12,8 @@ import numpy as np
 from scenivid.anime.faces.cel import Cel
 from scenivid.anime.faces.character import Character
 from scenivid.anime.faces.palette import FacePalette
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, curve, invert, lerp, map_points
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.eye_places import EyePlaces
 from scenivid.perception.faces.face import EYE_CORNERS, OUTWARDS, Face
 from scenivid.perception.faces.glasses import PLAIN_RIMS, Rims

@@ -14,9 +14,10 @@ import numpy as np
 
 from scenivid.anime.faces.cel import Cel
 from scenivid.anime.faces.distance import detail_of, distance_of
-from scenivid.imaging.filters import fast_blur, gradient, ramp, ramps
+from scenivid.imaging.filters import gaussian_blur, gradient_magnitude
 from scenivid.imaging.geometry import Array, follow, follow_share, lerp, profile
 from scenivid.imaging.planes import cv
+from scenivid.imaging.ramps import ramp
 from scenivid.jit.kernels import ease
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.head import COARSE_GRID, FINE, Head, regrid
@@ -84,7 +85,7 @@ def measure_jaw(head: Head, before: Jaw | None, stubble: float) -> Jaw:
     """
     jaw = head.face.jaw
     inwards = _inward_normals(jaw)
-    slopes = gradient(fast_blur(head.brightness, FINE)) * head.grid.unit
+    slopes = gradient_magnitude(gaussian_blur(head.brightness, FINE)) * head.grid.unit
     edges = head.at(slopes, jaw + _REACH * _STEPS[..., None] * inwards) + _FAINT_EDGE
     weights = edges**4 * (1 - _STEPS**2)
     along = np.linspace(-1, 1, len(jaw))
@@ -94,8 +95,8 @@ def measure_jaw(head: Head, before: Jaw | None, stubble: float) -> Jaw:
     skin, face, hair = (head.probability(part, outside) for part in (SKIN, FACE, FACIAL_HAIR))
     is_far = np.sign(head.face.yaw) * along > _FAR_SIDE
     in_view = 1 - is_far * ramp(abs(head.face.yaw), *_HIDES_FAR_SIDE)
-    neck = (in_view * ramps(skin + face + stubble * hair, *_NECK))[:, None].astype(np.float32)
-    neck = fast_blur(neck, _SMOOTHING)
+    neck = (in_view * ramp(skin + face + stubble * hair, *_NECK))[:, None].astype(np.float32)
+    neck = gaussian_blur(neck, _SMOOTHING)
     room = _measure_room(head)
     pinned = _find_pinned(head)
     if before is None:
@@ -135,14 +136,14 @@ def _measure_room(head: Head) -> Array:
     contour = head.face.contour
     behind = contour - _BEHIND * _inward_normals(contour)
     rigid = head.probability(BACKGROUND, behind).max(0)
-    free = ramps(np.maximum(rigid, rigid[::-1]), *_NO_BACKGROUND)
-    return ramps(fast_blur(free[:, None], _ROOM_SIGMA), *_ROOM)
+    free = ramp(np.maximum(rigid, rigid[::-1]), *_NO_BACKGROUND)
+    return ramp(gaussian_blur(free[:, None], _ROOM_SIGMA), *_ROOM)
 
 
 def _find_pinned(head: Head) -> Array:
     objects = regrid(head.thin_objects, head.grid.view, _WARP_GRID.view, None)
     distance = cv.distanceTransform((objects == 0).view(np.uint8), cv2.DIST_L2, 3)
-    return ramps(distance / _WARP_GRID.unit, *_PINNED)
+    return ramp(distance / _WARP_GRID.unit, *_PINNED)
 
 
 def _to_polar(points: Array) -> tuple[Array, Array]:

@@ -19,9 +19,10 @@ from scenivid.anime.faces.coverage import traced_share
 from scenivid.anime.faces.jaw import Jaw, jaw_opacity, measure_jaw
 from scenivid.anime.faces.zones import BORDER, Zones, border_of, find_zones, trace_features
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import blur_within, fast_blur, masked_mean, ramp, ramps, square
+from scenivid.imaging.filters import blur_within, gaussian_blur, masked_mean, square_kernel
 from scenivid.imaging.geometry import Array, ellipse, follow, follow_share, lerp, map_points
 from scenivid.imaging.planes import cv
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.ears import Ear, update_ears
 from scenivid.perception.faces.face import LIPS
 from scenivid.perception.faces.facial_hair import FacialHair, update_facial_hair
@@ -141,7 +142,7 @@ class SkinMatte:
     @cached_property
     def inner_beard(self) -> Array:
         """1 on the beard, away from the style's lines around it."""
-        return ramps(cv.erode(self.beard, square(BORDER * self.grid.unit)), *_SHOWS)
+        return ramp(cv.erode(self.beard, square_kernel(BORDER * self.grid.unit)), *_SHOWS)
 
     @cached_property
     def make_up_shapes(self) -> list[tuple[Array, Array, float]]:
@@ -166,7 +167,7 @@ class SkinMatte:
     @cached_property
     def hair_edge(self) -> Array:
         """Smoothed, because the shadow of hair shows no strands."""
-        return edge_distance(fast_blur(self.hair, _STRAND * self.grid.unit))
+        return edge_distance(gaussian_blur(self.hair, _STRAND * self.grid.unit))
 
     def moved(self, grid: HeadGrid, slip: Array | None) -> SkinMatte:
         """The matte with its filtered planes on the next frame's grid. `slip` is that of the `FaceTrack`."""
@@ -206,7 +207,7 @@ def measure_matte(
     undrawn *= traced_share(seen) * matte.opacity * (1 - erased) * (1 - matte.inner_beard)
     if not undrawn.any():
         return replace(matte, erased=erased)
-    undrawn *= seen.visibility.skin.level * _extent(head, _TRACE_REACH) * ramps(matte.visible, *_LIKELY)
+    undrawn *= seen.visibility.skin.level * _extent(head, _TRACE_REACH) * ramp(matte.visible, *_LIKELY)
     return replace(
         matte,
         erased=erased,
@@ -219,7 +220,7 @@ def _classify(
 ) -> SkinMatte:
     """The matte of one frame alone, with nothing erased or traced yet. `dark` is 1 for sunglasses."""
     grid = head.grid
-    border = square(BORDER * grid.unit)
+    border = square_kernel(BORDER * grid.unit)
     extent = _extent(head, _REACH)
     lenses = head.plane(GLASSES)
     # A lens may stand out from the face, so it counts only where the mesh has skin behind it.
@@ -228,31 +229,31 @@ def _classify(
     )
     bare = (facial + head.plane(SKIN)) * (1 - head.thin_objects)
     # Beyond the face, what has another hue may be a scarf, or someone else.
-    akin = blur_within(ramps(_length(head.relative, _NECK_GAMUT), *_IN_GAMUT), bare, _NEAR * grid.unit)
-    extent *= np.maximum(facial * _extent(head, _FACE_REACH), ramps(akin, *_LIKELY))
+    akin = blur_within(ramp(_length(head.relative, _NECK_GAMUT), *_IN_GAMUT), bare, _NEAR * grid.unit)
+    extent *= np.maximum(facial * _extent(head, _FACE_REACH), ramp(akin, *_LIKELY))
 
-    in_gamut = ramps(_length(head.relative, _GAMUT), *_IN_GAMUT)
+    in_gamut = ramp(_length(head.relative, _GAMUT), *_IN_GAMUT)
     # Below the eyes, a lamp may give half of the face any colour.
     cheeks = zones.inside * facial * (grid.points[..., 1] > 0)
-    sure = ramps(bare, *_SURE) * np.maximum(in_gamut, cheeks) * extent
+    sure = ramp(bare, *_SURE) * np.maximum(in_gamut, cheeks) * extent
     if visibility.form.level:
         sure *= 1 - visibility.form.level * reduce(np.maximum, [*head.eye_zones, head.lip_zone])
     nearby = masked_mean(head.relative, sure, _NEAR * grid.unit)
     unlike = _length(head.relative - nearby, _TOLERANCE)
-    skin = ramps(fast_blur(ramps(bare, *_TRUST) - unlike, FINE), *_TOLERATED) * ramps(bare, *_POSSIBLE)
+    skin = ramp(gaussian_blur(ramp(bare, *_TRUST) - unlike, FINE), *_TOLERATED) * ramp(bare, *_POSSIBLE)
     if undrawn := 1 - erasure_of(visibility.mouth):  # filmed lips and teeth stay
-        skin *= 1 - undrawn * ramps(head.plane(MOUTH), *_SHOWS)
-    plausible = ramps(unlike, *_BLEMISH)
-    interior = ramps(cv.erode(head.visible, border), *_LIKELY)
-    interior *= reduce(np.maximum, [plausible * ramps(facial, *_LIKELY), zones.replaced, whiskers])
-    bare *= reduce(np.maximum, [plausible, in_gamut, ramps(head.brightness, *_HUELESS)])
+        skin *= 1 - undrawn * ramp(head.plane(MOUTH), *_SHOWS)
+    plausible = ramp(unlike, *_BLEMISH)
+    interior = ramp(cv.erode(head.visible, border), *_LIKELY)
+    interior *= reduce(np.maximum, [plausible * ramp(facial, *_LIKELY), zones.replaced, whiskers])
+    bare *= reduce(np.maximum, [plausible, in_gamut, ramp(head.brightness, *_HUELESS)])
     bare = np.minimum(bare + whiskers, 1)
-    bare = cv.erode(bare, square(BORDER * grid.unit / 2))
+    bare = cv.erode(bare, square_kernel(BORDER * grid.unit / 2))
     hair = head.plane(HAIR)
     light = nearby[..., 0]
-    lit = sure * in_gamut * facial * ramps(abs(head.brightness - light), *_PLAIN)
+    lit = sure * in_gamut * facial * ramp(abs(head.brightness - light), *_PLAIN)
     excess = float(lerp(*_LIT_EXCESS, visibility.form.level))
-    lit *= ramps(abs(light - excess), *_LIT) + 1e-3
+    lit *= ramp(abs(light - excess), *_LIT) + 1e-3
     lit *= cv.erode(interior, border) + 1e-3  # at the silhouette, a slip would mix the background in
     lit /= lit.sum() + 1e-6
     paint = (lit * light).sum()
@@ -262,13 +263,13 @@ def _classify(
     return SkinMatte(
         grid=grid,
         mesh=head.face.mesh,
-        visible=ramps(head.visible, *_SHOWS),
-        bare=fast_blur(bare, FINE),
+        visible=ramp(head.visible, *_SHOWS),
+        bare=gaussian_blur(bare, FINE),
         skin=skin,
         opacity=extent,
         whiskers=whiskers,
         beard=np.zeros_like(skin),
-        unhidden=cv.dilate(ramps(head.visible + head.plane(BACKGROUND), *_SHOWS), border),
+        unhidden=cv.dilate(ramp(head.visible + head.plane(BACKGROUND), *_SHOWS), border),
         make_up=find_make_up(head) if visibility.mesh.on else np.zeros_like(skin),
         colours=head.divide_by_skin(head.source),
         interior=interior,
@@ -276,8 +277,8 @@ def _classify(
         traced=np.zeros_like(skin),
         dulled=_find_dulled_skin(head, visibility, zones),
         rims=zones.rims,
-        hair=ramps(head.plane(HAIR, HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
-        glossy=ramps(cv.erode(hair, border), *_SURE) * ramp(hair.mean(), *_FULL_HAIR),
+        hair=ramp(head.plane(HAIR, HAT), *_POSSIBLE) * (1 - np.maximum(skin, interior)),
+        glossy=ramp(cv.erode(hair, border), *_SURE) * ramp(hair.mean(), *_FULL_HAIR),
         lit=lit,
         light=light - paint,
         key=key,
@@ -311,14 +312,14 @@ def _erase(head: Head, visibility: Visibility, zones: Zones, matte: SkinMatte) -
     """How far the style's drawing gives way to the parts that are drawn from landmarks."""
     if not visibility.has_features:
         return matte.erased
-    interior = ramps(matte.interior, *_SATURATED)
+    interior = ramp(matte.interior, *_SATURATED)
     plain = erasure_of(visibility.drawn) * (1 - zones.features)
     erased = (zones.replaced + plain) * interior * (1 - matte.rims)
-    erased = np.maximum(erased, zones.eyes * ramps(matte.visible, *_SATURATED))
+    erased = np.maximum(erased, zones.eyes * ramp(matte.visible, *_SATURATED))
     # The style's line along the jaw would double the drawn one.
     face = head.face
     chin = head.grid.zone(lerp(face.mesh[LIPS].mean(0), face.jaw + matte.jaw.offsets, matte.jaw.neck))
-    chin *= (1 - zones.features) * (1 - zones.inside * (1 - matte.visible)) * ramps(matte.bare, *_LIKELY)
+    chin *= (1 - zones.features) * (1 - zones.inside * (1 - matte.visible)) * ramp(matte.bare, *_LIKELY)
     erased = np.maximum(erased * zones.inside, chin * jaw_opacity(visibility))
     if any(ear.erasure for ear in matte.ears):
         erased = np.maximum(erased, _find_inner_ears(head, matte) * erasure_of(visibility.form))
@@ -328,8 +329,8 @@ def _erase(head: Head, visibility: Visibility, zones: Zones, matte: SkinMatte) -
 def _find_inner_ears(head: Head, matte: SkinMatte) -> Array:
     grid = head.grid
     inner = sum(ear.erasure * grid.zone(map_points(ear.matrix(head.face), _INNER_EAR)) for ear in matte.ears)
-    skin = cv.erode(head.plane(SKIN, FACE), square(BORDER * grid.unit / 2))
-    return np.asarray(inner * ramps(skin, *_LIKELY) * ramps(head.brightness, *_EARPHONE))
+    skin = cv.erode(head.plane(SKIN, FACE), square_kernel(BORDER * grid.unit / 2))
+    return np.asarray(inner * ramp(skin, *_LIKELY) * ramp(head.brightness, *_EARPHONE))
 
 
 def _find_beard(head: Head, facial_hair: FacialHair) -> Array:
@@ -337,22 +338,20 @@ def _find_beard(head: Head, facial_hair: FacialHair) -> Array:
     grid = head.grid
     own = head.to_relative(facial_hair.colour * (head.skin @ LUMA))
     likeness = _length(head.relative, _BEARD_GAMUT) / (np.linalg.norm(own / _BEARD_GAMUT).item() + 1e-3)
-    beard = blur_within(
-        head.beard * ramps(likeness, *_BEARD_LIKENESS), head.visible, _BEARD_SIGMA * grid.unit
-    )
-    lips = cv.dilate(head.mouth, square(BORDER * grid.unit / 2))
-    return np.asarray(ramps(beard, *_HAIRY) * ramps(head.visible - lips, *_SHOWS))
+    beard = blur_within(head.beard * ramp(likeness, *_BEARD_LIKENESS), head.visible, _BEARD_SIGMA * grid.unit)
+    lips = cv.dilate(head.mouth, square_kernel(BORDER * grid.unit / 2))
+    return np.asarray(ramp(beard, *_HAIRY) * ramp(head.visible - lips, *_SHOWS))
 
 
 def _find_whiskers(head: Head, facial_hair: FacialHair, beard: Array, visibility: Visibility) -> Array:
     """The lower face of a drawn form, and what the parser marks if that has the colour of the beard."""
     own = head.to_relative(facial_hair.colour * (head.skin @ LUMA))
-    marked = ramps(beard, *_SHOWS) * ramps(_length(head.relative - own, _BEARD_GAMUT), *_IN_GAMUT)
-    lower_face = head.grid.zone(head.face.outline) * ramps(head.grid.points[..., 1], *_BEARD_FROM)
+    marked = ramp(beard, *_SHOWS) * ramp(_length(head.relative - own, _BEARD_GAMUT), *_IN_GAMUT)
+    lower_face = head.grid.zone(head.face.outline) * ramp(head.grid.points[..., 1], *_BEARD_FROM)
     whiskers = erasure_of(visibility.form) * lower_face + visibility.skin.level * marked * _extent(
         head, _BEARD_REACH
     )
-    return np.asarray(np.minimum(whiskers, ramps(head.visible, *_SHOWS)))
+    return np.asarray(np.minimum(whiskers, ramp(head.visible, *_SHOWS)))
 
 
 def _find_dulled_skin(head: Head, visibility: Visibility, zones: Zones) -> Array:
@@ -360,15 +359,15 @@ def _find_dulled_skin(head: Head, visibility: Visibility, zones: Zones) -> Array
     if not (opacity := erasure_of(visibility.form) * ramp(head.face.unit, *_DULLED_UNITS)):
         return np.zeros_like(zones.inside)
     spared = reduce(np.maximum, [*head.eye_zones, head.lip_zone])
-    within = cv.dilate(zones.inside, square(border_of(head) * head.grid.unit))
-    return np.asarray(opacity * head.core * within * ramps(head.plane(FACE), *_LIKELY) * (1 - spared))
+    within = cv.dilate(zones.inside, square_kernel(border_of(head) * head.grid.unit))
+    return np.asarray(opacity * head.core * within * ramp(head.plane(FACE), *_LIKELY) * (1 - spared))
 
 
 def _extent(head: Head, radii: tuple[float, float]) -> Array:
     """An ellipse around the face, with a soft edge."""
     points = head.grid.points
     radius = head.grid.distances(head.probes.mean(0), radii)
-    return np.asarray(ramps(radius, *_REACH_FADE) * ramps(abs(points[:1, :, 0]), *_GRID_FADE))
+    return np.asarray(ramp(radius, *_REACH_FADE) * ramp(abs(points[:1, :, 0]), *_GRID_FADE))
 
 
 def _filter(old: Array, new: Array) -> Array:
@@ -376,7 +375,7 @@ def _filter(old: Array, new: Array) -> Array:
     size = abs(change)
     if size.max() <= _SLACK:  # the dead band would remove all of it
         return old
-    change *= follow_share(fast_blur(size, FINE), _SLACK)
+    change *= follow_share(gaussian_blur(size, FINE), _SLACK)
     return np.asarray(old + change)
 
 

@@ -11,8 +11,8 @@ from scenivid.anime.faces.distance import detail_of
 from scenivid.anime.faces.features import TAPER
 from scenivid.anime.faces.palette import FacePalette
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, curve, ellipse, lerp
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.expression import Expression
 from scenivid.perception.faces.face import LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, OUTWARDS, Face
 from scenivid.perception.faces.traits import PLAIN_TRAITS

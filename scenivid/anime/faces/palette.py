@@ -9,9 +9,9 @@ import numpy as np
 from scenivid.anime.drawing.lighting import WARM_SHADOW
 from scenivid.anime.faces.matte import SkinMatte
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, follow_share, lerp
 from scenivid.imaging.planes import cv
+from scenivid.imaging.ramps import ramp
 
 _WAVERING = 0.12  # a relative change of the skin's colour that is smoothed
 _SKIN_RATE = 0.25  # the weight of a new frame in such a change

@@ -19,9 +19,10 @@ from scenivid.anime.faces.jaw import jaw_opacity
 from scenivid.anime.faces.matte import SkinMatte
 from scenivid.anime.faces.palette import FacePalette
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import blur_within, fast_blur, ramp, ramps, square
+from scenivid.imaging.filters import blur_within, gaussian_blur, square_kernel
 from scenivid.imaging.geometry import Array, curve, lerp, profile
 from scenivid.imaging.planes import cv
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
 from scenivid.perception.faces.face import OUTWARDS, Face
 from scenivid.perception.faces.head import FINE
@@ -101,8 +102,8 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
 
     # The style may end the hair a little farther out than the source does.
     difference = cv.absdiff(styled, (*palette.skin.tolist(), 0))
-    spill = ramps(cv.transform(difference, np.ones((1, 3))), *_SAME_PAINT)
-    skin = matte.skin + spill * matte.hair * cv.dilate(matte.skin, square(_SPILL * matte.grid.unit))
+    spill = ramp(cv.transform(difference, np.ones((1, 3))), *_SAME_PAINT)
+    skin = matte.skin + spill * matte.hair * cv.dilate(matte.skin, square_kernel(_SPILL * matte.grid.unit))
     cover = _cover(small, character, skin, around, tone)
     grid = cel.through(matte.grid.view.matrix)
     if not cover.values.size:  # the face is kept, or its skin is outside the frame
@@ -119,7 +120,7 @@ def paint_skin(cel: Cel, face: Face, character: Character, styled: Array, palett
     _paint_key_light(grid.clipped(cover), character, palette)
     form = erasure_of(visibility.form)
     if form and matte.light.min() < _UNLIT[0]:
-        cel.multiply(grid.image(ramps(matte.light, *_UNLIT) * matte.interior) * cover, _UNLIT_SHADE, form)
+        cel.multiply(grid.image(ramp(matte.light, *_UNLIT) * matte.interior) * cover, _UNLIT_SHADE, form)
     draw_stubble(cel.clipped(cover), face, character, palette)
     if matte.facial_hair:
         cel.paint(beard, mix_beard(matte.facial_hair, matte, palette))
@@ -172,7 +173,7 @@ def _draw_jaw(
     if not (opacity := jaw_opacity(character.visibility)):
         return
     jaw = face.jaw + character.jaw.offsets
-    before_neck = ramps(character.jaw.neck, *_BEFORE_NECK)
+    before_neck = ramp(character.jaw.neck, *_BEFORE_NECK)
     fall = np.hstack([profile(_CHIN_SPREAD, len(jaw)), profile(_CHIN_SHADOW, len(jaw))]) * before_neck
     grid = cel.through(matte.grid.view.matrix)
     neck = np.average(matte.grid.at(tone, jaw + fall), weights=fall[:, 1] ** 2 + 1e-6)
@@ -192,20 +193,20 @@ def _cover(cel: Cel, character: Character, skin: Array, around: Array, tone: Arr
     matte = character.matte
     grid = cel.through(matte.grid.view.matrix)
     opacity = matte.opacity * character.visibility.skin.level
-    opacity *= ramps(tone, *_DEEP_SHADOW) * ramps(tone, *_GLARING)
+    opacity *= ramp(tone, *_DEEP_SHADOW) * ramp(tone, *_GLARING)
     opacity = np.maximum(opacity, matte.whiskers)
     skin = np.maximum(skin, matte.whiskers)
     cover = grid.image(matte.erased + np.float32(1e-6) * (opacity * skin > 0))
     painted = grid.clipped(cover).image(opacity).trim()
-    bare = (grid.clipped(painted).region(edge_distance(fast_blur(skin, FINE))) * painted).trim()
+    bare = (grid.clipped(painted).region(edge_distance(gaussian_blur(skin, FINE))) * painted).trim()
     if bare.values.size:
         median = grid.clipped(bare).image(around)
         detail = replace(median, values=(cel.read_luma(median) + _BLACK) / (median.values + 1e-6) - 1)
         delicate = matte.rims
         if undrawn := 1 - erasure_of(character.visibility.form):  # on a lit edge, faint details are gloss
-            delicate = np.maximum(delicate, undrawn * matte.visible * (1 - ramps(matte.key, *_HARD_LIGHT)))
+            delicate = np.maximum(delicate, undrawn * matte.visible * (1 - ramp(matte.key, *_HARD_LIGHT)))
         detail.erase(grid.image(delicate), -_RIM_GAIN)  # a negative opacity amplifies
-        plain = ramps(detail.values, *_DARK_LINE) * ramps(detail.values, *_BRIGHT_LINE)
+        plain = ramp(detail.values, *_DARK_LINE) * ramp(detail.values, *_BRIGHT_LINE)
         cover.add(bare * replace(detail, values=plain))
     if matte.facial_hair:
         cover.add(grid.image(matte.whiskers * matte.inner_beard))
@@ -216,7 +217,7 @@ def _find_highlights(cel: Cel, matte: SkinMatte, palette: FacePalette) -> Mask:
     """What is brighter than the paint within `SkinMatte.dulled`. Gloss stands out most on dark skin."""
     dulled = cel.through(matte.grid.view.matrix).image(matte.dulled)
     if dulled.values.size:
-        dulled.values[:] *= ramps(cel.read_luma(dulled) / float(palette.skin @ LUMA + 1e-3), *_GLOSS)
+        dulled.values[:] *= ramp(cel.read_luma(dulled) / float(palette.skin @ LUMA + 1e-3), *_GLOSS)
     return dulled
 
 
@@ -247,7 +248,7 @@ def _side_shadows(face: Face, matte: SkinMatte) -> Iterator[tuple[Array, float]]
     """Outlines and opacities of the cheeks' shadows. Filmed ones look like stains, and only size them."""
     mesh = face.mesh
     sides = matte.grid.at(matte.light, np.linspace(mesh[_RIMS], mesh[_TERMINATORS], 8))
-    widths = ramps(sides - _AMBIENT * sides.max(1, keepdims=True), *_SHADED).mean(0)
+    widths = ramp(sides - _AMBIENT * sides.max(1, keepdims=True), *_SHADED).mean(0)
     widths = lerp(widths, widths.mean(1, keepdims=True), _EVEN)[..., None]
     widths *= ramp(abs(face.yaw), *_FRONTAL)
     for side, outwards in enumerate(OUTWARDS):

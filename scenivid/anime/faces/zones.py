@@ -11,9 +11,10 @@ from functools import reduce
 import numpy as np
 
 from scenivid.anime.faces.attire import Attire
-from scenivid.imaging.filters import fast_blur, ramps, square
+from scenivid.imaging.filters import gaussian_blur, square_kernel
 from scenivid.imaging.geometry import Array, ellipse, lerp
 from scenivid.imaging.planes import cv
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.eye_places import EyePlaces
 from scenivid.perception.faces.face import BROWS, CROWN
 from scenivid.perception.faces.head import FINE, Head
@@ -82,7 +83,7 @@ def find_zones(head: Head, places: EyePlaces, visibility: Visibility, attire: At
     inside = _find_inside(head, places, form)
     frames = eyes = nowhere = np.zeros_like(inside)
     if attire.filmed_glasses or attire.spared_rims:
-        frames = ramps(cv.dilate(head.plane(GLASSES), square(BORDER * grid.unit)), *_POSSIBLE)
+        frames = ramp(cv.dilate(head.plane(GLASSES), square_kernel(BORDER * grid.unit)), *_POSSIBLE)
         # The parser misses parts of a wire frame.
         frames = np.maximum(frames, visibility.mesh.level * grid.zone(*mesh[_FRAMES]))
     zones = [(nowhere, 0.0)]
@@ -117,12 +118,12 @@ def find_zones(head: Head, places: EyePlaces, visibility: Visibility, attire: At
 def trace_features(head: Head, glasses: float) -> Array:
     """The darkness of the filmed features, 0..1. Those that the parser sees show however faint they are."""
     depth = float(np.interp(head.face.unit, _TRACE_UNITS, _TRACE_DEPTHS))
-    lines = ramps(head.valleys, _TRACE_FROM * depth, depth)
-    valleys = head.valleys * ramps(head.plane(EYE) + glasses * head.plane(GLASSES), *_POSSIBLE)
-    deepest = fast_blur(cv.dilate(valleys, square(_FEATURE_REACH * head.grid.unit)), FINE)
-    shapes = ramps(valleys / np.maximum(deepest, _FAINTEST), *_FEATURE_DEPTH)
-    solid = ramps(fast_blur(np.maximum(lines, shapes), _TRACE_SIGMA * head.grid.unit), *_SOLID)
-    brows = _BROW_OPACITY * ramps(head.plane(BROW), *_LIKELY)
+    lines = ramp(head.valleys, _TRACE_FROM * depth, depth)
+    valleys = head.valleys * ramp(head.plane(EYE) + glasses * head.plane(GLASSES), *_POSSIBLE)
+    deepest = gaussian_blur(cv.dilate(valleys, square_kernel(_FEATURE_REACH * head.grid.unit)), FINE)
+    shapes = ramp(valleys / np.maximum(deepest, _FAINTEST), *_FEATURE_DEPTH)
+    solid = ramp(gaussian_blur(np.maximum(lines, shapes), _TRACE_SIGMA * head.grid.unit), *_SOLID)
+    brows = _BROW_OPACITY * ramp(head.plane(BROW), *_LIKELY)
     return np.asarray(reduce(np.maximum, [solid, _trace_mouth(head), brows]))
 
 
@@ -138,12 +139,10 @@ def _trace_mouth(head: Head) -> Array:
     weights = (mouth**2 * (head.valleys + _FAINTEST)) ** 2 + 1e-12
     y = grid.points[:, :1, 1]
     total, moment = (
-        fast_blur(one.sum(0, keepdims=True), _MOUTH_SIGMA * grid.unit) for one in (weights, weights * y)
+        gaussian_blur(one.sum(0, keepdims=True), _MOUTH_SIGMA * grid.unit) for one in (weights, weights * y)
     )
     pixel = 1 / min(grid.unit, head.face.unit)
-    return np.asarray(
-        ramps(abs(y - moment / total), _MOUTH_LINE + pixel, _MOUTH_LINE) * ramps(mouth, *_LIKELY)
-    )
+    return np.asarray(ramp(abs(y - moment / total), _MOUTH_LINE + pixel, _MOUTH_LINE) * ramp(mouth, *_LIKELY))
 
 
 def _find_inside(head: Head, places: EyePlaces, form: float) -> Array:
@@ -152,6 +151,6 @@ def _find_inside(head: Head, places: EyePlaces, form: float) -> Array:
     inside = head.grid.zone(outline, margin=-border_of(head))
     if form == 1:
         return inside
-    parsed = ramps(cv.erode(head.visible, square(border_of(head) * head.grid.unit / 2)), *_SURE)
+    parsed = ramp(cv.erode(head.visible, square_kernel(border_of(head) * head.grid.unit / 2)), *_SURE)
     middle = places.centres[int(places.yaw < 0)] + np.multiply(_FROM_EYE, (places.yaw, 1))
-    return lerp(parsed * ramps(head.grid.distances(middle, _OWN_FACE), *_OWN_EDGE), inside, form)
+    return lerp(parsed * ramp(head.grid.distances(middle, _OWN_FACE), *_OWN_EDGE), inside, form)

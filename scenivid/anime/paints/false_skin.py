@@ -15,10 +15,11 @@ import numpy as np
 
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import blur_within, ramps
+from scenivid.imaging.filters import blur_within
 from scenivid.imaging.geometry import lerp
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Plane
+from scenivid.imaging.ramps import ramp
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.bodies import BodyFinder, covers_head
@@ -105,9 +106,9 @@ class FalseSkin:
 
     def add_vote(self, skin: Plane, vote: Vote) -> FalseSkin:
         """Count a vote on the matte's skin, and on what it has mistaken for skin before."""
-        judged = np.maximum(ramps(skin, *_SOME_SKIN), np.minimum(self.against, 1))
+        judged = np.maximum(ramp(skin, *_SOME_SKIN), np.minimum(self.against, 1))
         favour = self.favour + judged * vote.favour
-        against = self.against * (1 - ramps(vote.favour, *_CONVINCING)) + judged * vote.against
+        against = self.against * (1 - ramp(vote.favour, *_CONVINCING)) + judged * vote.against
         kept = _MOST_VOTES / np.maximum(favour + against, _MOST_VOTES)
         return replace(self, favour=kept * favour, against=kept * against)
 
@@ -117,7 +118,7 @@ class FalseSkin:
 
     def settle(self, share: float) -> FalseSkin:
         """Move `rejected` towards the votes by a share of the way."""
-        target = ramps(self.against / (self.favour + self.against + _PARSER_VOTES), *_REJECTED)
+        target = ramp(self.against / (self.favour + self.against + _PARSER_VOTES), *_REJECTED)
         return replace(self, rejected=lerp(self.rejected, target, share))
 
 
@@ -133,9 +134,9 @@ def take_vote(
     skin, size = matte.skin, matte.size
     unit_px = size[0] * max(float(head.unit[1]) for head in heads)
     bodies = [body for head in heads if (body := finder.outline(source, head, size)) is not None]
-    posed = ramps(np.max([np.zeros_like(skin), *bodies], 0), *_PRESENT)
+    posed = ramp(np.max([np.zeros_like(skin), *bodies], 0), *_PRESENT)
     anybody = finder.segment(source, size)
-    segmented = ramps(anybody, *_PRESENT)
+    segmented = ramp(anybody, *_PRESENT)
     poses_all = len(bodies) == len(heads) and _covers_hair(posed, matte, unit_px)
     segments_all = all(covers_head(anybody, head) for head in heads) and _covers_hair(
         segmented, matte, unit_px
@@ -144,7 +145,7 @@ def take_vote(
     weights = skin + _LEAST_WEIGHT
     differences = _to_opponents(image) - _to_opponents(face)
     means = (blur_within(one, weights, _SURFACE_SIGMA * unit_px) for one in differences)
-    unlike = ramps(_rate_difference(*means), *_OTHER_COLOUR)
+    unlike = ramp(_rate_difference(*means), *_OTHER_COLOUR)
     seconded = np.maximum(unsegmented, unlike) if poses_all else unsegmented * unlike
     against = (1 - posed) * seconded
     favour = posed * lerp(1, _UNLIKE_FAVOUR, unlike)
@@ -161,7 +162,7 @@ def _covers_hair(mask: Plane, matte: Matte, unit_px: float) -> bool:
 
 
 def _match_content(image: Plane, expected: Plane) -> Plane:
-    return np.asarray(1 - ramps(abs(image - expected).max(0), *_OTHER_CONTENT))
+    return np.asarray(1 - ramp(abs(image - expected).max(0), *_OTHER_CONTENT))
 
 
 def _to_opponents(rgb: Plane) -> Plane:

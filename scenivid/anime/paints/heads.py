@@ -8,8 +8,8 @@ import numpy as np
 
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array, View, compose, invert, warp_affine
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.colours import CROP_PX, CROP_UNITS, head_view
 from scenivid.perception.faces.face import Face
 from scenivid.perception.matte import Matte
@@ -67,7 +67,7 @@ def _average_lit(colours: Array, matte: Array) -> Array:
     purity = matte.astype(float) ** _PURITY + 1e-9
     hues = np.diff(np.log(colours + _FLARE))
     usual = np.quantile(hues, 0.5, axis=0, weights=purity, method="inverted_cdf")
-    purity *= ramps(np.hypot(*(hues - usual).T), *_OTHER_HUE) + 1e-3
+    purity *= ramp(np.hypot(*(hues - usual).T), *_OTHER_HUE) + 1e-3
     order = np.argsort(colours @ LUMA, kind="stable")
     ranks = np.cumsum(purity[order])
     weights = np.diff((ranks / ranks[-1]).clip(*_LIT), prepend=_LIT[0])

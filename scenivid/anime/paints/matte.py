@@ -7,9 +7,10 @@ from dataclasses import replace
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur, ramp, ramps
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.geometry import View, compose, invert, lerp, warp_affine
 from scenivid.imaging.planes import Plane
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
 from scenivid.perception.faces.head import parser_view
 from scenivid.perception.matte import Matte
@@ -48,14 +49,14 @@ def doubt_torsos(matte: Matte, people: People, image: Plane) -> Matte:
     doubtful, dressed = np.zeros((2, *size), np.float32)
     for person in people.persons:
         torso = person.presence * _shape_box(person.place, _TORSO_BELOW, _TORSO_RADII, size)
-        broad = torso * ramps(fast_blur(skin, _BROAD_SIGMA * person.place.unit[1] * size[0]), *_BROAD)
+        broad = torso * ramp(gaussian_blur(skin, _BROAD_SIGMA * person.place.unit[1] * size[0]), *_BROAD)
         colour = np.average(levels, (1, 2), broad * skin + 1e-9, keepdims=True)
-        matching = clothes * ramps(abs(levels - colour).max(0), *_SAME_COLOUR)
+        matching = clothes * ramp(abs(levels - colour).max(0), *_SAME_COLOUR)
         np.maximum(doubtful, broad, out=doubtful)
         np.maximum(
             dressed, broad * ramp(np.average(matching, weights=torso + 1e-9), *_ONE_GARMENT), out=dressed
         )
-    certain = lerp(matte.skin, ramps(matte.skin, *_BARE), resize(doubtful, matte.size))
+    certain = lerp(matte.skin, ramp(matte.skin, *_BARE), resize(doubtful, matte.size))
     return replace(matte, skin=certain * (1 - resize(dressed, matte.size)))
 
 
@@ -69,7 +70,7 @@ def add_faces(matte: Matte, people: People, size: tuple[int, int]) -> Matte:
     faces = np.zeros_like(matte.skin)
     for _, seen in people.with_faces:
         if level := seen.visibility.skin.level:
-            plane = np.pad(level * ramps(seen.parts[FACE, 1:-1, 1:-1], *_CERTAIN), 1)
+            plane = np.pad(level * ramp(seen.parts[FACE, 1:-1, 1:-1], *_CERTAIN), 1)
             to_plane = invert(compose(seen.track.face.matrix, parser_view(len(plane)).matrix))
             face = warp_affine(plane, compose(to_plane, to_frame), matte.size, cv2.BORDER_CONSTANT)
             np.maximum(faces, face, out=faces)
@@ -92,4 +93,4 @@ def _shape_box(head: HeadPlace, below: float, radii: tuple[float, float], size: 
         ((np.arange(side) + 0.5) / side - centre) / radius
         for side, centre, radius in zip(size[::-1], middle, head.unit * radii, strict=True)
     )
-    return ramps(np.sqrt(np.sqrt(np.add.outer(y**4, x**4, dtype=np.float32))), *_EDGE)
+    return ramp(np.sqrt(np.sqrt(np.add.outer(y**4, x**4, dtype=np.float32))), *_EDGE)

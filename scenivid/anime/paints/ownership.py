@@ -12,9 +12,10 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.anime.paints.painted import PaintedPerson
-from scenivid.imaging.filters import ramps, square
+from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.geometry import Array, follow, lerp
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
 from scenivid.jit.kernels import kernel
 from scenivid.motion.frame_motion import PlaneMotion
@@ -118,12 +119,12 @@ def _map_paints(persons: Sequence[PaintedPerson], matte: Matte, image: Plane) ->
         mixed = np.einsum("nc,nhw->chw", colours, shares)
         if len(persons) > 1:
             claims = _share_out(scores / (_SOFTNESS + _UNCERTAINTY * distances.min(0)))
-            opacity *= ramps(
+            opacity *= ramp(
                 abs(np.einsum("nc,nhw->chw", colours[:, 3:], claims) - mixed[3:]).max(0), *_DISPUTED
             )
         planes += [opacity, *mixed]
-    clothes = cv.dilate(resize(matte.clothes, image.shape[1:]), square(1))
-    return np.array([*planes, ramps(clothes, *_CLOTHED)], np.float32)
+    clothes = cv.dilate(resize(matte.clothes, image.shape[1:]), square_kernel(1))
+    return np.array([*planes, ramp(clothes, *_CLOTHED)], np.float32)
 
 
 def _share_out(scores: Array) -> Array:

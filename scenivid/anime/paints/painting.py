@@ -18,9 +18,9 @@ from scenivid.anime.paints.ownership import PaintMap
 from scenivid.anime.paints.painted import PaintedPerson
 from scenivid.anime.paints.palette import SceneLight, mix_paints
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array
 from scenivid.imaging.planes import Plane
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.reduced_rgb import read_rgb
 from scenivid.imaging.resampling import resize_linear
 from scenivid.motion.frame_motion import PlaneMotion
@@ -122,7 +122,7 @@ class PaintState:
         """The frame's matte without the false skin."""
         if self.map is None or self.false_skin is None:
             return frame.matte
-        painted = resize_linear(ramps(self.map.skin_opacity, *_PAINTED), frame.matte.size)
+        painted = resize_linear(ramp(self.map.skin_opacity, *_PAINTED), frame.matte.size)
         matte = remove_skin(frame.matte, people, painted * self.false_skin.rejected)
         return add_faces(matte, people, frame.canvas.size)
 

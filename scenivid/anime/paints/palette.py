@@ -12,8 +12,8 @@ import numpy as np
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.drawing.exposure import meter, white_balance
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, lerp
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.colours import TONES, PersonColours, apparent_tone, skin_colour
 
 # Artwork.

@@ -8,8 +8,8 @@ from enum import IntEnum
 import numpy as np
 
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane
+from scenivid.imaging.ramps import smoothstep
 from scenivid.pixels import Clip, Pixels
 
 _MARGIN = 0.02

@@ -8,9 +8,9 @@ import numpy as np
 
 from scenivid.effects.scene import Scene
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Plane
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
 from scenivid.motion.consistency import working_size
 

@@ -13,9 +13,10 @@ import numpy as np
 from scenivid.effects.sky.clouds import Cloud
 from scenivid.effects.sky.noise import Noise, NoiseField
 from scenivid.effects.sky.puffs import grow_lobes, grow_puffs, place_lobes
-from scenivid.imaging.filters import smoothstep, wide_blur
+from scenivid.imaging.filters import wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
+from scenivid.imaging.ramps import smoothstep
 from scenivid.jit.kernels import kernel, lerp
 
 

@@ -12,9 +12,10 @@ from scenivid.effects.sky.matte import SkyMatte
 from scenivid.effects.sky.palettes import SkyPalette
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import luma_of
-from scenivid.imaging.filters import smoothstep, wide_blur
+from scenivid.imaging.filters import wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import halve, resize_linear
 from scenivid.motion.consistency import working_size
 

@@ -14,8 +14,8 @@ from scenivid.effects.sky.pose import FLAT
 from scenivid.effects.sky.view import DENSEST, SkyView
 from scenivid.errors import InputError
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
 from scenivid.pixels import Bitmap
 from scenivid.video.reading.images.profiles import read_profile, to_srgb

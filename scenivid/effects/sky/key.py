@@ -12,9 +12,10 @@ import numpy as np
 
 from scenivid.effects.sky.poles import find_poles
 from scenivid.imaging.colour import luma_of
-from scenivid.imaging.filters import gradient, masked_mean, smoothstep, square, wide_blur
+from scenivid.imaging.filters import gradient_magnitude, masked_mean, square_kernel, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.regions import region_mean
 
 CHROMA_WEIGHT = 1.1
@@ -181,17 +182,17 @@ def find_key(
 
     line_threshold = _line_threshold(luma, lines, wires, certain, side)
     outlines = smoothstep(lines - line_threshold, *_LINES.outline)
-    outlined = cv.morphologyEx(outlines, cv2.MORPH_CLOSE, square(side * _LINES.band))
+    outlined = cv.morphologyEx(outlines, cv2.MORPH_CLOSE, square_kernel(side * _LINES.band))
     free = _without_islands(certain * (1 - outlined))
-    pure = cv.erode(free, square(side * _TRIMAP.border))
+    pure = cv.erode(free, square_kernel(side * _TRIMAP.border))
     if pure.max() < 0.5:
         return None
 
     colour = masked_mean(drawn, pure * pure, side * _TOLERANCE.colour_reach)
     distance = _distance(drawn, colour, from_rgb)
     tolerance = _tolerance(distance, pure, side)
-    without_lines = cv.morphologyEx(drawn, cv2.MORPH_CLOSE, square(1))
-    border = cv.dilate(certain, square(side * _TRIMAP.border))
+    without_lines = cv.morphologyEx(drawn, cv2.MORPH_CLOSE, square_kernel(1))
+    border = cv.dilate(certain, square_kernel(side * _TRIMAP.border))
     opaque_from = np.clip(
         _TOLERANCE.opaque_share
         * _foreground_distance(_distance(without_lines, colour, from_rgb), free, side),
@@ -210,7 +211,7 @@ def find_key(
 
 
 def _line_threshold(luma: Plane, lines: Plane, wires: Plane, certain: Plane, side: int) -> Plane:
-    skyline = square(side * _LINES.skyline)
+    skyline = square_kernel(side * _LINES.skyline)
     open_sky = cv.erode(certain, skyline)
     clouds = np.interp(_cloud_slope(luma, open_sky, side), _LINES.cloud_slopes, _LINES.cloud_thresholds)
     clouds *= 1 - _find_wires(wires, side)
@@ -230,13 +231,13 @@ def _cloud_slope(luma: Plane, open_sky: Plane, side: int) -> Plane:
     """The local mean slope of the real sky's luma; 0 around upright things."""
     smooth = cv.medianBlur(luma, _UPRIGHTS.median_px)
     reach = side * _LINES.cloud_reach
-    slope = np.minimum(gradient(smooth), _LINES.steepest)
-    clouds: Plane = cv.dilate(masked_mean(slope, open_sky, reach), square(reach))
+    slope = np.minimum(gradient_magnitude(smooth), _LINES.steepest)
+    clouds: Plane = cv.dilate(masked_mean(slope, open_sky, reach), square_kernel(reach))
 
     thin = cv.dilate(np.abs(luma - smooth), np.ones((1, _UPRIGHTS.lean_px)))
     upright = cv.erode(thin, np.ones((_UPRIGHTS.height_px, 1)), borderValue=0)
     upright -= _UPRIGHTS.texture_gain * wide_blur(thin * open_sky, side * _UPRIGHTS.texture_reach)
-    return clouds * smoothstep(cv.dilate(upright, square(_UPRIGHTS.margin_px)), *_UPRIGHTS.absent)
+    return clouds * smoothstep(cv.dilate(upright, square_kernel(_UPRIGHTS.margin_px)), *_UPRIGHTS.absent)
 
 
 def _without_islands(sky: Plane) -> Plane:
@@ -279,5 +280,5 @@ def _distinctness(distance: Plane, tolerance: Plane, certain: Plane, side: int) 
 
 
 def _interior(free: Plane, side: int) -> Plane:
-    inner = cv.erode(free, square(side * _TRIMAP.interior))
-    return smoothstep(cv.blur(inner, square(side * _TRIMAP.feather).shape), *_TRIMAP.feather_contrast)
+    inner = cv.erode(free, square_kernel(side * _TRIMAP.interior))
+    return smoothstep(cv.blur(inner, square_kernel(side * _TRIMAP.feather).shape), *_TRIMAP.feather_contrast)

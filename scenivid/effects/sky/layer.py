@@ -24,9 +24,9 @@ from scenivid.effects.sky.tracking import SIDE, Tracking, start_tracking, track
 from scenivid.effects.sky.view import SkyView
 from scenivid.effects.sky.water import find_mirror
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
 from scenivid.jit.kernels import clamp, lerp
 from scenivid.motion.consistency import working_size

@@ -12,9 +12,10 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.imaging.filters import smoothstep, square
+from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range
+from scenivid.imaging.ramps import smoothstep
 
 Values = NDArray[Any]
 """One for each shape, [n]."""
@@ -147,7 +148,7 @@ def _score(
     body: Pixels, outline: Pixels, width: Values, height: Values, evidence: Evidence, side: int
 ) -> Values:
     edges = outline.read(evidence.edges)
-    strongest = outline.read(cv.dilate(evidence.edges, square(side * _FEATURES.nearby)))
+    strongest = outline.read(cv.dilate(evidence.edges, square_kernel(side * _FEATURES.nearby)))
     prominence = np.log(outline.means(edges / (outline.read(evidence.texture) + 1)) + 0.01)
     softness = smoothstep(outline.means(edges / outline.read(evidence.contrast)), *_FEATURES.soft)
     is_plain = body.read(evidence.edges) < _FEATURES.plain_below * body.read(evidence.contrast)

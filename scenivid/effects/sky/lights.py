@@ -9,9 +9,10 @@ import numpy as np
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.daylight import SAMPLES, value_of
 from scenivid.imaging.colour import luma_of
-from scenivid.imaging.filters import blend, masked_mean, smoothstep, square, wide_blur
+from scenivid.imaging.filters import blend, masked_mean, square_kernel, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
 
 
@@ -68,9 +69,9 @@ def add_lights(scene: Scene, sky: Plane, midtone: float) -> None:
     contrast = np.maximum(luma_of(scene.small - behind), value_of(scene.small) - value_of(behind))
     possible = smoothstep(sky, *_LIGHTS.possible)
     lights = smoothstep(contrast, *_LIGHTS.contrast) * possible
-    lights *= smoothstep(cv.erode(sky, square(side * _LIGHTS.nearby)), *_LIGHTS.possible_nearby)
+    lights *= smoothstep(cv.erode(sky, square_kernel(side * _LIGHTS.nearby)), *_LIGHTS.possible_nearby)
     if lights.any():
-        halo = wide_blur(cv.dilate(lights, square(side * _HALO.radius)), side * _HALO.feather)
+        halo = wide_blur(cv.dilate(lights, square_kernel(side * _HALO.radius)), side * _HALO.feather)
         _screen(scene, amount * possible * halo, luma_of(behind))
 
 

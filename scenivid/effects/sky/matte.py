@@ -17,8 +17,9 @@ from scenivid.effects.scene import Scene
 from scenivid.effects.sky.key import CHROMA_WEIGHT, SkyKey, find_key
 from scenivid.effects.sky.titles import keep_titles
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import smoothstep, square, to_uint8
+from scenivid.imaging.filters import square_kernel, to_uint8
 from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import add_resized, resize
 from scenivid.imaging.rows import resized_row, resizer
 from scenivid.jit.kernels import clamp, kernel, lerp
@@ -137,9 +138,9 @@ def sky_matte(scene: Scene, probability: Plane) -> SkyMatte | None:
         return None
     levels = to_uint8(result.luma[: math.ceil(analysed * height / small_height)])
     line_radius = max(_LINE_RADIUS_PX, max(result.size) * _LINE_RADIUS)
-    without_lines = cv.morphologyEx(levels, cv2.MORPH_CLOSE, square(line_radius))
+    without_lines = cv.morphologyEx(levels, cv2.MORPH_CLOSE, square_kernel(line_radius))
     filmed = to_uint8(scene.source.luma[: len(levels)])
-    without_wires = cv.morphologyEx(filmed, cv2.MORPH_CLOSE, square(line_radius / 2))
+    without_wires = cv.morphologyEx(filmed, cv2.MORPH_CLOSE, square_kernel(line_radius / 2))
     cell = math.ceil(height / small_height)
     drawn = result.read(size=(small_height, small_width))
     key = find_key(

@@ -14,9 +14,10 @@ import numpy as np
 from scenivid.effects.sky.daylight import SAMPLES, SKY_FROM, value_of
 from scenivid.effects.sky.palettes import SkyPalette, sample_ramp
 from scenivid.imaging.colour import luma_of
-from scenivid.imaging.filters import smoothstep, square
+from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
+from scenivid.imaging.ramps import smoothstep
 from scenivid.jit.kernels import lerp
 
 
@@ -162,8 +163,8 @@ def read_mood(rgb: Plane, sky: Plane, hour: str, lit_ground: float) -> Mood:
 def _measure_patchiness(rgb: Plane, sky: Plane, brightness: float) -> float:
     """Above 1 if the sky has no clear skyline, or was found only in part."""
     inside = (sky > 0.5).view(np.uint8)
-    steps = value_of(cv.morphologyEx(rgb, cv2.MORPH_GRADIENT, square(1)))
-    at_border = cv.dilate(steps, square(_FIT.edge_reach_px))[inside > cv.erode(inside, None)]
+    steps = value_of(cv.morphologyEx(rgb, cv2.MORPH_GRADIENT, square_kernel(1)))
+    at_border = cv.dilate(steps, square_kernel(_FIT.edge_reach_px))[inside > cv.erode(inside, None)]
     # A short border, as around a bird, is no patch.
     faint = np.sum(at_border < _FIT.edge * brightness) / max(len(at_border), sky.shape[1])
     possible, certain = (np.count_nonzero(sky > level) for level in _FIT.doubtful)

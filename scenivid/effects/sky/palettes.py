@@ -6,9 +6,9 @@ from dataclasses import dataclass, fields, replace
 
 import numpy as np
 
-from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.pointwise import Range
+from scenivid.imaging.ramps import smoothstep
 
 MOON_HEIGHT = 0.72
 """Height of the moon and its glow, in heights of the visible sky."""

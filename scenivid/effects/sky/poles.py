@@ -8,8 +8,9 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import masked_mean, smoothstep
+from scenivid.imaging.filters import masked_mean
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import smoothstep
 
 _WIDEST = 1 / 35
 """The segmenter finds anything wider by itself."""

@@ -10,9 +10,10 @@ from numpy.typing import NDArray
 
 from scenivid.effects.scene import Scene
 from scenivid.effects.sky.water import above_water, whole_water
-from scenivid.imaging.filters import masked_mean, ramps, smoothstep, square
+from scenivid.imaging.filters import masked_mean, square_kernel
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
+from scenivid.imaging.ramps import ramp, smoothstep
 from scenivid.imaging.regions import region_mean
 from scenivid.imaging.resampling import resize
 from scenivid.jit.kernels import clamp, lerp
@@ -281,7 +282,7 @@ def _merge(now: Presence, found: SkyDetection, rgb: Plane) -> Presence:
         if sure:
             sky = np.maximum(sky, held * smoothstep(sky, *_HOLDING.possible))
         else:
-            sky = np.maximum(sky * cv.dilate(now.latest, square(_HOLDING.growth_px)), held)
+            sky = np.maximum(sky * cv.dilate(now.latest, square_kernel(_HOLDING.growth_px)), held)
             sure = now.accepted and is_found_again
     return _fill_unseen(replace(now, latest=sky, latest_water=water, sure=sure, age=0, seen=rgb))
 
@@ -378,4 +379,4 @@ def _own_motion(motion: PlaneMotion, size: tuple[int, ...]) -> Plane:
     coarse = tuple(max(side // _DISTURBANCE.cell_px, 1) for side in size)
     own = np.abs(resize(motion.flow, coarse) / motion.flow.shape[1::-1] - motion.camera_flow(coarse))
     speed = cv.dilate(np.asarray(own @ size[1::-1], np.float32), None)
-    return resize(ramps(speed, *_DISTURBANCE.speed_px), size)
+    return resize(ramp(speed, *_DISTURBANCE.speed_px), size)

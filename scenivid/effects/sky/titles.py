@@ -13,9 +13,10 @@ import numpy as np
 
 from scenivid.effects.sky.letters import Evidence, Pixels, find_letters
 from scenivid.imaging.canvas import Box, Canvas
-from scenivid.imaging.filters import masked_mean, masked_means, smoothstep, square, to_uint8, wide_blur
+from scenivid.imaging.filters import masked_mean, masked_means, square_kernel, to_uint8, wide_blur
 from scenivid.imaging.planes import Grey, Plane, cv
 from scenivid.imaging.pointwise import Range
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
 from scenivid.jit.kernels import lerp
 
@@ -91,11 +92,11 @@ def keep_titles(alpha: Plane, source: Canvas) -> None:
     rows, columns = alpha.shape
     radius = max(side * _CUTTING.edge_radius, 1)
     levels = to_uint8(source.luma[:rows])
-    wider = square(2 * radius / source.step)  # codecs blur chroma
+    wider = square_kernel(2 * radius / source.step)  # codecs blur chroma
     blue, red = (_edges(to_uint8(plane[: rows // source.step], offset=128), wider) for plane in source.chroma)
     colour_edges = cv.resize(cv.add(blue, red), (columns, rows))
     sky = alpha > _SEARCH.erased_from
-    erased = _erased_edges(levels, colour_edges, sky.view(np.uint8), square(radius))
+    erased = _erased_edges(levels, colour_edges, sky.view(np.uint8), square_kernel(radius))
     for box in _search_boxes(erased, sky.view(np.uint8), side):
         left, top, right, bottom = source.aligned(box)
         part = np.s_[top:bottom, left:right]
@@ -103,7 +104,7 @@ def keep_titles(alpha: Plane, source: Canvas) -> None:
         chroma = source.chroma[:, top // step : bottom // step, left // step : right // step]
         luma = source.luma[part].copy()
         planes = [luma, *(resize(plane, luma.shape) for plane in chroma)]
-        edges = cv.add(_edges(levels[part], square(radius)), colour_edges[part])
+        edges = cv.add(_edges(levels[part], square_kernel(radius)), colour_edges[part])
         alpha[part] *= 1 - _opacity(planes, edges, alpha[part], side)
 
 
@@ -126,7 +127,7 @@ def _search_boxes(erased: Grey, sky: Grey, side: int) -> list[Box]:
         return []
     is_open = _cell_means(sky[::_ROW_STEP], suspects.shape) > _SEARCH.open_share
     open_below = is_open.sum(axis=0) > is_open.cumsum(axis=0)
-    searched = cv.dilate((suspects & open_below).view(np.uint8), square(_SEARCH.margin_cells))
+    searched = cv.dilate((suspects & open_below).view(np.uint8), square_kernel(_SEARCH.margin_cells))
     _, _, boxes, _ = cv.connectedComponentsWithStats(searched)
     return [
         (left, top, min(left + width, columns), min(top + height, rows))
@@ -143,7 +144,7 @@ def _cell_means(mask: Grey, grid: tuple[int, ...]) -> Plane:
 
 def _opacity(planes: list[Plane], edges: Grey, sky: Plane, side: int) -> Plane:
     """The opacity of the titles in a part of the source, given as Y, Cb and Cr."""
-    reach = square(side * _CUTTING.edge_radius)
+    reach = square_kernel(side * _CUTTING.edge_radius)
     strengths = edges.astype(np.float32)
     inside = _outlined(strengths, side)
     if not inside.any():

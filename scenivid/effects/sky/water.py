@@ -9,9 +9,10 @@ import numpy as np
 
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import luma_of
-from scenivid.imaging.filters import masked_means, smoothstep, wide_blur
+from scenivid.imaging.filters import masked_means, wide_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.regions import region_mean
 from scenivid.imaging.resampling import add_resized, resize
 from scenivid.imaging.row_band import RowBand

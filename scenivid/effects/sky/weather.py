@@ -10,9 +10,10 @@ from numpy.typing import NDArray
 
 from scenivid.effects.sky.clouds import Cloud
 from scenivid.imaging.colour import luma_of
-from scenivid.imaging.filters import blur_within, smoothstep, square
+from scenivid.imaging.filters import blur_within, square_kernel
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.pointwise import Range
+from scenivid.imaging.ramps import smoothstep
 
 Samples = NDArray[np.float64]
 """A value for each pixel of the sky, [n]."""
@@ -181,7 +182,7 @@ def _cloudiness(excess: Samples, inside: NDArray[np.bool_], sky: Plane) -> Plane
     field = blur_within(field, inside.astype(np.float32), _CLOUDS.blur_px) * (sky > _CLOUDS.possible)
     level = max(_CLOUDS.distinct, _CLOUDS.white_share * float(np.quantile(excess, _CLOUDS.white_quantile)))
     cloudiness = smoothstep(field, (1 - _CLOUDS.softness) * level, (1 + _CLOUDS.softness) * level)
-    steps = cv.morphologyEx(field, cv2.MORPH_GRADIENT, square(max(sky.shape) * _CLOUDS.outline_radius))
+    steps = cv.morphologyEx(field, cv2.MORPH_GRADIENT, square_kernel(max(sky.shape) * _CLOUDS.outline_radius))
     outline = inside & (cloudiness > 0) & (cloudiness < 1)
     if outline.any() and np.median(steps[outline]) <= _CLOUDS.distinct:
         return np.zeros_like(sky)

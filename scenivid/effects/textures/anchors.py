@@ -13,8 +13,9 @@ import cv2
 import numpy as np
 
 from scenivid.effects.textures.history import TextureMotion
-from scenivid.imaging.filters import gaussian_blur, smoothstep
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize
 from scenivid.imaging.rows import resized_row, resizer, sample_position
 from scenivid.jit.kernels import kernel, lerp, lerp4

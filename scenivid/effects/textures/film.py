@@ -7,8 +7,9 @@ import numpy as np
 from scenivid.effects.textures.inputs import TextureInput
 from scenivid.effects.textures.parameters import Film
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import gaussian_blur, smoothstep, wide_blur
+from scenivid.imaging.filters import gaussian_blur, wide_blur
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import add_resized, resize, resize_linear
 
 _HALO = "#ff6030"

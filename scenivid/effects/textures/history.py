@@ -12,8 +12,9 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.effects.turns import Turn
-from scenivid.imaging.filters import blend, fast_blur, gaussian_blur, smoothstep, sobel_magnitude, wide_blur
+from scenivid.imaging.filters import blend, gaussian_blur, sobel_magnitude, wide_blur
 from scenivid.imaging.planes import Grey, Plane, Planes, cv
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.motion.changes import find_plane_changes
 from scenivid.motion.frame_motion import PlaneMotion
@@ -43,7 +44,7 @@ class TextureMotion:
             return cls(np.zeros((*grey.shape, 2), np.float32), (0.0, 0.0))
         flow, detail = motion.fine, _detail(grey)
         if flow is None or flow.shape[:2] != grey.shape:
-            now, before = (fast_blur(image * np.float32(1 / 255), 0.7) for image in (grey, previous))
+            now, before = (gaussian_blur(image * np.float32(1 / 255), 0.7) for image in (grey, previous))
             flow = cv.merge(refine_flow(*motion.flow_at(grey.shape), now, before, 5e-5))
         camera, (x, y) = _camera(motion, flow, detail)
         camera = resize_linear(camera, grey.shape)

@@ -12,8 +12,9 @@ from scenivid.effects.textures import patterns
 from scenivid.effects.textures.anchors import Anchor
 from scenivid.effects.textures.history import History
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import smoothstep, wide_blur
+from scenivid.imaging.filters import wide_blur
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize, resize_linear
 
 PIXELS = 1280 * 720

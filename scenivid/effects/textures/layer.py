@@ -20,8 +20,9 @@ from scenivid.effects.textures.posterize import draw_flat_tones
 from scenivid.effects.textures.screentone import draw_screentone
 from scenivid.effects.textures.wash import draw_paper, draw_wash
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import smoothstep, to_uint8
+from scenivid.imaging.filters import to_uint8
 from scenivid.imaging.planes import Grey, Plane, Planes, cv, half_size
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import add_resized, resize, resize_linear
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import FINE_SIDE

@@ -9,8 +9,9 @@ from functools import lru_cache
 
 import numpy as np
 
-from scenivid.imaging.filters import smoothstep, to_uint8
+from scenivid.imaging.filters import to_uint8
 from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.ramps import smoothstep
 
 SIDE = 768
 """Side of the noise tiles, in pixels."""

@@ -8,8 +8,9 @@ import numpy as np
 from scenivid.effects.textures.inputs import TextureInput
 from scenivid.effects.textures.parameters import Pen
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import gaussian_blur, ramps, wide_blur
+from scenivid.imaging.filters import gaussian_blur, wide_blur
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.motion.sampler import displace
 
@@ -41,7 +42,7 @@ def draw_pen(canvas: Canvas, inputs: TextureInput, pen: Pen, opacity: float) -> 
     canvas.tint(
         0,
         0,
-        ramps(lines, level - blur, level + blur),
+        ramp(lines, level - blur, level + blur),
         opacity,
         np.outer(canvas.planes_of(pen.color), (0, 0, 1)),
     )

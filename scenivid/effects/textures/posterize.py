@@ -10,16 +10,9 @@ import numpy as np
 from scenivid.effects.textures.inputs import TextureInput
 from scenivid.effects.textures.parameters import Posterize
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import (
-    blend,
-    gaussian_blur,
-    smoothstep,
-    sobel_magnitude,
-    stairs,
-    to_uint8,
-    wide_blur,
-)
+from scenivid.imaging.filters import blend, gaussian_blur, sobel_magnitude, stairs, to_uint8, wide_blur
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize, resize_linear
 
 _HUES = 6, math.radians(-40)

@@ -12,8 +12,9 @@ from scenivid.effects.textures.anchors import tile_over
 from scenivid.effects.textures.inputs import TextureInput
 from scenivid.effects.textures.parameters import Screentone
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import gaussian_blur, smoothstep, to_uint8, wide_blur
+from scenivid.imaging.filters import gaussian_blur, to_uint8, wide_blur
 from scenivid.imaging.planes import Grey, Plane, cv
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize, resize_linear
 
 _SCREENS = (0.75, 0.14), (0.62, 0.27), (0.5, 0.43)

@@ -9,8 +9,9 @@ from scenivid.effects.textures import patterns
 from scenivid.effects.textures.inputs import TextureInput
 from scenivid.effects.textures.parameters import Paper, Wash
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import gaussian_blur, smoothstep, sobel_magnitude, stairs, to_uint8, wide_blur
+from scenivid.imaging.filters import gaussian_blur, sobel_magnitude, stairs, to_uint8, wide_blur
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.jit.kernels import clamp, pixelwise
 from scenivid.motion.sampler import displace

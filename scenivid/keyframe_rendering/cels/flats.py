@@ -14,9 +14,10 @@ import cv2
 import numpy as np
 
 from scenivid.anime.drawing.exposure import Light, expose, meter
-from scenivid.imaging.filters import fast_blur, masked_mean, ramp, ramps, square
+from scenivid.imaging.filters import gaussian_blur, masked_mean, square_kernel
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
 from scenivid.keyframe_rendering.cels.layout import expand_share
 from scenivid.keyframe_rendering.cels.mesh import mix
 from scenivid.keyframe_rendering.flow import to_grey
@@ -83,7 +84,9 @@ class Palette:
         features = _to_features(colours)
         centres, members, paints = [], [], []
         for layer, count in enumerate(_CLUSTERS):
-            pixels = np.flatnonzero((cv.erode(layers[..., layer], square(2)) > 0.6) & (lines < _INK[0]))
+            pixels = np.flatnonzero(
+                (cv.erode(layers[..., layer], square_kernel(2)) > 0.6) & (lines < _INK[0])
+            )
             if len(pixels) < _MIN_SAMPLES:
                 if layer:
                     continue
@@ -100,11 +103,11 @@ class Palette:
                 members.append(np.eye(len(_CLUSTERS))[layer] * np.sqrt(len(own) / len(pixels)))
                 paints.append(_find_typical(painting.reshape(-1, 3)[own]))
         grey = to_grey(painting)
-        painted_lines = cv.morphologyEx(grey, cv2.MORPH_BLACKHAT, square(2))
-        outlined = (cv.dilate(painted_lines, square(3)) > _LINE_CONTRAST)[lines > _INK[1]]
+        painted_lines = cv.morphologyEx(grey, cv2.MORPH_BLACKHAT, square_kernel(2))
+        outlined = (cv.dilate(painted_lines, square_kernel(3)) > _LINE_CONTRAST)[lines > _INK[1]]
         darkest = painting[painted_lines >= max(np.percentile(painted_lines, 99.5), 1)]
         flatness = ramp(
-            np.mean(cv.morphologyEx(grey, cv2.MORPH_GRADIENT, square(1)) <= _FLAT_GRADIENT), *_FLATNESS
+            np.mean(cv.morphologyEx(grey, cv2.MORPH_GRADIENT, square_kernel(1)) <= _FLAT_GRADIENT), *_FLATNESS
         )
         return cls(
             light,
@@ -128,12 +131,14 @@ class Palette:
         figures, scene = cv.split(expand_share(missing, source.shape))
         # A figure's outline lies partly beyond its matte.
         outlined = np.maximum(
-            1 - layers[..., 0], cv.dilate(1 - layers[..., 0], square(2)) * ramps(lines, *_INK)
+            1 - layers[..., 0], cv.dilate(1 - layers[..., 0], square_kernel(2)) * ramp(lines, *_INK)
         )
         share = np.maximum(scene, figures * outlined)
         if not share.any():
             return plate
-        left, top, width, height = cv.boundingRect(cv.dilate((share > 0).view(np.uint8), square(_SEAM_SIGMA)))
+        left, top, width, height = cv.boundingRect(
+            cv.dilate((share > 0).view(np.uint8), square_kernel(_SEAM_SIGMA))
+        )
         window = np.s_[top : top + height, left : left + width]
         weight, layers = share[window], layers[window]
         background = layers[..., 0]
@@ -146,7 +151,7 @@ class Palette:
         )
         seam = masked_mean(under[window] - paint, background * (1 - weight) + np.float32(1e-4), _SEAM_SIGMA)
         paint += seam * background[..., None]
-        ink = self.line_opacity * ramps(lines[window], *_INK)
+        ink = self.line_opacity * ramp(lines[window], *_INK)
         paint += ink[..., None] * (self.line_colour - paint)
         under[window] = cv.convertScaleAbs(paint.clip(0))
         return mix(plate, rescale(under, plate.shape[:2]), cv.resize(share, plate.shape[1::-1]))
@@ -201,7 +206,7 @@ def _split_layers(matte: Bitmap, colours: Plane) -> Plane:
     masks = _to_planes(rescale(matte, (guide.shape[1], guide.shape[2])))
     snapped = joint_bilateral(masks, guide, guide, 2)
     subjects, skin, hair = (
-        ramps(cv.resize(fast_blur(one, 0.6), (width, height)), 0.35, 0.65) for one in snapped
+        ramp(cv.resize(gaussian_blur(one, 0.6), (width, height)), 0.35, 0.65) for one in snapped
     )
     return np.dstack([1 - subjects, (subjects - skin - hair).clip(0), skin * subjects, hair * subjects])
 

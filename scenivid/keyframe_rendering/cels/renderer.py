@@ -10,8 +10,8 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import cv
+from scenivid.imaging.ramps import ramp
 from scenivid.keyframe_rendering.cels.flats import Palette
 from scenivid.keyframe_rendering.cels.layout import (
     BARS_ENTRY,

@@ -6,8 +6,8 @@ from dataclasses import replace
 
 import numpy as np
 
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array
+from scenivid.imaging.ramps import ramp
 from scenivid.keyframe_rendering.faces.mouth import INNER_LIPS
 from scenivid.keyframe_rendering.faces.pose import Pose
 from scenivid.perception.faces.face import LIPS

@@ -8,7 +8,7 @@ from itertools import product
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur, ramps, square
+from scenivid.imaging.filters import gaussian_blur, square_kernel
 from scenivid.imaging.geometry import (
     Array,
     View,
@@ -20,6 +20,7 @@ from scenivid.imaging.geometry import (
     warp_affine,
 )
 from scenivid.imaging.planes import cv
+from scenivid.imaging.ramps import ramp
 from scenivid.keyframe_rendering.faces.patch import signed_distance
 
 _SIDE = 1.2  # of the square in which an eye is analysed
@@ -92,7 +93,7 @@ def find_eye(rgb: Array, matrix: Array, ring: Array, brow: Array, skin: Array) -
     """
     view = View.square(ring.mean(0), _SIDE, _PIXELS)
     to_view = invert(view.matrix)
-    lab = _to_lab(fast_blur(warp_affine(rgb, compose(matrix, view.matrix), view.size), 0.7))
+    lab = _to_lab(gaussian_blur(warp_affine(rgb, compose(matrix, view.matrix), view.size), 0.7))
     skin_lab = _to_lab(skin[None, None])[0, 0]
     gain = _USUAL_SKIN / float(np.clip(skin_lab[0], _DARKEST_SKIN, _USUAL_SKIN))
     lab *= gain
@@ -114,14 +115,14 @@ def find_eye(rgb: Array, matrix: Array, ring: Array, brow: Array, skin: Array) -
     inner = (depth > lash_px / 3) & np.roll(body, round(lash_px), axis=0)
     if not inner.any():
         return None
-    iris = _fit_iris(pallor, inner, ramps(depth, lash_px / 2, 2 * lash_px))
+    iris = _fit_iris(pallor, inner, ramp(depth, lash_px / 2, 2 * lash_px))
     whites = _find_whites(pallor, (depth > 1) & (iris < -1), inner & (iris > 0), unlike)
     if whites is not None:
         missed = (depth > lash_px) & (iris < -2) & (signed_distance(whites) < -2)
         missed[: round(np.mean(top + bottom) / 2)] = False  # the upper half has lashes and their shadow
         whites = whites if missed.sum() < _MISSED_IRIS * (iris > 0).sum() else None
     opening = inner if whites is None else _fill_hull(np.argwhere(whites | inner & (iris > 0))[:, ::-1])
-    edges = (np.column_stack([columns, fast_blur(edge[None], 1.5)[0]]) for edge in (top, bottom))
+    edges = (np.column_stack([columns, gaussian_blur(edge[None], 1.5)[0]]) for edge in (top, bottom))
     upper, lower = (map_points(view.matrix, edge) for edge in edges)
     extent = _add_fringe(depth, unlike)
     marks = (unlike > _UNLIKE_SKIN[1]) & (signed_distance(extent) < -_CLEARANCE_PX)
@@ -145,7 +146,7 @@ def _fill_holes(unlike: Array) -> Array:
         (unlike < np.mean(_UNLIKE_SKIN)).view(np.uint8), connectivity=4
     )
     is_hole = (stats[:, cv2.CC_STAT_AREA] < _LARGEST_HOLE_PX) & (centres[:, 1] > _PIXELS / 2)
-    holes = cv.dilate(is_hole[labels].view(np.uint8), square(1))
+    holes = cv.dilate(is_hole[labels].view(np.uint8), square_kernel(1))
     return np.asarray(np.maximum(unlike, holes * np.float32(_UNLIKE_SKIN[1])))
 
 
@@ -154,9 +155,9 @@ def _trace_outline(unlike: Array, least: Array, ceiling: float) -> Array:
     points = (_PIXELS - 1) / 2 + _RAYS[:, None] * _RADII[:, None]
     inside, here, outside = (sample_at(unlike, points + step * _RAYS[:, None]) for step in (-2, 0, 2))
     is_free = sample_at(least.astype(np.float32), points + 2 * _RAYS[:, None]) < 0.5
-    edge = ((inside - outside) / _STRONG_EDGE).clip(0, 1) * (1 - ramps(outside, *_UNLIKE_SKIN) / 2)
-    edge += (ramps(inside, *_UNLIKE_SKIN) - ramps(outside, *_UNLIKE_SKIN)).clip(0, 1) / 2
-    enclosed = _ENCLOSED_SKIN * (1 - ramps(here, *_UNLIKE_SKIN)) ** 2 + _ENCLOSED_PAINT
+    edge = ((inside - outside) / _STRONG_EDGE).clip(0, 1) * (1 - ramp(outside, *_UNLIKE_SKIN) / 2)
+    edge += (ramp(inside, *_UNLIKE_SKIN) - ramp(outside, *_UNLIKE_SKIN)).clip(0, 1) / 2
+    enclosed = _ENCLOSED_SKIN * (1 - ramp(here, *_UNLIKE_SKIN)) ** 2 + _ENCLOSED_PAINT
     costs = (enclosed * is_free).cumsum(1) - edge + ~is_free + (points[..., 1] < ceiling)
     bends = _BEND * (_RADII[:, None] - _RADII) ** 2
     totals = np.tile(costs, (3, 1))  # the middle one of three laps is closed
@@ -183,10 +184,10 @@ def _fit_iris(pallor: Array, inner: Array, central: Array) -> Array:
     """
     left, top, width, height = cv.boundingRect(inner.view(np.uint8))
     dark, light = np.percentile(pallor[inner], (25, 95))
-    votes = (1 - (1 + _WHITE_VOTE) * ramps(pallor, *lerp(dark, light + 1, _WHITE_FROM))) * inner
+    votes = (1 - (1 + _WHITE_VOTE) * ramp(pallor, *lerp(dark, light + 1, _WHITE_FROM))) * inner
     labels = cv.connectedComponents((votes <= -_WHITE_VOTE).view(np.uint8))[1]
     highlights = ~np.isin(labels, labels[central < 0.5])  # unlike the whites, they don't reach the outline
-    votes[cv.dilate(highlights.view(np.uint8), square(1)) > 0] = 1
+    votes[cv.dilate(highlights.view(np.uint8), square_kernel(1)) > 0] = 1
     sums = (np.minimum(votes, central) - _HIDDEN_VOTE * ~inner).cumsum(1).astype(np.float32)
     across = left + width * np.linspace(0.25, 0.75, 25)
     down = top + height * np.linspace(0.3, 0.55, 5)
@@ -220,7 +221,7 @@ def _fill_hull(points: Array) -> Array:
 
 
 def _to_distance(mask: Array) -> Array:
-    return fast_blur(signed_distance(mask) * _PIXEL, 1.0)
+    return gaussian_blur(signed_distance(mask) * _PIXEL, 1.0)
 
 
 def _to_lab(rgb: Array) -> Array:

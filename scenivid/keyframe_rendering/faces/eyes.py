@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array, compose, curve, invert, lerp, warp_affine
+from scenivid.imaging.ramps import ramp
 from scenivid.keyframe_rendering.faces.eye_shape import EyeShape
 from scenivid.keyframe_rendering.faces.patch import Patch, blend, spread_paint
 from scenivid.perception.faces.face import OUTWARDS, Face
@@ -85,11 +85,11 @@ class PaintedEye:
             whites = warp_affine(shape.whites, to_shape, patch.view.size)
             shown = patch.cover(np.minimum(iris - halo / 2, opening))
             ball = Eyeball(
-                blend(paint, spread_paint(paint, ramps(whites, 0, halo) ** 2), patch.cover(iris + 2 * halo)),
+                blend(paint, spread_paint(paint, ramp(whites, 0, halo) ** 2), patch.cover(iris + 2 * halo)),
                 blend(spread_paint(paint, shown), paint, shown),
                 patch.cover(iris),
             )
-        hidden = ramps(extent + halo, -_FEATHER, 0) * patch.cover(extent - brow)
+        hidden = ramp(extent + halo, -_FEATHER, 0) * patch.cover(extent - brow)
         return cls(shape, patch, blend(paint, skin, hidden), ink, opening, ball)
 
     @property
@@ -113,7 +113,7 @@ class PaintedEye:
     def _look(self, paint: Array, shift: Array) -> Array:
         patch = self.patch
         if self.ball is None:
-            share = ramps(self.opening, 0, max(_SOFT_DEPTH, 1.5 * abs(shift[0])))
+            share = ramp(self.opening, 0, max(_SOFT_DEPTH, 1.5 * abs(shift[0])))
             return patch.shift(paint, share * shift[0], share * shift[1])
         iris, disc = (patch.shift(layer, *shift) for layer in (self.ball.iris, self.ball.disc))
         onset = ramp(np.hypot(*shift), 0, patch.view.scale)

@@ -8,9 +8,10 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur, ramps, square
+from scenivid.imaging.filters import gaussian_blur, square_kernel
 from scenivid.imaging.geometry import Array, View, compose, follow, invert, sample_at
 from scenivid.imaging.planes import cv
+from scenivid.imaging.ramps import ramp
 from scenivid.keyframe_rendering.correspondences import Correspondences
 from scenivid.keyframe_rendering.faces.painting import SHUT, PaintedFace, composite
 from scenivid.keyframe_rendering.faces.patch import Patch, blend
@@ -35,7 +36,9 @@ _SAME_POINT = (0.22, 0.1)  # a ramp of the distance between the two warps; beyon
 _FLOW_SIGMA = 1.0  # smooths their difference, in pixels of the grid
 
 _COVERED = (0.5, 0.8)  # a ramp of the parser's probability
-_RIM = square(0.6 * GRID.unit)  # an occluder is followed this far, from the interior across the outline
+_RIM = square_kernel(
+    0.6 * GRID.unit
+)  # an occluder is followed this far, from the interior across the outline
 _BEYOND = (0.2, 0.35)  # a ramp of the distance outside the keyframe, over which its border is repeated
 _EYE_RADII = (0.48, 0.36)  # of the area that is taken from another keyframe
 _EYE_EDGE = (1.1, 0.85)  # a ramp of the distance from its middle, in those radii
@@ -160,14 +163,14 @@ class _FaceDrawing:
         paint = self._sample(face, warp)
         opacity = 1 - self._find_occlusion(face, warp.on_grid)
         if not self.appearance.is_detached:
-            opacity *= ramps(self.depth, *(_REALISTIC_OPACITY if face.is_realistic else _OPACITY))
+            opacity *= ramp(self.depth, *(_REALISTIC_OPACITY if face.is_realistic else _OPACITY))
             opacity *= 1 - self._find_new_surroundings(face, warp.on_grid)
         for side, corners in enumerate(pose.face.mesh[EYE_CORNERS]):
             is_shut = pose.openness[side] < SHUT
             if face.bare_eyes[side] or is_shut == (face.pose.openness[side] < SHUT):
                 continue
             distance = np.linalg.norm((GRID.points - corners.mean(0)) / _EYE_RADII, axis=2)
-            zone = ramps(distance.astype(np.float32), *_EYE_EDGE)
+            zone = ramp(distance.astype(np.float32), *_EYE_EDGE)
             donors = (one for one in self.appearance.donors if is_shut == (one.pose.openness[side] < SHUT))
             if donor := next(donors, None):
                 paint = blend(
@@ -181,7 +184,7 @@ class _FaceDrawing:
         pose = self.appearance.pose
         painting = face.animate_eyes(face.paint, pose)
         if (reduction := face.pose.face.unit * self.patch.view.scale) > _ALIASING:
-            painting = fast_blur(painting, 0.4 * np.sqrt(reduction**2 - _ALIASING**2))
+            painting = gaussian_blur(painting, 0.4 * np.sqrt(reduction**2 - _ALIASING**2))
         positions = warp.on_patch(self.patch, self._bend_to_flow(face, warp.on_grid))
         image = self.image[self.patch.window]
         source = face.animate_eyes(face.source, pose) if face.is_realistic else None
@@ -209,18 +212,18 @@ class _FaceDrawing:
         offsets = cv.merge([sample_at(plane, pixels) for plane in self.mapping.offset])
         index = cv.remap(self.mapping.index, pixels, None, cv2.INTER_NEAREST, borderValue=-1)
         difference = cv.transform(pixels + offsets, self.to_painting) - positions
-        trust = ramps(np.linalg.norm(difference, axis=2) / face.pose.face.unit, *_SAME_POINT)
+        trust = ramp(np.linalg.norm(difference, axis=2) / face.pose.face.unit, *_SAME_POINT)
         trust *= index == self.appearance.exemplars[face]
-        share = ramps(self.depth, *_FOLLOWS_FLOW) * (not self.appearance.is_detached)
+        share = ramp(self.depth, *_FOLLOWS_FLOW) * (not self.appearance.is_detached)
         share = np.maximum(share, 1 - self.appearance.level)
-        return np.asarray(fast_blur(difference * trust[..., None], _FLOW_SIGMA) * share[..., None])
+        return np.asarray(gaussian_blur(difference * trust[..., None], _FLOW_SIGMA) * share[..., None])
 
     def _find_new_surroundings(self, face: PaintedFace, positions: Array) -> Array:
         """1 where something else lies beside the face than in the keyframe, such as the neck in a turn."""
         now = sample_at(self.image, cv.transform(GRID.points, self.matrix))
         difference = cv.absdiff(now, sample_at(face.source, positions)).max(2).astype(np.float32)
-        changed = cv.dilate(ramps(fast_blur(difference, FINE), *_OTHER_CONTENT), square(1))
-        return np.asarray(changed * ramps(_measure_depth(self.shape.outline), *_BESIDE))
+        changed = cv.dilate(ramp(gaussian_blur(difference, FINE), *_OTHER_CONTENT), square_kernel(1))
+        return np.asarray(changed * ramp(_measure_depth(self.shape.outline), *_BESIDE))
 
     def _find_occlusion(self, face: PaintedFace, positions: Array) -> Array:
         """1 where this frame or the keyframe doesn't show the face. Hair that lies on it in both stays."""
@@ -229,14 +232,14 @@ class _FaceDrawing:
         was_visible, was_hair = cv2.split(
             sample_at(face.pose.parts, cv.transform(positions, to_grid)) / np.float32(255)
         )
-        interior = ramps(_measure_depth(self.appearance.pose.face.outline), *_INTERIOR)
-        objects = ramps(1 - np.minimum(visible + hair, was_visible + was_hair), *_COVERED)
+        interior = ramp(_measure_depth(self.appearance.pose.face.outline), *_INTERIOR)
+        objects = ramp(1 - np.minimum(visible + hair, was_visible + was_hair), *_COVERED)
         objects = np.minimum(objects, cv.dilate(objects * interior, _RIM))
-        strands = ramps(hair - cv.dilate(was_hair, square(2)), *_COVERED) * interior
+        strands = ramp(hair - cv.dilate(was_hair, square_kernel(2)), *_COVERED) * interior
         height, width = face.paint.shape[:2]
         x, y = cv2.split(positions)
         beyond = np.maximum.reduce([-x, -y, x - width, y - height]) / face.pose.face.unit
-        return np.asarray(np.maximum.reduce([objects, strands, ramps(beyond, *_BEYOND)]))
+        return np.asarray(np.maximum.reduce([objects, strands, ramp(beyond, *_BEYOND)]))
 
 
 def _measure_depth(points: Array) -> Array:

@@ -15,8 +15,8 @@ from scenivid.anime.faces.cel import Cel, Mask, between, stroke
 from scenivid.anime.faces.mouth import draw_opening
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import RGB_MATRIX
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, View, compose, curve, invert, lerp, map_points, sample_at
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import halve
 from scenivid.keyframe_rendering.faces.patch import Patch, blend
 from scenivid.keyframe_rendering.faces.pose import Pose

@@ -7,9 +7,10 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import ramp, ramps, square
+from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.geometry import Array, compose, invert, lerp, map_points, sample_at, warp_affine
 from scenivid.imaging.planes import cv
+from scenivid.imaging.ramps import ramp
 from scenivid.keyframe_rendering.faces.eye_shape import find_eye
 from scenivid.keyframe_rendering.faces.eyes import PaintedEye, limit_gaze, lower_lid
 from scenivid.keyframe_rendering.faces.mouth import PaintedMouth
@@ -73,7 +74,7 @@ class PaintedFace:
         attached = None if is_opaque else _find_attached(paint, inside, face)
         if is_retouched:
             opacity = cv.morphologyEx(
-                ramps(difference.astype(np.float32), *_RETOUCHED), cv2.MORPH_CLOSE, square(1)
+                ramp(difference.astype(np.float32), *_RETOUCHED), cv2.MORPH_CLOSE, square_kernel(1)
             )
             paint = blend(np.zeros_like(paint), paint, opacity)
         elif attached is not None:
@@ -152,7 +153,7 @@ def _fill_face(face: Face, shape: tuple[int, ...]) -> Array:
 
 def _find_attached(paint: Bitmap, inside: Array, face: Face) -> Bitmap | None:
     """The strokes on a face, with the ends that stick out; None if the face is part of a larger figure."""
-    count, labels = cv.connectedComponents(cv.dilate(np.ascontiguousarray(paint[..., 3]), square(1)))
+    count, labels = cv.connectedComponents(cv.dilate(np.ascontiguousarray(paint[..., 3]), square_kernel(1)))
     shares = np.bincount(labels[inside], minlength=count) / np.bincount(labels.ravel()).clip(1)
     shares[0] = 0
     to_grid = invert(compose(face.matrix, GRID.view.matrix))

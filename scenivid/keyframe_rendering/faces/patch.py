@@ -8,7 +8,7 @@ from functools import cached_property
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.geometry import Array, View, bounds, compose, invert, map_points, warp_affine
 from scenivid.imaging.planes import cv
 from scenivid.keyframe_rendering.faces.pose import GRID
@@ -86,8 +86,8 @@ def spread_paint(paint: Array, known: Array) -> Array:
     weighted = paint * weight[..., None]
     result = weighted.sum((0, 1)) / weight.sum()
     for sigma in _SPREADS_PX:
-        total = fast_blur(weight, sigma)[..., None] + _COARSER_WEIGHT
-        result = (fast_blur(weighted, sigma) + _COARSER_WEIGHT * result) / total
+        total = gaussian_blur(weight, sigma)[..., None] + _COARSER_WEIGHT
+        result = (gaussian_blur(weighted, sigma) + _COARSER_WEIGHT * result) / total
     return np.asarray(result, np.float32)
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.geometry import Array, compose, sample_at, warp_affine
 from scenivid.imaging.planes import cv
 from scenivid.keyframe_rendering.correspondences import warp
@@ -42,7 +42,7 @@ def is_realistic(painting: Bitmap, frame: Bitmap, face: Face) -> bool:
     greys = (
         warp_affine(to_grey(one), matrix, FINE_GRID.view.size).astype(np.float32) for one in (painting, frame)
     )
-    bands = np.array([fast_blur(grey, _BAND[0]) - fast_blur(grey, _BAND[1]) for grey in greys])
+    bands = np.array([gaussian_blur(grey, _BAND[0]) - gaussian_blur(grey, _BAND[1]) for grey in greys])
     eyes = (bands[:, FINE_GRID.zone(ring, margin=_MARGIN) > 0.5] for ring in face.mesh[EYE_RINGS])
     return all(
         one @ other > _CORRELATION * np.linalg.norm(one) * np.linalg.norm(other) for one, other in eyes
@@ -60,7 +60,7 @@ def refine_positions(positions: Array, source: Bitmap, image: Bitmap, patch: Pat
     height, width = patch.view.size
     limit = _LARGEST_ERROR / patch.view.scale
     flow = (_DIS.between(now, before) * np.array([width, height], np.float32) / _FLOW_PX).clip(-limit, limit)
-    offset = np.stack(cv.split(cv.resize(fast_blur(flow, _FLOW_SIGMA), (width, height))))
+    offset = np.stack(cv.split(cv.resize(gaussian_blur(flow, _FLOW_SIGMA), (width, height))))
     return np.asarray(cv.merge([warp(plane, offset) for plane in cv.split(positions)]))
 
 
@@ -74,12 +74,14 @@ def transfer_expression(
         image: the frame on the same patch.
     """
     sigma = _CREASE_SIGMA / patch.view.scale
-    now, before = (fast_blur(to_grey(one).astype(np.float32), sigma) + _BLACK for one in (image, expected))
+    now, before = (
+        gaussian_blur(to_grey(one).astype(np.float32), sigma) + _BLACK for one in (image, expected)
+    )
     ratio = now / before
     gain = (ratio - (ratio - 1).clip(-_NOISE, _NOISE)).clip(*_GAINS)
     shaded: Bitmap = cv.multiply(paint, cv.merge([gain, gain, gain, np.ones_like(gain)]), dtype=cv2.CV_8U)
     features = patch.from_grid(GRID.zone(*face.mesh[EYE_RINGS], face.mesh[LIPS], margin=_MARGIN / 2))
-    weight = features * fast_blur(grow_mask(detect_change(image, expected)), 1.5) / 255
+    weight = features * gaussian_blur(grow_mask(detect_change(image, expected)), 1.5) / 255
     redrawn = shaded.copy()
     if (changed := weight > 0.02).any():
         redrawn[changed, :3] = model.predict(image, changed)[:, :3]

@@ -15,8 +15,9 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.imaging.filters import fast_blur, ramp, square
+from scenivid.imaging.filters import gaussian_blur, square_kernel
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
 from scenivid.jit.kernels import clamp, kernel
 from scenivid.keyframe_rendering.cels.mesh import (
     Points,
@@ -155,7 +156,7 @@ def follow_camera(footage: Footage, number: int, last: int) -> Points:
 def find_background(footage: Footage, number: int) -> Plane:
     """Return 1 where a frame shows neither a subject nor a black bar, and else 0."""
     covered = ((footage.subjects(number) > 0.3) | footage.bars).view(np.uint8)
-    return np.asarray(1 - cv.dilate(covered, square(_SUBJECT_MARGIN_PX)), np.float32)
+    return np.asarray(1 - cv.dilate(covered, square_kernel(_SUBJECT_MARGIN_PX)), np.float32)
 
 
 def fit_flow(flow: Points, weight: Plane) -> tuple[Points, Plane]:
@@ -210,7 +211,7 @@ def _gather(flow: Points, weight: Plane) -> tuple[Points, Plane]:
     weight = np.maximum(weight - _NOISE_WEIGHT, 0, dtype=np.float32)
     planes = cv.merge([flow[..., 0] * weight, flow[..., 1] * weight, weight])
     coarse = cv.resize(planes, None, fx=0.25, fy=0.25, interpolation=cv2.INTER_AREA)
-    sums = sample(fast_blur(coarse, 1.2), Texture.of_frame(coarse, size).locate(grid_nodes(size)))
+    sums = sample(gaussian_blur(coarse, 1.2), Texture.of_frame(coarse, size).locate(grid_nodes(size)))
     return sums[..., :2] / (sums[..., 2:] + 1e-6), sums[..., 2]
 
 

@@ -14,7 +14,7 @@ from functools import cached_property
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import square
+from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import cv
 from scenivid.imaging.windows import find_window
 from scenivid.keyframe_rendering.cels.layout import Caption
@@ -198,7 +198,7 @@ def cover_captions(captions: Sequence[Caption], size: Size) -> Mask:
 
 
 def _measure_edges(luma: Bitmap) -> Bitmap:
-    return np.asarray(cv.morphologyEx(luma, cv2.MORPH_GRADIENT, square(1)))
+    return np.asarray(cv.morphologyEx(luma, cv2.MORPH_GRADIENT, square_kernel(1)))
 
 
 def _find_rows(
@@ -206,7 +206,7 @@ def _find_rows(
 ) -> Iterator[tuple[tuple[slice, slice], Mask, Mask]]:
     """Yield the window, the strokes and the letters of each row of light, unchanged strokes."""
     side = min(luma.shape)
-    thin = cv.morphologyEx(luma, cv2.MORPH_TOPHAT, square(_STROKE * side)) > contrast
+    thin = cv.morphologyEx(luma, cv2.MORPH_TOPHAT, square_kernel(_STROKE * side)) > contrast
     light = thin & (luma >= _BRIGHT)
     ink = light & unchanged
     gap = round(_WORD_GAP * side) | 1

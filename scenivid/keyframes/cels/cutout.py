@@ -11,8 +11,9 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur, ramps, square
+from scenivid.imaging.filters import gaussian_blur, square_kernel
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.regions import region_mean
 from scenivid.imaging.windows import find_window
 from scenivid.keyframe_rendering.cels.layout import MAX_FIGURES
@@ -120,11 +121,11 @@ def cut_out(footage: Footage, keyframe: CutKeyframe, *neighbours: CutKeyframe) -
 def trace_alpha(painting: Bitmap, mask: Mask) -> Bitmap:
     """Enlarge a figure's mask to the painting's size, and add the rest of its outline."""
     scale = len(painting) / len(mask)
-    soft = cv.resize(fast_blur(mask.astype(np.float32), 1.0), painting.shape[1::-1])
+    soft = cv.resize(gaussian_blur(mask.astype(np.float32), 1.0), painting.shape[1::-1])
     near = cv.resize(grow(mask, _OUTLINE_PX).astype(np.float32), painting.shape[1::-1])
-    lines = cv.morphologyEx(to_grey(painting), cv2.MORPH_BLACKHAT, square(_OUTLINE_PX * scale))
-    alpha = np.maximum(ramps(soft, 0.25, 0.45), near * ramps(lines.astype(np.float32), *_OUTLINE_CONTRAST))
-    return np.asarray(cv.convertScaleAbs(fast_blur(alpha, 0.6), alpha=255))
+    lines = cv.morphologyEx(to_grey(painting), cv2.MORPH_BLACKHAT, square_kernel(_OUTLINE_PX * scale))
+    alpha = np.maximum(ramp(soft, 0.25, 0.45), near * ramp(lines.astype(np.float32), *_OUTLINE_CONTRAST))
+    return np.asarray(cv.convertScaleAbs(gaussian_blur(alpha, 0.6), alpha=255))
 
 
 def _add_rim(painting: Bitmap, figures: Mask) -> Mask:
@@ -181,5 +182,5 @@ def _separate(footage: Footage, number: int, painting: Bitmap, figure: Mask, hea
 def _find_core(mask: Mask) -> Mask:
     """The inner part of a filmed figure, which a painting covers even if it has displaced the outline."""
     depth = measure_depth(mask)
-    is_ridge = (depth > _MIN_RIDGE_PX) & (depth > 0.75 * cv.dilate(depth, square(_CORE_PX / 2)))
+    is_ridge = (depth > _MIN_RIDGE_PX) & (depth > 0.75 * cv.dilate(depth, square_kernel(_CORE_PX / 2)))
     return np.asarray((depth > _CORE_PX) | is_ridge)

@@ -7,9 +7,10 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur, ramps, square
+from scenivid.imaging.filters import gaussian_blur, square_kernel
 from scenivid.imaging.geometry import sample_at
 from scenivid.imaging.planes import cv
+from scenivid.imaging.ramps import ramp
 from scenivid.keyframe_rendering.cels.layout import MAX_FIGURES
 from scenivid.keyframe_rendering.cels.mesh import Cel, Points, Size, Texture
 from scenivid.keyframe_rendering.correspondences import Mask
@@ -77,7 +78,7 @@ def find_figures(
         filmed, hole = cutout.filmed & is_nearest, cutout.painted & is_nearest
         with_margin = grow(filmed, _MARGIN_PX)
         extent = np.pad(hole | with_margin, _BORDER_PX, "edge")
-        left, top, width, height = cv.boundingRect(cv.dilate(extent.view(np.uint8), square(_SLACK_PX)))
+        left, top, width, height = cv.boundingRect(cv.dilate(extent.view(np.uint8), square_kernel(_SLACK_PX)))
         window = np.s_[top : top + height, left : left + width]
         box = np.array([(left, top), (left + width, top + height)], np.float32) - _BORDER_PX
         planes = cv.convertScaleAbs(np.dstack([filmed, with_margin, cutout.heads.clip(0, 1)]), alpha=255)
@@ -100,8 +101,8 @@ def find_figures(
 
 
 def _enlarge_mask(mask: Mask, shape: tuple[int, ...]) -> Bitmap:
-    soft = cv.resize(fast_blur(mask.astype(np.float32), _EDGE_SIGMA), shape[1::-1])
-    return np.asarray(cv.convertScaleAbs(ramps(soft, *_EDGE), alpha=255))
+    soft = cv.resize(gaussian_blur(mask.astype(np.float32), _EDGE_SIGMA), shape[1::-1])
+    return np.asarray(cv.convertScaleAbs(ramp(soft, *_EDGE), alpha=255))
 
 
 def _make_cel(painting: Bitmap, alpha: Bitmap, lattice: Lattice, box: Points, size: Size) -> Cel:
@@ -120,7 +121,7 @@ def _crop(image: Bitmap, box: Points, size: Size) -> Texture:
 def _fade_out(alpha: Texture, size: Size) -> Bitmap:
     """Fade the part of a figure's alpha that lies beyond the frame."""
     across, down = (
-        ramps(
+        ramp(
             np.abs(np.linspace(alpha.box[0, axis], alpha.box[1, axis], count) - side / 2) - side / 2,
             _BORDER_PX,
             _OPAQUE_BORDER_PX,

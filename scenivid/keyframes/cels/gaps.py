@@ -9,7 +9,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframe_rendering.cels.mesh import grid_nodes
 from scenivid.keyframe_rendering.correspondences import Mask
@@ -89,7 +89,7 @@ def find_gaps(footage: Footage, background: Background, roles: Sequence[Role], f
         planes = []
         for mask, others, margin in zip(masks, np.any(neighbours, axis=0), _MARGINS, strict=True):
             persistent = keep_touching(mask, grow(others, _MAX_STEP))
-            planes.append(fast_blur(grow(persistent, margin).astype(np.float32), _FEATHER))
+            planes.append(gaussian_blur(grow(persistent, margin).astype(np.float32), _FEATHER))
         steady.append(np.dstack(planes))
     weights = []
     for row in range(len(frames)):
@@ -159,7 +159,9 @@ def _find_activity(footage: Footage, number: int) -> Mask:
 
 def _shade(image: Bitmap, target: Bitmap) -> Bitmap:
     """Give an image the shadows of another. A moving shadow isn't worth redrawing the plate for."""
-    ours, theirs = (fast_blur(to_grey(one).astype(np.float32), _SHADOW_SIGMA) + 1 for one in (image, target))
+    ours, theirs = (
+        gaussian_blur(to_grey(one).astype(np.float32), _SHADOW_SIGMA) + 1 for one in (image, target)
+    )
     return np.asarray(
         cv.convertScaleAbs(image * (theirs / ours).clip(1 / _MAX_SHADOW, _MAX_SHADOW)[..., None])
     )
@@ -167,4 +169,4 @@ def _shade(image: Bitmap, target: Bitmap) -> Bitmap:
 
 def _coarsen(plane: Plane) -> Plane:
     size = coarse_size((plane.shape[0], plane.shape[1]))
-    return fast_blur(cv.resize(plane.astype(np.float32), size[::-1], interpolation=cv2.INTER_AREA), 1.0)
+    return gaussian_blur(cv.resize(plane.astype(np.float32), size[::-1], interpolation=cv2.INTER_AREA), 1.0)

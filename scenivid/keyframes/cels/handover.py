@@ -11,8 +11,9 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.imaging.filters import fast_blur, ramps, square
+from scenivid.imaging.filters import gaussian_blur, square_kernel
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
 from scenivid.keyframe_rendering.cels.layout import SAME_COLOURS
 from scenivid.keyframe_rendering.correspondences import Mask
 from scenivid.keyframes.cels.footage import Footage
@@ -71,9 +72,9 @@ def plan_shares(
     shares = []
     for index, difference in enumerate(differences):
         dissolve = (index + 1) / (len(frames) + 1)
-        ghosting = ramps(cv.dilate(difference, np.ones((7, 7))), *_GHOSTING)
+        ghosting = ramp(cv.dilate(difference, np.ones((7, 7))), *_GHOSTING)
         share = dissolve + ghosting * ((turns[index] < index + 0.5) - dissolve)
-        shares.append(cv.convertScaleAbs(fast_blur(share.astype(np.float32), _SEAM_PX), alpha=255))
+        shares.append(cv.convertScaleAbs(gaussian_blur(share.astype(np.float32), _SEAM_PX), alpha=255))
     return shares
 
 
@@ -83,7 +84,9 @@ def fit_colours(image: Bitmap, target: Bitmap, mask: Mask) -> Plane:
     if not len(pixels):
         return SAME_COLOURS
     pixels = pixels[:: -(-len(pixels) // _COLOUR_SAMPLES)]
-    ours, theirs = (fast_blur(one, 1.5).reshape(-1, 3)[pixels].astype(np.float64) for one in (image, target))
+    ours, theirs = (
+        gaussian_blur(one, 1.5).reshape(-1, 3)[pixels].astype(np.float64) for one in (image, target)
+    )
     inputs = np.column_stack([ours, np.ones(len(ours))])
     change = np.zeros((4, 3))
     for outlier in _COLOUR_OUTLIERS:
@@ -113,12 +116,12 @@ def _assign_turns(difference: Plane, whole: Mask, count: int) -> Plane:
 
 def _divide(difference: Plane, whole: Mask) -> NDArray[np.int32]:
     """Number the areas that change at once: the hills of the difference, joined within `whole`."""
-    height = fast_blur(difference, _LINES_SIGMA)
-    seeds = (height >= cv.dilate(height, square(2 * _LINES_SIGMA))) & (height > 1)
+    height = gaussian_blur(difference, _LINES_SIGMA)
+    seeds = (height >= cv.dilate(height, square_kernel(2 * _LINES_SIGMA))) & (height > 1)
     labels = cv.connectedComponents((seeds | whole).view(np.uint8))[1].astype(np.uint16)
     # A watershed: the areas grow downhill, so their seams lie where the drawings differ least.
     for level in _FLOOD_LEVELS:
         is_above = height > level
         for _ in range(_FLOOD_STEPS):
-            np.copyto(labels, cv.dilate(labels, square(1)), where=is_above & (labels == 0))
+            np.copyto(labels, cv.dilate(labels, square_kernel(1)), where=is_above & (labels == 0))
     return np.asarray(np.append(0, labels[labels > 0])[find_nearest(labels > 0) + 1], np.int32)

@@ -12,8 +12,9 @@ from itertools import pairwise
 
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur, ramp
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.planes import Plane
+from scenivid.imaging.ramps import ramp
 from scenivid.jit.kernels import ease
 from scenivid.keyframe_rendering.cels.layout import SAME_COLOURS, Layer, Placement, recolour
 from scenivid.keyframe_rendering.cels.mesh import Points, Texture, mix, sample_inside
@@ -182,7 +183,7 @@ class _Handover:
             slack = _FLOW_SLACK_PX**2 + 0.1 * squared_length(flows[side])
             weight = measure_texture(images[side]) * drawings[side].alpha[window] * slack / (slack + miss)
             match = measure_match(displace(images[1 - side], flows[side]), images[side])
-            weight *= 1 + _ALIKE_WEIGHT * np.square(np.square(fast_blur(match, _ALIKE_SIGMA)))
+            weight *= 1 + _ALIKE_WEIGHT * np.square(np.square(gaussian_blur(match, _ALIKE_SIGMA)))
             flow = Texture(flows[side] * np.float32(share), box)
             moved = []
             for figure, placement, tracked in zip(

@@ -9,7 +9,7 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.imaging.filters import masked_mean, square
+from scenivid.imaging.filters import masked_mean, square_kernel
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import halve
 from scenivid.jit.kernels import clamp, helper, kernel
@@ -63,12 +63,12 @@ def _paste(image: Bitmap, fill: Bitmap, hole: Mask) -> Bitmap:
 
 def _find_sources(hole: Mask) -> Bitmap:
     """1 at the centres of the patches that lie well outside the holes."""
-    return np.asarray(cv.erode((~hole).view(np.uint8), square(_RADIUS + 1), borderValue=0))
+    return np.asarray(cv.erode((~hole).view(np.uint8), square_kernel(_RADIUS + 1), borderValue=0))
 
 
 def _find_targets(hole: Mask) -> Bitmap:
     """1 for the patches that reach into a hole."""
-    return np.ascontiguousarray(cv.dilate(hole.view(np.uint8), square(_RADIUS))[::_STRIDE, ::_STRIDE])
+    return np.ascontiguousarray(cv.dilate(hole.view(np.uint8), square_kernel(_RADIUS))[::_STRIDE, ::_STRIDE])
 
 
 def _complete(image: Bitmap, hole: Mask, level: int) -> tuple[Bitmap, _Offsets, Plane]:
@@ -98,7 +98,7 @@ def _complete(image: Bitmap, hole: Mask, level: int) -> tuple[Bitmap, _Offsets, 
 
 def _average_matches(image: Bitmap, hole: Mask, offsets: _Offsets, tints: Plane) -> Bitmap:
     result = np.array(image, order="C")
-    near = cv.dilate(hole.view(np.uint8), square(1))
+    near = cv.dilate(hole.view(np.uint8), square_kernel(1))
     _vote(np.ascontiguousarray(image), near, offsets, tints, result)
     return result
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframe_rendering.cels.mesh import Points
 from scenivid.keyframe_rendering.correspondences import Mask
@@ -37,7 +37,7 @@ def squared_length(vectors: Points) -> Plane:
 
 def measure_texture(image: Bitmap) -> Plane:
     """Return how observable motion is at each pixel of an RGB image, from 0 in flat areas to 1 on edges."""
-    luma = fast_blur(to_grey(image).astype(np.float32), 0.8)
+    luma = gaussian_blur(to_grey(image).astype(np.float32), 0.8)
     dx, dy = (cv2.Sobel(luma, -1, *axis, scale=1 / 8) for axis in ((1, 0), (0, 1)))
     energy = cv2.blur(dx * dx + dy * dy, (5, 5))
     return np.asarray(energy / (energy + np.float32(_HALF_CONFIDENCE**2)), np.float32)
@@ -61,7 +61,7 @@ def measure_mismatch(image: Bitmap, expected: Bitmap) -> Plane:
     height, width = image.shape[:2]
     coarse = max(1, width // 4), max(1, height // 4)
     first, second = (cv.resize(rgb, coarse).astype(np.float32) for rgb in (image, expected))
-    light = fast_blur((first - second).clip(-_MAX_LIGHT, _MAX_LIGHT), _LIGHT_SIGMA / 4)
+    light = gaussian_blur((first - second).clip(-_MAX_LIGHT, _MAX_LIGHT), _LIGHT_SIGMA / 4)
     relit = cv.addWeighted(expected, 1, cv.resize((light + 128.5).astype(np.uint8), (width, height)), 1, -128)
     return np.asarray(cv.blur(measure_difference(image, relit).astype(np.float32), (5, 5)))
 

@@ -7,8 +7,9 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import masked_mean, ramps
+from scenivid.imaging.filters import masked_mean
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
 from scenivid.keyframe_rendering.cels.layout import recolour
 from scenivid.keyframe_rendering.cels.mesh import (
     Points,
@@ -97,7 +98,7 @@ class Mosaic:
         else:
             pixels = view_through(patch.grid, patch.texture, self.texture.size)
             image = sample(patch.texture.image, pixels, cv2.INTER_CUBIC if matched else cv2.INTER_LINEAR)
-        share = (covered & ~self.fixed) * ramps(measure_depth(self.filled | ~covered), _FEATHER_PX, 0)
+        share = (covered & ~self.fixed) * ramp(measure_depth(self.filled | ~covered), _FEATHER_PX, 0)
         if not self.filled.any():
             share[:] = 1
         # Empty pixels along the patch are overwritten too, so that nothing else bleeds into an enlarged seam.
@@ -108,8 +109,8 @@ class Mosaic:
         """Replace an area by a patch, which is fitted to the rest only along the area's rim."""
         covered = self.project(Texture(patch.valid, patch.texture.box), patch.grid)
         depth = measure_depth(area)
-        image, covered = self._fit(patch, covered, ramps(depth, _SETTLING_PX, _FEATHER_PX / 2))
-        self._blend(image, covered * ramps(depth, 0, _FEATHER_PX))
+        image, covered = self._fit(patch, covered, ramp(depth, _SETTLING_PX, _FEATHER_PX / 2))
+        self._blend(image, covered * ramp(depth, 0, _FEATHER_PX))
         self.filled |= covered & area
 
     def _fit(self, patch: Patch, covered: Mask, share: Plane) -> tuple[Bitmap, Mask]:
@@ -140,7 +141,7 @@ def _align(ours: Bitmap, theirs: Bitmap, overlap: Mask) -> Points:
     """The smooth flow by which the lines of the second image meet those of the first."""
     ours = cv.copyTo(ours, overlap.view(np.uint8), theirs.copy())
     flow = register(ours, theirs, Effort.SPARSE)
-    agreement = ramps(measure_mismatch(ours, displace(theirs, flow)), *_SAME_CONTENT)
+    agreement = ramp(measure_mismatch(ours, displace(theirs, flow)), *_SAME_CONTENT)
     weight = measure_texture(ours) * grow(overlap, -3) * agreement
     trust = weight / (weight + np.float32(_MIN_WEIGHT))
     return masked_mean(flow * cv.merge([trust, trust]), weight + np.float32(1e-4), _SEAM_SIGMA)
@@ -148,7 +149,7 @@ def _align(ours: Bitmap, theirs: Bitmap, overlap: Mask) -> Points:
 
 def _measure_offset(ours: Bitmap, theirs: Bitmap, overlap: Mask) -> Plane:
     """The smooth difference of two images' colours, where they show the same."""
-    same = ramps(cv.blur(measure_difference(ours, theirs).astype(np.float32), (5, 5)), *_SAME_CONTENT)
+    same = ramp(cv.blur(measure_difference(ours, theirs).astype(np.float32), (5, 5)), *_SAME_CONTENT)
     return masked_mean(ours.astype(np.float32) - theirs, same * grow(overlap, -1), _SEAM_SIGMA)
 
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import square
+from scenivid.imaging.filters import square_kernel
 from scenivid.imaging.planes import Plane, cv
 from scenivid.keyframe_rendering.cels.mesh import Points, sample
 from scenivid.keyframe_rendering.correspondences import Mask
@@ -69,7 +69,9 @@ class Mouth:
         now = np.ascontiguousarray(around[top : top + _ZONE.shape[0], left : left + _ZONE.shape[1]])
         if (measure_difference(now, self.image)[~_ZONE] > _CHANGED_LEVELS).mean() > _MAX_CHANGED:
             return None
-        dark = _ZONE & (to_grey(now) < _DARKER * cv.erode(to_grey(self.image), square(1)) - _MIN_LEVELS)
+        dark = _ZONE & (
+            to_grey(now) < _DARKER * cv.erode(to_grey(self.image), square_kernel(1)) - _MIN_LEVELS
+        )
         if dark.sum() < _MIN_OPENING * _ZONE.sum():
             return None
         points = self.face_px * _AROUND[_INNER][dark]

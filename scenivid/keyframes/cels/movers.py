@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur, masked_mean
+from scenivid.imaging.filters import gaussian_blur, masked_mean
 from scenivid.imaging.planes import Plane
 from scenivid.keyframe_rendering.cels.mesh import Texture, sample, view_through
 from scenivid.keyframe_rendering.correspondences import Mask
@@ -127,7 +127,7 @@ def _compare(footage: Footage, number: int, other: int, figures: Mask) -> Mask:
     flow = register(image, steady)
     carried = masked_mean(flow, footage.confidence(number) * grow(figures, -2), _FIGURE_SIGMA)
     unmoved, own, with_figure = (
-        fast_blur(measure_mismatch(image, one), 1.5)
+        gaussian_blur(measure_mismatch(image, one), 1.5)
         for one in (steady, displace(steady, flow), displace(steady, carried))
     )
     speed = np.sqrt(squared_length(flow))

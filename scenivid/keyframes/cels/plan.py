@@ -18,8 +18,8 @@ from numpy.typing import NDArray
 
 from scenivid.engine.settings import StylizeSettings
 from scenivid.errors import OutputError
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import cv
+from scenivid.imaging.ramps import ramp
 from scenivid.keyframe_rendering.cels.layout import (
     BARS_ENTRY,
     BLOCK,

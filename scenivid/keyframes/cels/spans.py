@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.keyframe_rendering.cels.mesh import Points, grid_nodes
 from scenivid.keyframe_rendering.correspondences import Mask
 from scenivid.keyframes.cels.camera import (
@@ -111,7 +111,7 @@ def follow_spans(
 
 def find_changes(image: Bitmap, expected: Bitmap, compared: Mask) -> Mask:
     """Return where two aligned views of the filmed background show different things, within a mask."""
-    mismatch = fast_blur(measure_mismatch(image, expected) * compared, _CHANGED_SIGMA)
+    mismatch = gaussian_blur(measure_mismatch(image, expected) * compared, _CHANGED_SIGMA)
     return remove_specks(mismatch > _CHANGED_LEVELS)
 
 

@@ -12,8 +12,9 @@ from itertools import pairwise
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur, ramp
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
 from scenivid.keyframe_rendering.cels.mesh import Points, Size, Texture, mix, sample_inside
 from scenivid.keyframes.cels.figures import Figure
 from scenivid.keyframes.cels.footage import Footage
@@ -166,7 +167,7 @@ class _Placed:
         masks = (plane * np.float32(1 / 255) for plane in cv.split(sample_inside(figure.masks, pixels)))
         self._filmed, margin, self._head, self._beyond = masks
         self._expected = mix(self._image, sample_inside(figure.source, pixels), margin * (1 - self._beyond))
-        self._inner = fast_blur(self._filmed * (1 - self._beyond), 1.0) ** 2
+        self._inner = gaussian_blur(self._filmed * (1 - self._beyond), 1.0) ** 2
         self._match = measure_match(self._image, self._expected)
         matched, in_matte = (
             float((one * self._inner).sum() / (self._inner.sum() + 1))
@@ -190,12 +191,12 @@ class _Placed:
     def register(self) -> Points:
         """Return vertices that fit the frame better; if in doubt, those that fit its silhouette."""
         flow = register(self._expected, self._image)
-        match = fast_blur(measure_match(displace(self._image, flow), self._expected), 2.0)
+        match = gaussian_blur(measure_match(displace(self._image, flow), self._expected), 2.0)
         weight = measure_texture(self._expected) * self._inner * match * match
         if self.doubt and self._has_matte:
             ours, theirs = (
                 cv.cvtColor(
-                    cv.convertScaleAbs(fast_blur(mask, _SILHOUETTE_SIGMA), alpha=255), cv2.COLOR_GRAY2RGB
+                    cv.convertScaleAbs(gaussian_blur(mask, _SILHOUETTE_SIGMA), alpha=255), cv2.COLOR_GRAY2RGB
                 )
                 for mask in (self._filmed, self._subjects)
             )

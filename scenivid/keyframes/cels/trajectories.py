@@ -12,8 +12,9 @@ from itertools import pairwise
 
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur, masked_mean, ramps
+from scenivid.imaging.filters import gaussian_blur, masked_mean
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
 from scenivid.keyframe_rendering.cels.mesh import Points, Texture, mix, sample, sample_inside
 from scenivid.keyframes.cels.figures import Figure
 from scenivid.keyframes.cels.footage import Footage
@@ -51,7 +52,7 @@ class Trajectories:
         self._figure = figure
         filmed, margin, _, beyond = (plane * np.float32(1 / 255) for plane in cv.split(figure.masks))
         self._with_margin = margin * (1 - beyond)
-        self._inner = fast_blur(filmed * (1 - beyond), 1.0) ** 2
+        self._inner = gaussian_blur(filmed * (1 - beyond), 1.0) ** 2
         self._texture = measure_texture(figure.source)
         self._pixels = np.zeros((*filmed.shape, 2), np.float32)
         self._trust = np.zeros_like(filmed)
@@ -89,7 +90,7 @@ class Trajectories:
         seen = sample(image, pixels)
         registered = displace(pixels, register(mix(seen, source, self._with_margin), seen))
         match = measure_match(sample_inside(image, registered), source)
-        self._trust = ramps(masked_mean(match, self._inner, _MATCH_SIGMA), *_TRUSTED)
+        self._trust = ramp(masked_mean(match, self._inner, _MATCH_SIGMA), *_TRUSTED)
         self._pixels = self._blend(pixels, registered)
 
     def _blend(self, doubted: Points, trusted: Points) -> Points:

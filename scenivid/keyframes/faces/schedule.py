@@ -9,8 +9,8 @@ from collections.abc import Sequence
 
 import numpy as np
 
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array
+from scenivid.imaging.ramps import ramp
 from scenivid.keyframes.paths import find_cheapest_path, find_runs
 from scenivid.perception.faces.fader import HANDOVER_S, Fader
 

@@ -10,8 +10,8 @@ from dataclasses import dataclass, field, replace
 
 import numpy as np
 
-from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array, lerp
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.accessory_model import classify_accessories
 from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.head import Head
@@ -56,7 +56,7 @@ class Accessories:
         weights = np.full(len(self.views), _WITHOUT_MESH)
         if has_mesh:
             uncovered = head.at(head.visible, head.face.mesh[_MOUTH_AND_EYES]).mean(1)
-            weights = ramps(uncovered, *_UNCOVERED).clip(1e-3)
+            weights = ramp(uncovered, *_UNCOVERED).clip(1e-3)
         views = np.minimum(self.views * (1 - weights * self.doubt) + weights, _MEMORY)
         evidence = lerp(self.evidence, classify_accessories(head), weights / views)
         return replace(self, evidence=evidence, views=views, doubt=(1 - weights) * self.doubt, time_s=time_s)

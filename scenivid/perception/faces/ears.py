@@ -9,8 +9,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array, follow, lerp
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.face import OUTWARDS, Face
 from scenivid.perception.faces.head import Head
 from scenivid.perception.people_parser import SKIN
@@ -74,7 +74,7 @@ def _filter(before: Ear, seen: Ear) -> Ear:
 
 def _measure(head: Head, side: int) -> Ear:
     points = head.face.mesh[_ROOTS[side]] + _PROBES * (OUTWARDS[side], 1)
-    skin = ramps(head.probability(SKIN, points), *_SKIN)
+    skin = ramp(head.probability(SKIN, points), *_SKIN)
     weights = skin.ravel() / (skin.sum() + 1e-6)
     centre = weights @ _PROBES.reshape(-1, 2)
     x, y = (_PROBES.reshape(-1, 2) - centre).T

@@ -9,8 +9,8 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array, follow, follow_share, lerp
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.eye_places import ParsedEyes
 from scenivid.perception.faces.face import LIP_BOTTOM, MOUTH_BOTTOM, MOUTH_TOP
 from scenivid.perception.faces.head import Head
@@ -231,11 +231,11 @@ def _mouth_contents(head: Head) -> tuple[float, float]:
     # Teeth are brighter than the throat, and less red than the lips and the tongue.
     red, green, _ = np.median(head.colours(lerp(top, bottom, _GAP_ROWS)), axis=1).T
     lip_red, lip_green, _ = head.colours((bottom + lip) / 2).mean(0)
-    paler = ramps(green / red * lip_red / lip_green, *_PALER_THAN_LIPS)
+    paler = ramp(green / red * lip_red / lip_green, *_PALER_THAN_LIPS)
     whole_gap = lerp(head.face.mesh[MOUTH_TOP], head.face.mesh[MOUTH_BOTTOM], _GAP_ROWS)
     darkest = head.colours(whole_gap)[..., 1].min()
-    paler *= ramps(green / darkest, *_ABOVE_DARKEST)
-    teeth = np.maximum(paler, ramps(green / lip_green, *_BRIGHTER_THAN_LIPS))
-    teeth *= ramps(green, *_TEETH_GREEN) * ramps(green / red, *_TEETH_PALLOR)
-    grin = _GRIN_SHARE * ramp(head.face.smile, *_GRIN) * ramps(green, *_GRIN_TEETH)
-    return float(max(teeth.mean(), grin.mean())), float(ramps(red, *_THROAT_RED).mean())
+    paler *= ramp(green / darkest, *_ABOVE_DARKEST)
+    teeth = np.maximum(paler, ramp(green / lip_green, *_BRIGHTER_THAN_LIPS))
+    teeth *= ramp(green, *_TEETH_GREEN) * ramp(green / red, *_TEETH_PALLOR)
+    grin = _GRIN_SHARE * ramp(head.face.smile, *_GRIN) * ramp(green, *_GRIN_TEETH)
+    return float(max(teeth.mean(), grin.mean())), float(ramp(red, *_THROAT_RED).mean())

@@ -9,8 +9,9 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur, ramp, ramps
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.geometry import Array, curve, follow, invert, lerp, map_points
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.trees import map_leaves
 from scenivid.perception.faces.face import EYE_CORNERS, OUTWARDS, Face
 from scenivid.perception.faces.head import COARSE_GRID, FINE, Head
@@ -125,7 +126,7 @@ class ParsedEyes:
     @property
     def ratings(self) -> Array:
         """The evidence for each eye, as a `Fader` takes it, [2]."""
-        return ramps(self.probabilities, *_SEEN)
+        return ramp(self.probabilities, *_SEEN)
 
 
 def find_eyes(head: Head, votes: Array, last: EyePlaces | None, had_both: bool) -> ParsedEyes:
@@ -144,10 +145,10 @@ def find_eyes(head: Head, votes: Array, last: EyePlaces | None, had_both: bool) 
         for one in (facial, facial + head.plane(SKIN, HAIR, HAT))
     )
     # What looks like an eye at the back of a profile, or amid other skin, is an ear.
-    ahead = ramps((head.grid.points[:1, :, 0] - face_x) * (face_x - skull_x), *_AHEAD)
-    in_face = ramps(fast_blur(facial - head.plane(SKIN), _SURROUNDINGS * head.grid.unit), *_IN_FACE)
+    ahead = ramp((head.grid.points[:1, :, 0] - face_x) * (face_x - skull_x), *_AHEAD)
+    in_face = ramp(gaussian_blur(facial - head.plane(SKIN), _SURROUNDINGS * head.grid.unit), *_IN_FACE)
     eyes = head.plane(EYE)
-    plane = fast_blur(eyes, FINE) * in_face * _window(middle + _EYE_OFFSET, _OWN_EYES) * ahead
+    plane = gaussian_blur(eyes, FINE) * in_face * _window(middle + _EYE_OFFSET, _OWN_EYES) * ahead
     expected_y = np.mean(
         [middle[1] + _EYE_OFFSET[1], *([last.centres[int(last.yaw < 0), 1]] if last else [])]
     )
@@ -198,7 +199,7 @@ def _rate_place(head: Head, facial: Array, centre: Array) -> float:
 
 
 def _window(centre: Array, radii: Array | tuple[float, float]) -> Array:
-    return ramps(COARSE_GRID.distances(centre, radii), *_WINDOW_EDGE)
+    return ramp(COARSE_GRID.distances(centre, radii), *_WINDOW_EDGE)
 
 
 def _find_peak(plane: Array) -> Array:

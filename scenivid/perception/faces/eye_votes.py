@@ -11,8 +11,8 @@ from dataclasses import replace
 
 import numpy as np
 
-from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array, invert, map_points
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.detection import detect_eyes
 from scenivid.perception.faces.face import EYE_CORNERS
 from scenivid.perception.faces.head import COARSE_GRID, Head, regrid
@@ -32,7 +32,7 @@ def vote_for(eyes: Array) -> Array:
     """Full votes for points in head coordinates, [n, 2]. There may be none."""
     votes = np.zeros(COARSE_GRID.view.size, np.float32)
     for eye in eyes:
-        np.maximum(votes, ramps(COARSE_GRID.distances(eye, _REACH), *_EDGE), out=votes)
+        np.maximum(votes, ramp(COARSE_GRID.distances(eye, _REACH), *_EDGE), out=votes)
     return votes
 
 

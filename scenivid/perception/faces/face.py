@@ -12,8 +12,8 @@ from functools import cached_property
 
 import numpy as np
 
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, curve, invert, map_points, rotation
+from scenivid.imaging.ramps import ramp
 
 OUTWARDS = (-1, 1)
 """For each half of the face, the direction along x that leads away from the nose."""

@@ -12,8 +12,8 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array, lerp
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.trees import blend_leaves
 from scenivid.perception.faces.face import CHEEKS, JAW, Face
 from scenivid.perception.faces.head import Head
@@ -134,18 +134,18 @@ def update_facial_hair(
 def _measure(head: Head, views: float) -> FacialHair:
     mesh = head.face.mesh
     points = lerp(*beard_limits(head.face), _ACROSS)
-    region = ramps(head.at(head.beard, points), *_HAIRY)
+    region = ramp(head.at(head.beard, points), *_HAIRY)
     contrast = _measure_contrast(head, points, head.at(head.brightness, mesh[CHEEKS]).mean(1, keepdims=True))
     own = np.quantile(contrast, _OWN_RANK, weights=region + 1e-6, method="inverted_cdf").clip(*_OWN_CONTRASTS)
     heights, stubble = (
-        _merge_halves(head, region * ramps(contrast / own, *share)).mean(0) for share in (_COVERED, _STUBBLED)
+        _merge_halves(head, region * ramp(contrast / own, *share)).mean(0) for share in (_COVERED, _STUBBLED)
     )
     below = mesh[152] + _BELOW_CHIN
-    hanging = ramps(head.probability(FACIAL_HAIR, below).mean(1), *_HAIRY)
-    length = float(hanging @ ramps(_measure_contrast(head, below, -_UNDER_CHIN).mean(1) / own, *_COVERED) / 2)
+    hanging = ramp(head.probability(FACIAL_HAIR, below).mean(1), *_HAIRY)
+    length = float(hanging @ ramp(_measure_contrast(head, below, -_UNDER_CHIN).mean(1) / own, *_COVERED) / 2)
     has_chin = max(ramp(_merge_halves(head, region)[:, _CHIN].mean(), *_ON_CHIN), length)
     lip = head.at(head.beard, mesh[_UPPER_LIP]).max()
-    beside_mouth = _merge_halves(head, ramps(head.at(head.beard, mesh[_BESIDE_MOUTH]), *_HAIRY))
+    beside_mouth = _merge_halves(head, ramp(head.at(head.beard, mesh[_BESIDE_MOUTH]), *_HAIRY))
 
     filmed = head.skin * head.divide_by_skin(_mean_colour(head, head.beard)) ** _UNMIXING
     shows = ramp(head.beard.max(), *_SOME_HAIR)
@@ -157,7 +157,7 @@ def _measure(head: Head, views: float) -> FacialHair:
         1 - head.skin[1] / (head.skin[0] + 1e-3), _COLOURED[0]
     )
     return FacialHair(
-        heights=has_chin * ramps(heights, *_ABOVE_JAW),
+        heights=has_chin * ramp(heights, *_ABOVE_JAW),
         stubble=has_chin * stubble,
         length=length,
         moustache=max(ramp(lip, *_ON_LIP), 1 - has_chin),

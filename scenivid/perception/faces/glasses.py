@@ -7,8 +7,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.geometry import Array
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.trees import blend_leaves
 from scenivid.perception.faces.face import EYE_CORNERS
 from scenivid.perception.faces.head import Head
@@ -44,7 +44,7 @@ PLAIN_RIMS = Rims(depth=0.32, weight=0.3, colour=np.full(3, 0.3), tint=np.full(3
 def update_rims(before: Rims | None, head: Head, share: float) -> Rims:
     """The glasses after one more view. They change slowly, or by `share` if the person is changing."""
     points = head.face.mesh[EYE_CORNERS[head.face.near_side]].mean(0) + _BELOW_EYE
-    covered = ramps(head.probability(GLASSES, points), *_COVERED).mean()
+    covered = ramp(head.probability(GLASSES, points), *_COVERED).mean()
     colours = head.colours(points)
     darkest = (colours[_RIM_ROWS] @ LUMA).argmin(0)
     seen = Rims(

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from scenivid.imaging.filters import ramps
 from scenivid.imaging.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
+from scenivid.imaging.ramps import ramp
 from scenivid.motion.sampler import displace, refine_flow
 
 _DAMPING = 2e-5  # a squared gradient below which an area is too flat to refine its flow
@@ -49,7 +49,7 @@ class GridFlow:
         keeps its errors from adding up, which would make lines creep.
         """
         u, v = refine_flow(self.u, self.v, now, before, _DAMPING)
-        moving = ramps(abs(u) + abs(v), _STILL_PX, 2 * _STILL_PX)
+        moving = ramp(abs(u) + abs(v), _STILL_PX, 2 * _STILL_PX)
         return GridFlow(self.grid, self.previous, u * moving, v * moving)
 
     def fetch(self, plane: Array) -> Array:

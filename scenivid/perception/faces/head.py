@@ -11,9 +11,10 @@ import numpy as np
 
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import blur_within, fast_blur, ramps, square, to_uint8
+from scenivid.imaging.filters import blur_within, gaussian_blur, square_kernel, to_uint8
 from scenivid.imaging.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
 from scenivid.imaging.planes import cv
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.windows import find_window
 from scenivid.perception.faces.face import LIPS, Face
 from scenivid.perception.people_parser import (
@@ -131,7 +132,7 @@ class HeadGrid:
                 cv.polylines(plane, [hull], True, 255 if margin > 0 else 0, width, cv2.LINE_8, _SHIFT)
         zone = np.zeros(self.view.size, np.float32)
         window = find_window(plane, _FINE_REACH_PX)
-        zone[window] = fast_blur(plane[window] / np.float32(255), FINE)
+        zone[window] = gaussian_blur(plane[window] / np.float32(255), FINE)
         return zone
 
 
@@ -207,7 +208,7 @@ class Head:
     @cached_property
     def core(self) -> Array:
         """`visible` without its uncertain border."""
-        return ramps(self.visible, *_CERTAIN)
+        return ramp(self.visible, *_CERTAIN)
 
     @cached_property
     def thin_objects(self) -> Array:
@@ -218,22 +219,24 @@ class Head:
         luma = to_uint8(cv.transform(self.source, _OPPONENTS[:1]))
         found = self._find_captions(luma, cv.addWeighted(green, 1, blue, -1, _NEUTRAL))
         found |= (self.relative[..., 1] < _STRAW) & (red < luma) & (self.lip_zone > 0)
-        return np.asarray(cv.dilate(found, square(1)), np.float32)
+        return np.asarray(cv.dilate(found, square_kernel(1)), np.float32)
 
     def _find_captions(self, luma: Array, yellow: Array) -> Array:
         """1 on lines of white or yellow text. All planes are uint8."""
         letters, stems = (
             np.maximum(*(cv.morphologyEx(one, cv2.MORPH_TOPHAT, shape) for one in (luma, yellow)))
             > _LETTER_CONTRAST
-            for shape in (square(3), _STEM)
+            for shape in (square_kernel(3), _STEM)
         )
-        letters &= (luma > _LETTER_LUMA) & (cv.dilate(stems.view(np.uint8), square(4)) > 0)
+        letters &= (luma > _LETTER_LUMA) & (cv.dilate(stems.view(np.uint8), square_kernel(4)) > 0)
         if not _join_words(letters).any():
             return np.zeros_like(luma)
         # Eyes, teeth and rims are as bright, so a line of text is followed across them from both sides.
-        letters &= sum(self.eye_zones) + self.lip_zone + cv.dilate(self.plane(GLASSES), square(5)) < 0.5
+        letters &= (
+            sum(self.eye_zones) + self.lip_zone + cv.dilate(self.plane(GLASSES), square_kernel(5)) < 0.5
+        )
         return np.asarray(
-            cv.dilate(cv.morphologyEx(_join_words(letters), cv2.MORPH_CLOSE, _WORD_GAP), square(3))
+            cv.dilate(cv.morphologyEx(_join_words(letters), cv2.MORPH_CLOSE, _WORD_GAP), square_kernel(3))
         )
 
     @cached_property
@@ -289,11 +292,11 @@ class Head:
     @cached_property
     def valleys(self) -> Array:
         """The depth of the face's dark lines, such as lashes, nostrils and lips, in log brightness."""
-        smooth = fast_blur(self.brightness, _VALLEY_SIGMA * self.grid.unit)
+        smooth = gaussian_blur(self.brightness, _VALLEY_SIGMA * self.grid.unit)
         # Skin between two highlights, or between a highlight and a bright background, is no valley.
         skin = blur_within(smooth, self.core, _SKIN_SIGMA * self.grid.unit)
         radius = max(_VALLEY_RADIUS, _VALLEY_RADIUS_PX / self.face.unit)
-        banks = cv.morphologyEx(smooth, cv2.MORPH_CLOSE, square(radius * self.grid.unit))
+        banks = cv.morphologyEx(smooth, cv2.MORPH_CLOSE, square_kernel(radius * self.grid.unit))
         return np.asarray((np.minimum(banks, skin) - smooth).clip(0))
 
     @cached_property

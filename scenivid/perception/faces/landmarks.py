@@ -5,8 +5,8 @@ from __future__ import annotations
 import numpy as np
 
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import ramps
 from scenivid.imaging.geometry import Array, View, compose, follow_share, map_points
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.face import EYE_CORNERS, EYE_RINGS, Face
 from scenivid.perception.faces.grid_flow import GridFlow
 from scenivid.perception.faces.head import brighten
@@ -89,7 +89,7 @@ def with_eyes(models: PeopleModels, source: Canvas, points: Array) -> Face:
         view = View.square((outer + inner)[:2] / 2, _EYE_VIEW * width, EYE_SIDE, roll, mirror=bool(side))
         eyes.append(view.to_frame(models.eye(view.read(source))))
     lids = np.array(eyes)
-    shut = ramps(Face(points, lids).openings, *_FALSE_GAP)
+    shut = ramp(Face(points, lids).openings, *_FALSE_GAP)
     lids[:, 9:16] += (lids[:, 1:8] - lids[:, 9:16]) * shut[:, None, None]
     return Face(points, lids)
 
@@ -99,7 +99,7 @@ def advance(face: Face, warp: GridFlow) -> Face:
     points = face.points[:, :2]
     centre = face.points[_SKULL, :2].mean(0)
     # At the silhouette, the flow is mixed with that of the background.
-    inner = points + _INSET * (centre - points) * ramps(np.hypot(*(face.mesh - _MIDDLE).T), *_RIM)[:, None]
+    inner = points + _INSET * (centre - points) * ramp(np.hypot(*(face.mesh - _MIDDLE).T), *_RIM)[:, None]
     shifts = warp.advance(inner) - inner
     # Lids and irises drag the flow along, but the corners of the eyes stay on the skull.
     basis = np.column_stack([face.points - face.points.mean(0), np.ones(len(points))])

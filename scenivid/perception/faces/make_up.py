@@ -10,9 +10,10 @@ from collections.abc import Iterator
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur, ramp, ramps, square
+from scenivid.imaging.filters import gaussian_blur, square_kernel
 from scenivid.imaging.geometry import Array
 from scenivid.imaging.planes import cv
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.windows import find_window
 from scenivid.perception.faces.face import BROWS
 from scenivid.perception.faces.head import FINE, FINE_GRID, LIP_MARGIN, Head
@@ -45,12 +46,12 @@ def find_make_up(head: Head) -> Array:
     skin = head.plane(FACE) * head.grid.zone(face.outline, margin=-_MARGIN) - features
     window = find_window(skin > _SKIN[0], _SURROUND_PX)
     brightness = head.brightness[window]
-    lit = ramps(brightness, *_SUNLIT) * ramps(brightness, *_SHADED)
+    lit = ramp(brightness, *_SUNLIT) * ramp(brightness, *_SHADED)
     tint = _measure_tint(head, head.relative[window])
-    tinted = fast_blur(ramps(tint, *_BOLD) * ramps(skin[window], *_SKIN) * lit, FINE)
+    tinted = gaussian_blur(ramp(tint, *_BOLD) * ramp(skin[window], *_SKIN) * lit, FINE)
     paint = np.zeros(skin.shape, np.float32)
     for inside in _list_patches(tinted):
-        near, around = (cv.dilate(inside.view(np.uint8), square(radius)) for radius in _RING_PX)
+        near, around = (cv.dilate(inside.view(np.uint8), square_kernel(radius)) for radius in _RING_PX)
         sharpness = ramp(np.median(tint[around > near]) / tint[inside].mean(), *_SHARP_EDGE)
         paint[window] = np.maximum(paint[window], tinted * near * sharpness)
     return paint
@@ -69,7 +70,7 @@ def split_patches(make_up: Array, colours: Array) -> Iterator[tuple[Array, Array
     """For each patch of `find_make_up`: its plane, its mean of `colours`, and an opacity, low on specks."""
     for inside in _list_patches(make_up):
         yield (
-            make_up * cv.dilate(inside.view(np.uint8), square(2)),
+            make_up * cv.dilate(inside.view(np.uint8), square_kernel(2)),
             colours[inside].mean(0),
             ramp(inside.sum(), *_SPECK_PX),
         )
@@ -94,4 +95,4 @@ def _measure_tint(head: Head, relative: Array) -> Array:
     along = (along + 1).clip(*_SATURATIONS) - 1
     from_skin = (red - along * own_red) ** 2 + (yellow - along * own_yellow) ** 2
     from_grey = (red + own_red) ** 2 + (yellow + own_yellow) ** 2
-    return np.asarray(np.sqrt(from_skin) * ramps(np.sqrt(from_grey), *_VIVID))
+    return np.asarray(np.sqrt(from_skin) * ramp(np.sqrt(from_grey), *_VIVID))

@@ -6,8 +6,8 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from scenivid.imaging.filters import ramps
 from scenivid.imaging.geometry import Array, lerp
+from scenivid.imaging.ramps import ramp
 from scenivid.motion.handover import Handover
 from scenivid.perception.faces.expression import AT_REST, Expression, measure_expression, without_lids
 from scenivid.perception.faces.eye_places import EyePlaces, find_eyes
@@ -89,7 +89,7 @@ def _filter_parts(before: Array, parts: Array | None, track: FaceTrack) -> Array
     if parts is None:
         return old
     new = _regrid(parts, track, None)
-    return lerp(old, new, ramps(abs(new - old).max(0) + track.change, *_PARSER_CHANGE))
+    return lerp(old, new, ramp(abs(new - old).max(0) + track.change, *_PARSER_CHANGE))
 
 
 def _regrid(parts: Array, track: FaceTrack, slip: Array | None) -> Array:

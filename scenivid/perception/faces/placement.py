@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, View, lerp
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.face import Face
 from scenivid.perception.faces.landmarks import (
     is_centred,

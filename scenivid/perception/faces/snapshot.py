@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.geometry import Array, View, invert, map_points, sample_at, warp_affine
 from scenivid.perception.faces.face import Face
 
@@ -30,7 +30,7 @@ def snapshot_view(face: Face) -> View:
 def any_change(now: Array, before: Array, border: int = _BACKGROUND) -> float:
     """The largest local change between two snapshots of the same view."""
     inner = slice(border, -border)
-    change = abs(fast_blur(now - before, _NOISE_SIGMA))
+    change = abs(gaussian_blur(now - before, _NOISE_SIGMA))
     return float(change[inner, inner].max() / (now[inner, inner].mean() + _BLACK))
 
 
@@ -44,7 +44,7 @@ def covering_change(now: Array, before: Array, face: Face, shifted: Face) -> flo
     """As `expression_change`, but only for changes as large as a whole feature."""
     to_snapshot = invert(snapshot_view(face).matrix)
     old, new = (
-        sample_at(fast_blur(image, _COVERING_SIGMA), map_points(to_snapshot, one.points[_FEATURES, :2]))
+        sample_at(gaussian_blur(image, _COVERING_SIGMA), map_points(to_snapshot, one.points[_FEATURES, :2]))
         for image, one in ((before, face), (now, shifted))
     )
     return float(abs(new - old).max() / (new.mean() + _BLACK))

@@ -13,8 +13,8 @@ from functools import cached_property
 import numpy as np
 
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, compose, invert, lerp, rotation
+from scenivid.imaging.ramps import ramp
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception.faces.detection import FaceDetection, search_nearby
 from scenivid.perception.faces.face import Face

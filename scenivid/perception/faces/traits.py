@@ -10,8 +10,9 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.filters import fast_blur, ramp
+from scenivid.imaging.filters import gaussian_blur
 from scenivid.imaging.geometry import Array, View, compose, curve, lerp
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.trees import blend_leaves
 from scenivid.perception.faces.face import CHEEKS, LIPS, MOUTH_BOTTOM, MOUTH_TOP
 from scenivid.perception.faces.facial_hair import contrast_of_hair
@@ -278,7 +279,7 @@ def _brows(head: Head) -> tuple[Array, float]:
 
 def _crease(head: Head, path: Array, reach: tuple[float, float]) -> float:
     """The depth of the deepest valley that runs along a path, within `reach` of it."""
-    wide, fine = (fast_blur(head.brightness, sigma) for sigma in _CREASE_SIGMAS)
+    wide, fine = (gaussian_blur(head.brightness, sigma) for sigma in _CREASE_SIGMAS)
     return float(
         head.at(wide - fine, curve(path) + np.linspace(-1, 1, 9)[:, None, None] * reach).mean(1).max()
     )

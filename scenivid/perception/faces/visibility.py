@@ -18,8 +18,8 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.geometry import Array, ellipse
+from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.eye_places import EyePlaces, ParsedEyes
 from scenivid.perception.faces.face import LIPS, OUTWARDS
 from scenivid.perception.faces.fader import Fader

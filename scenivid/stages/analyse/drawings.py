@@ -7,15 +7,15 @@ from math import inf
 
 import numpy as np
 
-from scenivid.imaging.filters import box_blur, square
+from scenivid.imaging.filters import box_blur, square_kernel
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.resampling import resize
 from scenivid.motion.changes import find_plane_changes
 from scenivid.motion.dis import Effort
-from scenivid.motion.planes import MotionFrame, ends_inside
+from scenivid.motion.planes import MotionFrame
+from scenivid.motion.sampler import ends_inside, warp_planes
 from scenivid.stages.analyse import key_frames
 from scenivid.stages.analyse.key_frames import MAX_INTERVAL, FrameChoice, FramePair, FrameSelector
-from scenivid.stages.deflicker.weights import Warper
 
 _MAX_UNMATCHED = 0.15
 """Fraction of unmatched pixels from which a frame is drawn at any rate, as in a flash."""
@@ -78,7 +78,7 @@ class DrawingSelector(FrameSelector):
     def _find_changes(self, pair: FramePair) -> Plane:
         """`FrameChoice.changes`, without what has entered at the edges."""
         assert pair.key_source is not None
-        warped = Warper(pair.match().flow).advance(pair.key_source)
+        warped = warp_planes(pair.match().flow, pair.key_source)
         changes = find_plane_changes(pair.source, warped, sensitive=self._rates.busy_hz is None)
-        inside = cv.erode(ends_inside(pair.match().flow).view(np.uint8), square(_EDGE_MARGIN))
+        inside = cv.erode(ends_inside(pair.match().flow).view(np.uint8), square_kernel(_EDGE_MARGIN))
         return np.asarray(resize(changes, inside.shape) * inside)

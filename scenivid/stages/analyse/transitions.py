@@ -16,8 +16,8 @@ from functools import cached_property
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import ramp
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
 from scenivid.motion.handover import EASE_S, USUAL_INTERVAL_S, Handover
 from scenivid.stages.analyse.cuts import BLANK_CONTRAST, BgrThumbnail, correlate, high_pass
 

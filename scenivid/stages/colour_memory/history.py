@@ -18,7 +18,7 @@ from scenivid.imaging.pointwise import falloff, lerp, maximum, pointwise, square
 from scenivid.imaging.resampling import resize_bilinear, resize_linear
 from scenivid.motion.consistency import ERROR_SCALE
 from scenivid.motion.frame_motion import PlaneMotion
-from scenivid.motion.planes import ends_inside
+from scenivid.motion.sampler import ends_inside
 from scenivid.motion.warp import CUBIC
 
 _LONGEST_S = 20.0

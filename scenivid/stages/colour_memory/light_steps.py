@@ -17,7 +17,7 @@ from scenivid.imaging.displacement import sample_planes
 from scenivid.imaging.filters import to_uint8
 from scenivid.imaging.planes import Grey, Plane
 from scenivid.motion.dis import Dis
-from scenivid.motion.planes import ends_inside
+from scenivid.motion.sampler import ends_inside
 
 PIVOT = 0.45
 """The value at which the offset has no effect."""

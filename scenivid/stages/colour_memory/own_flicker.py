@@ -16,8 +16,8 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
 from scenivid.imaging import colour
-from scenivid.imaging.filters import ramp, ramps
 from scenivid.imaging.planes import Plane
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize, resize_linear
 from scenivid.motion.consistency import working_size
 from scenivid.motion.dis import Dis, Effort
@@ -116,7 +116,7 @@ def _find_correction(steps: Sequence[LightStep], now: int, reach: int, height: i
     """Return the gain, offset, rows and columns, each [3, n], for the frame that follows `now` steps."""
     course = np.cumsum([np.zeros_like(steps[0].terms), *(step.terms for step in steps)], 0)
     shared, separate = np.median([step.band_energies for step in steps], 0).clip(0).T
-    row_share, column_share = ramps(shared / (shared + separate + _BAND_NOISE), *_BAND_SHARE)
+    row_share, column_share = ramp(shared / (shared + separate + _BAND_NOISE), *_BAND_SHARE)
     band_flicker = _BAND_FRAMES * np.sqrt(row_share * shared[0] + column_share * shared[1])
     weights = _weigh_frames(course[..., 0], now, reach, band_flicker)
     terms = np.einsum("t,tcn->cn", weights, course - course[now]).astype(np.float32)

@@ -17,7 +17,7 @@ from scenivid.effects.settings import Effects, Phase
 from scenivid.effects.turns import Turn
 from scenivid.imaging.canvas import Canvas
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.deflicker.tensors import DEFAULT_CONSISTENCY
+from scenivid.stages.deflicker.formulas import DEFAULT_CONSISTENCY
 from scenivid.stages.finish.planes import size_for_inference
 from scenivid.stages.formats import concatenate_clips, convert_format
 from scenivid.stages.frame import Frame, with_state

@@ -1,17 +1,19 @@
-"""The formulas of `tensors.deflicker` for luma and chroma planes on a CPU."""
+"""Deflickering of luma and chroma planes on a CPU; `formulas` explains the method."""
 
 from __future__ import annotations
 
+from typing import Any
+
 import numpy as np
 
-from scenivid.imaging.filters import blend, blend_planes, mean3
 from scenivid.imaging.planes import Plane, Planes, State, check_finite, planes_from_state, planes_to_state
-from scenivid.imaging.resampling import add_resized, block_means, resize
-from scenivid.imaging.rows import mean3_row, resized_row, resizer
-from scenivid.jit.kernels import clamp, kernel
 from scenivid.motion.frame_motion import PlaneMotion
-from scenivid.stages.deflicker.tensors import BLOCK, MIN_DETAIL, sharpening_gain
-from scenivid.stages.deflicker.weights import HistoryWeights
+from scenivid.stages.deflicker.formulas import FrameMotion, History, advance
+
+_IMAGES = {"source": "source ", "source_mean": "mean ", "mean": ""}
+"""The images of a `History`, and the prefixes of their planes in a saved state."""
+_FIELDS = "reference", "light", "age", "contrast", "grey"
+"""Its other fields, which are saved as [h, w] or [h, w, c]."""
 
 
 class PlaneDeflicker:
@@ -20,14 +22,11 @@ class PlaneDeflicker:
     If a source frame is identical to the previous one, so is the result.
     """
 
-    def __init__(self, height: int, width: int, consistency: float) -> None:
+    def __init__(self, consistency: float) -> None:
         """`consistency` is as in `tensors.deflicker`."""
-        blocks = -(-height // BLOCK), -(-width // BLOCK)
         self._consistency = consistency
-        self._weights = HistoryWeights(height, width, consistency)
-        self._mean: Planes | None = None
+        self._history: History | None = None
         self._output: Planes | None = None
-        self._contrast = np.full((*blocks, 4), MIN_DETAIL, np.float32)
 
     def step(
         self, source: Planes, styled: Planes, motion: PlaneMotion | None, cut: bool, sensitive: bool = False
@@ -45,76 +44,49 @@ class PlaneDeflicker:
         check_finite(styled)
         if self._consistency <= 0:
             return styled
-        mean, output = self._mean, self._output
-        if cut or motion is None or mean is None or output is None or _shapes(mean) != _shapes(styled):
-            self._weights.begin(source)
-            self._mean, self._contrast = styled, np.full_like(self._contrast, MIN_DETAIL)
-            output = styled
-        elif (mix := self._weights.step(source, motion, sensitive)) is not None:
-            self._mean = mean = blend_planes(styled, mix.relight(mix.warper.advance(mean)), mix.keep)
-            contrast = mix.warper.linear(self._contrast)
-            luma, self._contrast = _sharpen(mean.luma, styled.luma, contrast, mix.keep_blocks)
-            output = Planes(luma, mean.chroma, None if mean.line is None else mean.line.clip(0, 1))
+        history, output = self._history, self._output
+        images = source.to_fields(), styled.to_fields()
+        if cut or motion is None or history is None or output is None or _shapes(output) != _shapes(styled):
+            self._history, output = History.begin(*images), styled
+        elif not all(map(_equal, images[0], history.source)):
+            assumed = None if motion.assumed is None else motion.assumed[None]
+            flow = FrameMotion(
+                np.ascontiguousarray(np.moveaxis(motion.flow, 2, 0)), motion.confidence[None], assumed
+            )
+            image, self._history = advance(history, *images, flow, self._consistency, sensitive)
+            output = Planes.from_fields(image)
         self._output = output
         return output
 
     def state(self) -> State:
         """The state, as named arrays that aren't copied; empty before the first frame."""
-        if self._mean is None or self._output is None:
+        if self._history is None or self._output is None:
             return {}
-        planes = planes_to_state(self._mean) | planes_to_state(self._output, "output ")
-        return {**self._weights.state(), **planes, "contrast": self._contrast}
+        state = planes_to_state(self._output, "output ")
+        for name, prefix in _IMAGES.items():
+            state |= planes_to_state(Planes.from_fields(getattr(self._history, name)), prefix)
+        for name in _FIELDS:
+            if (field := getattr(self._history, name)) is not None:
+                state[name] = field[0] if len(field) == 1 else np.moveaxis(field, 0, 2)
+        return state
 
     def restore(self, state: State) -> None:
-        """Continue from a copy of what `state` returned."""
-        self._weights.restore(state)
-        self._mean, self._output = planes_from_state(state), planes_from_state(state, "output ")
-        self._contrast = np.array(state.get("contrast", self._contrast), np.float32)
+        """Continue from a copy of what `state` returned. A missing mean of the source is its last frame."""
+        self._history, self._output = None, planes_from_state(state, "output ")
+        if self._output is None:
+            return
+        values: dict[str, Any] = {}
+        for name, prefix in _IMAGES.items():
+            planes = planes_from_state(state, prefix)
+            values[name] = planes.to_fields() if planes else values["source"]
+        for name in state.keys() & _FIELDS:
+            values[name] = np.array(np.moveaxis(np.atleast_3d(state[name]), 2, 0), np.float32, order="C")
+        self._history = History(**values)
 
 
-def _sharpen(mean: Plane, styled: Plane, contrast: Plane, keep: Plane) -> tuple[Plane, Plane]:
-    """Return `mean`, sharpened to match `styled`, and the new regression sums, [h, w, 4]."""
-    detail, target = (add_resized(plane, -block_means(plane)) for plane in (mean, styled))
-    sums = [resize(plane, keep.shape) for plane in _regression_sums(detail, target, len(keep))]
-    regression = blend(mean3(np.dstack(sums)), contrast, keep[..., None])
-    gains = sharpening_gain(regression[..., ::2], regression[..., 1::2])
-    return _amplify(mean, detail, np.ascontiguousarray(gains.transpose(2, 0, 1))), regression
-
-
-@kernel
-def _regression_sums(detail: Plane, target: Plane, blocks: int) -> Plane:
-    """As `tensors._regression_sums` for both bands, but only down each row of blocks, [4, blocks, w]."""
-    height, width = detail.shape
-    sums, soft = np.zeros((4, blocks, width), np.float32), np.empty((2, width), np.float32)
-    padded, weight = np.empty(width + 2, np.float32), np.float32(blocks / height)
-    for y in range(height):
-        mean3_row(detail, y, padded, soft[0])
-        mean3_row(target, y, padded, soft[1])
-        block = y * blocks // height
-        for x in range(width):
-            sums[0, block, x] += weight * soft[0, x] * soft[1, x]
-            sums[1, block, x] += weight * soft[0, x] * soft[0, x]
-        for x in range(width):
-            fine = detail[y, x] - soft[0, x]
-            sums[2, block, x] += weight * fine * (target[y, x] - soft[1, x])
-            sums[3, block, x] += weight * fine * fine
-    return sums
-
-
-@kernel
-def _amplify(mean: Plane, detail: Plane, gains: Plane) -> Plane:
-    """m + κ₁ m₁ + κ₂ m₂, where m₁ is what a 3×3 box blur keeps of the detail, and m₂ is the rest."""
-    height, width = mean.shape
-    out, resized = np.empty((height, width), np.float32), resizer(gains, height, width)
-    padded, soft = np.empty(width + 2, np.float32), np.empty(width, np.float32)
-    for y in range(height):
-        mean3_row(detail, y, padded, soft)
-        gain = resized_row(resized, y)
-        for x in range(width):
-            out[y, x] = clamp(
-                mean[y, x] + gain[0, x] * soft[x] + gain[1, x] * (detail[y, x] - soft[x]), 0.0, 1.0
-            )
-    return out
+def _equal(plane: Plane, other: Any) -> bool:
+    """Whether two planes are equal. A sparse sample is compared first, which settles most cases."""
+    return np.array_equal(plane[..., ::16, ::16], other[..., ::16, ::16]) and np.array_equal(plane, other)
 
 
 def _shapes(planes: Planes) -> list[tuple[int, ...]]:

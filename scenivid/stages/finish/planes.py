@@ -1,6 +1,7 @@
-"""The formulas of `tensors.finish` for single planes on a CPU, as kernels.
+"""Writes finished planes on a CPU: upscaling as in `guided`, outlines, sharpening and quantization.
 
-The browser app reads the public constants by their names; see web/export_styles.py.
+One hand-written kernel does all of that row by row. Separate formulas take 22 ms instead of 15 for the luma
+of a 1080p frame on a 2 GHz Xeon. With the chroma, they would make the default style just over 2 % slower.
 
 Outlines follow `ink.compose`. For luma, and for any plane of RGB:  Y' = Y · (1 − a · (1 − t − l·Y)).
 For chroma, with F = Y + δ for each of R, G and B, and neglecting squares of δ:
@@ -16,29 +17,11 @@ import numpy as np
 from scenivid.imaging.colour import FLOATS, Levels, Matrix, Plane
 from scenivid.imaging.filters import sharpen
 from scenivid.imaging.ink import LOCAL, TINT
-from scenivid.imaging.resampling import pad_to_even
-from scenivid.imaging.rows import mean3_row, repeat_ends, resized_row, resizer
-from scenivid.jit.kernels import clamp, ease, helper, kernel
+from scenivid.imaging.rows import repeat_ends, resized_row, resizer
+from scenivid.jit.kernels import clamp, helper, kernel
+from scenivid.stages.finish.guided import CRISP, fit_guide, sharpening_radius
 from scenivid.styles.card import RESIZE_THRESHOLD
 
-WINDOW = 3
-"""Side of the regression windows, in cells of 2×2 inference pixels. One gain for each cell is enough, since
-contrast changes slowly."""
-NOISE = 1e-4
-"""Variance, in [0, 1]², below which contrast counts as noise."""
-FOLLOWS = (0.1, 0.4)
-"""Squared correlation with the source at which its edges begin to count, and at which they count fully."""
-MOST = 3.0
-"""Largest contrast of an edge, relative to the source's."""
-BOOST = 1.06
-"""Compensates for windows that reach beyond an edge; fitted to frames stylized at full size."""
-STEEPEN = 0.8
-"""Amount of the 3×3 unsharp mask on the stylized image's own edges."""
-CRISP = 0.8
-"""Amount of the final sharpening: the fraction of a pixel's distance from the local midrange that is
-added."""
-AROUND = 0.75, 3
-"""Radius of that neighbourhood in pixels: a multiple of the upscaling factor, and its maximum."""
 _NO_PLANES = np.empty((0, 1, 1), np.float32)
 
 
@@ -88,7 +71,7 @@ def finish_plane(
     out_levels: Levels = FLOATS,
     ink: Ink = Ink(),
 ) -> None:
-    """Upscale one stylized plane, [h, w] float32, into `out`; see `tensors.finish`.
+    """Upscale one stylized plane, [h, w] float32, into `out`; see `guided`.
 
     Args:
         guide: luma of the source at the size of `stylized`, float32 in [0, 1].
@@ -97,9 +80,9 @@ def finish_plane(
         full_levels, out_levels: the scale and offset of the values in `full` and `out`.
     """
     assert stylized.shape == guide.shape and full.shape == out.shape
-    stylized, guide = np.ascontiguousarray(stylized), np.ascontiguousarray(guide)
-    gains = _gains(pad_to_even(stylized), pad_to_even(guide))
-    fields = _fit(stylized, guide, gains, 1 / full_levels.scale, float(full_levels.offset))
+    fields = np.asarray(
+        fit_guide(stylized[None], guide[None], 1 / full_levels.scale, float(full_levels.offset))
+    )
     _write(
         fields,
         np.require(full, None, ["C", "W"]),
@@ -115,84 +98,11 @@ def write_plane(stylized: Plane, out: Plane, levels: Levels, ink: Ink = Ink()) -
     _write(np.ascontiguousarray(stylized)[None], out[:0], 0, out, levels, ink)
 
 
-def sharpening_radius(factor: float) -> int:
-    """Radius, in pixels, of the final sharpening after upscaling by `factor`."""
-    return min(AROUND[1], max(1, round(AROUND[0] * factor)))
-
-
 def _write(fields: Plane, full: Plane, radius: int, out: Plane, levels: Levels, ink: Ink) -> None:
     line = _NO_PLANES if ink.line is None else np.ascontiguousarray(ink.line)[None]
     pen = line, _NO_PLANES if ink.halves is None else ink.halves, float(ink.amount), ink.tint, ink.shade
     rounding, low, high = (0.5, 0.0, 255.0) if out.dtype == np.uint8 else (0.0, -1e9, 1e9)
     _render(fields, full, *pen, radius, levels.scale, levels.offset + rounding, low, high, out)
-
-
-@kernel
-def _gains(stylized: Plane, guide: Plane) -> Plane:
-    """The gain g of the guided filter for each cell of 2×2 pixels, [1, h/2, w/2]."""
-    height, width = len(guide) // 2, guide.shape[1] // 2
-    gains = np.empty((1, height, width), np.float32)
-    cells, columns = np.empty((WINDOW, 5, width + 2), np.float32), np.empty((5, width + 2), np.float32)
-    for y in range(-1, height + 1):
-        top, sums = 2 * clamp(y, 0, height - 1), cells[(y + 1) % WINDOW]
-        _cell_sums(stylized[top], stylized[top + 1], stylized[top], stylized[top + 1], sums[0], sums[2])
-        _cell_sums(guide[top], guide[top + 1], guide[top], guide[top + 1], sums[1], sums[3])
-        _cell_sums(guide[top], guide[top + 1], stylized[top], stylized[top + 1], sums[1], sums[4])
-        if y < 1:
-            continue
-        for moment in range(5):
-            for x in range(width + 2):
-                total = cells[0, moment, x] + cells[1, moment, x] + cells[2, moment, x]
-                columns[moment, x] = total * (1 / 36)
-        for x in range(width):
-            mean, guide_mean = _sum3(columns[0], x), _sum3(columns[1], x)
-            variance = max(_sum3(columns[2], x) - mean * mean, 0.0) + NOISE
-            guide_variance = max(_sum3(columns[3], x) - guide_mean * guide_mean, 0.0) + NOISE
-            covariance = _sum3(columns[4], x) - mean * guide_mean
-            slope = covariance / guide_variance
-            trust = clamp((slope * covariance / variance - FOLLOWS[0]) / (FOLLOWS[1] - FOLLOWS[0]), 0.0, 1.0)
-            gains[0, y - 1, x] = BOOST * clamp(slope, -MOST, MOST) * ease(trust)
-    return gains
-
-
-@helper
-def _cell_sums(
-    top: Plane, bottom: Plane, other_top: Plane, other_bottom: Plane, sums: Plane, products: Plane
-) -> None:
-    """Sum two rows of a plane, and their products with another's, in cells. The results are padded by one."""
-    for x in range(len(top) // 2):
-        a, b, c, d = top[2 * x], top[2 * x + 1], bottom[2 * x], bottom[2 * x + 1]
-        upper = a * other_top[2 * x] + b * other_top[2 * x + 1]
-        sums[x + 1], products[x + 1] = (
-            a + b + c + d,
-            upper + c * other_bottom[2 * x] + d * other_bottom[2 * x + 1],
-        )
-    repeat_ends(sums, 1)
-    repeat_ends(products, 1)
-
-
-@helper
-def _sum3(row: Plane, x: int) -> float:
-    return row[x] + row[x + 1] + row[x + 2]  # type: ignore[no-any-return]
-
-
-@kernel
-def _fit(stylized: Plane, guide: Plane, cell_gains: Plane, unit: float, offset: float) -> Plane:
-    """g and p' − g·s, [2, h, w], for a full-size luma that is stored as S / `unit` + `offset`."""
-    height, width = guide.shape
-    fields, gains = np.empty((2, height, width), np.float32), resizer(cell_gains, height, width)
-    ranges, mean = np.empty((2, width + 2), np.float32), np.empty(width, np.float32)
-    for y in range(height):
-        gain, row, base = resized_row(gains, y)[0], stylized[y], fields[1, y]
-        mean3_row(stylized, y, ranges[0], mean)
-        _local_range(stylized, max(y - 1, 0), min(y + 1, height - 1), 1, ranges)
-        for x in range(width):
-            low, high = _range3(ranges, x)
-            steep = clamp(row[x] + STEEPEN * (row[x] - mean[x]), low, high)
-            base[x] = steep - gain[x] * (guide[y, x] + unit * offset)
-        for x in range(width):
-            fields[0, y, x] = gain[x] * unit
-    return fields
 
 
 @helper

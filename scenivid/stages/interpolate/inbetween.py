@@ -21,16 +21,24 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.filters import fast_blur, gradient, masked_means, mean3, ramps, square, to_uint8
+from scenivid.imaging.filters import (
+    gaussian_blur,
+    gradient_magnitude,
+    masked_means,
+    mean3,
+    square_kernel,
+    to_uint8,
+)
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import add_resized, halve, resize
 from scenivid.imaging.row_band import RowBand
 from scenivid.jit.kernels import lerp
-from scenivid.motion.consistency import STILL_PX
+from scenivid.motion.consistency import STILL_PX, zero_noise
 from scenivid.motion.dis import Dis
 from scenivid.motion.overlays import static_overlays_in_flow
-from scenivid.motion.planes import MotionFrame, ends_inside, zero_noise
-from scenivid.motion.sampler import FlowSampler
+from scenivid.motion.planes import MotionFrame
+from scenivid.motion.sampler import FlowSampler, ends_inside
 from scenivid.pixels import Clip, StoredClip
 from scenivid.stages.frame import Frame
 
@@ -120,7 +128,7 @@ def _blend_later(out: Canvas, later: _Later, back: Plane, position: float) -> No
 
     in_earlier, in_later = (ends_inside(flow).astype(np.float32) for flow in (back, onward))
     share = position * later.steady * in_earlier * in_later
-    alike = ramps(cv.dilate(halve(cv.absdiff(out.luma, other.luma)), None), *_ALIKE)
+    alike = ramp(cv.dilate(halve(cv.absdiff(out.luma, other.luma)), None), *_ALIKE)
     out.mix(other, add_resized(alike, offset=in_later * (1 - in_earlier), gain=share))
 
 
@@ -145,15 +153,15 @@ def _fill_blanks(flow: Plane, source: MotionFrame) -> Plane:
     components = []
     for component, axis in zip(flow, ((1, 0), (0, 1)), strict=True):
         slope = np.abs(cv.Sobel(grey, -1, *axis, scale=1 / 8))
-        textured = mean3(cv.dilate(ramps(slope, *_TEXTURED), square(_TEXTURE_REACH)))
+        textured = mean3(cv.dilate(ramp(slope, *_TEXTURED), square_kernel(_TEXTURE_REACH)))
         components.append(_fill(component[None], textured, _FILL_SIGMA))
     return np.concatenate(components)
 
 
 def _find_intact(flow: Plane) -> Plane:
     """0 around the tears of a flow, where it would squeeze away a ball that it can't follow."""
-    intact = ramps(gradient(flow[0]) + gradient(flow[1]), *_INTACT)
-    return fast_blur(cv.erode(intact, square(_TEAR_REACH)), _TEAR_REACH / 3)
+    intact = ramp(gradient_magnitude(flow[0]) + gradient_magnitude(flow[1]), *_INTACT)
+    return gaussian_blur(cv.erode(intact, square_kernel(_TEAR_REACH)), _TEAR_REACH / 3)
 
 
 def _fill(flow: Plane, kept: Plane, sigma: float) -> Plane:

@@ -25,7 +25,7 @@ from scenivid.imaging.resampling import add_resized
 from scenivid.motion.changes import find_plane_changes
 from scenivid.motion.entering import find_entered
 from scenivid.motion.planes import FlowMatch, MotionFrame
-from scenivid.stages.deflicker.weights import Warper
+from scenivid.motion.sampler import warp_planes
 
 _LIGHT_WINDOW = (9, 9)
 """Size, in pixels, of the window over which the residual counts as a change of lighting."""
@@ -56,7 +56,7 @@ def interpolate_frame(frame: MotionFrame, neighbours: Sequence[Neighbour]) -> Pl
     """Interpolate a frame from the previous key frame alone, or from those on both sides."""
     first, last = neighbours[0], neighbours[-1]
     residual, confidence = frame.rgb - first.match.moved, first.match.likeness
-    warped = [Warper(key.match.flow).advance(key.stylized) for key in neighbours]
+    warped = [warp_planes(key.match.flow, key.stylized) for key in neighbours]
     out = warped[0]
     if last is not first:
         before, after = map(_weigh, neighbours)
@@ -86,7 +86,7 @@ def _show_changes(
     candidates = []
     for key, stylized in zip(neighbours, warped, strict=True):
         assert key.source is not None
-        reference = Warper(key.match.flow).advance(key.source)
+        reference = warp_planes(key.match.flow, key.source)
         changes.append(find_plane_changes(source, reference))
         corrected = _add_residual(stylized, source, reference)
         candidates.append(blend_planes(stylized, corrected, changes[-1]))

@@ -12,8 +12,9 @@ from dataclasses import dataclass, replace
 import cv2
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur, ramps, square, to_uint8
+from scenivid.imaging.filters import gaussian_blur, square_kernel, to_uint8
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp
 from scenivid.motion.camera import fit_camera, in_pixels
 from scenivid.motion.dis import Dis, Effort
 
@@ -49,7 +50,7 @@ class Backdrop:
     @classmethod
     def of(cls, image: Plane, planes: Plane) -> Backdrop:
         """Decide everything from one frame, [3, h, w]."""
-        smooth = cv.merge([fast_blur(plane, _GRAIN_BLUR) for plane in image])
+        smooth = cv.merge([gaussian_blur(plane, _GRAIN_BLUR) for plane in image])
         detail = sum(float(np.abs(np.diff(smooth, axis=axis)).mean()) for axis in (0, 1))
         return cls(smooth, planes, detail)
 
@@ -84,8 +85,8 @@ class Backdrop:
     def find_unchanged(self, view: Backdrop) -> Plane:
         """1 where the current frame shows this aligned backdrop, [h, w]."""
         outside = np.maximum(_exceed(view.image, self.image), _exceed(self.image, view.image))
-        worst = cv.dilate(np.maximum.reduce(cv.split(outside)), square(_CHANGE_REACH))
-        return np.asarray(1 - ramps(worst, *_CHANGED))
+        worst = cv.dilate(np.maximum.reduce(cv.split(outside)), square_kernel(_CHANGE_REACH))
+        return np.asarray(1 - ramp(worst, *_CHANGED))
 
     def renew(self, view: Backdrop, estimate: Plane, settled: Plane, corrected: Plane) -> Backdrop:
         """Take over the current frame and its `estimate` where it has changed for good, or has entered.
@@ -94,7 +95,7 @@ class Backdrop:
             settled: 1 where the frame differs from the backdrop and is calm, [h, w].
             corrected: 1 where only the decision changes, [4, h, w].
         """
-        is_covered = cv.dilate(view.planes[0], square(_CHANGE_REACH)) > _CERTAIN_PRESENT[0]
+        is_covered = cv.dilate(view.planes[0], square_kernel(_CHANGE_REACH)) > _CERTAIN_PRESENT[0]
         is_new = ((settled > 0.5) & ~is_covered) | (self.image[..., 0] < 0)
         image = cv.copyTo(view.image, is_new.view(np.uint8), self.image.copy())
         planes = self.planes + np.maximum(corrected, is_new) * (estimate - self.planes)
@@ -103,7 +104,7 @@ class Backdrop:
 
 def rate_certainty(observed: Plane) -> Plane:
     """1 where a probability of the parser is close to 0 or to 1."""
-    return np.asarray(ramps(observed, *_CERTAIN_PRESENT) + ramps(observed, *_CERTAIN_ABSENT))
+    return np.asarray(ramp(observed, *_CERTAIN_PRESENT) + ramp(observed, *_CERTAIN_ABSENT))
 
 
 def _exceed(image: Plane, other: Plane) -> Plane:

@@ -14,9 +14,10 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from scenivid.imaging.filters import fast_blur, ramps, smoothstep, square
+from scenivid.imaging.filters import gaussian_blur, square_kernel
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Plane, cv
+from scenivid.imaging.ramps import ramp, smoothstep
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.matte import Matte
@@ -104,7 +105,7 @@ class MatteTrack:
         if is_painted and (self.stale * estimate.skin).mean() > _MOST_STALE_SKIN:
             return True
         if self.unseen is not None:
-            deep = cv.erode(self.unseen, square(_SLIVER))
+            deep = cv.erode(self.unseen, square_kernel(_SLIVER))
             if deep.mean() > _MOST_UNSEEN or (deep * subjects).mean() > _MOST_UNSEEN_SUBJECTS:
                 return True
         is_fast = (self.stale * subjects).sum() > _FAST_FROM * subjects.sum()
@@ -123,12 +124,12 @@ def advance(track: MatteTrack, image: Plane, motion: PlaneMotion) -> MatteTrack:
     sampler = FlowSampler(np.moveaxis(motion.flow, 2, 0), image.shape[1:])
     planes, expected = sampler.cubic_pair(np.concatenate([track.estimate, track.shown]), track.image)
     expected += (image - expected).mean((1, 2), keepdims=True)  # a change of exposure is not other content
-    errors = [abs(fast_blur(plane, _MISMATCH_BLUR)) for plane in image - expected]
-    mismatch = ramps(np.maximum.reduce(errors), *_MISMATCH)
+    errors = [abs(gaussian_blur(plane, _MISMATCH_BLUR)) for plane in image - expected]
+    mismatch = ramp(np.maximum.reduce(errors), *_MISMATCH)
     if mismatch.any():
         planes += mismatch * (joint_bilateral(planes, expected, image, _REFILL_STEP) - planes)
     estimate, shown = np.split(planes.clip(0, 1), 2)
-    around = fast_blur(cv.dilate(mismatch, square(1)), _MISMATCH_BLUR)
+    around = gaussian_blur(cv.dilate(mismatch, square_kernel(1)), _MISMATCH_BLUR)
     stale = np.maximum(sampler.linear(track.stale), around)
     unseen = motion.add_entered(track.unseen, stale.shape)
     faces = None if track.faces is None else sampler.linear(track.faces)
@@ -164,16 +165,18 @@ def update(track: MatteTrack, observed: Plane | None, interval: int, is_painted:
 
 def _find_missed(track: MatteTrack, observed: Plane) -> Plane:
     """1 on subjects that the earlier observations have missed."""
-    risen = ramps(observed[0] - track.estimate[0], *_FOUND)
-    return np.asarray(cv.dilate(cv.erode(risen, square(_FOUND_RADIUS)), square(2 * _FOUND_RADIUS)))
+    risen = ramp(observed[0] - track.estimate[0], *_FOUND)
+    return np.asarray(
+        cv.dilate(cv.erode(risen, square_kernel(_FOUND_RADIUS)), square_kernel(2 * _FOUND_RADIUS))
+    )
 
 
 def _find_trails(track: MatteTrack, observed: Plane) -> Plane:
     """1 where the flow has failed, and has certainly left skin behind or lost it."""
     seen = Matte(*observed)
-    wrong = ramps(abs(Matte(*track.shown).skin - seen.skin), *_TRAIL)
-    is_sure = np.maximum(ramps(seen.subjects, *_BACKGROUND), ramps(seen.skin, *_SURE_SKIN))
-    failed = ramps(fast_blur(track.stale, _TRAIL_BLUR), *_SOME_STALE)
+    wrong = ramp(abs(Matte(*track.shown).skin - seen.skin), *_TRAIL)
+    is_sure = np.maximum(ramp(seen.subjects, *_BACKGROUND), ramp(seen.skin, *_SURE_SKIN))
+    failed = ramp(gaussian_blur(track.stale, _TRAIL_BLUR), *_SOME_STALE)
     return np.asarray(wrong * failed * is_sure)
 
 

@@ -15,8 +15,8 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.colour import LUMA_709
-from scenivid.imaging.filters import smoothstep
 from scenivid.imaging.planes import Plane
+from scenivid.imaging.ramps import smoothstep
 from scenivid.pixels import PlanarImage
 from scenivid.stages.backend import Backend
 from scenivid.stages.frame import Part, with_state

@@ -11,7 +11,8 @@ from dataclasses import dataclass, replace
 
 import numpy as np
 
-from scenivid.imaging.oklab import linear_to_srgb, oklab_to_linear, pull_into_gamut, rgb_to_oklab, smooth_step
+from scenivid.imaging.oklab import linear_to_srgb, oklab_to_linear, pull_into_gamut, rgb_to_oklab
+from scenivid.imaging.ramps import smoothstep
 from scenivid.styles.colour_lut import Array
 from scenivid.styles.pyramid.palette import Curve, check_curves
 
@@ -53,7 +54,7 @@ class Grade:
         """A picture, graded; both sRGB in [0, 1], [3, h, w]."""
         lab = rgb_to_oklab(rgb)
         light, chroma, hue = lab[0], np.hypot(lab[1], lab[2]), np.degrees(np.arctan2(lab[2], lab[1]))
-        vivid, seen = smooth_step(chroma, *_VIVID), smooth_step(light, 0.1, 0.35)
+        vivid, seen = smoothstep(chroma, *_VIVID), smoothstep(light, 0.1, 0.35)
 
         def by_hue(curve: Curve) -> Array:
             near = [np.interp(hue + aside, HUES, curve, period=360) for aside in (-12, 0, 12)]
@@ -61,12 +62,12 @@ class Grade:
 
         lift = np.interp(light, np.linspace(0, 1, len(self.curve)), self.curve) - light
         lit = light + lift * (
-            1 - 0.55 * smooth_step(chroma, 0.03, 0.24)
+            1 - 0.55 * smoothstep(chroma, 0.03, 0.24)
         )  # lighter, strong colours would be pale
         limit = by_hue(self.limit)
         raised = limit * np.tanh(chroma * by_hue(self.gain) * np.sqrt(lit / light) / limit)
         raised += vivid * (0.95 * chroma - raised).clip(0)
-        sunny = smooth_step(lit, 0.4, 0.85)
+        sunny = smoothstep(lit, 0.4, 0.85)
         turn = (1 - sunny) * by_hue(self.turn_shade) + sunny * by_hue(self.turn_light)
         angle = np.radians(hue + turn * (1 - 0.6 * vivid))
         grey = np.exp(-chroma / 0.06)

@@ -13,7 +13,8 @@ from typing import Any
 import numpy as np
 
 from scenivid.errors import ConfigError
-from scenivid.imaging.oklab import oklab_to_rgb, rgb_to_oklab, smooth_step
+from scenivid.imaging.oklab import oklab_to_rgb, rgb_to_oklab
+from scenivid.imaging.ramps import smoothstep
 from scenivid.styles.colour_lut import NODES, Array
 
 Curve = tuple[float, ...]
@@ -62,9 +63,9 @@ class Palette:
     def __call__(self, rgb: Array) -> Array:
         lab = rgb_to_oklab(rgb)
         light, chroma, hue = lab[0], np.hypot(lab[1], lab[2]), np.degrees(np.arctan2(lab[2], lab[1]))
-        spread, vivid = np.ptp(rgb, axis=0), smooth_step(chroma, *_VIVID)
-        below_white = 1 - 0.7 * smooth_step(light, *_WHITE)
-        coloured = np.interp(spread, _NEUTRAL, (0, 1)) * smooth_step(light, 0.1, 0.3) * below_white
+        spread, vivid = np.ptp(rgb, axis=0), smoothstep(chroma, *_VIVID)
+        below_white = 1 - 0.7 * smoothstep(light, *_WHITE)
+        coloured = np.interp(spread, _NEUTRAL, (0, 1)) * smoothstep(light, 0.1, 0.3) * below_white
 
         def by_hue(curve: Curve) -> Array:
             samples = [np.interp(hue + offset, HUES, curve, period=360) for offset in (-6, 0, 6)]
@@ -77,10 +78,10 @@ class Palette:
         lightness += lift * coloured * np.tanh(chroma / 0.04)
         limit = by_hue(self.limit)
         # Dark colours gain less, since a saturated dark blue would read as daylight.
-        gain = by_hue(self.gain) ** smooth_step(lightness, 0.05, 0.62)
+        gain = by_hue(self.gain) ** smoothstep(lightness, 0.05, 0.62)
         boosted = limit * np.tanh(chroma * gain / limit)
         boosted += vivid * (chroma - boosted).clip(0)
-        highlight = smooth_step(lightness, 0.35, 0.75)
+        highlight = smoothstep(lightness, 0.35, 0.75)
         rotation = (1 - highlight) * by_hue(self.turn_shade) + highlight * by_hue(self.turn_light)
         angle = np.radians(hue + rotation * (1 - vivid))
         cool = by_hue(self.cool) * (1 - highlight) * (1 - vivid)

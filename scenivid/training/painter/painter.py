@@ -14,7 +14,8 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.imaging.ink import apply_ink
-from scenivid.imaging.oklab import rgb_to_oklab, smooth_step, to_gamut
+from scenivid.imaging.oklab import rgb_to_oklab, to_gamut
+from scenivid.imaging.ramps import smoothstep
 from scenivid.training.painter.filters import (
     bilateral,
     chroma,
@@ -59,18 +60,18 @@ def analyse_scene(lab: Tensor) -> SceneMaps:
     denoised = bilateral(lab, gaussian(lab, 0.7), 0.03, 2)
     colours = torch.cat([denoised[:, :1], _COLOUR_WEIGHT * denoised[:, 1:]], 1)
     fine, coarse = step_height(colours, 1.0), step_height(colours, 3.5)
-    texture = smooth_step(gaussian((fine - 1.15 * coarse).clamp(min=0), 5.0), 0.012, 0.045)
+    texture = smoothstep(gaussian((fine - 1.15 * coarse).clamp(min=0), 5.0), 0.012, 0.045)
     c, h = chroma(denoised), hue(denoised)
     wide = gaussian(denoised, 5.0)
     cw, hw = chroma(wide), hue(wide)
-    orange = 0.45 * hue_weight(hw, 60, 40) * smooth_step(cw, 0.08, 0.14)
+    orange = 0.45 * hue_weight(hw, 60, 40) * smoothstep(cw, 0.08, 0.14)
     green = hue_weight(hw, 125, 34) + orange + 0.45 * hue_weight(hw, 0, 35)
-    foliage = texture * (0.2 + smooth_step(cw, 0.008, 0.035) * 0.9 * green).clamp(max=1)
-    colourful = smooth_step(c, 0.02, 0.045)
-    skin = hue_weight(h, 55, 24, 4) * colourful * (1 - smooth_step(c, 0.12, 0.17)) * (1 - texture)
-    skin = smooth_step(gaussian(skin * smooth_step(denoised[:, :1], 0.3, 0.5), 5.0), 0.25, 0.6)
-    blue = hue_weight(h, 256, 44, 4) * colourful * smooth_step(denoised[:, :1], 0.4, 0.6)
-    sky = grow_region(blue, 1 - smooth_step(gaussian(fine, 6.0), 0.03, 0.08))
+    foliage = texture * (0.2 + smoothstep(cw, 0.008, 0.035) * 0.9 * green).clamp(max=1)
+    colourful = smoothstep(c, 0.02, 0.045)
+    skin = hue_weight(h, 55, 24, 4) * colourful * (1 - smoothstep(c, 0.12, 0.17)) * (1 - texture)
+    skin = smoothstep(gaussian(skin * smoothstep(denoised[:, :1], 0.3, 0.5), 5.0), 0.25, 0.6)
+    blue = hue_weight(h, 256, 44, 4) * colourful * smoothstep(denoised[:, :1], 0.4, 0.6)
+    sky = grow_region(blue, 1 - smoothstep(gaussian(fine, 6.0), 0.03, 0.08))
     base = gaussian(denoised[:, :1], 9.0)
     contrast = (gaussian((denoised[:, :1] - base) ** 2, 12.0) + 1e-6).sqrt()
     gain = 1 / (contrast / 0.10).clamp(0.55, 1.0)
@@ -97,27 +98,27 @@ def paint_sky(flat: Tensor, scene: SceneMaps, amount: float) -> tuple[Tensor, Te
     light, colour = blurred[:, :1], chroma(blurred)
     edges = gaussian(scene.fine, 4.0)
     wide = gaussian(torch.cat([sky, sky * blurred], 1), 18.0)
-    zone, mean = smooth_step(wide[:, :1], 0.06, 0.3), wide[:, 1:] / (wide[:, :1] + 1e-3)
+    zone, mean = smoothstep(wide[:, :1], 0.06, 0.3), wide[:, 1:] / (wide[:, :1] + 1e-3)
     fine = gaussian(torch.cat([sky, sky * flat], 1), 5.0)
     smooth = fine[:, 1:] / (fine[:, :1] + 1e-3)
-    flat = flat + amount * sky * smooth_step(fine[:, :1], 0.3, 0.8) * (smooth - flat)
+    flat = flat + amount * sky * smoothstep(fine[:, :1], 0.3, 0.8) * (smooth - flat)
     # Cloud cover: how far a pixel's colour is from the surrounding blue.
     along = (blurred[:, 1:] * mean[:, 1:]).sum(1, keepdim=True)
     cloud = (1 - along / chroma(mean).clamp(min=0.02) ** 2).clamp(0, 1)
-    brighter, smoothness = light - mean[:, :1], 1 - smooth_step(edges, 0.05, 0.13)
-    pale = zone * smooth_step(brighter, -0.10, 0.02) * smoothness * (1 - smooth_step(colour, 0.09, 0.14))
-    crisp = smooth_step(1.9 * gaussian(cloud, 1.0) - 0.9 * gaussian(cloud, 9.0), 0.35, 0.55)
+    brighter, smoothness = light - mean[:, :1], 1 - smoothstep(edges, 0.05, 0.13)
+    pale = zone * smoothstep(brighter, -0.10, 0.02) * smoothness * (1 - smoothstep(colour, 0.09, 0.14))
+    crisp = smoothstep(1.9 * gaussian(cloud, 1.0) - 0.9 * gaussian(cloud, 9.0), 0.35, 0.55)
     body = pale * crisp
     around = gaussian(torch.cat([body, body * light], 1), 9.0)
-    lit = smooth_step(light - around[:, 1:] / (around[:, :1] + 1e-3) + 0.3 * (light - 0.88), -0.012, 0.014)
+    lit = smoothstep(light - around[:, 1:] / (around[:, :1] + 1e-3) + 0.3 * (light - 0.88), -0.012, 0.014)
     tone = torch.cat([0.86 + 0.115 * lit, 0.006 - 0.006 * lit, -0.034 + 0.042 * lit], 1)
     base = torch.where(cloud < 0.5, smooth + 0.35 * (flat - smooth), flat)
     target = base + crisp * (0.3 * flat + 0.7 * tone - base)
-    flat = flat + amount * 0.85 * pale * smooth_step(cloud, 0.06, 0.2) * (target - flat)
+    flat = flat + amount * 0.85 * pale * smoothstep(cloud, 0.06, 0.2) * (target - flat)
     flat = torch.lerp(flat, _paint_overcast(flat, scene, blurred, edges, zone), amount)
-    warm = hue_weight(hue(blurred), 60, 45) * smooth_step(colour, 0.03, 0.06) * smooth_step(light, 0.55, 0.75)
-    warm = 0.6 * warm * (1 - smooth_step(edges, 0.06, 0.14)) * (1 - scene.skin)
-    return flat, torch.maximum(zone * smooth_step(brighter, -0.3, -0.14), gaussian(warm, 4.0))
+    warm = hue_weight(hue(blurred), 60, 45) * smoothstep(colour, 0.03, 0.06) * smoothstep(light, 0.55, 0.75)
+    warm = 0.6 * warm * (1 - smoothstep(edges, 0.06, 0.14)) * (1 - scene.skin)
+    return flat, torch.maximum(zone * smoothstep(brighter, -0.3, -0.14), gaussian(warm, 4.0))
 
 
 def draw_lines(flat: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor:
@@ -135,14 +136,14 @@ def draw_lines(flat: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor:
     height = ridge[:, :1].clamp(min=0) + 0.5 * (ridge[:, 1:].amax(1, True) - ridge[:, :1].abs()).clamp(min=0)
     fine = gaussian(F.max_pool2d(scene.fine, 7, 1, 3), 2.0)
     coarse = gaussian(F.max_pool2d(scene.coarse, 7, 1, 3), 2.0)
-    persistent = smooth_step(coarse / (fine + 0.03), 0.35, 0.65)
-    sharp = smooth_step(fine / (coarse + 0.02), 0.42, 0.62)
+    persistent = smoothstep(coarse / (fine + 0.03), 0.35, 0.65)
+    sharp = smoothstep(fine / (coarse + 0.02), 0.42, 0.62)
     texture_weight = 1 - 0.75 * scene.foliage - 0.5 * (scene.texture - scene.foliage)
     height = height * scene.gain.sqrt()
-    strength = smooth_step(height, style.faint, style.full)
-    strength = strength * smooth_step(coarse, 0.5 * style.faint, 1.3 * style.faint)
+    strength = smoothstep(height, style.faint, style.full)
+    strength = strength * smoothstep(coarse, 0.5 * style.faint, 1.3 * style.faint)
     line: Tensor = strength * persistent * sharp * texture_weight
-    crowding: Tensor = smooth_step(gaussian(line, 8.0), 0.2, 0.45)
+    crowding: Tensor = smoothstep(gaussian(line, 8.0), 0.2, 0.45)
     return line * (1 - 0.7 * crowding)
 
 
@@ -176,16 +177,16 @@ def paint_composed(rgb: Tensor, style: PainterStyle) -> Tensor:
 def grade(lab: Tensor, style: PainterStyle) -> Tensor:
     """Grade lightness, then colour: Oklab → sRGB in [0, 1], [N, 3, H, W]."""
     c, h = chroma(lab), hue(lab)
-    colourful = smooth_step(c, 0.012, 0.05)  # greys stay grey
+    colourful = smoothstep(c, 0.012, 0.05)  # greys stay grey
     green, azure = hue_weight(h, 122, 28) * colourful, hue_weight(h, 250, 34) * colourful
-    skin = hue_weight(h, 58, 26) * colourful * (1 - smooth_step(c, 0.10, 0.15))
+    skin = hue_weight(h, 58, 26) * colourful * (1 - smoothstep(c, 0.10, 0.15))
     # A vivid colour made lighter would turn pale: it keeps more of its own lightness.
     light = _adjust_lightness(lab[:, :1], azure, style)
-    light = torch.lerp(light, lab[:, :1], 0.7 * smooth_step(c, 0.1, 0.2))
+    light = torch.lerp(light, lab[:, :1], 0.7 * smoothstep(c, 0.1, 0.2))
     gain = 1 + (style.chroma - 1) * colourful + style.hues * (0.22 * green + 0.4 * azure)
-    gain = gain + style.vivid * colourful * (1 - smooth_step(c, 0.05, 0.13))
+    gain = gain + style.vivid * colourful * (1 - smoothstep(c, 0.05, 0.13))
     # Near black the gain is reduced, because boosted chroma would seem to glow.
-    gain = 1 + (gain - 1) * (0.2 + 0.8 * smooth_step(lab[:, :1], 0.12, 0.4))
+    gain = 1 + (gain - 1) * (0.2 + 0.8 * smoothstep(lab[:, :1], 0.12, 0.4))
     # c → limit·tanh(c·gain / limit), but never much below the original chroma.
     gain = gain * (light.clamp(min=0.05) / lab[:, :1].clamp(min=0.05)).clamp(1, 1.6) ** 0.7
     boosted = torch.maximum(style.limit * torch.tanh(c * gain / style.limit), 0.88 * c)
@@ -194,19 +195,19 @@ def grade(lab: Tensor, style: PainterStyle) -> Tensor:
         6 * green
         + 10 * hue_weight(h, 106, 13) * colourful
         - 0.25 * (h - 52) * skin
-        - 8 * azure * smooth_step(h.remainder(360), 250, 285)
+        - 8 * azure * smoothstep(h.remainder(360), 250, 285)
     )
     angle = torch.deg2rad(h + style.hues * rotation)
     light = light + style.hues * green * 0.05 * (4 * light * (1 - light)).clamp(min=0)
     a, b = boosted * angle.cos(), boosted * angle.sin()
-    tint = 0.25 + 0.75 * smooth_step(gaussian(c, 8.0), 0.012, 0.05)
-    dark, bright = tint * (1 - smooth_step(light, 0.2, 0.6)), tint * smooth_step(light, 0.65, 0.95)
-    bright = bright * (1 - smooth_step(-b, 0.0, 0.04))
+    tint = 0.25 + 0.75 * smoothstep(gaussian(c, 8.0), 0.012, 0.05)
+    dark, bright = tint * (1 - smoothstep(light, 0.2, 0.6)), tint * smoothstep(light, 0.65, 0.95)
+    bright = bright * (1 - smoothstep(-b, 0.0, 0.04))
     a = a + dark * style.shadow[0] + bright * style.light[0]
     b = b + dark * style.shadow[1] + bright * style.light[1]
     rgb: Tensor = to_gamut(torch.cat([light.clamp(0, 1), a, b], 1))
     if style.glow:
-        bloom = rgb * smooth_step(light, 0.8, 1.0)
+        bloom = rgb * smoothstep(light, 0.8, 1.0)
         bloom = 0.5 * gaussian(bloom, 5.0) + 0.5 * gaussian(bloom, 14.0)
         rgb = 1 - (1 - rgb) * (1 - style.glow * bloom)
     return rgb
@@ -218,7 +219,7 @@ def _flatten(scene: SceneMaps, style: PainterStyle) -> Tensor:
     big, small = kuwahara(denoised, style.brush), kuwahara(denoised, style.fine)
     lost = gaussian((small - big)[:, :1].abs(), 2.0) * scene.gain
     detailed = torch.lerp(small, denoised, _protected_detail(denoised - small, scene, style))
-    flat = big + smooth_step(lost, 0.010, 0.035) * (1 - 0.5 * foliage) * (detailed - big)
+    flat = big + smoothstep(lost, 0.010, 0.035) * (1 - 0.5 * foliage) * (detailed - big)
     for index in range(style.passes):
         guide = flat - gaussian(flat, 9.0) * (1 - 1 / scene.gain)
         guide = (gaussian(guide, 0.6) if index == 0 else guide) * scene.gain
@@ -231,15 +232,15 @@ def _protected_detail(removed: Tensor, scene: SceneMaps, style: PainterStyle) ->
     """A mask, [N, 1, H, W] in 0..1, of details that flattening must keep: letters, faces, windows."""
     lost = gaussian(removed[:, :1].abs(), 1.0)
     texture = scene.texture
-    protected = smooth_step(lost * style.keep * scene.gain, 0.022, 0.06) * (1 - texture)
-    protected = protected + smooth_step(lost, 0.06, 0.12) * texture * (1 - scene.foliage)
-    return torch.maximum(protected, smooth_step(lost * style.keep, 0.009, 0.028) * scene.skin)
+    protected = smoothstep(lost * style.keep * scene.gain, 0.022, 0.06) * (1 - texture)
+    protected = protected + smoothstep(lost, 0.06, 0.12) * texture * (1 - scene.foliage)
+    return torch.maximum(protected, smoothstep(lost * style.keep, 0.009, 0.028) * scene.skin)
 
 
 def _text_mask(scene: SceneMaps) -> Tensor:
     """A mask, [N, 1, H, W] in 0..1, of dense high-contrast strokes, which need no outlines."""
     stroke = (scene.denoised - gaussian(scene.denoised, 2.5))[:, :1].abs()
-    strokes: Tensor = smooth_step(gaussian(stroke, 3.0), 0.05, 0.11)
+    strokes: Tensor = smoothstep(gaussian(stroke, 3.0), 0.05, 0.11)
     return strokes * scene.texture * (1 - scene.foliage)
 
 
@@ -260,16 +261,16 @@ def _cel_shade(lab: Tensor, scene: SceneMaps, style: PainterStyle) -> Tensor:
     """Quantize lightness: hard steps where it changes fast, hardly any in gentle gradients and on skin."""
     light = lab[:, :1]
     # Edges are masked out, because their gradient says nothing about the surfaces next to them.
-    inside = 1 - smooth_step(scene.coarse, 0.04, 0.10)
+    inside = 1 - smoothstep(scene.coarse, 0.04, 0.10)
     gradient = gradient_magnitude(gaussian(light, 2.5))
     steep = gaussian(torch.cat([inside, inside * gradient], 1), 6.0)
     steep = steep[:, 1:] / (steep[:, :1] + 0.02)
-    hardness = 1 + 4 * smooth_step(steep, 0.0015, 0.008)
+    hardness = 1 + 4 * smoothstep(steep, 0.0015, 0.008)
     tone = light * style.steps
     remainder = tone - tone.floor() - 0.5
     transition = 0.5 * torch.tanh(2 * hardness * remainder) / torch.tanh(hardness)
     stepped = (tone.floor() + 0.5 + transition) / style.steps
-    amount = style.cel * (0.2 + 0.8 * smooth_step(steep, 0.0008, 0.004)) * (1 - 0.5 * scene.skin)
+    amount = style.cel * (0.2 + 0.8 * smoothstep(steep, 0.0008, 0.004)) * (1 - 0.5 * scene.skin)
     return torch.cat([light + amount * (stepped - light), lab[:, 1:]], 1)
 
 
@@ -301,12 +302,12 @@ def _base_lightness(light: Tensor) -> Tensor:
 def _paint_overcast(flat: Tensor, scene: SceneMaps, blurred: Tensor, edges: Tensor, zone: Tensor) -> Tensor:
     """Raise the contrast of grey, bright, smooth areas; bright tones turn warm and dark ones lavender."""
     light = blurred[:, :1]
-    bright = smooth_step(scene.denoised[:, :1], 0.66, 0.82)
-    grey = bright * (1 - smooth_step(chroma(scene.denoised), 0.03, 0.06))
-    grey = grow_region(grey, 1 - smooth_step(edges, 0.025, 0.06)) * (1 - zone)
+    bright = smoothstep(scene.denoised[:, :1], 0.66, 0.82)
+    grey = bright * (1 - smoothstep(chroma(scene.denoised), 0.03, 0.06))
+    grey = grow_region(grey, 1 - smoothstep(edges, 0.025, 0.06)) * (1 - zone)
     around = gaussian(torch.cat([grey, grey * light], 1), 16.0)
     relief = gaussian(light, 2.5) - around[:, 1:] / (around[:, :1] + 1e-3)
     tone = torch.tanh(relief / 0.03)
     shift = torch.cat([0.03 * tone, -0.001 - 0.002 * tone, -0.014 + 0.012 * tone], 1)
-    weight: Tensor = grey * smooth_step(around[:, :1], 0.2, 0.6)
+    weight: Tensor = grey * smoothstep(around[:, :1], 0.2, 0.6)
     return flat + weight * shift

@@ -7,7 +7,8 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-from scenivid.imaging.oklab import rgb_to_oklab, smooth_step, to_gamut
+from scenivid.imaging.oklab import rgb_to_oklab, to_gamut
+from scenivid.imaging.ramps import smoothstep
 from scenivid.training.style.filters import Array
 
 _MONOCHROME = 0.006, 0.012
@@ -44,7 +45,7 @@ def tint(lab: Array, light: Array) -> Array:
 
 def colourfulness(lab: Array) -> float:
     """0 if the pixels `lab` are monochrome or sepia, and 1 if they have several hues."""
-    return float(smooth_step(np.array(_colour_spread(lab)), *_MONOCHROME))
+    return float(smoothstep(np.array(_colour_spread(lab)), *_MONOCHROME))
 
 
 def _colour_spread(lab: Array) -> float:

@@ -12,7 +12,8 @@ import numpy as np
 import torch
 from numpy.typing import NDArray
 
-from scenivid.imaging.oklab import rgb_to_oklab, smooth_step, to_gamut
+from scenivid.imaging.oklab import rgb_to_oklab, to_gamut
+from scenivid.imaging.ramps import smoothstep
 from scenivid.similarity.transport import fit_transport_lut
 from scenivid.styles.colour_lut import bake_lut, trilinear
 from scenivid.styles.pyramid.lut import LutModule
@@ -155,8 +156,8 @@ def _skin_likeness(lab: Array) -> Array:
     middle, reach = np.radians(np.mean(_SKIN_HUES)), np.radians(np.ptp(_SKIN_HUES)) / 2
     direction = np.exp(1j * (middle + np.angle(colour * np.exp(-1j * middle)).clip(-reach, reach)))
     nearest = direction * (colour / direction).real.clip(*_SKIN_CHROMA)
-    near = 1 - smooth_step(np.abs(colour - nearest), 0, _SKIN_FALLOFF)
-    likeness = near * smooth_step(lab[0], 0.08, 0.2) * (1 - smooth_step(lab[0], 0.92, 1.0))
+    near = 1 - smoothstep(np.abs(colour - nearest), 0, _SKIN_FALLOFF)
+    likeness = near * smoothstep(lab[0], 0.08, 0.2) * (1 - smoothstep(lab[0], 0.92, 1.0))
     return np.asarray(likeness, np.float32)
 
 

@@ -9,7 +9,8 @@ import torch
 import torch.nn.functional as F
 from torch import Tensor
 
-from scenivid.imaging.oklab import rgb_to_oklab, smooth_step
+from scenivid.imaging.oklab import rgb_to_oklab
+from scenivid.imaging.ramps import smoothstep
 from scenivid.pixels import luma
 
 Grade = Callable[[Tensor], Tensor]
@@ -104,12 +105,12 @@ def accent_loss(before: Tensor, after: Tensor, examples: Tensor) -> Tensor:
     """
     palette = examples[:_ACCENTS]
     nearest = palette[torch.cdist(palette_features(before), palette_features(palette)).argmin(1)]
-    return torch.mean(_chroma(after - nearest) * smooth_step(_chroma(before), *_CLEAR_CHROMA))
+    return torch.mean(_chroma(after - nearest) * smoothstep(_chroma(before), *_CLEAR_CHROMA))
 
 
 def hue_loss(before: Tensor, after: Tensor) -> Tensor:
     """Penalize clear Oklab colours whose hue is removed or reversed."""
-    clear = smooth_step(_chroma(before), *_CLEAR_CHROMA)
+    clear = smoothstep(_chroma(before), *_CLEAR_CHROMA)
     return torch.mean(clear * (_MIN_HUE_KEPT * clear - _kept_chroma(before, after)).relu().square())
 
 
@@ -118,15 +119,15 @@ def vivid_loss(before: Tensor, after: Tensor) -> Tensor:
     chroma = _chroma(before)
     bleached = (_MIN_VIVID_KEPT * chroma - _kept_chroma(before, after)).relu()
     error = bleached.square() + (_LIGHTNESS_WEIGHT * (after - before)[:, 0]).square()
-    return torch.mean(smooth_step(chroma, *_VIVID_CHROMA) * error)
+    return torch.mean(smoothstep(chroma, *_VIVID_CHROMA) * error)
 
 
 def green_loss(before: Tensor, after: Tensor) -> Tensor:
     """Penalize Oklab colours of sky, clouds, hair or shaded skin that become greener."""
-    sky = smooth_step(-before[:, 2], *_CLEAR_CHROMA)
-    dark = 1 - smooth_step(before[:, 0], *_HAIR_TONES)
-    pale = smooth_step(before[:, 0], *_CLOUD_TONES)
-    grey = 1 - smooth_step(_chroma(before), *_CLEAR_CHROMA)
+    sky = smoothstep(-before[:, 2], *_CLEAR_CHROMA)
+    dark = 1 - smoothstep(before[:, 0], *_HAIR_TONES)
+    pale = smoothstep(before[:, 0], *_CLOUD_TONES)
+    grey = 1 - smoothstep(_chroma(before), *_CLEAR_CHROMA)
     return torch.mean((sky + (dark + pale) * grey) * (_greenness(after) - _greenness(before)).relu())
 
 
@@ -141,7 +142,7 @@ def line_loss(before: Tensor, after: Tensor, line: Tensor | None) -> Tensor:
     error = (after[:, 0] - before[:, 0]).relu()
     if line is not None:
         error = error + _chroma(after - line)
-    return torch.mean(error * (1 - smooth_step(before[:, 0], *_LINE_TONES)))
+    return torch.mean(error * (1 - smoothstep(before[:, 0], *_LINE_TONES)))
 
 
 def shade_loss(grade: Grade, rgb: Tensor, graded: Tensor) -> Tensor:

@@ -17,7 +17,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.errors import CheckpointError
-from scenivid.imaging.oklab import smooth_step
+from scenivid.imaging.ramps import smoothstep
 from scenivid.training.style.filters import (
     Array,
     blur,
@@ -92,18 +92,18 @@ def outlines(drawn: Array, photo: Array) -> Array:
     gradient = np.sqrt(luma(step * step))
     sharp = cv2.dilate(np.sqrt(luma(photo_step * photo_step)), np.ones((3, 3)))
     neighbours = (warp(gradient, 1.8 * normal) + warp(gradient, -1.8 * normal)) / 2
-    ridge = smooth_step((gradient - neighbours) / (gradient + 0.003), 0.08, 0.5)
+    ridge = smoothstep((gradient - neighbours) / (gradient + 0.003), 0.08, 0.5)
     clutter = blur(gradient * (1 - orientation(drawn, 6).coherence), 9)
     evidence = np.minimum(0.7 * gradient, sharp) * edges.coherence - 0.9 * clutter
-    line = ridge * smooth_step(blur_along(evidence, edges.tangent, 7), *_OUTLINE)
+    line = ridge * smoothstep(blur_along(evidence, edges.tangent, 7), *_OUTLINE)
     line = warp(line, 0.7 * np.tanh(80 * luma(step))[..., None] * normal)
     # The erosions require sky or leaves on both sides of a border.
-    bright = smooth_step(cv2.erode(soft[..., 2], np.ones((7, 7))), 0.5, 0.7)
-    sky = bright * smooth_step(soft[..., 2] - soft[..., 0], -0.05, 0)
+    bright = smoothstep(cv2.erode(soft[..., 2], np.ones((7, 7))), 0.5, 0.7)
+    sky = bright * smoothstep(soft[..., 2] - soft[..., 0], -0.05, 0)
     green = soft[..., 1] - np.maximum(0.97 * soft[..., 0], soft[..., 2])
-    leaves = smooth_step(cv2.erode(green, np.ones((7, 7))), 0, 0.03)
+    leaves = smoothstep(cv2.erode(green, np.ones((7, 7))), 0, 0.03)
     line = blur_along(line * (1 - sky) * (1 - leaves), edges.tangent, 2)
-    return np.asarray(smooth_step(line, 0.05, 0.85), np.float32)
+    return np.asarray(smoothstep(line, 0.05, 0.85), np.float32)
 
 
 @torch.inference_mode()
@@ -170,12 +170,12 @@ def _prune_strokes(line: Array, drawn: Array, features: Array | None) -> Array:
     length[0] = 0  # the background
     length = np.asarray(cv2.dilate(length[np.asarray(strokes, np.intp)], np.ones((3, 3))), np.float32)
     red, green, blue = cv2.split(blur(drawn, 4))
-    skin = smooth_step(red - green, 0.04, 0.09) * smooth_step(green - blue, -0.02, 0.01)
-    weight = smooth_step(length * (1 + skin), *_LENGTH)
-    crowded = smooth_step(blur(line * (1 - weight), 16), *_CROWDED)
-    weight *= 1 - crowded * (1 - smooth_step(length, 1.5 * _LENGTH[1], 3 * _LENGTH[1]))
+    skin = smoothstep(red - green, 0.04, 0.09) * smoothstep(green - blue, -0.02, 0.01)
+    weight = smoothstep(length * (1 + skin), *_LENGTH)
+    crowded = smoothstep(blur(line * (1 - weight), 16), *_CROWDED)
+    weight *= 1 - crowded * (1 - smoothstep(length, 1.5 * _LENGTH[1], 3 * _LENGTH[1]))
     if features is not None:
-        weight = np.maximum(weight, smooth_step(blur(features, 3), 0, 0.3))
+        weight = np.maximum(weight, smoothstep(blur(features, 3), 0, 0.3))
     return np.asarray(line * weight, np.float32)
 
 
@@ -192,8 +192,8 @@ def _add_local_contrast(rgb: Array, amount: float) -> Array:
     guide = blur(rgb, 1.2)
     light = luma(guide)
     shading = luma(domain_transform(rgb, guide, 3, 0.2) - domain_transform(rgb, guide, 22, 0.25))
-    added = amount * _CLARITY_LIMIT * np.tanh(shading / _CLARITY_LIMIT) * smooth_step(light, 0.03, 0.2)
-    added = np.where(added > 0, added * (1 - smooth_step(light, 0.65, 1)), added)
+    added = amount * _CLARITY_LIMIT * np.tanh(shading / _CLARITY_LIMIT) * smoothstep(light, 0.03, 0.2)
+    added = np.where(added > 0, added * (1 - smoothstep(light, 0.65, 1)), added)
     colour = 0.5 + 0.5 * (rgb + 0.02) / (luma(rgb) + 0.02)[..., None]
     return np.asarray((rgb + added[..., None] * colour).clip(0, 1), np.float32)
 
@@ -202,7 +202,7 @@ def _limit_contrast(drawn: Array, photo: Array) -> Array:
     """Where contrast is already strong, keep it a little below the photograph's: more would burn out skin
     next to dark hair, and flicker most."""
     light, around = blur(luma(photo), 1.5), blur(luma(photo), 9)
-    strong = smooth_step(np.sqrt(blur(np.square(light - around), 9)), 0.02, 0.07)[..., None]
+    strong = smoothstep(np.sqrt(blur(np.square(light - around), 9)), 0.02, 0.07)[..., None]
     added = domain_transform(drawn - photo + 0.12 * (light - around)[..., None], drawn, 10, 0.3)
     return np.asarray((drawn - strong * added).clip(0, 1), np.float32)
 
@@ -210,7 +210,7 @@ def _limit_contrast(drawn: Array, photo: Array) -> Array:
 def _lost_details(fine: Array, patches: Array) -> Array:
     """A mask of isolated details that flattening removed, such as eyes and wires, but not gravel."""
     lost = np.abs(luma(fine - patches))
-    isolated = smooth_step(blur(lost, 1.3) - 1.25 * blur(lost, 9), *_LOST_CONTRAST)
+    isolated = smoothstep(blur(lost, 1.3) - 1.25 * blur(lost, 9), *_LOST_CONTRAST)
     edges = orientation(fine, 3)
     wire = np.abs(blur_along(luma(fine - patches) * edges.coherence, edges.tangent, 6)) - 1.25 * blur(lost, 9)
-    return blur(cv2.dilate(np.maximum(isolated, smooth_step(wire, *_LOST_CONTRAST)), np.ones((5, 5))), 1.2)
+    return blur(cv2.dilate(np.maximum(isolated, smoothstep(wire, *_LOST_CONTRAST)), np.ones((5, 5))), 1.2)

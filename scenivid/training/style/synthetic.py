@@ -15,7 +15,7 @@ from pathlib import Path
 import cv2
 import numpy as np
 
-from scenivid.imaging.oklab import smooth_step
+from scenivid.imaging.ramps import smoothstep
 from scenivid.training.data.files import ImageEntry
 from scenivid.training.data.images import decode
 from scenivid.training.style.filters import Array, Pixels, blur, luma, warp
@@ -59,7 +59,7 @@ def synthetic_head(teacher: Teacher, side: int, random: np.random.Generator) -> 
 def oval(side: int, inner: float, outer: float) -> Array:
     """An oval mask: 1 within `inner` face widths of the centre, and 0 beyond `outer`."""
     axis = (np.arange(side, dtype=np.float32) + 0.5) * (HEAD_SIDE / side) - HEAD_SIDE / 2
-    return np.asarray(1 - smooth_step(np.hypot(1.15 * axis, axis[:, None]), inner, outer), np.float32)
+    return np.asarray(1 - smoothstep(np.hypot(1.15 * axis, axis[:, None]), inner, outer), np.float32)
 
 
 def tiles(random: np.random.Generator, side: int) -> tuple[Array, Array]:
@@ -96,7 +96,7 @@ def clouds(teacher: Teacher, side: int, random: np.random.Generator) -> Pixels:
         octaves = [cv2.resize(grid, (side, side), interpolation=cv2.INTER_CUBIC) for grid in grids]
         return np.asarray(np.dstack(octaves).sum(2), np.float32)
 
-    cover = smooth_step(fractal(0.5), 0, random.uniform(0.2, 1))[..., None]
+    cover = smoothstep(fractal(0.5), 0, random.uniform(0.2, 1))[..., None]
     blue = np.array([0.2, 0.48, 0.8]) * random.uniform(0.85, 1.15, 3)
     sky = blue + random.uniform(0, 0.7) * (0.85 - blue)
     lit = random.uniform(0.8, 1) + random.normal(0, 0.015, 3)
@@ -118,7 +118,7 @@ def _augment_head(teacher: Teacher, random: np.random.Generator, rgb: Array) -> 
     rgb = (rgb * random.uniform(0.55, 1.05) * np.exp(field(4, 1, 0.18) + field(1, 3, 0.05))).clip(0, 1)
     light = np.log(luma(rgb) + 0.05)
     contrast = blur(np.abs(blur(light, side / 200) - blur(light, side / 40)), side / 70)
-    strong = smooth_step(contrast, 0.05, 0.11)
+    strong = smoothstep(contrast, 0.05, 0.11)
     pair = make_pair(teacher, np.asarray(255 * rgb + 0.5, np.uint8), strong * oval(side, 0.45, 0.6))
     pair[..., TARGET] = _darken_features(pair[..., TARGET].astype(np.float32))
     return pair
@@ -128,7 +128,7 @@ def _darken_features(target: Array) -> Array:
     """Darken eyes, brows and lips, because the grades lift shadows and would leave them pale."""
     side, light = len(target), luma(target) + 8
     skin = cv2.morphologyEx(light, cv2.MORPH_CLOSE, np.ones((side // 28 * 2 + 1,) * 2))
-    darker = 0.6 * smooth_step(1 - light / skin, 0.15, 0.65) * oval(side, 0.42, 0.55)
+    darker = 0.6 * smoothstep(1 - light / skin, 0.15, 0.65) * oval(side, 0.42, 0.55)
     return np.asarray(target * (1 - darker)[..., None], np.float32)
 
 

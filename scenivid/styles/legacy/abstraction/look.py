@@ -9,14 +9,8 @@ from typing import Any
 import numpy as np
 
 from scenivid.errors import ConfigError
-from scenivid.imaging.oklab import (
-    linear_to_srgb,
-    off_hue,
-    oklab_to_linear,
-    pull_into_gamut,
-    rgb_to_oklab,
-    smooth_step,
-)
+from scenivid.imaging.oklab import linear_to_srgb, off_hue, oklab_to_linear, pull_into_gamut, rgb_to_oklab
+from scenivid.imaging.ramps import smoothstep
 from scenivid.styles.colour_lut import Array, bake_lut
 from scenivid.styles.legacy.redraw.look import quantize_tones
 
@@ -114,47 +108,44 @@ def coloured(rgb: Array, look: ColourLook) -> Array:
     light, a, b = lab
     chroma = np.sqrt(a * a + b * b + 1e-9)
     across, up = a / chroma, b / chroma
-    rich, vivid = smooth_step(chroma, _GREY, _COLOURED), smooth_step(chroma, *_VIVID)
+    rich, vivid = smoothstep(chroma, _GREY, _COLOURED), smoothstep(chroma, *_VIVID)
 
     # Greys have no hue.
     green, azure, warm = (rich * np.exp(off_hue(across, up, *hue)) for hue in (_GREEN, _AZURE, _SKIN))
-    skin = warm * (1 - smooth_step(chroma, 0.13, 0.19))
+    skin = warm * (1 - smoothstep(chroma, 0.13, 0.19))
 
     # Lifted or stepped, skin would lose its features.
     lit = light + look.shade * _hump(light, 0.38) * (1 - 0.85 * vivid) * (1 - 0.5 * skin)
     lit = lit + look.middle * _hump(light, 0.7) * (1 - 0.8 * vivid) * (1 - 0.5 * azure) * (1 - 0.5 * skin)
-    lit = (lit * (1 - (1 - look.white) * smooth_step(light, 0.6, 1.0))).clip(0, 1)
+    lit = (lit * (1 - (1 - look.white) * smoothstep(light, 0.6, 1.0))).clip(0, 1)
     if look.tones:  # neither black nor the brightest light: there a step would be seen most
         share = (
-            look.parted
-            * smooth_step(light, 0.2, 0.45)
-            * (1 - smooth_step(lit, 0.84, 0.95))
-            * (1 - 0.8 * vivid)
+            look.parted * smoothstep(light, 0.2, 0.45) * (1 - smoothstep(lit, 0.84, 0.95)) * (1 - 0.8 * vivid)
         )
         share = share * (1 - 0.8 * skin)
         lit = lit + share * (quantize_tones(lit, look.tones, look.steep) - lit)
 
     more = (look.chroma - 1) * (1 - look.skin * skin) + look.greens * green
-    more = more + look.skies * azure * smooth_step(light, 0.3, 0.65)
+    more = more + look.skies * azure * smoothstep(light, 0.3, 0.65)
     # Near black there is hardly a colour, and what little there is in greys is a codec's.
-    gain = 1 + more * smooth_step(light, 0.08, 0.35) * smooth_step(chroma, 0.0, _COLOURED)
+    gain = 1 + more * smoothstep(light, 0.08, 0.35) * smoothstep(chroma, 0.0, _COLOURED)
     gain = gain * (lit / light.clip(1e-3)).clip(1, _MOST) ** (_SATURATED * (1 - 0.5 * skin))
     raised, knee = chroma * gain, 0.6 * look.limit
     raised = np.minimum(raised, knee + (look.limit - knee) * np.tanh((raised - knee) / (look.limit - knee)))
-    turn = math.radians(look.cooler) * green * (1 - smooth_step(light, 0.6, 0.9))
+    turn = math.radians(look.cooler) * green * (1 - smoothstep(light, 0.6, 0.9))
     a, b = raised * (across - up * turn), raised * (up + across * turn)
 
     angle = math.radians(look.axis)
-    share = smooth_step(light, 0.08, 0.30) * (1 - vivid) * (1 - 0.6 * skin)
+    share = smoothstep(light, 0.08, 0.30) * (1 - vivid) * (1 - 0.6 * skin)
     first = (a * math.cos(angle) + b * math.sin(angle)) * (1 + (look.along - 1) * share)
     second = (b * math.cos(angle) - a * math.sin(angle)) * (1 + (look.across - 1) * share)
     a = first * math.cos(angle) - second * math.sin(angle)
     b = first * math.sin(angle) + second * math.cos(angle)
 
-    shady = smooth_step(light, 0.10, 0.30) * (1 - smooth_step(lit, 0.35, 0.80)) * (1 - vivid)
+    shady = smoothstep(light, 0.10, 0.30) * (1 - smoothstep(lit, 0.35, 0.80)) * (1 - vivid)
     a, b = ((1 - look.together * shady * (1 - 0.7 * skin)) * one for one in (a, b))
-    dark = shady * (1 - smooth_step(chroma, 0.0, 0.14)) * (1 - 0.8 * warm)
-    bright = smooth_step(lit, 0.55, 0.90) * (1 - azure) * (0.25 + 0.75 * rich) * (1 - 0.8 * skin)
+    dark = shady * (1 - smoothstep(chroma, 0.0, 0.14)) * (1 - 0.8 * warm)
+    bright = smoothstep(lit, 0.55, 0.90) * (1 - azure) * (0.25 + 0.75 * rich) * (1 - 0.8 * skin)
     a = a + dark * look.shadow[0] + bright * look.light[0]
     b = b + dark * look.shadow[1] + bright * look.light[1]
     lit = lit.clip(0, 1)[None]

@@ -11,7 +11,7 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.filters import to_uint8
-from scenivid.imaging.oklab import smooth_step
+from scenivid.imaging.ramps import smoothstep
 from scenivid.pixels import PlanarImage, pad_planes
 from scenivid.styles.colour_lut import Array
 from scenivid.styles.families import Family
@@ -33,7 +33,7 @@ from scenivid.styles.openvino_stylizer import CompiledNetwork, OpenVinoStylizer
 
 MOST = 2.0
 """The network finds shapes at a quarter of the frame's size, so small frames are enlarged, by up to this."""
-_RISE = np.asarray(smooth_step(np.linspace(0, 1, 256), 0, 1), np.float32)
+_RISE = np.asarray(smoothstep(np.linspace(0, 1, 256), 0, 1), np.float32)
 """`smooth_step` for numbers of 8 bits: looked up, it takes a third of the time, and no eye sees the steps."""
 
 _INNER = slice(EDGE * SHRUNK, -EDGE * SHRUNK)

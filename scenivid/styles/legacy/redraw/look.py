@@ -21,8 +21,8 @@ from scenivid.imaging.oklab import (
     power,
     pull_into_gamut,
     rgb_to_oklab,
-    smooth_step,
 )
+from scenivid.imaging.ramps import smoothstep
 from scenivid.imaging.tensors import array_module
 
 Array = Any
@@ -172,12 +172,12 @@ def _coloured(rgb: Array, look: RedrawLook) -> Array:
     light, a, b = (lab[..., channel : channel + 1, :, :] for channel in range(3))
     c = (a * a + b * b + 1e-9) ** 0.5
     across, up = a / c, b / c
-    rich = smooth_step(c, 0.012, 0.060)  # greys stay grey
+    rich = smoothstep(c, 0.012, 0.060)  # greys stay grey
 
     green, azure = (rich * exp(off_hue(across, up, *hue)) for hue in ((122, 34), (250, 36)))
-    earth = rich * exp(off_hue(across, up, 78, 32)) * (1 - smooth_step(c, 0.10, 0.16))  # skin, sand, brick
+    earth = rich * exp(off_hue(across, up, 78, 32)) * (1 - smoothstep(c, 0.10, 0.16))  # skin, sand, brick
     # A vivid colour made lighter would turn pale: it keeps more of its own lightness.
-    vivid = smooth_step(c, 0.08, 0.16)
+    vivid = smoothstep(c, 0.08, 0.16)
     kept = vivid * (1 - 0.5 * azure - 0.3 * green) + 0.5 * azure * (1 - vivid)
     lit = power(light.clip(1e-4, 1.0), look.gamma)
     lit = lit - look.contrast * xp.sin(2 * math.pi * (lit - 0.08).clip(0, 1)) * (1 - 0.5 * azure)
@@ -186,13 +186,11 @@ def _coloured(rgb: Array, look: RedrawLook) -> Array:
     more = look.chroma - 1
     gain = 1 + more * (rich - earth) * (1 - 0.5 * vivid) + 0.8 * more * (0.3 * green + 0.6 * azure)
     gain = gain * power((lit / light.clip(0.08, 1.0)).clip(1.0, 1.8), 0.7)
-    gain = 1 + (gain - 1) * (
-        0.3 + 0.7 * smooth_step(light, 0.10, 0.35)
-    )  # near black there is hardly a colour
+    gain = 1 + (gain - 1) * (0.3 + 0.7 * smoothstep(light, 0.10, 0.35))  # near black there is hardly a colour
     richer = xp.maximum(look.limit * xp.tanh(c * gain / look.limit), 0.9 * c)
-    turn = math.radians(9) * green * (1 - smooth_step(light, 0.55, 0.85))  # yellowish greens grow cooler
-    dark = 1 - smooth_step(lit, 0.15, 0.90 - 0.24 * rich)  # grey clouds are in the shade, too
-    bright = smooth_step(lit, 0.60, 0.92) * (1 - smooth_step(-b, 0, 0.04)) * (0.25 + 0.75 * rich)
+    turn = math.radians(9) * green * (1 - smoothstep(light, 0.55, 0.85))  # yellowish greens grow cooler
+    dark = 1 - smoothstep(lit, 0.15, 0.90 - 0.24 * rich)  # grey clouds are in the shade, too
+    bright = smoothstep(lit, 0.60, 0.92) * (1 - smoothstep(-b, 0, 0.04)) * (0.25 + 0.75 * rich)
     a = richer * (across - up * turn) + dark * look.shadow[0] + bright * look.light[0]
     b = richer * (up + across * turn) + dark * look.shadow[1] + bright * look.light[1]
     if look.tones:

@@ -23,7 +23,7 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.imaging.fields import rescale
-from scenivid.imaging.oklab import smooth_step
+from scenivid.imaging.ramps import smoothstep
 from scenivid.pixels import luma
 from scenivid.styles.legacy.redraw.look import paint_small
 from scenivid.styles.legacy.redraw.shape import (
@@ -78,11 +78,11 @@ class Redraw(ParametricNetwork):
         flat = self.draw(small)[..., border:-border, border:-border]
         lost = luma(x - flat)
         lost = lost - rescale(F.avg_pool2d(lost, SHRUNK), SHRUNK)
-        share = self.params.look.fine * smooth_step(_blurred(lost.abs(), *AROUND), WEAK, STRONG)
+        share = self.params.look.fine * smoothstep(_blurred(lost.abs(), *AROUND), WEAK, STRONG)
         flat = (flat + lost * share.clamp_min(self.params.detail)).clamp(0, 1)
         light = luma(flat)
         return torch.cat(
-            [flat, smooth_step(_blurred(light, *WIDE) - _blurred(light, *NARROW), FAINT, FULL)], 1
+            [flat, smoothstep(_blurred(light, *WIDE) - _blurred(light, *NARROW), FAINT, FULL)], 1
         )
 
 

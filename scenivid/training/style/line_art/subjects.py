@@ -8,7 +8,7 @@ from functools import cache
 import cv2
 import numpy as np
 
-from scenivid.imaging.oklab import smooth_step
+from scenivid.imaging.ramps import smoothstep
 from scenivid.machine.openvino_import import core
 from scenivid.perception import people_parser as parser
 from scenivid.perception.people import FACE_SIDE, MESH_SIDE, PeopleModels
@@ -75,7 +75,7 @@ def find_subjects(rgb: Array) -> Subjects:
         person,
         skin,
         hair + parts[parser.FACIAL_HAIR],
-        np.maximum(smooth_step(borders.max(2), 0.25, 0.7), masks["jaw"]),
+        np.maximum(smoothstep(borders.max(2), 0.25, 0.7), masks["jaw"]),
         masks["inside"] * (1 - features) * (skin + parts[parser.FACIAL_HAIR]),
         features,
         masks["eyes"],
@@ -87,7 +87,7 @@ def find_subjects(rgb: Array) -> Subjects:
 
 def _nature(rgb: Array) -> Array:
     red, green, blue = cv2.split(blur(rgb, 1.5))
-    leaves = smooth_step((green - np.maximum(0.92 * red, 1.1 * blue)) / (green + 0.1), 0, 0.05)
+    leaves = smoothstep((green - np.maximum(0.92 * red, 1.1 * blue)) / (green + 0.1), 0, 0.05)
     sky = _resize(_sky_segmenter()(rgb).sky, rgb.shape)
     return blur(np.maximum(cv2.erode(leaves, np.ones((7, 7))), cv2.erode(sky, np.ones((11, 11)))), 2)
 

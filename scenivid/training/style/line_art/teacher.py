@@ -14,7 +14,7 @@ import numpy as np
 import torch
 
 from scenivid.errors import CheckpointError
-from scenivid.imaging.oklab import smooth_step
+from scenivid.imaging.ramps import smoothstep
 from scenivid.machine.cores import Threads
 from scenivid.machine.openvino_import import core, cpu_settings
 from scenivid.pixels import pad, unpad
@@ -100,7 +100,7 @@ class LineArtTeacher:
         painted, fine = np.dsplit(self._paint(rgb), [3])
         fine = fine[..., 0] * (1 - subjects.face) * (1 - subjects.nature)  # small faces, letters and wires
         detail = np.maximum(subjects.eyes, fine * subjects.skin)
-        colours = simplify_colours(painted, line, smooth_step(fine, 0.1, 0.6), subjects)
+        colours = simplify_colours(painted, line, smoothstep(fine, 0.1, 0.6), subjects)
         return np.dstack([colours, line, detail * (1 - cv2.dilate(line, np.ones((3, 3))))])
 
     def _sketch(self, rgb: Array, scale: float) -> Array:
@@ -133,7 +133,7 @@ def ink_sketch(sketch: Array, rgb: Array, subjects: Subjects) -> Array:
         across, length = _SIDE * normals(stroke), len(stroke)
         step = sample_along(colours, stroke + across) - sample_along(colours, stroke - across)
         step = smooth_along(step, 8)
-        border = smooth_step(np.abs(step).max(1) + np.ptp(step, axis=1), *_BORDER)
+        border = smoothstep(np.abs(step).max(1) + np.ptp(step, axis=1), *_BORDER)
         crowded = np.minimum(*(sample_along(clutter, stroke + side * across) for side in (-2, 2)))
         bend = np.linalg.norm(np.gradient(normals(stroke), axis=0), axis=1)
         winding = smooth_along(bend, 16) * (1 - sample_along(figure, stroke))
@@ -142,7 +142,7 @@ def ink_sketch(sketch: Array, rgb: Array, subjects: Subjects) -> Array:
             * np.interp(border, (0, 1), _BORDER_GAIN)
             / (1 + (crowded / _CLUTTER) ** 2 + (winding / _WINDING) ** 4)
         )
-        weight = smooth_step(smooth_along(score, 14) * float(np.interp(length, *_LENGTH_GAIN)), *_SALIENT)
+        weight = smoothstep(smooth_along(score, 14) * float(np.interp(length, *_LENGTH_GAIN)), *_SALIENT)
         weight *= 1 - smooth_along(sample_along(subjects.face * (1 - subjects.silhouette), stroke), 2)
         heavy = np.maximum(0.6 * border, smooth_along(sample_along(subjects.silhouette, stroke), 6))
         from_end = np.minimum(np.arange(length), np.arange(length)[::-1])
@@ -153,16 +153,16 @@ def ink_sketch(sketch: Array, rgb: Array, subjects: Subjects) -> Array:
 
 def simplify_colours(painted: Array, line: Array, detail: Array, subjects: Subjects) -> Array:
     """Remove wrinkles, stubble and weave from people, and paint the rest in broad patches."""
-    small_faces = subjects.skin * (1 - smooth_step(blur(subjects.skin, _SMALL_FACE), 0.45, 0.7))
-    accents = smooth_step(cv2.dilate((blur(painted, 3) - painted).max(2), np.ones((3, 3))), 0.01, 0.04)
+    small_faces = subjects.skin * (1 - smoothstep(blur(subjects.skin, _SMALL_FACE), 0.45, 0.7))
+    accents = smoothstep(cv2.dilate((blur(painted, 3) - painted).max(2), np.ones((3, 3))), 0.01, 0.04)
     kept = np.maximum.reduce([subjects.features, subjects.brows, detail, small_faces * accents])
-    inked = smooth_step(blur(line, 2), 0.02, 0.2) * (0.25 + 0.6 * subjects.person) * (1 - subjects.skin)
+    inked = smoothstep(blur(line, 2), 0.02, 0.2) * (0.25 + 0.6 * subjects.person) * (1 - subjects.skin)
     filled = _mix(painted, np.asarray(cv2.morphologyEx(painted, cv2.MORPH_CLOSE, _CREASE)), inked)
     guide = np.dstack([blur(filled**_GAMMA, 0.8), 2 * line, kept])
     plain = _mix(filled, domain_transform(filled, guide, *_PLAIN), 0.4 + 0.5 * subjects.person)
     broad = kuwahara(filled, _BRUSH_RADIUS)
     lost = cv2.dilate(blur(np.abs(broad - filled).max(2), 1), np.ones((3, 3)))
-    background = _mix(plain, broad, np.maximum(1 - smooth_step(lost, *_LEGIBLE), subjects.nature))
+    background = _mix(plain, broad, np.maximum(1 - smoothstep(lost, *_LEGIBLE), subjects.nature))
     *reach, amount = _CALM
     calm = domain_transform(background, np.dstack([blur(guide[..., :3], 3), 2 * line]), *reach)
     background = _mix(background, calm, amount * (1 - subjects.nature))

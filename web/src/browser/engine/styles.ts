@@ -21,7 +21,7 @@ export interface Look {
   kept: number;
 }
 
-/** Share of a new frame in the running mean, for still and for moving pixels; see `scenivid.stages.deflicker.tensors`. */
+/** Share of a new frame in the running mean, for still and for moving pixels; see `scenivid.stages.deflicker.formulas`. */
 export interface Rates {
   still: number;
   moving: number;
