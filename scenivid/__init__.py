@@ -8,7 +8,8 @@
     for pixels, pts in scenivid.frames("in.mp4"):  # numpy, [H, W, 3]
         ...
 
-The names below are the public API; they load on first use, so that importing the package is quick.
+The names below are the public API, and every other module and name is private. They load on first use, so
+that importing the package is quick.
 """
 
 from __future__ import annotations

@@ -173,7 +173,7 @@ def _check(request: Request) -> None:
     source, model = settings.source, settings.model
     if isinstance(source, PrestylizedSource):  # the options of the style are ignored
         if request.prestylized is None and not request.own_flicker:
-            raise ConfigError("painted_film applies only to whole videos: use scenivid.deflicker_video")
+            raise ConfigError("prestylized applies only to whole videos: use scenivid.deflicker_video")
         return
     has_style = isinstance(source, ModelSource) or source.background is not None
     if has_style and model.name == "none" and (settings.style_image or settings.style_predictor):

@@ -10,7 +10,7 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
-from scenivid.engine.settings import StylizeSettings, field_values
+from scenivid.engine.settings import CURRENT_SPELLINGS, StylizeSettings, field_values
 from scenivid.styles.paths import find_weights, resolve_style_file
 from scenivid.styles.plugins import find_plugin
 from scenivid.video.container import is_pipe
@@ -99,8 +99,13 @@ class Fingerprint:
             if name == "network" and before != after and " " in str(after):  # it has no weights file
                 changes.append("the model, its version or its card has changed")
             elif before != after:
-                changes.append(_CHANGE_MESSAGES.get(name, f"{name} was {before}, is now {after}"))
+                changes.append(_CHANGE_MESSAGES.get(name) or describe_change(name, before, after))
         return changes
+
+
+def describe_change(name: str, before: object, after: object) -> str:
+    """Describe a changed setting, given the name under which it is stored."""
+    return f"{CURRENT_SPELLINGS.get(name, name)} was {before}, is now {after}"
 
 
 def weights_digest(style: str) -> str | None:

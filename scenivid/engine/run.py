@@ -23,7 +23,13 @@ from scenivid.engine.run_setup import RunSetup
 from scenivid.engine.segments.journal import Journal, interrupted_fingerprint, open_journal
 from scenivid.engine.segments.upgrade import adopt_settings
 from scenivid.engine.session import Progress, Session
-from scenivid.engine.settings import StylizeSettings, field_values, merge_settings
+from scenivid.engine.settings import (
+    CURRENT_SPELLINGS,
+    SPELLINGS,
+    StylizeSettings,
+    field_values,
+    merge_settings,
+)
 from scenivid.errors import ConfigError, InputError
 from scenivid.keyframe_rendering.coverage import Keyframes, read_keyframes
 from scenivid.machine import cloud
@@ -47,9 +53,10 @@ class Report:
     fps: float
     output: Path
     stages: dict[str, float]
-    """The same as `timings`, but with the stage names of earlier releases."""
+    """Deprecated: the same as `timings`, but with the stage names of earlier releases."""
     settings: dict[str, Any]
-    """The settings with each 'auto' resolved: device, precision, flow, batch, decoder, encoder, and so on."""
+    """The settings with each 'auto' resolved: device, precision, flow, batch, decoder, encoder, and so on.
+    A setting that has a deprecated name is listed under both."""
     notes: tuple[str, ...]
     """Messages for the user, for example about parts of the source that could not be kept."""
     frames_expected: int = 0
@@ -65,6 +72,14 @@ class Report:
         former = {FORMER_NAMES.get(name, name): seconds for name, seconds in self.stages.items()}
         object.__setattr__(self, "stages", former)
         object.__setattr__(self, "notes", tuple(put_location_first(self.notes)))
+        current = {name: self.settings[old] for name, old in SPELLINGS.items() if old in self.settings}
+        object.__setattr__(self, "settings", self.settings | current)
+
+    def __repr__(self) -> str:
+        settings = {name: value for name, value in self.settings.items() if name not in CURRENT_SPELLINGS}
+        values = vars(self) | {"settings": settings, "timings": self.timings}
+        shown = (f"{name}={value!r}" for name, value in values.items() if name != "stages")
+        return f"Report({', '.join(shown)})"
 
     @property
     def timings(self) -> dict[str, float]:
@@ -74,7 +89,7 @@ class Report:
     @property
     def keyframes(self) -> Keyframes | None:
         """For a run with painted keyframes: where they are, and where another would help most."""
-        cache_file = self.settings.get("carried")
+        cache_file = self.settings.get("keyframe_cache")
         return read_keyframes(Path(cache_file)) if cache_file else None
 
     def as_json(self) -> dict[str, Any]:

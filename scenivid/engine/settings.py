@@ -37,6 +37,7 @@ SPELLINGS = {
     "shared_choices": "agreed",
 }
 """The current names for the fields that keep a former name, under which reports and journals store them."""
+CURRENT_SPELLINGS = {former: name for name, former in SPELLINGS.items()}
 _UNRESOLVED = ResolvedStyle("", StyleFile("none"))
 
 
@@ -61,13 +62,12 @@ def _accept_spellings(cls: type[T]) -> type[T]:
 
 
 @_accept_spellings
-@dataclass(frozen=True)
+@dataclass(frozen=True, repr=False)
 class StylizeSettings(SettingsFields):
     """Everything that determines the output, apart from the source.
 
     Options that aren't passed, or are None, take their values from the style file, and follow a change of
-    `style` through `dataclasses.replace`. `inference_size` is the same as `paint`, and `interpolate` the
-    same as `key_frames`.
+    `style` through `dataclasses.replace`. The fields in `SPELLINGS` keep a deprecated name, which works too.
     """
 
     _: KW_ONLY
@@ -125,6 +125,12 @@ class StylizeSettings(SettingsFields):
         if self.prestylized_fps is not None and not 0 < self.prestylized_fps <= 1000:
             raise ConfigError(f"painted_fps must be in (0, 1000], got {float(self.prestylized_fps):g}")
         _ = self.reading  # `ReadSettings` validates its own fields
+
+    def __repr__(self) -> str:
+        values = (
+            f"{CURRENT_SPELLINGS.get(name, name)}={value!r}" for name, value in field_values(self).items()
+        )
+        return f"{type(self).__qualname__}({', '.join(values)})"
 
     def _inherit(self, previous: ResolvedStyle) -> None:
         """Fill in the options that weren't passed from the style. A subclass's defaults count as passed."""
@@ -208,12 +214,10 @@ def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any])
     check_type("settings", settings, "StylizeSettings | None", __name__)
     settings = settings or None  # callers also pass {} for the defaults
     known = [*(item.name for item in fields(settings or StylizeSettings)), *SPELLINGS]
-    for name, value in options.items():
+    for name in options:
         if name in ("painted", "propagation") and name not in known:
             advice = "pass the result of scenivid.keyframe_settings as the settings"
             raise TypeError(f"unknown setting {name!r}; {advice}")
-        if SPELLINGS.get(name) in OPTIONS:  # the field's own check would use its former name
-            OPTIONS[SPELLINGS[name]].check(name, value)
     check_keywords(options, known, "StylizeSettings")
     if settings is None:
         return StylizeSettings(**options)
@@ -251,4 +255,5 @@ def check_options(settings: Any) -> None:
     for item in fields(settings):
         value = getattr(settings, item.name)
         if item.name in OPTIONS and item.name != "codec" and not (value is None is item.default):
-            object.__setattr__(settings, item.name, OPTIONS[item.name].check(item.name, value))
+            checked = OPTIONS[item.name].check(CURRENT_SPELLINGS.get(item.name, item.name), value)
+            object.__setattr__(settings, item.name, checked)

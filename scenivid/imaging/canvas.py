@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from functools import cache
 
 import cv2
 import numpy as np
@@ -73,7 +72,7 @@ class Canvas:
     @property
     def from_rgb(self) -> Plane:
         """The matrix that maps RGB to this canvas's Y, Cb and Cr, [3, 3]."""
-        return _matrices(self.matrix)[0]
+        return colour.conversions(self.matrix)[0]
 
     def planes_of(self, code: str) -> list[float]:
         """Y, Cb and Cr of a colour that is written as '#rrggbb'."""
@@ -106,7 +105,7 @@ class Canvas:
             inner = slice(top - y0, bottom - y0), slice(left - x0, right - x0)
             chroma = [resize(plane, (y1 - y0, x1 - x0))[inner] for plane in chroma]
         planes = cv.merge([resize(plane, size or luma.shape) for plane in (luma, *chroma)])
-        rgb: Plane = cv.transform(planes, _matrices(self.matrix)[1])
+        rgb: Plane = cv.transform(planes, colour.conversions(self.matrix)[1])
         return np.clip(rgb, 0, 1, out=rgb)
 
     def over(self, box: Box, rgb: Plane, alpha: Plane) -> None:
@@ -192,12 +191,3 @@ def _tint(
             row, weights = luma[top + line, left:], cover[line]
             for x in range(width):
                 row[x] = lerp(row[x], own * row[x] + constant, opacity * weights[x])
-
-
-@cache
-def _matrices(matrix: colour.Matrix) -> tuple[Plane, Plane]:
-    """From RGB to Y, Cb and Cr, and back."""
-    luma = np.array([matrix.red, matrix.green, matrix.blue])
-    blue, red = (np.eye(3)[2] - luma) / (2 - 2 * luma[2]), (np.eye(3)[0] - luma) / (2 - 2 * luma[0])
-    forward = np.array([luma, blue, red], np.float32)
-    return forward, np.linalg.inv(forward)

@@ -8,6 +8,7 @@ As bytes, limited range holds luma in 16..235 and chroma in 16..240 around 128, 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import cache
 from typing import Any
 
 import cv2
@@ -70,6 +71,15 @@ LIMITED_CHROMA = Levels(224.0, 128.0)
 # 8-bit video in full (PC) range.
 FULL_LUMA = Levels(255.0, 0.0)
 FULL_CHROMA = Levels(255.0, 128.0)
+
+
+@cache
+def conversions(matrix: Matrix) -> tuple[Plane, Plane]:
+    """From RGB to Y, Cb and Cr, and back, [3, 3] each."""
+    luma = np.array([matrix.red, matrix.green, matrix.blue])
+    blue, red = (np.eye(3)[2] - luma) / (2 - 2 * luma[2]), (np.eye(3)[0] - luma) / (2 - 2 * luma[0])
+    forward = np.array([luma, blue, red], np.float32)
+    return forward, np.linalg.inv(forward)
 
 
 def levels(full_range: bool) -> tuple[Levels, Levels]:
@@ -146,26 +156,15 @@ def _to_rgb(luma: Field, chroma: tuple[Field, ...], matrix: Matrix, low: float, 
     return stack(*(clip(luma + more, low, high) for more in (more_red, more_green, more_blue)))
 
 
-RGB_TO_YCBCR = np.array(
-    [
-        LUMA_709,
-        [(share - part) / 1.8556 for share, part in zip((0, 0, 1), LUMA_709, strict=True)],
-        [(share - part) / 1.5748 for share, part in zip((1, 0, 0), LUMA_709, strict=True)],
-    ],
-    np.float32,
-)
-"""RGB to luma, Cb and Cr of BT.709, [3, 3]."""
-YCBCR_TO_RGB = np.linalg.inv(RGB_TO_YCBCR.astype(np.float64)).astype(np.float32)
-
-
+RGB_MATRIX = MATRICES["bt709"]
+"""The matrix with which RGB sources are converted to planes. The choice is arbitrary."""
+RGB_TO_YCBCR, YCBCR_TO_RGB = conversions(RGB_MATRIX)
 LUMA = RGB_TO_YCBCR[0]
 """Weights of R, G and B in luma (BT.709)."""
+OPPONENTS = np.array([LUMA, [1, -1, 0], [0, 1, -1]], np.float32)
+"""From log RGB to brightness, redness and yellowness."""
 
 
 def luma_of(rgb: Plane) -> Plane:
     """The BT.709 luma of an RGB image: [h, w, 3] to [h, w]."""
     return np.asarray(cv.transform(rgb, LUMA[None]))
-
-
-RGB_MATRIX = MATRICES["bt709"]
-"""The matrix with which RGB sources are converted to planes. The choice is arbitrary."""

@@ -136,7 +136,8 @@ def check_keys(table: object, known: Collection[str], where: str = "") -> Mappin
 
 def as_toml(values: Mapping[str, Any]) -> str:
     """Format values as a style file. Paths must already be relative."""
-    return format_toml({key: values[key] for key in KEYS if key in values}, inline="grade.hues")
+    spelled = {"inference-size" if key == "paint" else key: values[key] for key in KEYS if key in values}
+    return format_toml(spelled, inline="grade.hues")
 
 
 def _read_keys(path: Path) -> dict[str, Any]:

@@ -88,7 +88,7 @@ def publisher(weights: bytes, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setenv("no_proxy", "127.0.0.1")
     monkeypatch.setattr(torch.hub, "get_dir", lambda: str(tmp_path / "hub"))
     monkeypatch.setattr(raft, "_UPDATES", 1)
-    download.reachable.cache_clear()
+    download.start_probe.cache_clear()
     with Publisher(("127.0.0.1", 0), Handler) as server:
         server.content = weights
         url = f"http://127.0.0.1:{server.server_port}/{RAFT_LARGE.file}"

@@ -69,7 +69,7 @@ def server() -> Iterator[Server]:
 def weights(server: Server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> PublishedWeights:
     """A published file on that server, and an empty cache."""
     monkeypatch.setattr(torch.hub, "_hub_dir", str(tmp_path))
-    download.reachable.cache_clear()
+    download.start_probe.cache_clear()
     return PublishedWeights("toy", f"http://127.0.0.1:{server.server_address[1]}/toy.bin", "toy.bin", SHA256)
 
 

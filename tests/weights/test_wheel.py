@@ -194,10 +194,32 @@ def test_the_proxy_is_also_named_for_weights_outside_a_wheel(host, monkeypatch):
         fetch_published(PublishedWeights("toy", f"https://{host}/toy.bin", "toy.bin"))
 
 
-def test_without_pip_it_comes_from_the_index_with_a_notice_and_progress(indexed, caplog):
+def test_without_pip_it_comes_from_the_index_with_one_line(indexed, extra, caplog):
     with caplog.at_level("INFO", "scenivid"):
-        assert (fetch_wheel(indexed) / "model.bin").read_bytes() == CONTENT
-    assert "CC0" in caplog.messages[0] and "[####################]" in caplog.messages[-1]
+        folder = fetch_wheel(replace(indexed, megabytes=12, extras=(extra.name,)))
+    (line,) = caplog.messages
+    assert (folder / "model.bin").read_bytes() == CONTENT and "CC0" in line and "12 MB" in line
+
+
+def test_hosts_that_do_not_answer_share_one_wait_a_day(indexed, extra, monkeypatch):
+    release, asked = threading.Event(), []
+
+    def stall(_opener, request, *_, **__):
+        asked.append(request.full_url)
+        release.wait()
+        raise TimeoutError
+
+    monkeypatch.setattr("urllib.request.OpenerDirector.open", stall)
+    monkeypatch.setattr("scenivid.weights.download._CONNECT_TIMEOUT_S", 0.3)
+    monkeypatch.setattr("scenivid.weights.wheel.find_spec", find_spec)
+    monkeypatch.setattr("subprocess.run", lambda *_, **__: pytest.fail("pip would wait as well"))
+    try:
+        for reason in "no connection", "already failed today":
+            with pytest.raises(CheckpointError, match=reason):
+                fetch_wheel(replace(indexed, extras=(extra.name,)), daily=True)
+            assert len(asked) == 2  # the index, and the host of the extra
+    finally:
+        release.set()
 
 
 def test_a_download_with_another_checksum_is_refused(indexed):
@@ -269,7 +291,7 @@ def test_failed_extras_share_one_short_note(indexed, extra, monkeypatch, caplog)
     other = replace(extra, name="other", file="other.task", alternative=extra)
     monkeypatch.setattr("scenivid.weights.wheel.EXTRAS", {"more": extra, "other": other})
     with caplog.at_level("INFO", "scenivid"):
-        fetch_wheel(replace(indexed, extras=("more", "other")))
+        fetch_wheel(replace(indexed, extras=("more", "other")), retry=True)
     assert "://" not in caplog.text
     assert [message for message in caplog.messages if "failed" in message] == [
         "continuing without optional face models (more, other) until tomorrow: "

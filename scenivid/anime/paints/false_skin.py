@@ -14,20 +14,19 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.colour import LUMA
+from scenivid.imaging.colour import OPPONENTS
 from scenivid.imaging.filters import blur_within
 from scenivid.imaging.geometry import lerp
 from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.masks import find_mismatch, refill
 from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.bodies import BodyFinder, covers_head
 from scenivid.perception.matte import Matte
 from scenivid.perception.person import HeadPlace
 
-_OPPONENTS = np.array([LUMA, [1, -1, 0], [0, 1, -1]], np.float32)
-"""From log RGB to brightness, redness and yellowness."""
 _FLARE = 0.04
 """Added to colours before their logarithm is taken."""
 
@@ -60,10 +59,6 @@ _MOST_VOTES = 8
 """Beyond this number, the earlier ones fade."""
 _REJECTED = (0.3, 0.42)
 """A ramp of the share of votes against a pixel."""
-_OTHER_CONTENT = (0.04, 0.12)
-"""The difference in RGB from the warped frame over which the votes are dropped."""
-_REFILL_STEP = 3
-"""Pixels between the samples from which they are restored for what a hand uncovers."""
 _LEAST_WEIGHT = 1e-3
 
 
@@ -96,11 +91,11 @@ class FalseSkin:
         planes = np.array([self.favour, self.against, self.rejected, *(np.float32(gain) * self.image)])
         if motion is not None:
             planes = FlowSampler(np.moveaxis(motion.flow, 2, 0), image.shape[1:]).linear_planes(list(planes))
-        kept = _match_content(image, planes[3:])
+        kept = 1 - find_mismatch(image, planes[3:])
         votes = kept * planes[:3]
         if self.rejected.any():
-            nearby = joint_bilateral(planes, planes[3:], image, _REFILL_STEP)
-            votes += (1 - kept) * _match_content(image, nearby[3:]) * nearby[:3]
+            nearby = refill(planes, planes[3:], image)
+            votes += (1 - kept) * (1 - find_mismatch(image, nearby[3:])) * nearby[:3]
         votes[votes < _LEAST_WEIGHT] = 0  # they would decay into subnormal numbers
         return FalseSkin(image, *votes)
 
@@ -161,12 +156,8 @@ def _covers_hair(mask: Plane, matte: Matte, unit_px: float) -> bool:
     return bool((matte.hair * (1 - mask)).sum() < _ANOTHER_HEAD * unit_px**2)
 
 
-def _match_content(image: Plane, expected: Plane) -> Plane:
-    return np.asarray(1 - ramp(abs(image - expected).max(0), *_OTHER_CONTENT))
-
-
 def _to_opponents(rgb: Plane) -> Plane:
-    return np.asarray(np.einsum("oc,chw->ohw", _OPPONENTS, np.log(rgb + np.float32(_FLARE))))
+    return np.asarray(np.einsum("oc,chw->ohw", OPPONENTS, np.log(rgb + np.float32(_FLARE))))
 
 
 def _rate_difference(brighter: Plane, redder: Plane, yellower: Plane) -> Plane:

@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import Any
 
 from scenivid.effects.outcomes import Stored
-from scenivid.engine.fingerprint import Fingerprint
+from scenivid.engine.fingerprint import Fingerprint, describe_change
 from scenivid.engine.model_files import describe_model_changes
 from scenivid.engine.segments import upgrade
 from scenivid.engine.segments.states import load_states, save_states
@@ -116,7 +116,7 @@ class Journal:
         models_before = before.pop("models", {})
         models_now = now.pop("models", {})
         changes = [
-            f"{name} was {before.get(name)}, is now {now.get(name)}"
+            describe_change(name, before.get(name), now.get(name))
             for name in sorted(before.keys() | now.keys())
             if name != "batch"  # it follows the free memory, and changes a pixel by at most one level
             if before.get(name) != now.get(name)

@@ -10,7 +10,7 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.canvas import Canvas
-from scenivid.imaging.colour import LUMA
+from scenivid.imaging.colour import LUMA, OPPONENTS
 from scenivid.imaging.filters import blur_within, gaussian_blur, square_kernel, to_uint8
 from scenivid.imaging.geometry import Array, View, compose, invert, map_points, sample_at, warp_affine
 from scenivid.imaging.planes import cv
@@ -67,7 +67,6 @@ _SHORTEST_WORD = np.ones((2, 23), np.uint8)
 _WORD_GAP = np.ones((1, 67), np.uint8)  # wider than a mouth
 _STRAW = -0.8  # a redness of `Head.relative` that not even teeth have
 
-_OPPONENTS = np.array([LUMA, [1, -1, 0], [0, 1, -1]], np.float32)
 _FLOOR = 0.06  # added before a logarithm; low, so that contrasts are nearly the same for every skin tone
 _BLACK = 0.01  # added before a division
 _SHIFT = 4  # fractional bits of the coordinates given to OpenCV
@@ -174,7 +173,7 @@ class Head:
 
     def to_relative(self, rgb: Array) -> Array:
         """One colour in the units of `relative`."""
-        return np.asarray(_OPPONENTS @ np.log((rgb + _FLOOR) / (self.skin + _FLOOR)), np.float32)
+        return np.asarray(OPPONENTS @ np.log((rgb + _FLOOR) / (self.skin + _FLOOR)), np.float32)
 
     def colours(self, points: Array) -> Array:
         """The source at points in head coordinates, divided by the skin's colour."""
@@ -216,7 +215,7 @@ class Head:
         if self.grid != FINE_GRID:
             return np.zeros(self.grid.view.size, np.float32)
         red, green, blue = cv.split(to_uint8(self.source))
-        luma = to_uint8(cv.transform(self.source, _OPPONENTS[:1]))
+        luma = to_uint8(cv.transform(self.source, OPPONENTS[:1]))
         found = self._find_captions(luma, cv.addWeighted(green, 1, blue, -1, _NEUTRAL))
         found |= (self.relative[..., 1] < _STRAW) & (red < luma) & (self.lip_zone > 0)
         return np.asarray(cv.dilate(found, square_kernel(1)), np.float32)
@@ -281,7 +280,7 @@ class Head:
     @cached_property
     def relative(self) -> Array:
         """Log brightness, redness and yellowness minus the skin's, whatever the exposure and the lamp."""
-        matrix = np.column_stack([_OPPONENTS, -_OPPONENTS @ np.log(self.skin + _FLOOR)])
+        matrix = np.column_stack([OPPONENTS, -OPPONENTS @ np.log(self.skin + _FLOOR)])
         return np.asarray(cv.transform(np.log(self.source + _FLOOR), matrix))
 
     @cached_property

@@ -19,6 +19,7 @@ from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.ramps import ramp, smoothstep
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.masks import MISMATCH_BLUR, find_mismatch, refill
 from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.matte import Matte
 from scenivid.stages.matte.hold import Backdrop, rate_certainty
@@ -54,12 +55,6 @@ _SURE_SKIN = (0.8, 0.95)
 _TRAIL_BLUR = 3.0
 _SOME_STALE = (0.05, 0.3)
 """A blur of `MatteTrack.stale` in pixels, and what remains of it beside a hand that the flow has smeared."""
-_MISMATCH = (0.03, 0.11)
-"""Differences in RGB from the warped frame: up to the first is noise, and from the second, other content."""
-_MISMATCH_BLUR = 0.8
-"""Standard deviation in pixels, which averages away noise and aliasing."""
-_REFILL_STEP = 3
-"""Pixels between the samples from which other content is refilled. Twice this is their reach."""
 _CONTRAST = (0.12, 0.88)
 """The probabilities that become 0 and 1 in the matte, which removes the parser's haze."""
 
@@ -124,12 +119,11 @@ def advance(track: MatteTrack, image: Plane, motion: PlaneMotion) -> MatteTrack:
     sampler = FlowSampler(np.moveaxis(motion.flow, 2, 0), image.shape[1:])
     planes, expected = sampler.cubic_pair(np.concatenate([track.estimate, track.shown]), track.image)
     expected += (image - expected).mean((1, 2), keepdims=True)  # a change of exposure is not other content
-    errors = [abs(gaussian_blur(plane, _MISMATCH_BLUR)) for plane in image - expected]
-    mismatch = ramp(np.maximum.reduce(errors), *_MISMATCH)
+    mismatch = find_mismatch(image, expected)
     if mismatch.any():
-        planes += mismatch * (joint_bilateral(planes, expected, image, _REFILL_STEP) - planes)
+        planes += mismatch * (refill(planes, expected, image) - planes)
     estimate, shown = np.split(planes.clip(0, 1), 2)
-    around = gaussian_blur(cv.dilate(mismatch, square_kernel(1)), _MISMATCH_BLUR)
+    around = gaussian_blur(cv.dilate(mismatch, square_kernel(1)), MISMATCH_BLUR)
     stale = np.maximum(sampler.linear(track.stale), around)
     unseen = motion.add_entered(track.unseen, stale.shape)
     faces = None if track.faces is None else sampler.linear(track.faces)
