@@ -2,9 +2,9 @@
 
     OMP_NUM_THREADS=1 python eval/stage_balance.py --style scene --style anime A.mp4 B.mp4
 
-The figure is the processor time of a run divided by that of its slowest step for each worker. It is an upper
-bound, which ignores Python's interpreter lock and the memory's bandwidth. With an earlier checkout in
-PYTHONPATH, it measures that.
+The figure is the lower of two upper bounds: the processor time of a run divided by that of its slowest step
+for each worker, and divided by the time for which Python's interpreter lock is held. Both ignore the memory's
+bandwidth. With an earlier checkout in PYTHONPATH, it measures that.
 """
 
 from __future__ import annotations
@@ -19,6 +19,8 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
+
+from lock_share import LockShare
 
 from scenivid import StylizeSettings
 from scenivid.bench.baselines import time_ffmpeg
@@ -77,11 +79,18 @@ def describe_balance(path: Path, style: str) -> str:
     frames = list(chain.parts(clips))
     count = len(frames) - WARM_UP_FRAMES
     time_steps(chain, frames[:WARM_UP_FRAMES])
-    seconds, per_worker = time_steps(chain, frames[WARM_UP_FRAMES:])
+    lock = LockShare()
+    with lock.sampling():
+        seconds, per_worker = time_steps(chain, frames[WARM_UP_FRAMES:])
+    locked = lock.share * seconds
     seconds += time_ffmpeg(path) * count / len(frames)
     slowest = sorted(per_worker.items(), key=lambda item: -item[1])[:3]
     steps = ", ".join(f"{name}: {1000 * value / count:.0f}" for name, value in slowest)
-    return f"{seconds / slowest[0][1]:.1f} cores; {1000 * seconds / count:.0f} ms for a frame; {steps}"
+    by_steps, by_lock = seconds / slowest[0][1], seconds / locked
+    return (
+        f"{min(by_steps, by_lock):.1f} cores; {1000 * seconds / count:.0f} ms for a frame; "
+        f"the lock ({locked / seconds:.0%}) allows {by_lock:.1f}, and the steps {by_steps:.1f} ({steps})"
+    )
 
 
 def main() -> None:
@@ -89,7 +98,7 @@ def main() -> None:
     parser.add_argument("videos", type=Path, nargs="+")
     parser.add_argument("--style", action="append")
     arguments = parser.parse_args()
-    for style in arguments.style or ["scene"]:
+    for style in arguments.style or ["anime"]:
         for path in arguments.videos:
             print(f"{path.stem}, {style}: {describe_balance(path, style)}", flush=True)
 

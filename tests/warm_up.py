@@ -22,7 +22,7 @@ RUNS = [
     "rgb/ --style watercolor --sky day --inference-size 90 --quality best",
     "default.mp4",
     "full.mp4 --style ink --quality best --guard on",
-    "anime.mp4 --style anime",
+    "scene.mp4 --style scene",
     "flow.mp4 --painted key.png@0 --propagation flow",
     "cels.mp4 --painted key.png@0 --propagation cels",
 ]
