@@ -14,7 +14,8 @@ import torch.nn.functional as F
 from torch import Tensor
 
 from scenivid.errors import ConfigError
-from scenivid.motion.warp import inside, warp
+from scenivid.motion.sampler import ends_inside
+from scenivid.motion.warp import warp
 from scenivid.training.losses.adversarial import masked_mean
 from scenivid.training.run.random_state import generator
 
@@ -85,7 +86,8 @@ def visibility(flow: Tensor) -> Tensor:
     dx = F.pad(flow[..., :, 1:] - flow[..., :, :-1], (0, 1, 0, 0), mode="replicate")
     dy = F.pad(flow[..., 1:, :] - flow[..., :-1, :], (0, 0, 0, 1), mode="replicate")
     area = (1 + dx[:, :1]) * (1 + dy[:, 1:]) - dx[:, 1:] * dy[:, :1]
-    return inside(flow) * ((area > 0.5) & (area < 2)).to(flow.dtype)
+    is_inside: Tensor = ends_inside(flow)[:, None]
+    return (is_inside & (area > 0.5) & (area < 2)).to(flow.dtype)
 
 
 def _sample_flow_and_noise(
