@@ -13,7 +13,7 @@ INSTALL := $(PIP) --editable
 
 demo: $(BASE)
 	mkdir -p out
-	$(BIN)/scenivid stylize examples/demo.mp4 out/demo.mp4 --style anime --overwrite
+	$(BIN)/scenivid stylize examples/demo.mp4 out/demo.mp4 --overwrite
 	$(BIN)/scenivid compare examples/demo.mp4 out/demo.mp4 out/demo-compare.mp4 --overwrite
 	@echo "Now \`scenivid\` is a command after: . $(BIN)/activate"
 

@@ -3,7 +3,7 @@
     python eval/cuda_host.py CLIP [--checkouts FOLDER...]
 
 Each step runs alone, after a warm-up. The time inside PyTorch is left out, since it simulates the device.
-The matte follows DIS in place of RAFT.
+The matte follows DIS in place of RAFT. The stages that stay on the CPU are timed in a run without the device.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ import os
 import subprocess
 import sys
 import time
+from collections import deque
 from collections.abc import Iterator
 from contextlib import contextmanager
 from fractions import Fraction
@@ -43,6 +44,7 @@ from scenivid.video.writing.encoding.frames import FrameConverter, stored_layout
 _ROOT = Path(__file__).resolve().parents[1]
 _BATCH = 8
 _FLOW_SIDE = 384
+_VIDEO_SIDE = 540
 
 
 def main() -> None:
@@ -98,6 +100,19 @@ def _measure(path: Path) -> None:
         with timed("frames for the encoder"):
             for _ in frames:
                 list(converter.clip_frames(result))
+    _measure_effects(frames)
+
+
+def _measure_effects(frames: list[Clip]) -> None:
+    """Time the stages that run on the CPU in either backend. As on CUDA, every frame is drawn."""
+    settings = RunSettings.of(StylizeSettings(quality="best", inference_size=_VIDEO_SIDE, serial=True))
+    for part in frames[:2], frames:  # the first run warms up
+        chain = build(Request(settings, frames[0].array.shape[2:]))
+        stopwatch = Stopwatch(time.process_time)
+        with chain.running(chain.parts(part), stopwatch) as results:
+            deque(results, maxlen=0)
+    for stage in "persons", "composite":
+        print(f"  {stage}: {1000 * stopwatch.seconds().get(stage, 0) / len(frames):.1f} ms")
 
 
 def _processor_seconds() -> float:

@@ -14,7 +14,7 @@ from unittest.mock import patch
 
 import scenivid
 from benchmarks.clips import CHOSEN, Clips
-from benchmarks.results import PER_FRAME, SOURCE, STYLES, VERDICTS, Row, column_name
+from benchmarks.results import PER_FRAME, REAL_SKY, SOURCE, STYLES, VERDICTS, Row, column_name
 from scenivid.evaluation.accumulator import MetricAccumulator, MetricNetworks
 from scenivid.evaluation.drift import DriftMeter
 from scenivid.evaluation.lockstep import Window, dis_flow, open_lockstep
@@ -71,6 +71,7 @@ def measure_clip(name: str, source: Path, folder: Path) -> Row:
     for style in STYLES:
         for variant, options in (style, {}), (style + PER_FRAME, {"consistency": 0}):
             renders[variant] = _render(source, folder / variant / f"{name}.mkv", style, options)
+    renders[REAL_SKY] = _render(source, folder / REAL_SKY / f"{name}.mkv", "anime", {"sky": "keep"})
     return measure_renders(source, renders)
 
 

@@ -21,12 +21,14 @@ TIMING = "timing"
 """The section with a row for each style."""
 SECTION_FRAMES = {ALL_CLIPS: None, TIMING: 33}
 """The frames of each clip that a section measures; None for all."""
-STYLES = "scene", "anime"
+STYLES = "anime", "scene"
 SOURCE = "source"
 BEFORE = "before"
 """Ends the names of the columns that compare with the checkout of `--before`."""
 PER_FRAME = "-per-frame"
 """Ends the name of a style's variant without deflickering."""
+REAL_SKY = "anime-real-sky"
+"""The variant with `--sky keep`."""
 VERDICTS = "stable", "flickers", "drifts", "lags"
 _MARKED = re.compile(r"(<!-- generated: ([\w-]+) -->\s*).*?(\s*<!-- end -->)", re.DOTALL)
 
@@ -189,7 +191,7 @@ def _timing_table(timing: Figures, title: str) -> str:
 
 
 def _all_clips_table(clips: Figures, title: str) -> str:
-    variants = _name_variants()
+    variants = _name_variants() | {REAL_SKY: "`anime --sky keep`"}
     labels = {key: quantity.label for key, quantity in _QUANTITIES.items()}
     labels |= {verdict: f"Verdict: {verdict}" for verdict in VERDICTS}
     rows = (

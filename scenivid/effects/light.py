@@ -52,7 +52,9 @@ def skin_likeness(rgb: Plane, cast: float = 0.0) -> Plane:
     red, green, blue = cv.split(rgb)
     warmth = red - blue
     hue = (green - blue) / np.maximum(warmth, 1e-3)  # 0 is red and 1 is yellow
-    return smoothstep(warmth / (red + 0.04), 0.03, 0.13) * smoothstep(np.abs(hue - 0.26) - cast, 0.52, 0.36)
+    return np.asarray(
+        smoothstep(warmth / (red + 0.04), 0.03, 0.13) * smoothstep(np.abs(hue - 0.26) - cast, 0.52, 0.36)
+    )
 
 
 def regrade(canvas: Canvas, rgb: Plane, gain: Plane, offset: Plane) -> None:

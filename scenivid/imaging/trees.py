@@ -17,7 +17,7 @@ def leaves(tree: object) -> list[Any]:
     """The values of a tree, in their order."""
     if (branches := _branches(tree)) is None:
         return [tree]
-    found = []
+    found: list[Any] = []
     for branch in branches:
         found += [branch] if type(branch) in _PLAIN_LEAVES else leaves(branch)
     return found

@@ -98,7 +98,8 @@ def assume_motion(
     assumed = resize_to(fits, flow.shape[-2:])
     if not is_blank(pan):  # what it brings in has no past
         assumed = assumed * ends_inside(pan + 0 * flow)[..., None, :, :]
-    return _replace_flow(*split(flow), *split(pan), assumed), assumed
+    (u, v), (pan_u, pan_v) = split(flow), split(pan)
+    return _replace_flow(u, v, pan_u, pan_v, assumed), assumed
 
 
 def drift_check(drift: Field, assumed: Field) -> Field:

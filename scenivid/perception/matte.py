@@ -44,7 +44,7 @@ class Matte:
     @property
     def shows_face(self) -> bool:
         """Whether `faces` has one that is large enough to be redrawn."""
-        return self.faces is not None and np.count_nonzero(self.faces > _SURE) >= _SMALLEST_FACE
+        return self.faces is not None and int(np.count_nonzero(self.faces > _SURE)) >= _SMALLEST_FACE
 
     @property
     def size(self) -> tuple[int, int]:

@@ -45,4 +45,4 @@ def finish_of(cel: Cel) -> float:
 
 def detail_of(cel: Cel) -> float:
     """The opacity of fine strokes on a cel in head coordinates."""
-    return ramp(DISTANT.prominent_gain**cel.prominence / cel.pixel, *DISTANT.detail_units_px)
+    return float(ramp(DISTANT.prominent_gain**cel.prominence / cel.pixel, *DISTANT.detail_units_px))

@@ -143,7 +143,7 @@ def _measure_room(head: Head) -> Array:
 def _find_pinned(head: Head) -> Array:
     objects = regrid(head.thin_objects, head.grid.view, _WARP_GRID.view, None)
     distance = cv.distanceTransform((objects == 0).view(np.uint8), cv2.DIST_L2, 3)
-    return ramp(distance / _WARP_GRID.unit, *_PINNED)
+    return np.asarray(ramp(distance / _WARP_GRID.unit, *_PINNED))
 
 
 def _to_polar(points: Array) -> tuple[Array, Array]:

@@ -142,7 +142,7 @@ class SkinMatte:
     @cached_property
     def inner_beard(self) -> Array:
         """1 on the beard, away from the style's lines around it."""
-        return ramp(cv.erode(self.beard, square_kernel(BORDER * self.grid.unit)), *_SHOWS)
+        return np.asarray(ramp(cv.erode(self.beard, square_kernel(BORDER * self.grid.unit)), *_SHOWS))
 
     @cached_property
     def make_up_shapes(self) -> list[tuple[Array, Array, float]]:

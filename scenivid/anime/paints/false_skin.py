@@ -103,7 +103,7 @@ class FalseSkin:
         """Count a vote on the matte's skin, and on what it has mistaken for skin before."""
         judged = np.maximum(ramp(skin, *_SOME_SKIN), np.minimum(self.against, 1))
         favour = self.favour + judged * vote.favour
-        against = self.against * (1 - ramp(vote.favour, *_CONVINCING)) + judged * vote.against
+        against = self.against * ramp(vote.favour, *_CONVINCING[::-1]) + judged * vote.against
         kept = _MOST_VOTES / np.maximum(favour + against, _MOST_VOTES)
         return replace(self, favour=kept * favour, against=kept * against)
 

@@ -93,4 +93,4 @@ def _shape_box(head: HeadPlace, below: float, radii: tuple[float, float], size: 
         ((np.arange(side) + 0.5) / side - centre) / radius
         for side, centre, radius in zip(size[::-1], middle, head.unit * radii, strict=True)
     )
-    return ramp(np.sqrt(np.sqrt(np.add.outer(y**4, x**4, dtype=np.float32))), *_EDGE)
+    return np.asarray(ramp(np.sqrt(np.sqrt(np.add.outer(y**4, x**4, dtype=np.float32))), *_EDGE))

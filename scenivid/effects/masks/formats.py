@@ -109,7 +109,7 @@ def _is_flat(rgb: Plane) -> bool:
 def _off_background(rgb: Plane) -> Plane:
     from_viridis = np.abs(rgb - _VIRIDIS).max(axis=0)
     is_viridis = (from_viridis < _MARGIN).mean() > 0.01
-    return smoothstep(from_viridis if is_viridis else rgb.max(axis=0), *_COLOUR_DISTANCE)
+    return np.asarray(smoothstep(from_viridis if is_viridis else rgb.max(axis=0), *_COLOUR_DISTANCE))
 
 
 def _alpha(frame: Clip) -> Plane | None:

@@ -48,4 +48,4 @@ def refine_mask(coarse: Plane, source: Canvas) -> Plane:
     size = working_size(*source.size, _MASK_SIDE)
     image = np.ascontiguousarray(np.moveaxis(source.read(size=size), 2, 0))
     step = max(size[0] // len(coarse), 1)
-    return smoothstep(joint_bilateral(resize(coarse, size)[None], image, image, step)[0], *_EDGE)
+    return np.asarray(smoothstep(joint_bilateral(resize(coarse, size)[None], image, image, step)[0], *_EDGE))

@@ -237,7 +237,9 @@ def _cloud_slope(luma: Plane, open_sky: Plane, side: int) -> Plane:
     thin = cv.dilate(np.abs(luma - smooth), np.ones((1, _UPRIGHTS.lean_px)))
     upright = cv.erode(thin, np.ones((_UPRIGHTS.height_px, 1)), borderValue=0)
     upright -= _UPRIGHTS.texture_gain * wide_blur(thin * open_sky, side * _UPRIGHTS.texture_reach)
-    return clouds * smoothstep(cv.dilate(upright, square_kernel(_UPRIGHTS.margin_px)), *_UPRIGHTS.absent)
+    return np.asarray(
+        clouds * smoothstep(cv.dilate(upright, square_kernel(_UPRIGHTS.margin_px)), *_UPRIGHTS.absent)
+    )
 
 
 def _without_islands(sky: Plane) -> Plane:
@@ -281,4 +283,6 @@ def _distinctness(distance: Plane, tolerance: Plane, certain: Plane, side: int) 
 
 def _interior(free: Plane, side: int) -> Plane:
     inner = cv.erode(free, square_kernel(side * _TRIMAP.interior))
-    return smoothstep(cv.blur(inner, square_kernel(side * _TRIMAP.feather).shape), *_TRIMAP.feather_contrast)
+    return np.asarray(
+        smoothstep(cv.blur(inner, square_kernel(side * _TRIMAP.feather).shape), *_TRIMAP.feather_contrast)
+    )

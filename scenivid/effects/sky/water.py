@@ -81,7 +81,8 @@ _FLARE = 0.01
 
 def above_water(probability: Plane) -> Plane:
     """1 where there can be sky, given the probability of water, [h, w]."""
-    height = np.cumsum(probability > _WATER.open_from, axis=0, dtype=np.float32) / len(probability)
+    height = np.cumsum(probability > _WATER.open_from, axis=0, dtype=np.float32)
+    height /= len(probability)
     return smoothstep(height, *_WATER.sky_below)
 
 
@@ -91,9 +92,9 @@ def whole_water(probability: Plane, rgb: Plane) -> Plane | None:
         return None
     without_glints = cv.medianBlur(rgb, 5)
     spread = region_mean(probability, without_glints, max(probability.shape) * _WATER.reach, _WATER.shore)
-    share = np.sum(spread > _WATER.certain) / (np.sum(spread > _WATER.possible) + 1)
+    share = float(np.sum(spread > _WATER.certain) / (np.sum(spread > _WATER.possible) + 1))
     certainty = smoothstep(share, *_WATER.certain_share)
-    return certainty * smoothstep(spread, *_WATER.edge) if certainty else None
+    return np.float32(certainty) * smoothstep(spread, *_WATER.edge) if certainty else None
 
 
 @dataclass(frozen=True, eq=False)
@@ -138,7 +139,7 @@ def find_mirror(small: Plane, above: Plane, water: Plane, height: int) -> Mirror
     shape = water / water.max()
     bright = float(np.quantile(luma[shape > _WATER.certain], _WATER.bright_quantile)) + _FLARE
     reflectance = bright / (float(luma[above >= above.max() / 2].mean()) + _FLARE)
-    cover = water * smoothstep(luma / bright, *_REFLECTION.shows)
+    cover = water * smoothstep(luma / np.float32(bright), *_REFLECTION.shows)
     cover *= smoothstep(reflectance, *_WATER.reflectance)
     if not cover.any():
         return None

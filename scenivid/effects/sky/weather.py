@@ -186,7 +186,7 @@ def _cloudiness(excess: Samples, inside: NDArray[np.bool_], sky: Plane) -> Plane
     outline = inside & (cloudiness > 0) & (cloudiness < 1)
     if outline.any() and np.median(steps[outline]) <= _CLOUDS.distinct:
         return np.zeros_like(sky)
-    return cloudiness
+    return np.asarray(cloudiness)
 
 
 def _blueness(colours: Plane) -> float:

@@ -125,7 +125,7 @@ def _detail(grey: Grey) -> Plane:
     calm = gaussian_blur(grey.astype(np.float32), 1.3)
     slopes = cv.blur(sobel_magnitude(calm), (9, 9))
     noise = min(float(np.quantile(slopes[::4, ::4], 0.05)), 5.0)
-    return smoothstep(slopes, 1.5 + 1.7 * noise, 6 + 2.5 * noise)
+    return np.asarray(smoothstep(slopes, 1.5 + 1.7 * noise, 6 + 2.5 * noise))
 
 
 def _camera(motion: PlaneMotion, flow: Plane, detail: Plane) -> tuple[Plane, list[float]]:

@@ -195,7 +195,7 @@ def _rate_place(head: Head, facial: Array, centre: Array) -> float:
     x, y = np.moveaxis(head.grid.points - centre, 2, 0)
     below = (facial * (abs(x) < _CHIN_REACH) * (y > 0)).max(1).sum() / head.grid.unit
     too_low = ramp(centre[1] - head.probes[:, 1].mean(), *_LOW) * ramp(below, *_NEAR_CHIN)
-    return 1 - max(ramp(lips, *_LIPS), too_low)
+    return float(1 - max(ramp(lips, *_LIPS), too_low))
 
 
 def _window(centre: Array, radii: Array | tuple[float, float]) -> Array:

@@ -183,9 +183,8 @@ class Face:
     def smile(self) -> float:
         """0 for a mouth at rest, and 1 for a broad smile, whose corners are far apart and raised."""
         lifts = self.drop([61, 291], [13]), self.drop([61, 291], [2])
-        return ramp(
-            np.dot((self.mouth_width, *lifts, min(self.gap, _GRIN), self.pitch), _SMILE_WEIGHTS), *_SMILE
-        )
+        features = self.mouth_width, *lifts, min(self.gap, _GRIN), self.pitch
+        return ramp(float(np.dot(features, _SMILE_WEIGHTS)), *_SMILE)
 
     @cached_property
     def openings(self) -> Array:

@@ -162,7 +162,7 @@ def _measure(head: Head, views: float) -> FacialHair:
         length=length,
         moustache=max(ramp(lip, *_ON_LIP), 1 - has_chin),
         moustache_width=max(float(beside_mouth.max()), length),
-        density=max(ramp(contrast_of_hair(np.minimum(head.to_relative(colour), 0)), *_DENSE), length),
+        density=max(ramp(float(contrast_of_hair(np.minimum(head.to_relative(colour), 0))), *_DENSE), length),
         colour=relative,
         whiteness=has_colour * ramp(redness, *_GREY) * ramp(head.divide_by_skin(colour)[2], *_WHITE),
         is_distinct=shows * _differs_from_hair(head, colour, has_colour * saturation / skin),
@@ -187,7 +187,7 @@ def _differs_from_hair(head: Head, beard: Array, saturation: float) -> float:
     hair = _mean_colour(head, head.plane(HAIR))
     paler = np.log((beard @ LUMA + _BLACK) / (hair @ LUMA + _BLACK))
     has_other_hue = max(ramp(saturation, *_GREY), ramp(saturation, *_RED))
-    return max(ramp(paler, *_PALER) * has_other_hue, ramp(-paler, *_DARKER))
+    return float(max(ramp(paler, *_PALER) * has_other_hue, ramp(-paler, *_DARKER)))
 
 
 def _mean_colour(head: Head, plane: Array) -> Array:

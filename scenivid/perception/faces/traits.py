@@ -170,7 +170,7 @@ def hand_over_traits(before: FaceTraits, head: Head, share: float) -> FaceTraits
 def rate_view(head: Head) -> float:
     """1 for a frontal, uncovered face, and 0 for one whose traits can't be measured."""
     uncovered = ramp(head.at(head.visible, head.face.mesh).mean(), *_GOOD_VIEW)
-    return ramp(abs(head.face.yaw), *_GOOD_YAW) * uncovered
+    return float(ramp(abs(head.face.yaw), *_GOOD_YAW) * uncovered)
 
 
 def _measure(head: Head) -> FaceTraits:
@@ -235,7 +235,7 @@ def _thin_moustache(head: Head) -> float:
     halves = lower.max(0) - upper.min(0).clip(0)
     depth = lerp(halves.min(), halves[face.near_side], ramp(abs(face.yaw), *_ONE_HALF))
     soft_light = ramp(np.ptp(head.at(head.brightness, face.mesh[CHEEKS])), *_EVEN_CHEEKS)
-    return ramp(depth, *_THIN_MOUSTACHE) * soft_light * (1 - _SMILE_DOUBT * face.smile)
+    return float(ramp(depth, *_THIN_MOUSTACHE) * soft_light * (1 - _SMILE_DOUBT * face.smile))
 
 
 def _facial_hair(head: Head) -> float:

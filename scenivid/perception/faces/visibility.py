@@ -196,7 +196,7 @@ def _rate_fit(head: Head) -> float:
     if not 0 < head.frame.size[0] - face.points[LIPS, 1].max() < _CUT_OFF * face.unit:
         return 1.0
     lips = face.mesh[LIPS]
-    return ramp(head.probability(FACE, lips).mean() - head.probability(MOUTH, lips).max(), *_ON_CHEEK)
+    return float(ramp(head.probability(FACE, lips).mean() - head.probability(MOUTH, lips).max(), *_ON_CHEEK))
 
 
 def _rate_silhouette(head: Head, eyes: EyePlaces) -> float:
@@ -210,7 +210,7 @@ def _rate_uncovered(head: Head, points: list[int]) -> float:
     face = head.face
     is_far = face.frontal[points, 0] * face.yaw > 0
     weights = 1 - is_far * ramp(abs(face.yaw), *_HALF_HIDDEN) + 1e-6
-    return ramp(np.average(head.at(head.visible, face.mesh[points]), weights=weights), *_UNCOVERED)
+    return float(ramp(np.average(head.at(head.visible, face.mesh[points]), weights=weights), *_UNCOVERED))
 
 
 def _rate_parsed_eyes(head: Head, parsed: ParsedEyes, before: Visibility) -> list[float]:

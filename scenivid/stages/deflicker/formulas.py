@@ -153,7 +153,8 @@ def advance(
         trust = trust * drift_check(grey_now - grey, motion.assumed)
     still, moving = blend_rates(consistency)
     to_pixels = source[0].shape[-1] / motion.flow.shape[-1]
-    keep, age = _history_weight(trust, age, *split(motion.flow), to_pixels, still, math.log(moving / still))
+    u, v = split(motion.flow)
+    keep, age = _history_weight(trust, age, u, v, to_pixels, still, math.log(moving / still))
     keep_blocks = resample(keep, blocks)
 
     gain = _light_gain(light_now, reference, resample(confidence, blocks))
