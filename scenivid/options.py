@@ -112,8 +112,7 @@ class SettingsFields:
     """The fields of `StylizeSettings`. New ones go last, since callers and workflows rely on the order."""
 
     style: str = option(DEFAULT_STYLE, "Style", metavar="NAME|FILE", used_in=LIVE,
-        help="A name from `scenivid styles list`, none, or a .toml, .safetensors or .onnx file. scene keeps"
-        " the real faces and sky.")
+        help="A name from `scenivid styles list`, none, or a .toml, .safetensors or .onnx file.")
     strength: float = option(1.0, "Style", "number", 0, 1, used_in=STYLE_FILES | LIVE, affects_analysis=False,
         help="Style strength; 0 is the source, 1 the full style.")
     """A model with a strength input uses smaller brushes and gentler colour, down to 0.25. Below that, and

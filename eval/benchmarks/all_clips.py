@@ -70,8 +70,12 @@ def measure_clip(name: str, source: Path, folder: Path) -> Row:
     renders = {}
     for style in STYLES:
         for variant, options in (style, {}), (style + PER_FRAME, {"consistency": 0}):
-            renders[variant] = _render(source, folder / variant / f"{name}.mkv", style, options)
-    renders[REAL_SKY] = _render(source, folder / REAL_SKY / f"{name}.mkv", "anime", {"sky": "keep"})
+            report = _render(source, folder / variant / f"{name}.mkv", style, options)
+            renders[variant] = Path(report.output)
+            if variant == "anime":
+                if "sky" in report.effects:
+                    report = _render(source, folder / REAL_SKY / f"{name}.mkv", style, {"sky": "keep"})
+                renders[REAL_SKY] = Path(report.output)
     return measure_renders(source, renders)
 
 
@@ -103,10 +107,9 @@ def measure_renders(source: Path, renders: Mapping[str, Path]) -> Row:
     return row
 
 
-def _render(source: Path, result: Path, style: str, options: Mapping[str, Any]) -> Path:
+def _render(source: Path, result: Path, style: str, options: Mapping[str, Any]) -> scenivid.Report:
     result.parent.mkdir(exist_ok=True)
-    scenivid.stylize(source, result, style=style, codec="ffv1", overwrite=True, **options)
-    return result
+    return scenivid.stylize(source, result, style=style, codec="ffv1", overwrite=True, **options)
 
 
 def _count_pixels(clip: Path) -> int:

@@ -312,7 +312,7 @@ class JobRunner:
 def _pin_default_style(jobs: Sequence[Job], stylizer: Stylizer | None) -> list[Job]:
     """Resolve the default style. New jobs of a batch that began with a former default get that one."""
     recorded = [_previous_fingerprint(job) if job.settings.look.is_default else None for job in jobs]
-    formers = [previous and upgrade.former_default(previous) for previous in recorded]
+    formers = [upgrade.former_default(previous) if previous else None for previous in recorded]
     first = next(filter(None, formers), None)
     current = [resolve_default(job.settings, stylizer) for job in jobs]
     pinned = [

@@ -164,7 +164,7 @@ class DriftMeter:
 
 
 def _stays_inside(flow: Flow) -> Mask:
-    return ends_inside(np.moveaxis(flow, 2, 0))
+    return np.asarray(ends_inside(np.moveaxis(flow, 2, 0)), bool)
 
 
 def _has_same_exposure(first: Bitmap, second: Bitmap) -> Mask:

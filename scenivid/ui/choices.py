@@ -13,13 +13,13 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.effects.settings import SKIES
 from scenivid.engine import resolved_style
-from scenivid.engine.default_style import default_style
+from scenivid.engine.default_style import resolve_default
 from scenivid.engine.face_point import check_characters, check_face_points, list_points
 from scenivid.engine.settings import StylizeSettings, check_options, with_field_names
 from scenivid.errors import ConfigError
 from scenivid.machine.shell import format_command
 from scenivid.machine.text import parse_time
-from scenivid.options import OPTIONS, PROPAGATIONS
+from scenivid.options import DEFAULT_STYLE, OPTIONS, PROPAGATIONS, SCENE_STYLE
 from scenivid.styles.paths import installed_files
 from scenivid.styles.plugins import plugin_names
 from scenivid.styles.zoo import entries
@@ -138,12 +138,23 @@ class Choices(_StyleOptions):
         for name in values:
             if name not in known:
                 raise ConfigError(f"unknown option {name!r}; known options: {', '.join(known)}")
-        choices = cls(**values) if "style" in values else cls(style=default_style(), **values)
+        choices = cls(**values)
+        if "style" not in values:
+            choices = replace(choices, style=choices._choose_default_style())
         has_style = choices.painted is None or choices.over is not None
         defaults = _style_options(choices.over or choices.style, _styles_version()) if has_style else {}
         return replace(
             choices, **{name: defaults[name] for name in _ALWAYS_SET if name in defaults.keys() - values}
         )
+
+    def _choose_default_style(self) -> str:
+        """The style that the command line would use with these options."""
+        settings = StylizeSettings(
+            hdr=self.hdr or StylizeSettings.hdr,
+            like=Path(self.like) if self.like else None,
+            character=self.character or (),
+        )
+        return DEFAULT_STYLE if resolve_default(settings).look.is_default else SCENE_STYLE
 
     @property
     def uploads(self) -> dict[str, str]:

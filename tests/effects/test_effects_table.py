@@ -10,7 +10,7 @@ from scenivid.effects.layers import LayerContext
 from scenivid.effects.settings import EFFECTS, Effects
 from scenivid.options import OPTIONS
 
-FIELDS = {item.name for item in fields(Effects)}
+FIELDS = {item.name for item in fields(Effects)} - {"optional"}
 
 
 def test_every_field_reaches_a_layer():

@@ -83,9 +83,10 @@ class Case(NamedTuple):
     def options(self, source):
         """The options by their Python names, given the `Input`."""
         options = {"quality": self.quality} | TIMING[self.timing] | EXTRAS[self.extra]
+        changes_default = self.timing == "keep-hdr" or self.extra in ("like", "only")
         if self.style in PAINTED:
             options |= {"painted": source.keyframes, "propagation": self.style}
-        elif self.style != DEFAULT_STYLE:
+        elif self.style != DEFAULT_STYLE or changes_default:
             options["style"] = self.style
         files = {"mask": source.mask, "like": source.keyframes[0].rpartition("@")[0]}
         if self.extra in files:

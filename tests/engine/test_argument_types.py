@@ -11,6 +11,7 @@ from PIL import Image
 
 import scenivid
 from scenivid import FlickerSettings, OnnxOptions, ReadSettings, StylizeSettings, WriterSettings
+from scenivid.engine.settings import CURRENT_SPELLINGS
 
 _PARSED_FROM_TEXT = ("size", "keep_face", "character")
 """Their errors describe the form of the text."""
@@ -37,7 +38,8 @@ def test_every_field_is_checked(settings):
     for item in fields(settings):
         if item.name not in _PARSED_FROM_TEXT:
             wrong = "False" if item.type == "bool" else Unrelated()
-            with pytest.raises(TypeError, match=f"^{item.name} must be .* of type {type(wrong).__name__}"):
+            name = f"({item.name}|{CURRENT_SPELLINGS.get(item.name)})"
+            with pytest.raises(TypeError, match=f"^{name} must be .* of type {type(wrong).__name__}"):
                 settings(**{item.name: wrong})
 
 

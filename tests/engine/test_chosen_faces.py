@@ -89,7 +89,7 @@ def drawn(tmp_path, monkeypatch, chosen):
     monkeypatch.setattr(PeopleTracker, "track", track)
     models = SimpleNamespace(has_bodies=False)
     for module in "build", "face_paths":
-        monkeypatch.setattr(f"scenivid.engine.{module}.face_models", lambda *_: models)
+        monkeypatch.setattr(f"scenivid.engine.{module}.face_models", lambda *_, **__: models)
     for module in identity, face_paths:
         monkeypatch.setattr(module, "read_appearance", lambda face, canvas: face.look)
     monkeypatch.setattr(face_paths, "search_frame", lambda models, canvas, frames: find_discs(canvas))

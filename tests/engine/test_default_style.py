@@ -144,11 +144,12 @@ def test_faces_that_were_asked_for_always_get_that_note(offline, monkeypatch):
         ("--style anime", ("sky", "faces"), ""),
     ],
 )
-def test_the_last_note_tells_how_to_keep_what_was_replaced(clip, monkeypatch, capsys, options, effects, hint):
+def test_the_last_note_tells_how_to_keep_what_was_replaced(clip, monkeypatch, options, effects, hint):
     report = scenivid.Report(1, 1.0, 1.0, clip, {}, {}, (), effects=effects)
     monkeypatch.setattr("scenivid.dispatch.stylize_video", Mock(return_value=report))
+    monkeypatch.setattr("scenivid.cli.terminal.say", say := Mock())
     stylize.command.main([str(clip), *options.split()], standalone_mode=False)
-    said = capsys.readouterr().err
+    said = " ".join(call.args[0] for call in say.call_args_list)
     assert hint in said and said.count("To keep") == bool(hint)
 
 

@@ -105,7 +105,7 @@ def test_cuts_are_key_frames(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("wanted", [0, 5, "all"])
 def test_other_intervals_are_refused(wanted: int) -> None:
-    with pytest.raises(ConfigError, match="key_frames must be auto or 1 to 4"):
+    with pytest.raises(ConfigError, match="interpolate must be auto or 1 to 4"):
         StylizeSettings("aozora", key_frames=wanted)
 
 

@@ -25,7 +25,7 @@ def test_the_defaults_match_the_command_line_and_are_passed_explicitly() -> None
     assert Choices().settings() == StylizeSettings()
     assert (
         Choices().command("in.mp4", "out.mp4", False)
-        == "scenivid stylize in.mp4 out.mp4 --style scene --strength 1 --consistency 0.7"
+        == "scenivid stylize in.mp4 out.mp4 --style anime --strength 1 --consistency 0.7"
         " --inference-size auto"
     )
 
@@ -69,10 +69,17 @@ def test_every_choice_is_on_the_command_line_which_understands_it() -> None:
     )
 
 
+@pytest.mark.parametrize(
+    ("values", "style"), [({}, "anime"), ({"hdr": "keep"}, "scene"), ({"like": "upload:a"}, "scene")]
+)
+def test_a_request_without_a_style_gets_the_default_of_the_command_line(values, style):
+    assert Choices.from_json(values).style == style
+
+
 def test_on_windows_the_command_line_is_powershells(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "platform", "win32")
     line = Choices().command(r"C:\clips\it’s $(x) & 'y'.mp4", r"C:\out.mp4", False)
-    assert line.startswith(r"scenivid stylize 'C:\clips\it’’s $(x) & ''y''.mp4' C:\out.mp4 --style scene ")
+    assert line.startswith(r"scenivid stylize 'C:\clips\it’’s $(x) & ''y''.mp4' C:\out.mp4 --style anime ")
 
 
 @pytest.mark.parametrize(

@@ -40,9 +40,9 @@ def test_the_time_of_jobs_follows_from_one_that_is_done(service: UiService, clip
     small = SourceFile(str(clip), clip, clip.name, 96, 64, 25.0, 11, 0.44, False)
     large = SourceFile("large", clip, "large", 960, 640, 25.0, 250, 10.0, False)
     assert estimate(service.queue, [small, large], Choices()) == {"frames": 261, "seconds": None}
-    found = estimate(service.queue, [large], Choices(quality="best"), lambda *_: (0.5, (640, 960)))
+    found = estimate(service.queue, [large], Choices("scene", quality="best"), lambda *_: (0.5, (640, 960)))
     assert found == {"frames": 250, "seconds": pytest.approx(250 * 0.5, abs=3)}  # from a frame painted now
-    full = Choices(paint="full", quality="best")
+    full = Choices("scene", paint="full", quality="best")
     job = service.queue.submit("me", small, full)
     wait_until(lambda: service.queue.get("me", job.id).state == "done")
     report = {"frames": 10, "seconds": 1.0, "settings": {"paint": "96x64"}}
@@ -60,7 +60,7 @@ def test_an_image_job_sets_no_speed_and_effects_add_to_the_estimate(service, cli
     (service.queue.jobs.folder(job) / REPORT).write_text(json.dumps(report))
     plain, with_sky = (
         estimate(service.queue, [source], choices, lambda *_: (0.1, (64, 96)))["seconds"]
-        for choices in (Choices(), Choices(sky="day"))
+        for choices in (Choices("scene"), Choices("scene", sky="day"))
     )
     assert plain == pytest.approx(100, abs=3) and plain < with_sky < 1.5 * plain
 

@@ -31,15 +31,15 @@ def test_a_job_is_a_run_of_the_command_line_that_can_be_resumed(
 ) -> None:
     job = service.queue.submit("me", source, Choices(strength=0.5))
     wait_until(lambda: _state(service, job) == "done")
-    result = service.queue.jobs.folder(job) / "in-scene.mp4"
+    result = service.queue.jobs.folder(job) / "in-anime.mp4"
     assert children.begun == [
-        ["stylize", str(source.path), str(result), "--style", "scene", "--strength", "0.5",
+        ["stylize", str(source.path), str(result), "--style", "anime", "--strength", "0.5",
          "--consistency", "0.7", "--inference-size", "auto", "--resume", "--strip-location",
          "--progress", "json", "--json", "--device", "cpu"]
     ]  # fmt: skip
     assert job.command == (
-        f"scenivid stylize {source.path} in-scene.mp4"
-        " --style scene --strength 0.5 --consistency 0.7 --inference-size auto"
+        f"scenivid stylize {source.path} in-anime.mp4"
+        " --style anime --strength 0.5 --consistency 0.7 --inference-size auto"
     )
 
 

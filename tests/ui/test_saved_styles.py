@@ -39,7 +39,7 @@ def test_a_style_is_saved_as_command_line_options(storage: Storage) -> None:
 def test_a_saved_style_belongs_to_its_user_and_can_be_deleted(storage: Storage) -> None:
     kept = saved_styles.save(storage, "me", "", Choices(), b"")
     assert (
-        saved_styles.load_all(storage, "me")[0].name == "scene"
+        saved_styles.load_all(storage, "me")[0].name == "anime"
         and saved_styles.load_all(storage, "other") == []
     )
     for user, number in (("other", kept.id), ("me", "../looks"), ("me", "0" * 16)):

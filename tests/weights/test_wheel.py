@@ -194,7 +194,8 @@ def test_the_proxy_is_also_named_for_weights_outside_a_wheel(host, monkeypatch):
         fetch_published(PublishedWeights("toy", f"https://{host}/toy.bin", "toy.bin"))
 
 
-def test_without_pip_it_comes_from_the_index_with_one_line(indexed, extra, caplog):
+def test_without_pip_it_comes_from_the_index_with_one_line(indexed, extra, caplog, monkeypatch):
+    monkeypatch.setattr("scenivid.weights.download.EXTRAS", {extra.name: extra})
     with caplog.at_level("INFO", "scenivid"):
         folder = fetch_wheel(replace(indexed, megabytes=12, extras=(extra.name,)))
     (line,) = caplog.messages

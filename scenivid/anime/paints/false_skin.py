@@ -91,11 +91,11 @@ class FalseSkin:
         planes = np.array([self.favour, self.against, self.rejected, *(np.float32(gain) * self.image)])
         if motion is not None:
             planes = FlowSampler(np.moveaxis(motion.flow, 2, 0), image.shape[1:]).linear_planes(list(planes))
-        kept = 1 - find_mismatch(image, planes[3:])
+        kept = 1 - find_mismatch(image, planes[3:], blur=0)  # a blur would drop the votes around a hand
         votes = kept * planes[:3]
         if self.rejected.any():
             nearby = refill(planes, planes[3:], image)
-            votes += (1 - kept) * (1 - find_mismatch(image, nearby[3:])) * nearby[:3]
+            votes += (1 - kept) * (1 - find_mismatch(image, nearby[3:], blur=0)) * nearby[:3]
         votes[votes < _LEAST_WEIGHT] = 0  # they would decay into subnormal numbers
         return FalseSkin(image, *votes)
 
