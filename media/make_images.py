@@ -24,7 +24,7 @@ from scenivid.keyframes.prepare import keyframe_settings
 from scenivid.style_tools.sheet import contact_sheet
 
 AT = Fraction(1)
-SHOWN = ("none", "scene", "anime", "ink", "aozora", "cel", "gouache")
+SHOWN = ("none", "anime", "scene", "ink", "aozora", "cel", "gouache")
 TEXTURED = ("manga", "watercolor", "retro")
 MOVING = StylizeSettings(style="aozora", duration=Fraction(3, 2))
 DETAIL = 400, 300
@@ -102,7 +102,7 @@ def stills(clip: Path, more: list[Path], work_dir: Path, pictures: Path) -> None
 
 def skies(clip: Path, work_dir: Path, pictures: Path) -> None:
     """The clip's first frame under each painted sky."""
-    first = StylizeSettings(duration=Fraction(1, 100))
+    first = StylizeSettings("scene", duration=Fraction(1, 100))
     variants = {
         "source": replace(first, style="none"),
         "--sky day --glow 0.5": replace(first, sky="day", glow=0.5),
