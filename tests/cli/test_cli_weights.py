@@ -175,7 +175,7 @@ def test_a_derived_style_does_not_claim_its_models_figures_or_limitations(
 
 @pytest.mark.parametrize(
     ("name", "size"),
-    [("aozora", 720), ("ink", 540), ("scene", 540), ("anime", 720), ("small.toml", 300), ("bad.toml", 720)],
+    [("aozora", 720), ("ink", 540), ("scene", 540), ("anime", 540), ("small.toml", 300), ("bad.toml", 720)],
 )
 def test_info_shows_the_inference_size_of_a_run(
     name: str, size: int, capsys: pytest.CaptureFixture[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch

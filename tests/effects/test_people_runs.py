@@ -42,8 +42,8 @@ def pan(tmp_path, monkeypatch):
 def talk(tmp_path, monkeypatch):
     """An actor who sways by a pixel, with scripted landmarks."""
     studio = Studio(monkeypatch, (96, 160))
-    monkeypatch.setattr("scenivid.engine.build.face_models", lambda *_: studio)
-    monkeypatch.setattr(parts, "people_parser", lambda *_: studio.parser)
+    monkeypatch.setattr("scenivid.engine.build.face_models", lambda *_, **__: studio)
+    monkeypatch.setattr(parts, "people_parser", lambda *_, **__: studio.parser)
     frames = [studio.scene(Actor(80 + np.sin(step), 36, 26)).source.read() for step in range(14)]
     return write(tmp_path / "talk.mkv", [np.uint8(frame * 255) for frame in frames])
 

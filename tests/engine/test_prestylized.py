@@ -287,7 +287,7 @@ def test_numbers_that_count_something_else_dont_matter() -> None:
 
 def test_the_tensor_backend_gives_the_same_result(video: Path) -> None:
     stylized = paint(video, "painted")
-    settings = replace(ALONE, painted_film=stylized, batch=4)
+    settings = replace(ALONE, style="aozora", painted_film=stylized, batch=4)
     with (
         open_video(video) as reader,
         closing(PrestylizedReader(PrestylizedSource(stylized), reader, RunSettings.of(settings))) as painting,

@@ -16,6 +16,7 @@ from scenivid.engine.segments.states import load_states, save_states
 from scenivid.engine.stream import FrameStylizer
 from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.joint_bilateral import joint_bilateral
+from scenivid.imaging.trees import leaves
 from scenivid.motion.frame_motion import PlaneMotion
 from scenivid.perception import people_parser as parts
 from scenivid.pixels import Clip
@@ -118,7 +119,8 @@ def test_batches_of_any_size_have_the_same_mattes(device):
         [matte for part in finished_parts(device, True, batch=size, engine="torch") for matte in part.mattes]
         for size in (1, 4)
     )
-    np.testing.assert_equal([vars(matte) for matte in small], [vars(matte) for matte in large])
+    for one, other in zip(leaves(tuple(small)), leaves(tuple(large)), strict=True):
+        assert one is other or np.allclose(one, other, rtol=0, atol=1e-5)  # PyTorch rounds by the batch
     assert iou(large[7], 34) > 0.92
 
 

@@ -91,9 +91,7 @@ def test_face_models_are_downloaded_for_anime_and_a_failure_breaks_nothing(page,
     models(page, state)
     page.locator("#file").wait_for(state="attached")
     bring(page, clip)
-    expect(page.get_by_role("radio", name="scene", exact=True)).to_be_checked()
-    assert not state["asked"]
-    page.get_by_role("radio", name="anime", exact=True).check()
+    expect(page.get_by_role("radio", name="anime", exact=True)).to_be_checked()
     expect(page.locator(".messages")).to_contain_text("Downloading")
     state["now"] = "failed"
     expect(page.locator(".messages")).to_contain_text("could not be downloaded")

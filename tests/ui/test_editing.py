@@ -34,7 +34,7 @@ def test_the_button_renders_the_clip_in_view_or_says_why_not(page, clip, tmp_pat
     page.locator(".files").get_by_text("a.mp4").click()
     page.get_by_role("radio", name="ink").check()
     paint(page)
-    assert [job["result_name"] for job in jobs(page)] == ["a-scene.mp4", "a-ink.mp4"]
+    assert [job["result_name"] for job in jobs(page)] == ["a-anime.mp4", "a-ink.mp4"]
     page.get_by_label("Stylize a.mp4").check()
     shot(page, f"batch-{page.viewport_size['width']}")
     page.get_by_role("button", name="Stylize 2 files").click()

@@ -76,13 +76,13 @@ def test_the_keyboard_alone_leads_from_a_file_to_its_download(page: sync_api.Pag
         page.keyboard.press("Enter")
     asked.value.set_files(h264_clip(tmp_path / "walk.mp4", frames=3))
     page.locator(".wipe").wait_for()
-    go_to("scene")
+    go_to("anime")
     page.keyboard.press("ArrowRight")
-    expect(page.get_by_role("radio", name="anime", exact=True)).to_be_checked()
+    expect(page.get_by_role("radio", name="scene", exact=True)).to_be_checked()
     go_to("Stylize video")
     page.keyboard.press("Enter")
     page.locator(".actions[data-state=done]").wait_for()
     expect(page.get_by_role("link", name="Save video")).to_be_focused()
     with page.expect_download() as begun:
         page.keyboard.press("Enter")
-    assert begun.value.suggested_filename == "walk-anime.mp4"
+    assert begun.value.suggested_filename == "walk-scene.mp4"

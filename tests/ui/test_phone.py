@@ -47,7 +47,7 @@ def test_a_portrait_clip_fills_a_phone_and_two_more_taps_save_it_in_9_16(phone, 
     assert phone.locator("html, .tiles .tile > span").evaluate_all(clipped) == 0
     paint(phone)
     path = saved(phone, phone.get_by_role("button", name="9:16 before/after"), tmp_path)
-    assert (path.name, size_of(path)) == ("selfie-scene-wipe-9x16.mp4", (90, 160))
+    assert (path.name, size_of(path)) == ("selfie-anime-wipe-9x16.mp4", (90, 160))
     assert phone.locator(".actions, .actions span").evaluate_all(clipped) == 0
     assert phone.evaluate("scrollY") == 0
     shot(phone, "phone-done")
@@ -117,7 +117,7 @@ def test_a_result_card_exports_any_shape_and_offers_the_share_sheet(page, clip, 
         dialog.get_by_label(name, exact=True).check()
     assert size_of(saved(page, dialog.get_by_role("button", name="Save video"), tmp_path)) == (90, 90)
     dialog.get_by_role("button", name="Share").click()
-    until(page, "window.shared === 'selfie-scene-both-1x1.mp4'")
+    until(page, "window.shared === 'selfie-anime-both-1x1.mp4'")
 
     dialog.get_by_role("radio", name="Position").check()
     dialog.get_by_role("slider", name="Position").fill("20")

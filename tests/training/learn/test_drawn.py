@@ -194,7 +194,7 @@ def test_a_resumed_run_is_exact(style, clip, tmp_path, monkeypatch, twos):
 def test_an_export_has_the_colours_and_names_what_it_lacks(style):
     scene, learned = (load_graded(name)[0].params.look(DAY) for name in ("scene", style))
     assert np.allclose(learned, LutModule(read_card(style).drawing_lut)(scene), atol=1e-5)
-    assert unexported_keys(style) == ["layers", "line-width"]
+    assert unexported_keys(style) == ["layers", "line-width", "faces"]
 
 
 def test_the_browser_app_is_built_with_a_note(style, tmp_path, monkeypatch, capsys):

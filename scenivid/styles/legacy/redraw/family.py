@@ -34,7 +34,7 @@ from scenivid.styles.openvino_stylizer import CompiledNetwork, OpenVinoStylizer
 MOST = 2.0
 """The network finds shapes at a quarter of the frame's size, so small frames are enlarged, by up to this."""
 _RISE = np.asarray(smoothstep(np.linspace(0, 1, 256), 0, 1), np.float32)
-"""`smooth_step` for numbers of 8 bits: looked up, it takes a third of the time, and no eye sees the steps."""
+"""`smoothstep` for numbers of 8 bits: looked up, it takes a third of the time, and no eye sees the steps."""
 
 _INNER = slice(EDGE * SHRUNK, -EDGE * SHRUNK)
 """The frame within the enlarged small picture, in rows and columns."""
