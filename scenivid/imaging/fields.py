@@ -130,6 +130,13 @@ def resample(x: Any, size: Sequence[int]) -> Any:
     return resize_area(x, size)
 
 
+def average_areas(x: Any, size: Sequence[int]) -> Any:
+    """Shrink with exact area weights, which `resample` approximates for arrays."""
+    if isinstance(x, np.ndarray):
+        return np.array([cv.resize(plane, (size[1], size[0]), interpolation=cv2.INTER_AREA) for plane in x])
+    return resize_area(x, size)
+
+
 def downsample(x: _Field, factor: int) -> _Field:
     """`resample` by a whole factor. Sides are rounded up."""
     return resample(x, [-(-side // factor) for side in x.shape[-2:]])

@@ -21,10 +21,12 @@ from dataclasses import dataclass
 from scenivid.imaging.colour import RGB_TO_YCBCR, YCBCR_TO_RGB
 from scenivid.imaging.fields import (
     Field,
+    average_areas,
     box_filter,
     downsample,
     join,
     resample,
+    resize_to,
     split,
     sum_channels,
     transform_channels,
@@ -264,7 +266,9 @@ def _sharpen(mean: Field, styled: Field, contrast: Field, keep: Field) -> tuple[
         keep: their weight in the new ones.
     """
     detail, target = _subtract(mean, styled, downsample(mean, BLOCK), downsample(styled, BLOCK))
-    sums = lerp(box_filter(downsample(_regression_terms(detail, target), BLOCK), 3), contrast, keep)
+    # The middle columns of each block are enough, since the sums are averaged over space and time.
+    terms = resize_to(_regression_terms(detail, target), (mean.shape[-2], keep.shape[-1]))
+    sums = lerp(box_filter(average_areas(terms, keep.shape[-2:]), 3), contrast, keep)
     products, squares = sums[..., ::2, :, :], sums[..., 1::2, :, :]
     gains = clip((products + MIN_DETAIL) / (squares + MIN_DETAIL) - 1, 0, MAX_SHARPENING)
     return _amplify(mean, detail, *split(gains)), sums
