@@ -105,7 +105,7 @@ class FalseSkin:
         favour = self.favour + judged * vote.favour
         against = self.against * ramp(vote.favour, *_CONVINCING[::-1]) + judged * vote.against
         kept = _MOST_VOTES / np.maximum(favour + against, _MOST_VOTES)
-        return replace(self, favour=kept * favour, against=kept * against)
+        return replace(self, favour=np.asarray(kept * favour), against=np.asarray(kept * against))
 
     def forget(self, share: float) -> FalseSkin:
         """Drop a share of the votes, since a dissolve changes too little in each frame for `carry`."""

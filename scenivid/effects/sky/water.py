@@ -139,7 +139,7 @@ def find_mirror(small: Plane, above: Plane, water: Plane, height: int) -> Mirror
     shape = water / water.max()
     bright = float(np.quantile(luma[shape > _WATER.certain], _WATER.bright_quantile)) + _FLARE
     reflectance = bright / (float(luma[above >= above.max() / 2].mean()) + _FLARE)
-    cover = water * smoothstep(luma / np.float32(bright), *_REFLECTION.shows)
+    cover = np.asarray(water * smoothstep(luma / bright, *_REFLECTION.shows), np.float32)
     cover *= smoothstep(reflectance, *_WATER.reflectance)
     if not cover.any():
         return None
