@@ -78,7 +78,7 @@ def test_a_clip_that_fails_is_the_only_one_measured_again(data, tmp_path, monkey
         measured.append(name)
         if len(measured) == 1:
             raise RuntimeError("the first clip")
-        return {"scene: stable": [1]}
+        return {"anime: stable": [1]}
 
     words = ["--data", str(data), "--results", str(tmp_path / "results.json"), "--only", "clips"]
     monkeypatch.setattr(all_clips, "measure_clip", measure_clip)
@@ -137,7 +137,7 @@ def test_a_comparison_resumes_at_the_next_style_and_keeps_its_renders(data, tmp_
     with pytest.raises(SystemExit, match="1"):
         run()
     run("--before", other)
-    assert rendered == ["timed-scene", "timed-anime", "timed-anime"]
+    assert rendered == ["timed-anime", "timed-scene", "timed-scene"]
     out, messages = capsys.readouterr()
     assert "another --before" in messages
     assert " | 2.0 | 500 | 4.0 | 4.5 | 100 | 2.00 | 0.50 | 1.00 |" in out

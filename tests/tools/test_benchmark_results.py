@@ -44,18 +44,18 @@ TIMING = {style: {"fps": [5], "MB": [500], "CPU / before": [777]} for style in r
 
 def test_the_headline_has_the_medians_with_and_without_deflickering():
     text = render("headline", clips=measured(CLIPS), timing=measured(TIMING))
-    assert "| `anime` without deflickering |\n" in text
-    assert "| Popping / source | – | – | 3.00 | 6.00 |" in text
-    assert "| E_warp / source | – | – | 7.00 | 14.00 |" in text
-    assert "| Stable clips | – | – | 2 of 3 | 0 of 3 |" in text
+    assert "| `scene` without deflickering |\n" in text
+    assert "| Popping / source | 3.00 | 6.00 | – | – |" in text
+    assert "| E_warp / source | 7.00 | 14.00 | – | – |" in text
+    assert "| Stable clips | 2 of 3 | 0 of 3 | – | – |" in text
     assert "| Frames per second at 1080p | 5.0 | – | 5.0 | – |" in text
     assert results.UNMEASURED in render("headline", clips=measured(CLIPS))
 
 
 def test_the_table_of_all_clips_has_ranges_and_counts_the_verdicts():
     text = render("clips", clips=measured(CLIPS))
-    assert "| Drift, % | – | – | 0.20 (0.10-3.00) | 0.40 (0.20-6.00) |" in text
-    assert "| Verdict: stable | – | – | 2 of 3 | 0 of 3 |" in text
+    assert "| Drift, % | 0.20 (0.10-3.00) | 0.40 (0.20-6.00) | – | – |" in text
+    assert "| Verdict: stable | 2 of 3 | 0 of 3 | – | – |" in text
 
 
 def test_each_table_names_the_version_that_it_was_measured_on():
