@@ -84,8 +84,8 @@ def _measure(path: Path) -> None:
 
     with cuda.use():
         settings = RunSettings.of(StylizeSettings(flow="dis", batch=_BATCH))
-        chain: Any = build(Request(settings, (reader.info.height, reader.info.width), cuda.device))
-        chain.backend.output_layout = stored_layout(encoding, tags)  # older checkouts ignore it
+        size = reader.info.height, reader.info.width
+        chain: Any = build(Request(settings, size, cuda.device, output_layout=stored_layout(encoding, tags)))
         with chain.running(chain.parts(frames[:2]), Stopwatch()) as results:
             result = next(results).result.part(0, 1)
         with timed("decoding, with decord's start-up"):
