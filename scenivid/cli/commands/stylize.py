@@ -92,8 +92,8 @@ def command(
     """Stylize a video, an image or an image sequence.
 
     INPUT and OUTPUT are each a file, a folder of frames, or - for a pipe. OUTPUT defaults to NAME-STYLE.mp4
-    next to INPUT, or to an image if INPUT is one. STYLE is scene without --style. Audio and subtitles
-    are kept.
+    next to INPUT, or to an image if INPUT is one. Without --style, it is named NAME-scene. Audio and
+    subtitles are kept.
     """
     settings = settings_from(options)
     if output is None:
