@@ -85,7 +85,7 @@ def test_its_commands_do_what_it_says(tmp_path, tmp_path_factory, monkeypatch, c
         reports[words[2]], messages[words[0]] = capsys.readouterr()
         assert stopped.value.code == 0, messages[words[0]]
 
-    for name in "out.mp4", "anime.mp4", "py.mp4", "mine.mp4", "trained.mp4":
+    for name in "out.mp4", "scene.mp4", "py.mp4", "mine.mp4", "trained.mp4":
         assert scenivid.probe(Path(name)).frames == FRAMES
     assert "E_warp" in messages["eval"]
     assert scenivid.probe("styled/demo").frames == scenivid.probe("shots/demo").frames > 1
