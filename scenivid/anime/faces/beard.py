@@ -1,4 +1,4 @@
-"""A beard and a moustache, as flat shapes on the landmarks or, without those, as the parser sees them.
+"""A beard and a moustache, as flat shapes on the landmarks or, in a turn, as the parser sees them.
 
 Lists of integers are mesh points, lengths are in head units, and the widths of strokes are in pens.
 """
@@ -9,7 +9,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from scenivid.anime.faces.cel import Cel, Mask, between, stroke
+from scenivid.anime.faces.cel import Cel, Mask, between, edge_distance, stroke
 from scenivid.anime.faces.character import Character
 from scenivid.anime.faces.distance import detail_of
 from scenivid.anime.faces.features import TAPER
@@ -30,6 +30,8 @@ _LONG = 2.5  # the same where the matte ends it
 _HANGS = (0.1, 0.35)  # a ramp of its height on the face to that
 _BELOW_EARS = (0, 0, 1, 1, 1, 1, 1, 1, 1, 0, 0)  # where it may be long, from ear to ear
 _MARGIN = 0.06  # beyond the matte, so that no rim of skin remains
+_TURNED = (0.1, 0.5)  # a ramp of the yaw to the parser's shape, because the mesh loses a turned jaw
+_TEMPLES = [21, 251]
 _STRANDS = [[135, 136], [211, 149], [208, 148], [428, 377], [431, 378], [364, 365]]
 _STRAND_END = (0, 0.22)  # from the second of those points
 
@@ -42,6 +44,7 @@ _BOTTOM = np.array([(0.3, 0.05, 0.0, 0.0, 0.1), (0.15, -0.1, -0.05, 0.0, 0.1)])[
 """The edges of the thinnest and of the thickest, as shares of the way from the lip to the nose."""
 
 _STUBBLE_OPACITY = 0.4  # of the beard's paint on sparse hair, and of a thin moustache
+_SPARSE = (0.0, 0.35)  # a ramp of `SkinMatte.beard` to that
 _THIN_WIDTH = 0.3  # that moustache's, as `FacialHair.moustache_width`
 _SPARSEST = 0.15  # the least share of the hair's paint in a beard's, of which the rest is the shadow tone
 _PALEST = 0.74  # the luma of any but a white beard, divided by the skin's, so that it shows
@@ -64,12 +67,20 @@ def shape_beard(cel: Cel, face: Face, character: Character) -> Mask:
     shapes = replace(mask, values=np.zeros_like(mask.values))
     form = erasure_of(character.visibility.form)
     worn = character.attire.beard
-    if form < 1:
-        shapes.add(grid.region(matte.beard_edge), worn * (1 - form**2))
+    if parsed := parsed_share(face, character):
+        shapes.add(grid.region(edge_distance(parsed * matte.beard)), worn)
+        if form:  # the mesh keeps the cheeks and the mouth clear
+            shapes.erase(cel.shape(_outline_bare_face(face)), form)
     if opacity := worn * form:
         shapes.add(cel.shape(_outline_beard(face, hair, hair.heights, character.jaw.neck)), opacity)
         shapes.add(_cover_moustache(cel, face, hair.density, hair.moustache_width), opacity * hair.moustache)
     return shapes * mask
+
+
+def parsed_share(face: Face, character: Character) -> float:
+    """How far the beard has the parser's shape, 0..1. A cut that the user has chosen follows the mesh."""
+    turned = (character.attire.cut is None) * ramp(abs(face.yaw), *_TURNED)
+    return max(1 - erasure_of(character.visibility.form) ** 2, turned)
 
 
 def draw_stubble(cel: Cel, face: Face, character: Character, palette: FacePalette) -> None:
@@ -78,9 +89,13 @@ def draw_stubble(cel: Cel, face: Face, character: Character, palette: FacePalett
     attire = character.attire
     hair = matte.facial_hair
     form = erasure_of(character.visibility.form)
-    if hair and form:
-        stubble = cel.shape(_outline_beard(face, hair, hair.stubble, character.jaw.neck))
-        cel.paint(stubble, mix_beard(hair, matte, palette), _STUBBLE_OPACITY * attire.beard * form)
+    if hair:
+        paint = mix_beard(hair, matte, palette)
+        opacity = _STUBBLE_OPACITY * attire.beard
+        cel.fill(_outline_beard(face, hair, hair.stubble, character.jaw.neck), paint, opacity * form)
+        if form < 1:
+            parsed = cel.through(matte.grid.view.matrix).image(ramp(matte.beard, *_SPARSE))
+            cel.paint(parsed, paint, opacity * (1 - form))
     if attire.cut is None and (thin := character.traits.thin_moustache * (1 - attire.beard) * form):
         cel.paint(_cover_moustache(cel, face, 0, _THIN_WIDTH), palette.ink, _STUBBLE_OPACITY * thin)
 
@@ -121,6 +136,11 @@ def _outline_beard(face: Face, hair: FacialHair, half: Array, neck: Array) -> Ar
     is_free = np.maximum(hair.bulk, 1 - profile(neck[:, 0].tolist(), len(jaw)))
     hanging = is_free * ramp(heights, *_HANGS) * profile(_BELOW_EARS, len(jaw))
     return between(upper, lerp(centre, jaw, lerp(_SHORT, _LONG, hanging)))
+
+
+def _outline_bare_face(face: Face) -> Array:
+    """The part above the fullest beard."""
+    return between(curve(_join(*beard_limits(face)[1])), face.mesh[_TEMPLES])
 
 
 def _cover_moustache(cel: Cel, face: Face, thickness: float, width: float) -> Mask:

@@ -34,8 +34,8 @@ from scenivid.perception.faces.visibility import Visibility, erasure_of
 from scenivid.perception.people_parser import BACKGROUND, FACE, GLASSES, HAIR, HAT, MOUTH, SKIN
 
 _BEARD_FROM = (0.05, 0.25)  # the y below which facial hair may grow
-_BEARD_SIGMA = 0.08  # a blur that joins its patches
-_BEARD_LIKENESS = (0.15, 0.7)  # a pixel's difference from the skin, divided by that of the beard
+_BEARD_SIGMA = 0.11  # a blur that joins its patches
+_BEARD_LIKENESS = (0.2, 0.95)  # a pixel's difference from the skin, divided by that of the beard
 _INNER_EAR = ellipse((0, -0.1), 0.85, 0.85)  # on the unit circle of an `Ear`, clear of an earring
 _STRAND = 0.05  # the width of a lock of hair
 
@@ -102,7 +102,7 @@ class SkinMatte:
     whiskers: Array
     """1 on facial hair that is redrawn, whatever its colour."""
     beard: Array
-    """Above one half where the parser sees that hair."""
+    """Above one half where the parser sees that hair and it is dense, and below that on stubble."""
     unhidden: Array
     """The same where drawn glasses may lie: on the face, and beside it."""
     make_up: Array
@@ -134,10 +134,6 @@ class SkinMatte:
     """Empty until they are measured."""
     facial_hair: FacialHair | None = None
     glasses: Rims | None = None
-
-    @cached_property
-    def beard_edge(self) -> Array:
-        return edge_distance(self.beard)
 
     @cached_property
     def inner_beard(self) -> Array:
@@ -346,7 +342,7 @@ def _find_beard(head: Head, facial_hair: FacialHair) -> Array:
 def _find_whiskers(head: Head, facial_hair: FacialHair, beard: Array, visibility: Visibility) -> Array:
     """The lower face of a drawn form, and what the parser marks if that has the colour of the beard."""
     own = head.to_relative(facial_hair.colour * (head.skin @ LUMA))
-    marked = ramp(beard, *_SHOWS) * ramp(_length(head.relative - own, _BEARD_GAMUT), *_IN_GAMUT)
+    marked = ramp(beard, *_POSSIBLE) * ramp(_length(head.relative - own, _BEARD_GAMUT), *_IN_GAMUT)
     lower_face = head.grid.zone(head.face.outline) * ramp(head.grid.points[..., 1], *_BEARD_FROM)
     whiskers = erasure_of(visibility.form) * lower_face + visibility.skin.level * marked * _extent(
         head, _BEARD_REACH

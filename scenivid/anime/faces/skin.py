@@ -10,7 +10,7 @@ from dataclasses import replace
 
 import numpy as np
 
-from scenivid.anime.faces.beard import draw_stubble, draw_whiskers, mix_beard, shape_beard
+from scenivid.anime.faces.beard import draw_stubble, draw_whiskers, mix_beard, parsed_share, shape_beard
 from scenivid.anime.faces.cel import Cel, Mask, between, edge_distance, stroke
 from scenivid.anime.faces.character import Character
 from scenivid.anime.faces.distance import detail_of
@@ -43,7 +43,7 @@ _CHIN_SPREAD = (-0.05, -0.06, 0, 0.06, 0.05)  # how far it spreads sideways
 _FRINGE_SHADOW = np.array([[1, 0, 0], [0, 1.1, 0.25]])
 """Affine map from the hair to its shadow, which is shorter under a high hairline."""
 _HEAD_SHADOW = np.array([[1, 0, 0], [0, 1, 0.38]])
-"""The same from a profile to its shadow on the neck."""
+"""The same from a profile or a bearded head to its shadow on the neck."""
 _RIMS = [[103, 54, 162, 234, 93, 215, 136, 176], [332, 284, 389, 454, 323, 435, 365, 400]]
 _TERMINATORS = [[67, 104, 46, 35, 117, 207, 211, 148], [297, 333, 276, 265, 346, 427, 431, 377]]
 """The edges of the narrowest and of the widest shadow on each side."""
@@ -183,9 +183,15 @@ def _draw_jaw(
     line = near_skin.shape(stroke(jaw, widths.ravel().tolist(), cel.pen))
     if matte.facial_hair:
         for mask in shadow, line:
-            mask.erase(beard, matte.facial_hair.bulk)
-    cel.paint(shadow, palette.shade * np.clip(neck / _DEEP_SHADOW[1], _DARKEST_NECK, 1), opacity)
+            mask.erase(beard, max(matte.facial_hair.bulk, parsed_share(face, character)))
+    shade = palette.shade * np.clip(neck / _DEEP_SHADOW[1], _DARKEST_NECK, 1)
+    cel.paint(shadow, shade, opacity * (1 - _bearded_share(character)))
     near_skin.paint(line, palette.line, opacity)
+
+
+def _bearded_share(character: Character) -> float:
+    hair = character.matte.facial_hair
+    return character.attire.beard * hair.hides_jaw if hair else 0.0
 
 
 def _cover(cel: Cel, character: Character, skin: Array, around: Array, tone: Array) -> Mask:
@@ -232,8 +238,8 @@ def _shadow(cel: Cel, cover: Mask, face: Face, character: Character) -> Mask:
     within = cel.clipped(painted)
     shadow = replace(painted, values=np.zeros_like(painted.values))
     to_grid = matte.grid.view.matrix
-    if form < 1:  # otherwise, the shadow on the neck is drawn with the jaw
-        shadow.add(within.through(_HEAD_SHADOW).through(to_grid).region(matte.visible_edge), 1 - form)
+    if cast := max(1 - form, _bearded_share(character)):  # otherwise, it is drawn with the jaw
+        shadow.add(within.through(_HEAD_SHADOW).through(to_grid).region(matte.visible_edge), cast)
         shadow.erase(within.through(to_grid).region(matte.visible_edge))
     if fringe := detail_of(cel):
         shadow.add(within.through(_FRINGE_SHADOW).through(to_grid).region(matte.hair_edge), fringe)

@@ -40,6 +40,9 @@ _DISPUTED = (0.07, 0.03)
 """How far the paint would differ in RGB, allowing for that. A hand that may be either's stays as filmed."""
 _OTHER_COLOUR = 4.0
 """The distance that is added for a unit of difference from the person's filmed colour, in log RGB."""
+_OWN_FACE = (0.4, 0.0)
+_HEAD_START = 3.0
+"""A ramp of the distance, and the lead that a person has there. A companion's colour may fit a highlight."""
 _CLOTHED = (0.5, 0.9)
 """A ramp of the matte's share of clothes."""
 _FLARE = 0.08
@@ -107,13 +110,14 @@ def _map_paints(persons: Sequence[PaintedPerson], matte: Matte, image: Plane) ->
     levels = np.log(image + np.float32(_FLARE))
     swatches = [person.swatches for person in persons]
     presences = np.array([one.presence for one in swatches], np.float32)[..., None]
+    leads = _HEAD_START * presences * ramp(distances, *_OWN_FACE)
     planes = []
     for part, reach in enumerate(_REACH):
         colours = np.array([[*one.filmed[part], *one.paints[part]] for one in swatches], np.float32)
         colours[:, 3:] *= np.array([[person.brightness] for person in persons])
         opacities = np.array([one.opacity[part] for one in swatches], np.float32)[:, None, None]
         unlike = abs(levels - np.log(colours[:, :3, None, None] + _FLARE)).mean(1)
-        scores = distances + _OTHER_COLOUR * unlike + reach * (1 - presences) ** 2
+        scores = distances - leads + _OTHER_COLOUR * unlike + reach * (1 - presences) ** 2
         shares = _share_out(scores / _SOFTNESS)
         opacity = (shares * presences * opacities * ((reach - distances) / _FADE).clip(0, 1)).sum(0)
         mixed = np.einsum("nc,nhw->chw", colours, shares)

@@ -14,7 +14,7 @@ from scenivid.anime.drawing.exposure import meter, white_balance
 from scenivid.imaging.colour import LUMA
 from scenivid.imaging.geometry import Array, lerp
 from scenivid.imaging.ramps import ramp
-from scenivid.perception.faces.colours import TONES, PersonColours, apparent_tone, skin_colour
+from scenivid.perception.faces.colours import TONES, Hair, PersonColours, apparent_tone, skin_colour
 
 # Artwork.
 _SKIN_PAINTS = np.array([
@@ -34,10 +34,10 @@ _DARK_HAIR = (0.3, 0.08)
 # How far the estimates are trusted.
 _LEAST_MARGIN = 0.5
 """The share of the skin's margin that remains when a paint is lighter than the filmed skin."""
-_MAYBE_DARK = (4.4, 6.0)
-_MOST_DOUBT = 0.7
-"""The darkest likely tone over which skin keeps more of its filmed lightness, and the largest share of that.
-The model is least accurate for medium tones."""
+_DARK = (5.0, 7.0)
+_MOST_FILMED = 0.7
+"""The estimated tone over which skin keeps more of its filmed lightness, and the largest share of that.
+Below it, the margin is the only guard, because the model takes light skin in dim light for a medium tone."""
 _HAIR_GAINS = (1.0, 2.0)
 """The range of the factor by which hair is lightened with its face. Backlit hair is bright already."""
 _LIGHTEST_HAIR = 0.92
@@ -57,6 +57,8 @@ person's undertone."""
 _AMBIENT = 0.3
 _NIGHT = (1.0, 0.6)
 """The share of the frame's mean hue that tints the paints, and the `Light.daylight` over which it sets in."""
+_PALE = (6.0, 4.4)
+"""The tone over which a paint becomes pale enough for that."""
 _FILL = (1.15, 2.0)
 """The most by which skin is brightened beyond the scene's exposure, at night and by day."""
 
@@ -131,13 +133,15 @@ def mix_paints(
     intended = ramp(cast_size, *_COLOURED_LIGHT) * scene.colour
 
     skin_paint = np.array([np.interp(tone, TONES, channel) for channel in _SKIN_PAINTS.T])
-    hair_paint = _mix_hair(hair, float(skin_paint @ LUMA / (skin @ LUMA + 1e-3)), scene.daylight)
+    lightening = skin_paint @ LUMA / (skin @ LUMA + 1e-3)
+    is_black = colours.hair_probabilities[list(Hair).index(Hair.BLACK)]  # its filmed lightness is only flare
+    hair_paint = _mix_hair(hair, float(lerp(lightening, 1, is_black)), scene.daylight)
     hair_paint *= np.exp(-_KEPT_CAST[0] * cast)  # it was filmed with that cast, and gets it again below
     in_daylight = np.array([choices.skin or skin_paint, choices.hair or hair_paint])
     fill = lerp(*_FILL, scene.daylight * (1 - intended))
     paints = in_daylight * np.exp(lerp(*_KEPT_CAST, intended) * cast)
     paints /= np.maximum(paints.max(1, keepdims=True), 1)
-    paints *= scene.ambient ** ((1 - intended) * (1 - ramp(tone, *_MAYBE_DARK)))
+    paints *= scene.ambient ** ((1 - intended) * ramp(tone, *_PALE))
     estimated = automatic * scene.colour * ramp(cast_size, *_KNOWN_LIGHT)
     return Swatches(
         filmed=filmed,
@@ -154,8 +158,8 @@ def _choose_tone(filmed: Array, gain: float, colours: PersonColours) -> float:
     as_filmed = float(np.interp(-filmed @ LUMA, -_SKIN_PAINTS @ LUMA, TONES))
     restored = min(colours.tone + _LEAST_MARGIN * colours.tone_margin, as_filmed)
     filled = apparent_tone(_FILL[1] * gain * filmed)
-    doubt = _MOST_DOUBT * ramp(colours.tone + colours.tone_margin, *_MAYBE_DARK)
-    guarded = float(lerp(colours.guarded_tone(gain * filmed), apparent_tone(gain * filmed), doubt))
+    share = _MOST_FILMED * ramp(colours.tone, *_DARK)
+    guarded = float(lerp(colours.guarded_tone(gain * filmed), apparent_tone(gain * filmed), share))
     return max(guarded, restored, filled)
 
 

@@ -19,6 +19,7 @@ from scenivid.perception.faces.head import Head
 _BEARD = (0.12, 0.55)
 _GLASSES = (0.2, 0.82)
 _DARK_LENSES = (0.2, 0.6)
+_HIDDEN_EYES = (0.6, 0.2)  # `Head.parsed_eyes`; dark lenses would erase eyes that lie only in a shadow
 _WITHOUT_MESH = 0.15  # the weight of a profile or of the back of a head, which may show neither
 _MEMORY = 8.0  # the most views that are averaged, so that glasses can be taken off
 _SPACING_S = 0.06  # the least time until the next view, for each view so far
@@ -54,11 +55,13 @@ class Accessories:
         if 0 < time_s - self.time_s < _SPACING_S * (1 + (self.views * (1 - self.doubt)).max()):
             return self
         weights = np.full(len(self.views), _WITHOUT_MESH)
+        seen = classify_accessories(head)
         if has_mesh:
+            seen[2] *= ramp(head.parsed_eyes.min(), *_HIDDEN_EYES)
             uncovered = head.at(head.visible, head.face.mesh[_MOUTH_AND_EYES]).mean(1)
             weights = ramp(uncovered, *_UNCOVERED).clip(1e-3)
         views = np.minimum(self.views * (1 - weights * self.doubt) + weights, _MEMORY)
-        evidence = lerp(self.evidence, classify_accessories(head), weights / views)
+        evidence = lerp(self.evidence, seen, weights / views)
         return replace(self, evidence=evidence, views=views, doubt=(1 - weights) * self.doubt, time_s=time_s)
 
     def forget(self, share: float) -> Accessories:

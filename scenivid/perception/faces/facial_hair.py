@@ -50,6 +50,7 @@ _STUBBLED = (0.1, 0.3)  # and over which it shows as stubble
 _ABOVE_JAW = (0.18, 0.95)  # the covered share of the way up from the jaw, whose shading passes for hair
 _UNDER_CHIN = 0.4  # the log brightness that the shadow of the head takes
 _HANGING = (0.25, 0.4)  # `FacialHair.length`
+_HIDES_JAW = (0.2, 0.5)  # `FacialHair.heights` on the chin
 _ON_LIP = (0.0, 0.1)  # `Head.beard` from which there is a moustache, as on nearly every beard
 _UNMIXING = 1.25  # a power of the hair's contrast with the skin, which shows through it
 _GREYNESS = 2.2  # the weight of lost redness in the contrast with the skin, beside lost brightness
@@ -94,6 +95,11 @@ class FacialHair:
     def bulk(self) -> float:
         """1 if the beard stands out from the jaw, and 0 if what grows below the jaw is stubble."""
         return ramp(self.length, *_HANGING)
+
+    @property
+    def hides_jaw(self) -> float:
+        """1 if the chin has dense hair, under which the mesh only guesses the jaw."""
+        return max(ramp(self.heights[_CHIN].mean(), *_HIDES_JAW), self.bulk)
 
 
 def beard_limits(face: Face) -> tuple[Array, Array]:
