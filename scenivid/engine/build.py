@@ -115,9 +115,8 @@ def build(request: Request) -> Chain:
     backend, fallback = _backend(request, plan, models, shots)
     persons = persons_stage(request, plan, backend, landmarks, faces)
     stages = list_stages(request, plan, backend, models, keyframes, persons, composite)
-    scan: list[Stage] = (
-        [] if plan.tensors else [Analyse(backend)]
-    )  # batches get their cuts while they are grouped
+    # Batches get their cuts while they are grouped.
+    scan: list[Stage] = [] if plan.tensors else [Analyse(backend)]
     block = plan.colour_memory.block if plan.colour_memory else 0
     return Chain(
         stages,

@@ -13,7 +13,7 @@ from scenivid.styles.paths import unshadow_preset
 if TYPE_CHECKING:
     from scenivid.styles.interface import Stylizer
 
-_HIDDEN_BY_ONLY: dict[str | None, str] = {"people": "sky", "subjects": "sky", "background": "faces"}
+HIDDEN_BY_ONLY: dict[str | None, str] = {"people": "sky", "subjects": "sky", "background": "faces"}
 """The effect that lies in the part that `--only` leaves as filmed."""
 
 
@@ -43,6 +43,6 @@ def resolve_default(settings: StylizeSettings, stylizer: Stylizer | None = None)
     conflicts = settings.hdr == "keep" or settings.like is not None
     if (conflicts and not settings.character) or default_style() != DEFAULT_STYLE:
         return with_default(settings, SCENE_STYLE)
-    if (hidden := _HIDDEN_BY_ONLY.get(settings.only)) in settings.look.inherited:
+    if (hidden := HIDDEN_BY_ONLY.get(settings.only)) in settings.look.inherited:
         return merge_settings(settings, {str(hidden): "keep"})
     return settings

@@ -84,9 +84,8 @@ class ModelCard:
         """The defaults that the model sets for its drawing, by their keys in a style file."""
         if not self.drawing_lut:
             return {}
-        return {"layers": "on", "line-width": self.line_width} | (
-            {"faces": "anime"} if self.draws_faces else {}
-        )
+        faces = {"faces": "anime"} if self.draws_faces else {}
+        return {"layers": "on", "line-width": self.line_width, **faces}
 
     @property
     def inference_size(self) -> int | None:

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.effects.settings import SKIES
 from scenivid.engine import resolved_style
-from scenivid.engine.default_style import resolve_default
+from scenivid.engine.default_style import HIDDEN_BY_ONLY, resolve_default
 from scenivid.engine.face_point import check_characters, check_face_points, list_points
 from scenivid.engine.settings import StylizeSettings, check_options, with_field_names
 from scenivid.errors import ConfigError
@@ -141,6 +141,8 @@ class Choices(_StyleOptions):
         choices = cls(**values)
         if "style" not in values:
             choices = replace(choices, style=choices._choose_default_style())
+            if (hidden := HIDDEN_BY_ONLY.get(choices.only)) and getattr(choices, hidden) is None:
+                choices = replace(choices, **with_field_names({hidden: "keep"}))
         has_style = choices.painted is None or choices.over is not None
         defaults = _style_options(choices.over or choices.style, _styles_version()) if has_style else {}
         return replace(

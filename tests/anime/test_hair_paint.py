@@ -20,3 +20,10 @@ def test_hair_keeps_its_hue_and_its_lightness_relative_to_the_face(hair, light):
     filmed_ratio, painted_ratio = (one[1] @ LUMA / (one[0] @ LUMA) for one in (filmed, paints))
     assert paints[1] / paints[1].max() == pytest.approx(filmed[1] / filmed[1].max(), abs=0.1)
     assert painted_ratio == pytest.approx(filmed_ratio, rel=0.15)
+
+
+def test_black_hair_is_not_lightened_with_a_dim_face():
+    black_haired = PersonColours(2, 0.5, np.eye(len(Hair))[list(Hair).index(Hair.BLACK)])
+    filmed = np.array([0.55 * skin_colour(2), (0.22, 0.22, 0.21)])
+    skin, hair = mix_paints(filmed, black_haired, DAYLIGHT, CharacterChoices()).paints
+    assert skin @ LUMA > 1.7 * filmed[0] @ LUMA and hair @ LUMA < 0.28

@@ -10,7 +10,7 @@ from actors import HAIR, Actor, Studio
 from face_rig import FaceRig
 
 from scenivid.engine.segments.states import load_states, save_states
-from scenivid.perception.people_parser import FACE, FACIAL_HAIR
+from scenivid.perception.people_parser import EYE, FACE, FACIAL_HAIR, GLASSES
 
 CHIN = np.s_[140:144, 96:104]
 EAR = np.s_[84:100, 141:149]
@@ -56,6 +56,27 @@ def test_a_beard_follows_the_filmed_hair_within_the_parsers_region(studio):
     x, y = np.int32(actor.face.points[135, :2])
     assert full.result.luma[y, x] < 0.3 and goatee.result.luma[y, x] > 0.5
     assert goatee.result.luma[CHIN].max() < 0.3
+
+
+def test_a_turned_beard_reaches_as_far_as_the_parser_sees_it_below_the_landmarks(studio):
+    actor = Actor(wears="beard", yaw=0.55)
+    x, y = np.int32(actor.face.points[176, :2])
+    colour = np.multiply(actors.BEARD_COLOUR, 255).tolist()
+    scene = studio.scene(
+        actor, retouch=lambda image: cv2.ellipse(image, (x, y), (16, 9), 0, 0, 360, colour, -1)
+    )
+    assert abs(draw(studio, scene)[y + 4, x] - HAIR).max() < 0.05
+
+
+def test_lenses_behind_which_the_parser_sees_both_eyes_are_not_drawn_dark(studio):
+    def parser(rgb):
+        parts = studio.parser(rgb)
+        parts[EYE] = parts[GLASSES]
+        return parts
+
+    for parse, is_dark in (studio.parser, True), (parser, False):
+        (rig := FaceRig(parse, studio))(studio.scene(Actor(wears="sunglasses")))
+        assert rig.characters[0].attire.dark_lenses == is_dark
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ REFERENCES = Path(__file__).with_name("references")
 LIMITS = {"flicker": 2, "drift": 0.01, "drift_worst": 0.4, "trailing": 0.2}
 """Those of the verdict, which come from controls and not from our results. Never raise them."""
 KNOWN_FAULTS = {("fixed-camera", "anime"): {"drift_worst"}}
-"""The shadow of a drawn head moves over the neck, where the footage stays the same."""
+"""A shadow in the first frame is taken for a moustache, which later views remove."""
 
 
 @pytest.mark.parametrize("style", ["anime", "scene"])

@@ -199,6 +199,31 @@ def test_a_dark_sofa_leaves_the_skin_of_the_matte_and_the_hand_stays(tone):
         assert skin[:, 75:].max() < 0.1 and skin[[FACE_Y // 2, HAND_Y // 2], 40].min() > 0.99
 
 
+def test_a_rejected_sofa_gets_no_paint_even_if_the_drawing_still_takes_it_for_skin():
+    opacity = Shot().film(Figure(sofa=(0.3, 0.2, 0.1)), frames=2).frame.paints.skin.opacity[0]
+    row = opacity[HAND_Y // 6]
+    assert row[80 // 6] > 0.99 and row[160 // 6 : 200 // 6].max() < 0.01
+
+
+def test_the_first_votes_follow_each_other_closely():
+    shot = Shot()
+    votes = [shot.film(Figure(), frames=RATE_HZ).stage.state().paints.votes for _ in range(3)]
+    assert votes[0] >= 5 and votes[2] - votes[1] <= 3
+
+
+def test_a_face_keeps_its_own_paint_beside_a_companion_whose_colour_fits_its_highlight():
+    figures = Figure(140, 2, 0.8), Figure(180, 6, 1)
+    highlight = np.ones((*SIZE, 1), np.float32)
+    highlight[FACE_Y - 8 : FACE_Y + 8, 166:176] = 1.35
+    paints = Shot().film(*figures, light=lambda image: image * highlight).frame.paints.skin.colour
+    assert np.abs(paints[:, FACE_Y // 6, 171 // 6] - paints[:, FACE_Y // 6, 190 // 6]).max() < 0.01
+
+
+def test_light_skin_in_dim_light_that_is_taken_for_a_medium_tone_is_not_painted_dark():
+    figure = Figure(tone=4.5, shade=0.6)
+    assert Shot(margin=1.3).film(figure).face() @ LUMA > skin_colour(6) @ LUMA
+
+
 def test_a_restored_stage_votes_in_the_same_frames(tmp_path):
     figure = Figure(sofa=(0.3, 0.2, 0.1))
     shot, restored = (Shot().film(figure, frames=3) for _ in range(2))

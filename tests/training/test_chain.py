@@ -392,7 +392,7 @@ def test_a_drawn_style_that_only_beats_the_photos_has_not_helped(tmp_path):
     sets = [row | {"name": name} for name in ("translator", "lite", "untrained default")]
     sets.append(row | {"name": "photographs", "colour": 0.1})
     (tmp_path / "figures.json").write_text(json.dumps({"sets": sets, "stages": []}))
-    expected = "training did not help: the style is no closer than the untrained default"
+    expected = "training did not help: the style is no closer than the built-in style `scene`"
     assert expected in summarize(Recipe(), tmp_path)
 
 

@@ -76,6 +76,12 @@ def test_a_request_without_a_style_gets_the_default_of_the_command_line(values, 
     assert Choices.from_json(values).style == style
 
 
+def test_a_request_without_a_style_draws_nothing_in_the_part_that_stays_as_filmed():
+    assert Choices.from_json({"only": "people"}).sky == "keep"
+    assert Choices.from_json({"only": "background"}).faces == "keep"
+    assert Choices.from_json({"only": "people", "sky": "dusk"}).sky == "dusk"
+
+
 def test_on_windows_the_command_line_is_powershells(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "platform", "win32")
     line = Choices().command(r"C:\clips\it’s $(x) & 'y'.mp4", r"C:\out.mp4", False)

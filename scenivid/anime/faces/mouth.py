@@ -11,7 +11,7 @@ from scenivid.anime.faces.distance import detail_of
 from scenivid.anime.faces.features import TAPER
 from scenivid.anime.faces.palette import FacePalette
 from scenivid.imaging.colour import LUMA
-from scenivid.imaging.geometry import Array, curve, ellipse, lerp
+from scenivid.imaging.geometry import Array, curve, ellipse, lerp, profile
 from scenivid.imaging.ramps import ramp
 from scenivid.perception.faces.expression import Expression
 from scenivid.perception.faces.face import LIP_BOTTOM, LIP_TOP, MOUTH_BOTTOM, MOUTH_TOP, OUTWARDS, Face
@@ -35,6 +35,7 @@ _UPPER_WIDTHS = (0.7, 1.5, 1.0, 1.1, 0.8, 1.1, 1.0, 1.5, 0.7)
 _PLAIN_WIDTH = 0.8  # in their place on a face without fine strokes, whose pen is wide
 _LOWER_WIDTHS = (1.0, 0.7, 0.4, 0.7, 1.0)
 _FULL_LIPS = (0.2, 0.29)  # a ramp of `Face.lip_thickness` from thin lips to full ones
+_LINE_ROOM = (0, 0.7, 0.9, 0.7, 0)  # added to those and to lipstick, of which the line hides a part
 _UNDER_LIP = 0.7  # the opacity of a line under those
 _POUT_LINE = np.array([(0.07, -0.09), (-0.02, 0.0), (0.07, 0.09)])  # from a corner
 _POUT_FROM = (0.5, 1.0)  # a ramp of `Expression.pout` to its opacity
@@ -43,6 +44,7 @@ _POUT_FROM = (0.5, 1.0)  # a ramp of `Expression.pout` to its opacity
 _LIPSTICK = (1.65, 2.0)  # a ramp of the lips' red divided by their green
 _WITH_LASHES = 0.45  # added to that if the eyes are made up too
 _BOLD_LIPSTICK = (0.5, 0.8)  # a ramp of the difference from plain lips in log RGB; it keeps any colour
+_UNMIXING = 0.9  # the saturation that lipstick gains, since blur has mixed skin into narrow lips
 _LIP_COVER = (0.4, 0.75)  # the opacity of thin bare lips and of full ones
 _DARK_SKIN = (0.55, 0.35)  # a ramp of the skin's luma over which lips become opaque, or they wouldn't show
 _LIGHT_LIPS = ((0.86, 0.66, 0.69), (1.0, 0.8, 0.86))
@@ -71,6 +73,8 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
     full = max(ramp(face.lip_thickness, *_FULL_LIPS), expression.pout)
     bold = max(lipstick, character.attire.beard, dark)
     cover = float(lerp(lerp(*_LIP_COVER, full), 1, bold))
+    swelling = max(lipstick, full) * growth_of(confidence) * cel.pen * profile(_LINE_ROOM, len(top)) * (0, 1)
+    upper, lower = upper - swelling, lower + swelling
     under_lip = lower[len(lower) // 3 : -(len(lower) // 3)]
     gloss = _GLOSS + (bottom + lower)[len(lower) // 2] / 2
     with cel.group(opacity_of(confidence)):
@@ -92,8 +96,9 @@ def _mix_lips(character: Character, palette: FacePalette, dark: float) -> tuple[
     redness = ramp(filmed[0] / filmed[1] + _WITH_LASHES * character.traits.lashes, *_LIPSTICK)
     boldness = ramp(np.ptp(np.log(filmed / PLAIN_TRAITS.lips)), *_BOLD_LIPSTICK)
     lipstick = max(redness, boldness) * (1 - character.attire.beard)
+    unmixed = filmed * (filmed / filmed.max()) ** _UNMIXING
     natural = filmed.clip(*lerp(_LIGHT_LIPS, _DARK_LIPS, dark))
-    return palette.of(lerp(natural, filmed, lipstick)), lipstick
+    return palette.of(lerp(natural, unmixed, lipstick)), lipstick
 
 
 def draw_opening(cel: Cel, top: Array, bottom: Array, teeth: float, white: Array, line: Array) -> None:

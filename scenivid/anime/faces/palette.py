@@ -8,13 +8,15 @@ import numpy as np
 
 from scenivid.anime.drawing.lighting import WARM_SHADOW
 from scenivid.anime.faces.matte import SkinMatte
-from scenivid.imaging.colour import LUMA
+from scenivid.imaging.colour import LUMA, luma_of
 from scenivid.imaging.geometry import Array, follow_share, lerp
 from scenivid.imaging.planes import cv
 from scenivid.imaging.ramps import ramp
 
 _WAVERING = 0.12  # a relative change of the skin's colour that is smoothed
 _SKIN_RATE = 0.25  # the weight of a new frame in such a change
+
+_LIT_PAINT = (0.9, 1.0)  # a ramp of the luma, divided by the face's mean
 
 _SHADE_LUMA = 0.79  # the shadow tone divided by the lit skin
 _SHADE_TINT = 0.85  # its change of chroma, in `WARM_SHADOW` for each unit of luma
@@ -65,9 +67,12 @@ class FacePalette:
         return np.asarray((self.skin * relative).clip(0, 1))
 
 
-def measure_skin(styled: Array, matte: SkinMatte) -> Array:
-    """The colour of lit skin, from the stylized frame on a head grid, RGB."""
+def measure_skin(styled: Array, matte: SkinMatte, has_paints: bool = False) -> Array:
+    """The colour of lit skin, from the stylized frame on a head grid, RGB. `has_paints` is as in `Cast`."""
     weights = matte.lit.ravel() + 1e-9
+    if has_paints:  # the paint's shadow tone would make the face ruddier than the neck
+        luma = luma_of(styled).ravel() + 1e-3
+        weights *= ramp(luma / np.average(luma, weights=weights), *_LIT_PAINT)
     return np.asarray(weights @ styled.reshape(-1, 3) / weights.sum())
 
 

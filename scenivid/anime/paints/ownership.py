@@ -45,6 +45,8 @@ _HEAD_START = 3.0
 """A ramp of the distance, and the lead that a person has there. A companion's colour may fit a highlight."""
 _CLOTHED = (0.5, 0.9)
 """A ramp of the matte's share of clothes."""
+_TOUCHED = (0.2, 0.6)
+"""The same for the masks of `erase_skin`."""
 _FLARE = 0.08
 """Added to colours before their logarithm is taken."""
 _BLACK = 0.004
@@ -94,6 +96,15 @@ class PaintMap:
         """Multiply the filmed colours and the paints by these factors."""
         gains = np.array([1, *[filmed] * 3, *[paints] * 3] * len(_REACH) + [1], np.float32)
         return PaintMap(self.image, gains[:, None, None] * self.planes)
+
+    def erase_skin(self, rejected: Plane, kept: Plane) -> PaintMap:
+        """Remove the skin's paint around one mask, except beside another. Both have any size."""
+        erased, spared = (
+            cv.dilate(ramp(resize(one, self.image.shape[1:]), *_TOUCHED), square_kernel(1))
+            for one in (rejected, kept)
+        )
+        opacity = self.skin_opacity * (1 - erased * (1 - spared))
+        return PaintMap(self.image, np.array([opacity, *self.planes[1:]]))
 
     def update(
         self, persons: Sequence[PaintedPerson], matte: Matte, share: float, motion: PlaneMotion | None

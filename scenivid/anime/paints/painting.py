@@ -53,6 +53,8 @@ _FALSE_SKIN_S = 0.15
 """The same with which it passes between skin and something else."""
 _VOTE_S = 0.4
 """Time between two votes on false skin, for each person, since the pose model sees one at a time."""
+_EARLY_VOTE_S = 0.06
+"""The most time for each vote so far, so that a wrong first vote is soon outvoted."""
 _PAINTED = (0.0, 0.2)
 """A ramp of the paint's opacity. Without any, skin may be a stranger's, and isn't compared with a face."""
 
@@ -99,6 +101,7 @@ class PaintState:
     """None then too, and without the models of bodies."""
     unvoted_s: float = 0.0
     """Since the last vote on it."""
+    votes: int = 0
 
     @property
     def underexposure(self) -> Plane:
@@ -118,13 +121,14 @@ class PaintState:
         false_skin = self.false_skin.carry(frame.image, motion, gain) if self.false_skin else None
         return replace(self, persons=persons, map=carried.relight(gain, paint_gain), false_skin=false_skin)
 
-    def correct_matte(self, frame: SourceFrame, people: People) -> Matte:
-        """The frame's matte without the false skin."""
+    def remove_false_skin(self, frame: SourceFrame, people: People) -> tuple[PaintState, Matte]:
+        """The paints and the matte without it. The drawing remembers a matte for seconds, but no paint."""
         if self.map is None or self.false_skin is None:
-            return frame.matte
+            return self, frame.matte
+        rejected = self.false_skin.rejected
         painted = resize_linear(ramp(self.map.skin_opacity, *_PAINTED), frame.matte.size)
-        matte = remove_skin(frame.matte, people, painted * self.false_skin.rejected)
-        return add_faces(matte, people, frame.canvas.size)
+        matte = add_faces(remove_skin(frame.matte, people, painted * rejected), people, frame.canvas.size)
+        return replace(self, map=self.map.erase_skin(rejected, matte.skin)), matte
 
 
 @dataclass(frozen=True, eq=False)
@@ -188,7 +192,7 @@ class PaintMixer:
         share = max(approach_share(elapsed_s, _MAP_S), handed_over)
         paint_map = moved.map.update([*persons.values()], frame.matte, share, motion)
         false_skin = moved.false_skin and moved.false_skin.forget(handover.content_share(elapsed_s))
-        state = PaintState(persons, waited_s, paint_map, false_skin, moved.unvoted_s + elapsed_s)
+        state = PaintState(persons, waited_s, paint_map, false_skin, moved.unvoted_s + elapsed_s, moved.votes)
         return self._check_skin(state, frame, approach_share(elapsed_s, _FALSE_SKIN_S))
 
     def _map_afresh(
@@ -202,13 +206,13 @@ class PaintMixer:
         if state.map is None or self.bodies is None:
             return state
         false_skin = state.false_skin or FalseSkin.undecided(frame.image)
-        if state.false_skin is None or state.unvoted_s >= _VOTE_S * len(state.persons):
+        if state.unvoted_s >= min(_VOTE_S, _EARLY_VOTE_S * state.votes) * len(state.persons):
             skin = frame.matte.skin
             heads = [one.place for one in state.persons.values()]
             face = np.array([resize_linear(plane, skin.shape) for plane in state.map.filmed_skin])
             vote = take_vote(self.bodies, frame.canvas, heads, frame.matte, frame.image, face)
             false_skin = false_skin.add_vote(skin, vote)
-            state = replace(state, unvoted_s=0.0)
+            state = replace(state, unvoted_s=0.0, votes=state.votes + 1)
         return replace(state, false_skin=false_skin.settle(share))
 
     def _measure(

@@ -40,6 +40,8 @@ _MOST_FILMED = 0.7
 Below it, the margin is the only guard, because the model takes light skin in dim light for a medium tone."""
 _HAIR_GAINS = (1.0, 2.0)
 """The range of the factor by which hair is lightened with its face. Backlit hair is bright already."""
+_DARK_CLASSES = [list(Hair).index(one) for one in (Hair.BLACK, Hair.DARK_BROWN)]
+"""Such hair isn't lightened. What is measured of it is mostly sheen and flare, and it would turn grey."""
 _LIGHTEST_HAIR = 0.92
 """The level that this approaches, in the brightest channel."""
 
@@ -134,8 +136,8 @@ def mix_paints(
 
     skin_paint = np.array([np.interp(tone, TONES, channel) for channel in _SKIN_PAINTS.T])
     lightening = skin_paint @ LUMA / (skin @ LUMA + 1e-3)
-    is_black = colours.hair_probabilities[list(Hair).index(Hair.BLACK)]  # its filmed lightness is only flare
-    hair_paint = _mix_hair(hair, float(lerp(lightening, 1, is_black)), scene.daylight)
+    is_dark = colours.hair_probabilities[_DARK_CLASSES].sum()
+    hair_paint = _mix_hair(hair, float(lerp(lightening, 1, is_dark)), scene.daylight)
     hair_paint *= np.exp(-_KEPT_CAST[0] * cast)  # it was filmed with that cast, and gets it again below
     in_daylight = np.array([choices.skin or skin_paint, choices.hair or hair_paint])
     fill = lerp(*_FILL, scene.daylight * (1 - intended))

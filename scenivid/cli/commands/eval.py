@@ -116,7 +116,7 @@ def _print_flicker(result: FlickerReport) -> None:
     shown = itemgetter(*(n for n, title in enumerate(titles) if result.per_frame or title != "per-frame"))
     terminal.table(shown(titles), list(map(shown, rows)), err=True)
     if result.hotspots:
-        terminal.say("where to look, with the share of each small window that is affected:")
+        terminal.say("Even a stable result has a worst place for each metric. This much of it is affected:")
     for name, hotspot in result.hotspots.items():
         terminal.say(f"worst {name}: {hotspot.describe()}")
     if advice := advise(result):

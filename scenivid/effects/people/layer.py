@@ -49,7 +49,7 @@ class Faces:
         skins = {}
         for number, (face, character) in faces.items():
             styled[number] = frame.through(face.matrix).read(character.matte.grid.view)
-            skins[number] = measure_skin(styled[number], character.matte)
+            skins[number] = measure_skin(styled[number], character.matte, scene.cast.has_paints)
         with scene.turn.in_order("face paint"):
             before = {} if scene.cut else self._skins
             skins = {number: filter_skin(before.get(number), skin) for number, skin in skins.items()}

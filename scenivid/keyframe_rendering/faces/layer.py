@@ -36,9 +36,7 @@ _SAME_POINT = (0.22, 0.1)  # a ramp of the distance between the two warps; beyon
 _FLOW_SIGMA = 1.0  # smooths their difference, in pixels of the grid
 
 _COVERED = (0.5, 0.8)  # a ramp of the parser's probability
-_RIM = square_kernel(
-    0.6 * GRID.unit
-)  # an occluder is followed this far, from the interior across the outline
+_RIM = square_kernel(0.6 * GRID.unit)  # an occluder is followed this far across the outline
 _BEYOND = (0.2, 0.35)  # a ramp of the distance outside the keyframe, over which its border is repeated
 _EYE_RADII = (0.48, 0.36)  # of the area that is taken from another keyframe
 _EYE_EDGE = (1.1, 0.85)  # a ramp of the distance from its middle, in those radii

@@ -156,7 +156,7 @@ def _furrow(head: Head) -> float:
     depth = (np.minimum(across[:-4], across[4:]) - across[2:-2]).max()
     mistaken = head.probability(GLASSES, points) * ramp(head.lenses, *_NO_GLASSES)
     bare = head.probability(FACE, points) + mistaken
-    return float(float(depth) * ramp(bare.min(), *_BARE))
+    return float(depth * ramp(bare.min(), *_BARE))
 
 
 def _openness(head: Head, traits: FaceTraits, before: Expression | None) -> Array:

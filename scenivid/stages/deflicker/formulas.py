@@ -143,9 +143,8 @@ def advance(
         motion.flow, *before.source_mean, *before.mean, cubic=True
     )
 
-    confidence = sqrt(
-        resample(motion.confidence, grey_now.shape[-2:])
-    )  # it is too strict for water and leaves
+    # The checks of the flow are too strict for water and leaves.
+    confidence = sqrt(resample(motion.confidence, grey_now.shape[-2:]))
     changes = find_changes(source, (source_luma, source_chroma), sensitive)
     ghosts = find_ghosts(grey_now, grey_before, downsample(source_luma, 2), FAINTEST_GHOST[sensitive])
     trust = _trust(confidence, _light_agreement(light_now, light), changes, ghosts)

@@ -132,7 +132,7 @@ class FollowPersons(Stage):
         if self.mixer and matte and people.persons:
             frame = SourceFrame.of(part.source.part(index, index + 1), canvas, matte, people)
             kept, shown = self.mixer.step(before.paints, cast, frame, motion, part.handovers[index])
-            matte = shown.correct_matte(frame, people)
+            shown, matte = shown.remove_false_skin(frame, people)
         self._state = PersonsState(replace(cast, people=people.without_heads()), kept)
         return PersonsState(cast, shown), matte, map_heads(people, canvas.size, matte) if matte else None
 

@@ -18,7 +18,7 @@ FIGURES_FILE = "figures.json"
 PHOTOGRAPHS = "photographs"
 """The name of the untouched photographs among the measured sets."""
 DEFAULT = "untrained default"
-"""The name of their drawings by `scene`, which are measured if the trained style is drawn too."""
+"""The stored name of their drawings by `scene`, which are measured if the trained style is drawn too."""
 Metrics = Sequence[Mapping[str, Any]]
 """A `StyleMetrics`, as a dict, for each set of images."""
 _MIN_CONTRAST = 0.4
@@ -83,11 +83,13 @@ def compare_with_baseline(metrics: Metrics) -> tuple[Distance, Distance]:
     """Return how the final style changed the distances of the colours, and of the network's features."""
     rows = {row["name"]: row for row in metrics}
     start, result = rows.get(DEFAULT, rows[PHOTOGRAPHS]), rows[DISTILLATION]
-    baseline = DEFAULT if DEFAULT in rows else "untouched photos"
+    baseline = "built-in style `scene`" if DEFAULT in rows else "untouched photos"
     error = math.hypot(start["kd_error"], result["kd_error"])
     return (
         Distance("colours", "distance", start["colour"], result["colour"], _COLOUR_TOLERANCE, baseline),
-        Distance("overall look", "KD", start["kd"], result["kd"], _STANDARD_ERRORS * error, baseline),
+        Distance(
+            "overall look", "feature distance", start["kd"], result["kd"], _STANDARD_ERRORS * error, baseline
+        ),
     )
 
 

@@ -155,8 +155,8 @@ def open_calibration(
     real, anime = (torch.cat([part[side] for part in parts]) for side in (0, 1))
     calibration = calibrate(segmenter, real, anime, recipe.selection, chunk)
     _log.info(
-        "agreement: matched %.3f, mismatched %.3f, separation %.3f; "
-        "threshold %.3f keeps %.0f %% of the matched pairs and %.0f %% of the mismatched ones",
+        "selecting pairs whose two images show the same objects: the segmenter's agreement is %.3f for true "
+        "pairs and %.3f for shuffled ones (separation %.3f); a threshold of %.3f keeps %.0f %% and %.0f %%",
         calibration.matched_mean, calibration.mismatched_mean, calibration.separation,
         calibration.threshold, 100 * calibration.matched_kept, 100 * calibration.mismatched_kept,
     )  # fmt: skip
