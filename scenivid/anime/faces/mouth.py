@@ -35,7 +35,7 @@ _UPPER_WIDTHS = (0.7, 1.5, 1.0, 1.1, 0.8, 1.1, 1.0, 1.5, 0.7)
 _PLAIN_WIDTH = 0.8  # in their place on a face without fine strokes, whose pen is wide
 _LOWER_WIDTHS = (1.0, 0.7, 0.4, 0.7, 1.0)
 _FULL_LIPS = (0.2, 0.29)  # a ramp of `Face.lip_thickness` from thin lips to full ones
-_LINE_ROOM = (0, 0.7, 0.9, 0.7, 0)  # added to those and to lipstick, of which the line hides a part
+_LINE_ROOM = (0, 0.7, 0.7, 0.7, 0)  # added to thin lips with lipstick, which the line would hide
 _UNDER_LIP = 0.7  # the opacity of a line under those
 _POUT_LINE = np.array([(0.07, -0.09), (-0.02, 0.0), (0.07, 0.09)])  # from a corner
 _POUT_FROM = (0.5, 1.0)  # a ramp of `Expression.pout` to its opacity
@@ -48,7 +48,7 @@ _UNMIXING = 0.9  # the saturation that lipstick gains, since blur has mixed skin
 _LIP_COVER = (0.4, 0.75)  # the opacity of thin bare lips and of full ones
 _DARK_SKIN = (0.55, 0.35)  # a ramp of the skin's luma over which lips become opaque, or they wouldn't show
 _LIGHT_LIPS = ((0.86, 0.66, 0.69), (1.0, 0.8, 0.86))
-_DARK_LIPS = ((1.0, 0.78, 0.9), (1.3, 0.9, 1.15))
+_DARK_LIPS = ((1.0, 0.78, 0.9), (1.2, 0.88, 1.05))
 """The darkest and the palest bare lower lip on light skin and on dark skin, as factors of its RGB."""
 _UPPER_LIP = ((0.88, 0.84, 0.86), (0.66, 0.68, 0.68))
 """Factors of that on each skin, because it faces away from the light."""
@@ -69,11 +69,12 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
     detail = detail_of(cel)
     upper, top, bottom, lower = _shape_mouth(face, expression, strength, growth_of(confidence), cel.pen)
     dark = ramp(palette.skin @ LUMA, *_DARK_SKIN)
-    lips, lipstick = _mix_lips(character, palette, dark)
     full = max(ramp(face.lip_thickness, *_FULL_LIPS), expression.pout)
-    bold = max(lipstick, character.attire.beard, dark)
+    lips, lipstick = _mix_lips(character, palette, dark, full)
+    bold = max(lipstick, dark)
     cover = float(lerp(lerp(*_LIP_COVER, full), 1, bold))
-    swelling = max(lipstick, full) * growth_of(confidence) * cel.pen * profile(_LINE_ROOM, len(top)) * (0, 1)
+    narrow = lipstick * (1 - full) * growth_of(confidence)
+    swelling = narrow * cel.pen * profile(_LINE_ROOM, len(top)) * (0, 1)
     upper, lower = upper - swelling, lower + swelling
     under_lip = lower[len(lower) // 3 : -(len(lower) // 3)]
     gloss = _GLOSS + (bottom + lower)[len(lower) // 2] / 2
@@ -90,13 +91,13 @@ def draw_mouth(cel: Cel, face: Face, character: Character, palette: FacePalette,
             cel.line(path, TAPER, palette.line, detail * ramp(expression.pout, *_POUT_FROM))
 
 
-def _mix_lips(character: Character, palette: FacePalette, dark: float) -> tuple[Array, float]:
-    """The paint of the lower lip, RGB, and 1 for lipstick. `dark` is 1 for dark skin."""
+def _mix_lips(character: Character, palette: FacePalette, dark: float, full: float) -> tuple[Array, float]:
+    """The paint of the lower lip, RGB, and 1 for lipstick. `dark` skin and `full` lips count as 1."""
     filmed = character.traits.lips
     redness = ramp(filmed[0] / filmed[1] + _WITH_LASHES * character.traits.lashes, *_LIPSTICK)
     boldness = ramp(np.ptp(np.log(filmed / PLAIN_TRAITS.lips)), *_BOLD_LIPSTICK)
     lipstick = max(redness, boldness) * (1 - character.attire.beard)
-    unmixed = filmed * (filmed / filmed.max()) ** _UNMIXING
+    unmixed = filmed * (filmed / filmed.max()) ** (_UNMIXING * (1 - full))
     natural = filmed.clip(*lerp(_LIGHT_LIPS, _DARK_LIPS, dark))
     return palette.of(lerp(natural, unmixed, lipstick)), lipstick
 
