@@ -31,9 +31,8 @@ def test_a_cutout_has_only_its_own_colours_in_their_proportions(tmp_path, read):
     opaque = rgba[..., 3] > 0
     assert np.array_equal(filled[opaque], rgba[opaque][:, :3])
     assert sum(_shares(filled)) == pytest.approx(1)
-    assert _shares(filled) == pytest.approx(
-        _shares(rgba[opaque][:, :3]), abs=0.05
-    )  # copies overlap at random
+    # The copies overlap at random, so the shares are only close.
+    assert _shares(filled) == pytest.approx(_shares(rgba[opaque][:, :3]), abs=0.05)
 
 
 @pytest.mark.parametrize("dtype", [np.uint8, np.uint16])
