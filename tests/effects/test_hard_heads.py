@@ -165,7 +165,7 @@ def test_a_profile_against_other_skin_keeps_its_filmed_features(studio, yaw):
     actor = replace(MESHLESS, yaw=yaw)
     (rig := FaceRig(parser, studio))(studio.scene(actor, retouch=without_far_eye(actor)))
     visibility = rig.people.faces[0].visibility
-    assert visibility.skin.on and not visibility.drawn.on and not visibility.has_features
+    assert visibility.shows_eye and not visibility.drawn.on and not visibility.has_features
 
 
 def test_a_mesh_that_is_squeezed_into_the_frame_invents_no_mouth(studio):

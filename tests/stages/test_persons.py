@@ -44,7 +44,7 @@ HAIR_Y = 30
 FACE_Y = 56
 HAND_Y = 150
 LIT_X = 95
-REDRAWN = Visibility(drawn=Fader(True, 1.0), form=Fader(True, 1.0))
+REDRAWN = Visibility(drawn=Fader(True, 1.0), form=Fader(True, 1.0), shows_eye=True)
 
 
 @dataclass(frozen=True)
@@ -203,6 +203,12 @@ def test_a_rejected_sofa_gets_no_paint_even_if_the_drawing_still_takes_it_for_sk
     opacity = Shot().film(Figure(sofa=(0.3, 0.2, 0.1)), frames=2).frame.paints.skin.opacity[0]
     row = opacity[HAND_Y // 6]
     assert row[80 // 6] > 0.99 and row[160 // 6 : 200 // 6].max() < 0.01
+
+
+def test_a_profile_that_keeps_its_filmed_features_is_painted_from_the_first_frame():
+    shot = Shot()
+    shot.visibility = Visibility(shows_eye=True)
+    assert shot.film(Figure()).frame.paints.skin.opacity.max() == 1
 
 
 def test_the_first_votes_follow_each_other_closely():

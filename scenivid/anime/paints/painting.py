@@ -10,7 +10,6 @@ import numpy as np
 
 from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.faces.cast import Cast
-from scenivid.anime.faces.coverage import redrawn_share
 from scenivid.anime.paints.false_skin import FalseSkin, take_vote
 from scenivid.anime.paints.heads import FilmedHead, measure_head
 from scenivid.anime.paints.matte import add_faces, doubt_torsos, remove_skin
@@ -42,9 +41,6 @@ _LATER_SHARE = 0.015
 light, and a paint must not."""
 _BLURRED = (16, 6)
 """Pixels per head unit over which the margin of a skin tone grows by one step."""
-_REDRAWN = 0.5
-"""The `redrawn_share` from which a person without a mesh gets estimated paints, and then keeps them.
-On a doubtful head, the skin that is measured may be hair or a hand."""
 _GRID_STEP = 3
 """Pixels of the matte for each pixel of the paints."""
 _MAP_S = 0.15
@@ -226,7 +222,7 @@ class PaintMixer:
                 person.place,
                 frame.light,
                 cast.choices[person.number],
-                seen.visibility.mesh.on or redrawn_share(seen) > _REDRAWN,
+                seen.visibility.mesh.on or seen.visibility.shows_eye,
             )
             for person, seen in cast.people.with_faces
             if seen.is_seen and not (only_new and person.number in known)
@@ -242,6 +238,7 @@ class PaintMixer:
         choices: CharacterChoices | None,
         is_confirmed: bool,
     ) -> PaintedPerson:
+        """Estimated paints wait until the face is confirmed, since its skin might be hair or a hand."""
         colours = self.estimate(head.crop)
         colours = replace(colours, tone_margin=colours.tone_margin + ramp(head.face.unit, *_BLURRED))
         views = 1.0

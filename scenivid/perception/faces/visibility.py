@@ -83,6 +83,8 @@ class Visibility:
     """Each with its brow."""
     nose: Fader = Fader()
     mouth: Fader = Fader()
+    shows_eye: bool = False
+    """Whether two models agree on an eye, even if the head keeps its filmed features."""
 
     def limit(self, level: float) -> Visibility:
         """The same with no level above `level`."""
@@ -91,7 +93,8 @@ class Visibility:
             return Fader(part.on and level > 0, min(part.level, level))
 
         skin, drawn, form, nose, mouth = map(cap, (self.skin, self.drawn, self.form, self.nose, self.mouth))
-        return Visibility(skin, self.mesh, drawn, form, tuple(map(cap, self.eyes)), nose, mouth)
+        eyes = tuple(map(cap, self.eyes))
+        return Visibility(skin, self.mesh, drawn, form, eyes, nose, mouth, self.shows_eye)
 
     @property
     def features(self) -> tuple[Fader, ...]:
@@ -175,6 +178,7 @@ def check_visibility(
         eyes=eyes,
         nose=before.nose.follow(form.on * nose, step),
         mouth=Fader() if is_hidden else before.mouth.follow(form.on * mouth, step),
+        shows_eye=bool(skin.on and max(evidence) == 1),
     )
 
 
