@@ -51,7 +51,7 @@ def excerpt(
         av.open(str(output), "w") as written,
         closing(_decode_sdr(source, read)) as sdr,
     ):
-        rate_hz = round(read.streams.video[0].guessed_rate or RATE_HZ) if keep_rate else RATE_HZ
+        rate_hz = round(float(read.streams.video[0].guessed_rate or RATE_HZ)) if keep_rate else RATE_HZ
         stream = written.add_stream("libx264", rate_hz, options={"preset": "veryfast", "crf": str(crf)})
         context = stream.codec_context
         (context.width, context.height), context.pix_fmt = size, "yuv420p"

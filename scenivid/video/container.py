@@ -131,7 +131,14 @@ def packets_of(container: InputContainer, streams: Stream | Sequence[Stream]) ->
     If FFmpeg discovers more streams while demuxing, PyAV 18 may raise IndexError after the last packet.
     """
     with contextlib.suppress(IndexError):
-        yield from container.demux(streams)
+        yield from container.demux(streams if isinstance(streams, Stream) else list(streams))
+
+
+def stream_of(packet: Packet[Any]) -> Stream:
+    """The stream of a demuxed packet. Unlike `stream_index`, it is also right for the empty last packet."""
+    stream: Stream | None = packet.stream
+    assert stream is not None
+    return stream
 
 
 def is_pipe(path: Path) -> bool:
@@ -171,12 +178,12 @@ def check_size(stream: VideoStream, path: Path, max_pixels: int) -> None:
     stream.codec_context.options = decoder_options(stream, max_pixels)
 
 
-def decoder_limits(max_pixels: int) -> dict[str, str]:
+def decoder_limits(max_pixels: int) -> dict[str, Any]:
     """Options that stop FFmpeg from decoding oversized frames, with a margin because it counts padding."""
     return {"max_pixels": str(min(2**31 - 1, 2 * max_pixels + 2**16))}
 
 
-def decoder_options(stream: VideoStream, max_pixels: int) -> dict[str, str]:
+def decoder_options(stream: VideoStream, max_pixels: int) -> dict[str, Any]:
     """Return decoder options that limit the frame size and site untagged chroma left, as players do.
 
     swscale would assume a position between two columns. The option isn't set where it would override the

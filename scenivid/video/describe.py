@@ -20,6 +20,7 @@ from scenivid.errors import InputError
 from scenivid.video.colour_tags import color_info, component_bits, has_alpha
 from scenivid.video.container import decoder_of, packets_of
 from scenivid.video.info import AudioInfo, ColorInfo, VideoInfo
+from scenivid.video.rationals import to_fraction
 from scenivid.video.side_data import SideData, frame_side_data, read_side_data
 
 _IDR_SYNTAX = {"h264": (4, 0, 31, 5), "hevc": (21, 1, 63, 20)}
@@ -109,10 +110,10 @@ def describe(
         color = replace(color, tone_map=tone_map)
     rotation, _ = orientation(frame, path, codec)
     unswapped = rotation in (0, 180)
-    aspect = Fraction(stream.sample_aspect_ratio or 1)  # PyAV 19 has its own, limited rational type
+    aspect = to_fraction(stream.sample_aspect_ratio or 1)
     if aspect <= 0:
         aspect = Fraction(1)
-    time_base = Fraction(stream.time_base or frame.time_base or _MICROSECOND)
+    time_base = to_fraction(stream.time_base or frame.time_base or _MICROSECOND)
     duration = None
     if stream.duration:
         duration = stream.duration * time_base
@@ -126,7 +127,7 @@ def describe(
         height=frame.height if unswapped else frame.width,
         rotation=rotation,
         sample_aspect=aspect if unswapped else 1 / aspect,
-        rate_hz=Fraction(stream.average_rate or stream.guessed_rate or 25),
+        rate_hz=to_fraction(stream.average_rate or stream.guessed_rate or 25),
         frames=stream.frames or None,
         duration=duration,
         start=(frame.pts or 0) * time_base,

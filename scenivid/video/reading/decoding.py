@@ -22,6 +22,7 @@ from scenivid.machine.cores import available_cores
 from scenivid.notes import Note
 from scenivid.video.container import decoder_of, is_pipe, packets_of
 from scenivid.video.filters import filter_graph, frame_format
+from scenivid.video.rationals import to_fraction
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.timestamps.clock import StreamClock, make_continuous
 
@@ -127,8 +128,9 @@ class _Deinterlacer:
     def __init__(self, like: VideoFrame) -> None:
         self._format = frame_format(like)
         self._pending: deque[tuple[int | None, int]] = deque()
+        time_base = to_fraction(like.time_base) if like.time_base else None
         self._graph = filter_graph(
-            like, "bwdif", like.time_base, mode="send_frame", parity="auto", deint="interlaced"
+            like, "bwdif", time_base, mode="send_frame", parity="auto", deint="interlaced"
         )
 
     def accepts(self, frame: VideoFrame) -> bool:

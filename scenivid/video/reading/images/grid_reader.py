@@ -16,7 +16,7 @@ from av.video.frame import VideoFrame
 
 from scenivid.errors import InputError
 from scenivid.pixels import Clip, Pixels
-from scenivid.video.container import check_size, open_container, too_large_error
+from scenivid.video.container import check_size, open_container, stream_of, too_large_error
 from scenivid.video.describe import describe
 from scenivid.video.headers.heif import HeifGrid, read_grid
 from scenivid.video.info import VideoInfo
@@ -87,7 +87,7 @@ def _decode_tiles(
     try:
         for packet in container.demux(list(streams.values())):
             if packet.size:
-                packets.setdefault(packet.stream.id, packet)
+                packets.setdefault(stream_of(packet).id, packet)
         for index, item_id in enumerate(grid.tiles):
             context, tile_packet = streams[item_id].codec_context, packets.get(item_id)
             frames = [] if tile_packet is None else [*context.decode(tile_packet), *context.decode(None)]

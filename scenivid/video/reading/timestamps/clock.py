@@ -14,6 +14,7 @@ from av.container import InputContainer
 from av.packet import Packet
 
 from scenivid.video.container import packets_of
+from scenivid.video.rationals import to_fraction
 
 _RESTARTING = {"mpegts", "mpeg"}
 """Containers whose clock may restart: those for broadcasts and discs."""
@@ -72,7 +73,7 @@ def read_clock(packets: Iterable[Packet[Any]], video_index: int) -> StreamClock:
         if time is None or not packet.size:
             continue
         if index not in limits:
-            unit = Fraction(packet.time_base)
+            unit = to_fraction(packet.time_base)
             limits[index] = unit, -floor(_MAX_BACKWARD_S / unit), floor(_MAX_FORWARD_S / unit)
         unit, back, ahead = limits[index]
         expected = next_dts.get(index, time)

@@ -16,6 +16,7 @@ from av.video.stream import VideoStream
 from scenivid.errors import InputError
 from scenivid.machine.paths import cached_by_file
 from scenivid.video.container import open_container, packets_of
+from scenivid.video.rationals import to_fraction
 from scenivid.video.reading.decoding import decode
 from scenivid.video.reading.integrity.result import ContainerIntegrity
 from scenivid.video.reading.timestamps.clock import StreamClock
@@ -64,6 +65,7 @@ def count_missing_frames(
     decoded = len(timeline) + len(timeline.failures)
     with open_container(path) as container:
         stream = container.streams[stream_index]
+        assert stream.codec_context is not None
         kind, codec = container.format.name, stream.codec_context.codec.canonical_name
         indexed = integrity.frames or 0
         if kind.startswith(("avi", "mov,")):
@@ -152,7 +154,7 @@ def decode_timeline(path: Path, stream_index: int, rate_hz: Fraction, clock: Str
         stream = container.streams[stream_index]
         assert isinstance(stream, VideoStream)
         stream.codec_context.thread_type = "AUTO"
-        time_base = Fraction(stream.time_base or Fraction(1, 1_000_000))
+        time_base = to_fraction(stream.time_base or Fraction(1, 1_000_000))
         max_length = max_duration(container, stream)
         stream.codec_context.options = {"skip_loop_filter": "all"}  # the pixels don't matter here
         frames = decode(container, stream, path, clock, lambda: failures.append(len(stamps)))

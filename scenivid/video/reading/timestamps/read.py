@@ -16,6 +16,7 @@ from av.video.stream import VideoStream
 
 from scenivid.errors import InputError
 from scenivid.video.container import open_container, packets_of
+from scenivid.video.rationals import to_fraction
 from scenivid.video.reading.decoding import decode
 from scenivid.video.reading.integrity.check import check_integrity
 from scenivid.video.reading.integrity.result import ContainerIntegrity
@@ -105,7 +106,7 @@ def _timeline_from_packets(
         corrupt = corrupt[:-1]
     # The index of an MP4 is known before the data are read.
     entries = max(len(stream.index_entries), integrity.frames or 0)
-    tick = Fraction(stream.time_base or Fraction(1, 1_000_000))
+    tick = to_fraction(stream.time_base or Fraction(1, 1_000_000))
     max_length = max_duration(container, stream)
     limits = ceil(1 / tick), None if max_length is None else ceil(max_length / tick)
     if shown and _has_implausible_times([time for time, _ in shown], keys, *limits):

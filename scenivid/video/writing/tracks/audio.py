@@ -25,6 +25,7 @@ from av.error import FFmpegError
 from av.packet import Packet
 from numpy.typing import NDArray
 
+from scenivid.video.container import stream_of
 from scenivid.video.formats import MATROSKA, ContainerFormat
 from scenivid.video.writing.tracks.audio_source import AudioSource, DecodedAudio
 from scenivid.video.writing.tracks.channels import (
@@ -143,7 +144,7 @@ class TranscodedAudio(OutputTrack):
     def add(self, output: OutputContainer) -> None:
         target = output.add_stream(self._encoder, rate=self._rate_hz, layout=self._channels.coded_layout)
         assert isinstance(target, AudioStream)
-        target.codec_context.options = mapping_options(self._encoder, self._channels.layout)
+        target.codec_context.options = {**mapping_options(self._encoder, self._channels.layout)}
         count = target.codec_context.layout.nb_channels
         target.codec_context.bit_rate = count * min(_BITS_PER_CHANNEL, 5 * self._rate_hz)
         target.codec_context.time_base = Fraction(1, self._rate_hz)
@@ -152,10 +153,10 @@ class TranscodedAudio(OutputTrack):
         self._target = target
 
     def packets(self, packet: Packet[Any], window: TrimRange) -> Iterator[Packet[Any]]:
-        if packet.stream.index == self.stream.index:  # a new temporal unit begins
+        if stream_of(packet).index == self.stream.index:  # a new temporal unit begins
             self._decoded.clear()
         try:
-            self._decoded[packet.stream.index] = cast("Packet[AudioStream]", packet).decode()
+            self._decoded[stream_of(packet).index] = cast("Packet[AudioStream]", packet).decode()
             if len(self._decoded) == len(self.streams):
                 self._enqueue(self._decoded[stream.index] for stream in self.streams)
         except (FFmpegError, ValueError):

@@ -18,7 +18,8 @@ from av.packet import Packet
 from av.stream import Stream
 
 from scenivid.errors import count_noun
-from scenivid.video.container import TEXT_ERRORS, plain_text
+from scenivid.video.container import TEXT_ERRORS, plain_text, stream_of
+from scenivid.video.rationals import to_fraction
 
 _BRANDS = {"major_brand", "minor_version", "compatible_brands", "encoder", "rotate"}
 _STATISTICS = ("BPS", "DURATION", "NUMBER_OF_FRAMES", "NUMBER_OF_BYTES", "SOURCE_ID", "_STATISTICS")
@@ -42,12 +43,12 @@ class TrimRange:
         time = packet.pts * packet.time_base
         if self.end is not None and time >= self.end:
             return False
-        if self.end is not None and packet.stream.type == "data" and packet.duration:
+        if self.end is not None and stream_of(packet).type == "data" and packet.duration:
             packet.duration = min(packet.duration, math.ceil((self.end - time) / packet.time_base))
         if self.begin is None or time >= self.begin:
             return True
         length = (packet.duration or 0) * packet.time_base
-        if packet.stream.type != "subtitle" or time + length <= self.begin:
+        if stream_of(packet).type != "subtitle" or time + length <= self.begin:
             return False
         first = round(self.begin / packet.time_base)
         packet.duration = max(1, (packet.duration or 0) - (first - packet.pts))
@@ -193,7 +194,7 @@ class CopiedTrack(OutputTrack):
                 self.retimed += 1
                 assert self._target is not None and self._target.time_base is not None
                 packet.dts = self._last[0] + max(
-                    1, math.ceil(Fraction(self._target.time_base) / packet.time_base)
+                    1, math.ceil(to_fraction(self._target.time_base) / packet.time_base)
                 )
             self._last = (packet.dts, data)
         packet.pts = max(packet.pts, packet.dts)

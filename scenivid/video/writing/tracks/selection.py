@@ -25,7 +25,7 @@ from av.subtitles.subtitle import AssSubtitle, SubtitleSet
 from av.video.stream import VideoStream
 
 from scenivid.errors import count_noun
-from scenivid.video.container import open_container, packets_of
+from scenivid.video.container import open_container, packets_of, stream_of
 from scenivid.video.formats import ContainerFormat
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.timestamps.clock import StreamClock
@@ -354,8 +354,8 @@ def _first_packets(path: Path) -> dict[int, Packet[Any]]:
             packet = next((each for each in packets_of(source, list(missing.values())) if each.size), None)
             if packet is None:
                 break
-            packets[packet.stream.index] = packet
-            del missing[packet.stream.index]
+            packets[stream_of(packet).index] = packet
+            del missing[stream_of(packet).index]
     return packets
 
 

@@ -17,7 +17,7 @@ from av.stream import Stream
 from av.video.stream import VideoStream
 
 from scenivid.errors import count_noun
-from scenivid.video.container import open_container, packets_of, plain_text
+from scenivid.video.container import open_container, packets_of, plain_text, stream_of
 from scenivid.video.formats import ContainerFormat
 from scenivid.video.info import VideoInfo
 from scenivid.video.reading.timestamps.clock import StreamClock, make_continuous, may_restart, scan_clock
@@ -172,6 +172,7 @@ class SourceTracks:
         if self._source is None:
             return video
         for stream, data in self._selection.covers:
+            assert stream.codec_context is not None
             kind = {"mjpeg": "jpeg"}.get(stream.codec_context.name, stream.codec_context.name)
             if self._container.covers == "attachment":
                 name = plain_text(stream.metadata.get("filename", f"cover.{kind}"))
@@ -223,7 +224,7 @@ class SourceTracks:
             past = past + 1 if window.end is not None and time >= window.end + _PAST_END_S else 0
             if past == _PAST_END_PACKETS:
                 break
-            yield from by_stream[packet.stream.index].packets(packet, window)
+            yield from by_stream[stream_of(packet).index].packets(packet, window)
             self._waiting = next(self._packets, None)
         if until is None:
             for track in self._tracks.values():
@@ -266,7 +267,7 @@ def _split_timecode(metadata: dict[str, str]) -> tuple[dict[str, str], str | Non
 
 def _is_subtitle_gap(packet: Packet[Any]) -> bool:
     """Whether this is an empty mov_text sample, which the mov muxer recreates itself."""
-    return packet.size == 2 and packet.stream.type == "subtitle" and bytes(packet) == b"\0\0"
+    return packet.size == 2 and stream_of(packet).type == "subtitle" and bytes(packet) == b"\0\0"
 
 
 def _trim_chapters(chapters: list[Chapter], window: TrimRange) -> list[Chapter]:
