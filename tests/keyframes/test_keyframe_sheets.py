@@ -265,7 +265,7 @@ def test_a_name_that_contains_an_at_sign_is_a_file_first(tmp_path):
 def test_a_sheet_with_the_stored_shape_of_an_anamorphic_video_is_not_stretched(tmp_path):
     with av.open(str(video := tmp_path / "dvd.mp4"), "w") as file:
         stream = file.add_stream("libx264", 24, {"crf": "10"}, width=162, height=108)
-        stream.sample_aspect_ratio = Fraction(32, 27)
+        stream.codec_context.sample_aspect_ratio = Fraction(32, 27)
         for frame in FRAMES[::4]:
             file.mux(stream.encode(av.VideoFrame.from_ndarray(cv2.resize(frame, (162, 108)), "rgb24")))
         file.mux(stream.encode())

@@ -18,6 +18,7 @@ OUTSIDE = {
     *("get_timesteps", "is_bf16_supported", "download_url_to_file"),  # of diffusers and torch
     "--force-reinstall",  # of pip
     *("get_batch", "asnumpy"),  # of decord
+    "AVRational",  # of PyAV 19
     *("evaluate_WarpError.py", "utils.py"),  # of Lai et al. 2018
 }
 """Names of others that our code doesn't use."""

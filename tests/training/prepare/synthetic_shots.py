@@ -65,7 +65,7 @@ def write_video(path: Path, frames: Sequence[Image], aspect: Fraction | None = N
         context.height, context.width = frames[0].shape[:2]
         context.pix_fmt = "yuv420p"
         if aspect is not None:
-            stream.sample_aspect_ratio = aspect
+            stream.codec_context.sample_aspect_ratio = aspect
         for frame in frames:
             container.mux(stream.encode(av.VideoFrame.from_ndarray(frame, "rgb24")))
         container.mux(stream.encode())
