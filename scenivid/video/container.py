@@ -178,7 +178,7 @@ def check_size(stream: VideoStream, path: Path, max_pixels: int) -> None:
     stream.codec_context.options = decoder_options(stream, max_pixels)
 
 
-def decoder_limits(max_pixels: int) -> dict[str, Any]:
+def decoder_limits(max_pixels: int) -> dict[str, str]:
     """Options that stop FFmpeg from decoding oversized frames, with a margin because it counts padding."""
     return {"max_pixels": str(min(2**31 - 1, 2 * max_pixels + 2**16))}
 
