@@ -132,6 +132,7 @@ def test_a_stray_image_and_a_removal_are_undone_and_the_comparison_follows(page,
     page.keyboard.press("ControlOrMeta+Z")
     until(page, f"{red} === 0")
     button(page, "Redo").click()
+    propagated_times(page, requests)  # otherwise the original may still be propagated, and need no request
     button(page, "Remove all").click()
     expect(cards).to_have_count(0)
     page.reload()
