@@ -88,20 +88,13 @@ def zero_weights(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def few_colours(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Palettes are compared and moved by a sample that is enough for small pictures."""
-    monkeypatch.setattr("scenivid.similarity.transport._SIDE", 48)
-    monkeypatch.setattr("scenivid.similarity.transport._POINTS", 300)
-
-
-@pytest.fixture
 def own_home(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     """What a test installs or caches goes into its own folder."""
     monkeypatch.setenv("SCENIVID_HOME", str(tmp_path / "home"))
 
 
 @pytest.fixture
-def short_learning(monkeypatch: pytest.MonkeyPatch, few_colours: None) -> None:
+def short_learning(monkeypatch: pytest.MonkeyPatch) -> None:
     """`styles learn` takes a few steps on small crops."""
     from scenivid.training.learn import recipe
 
@@ -109,6 +102,7 @@ def short_learning(monkeypatch: pytest.MonkeyPatch, few_colours: None) -> None:
     small = replace(base, run=replace(base.run, steps=50), size=48, crop=48, batch=1, heads=1)
     monkeypatch.setattr(recipe, "_BASE", small)
     monkeypatch.setattr(recipe, "_MIN_PAIRS", 4)
+    monkeypatch.setattr("scenivid.similarity.palettes._SIDE", 48)
     monkeypatch.setattr("scenivid.training.style.palette_fit._STEPS", 20)
     monkeypatch.setattr("scenivid.training.learn.run._MAX_TRAINING_PHOTOS", 3)
     monkeypatch.setattr("scenivid.training.learn.metrics._SIDE", 64)

@@ -131,7 +131,7 @@ def resample(x: Any, size: Sequence[int]) -> Any:
 
 
 def average_areas(x: Any, size: Sequence[int]) -> Any:
-    """Shrink with exact area weights, which `resample` approximates for arrays."""
+    """Shrink with exact area weights. `resample` aliases an array that shrinks along one axis only."""
     if isinstance(x, np.ndarray):
         return np.array([cv.resize(plane, (size[1], size[0]), interpolation=cv2.INTER_AREA) for plane in x])
     return resize_area(x, size)

@@ -26,4 +26,4 @@ def test_an_object_that_appears_in_the_sky_is_seen_in_that_frame():
     entered = landscape(*SIZE).copy()
     entered[20:50, 100:130] = 0.6, 0.45, 0.35
     before, after = follow([landscape(*SIZE), entered])
-    assert before.probability[35, 115] > 0.9 and after.probability[35, 115] < 0.1
+    assert before.shown[35, 115] > 0.9 and after.shown[35, 115] < 0.1

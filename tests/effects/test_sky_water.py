@@ -67,7 +67,7 @@ def test_surf_that_passes_for_sky_is_not_painted_as_sky():
     sky, _, water = segment(rgb)
     sky[45:55, 20:50], water[45:55, 20:50] = 1, 0
     presence = observe(None, Scene(canvas(rgb), canvas(rgb)), lambda _: SkyDetection(sky, True, water), 0)
-    assert presence.probability[130:].max() < 0.1 and presence.probability[:30].min() > 0.9
+    assert presence.shown[130:].max() < 0.1 and presence.shown[:30].min() > 0.9
 
 
 def test_the_reflection_fades_where_the_water_turns_black():

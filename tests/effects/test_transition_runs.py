@@ -68,7 +68,7 @@ def test_the_second_clip_has_its_own_sky_and_light_a_quarter_of_a_second_later(s
     assert_same_light(joined, alone)
     assert joined.sky.presence.opacity == pytest.approx(alone.sky.presence.opacity, abs=0.03)
     if alone.sky.presence.opacity:
-        assert np.abs(joined.sky.presence.probability - alone.sky.presence.probability).mean() < 0.02
+        assert np.abs(joined.sky.presence.shown - alone.sky.presence.shown).mean() < 0.02
         assert np.abs(joined.sky.hours - alone.sky.hours).max() < 0.1
         assert joined.sky.layout.horizon == pytest.approx(alone.sky.layout.horizon, abs=0.02)
     opacities = [state.sky.presence.opacity for state in states]

@@ -142,7 +142,7 @@ def test_the_sky_is_found_early_in_the_new_rows_and_shown_at_once(level):
     presence = None
     for sky in before, after, after:
         presence = observe(presence, scene, lambda _, sky=sky: SkyDetection(sky, True, None), 1 / 24)
-    assert presence.probability == pytest.approx(after, abs=1e-3)
+    assert presence.shown == pytest.approx(after, abs=1e-3)
 
 
 def test_a_texture_extends_no_line():

@@ -19,7 +19,7 @@ from scenivid.engine.fingerprint import Fingerprint
 from scenivid.errors import InputError
 from scenivid.evaluation.flicker import FlickerSettings, evaluate_flicker
 from scenivid.imaging.oklab import rgb_to_oklab
-from scenivid.similarity.transport import palette_distance
+from scenivid.similarity.palettes import palette_distance
 from scenivid.stages.stylize.palette_transfer import (
     EASE,
     Array,

@@ -197,7 +197,7 @@ class Sky:
     def _advance(self, scene: Scene, presence: Presence, elapsed_s: float, highlights: float) -> SkyState:
         time_s = float(scene.time_s)
         before = None if scene.cut else self._shot
-        midtone = read_midtone(scene.small, presence.probability)
+        midtone = read_midtone(scene.small, presence.shown)
         hour = self._hour if self._hour in HOURS else "day"
         shot = before or SkyState(time_s, presence, highlights, midtone, hour=hour)
         handover = scene.handover
@@ -210,22 +210,22 @@ class Sky:
 
         grey, valid = _tracked_image(scene)
         seen = shot.hour
-        if self._hour == "auto" and (reading := read_sky(scene.small, presence.probability)):
+        if self._hour == "auto" and (reading := read_sky(scene.small, presence.shown)):
             seen, lit_ground = reading
-            mood = read_mood(scene.small, presence.probability, seen, lit_ground)
+            mood = read_mood(scene.small, presence.shown, seen, lit_ground)
             if not self._is_eager:
                 shot = _follow_fit(shot, mood, handover, elapsed_s)
             shot = replace(shot, mood=shot.mood.approach(mood, rate) if shot.mood else mood)
         if shot.layout is None or shot.tracking is None or shot.hours is None:
             shot = replace(shot, hour=seen, hours=_only(seen))
-            return self._compose(scene, shot, presence.probability, grey, valid)
+            return self._compose(scene, shot, presence.shown, grey, valid)
         tracking, weights = shot.tracking, shot.hours
         is_outdated = handover.settled_s is not None and shot.layout.start_s < handover.settled_s
         if is_outdated and presence.accepted and shot.outgoing is None:
             shot = replace(shot, hour=seen, outgoing=OutgoingSky(shot.layout, tracking.pose))
-            shot = self._compose(scene, shot, presence.latest, grey, valid)
+            shot = self._compose(scene, shot, presence.estimate, grey, valid)
         else:
-            shot = replace(shot, tracking=track(tracking, grey, presence.probability, valid, scene.motion))
+            shot = replace(shot, tracking=track(tracking, grey, presence.shown, valid, scene.motion))
         shot = _fade_outgoing(shot, elapsed_s)
         if handover.content:
             hours = lerp(weights, _only(seen), np.float32(handover.content_share(elapsed_s)))
@@ -245,7 +245,7 @@ class Sky:
     ) -> None:
         assert shot.layout is not None and shot.tracking is not None and shot.hours is not None
         result = scene.result
-        matte = sky_matte(scene, shot.presence.probability)
+        matte = sky_matte(scene, shot.presence.shown)
         is_auto = self._hour == "auto"  # the sky then takes the ground's light, and casts none
         if matte is None:
             if not is_auto:
@@ -255,12 +255,12 @@ class Sky:
         rows, hours = len(matte.alphas[0]), shot.hours
         water = shot.presence.water
         height = result.size[0]
-        mirror = None if water is None else find_mirror(scene.small, shot.presence.probability, water, height)
+        mirror = None if water is None else find_mirror(scene.small, shot.presence.shown, water, height)
         # Water also mirrors the sky behind the land, below the matte's last row.
         painted_rows = max(rows, mirror.sky_band.rows(height).stop) if mirror else rows
         mood = shot.mood
         if mood is not None:
-            mood = mood.grade(scene.small, matte.drawn, shot.presence.probability)
+            mood = mood.grade(scene.small, matte.drawn, shot.presence.shown)
 
         def render(backdrop: ImageSky | PaintedSky, layout: SkyLayout, pose: CameraPose) -> Canvas:
             view = SkyView.of(pose, result.size, painted_rows, scene.pixel_aspect)
@@ -275,7 +275,7 @@ class Sky:
         upper = Canvas(sky.luma[:rows], sky.chroma[:, : rows // sky.step], sky.matrix)
         matte.unmix(result)
         if is_auto:
-            matte.show_through(result, upper, shot.presence.probability)
+            matte.show_through(result, upper, shot.presence.shown)
         else:
             # A drawing has set its own levels.
             dullness = 0.0 if scene.light else float(smoothstep(shot.midtone, *_RELIGHTING.dull))
@@ -283,7 +283,7 @@ class Sky:
         if mirror:
             mirror.reflect(result, sky)
         matte.insert(result, upper)
-        add_lights(scene, shot.presence.probability, shot.midtone)
+        add_lights(scene, shot.presence.shown, shot.midtone)
 
 
 def _fade_outgoing(shot: SkyState, elapsed_s: float) -> SkyState:

@@ -18,6 +18,7 @@ from scenivid.imaging.regions import region_mean
 from scenivid.imaging.resampling import resize
 from scenivid.jit.kernels import clamp, lerp
 from scenivid.motion.frame_motion import PlaneMotion
+from scenivid.motion.masks import MOST_UNSEEN, MaskTrack
 from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.sky import SkyDetection
 
@@ -43,8 +44,6 @@ class _Schedule:
     """Share of the frame in which the sky must change unexpectedly for an early run."""
     busy_area: float = 0.004
     """The same for things that move by themselves near the sky."""
-    unseen_area: float = 0.12
-    """The same for what has entered the frame."""
     near_px: int = 15
     """Side of the square that counts as near."""
 
@@ -136,19 +135,13 @@ _CERTAIN = 0.9
 
 
 @dataclass(frozen=True, eq=False)
-class Presence:
-    """The sky of a shot up to some frame."""
+class Presence(MaskTrack):
+    """The sky of a shot up to some frame. Its mask is a probability, at the size of `Scene.small`."""
 
-    probability: Plane
-    """The probability of sky, filtered over time, at the size of `Scene.small`."""
-    latest: Plane
-    """The segmenter's last result, carried to this frame."""
     stirred: Plane
     """0..1: where things have recently moved by themselves. Flow drags the sky along with them."""
-    age: int
-    """Frames since the segmenter ran."""
     sure: bool
-    """Whether it was sure then that there is sky."""
+    """Whether the segmenter was sure in its last run that there is sky."""
     accepted: bool
     """Whether the sky is replaced."""
     doubt_s: float
@@ -158,11 +151,9 @@ class Presence:
     water: Plane | None = None
     """Where water mirrors the sky, 0..1, filtered over time; None if nowhere."""
     latest_water: Plane | None = None
-    """As `latest`, for water."""
+    """As `estimate`, for water."""
     seen: Plane | None = None
     """The image of the segmenter's last run, as RGB; None if a saved state lacks it."""
-    unseen: Plane | None = None
-    """1 for what has entered the frame since that run; None for nothing."""
 
 
 def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s: float) -> Presence:
@@ -179,7 +170,7 @@ def observe(before: Presence | None, scene: Scene, segment: Segmenter, elapsed_s
     now = _carry(before, motion, changed)
     if _is_due(now, changed, scene.small):
         now = _merge(now, _segment_within_bars(scene, segment), scene.small)
-    return _decide(replace(now, probability=_smooth_sky(now), water=_smooth_water(now)), elapsed_s)
+    return _decide(replace(now.approach(_rate_sky(now)), water=_smooth_water(now)), elapsed_s)
 
 
 def eager(segment: Segmenter) -> Segmenter:
@@ -199,10 +190,9 @@ def eager(segment: Segmenter) -> Segmenter:
 def _start(scene: Scene, segment: Segmenter) -> Presence:
     found = _segment_within_bars(scene, segment)
     return Presence(
-        probability=found.sky,
-        latest=found.sky,
+        estimate=found.sky,
+        shown=found.sky,
         stirred=np.zeros_like(found.sky),
-        age=0,
         sure=found.sure,
         accepted=found.sure,
         doubt_s=0.0,
@@ -222,11 +212,11 @@ def _hand_over(before: Presence, found: Presence, scene: Scene, elapsed_s: float
     if not before.opacity:
         return found
     carried = _carry(before, *_read_motion(scene))
-    probability = lerp(carried.probability, found.latest, np.maximum(carried.stirred, np.float32(share)))
+    probability = lerp(carried.shown, found.estimate, np.maximum(carried.stirred, np.float32(share)))
     waters = [np.zeros_like(probability) if one.water is None else one.water for one in (carried, found)]
     water = lerp(waters[0], waters[1], np.float32(share))
     is_visible = water.max() > _SMOOTHING.faintest_water
-    return replace(found, probability=probability, water=water if is_visible else None)
+    return replace(found, shown=probability, water=water if is_visible else None)
 
 
 def _read_motion(scene: Scene) -> tuple[PlaneMotion, Plane]:
@@ -241,12 +231,8 @@ def _carry(before: Presence, motion: PlaneMotion, changed: Plane) -> Presence:
     warp = FlowSampler(cv.split(motion.flow), changed.shape).linear
     disturbed = np.maximum(changed, _own_motion(motion, changed.shape))
     return replace(
-        before,
-        probability=warp(before.probability),
-        latest=warp(before.latest),
+        before.carry(warp(before.estimate), warp(before.shown), motion),
         stirred=np.maximum(_DISTURBANCE.decay * before.stirred, disturbed),
-        unseen=motion.add_entered(before.unseen, changed.shape),
-        age=before.age + 1,
         water=None if before.water is None else warp(before.water),
         latest_water=None if before.latest_water is None else warp(before.latest_water),
     )
@@ -259,10 +245,10 @@ def _is_due(now: Presence, changed: Plane, rgb: Plane) -> bool:
         return True
     if not now.opacity:
         return False
-    if now.unseen is not None and now.unseen.mean() > _SCHEDULE.unseen_area:
+    if now.unseen is not None and now.unseen.mean() > MOST_UNSEEN:
         return True
-    changed = changed * now.probability
-    busy = now.stirred * cv.blur(now.probability, (_SCHEDULE.near_px, _SCHEDULE.near_px))
+    changed = changed * now.shown
+    busy = now.stirred * cv.blur(now.shown, (_SCHEDULE.near_px, _SCHEDULE.near_px))
     if now.seen is not None and now.age < _SCHEDULE.unchanged_interval:
         change = cv.blur(rgb - now.seen, (_SCHEDULE.thin_px, _SCHEDULE.thin_px))
         recoloured = _magnitude(change) > _SCHEDULE.recoloured
@@ -275,42 +261,37 @@ def _is_due(now: Presence, changed: Plane, rgb: Plane) -> bool:
 def _merge(now: Presence, found: SkyDetection, rgb: Plane) -> Presence:
     """Take in a result of the segmenter."""
     sky, sure, water = found
-    carried = now.latest > 0.5
+    carried = now.estimate > 0.5
     is_found_again = bool(np.sum((sky > _CERTAIN) & carried) > _HOLDING.found_again * np.sum(carried))
     if now.opacity > 0 and not (sure and is_found_again):
-        held = _hold(now.latest, rgb)
+        held = _hold(now.estimate, rgb)
         if sure:
             sky = np.maximum(sky, held * smoothstep(sky, *_HOLDING.possible))
         else:
-            sky = np.maximum(sky * cv.dilate(now.latest, square_kernel(_HOLDING.growth_px)), held)
+            sky = np.maximum(sky * cv.dilate(now.estimate, square_kernel(_HOLDING.growth_px)), held)
             sure = now.accepted and is_found_again
-    return _fill_unseen(replace(now, latest=sky, latest_water=water, sure=sure, age=0, seen=rgb))
+    unseen = np.zeros_like(sky) if now.unseen is None else now.unseen
+    at_once = unseen * ~_new_patches(sky, now.shown)  # a new patch of sky still fades in
+    shown_water = now.water
+    if shown_water is not None and water is not None:
+        shown_water = lerp(shown_water, np.minimum(water, shown_water.max()), unseen)
+    return replace(now.accept(sky, at_once), water=shown_water, latest_water=water, sure=sure, seen=rgb)
 
 
-def _fill_unseen(now: Presence) -> Presence:
-    """Show the latest result at once in what has entered the frame. A new patch of sky still fades in."""
-    if now.unseen is None:
-        return now
-    share = now.unseen * ~_new_patches(now.latest, now.probability)
-    water = now.water
-    if water is not None and now.latest_water is not None:
-        water = lerp(water, np.minimum(now.latest_water, water.max()), now.unseen)
-    return replace(now, probability=lerp(now.probability, now.latest, share), water=water, unseen=None)
-
-
-def _smooth_sky(now: Presence) -> Plane:
+def _rate_sky(now: Presence) -> Plane:
+    """The share of the way to the estimate that the shown sky moves in this frame."""
     rate = np.maximum(now.stirred, _SMOOTHING.rate)
     if now.opacity > 0:
-        rate[_new_patches(now.latest, now.probability)] = _SMOOTHING.slow_rate
-    return np.asarray(lerp(now.probability, now.latest, rate))
+        rate[_new_patches(now.estimate, now.shown)] = _SMOOTHING.slow_rate
+    return np.asarray(rate)
 
 
 def _smooth_water(now: Presence) -> Plane | None:
     """What moves before the water displaces it at once, but the reflection fades in and out as a whole."""
     if now.water is None and now.latest_water is None:
         return None
-    shown = np.zeros_like(now.latest) if now.water is None else now.water
-    latest = np.zeros_like(now.latest) if now.latest_water is None else now.latest_water
+    shown = np.zeros_like(now.estimate) if now.water is None else now.water
+    latest = np.zeros_like(now.estimate) if now.latest_water is None else now.latest_water
     level = float(lerp(shown.max(), latest.max(), _SMOOTHING.slow_rate))
     if level <= _SMOOTHING.faintest_water:
         return None
@@ -324,7 +305,7 @@ def _smooth_water(now: Presence) -> Plane | None:
 def _decide(now: Presence, elapsed_s: float) -> Presence:
     """Accept or give up the sky once the segmenter has disagreed for long enough, and fade accordingly."""
     accepted = now.accepted
-    agrees = now.sure == accepted or (accepted and (now.latest > 0.5).mean() < _DECISION.sliver)
+    agrees = now.sure == accepted or (accepted and (now.estimate > 0.5).mean() < _DECISION.sliver)
     doubt_s = 0.0 if agrees else now.doubt_s + elapsed_s
     if doubt_s > (_DECISION.lose_s if accepted else _DECISION.confirm_s):
         accepted = not accepted

@@ -49,6 +49,8 @@ _CLASSES = {
 }
 """Dataclasses that are stored under a fixed name, so that they can move; any other is stored by its path.
 Their fields are stored keys too."""
+_FORMER_FIELDS = {"Presence": {"probability": "shown", "latest": "estimate"}}
+"""The keys that earlier releases stored for fields of those classes, and the current ones."""
 _MOVED_PACKAGES = {
     "scenivid.effects.character_choices.": "scenivid.anime.character_choices.",
     "scenivid.effects.people.": "scenivid.anime.faces.",
@@ -143,7 +145,9 @@ def _unpack(value: Any, tensors: Mapping[str, Any]) -> Any:
         return [_unpack(item, tensors) for item in value["list"]]
     if "mapping" in value:
         return {key: _unpack(item, tensors) for key, item in value["mapping"]}
-    return _class(value["class"])(**{key: _unpack(item, tensors) for key, item in value["fields"].items()})
+    cls = _class(value["class"])
+    renamed = _FORMER_FIELDS.get(cls.__name__, {})
+    return cls(**{renamed.get(key, key): _unpack(item, tensors) for key, item in value["fields"].items()})
 
 
 def _class(name: str) -> type[Any]:

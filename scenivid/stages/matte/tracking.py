@@ -19,7 +19,7 @@ from scenivid.imaging.joint_bilateral import joint_bilateral
 from scenivid.imaging.planes import Plane, cv
 from scenivid.imaging.ramps import ramp, smoothstep
 from scenivid.motion.frame_motion import PlaneMotion
-from scenivid.motion.masks import MISMATCH_BLUR, find_mismatch, refill
+from scenivid.motion.masks import MISMATCH_BLUR, MOST_UNSEEN, MaskTrack, find_mismatch, refill
 from scenivid.motion.sampler import FlowSampler
 from scenivid.perception.matte import Matte
 from scenivid.stages.matte.hold import Backdrop, rate_certainty
@@ -32,10 +32,8 @@ _FAST_FROM = 0.3
 """Mean `MatteTrack.stale` of the subjects from which the interval is halved."""
 _MOST_STALE_SKIN = 0.005
 """Share of the frame that painted skin may cover where the flow has failed, before the parser runs early."""
-_MOST_UNSEEN = 0.12
-"""Share of the frame that may enter before the parser runs early."""
 _MOST_UNSEEN_SUBJECTS = 0.005
-"""The same for the part of it into which the subjects at the border are extended."""
+"""As `MOST_UNSEEN`, for the part into which the subjects at the border are extended."""
 _SLIVER = 3
 """Pixels of its depth that don't count, so that a shaking camera costs no observations."""
 _OBSERVATION_WEIGHT = 0.4
@@ -60,21 +58,13 @@ _CONTRAST = (0.12, 0.88)
 
 
 @dataclass(frozen=True, eq=False)
-class MatteTrack:
-    """The state after one frame. All arrays have the height and width of the parser's output."""
+class MatteTrack(MaskTrack):
+    """The state after one frame. Its masks are those of `matte_planes`, at the parser's resolution."""
 
     image: Plane
     """The frame as RGB, [3, h, w]."""
-    estimate: Plane
-    """The running mean of the observations, as from `matte_planes`, [4, h, w]."""
-    shown: Plane
-    """The planes on their way to `estimate`."""
     stale: Plane
     """1 where the flow has failed since the last observation, [h, w]."""
-    age: int = 0
-    """Frames since that observation."""
-    unseen: Plane | None = None
-    """1 for what has entered the frame since then, [h, w]; None for nothing."""
     backdrop: Backdrop | None = None
     """As of the last observation; None if nothing is held."""
     face_headroom: float | None = None
@@ -101,7 +91,7 @@ class MatteTrack:
             return True
         if self.unseen is not None:
             deep = cv.erode(self.unseen, square_kernel(_SLIVER))
-            if deep.mean() > _MOST_UNSEEN or (deep * subjects).mean() > _MOST_UNSEEN_SUBJECTS:
+            if deep.mean() > MOST_UNSEEN or (deep * subjects).mean() > _MOST_UNSEEN_SUBJECTS:
                 return True
         is_fast = (self.stale * subjects).sum() > _FAST_FROM * subjects.sum()
         return self.age >= (interval // 2 if is_fast else interval)
@@ -111,7 +101,7 @@ def start(image: Plane, observed: Plane, holds: bool = False) -> MatteTrack:
     """Begin a shot with its first observation."""
     snapped = _snap(observed, image)
     backdrop = Backdrop.of(image, snapped) if holds else None
-    return MatteTrack(image, snapped, snapped, np.zeros_like(image[0]), backdrop=backdrop)
+    return MatteTrack(image, np.zeros_like(image[0]), backdrop, estimate=snapped, shown=snapped)
 
 
 def advance(track: MatteTrack, image: Plane, motion: PlaneMotion) -> MatteTrack:
@@ -125,18 +115,8 @@ def advance(track: MatteTrack, image: Plane, motion: PlaneMotion) -> MatteTrack:
     estimate, shown = np.split(planes.clip(0, 1), 2)
     around = gaussian_blur(cv.dilate(mismatch, square_kernel(1)), MISMATCH_BLUR)
     stale = np.maximum(sampler.linear(track.stale), around)
-    unseen = motion.add_entered(track.unseen, stale.shape)
     faces = None if track.faces is None else sampler.linear(track.faces)
-    return replace(
-        track,
-        image=image,
-        estimate=estimate,
-        shown=shown,
-        stale=stale,
-        age=track.age + 1,
-        unseen=unseen,
-        faces=faces,
-    )
+    return replace(track.carry(estimate, shown, motion), image=image, stale=stale, faces=faces)
 
 
 def update(track: MatteTrack, observed: Plane | None, interval: int, is_painted: bool = False) -> MatteTrack:
@@ -148,13 +128,10 @@ def update(track: MatteTrack, observed: Plane | None, interval: int, is_painted:
         if is_painted:
             at_once = np.maximum(at_once, _find_trails(track, observed))
         estimate, backdrop = _estimate(track, observed, at_once)
-        shown = track.shown + at_once * (estimate - track.shown)
         # The parser often mistakes a sliver at the border, so the next observation replaces it too.
-        track = replace(
-            track, estimate=estimate, shown=shown, stale=unseen, age=0, unseen=None, backdrop=backdrop
-        )
+        track = replace(track.accept(estimate, at_once), stale=unseen, backdrop=backdrop)
     frames_left = interval - track.age
-    return replace(track, shown=track.shown + (track.estimate - track.shown) / frames_left)
+    return track.approach(1 / frames_left)
 
 
 def _find_missed(track: MatteTrack, observed: Plane) -> Plane:

@@ -21,7 +21,7 @@ from scenivid.machine.devices import resolve_device
 from scenivid.pixels import luma
 from scenivid.similarity.distances import frechet_distance, kernel_distance, kernel_distance_error
 from scenivid.similarity.efficientnet import load_efficientnet
-from scenivid.similarity.transport import palette_distance
+from scenivid.similarity.palettes import palette_distance
 from scenivid.styles.checkpoint import load_checkpoint
 from scenivid.styles.paths import find_local
 from scenivid.styles.stylizer import make_stylizer, stylize_images

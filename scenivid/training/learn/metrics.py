@@ -19,7 +19,7 @@ from scenivid.imaging.oklab import rgb_to_oklab
 from scenivid.imaging.tensors import resize_area
 from scenivid.similarity.distances import kernel_distance
 from scenivid.similarity.efficientnet import EfficientNetLite0
-from scenivid.similarity.transport import palette_distance
+from scenivid.similarity.palettes import palette_distance
 from scenivid.training.learn.data import LearningData, read_tensor
 from scenivid.training.run.log import grid
 from scenivid.training.style.stills import StyleFunction

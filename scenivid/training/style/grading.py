@@ -9,17 +9,16 @@ from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
-import torch
 from numpy.typing import NDArray
 
 from scenivid.imaging.oklab import rgb_to_oklab, to_gamut
 from scenivid.imaging.ramps import smoothstep
-from scenivid.similarity.transport import fit_transport_lut
 from scenivid.styles.colour_lut import bake_lut, trilinear
 from scenivid.styles.pyramid.lut import LutModule
 from scenivid.styles.pyramid.params import GradeFunction
 from scenivid.training.style.colour_statistics import colourfulness, generic_colours, sample_oklab, tint
 from scenivid.training.style.filters import Array
+from scenivid.training.style.palette_fit import fit_palette
 
 _SIDE = 17
 """Nodes on each axis of a LUT."""
@@ -76,10 +75,10 @@ def transfer_grade(
     """
     generic = [generic_colours(np.random.default_rng((seed, n))) for n in range(len(content))]
     current = [base(image) for image in (*content, *generic)]
-    source, target = ([torch.from_numpy(image)[None] for image in images] for images in (current, examples))
-    cube = fit_transport_lut(source, target, seed)
+    # `_limit_nodes` protects skin, and flattens the LUT by smoothing it.
+    palette = fit_palette(current[: len(content)], examples, skin=0.0, seed=seed, max_drift=np.inf)
     graded = base(_nodes())
-    return _limit_nodes(graded, trilinear(cube.numpy(), graded), current, examples, skin, _SMOOTH)
+    return _limit_nodes(graded, palette(graded), current, examples, skin, _SMOOTH)
 
 
 def limit_grade(grade: GradeFunction, source: Array, target: Array, skin: float) -> LutModule:

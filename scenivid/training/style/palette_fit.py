@@ -65,6 +65,7 @@ def fit_palette(
     line: Array | None = None,
     skin: float = 1.0,
     seed: int = 0,
+    max_drift: float = _MAX_DRIFT,
 ) -> LutModule:
     """Return a LUT that gives drawings the palette of the examples of similar brightness.
 
@@ -74,6 +75,7 @@ def fit_palette(
             the examples only pull towards the nearest of theirs.
         line: the colour of the examples' outlines, [3, 1, 1], which the darkest tones take.
         skin: how far skin tones are protected, 0..1. In a monochrome style only their lightness is.
+        max_drift: the factor by which the LUT may multiply drift.
     """
     random = np.random.default_rng(seed)
     sampler = ColourSampler(drawings, examples, targets, random)
@@ -89,7 +91,7 @@ def fit_palette(
         torch.autograd.backward(multiplier * drift + sum(_WEIGHTS[name] * terms[name] for name in terms))
         optimizer.step()
         schedule.step()
-        multiplier *= exp(_MULTIPLIER_RATE * min(drift.item() - _MAX_DRIFT, 1))
+        multiplier *= exp(_MULTIPLIER_RATE * min(drift.item() - max_drift, 1))
     lab = rgb_to_oklab(_sum_levels(list(levels.values())).detach().clamp(0, 1).reshape(3, 1, -1).numpy())
     # The fit leaves traces of rare colours, which a monochrome style can't have.
     lab[1:] += (1 - sampler.colourfulness) * (tint(sampler.example_oklab, lab[0]) - lab[1:])

@@ -59,3 +59,13 @@ def test_damage_and_absence_are_clear_errors(tmp_path: Path) -> None:
     for name in ("short", "absent"):
         with pytest.raises(CheckpointError, match="begin again without --resume"):
             load_states(tmp_path / name)
+
+
+def test_a_sky_opens_with_the_field_names_of_earlier_releases(tmp_path: Path) -> None:
+    fields = {"stirred": None, "age": 3, "sure": True, "accepted": True, "doubt_s": 0.0, "opacity": 1.0}
+    fields |= {"probability": {"array": "filtered"}, "latest": {"array": "observed"}}
+    structure = json.dumps({"class": "Presence", "fields": fields})
+    masks = {"filtered": torch.zeros(2, 2), "observed": torch.ones(2, 2)}
+    save_file(masks, tmp_path / "s", {"structure": structure})
+    presence = load_states(tmp_path / "s")
+    assert (presence.shown == 0).all() and (presence.estimate == 1).all() and presence.age == 3

@@ -57,7 +57,7 @@ def test_a_limited_grade_keeps_the_shadows_and_the_skin_that_its_teacher_loses()
         assert np.abs(planes(pair[..., 3:6]) - grade(planes(photo))).mean() < 0.01  # the targets follow
 
 
-def test_a_transfer_takes_the_palette_and_keeps_every_skin_tone(few_colours):
+def test_a_transfer_takes_the_palette_and_keeps_every_skin_tone():
     poster = np.where(scene(1)[..., :1] > 128, (230, 60, 110), (20, 95, 105))
     kept, restyled = (
         transfer_grade(Palette(), [planes(scene(2))], [planes(poster)], skin, 0) for skin in (1, 0)
@@ -69,7 +69,7 @@ def test_a_transfer_takes_the_palette_and_keeps_every_skin_tone(few_colours):
     assert blue > red + 0.1  # grass turns teal
 
 
-def test_black_and_white_examples_give_a_black_and_white_grade(few_colours):
+def test_black_and_white_examples_give_a_black_and_white_grade():
     grade = transfer_grade(Palette(), [planes(scene(2))], [planes(scene(1))[[0, 0, 0]]], 1.0, 0)
     assert np.ptp(grade(planes(scene(3))), axis=0).max() < 0.02
     assert np.abs(rgb_to_oklab(grade(SKIN))[0] - rgb_to_oklab(SKIN)[0]).max() < 0.04
