@@ -116,7 +116,10 @@ def _print_flicker(result: FlickerReport) -> None:
     shown = itemgetter(*(n for n, title in enumerate(titles) if result.per_frame or title != "per-frame"))
     terminal.table(shown(titles), list(map(shown, rows)), err=True)
     if result.hotspots:
-        terminal.say("Even a stable result has a worst place for each metric. This much of it is affected:")
+        terminal.say(
+            "Each line below gives the affected share of the one worst patch. "
+            "It can be high even in a stable result."
+        )
     for name, hotspot in result.hotspots.items():
         terminal.say(f"worst {name}: {hotspot.describe()}")
     if advice := advise(result):

@@ -117,9 +117,7 @@ def summarize(recipe: Recipe, out: Path) -> list[str]:
     if short := [stage for stage in stages if stage.step < stage.steps]:
         counts = ", ".join(f"{stage.name} ({stage.step:,} of {stage.steps:,} steps)" for stage in short)
         lines.append(f"cut short: {counts}")
-        lines.append(
-            "to run every step, use another --out and no time limit: --set minutes=none, and no --minutes"
-        )
+        lines.append("to run every step, use another --out, pass --set minutes=none, and omit any --minutes")
     else:
         lines.append("every stage ran all of its steps")
     if recipe.name == "smoke":
@@ -128,8 +126,8 @@ def summarize(recipe: Recipe, out: Path) -> list[str]:
         learn = ["styles", "learn", str(recipe.anime), "--photos", str(recipe.photos), "--name", "mine"]
         if not short:
             lines.append("to train for longer, use a larger --preset and another --out")
-        lines.append(f"to fit the palette and outlines directly: {format_command(learn)}")
-    stylize = ["stylize", "in.mp4", "out.mp4", "--style", str(style)]
+        lines.append(f"or fit the palette and outlines directly, which is quicker: {format_command(learn)}")
+    stylize = ["stylize", "in.mp4", "trained.mp4", "--style", str(style)]
     if describe_lost_image(figures["sets"]):
         return [*lines, "the style is unusable: the warning above says why"]
     return [*lines, f"to try the style: {format_command(stylize)}"]
