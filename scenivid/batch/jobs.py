@@ -5,7 +5,7 @@ from __future__ import annotations
 import gc
 import logging
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -32,7 +32,6 @@ from scenivid.engine.segments.journal import interrupted_fingerprint
 from scenivid.engine.session import Progress, expected_frames
 from scenivid.errors import Cancelled, InputError, OutputError, is_user_error, one_line
 from scenivid.machine import atomic, locks
-from scenivid.machine.arguments import check_arguments, check_fields
 from scenivid.styles.paths import earlier_versions
 from scenivid.video.open import probe
 from scenivid.video.writing.location import log_kept_location
@@ -56,9 +55,6 @@ class Job:
     settings: StylizeSettings
     records: Path | None = None
     """Folder of the records that say which outputs are done; None for `.scenivid` next to the output."""
-
-    def __post_init__(self) -> None:
-        check_fields(self, Job)
 
 
 @dataclass(frozen=True)
@@ -86,7 +82,6 @@ StartCallback = Callable[[int, Job], Progress | None]
 """Called with the index of a job and the job before it runs; may return a progress callback for it."""
 
 
-@check_arguments
 def find_jobs(
     source: Path | str,
     output: Path | str,
@@ -144,9 +139,8 @@ def prepare_output_folder(output: Path) -> None:
             pass
 
 
-@check_arguments
 def run_jobs(
-    jobs: list[Job], stylizer: Stylizer | None = None, begun: StartCallback | None = None
+    jobs: Iterable[Job], stylizer: Stylizer | None = None, begun: StartCallback | None = None
 ) -> Iterator[Result]:
     """Run the jobs in order; finished ones are skipped, and a failure doesn't stop the rest.
 
@@ -171,7 +165,7 @@ def run_jobs(
 
 
 def run_in_order(
-    jobs: list[Job], stylizer: Stylizer | None = None, begun: StartCallback | None = None
+    jobs: Iterable[Job], stylizer: Stylizer | None = None, begun: StartCallback | None = None
 ) -> Iterator[Result]:
     """As `run_jobs`, for a caller that shows the results' notes itself."""
     runner = JobRunner(partial(stylize_video, cache=ModelCache(), stylizer=stylizer), begun)
@@ -201,9 +195,9 @@ def retry_locked_jobs(
             time.sleep(poll_s)
 
 
-def pin_model_versions(jobs: Sequence[Job], stylizer: Stylizer | None = None) -> list[Job]:
+def pin_model_versions(jobs: Iterable[Job], stylizer: Stylizer | None = None) -> list[Job]:
     """Return the jobs with the default style and the model versions that an earlier run of the batch used."""
-    jobs = _pin_default_style(jobs, stylizer)
+    jobs = _pin_default_style(list(jobs), stylizer)
     versions = {job.settings.style: job.settings.style for job in jobs}
     for job in jobs:
         style = job.settings.style

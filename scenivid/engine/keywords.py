@@ -10,7 +10,6 @@ from fractions import Fraction
 from typing import Any
 
 from scenivid.errors import ConfigError, ScenividError
-from scenivid.machine.arguments import check_type
 from scenivid.machine.text import parse_time
 from scenivid.options import OPTIONS
 
@@ -49,7 +48,6 @@ def convert_times(settings: Any) -> None:
     for name in "start", "duration":
         if (value := getattr(settings, name)) is None:
             continue
-        check_type(name, value, "Fraction | str")
         time = parse_time(value) if isinstance(value, str) else value
         if time is None:
             raise ConfigError(f'{name} must be seconds (12.5) or minutes:seconds ("1:02.5"), got {value!r}')

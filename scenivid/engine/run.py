@@ -33,7 +33,6 @@ from scenivid.engine.settings import (
 from scenivid.errors import ConfigError, InputError
 from scenivid.keyframe_rendering.coverage import Keyframes, read_keyframes
 from scenivid.machine import cloud
-from scenivid.machine.arguments import check_arguments
 from scenivid.stages.pipeline import CURRENT_NAMES, FORMER_NAMES
 from scenivid.styles.identity import identify_stylizer
 from scenivid.styles.interface import Stylizer
@@ -103,7 +102,6 @@ class Report:
         return values | ({"keyframes": keyframes.as_json()} if (keyframes := self.keyframes) else {})
 
 
-@check_arguments
 def stylize(
     source: Path | str,
     output: Path | str,

@@ -16,8 +16,8 @@ from scenivid.effects.settings import SKIES, Effects, collect_effects
 from scenivid.engine.face_point import check_characters, check_face_points
 from scenivid.engine.keywords import check_keywords, convert_rates, convert_times
 from scenivid.engine.resolved_style import STYLE_OPTIONS, ResolvedStyle, resolve_style
-from scenivid.errors import ConfigError
-from scenivid.machine.arguments import check_fields, check_type
+from scenivid.errors import ArgumentTypeError, ConfigError
+from scenivid.machine.arguments import check_flag_fields, describe_value
 from scenivid.options import DEFAULT_STYLE, OPTIONS, SettingsFields
 from scenivid.styles.names import canonical_name
 from scenivid.styles.paths import unshadow_preset
@@ -111,7 +111,7 @@ class StylizeSettings(SettingsFields):
         check_options(self)
         object.__setattr__(self, "keep_face", check_face_points(self.keep_face))
         object.__setattr__(self, "character", check_characters(self.character))
-        check_fields(self, SettingsFields, size="str | int | None", onnx="OnnxOptions | None")
+        check_flag_fields(self, SettingsFields)
         if self.sky is not None:
             word = self.sky.lower() if isinstance(self.sky, str) else None
             object.__setattr__(self, "sky", word if word in SKIES else Path(self.sky))
@@ -134,7 +134,6 @@ class StylizeSettings(SettingsFields):
 
     def _inherit(self, previous: ResolvedStyle) -> None:
         """Fill in the options that weren't passed from the style. A subclass's defaults count as passed."""
-        check_type("style", self.style, "str | Path")
         object.__setattr__(self, "style", canonical_name(os.fspath(self.style)))
         passed = vars(self).pop("_passed", STYLE_OPTIONS)
         if previous is _UNRESOLVED:
@@ -211,8 +210,10 @@ def merge_settings(settings: StylizeSettings | None, options: Mapping[str, Any])
         TypeError: `settings` is something else, or a keyword is no field or has the wrong type.
         ConfigError: a value is invalid.
     """
-    check_type("settings", settings, "StylizeSettings | None", __name__)
     settings = settings or None  # callers also pass {} for the defaults
+    if not isinstance(settings, StylizeSettings | None):
+        advice = 'name a style as style="anime"'
+        raise ArgumentTypeError(f"settings must be StylizeSettings, got {describe_value(settings)}; {advice}")
     known = [*(item.name for item in fields(settings or StylizeSettings)), *SPELLINGS]
     for name in options:
         if name in ("painted", "propagation") and name not in known:

@@ -24,7 +24,7 @@ from scenivid.engine.run_settings import RunSettings
 from scenivid.engine.settings import StylizeSettings, merge_settings
 from scenivid.engine.shot_state import ShotState
 from scenivid.errors import ConfigError, InputError
-from scenivid.machine.arguments import check_arguments
+from scenivid.machine.arguments import check_flags
 from scenivid.machine.cores import Threads, available_cores, use_threads
 from scenivid.pixels import Clip, Depth, Pixels, StoredClip, interleave
 from scenivid.stages.formats import concatenate_clips
@@ -51,7 +51,6 @@ class StyledFrame(NamedTuple):
     """Presentation time, in seconds."""
 
 
-@check_arguments
 def frames(
     source: Path | str | Iterable[npt.NDArray[Any]],
     settings: StylizeSettings | None = None,
@@ -141,7 +140,6 @@ class FrameStylizer:
     in a `with` block, or call `close`. It may be called from any thread, but calls are serialized.
     """
 
-    @check_arguments
     def __init__(
         self,
         settings: StylizeSettings,
@@ -166,6 +164,7 @@ class FrameStylizer:
             CheckpointError: the style or the flow weights can't be loaded.
             ConfigError: the settings are incompatible.
         """
+        check_flags(deep=deep)
         if not 0 < pixel_aspect < inf:
             raise ConfigError(f"pixel_aspect must be a number above 0, got {pixel_aspect}")
         shape = FrameShape(width, height)

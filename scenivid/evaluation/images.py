@@ -17,7 +17,7 @@ from scenivid.errors import DataError
 from scenivid.evaluation.fidelity import ssim_luma
 from scenivid.evaluation.networks import Features, load_inception, load_lpips, resize_clean, try_load
 from scenivid.evaluation.results import NOT_AVAILABLE, VERSION, Row
-from scenivid.machine.arguments import check_arguments, check_fields
+from scenivid.machine.arguments import check_flag_fields
 from scenivid.machine.devices import resolve_device
 from scenivid.pixels import to_float
 from scenivid.similarity.distances import frechet_distance, kernel_distance
@@ -45,7 +45,7 @@ class ImagesSettings:
     """Whether to download published weights that are not cached yet."""
 
     def __post_init__(self) -> None:
-        check_fields(self, ImagesSettings)
+        check_flag_fields(self, ImagesSettings)
 
 
 @dataclass(frozen=True)
@@ -95,7 +95,6 @@ class ImagesReport:
         return json.dumps(self.to_dict(), allow_nan=False)
 
 
-@check_arguments
 def evaluate_images(
     generated: Path | str,
     style: Path | str,

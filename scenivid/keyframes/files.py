@@ -15,7 +15,6 @@ import numpy as np
 from PIL import Image, ImageOps
 
 from scenivid.errors import DataError, join_names
-from scenivid.machine.arguments import check_fields
 from scenivid.machine.text import parse_time
 from scenivid.pixels import Bitmap
 from scenivid.video.formats import STILL_SUFFIXES
@@ -38,9 +37,6 @@ class PaintedImage:
     time: Fraction | None = None
     """Seconds after the video's first frame. It binds the image to the first frame at or after that time,
     however poorly they match. With None, the frame is searched."""
-
-    def __post_init__(self) -> None:
-        check_fields(self, PaintedImage)
 
     def identify(self) -> list[object]:
         """Return the values on which its keyframes depend."""

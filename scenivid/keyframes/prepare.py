@@ -40,7 +40,6 @@ from scenivid.keyframes.sampled import SampledKeyframe
 from scenivid.keyframes.scan import FrameSampler, Progress, VideoOverview, scan_video
 from scenivid.keyframes.search import FrameSearch
 from scenivid.keyframes.suggest import cell_coverage, cell_descriptors
-from scenivid.machine.arguments import check_arguments
 from scenivid.machine.atomic import write_file
 from scenivid.machine.cores import frame_memory, release_memory
 from scenivid.options import PROPAGATIONS
@@ -83,7 +82,6 @@ class _Request:
         return cache_path(self.source, replace(self.settings, paint=self.flow_side), [*key, *self.tone_map])
 
 
-@check_arguments
 def keyframe_settings(
     source: Path | str,
     painted: Painted,

@@ -17,7 +17,6 @@ from scenivid.keyframes.frame import StillFrame, encode_png
 from scenivid.keyframes.paintings import find_paintings
 from scenivid.keyframes.scan import Progress, scan_video
 from scenivid.keyframes.search import FrameSearch
-from scenivid.machine.arguments import check_arguments
 from scenivid.machine.atomic import write_file
 
 
@@ -37,7 +36,6 @@ class LocatedKeyframe:
     """A PNG file of the painting as it lies on its frame."""
 
 
-@check_arguments
 def locate_keyframes(
     source: Path | str,
     painted: Painted,

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Protocol
 
 from scenivid.errors import CheckpointError, ConfigError
-from scenivid.machine.arguments import check_arguments
+from scenivid.machine.arguments import check_flags
 from scenivid.machine.lazy import torch
 from scenivid.motion.dis import Dis
 
@@ -43,7 +43,6 @@ class FlowEstimator(Protocol):
         ...
 
 
-@check_arguments
 def open_estimator(
     name: str, device: torch.device | str, weights: Path | None = None, *, download: bool = True
 ) -> FlowEstimator | None:
@@ -60,6 +59,7 @@ def open_estimator(
         ConfigError: unknown name, or weights for an estimator that takes none.
         CheckpointError: RAFT's weights are not available, or wrong.
     """
+    check_flags(download=download)
     if name not in ESTIMATORS:
         raise ConfigError(f"unknown flow {name!r}: choose one of {', '.join(ESTIMATORS)}")
     if weights is not None and not name.startswith("raft"):

@@ -16,7 +16,7 @@ from scenivid.engine.settings import StylizeSettings
 from scenivid.engine.still import stylize_frame
 from scenivid.errors import CheckpointError, ConfigError
 from scenivid.machine import atomic
-from scenivid.machine.arguments import check_arguments, check_fields
+from scenivid.machine.arguments import check_collection, check_flag_fields
 from scenivid.pixels import Clip, convert_depth, interleave
 from scenivid.styles.zoo import entries
 from scenivid.video.open import open_video
@@ -51,14 +51,14 @@ class SheetSettings:
     overwrite: bool = False
 
     def __post_init__(self) -> None:
-        check_fields(self, SheetSettings)
+        check_flag_fields(self, SheetSettings)
+        check_collection("styles", self.styles)
         if self.width < 16:
             raise ConfigError(f"width must be at least 16 pixels, got {self.width}")
         if self.columns is not None and self.columns < 1:
             raise ConfigError(f"columns must be at least 1, got {self.columns}")
 
 
-@check_arguments
 def sheet(source: Path, output: Path, settings: SheetSettings | None = None) -> tuple[str, ...]:
     """Write a contact sheet of one frame of the video or image `source`: the original, then each style.
 

@@ -13,7 +13,7 @@ from typing import Any
 from safetensors import SafetensorError, safe_open
 
 from scenivid.errors import CheckpointError, ConfigError
-from scenivid.machine.arguments import check_arguments, check_type
+from scenivid.machine.arguments import check_collection, check_flag_fields
 from scenivid.video.formats import STILL_SUFFIXES, VIDEO_SUFFIXES
 
 KEY = "scenivid"
@@ -69,8 +69,8 @@ class ModelCard:
     """Whether such a model has `--faces anime` by default."""
 
     def __post_init__(self) -> None:
-        check_type("commercial_use", self.commercial_use, "bool")
-        check_type("data", self.data, "tuple[str, ...]")
+        check_flag_fields(self, ModelCard)
+        check_collection("data", self.data)
         object.__setattr__(self, "data", tuple(self.data))
         if self.paint is not None and self.paint < 64:
             raise ConfigError(f"a style's inference size must be at least 64 pixels, got {self.paint}")
@@ -109,7 +109,6 @@ def has_card(path: Path) -> bool:
         return KEY in (file.metadata() or {})
 
 
-@check_arguments
 def read_card(path: Path | str) -> ModelCard:
     """The card of a weights file, without reading the weights.
 

@@ -14,7 +14,6 @@ from torch import Tensor, nn
 from torch.overrides import TorchFunctionMode
 
 from scenivid.errors import CheckpointError, ConfigError
-from scenivid.machine.arguments import check_arguments
 from scenivid.machine.atomic import write_file
 from scenivid.styles.card import ModelCard as ModelCard
 from scenivid.styles.card import card_metadata, open_safetensors
@@ -50,7 +49,6 @@ def _network(architecture: str, params: Mapping[str, Any]) -> nn.Module:
     return build(params)
 
 
-@check_arguments
 def save_checkpoint(
     path: Path | str, module: nn.Module, card: ModelCard, dtype: torch.dtype | None = None
 ) -> None:
@@ -76,7 +74,6 @@ def write_tensors(path: Path, tensors: Mapping[str, Tensor], card: ModelCard) ->
     write_file(path, save(dict(tensors), metadata=card_metadata(card)))
 
 
-@check_arguments
 def load_checkpoint(path: Path | str, build: Build | None = None) -> tuple[nn.Module, ModelCard]:
     """Build the network a card names and load its weights, strictly; float32, eval mode, on the CPU.
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.aliases import add_aliases
 from scenivid.errors import CheckpointError, ConfigError
-from scenivid.machine.arguments import check_arguments
+from scenivid.machine.arguments import check_flags
 from scenivid.machine.devices import check_cpu_precision
 from scenivid.machine.lazy import torch
 from scenivid.styles import paths
@@ -261,7 +261,6 @@ def card_of(name_or_path: str) -> ModelCard:
     return models[name_or_path].card if name_or_path in models else _card(_find_model(name_or_path))
 
 
-@check_arguments
 def load_style(
     name_or_path: str,
     device: torch.device | str | None = None,
@@ -294,6 +293,7 @@ def load_style(
         CheckpointError: The file is missing, damaged or not a style, or a plug-in fails.
         DependencyError: An ONNX file without OpenVINO or onnxruntime.
     """
+    check_flags(plain=plain)
     if not 0 <= strength <= 1:
         raise ConfigError(f"strength must be in [0, 1], got {strength}")
     file = _style_with_model(name_or_path)

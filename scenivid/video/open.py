@@ -13,7 +13,7 @@ import numpy as np
 from av.video.frame import VideoFrame
 
 from scenivid.errors import ConfigError, InputError
-from scenivid.machine.arguments import check_arguments
+from scenivid.machine.arguments import check_flags
 from scenivid.video.container import check_size, is_pipe, open_container, video_stream
 from scenivid.video.describe import describe, first_frame
 from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES
@@ -38,7 +38,6 @@ DECODERS = ("auto", "decord", "pyav")
 """The values of `--decoder`."""
 
 
-@check_arguments
 def probe(path: Path | str, how: ReadSettings | None = None) -> VideoInfo:
     """Describe a video file, an image sequence or a still image.
 
@@ -78,7 +77,6 @@ def scan_video(path: Path, settings: ReadSettings | None = None) -> VideoScan | 
     return _scan(path, settings or ReadSettings())
 
 
-@check_arguments
 def open_video(
     path: Path | str,
     decoder: str = "auto",
@@ -104,6 +102,7 @@ def open_video(
         InputError: it can't be read, ends too early, or has no frame in the requested range.
         ConfigError: no such decoder, a negative start, an empty duration.
     """
+    check_flags(batches=batches)
     path, how = Path(path), how or ReadSettings()
     if decoder not in DECODERS:
         raise ConfigError(f"decoder must be one of {', '.join(DECODERS)}, got {decoder!r}")

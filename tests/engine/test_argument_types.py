@@ -1,4 +1,4 @@
-"""An argument of the wrong type is an error that names it and its type. Related types are accepted."""
+"""An argument that would be misread is an error that names it and its type. Related types are accepted."""
 
 from dataclasses import fields
 from fractions import Fraction
@@ -11,14 +11,7 @@ from PIL import Image
 
 import scenivid
 from scenivid import FlickerSettings, OnnxOptions, ReadSettings, StylizeSettings, WriterSettings
-from scenivid.engine.settings import CURRENT_SPELLINGS
-
-_PARSED_FROM_TEXT = ("size", "keep_face", "character")
-"""Their errors describe the form of the text."""
-
-
-class Unrelated:
-    """A type that no argument accepts."""
+from scenivid.style_tools.sheet import SheetSettings
 
 
 def test_the_text_false_overwrites_nothing(tmp_path):
@@ -34,30 +27,44 @@ def test_the_text_false_overwrites_nothing(tmp_path):
 @pytest.mark.parametrize(
     "settings", [StylizeSettings, FlickerSettings, ReadSettings, WriterSettings, OnnxOptions]
 )
-def test_every_field_is_checked(settings):
-    for item in fields(settings):
-        if item.name not in _PARSED_FROM_TEXT:
-            wrong = "False" if item.type == "bool" else Unrelated()
-            name = f"({item.name}|{CURRENT_SPELLINGS.get(item.name)})"
-            with pytest.raises(TypeError, match=f"^{name} must be .* of type {type(wrong).__name__}"):
-                settings(**{item.name: wrong})
+def test_every_flag_of_the_settings_is_checked(settings):
+    for name in (item.name for item in fields(settings) if item.type == "bool"):
+        with pytest.raises(scenivid.ArgumentTypeError, match=f"^{name} must be a bool"):
+            settings(**{name: "False"})
 
 
 @pytest.mark.torch
-def test_every_flag_and_number_of_every_function_is_checked():
+def test_every_flag_of_every_function_is_checked():
     public = {name: getattr(scenivid, name) for name in scenivid.__all__}
     for function in (*filter(isfunction, public.values()), scenivid.FrameStylizer):
-        for name, parameter in signature(function).parameters.items():
-            if str(parameter.annotation).partition(" | ")[0] in (
-                "bool",
-                "int",
-                "float",
-                "str",
-                "Path",
-                "Fraction",
-            ):
-                with pytest.raises(scenivid.ArgumentTypeError, match=f"^{name} must be .* of type Unrelated"):
-                    function(**{name: Unrelated()})
+        parameters = signature(function).parameters.values()
+        required = [None for one in parameters if one.default is one.empty and one.kind != one.VAR_KEYWORD]
+        for name in (one.name for one in parameters if one.annotation == "bool"):
+            with pytest.raises(TypeError, match=f"^{name} must be a bool"):
+                function(*required, **{name: b"False"})  # `deflicker` takes any str for a path
+
+
+def test_a_text_is_not_read_as_a_list_of_letters():
+    with pytest.raises(scenivid.ArgumentTypeError, match="styles must be a list"):
+        SheetSettings(styles="cel")
+    with pytest.raises(scenivid.ArgumentTypeError, match="data must be a list"):
+        scenivid.ModelCard("mine", "own", data="photos")
+
+
+def test_frames_may_come_from_an_object_that_only_has_items():
+    images = np.random.default_rng(0).integers(0, 256, (3, 32, 32, 3), np.uint8)
+
+    class Dataset:
+        def __getitem__(self, index):
+            return images[index]
+
+    assert np.array_equal([frame.pixels for frame in scenivid.frames(Dataset(), style="none")], images)
+
+
+def test_jobs_may_come_from_a_generator(tmp_path):
+    Image.new("RGB", (32, 32)).save(source := tmp_path / "in.png")
+    jobs = (scenivid.Job(source, tmp_path / f"{name}.png", StylizeSettings("none")) for name in "ab")
+    assert [result.status for result in scenivid.run_jobs(jobs)] == ["done", "done"]
 
 
 @pytest.mark.parametrize(
@@ -66,10 +73,7 @@ def test_every_flag_and_number_of_every_function_is_checked():
         ({"strength": "0.5"}, "strength must be 0 to 1, got '0.5' of type str"),
         ({"layers": True}, "layers must be one of off, on, got True of type bool"),
         ({"twos": 2}, "twos must be a bool, got 2 of type int"),
-        ({"device": None}, "device must be a str, got None"),
-        ({"onnx": {"layout": "nhwc"}}, "onnx must be OnnxOptions or None, got .* of type dict"),
-        ({"stylizer": "cel"}, "stylizer must be a Stylizer instance or None, got 'cel' of type str"),
-        ({"progress": True}, "progress must be a function or None, got True of type bool"),
+        ({"settings": "cel"}, "settings must be StylizeSettings, got 'cel' of type str; name a style .*"),
     ],
 )
 def test_the_error_says_what_was_expected(options, message):

@@ -22,7 +22,7 @@ from scenivid.engine.run_settings import PrestylizedSource, RunSettings
 from scenivid.engine.session import Progress
 from scenivid.engine.settings import StylizeSettings, merge_settings
 from scenivid.errors import ConfigError, InputError
-from scenivid.machine.arguments import check_arguments
+from scenivid.machine.arguments import check_flags
 from scenivid.pixels import PlanarImage
 from scenivid.video.container import is_pipe
 from scenivid.video.random_access import IndexedReader
@@ -38,7 +38,6 @@ _MIN_CONTRAST = 0.004
 """Standard deviation of band-passed luma below which a frame counts as blank and isn't compared."""
 
 
-@check_arguments
 def deflicker_video(
     source: Path | str,
     painted: Path | str,
@@ -71,6 +70,7 @@ def deflicker_video(
         OutputError: the output can't be written; an existing file is left untouched.
         ConfigError: the settings are incompatible.
     """
+    check_flags(checked=checked, unchecked=unchecked, finish=finish)
     with keywords_in_errors():
         settings = merge_settings(settings, options if finish else options | {"inference_size": "full"})
         settings = deflicker_settings(Path(source), Path(painted), settings, checked and not unchecked)

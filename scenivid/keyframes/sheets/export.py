@@ -30,7 +30,6 @@ from scenivid.keyframes.sheets.history import Times, remember_sheets
 from scenivid.keyframes.sheets.layout import MAX_PANELS, lay_out
 from scenivid.keyframes.suggest import check_count, open_key_poses
 from scenivid.machine import atomic
-from scenivid.machine.arguments import check_arguments
 from scenivid.options import MAX_SUGGESTED
 
 _PANELS = 4
@@ -63,7 +62,6 @@ class SheetExport:
     """The number of panels with which every shot has one; None if that is too many."""
 
 
-@check_arguments
 def save_sheets(
     source: Path | str,
     output: Path | str,

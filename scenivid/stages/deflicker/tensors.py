@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, ParamSpec, TypeVar
 from scenivid.aliases import add_aliases
 from scenivid.imaging.colour import RGB_TO_YCBCR, YCBCR_TO_RGB
 from scenivid.imaging.fields import downsample, transform_channels
-from scenivid.machine.arguments import check_arguments
+from scenivid.machine.arguments import check_flags
 from scenivid.machine.lazy import torch
 from scenivid.motion.consistency import Motion, estimate_motion
 from scenivid.stages.deflicker.formulas import FrameMotion, History, advance
@@ -67,7 +67,6 @@ def _refuse_files(function: Callable[_P, _T]) -> Callable[_P, _T]:
 
 
 @_refuse_files
-@check_arguments
 def deflicker(
     source: Tensor,
     styled: Tensor,
@@ -94,6 +93,7 @@ def deflicker(
     Returns:
         The deflickered frame, in [0, 1] and of the dtype of `styled`, and the state for the next frame.
     """
+    check_flags(sensitive=sensitive)
     now, frame = source.float(), styled.float()
     if memory is None or consistency <= 0:
         return styled, _to_state(now, frame, History.begin(_subsample(now), _to_image(frame)))

@@ -7,7 +7,7 @@ from fractions import Fraction
 from typing import TYPE_CHECKING
 
 from scenivid.errors import ConfigError
-from scenivid.machine.arguments import check_fields
+from scenivid.machine.arguments import check_flag_fields
 
 if TYPE_CHECKING:
     from scenivid.video.info import VideoInfo
@@ -39,7 +39,7 @@ class ReadSettings:
     """The curve that converts HDR to SDR; 'auto' is 'phone' for HLG with a phone's metadata."""
 
     def __post_init__(self) -> None:
-        check_fields(self, ReadSettings)
+        check_flag_fields(self, ReadSettings)
         if self.max_pixels < 1:
             raise ConfigError(f"max_pixels must be at least 1, got {self.max_pixels}")
         if self.deinterlace not in DEINTERLACE:

@@ -7,7 +7,7 @@ from fractions import Fraction
 from pathlib import Path
 
 from scenivid.errors import ConfigError, OutputError
-from scenivid.machine.arguments import check_arguments, check_fields
+from scenivid.machine.arguments import check_flag_fields
 from scenivid.notes import Note
 from scenivid.video.formats import ANIMATED_CODECS, AUDIO_MODES, STILL_SUFFIXES, codec_for, container_for
 from scenivid.video.info import VideoInfo
@@ -55,10 +55,9 @@ class WriterSettings:
     """'auto' converts audio that some players of the container don't support; 'copy' keeps it if it fits."""
 
     def __post_init__(self) -> None:
-        check_fields(self, WriterSettings)
+        check_flag_fields(self, WriterSettings)
 
 
-@check_arguments
 def open_writer(
     output: Path | str,
     info: VideoInfo,
