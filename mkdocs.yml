@@ -24,7 +24,6 @@ nav:
       - Browser app: browser-app.md
   - Guides:
       - Styles: styles.md
-      - Textures: textures.md
       - Skies, faces and masks: effects.md
       - Keyframe painting: keyframe-painting.md
       - Deflickering: deflickering.md
@@ -39,20 +38,20 @@ nav:
   - Reference:
       - Command line: cli.md
       - Python API: python.md
+      - Python reference: python-reference.md
       - HTTP API: http-api.md
       - Configuration: configuration.md
       - Formats: formats.md
       - Training reference: repository/train/README.md
   - Research:
       - Benchmarks: benchmarks.md
-      - Other measurements: repository/eval/measurements.md
+      - Evaluation tools: repository/eval/README.md
       - Metrics: metrics.md
       - The Scenimefy paper: paper.md
   - Development:
       - Architecture: design.md
       - Drawing and tracking: repository/scenivid/README.md
       - Contributing: repository/CONTRIBUTING.md
-      - Evaluation tools: repository/eval/README.md
       - Pictures and clips: repository/media/README.md
 not_in_nav: repository/
 markdown_extensions:

@@ -12,13 +12,12 @@ from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any
 
 import numpy as np
 from PIL import Image, ImageDraw
 
 from examples.deflicker_any_model import FlickeringModel
-from media.make_demo_clip import ASTRONAUT, SHOTS, first_frame
+from media.make_demo_clip import ASTRONAUT, LAKE, SHOTS, first_frame
 from scenivid import StylizeSettings, stylize
 from scenivid.keyframes.prepare import keyframe_settings
 from scenivid.style_tools.sheet import contact_sheet
@@ -31,7 +30,13 @@ DETAIL = 400, 300
 """Width and height of the part of an image that is shown, at 100 %."""
 STRIP_CROPS = (340, 0, 780, 540), (200, 0, 640, 540), (195, 0, 635, 540)
 """The box that the strip shows of each shot of the demo clip."""
-OUTLINE_CROP = 320, 130, 530, 340
+HEAD_CROP = 320, 130, 530, 340
+"""The astronaut's head, close enough to show the outlines and textures."""
+SKY_CROP = 340, 0, 880, 540
+"""A square of the lake's shot that includes its sky."""
+STYLE_TILE_SIDE = 210
+"""The side of each of a style's two images in the README; the head is then shown at 100 %."""
+STYLE_COLUMNS = 3
 
 
 def main() -> None:
@@ -44,7 +49,7 @@ def main() -> None:
         strip(pictures)
         all_styles(pictures)
         outlines(pictures)
-        stills(clip, more, work_dir, pictures)
+        textures(clip, more, work_dir, pictures)
         skies(clip, work_dir, pictures)
         keyframe(clip, work_dir, pictures)
         flicker(clip, work_dir, pictures)
@@ -53,7 +58,12 @@ def main() -> None:
 def tile(shot: int, style: str) -> tuple[str, Image.Image]:
     """The label and the cropped first frame of a shot of the demo clip."""
     image = first_frame(shot, StylizeSettings(style=style))
-    return "source" if style == "none" else style, image.crop(STRIP_CROPS[shot])
+    return label_of(style), image.crop(STRIP_CROPS[shot])
+
+
+def label_of(style: str) -> str:
+    """The text under a style's image."""
+    return "source" if style == "none" else style
 
 
 def strip(pictures: Path) -> None:
@@ -63,41 +73,45 @@ def strip(pictures: Path) -> None:
 
 
 def all_styles(pictures: Path) -> None:
-    """The README's strip: the astronaut in each built-in style."""
-    shown = [tile(ASTRONAUT, style) for style in (*SHOWN, *TEXTURED, "dusk", "night")]
-    save(contact_sheet(shown, 200, len(shown) // 2), pictures / "styles.jpg")
+    """The README's image of each built-in style."""
+    shown = [head_and_sky(style) for style in (*SHOWN, *TEXTURED, "dusk", "night")]
+    save(contact_sheet(shown, 2 * STYLE_TILE_SIDE, STYLE_COLUMNS), pictures / "styles.jpg")
+
+
+def head_and_sky(style: str) -> tuple[str, Image.Image]:
+    """The label, and a head beside a landscape, since some styles differ in only one of them."""
+    side = STYLE_TILE_SIDE
+    pair = Image.new("RGB", (2 * side, side))
+    for column, (shot, box) in enumerate(((ASTRONAUT, HEAD_CROP), (LAKE, SKY_CROP))):
+        image = first_frame(shot, StylizeSettings(style=style))
+        pair.paste(image.resize((side, side), Image.Resampling.LANCZOS, box), (column * side, 0))
+    return label_of(style), pair
 
 
 def outlines(pictures: Path) -> None:
     """The astronaut's head with three values of `--ink`."""
     shown = [
-        (f"--ink {value}", first_frame(ASTRONAUT, StylizeSettings(style="ink", ink=value)).crop(OUTLINE_CROP))
+        (f"--ink {value}", first_frame(ASTRONAUT, StylizeSettings(style="ink", ink=value)).crop(HEAD_CROP))
         for value in (0, 0.5, 1)
     ]
     save(contact_sheet(shown, DETAIL[0], len(shown)), pictures / "dial-ink.jpg")
 
 
-def stills(clip: Path, more: list[Path], work_dir: Path, pictures: Path) -> None:
-    """The textured styles, and the effect of strength and inference size on one image."""
+def textures(clip: Path, more: list[Path], work_dir: Path, pictures: Path) -> None:
+    """A frame and a portrait in each textured style."""
     frame = work_dir / "frame.png"
     stylize(clip, frame, StylizeSettings(style="none", start=AT, duration=Fraction(1, 100)))
     images = [frame, *more]
 
-    def detail(image: Path, **options: Any) -> Image.Image:
-        stylize(image, work_dir / "result.png", StylizeSettings(overwrite=True, **options))
+    def detail(image: Path, style: str) -> Image.Image:
+        stylize(image, work_dir / "result.png", StylizeSettings(style=style, overwrite=True))
         result = Image.open(work_dir / "result.png").convert("RGB")
         left = (result.width - DETAIL[0]) // 2
         top = round((result.height - DETAIL[1]) * (0.8 if result.width > result.height else 0.05))
         return result.crop((left, top, left + DETAIL[0], top + DETAIL[1]))
 
-    shown = [(style, detail(image, style=style)) for image in (frame, images[-1]) for style in TEXTURED]
+    shown = [(style, detail(image, style)) for image in (frame, images[-1]) for style in TEXTURED]
     save(contact_sheet(shown, DETAIL[0], len(TEXTURED)), pictures / "textures.jpg")
-    for option, flag, values in (
-        ("strength", "strength", (0, 0.5, 1)),
-        ("paint", "inference-size", (360, 540, 720)),
-    ):
-        shown = [(f"--{flag} {one}", detail(frame, style="aozora", **{option: one})) for one in values]
-        save(contact_sheet(shown, DETAIL[0], len(shown)), pictures / f"dial-{flag}.jpg")
 
 
 def skies(clip: Path, work_dir: Path, pictures: Path) -> None:

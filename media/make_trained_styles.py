@@ -1,6 +1,6 @@
 """Make the manual's image of trained styles: each row has a painting, and photos in its style.
 
-    python -m media.make_trained_styles docs/pictures/quick.jpg PHOTO… --style STYLE PAINTING --style …
+    python -m media.make_trained_styles docs/pictures/learnt.jpg PHOTO… --style STYLE PAINTING --style …
 
 The manual's photos are badlands5, fields4 and water8 of the open data set's heldout/.
 """

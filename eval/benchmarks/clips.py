@@ -21,7 +21,7 @@ CHOSEN = (
     *("brown-chair-man-falls", "beige-door-man-bag", "kitchen-wood-cabinets-man", "wood-room-man-sheep"),
     *("couple-profiles", "taichi-older-man", "boxer-gloves-face", "d0"),
 )
-"""Scenery, rooms and people. eval/README.md gives the rule that chooses them, and all sources."""
+"""Scenery, rooms and people. eval/README.md gives the rule that chooses them, and clips.tsv their sources."""
 TIMED = "lawn-clouds", "beige-door-man-bag", "d0"
 _FULL_HD = 1920, 1080
 CAMERA_CRF = 18

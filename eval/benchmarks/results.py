@@ -58,7 +58,7 @@ _QUANTITIES = {
     "e_warp_over_source": _Quantity("E_warp / source"),
     "popping_over_source": _Quantity("Popping / source"),
 }
-_HEADLINE_QUANTITIES = "popping_over_source", "e_warp_over_source", "flicker", "drift"
+_HEADLINE_QUANTITIES = "popping_over_source", "e_warp_over_source"
 _TIMED = {"fps": "{:.1f}", "CPU, ms": "{:.0f}", "× FFmpeg": "{:.1f}", "Start-up, s": "{:.1f}", "MB": "{:.0f}"}
 _RATIO = "{:.2f}"
 _HEADLINE_TIMED = {"fps": "Frames per second at 1080p", "MB": "Peak memory, MB"}

@@ -119,6 +119,6 @@ def test_the_site_builds_without_a_warning(tmp_path: Path) -> None:
     ]
     done = subprocess.run(words, cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
-    assert "StylizeSettings" in (tmp_path / "site" / "python" / "index.html").read_text()
+    assert "StylizeSettings" in (tmp_path / "site" / "python-reference" / "index.html").read_text()
     for one, other in pairwise(("index.html", "repository/train/index.html", "search/search_index.json")):
         assert (tmp_path / "site" / one).is_file() and (tmp_path / "site" / other).is_file()

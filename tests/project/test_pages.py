@@ -96,7 +96,8 @@ def test_the_changelog_begins_with_this_version() -> None:
 
 @pytest.mark.torch
 def test_the_python_reference_names_what_there_is() -> None:
-    names = re.findall(r"^::: (\S+)", (ROOT / "docs" / "python.md").read_text(encoding="utf-8"), re.MULTILINE)
+    page = ROOT / "docs" / "python-reference.md"
+    names = re.findall(r"^::: (\S+)", page.read_text(encoding="utf-8"), re.MULTILINE)
     assert len(names) > 10
     assert [name for name in names if _missing(name)] == []
 

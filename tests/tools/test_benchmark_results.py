@@ -71,9 +71,13 @@ def test_the_manual_shows_no_ratio_to_another_release():
     assert "500" in text and "777" not in text
 
 
-def test_the_page_gives_the_source_of_every_clip():
+def test_every_clip_has_a_source():
+    text = (results.ROOT / "eval" / "clips.tsv").read_text(encoding="utf-8")
+    assert [name for name in CHOSEN if f"\n{name}\t" not in text] == []
+
+
+def test_the_page_marks_the_timed_clips():
     text = (results.ROOT / "eval" / "README.md").read_text(encoding="utf-8")
-    assert [name for name in CHOSEN if f"\n| {name} " not in text] == []
     assert tuple(name for name in CHOSEN if f"**{name}**" in text) == TIMED
 
 
