@@ -13,9 +13,11 @@ from pathlib import Path
 from typing import Literal
 
 from scenivid.aliases import add_aliases
+from scenivid.batch.records import RECORDS_FOLDER, record_path
 from scenivid.errors import ConfigError, InputError, join_names
 from scenivid.machine import cloud
 from scenivid.video.container import open_container, video_stream
+from scenivid.video.dated_names import is_time_lapse
 from scenivid.video.formats import ANIMATED_CODECS, STILL_SUFFIXES, VIDEO_SUFFIXES
 from scenivid.video.headers.animation import read_header
 from scenivid.video.open import probe
@@ -71,8 +73,9 @@ def find_sources(source: Path, output: Path, kind: str) -> tuple[list[BatchSourc
     """Find every video, image sequence and image under `source`, in order, and log and return the rest.
 
     A file is classified by its suffix if that is a known one, and by its content otherwise. The images in a
-    folder are a sequence if they are numbered, have the same size, and don't look like a camera's photos
-    among its videos. Links are followed. Hidden files and folders, and `output` itself, are ignored.
+    folder are a sequence if they are numbered or dated at regular intervals, have the same size, and don't
+    look like a camera's photos among its videos. Links are followed. Hidden files and folders, and `output`
+    itself, are ignored.
 
     Args:
         kind: 'frames' treats images as sequences, 'pictures' as separate images; 'auto' decides as above.
@@ -171,7 +174,8 @@ class _Scanner:
 
     def _is_sequence(self, folder: Path, names: Sequence[str], others: Sequence[str]) -> bool:
         """Whether the images are the frames of one video. If several are not, the reason is recorded."""
-        if not is_numbered_sequence(names):
+        is_dated = is_time_lapse(names) and find_sequences(names) == [list(names)]
+        if not is_dated and not is_numbered_sequence(names):
             reason = "their names are not numbered consecutively"
             if len(sequences := find_sequences(names)) > 1:
                 reason = f"they are {describe_sequences(sequences)}"
@@ -252,7 +256,7 @@ def _is_camera_roll(images: Sequence[str], others: Sequence[str]) -> bool:
     or are named like them.
     """
     numbers = sorted(int(re.findall(r"\d+", Path(name).stem)[-1]) for name in images)
-    is_evenly_spaced = len({after - before for before, after in pairwise(numbers)}) == 1
+    is_evenly_spaced = is_time_lapse(images) or len({b - a for a, b in pairwise(numbers)}) == 1
     return not is_evenly_spaced or _mask_digits(images[0]) in map(_mask_digits, others)
 
 
@@ -297,14 +301,15 @@ def outputs_for(sources: Sequence[BatchSource], source: Path, output: Path) -> l
 def keep_separate_images(sources: Sequence[BatchSource], source: Path, output: Path) -> list[BatchSource]:
     """Replace each sequence by its images if an earlier run of the batch has written them separately.
 
-    Releases up to 1.4 did so for all frames next to a video.
+    Releases up to 1.4 did so for all frames next to a video, and those up to 1.7 for dated frames.
     """
     kept: list[BatchSource] = []
     for item, target in zip(sources, outputs_for(sources, source, output), strict=True):
         mirror = output / item.path.relative_to(source)
-        is_new_subfolder = item.kind == "sequence" and target != mirror and not target.exists()
-        images = frame_paths(item.path) if is_new_subfolder else []
-        if any((mirror / image.name).exists() for image in images):
+        records = output / RECORDS_FOLDER
+        is_new = item.kind == "sequence" and not record_path(records, target).exists()
+        images = frame_paths(item.path) if is_new else []
+        if any(record_path(records, mirror / image.name).exists() for image in images):
             kept += [BatchSource(image, "image") for image in images]
             _log.info(
                 "%s: its frames stay separate images, as this batch began (--as frames deflickers them)",

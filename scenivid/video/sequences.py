@@ -8,14 +8,18 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
+from itertools import groupby
+from os.path import commonprefix
 from pathlib import Path
 
 import numpy as np
 from numpy.typing import NDArray
 
 from scenivid.errors import InputError, count_noun, join_names
+from scenivid.video.dated_names import DatedName, read_dates
+from scenivid.video.patterns import match_pattern
 
 _DIGITS = re.compile(r"([0-9]+)")
 _MAX_VARIANTS = 6
@@ -26,9 +30,10 @@ _MAX_LISTED = 4
 
 def find_sequences(names: Sequence[str]) -> list[list[str]]:
     """The sequences among file names, each in the given order; none if most names belong to no sequence."""
-    groups = _group_by(names, lambda name: tuple(_parts(name)[::2]))
-    groups = [part for group in groups for part in _split_by_format(group)]
-    sequences = [part for group in groups for part in _split_by_variant(group) if len(part) > 1]
+    dates = read_dates(names)
+    groups = _group_by(names, lambda name: tuple(_parts(dates[name].rest if name in dates else name)[::2]))
+    groups = [part for group in groups for part in _split_by_format(group, dates)]
+    sequences = [part for group in groups for part in _split_by_variant(group, dates) if len(part) > 1]
     return sequences if 2 * sum(map(len, sequences)) > len(names) else []
 
 
@@ -40,9 +45,11 @@ def select_sequence(folder: Path, names: Sequence[str]) -> list[str]:
     """
     sequences = find_sequences(names)
     if len(sequences) > 1:
+        pattern = folder / _pattern(sequences[0])
+        selected = len(match_pattern(pattern, list(names)))
         raise InputError(
-            f"{folder} holds {describe_sequences(sequences)}: name one of them, "
-            f'as in "{folder / _pattern(sequences[0])}", or move the others away'
+            f'{folder} holds {describe_sequences(sequences)}: name one of them, as in "{pattern}" for '
+            f'{selected} of the {len(names)} images, or "{folder / "*"}" for all'
         )
     if not sequences:
         return list(names)
@@ -68,13 +75,23 @@ def sequence_positions(names: Sequence[str], max_step: int = 2) -> NDArray[np.in
     Args:
         max_step: the numbers are used only if they rise by at most this much on average.
     """
-    digits = [re.findall(r"\d+", Path(name).stem) for name in names]
-    patterns = {re.sub(r"\d+(?=\D*$)", "", Path(name).stem) for name in names}
-    if len(patterns) == 1 and all(digits):
-        numbers = np.array([int(groups[-1][-15:]) for groups in digits], np.int64)
+    if counters := frame_numbers(names):
+        numbers = np.array([counter % 10**15 for counter in counters], np.int64)
         if (np.diff(numbers) > 0).all() and numbers[-1] - numbers[0] < max_step * len(names):
             return np.asarray(numbers - numbers[0])
     return np.arange(len(names))
+
+
+def frame_numbers(names: Sequence[str]) -> list[int]:
+    """The last number of each name; none if the names differ in anything else, or if it is part of a time."""
+    stems = [Path(name).stem for name in names]
+    digits = [re.findall(r"\d+", stem) for stem in stems]
+    if not all(digits) or len({re.sub(r"\d+(?=\D*$)", "", stem) for stem in stems}) > 1:
+        return []
+    numbers = [int(groups[-1]) for groups in digits]
+    is_time = len({one.seconds for one in read_dates(names).values()}) > 1
+    # A short count after a date, as in 20260501_0001.png, reads as a time too.
+    return [] if is_time and max(numbers) >= 60 else numbers
 
 
 def _parts(name: str) -> list[str]:
@@ -93,26 +110,33 @@ def _group_by(names: Sequence[str], key: Callable[[str], Hashable]) -> list[list
     return list(groups.values())
 
 
-def _split_by_format(names: list[str]) -> list[list[str]]:
+def _split_by_format(names: list[str], dates: Mapping[str, DatedName]) -> list[list[str]]:
     """Split the names by file suffix if a frame number occurs twice, as in 0001.png and 0001.jpg."""
-    if len({_numbers(name) for name in names}) == len(names):
+    if len({(_numbers(name), name in dates and dates[name].seconds) for name in names}) == len(names):
         return [names]
     return _group_by(names, lambda name: name.rpartition(".")[2].lower())
 
 
-def _split_by_variant(names: list[str]) -> list[list[str]]:
+def _split_by_variant(names: list[str], dates: Mapping[str, DatedName]) -> list[list[str]]:
     """Split the names by a camera or pass number, as in cam1_0001.png and cam2_0001.png, if they have one."""
-    numbers = {name: _numbers(name) for name in names}
+    is_dated = all(name in dates for name in names)
+    numbers = {name: _numbers(dates[name].rest if is_dated else name) for name in names}
     for index in range(len(numbers[names[0]])):
         groups = _group_by(names, partial(lambda index, name: numbers[name][index], index))
-        counters = {each[:index] + each[index + 1 :] for each in numbers.values()}
-        if 1 < len(groups) <= min(_MAX_VARIANTS, len(counters)) and 1.5 * len(counters) <= len(names):
+        if is_dated:  # cameras needn't fire together, but they take turns
+            by_time = sorted((dates[name].seconds, numbers[name][index]) for name in names)
+            moments = len({seconds for seconds, _ in by_time})
+            overlap = len(list(groupby(value for _, value in by_time))) > len(groups)
+        else:
+            moments = len({each[:index] + each[index + 1 :] for each in numbers.values()})
+            overlap = 1.5 * moments <= len(names)
+        if 1 < len(groups) <= min(_MAX_VARIANTS, moments) and overlap:
             return groups
     return [names]
 
 
 def _pattern(names: Sequence[str]) -> str:
-    """A pattern for these names, as `patterns.match_pattern` reads it."""
+    """A pattern for all of these names, as `patterns.match_pattern` reads it."""
     first = _DIGITS.split(names[0])
     split_names = [parts for parts in map(_DIGITS.split, names) if len(parts) == len(first)]
     for index in range(1, len(first), 2):
@@ -120,4 +144,8 @@ def _pattern(names: Sequence[str]) -> str:
         if len(values) > 1:
             width = min(map(len, values))
             first[index] = f"%0{width}d" if width > 1 else "%d"
-    return "".join(first)
+    if len(match_pattern(Path("".join(first)), list(names))) == len(names):
+        return "".join(first)
+    start = commonprefix(names)  # noqa: RUF071 (not of paths)
+    end = commonprefix([name[len(start) :][::-1] for name in names])[::-1]  # noqa: RUF071
+    return f"{start}*{end}"

@@ -20,6 +20,7 @@ from scenivid.errors import InputError, count_noun, join_names
 from scenivid.machine import cloud
 from scenivid.pixels import Clip
 from scenivid.video.container import too_large_error
+from scenivid.video.dated_names import read_dates
 from scenivid.video.formats import STILL_SUFFIXES
 from scenivid.video.headers.animation import read_header
 from scenivid.video.headers.pixel_aspect import read_pixel_aspect
@@ -32,7 +33,7 @@ from scenivid.video.reading.images.profiles import DECODE_ERRORS, quiet_open, re
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import MAX_PIXELS, ReadSettings
 from scenivid.video.rgb import over_black
-from scenivid.video.sequences import describe_sequences, find_sequences, select_sequence
+from scenivid.video.sequences import describe_sequences, find_sequences, frame_numbers, select_sequence
 
 _MAX_LISTED = 5
 """Files that a message lists."""
@@ -54,7 +55,7 @@ def natural_key(name: str) -> tuple[tuple[int, int | str], ...]:
 
 
 def frame_paths(folder: Path) -> list[Path]:
-    """The images in a folder, those that match a pattern, or a single file, in natural order.
+    """The images in a folder, those that match a pattern, or a single file, by date or in natural order.
 
     Raises:
         InputError: it can't be read or holds no image.
@@ -75,7 +76,9 @@ def frame_paths(folder: Path) -> list[Path]:
         paths = [path for path in paths if path.name in matches]
     if not paths:
         raise InputError(f"{folder}: contains no frames (looked for {', '.join(STILL_SUFFIXES)})")
-    return sorted(paths, key=lambda path: (natural_key(path.name), path.name))
+    dates = read_dates([path.name for path in paths])
+    times = {name: date.seconds for name, date in dates.items()}
+    return sorted(paths, key=lambda path: (times.get(path.name, 0), natural_key(path.name), path.name))
 
 
 def _sequence_paths(folder: Path) -> list[Path]:
@@ -132,7 +135,8 @@ def images_reader(info: VideoInfo, window: range, settings: ReadSettings) -> Vid
         initial.note(f"omitted, as not part of the image sequence: {join_names(strays, _MAX_LISTED)}")
     if not info.path.is_dir() and len(sequences := find_sequences(info.names)) > 1:
         description = describe_sequences(sequences)
-        initial.note(f"the pattern matches {description}: they are joined in the order of their names")
+        order = "dates" if read_dates(info.names) else "names"
+        initial.note(f"the pattern matches {description}: they are joined in the order of their {order}")
 
     def read_frames(diagnostics: ReadDiagnostics) -> Iterator[tuple[int, npt.NDArray[Any]]]:
         for index in window:
@@ -163,13 +167,9 @@ def images_reader(info: VideoInfo, window: range, settings: ReadSettings) -> Vid
 
 def missing_numbers(names: Sequence[str]) -> str:
     """Describe the gaps in the numbering of `names`, which are in natural order; empty if there are none."""
-    numbers = [re.findall(r"\d+", Path(name).stem) for name in names]
-    if len(names) < 2 or not all(numbers):
-        return ""
-    stems = {re.sub(r"\d+(?=\D*$)", "", Path(name).stem) for name in names}
-    indices = [int(digits[-1]) for digits in numbers]
+    indices = frame_numbers(names)
     jumps = [(a + 1, b - 1) for a, b in itertools.pairwise(indices) if b - a > 1]
-    if len(stems) > 1 or not jumps or indices[-1] - indices[0] > 4 * len(names):
+    if not jumps or indices[-1] - indices[0] > 4 * len(names):
         return ""  # numbers that don't count frames
     gaps = ", ".join(str(a) if a == b else f"{a}-{b}" for a, b in jumps[:4]) + (", ..." if jumps[4:] else "")
     total = sum(b - a + 1 for a, b in jumps)
