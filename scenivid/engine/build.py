@@ -156,6 +156,8 @@ def _chain_without_model(
     """Pass the frames through, or remove their own flicker. Both run on the host."""
     backend = PlaneBackend(plan.format, shots)
     reach = own_flicker_reach(request.settings.consistency, rate_hz or 0) if request.own_flicker else 0
+    if request.own_flicker:  # the report has the same keys as for two videos
+        resolved = resolved | {"models": {}}
     if not reach:
         stages: list[Stage] = [PassThrough(shots, plan.format)]
         return Chain(

@@ -38,8 +38,9 @@ from scenivid.machine.cores import frame_memory, release_memory, use_threads
 from scenivid.machine.lazy import torch
 from scenivid.notes import Note
 from scenivid.pixels import Clip, StoredClip
-from scenivid.stages.pipeline import Stopwatch
+from scenivid.stages.pipeline import STAGES, Stopwatch
 from scenivid.stages.shots import States, frame_checksum
+from scenivid.stages.stylize.fetch import Fetch
 from scenivid.styles.interface import Stylizer
 from scenivid.video.colour_conversion import ColourConversion
 from scenivid.video.info import VideoInfo
@@ -75,7 +76,6 @@ class Session:
         """
         self.reported_settings = journal.pin(requested)
         self._settings = settings = RunSettings.of(self.reported_settings)
-        self.watch = Stopwatch()
         self._journal, self._source = journal, source
         self._read_settings = replace(settings.reading, keep_profiles=keeps_profiles(source, output))
         self._outcomes = Outcomes()
@@ -88,6 +88,7 @@ class Session:
         # A run that began up to 1.6 treats a single video as two. Only such a run has an engine.
         began_as_two = "engine" in journal.resolved
         self._own_flicker = has_own_flicker(settings, source) and not began_as_two
+        self.watch = Stopwatch(stages=(*STAGES, Fetch.name) if self._own_flicker else STAGES)
         with frame_memory(), ExitStack() as stack:
             self._reader = self._open_reader(Fraction(boundary.last) if boundary and boundary.seeks else None)
             stack.callback(lambda: self._reader.close())  # `_remaining_clips` may replace the reader

@@ -102,10 +102,15 @@ class Closeable(Protocol):
 class Stopwatch:
     """Adds up the seconds for which each stage works, without the time it waits for other stages."""
 
-    def __init__(self, clock: Callable[[], float] = time.perf_counter) -> None:
-        """`clock` returns seconds; pass `time.process_time` if only one stage runs at a time."""
+    def __init__(
+        self, clock: Callable[[], float] = time.perf_counter, stages: Sequence[str] = STAGES
+    ) -> None:
+        """`clock` returns seconds; pass `time.process_time` if only one stage runs at a time.
+
+        The `stages` are reported even if they never work.
+        """
         self._clock = clock
-        self._seconds = dict.fromkeys(STAGES, 0.0)
+        self._seconds = dict.fromkeys(stages, 0.0)
         self._per_worker: dict[tuple[str, int], float] = defaultdict(float)
         self._lock = threading.Lock()
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import subprocess
+import sys
 from fractions import Fraction
 
 import av
@@ -196,14 +198,19 @@ def test_resuming_is_exact_beside_failed_frames_and_for_a_single_video(source, m
 
 
 @pytest.mark.parametrize("is_single", [True, False])
-def test_a_stopped_run_of_an_earlier_release_continues_as_it_began(source, monkeypatch, is_single):
+def test_a_stopped_run_of_an_earlier_release_continues_as_it_began(tmp_path, monkeypatch, is_single):
+    source = write(tmp_path / "in.mkv", pan() * (1 + 0.05 * NOISE))
     monkeypatch.setattr(session, "segment_lengths", lambda rate: SegmentLengths(7))
     stylized = source if is_single else write(source.with_name("large.mkv"), pan().repeat(2, 1).repeat(2, 2))
-    with monkeypatch.context() as earlier, pytest.raises(Stop):
+    with monkeypatch.context() as earlier:
         earlier.setattr(session, "has_own_flicker", lambda *_: False)
         earlier.setattr(PrestylizedReader, "keep_size", lambda self, settings: settings)
-        run(source, stylized, stop, resume=True)
-    assert run(source, stylized, resume=True)[0].shape == pan().shape
+        whole, _ = run(source, stylized, resume=True)
+        source.with_name("out.mkv").unlink()
+        with pytest.raises(Stop):
+            run(source, stylized, stop, resume=True)
+    assert np.array_equal(run(source, stylized, resume=True)[0], whole)
+    assert not np.array_equal(run(source, stylized, resume=True)[0], whole)
 
 
 def test_the_command_takes_one_video_and_never_guesses_the_output(source, capsys):
@@ -216,6 +223,25 @@ def test_the_command_takes_one_video_and_never_guesses_the_output(source, capsys
         main(["deflicker", str(source), "-o", str(output), "--device=cpu"])
     with pytest.raises(scenivid.OutputError, match="input itself"):
         scenivid.deflicker_video(output, output, output, overwrite=True)
+
+
+@pytest.mark.parametrize("consistency", [0, 0.7])
+def test_the_report_of_a_single_video_has_the_keys_of_that_of_two(source, consistency):
+    videos = source, write(source.with_name("styled.mkv"), pan() + WARM)
+    options = {"device": "cpu", "duration": 0.2, "consistency": consistency, "overwrite": True}
+    single, two = (
+        scenivid.deflicker_video(source, one, source.with_name("out.mp4"), **options).as_json()
+        for one in videos
+    )
+    for key in "settings", "stages", "timings":
+        assert single[key].keys() >= two[key].keys()
+
+
+def test_a_single_video_may_come_from_a_pipe(source):
+    output = source.with_name("out.mp4")
+    command = [sys.executable, "-m", "scenivid", "deflicker", "-", "-o", output, "--device=cpu"]
+    subprocess.run(command, input=source.read_bytes(), check=True)
+    assert len(read_array(output)[0]) == COUNT
 
 
 def test_a_video_against_itself_is_not_simply_called_stable(source):

@@ -81,6 +81,7 @@ def deflicker_settings(
     source: Path, painted: Path, settings: StylizeSettings, checked: bool
 ) -> StylizeSettings:
     """Return the settings with which `stylize` does what `deflicker_video` does; see there for the errors."""
+    settings = replace(settings, style="none")
     is_single = is_same_video(source, painted)
     if is_single and is_pipe(source) and (settings.effects or settings.like):
         raise ConfigError(
@@ -91,7 +92,7 @@ def deflicker_settings(
         raise ConfigError("--resume needs files: a pipe can't be read or written again")
     if checked and not has_pipe and not is_single:
         _check_same_scene(source, painted, settings)
-    return replace(settings, style="none", prestylized=painted if is_pipe(painted) else painted.absolute())
+    return replace(settings, prestylized=painted if is_pipe(painted) else painted.absolute())
 
 
 def _check_same_scene(source: Path, stylized: Path, settings: StylizeSettings) -> None:
