@@ -107,3 +107,11 @@ def test_a_copy_that_loses_its_layout_says_so(tmp_path, layout, is_lost):
     audio = tones(range(av.AudioLayout(layout).nb_channels), layout)
     notes = copy(_write(tmp_path / "in.mov", audio, "pcm_s16le"), tmp_path / "out.mkv")
     assert (f".mkv can't store its channel layout, {layout}" in " ".join(notes)) == is_lost
+
+
+@pytest.mark.parametrize("codec", ["pcm_u8", "pcm_s32le_planar", "pcm_s64le", "pcm_s64be", "pcm_f64le"])
+def test_pcm_of_any_sample_format_keeps_its_level(tmp_path, codec):
+    notes = copy(_write(tmp_path / "in.nut", tones([7, 8]), codec), tmp_path / "out.mp4")
+    levels = tone_levels(read_audio(tmp_path / "out.mp4")[1])
+    assert [levels[0, 7], levels[1, 8]] == pytest.approx([LEVEL] * 2, rel=0.1)  # AAC is lossy
+    assert "damaged" not in " ".join(notes)

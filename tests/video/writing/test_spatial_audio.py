@@ -119,6 +119,23 @@ def test_an_mp4_keeps_ambisonics(tmp_path, codec, layout, coded, audio):
     assert "ambisonic" not in " ".join(notes)
 
 
+@pytest.mark.parametrize(
+    ("layout", "coded", "channel_map", "heard"),
+    [
+        ("ambisonic 1", "4.0", (0, 2, 3, 1), [1, 3, 4, 2]),  # the specification's example: W, X, Y, Z
+        ("ambisonic 1+stereo", "6.0", (2, 3, 4, 5, 0, 1), [3, 4, 5, 6, 1, 2]),
+        ("ambisonic 1+stereo", "6.0", (4, 5, 0, 1, 2, 3), [3, 4, 5, 6, 1, 2]),
+    ],
+)
+def test_the_channel_map_puts_the_components_in_order(tmp_path, layout, coded, channel_map, heard):
+    source = _ambisonic(tmp_path, "pcm_s16le", layout, coded)
+    (box,) = _sa3d_boxes(source)
+    patched = box[:12] + b"".join(number.to_bytes(4) for number in channel_map)
+    source.write_bytes(source.read_bytes().replace(box, patched))
+    copy(source, tmp_path / "out.mp4")
+    assert heard_tones(read_audio(tmp_path / "out.mp4")[1]) == [{number} for number in heard]
+
+
 def test_a_higher_order_is_reduced_to_the_first(tmp_path):
     notes = copy(_ambisonic(tmp_path, "pcm_s16le", "ambisonic 3", "9.1.6"), tmp_path / "out.mp4")
     assert heard_tones(read_audio(tmp_path / "out.mp4")[1]) == [{1}, {2}, {3}, {4}]

@@ -20,6 +20,8 @@ from scenivid.video.writing.tracks.mixing import Samples
 from scenivid.video.writing.tracks.sample_entries import SampleEntry
 
 _IAMF = b"iamf"
+_NUMBER_KINDS = {"u": "u", "s": "i", "f": "f", "d": "f"}
+"""NumPy's kind of a sample format, by the first letter of its name: u8, s16, flt, dbl and so on."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -81,20 +83,29 @@ def find_audio_sources(file: InputContainer, entries: Mapping[int, SampleEntry])
 
 
 def _ambisonic_layout(entry: SampleEntry, channels: int) -> AudioLayout | None:
-    """The layout in the SA3D box of Google's Spatial Audio RFC, if the track has a valid one."""
+    """The layout in the SA3D box of Google's Spatial Audio RFC, if the track has a valid one.
+
+    Its map gives the channel of each component: in the RFC's example, a track of W, X, Y, Z has 0, 2, 3, 1.
+    """
     channel_map = entry.box(b"SA3D")[12:]
-    names = [f"AMBI{number}" for number in range(isqrt(channels) ** 2)] + ["FL", "FR"]  # head-locked stereo
+    components = isqrt(channels) ** 2
+    names = [f"AMBI{number}" for number in range(components)] + ["FL", "FR"]  # head-locked stereo
     numbers = [int.from_bytes(channel_map[start : start + 4]) for start in range(0, len(channel_map), 4)]
-    if not numbers or len(numbers) != channels or max(numbers) >= len(names):
+    if not numbers or sorted(numbers) != list(range(channels)) or channels > len(names):
         return None
-    return AudioLayout("+".join(names[number] for number in numbers))
+    # A map that begins with the head-locked pair makes sense only as the component of each channel.
+    order = numbers if numbers[0] >= components else np.argsort(numbers)
+    return AudioLayout("+".join(names[number] for number in order))
 
 
 def _to_samples(frame: AudioFrame) -> Samples:
-    array = frame.to_ndarray()
-    samples = array.T if frame.format.is_planar else array.reshape(frame.samples, -1)
-    if array.dtype.kind == "f":
-        return samples.astype(np.float32)
+    """Read the planes directly, because `to_ndarray` lacks the 64-bit integer formats."""
+    dtype = np.dtype(f"{_NUMBER_KINDS[frame.format.name[0]]}{frame.format.bytes}")
+    count = frame.samples * (1 if frame.format.is_planar else frame.layout.nb_channels)
+    planes = [np.frombuffer(plane, dtype, count).reshape(frame.samples, -1) for plane in frame.planes]
+    samples = np.hstack(planes).astype(np.float32)
+    if dtype.kind == "f":
+        return samples
     full_scale = np.float32(2 ** (frame.format.bits - 1))
-    silence = full_scale if array.dtype.kind == "u" else np.float32(0)
-    return (samples.astype(np.float32) - silence) / full_scale
+    silence = full_scale if dtype.kind == "u" else np.float32(0)
+    return (samples - silence) / full_scale
