@@ -12,8 +12,8 @@ from scenivid.styles.plugins import Plugin
 
 RGB = np.random.default_rng(0).random((3, 32, 48), np.float32)
 FAULTS = {
-    "values from 0 to 255": lambda rgb: (rgb * 255).astype(np.uint8),
-    "values from -1 to 1": lambda rgb: rgb * 2 - 1,
+    r"values from 0 to 25\d": lambda rgb: (rgb * 255).astype(np.uint8),
+    r"values from -\S+ to [01]": lambda rgb: rgb * 2 - 1,
     r"shape \[\d+, \d+, 3\]": lambda rgb: rgb.transpose(1, 2, 0),
     r"shape \[1, \d+, \d+\]": lambda rgb: rgb[:1],
     r"shape \[1, 3, ": lambda rgb: rgb[None],
@@ -52,14 +52,21 @@ def test_batches_are_checked_too(fault):
         _plugin(FAULTS[fault]).translate(torch.from_numpy(RGB)[None], [True], None, None)
 
 
-@pytest.mark.parametrize("level", [0, 0.01, 1])
-def test_the_range_is_refused_at_the_first_frame_even_if_that_is_black(level):
-    with pytest.raises(scenivid.CheckpointError, match="values from 0 to 255"):
-        _plugin(lambda rgb: rgb * 255).paint(RGB * level, True, None)
+@pytest.mark.parametrize("fault", [r"values from 0 to 25\d", r"values from -\S+ to [01]"])
+def test_a_black_first_frame_does_not_hide_the_range(fault):
+    style = _plugin(FAULTS[fault])
+    style.paint(RGB * 0, True, None)
+    with pytest.raises(scenivid.CheckpointError, match=fault):
+        style.paint(RGB, False, None)
+
+
+def test_bytes_are_refused_even_in_a_dim_frame():
+    with pytest.raises(scenivid.CheckpointError, match="values from"):
+        _plugin(lambda rgb: rgb * 255).paint(RGB * 0.2, True, None)
 
 
 @pytest.mark.parametrize("function", OVERSHOOTS)
-@pytest.mark.parametrize("frames", [(RGB, RGB * 0, RGB * 0 + 1), (RGB * 0, RGB), (RGB * 0.2, RGB)])
+@pytest.mark.parametrize("frames", [(RGB, RGB * 0, RGB * 0 + 1), (RGB * 0, RGB), (RGB * 0.2, RGB * 0.6, RGB)])
 def test_overshoot_is_clipped_in_any_frame(function, frames):
     style = _plugin(function)
     for frame in frames:
@@ -73,12 +80,13 @@ def test_a_later_frame_can_not_end_the_run():
     assert np.array_equal(style.paint(spark, False, None)[0], spark)
 
 
-def test_an_ordinary_model_sees_only_the_frames():
-    function = Mock(side_effect=lambda rgb: rgb)
-    style = _plugin(function)
-    for frame in RGB, RGB * 0:
+@pytest.mark.parametrize("function", [lambda rgb: rgb, *OVERSHOOTS])
+@pytest.mark.parametrize("frames", [(RGB, RGB * 0), (RGB * 0, RGB)])
+def test_a_model_is_called_once_for_each_frame(function, frames):
+    style = _plugin(counted := Mock(side_effect=function))
+    for frame in frames:
         style.paint(frame, False, None)
-    assert function.call_count == 2
+    assert counted.call_count == len(frames)
 
 
 @pytest.mark.parametrize("output", [RGB.astype(float), RGB[:, ::2, ::2], RGB + np.inf])
