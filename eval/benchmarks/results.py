@@ -9,6 +9,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from statistics import median
 
+from scenivid.errors import ConfigError
 from scenivid.machine.atomic import write_file
 from scenivid.options import DEFAULT_STYLE
 
@@ -90,8 +91,10 @@ Results = dict[str, Measurement]
 
 
 def load(path: Path) -> Results:
-    """Read the results; a missing file has none."""
+    """Read the results; a missing file has none, and one in the former format raises `ConfigError`."""
     stored = json.loads(path.read_text(encoding="utf-8")) if path.exists() else {}
+    if any(isinstance(one, list) for one in stored.values()):  # the rounds of a section
+        raise ConfigError(f"{path} has the format of 1.6.0 or earlier: pass --results with a new file")
     return {name: Measurement(**one) for name, one in stored.items()}
 
 

@@ -69,6 +69,16 @@ def test_only_missing_sections_are_measured(data, tmp_path, monkeypatch):
     with pytest.raises(SystemExit, match="1"):  # without clips, nothing is discarded
         run("--redo", "--data", str(tmp_path))
     assert run() == {"timing": 4, "clips": 3}
+    assert run("--only", "speed", "resolutions", "sizes", "--redo") == {"timing": 5, "clips": 3}
+    assert run("--only", "flicker", "interpolation", "--redo") == {"timing": 5, "clips": 6}
+
+
+def test_a_results_file_with_rounds_is_left_alone_with_advice(tmp_path, capsys):
+    (path := tmp_path / "results.json").write_text(old := '{"speed": [{"commit": "eda6d01"}]}')
+    with pytest.raises(SystemExit, match="2"):
+        benchmark.main(["--results", str(path)])
+    assert "1.6.0 or earlier: pass --results with a new file" in capsys.readouterr().err
+    assert path.read_text() == old
 
 
 def test_a_clip_that_fails_is_the_only_one_measured_again(data, tmp_path, monkeypatch, capsys):
