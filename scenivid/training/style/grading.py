@@ -76,7 +76,7 @@ def transfer_grade(
     generic = [generic_colours(np.random.default_rng((seed, n))) for n in range(len(content))]
     current = [base(image) for image in (*content, *generic)]
     # `_limit_nodes` protects skin, and flattens the LUT by smoothing it.
-    palette = fit_palette(current[: len(content)], examples, skin=0.0, seed=seed, max_drift=np.inf)
+    palette = fit_palette(current[: len(content)], examples, skin=0.0, seed=seed, limits_drift=False)
     graded = base(_nodes())
     return _limit_nodes(graded, palette(graded), current, examples, skin, _SMOOTH)
 

@@ -7,7 +7,7 @@ The palette is therefore fitted by gradient descent, with the predicted drift as
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from math import exp
 
@@ -65,7 +65,7 @@ def fit_palette(
     line: Array | None = None,
     skin: float = 1.0,
     seed: int = 0,
-    max_drift: float = _MAX_DRIFT,
+    limits_drift: bool = True,
 ) -> LutModule:
     """Return a LUT that gives drawings the palette of the examples of similar brightness.
 
@@ -75,7 +75,7 @@ def fit_palette(
             the examples only pull towards the nearest of theirs.
         line: the colour of the examples' outlines, [3, 1, 1], which the darkest tones take.
         skin: how far skin tones are protected, 0..1. In a monochrome style only their lightness is.
-        max_drift: the factor by which the LUT may multiply drift.
+        limits_drift: whether to keep the factor by which the LUT multiplies drift below `_MAX_DRIFT`.
     """
     random = np.random.default_rng(seed)
     sampler = ColourSampler(drawings, examples, targets, random)
@@ -86,12 +86,16 @@ def fit_palette(
     multiplier = _INITIAL_MULTIPLIER
     for _ in range(_STEPS):
         lut = _sum_levels(list(levels.values()))
-        terms, drift = _evaluate(lut, sampler.sample(), line_lab, skin, sampler.colourfulness, random)
+        terms, predict_drift = _evaluate(lut, sampler.sample(), line_lab, skin, sampler.colourfulness, random)
+        loss = sum(_WEIGHTS[name] * terms[name] for name in terms)
+        if limits_drift:
+            drift = predict_drift()
+            loss = multiplier * drift + loss
+            multiplier *= exp(_MULTIPLIER_RATE * min(drift.item() - _MAX_DRIFT, 1))
         optimizer.zero_grad()
-        torch.autograd.backward(multiplier * drift + sum(_WEIGHTS[name] * terms[name] for name in terms))
+        torch.autograd.backward(loss)
         optimizer.step()
         schedule.step()
-        multiplier *= exp(_MULTIPLIER_RATE * min(drift.item() - max_drift, 1))
     lab = rgb_to_oklab(_sum_levels(list(levels.values())).detach().clamp(0, 1).reshape(3, 1, -1).numpy())
     # The fit leaves traces of rare colours, which a monochrome style can't have.
     lab[1:] += (1 - sampler.colourfulness) * (tint(sampler.example_oklab, lab[0]) - lab[1:])
@@ -105,15 +109,15 @@ def _evaluate(
     skin: float,
     colourfulness: float,
     random: np.random.Generator,
-) -> tuple[dict[str, Tensor], Tensor]:
-    """Return the losses by their names in `_WEIGHTS`, and the predicted drift."""
+) -> tuple[dict[str, Tensor], Callable[[], Tensor]]:
+    """Return the losses by their names in `_WEIGHTS`, and a function that predicts the drift."""
     excess = lut - lut.clamp(0, 1)
     grade = partial(_look_up, lut - excess.detach())  # a clipped node keeps its gradient
     outputs = grade(batch.inputs)
     gains = losses.contrast_gains(batch.inputs, outputs)
     before, after = losses.to_oklab(batch.inputs), losses.to_oklab(outputs)
     skins = losses.to_oklab(batch.skin), losses.to_oklab(grade(batch.skin))
-    steady, drifted = grade(batch.drifting), grade(batch.drifting + batch.changes)
+    steady = grade(batch.drifting)
     terms = _palette_terms(before, after, batch, random) | {
         "tone": F.mse_loss(after[:, 0], before[:, 0]),
         "hue": colourfulness * losses.hue_loss(before, after),
@@ -127,7 +131,12 @@ def _evaluate(
         "curvature": torch.stack([lut.diff(2, axis).square().mean() for axis in (2, 3, 4)]).sum(),
         "gamut": excess.square().mean(),
     }
-    return terms, losses.predict_drift(batch.changes, drifted - steady, gains)
+
+    def predict_drift() -> Tensor:
+        drifted = grade(batch.drifting + batch.changes)
+        return losses.predict_drift(batch.changes, drifted - steady, gains)
+
+    return terms, predict_drift
 
 
 def _palette_terms(

@@ -1,5 +1,7 @@
 """The grade from example images matches palettes, keeps them limited, and keeps skies blue."""
 
+from unittest.mock import Mock
+
 import torch
 from scenes import texture
 
@@ -48,3 +50,10 @@ def test_a_sky_does_not_turn_into_leaves():
     example = flat((0.45, 0.7, 0.35), (0.7, 0.5, 0.45))  # the green lies nearer to the blue
     red, green, blue = transfer(scene, example)[0, :, 8, 32]
     assert green < max(red, blue)
+
+
+def test_no_drift_is_predicted_for_a_grade_that_is_smoothed_afterwards(monkeypatch):
+    monkeypatch.setattr("scenivid.training.style.palette_fit._STEPS", 2)
+    monkeypatch.setattr("scenivid.training.style.palette_losses.predict_drift", predict := Mock())
+    transfer(texture(48, 64, 1), texture(48, 64, 3))
+    predict.assert_not_called()
