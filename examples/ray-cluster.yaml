@@ -4,7 +4,7 @@
 #     ray exec examples/ray-cluster.yaml 'scenivid batch /shared/shots /shared/stylized --ray auto'
 #     ray down examples/ray-cluster.yaml
 #
-# All machines have the same Python, the same scenivid[cluster], and see /shared under this name.
+# All machines have the same Python, and see /shared under this name. /shared/scenivid is a copy of this repository.
 cluster_name: scenivid
 provider:
   type: local
@@ -16,7 +16,7 @@ min_workers: 2
 max_workers: 2
 setup_commands:
   - test -d /shared || { echo "mount /shared on every machine first"; exit 1; }
-  - pip install "scenivid[cluster]"
+  - pip install "/shared/scenivid[cluster]"
 head_start_ray_commands:
   - ray stop
   - ray start --head --port=6379 --autoscaling-config=~/ray_bootstrap_config.yaml

@@ -8,6 +8,8 @@ from scenivid.aliases import add_aliases
 
 add_aliases(__name__)
 
+REINSTALL_ADVICE = "run `pip install .` in scenivid's folder"
+"""scenivid is not on PyPI, where its name could be somebody else's."""
 _FAILED_ALLOCATION = (
     "out of memory",  # CUDA, MPS
     "_status_alloc_failed",  # cuBLAS, cuDNN 8
@@ -91,7 +93,7 @@ def one_line(error: BaseException) -> str:
     if isinstance(error, ScenividError | OSError):
         return text
     if isinstance(error, ImportError) and (error.name or "").partition(".")[0] != "scenivid":
-        remedy = "run `pip install scenivid` in this environment, and then `scenivid doctor`"
+        remedy = f"{REINSTALL_ADVICE}, and then `scenivid doctor`"
         return f"{text} (a package is missing, damaged or of the wrong version: {remedy})"
     return f"{type(error).__name__}: {text} (a fault of scenivid: please report it; --debug shows where)"
 

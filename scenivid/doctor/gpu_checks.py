@@ -91,7 +91,7 @@ def list_checks(clip: Path = SAMPLE_CLIP) -> list[Check]:
     return [
         Check("landscape video", partial(_compare_devices, clip, _PLAIN, square=False)),
         Check("square video", partial(_compare_devices, clip, _PLAIN, square=True)),
-        Check("default style", partial(_compare_devices, clip, _DEFAULT, square=False)),
+        Check("drawing", partial(_compare_devices, clip, _DEFAULT, square=False)),
         Check("speed", partial(_measure_speed, clip)),
         *training,
     ]

@@ -17,7 +17,8 @@ from importlib.util import find_spec
 from itertools import islice
 from pathlib import Path
 
-from scenivid.errors import count_noun, first_line
+from scenivid.errors import REINSTALL_ADVICE, count_noun, first_line
+from scenivid.machine.pip import install_command
 
 _IMPORT_NAMES = {
     "decord2": "decord",
@@ -87,7 +88,7 @@ def _packages(thorough: bool) -> Iterator[Finding]:
     try:
         version, requirements = metadata.version("scenivid"), metadata.requires("scenivid") or []
     except metadata.PackageNotFoundError:
-        yield Finding("scenivid", False, "not installed: run `pip install .` in its folder")
+        yield Finding("scenivid", False, f"not installed: {REINSTALL_ADVICE}")
         return
     yield Finding("scenivid", True, f"{version}, Python {platform.python_version()}")
     extras: dict[str, list[str]] = {}
@@ -110,7 +111,7 @@ def _packages(thorough: bool) -> Iterator[Finding]:
     for group in sorted(extras.keys() - _DEVELOPER_EXTRAS):
         reasons = {name: _import_problem(name, thorough) for name in extras[group]}
         problems = [f"{name} {why}" for name, why in reasons.items() if why]
-        text = f'{"; ".join(problems)}: pip install "scenivid[{group}]"' if problems else "installed"
+        text = f"{'; '.join(problems)}: {install_command(group)}" if problems else "installed"
         ok = all(why in (None, _ABSENT) for why in reasons.values())
         yield Finding(f"extra {group}", ok, text, missing=ok and bool(problems))
 
@@ -118,7 +119,7 @@ def _packages(thorough: bool) -> Iterator[Finding]:
 def _reinstall_advice(*distributions: str) -> str:
     """The commands that replace packages. Unlike `--force-reinstall`, they respect all packages' bounds."""
     installed = " ".join(filter(_is_installed, distributions))
-    return f"pip uninstall {installed}, then pip install scenivid" if installed else "pip install scenivid"
+    return f"pip uninstall {installed}, then {REINSTALL_ADVICE}" if installed else REINSTALL_ADVICE
 
 
 def _is_installed(distribution: str) -> bool:

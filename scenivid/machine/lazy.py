@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from scenivid.errors import DependencyError
 from scenivid.machine.nvidia import torch_install_command
+from scenivid.machine.pip import install_command
 
 _TORCH = ("torch", "torchvision")
 
@@ -34,7 +35,7 @@ def optional_import(feature: str, extra: str) -> Iterator[None]:
         yield
     except ImportError as exc:
         package = exc.name or "another package"
-        raise DependencyError(f'{feature} needs {package}: pip install "scenivid[{extra}]"') from exc
+        raise DependencyError(f"{feature} needs {package}: {install_command(extra)}") from exc
 
 
 if TYPE_CHECKING:

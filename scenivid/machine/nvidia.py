@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import ctypes
-import shutil
 import sys
-import sysconfig
 from dataclasses import dataclass
 from functools import cache
-from importlib.util import find_spec
-from pathlib import Path
+
+from scenivid.machine.pip import install_command, pip_command
 
 _DRIVERS = ("libcuda.so.1", "nvcuda.dll")
 
@@ -42,7 +40,7 @@ class NvidiaGpus:
         if self.build == "cpu":
             return f"its driver is too old for torch (CUDA {self.cuda[0]}.{self.cuda[1]}): update it first"
         # `--force-reinstall` would also upgrade NumPy beyond Numba's limit, and `--no-deps` would omit CUDA.
-        return f"{_pip_command('uninstall torch torchvision')}, then {_install_cuda_build(self.build)}"
+        return f"{pip_command('uninstall torch torchvision')}, then {_install_cuda_build(self.build)}"
 
     def why_unusable_without_torch(self) -> str:
         """Why an installation that has no torch can't use these GPUs, with the fix."""
@@ -74,19 +72,15 @@ class NvidiaGpus:
 
 
 def torch_install_command(extra: str = "torch") -> str:
-    """The commands that install torch. PyPI's build lacks CUDA on Windows, and adds gigabytes on Linux.
-
-    scenivid is not on PyPI, but pip reads the extra from the installed copy, in any working directory.
-    """
-    command = _pip_command(f'install "scenivid[{extra}]"')
+    """The commands that install torch. PyPI's build lacks CUDA on Windows, and adds gigabytes on Linux."""
     if sys.platform == "darwin":
-        return command
+        return install_command(extra)
     gpus = nvidia_gpus()
     build = gpus.build if gpus else "cpu"
     if build == "cpu":
-        return f"{command} --extra-index-url {_TORCH_INDEX}{build}"
+        return install_command(extra, f"--extra-index-url {_TORCH_INDEX}{build}")
     # pip takes the highest version of all indexes, and PyPI's may be newer than that of a CUDA index.
-    return f"{_install_cuda_build(build)}, then {command}"
+    return f"{_install_cuda_build(build)}, then {install_command(extra)}"
 
 
 def onnxruntime_requirement(torch_cuda: str | None) -> str:
@@ -110,18 +104,7 @@ def nvidia_gpus() -> NvidiaGpus | None:
 def _install_cuda_build(build: str) -> str:
     """The command that installs torch and torchvision from the index of a CUDA build."""
     torch = _TORCH_FOR_CUDA_12 if build == "cu126" else "torch"
-    return _pip_command(f"install {torch} torchvision --index-url {_TORCH_INDEX}{build}")
-
-
-def _pip_command(arguments: str) -> str:
-    """The command that runs pip in this environment, even if it isn't activated, as with pipx or uv."""
-    pip = shutil.which("pip")
-    if getattr(sys, "frozen", False) or (pip and Path(pip).parent == Path(sysconfig.get_path("scripts"))):
-        return f"pip {arguments}"
-    python = f'"{sys.executable}"' if " " in sys.executable else sys.executable
-    if find_spec("pip") is None and shutil.which("uv"):
-        return f"uv pip {arguments} --python {python}"
-    return f"{python} -m pip {arguments}"
+    return pip_command(f"install {torch} torchvision --index-url {_TORCH_INDEX}{build}")
 
 
 def _query(driver: ctypes.CDLL) -> NvidiaGpus | None:

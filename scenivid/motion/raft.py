@@ -17,6 +17,7 @@ import torch.nn.functional as F
 from torch import Tensor, nn
 
 from scenivid.errors import CheckpointError, first_line
+from scenivid.machine.pip import install_command
 from scenivid.pixels import to_signed
 from scenivid.weights.catalogue import RAFT_LARGE, RAFT_SMALL
 from scenivid.weights.download import load_published
@@ -80,7 +81,7 @@ def load_default_raft(device: torch.device, download: bool = True) -> Raft:
         import_module("torchvision.models.optical_flow")
     except (ImportError, OSError, RuntimeError) as exc:  # the last two come from a build for another torch
         raise CheckpointError(
-            f'torchvision can\'t be imported ({first_line(exc)}); pip install "scenivid[torch]"'
+            f"torchvision can't be imported ({first_line(exc)}); {install_command('torch')}"
         ) from exc
     name = next(filter(cached_weights, _PUBLISHED), RAFT_LARGE.name)
     return load_raft(name, device, download=download)

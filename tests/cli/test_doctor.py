@@ -67,7 +67,7 @@ def test_every_package_of_ours_that_is_installed_has_the_module_it_is_looked_for
 def test_a_missing_package_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     found = _examine(monkeypatch, ["nothing-at-all>=1", "torch"])
     assert not found["nothing-at-all"].ok
-    assert found["nothing-at-all"].text == "is not installed: pip install scenivid"
+    assert found["nothing-at-all"].text == "is not installed: run `pip install .` in scenivid's folder"
     assert found["encoders"].ok
 
 
@@ -86,7 +86,7 @@ def test_a_broken_package_is_named_and_nothing_dies(
     with pytest.raises(SystemExit) as stopped:
         main(["doctor"])
     assert stopped.value.code == 1
-    assert "pip uninstall av, then pip install scenivid" in " ".join(capsys.readouterr().out.split())
+    assert "pip uninstall av, then run `pip install .` in" in " ".join(capsys.readouterr().out.split())
 
 
 def test_the_encoders_in_hardware_that_open_here_are_named(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -115,7 +115,9 @@ def test_a_second_opencv_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     real = metadata.version
     monkeypatch.setattr(metadata, "version", lambda name: "4.12" if name == "opencv-python" else real(name))
     found = _examine(monkeypatch, ["opencv-python-headless"])
-    remedy = "pip uninstall opencv-python opencv-python-headless, then pip install scenivid"
+    remedy = (
+        "pip uninstall opencv-python opencv-python-headless, then run `pip install .` in scenivid's folder"
+    )
     assert found["opencv-python"].text.endswith(remedy)
 
 

@@ -90,7 +90,7 @@ def test_neither_a_fallback_nor_unstylized_frames_pass(doctor, checks, monkeypat
 
     monkeypatch.setattr(gpu_checks, "stylize", stylize_weakly)
     status, text = doctor(*checks[1:3])
-    assert status == 1 and "square video: FAILED" in text and "default style: FAILED" in text
+    assert status == 1 and "square video: FAILED" in text and "drawing: FAILED" in text
     assert text.count("PSNR") == 2
 
 

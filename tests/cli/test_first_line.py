@@ -12,7 +12,7 @@ from scenivid.cli import first_line, main
 from scenivid.engine import StylizeSettings
 from scenivid.engine.observer import setup_observer
 from scenivid.engine.run_setup import RunSetup
-from scenivid.machine import devices, nvidia
+from scenivid.machine import devices, nvidia, pip
 from scenivid.machine.nvidia import NvidiaGpus
 
 ON_CPU = RunSetup("Style cel", "cpu", "pyav", "dis")
@@ -101,12 +101,22 @@ def test_an_unusable_gpu_is_recognized_without_importing_torch(
 
 def test_the_command_installs_into_this_environment(tmp_path, monkeypatch):
     monkeypatch.setattr(sys, "executable", "/env/python")
-    monkeypatch.setattr(nvidia.shutil, "which", lambda name: str(tmp_path / name))
-    monkeypatch.setattr(nvidia, "find_spec", lambda _: object())
+    monkeypatch.setattr(pip.shutil, "which", lambda name: str(tmp_path / name))
+    monkeypatch.setattr(pip, "find_spec", lambda _: object())
     assert nvidia.torch_install_command().startswith("/env/python -m pip install")
-    monkeypatch.setattr(nvidia, "find_spec", lambda _: None)
-    assert nvidia.torch_install_command().startswith('uv pip install "scenivid[torch]" --python /env/python')
-    monkeypatch.setattr(nvidia.sysconfig, "get_path", lambda _: str(tmp_path))
+    monkeypatch.setattr(pip, "find_spec", lambda _: None)
+    assert pip.install_command("torch") == 'uv pip install "scenivid[torch]" --python /env/python'
+    monkeypatch.setattr(pip.sysconfig, "get_path", lambda _: str(tmp_path))
     assert nvidia.torch_install_command().startswith("pip install")
     monkeypatch.setattr(sys, "frozen", True, raising=False)
     assert "portable build" in NvidiaGpus(("GeForce",), (8, 9), (13, 0)).why_unusable_without_torch()
+
+
+@pytest.mark.parametrize("is_portable", [False, True])
+def test_pip_is_never_sent_to_an_index_for_scenivid(monkeypatch, is_portable):
+    """It is not on PyPI, so pip would fetch somebody else's package unless it finds the installed copy."""
+    if is_portable:
+        monkeypatch.setattr(sys, "frozen", True, raising=False)
+    else:
+        monkeypatch.setattr("importlib.metadata.distributions", lambda **_: [])
+    assert pip.install_command("eval").endswith(""" install ".[eval]" (in scenivid's folder)""")

@@ -97,12 +97,12 @@ MISTAKES = {
     "styles show warm.cube": "pass it with --lut",
     "weights fetch face": "faces",
     "weights fetch scenimefy": "HF_HUB_OFFLINE",
-    "stylize in.mp4 x.mp4 --device cuda": 'pip install "scenivid[torch]"',
-    "stylize in.mp4 x.mp4 --engine torch": 'pip install "scenivid[torch]"',
-    "stylize in.mp4 x.mp4 --flow raft-small": 'pip install "scenivid[torch]"',
+    "stylize in.mp4 x.mp4 --device cuda": '[torch]"',
+    "stylize in.mp4 x.mp4 --engine torch": '[torch]"',
+    "stylize in.mp4 x.mp4 --flow raft-small": '[torch]"',
     "stylize in.mp4 x.mp4 --style missing.onnx": "no such file",
-    "styles export cel cel.onnx": 'pip install "scenivid[onnx]"',
-    "train lite --dry-run": 'pip install "scenivid[train]"',
+    "styles export cel cel.onnx": '[onnx]"',
+    "train lite --dry-run": '[train]"',
 }
 """Commands that fail, and the remedy in their message."""
 OPTIONS = (
@@ -226,7 +226,7 @@ def test_other_options_work(command: str, results: dict) -> None:
 def test_a_failure_names_its_real_remedy(command: str, results: dict) -> None:
     status, errors, _ = results[command]
     assert status == 1 and MISTAKES[command] in errors.splitlines()[-1] and "Traceback" not in errors
-    assert ("needs torch" in errors) == ("pip install" in MISTAKES[command])
+    assert ("needs torch" in errors) == MISTAKES[command].startswith("[")
 
 
 def test_only_the_public_names_that_the_manual_lists_need_an_extra(

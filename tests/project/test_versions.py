@@ -37,7 +37,7 @@ def _wanted(**platform: str) -> list[Requirement]:
 
 
 def _lowest(requirement: Requirement) -> str:
-    """The first release that is allowed, with its corrections: 'av>=18,<20' is 'av==18.0.*'."""
+    """The first release that is allowed, with its corrections: 'numpy>=2,<3' is 'numpy==2.0.*'."""
     (least,) = (part.version for part in requirement.specifier if part.operator == ">=")
     parts = [*least.split("."), "0"][: max(2, least.count(".") + 1)]
     return f"{requirement.name}=={'.'.join(parts)}{'.*' if len(parts) == 2 else ''}"
@@ -78,11 +78,16 @@ def test_both_ends_of_what_is_allowed_do_a_days_work(end: str, tmp_path: Path) -
         assert done.returncode == 0, f"{line}: {done.stderr[-1500:]}"
 
 
+@pytest.mark.parametrize("version", ["18.0.0", "18.1.0"])
+def test_a_pyav_that_crashes_on_side_data_is_not_allowed(version: str) -> None:
+    assert not any(version in one.specifier for one in _wanted() if one.name == "av")
+
+
 def test_a_version_conflict_names_its_remedy(tmp_path: Path) -> None:
     (tmp_path / "numba.py").write_text("raise ImportError('Numba needs NumPy 2.5 or less. Got NumPy 2.6.')")
     done = _run_guarded([sys.executable, "-m", "scenivid", *DAY[0].split()], tmp_path)
     assert done.returncode == 1 and "a fault of scenivid" not in done.stderr
-    assert "Got NumPy 2.6." in done.stderr and "`pip install scenivid`" in done.stderr
+    assert "Got NumPy 2.6." in done.stderr and "`pip install .`" in done.stderr
 
 
 def test_a_wrong_import_within_the_package_is_our_fault() -> None:

@@ -18,6 +18,7 @@ from scenivid.cli.options import LOGGING_HEADINGS, json_option, setting_option, 
 from scenivid.cli.parameters import NonEmptyPath, Seconds
 from scenivid.cli.progress import show_progress
 from scenivid.machine.out_of_memory import explain_out_of_memory
+from scenivid.machine.pip import install_command
 
 if TYPE_CHECKING:
     from scenivid.evaluation.results import FlickerReport
@@ -132,7 +133,7 @@ def _print_flicker(result: FlickerReport) -> None:
         for line in result.omissions():
             terminal.say(line)
         if find_spec("torch") is None:
-            terminal.say('for LPIPS, CLIP and DINO, pip install "scenivid[eval]"')
+            terminal.say(f"for LPIPS, CLIP and DINO, {install_command('eval')}")
     for line in result.warnings:
         terminal.say(line)
 

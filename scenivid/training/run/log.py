@@ -13,6 +13,7 @@ import torch
 from numpy.typing import NDArray
 from torch import Tensor
 
+from scenivid.machine.pip import install_command
 from scenivid.pixels import to_pixels
 
 _log = logging.getLogger(__name__)
@@ -108,6 +109,6 @@ def _open_tensorboard(folder: Path, step: int) -> Any:
     try:
         from torch.utils.tensorboard import SummaryWriter
     except ImportError:
-        _log.info("tensorboard is not installed: log.jsonl only (pip install 'scenivid[train]')")
+        _log.info("tensorboard is not installed: log.jsonl only (%s)", install_command("train"))
         return None
     return SummaryWriter(str(folder), purge_step=step + 1)

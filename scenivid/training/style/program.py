@@ -13,6 +13,7 @@ from torch.func import functional_call
 
 from scenivid.errors import DependencyError
 from scenivid.imaging.ink import compose
+from scenivid.machine.pip import install_command
 from scenivid.styles.int8 import CalibrationRanges
 from scenivid.styles.pyramid.network import Pyramid, PyramidParams, UngradedPyramid
 from scenivid.training.data.datasets import BatchStream
@@ -220,7 +221,7 @@ def soap(student: Student) -> Any:
     try:
         from pytorch_optimizer import SOAP
     except ImportError as exc:
-        raise DependencyError("training a style needs: pip install 'scenivid[torch]'") from exc
+        raise DependencyError(f"training a style needs: {install_command('torch')}") from exc
     return SOAP(student.matrices.values(), betas=(0.95, 0.99), weight_decay=0.01, precondition_frequency=40)
 
 
