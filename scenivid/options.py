@@ -24,6 +24,7 @@ from scenivid.video.writing.encoding.codecs import CODECS, ENCODERS
 
 OptionKind = Literal["text", "flag", "file", "path", "number", "integer", "time", "rate", "size"]
 T = TypeVar("T")
+EMPTY_STYLE = "the style is empty: name one from `scenivid styles list`, or write none for no style"
 DEFAULT_STYLE = "anime"
 SCENE_STYLE = "scene"
 """The default where `anime` can't serve. It was the default in releases 1.5 and 1.6."""

@@ -28,6 +28,7 @@ from scenivid.errors import ConfigError
 from scenivid.machine.filenames import expand_home
 from scenivid.machine.paths import config_file, misnamed_config
 from scenivid.machine.toml import read_toml
+from scenivid.options import EMPTY_STYLE
 
 _log = logging.getLogger(__name__)
 
@@ -108,6 +109,8 @@ def _validate(path: Path, option: click.Option, name: str, value: Any) -> Any:
     words = [expand_home(str(word)) for word in (value if isinstance(value, list) else [value])]
     if isinstance(value, bool | dict) or not words or (not many and isinstance(value, list)):
         raise ConfigError(f"{path}: {name} = {value!r}: expected {'a list' if many else 'one value'}")
+    if name == "style" and not words[0].strip():
+        raise ConfigError(f"{path}: {EMPTY_STYLE}")
     argument: Any = words if many else words[0]
     try:
         option.type_cast_value(click.Context(click.Command(name), resilient_parsing=True), argument)

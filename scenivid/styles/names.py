@@ -8,6 +8,7 @@ from pathlib import Path
 from scenivid.errors import ConfigError
 from scenivid.machine.filenames import resolve_unicode_form
 from scenivid.machine.paths import is_reserved_name
+from scenivid.options import EMPTY_STYLE
 from scenivid.styles.paths import built_in_dir, earlier_versions_dir, installed_file, model_dirs, style_files
 from scenivid.weights.catalogue import SHINKAI
 from scenivid.weights.entry import PublishedWeights
@@ -20,8 +21,10 @@ _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]{0,63}")
 def canonical_name(name_or_path: str) -> str:
     """Normalise a `--style` value: `CEL` becomes cel, and a path gets the Unicode form that it has on disk.
 
-    An unknown name is returned unchanged.
+    An unknown name is returned unchanged, and an empty one raises `ConfigError`.
     """
+    if not name_or_path.strip():
+        raise ConfigError(EMPTY_STYLE)
     if name_or_path == "none" or (name_or_path.islower() and style_files(name_or_path)):
         return name_or_path
     if (path := resolve_unicode_form(Path(name_or_path))).is_file():

@@ -119,6 +119,7 @@ def test_every_shared_option_can_be_a_top_level_key(home: Path) -> None:
         ('overwrite = "yes"', "overwrite = 'yes': expected true or false"),
         ("style = true", "expected one value"),
         ("style = []", "expected one value"),
+        ('style = ""', "write none for no style"),
         ('on-error = "panic"', "on-error = 'panic': 'panic' is not one of"),
         ("strength = ", "not valid TOML"),
         ("batch = 4\n[batch]\ncrf = 1", "not valid TOML"),
