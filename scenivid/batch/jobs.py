@@ -32,6 +32,7 @@ from scenivid.engine.segments.journal import interrupted_fingerprint
 from scenivid.engine.session import Progress, expected_frames
 from scenivid.errors import Cancelled, InputError, OutputError, is_user_error, one_line
 from scenivid.machine import atomic, locks
+from scenivid.notes import Note
 from scenivid.styles.paths import earlier_versions
 from scenivid.video.open import probe
 from scenivid.video.writing.location import log_kept_location
@@ -41,6 +42,7 @@ if TYPE_CHECKING:
 
 _UNRECORDED = "already exists, but its settings are unknown (no record); pass --overwrite to redo it"
 _EARLIER_DRAWING = "already exists, as an earlier release drew this style; pass --overwrite to draw it again"
+_LACKS_FACES = "already exists, without anime faces; run `scenivid weights fetch faces`, and this batch again"
 _DURATION_TOLERANCE_S = 0.1
 """Seconds by which the duration of a complete output may differ from its source's: containers round it."""
 _log = logging.getLogger(__name__)
@@ -145,8 +147,8 @@ def run_jobs(
     """Run the jobs in order; finished ones are skipped, and a failure doesn't stop the rest.
 
     A job counts as finished if its output was made from the same source with the same settings. Any other
-    existing output is replaced only with `overwrite`. Two processes may run the same jobs at once: neither
-    takes a job that the other has locked.
+    existing output is replaced only with `overwrite`. One that lacked the face models is made again once they
+    are there. Two processes may run the same jobs at once: neither takes a job that the other has locked.
 
     Args:
         stylizer: used for all jobs in place of their style.
@@ -262,11 +264,13 @@ class JobRunner:
         interrupted = record.begun is not None and not _changes(record.begun, current)
         if existing and not settings.overwrite:
             if not interrupted or existing == record.before:
-                return _skip_existing(job, record_file, record, current)
-            if not job.output.is_dir():  # the process was killed just after renaming the finished output
+                skipped = _skip_existing(job, record_file, record, current)
+                if not (record.lacks_faces and _has_face_models()):
+                    return skipped
+            elif not job.output.is_dir():  # the process was killed just after renaming the finished output
                 write_record(record_file, JobRecord(done=current, size=job.output.stat().st_size))
                 return _skipped(job, "already exists")
-            settings = replace(settings, overwrite=True)  # these frames are ours, but may be incomplete
+            settings = replace(settings, overwrite=True)  # it is ours, but may lack frames or faces
         if self.resume and interrupted:
             settings = replace(settings, resume=True)
         write_record(record_file, replace(record, begun=current, before=existing))
@@ -288,7 +292,8 @@ class JobRunner:
                 job.output.rmdir()
             raise
         size = job.output.stat().st_size if job.output.is_file() else 0
-        write_record(record_file, JobRecord(done=current, frames=report.frames, size=size))
+        lacks_faces = any(Note.NO_FACE_MODELS in note for note in report.notes)
+        write_record(record_file, JobRecord(current, report.frames, size, lacks_faces=lacks_faces))
         return Result(job.source, job.output, "done", " ".join(report.notes), report.frames, report.seconds)
 
     def _fingerprint(self, job: Job, recorded: Fingerprint | None) -> Fingerprint:
@@ -354,7 +359,15 @@ def _skip_existing(job: Job, record_file: Path, record: JobRecord, current: Fing
         raise OutputError(f"{job.output} has been changed since it was made: {advice}")
     if record.done.state != current.state:
         write_record(record_file, replace(record, done=replace(record.done, state=current.state)))
+    if record.lacks_faces:
+        return _skipped(job, _LACKS_FACES)
     return _skipped(job, _EARLIER_DRAWING if is_earlier else "already exists")
+
+
+def _has_face_models() -> bool:
+    from scenivid.weights.wheel import FACES, is_intact  # slow to import
+
+    return is_intact(FACES)
 
 
 def _changes(recorded: Fingerprint, current: Fingerprint) -> list[str]:

@@ -36,6 +36,8 @@ class JobRecord:
     """Fingerprint of a run that has started but not finished; it may have been killed."""
     before: str = ""
     """`output_digest` of the output path at the time when that run started."""
+    lacks_faces: bool = False
+    """Whether the finished output needed the face models, and was made without them."""
 
     def is_intact(self, output: Path) -> bool:
         """Whether `output` still has the recorded size, or for a folder, the recorded number of frames."""

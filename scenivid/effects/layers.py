@@ -13,6 +13,7 @@ from scenivid.effects.scene import Layer, Scene
 from scenivid.effects.settings import EFFECTS, Effects, Phase
 from scenivid.errors import CheckpointError
 from scenivid.imaging import colour
+from scenivid.notes import Note
 from scenivid.styles.colour_lut import Array, apply_to_planes, bake_lut, pack_lut
 
 if TYPE_CHECKING:
@@ -31,6 +32,8 @@ class LayerContext:
     """The amount of deflickering, 0..1."""
     first_sky: SkyState | None = None
     """As `first` in `Sky`."""
+    face_models_note: str | None = None
+    """As in `Faces`."""
 
 
 def create_layers(effects: Effects, phase: Phase, context: LayerContext) -> list[Layer]:
@@ -78,7 +81,8 @@ def face_models(
         return PeopleModels(core(), folder, find_extras(FACES, extras) | find_optional(FACES, extras))
     except CheckpointError as error:
         notes.append(
-            f"Faces get no anime eyes and mouths, because the face models are missing: {error.summary}"
+            f"Faces get no anime eyes and mouths, because {Note.NO_FACE_MODELS}: {error.summary}. "
+            "`scenivid weights fetch faces` tries again."
         )
         return None
 

@@ -51,7 +51,7 @@ EFFECTS = (
         arguments=("sky_seed", "sky_drift", "sky_eager", "first_sky"),
         follows_motion=True,
     ),
-    Effect("faces", "people.layer:Faces", arguments=("line_width",), follows_motion=True),
+    Effect("faces", "people.layer:Faces", arguments=("line_width", "face_models_note"), follows_motion=True),
     Effect("glow", "light:Glow"),
     Effect("grade", "layers:Grading", Phase.TEXTURE),
     Effect(

@@ -76,9 +76,9 @@ def build(request: Request) -> Chain:
         None if model is None or str(request.device) == "cpu" else free_memory(torch.device(request.device))
     )
     device = DeviceFacts(str(request.device), available_cores(), request.tensors, free)
-    landmarks = None
+    landmarks, face_models_note = None, None
     if model is not None and settings.effects.faces > 0:
-        landmarks = _load_face_models(request)
+        landmarks, face_models_note = _load_face_models(request)
         model = replace(model, has_face_models=landmarks is not None)
     plan = make_plan(_supported_settings(request), source, model, device)
     for choice, reason in plan.reasons.items():
@@ -97,7 +97,7 @@ def build(request: Request) -> Chain:
         return _chain_without_model(request, plan, shots, resolved, rate_hz)
 
     faces = _chosen_faces(request, plan)
-    composite = composite_stage(request, plan, overlay)
+    composite = composite_stage(request, plan, overlay, face_models_note)
     request.notes.extend(plan.notes)
     models = load_models(request, plan, style)
     resolved |= {
@@ -185,16 +185,18 @@ def _check(request: Request) -> None:
         raise ConfigError(f"--onnx-* options apply only to ONNX models, and {name} is not one")
 
 
-def _load_face_models(request: Request) -> PeopleModels | None:
-    """None if they are missing, or were missing when a resumed run began."""
+def _load_face_models(request: Request) -> tuple[PeopleModels | None, str | None]:
+    """None if they are missing, or were missing when a resumed run began; and a note that awaits a face."""
     from scenivid.weights.wheel import FACES
 
     settings, first_models = request.settings, request.first_models
     is_optional = "faces" in settings.effects.optional
     if is_optional and first_models is not None and FACES.name not in first_models:
-        return None
+        return None, None
     waits_for_face = is_optional and settings.layers == "on"  # the layer then has the note
-    return face_models([] if waits_for_face else request.notes, first_models, daily=is_optional)
+    waiting: list[str] = []
+    models = face_models(waiting if waits_for_face else request.notes, first_models, daily=is_optional)
+    return models, next(iter(waiting), None)
 
 
 def _supported_settings(request: Request) -> RunSettings:

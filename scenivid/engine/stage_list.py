@@ -155,7 +155,9 @@ def persons_stage(
     )
 
 
-def composite_stage(request: Request, plan: Plan, keyframes: KeyframeRenderer | None) -> Composite | None:
+def composite_stage(
+    request: Request, plan: Plan, keyframes: KeyframeRenderer | None, face_models_note: str | None
+) -> Composite | None:
     """Create the compositing stage if the run has effects or transparent keyframes."""
     settings = request.settings
     if not (effects := plan.effects) and keyframes is None:
@@ -183,6 +185,7 @@ def composite_stage(request: Request, plan: Plan, keyframes: KeyframeRenderer | 
         workers=1 if plan.tensors else plan.compositors,
         batch_workers=plan.compositors,
         first_sky=request.shot.sky,
+        face_models_note=face_models_note,
     )
 
 

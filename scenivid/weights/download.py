@@ -32,8 +32,13 @@ _log = logging.getLogger(__name__)
 
 T = TypeVar("T")
 
-_CONNECT_TIMEOUT_S = 4.5
-"""A host counts as unreachable after this: enough for a slow connection, yet a tolerable wait."""
+_CONNECT_TIMEOUT_S = 12.0
+"""A host counts as unreachable after this. glibc waits 5 s for each name server before it asks the next."""
+_SILENT_WAIT_S = 1.0
+"""A longer wait for a host is announced."""
+_MIN_SHOWN_BYTES = 10_000_000
+"""Smaller downloads end too soon for a progress bar."""
+_PROGRESS_STEPS = 5
 _CHUNK_BYTES = 1 << 20
 _MAX_BYTES = 4 << 30
 """A download is aborted beyond this size; no published weights are larger."""
@@ -188,13 +193,17 @@ def host_of(weights: PublishedWeights) -> str:
 
 
 def reachable(host: str, urlopen: Urlopen | None = None) -> bool:
-    """Whether anything answers at `host` within five seconds, name resolution and proxies included."""
-    return start_probe(host, urlopen)()
+    """Whether anything answers at `host` in time, name resolution and proxies included."""
+    return start_probe(host, urlopen)("model weights")
 
 
 @cache
-def start_probe(host: str, urlopen: Urlopen | None) -> Callable[[], bool]:
-    """Begin to find out whether a host is `reachable`, so that the waits for several hosts overlap."""
+def start_probe(host: str, urlopen: Urlopen | None) -> Callable[[str], bool]:
+    """Begin to find out whether a host is `reachable`, so that the waits for several hosts overlap.
+
+    Returns:
+        A function that waits for the result. It takes the name of what is to be downloaded, for its message.
+    """
     deadline = time.monotonic() + _CONNECT_TIMEOUT_S
     answered = threading.Event()
 
@@ -215,7 +224,13 @@ def start_probe(host: str, urlopen: Urlopen | None) -> Callable[[], bool]:
     thread = threading.Thread(target=probe, name="reach", daemon=True)
     thread.start()
 
-    def wait() -> bool:
+    def wait(wanted: str) -> bool:
+        if (left_s := deadline - time.monotonic()) > _SILENT_WAIT_S:
+            thread.join(_SILENT_WAIT_S)
+            if thread.is_alive():
+                _log.info(
+                    "waiting up to %.0f s for %s, to download %s", left_s, urlsplit(host).hostname, wanted
+                )
         thread.join(max(deadline - time.monotonic(), 0))
         return answered.is_set()
 
@@ -260,6 +275,7 @@ def retrieve(
                     raise ValueError(f"more than {max_bytes} bytes")
                 digest.update(chunk)
                 file.write(chunk)
+                _log_progress(path.name, size - len(chunk), size, expected)
         if not size or (expected and size != expected):
             raise ValueError(f"only {size} of {expected or 'some'} bytes were received")
         if not digest.hexdigest().startswith(sha256):
@@ -270,3 +286,12 @@ def retrieve(
         raise
     finally:
         partial.unlink(missing_ok=True)
+
+
+def _log_progress(name: str, before: int, done: int, total: int) -> None:
+    """Log a bar at each step of a download, in bytes. The log reaches the terminal and ComfyUI alike."""
+    if total < _MIN_SHOWN_BYTES:
+        return
+    if (steps := _PROGRESS_STEPS * done // total) > _PROGRESS_STEPS * before // total:
+        bar = "####" * steps + "----" * (_PROGRESS_STEPS - steps)
+        _log.info("[%s] %.0f of %.0f MB of %s", bar, done / 1e6, total / 1e6, name)

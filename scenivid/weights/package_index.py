@@ -31,13 +31,15 @@ _MAX_PAGE_BYTES = 1 << 24
 """Limit on the size of a project's index page; that of a large project is about a megabyte."""
 
 
-def download_wheel(filename: str, sha256: str, folder: Path, announce: Callable[[], None]) -> Path:
+def download_wheel(
+    filename: str, sha256: str, folder: Path, about: str, announce: Callable[[], None]
+) -> Path:
     """Find a wheel in the configured locations (PEP 503), and download it into `folder` unless it is local.
 
-    `announce` is called before a download begins.
+    `about` names its contents in messages, and `announce` is called before a download begins.
 
     Raises:
-        ConnectionError: no server has answered.
+        ConnectionError: no server has answered, and pip would take the same route.
         OSError: no location has it. The message gives the reasons, without passwords or query strings.
     """
     options = pip_options()
@@ -58,7 +60,7 @@ def download_wheel(filename: str, sha256: str, folder: Path, announce: Callable[
         host = address.netloc.rpartition("@")[2]
         urlopen, is_reachable = servers[location]
         try:
-            if not is_reachable():
+            if not is_reachable(about):
                 raise OSError("no connection")
             url = _find_link(address._replace(netloc=host).geturl(), filename, urlopen)
             announce()
@@ -68,8 +70,8 @@ def download_wheel(filename: str, sha256: str, folder: Path, announce: Callable[
             if isinstance(error, HTTPError):
                 error.close()  # it holds the connection
             reasons.append(f"{host}: {failure_reason(error)}")
-    is_silent = servers and not any(is_reachable() for _, is_reachable in servers.values())
-    failure = ConnectionError if is_silent else OSError
+    is_silent = servers and not any(is_reachable(about) for _, is_reachable in servers.values())
+    failure = ConnectionError if is_silent and not _has_proxy_for_pip(options) else OSError
     raise failure("; ".join(dict.fromkeys(reasons)) or "it is in none of the folders that pip is limited to")
 
 
@@ -109,11 +111,17 @@ def _config_files() -> list[str]:
     return [*files, explicit]
 
 
+def _has_proxy_for_pip(options: Mapping[str, str]) -> bool:
+    """Whether a proxy is set that only pip follows: urllib knows neither ALL_PROXY nor SOCKS."""
+    proxies = urllib.request.getproxies() | {"pip": options.get("proxy", "")}
+    return "all" in proxies or any(proxy.startswith("socks") for proxy in proxies.values())
+
+
 def _is_remote(location: str) -> bool:
     return urlsplit(location).scheme in ("http", "https")
 
 
-def _open_server(location: str, options: Mapping[str, str]) -> tuple[Urlopen, Callable[[], bool]]:
+def _open_server(location: str, options: Mapping[str, str]) -> tuple[Urlopen, Callable[[str], bool]]:
     """What opens the URLs of a location, and the result of `start_probe`."""
     address, urlopen = urlsplit(location), _opener(location, options)
     return urlopen, start_probe(f"{address.scheme}://{address.netloc.rpartition('@')[2]}", urlopen)

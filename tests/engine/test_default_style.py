@@ -5,6 +5,7 @@ from unittest.mock import Mock
 
 import numpy as np
 import pytest
+from PIL import Image
 from small_runs import Stop, read_array
 
 import scenivid
@@ -63,6 +64,12 @@ def test_weights_that_are_named_like_the_default_apply_only_on_request(tmp_path,
     default = replace(StylizeSettings(), crf=20)
     assert default.look.is_default and default.look.file == expected
     assert find(replace(default, style="anime").style).samefile(name)
+
+
+@pytest.mark.parametrize("style", ["", " "])
+def test_an_empty_style_is_refused(style):
+    with pytest.raises(scenivid.ConfigError, match="write none for no style"):
+        StylizeSettings(style)
 
 
 def test_live_keeps_aozora():
@@ -125,6 +132,7 @@ def test_without_face_models_people_are_drawn_as_in_scene_with_a_note(offline, m
             notes.append(stylizer.notes)
     assert np.array_equal(results[:2], results[2:])
     assert ["face models are missing" in note for note in notes[0]] == [True] * has_face
+    assert all("no connection" in note and "weights fetch faces" in note for note in notes[0])
     assert offline.call_args.kwargs == {"daily": True}
 
 
@@ -215,6 +223,24 @@ def test_a_finished_batch_is_not_rendered_again(clip, tmp_path, recorded, option
     finish(job, recorded)
     assert [result.status for result in run_jobs([job])] == [status]
     assert job.output.read_bytes() == b"video"
+
+
+@pytest.mark.parametrize("has_face", [False, True])
+def test_a_repeated_batch_redoes_what_lacked_the_face_models(offline, tmp_path, monkeypatch, has_face):
+    def repeat(has_models):
+        monkeypatch.setattr("scenivid.weights.wheel.is_intact", lambda _: has_models)
+        (result,) = run_jobs([job])
+        return result
+
+    show_face(monkeypatch, has_face)
+    Image.fromarray(IMAGE).save(source := tmp_path / "in.png")
+    job = Job(source, tmp_path / "out.png", StylizeSettings(device="cpu"))
+    assert repeat(False).status == "done"
+    waiting = repeat(False)
+    assert waiting.status == "skipped" and ("weights fetch faces" in waiting.message) == has_face
+    show_face(monkeypatch, False)  # so that this run has no note, like one with the models
+    assert repeat(True).status == ("done" if has_face else "skipped")
+    assert repeat(True).message == "already exists"
 
 
 @pytest.mark.parametrize(

@@ -27,8 +27,15 @@ _NO_MODELS = f"Faces are not redrawn, because {Note.NO_FACE_MODELS}: run `sceniv
 class Faces:
     """Redraws each face of `Scene.cast` as an anime character's, over what the style drew."""
 
-    def __init__(self, strength: float = 1.0, line_width: float = 1.0) -> None:
-        """`strength` goes from the filmed proportions, 0, to anime's, 1."""
+    def __init__(
+        self, strength: float = 1.0, line_width: float = 1.0, face_models_note: str | None = None
+    ) -> None:
+        """
+        Args:
+            strength: goes from the filmed proportions, 0, to anime's, 1.
+            face_models_note: why the face models are missing, which is told only if a face is seen.
+        """
+        self._face_models_note = face_models_note or _NO_MODELS
         self._line_width = line_width
         self._strength = strength
         self.characters: dict[int, Character] = {}
@@ -38,7 +45,7 @@ class Faces:
     def __call__(self, scene: Scene, /) -> None:
         if scene.cast is None:
             if "faces" in scene.optional and scene.matte and scene.matte.shows_face:
-                scene.skipped("face models", _NO_MODELS)
+                scene.skipped("face models", self._face_models_note)
             return
         _report_absence(scene, scene.cast)
         with scene.turn.in_order("face character"):

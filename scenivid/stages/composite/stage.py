@@ -81,6 +81,7 @@ class Composite(PooledStage):
         workers: int = 1,
         batch_workers: int = 1,
         first_sky: SkyState | None = None,
+        face_models_note: str | None = None,
     ) -> None:
         """Load what the layers need.
 
@@ -91,13 +92,13 @@ class Composite(PooledStage):
             pixel_aspect, outcomes: as in `Scene`.
             workers: the number of single frames that are composited at once.
             batch_workers: the same for the frames of a batch.
-            first_sky: as `first` in `Sky`.
+            first_sky, face_models_note: as in `LayerContext`.
 
         Raises:
             InputError: a sky file can't be used.
             CheckpointError: a model can't be loaded.
         """
-        context = LayerContext(1.0 if ink is None else ink, consistency, first_sky)
+        context = LayerContext(1.0 if ink is None else ink, consistency, first_sky, face_models_note)
         self._drawing = create_layers(effects, Phase.DRAWING, context)
         self._textures = create_layers(effects, Phase.TEXTURE, context)
         self._masking = create_layers(effects, Phase.MASKING, context)
