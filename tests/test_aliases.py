@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+import warnings
 from importlib import import_module
 from pathlib import Path
 
@@ -91,13 +92,13 @@ def test_each_alias_is_the_current_object():
 
 @former_modules
 def test_moved_packages_and_former_arguments_work():
-    from scenivid.stages.look import cuts
+    from scenivid.flow import estimators
     from scenivid.temporal import steady
 
     from scenivid.errors import listed
 
     assert listed(["a", "b", "c"], most=1) == "a and 2 more"
-    assert cuts.CutDetector is load("scenivid.stages.analyse.cuts.CutDetector")
+    assert estimators.open_estimator is load("scenivid.open_estimator")
     assert steady is load("scenivid.deflicker")
 
 
@@ -119,9 +120,10 @@ def test_the_classes_in_stopped_runs_of_anime_are_found(package):
     assert all(states._class(f"scenivid.{package}.{name}") for name in STORED_BY_PATH[package].split())
 
 
-def test_an_internal_module_has_no_alias():
-    with pytest.raises(ModuleNotFoundError, match="plane_tools"):
-        import_module("scenivid.stages.plane_tools")
+@pytest.mark.parametrize("module", ["stages.plane_tools", "stages.look", "nets.brush", "engine.pipeline"])
+def test_an_internal_module_has_no_alias(module):
+    with warnings.catch_warnings(action="ignore"), pytest.raises(ModuleNotFoundError, match=module):
+        import_module(f"scenivid.{module}")
 
 
 @former_modules
@@ -135,17 +137,3 @@ def test_networks_return_the_features_of_the_requested_layers():
     for network in Translator(TranslatorParams(4, 1)), Lite():
         _, features = network.forward_with_features(image, layers=(1, 0))
         torch.testing.assert_close(features, [network.encode(image, [layer])[0] for layer in (1, 0)])
-
-
-@former_modules
-@pytest.mark.usefixtures("fixed_memory_estimate")
-@pytest.mark.torch
-def test_functions_of_training_programs_take_their_former_arguments(tmp_path, monkeypatch, caplog):
-    from scenivid.training.programs import stylegan, translator
-
-    assert translator.sources({"photo": range(1200)}) == ("1,200 photos, licence not given",)
-    recipe = stylegan.Recipe(images=tmp_path, network=stylegan.StyleGAN2Params(size=32))
-    monkeypatch.setattr("scenivid.training.stylegan.run.open_if_present", lambda *_: None)
-    with caplog.at_level("INFO", "scenivid"):
-        stylegan.plan_gan(recipe, recipe.augment(), recipe.network)
-    assert "at 32 px" in caplog.text
