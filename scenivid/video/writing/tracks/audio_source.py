@@ -102,8 +102,8 @@ def _to_samples(frame: AudioFrame) -> Samples:
     """Read the planes directly, because `to_ndarray` lacks the 64-bit integer formats."""
     dtype = np.dtype(f"{_NUMBER_KINDS[frame.format.name[0]]}{frame.format.bytes}")
     count = frame.samples * (1 if frame.format.is_planar else frame.layout.nb_channels)
-    planes = [np.frombuffer(plane, dtype, count).reshape(frame.samples, -1) for plane in frame.planes]
-    samples = np.hstack(planes).astype(np.float32)
+    planes = [np.frombuffer(bytes(plane), dtype, count) for plane in frame.planes]
+    samples = np.hstack([plane.reshape(frame.samples, -1) for plane in planes]).astype(np.float32)
     if dtype.kind == "f":
         return samples
     full_scale = np.float32(2 ** (frame.format.bits - 1))
