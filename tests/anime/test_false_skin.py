@@ -47,7 +47,7 @@ def film(gains, tone=3):
     return image.transpose(2, 0, 1).copy()
 
 
-def vote(finder, gains, tone=3, before=None, has_hair=False):
+def vote(finder, gains, tone=3, before=None, has_hair=False, surroundings=0.0):
     """Vote on a thing in the matte's skin whose colour is the face's times `gains`."""
     image = film(gains, tone)
     skin = mask(True) - mask(False)
@@ -56,7 +56,7 @@ def vote(finder, gains, tone=3, before=None, has_hair=False):
     hair = np.zeros_like(skin)
     hair[16:28, 55:75] = has_hair
     matte = Matte(skin + hair, skin + hair, skin, hair)
-    return state.add_vote(skin, take_vote(finder, None, [HEAD], matte, image, face)).settle(1.0)
+    return state.add_vote(skin, take_vote(finder, None, [HEAD], matte, image, face, surroundings)).settle(1.0)
 
 
 @pytest.mark.parametrize("tone", [1, 4, 6, 8])
@@ -81,6 +81,13 @@ def test_a_rejection_needs_two_reasons(tone, posed, segmented, gains, rejected):
 @pytest.mark.parametrize("segmented", [False, True])
 def test_a_companion_whose_face_is_not_tracked_stays_skin_in_another_light(segmented):
     assert vote(Finder(False, segmented), WOOD, has_hair=True).rejected[MIDDLE] == 0
+
+
+@pytest.mark.parametrize("tone", [1, 4, 6, 8])
+@pytest.mark.parametrize(("gains", "rejected"), [(WOOD, 1), (1, 0)], ids=["table", "missed hand"])
+def test_the_crop_of_a_head_overrules_both_models_only_with_the_colour(tone, gains, rejected):
+    state = vote(Finder(True, True), gains, tone, surroundings=1.0)
+    assert state.rejected[MIDDLE] == pytest.approx(rejected, abs=0.01)
 
 
 def test_a_rejected_bedpost_outlasts_votes_for_it():

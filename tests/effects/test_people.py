@@ -16,6 +16,7 @@ from scenivid.imaging.canvas import Canvas
 from scenivid.imaging.colour import RGB_MATRIX
 from scenivid.imaging.geometry import View, follow
 from scenivid.perception.faces.detection import is_worth_searching, tiles_due
+from scenivid.perception.faces.head import LIP_MARGIN
 from scenivid.perception.faces.landmarks import with_eyes
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_parser import ANIMAL, FACE, FACIAL_HAIR, MOUTH
@@ -612,7 +613,22 @@ def test_a_parser_that_suspects_a_moustache_does_not_draw_one(studio):
     plain, doubted = (
         drawn(FaceRig(one, studio), studio, Actor(), cut=True) for one in (studio.parser, suspicious)
     )
-    assert abs(plain - doubted)[110:118].max() < 0.01
+    nose_tip, upper_lip = Actor().face.points[[1, 0], 1]
+    above_lips = upper_lip - LIP_MARGIN * Actor.unit  # the zone of the lips begins there
+    assert abs(plain - doubted)[int(nose_tip) : int(above_lips)].max() < 0.01
+
+
+@pytest.mark.parametrize("skin", SKINS)
+@pytest.mark.parametrize("has_neck", [False, True])
+def test_a_neck_is_drawn_only_where_the_matte_has_skin(studio, skin, has_neck):
+    scene = studio.scene(actor := Actor(skin=skin), cut=True)
+    planes = np.ones((4, 100, 100), np.float32)
+    chin = int(actor.face.points[152, 1])
+    planes[2, chin // 2 :] = has_neck
+    people(studio)(replace(scene, matte=Matte(*planes)))
+    changes = abs(scene.result.read() - scene.source.read())
+    assert (changes[chin + 6 : chin + 12, 95:105].max() > 0.01) == has_neck
+    assert_drawn(scene.result.luma, scene.source.luma)
 
 
 def test_a_sudden_covering_is_not_drawn_over_and_does_not_tint_the_skin(studio):

@@ -15,7 +15,7 @@ from scenivid.anime.drawing.colours import Drawing
 from scenivid.anime.drawing.exposure import expose, meter
 from scenivid.anime.drawing.steps import DrawingOptions, analyse, draw
 from scenivid.anime.drawing.tone import set_levels
-from scenivid.anime.paints.matte import doubt_torsos, remove_skin
+from scenivid.anime.paints.matte import doubt_torsos, find_surroundings, remove_skin
 from scenivid.anime.paints.painting import PaintMixer
 from scenivid.engine.memory_fallback import MemoryFallback
 from scenivid.engine.segments.states import load_states, save_states
@@ -30,6 +30,7 @@ from scenivid.perception.faces.fader import Fader
 from scenivid.perception.faces.tracking import FaceTrack
 from scenivid.perception.faces.visibility import Visibility
 from scenivid.perception.matte import Matte
+from scenivid.perception.people_parser import BACKGROUND, FACE, SKIN
 from scenivid.perception.people_tracker import People
 from scenivid.perception.person import HeadPlace, Person, assign_heads
 from scenivid.pixels import Clip
@@ -257,8 +258,22 @@ def test_a_sallow_hand_gets_the_hue_of_the_face():
 def test_a_neck_stays_skin_whatever_its_colour():
     people = People((Person(0, HeadPlace(np.array([0.5, 0.2]), 8 / np.array([160, 96]))),))
     ones = np.ones((96, 160), np.float32)
-    skin = remove_skin(Matte(ones, ones, ones, 0 * ones), people, ones).skin
+    skin = remove_skin(Matte(ones, ones, ones, 0 * ones), people, SIZE, ones).skin
     assert (skin[36, 80], skin[36, 92]) == (1, 0)
+
+
+@pytest.mark.parametrize(("part", "stays"), [(SKIN, 1), (BACKGROUND, 0)])
+def test_a_table_below_a_chin_is_not_spared_as_a_neck(part, stays):
+    place = HeadPlace(np.array([0.5, 0.2]), 8 / np.array([160, 96]))
+    face = SimpleNamespace(matrix=np.array([[UNIT, 0, 160], [0, UNIT, 38.0]]))
+    parts = np.zeros((FACE + 1, 48, 48), np.float32)
+    parts[part] = 1
+    seen = SimpleNamespace(visibility=Visibility(Fader(True, 1.0)), track=FaceTrack(0, face), parts=parts)
+    people = SimpleNamespace(persons=[person := Person(0, place)], with_faces=[(person, seen)])
+    ones = np.ones((96, 160), np.float32)
+    matte = Matte(ones, ones, ones, 0 * ones)
+    assert remove_skin(matte, people, SIZE, ones).skin[36, 80] == stays
+    assert find_surroundings(matte, people, SIZE)[36, [80, 100]].tolist() == [1 - stays, 0]
 
 
 def test_the_paint_holds_while_a_person_walks_away_with_their_back_turned():

@@ -3,7 +3,7 @@
 No model is right in every frame, and colour alone can't tell wood from skin. So a vote against a surface
 needs two reasons: it lies outside the pose model's outlines, and the selfie segmenter rejects it too or its
 colour differs from the filmed face. The votes add up for as long as the surface stays in view. Colours are
-compared as ratios, which treats all skin tones alike.
+compared as ratios, which treats all skin tones alike. Near a chin, the head's crop can be the first reason.
 """
 
 from __future__ import annotations
@@ -118,13 +118,21 @@ class FalseSkin:
 
 
 def take_vote(
-    finder: BodyFinder, source: Canvas, heads: Sequence[HeadPlace], matte: Matte, image: Plane, face: Plane
+    finder: BodyFinder,
+    source: Canvas,
+    heads: Sequence[HeadPlace],
+    matte: Matte,
+    image: Plane,
+    face: Plane,
+    surroundings: Plane | float = 0.0,
 ) -> Vote:
     """Ask both models about a frame. One that misses a head, tracked or not, has no say.
 
     Args:
         image: the source as RGB at the size of the matte, [3, h, w].
         face: the filmed RGB of each pixel's owner, [3, h, w].
+        surroundings: from `find_surroundings`. With another colour, it overrules both models, which expect a
+            body below a head.
     """
     skin, size = matte.skin, matte.size
     unit_px = size[0] * max(float(head.unit[1]) for head in heads)
@@ -142,8 +150,9 @@ def take_vote(
     means = (blur_within(one, weights, _SURFACE_SIGMA * unit_px) for one in differences)
     unlike = ramp(_rate_difference(*means), *_OTHER_COLOUR)
     seconded = np.maximum(unsegmented, unlike) if poses_all else unsegmented * unlike
-    against = (1 - posed) * seconded
-    favour = posed * lerp(1, _UNLIKE_FAVOUR, unlike)
+    overruled = surroundings * unlike
+    against = np.maximum((1 - posed) * seconded, overruled)
+    favour = (1 - overruled) * posed * lerp(1, _UNLIKE_FAVOUR, unlike)
     step = max(round(_SPREAD * unit_px), 1)
     *sums, total = joint_bilateral(
         np.array([weights * favour, weights * against, weights]), image, image, step

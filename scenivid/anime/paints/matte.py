@@ -2,32 +2,40 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
 
 import cv2
 import numpy as np
 
 from scenivid.imaging.filters import gaussian_blur
-from scenivid.imaging.geometry import View, compose, invert, lerp, warp_affine
+from scenivid.imaging.geometry import lerp, warp_affine
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
-from scenivid.perception.faces.head import parser_view
+from scenivid.perception.faces.head import map_to_parts
+from scenivid.perception.faces.observation import Observation
 from scenivid.perception.matte import Matte
-from scenivid.perception.people_parser import FACE
+from scenivid.perception.people_parser import BACKGROUND, FACE, SKIN
 from scenivid.perception.people_tracker import People
 from scenivid.perception.person import HeadPlace
 
 _CERTAIN = (0.6, 0.95)
 """A ramp of the parser's probability. The matte's own borders stay, since they follow every frame."""
+_BACKGROUND_LEAD = (0.15, 0.35)
+"""A ramp of the background's probability minus the skin's. A neck in deep shadow is taken for clothes."""
+_NO_SKIN = (0.3, 0.15)
+"""A ramp of the skin's probability."""
 _TORSO_BELOW = 5.6
 _TORSO_RADII = (3.2, 3.7)
 """A rounded rectangle below the middle of a face, in head units."""
 _NECK_BELOW = 0.9
 _NECK_RADII = (1.1, 2.3)
 """The same for the face with the neck, which may lie in a deep shadow."""
+_NEAR_NECK_RADII = (1.9, 2.3)
+"""The same within which a head's crop is trusted. Nearer to its border, it misses hands."""
 _EDGE = (1.05, 0.85)
-"""In the radii of either."""
+"""In the radii of any of them."""
 _BROAD_SIGMA = 0.9
 _BROAD = (0.2, 0.38)
 """A blur in head units, and the skin that remains of an area that is broader than a hand."""
@@ -66,25 +74,42 @@ def add_faces(matte: Matte, people: People, size: tuple[int, int]) -> Matte:
     Args:
         size: the height and width at which the people were tracked.
     """
-    to_frame = View.over((0, 0, *size[::-1]), matte.size).matrix
-    faces = np.zeros_like(matte.skin)
-    for _, seen in people.with_faces:
-        if level := seen.visibility.skin.level:
-            plane = np.pad(level * ramp(seen.parts[FACE, 1:-1, 1:-1], *_CERTAIN), 1)
-            to_plane = invert(compose(seen.track.face.matrix, parser_view(len(plane)).matrix))
-            face = warp_affine(plane, compose(to_plane, to_frame), matte.size, cv2.BORDER_CONSTANT)
-            np.maximum(faces, face, out=faces)
+    faces = _map_crops(matte, people, size, lambda seen: ramp(seen.parts[FACE], *_CERTAIN))
     subjects, everyone, skin = (np.maximum(one, faces) for one in (matte.subjects, matte.people, matte.skin))
     return replace(
         matte, subjects=subjects, people=everyone, skin=skin, hair=np.minimum(matte.hair, 1 - faces)
     )
 
 
-def remove_skin(matte: Matte, people: People, share: Plane) -> Matte:
-    """The matte without a share of its skin, [h, w], except on heads and necks."""
-    for person in people.persons:
-        share = share * (1 - person.presence * _shape_box(person.place, _NECK_BELOW, _NECK_RADII, matte.size))
-    return replace(matte, skin=matte.skin * (1 - share))
+def find_surroundings(matte: Matte, people: People, size: tuple[int, int]) -> Plane:
+    """1 near a chin where the head's crop shows background instead of skin. `size` is as in `add_faces`."""
+    lead = _map_crops(matte, people, size, lambda seen: seen.parts[BACKGROUND] - seen.parts[SKIN])
+    return np.asarray(ramp(lead, *_BACKGROUND_LEAD) * _map_necks(matte, people, _NEAR_NECK_RADII))
+
+
+def remove_skin(matte: Matte, people: People, size: tuple[int, int], share: Plane) -> Matte:
+    """The matte without a share of its skin, [h, w], except on heads and necks that their crops may show."""
+    absent = _map_crops(matte, people, size, lambda seen: ramp(seen.parts[[SKIN, FACE]].sum(0), *_NO_SKIN))
+    spared = _map_necks(matte, people, _NECK_RADII) * (1 - absent)
+    return replace(matte, skin=matte.skin * (1 - share * (1 - spared)))
+
+
+def _map_necks(matte: Matte, people: People, radii: tuple[float, float]) -> Plane:
+    boxes = (one.presence * _shape_box(one.place, _NECK_BELOW, radii, matte.size) for one in people.persons)
+    return np.asarray(np.max([np.zeros_like(matte.skin), *boxes], 0))
+
+
+def _map_crops(
+    matte: Matte, people: People, size: tuple[int, int], read: Callable[[Observation], Plane]
+) -> Plane:
+    """The maximum of a plane of each head's crop, at the size of the matte."""
+    result = np.zeros_like(matte.skin)
+    for _, seen in people.with_faces:
+        if level := seen.visibility.skin.level:
+            plane = np.pad(level * read(seen)[1:-1, 1:-1], 1)
+            to_plane = map_to_parts(seen.track.face, len(plane), size, matte.size)
+            np.maximum(result, warp_affine(plane, to_plane, matte.size, cv2.BORDER_CONSTANT), out=result)
+    return result
 
 
 def _shape_box(head: HeadPlace, below: float, radii: tuple[float, float], size: tuple[int, ...]) -> Plane:

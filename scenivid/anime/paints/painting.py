@@ -12,7 +12,7 @@ from scenivid.anime.character_choices import CharacterChoices
 from scenivid.anime.faces.cast import Cast
 from scenivid.anime.paints.false_skin import FalseSkin, take_vote
 from scenivid.anime.paints.heads import FilmedHead, measure_head
-from scenivid.anime.paints.matte import add_faces, doubt_torsos, remove_skin
+from scenivid.anime.paints.matte import add_faces, doubt_torsos, find_surroundings, remove_skin
 from scenivid.anime.paints.ownership import PaintMap
 from scenivid.anime.paints.painted import PaintedPerson
 from scenivid.anime.paints.palette import SceneLight, mix_paints
@@ -66,12 +66,14 @@ class SourceFrame:
     """Corrected with what is known about the people."""
     coarse: Plane
     """RGB on the grid of the paints."""
+    people: People
 
     @classmethod
     def of(cls, clip: Clip | StoredClip, canvas: Canvas, matte: Matte, people: People) -> SourceFrame:
         height, width = matte.size
         coarse = read_rgb(clip, (height // _GRID_STEP, width // _GRID_STEP))
-        return cls(clip, canvas, add_faces(doubt_torsos(matte, people, coarse), people, canvas.size), coarse)
+        matte = add_faces(doubt_torsos(matte, people, coarse), people, canvas.size)
+        return cls(clip, canvas, matte, coarse, people)
 
     @cached_property
     def image(self) -> Plane:
@@ -123,7 +125,8 @@ class PaintState:
             return self, frame.matte
         rejected = self.false_skin.rejected
         painted = resize_linear(ramp(self.map.skin_opacity, *_PAINTED), frame.matte.size)
-        matte = add_faces(remove_skin(frame.matte, people, painted * rejected), people, frame.canvas.size)
+        matte = remove_skin(frame.matte, people, frame.canvas.size, painted * rejected)
+        matte = add_faces(matte, people, frame.canvas.size)
         return replace(self, map=self.map.erase_skin(rejected, matte.skin)), matte
 
 
@@ -206,7 +209,8 @@ class PaintMixer:
             skin = frame.matte.skin
             heads = [one.place for one in state.persons.values()]
             face = np.array([resize_linear(plane, skin.shape) for plane in state.map.filmed_skin])
-            vote = take_vote(self.bodies, frame.canvas, heads, frame.matte, frame.image, face)
+            around = find_surroundings(frame.matte, frame.people, frame.canvas.size)
+            vote = take_vote(self.bodies, frame.canvas, heads, frame.matte, frame.image, face, around)
             false_skin = false_skin.add_vote(skin, vote)
             state = replace(state, unvoted_s=0.0, votes=state.votes + 1)
         return replace(state, false_skin=false_skin.settle(share))

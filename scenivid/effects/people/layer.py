@@ -86,6 +86,8 @@ class Faces:
             number = seen.track.number
             choices = cast.choices[person.number]
             head = people.head(number, scene.displayed)
+            if scene.matte:
+                head = head.confine_neck(scene.matte.skin)
             characters[number] = character = update_character(
                 characters.get(number), seen, person.accessories, choices, head, people.step
             )

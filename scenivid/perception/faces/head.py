@@ -51,6 +51,8 @@ _CERTAIN = (0.5, 0.9)  # a ramp of the parser's probability
 _FAINTEST_BEARD = 0.05  # the same below which it has found no trace of one
 _FAINTEST_MOUTH = 0.15
 _OWN_MOUTH = np.array([(0, 0.7), (1.4, 0.8)])  # an ellipse: its offset from the middle of the face, and radii
+_BELOW_EARS = (0.7, 1.1)  # a ramp of y; a mask of the whole frame is too coarse for them
+_NO_SKIN = (0.4, 0.15)  # a ramp of that mask
 _SKIN_SIGMA = 0.2  # a blur that removes the features
 
 _WELL_EXPOSED = 0.4  # the mean level to which a darker face is raised for the models
@@ -155,6 +157,20 @@ class Head:
         """The same head with another copy of its frame. It keeps the planes that have been computed."""
         head = replace(self)
         vars(head).update(vars(self), frame=frame)
+        return head
+
+    def confine_neck(self, skin: Array) -> Head:
+        """The same head with a neck only where `skin`, a mask of the whole frame, has some too.
+
+        The parser expects a neck below every chin in its crop, and may take a collar or a table for one.
+        """
+        size = self.parts.shape[1:]
+        to_mask = invert(map_to_parts(self.face, size[0], self.frame.size, skin.shape))
+        y = np.linspace(*_PARSER_BOX[1::2], size[0])[:, None]
+        parts = self.parts.copy()
+        parts[SKIN] *= 1 - ramp(y, *_BELOW_EARS) * ramp(warp_affine(skin, to_mask, size), *_NO_SKIN)
+        head = replace(self)
+        vars(head).update(vars(self), parts=parts)  # no cached plane depends on that class
         return head
 
     @cached_property
@@ -320,6 +336,12 @@ class Head:
 def parser_view(side: int) -> View:
     """The parser's crop in head coordinates, with this many pixels along each side."""
     return View.over(np.add(_PARSER_BOX, 0.5), (side, side))
+
+
+def map_to_parts(face: Face, side: int, frame_size: tuple[int, int], size: tuple[int, int]) -> Array:
+    """The affine map from a mask of the face's whole frame, with this `size`, to the parser's crop."""
+    to_frame = View.over((0, 0, *frame_size[::-1]), size).matrix
+    return compose(invert(compose(face.matrix, parser_view(side).matrix)), to_frame)
 
 
 def parse_head(parser: Parser, source: Canvas, face: Face, grid: HeadGrid) -> Array:
