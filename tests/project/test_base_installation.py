@@ -207,7 +207,7 @@ def test_an_example_works_unless_its_page_names_the_extra(example: Example, resu
         return
     if "torch" in example.text and "torch" in last:  # `import torch` or `--engine torch`
         return
-    extra = re.search(r"scenivid\[(\w+)\]|No module named '(torch)'", last)
+    extra = re.search(r"(?:scenivid|\.)\[(\w+)\]|No module named '(torch)'", last)
     assert extra, errors
     name = extra[1] or extra[2]
     if example.page == INSTALLATION:  # the table of extras must name the command

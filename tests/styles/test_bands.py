@@ -44,7 +44,7 @@ def test_bands_overlap_little_and_equal_the_whole_frame(size, context):
 
 def test_a_run_with_effects_has_bands_unless_the_quality_is_best():
     model = Dilating(16)
-    grey = np.full((540, 960, 3), 128, np.uint8)  # after a black frame, a test pattern checks the range
+    grey = np.full((540, 960, 3), 128, np.uint8)
     for quality in "standard", "best":
         list(scenivid.frames([grey], stylizer=model, quality=quality, glow=0.1))
     assert model.sizes == [(288, 960), (288, 960), (540, 960)]
