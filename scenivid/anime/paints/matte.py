@@ -1,4 +1,4 @@
-"""Corrects the skin in a frame's matte with what is known about the tracked people."""
+"""Corrects the skin and the hair in a frame's matte with what is known about the tracked people."""
 
 from __future__ import annotations
 
@@ -9,11 +9,12 @@ import cv2
 import numpy as np
 
 from scenivid.imaging.filters import gaussian_blur
-from scenivid.imaging.geometry import lerp, warp_affine
+from scenivid.imaging.geometry import View, lerp, warp_affine
 from scenivid.imaging.planes import Plane
 from scenivid.imaging.ramps import ramp
 from scenivid.imaging.resampling import resize
-from scenivid.perception.faces.head import map_to_parts
+from scenivid.perception.faces.head import map_to_crop, parser_view
+from scenivid.perception.faces.headwear import HEADWEAR_VIEW
 from scenivid.perception.faces.observation import Observation
 from scenivid.perception.matte import Matte
 from scenivid.perception.people_parser import BACKGROUND, FACE, SKIN
@@ -69,16 +70,16 @@ def doubt_torsos(matte: Matte, people: People, image: Plane) -> Matte:
 
 
 def add_faces(matte: Matte, people: People, size: tuple[int, int]) -> Matte:
-    """The matte with skin on each face, which the parser has seen far larger than in the whole frame.
+    """The matte with skin on each face and no hair on its hat. The parser has seen both far larger in a crop.
 
     Args:
         size: the height and width at which the people were tracked.
     """
     faces = _map_crops(matte, people, size, lambda seen: ramp(seen.parts[FACE], *_CERTAIN))
+    hats = _map_crops(matte, people, size, _read_hat, HEADWEAR_VIEW)
     subjects, everyone, skin = (np.maximum(one, faces) for one in (matte.subjects, matte.people, matte.skin))
-    return replace(
-        matte, subjects=subjects, people=everyone, skin=skin, hair=np.minimum(matte.hair, 1 - faces)
-    )
+    hair = np.minimum(matte.hair, 1 - np.maximum(faces, hats))
+    return replace(matte, subjects=subjects, people=everyone, skin=skin, hair=hair)
 
 
 def find_surroundings(matte: Matte, people: People, size: tuple[int, int]) -> Plane:
@@ -94,20 +95,28 @@ def remove_skin(matte: Matte, people: People, size: tuple[int, int], share: Plan
     return replace(matte, skin=matte.skin * (1 - share * (1 - spared)))
 
 
+def _read_hat(seen: Observation) -> Plane | None:
+    return seen.headwear.covered if seen.headwear else None
+
+
 def _map_necks(matte: Matte, people: People, radii: tuple[float, float]) -> Plane:
     boxes = (one.presence * _shape_box(one.place, _NECK_BELOW, radii, matte.size) for one in people.persons)
     return np.asarray(np.max([np.zeros_like(matte.skin), *boxes], 0))
 
 
 def _map_crops(
-    matte: Matte, people: People, size: tuple[int, int], read: Callable[[Observation], Plane]
+    matte: Matte,
+    people: People,
+    size: tuple[int, int],
+    read: Callable[[Observation], Plane | None],
+    crop: View | None = None,
 ) -> Plane:
-    """The maximum of a plane of each head's crop, at the size of the matte."""
+    """The maximum of a plane of each head's crop, which is the parser's by default, at the matte's size."""
     result = np.zeros_like(matte.skin)
     for _, seen in people.with_faces:
-        if level := seen.visibility.skin.level:
-            plane = np.pad(level * read(seen)[1:-1, 1:-1], 1)
-            to_plane = map_to_parts(seen.track.face, len(plane), size, matte.size)
+        if (level := seen.visibility.skin.level) and (plane := read(seen)) is not None:
+            plane = np.pad(level * plane[1:-1, 1:-1], 1)
+            to_plane = map_to_crop(seen.track.face, crop or parser_view(len(plane)), size, matte.size)
             np.maximum(result, warp_affine(plane, to_plane, matte.size, cv2.BORDER_CONSTANT), out=result)
     return result
 

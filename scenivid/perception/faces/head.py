@@ -165,7 +165,7 @@ class Head:
         The parser expects a neck below every chin in its crop, and may take a collar or a table for one.
         """
         size = self.parts.shape[1:]
-        to_mask = invert(map_to_parts(self.face, size[0], self.frame.size, skin.shape))
+        to_mask = invert(map_to_crop(self.face, parser_view(size[0]), self.frame.size, skin.shape))
         y = np.linspace(*_PARSER_BOX[1::2], size[0])[:, None]
         parts = self.parts.copy()
         parts[SKIN] *= 1 - ramp(y, *_BELOW_EARS) * ramp(warp_affine(skin, to_mask, size), *_NO_SKIN)
@@ -338,10 +338,10 @@ def parser_view(side: int) -> View:
     return View.over(np.add(_PARSER_BOX, 0.5), (side, side))
 
 
-def map_to_parts(face: Face, side: int, frame_size: tuple[int, int], size: tuple[int, int]) -> Array:
-    """The affine map from a mask of the face's whole frame, with this `size`, to the parser's crop."""
+def map_to_crop(face: Face, crop: View, frame_size: tuple[int, int], size: tuple[int, int]) -> Array:
+    """The affine map from a mask of the face's whole frame, of this `size`, to a crop in head coordinates."""
     to_frame = View.over((0, 0, *frame_size[::-1]), size).matrix
-    return compose(invert(compose(face.matrix, parser_view(side).matrix)), to_frame)
+    return compose(invert(compose(face.matrix, crop.matrix)), to_frame)
 
 
 def parse_head(parser: Parser, source: Canvas, face: Face, grid: HeadGrid) -> Array:

@@ -13,6 +13,7 @@ from scenivid.perception.faces.expression import AT_REST, Expression, measure_ex
 from scenivid.perception.faces.eye_places import EyePlaces, find_eyes
 from scenivid.perception.faces.eye_votes import add_votes, carry_votes, vote_for
 from scenivid.perception.faces.head import Head, parser_view, regrid
+from scenivid.perception.faces.headwear import Headwear, update_headwear
 from scenivid.perception.faces.identity import Identity, read_appearance
 from scenivid.perception.faces.tracking import FaceTrack
 from scenivid.perception.faces.traits import FaceTraits, hand_over_traits, rate_view, update_traits
@@ -43,6 +44,7 @@ class Observation:
     """The share of what is known that this frame replaces, because the face is becoming another."""
     votes: Array | None = None
     """As in `eye_votes.py`; None while the mesh is trusted."""
+    headwear: Headwear | None = None
 
     @property
     def is_seen(self) -> bool:
@@ -68,6 +70,9 @@ def observe(
     """
     track = seen.track
     seen = replace(seen, votes=_update_votes(models, seen, head, elapsed_s))
+    if track.needs_parsing or track.slip is not None:
+        remembered = None if seen.replaced else seen.headwear
+        seen = replace(seen, headwear=update_headwear(remembered, head, track.slip))
     is_leaving = seen.visibility.skin.on and track.is_dormant
     if is_leaving or not (track.is_unchanged and seen.visibility.is_settled):
         seen = _locate_features(seen, head, step)
