@@ -162,7 +162,7 @@ def open_scanned(
     report_damage(info, timeline, window, start, duration, settings, diagnostics)
     if not window:
         raise _empty_range_error(info, start)
-    seeks = not timeline.from_decoding and not timeline.clock.discontinuities
+    seeks = timeline.seeks
     if at is not None and seeks and decoder != "decord":
         first = bisect_right(timeline.pts, floor(at / timeline.time_base)) - 1
         window = range(min(max(window.start, first), window.stop - 1), window.stop)
@@ -185,6 +185,7 @@ def open_scanned(
         frames = partial(source.frames, window)
         reader = reader_from_frames(frames, info, name, len(window), diagnostics, seeks)
     reader.ended, reader.profile = check_changes, profile
+    reader.timeline = timeline
     reader.seconds = np.subtract(timeline.pts, timeline.pts[0]) * float(timeline.time_base)
     return reader
 

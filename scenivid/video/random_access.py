@@ -14,7 +14,7 @@ from scenivid.video.open import open_scanned, open_video, scan_video
 from scenivid.video.reading.reader import VideoReader
 from scenivid.video.reading.settings import ReadSettings
 
-_SEEK_DISTANCE = 48
+SEEK_DISTANCE = 48
 """For a jump of more frames than this, the reader seeks instead of decoding the frames in between."""
 _EPSILON_S = 1e-6
 """Added to a time before it is looked up, since times are rounded."""
@@ -36,7 +36,7 @@ class IndexedReader:
     def frame(self, number: int) -> Clip:
         """Read frame `number`, the next one that can be decoded, or else the last one."""
         seconds = self.reader.seconds
-        if seconds is not None and number > self.number + _SEEK_DISTANCE:
+        if seconds is not None and number > self.number + SEEK_DISTANCE:
             self.reader.close()
             at = self.reader.info.start + Fraction(float(seconds[number]) + _EPSILON_S)
             self.reader, self._clips = self._open(at), None

@@ -16,6 +16,7 @@ from scenivid.video.info import VideoInfo
 from scenivid.video.reading.diagnostics import ReadDiagnostics
 from scenivid.video.reading.images.profiles import clip_to_srgb
 from scenivid.video.reading.resize import AnyClip, Resizer
+from scenivid.video.reading.timestamps.timeline import Timeline
 from scenivid.video.tonemap import as_sdr
 
 _CLIPS_AHEAD = 1
@@ -67,6 +68,8 @@ class VideoReader:
         """The source's ICC profile, from which clips are converted to sRGB; empty for none."""
         self.seconds: npt.NDArray[np.float64] | None = None
         """Start of every frame of the source, in seconds after the first; None if unknown in advance."""
+        self.timeline: Timeline | None = None
+        """The timestamps of a whole video file, with which it can be opened again cheaply."""
         self.size: tuple[int, int] | None = None
         """Height and width to which frames are scaled, if it is set before reading."""
         self._diagnostics = self._known

@@ -45,6 +45,11 @@ class Timeline:
     def __len__(self) -> int:
         return len(self.pts)
 
+    @property
+    def seeks(self) -> bool:
+        """Whether a frame can be reached without decoding the stream from its beginning."""
+        return not self.from_decoding and not self.clock.discontinuities
+
     def seconds(self, index: int) -> Fraction:
         """The start of frame `index` in seconds after the first; `len(self)` gives the end of the last."""
         if index < len(self.pts):
